@@ -16,6 +16,8 @@ import { type RunningNode, startNode } from './node.ts'
 // rarely waits for the database.
 process.env.UV_THREADPOOL_SIZE ??= '8'
 
+const SALTS_AT_ONCE = 256
+
 const USAGE = `Usage: node node/main.ts [--print-config]
 
 One node of a cluster. It is configured by its environment: NODE_ID, PEERS, PORT, DATA_DIR, … (docs/operations.md).
@@ -51,7 +53,7 @@ async function main(): Promise<void> {
       random: Math.random,
       drawStoreId: () => randomBytes(16).toString('hex'),
       drawLife: () => randomInt(2 ** 47),
-      drawSalt: () => randomBytes(SALT_BYTES),
+      drawSalt: salts(),
       version: ownVersion(),
       onFatal: (error) => dieOf(error, log),
     })
@@ -64,6 +66,17 @@ async function main(): Promise<void> {
   log.info('listening', { host: config.host, port: node.port, fsync: config.fsync })
   flushCompileCache()
   stopOnSignals(node, log)
+}
+
+/** To ask the system for each salt would take 2 % of the time of a single publish. */
+function salts(): () => Uint8Array {
+  let left = Buffer.alloc(0)
+  return () => {
+    if (left.length === 0) left = randomBytes(SALTS_AT_ONCE * SALT_BYTES)
+    const salt = left.subarray(0, SALT_BYTES)
+    left = left.subarray(SALT_BYTES)
+    return salt
+  }
 }
 
 function ownVersion(): string {

@@ -43,10 +43,12 @@ export function standingHeaders(standing: Standing): Record<string, string> {
   }
 }
 
-export function headText(status: number, ...parts: readonly Headers[]): string {
-  let text = `HTTP/1.1 ${status} ${http.STATUS_CODES[status]}\r\n`
-  for (const headers of parts) {
-    for (const name in headers) text += `${name}: ${headers[name]}\r\n`
-  }
-  return `${text}\r\n`
+export function statusLine(status: number): string {
+  return `HTTP/1.1 ${status} ${http.STATUS_CODES[status]}\r\n`
+}
+
+export function headerLines(headers: Headers): string {
+  let text = ''
+  for (const name in headers) text += `${name}: ${headers[name]}\r\n`
+  return text
 }

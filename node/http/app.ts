@@ -93,8 +93,8 @@ const measured: MiddlewareHandler<Env> = async (c, next) => {
   if (problem !== undefined) requests.problem(problem)
   const ms = monotonicMs() - startMs
   const path = routePath(c, -1)
-  if (path === '/*') requests.observe('none', 'other', c.res.status, ms)
-  else requests.observe(path, c.req.method, c.res.status, ms)
+  if (path === '/*') requests.of('none', 'other').observe(c.res.status, ms)
+  else requests.of(path, c.req.method).observe(c.res.status, ms)
 }
 
 function onMethodNotAllowed(c: Context<Env>, methods: readonly string[]): Response {

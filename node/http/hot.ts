@@ -50,20 +50,22 @@ function answerRepeated<Query>(
   incoming: IncomingMessage,
   need: Need,
   path: string,
-  head: Head<Query>,
+  { headers, rawHeaders, query }: Head<Query>,
   handle: HotHandler<Query>,
 ): (repeated: Repeated) => Promise<Answer> {
-  return async (repeated) => {
+  const meter = node.requests.of(path, 'POST')
+  return async ({ body, onGone }) => {
     const startMs = node.monotonicMs()
     let answer: Answer
     try {
       // The token can have ended since the first request.
-      answer = await handle({ ...head, ...repeated, caller: callerOf(node, incoming, need) })
+      const caller = callerOf(node, incoming, need)
+      answer = await handle({ headers, rawHeaders, query, body, onGone, caller })
     } catch (error) {
       node.requests.problem(codeOf(error))
       answer = refusal(node, error, path)
     }
-    node.requests.observe(path, 'POST', answer.status ?? 200, node.monotonicMs() - startMs)
+    meter.observe(answer.status ?? 200, node.monotonicMs() - startMs)
     return answer
   }
 }

@@ -6,7 +6,8 @@
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Node, OnGone } from '../api.ts'
-import { type Answer, headText, JSON_TYPE, standingHeaders } from './answer.ts'
+import type { Answer } from './answer.ts'
+import { AnswerHeads } from './answer-heads.ts'
 import { takeBody } from './body.ts'
 import { RequestMemory } from './memory.ts'
 
@@ -45,6 +46,7 @@ interface Server {
 export class RepeatedRequests {
   readonly stallTimeoutMs: number
   readonly #server: Server
+  readonly #heads: AnswerHeads
   readonly #connections = new WeakMap<Socket, Connection>()
   readonly #unanswered = new Set<Connection>()
   #closed: (() => void) | null = null
@@ -52,6 +54,7 @@ export class RepeatedRequests {
   constructor(server: Server) {
     this.stallTimeoutMs = server.stallTimeoutMs
     this.#server = server
+    this.#heads = new AnswerHeads(server.api, server.keepAliveTimeoutMs)
   }
 
   watch(socket: Socket): void {
@@ -95,24 +98,11 @@ export class RepeatedRequests {
     )
   }
 
-  #send(connection: Connection, call: RepeatedCall, { status = 200, headers, body }: Answer): void {
-    const { api, keepAliveTimeoutMs } = this.#server
-    const length = Buffer.byteLength(body)
-    const isLast = this.#closed !== null || headers?.connection === 'close'
-    const own: Record<string, string> = {
-      'content-length': String(length),
-      date: new Date(api.wallMs()).toUTCString(),
-    }
-    if (isLast) own.connection = 'close'
-    else own['keep-alive'] = `timeout=${Math.floor(keepAliveTimeoutMs / 1_000)}`
-    const head = headText(
-      status,
-      standingHeaders(api.backend.standing()),
-      { ...JSON_TYPE, ...headers },
-      own,
-    )
+  #send(connection: Connection, call: RepeatedCall, answer: Answer): void {
+    const length = Buffer.byteLength(answer.body)
+    const isLast = this.#closed !== null || answer.headers?.connection === 'close'
     call.held.owe(length)
-    connection.send(head, body, isLast)
+    connection.send(this.#heads.of(answer, length, isLast), answer.body, isLast)
   }
 
   sent(connection: Connection): void {
@@ -150,7 +140,7 @@ class Connection {
     const sent = (error?: Error | null): void => {
       call.held.giveBack()
       if (error || socket.destroyed) call.connectionEnded()
-      socket.setTimeout(idleTimeoutMs)
+      if (socket.timeout !== idleTimeoutMs) socket.setTimeout(idleTimeoutMs)
       this.#call = null
       this.#all.sent(this)
       this.#goOn()

@@ -11,7 +11,7 @@ import { PROBLEM_MEDIA_TYPE } from '../../client/contract/problem.ts'
 import { SekaliError } from '../../client/errors.ts'
 import { http } from '../../raft/transport/node-http.ts'
 import type { Node } from '../api.ts'
-import { headText, responseOf, standingHeaders } from './answer.ts'
+import { headerLines, responseOf, standingHeaders, statusLine } from './answer.ts'
 import type { Env } from './env.ts'
 import { problemOf, refusal } from './problems.ts'
 import { RepeatedRequests } from './repeated.ts'
@@ -222,7 +222,7 @@ function rawRefusal(api: Node, fault: ParserFault): string {
     connection: 'close',
   }
   if (error.code === 'method_not_allowed') headers.allow = METHODS_OF_ALL_PATHS
-  return headText(error.status, headers) + body
+  return `${statusLine(error.status)}${headerLines(headers)}\r\n${body}`
 }
 
 function parserError({ code, rawPacket, bytesParsed }: ParserFault): SekaliError {

@@ -5,7 +5,7 @@ import { writeSync } from 'node:fs'
 import type { FileHandle } from 'node:fs/promises'
 import type { LogFile } from './files.ts'
 
-const QUICK_BYTES_MAX = 32 * 1024
+const QUICK_BYTES_MAX = 4 * 1024
 /** If small writes take longer on average, another thread writes, so that this one can go on. */
 const QUICK_MS_MAX = 1
 const WRITES_IN_AVERAGE = 8

@@ -55,7 +55,8 @@ function opensEnvelope({ json }: EventEncoder): boolean {
   let found = false
   if (json.text[json.at] === QUOTE) {
     json.string()
-    found = json.lastString() === 'events'
+    const mayBeLongEnough = json.stringEnd - json.stringStart >= 'events'.length
+    found = mayBeLongEnough && json.lastString() === 'events'
   }
   json.at = start
   return found

@@ -39,12 +39,12 @@ export class RequestMeter {
     return meter
   }
 
-  observe(route: string, asked: string, status: number, ms: number): void {
+  of(route: string, asked: string): RouteMeter {
     const method = asked === 'HEAD' ? 'GET' : asked
     const known = this.#known.get(`${method} ${route}`)
     const meter = known ?? this.route(route, method)
     if (known === undefined) this.#known.set(`${method} ${route}`, meter)
-    meter.observe(status, ms)
+    return meter
   }
 
   problem(code: ErrorCode): void {
