@@ -19,6 +19,7 @@ import {
 } from './store-errors.ts'
 
 const WRITE_BUFFER_BYTES = 8 * 1024 * 1024
+/** The fewest that LevelDB allows. It maps each open table into memory. */
 const FEWEST_OPEN_FILES = 74
 const SMALLER_KEY_AFTER_BYTES = 1024 * 1024
 const BEFORE_ALL_KEYS = new Uint8Array(0)

@@ -6,8 +6,13 @@ import { CONTENT_RANGES } from './keys.ts'
 
 const FIRST_TABLE_KEYS = 4_096
 const TABLE_GROWTH = 4
-const KEY_FILTER_KEYS_MAX = 22_000_000
-const BITS_PER_KEY = 10
+/** Together 56 MB, for 22 million keys. Further keys fill the last table more, so that it errs more often. */
+const TABLES_MAX = 7
+/**
+ * A wrong "perhaps" costs more than its read: LevelDB compacts each file in which it has searched in
+ * vain about a hundred times. With 10 bits, it wrote twice as much, and batches were a fifth slower.
+ */
+const BITS_PER_KEY = 20
 const BLOCK_WORDS = 8
 const FILLED_AT_ONCE = { limit: 4_000, highWaterMarkBytes: 256 * 1024 }
 /** A smaller filter is not worth the work. */
@@ -34,7 +39,7 @@ export class KeyFilter {
   #abandoned = false
 
   mayHold(key: Uint8Array): boolean {
-    if (!this.#complete || this.#keys >= KEY_FILTER_KEYS_MAX) return true
+    if (!this.#complete) return true
     rememberHashOf(key)
     for (const table of this.#tables) if (hasBits(table)) return true
     return false
@@ -42,7 +47,6 @@ export class KeyFilter {
 
   add(key: Uint8Array): void {
     this.#successor?.add(key)
-    if (this.#keys >= KEY_FILTER_KEYS_MAX) return
     this.#keys += 1
     rememberHashOf(key)
     setBits(this.#tableWithSpace())
@@ -98,7 +102,8 @@ export class KeyFilter {
 
   #tableWithSpace(): Table {
     const newest = this.#tables.at(-1)
-    if (newest !== undefined && newest.keys < newest.keysMax) return newest
+    const isLast = this.#tables.length === TABLES_MAX
+    if (newest !== undefined && (isLast || newest.keys < newest.keysMax)) return newest
     const keysMax = newest === undefined ? FIRST_TABLE_KEYS : TABLE_GROWTH * newest.keysMax
     const blocks = Math.ceil((keysMax * BITS_PER_KEY) / (32 * BLOCK_WORDS))
     const table = { words: new Int32Array(blocks * BLOCK_WORDS), blocks, keysMax, keys: 0 }
@@ -119,7 +124,7 @@ function rememberHashOf(key: Uint8Array): void {
     b = Math.imul(b + byte, 0x5bd1e995) ^ (b >>> 15)
   }
   a = Math.imul(a ^ (a >>> 16), 0x85ebca6b)
-  lastBlockHash = (a ^ (a >>> 13)) >>> 0
+  lastBlockHash = (a ^ (a >>> 13)) & 0x7fffffff
   lastBitsHash = b ^ (b >>> 14)
 }
 

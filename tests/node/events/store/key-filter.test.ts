@@ -49,7 +49,7 @@ describe('what the store may hold', () => {
     let inVain = 0
     for (let n = 100_000; n < 200_000; n++) if (filter.mayHold(key(n))) inVain++
 
-    expect(inVain).toBeLessThan(5_000)
+    expect(inVain).toBeLessThan(300)
   })
 
   test('is everything again, once the store was emptied or closed', async () => {
