@@ -12,6 +12,7 @@ const MIB = 1024 * 1024
 const INFLIGHT_MESSAGES_MAX = 64
 const INFLIGHT_BYTES_MAX = 16 * MIB
 const MESSAGE_BYTES_MAX = MIB
+const HELD_BACK_BYTES_MAX = 256 * 1024
 const APPLY_BYTES_MAX = 4 * MIB
 const RECENT_ENTRIES_BYTES_MAX = 2 * MIB
 const CHUNK_BYTES_MAX = 192 * 1024
@@ -37,6 +38,7 @@ export function raftSettings({ limits, peers }: Config): RaftSettings {
       inflightBytesMax: INFLIGHT_BYTES_MAX,
       // What clients may send to all nodes together.
       uncommittedBytesMax: peers.length * limits.pendingBytesMax,
+      heldBackBytesMax: HELD_BACK_BYTES_MAX,
       applyBytesMax: APPLY_BYTES_MAX,
       memoryBytesMax: RECENT_ENTRIES_BYTES_MAX,
     },

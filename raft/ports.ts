@@ -97,8 +97,9 @@ export interface StateMachine<Result> {
   /** Returns one result for each entry. It is null for entries of Raft itself. */
   apply(entries: readonly Entry[]): Promise<readonly (Result | null)[]>
   /**
-   * Resolves when the changes of all earlier apply() calls are in the database. A power cut may
-   * still remove them; only checkpoint() makes them durable.
+   * Writes the changes of all earlier apply() calls to the database. Until then they may wait in
+   * memory, but reads and all other methods see them. A power cut may still remove them; only
+   * checkpoint() makes them durable.
    */
   stored(): Promise<void>
   /**

@@ -2,6 +2,7 @@
 // does it: it writes the log, sends messages to the other nodes, and gives committed entries to the
 // state machine (raft/README.md, "The loop").
 
+import { Applying } from './applying.ts'
 import { Checkpoints } from './checkpoints.ts'
 import { Raft } from './core/raft.ts'
 import type {
@@ -42,12 +43,6 @@ const REDO_BYTES = 4 * 1024 * 1024
 /** If no other node can help now, the replica tries again after this many election timeouts. */
 const MEND_AGAIN_TIMEOUTS = 60
 
-/**
- * After a batch of at most this size, the replica waits briefly for more entries and applies them
- * together, which is faster. It does not wait if a client needs an answer.
- */
-const SMALL_APPLY_BYTES_MAX = 16 * 1024
-
 const CLIENTS_GONE_TICKS = 5
 
 export class Replica<Result> {
@@ -57,8 +52,7 @@ export class Replica<Result> {
   readonly #download: SnapshotDownload
   readonly #checkpoints: Checkpoints
   readonly #calls: WaitingCalls<Result>
-  #unreportedApply: ApplyTask | null = null
-  #applyChain: Promise<void> = Promise.resolve()
+  readonly #applying: Applying
   #ticksWithoutWaiters = 0
   #turnDue = false
   #appendTicks: number | null = null
@@ -92,13 +86,18 @@ export class Replica<Result> {
     this.redoneAt = found.rebuilding ? 0 : found.commit
     this.#applied = found.rebuilding ? 0 : (found.checkpoint?.index ?? 0)
     this.#store = loaded.identity.store
+    this.#applying = new Applying({
+      ...options,
+      isStopped: () => this.#stopped,
+      done: ({ seq }) => this.#input({ type: 'ApplyDone', seq }),
+    })
     this.#upload = new SnapshotUpload(options, (lacking) => this.#offerSnapshot(lacking))
     this.#download = new SnapshotDownload({
       stateMachine: options.stateMachine,
       self: options.config.id,
       send: (message) => options.transport.send(message),
       askAgainTicks: options.config.electionTicks,
-      inApplyOrder: (work) => this.#inApplyOrder(work),
+      inApplyOrder: (work) => this.#applying.inOrder(work),
       readable: () => !this.#rebuilding,
       refused: (error) => options.onStateDamaged?.(error),
       ended: (checkpoint) => this.#input({ type: 'SnapshotVerified', checkpoint }),
@@ -106,7 +105,7 @@ export class Replica<Result> {
     this.#calls = new WaitingCalls(options.config)
     this.#checkpoints = new Checkpoints({
       stateMachine: options.stateMachine,
-      inApplyOrder: (work) => this.#inApplyOrder(work),
+      inApplyOrder: (work) => this.#applying.inOrder(work),
       applied: () => this.#applied,
       taken: (checkpoint) => this.#input({ type: 'CheckpointTaken', checkpoint }),
       lastBeforeStart: loaded.checkpoint?.index ?? 0,
@@ -118,7 +117,7 @@ export class Replica<Result> {
     const ready = this.#raft.ready()
     if (ready.append !== null) await this.#append(ready.append)
     if (this.#stopped) return
-    if (this.#lostEnd) await this.#inApplyOrder(() => this.#emptyStore())
+    if (this.#lostEnd) await this.#applying.inOrder(() => this.#emptyStore())
     this.#options.transport.announce(this.#store)
     this.#joined = true
     this.#carryOut({ ...ready, append: null })
@@ -148,8 +147,9 @@ export class Replica<Result> {
     if (this.#appendTicks !== null && ++this.#appendTicks > this.#options.diskHangTicks)
       this.#fatal(new DiskHangError('a write to the log has not returned; the disk hangs'))
     this.#mendAgain()
+    this.#mendIfRejected(this.#applying.store())
     this.#maybeCheckpoint()
-    this.#reportApply()
+    this.#applying.goOn()
     this.wake()
   }
 
@@ -157,7 +157,7 @@ export class Replica<Result> {
     if (this.#stopped) throw new OutcomeUnknownError('the replica has stopped')
     const id = this.#raft.propose(data)
     const done = this.#calls.proposal(id)
-    this.#reportApply()
+    this.#applying.goOn()
     this.wake()
     return { id, done }
   }
@@ -183,7 +183,7 @@ export class Replica<Result> {
     signal.throwIfAborted()
     if (this.#stopped) throw new OutcomeUnknownError('the replica has stopped')
     const applied = this.#calls.untilApplied(index, signal)
-    this.#reportApply()
+    this.#applying.goOn()
     return applied
   }
 
@@ -198,7 +198,7 @@ export class Replica<Result> {
   /** For a backup: begins to read all data, as for a follower. readChunk() returns the parts. */
   async offer(): Promise<Checkpoint> {
     let offer: Checkpoint | null = null
-    await this.#inApplyOrder(async () => {
+    await this.#applying.inOrder(async () => {
       offer = this.#options.stateMachine.offer()
     })
     if (offer === null) throw new OutcomeUnknownError('the replica has stopped')
@@ -236,7 +236,7 @@ export class Replica<Result> {
   stateDamaged(error: StateDamagedError): void {
     if (this.#rebuilding || this.#stopped) return
     this.#rebuilding = true
-    const mended = this.#inApplyOrder(async () => {
+    const mended = this.#applying.inOrder(async () => {
       if (await this.#buildAgain(error)) return
       // Nobody has a better copy. Everything that is whole can still be read here.
       this.#rebuilding = false
@@ -255,7 +255,7 @@ export class Replica<Result> {
     this.#handedOver?.()
     this.#calls.stop()
     await this.#options.transport.close()
-    await this.#applyChain.catch(() => undefined)
+    await this.#applying.whenIdle()
     await this.#checkpoints.whenIdle()
   }
 
@@ -317,11 +317,11 @@ export class Replica<Result> {
 
   #recorded(index: Index): void {
     const { stateMachine } = this.#options
-    this.#mendIfRejected(this.#inApplyOrder(() => stateMachine.recorded(index)))
+    this.#mendIfRejected(this.#applying.inOrder(() => stateMachine.recorded(index)))
   }
 
   #apply(task: ApplyTask): void {
-    const applied = this.#inApplyOrder(async () => {
+    const applied = this.#applying.inOrder(async () => {
       try {
         await this.#applyEntries(task.entries)
       } catch (error) {
@@ -329,10 +329,8 @@ export class Replica<Result> {
         if (!(await this.#buildAgain(error))) throw error
         await this.#applyEntries(task.entries)
       }
-      this.#unreportedApply = task
-      const bytes = task.entries.reduce((sum, { data }) => sum + data.length, 0)
-      if (this.#options.clientsWait() || bytes > SMALL_APPLY_BYTES_MAX) this.#reportApply()
-      else this.wake() // runs onTurn(), which sends the new data to subscribers
+      this.#applying.finished(task)
+      this.wake() // runs onTurn(), which sends the new data to subscribers
     })
     this.#fatalIfRejected(applied)
   }
@@ -349,7 +347,7 @@ export class Replica<Result> {
     // durable in the log, a restart applies them again, and reads wait for the store.
     for (const [i, entry] of entries.entries())
       this.#calls.settleProposal(entry, results[i] as Result)
-    await stateMachine.stored()
+    await this.#applying.storeIfMuch(entries)
     this.#appliedTo(entries.at(-1)!.index)
   }
 
@@ -380,9 +378,9 @@ export class Replica<Result> {
       const entries = await log.read(next, this.#applied, REDO_BYTES)
       if (entries === 'compacted') throw new Error('the log lost entries while it was read')
       await stateMachine.apply(entries)
+      await stateMachine.stored()
       next = entries.at(-1)!.index + 1
     }
-    await stateMachine.stored()
     this.#rebuilding = false
     return true
   }
@@ -408,15 +406,8 @@ export class Replica<Result> {
     })
   }
 
-  #reportApply(): void {
-    if (this.#unreportedApply === null) return
-    const { seq } = this.#unreportedApply
-    this.#unreportedApply = null
-    this.#input({ type: 'ApplyDone', seq })
-  }
-
   #restore(checkpoint: Checkpoint): void {
-    const restored = this.#inApplyOrder(async () => {
+    const restored = this.#applying.inOrder(async () => {
       await this.#options.stateMachine.restore(checkpoint)
       this.#checkpoints.snapshotRestored(checkpoint.index)
       this.#rebuilding = false
@@ -428,7 +419,7 @@ export class Replica<Result> {
 
   /** Waits until this node has restored its own data. Before that, the snapshot would be empty. */
   #offerSnapshot({ peer, session }: Ready['offers'][number]): Promise<void> {
-    return this.#inApplyOrder(async () => {
+    return this.#applying.inOrder(async () => {
       const checkpoint = this.#upload.offer(peer, session)
       this.#input({ type: 'OfferReady', peer, session, checkpoint })
     })
@@ -458,15 +449,6 @@ export class Replica<Result> {
     if (this.#download.busy || this.#rebuilding) return
     if (this.#options.log.bytesSinceCheckpoint() < this.#options.checkpointBytes) return
     if (this.#checkpoints.mayTake) this.#mendIfRejected(this.#checkpoints.take())
-  }
-
-  #inApplyOrder(work: () => Promise<void>): Promise<void> {
-    const done = this.#applyChain.then(() => (this.#stopped ? undefined : work()))
-    this.#applyChain = done.catch((error) => {
-      if (!(error instanceof StateDamagedError)) throw error
-    })
-    this.#applyChain.catch(() => undefined) // Whoever waits for `done` hears of the error.
-    return done
   }
 
   #guard(work: () => void): void {

@@ -118,7 +118,8 @@ async function copyEvents(
     const step = await journal.prepare(commands)
     for (const _ of commands) step.decide()
     const value = encodeAppliedMark({ index, term, state: stateOf(step.state) })
-    await journal.advance(step, { key: APPLIED_MARK, value })
+    journal.advance(step, { key: APPLIED_MARK, value })
+    await journal.stored()
   }
   let tenths = 0
   for await (const pairs of valuesIn(old, position)) {

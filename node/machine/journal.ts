@@ -16,7 +16,9 @@ export interface Journal<Outcome> {
    * the commands, operations change the records.
    */
   prepare(commands: readonly Uint8Array[], besideOps?: boolean): Promise<JournalStep<Outcome>>
-  advance(step: JournalStep<Outcome>, inSameBatch: Mark): Promise<void>
+  /** Only prepare() sees the changes at once. They go to the database when stored() is called. */
+  advance(step: JournalStep<Outcome>, inSameBatch: Mark): void
+  stored(): Promise<void>
 
   endsAt(state: Uint8Array): Promise<boolean>
   goTo(state: Uint8Array): Promise<void>

@@ -67,7 +67,6 @@ export class ReplicatedState<Outcome extends object> implements StateMachine<App
   /** True until a checkpoint has made the new content of an emptied store durable. */
   #refilling: boolean
   #install: Install | null = null
-  #storing: Promise<void> = Promise.resolve()
   /** If this changes during a read, the read has failed: it may have missed events. */
   #timesEmptied = 0
   #recorded: Index = 0
@@ -103,6 +102,7 @@ export class ReplicatedState<Outcome extends object> implements StateMachine<App
 
   async redoFrom(checkpoint: Checkpoint | null): Promise<void> {
     if (this.#damagedMarks !== null) throw this.#damagedMarks
+    await this.stored()
     const start = checkpoint ?? this.#emptyCheckpoint
     const { events, records } = decodeState(start.state)
     this.records.mustKnow(records.format)
@@ -133,7 +133,7 @@ export class ReplicatedState<Outcome extends object> implements StateMachine<App
   async #empty(): Promise<void> {
     this.#install = null
     // A failed write of the damaged database does not matter any more.
-    this.#storing = Promise.resolve()
+    await this.stored().catch(() => {})
     this.#damagedMarks = null
     await this.#options.replaceFiles?.()
     await this.#goTo(this.#emptyCheckpoint, [])
@@ -161,8 +161,7 @@ export class ReplicatedState<Outcome extends object> implements StateMachine<App
     if (entries[0]!.index !== this.#index + 1) {
       throw new Error(`apply of index ${entries[0]!.index} after index ${this.#index}`)
     }
-    await this.#storing
-    await this.#settleInstall(last.index)
+    if (this.#mark !== null) await this.#settleInstall(last.index)
 
     const contents = entries.map(({ type, data }) => (type === 'normal' ? openEntry(data) : null))
     const step = await this.#emptyAtNextStartIfForeign(
@@ -176,7 +175,7 @@ export class ReplicatedState<Outcome extends object> implements StateMachine<App
     if (isLong && onlyEvents) await this.#nextTurn?.()
     const { index, term } = last
     const value = encodeAppliedMark({ index, term, state: this.#stateWith(step.state) })
-    this.#storing = this.#journal.advance(step, { key: APPLIED_MARK, value })
+    this.#journal.advance(step, { key: APPLIED_MARK, value })
 
     this.#index = index
     this.#term = term
@@ -187,7 +186,7 @@ export class ReplicatedState<Outcome extends object> implements StateMachine<App
   }
 
   stored(): Promise<void> {
-    return this.#storing
+    return this.#journal.stored()
   }
 
   async checkpoint(): Promise<Checkpoint | null> {
@@ -195,7 +194,7 @@ export class ReplicatedState<Outcome extends object> implements StateMachine<App
     const image = this.#images.next(this.records.store)
     const emptied = this.#timesEmptied
     try {
-      await this.#storing
+      await this.stored()
       await this.#images.write(checkpoint.index, image, this.#pause)
       await this.#makeDurable()
       if (emptied !== this.#timesEmptied) return null
@@ -228,7 +227,7 @@ export class ReplicatedState<Outcome extends object> implements StateMachine<App
     if (after < position) {
       const emptied = this.#timesEmptied
       try {
-        await this.#storing
+        await this.stored()
         return await this.#journal.readChunk(after, events, bytesMax)
       } catch (error) {
         if (emptied === this.#timesEmptied) throw error
@@ -241,6 +240,7 @@ export class ReplicatedState<Outcome extends object> implements StateMachine<App
   }
 
   async beginInstall(offer: Checkpoint): Promise<number> {
+    await this.stored()
     if (this.#install?.retarget(offer) !== true) {
       const { position } = this.#journal
       if (this.#mark !== null) await this.#alone(() => this.#dropUnchecked(position))
@@ -254,7 +254,7 @@ export class ReplicatedState<Outcome extends object> implements StateMachine<App
     const install = this.#install
     this.#mark = { phase: 'receiving', offer: install.offer }
     const mark = { key: INSTALL_MARK, value: encodeInstallMark(this.#mark) }
-    await this.#oneAfterTheOther(() => install.add(data, mark))
+    await this.betweenEntries(() => install.add(data, mark))
     return install.position
   }
 
@@ -264,6 +264,7 @@ export class ReplicatedState<Outcome extends object> implements StateMachine<App
 
   async verifyInstall(): Promise<boolean> {
     if (this.#install === null) throw new Error('no install is under way')
+    await this.stored()
     if (!this.#install.agrees()) {
       await this.#setMark({ phase: 'emptying', offer: this.#emptyCheckpoint })
       return false
@@ -277,6 +278,7 @@ export class ReplicatedState<Outcome extends object> implements StateMachine<App
   async restore(checkpoint: Checkpoint): Promise<void> {
     if (!this.#verified(checkpoint)) throw new Error('restore of what was not verified')
     this.#install = null
+    await this.stored()
     const lines = await this.#images.read(checkpoint.index)
     await this.#alone(() => this.#goTo(checkpoint, lines))
   }
@@ -284,6 +286,7 @@ export class ReplicatedState<Outcome extends object> implements StateMachine<App
   async close(): Promise<void> {
     this.#journal.close()
     await this.#changing
+    await this.stored().catch(() => {}) // The next start applies the entries again.
     await this.#store.close()
   }
 
@@ -305,7 +308,7 @@ export class ReplicatedState<Outcome extends object> implements StateMachine<App
     const { isReadable = () => true, onDamage } = this.#options
     const emptied = this.#timesEmptied
     const { position } = this.#journal
-    const [ended] = await Promise.allSettled([this.#storing.then(() => reading(position))])
+    const [ended] = await Promise.allSettled([this.stored().then(() => reading(position))])
     if (emptied !== this.#timesEmptied || !isReadable()) {
       throw new SekaliError('rebuilding', 'this node is building its store again; ask another')
     }
@@ -329,7 +332,7 @@ export class ReplicatedState<Outcome extends object> implements StateMachine<App
 
   /** For changes of what apply() reads, and writes later. */
   protected betweenEntries<T>(work: () => Promise<T>): Promise<T> {
-    return this.#oneAfterTheOther(() => this.#storing.then(work))
+    return this.#oneAfterTheOther(() => this.stored().then(work))
   }
 
   #oneAfterTheOther<T>(work: () => Promise<T>): Promise<T> {

@@ -7,6 +7,7 @@ import type { StoreDamagedError } from './store-errors.ts'
 export interface StateOptions {
   readonly tenants?: Tenants
   readonly digestsNoted?: number | undefined
+  readonly recentIdsBytes?: number | undefined
   readonly newestFormat?: number | undefined
   readonly onFault?: (error: unknown) => void
   /** A read has met damage. */

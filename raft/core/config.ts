@@ -24,6 +24,11 @@ export interface RaftConfig {
   readonly inflightMessagesMax: number
   readonly inflightBytesMax: number
   readonly uncommittedBytesMax: number
+  /**
+   * A follower that the last majority did not need gets entries every other tick, or when so many
+   * bytes wait for it. With 0, every follower gets each entry at once.
+   */
+  readonly heldBackBytesMax: number
   readonly startTicks: number
   readonly diskStallTicks: number
   readonly applyBytesMax: number

@@ -72,12 +72,13 @@ export class Leader {
     if (index <= log.commit || log.term(index) !== persistence.term) return
     const first = !this.#commitsOwnTerm
     log.commitTo(index)
+    this.replication.committed(index)
     if (first) this.#reads.releaseDeferred(log.commit)
     this.#parts.outgoing.note('commit', { index })
   }
 
   replicate(): void {
-    this.replication.replicate()
+    this.replication.replicate(this.transferringTo)
     if (this.#reads.roundDue) this.heartbeat()
   }
 

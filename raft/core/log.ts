@@ -113,6 +113,11 @@ export class RaftLog {
     return this.term(id.index) === id.term
   }
 
+  /** Of the entries that are in memory. */
+  bytesFrom(index: Index): number {
+    return this.#bytesBetween(index - 1, this.#last.index)
+  }
+
   #bytesBetween(after: Index, to: Index): number {
     let bytes = 0
     for (let i = Math.max(after + 1, this.#memoryFirst); i <= to; i++)

@@ -34,6 +34,9 @@ export class Progress {
   clientsWait = true
   ticksSinceCommitSent = Number.POSITIVE_INFINITY
   ticksSinceAdvance = 0
+  /** True if it was in the majority that committed the last entry. */
+  isNeeded = true
+  ticksSinceEntriesSent = Number.POSITIVE_INFINITY
   #probeSent = false
   #window: Window
   #inFlight: InFlight[] = []
@@ -60,6 +63,7 @@ export class Progress {
     this.ticksSinceHeard++
     this.ticksSinceAdvance++
     this.ticksSinceCommitSent++
+    this.ticksSinceEntriesSent++
   }
 
   heard(): void {
@@ -78,6 +82,7 @@ export class Progress {
     }
     invariant(this.state === 'replicate', 'appends go to followers that are not taking a snapshot')
     this.next = last + 1
+    this.ticksSinceEntriesSent = 0
     this.#inFlight.push({ last, bytes })
     this.#inFlightBytes += bytes
   }

@@ -302,6 +302,8 @@ export class Raft {
     if (TERM_IS_DURABLE.has(message.type))
       this.#identities.observe(message.from, { term: message.term, match: ORIGIN })
     this.#leader?.announceNewStore(message.from)
+    if (message.type === 'ReadIndex' || message.type === 'Propose')
+      this.#leader?.replication.clientsWaitAt(message.from)
     this.#dispatch(message)
   }
 

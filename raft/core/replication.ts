@@ -26,6 +26,8 @@ const SESSIONS_PER_TERM = 2 ** 20
 
 /** So the news of a commit waits for the next entry for at least one whole tick. */
 const COMMIT_WAITS_TICKS = 2
+/** If the quickest follower stops without a word, clients wait at most so long for another one. */
+const ENTRIES_WAIT_TICKS = 2
 
 export class Replication {
   readonly #parts: Parts
@@ -49,8 +51,10 @@ export class Replication {
     return this.#offers.splice(0)
   }
 
-  replicate(): void {
+  /** `successor`: the node that shall take over. It needs all entries for that. */
+  replicate(successor: NodeId | null): void {
     for (const [peer, progress] of this.#progress) {
+      if (peer !== successor && this.#mayWait(progress)) continue
       if (this.#getsNoEntries(progress)) {
         // In the state `probe`, the leader does not know which entries the follower has. It asks
         // with an empty message.
@@ -61,6 +65,22 @@ export class Replication {
       }
       this.#sendCommit(peer, progress)
     }
+  }
+
+  /**
+   * A small entry costs a follower as much as twenty: a message, a sync and an answer. So only the
+   * quickest majority gets each one at once (raft/README.md, "Who gets an entry at once").
+   */
+  #mayWait(progress: Progress): boolean {
+    const { isNeeded, clientsWait, ticksSinceEntriesSent, state, next } = progress
+    if (isNeeded || clientsWait || state !== 'replicate') return false
+    if (ticksSinceEntriesSent >= ENTRIES_WAIT_TICKS) return false
+    const { log, config } = this.#parts
+    return log.isInMemory(next) && log.bytesFrom(next) < config.heldBackBytesMax
+  }
+
+  committed(index: Index): void {
+    for (const progress of this.#progress.values()) progress.isNeeded = progress.match >= index
   }
 
   #sendAppend(peer: NodeId, progress: Progress): boolean {
@@ -270,7 +290,9 @@ export class Replication {
   }
 
   get clusterFull(): boolean {
-    return !this.majorityHasDiskSpace && this.hearsMajority()
+    let someAreLow = this.#parts.persistence.diskLow
+    for (const { diskLow } of this.#progress.values()) someAreLow ||= diskLow === true
+    return someAreLow && !this.majorityHasDiskSpace && this.hearsMajority()
   }
 
   /**
@@ -317,6 +339,12 @@ export class Replication {
 
   disconnected(peer: NodeId): void {
     this.#progress.get(peer)!.disconnected()
+    for (const progress of this.#progress.values()) progress.isNeeded = true
+  }
+
+  /** The follower has asked for something. Its next answer to a heartbeat would say so, too. */
+  clientsWaitAt(peer: NodeId): void {
+    this.#progress.get(peer)!.clientsWait = true
   }
 
   status(): readonly PeerStatus[] {

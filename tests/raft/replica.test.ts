@@ -1,7 +1,7 @@
 // One replica without a real disk and without other nodes. What does it do if the disk fails or
 // hangs, and what do its callers get when it stops?
 
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import type { RaftConfig } from '../../raft/core/config.ts'
 import {
   type Checkpoint,
@@ -38,6 +38,7 @@ const config = (members: readonly string[]): RaftConfig => ({
   inflightMessagesMax: 8,
   inflightBytesMax: 1e6,
   uncommittedBytesMax: 1e6,
+  heldBackBytesMax: 0,
   applyBytesMax: 1e6,
   memoryBytesMax: 1e6,
   spareStore: '2'.repeat(32),
@@ -187,22 +188,33 @@ test('a proposal ends with what the state machine answered for its entry', async
   expect(result).toBe(at.index)
 })
 
-test('a proposal ends when it is decided; what waits for the index ends when it is stored', async () => {
+test('small entries share one write to the store, at the next tick', async () => {
+  const { replica, stateMachine } = await leading(await world())
+  const stored = vi.spyOn(stateMachine, 'stored')
+
+  for (const byte of [1, 2, 3]) await replica.propose(Uint8Array.of(byte)).done
+  expect(stored).not.toHaveBeenCalled()
+  replica.tick()
+  replica.tick()
+  await settled()
+
+  expect(stored).toHaveBeenCalledOnce()
+})
+
+test('after a large entry, the next one waits for the store; a failed write is fatal', async () => {
   const { replica, stateMachine, fatal } = await leading(await world())
   stateMachine.storing = Promise.withResolvers()
-  const { at } = await replica.propose(Uint8Array.of(1)).done
-  const second = replica.propose(Uint8Array.of(2)).done
-  let ended = 0
-  void second.then(() => ended++)
-  void replica.whenApplied(at.index, new AbortController().signal).then(() => ended++)
+  await replica.propose(new Uint8Array(300_000)).done
+  let ended = false
+  void replica.propose(Uint8Array.of(2)).done.then(() => (ended = true))
   await settled()
-  expect(ended).toBe(0)
+  expect(ended).toBe(false)
 
   stateMachine.storing.resolve()
   await settled()
-  expect(ended).toBe(2)
+  expect(ended).toBe(true)
   stateMachine.storing = Promise.withResolvers()
-  replica.propose(Uint8Array.of(3)).done.catch(() => {})
+  replica.tick()
   await settled()
   stateMachine.storing.reject(new Error('no space left'))
   await settled()
@@ -372,7 +384,7 @@ test('a follower applies small entries together at the next tick, unless somebod
 
   await committed(4)
   await replica.whenApplied(4, new AbortController().signal)
-  await committed(5, 100_000)
+  await committed(5, 300_000)
   expect(stateMachine.groups).toEqual([1, 2, 1])
   replica.tick()
   await settled()
@@ -398,14 +410,16 @@ test('a snapshot for another node is offered only after the earlier entries are 
   await settled()
   expect(replica.status().role).toBe('leader')
 
-  stateMachine.storing = Promise.withResolvers()
+  const applying = Promise.withResolvers<void>()
+  const apply = stateMachine.apply.bind(stateMachine)
+  stateMachine.apply = (entries) => applying.promise.then(() => apply(entries))
   const { session } = last('Append') as WireMessage & { type: 'Append' }
   events?.message({ ...from, term: 1, type: 'AppendOk', session, match: 1 })
   events?.message({ ...from, term: 1, type: 'NeedSnapshot' })
   await settled()
   expect(last('SnapshotOffer')).toBeUndefined()
 
-  stateMachine.storing.resolve()
+  applying.resolve()
   await settled()
   expect(last('SnapshotOffer')).toMatchObject({ to: 'n2', checkpoint: { index: 1 } })
 })

@@ -43,6 +43,7 @@ export interface NodeSettings {
   readonly chunkBytesMax: number
   readonly diskHangTicks: number
   readonly entryBytesTarget: number
+  readonly recentIdsBytes: number
   readonly tickUs: number
 }
 
@@ -331,6 +332,7 @@ export class SimNode implements Observed {
       checkpointBytes: settings.checkpointBytes,
       chunkBytesMax: settings.chunkBytesMax,
       diskHangTicks: settings.diskHangTicks,
+      recentIdsBytes: settings.recentIdsBytes,
       digestsNoted: DIGESTS_NOTED,
       tenants: { ...TENANTS, ...(release === 2 && LATER) },
       newestFormat: release,

@@ -66,6 +66,7 @@ export const CALM_PLAN: Omit<Plan, 'seed' | 'members' | 'tickRates'> = {
       inflightMessagesMax: 64,
       inflightBytesMax: 4 * 1024 * 1024,
       uncommittedBytesMax: 16 * 1024 * 1024,
+      heldBackBytesMax: 256 * 1024,
       applyBytesMax: 1024 * 1024,
       memoryBytesMax: 16 * 1024 * 1024,
     },
@@ -73,6 +74,7 @@ export const CALM_PLAN: Omit<Plan, 'seed' | 'members' | 'tickRates'> = {
     chunkBytesMax: 16 * 1024,
     diskHangTicks: 400,
     entryBytesTarget: 256 * 1024,
+    recentIdsBytes: 1_000,
     tickUs: 10 * MS,
   },
   keepEntries: [1_000, 1_000, 1_000, 1_000, 1_000],
@@ -263,7 +265,14 @@ function drawPlan(seed: number, safetySeconds: number): Plan {
   }
   const later = drawn(LATER_FAULT_KINDS)
   const workload = random.chance(0.15) ? { ...plan.workload, ...PATIENT } : plan.workload
-  return { ...plan, faults: [...faults, ...later], workload }
+  const heldBackBytesMax = random.pick([0, 1_000, 256 * 1024, 256 * 1024])
+  const settings = {
+    ...plan.settings,
+    raft: { ...plan.settings.raft, heldBackBytesMax },
+    // Mostly few, so that duplicates are also found in the store.
+    recentIdsBytes: random.pick([0, 0, 1_000, 1024 * 1024]),
+  }
+  return { ...plan, settings, faults: [...faults, ...later], workload }
 }
 
 function drawSettings(random: Stream): NodeSettings {
@@ -284,6 +293,7 @@ function drawSettings(random: Stream): NodeSettings {
       inflightMessagesMax: tiny(1, 64, 8),
       inflightBytesMax: tiny(200, 4 * 1024 * 1024, 20_000),
       uncommittedBytesMax: tiny(300, 16 * 1024 * 1024, 50_000),
+      heldBackBytesMax: 256 * 1024,
       applyBytesMax: tiny(100, 1024 * 1024, 10_000),
       memoryBytesMax: tiny(100, 16 * 1024 * 1024, 20_000),
     },
@@ -291,6 +301,7 @@ function drawSettings(random: Stream): NodeSettings {
     chunkBytesMax: Math.round(random.logarithmic(100, 20_000)),
     diskHangTicks: ticks(4 * SECOND),
     entryBytesTarget: tiny(200, 256 * 1024, 5_000),
+    recentIdsBytes: 0,
     tickUs,
   }
 }

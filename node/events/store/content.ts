@@ -3,7 +3,6 @@
 
 import { lastOf, pairsOf, type SortedStore } from '../../machine/sorted-store.ts'
 import { openCommand } from '../command.ts'
-import { readSetOf } from './decide.ts'
 import {
   CONTENT_RANGES,
   entryKey,
@@ -13,6 +12,7 @@ import {
   topicKey,
   withoutEvents,
 } from './keys.ts'
+import { readSetOf } from './read-set.ts'
 
 export async function clearContent(store: SortedStore): Promise<void> {
   for (const range of Object.values(CONTENT_RANGES)) await store.clear(range)
@@ -21,13 +21,13 @@ export async function clearContent(store: SortedStore): Promise<void> {
 export async function dropAbove(store: SortedStore, position: number): Promise<void> {
   const range = { gte: entryKey(position + 1), lte: CONTENT_RANGES.entry.lte }
   for await (const [key, value] of pairsOf(store, range)) {
-    const { idKeys, topics } = readSetOf([openCommand(value)])
+    const { ids, topics } = readSetOf([openCommand(value)])
     const names = topics.map((topic) => nameKey(topic.bytes))
-    const ids = await store.getMany([...idKeys])
+    const values = await store.getMany(ids.map(({ key }) => key))
     const firsts = await store.getMany([...names])
     const batch = store.batch()
-    idKeys.forEach((id, i) => {
-      const earlier = ids[i] && withoutEvents(ids[i], (other) => other > position)
+    ids.forEach(({ key: id }, i) => {
+      const earlier = values[i] && withoutEvents(values[i], (other) => other > position)
       if (earlier === null) batch.del(id)
       else if (earlier !== undefined) batch.put(id, earlier)
     })

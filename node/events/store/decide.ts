@@ -16,12 +16,11 @@ import {
   FINGERPRINT_BYTES,
   joined,
   KEY_SPACE_SOURCE,
-  KEY_SPACE_TOPIC,
   partOf,
 } from '../command.ts'
+import type { HashedKey } from './hashed-key.ts'
 import {
   DEDUP_FINGERPRINT_AT,
-  DEDUP_HEAD_BYTES,
   DEDUP_VALUE_BYTES,
   entryKey,
   keySpaceOf,
@@ -33,23 +32,11 @@ import {
   type TopicCount,
   topicKey,
   topicValue,
-  writeDedupHead,
 } from './keys.ts'
+import type { ReadSet, TouchedTopic } from './read-set.ts'
 import { topicTotalsIn } from './stripped.ts'
 import { addToDigest, encodeTotals, type Totals } from './totals.ts'
 import { ACCEPTED, CONFLICT, DUPLICATE, type EntryOutcome } from './types.ts'
-
-export interface ReadSet {
-  readonly idKeys: readonly Uint8Array[]
-  readonly idKeyIndexOfEvent: readonly number[]
-  readonly topics: readonly TouchedTopic[]
-  readonly topicIndexOfEvent: readonly number[]
-}
-
-export interface TouchedTopic {
-  readonly bytes: Uint8Array
-  readonly key: string
-}
 
 export interface View {
   readonly dedup: readonly (Uint8Array | undefined)[]
@@ -61,78 +48,13 @@ export interface View {
   readonly topicsOfCloudEvents: Map<number, string> | null
 }
 
-const ARENA_BYTES = 16 * 1024
 const NONE = new Uint8Array(0)
-
-export function readSetOf(commands: readonly EventCursor[]): ReadSet {
-  let arena = Buffer.alloc(0)
-  let arenaEnd = 0
-
-  const idKeys: Uint8Array[] = []
-  const idKeyIndexOfEvent: number[] = []
-  const dedupNumbers = new Map<string, number>()
-  const topics: TouchedTopic[] = []
-  const topicIndexOfEvent: number[] = []
-  const topicNumbers = new Map<string, number>()
-
-  for (const cursor of commands) {
-    while (cursor.next()) {
-      const { bytes, topicAt, eventIdAt, timestampAt } = cursor
-      const keyBytesMax = DEDUP_HEAD_BYTES + timestampAt - topicAt
-      if (arenaEnd + keyBytesMax > arena.length) {
-        arena = Buffer.allocUnsafe(Math.max(ARENA_BYTES, keyBytesMax))
-        arenaEnd = 0
-      }
-      const keyAt = arenaEnd
-      arenaEnd = writeIdKey(arena, keyAt, cursor)
-      const dedup = arena.toString('latin1', keyAt, arenaEnd)
-      let number = dedupNumbers.get(dedup)
-      if (number === undefined) {
-        number = idKeys.length
-        dedupNumbers.set(dedup, number)
-        idKeys.push(arena.subarray(keyAt, arenaEnd))
-      }
-      idKeyIndexOfEvent.push(number)
-
-      const topic = cursor.text(topicAt, eventIdAt, 'latin1')
-      let topicNumber = topicNumbers.get(topic)
-      if (topicNumber === undefined) {
-        topicNumber = topics.length
-        topicNumbers.set(topic, topicNumber)
-        topics.push({ bytes: bytes.subarray(topicAt, eventIdAt), key: topic })
-      }
-      topicIndexOfEvent.push(topicNumber)
-    }
-    cursor.rewind()
-  }
-  return { idKeys, idKeyIndexOfEvent, topics, topicIndexOfEvent }
-}
-
-export function idKeyOf(cursor: EventCursor): Uint8Array {
-  const { topicAt, eventIdAt, sourceAt, timestampAt, isCloudEvent } = cursor
-  const namesBytes = isCloudEvent ? timestampAt - eventIdAt : sourceAt - topicAt
-  const key = Buffer.allocUnsafe(DEDUP_HEAD_BYTES + namesBytes)
-  writeIdKey(key, 0, cursor)
-  return key
-}
-
-function writeIdKey(key: Uint8Array, start: number, cursor: EventCursor): number {
-  const { bytes, topicAt, eventIdAt, sourceAt, timestampAt, isCloudEvent } = cursor
-  const scopeAt = isCloudEvent ? sourceAt : topicAt
-  const scopeEnd = isCloudEvent ? timestampAt : eventIdAt
-  const keySpace = isCloudEvent ? KEY_SPACE_SOURCE : KEY_SPACE_TOPIC
-  writeDedupHead(key, start, keySpace, scopeEnd - scopeAt)
-  let end = start + DEDUP_HEAD_BYTES
-  for (let at = scopeAt; at < scopeEnd; at++) key[end++] = bytes[at]!
-  for (let at = eventIdAt; at < sourceAt; at++) key[end++] = bytes[at]!
-  return end
-}
 
 export class Decision implements JournalStep<EntryOutcome> {
   totals: Totals
   readonly keys: Uint8Array[] = []
   readonly values: Uint8Array[] = []
-  readonly newIdKeys: Uint8Array[] = []
+  readonly newIds: { readonly id: HashedKey; readonly value: Uint8Array }[] = []
   readonly topics: readonly TouchedTopic[]
   readonly topicCounts: { events: number; bytes: number }[]
   readonly newTopics: TouchedTopic[] = []
@@ -179,7 +101,7 @@ export class Decision implements JournalStep<EntryOutcome> {
     let known = 0
     for (let place = 0; place < count; place++) {
       const event = this.#eventIndex + place
-      const stored = this.#known[this.#reads.idKeyIndexOfEvent[event]!]
+      const stored = this.#known[this.#reads.idIndexOfEvent[event]!]
       if (stored === undefined) continue
       const at = newestUpTo(stored, this.totals.position)
       if (at < stored.length && !this.#isIdForgotten(event, positionIn(stored, at))) known += 1
@@ -203,7 +125,7 @@ export class Decision implements JournalStep<EntryOutcome> {
     let conflicts = 0
 
     for (let place = 0; cursor.next(); place++, this.#eventIndex++) {
-      const dedup = this.#reads.idKeyIndexOfEvent[this.#eventIndex]!
+      const dedup = this.#reads.idIndexOfEvent[this.#eventIndex]!
       const known = this.#known[dedup]
       const at = known === undefined ? 0 : newestUpTo(known, next - 1)
       if (known !== undefined && at < known.length) {
@@ -268,8 +190,8 @@ export class Decision implements JournalStep<EntryOutcome> {
   }
 
   #accept(cursor: EventCursor, position: number, value: Uint8Array, touched: number[]): void {
-    const dedup = this.#reads.idKeyIndexOfEvent[this.#eventIndex]!
-    const key = this.#reads.idKeys[dedup]!
+    const dedup = this.#reads.idIndexOfEvent[this.#eventIndex]!
+    const id = this.#reads.ids[dedup]!
     const known = this.#known[dedup]
     writeDedupValue(value, position, cursor)
     // After a restart, the node may have to decide again about an entry between the two events.
@@ -278,8 +200,8 @@ export class Decision implements JournalStep<EntryOutcome> {
     if (earlier.length > 0) {
       for (const one of [position, positionIn(earlier)]) this.#put(returnedKey(one), NONE)
     }
-    this.newIdKeys.push(key)
-    this.#put(key, all)
+    this.newIds.push({ id, value: all })
+    this.#put(id.key, all)
     this.#known[dedup] = all
     const topic = this.#reads.topicIndexOfEvent[this.#eventIndex]!
     if (cursor.isCloudEvent) this.#topicsOfCloudEvents?.set(position, this.#textOf(topic))
@@ -288,8 +210,8 @@ export class Decision implements JournalStep<EntryOutcome> {
 
   #isIdForgotten(event: number, position: number): boolean {
     if (this.#forgottenIds.isEmpty) return false
-    const { idKeys, idKeyIndexOfEvent, topicIndexOfEvent } = this.#reads
-    const isCloudEvent = keySpaceOf(idKeys[idKeyIndexOfEvent[event]!]!) === KEY_SPACE_SOURCE
+    const { ids, idIndexOfEvent, topicIndexOfEvent } = this.#reads
+    const isCloudEvent = keySpaceOf(ids[idIndexOfEvent[event]!]!.key) === KEY_SPACE_SOURCE
     const topic = isCloudEvent
       ? this.#topicsOfCloudEvents?.get(position)
       : this.#textOf(topicIndexOfEvent[event]!)

@@ -49,7 +49,8 @@ export class DedupStateMachine extends ReplicatedState<EntryOutcome> implements 
   ): Promise<DedupStateMachine> {
     const marks = await readMarks(store)
     const database = { store, makeDurable }
-    return new DedupStateMachine(database, marks, new EventJournal(database), options)
+    const journal = new EventJournal(database, options?.recentIdsBytes)
+    return new DedupStateMachine(database, marks, journal, options)
   }
 
   private constructor(

@@ -5,7 +5,6 @@ import type { Index } from '../../../raft/core/types.ts'
 import { lastOf, pairsOf, type SortedStore, type StoreBatch } from '../../machine/sorted-store.ts'
 import type { TopicPattern } from '../../topic-pattern.ts'
 import { type EventCursor, openCommand } from '../command.ts'
-import { idKeyOf } from './decide.ts'
 import { type EventGroup, EventGroups, missing } from './event-groups.ts'
 import { isGap, joinGaps } from './gaps.ts'
 import {
@@ -23,6 +22,7 @@ import {
   topicState,
   withoutEvents,
 } from './keys.ts'
+import { idKeyOf } from './read-set.ts'
 import { stripped } from './stripped.ts'
 
 /** Each step waits until a log entry is applied, so small steps would fall behind the publishers. */

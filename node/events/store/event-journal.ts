@@ -19,6 +19,7 @@ import type { EntryOutcome } from './types.ts'
 export class EventJournal implements Journal<EntryOutcome> {
   readonly emptyState = encodeTotals(EMPTY_TOTALS)
   readonly #store: SortedStore
+  readonly #recentIdsBytes: number | undefined
   readonly #firstTopics = new FirstTopics()
   #filter = new KeyFilter()
   #writer: EventWriter
@@ -28,10 +29,14 @@ export class EventJournal implements Journal<EntryOutcome> {
   /** What is forgotten. The records know it. */
   cuts: Pick<Cuts, 'ids'> = new Cuts()
 
-  constructor({ store, makeDurable }: Database) {
+  constructor({ store, makeDurable }: Database, recentIdsBytes?: number) {
+    this.#recentIdsBytes = recentIdsBytes
     this.#store = store
-    this.purge = new Purge(store, makeDurable, (ids) => this.#filter.noteDeleted(ids, store))
-    this.#writer = new EventWriter(store, this.#filter, EMPTY_TOTALS)
+    this.purge = new Purge(store, makeDurable, (ids) => {
+      this.#filter.noteDeleted(ids, store)
+      this.#writer.forgetRecentIds()
+    })
+    this.#writer = new EventWriter(store, this.#filter, EMPTY_TOTALS, recentIdsBytes)
   }
 
   get totals(): Totals {
@@ -63,14 +68,17 @@ export class EventJournal implements Journal<EntryOutcome> {
     return this.#writer.prepare(commands.map(openCommand), ids, besideOps || !ids.isEmpty)
   }
 
-  advance(decision: Decision, mark: Mark): Promise<void> {
+  advance(decision: Decision, mark: Mark): void {
     this.#firstTopics.add(decision.newTopics)
-    const stored = this.#writer.advance(decision, mark)
+    this.#writer.advance(decision, mark)
     if (this.#listeners.length > 0 && decision.topics.length > 0) {
       const topics = decision.topics.map(({ bytes }) => Buffer.from(bytes).toString())
       for (const listener of this.#listeners) listener(topics)
     }
-    return stored
+  }
+
+  stored(): Promise<void> {
+    return this.#writer.stored()
   }
 
   onTopics(listener: (topics: readonly string[]) => void): void {
@@ -85,7 +93,7 @@ export class EventJournal implements Journal<EntryOutcome> {
     const totals = decodeTotals(state)
     await this.#firstTopics.load(this.#store, totals.position)
     await this.purge.begin(totals.position)
-    this.#writer = new EventWriter(this.#store, this.#filter, totals)
+    this.#writer = new EventWriter(this.#store, this.#filter, totals, this.#recentIdsBytes)
   }
 
   dropAbove(position: number): Promise<void> {

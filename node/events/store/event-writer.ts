@@ -1,14 +1,20 @@
 // Writes new events to the database, in the order of their positions. The events come from the log,
 // or from a snapshot of another node.
+//
+// A write wakes another thread, which costs more than a small log entry itself. So decisions wait in
+// memory, and share the write that stored() begins. A crash loses nothing: the entries are in the log.
 
 import type { Mark } from '../../machine/journal.ts'
 import { Cuts } from '../../machine/records/cuts.ts'
-import type { SortedStore } from '../../machine/sorted-store.ts'
+import type { SortedStore, StoreBatch } from '../../machine/sorted-store.ts'
 import { type EventCursor, KEY_SPACE_SOURCE } from '../command.ts'
-import { Decision, readSetOf } from './decide.ts'
+import { Decision } from './decide.ts'
 import { EventGroups } from './event-groups.ts'
+import type { HashedKey } from './hashed-key.ts'
 import type { KeyFilter } from './key-filter.ts'
 import { keySpaceOf, nameKey, positionsIn } from './keys.ts'
+import { readSetOf, type TouchedTopic } from './read-set.ts'
+import { RecentIds } from './recent-ids.ts'
 import { TopicCounts } from './topic-counts.ts'
 import type { Totals } from './totals.ts'
 
@@ -19,9 +25,13 @@ export class EventWriter {
   readonly #filter: KeyFilter
   readonly #counts: TopicCounts
   readonly #groups: EventGroups
+  readonly #recent: RecentIds
+  #unwritten: { readonly batch: StoreBatch; readonly mark: Mark } | null = null
+  #written: Promise<void> = Promise.resolve()
   #totals: Totals
 
-  constructor(store: SortedStore, filter: KeyFilter, totals: Totals) {
+  constructor(store: SortedStore, filter: KeyFilter, totals: Totals, recentIdsBytes?: number) {
+    this.#recent = new RecentIds(recentIdsBytes)
     this.#store = store
     this.#filter = filter
     this.#counts = new TopicCounts(store)
@@ -41,30 +51,41 @@ export class EventWriter {
   ): Promise<Decision> {
     const reads = readSetOf(commands)
     const unknown = this.#counts.unknown(reads.topics)
-    const nameKeys = unknown.map((topic) => nameKey(topic.bytes))
-    const asked = reads.idKeys.filter((key) => this.#filter.mayHold(key))
-    const found = await this.#store.getMany([...asked, ...nameKeys])
-    const someAreNew = found.includes(undefined)
-    if (someAreNew) void this.#filter.fill(this.#store)
-    await this.#counts.learn(unknown, found.slice(asked.length), this.#totals.position)
-    let next = 0
-    const dedup = reads.idKeys.map((key) => (key === asked[next] ? found[next++] : undefined))
+    if (unknown.length > 0) await this.#learn(unknown)
+    const dedup = reads.ids.map((id) => this.#recent.get(id))
+    const asked: number[] = []
+    for (const [place, { key }] of reads.ids.entries()) {
+      if (dedup[place] === undefined && this.#filter.mayHold(key)) asked.push(place)
+    }
+    if (asked.length > 0) {
+      const found = await this.#store.getMany(asked.map((place) => reads.ids[place]!.key))
+      for (const [i, place] of asked.entries()) dedup[place] = found[i]
+      const someAreNew = found.includes(undefined)
+      if (someAreNew) void this.#filter.fill(this.#store)
+    }
 
     const topicCounts = reads.topics.map((topic) => this.#counts.of(topic))
-    const topicsOfCloudEvents = mayForgetIds ? await this.#topicsOf(reads.idKeys, dedup) : null
+    const topicsOfCloudEvents = mayForgetIds ? await this.#topicsOf(reads.ids, dedup) : null
     const view = { dedup, topicCounts, topicsOfCloudEvents }
     return new Decision(commands, reads, view, this.#totals, forgottenIds)
   }
 
+  async #learn(topics: readonly TouchedTopic[]): Promise<void> {
+    await this.stored()
+    const firstPositions = await this.#store.getMany(topics.map(({ bytes }) => nameKey(bytes)))
+    await this.#counts.learn(topics, firstPositions, this.#totals.position)
+  }
+
   async #topicsOf(
-    idKeys: readonly Uint8Array[],
+    ids: readonly HashedKey[],
     dedup: readonly (Uint8Array | undefined)[],
   ): Promise<Map<number, string>> {
     const topics = new Map<number, string>()
     for (const [place, value] of dedup.entries()) {
-      if (value === undefined || keySpaceOf(idKeys[place]!) !== KEY_SPACE_SOURCE) continue
+      if (value === undefined || keySpaceOf(ids[place]!.key) !== KEY_SPACE_SOURCE) continue
       for (const position of positionsIn(value)) {
         if (position > this.#totals.position) continue
+        await this.stored()
         const topic = await this.#groups.topicAt(position)
         if (topic !== null) topics.set(position, topic)
       }
@@ -72,15 +93,36 @@ export class EventWriter {
     return topics
   }
 
-  async advance(decision: Decision, mark: Mark): Promise<void> {
-    for (const key of decision.newIdKeys) this.#filter.add(key)
-    const batch = this.#store.batch()
+  advance(decision: Decision, mark: Mark): void {
+    for (const { id, value } of decision.newIds) {
+      this.#filter.add(id.key)
+      this.#recent.set(id, value)
+    }
+    const batch = this.#unwritten?.batch ?? this.#store.batch()
     const { keys, values } = decision
     for (let i = 0; i < keys.length; i++) batch.put(keys[i]!, values[i]!)
-    batch.put(mark.key, mark.value)
+    this.#unwritten = { batch, mark }
 
     this.#counts.advance(decision.topics, decision.topicCounts)
     this.#totals = decision.totals
-    await batch.write()
+  }
+
+  /** Writes all decisions so far. After a write has failed, this always rejects. */
+  stored(): Promise<void> {
+    if (this.#unwritten === null) return this.#written
+    const { batch, mark } = this.#unwritten
+    this.#unwritten = null
+    batch.put(mark.key, mark.value)
+    const written = this.#written.then(async () => {
+      await batch.write()
+      if (this.#written === written && this.#unwritten === null) this.#recent.trim()
+    })
+    this.#written = written
+    return written
+  }
+
+  /** Call this when somebody else has changed ids in the database, after stored(). */
+  forgetRecentIds(): void {
+    this.#recent.clear()
   }
 }

@@ -23,7 +23,7 @@ export class Install implements JournalInstall {
   readonly #groups: EventGroups
 
   constructor(store: SortedStore, filter: KeyFilter, from: Totals, state: Uint8Array) {
-    this.#writer = new EventWriter(store, filter, from)
+    this.#writer = new EventWriter(store, filter, from, 0)
     this.#target = decodeTotals(state)
     this.#start = from.position
     this.#groups = new EventGroups(store)
@@ -50,7 +50,8 @@ export class Install implements JournalInstall {
     if (this.complete || chunkAfter(chunk) > this.position) return
     const decision = await this.#decide(chunk)
     if (decision === null) this.#broken = true
-    else if (decision !== 'late') await this.#writer.advance(decision, mark)
+    else if (decision !== 'late') this.#writer.advance(decision, mark)
+    await this.#writer.stored()
   }
 
   agrees(): boolean {

@@ -55,7 +55,7 @@ export function returnedKey(position: number): Uint8Array {
 }
 
 function positionKey(kind: number, position: number): Uint8Array {
-  const key = new Uint8Array(1 + POSITION_BYTES)
+  const key = Buffer.allocUnsafe(1 + POSITION_BYTES)
   key[0] = kind
   writeUint48(key, 1, position)
   return key
@@ -122,7 +122,7 @@ export function withoutEvents(
 }
 
 export function topicKey(topic: Uint8Array, position: number): Uint8Array {
-  const key = new Uint8Array(3 + topic.length + POSITION_BYTES)
+  const key = Buffer.allocUnsafe(3 + topic.length + POSITION_BYTES)
   key[0] = TOPIC
   writeUint16(key, 1, topic.length)
   key.set(topic, 3)

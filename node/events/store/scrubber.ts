@@ -8,10 +8,10 @@ import type { Cuts } from '../../machine/records/cuts.ts'
 import { type KeyRange, pairsOf, type SortedStore } from '../../machine/sorted-store.ts'
 import { StoreDamagedError } from '../../machine/store-errors.ts'
 import { type EventCursor, openCommand } from '../command.ts'
-import { readSetOf } from './decide.ts'
 import { lacksContent } from './event-groups.ts'
 import { gapOver, mayBeginGap } from './gaps.ts'
 import { CONTENT_RANGES, entryKey, entryPosition, nameKey, positionsIn, topicKey } from './keys.ts'
+import { readSetOf } from './read-set.ts'
 import { addToDigest, type Totals } from './totals.ts'
 
 const PART_BYTES = 256 * 1024
@@ -77,12 +77,12 @@ export class Scrubber {
 
   async #check(first: number, value: Uint8Array): Promise<void> {
     const cursor = openCommand(value)
-    const { idKeys, idKeyIndexOfEvent, topics } = readSetOf([cursor])
+    const { ids, idIndexOfEvent, topics } = readSetOf([cursor])
     const names = topics.flatMap(({ bytes }) => [nameKey(bytes), topicKey(bytes, first)])
-    const found = await this.#store.getMany([...idKeys, ...names])
+    const found = await this.#store.getMany([...ids.map(({ key }) => key), ...names])
     for (let event = 0; cursor.next(); event += 1) {
       const position = first + cursor.seen - 1
-      const id = found[idKeyIndexOfEvent[event]!]
+      const id = found[idIndexOfEvent[event]!]
       if (id === undefined || ![...positionsIn(id)].includes(position))
         throw new StoreDamagedError(`no id leads to the event at position ${position}`)
       this.#checkStripped(cursor, position)

@@ -3,8 +3,8 @@
 
 import { lastOf, type SortedStore } from '../../machine/sorted-store.ts'
 import { StoreDamagedError } from '../../machine/store-errors.ts'
-import type { TouchedTopic } from './decide.ts'
 import { positionIn, type TopicCount, type TopicState, topicKey, topicState } from './keys.ts'
+import type { TouchedTopic } from './read-set.ts'
 
 const TOPICS_REMEMBERED_MAX = 20_000
 const NONE: TopicCount = { events: 0, bytes: 0 }

@@ -37,19 +37,23 @@ export function observedStateMachine(
   meters: Meters,
   monotonicMs: Clock,
 ): StateMachine<EntryResult> {
-  let applyStartMs = 0
+  /** Of all applies that share the next write. */
+  let applyMs = 0
   return withMethods(machine, {
     async apply(entries) {
-      applyStartMs = monotonicMs()
+      const startMs = monotonicMs()
       const outcomes = await machine.apply(entries)
+      applyMs += monotonicMs() - startMs
       for (const result of outcomes) {
         if (result !== null && 'count' in result) meters.eventsPerEntry.observe(result.count)
       }
       return outcomes
     },
     async stored() {
+      const startMs = monotonicMs()
       await machine.stored()
-      meters.applySeconds.observe((monotonicMs() - applyStartMs) / 1_000)
+      meters.applySeconds.observe((applyMs + monotonicMs() - startMs) / 1_000)
+      applyMs = 0
     },
     checkpoint: () => timed(meters.checkpointSeconds, monotonicMs, () => machine.checkpoint()),
     offer() {

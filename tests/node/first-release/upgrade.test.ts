@@ -54,6 +54,7 @@ async function start(dataDir: string) {
   const { entries, commit, rebuilding } = await redo(log, machine, loaded)
   if (!rebuilding) await machine.apply(entries)
   await machine.stored()
+  await machine.stored()
   const { digest, unique, topicsTotal, duplicates, conflicts } = machine.stats()
   const last = Buffer.from((await eventAt(machine, 'c', '1')) ?? 'none').toString()
   await machine.close()

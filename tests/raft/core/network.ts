@@ -27,6 +27,7 @@ export const CONFIG: Omit<RaftConfig, 'id' | 'members' | 'seed' | 'spareStore'> 
   inflightMessagesMax: 16,
   inflightBytesMax: 1024 * 1024,
   uncommittedBytesMax: 1024 * 1024,
+  heldBackBytesMax: 0,
   applyBytesMax: 1024 * 1024,
   memoryBytesMax: 1024 * 1024,
 }

@@ -6,14 +6,14 @@ export const DECIDING: readonly Plant[] = [
   node(
     'events/store/event-writer.ts',
     'what was accepted does not reach the filter before the store',
-    'for (const key of decision.newIdKeys) this.#filter.add(key)',
+    'this.#filter.add(id.key)',
     '',
   ),
   node(
     'events/store/key-filter.ts',
     'the filter rules out what it has not read yet',
-    'if (!this.#complete || ',
-    'if (',
+    'if (!this.#complete) return true',
+    '',
   ),
   node(
     'events/store/decide.ts',
@@ -45,15 +45,28 @@ export const DECIDING: readonly Plant[] = [
     'const head = new Uint8Array(command.subarray(0, COMMAND_HEAD_BYTES))',
     'const head = new Uint8Array(command.subarray(0, COMMAND_HEAD_BYTES))\n  writeUint48(head, 1, Math.floor(performance.now() * 1000))',
   ),
-  {
-    bug: 'an entry is decided before the one before it is in the store',
-    file: 'node/machine/replicated-state.ts',
-    find: 'await this.#storing\n    await this.#settleInstall',
-    put: 'await this.#settleInstall',
-    also: {
-      file: 'raft/replica.ts',
-      find: 'await stateMachine.stored()\n    this.#appliedTo',
-      put: 'void stateMachine.stored()\n    this.#appliedTo',
-    },
-  },
+  node(
+    'events/store/event-writer.ts',
+    'an entry is decided without the ids that are not in the store yet',
+    'this.#recent.set(id, value)',
+    'void value',
+  ),
+  node(
+    'events/store/event-writer.ts',
+    'recent ids are dropped before they are in the store',
+    'this.#unwritten = { batch, mark }',
+    'this.#unwritten = { batch, mark }\n    this.#recent.trim()',
+  ),
+  node(
+    'machine/replicated-state.ts',
+    'a read does not wait for what is not in the store yet',
+    'this.stored().then(() => reading(position))',
+    'reading(position)',
+  ),
+  node(
+    'machine/replicated-state.ts',
+    'a checkpoint leaves out what is not in the store yet',
+    'await this.stored()\n      await this.#images.write',
+    'await this.#images.write',
+  ),
 ]

@@ -22,9 +22,9 @@ export const DURABILITY: readonly Plant[] = [
     'await this.#options.log.append(task).catch(() => undefined)\n    this.#appendTicks = null',
   ),
   raft(
-    'replica.ts',
+    'applying.ts',
     'one apply overtakes another',
-    'const done = this.#applyChain.then(() => (this.#stopped ? undefined : work()))',
+    'const done = this.#chain.then(() => (this.#options.isStopped() ? undefined : work()))',
     'const done = work()',
   ),
   core(

@@ -27,6 +27,12 @@ export const RETENTION: readonly Plant[] = [
     'return false',
   ),
   forgetting(
+    'events/store/event-journal.ts',
+    'an id that is deleted stays among the recent ones',
+    'this.#writer.forgetRecentIds()',
+    '',
+  ),
+  forgetting(
     'topic-pattern.ts',
     '* is taken for **',
     'this.#levelsMax = tail === null ? fixed.length : Number.POSITIVE_INFINITY',

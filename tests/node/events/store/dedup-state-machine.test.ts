@@ -3,7 +3,7 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 
 import { DedupStateMachine } from '../../../../node/events/store/dedup-state-machine.ts'
 import { openLevel } from '../../../../node/machine/open-level.ts'
@@ -59,11 +59,11 @@ describe('while a batch is on its way to the store', () => {
 
   async function answered() {
     const store = new JournalStore()
-    const machine = await DedupStateMachine.open(store, store.makeDurable)
+    const machine = await DedupStateMachine.open(store, store.makeDurable, { recentIdsBytes: 0 })
     await machine.redoFrom(null)
     const held = store.hold()
     const [outcome] = await machine.apply(logOf([[EVENT]]))
-    return { machine, held, outcome }
+    return { machine, held, outcome, store }
   }
 
   test('its outcomes are known, and whoever reads waits until they can be seen', async () => {
@@ -84,19 +84,20 @@ describe('while a batch is on its way to the store', () => {
     expect(order[0]).toBe('stored')
   })
 
-  test('the next entry is decided when it is in', async () => {
-    const { machine, held } = await answered()
-    const next = machine.apply(logOf([[EVENT]], 2))
-    let decided = false
-    void next.then(() => {
-      decided = true
-    })
-    await new Promise((resolve) => setImmediate(resolve))
-    expect(decided).toBe(false)
+  test('the next entries are decided with its ids, and share the next batch', async () => {
+    const { machine, held, store } = await answered()
+    const first = machine.stored()
+    const other = { ...EVENT, event_id: '2' }
+    await machine.apply(logOf([[EVENT, other]], 2))
+    await machine.apply(logOf([[other]], 3))
+    expect(machine.stats()).toMatchObject({ lastPosition: 2, duplicates: 2 })
 
     held.resolve()
-    await next
-    expect(machine.stats()).toMatchObject({ lastPosition: 1, duplicates: 1 })
+    await first
+    const batch = vi.spyOn(store, 'batch')
+    await machine.apply(logOf([[{ ...EVENT, event_id: '3' }]], 4))
+    expect(batch).not.toHaveBeenCalled()
+    expect((await machine.page(asked)).events).toHaveLength(3)
   })
 
   test('that fails, stored() and every read fail', async () => {

@@ -27,6 +27,7 @@ beforeEach(async () => {
       [{ topic: 'b', event_id: '2' }],
     ]),
   )
+  await machine.stored()
 })
 
 /** What stands under a key becomes what `change` makes of it; null: nothing. */

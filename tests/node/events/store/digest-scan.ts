@@ -5,9 +5,9 @@
 // themselves. Between the reads, other work can run.
 
 import { type EventCursor, openCommand } from '../../../../node/events/command.ts'
-import { readSetOf } from '../../../../node/events/store/decide.ts'
 import type { DedupStateMachine } from '../../../../node/events/store/dedup-state-machine.ts'
 import { entryKey, entryPosition, positionsIn } from '../../../../node/events/store/keys.ts'
+import { readSetOf } from '../../../../node/events/store/read-set.ts'
 import { addToDigest, EMPTY_TOTALS } from '../../../../node/events/store/totals.ts'
 import { digestText } from '../../../../node/machine/digest-sum.ts'
 import { pairsOf, type SortedStore } from '../../../../node/machine/sorted-store.ts'
@@ -65,10 +65,10 @@ async function checkDedupKeys(
   first: number,
   fault: (text: string) => void,
 ): Promise<void> {
-  const { idKeys, idKeyIndexOfEvent } = readSetOf([cursor])
-  const found = await store.getMany([...idKeys])
+  const { ids, idIndexOfEvent } = readSetOf([cursor])
+  const found = await store.getMany(ids.map(({ key }) => key))
   for (let event = 0; cursor.next(); event += 1) {
-    const value = found[idKeyIndexOfEvent[event]!]
+    const value = found[idIndexOfEvent[event]!]
     const position = first + cursor.seen - 1
     if (value === undefined) fault(`position ${position} has no dedup key`)
     else if (![...positionsIn(value)].includes(position)) {

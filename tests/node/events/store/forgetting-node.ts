@@ -32,7 +32,9 @@ export class ForgettingNode {
 
   async apply(...entries: readonly Entry[]) {
     this.log.push(...entries)
-    return this.machine.apply(entries)
+    const outcomes = await this.machine.apply(entries)
+    await this.machine.stored()
+    return outcomes
   }
 
   /** One entry for each list of events. */

@@ -26,12 +26,15 @@ async function nodeOn(store: JournalStore, checkpoint: Checkpoint | null = null)
 async function nodeWith(entries: readonly Entry[], sizes: readonly number[] = [4]): Promise<Node> {
   const node = await nodeOn(new JournalStore())
   for (const group of inGroups(entries, sizes)) await node.machine.apply(group)
+  await node.machine.stored()
   return node
 }
 
 /** All but the images of records, which depend on the checkpoints and snapshots of a node. */
-const storedBy = async ({ store }: Node): Promise<string[]> =>
-  (await contentsOf(store)).filter((pair) => !pair.startsWith('a'))
+async function storedBy({ store, machine }: Node): Promise<string[]> {
+  await machine.stored()
+  return (await contentsOf(store)).filter((pair) => !pair.startsWith('a'))
+}
 
 /** Equal in what is stored and in what is said of it. */
 async function expectSame(a: Node, b: Node): Promise<void> {
@@ -79,6 +82,7 @@ describe('the same bytes', () => {
             const upTo = durable + (reached % (entries.length - durable + 1))
             for (const group of inGroups(entries.slice(durable, upTo), sizes)) {
               await node.machine.apply(group)
+              await node.machine.stored()
             }
             node = await nodeOn(await node.store.crashed(survivor(luck)), checkpoint)
           }

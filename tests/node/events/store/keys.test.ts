@@ -43,9 +43,11 @@ test('the bytes of a topic add up, duplicates left out, also after a restart', a
   const before = await DedupStateMachine.open(store, store.makeDurable)
   await before.redoFrom(null)
   await before.apply(log.slice(0, 2))
+  await before.stored()
   const after = await DedupStateMachine.open(store, store.makeDurable)
   await after.redoFrom(await before.checkpoint())
   await after.apply(log.slice(2))
+  await after.stored()
 
   let bytes = 0
   for await (const [, value] of pairsOf(store, CONTENT_RANGES.entry)) {

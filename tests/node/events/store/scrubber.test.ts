@@ -18,6 +18,7 @@ beforeEach(async () => {
   machine = await DedupStateMachine.open(store, store.makeDurable, { onDamage })
   await machine.redoFrom(null)
   await machine.apply(logOf([[{ topic: 'a', event_id: '1' }], [{ topic: 'b', event_id: '2' }]]))
+  await machine.stored()
 })
 
 async function change(key: Uint8Array, value: Uint8Array | null): Promise<void> {
@@ -30,6 +31,7 @@ async function change(key: Uint8Array, value: Uint8Array | null): Promise<void> 
 test('a whole store, also when it has grown since the last part', async () => {
   expect(await machine.scrub()).toBe(true)
   await machine.apply(logOf([[{ topic: 'a', event_id: '3' }]], 3))
+  await machine.stored()
 
   expect(await machine.scrub()).toBe(true)
   expect(found).toEqual([])

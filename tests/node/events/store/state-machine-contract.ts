@@ -250,6 +250,7 @@ export function stateMachineContract(name: string, makeWorld: () => Promise<Stor
         await machine.apply(log.slice(0, 2))
         const checkpoint = await machine.checkpoint()
         await machine.apply(logOf([other], 3))
+        await machine.stored()
 
         const reopened = await world.open()
         await reopened.redoFrom(checkpoint)
