@@ -4,19 +4,20 @@
 
 import { openCommand } from '../../node/events/command.ts'
 import { isGap, shareOf } from '../../node/events/store/gaps.ts'
-import { entryPosition } from '../../node/events/store/keys.ts'
+import { entryPosition, positionsIn } from '../../node/events/store/keys.ts'
 import { digestText, EMPTY_SUM, sumOf } from '../../node/machine/digest-sum.ts'
 import { broken } from './broken.ts'
 import type { SimNode } from './sim-node.ts'
 
 /**
  * Marks of the store, images of records, which each node writes at checkpoints of its own, and how far it has
- * purged.
+ * purged. A node marks an id that has come again (`r`) only if it has not deleted the earlier event yet.
  */
-const OWN = ['m', 'a', 'p', 'g']
+const OWN = ['m', 'a', 'p', 'g', 'r']
 
 /** Nodes that have converged. */
 export function equalStores(nodes: readonly SimNode[]): void {
+  for (const node of nodes) checkReturned(node)
   const [first, ...others] = nodes.map((node) => ({ id: node.id, content: contentOf(node) }))
   for (const other of others) {
     for (const [key, value] of first!.content) {
@@ -31,6 +32,24 @@ export function equalStores(nodes: readonly SimNode[]): void {
       if (!first!.content.has(key))
         broken('I12', `under ${shown(key)} ${other.id} holds something, ${first!.id} nothing`)
   }
+}
+
+/** Without its mark, a deletion would take the id of a later event along. And no mark outlives its event. */
+function checkReturned({ id, storeDisk }: SimNode): void {
+  const marked = new Set<number>()
+  const known = new Set<number>()
+  const shared: number[] = []
+  for (const [key, stored] of storeDisk.content.entries()) {
+    if (key[0] === 'r') marked.add(entryPosition(Buffer.from(key, 'latin1')))
+    if (key[0] !== 'd') continue
+    const positions = [...positionsIn(stored.subarray(0, -4))]
+    for (const position of positions) known.add(position)
+    if (positions.length > 1) shared.push(...positions)
+  }
+  for (const position of shared)
+    if (!marked.has(position)) broken('retention', `${id} has no mark for the id at ${position}`)
+  for (const position of marked)
+    if (!known.has(position)) broken('retention', `${id} keeps the mark of ${position} for ever`)
 }
 
 /** Without the checksum that each value ends with. Gaps in a row count as one. */

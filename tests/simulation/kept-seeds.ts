@@ -18,6 +18,19 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     story: 'The disk of a leader stalls while nobody can take over, which few seeds reach.',
   },
   {
+    seed: 7,
+    seconds: 60,
+    scenario: 'forgetting',
+    story: 'A snapshot that was broken off left the marks of ids that had come again, for ever.',
+  },
+  {
+    seed: 62,
+    seconds: 60,
+    scenario: 'forgetting',
+    story:
+      'A power cut undid one step of a deletion and kept the next, so that some ids were never deleted.',
+  },
+  {
     seed: 74,
     story:
       'A follower that could not hear still followed an older offer of a snapshot while the sender answered from a newer ' +

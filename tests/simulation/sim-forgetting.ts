@@ -25,6 +25,7 @@ import { eventOf, PUBLISH_LIMITS, shownIn } from './sim-clients.ts'
 import { cloudEventOf, readBody } from './sim-cloud-events.ts'
 import { Connections } from './sim-connections.ts'
 import type { SimNode } from './sim-node.ts'
+import { SlowWorker } from './sim-slow-worker.ts'
 import type { Stream } from './stream.ts'
 import { MS, SECOND, type World } from './world.ts'
 
@@ -81,6 +82,9 @@ export class Forgetting implements Observer {
     this.#actSoon()
     this.#publishAgainSoon()
     for (const node of this.#nodes) this.#purgeSoon(node)
+    const topicAt = (position: number) => this.#events.get(position)!.shown.topic
+    const worker = new SlowWorker(this.#world, this.#nodes, topicAt)
+    worker.work(() => this.#running).catch((error) => this.#world.fail(error))
   }
 
   stop(): void {

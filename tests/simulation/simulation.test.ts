@@ -13,8 +13,8 @@ import { editsOf, ZOO } from './zoo.ts'
 
 const SCENARIO_SEEDS = 2
 const SCENARIO_SECONDS = 30
-/** Clients fight over locks, share jobs and keep copies, and the nodes change their release, while nodes crash. */
-const SCENARIOS = ['locks', 'queue', 'cache', 'upgrade'] as const
+/** Clients fight over locks, share jobs, keep copies and forget events, and the nodes change their release, while nodes crash. */
+const SCENARIOS = ['locks', 'queue', 'cache', 'upgrade', 'forgetting'] as const
 const SECONDS = 60
 const WORKERS = Math.min(2, availableParallelism())
 

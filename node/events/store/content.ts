@@ -9,6 +9,7 @@ import {
   entryPosition,
   nameKey,
   positionIn,
+  returnedKey,
   topicKey,
   withoutEvents,
 } from './keys.ts'
@@ -39,6 +40,7 @@ export async function dropAbove(store: SortedStore, position: number): Promise<v
     batch.del(key)
     await batch.write()
   }
+  await store.clear({ gte: returnedKey(position + 1), lte: CONTENT_RANGES.returned.lte })
 }
 
 export async function endsAt(store: SortedStore, position: number): Promise<boolean> {

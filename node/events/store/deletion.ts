@@ -104,7 +104,9 @@ export class Deletion {
     const span = { from: whole[0]!.firstPosition, to: reached }
     await betweenEntries(async () => {
       const batch = await this.#batchOf(changes, known, span)
-      await batch.write()
+      // Later writes rely on this one: a power cut must not undo it and leave them. The next step rewrites
+      // some of these groups, and an id that comes again gets no mark if its old event is gone.
+      await batch.write({ sync: true })
       this.#onDeletedIds(changes.ids.size)
     })
     return { reached, bytes, first }

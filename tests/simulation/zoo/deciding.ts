@@ -63,10 +63,17 @@ export const DECIDING: readonly Plant[] = [
     'this.stored().then(() => reading(position))',
     'reading(position)',
   ),
-  node(
-    'machine/replicated-state.ts',
-    'a checkpoint leaves out what is not in the store yet',
-    'await this.stored()\n      await this.#images.write',
-    'await this.#images.write',
-  ),
+  {
+    also: {
+      file: 'raft/replica.ts',
+      find: 'this.#mendIfRejected(this.#applying.store())',
+      put: '',
+    },
+    ...node(
+      'machine/replicated-state.ts',
+      'a checkpoint leaves out what is not in the store yet',
+      'await this.stored()\n      await this.#images.write',
+      'await this.#images.write',
+    ),
+  },
 ]

@@ -33,6 +33,30 @@ export const RETENTION: readonly Plant[] = [
     '',
   ),
   forgetting(
+    'queue/messages.ts',
+    'a message of a forgotten event blocks its key',
+    'if (forgotten.length > 0) await',
+    'if (forgotten.length < 0) await',
+  ),
+  forgetting(
+    'queue/messages.ts',
+    'a worker gets a forgotten event from the memory of the node',
+    'if (version !== this.#cutsVersion) this.#forgetAll()',
+    '',
+  ),
+  forgetting(
+    'events/store/deletion.ts',
+    'a step of a deletion is not durable before the next',
+    'batch.write({ sync: true })',
+    'batch.write()',
+  ),
+  forgetting(
+    'events/store/content.ts',
+    'a snapshot that is broken off leaves the marks of ids that came again',
+    'await store.clear({ gte: returnedKey',
+    'void ({ gte: returnedKey',
+  ),
+  forgetting(
     'topic-pattern.ts',
     '* is taken for **',
     'this.#levelsMax = tail === null ? fixed.length : Number.POSITIVE_INFINITY',
