@@ -408,10 +408,17 @@ export class Replica<Result> {
 
   #restore(checkpoint: Checkpoint): void {
     const restored = this.#applying.inOrder(async () => {
-      await this.#options.stateMachine.restore(checkpoint)
       this.#checkpoints.snapshotRestored(checkpoint.index)
-      this.#rebuilding = false
       this.#lacksState = false
+      try {
+        await this.#options.stateMachine.restore(checkpoint)
+      } catch (error) {
+        if (!(error instanceof StateDamagedError)) throw error
+        this.#applied = checkpoint.index // The core goes on from there.
+        if (!(await this.#buildAgain(error))) throw error
+        if (this.#lacksState) return
+      }
+      this.#rebuilding = false
       this.#appliedTo(checkpoint.index)
     })
     this.#fatalIfRejected(restored)

@@ -153,7 +153,15 @@ export class SnapshotDownload {
 
   #inOrderFor(install: Install, work: () => Promise<void>): Promise<void> {
     return this.#options.inApplyOrder(async () => {
-      if (this.#install === install) await work()
+      try {
+        if (this.#install === install) await work()
+      } catch (error) {
+        if (!(error instanceof StateDamagedError) || this.#options.readable()) throw error
+        // This node has nothing but a part of the snapshot. It begins again with the next offer.
+        this.#options.refused(error)
+        await this.#options.stateMachine.empty()
+        this.giveUp()
+      }
     })
   }
 

@@ -69,6 +69,7 @@ export class ReplicatedState<Outcome extends object> implements StateMachine<App
   #install: Install | null = null
   /** If this changes during a read, the read has failed: it may have missed events. */
   #timesEmptied = 0
+  #emptiedWhenVerified = 0
   #recorded: Index = 0
   #changing: Promise<unknown> = Promise.resolve()
   #writing: Promise<unknown> = Promise.resolve()
@@ -272,10 +273,13 @@ export class ReplicatedState<Outcome extends object> implements StateMachine<App
     const { offer, lines } = this.#install
     await this.#images.install(offer.index, lines)
     await this.#setMark({ phase: 'verified', offer })
+    this.#emptiedWhenVerified = this.#timesEmptied
     return true
   }
 
   async restore(checkpoint: Checkpoint): Promise<void> {
+    if (this.#emptiedWhenVerified < this.#timesEmptied)
+      throw new StoreDamagedError('the store was emptied before its snapshot could be used')
     if (!this.#verified(checkpoint)) throw new Error('restore of what was not verified')
     this.#install = null
     await this.stored()

@@ -31,6 +31,23 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
       'A power cut undid one step of a deletion and kept the next, so that some ids were never deleted.',
   },
   {
+    seed: 323,
+    seconds: 60,
+    scenario: 'forgetting',
+    story:
+      'A node that met damage while it restored a snapshot ended, instead of asking for another.',
+  },
+  {
+    seed: 720,
+    scenario: 'forgetting',
+    story: 'The same for damage in the part of a snapshot that had already arrived.',
+  },
+  {
+    seed: 1514,
+    scenario: 'forgetting',
+    story: 'The same for damage that a read met while the log recorded the snapshot.',
+  },
+  {
     seed: 74,
     story:
       'A follower that could not hear still followed an older offer of a snapshot while the sender answered from a newer ' +
