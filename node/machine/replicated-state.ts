@@ -244,7 +244,8 @@ export class ReplicatedState<Outcome extends object> implements StateMachine<App
     await this.stored()
     if (this.#install?.retarget(offer) !== true) {
       const { position } = this.#journal
-      if (this.#mark !== null) await this.#alone(() => this.#dropUnchecked(position))
+      // Also events from before a restart: the snapshot would not replace those that it has deleted.
+      await this.#alone(() => this.#dropUnchecked(position))
       this.#install = new Install(this.#journal, offer)
     }
     return this.#install!.position

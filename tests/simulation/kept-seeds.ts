@@ -48,6 +48,13 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     story: 'The same for damage that a read met while the log recorded the snapshot.',
   },
   {
+    seed: 2059,
+    scenario: 'forgetting',
+    story:
+      'A node took a snapshot before it had applied its log again. Ids from its earlier life stayed, although the ' +
+      'snapshot had deleted their events, and it called a new CloudEvent a duplicate.',
+  },
+  {
     seed: 74,
     story:
       'A follower that could not hear still followed an older offer of a snapshot while the sender answered from a newer ' +

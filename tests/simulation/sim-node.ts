@@ -394,12 +394,9 @@ export class SimNode implements Observed {
     await replica.join()
     if (!life.alive) return
     this.#running = group
-    if (format?.length === 1) {
-      this.#reached('old data get checksums')
-      await store.convert(
-        () => new Promise<void>((next) => life.after(10 * MS, 'conversion', next)),
-      )
-    }
+    if (format?.length === 1) this.#reached('old data get checksums')
+    // An earlier life may have begun it.
+    await store.convert(() => new Promise<void>((next) => life.after(10 * MS, 'conversion', next)))
     if (this.storeDisk.isDamaged) this.#scrub(life, group)
   }
 
