@@ -128,7 +128,7 @@ export interface StateMachine<Result> {
    * Begins to receive a snapshot, or continues an interrupted transfer. Like installChunk(),
    * returns how many items, such as events, this node already has.
    */
-  beginInstall(offer: Checkpoint): Promise<number>
+  beginInstall(offer: Checkpoint, sender?: NodeId): Promise<number>
   installChunk(data: Bytes): Promise<number>
   installComplete(): boolean
   /**

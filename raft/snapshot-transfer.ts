@@ -116,7 +116,10 @@ export class SnapshotDownload {
     this.#install = install
     this.#asksUnanswered = 0
     return this.#inOrderFor(install, async () => {
-      this.#lastReceived = await this.#options.stateMachine.beginInstall(install.checkpoint)
+      this.#lastReceived = await this.#options.stateMachine.beginInstall(
+        install.checkpoint,
+        install.from,
+      )
       await this.#askOrFinish(install)
     })
   }
@@ -178,7 +181,10 @@ export class SnapshotDownload {
       if (this.#options.readable()) throw error
       this.#options.refused(error)
       await this.#options.stateMachine.empty()
-      this.#lastReceived = await this.#options.stateMachine.beginInstall(install.checkpoint)
+      this.#lastReceived = await this.#options.stateMachine.beginInstall(
+        install.checkpoint,
+        install.from,
+      )
     }
     this.#ask(install)
   }

@@ -16,12 +16,14 @@ import { decodeState, type State } from './state.ts'
 const HEAD_BYTES = 10
 
 export class Install {
+  sender: string
   readonly #events: JournalInstall
   #offer: Checkpoint
   #target: State
   #lines: string[] = []
 
-  constructor(journal: Journal<unknown>, offer: Checkpoint) {
+  constructor(journal: Journal<unknown>, offer: Checkpoint, sender: string) {
+    this.sender = sender
     this.#offer = offer
     this.#target = decodeState(offer.state)
     this.#events = journal.install(this.#target.events)
@@ -43,9 +45,10 @@ export class Install {
     return this.#events.complete && this.#lines.length === this.#target.records.count
   }
 
-  retarget(offer: Checkpoint): boolean {
+  retarget(offer: Checkpoint, sender: string): boolean {
     const target = decodeState(offer.state)
-    if (!this.#events.retarget(target.events)) return false
+    if (!this.#events.retarget(target.events, sender === this.sender)) return false
+    this.sender = sender
     if (offer.index !== this.#offer.index) this.#lines = []
     this.#offer = offer
     this.#target = target

@@ -56,7 +56,8 @@ export interface Chunk {
 export interface JournalInstall {
   readonly position: number
   readonly complete: boolean
-  retarget(state: Uint8Array): boolean
+  /** False if what has arrived is of no use for this other snapshot. */
+  retarget(state: Uint8Array, isSameSender: boolean): boolean
   add(chunk: Uint8Array, inSameBatch: Mark): Promise<void>
   /** True if the whole snapshot has arrived, and its checksum is correct. */
   agrees(): boolean

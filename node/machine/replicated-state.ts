@@ -240,13 +240,13 @@ export class ReplicatedState<Outcome extends object> implements StateMachine<App
     return { next: position + next, data }
   }
 
-  async beginInstall(offer: Checkpoint): Promise<number> {
+  async beginInstall(offer: Checkpoint, sender = ''): Promise<number> {
     await this.stored()
-    if (this.#install?.retarget(offer) !== true) {
+    if (this.#install?.retarget(offer, sender) !== true) {
       const { position } = this.#journal
       // Also events from before a restart: the snapshot would not replace those that it has deleted.
       await this.#alone(() => this.#dropUnchecked(position))
-      this.#install = new Install(this.#journal, offer)
+      this.#install = new Install(this.#journal, offer, sender)
     }
     return this.#install!.position
   }
@@ -461,10 +461,10 @@ export class ReplicatedState<Outcome extends object> implements StateMachine<App
   /** The parts that had arrived are gone. The transfer goes on after the newest event of this node. */
   #restartInstall(): void {
     if (this.#install === null || this.#mark !== null) return
-    const { offer } = this.#install
+    const { offer, sender } = this.#install
     const { events } = decodeState(offer.state)
     const isStillUseful = this.#journal.positionIn(events) >= this.#journal.position
-    this.#install = isStillUseful ? new Install(this.#journal, offer) : null
+    this.#install = isStillUseful ? new Install(this.#journal, offer, sender) : null
   }
 
   async #dropUnchecked(position: number): Promise<void> {

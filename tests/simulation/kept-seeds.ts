@@ -55,6 +55,14 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
       'snapshot had deleted their events, and it called a new CloudEvent a duplicate.',
   },
   {
+    seed: 2161,
+    seconds: 60,
+    scenario: 'forgetting',
+    story:
+      'A snapshot began at a node that had deleted events, and went on at one that had not: the counts of their topics ' +
+      'were too low.',
+  },
+  {
     seed: 74,
     story:
       'A follower that could not hear still followed an older offer of a snapshot while the sender answered from a newer ' +

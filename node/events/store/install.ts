@@ -19,6 +19,7 @@ export class Install implements JournalInstall {
   #target: Totals
   #broken = false
   #isOutdated = false
+  #hasGaps = false
   readonly #start: number
   readonly #groups: EventGroups
 
@@ -39,7 +40,9 @@ export class Install implements JournalInstall {
     return this.position === this.#target.position
   }
 
-  retarget(state: Uint8Array): boolean {
+  retarget(state: Uint8Array, isSameSender: boolean): boolean {
+    // A later event says how many events of its topic are deleted, but only at a node that has deleted them.
+    if (this.#hasGaps && !isSameSender) return false
     const target = decodeTotals(state)
     if (this.#broken || this.#isOutdated || target.position < this.position) return false
     this.#target = target
@@ -71,6 +74,7 @@ export class Install implements JournalInstall {
       if (values.length === 0) return null
       const decision = await this.#writer.prepare(values)
       for (const _ of values) decision.take()
+      this.#hasGaps ||= decision.newIds.length < decision.totals.position - this.position
       return decision
     } catch (error) {
       if (error instanceof MalformedCommandError || error instanceof ForeignStoreError) return null
