@@ -63,6 +63,12 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
       'were too low.',
   },
   {
+    seed: 3583,
+    seconds: 60,
+    scenario: 'forgetting',
+    story: 'The scrubber never read the marks of ids that have come again.',
+  },
+  {
     seed: 74,
     story:
       'A follower that could not hear still followed an older offer of a snapshot while the sender answered from a newer ' +

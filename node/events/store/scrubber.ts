@@ -16,7 +16,7 @@ import { addToDigest, type Totals } from './totals.ts'
 
 const PART_BYTES = 256 * 1024
 const RECORDS: KeyRange = { gte: Buffer.from('a'), lte: Buffer.from('b') }
-const OTHERS = [RECORDS, CONTENT_RANGES.purged]
+const OTHERS = [RECORDS, CONTENT_RANGES.gap, CONTENT_RANGES.purged, CONTENT_RANGES.returned]
 
 export class Scrubber {
   readonly #store: SortedStore
