@@ -136,7 +136,8 @@ export class SimStoreDisk {
   becomeOld(): void {
     const format = FORMAT_MARK.toString()
     if (this.#now.get(CONVERTED_MARK.toString()) !== undefined || this.isDamaged) return
-    if (this.#now.get(format) === undefined) return
+    const isEmptyOrOld = (this.#now.get(format)?.length ?? 0) <= 1
+    if (isEmptyOrOld) return
     const old = [...this.#now.entries()].map(
       ([key, value]) => [key, value.subarray(0, value.length - 4)] as const,
     )
