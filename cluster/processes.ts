@@ -443,10 +443,15 @@ export async function poll(
   }
 }
 
-/** The leader, if every node answers and follows it. */
+/**
+ * The leader, if every node answers and follows it. A new node must also have met all others: until
+ * then it does not vote, and the cluster would not survive the end of this leader.
+ */
 export function leaderOfAll(stats: NodeStats): string | null {
   const leader = agreedLeader(stats, stats.size)
-  return [...stats.values()].every((view) => view?.leader_id === leader) ? leader : null
+  const follows = (view: Stats | null) =>
+    view?.leader_id === leader && view.node.standing !== 'forming'
+  return [...stats.values()].every(follows) ? leader : null
 }
 
 /**

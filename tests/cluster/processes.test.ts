@@ -7,6 +7,7 @@ import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
+import type { Stats } from '../../client/contract/state.ts'
 import { DataDir } from '../../cluster/data-dir.ts'
 import { portsOf, refuseBusyPorts } from '../../cluster/ports.ts'
 import { ProcessLog } from '../../cluster/process-log.ts'
@@ -15,6 +16,7 @@ import {
   type ClusterOptions,
   ClusterProcesses,
   exitText,
+  leaderOfAll,
 } from '../../cluster/processes.ts'
 
 const STUB = path.join(import.meta.dirname, 'stub-node.mjs')
@@ -252,4 +254,22 @@ describe('ports', () => {
     await expect(refuseBusyPorts(1, port)).rejects.toThrow(`port ${port} on 127.0.0.1 is in use`)
     await refuseBusyPorts(1, BASE_PORT + 50)
   })
+})
+
+test('a cluster is not ready while a new node may not vote yet', () => {
+  const withThird = (standing: string) =>
+    new Map(
+      ['member', 'member', standing].map((one, place) => [
+        `n${place + 1}`,
+        {
+          role: place === 0 ? 'leader' : 'follower',
+          term: 1,
+          leader_id: 'n1',
+          node: { standing: one },
+        } as Stats,
+      ]),
+    )
+
+  expect(leaderOfAll(withThird('forming'))).toBeNull()
+  expect(leaderOfAll(withThird('member'))).toBe('n1')
 })
