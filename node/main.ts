@@ -11,6 +11,7 @@ import { SALT_BYTES } from './events/command.ts'
 import { adviceFor, EXIT, exitCodeOf } from './exit-codes.ts'
 import { createLog, type Log } from './log.ts'
 import { type RunningNode, startNode } from './node.ts'
+import { mapStacksOnlyWhenAsked, stackOf } from './stack.ts'
 
 // The log and the database share the threads of Node.js. With 8 threads instead of 4, the log
 // rarely waits for the database.
@@ -30,6 +31,7 @@ const say = (text: string): void => {
 }
 
 async function main(): Promise<void> {
+  mapStacksOnlyWhenAsked()
   const [flag, ...more] = process.argv.slice(2)
   if (flag === '--help') return void writeSync(1, USAGE)
   if ((flag !== undefined && flag !== '--print-config') || more.length > 0) {
@@ -119,7 +121,7 @@ function dieOf(error: unknown, log: Log): void {
   log.flush()
   say(`sekali: ${messagesOf(error)}`)
   if (code === EXIT.newerFormat) process.exit(code)
-  if (code === EXIT.bug && error instanceof Error && error.stack !== undefined) say(error.stack)
+  if (code === EXIT.bug && error instanceof Error) say(stackOf(error))
   // Stop immediately, because the node must not write to the disk after a serious error.
   process.kill(process.pid, 'SIGKILL')
   process.abort() // needed in containers: process 1 cannot kill itself with SIGKILL

@@ -35,6 +35,7 @@ const HELPERS = [
   'node/file-system.ts',
   'node/log.ts',
   'node/show-input.ts',
+  'node/stack.ts',
   'node/topic-pattern.ts',
   'node/turns.ts',
 ]

@@ -6,6 +6,7 @@ import { PROBLEM_MEDIA_TYPE, type Problem, problemType } from '../../client/cont
 import { SekaliError } from '../../client/errors.ts'
 import type { Node, Standing } from '../api.ts'
 import { showInput } from '../show-input.ts'
+import { stackOf } from '../stack.ts'
 import { type Answer, responseOf } from './answer.ts'
 import type { Env } from './env.ts'
 
@@ -28,7 +29,7 @@ export function refusal(
   more?: Headers,
 ): Answer & { readonly status: number } {
   if (!(error instanceof SekaliError)) {
-    const stack = error instanceof Error ? error.stack : String(error)
+    const stack = stackOf(error)
     log.error('a request failed because of a bug in this program', { path: showInput(path), stack })
   }
   const problem = problemOf(error, path, backend.standing())

@@ -6,6 +6,7 @@ import type { Capability } from '../http/capability.ts'
 import type { Env } from '../http/env.ts'
 import { by, gauge } from '../http/metrics/family.ts'
 import type { Replicated } from '../machine/records/replicated-records.ts'
+import { stackOf } from '../stack.ts'
 import { Backlog } from './backlog.ts'
 import { STATES } from './bundle.ts'
 import { figuresOf } from './figures.ts'
@@ -27,7 +28,7 @@ export const queue: Capability & Replicated = {
       ...node,
       onFound: messages.keep,
       onFault(error) {
-        log.error('a worker cannot be served', { cause: (error as Error).stack ?? String(error) })
+        log.error('a worker cannot be served', { cause: stackOf(error) })
       },
     })
     const { machine } = service

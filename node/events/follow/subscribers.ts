@@ -11,6 +11,7 @@ import { SUBSCRIBE_HEARTBEAT_MS } from '../../../client/contract/limits.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import type { Backend } from '../../api.ts'
 import type { Log } from '../../log.ts'
+import { stackOf } from '../../stack.ts'
 import type { EventBlock } from '../store/types.ts'
 import { Channel } from './channel.ts'
 import { SendingTurn } from './sending-turn.ts'
@@ -356,7 +357,7 @@ export class Subscribers {
         if (subscriber.state === 'behind') this.#wait(subscriber)
       return
     }
-    const cause = error instanceof Error ? error.stack : String(error)
+    const cause = stackOf(error)
     this.#options.log.error('events cannot be followed', { cause })
     for (const subscriber of subscribers) this.#end(subscriber)
   }
