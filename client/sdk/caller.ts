@@ -9,6 +9,7 @@ import { FIRST_HISTORY, HEADERS } from '../contract/headers.ts'
 import { problemFactsSchema } from '../contract/problem.ts'
 import { memberSchema } from '../contract/state.ts'
 import { SekaliError } from '../errors.ts'
+import { LeaderWatch } from './leader-watch.ts'
 import type { Ports } from './ports.ts'
 import { parseRetryAfter, pauseBeforeTry, shouldRetry } from './retry.ts'
 import type { KnownNode, Roster } from './roster.ts'
@@ -84,6 +85,7 @@ export class Caller {
   readonly #roster: Roster
   readonly #ports: Ports
   readonly #options: CallerOptions
+  readonly #leaderWatch: LeaderWatch
   /** True if the cluster may have changed since the client last asked for its members. */
   #stale = true
   #position = 0
@@ -93,6 +95,7 @@ export class Caller {
     this.#roster = roster
     this.#ports = ports
     this.#options = options
+    this.#leaderWatch = new LeaderWatch(roster, ports)
   }
 
   /** The highest position that this client has seen. */
@@ -156,11 +159,14 @@ export class Caller {
     const onSend = () => {
       tries.isWriting = writes
     }
+    const isWatched = !waits && call.node === undefined && this.#roster.isLeader(node)
     let answer: HttpAnswer
     try {
-      answer = await span.within(timeMs, (signal) =>
-        this.#ports.transport.request(node.url, { method, path, body, waits, signal, onSend }),
-      )
+      answer = await span.within(timeMs, (signal, giveUp) => {
+        const request = { method, path, body, waits, signal, onSend }
+        const sent = this.#ports.transport.request(node.url, request)
+        return isWatched ? this.#leaderWatch.during(sent, { node, giveUp }) : sent
+      })
     } catch (error) {
       span.throwIfAborted()
       this.failed(tries, error, tries.isWriting && !wasNeverSent(error))

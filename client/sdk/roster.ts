@@ -118,6 +118,21 @@ export class Roster {
     }
   }
 
+  /** True if requests go to this node because it leads. */
+  isLeader(node: KnownNode): boolean {
+    return node === this.#leader
+  }
+
+  /** True if another node is known to lead. */
+  isReplaced(node: KnownNode): boolean {
+    return this.#leaderId !== null && node.id !== this.#leaderId
+  }
+
+  /** The nodes from the user, without the leader. */
+  get followers(): readonly KnownNode[] {
+    return this.nodes.filter((node) => node.given && node !== this.#leader)
+  }
+
   /** Nodes that may lead: the address that the user has given is not the one that they tell. */
   get unnamed(): readonly KnownNode[] {
     if (this.#leader !== null || this.#leaderId === null) return []

@@ -67,19 +67,23 @@ export class Span {
     })
   }
 
-  /** The signal for the work aborts after `ms` (TimeoutError) or when the call is aborted. */
+  /**
+   * The signal for the work aborts after `ms` (TimeoutError), when the call is aborted, or when the
+   * work calls `giveUp`.
+   */
   async within<Result>(
     ms: number,
-    work: (signal: AbortSignal) => Promise<Result>,
+    work: (signal: AbortSignal, giveUp: (reason: unknown) => void) => Promise<Result>,
   ): Promise<Result> {
     this.throwIfAborted()
     const controller = new AbortController()
     const cancel = this.#clock.after(ms, () =>
       controller.abort(new DOMException('no answer in time', 'TimeoutError')),
     )
-    const stop = this.#listen((reason) => controller.abort(reason))
+    const giveUp = (reason: unknown): void => controller.abort(reason)
+    const stop = this.#listen(giveUp)
     try {
-      return await work(controller.signal)
+      return await work(controller.signal, giveUp)
     } finally {
       cancel()
       stop()
