@@ -1,4 +1,8 @@
 // Zoo: forgetting events, and deleting their content.
+//
+// Two bugs need a timing that 500 seeds do not reach, so tests in tests/node/events/store/ force it:
+// a step of the purge goes on while the store is emptied (purge.test.ts), and a step of a deletion is
+// not durable before the next (deletion.test.ts).
 
 import { node, type Plant } from './plant.ts'
 
@@ -45,12 +49,6 @@ export const RETENTION: readonly Plant[] = [
     '',
   ),
   forgetting(
-    'events/store/deletion.ts',
-    'a step of a deletion is not durable before the next',
-    'batch.write({ sync: true })',
-    'batch.write()',
-  ),
-  forgetting(
     'events/store/content.ts',
     'a snapshot that is broken off leaves the marks of ids that came again',
     'await store.clear({ gte: returnedKey',
@@ -61,12 +59,6 @@ export const RETENTION: readonly Plant[] = [
     '* is taken for **',
     'this.#levelsMax = tail === null ? fixed.length : Number.POSITIVE_INFINITY',
     'this.#levelsMax = Number.POSITIVE_INFINITY',
-  ),
-  forgetting(
-    'machine/replicated-state.ts',
-    'a step of the purge goes on while the store is emptied',
-    'return this.#alone(() => this.read(work))',
-    'return this.read(work)',
   ),
   {
     ...forgetting(

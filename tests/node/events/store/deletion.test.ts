@@ -134,7 +134,9 @@ test('a node decides the same again after a restart, also about an id that has c
 })
 
 test('after a power cut at any moment, the same events are deleted', async () => {
+  // Two steps, and the second one rewrites a group that the first one has changed.
   await node.forgetIds('a', LAST)
+  await node.forgetIds('b', LAST)
   await node.publish([event('a', '1')])
   const checkpoint = await node.record()
   const { store, log } = node

@@ -56,6 +56,7 @@ export class JournalStore implements SortedStore {
   async *cutAfterEach(from: number): AsyncGenerator<JournalStore> {
     for (let end = from + 1; end <= this.batches; end += 1) {
       for (let lost = this.#durableBefore[end - 1]!; lost <= end; lost += 1) {
+        if (lost < end && this.#synced.has(lost)) continue
         const store = new JournalStore()
         for (const [i, operations] of this.#journal.slice(0, end).entries())
           if (i !== lost) await store.#write(operations)
