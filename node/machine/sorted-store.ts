@@ -24,7 +24,7 @@ export interface KeyRange {
   reverse?: boolean
   limit?: number
   values?: boolean
-  /** How much nextv() returns at most. LevelDB has 16 KiB if this is absent. */
+  /** How much one read brings at most. LevelDB has 16 KiB if this is absent. */
   highWaterMarkBytes?: number
 }
 

@@ -25,8 +25,6 @@ import {
 import { idKeyOf } from './read-set.ts'
 import { stripped } from './stripped.ts'
 
-/** Each step waits until a log entry is applied, so small steps would fall behind the publishers. */
-const STEP_BYTES = 1024 * 1024
 const TOPICS_REMEMBERED_MAX = 20_000
 const NOTHING = new Uint8Array(0)
 
@@ -77,30 +75,22 @@ export class Deletion {
 
   /**
    * Deletes the first events of the pattern from `from` to `to`. `known`: the log entry that says that
-   * their ids are forgotten. Returns the last position that it has reached.
+   * their ids are forgotten. Returns the last position that it has reached, and the first positions of
+   * the groups that it has changed, in order.
    */
   async next(
     pattern: TopicPattern,
     { from, to }: Span,
     known: Index,
     betweenEntries: BetweenEntries,
-  ): Promise<{ reached: number; bytes: number; first: number }> {
-    const groups: EventGroup[] = []
-    let bytes = 0
-    for await (const group of this.#groups.for(pattern, { from, to, descending: false })) {
-      groups.push(group)
-      bytes += group.cursor.bytes.length
-      if (bytes >= STEP_BYTES) break
-    }
-    const end = groups.at(-1)
-    const isAll = bytes < STEP_BYTES || end === undefined
-    const reached = isAll ? to : Math.min(to, end.firstPosition + end.cursor.count - 1)
+  ): Promise<{ reached: number; bytes: number; changed: number[] }> {
+    const { groups, reached, bytes } = await this.#groups.step(pattern, from, to)
     const whole = groups.filter(
       ({ firstPosition, cursor }) => firstPosition + cursor.count - 1 <= to,
     )
     const changes = await this.#changesFor(pattern, whole)
-    const first = Math.min(from, ...changes.entries.keys())
-    if (changes.names.length === 0) return { reached, bytes, first }
+    const changed = [...changes.entries.keys()].sort((one, other) => one - other)
+    if (changes.names.length === 0) return { reached, bytes, changed }
     const span = { from: whole[0]!.firstPosition, to: reached }
     await betweenEntries(async () => {
       const batch = await this.#batchOf(changes, known, span)
@@ -109,7 +99,7 @@ export class Deletion {
       await batch.write({ sync: true })
       this.#onDeletedIds(changes.ids.size)
     })
-    return { reached, bytes, first }
+    return { reached, bytes, changed }
   }
 
   /** Call this when all earlier steps are durable. A power cut must not undo them and leave what is joined. */

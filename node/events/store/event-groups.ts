@@ -10,6 +10,12 @@ import { entryKey, entryPosition, topicKey, topicPosition } from './keys.ts'
 const GROUPS_AT_ONCE = 16
 /** The purge puts one value in the place of several, perhaps just after we have looked for one of them. */
 const LOOKS_MAX = 3
+/**
+ * The most that the purge takes at once. Each of its reads and writes waits for a turn of a busy node,
+ * so smaller steps fall behind the publishers. Larger ones would make the turns too long.
+ */
+const STEP_MAX = { groups: 2_000, events: 10_000, bytes: 4 * 1024 * 1024 }
+const STEP_READ_BYTES = 1024 * 1024
 
 export interface EventGroup {
   readonly firstPosition: number
@@ -20,6 +26,15 @@ export interface Span {
   readonly from: number
   readonly to: number
   readonly descending: boolean
+  /** How much one read of the database brings. By default, little. */
+  readonly readBytes?: number
+}
+
+export interface Step {
+  readonly groups: readonly EventGroup[]
+  /** No matching event up to this position is left out. */
+  readonly reached: number
+  readonly bytes: number
 }
 
 export class EventGroups {
@@ -44,8 +59,24 @@ export class EventGroups {
     return pattern?.exact ? this.ofTopic(Buffer.from(pattern.text), span) : this.all(span)
   }
 
+  /** The first groups from `from` to `to` that can have matching events. */
+  async step(pattern: TopicPattern | null, from: number, to: number): Promise<Step> {
+    const span = { from, to, descending: false, readBytes: STEP_READ_BYTES }
+    const groups: EventGroup[] = []
+    let [events, bytes] = [0, 0]
+    for await (const group of this.for(pattern, span)) {
+      const { firstPosition, cursor } = group
+      groups.push(group)
+      events += cursor.count
+      bytes += cursor.bytes.length
+      if (groups.length >= STEP_MAX.groups || events >= STEP_MAX.events || bytes >= STEP_MAX.bytes)
+        return { groups, reached: Math.min(to, firstPosition + cursor.count - 1), bytes }
+    }
+    return { groups, reached: to, bytes }
+  }
+
   async *all(span: Span): AsyncGenerator<EventGroup> {
-    const { from, to, descending } = span
+    const { from, to, descending, readBytes } = span
     let due = descending ? to : from
     let looks = 0
     while (from <= due && due <= to) {
@@ -53,7 +84,9 @@ export class EventGroups {
       if (looks === LOOKS_MAX) throw missing(due)
       looks += 1
       const rest = { from: descending ? from : due, to: descending ? due : to, descending }
-      for await (const [key, value] of pairsOf(this.#store, await this.#range(rest, entryKey))) {
+      const range = await this.#range(rest, entryKey)
+      if (readBytes !== undefined) range.highWaterMarkBytes = readBytes
+      for await (const [key, value] of pairsOf(this.#store, range)) {
         const firstPosition = entryPosition(key)
         const cursor = openCommand(value)
         const next = firstPosition + cursor.count

@@ -15,12 +15,14 @@ import { EventGroups } from './event-groups.ts'
 import { entryKey, PURGED_IDS_KEY, PURGED_KEY, positionIn, positionValue } from './keys.ts'
 import { stripped } from './stripped.ts'
 
-const STEP_BYTES = 256 * 1024
 /** Otherwise, a purge that always waits for clients would leave more and more on the disk. */
 const BEHIND_EVENTS = 50_000
 const COMPACT_AFTER_BYTES = 64 * 1024 * 1024
-/** Each compaction rewrites some MB. So events that are this close to each other share one. */
-const COMPACTED_TOGETHER_DISTANCE = 10_000
+/**
+ * While clients publish, each compaction first rewrites about 40 MB of new data. So events that are this
+ * close to each other share one.
+ */
+const COMPACTED_TOGETHER_DISTANCE = 100_000
 
 /**
  * - done: nothing is left to purge.
@@ -195,19 +197,17 @@ export class Purge {
   async #delete({ pattern, from, to }: Task, betweenEntries: BetweenEntries): Promise<number> {
     const known = this.#plannedIndex
     const done = await this.#deletion.next(pattern!, { from, to }, known, betweenEntries)
-    this.#noteToCompact(done.first)
-    this.#noteToCompact(done.reached)
+    for (const position of done.changed) this.#noteToCompact(position)
     this.#bytes += done.bytes
     return done.reached
   }
 
   /** Returns the last position that it has reached. */
   async #strip({ pattern, from, to }: Task): Promise<number> {
-    const span = { from, to, descending: false }
+    const { groups, reached, bytes } = await this.#groups.step(pattern, from, to)
     const batch = this.#store.batch()
     let isChanged = false
-    let bytes = 0
-    for await (const { firstPosition, cursor } of this.#groups.for(pattern, span)) {
+    for (const { firstPosition, cursor } of groups) {
       let isConcerned = false
       const value = stripped(cursor, firstPosition, (position) => {
         if (position < from || position > to) return 'stays'
@@ -218,15 +218,10 @@ export class Purge {
       if (isConcerned) this.#noteToCompact(firstPosition)
       if (value !== null) batch.put(entryKey(firstPosition), value)
       isChanged ||= value !== null
-      bytes += cursor.bytes.length
-      if (bytes < STEP_BYTES) continue
-      if (isChanged) await batch.write()
-      this.#bytes += bytes
-      return Math.min(to, firstPosition + cursor.count - 1)
     }
     if (isChanged) await batch.write()
     this.#bytes += bytes
-    return to
+    return reached
   }
 
   #noteToCompact(position: number): void {

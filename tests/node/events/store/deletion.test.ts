@@ -2,6 +2,7 @@
 // not. All of them must give the same answers.
 
 import { beforeEach, expect, test } from 'vitest'
+import { entryKey } from '../../../../node/events/store/keys.ts'
 import { ForgettingNode } from './forgetting-node.ts'
 import { contentsOf } from './journal-store.ts'
 import type { TestEvent } from './logs.ts'
@@ -99,6 +100,21 @@ test('many deleted events take hardly any room', async () => {
   expect(node.machine.stats().unique).toBe(158)
   expect(await bytesOf()).toBeLessThan(before + 1_500)
   expect(await node.machine.scrub()).toBe(true)
+})
+
+// On a busy node, each compaction takes seconds. With one for each step, the disk filled up.
+test('many steps share one compaction, which covers all that they have deleted', async () => {
+  const entries = Array.from({ length: 25 }, (_, entry) =>
+    Array.from({ length: 1_000 }, (_, id) => event('logs', `${entry}-${id}`)),
+  )
+  await node.publish(...entries)
+  await node.ask({ type: 'forgetTopic', topic: 'logs', to: LAST + 25_000 })
+  await node.purge()
+  await node.forgetIds('logs', LAST + 25_000)
+  await node.purge()
+
+  const all = { gte: entryKey(LAST + 1), lte: entryKey(LAST + 24_001) }
+  expect(node.store.compacted).toEqual([all, all])
 })
 
 test('another node gets a snapshot, from the start or from the middle of what is deleted', async () => {

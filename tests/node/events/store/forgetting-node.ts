@@ -18,7 +18,7 @@ export class ForgettingNode {
     checkpoint: Checkpoint | null = null,
     log: readonly Entry[] = [],
   ): Promise<ForgettingNode> {
-    const options = { tenants: { retention: retention.replicated } }
+    const options = { tenants: { retention: retention.replicated }, compact: store.compact }
     const machine = await DedupStateMachine.open(store, store.makeDurable, options)
     await machine.redoFrom(checkpoint)
     return new ForgettingNode(store, machine, log)

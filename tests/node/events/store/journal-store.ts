@@ -97,6 +97,9 @@ export class JournalStore implements SortedStore {
 
   async close(): Promise<void> {}
 
+  readonly compacted: KeyRange[] = []
+  readonly compact = async (range: KeyRange) => void this.compacted.push(range)
+
   readonly makeDurable: MakeDurable = async () => {
     this.durable = this.batches
   }
