@@ -8,6 +8,8 @@ export interface StateOptions {
   readonly tenants?: Tenants
   readonly digestsNoted?: number | undefined
   readonly recentIdsBytes?: number | undefined
+  /** How many keys one step of the sweep reads (events/store/sweep.ts). */
+  readonly sweptKeys?: number | undefined
   readonly newestFormat?: number | undefined
   readonly onFault?: (error: unknown) => void
   /** A read has met damage. */

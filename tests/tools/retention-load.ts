@@ -1,7 +1,8 @@
 // Publishes as fast as possible beside a rule of retention, and prints every minute how much disk and memory
 // each node takes. In the end, all digests must be equal.
 //
-//   node tests/tools/retention-load.ts [--minutes 60] [--max-bytes 1000000000] [--max-id-age 300] [--data DIR]
+//   node tests/tools/retention-load.ts [--minutes 60] [--max-bytes 1000000000] [--max-id-age 300]
+//                                      [--rate EVENTS_A_SECOND] [--data DIR]
 //
 // With --max-bytes 0, there is no rule, to compare the latencies.
 
@@ -31,6 +32,7 @@ const { values } = parseArgs({
     'max-bytes': { type: 'string', default: '1000000000' },
     'max-id-age': { type: 'string', default: '300' },
     'base-port': { type: 'string', default: '8301' },
+    rate: { type: 'string' },
     data: { type: 'string' },
   },
 })
@@ -52,7 +54,11 @@ await setRule()
 /** DIR may have the events of an earlier run. */
 const run = Date.now().toString(36)
 let next = 0
-const load = httpLoad([cluster.url(leader)], { inFlight: REQUESTS_AT_ONCE }, () => {
+const pace = {
+  inFlight: REQUESTS_AT_ONCE,
+  ...(values.rate !== undefined && { rate: Number(values.rate) / EVENTS_A_REQUEST }),
+}
+const load = httpLoad([cluster.url(leader)], pace, () => {
   const events = Array.from({ length: EVENTS_A_REQUEST }, () => {
     next += 1
     return `{"topic":"logs.${next % 20}","event_id":"${run}-${next}","payload":{"text":"${PADDING}"}}`

@@ -49,7 +49,7 @@ export class DedupStateMachine extends ReplicatedState<EntryOutcome> implements 
   ): Promise<DedupStateMachine> {
     const marks = await readMarks(store)
     const database = { store, makeDurable }
-    const journal = new EventJournal(database, options?.recentIdsBytes)
+    const journal = new EventJournal(database, options)
     return new DedupStateMachine(database, marks, journal, options)
   }
 
@@ -135,10 +135,15 @@ export class DedupStateMachine extends ReplicatedState<EntryOutcome> implements 
       }),
     )
     if (step === 'busy' || step === 'done') this.#oldestOfferRead = Number.POSITIVE_INFINITY
-    if (step !== 'compact') return step
-    for (const range of purge.rangesToCompact) await this.#compact?.(range)
-    await this.change(() => purge.compacted())
-    return 'more'
+    if (step !== 'compact' && step !== 'done') return step
+    if (step === 'compact') {
+      for (const range of purge.rangesToCompact) await this.#compact?.(range)
+      await this.change(() => purge.compacted())
+    }
+    // One part at a time, and also while the purge never comes to an end.
+    const swept = await this.change(() => this.#journal.sweep.next())
+    if (swept !== null) await this.#compact?.(swept)
+    return step === 'done' ? step : 'more'
   }
 
   override async readChunk(offer: Checkpoint, after: number, bytesMax: number): Promise<Chunk> {

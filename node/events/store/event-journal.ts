@@ -4,6 +4,7 @@ import type { DigestSum } from '../../machine/digest-sum.ts'
 import type { Chunk, Journal, Mark } from '../../machine/journal.ts'
 import { Cuts } from '../../machine/records/cuts.ts'
 import type { Database, SortedStore } from '../../machine/sorted-store.ts'
+import type { StateOptions } from '../../machine/state-options.ts'
 import { openCommand } from '../command.ts'
 import { clearContent, dropAbove, endsAt } from './content.ts'
 import type { Decision } from './decide.ts'
@@ -13,6 +14,7 @@ import { Install } from './install.ts'
 import { KeyFilter } from './key-filter.ts'
 import { Purge } from './purge.ts'
 import { readChunk } from './snapshot-chunk.ts'
+import { Sweep } from './sweep.ts'
 import { decodeTotals, EMPTY_TOTALS, encodeTotals, type Totals } from './totals.ts'
 import type { EntryOutcome } from './types.ts'
 
@@ -20,22 +22,26 @@ export class EventJournal implements Journal<EntryOutcome> {
   readonly emptyState = encodeTotals(EMPTY_TOTALS)
   readonly #store: SortedStore
   readonly #recentIdsBytes: number | undefined
+  readonly #sweptKeys: number | undefined
   readonly #firstTopics = new FirstTopics()
   #filter = new KeyFilter()
   #writer: EventWriter
   readonly #listeners: ((topics: readonly string[]) => void)[] = []
 
   readonly purge: Purge
+  sweep: Sweep
   /** What is forgotten. The records know it. */
   cuts: Pick<Cuts, 'ids'> = new Cuts()
 
-  constructor({ store, makeDurable }: Database, recentIdsBytes?: number) {
+  constructor({ store, makeDurable }: Database, { recentIdsBytes, sweptKeys }: StateOptions = {}) {
+    this.#sweptKeys = sweptKeys
     this.#recentIdsBytes = recentIdsBytes
     this.#store = store
     this.purge = new Purge(store, makeDurable, (ids) => {
-      this.#filter.noteDeleted(ids, store)
+      this.sweep.noteDeleted(ids)
       this.#writer.forgetRecentIds()
     })
+    this.sweep = new Sweep(store, this.#filter, sweptKeys)
     this.#writer = new EventWriter(store, this.#filter, EMPTY_TOTALS, recentIdsBytes)
   }
 
@@ -104,6 +110,7 @@ export class EventJournal implements Journal<EntryOutcome> {
     this.#filter.abandon()
     await clearContent(this.#store)
     this.#filter = new KeyFilter()
+    this.sweep = new Sweep(this.#store, this.#filter, this.#sweptKeys)
     await this.goTo(this.emptyState)
   }
 

@@ -1,7 +1,7 @@
 // A Bloom filter of all event ids in the database. With it, a node finds out quickly that an event
 // is new. If the filter ever missed a stored id, that event could be stored twice.
 
-import type { SortedStore } from '../../machine/sorted-store.ts'
+import type { KeyRange, SortedStore } from '../../machine/sorted-store.ts'
 import { CONTENT_RANGES } from './keys.ts'
 
 const FIRST_TABLE_KEYS = 4_096
@@ -14,9 +14,7 @@ const TABLES_MAX = 7
  */
 const BITS_PER_KEY = 20
 const BLOCK_WORDS = 8
-const FILLED_AT_ONCE = { limit: 4_000, highWaterMarkBytes: 256 * 1024 }
-/** A smaller filter is not worth the work. */
-const RENEWED_KEYS_MIN = 1_000_000
+const READ_AT_ONCE = { keys: 4_000, bytes: 256 * 1024 }
 
 const SALTS = [
   0x47b6137b, 0x44974d91, 0x8824ad5b, 0xa2b7289d, 0x705495c7, 0x2df1424b, 0x9efc4947, 0x5c6bfb31,
@@ -32,11 +30,19 @@ interface Table {
 export class KeyFilter {
   #tables: Table[] = []
   #keys = 0
-  #deleted = 0
   #successor: KeyFilter | null = null
   #complete = false
   #filling = false
   #abandoned = false
+
+  /** Also those that are deleted since. */
+  get keys(): number {
+    return this.#keys
+  }
+
+  get isComplete(): boolean {
+    return this.#complete
+  }
 
   mayHold(key: Uint8Array): boolean {
     if (!this.#complete) return true
@@ -55,47 +61,33 @@ export class KeyFilter {
   async fill(store: SortedStore): Promise<void> {
     if (this.#filling) return
     this.#filling = true
-    const range = { ...CONTENT_RANGES.dedup, values: false, ...FILLED_AT_ONCE }
     try {
-      for (let isAll = false; !isAll; ) {
-        // LevelDB compacts nothing that an open iterator could still read, so each part has its own.
-        const iterator = store.iterator(range)
-        const pairs = await iterator.nextv(range.limit).finally(() => iterator.close())
+      for await (const keys of keysIn(store, CONTENT_RANGES.dedup)) {
         if (this.#abandoned) return
-        for (const [key] of pairs) this.add(key)
-        isAll = pairs.length <= 1
-        range.gte = pairs.at(-1)?.[0] ?? range.gte
+        for (const key of keys) this.add(key)
       }
-      this.#complete = true
+      this.#complete = !this.#abandoned
     } catch {
       // Without the filter, the node is only slower.
     }
   }
 
-  /**
-   * A Bloom filter cannot forget a key. If more than half of its keys are deleted, it is built again.
-   * Call this while nobody writes: a key must be in the store, or be added from now on.
-   */
-  noteDeleted(keys: number, store: SortedStore): void {
-    this.#deleted += keys
-    const isWorthIt = this.#keys >= RENEWED_KEYS_MIN && this.#deleted > this.#keys / 2
-    if (isWorthIt && this.#complete && this.#successor === null) void this.#renew(store)
+  /** After endRenewal(), the filter has only the keys that were added or kept from now on. */
+  beginRenewal(): void {
+    this.#successor = new KeyFilter()
   }
 
-  async #renew(store: SortedStore): Promise<void> {
-    const successor = new KeyFilter()
-    this.#successor = successor
-    await successor.fill(store)
-    if (successor.#complete) {
-      this.#tables = successor.#tables
-      this.#keys = successor.#keys
-      this.#deleted = 0
-    }
+  keep(keys: readonly Uint8Array[]): void {
+    for (const key of keys) this.#successor!.add(key)
+  }
+
+  endRenewal(): void {
+    this.#tables = this.#successor!.#tables
+    this.#keys = this.#successor!.#keys
     this.#successor = null
   }
 
   abandon(): void {
-    this.#successor?.abandon()
     this.#abandoned = true
     this.#complete = false
   }
@@ -109,6 +101,25 @@ export class KeyFilter {
     const table = { words: new Int32Array(blocks * BLOCK_WORDS), blocks, keysMax, keys: 0 }
     this.#tables.push(table)
     return table
+  }
+}
+
+/** Some keys at a time. The last key of one list is also the first of the next. */
+export async function* keysIn(
+  store: SortedStore,
+  range: KeyRange,
+  keysMax = READ_AT_ONCE.keys,
+): AsyncGenerator<Uint8Array[]> {
+  const limit = Math.min(keysMax + 1, READ_AT_ONCE.keys)
+  const rest = { ...range, values: false, limit, highWaterMarkBytes: READ_AT_ONCE.bytes }
+  for (;;) {
+    // LevelDB compacts nothing that an open iterator could still read, so each list has its own.
+    const iterator = store.iterator(rest)
+    const pairs = await iterator.nextv(limit).finally(() => iterator.close())
+    const keys = pairs.map(([key]) => key)
+    yield keys
+    if (keys.length <= 1) return
+    rest.gte = keys.at(-1)!
   }
 }
 

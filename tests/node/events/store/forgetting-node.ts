@@ -2,6 +2,7 @@
 
 import { DedupStateMachine } from '../../../../node/events/store/dedup-state-machine.ts'
 import { encodeRequests } from '../../../../node/machine/entry.ts'
+import type { StateOptions } from '../../../../node/machine/state-options.ts'
 import { retention } from '../../../../node/retention/index.ts'
 import type { RetentionOp } from '../../../../node/retention/ops.ts'
 import type { Checkpoint, Entry } from '../../../../raft/core/types.ts'
@@ -17,8 +18,10 @@ export class ForgettingNode {
     store = new JournalStore(),
     checkpoint: Checkpoint | null = null,
     log: readonly Entry[] = [],
+    more: StateOptions = {},
   ): Promise<ForgettingNode> {
-    const options = { tenants: { retention: retention.replicated }, compact: store.compact }
+    const tenants = { retention: retention.replicated }
+    const options = { tenants, compact: store.compact, ...more }
     const machine = await DedupStateMachine.open(store, store.makeDurable, options)
     await machine.redoFrom(checkpoint)
     return new ForgettingNode(store, machine, log)

@@ -1,7 +1,7 @@
 // The filter before the store: it may send apply to the store in vain, and must never keep it from looking.
 
 import { MemoryLevel } from 'memory-level'
-import { describe, expect, test, vi } from 'vitest'
+import { describe, expect, test } from 'vitest'
 
 import { KeyFilter } from '../../../../node/events/store/key-filter.ts'
 import { idKey } from '../../../../node/events/store/keys.ts'
@@ -58,21 +58,6 @@ describe('what the store may hold', () => {
     filter.abandon()
 
     expect(filter.mayHold(key(1))).toBe(true)
-  })
-
-  test('is little again, once most keys were deleted, and lacks none that came meanwhile', async () => {
-    const filter = new KeyFilter()
-    await filter.fill(await storeWith(0))
-    for (let n = 0; n < 1_000_000; n++) filter.add(key(n))
-    const gone = 900_000
-    expect(filter.mayHold(key(gone))).toBe(true)
-
-    filter.noteDeleted(gone, await storeWith(1_000))
-    filter.add(key(2_000_000))
-    await vi.waitFor(() => expect(filter.mayHold(key(gone))).toBe(false), { interval: 1 })
-
-    const kept = [...Array.from({ length: 1_000 }, (_, n) => n), 2_000_000]
-    expect(kept.every((n) => filter.mayHold(key(n)))).toBe(true)
   })
 
   test('is everything, if the store cannot be read to its end', async () => {
