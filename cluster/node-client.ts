@@ -98,6 +98,7 @@ export class NodeClient {
       answer.status === 200
         ? `${this.url}${path} answered something else: is it a sekali node?`
         : `${this.url}${path} answered ${answer.status}${detailOf(answer.body)}`,
+      { cause: answer.status },
     )
   }
 }

@@ -295,9 +295,7 @@ export class ClusterProcesses extends EventEmitter<ClusterEvents> {
 
   /** The statistics of each running node. Null for a node that does not answer within a second. */
   async stats(): Promise<Map<string, Stats | null>> {
-    return statsOf(
-      this.ids.map((id) => [id, this.pid(id) === null ? null : this.#member(id).client]),
-    )
+    return statsOf(this.#clients())
   }
 
   /**
@@ -336,6 +334,10 @@ export class ClusterProcesses extends EventEmitter<ClusterEvents> {
     })
   }
 
+  #clients(): (readonly [id: string, client: NodeClient | null])[] {
+    return this.ids.map((id) => [id, this.pid(id) === null ? null : this.#member(id).client])
+  }
+
   #guardNodes(): void {
     this.#guard.watch(this.ids.flatMap((id) => this.pid(id) ?? []))
   }
@@ -343,7 +345,8 @@ export class ClusterProcesses extends EventEmitter<ClusterEvents> {
   #poll(timeoutMs: number, complaint: string, look: Look): Promise<string> {
     const logs = path.dirname(this.dataDir.logPath('n1'))
     const where = `; the nodes' logs are in ${logs}`
-    return poll(() => this.stats(), timeoutMs, look, complaint, where)
+    const ask = () => statsOf(this.#clients(), throwIfRefused)
+    return poll(ask, timeoutMs, look, complaint, where)
   }
 
   #environment(member: Member): NodeEnv {
@@ -419,11 +422,18 @@ type Look = (stats: NodeStats) => string | null
 /** The statistics of each node. Null for a node that does not answer in time. */
 export async function statsOf(
   clients: Iterable<readonly [id: string, client: NodeClient | null]>,
+  onError: (error: Error) => null = () => null,
 ): Promise<Map<string, Stats | null>> {
   const answers = [...clients].map(async ([id, client]) => {
-    return [id, (await client?.stats().catch(() => null)) ?? null] as const
+    return [id, (await client?.stats().catch(onError)) ?? null] as const
   })
   return new Map(await Promise.all(answers))
+}
+
+/** To wait would not help. */
+function throwIfRefused({ message, cause: status }: Error): null {
+  if (status !== 401 && status !== 403) return null
+  throw new CommandError(`${message}; set SEKALI_TOKEN to the token of a client that may observe`)
 }
 
 /** Asks again and again until `look` finds a node. Rejects at the deadline. */

@@ -19,7 +19,10 @@ import { ClusterProcesses, type NodeEnv } from './processes.ts'
 export interface ClusterOptions {
   /** One node starts faster. With three nodes, one may fail. By default 1. */
   readonly nodes?: 1 | 3
-  /** More environment variables for every node, such as CORS_ORIGINS. */
+  /**
+   * More environment variables for every node, such as CORS_ORIGINS. With CLIENTS_FILE, your own
+   * environment needs SEKALI_TOKEN, of a client that may observe.
+   */
   readonly env?: Readonly<Record<string, string>>
 }
 

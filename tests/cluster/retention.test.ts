@@ -1,0 +1,116 @@
+// Forgetting as its users do it: with the library and the commands, on a real node that checks rights.
+
+import { execFile } from 'node:child_process'
+import { hash } from 'node:crypto'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
+import { Sekali } from '../../client/sekali.ts'
+import { startCluster, type TestCluster } from '../../cluster/testing.ts'
+
+const COMMAND = join(import.meta.dirname, '..', '..', 'cluster', 'sekali.mjs')
+const RIGHTS = {
+  shop: { publish: ['**'], read: ['**'] },
+  watcher: { may: ['observe'] },
+  officer: { may: ['observe', 'forget'] },
+}
+type Name = keyof typeof RIGHTS
+
+let directory: string
+let cluster: TestCluster
+
+beforeAll(async () => {
+  directory = await mkdtemp(join(tmpdir(), 'sekali-forget-'))
+  const CLIENTS_FILE = join(directory, 'clients.json')
+  const clients = Object.entries(RIGHTS).map(([name, rights]) => {
+    return { name, tokens: [{ sha256: hash('sha256', name) }], ...rights }
+  })
+  await writeFile(CLIENTS_FILE, JSON.stringify({ clients }))
+  vi.stubEnv('SEKALI_TOKEN', 'watcher')
+  cluster = await startCluster({ env: { CLIENTS_FILE } })
+})
+
+afterAll(async () => {
+  vi.unstubAllEnvs()
+  await cluster?.close()
+  await rm(directory, { recursive: true })
+})
+
+function clientOf(token: Name): Sekali {
+  const sekali = new Sekali({ nodes: cluster.nodes, token })
+  onTestFinished(() => sekali.close())
+  return sekali
+}
+
+async function run(token: Name, ...words: string[]): Promise<string> {
+  const env = { ...process.env, SEKALI_TOKEN: token }
+  const all = [COMMAND, ...words, '--nodes', cluster.nodes.join()]
+  return (await promisify(execFile)(process.execPath, all, { env })).stdout
+}
+
+async function statusOf(topic: string, id: string): Promise<number> {
+  const headers = { authorization: 'Bearer shop' }
+  return (await fetch(`${cluster.nodes[0]}/events/${topic}/${id}`, { headers })).status
+}
+
+test('the library forgets only for a client with that right', async () => {
+  const [shop, watcher, officer] = [clientOf('shop'), clientOf('watcher'), clientOf('officer')]
+  const id = { topic: 'orders', event_id: 'o-1' }
+  const rule = { topic: 'orders', max_age_sec: 3_600 }
+  const { position } = await shop.publish(id)
+  const forbidden = { code: 'forbidden' }
+
+  await expect(shop.retention.rules()).rejects.toMatchObject(forbidden)
+  for (const { retention } of [shop, watcher]) {
+    await expect(retention.forget({ ids: [id] })).rejects.toMatchObject(forbidden)
+    await expect(retention.setRules([rule])).rejects.toMatchObject(forbidden)
+  }
+  expect(await statusOf('orders', 'o-1')).toBe(200)
+
+  expect(await officer.retention.forget({ ids: [id] })).toEqual({ results: [{ ...id, position }] })
+  expect(await statusOf('orders', 'o-1')).toBe(410)
+  expect(await shop.publish(id)).toMatchObject({ outcome: 'duplicate', position })
+
+  await officer.retention.setRules([rule], { dryRun: true })
+  expect(await watcher.retention.rules()).toEqual([])
+  await officer.retention.setRules([rule])
+  expect(await watcher.retention.rules()).toMatchObject([rule])
+  expect(await officer.retention.setRules([])).toEqual([])
+})
+
+test('`sekali retention` changes one rule, and only with --yes', async () => {
+  const limits = ['logs.**', '--max-age', '30d', '--max-size', '50GB']
+  expect(await run('officer', 'retention', ...limits)).toContain('would forget 0 events')
+  expect(await run('watcher', 'retention')).toContain('no rule')
+  await expect(run('watcher', 'retention', ...limits, '--yes')).rejects.toThrow('watcher may not')
+
+  await run('officer', 'retention', ...limits, '--yes')
+  await run('officer', 'retention', 'audit', '--max-age', '90m', '--yes')
+  expect(await run('officer', 'retention', 'audit', '--remove', '--yes')).toBe(
+    'logs.**: at most 30d, at most 50GB, forgotten up to position 0\n',
+  )
+  await run('officer', 'retention', 'logs.**', '--remove', '--yes')
+})
+
+test('`sekali forget` forgets an event at once, and a topic only with --yes', async () => {
+  const shop = clientOf('shop')
+  for (const event_id of ['a', 'b']) await shop.publish({ topic: 'customers.1', event_id })
+  const statuses = async () => [
+    await statusOf('customers.1', 'a'),
+    await statusOf('customers.1', 'b'),
+  ]
+
+  await run('officer', 'forget', 'customers.1', 'a')
+  await expect(run('officer', 'forget', 'customers.1')).rejects.toThrow('--yes')
+  expect(await statuses()).toEqual([410, 200])
+  await run('officer', 'forget', 'customers.1', '--yes')
+  expect(await statuses()).toEqual([410, 410])
+})
+
+test('a test cluster with rights says at once that it needs a token', async () => {
+  vi.stubEnv('SEKALI_TOKEN', '')
+  const env = { CLIENTS_FILE: join(directory, 'clients.json') }
+  await expect(startCluster({ env })).rejects.toThrow('set SEKALI_TOKEN')
+})
