@@ -69,6 +69,12 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     story: 'The scrubber never read the marks of ids that have come again.',
   },
   {
+    seed: 4775,
+    scenario: 'forgetting',
+    story:
+      'A leader met damage while it applied an entry, and its successor lost power. It must end, and mend itself later.',
+  },
+  {
     seed: 74,
     story:
       'A follower that could not hear still followed an older offer of a snapshot while the sender answered from a newer ' +

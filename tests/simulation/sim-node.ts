@@ -24,7 +24,12 @@ import {
   ORIGIN,
   type Status,
 } from '../../raft/core/types.ts'
-import { LogDamageError, type StateMachine, StoreBehindError } from '../../raft/ports.ts'
+import {
+  LogDamageError,
+  StateDamagedError,
+  type StateMachine,
+  StoreBehindError,
+} from '../../raft/ports.ts'
 import { DiskHangError } from '../../raft/replica.ts'
 import { broken } from './broken.ts'
 import { LATER } from './later.ts'
@@ -484,7 +489,13 @@ export class SimNode implements Observed {
 
   #endedBy(error: unknown): void {
     const { world } = this.#around
+    // Such a leader cannot apply its log, and nobody has taken over. To end is all that it can do.
+    const leadsWithDamage =
+      error instanceof StateDamagedError &&
+      this.storeDisk.isDamaged &&
+      this.status()?.role === 'leader'
     const injected =
+      leadsWithDamage ||
       error instanceof InjectedFault ||
       error instanceof DiskHangError ||
       (this.#around.damagedChunks > 0 && REFUSES_A_SNAPSHOT.has((error as Error).name))
