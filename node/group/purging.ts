@@ -10,7 +10,7 @@ const WORK_SHARE = 5
 const PAUSE_MS_MAX = 1_000
 
 export interface PurgingOptions {
-  readonly machine: { purge(): Promise<PurgeStep> }
+  readonly machine: { purge(): Promise<PurgeStep>; sweep(): Promise<boolean> }
   readonly checkpoint: () => Promise<void>
   readonly clientsWait: () => boolean
   readonly monotonicMs: () => number
@@ -30,26 +30,36 @@ export class Purging {
   }
 
   async run(): Promise<void> {
-    while (!this.#isStopped) await this.#options.sleep(await this.#step())
+    // Side by side: a purge that waited for the compactions of the sweep would fall behind.
+    await Promise.all([this.#repeat(() => this.#purge()), this.#repeat(() => this.#sweep())])
   }
 
-  /** Returns how long to wait before the next step. */
-  async #step(): Promise<number> {
-    const { machine, checkpoint, clientsWait, monotonicMs } = this.#options
+  /** `step` returns how long to wait before the next one. */
+  async #repeat(step: () => Promise<number>): Promise<void> {
+    // After an error, the state machine has reported the damage, and the node builds its store again.
+    while (!this.#isStopped) await this.#options.sleep(await step().catch(() => LOOK_EVERY_MS))
+  }
+
+  async #purge(): Promise<number> {
+    const { machine, checkpoint, monotonicMs } = this.#options
     const startMs = monotonicMs()
-    try {
-      const step = await machine.purge()
-      if (step === 'done' || step === 'busy') return LOOK_EVERY_MS
-      if (step === 'behind') return 0
-      if (step === 'checkpoint') {
-        await checkpoint()
-        return RECORDED_SOON_MS
-      }
-    } catch {
-      // The state machine has reported the damage, and the node builds its store again.
-      return LOOK_EVERY_MS
-    }
-    const pauseMs = (WORK_SHARE - 1) * (monotonicMs() - startMs)
-    return clientsWait() ? Math.min(pauseMs, PAUSE_MS_MAX) : 0
+    const step = await machine.purge()
+    if (step === 'done' || step === 'busy') return LOOK_EVERY_MS
+    if (step === 'behind') return 0
+    if (step !== 'checkpoint') return Math.min(this.#pauseAfter(startMs), PAUSE_MS_MAX)
+    await checkpoint()
+    return RECORDED_SOON_MS
+  }
+
+  async #sweep(): Promise<number> {
+    const { machine, monotonicMs } = this.#options
+    const startMs = monotonicMs()
+    if (!(await machine.sweep())) return LOOK_EVERY_MS
+    return Math.min(this.#pauseAfter(startMs), LOOK_EVERY_MS)
+  }
+
+  #pauseAfter(startMs: number): number {
+    const { clientsWait, monotonicMs } = this.#options
+    return clientsWait() ? (WORK_SHARE - 1) * (monotonicMs() - startMs) : 0
   }
 }

@@ -135,15 +135,19 @@ export class DedupStateMachine extends ReplicatedState<EntryOutcome> implements 
       }),
     )
     if (step === 'busy' || step === 'done') this.#oldestOfferRead = Number.POSITIVE_INFINITY
-    if (step !== 'compact' && step !== 'done') return step
-    if (step === 'compact') {
-      for (const range of purge.rangesToCompact) await this.#compact?.(range)
-      await this.change(() => purge.compacted())
-    }
-    // One part at a time, and also while the purge never comes to an end.
-    const swept = await this.change(() => this.#journal.sweep.next())
-    if (swept !== null) await this.#compact?.(swept)
-    return step === 'done' ? step : 'more'
+    if (step !== 'compact') return step
+    for (const range of purge.rangesToCompact) await this.#compact?.(range)
+    await this.change(() => purge.compacted())
+    return 'more'
+  }
+
+  /** Frees the room of some deleted ids. Returns false if there was nothing to do. */
+  async sweep(): Promise<boolean> {
+    const { sweep } = this.#journal
+    if (!sweep.isUnderWay) return false
+    const part = await this.read(() => sweep.next())
+    await this.#compact?.(part)
+    return true
   }
 
   override async readChunk(offer: Checkpoint, after: number, bytesMax: number): Promise<Chunk> {

@@ -9,10 +9,10 @@ import type { KeyRange, SortedStore } from '../../machine/sorted-store.ts'
 import { type KeyFilter, keysIn } from './key-filter.ts'
 import { CONTENT_RANGES } from './keys.ts'
 
-/** About 10 MB. A whole round at once would halve the speed of publishing for a minute. */
-const PART_KEYS = 200_000
+/** About 20 MB. A whole round at once would halve the speed of publishing for a minute. */
+const PART_KEYS = 400_000
 /** Fewer ids are not worth the work. */
-const PARTS_MIN = 5
+const PARTS_MIN = 3
 
 const IDS = CONTENT_RANGES.dedup
 /** All keys after the events. Most of them are the index of topics. */
@@ -33,21 +33,24 @@ export class Sweep {
     this.#partKeys = partKeys
   }
 
+  get isUnderWay(): boolean {
+    return this.#ranges.length > 0
+  }
+
   /** Call this while nobody writes: an id must be in the store, or be added to the filter later. */
   noteDeleted(ids: number): void {
     this.#deleted += ids
     const { keys, isComplete } = this.#filter
     const isWorthIt = keys >= PARTS_MIN * this.#partKeys && this.#deleted > keys / 2
-    if (!isWorthIt || !isComplete || this.#ranges.length > 0) return
+    if (!isWorthIt || !isComplete || this.isUnderWay) return
     this.#deleted = 0
     this.#ranges = [IDS, OTHERS]
     this.#filter.beginRenewal()
   }
 
-  /** Reads the next part, and returns it, to be compacted. Null between two rounds. */
-  async next(): Promise<KeyRange | null> {
-    const [range] = this.#ranges
-    if (range === undefined) return null
+  /** Reads the next part of the round, and returns it, to be compacted. */
+  async next(): Promise<KeyRange> {
+    const range = this.#ranges[0]!
     const areIds = range.lte === IDS.lte
     let read = 0
     for await (const keys of keysIn(this.#store, range, this.#partKeys)) {

@@ -1,7 +1,7 @@
 // When most ids are deleted, a node compacts its indexes and renews its filter, part by part. Meanwhile,
 // ids come and go. If the new filter lacked one, that event would be stored twice.
 
-import { expect, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { KeyFilter } from '../../../../node/events/store/key-filter.ts'
 import { idKey, topicKey } from '../../../../node/events/store/keys.ts'
 import { Sweep } from '../../../../node/events/store/sweep.ts'
@@ -42,22 +42,22 @@ async function idsUpTo(count: number) {
 }
 
 test('nothing is swept until more than half of many ids are deleted', async () => {
-  const few = await idsUpTo(40)
-  await few.remove(0, 40)
-  expect(await few.sweep.next()).toBeNull()
+  const few = await idsUpTo(20)
+  await few.remove(0, 20)
+  expect(few.sweep.isUnderWay).toBe(false)
 
   const many = await idsUpTo(100)
   await many.remove(0, 50)
-  expect(await many.sweep.next()).toBeNull()
+  expect(many.sweep.isUnderWay).toBe(false)
   await many.remove(50, 51)
-  expect(await many.sweep.next()).not.toBeNull()
+  expect(many.sweep.isUnderWay).toBe(true)
 })
 
 test('a round compacts every deleted key in small parts, and the filter forgets them', async () => {
   const { sweep, remove, known } = await idsUpTo(200)
   await remove(0, 120)
   const parts: KeyRange[] = []
-  for (let part = await sweep.next(); part !== null; part = await sweep.next()) parts.push(part)
+  while (sweep.isUnderWay) parts.push(await sweep.next())
 
   const deleted = [...numbers(0, 120).map(key), topicKey(Buffer.from('topic-0'), 1)]
   expect(deleted.filter((key) => !parts.some(covers(key)))).toEqual([])
@@ -70,26 +70,22 @@ test('the filter lacks no id and stays small, while ids come and go for many rou
   for (let oldest = 5; oldest <= 1_000; oldest += 5) {
     await add(oldest + 95, oldest + 100)
     await remove(oldest - 5, oldest)
-    await sweep.next()
+    if (sweep.isUnderWay) await sweep.next()
     expect(known(oldest, oldest + 100)).toEqual(numbers(oldest, oldest + 100))
     expect(known(0, oldest).length).toBeLessThan(250)
   }
 })
 
-test('the purge of a node sweeps, and its other ids are still duplicates', async () => {
+test('a node sweeps what it has deleted, and its other ids are still duplicates', async () => {
   const node = await ForgettingNode.open(undefined, null, [], { sweptKeys: 2, recentIdsBytes: 0 })
   const events = (topic: string, count: number) =>
     numbers(0, count).map((n) => ({ topic, event_id: `${n}`, source: 's', payload: {} }))
   await node.publish(events('stays', 5), events('goes', 20))
   await node.forgetIds('goes', 25)
+  await node.purge()
+  while (await node.machine.sweep());
 
-  await vi.waitFor(
-    async () => {
-      await node.purge()
-      expect(node.store.compacted.some(covers(topicKey(Buffer.from('goes'), 6)))).toBe(true)
-    },
-    { interval: 1 },
-  )
+  expect(node.store.compacted.some(covers(topicKey(Buffer.from('goes'), 6)))).toBe(true)
   expect(node.store.compacted.some(covers(idKey(0, 'goes', '0')))).toBe(true)
   const [outcome] = await node.publish(events('stays', 6))
   expect(outcome).toMatchObject({ accepted: 1, positions: Float64Array.of(1, 2, 3, 4, 5, 26) })
