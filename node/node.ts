@@ -182,7 +182,6 @@ export async function startNode(config: Config, around: Surroundings): Promise<R
   const purging = new Purging({
     machine,
     checkpoint: () => replica.checkpoint(),
-    clientsWait: () => backend.pending > 0,
     monotonicMs,
     sleep: (ms) => sleep(ms),
   })

@@ -1,18 +1,19 @@
-// Lets a node delete the content of forgotten events, again and again, slowly while clients wait.
+// Lets a node delete the content of forgotten events, again and again, slowly while clients publish.
 
-import type { PurgeStep } from '../events/store/purge.ts'
+import type { DedupStateMachine } from '../events/store/dedup-state-machine.ts'
 
 const LOOK_EVERY_MS = 10_000
 const RECORDED_SOON_MS = 200
-/** While clients wait, the node purges for one part of this many parts of the time. */
+/** While log entries arrive, the node purges for one part of this many parts of the time. */
 const WORK_SHARE = 5
 /** LevelDB compacts for some seconds, mostly beside the main thread. */
 const PAUSE_MS_MAX = 1_000
+/** On a very busy node, a read of the sweep mostly waits for its turn. That is pause enough. */
+const PAUSE_AFTER_READ_MS_MAX = 25
 
 export interface PurgingOptions {
-  readonly machine: { purge(): Promise<PurgeStep>; sweep(): Promise<boolean> }
+  readonly machine: Pick<DedupStateMachine, 'purge' | 'sweep' | 'appliedIndex'>
   readonly checkpoint: () => Promise<void>
-  readonly clientsWait: () => boolean
   readonly monotonicMs: () => number
   readonly sleep: (ms: number) => Promise<unknown>
 }
@@ -20,6 +21,7 @@ export interface PurgingOptions {
 export class Purging {
   readonly #options: PurgingOptions
   #isStopped = false
+  #seen = { index: 0, atMs: Number.NEGATIVE_INFINITY }
 
   constructor(options: PurgingOptions) {
     this.#options = options
@@ -46,20 +48,28 @@ export class Purging {
     const step = await machine.purge()
     if (step === 'done' || step === 'busy') return LOOK_EVERY_MS
     if (step === 'behind') return 0
-    if (step !== 'checkpoint') return Math.min(this.#pauseAfter(startMs), PAUSE_MS_MAX)
+    if (step !== 'checkpoint') return this.#pauseAfter(startMs, PAUSE_MS_MAX)
     await checkpoint()
     return RECORDED_SOON_MS
   }
 
   async #sweep(): Promise<number> {
-    const { machine, monotonicMs } = this.#options
-    const startMs = monotonicMs()
-    if (!(await machine.sweep())) return LOOK_EVERY_MS
-    return Math.min(this.#pauseAfter(startMs), LOOK_EVERY_MS)
+    const { machine, monotonicMs, sleep } = this.#options
+    let startMs = monotonicMs()
+    const hasSwept = await machine.sweep(async () => {
+      await sleep(this.#pauseAfter(startMs, PAUSE_AFTER_READ_MS_MAX))
+      startMs = monotonicMs()
+    })
+    return hasSwept ? this.#pauseAfter(startMs, LOOK_EVERY_MS) : LOOK_EVERY_MS
   }
 
-  #pauseAfter(startMs: number): number {
-    const { clientsWait, monotonicMs } = this.#options
-    return clientsWait() ? (WORK_SHARE - 1) * (monotonicMs() - startMs) : 0
+  /** Clients wait for followers, too. So new entries count, and not the requests of this node. */
+  #pauseAfter(startMs: number, msMax: number): number {
+    const { machine, monotonicMs } = this.#options
+    const nowMs = monotonicMs()
+    const index = machine.appliedIndex
+    if (index !== this.#seen.index) this.#seen = { index, atMs: nowMs }
+    const isIdle = nowMs - this.#seen.atMs > PAUSE_MS_MAX
+    return isIdle ? 0 : Math.min((WORK_SHARE - 1) * (nowMs - startMs), msMax)
   }
 }

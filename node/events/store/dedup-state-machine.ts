@@ -142,10 +142,10 @@ export class DedupStateMachine extends ReplicatedState<EntryOutcome> implements 
   }
 
   /** Frees the room of some deleted ids. Returns false if there was nothing to do. */
-  async sweep(): Promise<boolean> {
+  async sweep(pause?: () => Promise<unknown>): Promise<boolean> {
     const { sweep } = this.#journal
     if (!sweep.isUnderWay) return false
-    const part = await this.read(() => sweep.next())
+    const part = await this.read(() => sweep.next(pause))
     await this.#compact?.(part)
     return true
   }

@@ -5,7 +5,7 @@ import type { Index } from '../../../raft/core/types.ts'
 import { lastOf, pairsOf, type SortedStore, type StoreBatch } from '../../machine/sorted-store.ts'
 import type { TopicPattern } from '../../topic-pattern.ts'
 import { type EventCursor, openCommand } from '../command.ts'
-import { type EventGroup, EventGroups, missing } from './event-groups.ts'
+import { type EventGroup, EventGroups, missing, type StepSpan } from './event-groups.ts'
 import { isGap, joinGaps } from './gaps.ts'
 import {
   CONTENT_RANGES,
@@ -74,19 +74,19 @@ export class Deletion {
   }
 
   /**
-   * Deletes the first events of the pattern from `from` to `to`. `known`: the log entry that says that
+   * Deletes the first events of the pattern in `wanted`. `known`: the log entry that says that
    * their ids are forgotten. Returns the last position that it has reached, and the first positions of
    * the groups that it has changed, in order.
    */
   async next(
     pattern: TopicPattern,
-    { from, to }: Span,
+    wanted: StepSpan,
     known: Index,
     betweenEntries: BetweenEntries,
   ): Promise<{ reached: number; bytes: number; changed: number[] }> {
-    const { groups, reached, bytes } = await this.#groups.step(pattern, from, to)
+    const { groups, reached, bytes } = await this.#groups.step(pattern, wanted)
     const whole = groups.filter(
-      ({ firstPosition, cursor }) => firstPosition + cursor.count - 1 <= to,
+      ({ firstPosition, cursor }) => firstPosition + cursor.count - 1 <= wanted.to,
     )
     const changes = await this.#changesFor(pattern, whole)
     const changed = [...changes.entries.keys()].sort((one, other) => one - other)

@@ -15,6 +15,8 @@ const LOOKS_MAX = 3
  * so smaller steps fall behind the publishers. Larger ones would make the turns too long.
  */
 const STEP_MAX = { groups: 2_000, events: 10_000, bytes: 4 * 1024 * 1024 }
+/** Unless the purge is behind, it takes so many times less, and clients hardly notice a step. */
+const GENTLE_STEPS = 8
 const STEP_READ_BYTES = 1024 * 1024
 
 export interface EventGroup {
@@ -28,6 +30,12 @@ export interface Span {
   readonly descending: boolean
   /** How much one read of the database brings. By default, little. */
   readonly readBytes?: number
+}
+
+export interface StepSpan {
+  readonly from: number
+  readonly to: number
+  readonly isBehind: boolean
 }
 
 export interface Step {
@@ -60,8 +68,9 @@ export class EventGroups {
   }
 
   /** The first groups from `from` to `to` that can have matching events. */
-  async step(pattern: TopicPattern | null, from: number, to: number): Promise<Step> {
-    const span = { from, to, descending: false, readBytes: STEP_READ_BYTES }
+  async step(pattern: TopicPattern | null, { from, to, isBehind }: StepSpan): Promise<Step> {
+    const times = isBehind ? 1 : GENTLE_STEPS
+    const span = { from, to, descending: false, readBytes: STEP_READ_BYTES / times }
     const groups: EventGroup[] = []
     let [events, bytes] = [0, 0]
     for await (const group of this.for(pattern, span)) {
@@ -69,7 +78,12 @@ export class EventGroups {
       groups.push(group)
       events += cursor.count
       bytes += cursor.bytes.length
-      if (groups.length >= STEP_MAX.groups || events >= STEP_MAX.events || bytes >= STEP_MAX.bytes)
+      const shares = [
+        groups.length / STEP_MAX.groups,
+        events / STEP_MAX.events,
+        bytes / STEP_MAX.bytes,
+      ]
+      if (times * Math.max(...shares) >= 1)
         return { groups, reached: Math.min(to, firstPosition + cursor.count - 1), bytes }
     }
     return { groups, reached: to, bytes }

@@ -15,8 +15,11 @@ import { EventGroups } from './event-groups.ts'
 import { entryKey, PURGED_IDS_KEY, PURGED_KEY, positionIn, positionValue } from './keys.ts'
 import { stripped } from './stripped.ts'
 
-/** Otherwise, a purge that always waits for clients would leave more and more on the disk. */
-const BEHIND_EVENTS = 50_000
+/**
+ * With more left, the purge hurries. If it always waited for clients, it would leave more and more on the
+ * disk.
+ */
+const BEHIND_EVENTS = 200_000
 const COMPACT_AFTER_BYTES = 64 * 1024 * 1024
 /**
  * While clients publish, each compaction first rewrites about 40 MB of new data. So events that are this
@@ -142,18 +145,17 @@ export class Purge {
     if (state.recorded < this.#plannedIndex) return 'checkpoint'
     if (state.offered < this.#plannedIndex) return 'busy'
     this.#touchedIndex = this.#plannedIndex
+    const cuts = task.deletes ? state.cuts.ids : state.cuts
+    const isBehind = task.pattern !== null && cuts.upToFor(task.pattern) - task.from > BEHIND_EVENTS
     const reached = await (task.deletes
-      ? this.#delete(task, state.betweenEntries)
-      : this.#strip(task))
+      ? this.#delete(task, isBehind, state.betweenEntries)
+      : this.#strip(task, isBehind))
     const isEnd = reached === task.to
     const [name, end] = task.place
     this.#places[task.deletes ? 'ids' : 'contents'].set(name, isEnd ? end : reached)
     if (isEnd) this.#tasks.shift()
     else this.#tasks[0] = { ...task, from: reached + 1 }
-    if (task.pattern === null) return 'more'
-    const { cuts } = state
-    const forgottenTo = (task.deletes ? cuts.ids : cuts).upToFor(task.pattern)
-    return forgottenTo - reached > BEHIND_EVENTS ? 'behind' : 'more'
+    return isBehind ? 'behind' : 'more'
   }
 
   get rangesToCompact(): readonly KeyRange[] {
@@ -194,17 +196,21 @@ export class Purge {
     }
   }
 
-  async #delete({ pattern, from, to }: Task, betweenEntries: BetweenEntries): Promise<number> {
+  async #delete(
+    { pattern, from, to }: Task,
+    isBehind: boolean,
+    betweenEntries: BetweenEntries,
+  ): Promise<number> {
     const known = this.#plannedIndex
-    const done = await this.#deletion.next(pattern!, { from, to }, known, betweenEntries)
+    const done = await this.#deletion.next(pattern!, { from, to, isBehind }, known, betweenEntries)
     for (const position of done.changed) this.#noteToCompact(position)
     this.#bytes += done.bytes
     return done.reached
   }
 
   /** Returns the last position that it has reached. */
-  async #strip({ pattern, from, to }: Task): Promise<number> {
-    const { groups, reached, bytes } = await this.#groups.step(pattern, from, to)
+  async #strip({ pattern, from, to }: Task, isBehind: boolean): Promise<number> {
+    const { groups, reached, bytes } = await this.#groups.step(pattern, { from, to, isBehind })
     const batch = this.#store.batch()
     let isChanged = false
     for (const { firstPosition, cursor } of groups) {

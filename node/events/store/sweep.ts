@@ -49,17 +49,19 @@ export class Sweep {
   }
 
   /** Reads the next part of the round, and returns it, to be compacted. */
-  async next(): Promise<KeyRange> {
+  async next(pause?: () => Promise<unknown>): Promise<KeyRange> {
     const range = this.#ranges[0]!
     const areIds = range.lte === IDS.lte
     let read = 0
     for await (const keys of keysIn(this.#store, range, this.#partKeys)) {
       if (areIds) this.#filter.keep(keys)
       read += keys.length
-      if (read < this.#partKeys) continue
-      const last = keys.at(-1)!
-      this.#ranges[0] = { gte: last, lte: range.lte }
-      return { gte: range.gte, lte: last }
+      if (read >= this.#partKeys) {
+        const last = keys.at(-1)!
+        this.#ranges[0] = { gte: last, lte: range.lte }
+        return { gte: range.gte, lte: last }
+      }
+      await pause?.()
     }
     if (areIds) this.#filter.endRenewal()
     this.#ranges.shift()

@@ -1,0 +1,45 @@
+// The purge and the sweep leave most of the time to clients, also on a follower, unless they are behind.
+
+import { expect, test } from 'vitest'
+import type { PurgeStep } from '../../../node/events/store/purge.ts'
+import { Purging } from '../../../node/group/purging.ts'
+
+const STEP_MS = 100
+
+/** The pause after each step. The sweep hangs meanwhile, as in a long compaction. */
+async function pausesAfter(steps: PurgeStep[], entriesPerStep: number): Promise<number[]> {
+  const pauses: number[] = []
+  let nowMs = 0
+  const swept = Promise.withResolvers<boolean>()
+  const machine = {
+    appliedIndex: 0,
+    sweep: () => swept.promise,
+    async purge() {
+      nowMs += STEP_MS
+      machine.appliedIndex += entriesPerStep
+      return steps[pauses.length]!
+    },
+  }
+  const purging = new Purging({
+    machine,
+    checkpoint: async () => {},
+    monotonicMs: () => nowMs,
+    async sleep(ms) {
+      nowMs += ms
+      if (pauses.push(ms) < steps.length) return
+      purging.stop()
+      swept.resolve(false)
+    },
+  })
+  await purging.run()
+  return pauses.slice(0, steps.length)
+}
+
+test('while entries arrive, the purge takes a fifth of the time', async () => {
+  expect(await pausesAfter(['more', 'more'], 1)).toEqual([4 * STEP_MS, 4 * STEP_MS])
+})
+
+test('it does not pause on an idle node, or when it is behind', async () => {
+  expect(await pausesAfter(['more', 'more'], 0)).toEqual([0, 0])
+  expect(await pausesAfter(['behind', 'behind', 'more'], 1)).toEqual([0, 0, 4 * STEP_MS])
+})
