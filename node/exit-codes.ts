@@ -4,7 +4,7 @@
 import { BrokenBackupError } from '../client/contract/backup.ts'
 import { InvariantError } from '../raft/core/invariant.ts'
 import { ForeignDirectoryError, MembersChangedError, NewerFormatError } from '../raft/log/errors.ts'
-import { LogDamageError } from '../raft/ports.ts'
+import { LastCopyError, LogDamageError } from '../raft/ports.ts'
 import { ConfigError } from './config/config.ts'
 import { UnknownVersionError } from './machine/entry.ts'
 import {
@@ -24,6 +24,8 @@ export const EXIT = {
   directoryUnusable: 7,
   addressInUse: 8,
   unreadableRecords: 9,
+  lastCopyDamaged: 10,
+  addressMissing: 69,
   bug: 70,
 } as const
 
@@ -33,6 +35,10 @@ const ADVICE: Readonly<Record<number, string>> = {
   [EXIT.directoryUnusable]:
     'DATA_DIR must be a folder that this user may write to, on a disk with free space.',
   [EXIT.addressInUse]: 'Stop the other program, or choose another port.',
+  [EXIT.lastCopyDamaged]:
+    'Its files were left as they are. Keep them, and restore a backup into an empty DATA_DIR (RESTORE_FROM).',
+  [EXIT.addressMissing]:
+    'This machine does not have that address now: check HOST, PEER_HOST and OPS_HOST, or start again when the network is up.',
 }
 
 export function adviceFor(exitCode: number): string {
@@ -45,6 +51,7 @@ const UNUSABLE = new Set(['EACCES', 'EPERM', 'EROFS', 'ENOSPC', 'EDQUOT', 'ENOTD
 export function exitCodeOf(error: unknown): number {
   if (error instanceof ConfigError) return EXIT.configuration
   if (error instanceof LogDamageError) return EXIT.damagedLog
+  if (error instanceof LastCopyError) return EXIT.lastCopyDamaged
   if (error instanceof BrokenBackupError) return EXIT.damagedLog
   if (error instanceof ForeignDirectoryError) return EXIT.foreignDirectory
   if (error instanceof MembersChangedError) return EXIT.foreignDirectory
@@ -56,7 +63,8 @@ export function exitCodeOf(error: unknown): number {
   if (isRefusalOfTheSystem(error)) return EXIT.directoryUnusable
   if (error instanceof InvariantError) return EXIT.bug
   const code = systemCodeOf(error)
-  if (code === 'EADDRINUSE' || code === 'EADDRNOTAVAIL') return EXIT.addressInUse
+  if (code === 'EADDRINUSE') return EXIT.addressInUse
+  if (code === 'EADDRNOTAVAIL') return EXIT.addressMissing
   if (code !== null && UNUSABLE.has(code)) return EXIT.directoryUnusable
   return EXIT.bug
 }

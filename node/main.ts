@@ -119,8 +119,8 @@ function dieOf(error: unknown, log: Log): void {
   const code = exitCodeOf(error)
   log.error('fatal', { error: messagesOf(error), code })
   log.flush()
-  say(`sekali: ${messagesOf(error)}`)
-  if (code === EXIT.newerFormat) process.exit(code)
+  say(`sekali: ${messagesOf(error)}${adviceFor(code)}`)
+  if (code === EXIT.newerFormat || code === EXIT.lastCopyDamaged) process.exit(code)
   if (code === EXIT.bug && error instanceof Error) say(stackOf(error))
   // Stop immediately, because the node must not write to the disk after a serious error.
   process.kill(process.pid, 'SIGKILL')

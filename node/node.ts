@@ -11,6 +11,7 @@ import { CAPABILITIES } from './capabilities.ts'
 import type { Config } from './config/settings.ts'
 import { refuseMovedTopics } from './config/stored-places.ts'
 import { makeDirectory, watchDirectory } from './data-directory.ts'
+import { lockDirectory } from './directory-lock.ts'
 import { upgradeFromFirstRelease } from './first-release/upgrade.ts'
 import { openFront } from './front.ts'
 import { type DiskReserve, watchDiskSpace } from './group/disk-space.ts'
@@ -31,6 +32,7 @@ import { ClusterView } from './operate/overview/cluster-view.ts'
 import { NODE_ENDS_AFTER_STALL_MS, raftSettings } from './raft-settings.ts'
 import { logStep } from './raft-steps.ts'
 import { restoreIfEmpty } from './restore/restore.ts'
+import { answerWhileStarting, type StartingProbe } from './starting-probe.ts'
 import { Ticker } from './ticker.ts'
 import { nextTurn } from './turns.ts'
 import { watchWrites } from './write-watch.ts'
@@ -59,8 +61,26 @@ export interface RunningNode {
 }
 
 export async function startNode(config: Config, around: Surroundings): Promise<RunningNode> {
-  const { log } = around
   await makeDirectory(config.dataDir)
+  const lock = await lockDirectory(config.dataDir)
+  let probe: StartingProbe | undefined
+  try {
+    probe = await answerWhileStarting(config.ops)
+    const { port, stop } = await startLocked(config, around, probe)
+    return { port, stop: () => stop().then(lock.release) }
+  } catch (error) {
+    await probe?.close()
+    await lock.release()
+    throw error
+  }
+}
+
+async function startLocked(
+  config: Config,
+  around: Surroundings,
+  probe: StartingProbe,
+): Promise<RunningNode> {
+  const { log } = around
   await upgradeFromFirstRelease(config, log)
   const stateDirectory = join(config.dataDir, 'state')
   const logDirectory = join(config.dataDir, 'log')
@@ -106,7 +126,6 @@ export async function startNode(config: Config, around: Surroundings): Promise<R
       new TcpTransport({ ...links, store, onReport, formats: knownFormats }),
   })
   const found = await openStore(stateDirectory, logDirectory, around.wallMs())
-  if (found.whyLost !== null) log.warn('the store is built again', { why: found.whyLost })
   const diskLog = new LogOnDisk(logOptions)
   const transport = new TcpTransport({
     ...links,
@@ -265,6 +284,7 @@ export async function startNode(config: Config, around: Surroundings): Promise<R
     await replica.join()
     await replica.whenApplied(replica.redoneAt, new AbortController().signal)
     if (config.shard !== null && !replica.rebuilding) await refuseMovedTopics(machine, config.shard)
+    await probe.close()
     const port = await front.listen()
     upkeep.run().catch(around.onFatal)
     void purging.run()

@@ -93,7 +93,8 @@ export interface StateMachine<Result> {
    * apply all later entries again. Throws a StoreBehindError if the database has lost that state.
    */
   redoFrom(checkpoint: Checkpoint | null): Promise<void>
-  empty(): Promise<void>
+  /** `isAheadOfLog`: the state has applied entries that the log has lost. */
+  empty(options?: { isAheadOfLog: boolean }): Promise<void>
   /** Returns one result for each entry. It is null for entries of Raft itself. */
   apply(entries: readonly Entry[]): Promise<readonly (Result | null)[]>
   /**
@@ -150,4 +151,13 @@ export class StateDamagedError extends Error {
 
 export class StoreBehindError extends Error {
   override name = 'StoreBehindError'
+}
+
+/** The state is unusable, and neither the log nor a peer can replace it (rule 9). */
+export class LastCopyError extends Error {
+  override name = 'LastCopyError'
+
+  constructor(cause: unknown) {
+    super('this node has no peer and no complete log to rebuild its store from', { cause })
+  }
 }

@@ -6,6 +6,7 @@ import { termAt } from './core/log.ts'
 import type { Checkpoint, Entry, Index, Term } from './core/types.ts'
 import { readAll } from './log/read-run.ts'
 import {
+  LastCopyError,
   type LoadedLog,
   type LogStorage,
   StateDamagedError,
@@ -32,13 +33,20 @@ export async function redo(
   const term = termIn(loaded, shown.index)
   const lostEnd = shown.index > lastIndex || (term !== null && term !== shown.term)
   const { checkpoint, entries } = loaded
+  const isAlone = loaded.identity.members.length === 1
+  if (lostEnd && isAlone)
+    throw new LastCopyError(
+      new Error(`the store has applied entry ${shown.index}; the log lacks it`),
+    )
   if (!lostEnd) {
     try {
       await stateMachine.redoFrom(checkpoint)
       return { checkpoint, entries, commit: shown.index, lostEnd, rebuilding: false }
     } catch (error) {
+      if (!(error instanceof StateDamagedError || error instanceof StoreBehindError)) throw error
+      // An empty log beside a used store has been lost.
+      if (isAlone && (loaded.base.index > 0 || lastIndex === 0)) throw new LastCopyError(error)
       if (error instanceof StateDamagedError) onStateDamaged?.(error)
-      else if (!(error instanceof StoreBehindError)) throw error
     }
     await stateMachine.empty()
   }

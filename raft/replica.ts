@@ -23,7 +23,7 @@ import type {
   Status,
   WireMessage,
 } from './core/types.ts'
-import { type LoadedLog, StateDamagedError } from './ports.ts'
+import { LastCopyError, type LoadedLog, StateDamagedError } from './ports.ts'
 import { type Redone, redo } from './redo.ts'
 import type { ReplicaOptions } from './replica-options.ts'
 import { SnapshotDownload, SnapshotUpload } from './snapshot-transfer.ts'
@@ -62,6 +62,8 @@ export class Replica<Result> {
   #rebuilding: boolean
   /** The state machine is empty, and waits for a snapshot. */
   #lacksState: boolean
+  /** Checkpoints up to here describe files that were given up, so they free no log. */
+  #replayedTo = -1
   #handedOver: (() => void) | null = null
   #removing: Promise<unknown> = Promise.resolve()
   #unmended: { error: StateDamagedError; ticks: number } | null = null
@@ -131,7 +133,7 @@ export class Replica<Result> {
 
   async #emptyStore(): Promise<void> {
     const { stateMachine } = this.#options
-    await stateMachine.empty()
+    await stateMachine.empty({ isAheadOfLog: true })
     if (!this.#rebuilding) await stateMachine.redoFrom(null)
   }
 
@@ -359,10 +361,12 @@ export class Replica<Result> {
   async #buildAgain(error: StateDamagedError): Promise<boolean> {
     const { stateMachine, log, onStateDamaged } = this.#options
     this.#rebuilding = true
+    await this.#removing
+    const isAlone = this.#options.config.members.length === 1
+    if (isAlone && this.#raft.glance().firstIndex > 1) throw new LastCopyError(error)
     onStateDamaged?.(error)
     this.#download.giveUp()
     await this.#handOver()
-    await this.#removing
     const isInLog = this.#raft.glance().firstIndex === 1
     if (this.#raft.glance().role === 'leader' && !isInLog) return false
     this.#unmended = null
@@ -381,6 +385,7 @@ export class Replica<Result> {
       await stateMachine.stored()
       next = entries.at(-1)!.index + 1
     }
+    this.#replayedTo = this.#applied
     this.#rebuilding = false
     return true
   }
@@ -446,7 +451,7 @@ export class Replica<Result> {
 
   async #removeBefore(index: Index): Promise<void> {
     // The state is perhaps built from the log just now. The next checkpoint will do.
-    if (this.#rebuilding) return
+    if (this.#rebuilding || index <= this.#replayedTo + 1) return
     const removed = this.#options.log.removeBefore(index)
     this.#removing = removed.catch(() => undefined)
     this.#input({ type: 'LogTrimmed', first: await removed })

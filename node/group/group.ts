@@ -38,6 +38,7 @@ export async function openGroup(options: GroupOptions): Promise<Group> {
   const machine = await DedupStateMachine.open(database.store, database.makeDurable, {
     ...options,
     replaceFiles: database.replaceFiles,
+    dropOlderCopies: database.dropOlderCopies,
     compact: database.compact,
     isReadable: () => !replica.rebuilding,
     onDamage: (error) => replica.stateDamaged(error),

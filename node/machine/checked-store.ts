@@ -15,6 +15,15 @@ export class CheckedStore implements SortedStore {
     return new CheckedStore(raw.store, await openConversion(raw))
   }
 
+  /** Stands for files that do not open, until become(). */
+  static unreadable(error: Error): CheckedStore {
+    const fail = () => Promise.reject(error)
+    const close = async () => {}
+    const batch = () => ({ put() {}, del() {}, write: fail })
+    const iterator = () => ({ next: fail, nextv: fail, close })
+    return new CheckedStore({ getMany: fail, clear: fail, batch, iterator, close }, null)
+  }
+
   private constructor(store: SortedStore, conversion: Conversion | null) {
     this.#store = store
     this.#conversion = conversion

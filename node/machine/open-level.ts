@@ -29,9 +29,8 @@ type LevelStore = Level<Uint8Array, Uint8Array> & {
   compactRange(start: Uint8Array, end: Uint8Array): Promise<void>
 }
 
-export interface OpenedLevel extends Required<Omit<Database, 'replaceFiles'>> {
+export interface OpenedLevel extends Required<Pick<Database, 'makeDurable' | 'compact'>> {
   readonly store: CheckedStore
-  readonly isNew: boolean
 }
 
 export async function openLevel(directory: string): Promise<OpenedLevel> {
@@ -66,7 +65,7 @@ export async function openLevel(directory: string): Promise<OpenedLevel> {
   }
   try {
     await settleFormat(store, raw, directory, exists)
-    return { ...raw, isNew: !exists, store: await CheckedStore.open(raw) }
+    return { ...raw, store: await CheckedStore.open(raw) }
   } catch (error) {
     await store.close()
     throw error
@@ -198,8 +197,9 @@ async function syncDirectory(directory: string): Promise<void> {
   }
 }
 
+/** A kill while LevelDB creates a database leaves only MANIFEST-000001, which names no data. */
 function isLevelFile(name: string): boolean {
-  return /^(MANIFEST-\d+|\d+\.(ldb|sst|log))$/.test(name)
+  return name !== 'MANIFEST-000001' && /^(MANIFEST-\d+|\d+\.(ldb|sst|log))$/.test(name)
 }
 
 /** Waits for work of LevelDB. If it fails because of a damaged file, throws a StoreDamagedError. */

@@ -1,70 +1,66 @@
-// Opens the database of a node. If its files are damaged, the node creates a new database and fills
-// it from its log or from another node.
+// Opens the database of a node, and replaces its files when the replica rebuilds the state.
+//
+// Opening moves nothing. A store that is damaged or missing fails every read instead, and the replica,
+// which knows the log and the members, decides whether it can be rebuilt (raft/README.md, rule 9).
 
-import { readdir, readFile, rename, rm } from 'node:fs/promises'
+import { existsSync } from 'node:fs'
+import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { CheckedStore } from './checked-store.ts'
-import { openLevel } from './open-level.ts'
+import { CheckedStore } from './checked-store.ts'
+import { type OpenedLevel, openLevel } from './open-level.ts'
+import { discard, dropOlderCopies, quarantine, quarantineOf } from './quarantine.ts'
 import type { Database } from './sorted-store.ts'
-import { endsAgainAndAgain } from './starts.ts'
+import { countStart } from './starts.ts'
 import { StoreDamagedError } from './store-errors.ts'
 import { checkTables } from './table-check.ts'
 
-export interface FoundStore extends Database {
+export interface FoundStore extends Required<Database> {
   readonly store: CheckedStore
-  readonly whyLost: string | null
 }
 
+/** The caller holds the lock of the data directory. */
 export async function openStore(
   directory: string,
   logDirectory: string,
   nowMs: number,
 ): Promise<FoundStore> {
-  const isFirstStart = await isEmpty(logDirectory)
-  const isSuspect = await endsAgainAndAgain(directory, nowMs)
-  const { opened, whyLost } = await openOrReplace(directory, isSuspect)
-  const isLost = opened.isNew && !isFirstStart
-  const { store } = opened
-  let current = opened
+  let current = await openExisting(directory, logDirectory, nowMs).catch(unreadable)
+  const { store } = current
   return {
     store,
-    whyLost: whyLost ?? (isLost ? `there is no store in ${directory}` : null),
     makeDurable: () => current.makeDurable(),
     compact: (range) => current.compact(range),
-    replaceFiles: async () => {
+    replaceFiles: async (old) => {
       await store.close()
-      await moveAside(directory)
+      await (old === 'keep' ? quarantine(directory) : discard(directory))
       current = await openLevel(directory)
       store.become(current.store)
     },
+    dropOlderCopies: () => dropOlderCopies(directory),
   }
 }
 
-async function openOrReplace(directory: string, isSuspect: boolean) {
-  try {
-    if (isSuspect) await checkTables(directory)
-    return { opened: await openLevel(directory), whyLost: null }
-  } catch (error) {
-    if (!(error instanceof StoreDamagedError)) throw error
-    const aside = await moveAside(directory)
-    const whyLost = `${error.message}; it was moved to ${aside}`
-    return { opened: await openLevel(directory), whyLost }
-  }
+async function openExisting(
+  directory: string,
+  logDirectory: string,
+  nowMs: number,
+): Promise<OpenedLevel> {
+  const isLost = !existsSync(join(directory, 'CURRENT')) && !(await isEmpty(logDirectory))
+  if (isLost) throw new StoreDamagedError(`there is no store in ${directory}`)
+  await countStart(directory, nowMs, () => checkTables(directory))
+  return openLevel(directory)
 }
 
-const asideOf = (directory: string) => `${directory}.damaged`
-
-async function moveAside(directory: string): Promise<string> {
-  const aside = asideOf(directory)
-  await rm(aside, { recursive: true, force: true })
-  await rename(directory, aside)
-  return aside
+function unreadable(error: unknown): OpenedLevel {
+  if (!(error instanceof StoreDamagedError)) throw error
+  const fail = () => Promise.reject(error)
+  return { store: CheckedStore.unreadable(error), makeDurable: fail, compact: fail }
 }
 
 /** Returns the table that contains `bytes`. Tables are not compressed, and each has only a few MB. */
 export async function fileWith(directory: string, bytes: Uint8Array): Promise<string | null> {
   // The node may move the files aside during the search.
-  for (const place of [directory, asideOf(directory)]) {
+  for (const place of [directory, quarantineOf(directory)]) {
     for (const name of await readdir(place).catch(() => [])) {
       if (!name.endsWith('.ldb')) continue
       const file = join(place, name)

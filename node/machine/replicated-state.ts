@@ -108,7 +108,11 @@ export class ReplicatedState<Outcome extends object> implements StateMachine<App
     const { events, records } = decodeState(start.state)
     this.records.mustKnow(records.format)
     const position = this.#journal.positionIn(events)
-    if (this.#mark?.phase === 'emptying') await this.empty()
+    if (this.#mark?.phase === 'emptying') {
+      // Only the caller knows whether anything can replace a store that has a checkpoint.
+      if (start.index > 0) throw new StoreBehindError('the store was found to be wrong')
+      await this.empty()
+    }
     const lines = await this.#images.read(start.index)
     if (!(await this.#holds(start)) || !isImageOf(start, lines)) {
       throw new StoreBehindError(
@@ -126,17 +130,18 @@ export class ReplicatedState<Outcome extends object> implements StateMachine<App
     this.#recorded = start.index
   }
 
-  empty(): Promise<void> {
+  empty({ isAheadOfLog } = { isAheadOfLog: false }): Promise<void> {
     this.#timesEmptied += 1
-    return this.#alone(() => this.#empty())
+    return this.#alone(() => this.#empty(isAheadOfLog))
   }
 
-  async #empty(): Promise<void> {
+  async #empty(isAheadOfLog: boolean): Promise<void> {
     this.#install = null
     // A failed write of the damaged database does not matter any more.
     await this.stored().catch(() => {})
     this.#damagedMarks = null
-    await this.#options.replaceFiles?.()
+    // An unfinished replacement has nothing but what the log or a peer has given it.
+    await this.#options.replaceFiles?.(this.#refilling && !isAheadOfLog ? 'discard' : 'keep')
     await this.#goTo(this.#emptyCheckpoint, [])
     await this.#setRefilling(true)
     await this.#setMark({ phase: 'emptying', offer: this.#emptyCheckpoint })
@@ -220,6 +225,7 @@ export class ReplicatedState<Outcome extends object> implements StateMachine<App
   async recorded(index: Index): Promise<void> {
     this.#recorded = index
     await this.#images.recorded(index)
+    if (!this.#refilling) await this.#options.dropOlderCopies?.()
   }
 
   async readChunk(offer: Checkpoint, after: number, bytesMax: number): Promise<Chunk> {

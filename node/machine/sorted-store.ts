@@ -43,7 +43,9 @@ export interface Database {
   /** Frees the room of values that were replaced or deleted. */
   readonly compact?: (range: KeyRange) => Promise<void>
   /** Puts new, empty files in the place of damaged ones. `store` then uses the new files. */
-  readonly replaceFiles?: () => Promise<void>
+  readonly replaceFiles?: (old: 'keep' | 'discard') => Promise<void>
+  /** Deletes all kept files but the newest. Call it only while the store is complete and durable. */
+  readonly dropOlderCopies?: () => Promise<void>
 }
 
 export async function* pairsOf(

@@ -10,15 +10,22 @@ const WITHIN_MS = 60 * 60 * 1000
 /** In the folder of the database, so that a new database begins without it. */
 const fileIn = (directory: string) => join(directory, 'starts.json')
 
-/** Writes down this start, and says whether too many before it ended without a clean stop. */
-export async function endsAgainAndAgain(directory: string, nowMs: number): Promise<boolean> {
+/**
+ * Writes down this start. If too many before it ended without a clean stop, `check` runs first; if it
+ * throws, the next start checks again.
+ */
+export async function countStart(
+  directory: string,
+  nowMs: number,
+  check: () => Promise<void>,
+): Promise<void> {
   const before = await startsIn(directory)
   const recent = before.filter((ms) => Math.abs(nowMs - ms) < WITHIN_MS)
   const isTooMuch = recent.length >= STARTS_MAX
+  if (isTooMuch) await check()
   const starts = isTooMuch ? [nowMs] : [...recent, nowMs]
   // Without a database there is no folder yet, and a full disk must not stop the start.
   await writeFile(fileIn(directory), JSON.stringify(starts)).catch(() => {})
-  return isTooMuch
 }
 
 /** Called after a clean stop. */

@@ -16,7 +16,8 @@ export interface StateOptions {
   readonly onDamage?: (error: StoreDamagedError) => void
   /** False while the state is built again. */
   readonly isReadable?: () => boolean
-  readonly replaceFiles?: (() => Promise<void>) | undefined
+  readonly replaceFiles?: Database['replaceFiles'] | undefined
+  readonly dropOlderCopies?: Database['dropOlderCopies'] | undefined
   readonly compact?: Database['compact'] | undefined
   readonly pause?: () => Promise<unknown>
   readonly nextTurn?: () => Promise<void>

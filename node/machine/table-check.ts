@@ -7,9 +7,11 @@
 // last 48 bytes say where two indexes are (one for the data, one for the filter), and these say where
 // all other blocks are.
 
-import { readdir, readFile } from 'node:fs/promises'
+import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { StoreDamagedError } from './store-errors.ts'
+import { liveTablesIn } from './manifest.ts'
+import { isRefusalOfTheSystem, StoreDamagedError } from './store-errors.ts'
+import { Varints } from './varints.ts'
 
 const FOOTER_BYTES = 48
 const TYPE_BYTES = 1
@@ -17,19 +19,26 @@ const TYPE_BYTES = 1
 const CRC_MOVED_BY = 0xa282ead8
 
 /** Throws a StoreDamagedError that names the first damaged table. Reads all of the database. */
-export async function checkTables(directory: string): Promise<void> {
-  for (const name of await readdir(directory).catch(() => [])) {
-    if (!name.endsWith('.ldb')) continue
+export async function checkTables(
+  directory: string,
+  read: (file: string) => Promise<Buffer> = readFile,
+): Promise<void> {
+  for (const name of await liveTablesIn(directory)) {
     const file = join(directory, name)
-    if (!isWhole(await readFile(file))) throw new StoreDamagedError(`${file} is damaged`)
+    // LevelDB maps its tables into memory, so it meets an unreadable sector (EIO) as SIGBUS.
+    const table = await read(file).catch((cause) => {
+      if (isRefusalOfTheSystem(cause)) throw cause
+      throw new StoreDamagedError(`${file} cannot be read`, { cause })
+    })
+    if (!isWhole(table)) throw new StoreDamagedError(`${file} is damaged`)
   }
 }
 
 export function isWhole(table: Buffer): boolean {
   try {
-    const footer = new Reader(table, table.length - FOOTER_BYTES)
-    const metaIndex = footer.handle()
-    const index = footer.handle()
+    const footer = new Varints(table, table.length - FOOTER_BYTES)
+    const metaIndex = handleAt(footer)
+    const index = handleAt(footer)
     const areWhole = (blocks: Handle[]) => blocks.every((block) => isBlockWhole(table, block))
     const indexes = [metaIndex, index]
     return areWhole(indexes) && indexes.every((block) => areWhole(blocksOf(table, block)))
@@ -54,44 +63,19 @@ function isBlockWhole(table: Buffer, { offset, size }: Handle): boolean {
 function blocksOf(table: Buffer, { offset, size }: Handle): Handle[] {
   const restarts = table.readUInt32LE(offset + size - 4)
   const end = offset + size - 4 * (restarts + 1)
-  const reader = new Reader(table, offset)
+  const reader = new Varints(table, offset)
   const blocks: Handle[] = []
   while (reader.at < end) {
-    reader.number()
-    const keyBytes = reader.number()
-    reader.number()
+    reader.next()
+    const keyBytes = reader.next()
+    reader.next()
     reader.at += keyBytes
-    blocks.push(reader.handle())
+    blocks.push(handleAt(reader))
   }
   return blocks
 }
 
-class Reader {
-  readonly #bytes: Buffer
-  at: number
-
-  constructor(bytes: Buffer, at: number) {
-    this.#bytes = bytes
-    this.at = at
-  }
-
-  handle(): Handle {
-    return { offset: this.number(), size: this.number() }
-  }
-
-  /** Seven bits in each byte, the lowest first. */
-  number(): number {
-    let value = 0
-    let factor = 1
-    while (true) {
-      const byte = this.#bytes.readUInt8(this.at)
-      this.at += 1
-      value += (byte & 0x7f) * factor
-      if (byte < 0x80) return value
-      factor *= 0x80
-    }
-  }
-}
+const handleAt = (reader: Varints): Handle => ({ offset: reader.next(), size: reader.next() })
 
 const CRC_TABLE = Int32Array.from({ length: 256 }, (_, byte) => {
   let crc = byte

@@ -52,7 +52,7 @@ export async function restoreIfEmpty(options: RestoreOptions): Promise<void> {
 
   const backup = await openBackup(from, to)
   // The other nodes remember the store id from the first connection on. So it must stay the same.
-  const store = wasInterrupted ? await readFile(mark, 'utf8') : logOptions.drawStoreId()
+  const store = (wasInterrupted && (await readFile(mark, 'utf8'))) || logOptions.drawStoreId()
   await writeFile(mark, store, { flush: true })
   await syncDirectory(logOptions.files, dataDir)
   await agreeWithPeers(

@@ -6,7 +6,7 @@ import { UnknownVersionError } from '../../node/machine/entry.ts'
 import { StoreLockedError, UnreadableRecordsError } from '../../node/machine/store-errors.ts'
 import { InvariantError } from '../../raft/core/invariant.ts'
 import { MembersChangedError } from '../../raft/log/errors.ts'
-import { LogDamageError } from '../../raft/ports.ts'
+import { LastCopyError, LogDamageError } from '../../raft/ports.ts'
 
 const systemError = (code: string) => Object.assign(new Error(code), { code })
 
@@ -18,6 +18,8 @@ test.each([
   [new UnreadableRecordsError('x'), EXIT.unreadableRecords],
   [systemError('EADDRINUSE'), EXIT.addressInUse],
   [new Error('cannot listen', { cause: systemError('EADDRINUSE') }), EXIT.addressInUse],
+  [systemError('EADDRNOTAVAIL'), EXIT.addressMissing],
+  [new LastCopyError(systemError('EIO')), EXIT.lastCopyDamaged],
   [systemError('EROFS'), EXIT.directoryUnusable],
   [systemError('ENOSPC'), EXIT.directoryUnusable],
   [new Error('IO error: 000003.log: No space left on device'), EXIT.directoryUnusable],

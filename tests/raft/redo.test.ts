@@ -3,9 +3,11 @@
 
 import { expect, test } from 'vitest'
 import { type Checkpoint, type Entry, type EntryId, ORIGIN } from '../../raft/core/types.ts'
-import { type LoadedLog, StoreBehindError } from '../../raft/ports.ts'
+import { LastCopyError, type LoadedLog, StoreBehindError } from '../../raft/ports.ts'
 import { redo } from '../../raft/redo.ts'
 import { SimLogDisk } from '../simulation/sim-log.ts'
+
+const MEMBERS = ['n1', 'n2', 'n3']
 
 const entry = (index: number, term: number): Entry => ({
   index,
@@ -27,7 +29,7 @@ const checkpointAt = (index: number, term: number): Checkpoint => ({
 
 async function logOf(...writes: (readonly Entry[])[]) {
   const disk = new SimLogDisk({ random: () => 0, drawStoreId: () => '1'.repeat(32) })
-  const log = disk.open('n1', ['n1'])
+  const log = disk.open('n1', MEMBERS)
   await log.load()
   const rest = { hardState: null, identity: null, checkpoint: null, base: false }
   for (const entries of writes) await log.append({ ...rest, entries })
@@ -71,7 +73,7 @@ function storeThatShows(shown: EntryId) {
 async function redone(writes: (readonly Entry[])[], shown: EntryId, lose = 0) {
   const { disk } = await logOf(...writes)
   disk.loseWrites(lose)
-  const log = disk.open('n1', ['n1'])
+  const log = disk.open('n1', MEMBERS)
   const store = storeThatShows(shown)
   const found = await redo(log, store, await log.load())
   return { found, done: store.done }
@@ -115,21 +117,33 @@ test('an older, longer tail where the store shows another entry is a lost end, t
   expect(done).toEqual([])
 })
 
+const trimmedLog = (members: string[]): LoadedLog => ({
+  identity: { store: '1', members, pins: [], member: true, configIndex: 0 },
+  hardState: { term: 2, vote: null },
+  checkpoint: checkpointAt(8, 2),
+  base: { index: 6, term: 1 },
+  terms: [{ index: 7, term: 2 }],
+  entries: [entry(9, 2)],
+  notes: [],
+})
+
 test('a store behind all that the log still holds shows nothing about its end', async () => {
   const { log } = await logOf()
-  const loaded: LoadedLog = {
-    identity: { store: '1', members: ['n1'], pins: [], member: true, configIndex: 0 },
-    hardState: { term: 2, vote: null },
-    checkpoint: checkpointAt(8, 2),
-    base: { index: 6, term: 1 },
-    terms: [{ index: 7, term: 2 }],
-    entries: [entry(9, 2)],
-    notes: [],
-  }
   const store = storeThatShows({ index: 4, term: 1 })
 
-  const found = await redo(log, store, loaded)
+  const found = await redo(log, store, trimmedLog(MEMBERS))
 
   expect(found).toMatchObject({ commit: 8, lostEnd: false, rebuilding: true })
   expect(store.done).toEqual(['empty'])
+})
+
+test.each([
+  ['behind', { index: 4, term: 1 }],
+  ['ahead of', { index: 10, term: 2 }],
+])('rule 9: a node without peers keeps a store that is %s its trimmed log', async (_, shown) => {
+  const { log } = await logOf()
+  const store = storeThatShows(shown)
+
+  await expect(redo(log, store, trimmedLog(['n1']))).rejects.toThrow(LastCopyError)
+  expect(store.done).toEqual([])
 })

@@ -39,12 +39,18 @@ async function file(pattern: RegExp): Promise<string> {
 }
 
 test('a store is created only once', async () => {
+  const key = Buffer.from('a key')
   const first = await open()
+  const batch = first.store.batch()
+  batch.put(key, Buffer.from('kept'))
+  await batch.write()
   await first.store.close()
+
   const second = await open()
+  const [value] = await second.store.getMany([key])
   await second.store.close()
 
-  expect([first.isNew, second.isNew]).toEqual([true, false])
+  expect(Buffer.from(value!).toString()).toBe('kept')
 })
 
 test('a second opener is told that another one is there, and harms nothing', async () => {

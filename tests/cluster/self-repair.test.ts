@@ -1,0 +1,136 @@
+// A real node without peers whose log no longer has its first entry: its store is the last copy, and
+// no start, kill or second process may move or delete it (raft/README.md, rule 9).
+
+import { spawnSync } from 'node:child_process'
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { DataDir } from '../../cluster/data-dir.ts'
+import { nodeProgram } from '../../cluster/node-program.ts'
+import { ClusterProcesses } from '../../cluster/processes.ts'
+import { until } from './follow-world.ts'
+
+const PORT = 18_610
+const EVENTS = 30
+const SHORT_LOG = {
+  ...{ LOG_KEEP_BYTES: '0', SEGMENT_BYTES: '1048576', CHECKPOINT_BYTES: '1048576' },
+  ...{
+    FRAME_BYTES_MAX: '1048576',
+    BODY_BYTES_MAX: '400000',
+    EVENT_BYTES_MAX: '400000',
+    BATCH_EVENTS_MAX: '100',
+  },
+}
+
+let root: string
+
+function clusterIn(name: string) {
+  const dataDir = DataDir.open(path.join(root, name))
+  const cluster = new ClusterProcesses({ dataDir, count: 1, basePort: PORT, env: SHORT_LOG })
+  return { cluster, url: cluster.urls[0]!, folder: dataDir.nodeDir('n1') }
+}
+
+beforeAll(async () => {
+  root = mkdtempSync(path.join(tmpdir(), 'sekali-repair-'))
+  const { cluster, url } = clusterIn('filled')
+  cluster.startAll()
+  await cluster.waitForAll()
+  for (let number = 0; number < EVENTS; number += 1) {
+    const payload = { text: `PAYLOAD${'x'.repeat(150_000)}` }
+    const body = JSON.stringify({ topic: 't', event_id: `${number}`, payload })
+    const headers = { 'content-type': 'application/json' }
+    expect((await fetch(`${url}/publish`, { method: 'POST', headers, body })).status).toBe(200)
+  }
+  const metrics = async () => (await fetch(`${url}/metrics`)).text()
+  await until(
+    'the log is trimmed',
+    async () => !/^sekali_raft_first_index 1$/m.test(await metrics()),
+  )
+  await cluster.stopAll()
+})
+
+afterAll(() => rmSync(root, { recursive: true, force: true }))
+
+function copy() {
+  rmSync(path.join(root, 'copy'), { recursive: true, force: true })
+  cpSync(path.join(root, 'filled'), path.join(root, 'copy'), { recursive: true })
+  const made = clusterIn('copy')
+  onTestFinished(() => made.cluster.stopAll())
+  return { ...made, state: path.join(made.folder, 'state') }
+}
+
+function runUntilItEnds(folder: string) {
+  const env = { NODE_ID: 'n1', PEERS: `n1=http://127.0.0.1:${PORT + 1_001}`, PORT: `${PORT + 1}` }
+  const options = { env: { ...process.env, ...env, DATA_DIR: folder }, timeout: 60_000 }
+  return spawnSync(process.execPath, [nodeProgram()], { ...options, encoding: 'utf8' })
+}
+
+const tablesIn = (state: string) => readdirSync(state).filter((name) => name.endsWith('.ldb'))
+
+async function expectWhole({ url, folder }: ReturnType<typeof copy>) {
+  const { events } = (await (await fetch(`${url}/events?limit=1`)).json()) as { events: unknown[] }
+  expect(events).toMatchObject([{ event_id: '0' }])
+  expect(await (await fetch(`${url}/stats`)).json()).toMatchObject({ unique_processed: EVENTS })
+  expect(readdirSync(folder)).toEqual(['.lock', 'log', 'state'])
+}
+
+test('three kills and an unfinished table lose nothing', async () => {
+  const node = copy()
+  for (let kill = 0; kill < 3; kill += 1) {
+    node.cluster.startAll()
+    await node.cluster.waitForAll()
+    await node.cluster.kill('n1', 'SIGKILL')
+  }
+  writeFileSync(path.join(node.state, '900000.ldb'), 'half a table')
+  // A power cut can tear the files of the lock, too.
+  writeFileSync(path.join(node.folder, '.lock', 'CURRENT'), 'torn')
+
+  node.cluster.startAll()
+  await node.cluster.waitForAll()
+
+  await expectWhole(node)
+})
+
+test('a second process touches nothing, also beside a release that locks only its store', async () => {
+  const node = copy()
+  node.cluster.startAll()
+  await node.cluster.waitForAll()
+  const starts = () => readFileSync(path.join(node.state, 'starts.json'), 'utf8')
+  const before = starts()
+
+  const first = runUntilItEnds(node.folder)
+  rmSync(path.join(node.folder, '.lock'), { recursive: true })
+  const second = runUntilItEnds(node.folder)
+
+  expect([first.status, second.status]).toEqual([5, 5])
+  expect(starts()).toBe(before)
+  await expectWhole(node)
+})
+
+const HARM: Record<string, (state: string) => void> = {
+  'a changed event': (state) => {
+    for (const name of tablesIn(state)) {
+      const table = readFileSync(path.join(state, name), 'latin1')
+      writeFileSync(path.join(state, name), table.replace('PAYLOAD', 'PAYLOAF'), 'latin1')
+    }
+  },
+  'a store that does not open': (state) => writeFileSync(path.join(state, 'CURRENT'), 'torn'),
+  'a lost log': (state) => rmSync(path.join(state, '..', 'log'), { recursive: true }),
+}
+
+test.each(Object.keys(HARM))('%s: the node ends with 10, and keeps its files', (harm) => {
+  const { folder, state } = copy()
+  HARM[harm]!(state)
+  const payloads = () =>
+    tablesIn(state).flatMap(
+      (name) => readFileSync(path.join(state, name), 'latin1').match(/PAYLOA[DF]/g) ?? [],
+    )
+
+  const { status, stderr } = runUntilItEnds(folder)
+
+  expect(status).toBe(10)
+  expect(stderr).toContain('restore a backup')
+  expect(readdirSync(folder)).toEqual(['.lock', 'log', 'state'])
+  expect(payloads()).toHaveLength(EVENTS)
+})
