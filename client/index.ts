@@ -39,6 +39,12 @@ export {
   PublishError,
   type Published,
 } from './sdk/outcome.ts'
-export type { Retention, RetentionRule, SetRulesOptions, StandingRule } from './sdk/retention.ts'
+export type { Retention } from './sdk/retention.ts'
+export type {
+  Forgotten,
+  RetentionRule,
+  SetRulesOptions,
+  StandingRule,
+} from './sdk/retention-types.ts'
 export type { Handler, Results, Worker, WorkOptions } from './sdk/work.ts'
 export * from './sekali.ts'

@@ -9,37 +9,22 @@
 
 import type { OutboxSender } from '#outbox'
 import type { StoredEvent } from './contract/event.ts'
-import { PAGE_LIMIT_MAX, SEEN_IDS_MAX } from './contract/limits.ts'
-import {
-  type EventsPage,
-  eventsPageSchema,
-  seenEventsAnswerSchema,
-  type TopicsPage,
-  topicsPageSchema,
-} from './contract/read.ts'
+import type { EventsPage } from './contract/read.ts'
 import { type Cluster, clusterSchema, type Stats, statsSchema } from './contract/state.ts'
 import { Publisher, type PublisherOptions } from './publisher.ts'
 import { CACHE_OPTIONS, Cache, type CacheOptions } from './sdk/cache.ts'
 import {
-  EVENTS_OPTIONS,
   type EventsQuery,
   type FollowedEvent,
   PUBLISH_OPTIONS,
   type PublishOptions,
-  READ_OPTIONS,
   type ReadOptions,
   SEKALI_OPTIONS,
   type SeenId,
   type SekaliOptions,
   type TopicSummary,
 } from './sdk/client-options.ts'
-import {
-  CALL_OPTIONS,
-  type CallOptions,
-  Connection,
-  type Query,
-  type Schema,
-} from './sdk/connection.ts'
+import { CALL_OPTIONS, type CallOptions, Connection, type Schema } from './sdk/connection.ts'
 import { encodeEvent, type NewEvent } from './sdk/encode.ts'
 import { eventIds } from './sdk/event-id.ts'
 import { type FollowQuery, followEvents } from './sdk/follow.ts'
@@ -47,6 +32,7 @@ import { type Lock, LockKeeper, type LockOptions } from './sdk/locks.ts'
 import { checked } from './sdk/options.ts'
 import type { Published } from './sdk/outcome.ts'
 import { type Ports, systemPorts } from './sdk/ports.ts'
+import { eventsPages, getEvent, seenIds, topicSummaries } from './sdk/reads.ts'
 import { Retention } from './sdk/retention.ts'
 import { Sender, type SenderOptions } from './sdk/sender.ts'
 import {
@@ -80,7 +66,7 @@ export type {
  * ```
  */
 export class Sekali {
-  /** How long events are kept, and how to forget some. Each shard has rules of its own. */
+  /** How long events are kept, and how to forget some. */
   readonly retention: Retention
   readonly #connection: Connection
   /** Null if there is only one cluster. */
@@ -101,14 +87,17 @@ export class Sekali {
     if (shards !== undefined && options.nodes !== undefined) {
       throw new TypeError('nodes and shards both name the nodes; give one of them')
     }
+    if (shards !== undefined && options.shard !== undefined) {
+      throw new TypeError('shard goes with nodes. With shards, use sekali.shards[number]')
+    }
     const nodes = shards?.join() ?? options.nodes
     this.#connection = new Connection({ ...options, nodes }, ports ?? systemPorts(options))
-    const clients = shards?.map((own) => new Sekali({ ...rest, nodes: own }, ports))
+    const clients = shards?.map((own, shard) => new Sekali({ ...rest, nodes: own, shard }, ports))
     this.#shards = clients
       ? new ShardList(clients.map((client) => ({ client, connection: client.#connection })))
       : null
     this.#sender = this.#newSender(inOrder === true ? { requestsMax: 1 } : {})
-    this.retention = new Retention(this.#connection, this.#shards !== null)
+    this.retention = new Retention(this.#connection, this.#shards)
     this.#makeId = eventIds(this.#connection.ports)
     this.#locks = new LockKeeper(this.#connection, this.#makeId)
     this.#cache = new Cache(this.#connection, this.#makeId, { near: false })
@@ -240,17 +229,7 @@ export class Sekali {
     given: ReadOptions = {},
   ): Promise<SeenId[]> {
     if (this.#shards) return seenInShards(this.#shards, ids, given)
-    const options = checked('seen()', given, READ_OPTIONS)
-    const span = this.#connection.span(options)
-    const results: SeenId[] = []
-    for (let start = 0; start < ids.length; start += SEEN_IDS_MAX) {
-      const asked = ids.slice(start, start + SEEN_IDS_MAX)
-      const body = { ids: asked.map(({ topic, event_id }) => ({ topic, event_id })) }
-      const wanted = { query: this.#freshness(options), body, span }
-      const answer = await this.#connection.ask('POST /seen', seenEventsAnswerSchema, wanted)
-      results.push(...answer.results)
-    }
-    return results
+    return seenIds(this.#connection, ids, given)
   }
 
   /**
@@ -278,16 +257,7 @@ export class Sekali {
    */
   async *eventsPages(given: EventsQuery = {}): AsyncGenerator<EventsPage, void, undefined> {
     if (this.#shards) return yield* pagesOfShards(this.#shards, given)
-    const query = checked('events()', given, EVENTS_OPTIONS)
-    const { topic, order, source, since, until, pageSize: limit = PAGE_LIMIT_MAX } = query
-    let after: string | number | null | undefined = query.after
-    do {
-      const wanted = { topic, after, limit, order, source, since, until }
-      const asked = { ...wanted, ...this.#freshness(query) }
-      const page: EventsPage = await this.#get('/events', asked, eventsPageSchema, query)
-      yield page
-      after = page.next
-    } while (after !== null)
+    yield* eventsPages(this.#connection, given)
   }
 
   /**
@@ -328,10 +298,7 @@ export class Sekali {
     if (this.#shards) {
       return this.#shards.at(topic, (client) => client.get(topic, eventId, given))
     }
-    const options = checked('get()', given, READ_OPTIONS)
-    const query = { topic, event_id: eventId, ...this.#freshness(options) }
-    const page = await this.#get('/events', query, eventsPageSchema, options)
-    return page.events[0] ?? null
+    return getEvent(this.#connection, { topic, event_id: eventId }, given)
   }
 
   /**
@@ -344,14 +311,7 @@ export class Sekali {
    */
   async *topics(given: ReadOptions = {}): AsyncGenerator<TopicSummary, void, undefined> {
     if (this.#shards) return yield* topicsOfShards(this.#shards, given)
-    const options = checked('topics()', given, READ_OPTIONS)
-    let after: string | null | undefined
-    do {
-      const query = { after, limit: PAGE_LIMIT_MAX, ...this.#freshness(options) }
-      const page: TopicsPage = await this.#get('/topics', query, topicsPageSchema, options)
-      yield* page.topics
-      after = page.next
-    } while (after !== null)
+    yield* topicSummaries(this.#connection, given)
   }
 
   /** One client for each shard, for calls about the cluster itself, such as stats(). */
@@ -369,7 +329,7 @@ export class Sekali {
    * ```
    */
   async stats(node?: string, options: CallOptions = {}): Promise<Stats> {
-    return this.#get('/stats', {}, statsSchema, checked('stats()', options, CALL_OPTIONS), node)
+    return this.#get('/stats', statsSchema, checked('stats()', options, CALL_OPTIONS), node)
   }
 
   /**
@@ -382,7 +342,7 @@ export class Sekali {
    */
   async cluster(node?: string, given: CallOptions = {}): Promise<Cluster> {
     const options = checked('cluster()', given, CALL_OPTIONS)
-    return this.#get('/cluster', {}, clusterSchema, options, node)
+    return this.#get('/cluster', clusterSchema, options, node)
   }
 
   /** @deprecated Use publish(). Calls at the same time share requests. */
@@ -477,23 +437,14 @@ export class Sekali {
 
   #get<Value>(
     path: `/${string}`,
-    query: Query,
     schema: Schema<Value>,
     options: CallOptions,
     node?: string,
   ): Promise<Value> {
     if (this.#shards) throw new TypeError('each shard has its own answer: ask sekali.shards[0]')
     return this.#connection.ask(`GET ${path}`, schema, {
-      query,
       node,
       span: this.#connection.span(options),
     })
-  }
-
-  /** A client that moves to a node that lags waits there. So it never sees older data. */
-  #freshness({ consistency, minPosition }: ReadOptions): Query {
-    const position = consistency === 'linearizable' ? 0 : this.#connection.caller.position
-    const min_position = Math.max(position, minPosition ?? 0)
-    return { consistency, ...(min_position > 0 && { min_position }) }
   }
 }

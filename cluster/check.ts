@@ -7,10 +7,11 @@ import { CommandError, decimalNumber, runCommand, UsageError, type ValuesOf } fr
 import { openInput } from './input/file.ts'
 import type { RawLine } from './input/lines.ts'
 import { isJson, jsonOf, jsonRecords } from './input/records.ts'
+import type { Ledger } from './ledger/ledger.ts'
 import { LedgerLineError, LedgerReader } from './ledger/lines.ts'
 import { NodeClient } from './node-client.ts'
-import { nodesOf } from './nodes.ts'
 import { readBack } from './read-back.ts'
+import { type Scope, scopeOf } from './shards.ts'
 import { verdictLines } from './verdict-text.ts'
 
 const CUT = 'the last line of the ledger is incomplete and is ignored'
@@ -19,40 +20,63 @@ await runCommand('check', main)
 
 async function main(values: ValuesOf<'check'>): Promise<number> {
   if (values.ledger === undefined) throw new UsageError('--ledger FILE is needed')
-  const urls = nodesOf(values.nodes)
   const waitS = decimalNumber('--wait', values.wait ?? '10', { min: 0, max: 3_600 })
+  const scope = await scopeOf(values, { waitMs: 1_000 * waitS })
+  const readers = readersOf(scope, values.exclusive)
+  await readLedger(values.ledger, readers)
 
-  const { ledger } = await readLedger(values.ledger, values.exclusive)
+  let isClean = true
+  for (const [place, { urls, name }] of scope.shards.entries()) {
+    if (name !== null) process.stdout.write(`${name}\n`)
+    if (!(await checkNodes(readers[place]!.ledger, urls, 1_000 * waitS))) isClean = false
+  }
+  process.stdout.write(isClean ? 'PROVED\n' : 'DISPROVED\n')
+  return isClean ? 0 : 1
+}
+
+/** Each shard has positions of its own, so it gets a ledger of its own events. */
+function readersOf({ shards, map }: Scope, exclusive: boolean): LedgerReader[] {
+  return shards.map(({ number }) => {
+    const has = (topic: string) => (map.of(topic) ?? number) === number
+    return new LedgerReader({ exclusive }, { has, isAlone: shards.length === 1 })
+  })
+}
+
+async function checkNodes(
+  ledger: Ledger,
+  urls: readonly string[],
+  waitMs: number,
+): Promise<boolean> {
   const nodes = urls.map((url) => new NodeClient(url, { connections: 1 }))
   try {
-    await readBack(ledger, nodes, 1_000 * waitS)
+    await readBack(ledger, nodes, waitMs)
   } finally {
     await Promise.all(nodes.map((node) => node.close()))
   }
   const verdict = ledger.verdict()
   process.stdout.write(`${verdictLines(verdict, nodes.length).join('\n')}\n`)
-  process.stdout.write(verdict.clean ? 'PROVED\n' : 'DISPROVED\n')
-  return verdict.clean ? 0 : 1
+  return verdict.clean
 }
 
 /** The last line may be cut, because the program crashed there. Then it is ignored. */
-async function readLedger(path: string, exclusive: boolean): Promise<LedgerReader> {
-  const reader = new LedgerReader({ exclusive })
+async function readLedger(path: string, readers: readonly LedgerReader[]): Promise<void> {
+  const read = (line: string): void => {
+    for (const reader of readers) reader.read(line)
+  }
   try {
     const file = await openInput(path)
     let last: RawLine | null = null
     for await (const record of jsonRecords(file.text(), Number.POSITIVE_INFINITY)) {
-      if (last !== null) reader.read(jsonOf(last))
+      if (last !== null) read(jsonOf(last))
       last = record
     }
     const end = last === null ? '' : jsonOf(last)
-    if (isJson(end)) reader.read(end)
+    if (isJson(end)) read(end)
     else if (end !== '') process.stderr.write(`${CUT}\n`)
   } catch (error) {
     if (!(error instanceof LedgerLineError || error instanceof CommandError)) throw error
     const place = error instanceof LedgerLineError ? `${path}, ` : ''
     throw new UsageError(`--ledger: ${place}${error.message}`)
   }
-  if (reader.lines === 0) throw new UsageError(`--ledger: ${path} is empty`)
-  return reader
+  if (readers[0]!.lines === 0) throw new UsageError(`--ledger: ${path} is empty`)
 }

@@ -16,6 +16,9 @@ const NODES = /** @type {const} */ ([
   'the nodes (SEKALI_NODES, or the cluster that runs here)',
 ])
 
+/** For commands whose job can concern several shards; see shards.ts. */
+const SHARD = /** @type {const} */ (['N', 'only this shard (all that the job concerns)'])
+
 export const COMMANDS = /** @type {const} */ ({
   start: {
     summary: 'runs a cluster on this machine, and restarts nodes that die. Ctrl-C stops it',
@@ -84,11 +87,15 @@ export const COMMANDS = /** @type {const} */ ({
     operand: 'topic',
     options: {
       topic: ['TOPIC', "a topic, or a pattern such as 'orders.**' (all)"],
-      after: ['POSITION', 'begin after this position (with new events)'],
+      after: [
+        'POSITION',
+        'begin after this position, or a place such as 0:71,1:9 (with new events)',
+      ],
       'from-start': 'begin with the first event',
       count: ['N', 'end after this many events'],
       existing: 'end after the events that are stored now (begins with the first one)',
       nodes: NODES,
+      shard: SHARD,
       json: 'whole events, one JSON object per line',
     },
   },
@@ -104,6 +111,7 @@ export const COMMANDS = /** @type {const} */ ({
       timeout: ['SECONDS', 'after how long others get its messages if this worker dies (30)'],
       count: ['N', 'end after this many messages'],
       nodes: NODES,
+      shard: SHARD,
     },
   },
   retention: {
@@ -120,6 +128,7 @@ export const COMMANDS = /** @type {const} */ ({
       remove: 'remove the rule of the topic. What is forgotten stays forgotten',
       yes: 'change the rule. Without it, you only see what the rule would forget',
       nodes: NODES,
+      shard: SHARD,
     },
   },
   forget: {
@@ -130,6 +139,7 @@ export const COMMANDS = /** @type {const} */ ({
       id: ['EVENT_ID', 'the event_id; without it, all events of the topic are forgotten'],
       yes: 'needed to forget all events of a topic',
       nodes: NODES,
+      shard: SHARD,
     },
     notes:
       'This cannot be undone. The ids stay known, so forgotten events can never be stored again.',
@@ -176,6 +186,7 @@ export const COMMANDS = /** @type {const} */ ({
     summary: 'checks that all nodes store the same events. Exits 1 if anything differs',
     options: {
       nodes: NODES,
+      shard: SHARD,
       wait: ['SECONDS', 'how long they may take to reach a common applied index (10)'],
       'allow-missing': 'compare the nodes that answer; two must',
     },
@@ -185,6 +196,7 @@ export const COMMANDS = /** @type {const} */ ({
     options: {
       ledger: ['FILE|-', 'written by `sekali publish --ledger FILE`, or by a program of yours'],
       nodes: NODES,
+      shard: SHARD,
       exclusive: 'no other program ever published to this cluster: report events that nobody sent',
       wait: ['SECONDS', 'how long the nodes may take to reach a common applied index (10)'],
     },

@@ -8,7 +8,8 @@ import { performance } from 'node:perf_hooks'
 import { decimalNumber, runCommand, UsageError, type ValuesOf } from './args.ts'
 import { meet, type WatchedNode } from './meeting.ts'
 import { NodeClient } from './node-client.ts'
-import { IS_IT_RUNNING, shardsOf } from './nodes.ts'
+import { IS_IT_RUNNING } from './nodes.ts'
+import { scopeOf } from './shards.ts'
 import { type DigestLook, judge, NodeHistory, sideBySide } from './verdict.ts'
 
 const ANSWER_MS_MAX = 3_000
@@ -16,24 +17,27 @@ const ANSWER_MS_MAX = 3_000
 await runCommand('compare', main)
 
 async function main(values: ValuesOf<'compare'>): Promise<number> {
-  const shards = shardsOf(values.nodes)
+  const waitS = decimalNumber('--wait', values.wait ?? '10', { min: 0, max: 3_600 })
+  const { shards } = await scopeOf(values, { waitMs: 1_000 * waitS })
   let code = 0
-  for (const [shard, urls] of shards.entries()) {
-    if (shards.length > 1) process.stdout.write(`shard ${shard}\n`)
-    code = Math.max(code, await compareNodes(urls, values))
+  for (const { urls, name } of shards) {
+    if (name !== null) process.stdout.write(`${name}\n`)
+    code = Math.max(code, await compareNodes(urls, waitS, values['allow-missing']))
   }
   return code
 }
 
-async function compareNodes(urls: readonly string[], values: ValuesOf<'compare'>): Promise<number> {
+async function compareNodes(
+  urls: readonly string[],
+  waitS: number,
+  allowMissing: boolean,
+): Promise<number> {
   if (urls.length < 2) throw new UsageError('at least two nodes are needed for a comparison')
-  const waitS = decimalNumber('--wait', values.wait ?? '10', { min: 0, max: 3_600 })
   const nodes = urls.map((url) => ({
     history: new NodeHistory(url),
     client: new NodeClient(url, { connections: 2, timeoutMs: ANSWER_MS_MAX }),
   }))
   try {
-    const allowMissing = values['allow-missing']
     const meeting = await meet(nodes, performance.now() + 1000 * waitS, allowMissing)
     const digests = meeting.index === null ? await latestDigests(nodes) : null
     const histories = nodes.map((node) => node.history)

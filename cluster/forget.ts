@@ -2,25 +2,26 @@
 // more, and this cannot be undone.
 
 import { runCommand, UsageError, type ValuesOf } from './args.ts'
-import { withClient } from './one-call.ts'
+import { inEachShard } from './one-call.ts'
 
 await runCommand('forget', main)
 
-async function main({ topic, id, yes, nodes }: ValuesOf<'forget'>): Promise<number> {
+async function main(values: ValuesOf<'forget'>): Promise<number> {
+  const { topic, id, yes } = values
   if (topic === undefined) throw new UsageError('say which topic, or which topic and event_id')
   if (id === undefined && !yes) {
     throw new UsageError(`add --yes to forget all events of ${topic}`)
   }
-  return withClient(nodes, async ({ retention }) => {
+  return inEachShard(values, async ({ sekali: { retention }, print }) => {
     if (id === undefined) {
       const { forgotten_to } = await retention.forget({ topic })
-      process.stdout.write(`${topic} is forgotten up to position ${forgotten_to}\n`)
+      print(`${topic} is forgotten up to position ${forgotten_to}`)
       return 0
     }
     const { results = [] } = await retention.forget({ ids: [{ topic, event_id: id }] })
     const { position } = results[0]!
-    if (position === null) process.stdout.write('there is no such event\n')
-    else process.stdout.write(`the event at position ${position} is forgotten\n`)
+    if (position === null) print('there is no such event')
+    else print(`the event at position ${position} is forgotten`)
     return position === null ? 1 : 0
   })
 }

@@ -61,7 +61,7 @@ export class Complaints {
     this.#tell = tell
   }
 
-  readonly retrying = ({ url, reason }: Retry): void => {
+  readonly retrying = ({ url, reason }: Pick<Retry, 'url' | 'reason'>): void => {
     if (this.#told.has(url)) return
     this.#told.add(url)
     this.#tell(`${url}: ${reason}`)

@@ -1,9 +1,9 @@
 // `sekali retention`: shows the rules that say how long events are kept, or changes one. Before a
 // change, it shows what the new rule would forget.
 
-import type { RetentionRule, StandingRule } from '../client/sdk/retention.ts'
+import type { RetentionRule, StandingRule } from '../client/sdk/retention-types.ts'
 import { runCommand, UsageError, type ValuesOf } from './args.ts'
-import { withClient } from './one-call.ts'
+import { inEachShard, type ShardCall } from './one-call.ts'
 
 const AGE_UNITS = { m: 60, h: 3_600, d: 86_400 }
 const SIZE_UNITS = { kB: 1e3, MB: 1e6, GB: 1e9, TB: 1e12 }
@@ -15,22 +15,30 @@ async function main(values: ValuesOf<'retention'>): Promise<number> {
   const rule = ruleOf(values)
   if (topic === undefined) {
     if (rule !== null || remove || yes) throw new UsageError('say which topic')
-    return withClient(values.nodes, async ({ retention }) => show(await retention.rules()))
+    return inEachShard(values, async (call) => show(await call.sekali.retention.rules(), call))
   }
   if (remove && rule !== null) throw new UsageError('use either --remove or limits')
-  return withClient(values.nodes, async ({ retention }) => {
+  return inEachShard(values, async (call) => {
+    const { retention } = call.sekali
     const rules = await retention.rules()
-    if (rule === null && !remove) return show(rules.filter((one) => one.topic === topic))
-    const others = rules.filter((one) => one.topic !== topic).map(limitsOf)
+    if (rule === null && !remove)
+      return show(
+        rules.filter((one) => one.topic === topic),
+        call,
+      )
+    // A node refuses the rules of other shards, which older releases have stored.
+    const others = rules
+      .filter((one) => one.topic !== topic && call.elsewhere(one.topic) === null)
+      .map(limitsOf)
     const wanted = rule === null ? others : [...others, rule]
-    if (yes) return show(await retention.setRules(wanted))
+    if (yes) return show(await retention.setRules(wanted), call)
     if (rule !== null) {
       const [checked] = await retention.setRules([rule], { dryRun: true })
       const { events, bytes, more } = checked!.would_forget!
       const count = `${more ? 'more than ' : ''}${events.toLocaleString('en')} events`
-      process.stdout.write(`this rule would forget ${count} (${sizeText(bytes)}) now\n`)
+      call.print(`this rule would forget ${count} (${sizeText(bytes)}) now`)
     }
-    process.stdout.write('nothing was changed; add --yes to change the rule\n')
+    call.print('nothing was changed; add --yes to change the rule')
     return 0
   })
 }
@@ -61,8 +69,8 @@ function limitsOf(rule: StandingRule): RetentionRule {
   return { topic, max_age_sec, max_bytes, max_id_age_sec }
 }
 
-function show(rules: readonly StandingRule[]): number {
-  if (rules.length === 0) process.stdout.write('no rule: these events are kept for ever\n')
+function show(rules: readonly StandingRule[], { print, elsewhere }: ShardCall): number {
+  if (rules.length === 0) print('no rule: these events are kept for ever')
   for (const rule of rules) {
     const { topic, max_age_sec, max_bytes, max_id_age_sec, kept_bytes, forgotten_to } = rule
     const parts = [
@@ -74,7 +82,9 @@ function show(rules: readonly StandingRule[]): number {
         ? []
         : [`ids after ${ageText(max_id_age_sec)}, up to position ${rule.ids_forgotten_to}`]),
     ]
-    process.stdout.write(`${topic}: ${parts.join(', ')}\n`)
+    const home = elsewhere(topic)
+    if (home !== null) parts.push(`without effect, because the topic belongs to shard ${home}`)
+    print(`${topic}: ${parts.join(', ')}`)
   }
   return 0
 }

@@ -11,8 +11,9 @@ import { patternFault } from '../client/contract/topic.ts'
 import { SekaliError } from '../client/errors.ts'
 import { Sekali } from '../client/sekali.ts'
 import { CommandError, runCommand, UsageError, type ValuesOf, wholeNumber } from './args.ts'
-import { addressOf, Complaints, shardsOf, tokenOf } from './nodes.ts'
+import { Complaints, tokenOf } from './nodes.ts'
 import { PAYLOADS_AS_TEXT, type PayloadText, payloads } from './payload-text.ts'
+import { scopeOf } from './shards.ts'
 import { listenForStop } from './signals.ts'
 
 const NUMBERS = { min: 0, max: Number.MAX_SAFE_INTEGER }
@@ -27,11 +28,18 @@ async function main(values: ValuesOf<'tail'>): Promise<number> {
   const count =
     values.count === undefined ? null : wholeNumber('--count', values.count, { ...NUMBERS, min: 1 })
 
+  const { address, shards } = await scopeOf(values, { topic, waitMs: Number.POSITIVE_INFINITY })
+  if (typeof after === 'string' && address.shards === undefined) {
+    throw new UsageError('--after is a place in several shards, but the nodes are those of one')
+  }
+  if (values.shard !== undefined && shards[0]!.name !== null) say(`only ${shards[0]!.name}`)
   const stop = listenForStop(() => process.exit(1))
-  const shards = shardsOf(values.nodes)
-  const complaints = new Complaints(shards.flat(), (text) => process.stderr.write(`${text}\n`))
+  const complaints = new Complaints(
+    shards.flatMap(({ urls }) => urls),
+    say,
+  )
   const sekali = new Sekali({
-    ...{ ...addressOf(shards), token: tokenOf(), onRetry: complaints.retrying },
+    ...{ ...address, token: tokenOf(), onRetry: complaints.retrying },
     ...PAYLOADS_AS_TEXT,
   })
   void stop.asked.then(() => sekali.close())
@@ -49,7 +57,8 @@ async function main(values: ValuesOf<'tail'>): Promise<number> {
       if (shown === count) break
     }
   } catch (error) {
-    if (error instanceof SekaliError) throw new CommandError(error.message)
+    if (error instanceof SekaliError || error instanceof RangeError)
+      throw new CommandError(error.message)
     throw error
   } finally {
     await sekali.close()
@@ -58,12 +67,17 @@ async function main(values: ValuesOf<'tail'>): Promise<number> {
   return 0
 }
 
-function startOf(values: ValuesOf<'tail'>): number | undefined {
+function startOf(values: ValuesOf<'tail'>): number | string | undefined {
   if (values['from-start']) {
     if (values.after !== undefined) throw new UsageError('use either --after or --from-start')
     return 0
   }
-  return values.after === undefined ? undefined : wholeNumber('--after', values.after, NUMBERS)
+  const { after } = values
+  return after === undefined || after.includes(':') ? after : wholeNumber('--after', after, NUMBERS)
+}
+
+function say(text: string): void {
+  process.stderr.write(`${text}\n`)
 }
 
 function line({ position, topic, event_id, payload }: StoredEvent): string {

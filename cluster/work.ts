@@ -9,8 +9,9 @@ import { type Message, WORK_ORDERS } from '../client/contract/queue.ts'
 import { patternFault } from '../client/contract/topic.ts'
 import { Sekali } from '../client/sekali.ts'
 import { CommandError, runCommand, UsageError, type ValuesOf, wholeNumber } from './args.ts'
-import { addressOf, Complaints, shardsOf, tokenOf } from './nodes.ts'
+import { Complaints, tokenOf } from './nodes.ts'
 import { PAYLOADS_AS_TEXT, payloads } from './payload-text.ts'
+import { scopeOf } from './shards.ts'
 import { listenForStop } from './signals.ts'
 
 /** If a command fails, the reason is the end of its standard error: so many characters. */
@@ -28,12 +29,17 @@ async function main(values: ValuesOf<'work'>): Promise<number> {
   if (order === undefined) throw new UsageError(`--order must be one of ${WORK_ORDERS.join(', ')}`)
   const count = numberOf(values, 'count') ?? Number.POSITIVE_INFINITY
   const concurrency = numberOf(values, 'concurrency') ?? 1
+  const timeoutSeconds = numberOf(values, 'timeout') ?? 30
 
+  const { address, shards } = await scopeOf(values, { topic, waitMs: Number.POSITIVE_INFINITY })
+  if (values.shard !== undefined && shards[0]!.name !== null) say(`only ${shards[0]!.name}`)
   const stop = listenForStop(() => process.exit(1))
-  const shards = shardsOf(values.nodes)
-  const complaints = new Complaints(shards.flat(), say)
+  const complaints = new Complaints(
+    shards.flatMap(({ urls }) => urls),
+    say,
+  )
   const sekali = new Sekali({
-    ...{ ...addressOf(shards), token: tokenOf(), onRetry: complaints.retrying },
+    ...{ ...address, token: tokenOf(), onRetry: complaints.retrying },
     ...PAYLOADS_AS_TEXT,
   })
   let done = 0
@@ -42,7 +48,7 @@ async function main(values: ValuesOf<'work'>): Promise<number> {
     ...(group !== undefined && { group }),
     ...(values.order !== undefined && { order }),
     concurrency: Math.min(concurrency, count),
-    timeoutSeconds: numberOf(values, 'timeout') ?? 30,
+    timeoutSeconds,
     onError: (error: unknown, message?: Message) => {
       const { message: why } = error as Error
       if (message !== undefined) say(`${message.position} ${message.id}: ${why}`)

@@ -13,6 +13,8 @@ export const HEADERS = {
   position: 'sekali-position',
   /** The history of the cluster. It changes with each restore; without one, it is missing. */
   history: 'sekali-history',
+  /** The shard of this node and their count, such as `1/3`. Without shards, it is missing. */
+  shard: 'sekali-shard',
   /** After a publish: accepted, duplicate, mixed, or none. For clients that read no body. */
   outcome: 'sekali-outcome',
 } as const

@@ -26,6 +26,14 @@ export const shardSchema = z
 
 export type Shard = z.infer<typeof shardSchema>
 
+/** A cluster without the setting SHARD. */
+export const UNSHARDED: Shard = { number: 0, of: 1, places: {} }
+
+/** True for a pattern that begins with a wildcard: its topics can be in all shards. */
+export function spansShards(nameOrPattern: string): boolean {
+  return isPattern(topicLevels(nameOrPattern)[0]!)
+}
+
 export class Shards {
   readonly #count: number
   readonly #places: ReadonlyMap<string, number>

@@ -42,6 +42,9 @@ export const countFields = {
 export const statsSchema = z
   .object({
     node_id: z.string(),
+    shard: shardSchema.optional().meta({
+      description: 'With this field, all figures are those of one shard.',
+    }),
     ...progressFields,
     ...countFields,
     dedup_rate_percent: z.number().min(0).max(100),

@@ -7,12 +7,14 @@ import { z } from 'zod'
 import { ERROR_KINDS, type ErrorCode } from '../contract/error-codes.ts'
 import { FIRST_HISTORY, HEADERS } from '../contract/headers.ts'
 import { problemFactsSchema } from '../contract/problem.ts'
+import { shardSchema, spansShards, UNSHARDED } from '../contract/shards.ts'
 import { memberSchema } from '../contract/state.ts'
 import { SekaliError } from '../errors.ts'
 import { LeaderWatch } from './leader-watch.ts'
 import type { Ports } from './ports.ts'
 import { parseRetryAfter, pauseBeforeTry, shouldRetry } from './retry.ts'
 import type { KnownNode, Roster } from './roster.ts'
+import { ShardCheck } from './shards/shard-check.ts'
 import { Span } from './span.ts'
 import { failureText, type HttpAnswer, wasNeverSent } from './transport.ts'
 
@@ -38,6 +40,7 @@ export interface Call<Value> {
 /** The part of GET /cluster that the client needs. So it can read the answers of every release. */
 const rosterSchema = z.object({
   members: z.array(memberSchema.pick({ node_id: true, url: true })),
+  shard: shardSchema.default(UNSHARDED),
 })
 
 /** A try that failed and will be repeated. */
@@ -79,9 +82,11 @@ interface CallerOptions {
   /** The time for the first try. */
   readonly tryMs: number
   readonly onRetry?: ((retry: Retry) => void) | undefined
+  readonly shard?: number | undefined
 }
 
 export class Caller {
+  readonly shardCheck: ShardCheck
   readonly #roster: Roster
   readonly #ports: Ports
   readonly #options: CallerOptions
@@ -95,6 +100,7 @@ export class Caller {
     this.#roster = roster
     this.#ports = ports
     this.#options = options
+    this.shardCheck = new ShardCheck(options.shard)
     this.#leaderWatch = new LeaderWatch(roster, ports)
   }
 
@@ -122,6 +128,16 @@ export class Caller {
     const found = this.#roster.find(name)
     if (found === null) throw new RangeError(`no node ${name} is known`)
     return found
+  }
+
+  /** For calls with an effect: asks a node first, and throws as `shardCheck.need` does. */
+  async checkShard(topic: string, span: Span): Promise<void> {
+    if (!spansShards(topic)) return
+    const tries = new Tries()
+    const read = (json: unknown) => rosterSchema.safeParse(json).data ?? null
+    const { shard } = await this.call({ method: 'GET', path: '/cluster', read }, span, tries)
+    this.shardCheck.note(tries.node!.url, shard)
+    this.shardCheck.need(topic)
   }
 
   /**
@@ -216,6 +232,8 @@ export class Caller {
     this.#roster.leads(answer.header(HEADERS.leader), Number(answer.header(HEADERS.term)))
     this.saw(Number(answer.header(HEADERS.position)) || 0)
     this.#history = answer.header(HEADERS.history) ?? FIRST_HISTORY
+    const [number, of] = answer.header(HEADERS.shard)?.split('/').map(Number) ?? []
+    if (of !== undefined) this.shardCheck.note(node.url, { number: number!, of })
     if (this.#stale) void this.#learn(node)
   }
 
@@ -231,6 +249,7 @@ export class Caller {
       if (!cluster.success) return
       this.#roster.answered(node, answer.header(HEADERS.node))
       this.#roster.learn(cluster.data.members)
+      this.shardCheck.note(node.url, cluster.data.shard)
       const [unnamed] = this.#roster.unnamed
       if (unnamed !== undefined) await this.#learn(unnamed)
     } catch {

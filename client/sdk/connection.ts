@@ -2,6 +2,7 @@
 // client is closed. Each capability is a class of its own, and it uses the Connection for its
 // calls.
 
+import { SHARDS_MAX } from '../contract/shards.ts'
 import { Caller, type Retry, type Tries } from './caller.ts'
 import type { EncodedEvent } from './encode.ts'
 import { InFlight } from './in-flight.ts'
@@ -13,6 +14,7 @@ import {
   duration,
   type Rules,
   text,
+  whole,
   wholeOrInfinity,
 } from './options.ts'
 import { PayloadJson, type PayloadOptions } from './payload.ts'
@@ -24,6 +26,11 @@ import type { HttpAnswer } from './transport.ts'
 export interface ConnectionOptions extends PayloadOptions {
   /** URLs of nodes: a list, or one text with commas. The client finds the other nodes. */
   readonly nodes?: string | readonly string[] | undefined
+  /**
+   * The shard that `nodes` belong to, if you want this one alone. Without it, calls that concern all
+   * shards fail at the nodes of one, such as follow() of `**`.
+   */
+  readonly shard?: number | undefined
   /**
    * Proves to the nodes who this client is. The token is sent to `nodes`. Nodes that the client
    * finds by itself get it only over https; others are not used.
@@ -56,6 +63,7 @@ export const CALL_OPTIONS: Rules<CallOptions> = { deadlineMs: deadline, signal: 
 export const CONNECTION_OPTIONS: Rules<ConnectionOptions> = {
   ...CALL_OPTIONS,
   nodes: anything, // Roster checks each URL
+  shard: whole(0, SHARDS_MAX - 1),
   token: text,
   ca: anything, // Node.js also takes buffers and lists
   tryMs: duration,
@@ -80,6 +88,8 @@ export interface RequestOptions {
   readonly node?: string | undefined
   /** Only for requests that write: here you see whether a lost try may have had an effect. */
   readonly tries?: Tries
+  /** The topic or pattern that the request concerns. If the nodes have only a part, nothing is sent. */
+  readonly scope?: string | undefined
 }
 
 export interface Schema<Value> {
@@ -105,12 +115,12 @@ export class Connection {
   readonly #closing = new AbortController()
 
   constructor(options: ConnectionOptions, ports: Ports) {
-    const { nodes, token, tryMs = TRY_MS, onRetry } = options
+    const { nodes, token, tryMs = TRY_MS, onRetry, shard } = options
     this.#options = options
     this.ports = ports
     this.payloads = new PayloadJson(options)
     this.roster = new Roster(listOf(nodes), ports.random, token !== undefined)
-    this.caller = new Caller(this.roster, ports, { tryMs, onRetry })
+    this.caller = new Caller(this.roster, ports, { tryMs, onRetry, shard })
   }
 
   /** The time for one call. It begins now. */
@@ -131,9 +141,10 @@ export class Connection {
   ask<Value>(
     request: `${'GET' | 'POST' | 'PUT'} /${string}`,
     schema: Schema<Value>,
-    { query = {}, body, span = this.span(), waitMs, node, tries }: RequestOptions,
+    { query = {}, body, span = this.span(), waitMs, node, tries, scope }: RequestOptions,
   ): Promise<Value> {
     return this.run(async () => {
+      if (scope !== undefined) await this.caller.checkShard(scope, span)
       const [method, path] = request.split(' ') as ['GET' | 'POST' | 'PUT', string]
       const call = {
         method,

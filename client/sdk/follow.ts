@@ -93,6 +93,12 @@ async function* receivedEvents(
         stream === undefined ? null : { stream, shown: header(HEADERS.history) ?? FIRST_HISTORY }
       const call = { method: 'GET', path, streams: true, read } as const
       const { stream, shown } = await caller.call(call, span, tries)
+      try {
+        caller.shardCheck.need(topic)
+      } catch (error) {
+        stream.close()
+        throw error
+      }
       isRestored = shown !== FIRST_HISTORY
       if (asked === null && history !== null && history !== shown) {
         stream.close()

@@ -2,33 +2,26 @@
 // safely, so the client repeats them until a node answers.
 
 import {
-  type ForgetAnswer,
   type ForgetRequest,
   forgetAnswerSchema,
-  type RetentionAnswer,
   retentionAnswerSchema,
-  type SetRetentionRequest,
 } from '../contract/retention.ts'
 import { CALL_OPTIONS, type CallOptions, type Connection } from './connection.ts'
 import { checked, flag, type Rules } from './options.ts'
-
-export type RetentionRule = SetRetentionRequest['rules'][number]
-export type StandingRule = RetentionAnswer['rules'][number]
-
-export interface SetRulesOptions extends CallOptions {
-  /** Changes nothing. `would_forget` says what each rule would forget now. */
-  readonly dryRun?: boolean
-}
+import type { Forgotten, RetentionRule, SetRulesOptions, StandingRule } from './retention-types.ts'
+import type { ShardList } from './shards/shard-list.ts'
+import { forgetInShards, rulesOfShards, setRulesInShards } from './shards/sharded-retention.ts'
 
 const SET_RULES_OPTIONS: Rules<SetRulesOptions> = { ...CALL_OPTIONS, dryRun: flag }
 
 export class Retention {
   readonly #connection: Connection
-  readonly #hasShards: boolean
+  /** Null if there is only one cluster. */
+  readonly #shards: ShardList | null
 
-  constructor(connection: Connection, hasShards: boolean) {
+  constructor(connection: Connection, shards: ShardList | null) {
     this.#connection = connection
-    this.#hasShards = hasShards
+    this.#shards = shards
   }
 
   /**
@@ -38,8 +31,10 @@ export class Retention {
    * ```
    */
   async rules(given: CallOptions = {}): Promise<StandingRule[]> {
-    const span = this.#connection.span(checked('rules()', given, CALL_OPTIONS))
-    return (await this.#cluster.ask('GET /retention', retentionAnswerSchema, { span })).rules
+    const options = checked('rules()', given, CALL_OPTIONS)
+    if (this.#shards) return rulesOfShards(this.#shards, options)
+    const wanted = { span: this.#connection.span(options), scope: '**' }
+    return (await this.#connection.ask('GET /retention', retentionAnswerSchema, wanted)).rules
   }
 
   /**
@@ -55,12 +50,14 @@ export class Retention {
     given: SetRulesOptions = {},
   ): Promise<StandingRule[]> {
     const { dryRun, ...options } = checked('setRules()', given, SET_RULES_OPTIONS)
+    if (this.#shards) return setRulesInShards(this.#shards, rules, given)
     const wanted = {
       query: { dry_run: dryRun === true ? 1 : undefined },
       body: { rules },
+      scope: '**',
       span: this.#connection.span(options),
     }
-    return (await this.#cluster.ask('PUT /retention', retentionAnswerSchema, wanted)).rules
+    return (await this.#connection.ask('PUT /retention', retentionAnswerSchema, wanted)).rules
   }
 
   /**
@@ -73,13 +70,13 @@ export class Retention {
    * await sekali.retention.forget({ topic: 'customers.4711' })
    * ```
    */
-  async forget(what: ForgetRequest, given: CallOptions = {}): Promise<ForgetAnswer> {
-    const span = this.#connection.span(checked('forget()', given, CALL_OPTIONS))
-    return this.#cluster.ask('POST /forget', forgetAnswerSchema, { body: what, span })
-  }
-
-  get #cluster(): Connection {
-    if (!this.#hasShards) return this.#connection
-    throw new TypeError('each shard has rules of its own: use sekali.shards[0].retention')
+  async forget(what: ForgetRequest, given: CallOptions = {}): Promise<Forgotten> {
+    const options = checked('forget()', given, CALL_OPTIONS)
+    if (this.#shards) return forgetInShards(this.#shards, what, options)
+    const span = this.#connection.span(options)
+    // The id of a CloudEvent has no topic, so the event can be in any shard.
+    const hasCloudEvents = what.ids?.some((id) => 'source' in id) ?? false
+    const scope = hasCloudEvents ? '**' : what.topic
+    return this.#connection.ask('POST /forget', forgetAnswerSchema, { body: what, span, scope })
   }
 }

@@ -22,6 +22,7 @@ import {
   WORK_ORDERS,
   type WorkOrder,
 } from '../contract/queue.ts'
+import { spansShards } from '../contract/shards.ts'
 import { SekaliError } from '../errors.ts'
 import type { Connection } from './connection.ts'
 import { Deferred } from './deferred.ts'
@@ -165,9 +166,11 @@ export class Worker {
       ...{ start, order, per_key: perKey, max_deliveries: maxDeliveries },
       retry_seconds: retrySeconds,
     }
+    const span = this.#connection.spanUntilClosed(this.#stopping.signal)
+    const { caller } = this.#connection
+    if (spansShards(this.#names.topic)) await caller.checkShard(this.#names.topic, span)
     if (Object.values(settings).some((value) => value !== undefined)) {
       const body = { ...this.#names, ...settings }
-      const span = this.#connection.spanUntilClosed(this.#stopping.signal)
       await this.#connection.ask('PUT /queue/groups', groupSchema, { body, span })
     }
     void this.#take()
@@ -177,6 +180,8 @@ export class Worker {
   async #take(): Promise<void> {
     const { signal } = this.#stopping
     try {
+      // The cluster may have become a shard since the worker began.
+      this.#connection.caller.shardCheck.need(this.#names.topic)
       while (this.#free > 0 && !this.#isTaking && !signal.aborted) {
         this.#isTaking = true
         const passedMs = stopwatch(this.#connection.ports)
@@ -187,6 +192,7 @@ export class Worker {
         })
         this.#isTaking = false
         this.#start(answer, passedMs)
+        this.#connection.caller.shardCheck.need(this.#names.topic)
       }
     } catch (error) {
       this.#fail(error)

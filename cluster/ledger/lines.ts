@@ -178,16 +178,35 @@ export class LedgerLineError extends Error {
   override readonly name = 'LedgerLineError'
 }
 
+/** The shard whose events a reader takes from the file. */
+export interface LedgerShard {
+  has(topic: string): boolean
+  /** False if other shards are checked, too. Lines that name no topic then fit none of them. */
+  readonly isAlone: boolean
+}
+
+interface OpenCall {
+  /** Its number in the ledger. Null if it concerns only other shards. */
+  readonly step: number | null
+  /** Only if a publish also has events of other shards: which ones are of this shard. */
+  readonly isOwn?: readonly boolean[]
+}
+
 /** Passes each line of a file on to a ledger. */
 export class LedgerReader {
   readonly ledger: Ledger
-  /** The number of a call in the file → its number in the ledger. */
-  readonly #open = new Map<number, number>()
+  readonly #shard: LedgerShard
+  /** By the number of the call in the file. */
+  readonly #open = new Map<number, OpenCall>()
   /** How many lines were read. */
   lines = 0
 
-  constructor(options: LedgerOptions = {}) {
+  constructor(
+    options: LedgerOptions = {},
+    shard: LedgerShard = { has: () => true, isAlone: true },
+  ) {
     this.ledger = new Ledger(options)
+    this.#shard = shard
   }
 
   read(line: string): void {
@@ -207,8 +226,9 @@ export class LedgerReader {
     } else if ('call' in value) {
       const line = callLine.parse(value)
       if (this.#open.has(line.call)) throw new Error(`call ${line.call} is open already`)
-      this.#open.set(line.call, this.ledger.call(requestOf(line), line.at))
+      this.#open.set(line.call, this.#call(requestOf(line), line.at))
     } else if ('taken' in value) {
+      this.#needAlone()
       const { taken: token, topic, messages } = takenLine.parse(value)
       this.ledger.taken({ token, topic, messages })
     } else {
@@ -216,9 +236,42 @@ export class LedgerReader {
       const open = this.#open.get(line.return)
       if (open === undefined) throw new Error(`there is no open call ${line.return}`)
       this.#open.delete(line.return)
-      const { at, node, life, tries, last_position: lastPosition } = line
-      this.ledger.return(open, answerOf(line), { at, node, life, tries, lastPosition })
+      this.#return(open, line)
     }
+  }
+
+  #call(request: Request, at: number): OpenCall {
+    if (request.type === 'get' && !this.#shard.has(request.topic)) return { step: null }
+    if (request.type === 'publish' && request.done === undefined) {
+      const isOwn = request.events.map(({ topic }) => this.#shard.has(topic))
+      const events = request.events.filter((_, place) => isOwn[place])
+      if (events.length < isOwn.length) {
+        return {
+          step: events.length > 0 ? this.ledger.call({ ...request, events }, at) : null,
+          isOwn,
+        }
+      }
+    } else if (request.type !== 'get') this.#needAlone()
+    return { step: this.ledger.call(request, at) }
+  }
+
+  #return({ step, isOwn }: OpenCall, line: z.infer<typeof returnLine>): void {
+    if (step === null) return
+    const { at, node, life, tries } = line
+    const results = line.results?.filter((_, place) => isOwn?.[place] ?? true)
+    const lastPosition = isOwn === undefined ? line.last_position : undefined
+    this.ledger.return(step, answerOf({ ...line, results }), {
+      at,
+      node,
+      life,
+      tries,
+      lastPosition,
+    })
+  }
+
+  #needAlone(): void {
+    if (this.#shard.isAlone) return
+    throw new Error('pages, counters and messages are about one shard; name it with --shard')
   }
 }
 

@@ -42,10 +42,15 @@ export class Caller {
   /** Also refuses names of other shards. */
   need(right: PatternRight, nameOrPattern: string, field: string, index?: number): void {
     if (this.#client.may(right, nameOrPattern)) {
-      this.#shard?.need(nameOrPattern, field, index)
+      this.needShard(nameOrPattern, field, index)
       return
     }
     throw this.#forbidden(`${ACTIONS[right]} ${showInput(nameOrPattern)}`, field, index)
+  }
+
+  /** For routes whose right is a role, and so holds for all names. */
+  needShard(nameOrPattern: string, field: string, index?: number): void {
+    this.#shard?.need(nameOrPattern, field, index)
   }
 
   /**

@@ -8,14 +8,14 @@ const JSON_LINE = headerLines(JSON_TYPE)
 const CLOSE_LINE = headerLines({ connection: 'close' })
 
 export class AnswerHeads {
-  readonly #node: Pick<Node, 'backend' | 'wallMs'>
+  readonly #node: Pick<Node, 'backend' | 'wallMs' | 'shard'>
   readonly #keepAliveLine: string
   #standing: Standing | null = null
   #standingLines = ''
   #second = Number.NaN
   #dateLine = ''
 
-  constructor(node: Pick<Node, 'backend' | 'wallMs'>, keepAliveTimeoutMs: number) {
+  constructor(node: Pick<Node, 'backend' | 'wallMs' | 'shard'>, keepAliveTimeoutMs: number) {
     this.#node = node
     const seconds = Math.floor(keepAliveTimeoutMs / 1_000)
     this.#keepAliveLine = headerLines({ 'keep-alive': `timeout=${seconds}` })
@@ -34,7 +34,7 @@ export class AnswerHeads {
     const standing = this.#node.backend.standing()
     if (standing !== this.#standing) {
       this.#standing = standing
-      this.#standingLines = headerLines(standingHeaders(standing))
+      this.#standingLines = headerLines(standingHeaders(this.#node))
     }
     const second = Math.floor(this.#node.wallMs() / 1_000)
     if (second !== this.#second) {

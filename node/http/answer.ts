@@ -3,7 +3,7 @@
 import { RESPONSE_ALREADY_SENT } from '@hono/node-server/utils/response'
 import { HEADERS } from '../../client/contract/headers.ts'
 import { http } from '../../raft/transport/node-http.ts'
-import type { Standing } from '../api.ts'
+import type { Node } from '../api.ts'
 
 export const JSON_MEDIA_TYPE = 'application/json'
 
@@ -31,7 +31,11 @@ export function answerJson(body: string | Uint8Array, headers?: Headers): Respon
   return responseOf({ body, ...(headers && { headers }) })
 }
 
-export function standingHeaders(standing: Standing): Record<string, string> {
+export function standingHeaders({
+  backend,
+  shard,
+}: Pick<Node, 'backend' | 'shard'>): Record<string, string> {
+  const standing = backend.standing()
   return {
     [HEADERS.node]: standing.nodeId,
     [HEADERS.role]: standing.role,
@@ -40,6 +44,7 @@ export function standingHeaders(standing: Standing): Record<string, string> {
     [HEADERS.applied]: String(standing.appliedIndex),
     [HEADERS.position]: String(standing.lastPosition),
     ...(standing.history !== null && { [HEADERS.history]: standing.history }),
+    ...(shard !== null && { [HEADERS.shard]: `${shard.number}/${shard.of}` }),
   }
 }
 

@@ -79,7 +79,7 @@ function headersOf(node: Node): MiddlewareHandler<Env> {
     for (const name in cors) outgoing.setHeader(name, cors[name]!)
     await next()
     if (outgoing.headersSent) return
-    const standing = standingHeaders(node.backend.standing())
+    const standing = standingHeaders(node)
     for (const name in standing) outgoing.setHeader(name, standing[name]!)
   }
 }

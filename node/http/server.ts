@@ -162,7 +162,7 @@ function refusedByAdapter(api: Node, cause: unknown): Response {
   const { headers, ...answer } = refusal(api, error, '')
   return responseOf({
     ...answer,
-    headers: { ...standingHeaders(api.backend.standing()), ...headers },
+    headers: { ...standingHeaders(api), ...headers },
   })
 }
 
@@ -216,7 +216,7 @@ function rawRefusal(api: Node, fault: ParserFault): string {
   const standing = api.backend.standing()
   const body = JSON.stringify(problemOf(error, '', standing))
   const headers: Record<string, string> = {
-    ...standingHeaders(standing),
+    ...standingHeaders(api),
     'content-type': PROBLEM_MEDIA_TYPE,
     'content-length': String(Buffer.byteLength(body)),
     connection: 'close',

@@ -182,7 +182,7 @@ function healthOf(backend: Backend): Health {
   }
 }
 
-function statsOf({ backend, admission, instruments, meters }: Node): Stats {
+function statsOf({ backend, admission, instruments, meters, shard }: Node): Stats {
   const { lastEndMs, progress } = instruments.scrub()
   const { topics, topicsTotal, stateDigest } = backend.events.stats()
   const { forwarded, standing, diskLow } = backend.process()
@@ -190,6 +190,7 @@ function statsOf({ backend, admission, instruments, meters }: Node): Stats {
   const { received, duplicate_dropped: duplicates } = figures
   return {
     node_id: backend.standing().nodeId,
+    ...(shard !== null && { shard }),
     ...figures,
     dedup_rate_percent: received === 0 ? 0 : Math.round((duplicates / received) * 100_000) / 1_000,
     topics: [...topics],

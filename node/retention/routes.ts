@@ -39,12 +39,15 @@ export function retentionRoutes(node: Node, service: RetentionService) {
           'cannot be undone. An age counts from ' +
           '`received_at`. Events go only when more than half of the nodes agree, so one wrong clock deletes nothing.',
         answer: retentionAnswerSchema,
-        problems: [...WRITES, 'limit_reached'],
+        problems: [...WRITES, 'limit_reached', 'other_shard'],
       }),
       query(setRetentionQuerySchema, { dry_run: '1' }),
       json(setRetentionRequestSchema, { rules: [{ topic: 'logs.**', max_age_sec: 2_592_000 }] }),
       async (c) => {
         const { rules } = c.req.valid('json')
+        for (const [index, { topic }] of rules.entries()) {
+          c.get('caller').needShard(topic, 'topic', index)
+        }
         if (c.req.valid('query').dry_run !== undefined) {
           const shown = await Promise.all(rules.map((rule) => whatWouldGo(node, service, rule)))
           return c.json<RetentionAnswer>({ rules: shown })
@@ -80,13 +83,17 @@ export function retentionRoutes(node: Node, service: RetentionService) {
           'From now on, nobody can read these events. Their ids stay, so publishing them again gives `duplicate`. ' +
           'This cannot be undone. You can safely repeat the request.',
         answer: forgetAnswerSchema,
-        problems: [...WRITES, 'limit_reached'],
+        problems: [...WRITES, 'limit_reached', 'other_shard'],
       }),
       json(forgetRequestSchema, { topic: 'customers.4711' }),
       async (c) => {
         const { ids = [], topic } = c.req.valid('json')
         if (topic !== undefined) {
+          c.get('caller').needShard(topic, 'topic')
           return c.json<ForgetAnswer>({ topic, forgotten_to: await service.forgetTopic(topic) })
+        }
+        for (const [index, id] of ids.entries()) {
+          if ('topic' in id) c.get('caller').needShard(id.topic, 'topic', index)
         }
         const positions = await service.forgetEvents(ids)
         const results = ids.map((id, place) => ({ ...id, position: positions[place]! }))

@@ -19,6 +19,7 @@ import type { Env } from '../../node/http/env.ts'
 import { Memory } from '../../node/http/memory.ts'
 import { RequestMeter } from '../../node/http/metrics/request-meter.ts'
 import { Reading } from '../../node/http/reading.ts'
+import { NEWEST_LOG_FORMAT } from '../../node/machine/log-format.ts'
 import { type Tenants, tenantsOf } from '../../node/machine/records/replicated-records.ts'
 import { Meters } from '../../node/operate/metrics/meters.ts'
 import { ClusterView } from '../../node/operate/overview/cluster-view.ts'
@@ -316,6 +317,16 @@ async function read(response: Response, outgoing: Outgoing): Promise<Reply> {
   const text = await response.text()
   const isJson = headers.get('content-type')?.includes('json') ?? false
   return { status, headers, text, body: isJson && text !== '' ? JSON.parse(text) : null }
+}
+
+/** A new cluster takes the newest log format a little after its start. */
+export async function reachNewestFormat({ clock, backend, replica }: TestNode): Promise<void> {
+  for (let steps = 0; backend.process().log_format < NEWEST_LOG_FORMAT; steps += 1) {
+    if (steps === 1_000) throw new Error('the cluster keeps an old log format')
+    clock.advance(100)
+    await new Promise((resolve) => setImmediate(resolve))
+    await replica.settle()
+  }
 }
 
 /** Lets everything run that waits for nothing but its turn, until the condition holds. */

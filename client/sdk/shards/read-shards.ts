@@ -13,7 +13,7 @@ import type { Span } from '../span.ts'
 import { merged } from './merge.ts'
 import { placeText, positionsAfter } from './places.ts'
 import type { ShardClient } from './shard-client.ts'
-import { persistently, type ShardList } from './shard-list.ts'
+import { type OneShard, persistently, type ShardList } from './shard-list.ts'
 
 /** The events of one shard are in their order. There is no order between shards. */
 export async function* followShards(
@@ -25,7 +25,7 @@ export async function* followShards(
   const ending = new AbortController()
   const signals = AbortSignal.any([ending.signal, ...(signal ? [signal] : [])])
   const last = (shard: number) =>
-    persistently(span, () => lastOf(shards.all[shard]!.client, query, signals))
+    persistently(span, () => lastOf(shards.all[shard]!, query, signals))
   const from =
     after === undefined ? await Promise.all(numbers.map(last)) : positionsAfter(after ?? 0, numbers)
   const positions = new Map(numbers.map((shard, i) => [shard, from[i] ?? 0]))
@@ -45,16 +45,16 @@ export async function* followShards(
   }
 }
 
-/** The position of the newest matching event. Events that come later are new. */
+/** The last position of the shard, whatever its topic is. Events that come later are new. */
 async function lastOf(
-  client: ShardClient,
+  { client, connection }: OneShard<ShardClient>,
   { topic }: FollowQuery,
   signal: AbortSignal,
 ): Promise<number> {
-  const query = { order: 'desc', pageSize: 1, consistency: 'linearizable', signal } as const
-  const pages = client.eventsPages({ ...query, ...(topic !== undefined && { topic }) })
-  const { value } = await pages.next()
-  return value?.events[0]?.position ?? 0
+  // No event is before position 0, so the node searches nothing. Its response has the position.
+  const query = { order: 'desc', after: 0, consistency: 'linearizable', signal } as const
+  await client.eventsPages({ ...query, ...(topic !== undefined && { topic }) }).next()
+  return connection.caller.position
 }
 
 /** One shard after the other. `next` of a page is a place, as in follow(). */
@@ -64,10 +64,12 @@ export async function* pagesOfShards(
 ): AsyncGenerator<EventsPage, void, undefined> {
   const numbers = await shardsOf(shards, query.topic)
   const from = after === undefined ? [] : positionsAfter(after, numbers)
+  // The place of each page also has the shards that are still to be read.
   const positions = new Map<number, number>()
+  for (const [i, start] of from.entries())
+    if (start !== undefined) positions.set(numbers[i]!, start)
   for (const [i, shard] of numbers.entries()) {
     const start = from[i]
-    if (start !== undefined) positions.set(shard, start)
     const own = { ...query, ...(start !== undefined && { after: start }) }
     for await (const page of shards.all[shard]!.client.eventsPages(own)) {
       const reached = page.next ?? page.events.at(-1)?.position

@@ -13,11 +13,13 @@ import type {
 } from '../client-options.ts'
 import type { CallOptions } from '../connection.ts'
 import type { FollowQuery } from '../follow.ts'
+import type { RetentionCalls } from '../retention-types.ts'
 import type { Handler, Worker, WorkOptions } from '../work.ts'
 
 export interface ShardClient {
   readonly history: string
   readonly nodes: readonly string[]
+  readonly retention: RetentionCalls
   cluster(node?: string, options?: CallOptions): Promise<Cluster>
   cache(options?: CacheOptions): Cache
   work(topic: string, options: WorkOptions, handler: Handler): Worker

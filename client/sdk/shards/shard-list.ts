@@ -1,7 +1,7 @@
 // The shards that one client uses, and which of them a name belongs to. Each shard has a client of its
 // own here, because it is a whole cluster.
 
-import { type Shard, Shards } from '../../contract/shards.ts'
+import { Shards, UNSHARDED } from '../../contract/shards.ts'
 import { SekaliError } from '../../errors.ts'
 import type { Connection } from '../connection.ts'
 import type { Lock } from '../locks.ts'
@@ -11,8 +11,6 @@ import type { ShardClient } from './shard-client.ts'
 /** The first call waits no longer than this for a shard that does not answer. */
 const LEARN_MS_MAX = 3_000
 const AGAIN_MS = 1_000
-
-const WITHOUT_SHARDS: Shard = { number: 0, of: 1, places: {} }
 
 export interface OneShard<Client> {
   readonly client: Client
@@ -74,7 +72,7 @@ export class ShardList<Client extends ShardClient = ShardClient> {
     const places: Record<string, number> = {}
     for (const [number, answer] of answers.entries()) {
       if (answer.status === 'rejected') continue
-      const { shard = WITHOUT_SHARDS } = answer.value
+      const { shard = UNSHARDED } = answer.value
       if (shard.number !== number || shard.of !== this.all.length) {
         const [url] = this.all[number]!.client.nodes
         throw new RangeError(

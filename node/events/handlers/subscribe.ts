@@ -62,7 +62,7 @@ export async function subscribe(
   if (outgoing.closed) end()
   else outgoing.once('close', end)
   outgoing.removeHeader('transfer-encoding') // chunks would need two more writes for each event
-  outgoing.writeHead(200, { ...standingHeaders(api.backend.standing()), ...HEADERS })
+  outgoing.writeHead(200, { ...standingHeaders(api), ...HEADERS })
   // If this node stops, its clients must not all connect to another node at the same moment.
   stream.open(subscription, Math.round((0.5 + api.random()) * RETRY_MS))
   const forgottenTo = forgottenAfter(api, { topic, after })

@@ -17,6 +17,8 @@ import { clockTime, whole } from './format.mjs'
  * @property {true} [cloudevent] true if the payload is a whole CloudEvent, as it was sent
  */
 
+/** @typedef {{ events: StoredEvent[], next: string | null }} Page */
+
 const EVENTS_SHOWN = 12
 const PAYLOAD_LETTERS_MAX = 4_000
 
@@ -54,11 +56,11 @@ export const refreshEvents = limited(0, async (/** @type {number} */ lastPositio
 async function refresh() {
   const wanted = topic
   try {
-    const events = await newest()
+    const { events, next } = await newest()
     // The user may have changed the filter in the meantime. Then another answer is on its way.
     if (wanted !== topic) return
     show(events)
-    setText(note, noteOf(events.length))
+    setText(note, noteOf(events.length, next))
   } catch (error) {
     if (!(error instanceof AskError)) throw error
     if (wanted !== topic) return
@@ -67,17 +69,21 @@ async function refresh() {
   }
 }
 
-/** @returns {Promise<StoredEvent[]>} */
+/** @returns {Promise<Page>} */
 async function newest() {
   const query = new URLSearchParams({ order: 'desc', limit: String(EVENTS_SHOWN) })
   if (topic !== '') query.set('topic', topic)
-  const page = /** @type {{ events: StoredEvent[] }} */ (await ask(`/events?${query}`))
-  return page.events
+  return /** @type {Page} */ (await ask(`/events?${query}`))
 }
 
-/** @param {number} count */
-function noteOf(count) {
+/**
+ * @param {number} count
+ * @param {string | null} next where the search has stopped, if it has not reached the first event
+ */
+function noteOf(count, next) {
   const where = topic === '' ? '' : ` in ${topic}`
+  if (count === 0 && next !== null)
+    return `There are no events${where} since position ${whole(Number(next))}. Older ones were not searched.`
   if (count === 0)
     return topic === ''
       ? 'No event has been stored yet. Send the first one with the form.'

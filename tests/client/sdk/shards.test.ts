@@ -1,12 +1,12 @@
 // The client over three shards, each a real node in this process. `users` and `emails` are at home in
 // shard 0, `payments` in 1, `orders` in 2.
 
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import type { SekaliError } from '../../../client/errors.ts'
 import type { HttpAnswer, HttpRequest } from '../../../client/sdk/transport.ts'
 import { Sekali } from '../../../client/sekali.ts'
 import { createApiServer } from '../../../node/http/server.ts'
-import { startNode, type TestNode } from '../../node/harness.ts'
+import { reachNewestFormat, startNode, type TestNode } from '../../node/harness.ts'
 import { World } from './world.ts'
 
 async function startShards(places: Record<string, number> = {}) {
@@ -14,6 +14,7 @@ async function startShards(places: Record<string, number> = {}) {
   const urls: string[] = []
   for (const number of [0, 1, 2]) {
     const node = await startNode({ shard: { number, of: 3, places } })
+    await reachNewestFormat(node)
     const server = createApiServer(node.api, node.app, 100)
     const port = await server.listen('127.0.0.1', 0)
     onTestFinished(() => server.close(0))
@@ -116,6 +117,95 @@ test('follow() without a place begins with the next event of any shard', async (
     place: expect.stringMatching(/^0:2,1:\d+,2:2$/),
   })
   expect(value!.position).toBeGreaterThan(1)
+})
+
+test('follow() without a place skips an old event, however many others came after it', async () => {
+  const { sekali, nodes } = await startShards({ clicks: 2 })
+  await sekali.publish(event('orders.eu', 'old'))
+  await sekali.publish(Array.from({ length: 20_001 }, (_, i) => event('clicks', `${i}`)))
+
+  const next = sekali.follow({ topic: 'orders.**' }).next()
+  await vi.waitUntil(() => nodes[2]!.subscribers.count === 1)
+  await sekali.publish(event('orders.eu', 'new'))
+
+  expect((await next).value).toMatchObject({ event_id: 'new' })
+})
+
+test('the place of a page keeps the positions of the shards that come later', async () => {
+  const { sekali } = await startShards()
+  await sekali.publish(TOPICS.map((topic) => event(topic)))
+
+  const { value: page } = await sekali.eventsPages({ after: '0:1,1:1,2:1' }).next()
+
+  expect(page!.next).toBe('0:2,1:1,2:1')
+})
+
+test('forgetting goes to the shard of a name, and with a wildcard to all', async () => {
+  const { sekali, nodes } = await startShards()
+  await sekali.publish(
+    ['orders.1', 'users.1', 'orders.2', 'users.3', 'emails'].map((topic) => event(topic)),
+  )
+  const cloudEvent = { specversion: '1.0', type: 'payments', source: '/s', id: '1' }
+  await nodes[1]!.publish(cloudEvent, 'application/cloudevents+json')
+  const ids = [event('users.3'), { source: '/s', id: '1' }, event('orders.9')]
+
+  expect(await sekali.retention.forget({ topic: 'orders.2' })).toMatchObject({
+    forgotten_to: 2,
+    shards: [{ shard: 2 }],
+  })
+  expect((await sekali.retention.forget({ topic: '*.1' })).shards).toHaveLength(3)
+  const { results } = await sekali.retention.forget({ ids })
+
+  expect(results!.map(({ position }) => position)).toEqual([2, 1, null])
+  expect((await take(sekali.events(), 9)).map(({ topic }) => topic)).toEqual(['emails'])
+})
+
+test('rules go to their shards, and their list can be sent back', async () => {
+  const { sekali } = await startShards()
+  const listed = async () =>
+    (await sekali.retention.rules()).map(({ shard, topic }) => `${shard} ${topic}`)
+  const rules = ['*.log', 'orders'].map((topic) => ({ topic, max_age_sec: 3_600 }))
+
+  const standing = await sekali.retention.setRules(rules)
+  await sekali.retention.setRules(
+    standing.map(({ topic, max_age_sec }) => ({ topic, max_age_sec })),
+  )
+
+  expect(await listed()).toEqual(['0 *.log', '1 *.log', '2 *.log', '2 orders'])
+  await sekali.retention.setRules([])
+  expect(await listed()).toEqual([])
+})
+
+test('with the nodes of one shard, a call that concerns all fails before it has an effect', async () => {
+  const { sekali, urls, nodes } = await startShards()
+  await sekali.publish(TOPICS.map((topic) => event(topic)))
+  const calls = (part: Sekali) => [
+    () => part.events({ topic: '*.eu' }).next(),
+    () => part.follow({ after: 0 }).next(),
+    () => part.topics().next(),
+    () => part.retention.rules(),
+    () => part.retention.setRules([]),
+    () => part.retention.forget({ ids: [{ source: '/s', id: '1' }] }),
+    () => part.retention.forget({ topic: '*.eu' }),
+  ]
+  const partOf = (options: object) => {
+    const part = new Sekali({ nodes: urls[2], ...options })
+    onTestFinished(() => part.close())
+    return part
+  }
+
+  for (const place of calls(sekali).keys()) {
+    await expect(calls(partOf({}))[place]!()).rejects.toThrow(
+      'is shard 2 of 3, but this call concerns all',
+    )
+    await expect(calls(partOf({ shard: 1 }))[place]!()).rejects.toThrow('as a node of shard 1')
+  }
+  const worker = partOf({}).work('*.eu', { onError: () => {} }, () => undefined)
+  await expect(worker.ended).rejects.toThrow('the option shard: 2')
+
+  expect((await nodes[2]!.request('/queue/groups')).body.groups).toEqual([])
+  expect(await take(partOf({}).events({ topic: 'orders.**' }), 9)).toHaveLength(2)
+  for (const call of [...calls(partOf({ shard: 2 })), ...calls(sekali.shards[2]!)]) await call()
 })
 
 test('a worker over all shards does each message once; results go to their shards first', async () => {
@@ -229,6 +319,20 @@ test('a message is done only after its result is stored in the other shard', asy
 
   const steps = ['/publish to 2', '/publish answered', '/queue/ack to 1']
   expect(asked.filter((what) => steps.includes(what))).toEqual(steps)
+})
+
+test('a client notices when its cluster becomes a shard', async () => {
+  let node = await startNode()
+  const request = async (_: string, { path }: HttpRequest): Promise<HttpAnswer> => {
+    const reply = await node.request(path)
+    return { ...reply, header: (name) => reply.headers.get(name) }
+  }
+  const sekali = new World().client({}, undefined, { transport: { request, close: () => {} } })
+  await sekali.topics().next()
+
+  node = await startNode({ shard: { number: 0, of: 3, places: {} } })
+
+  await expect(sekali.topics().next()).rejects.toThrow('is shard 0 of 3')
 })
 
 test('a name that an operator has moved is found again', async () => {

@@ -2,9 +2,11 @@
 // stored. Of three shards, `payments` and `audit` are at home in shard 1, `orders` in 2, `users` in 0.
 
 import { expect, test } from 'vitest'
+import { z } from 'zod'
 import type { Shard } from '../../../client/contract/shards.ts'
 import { refuseMovedTopics } from '../../../node/config/stored-places.ts'
 import { startNode, type TestNode } from '../harness.ts'
+import { CASES, send } from '../http/openapi/world.ts'
 
 const shard: Shard = { number: 1, of: 3, places: {} }
 
@@ -30,23 +32,58 @@ test('of a batch with an event of another shard, nothing is stored', async () =>
   expect((await node.publish([mine])).status).toBe(200)
 })
 
-test('every call refuses a name of another shard', async () => {
-  const node = await startNode({ shard })
-  const replies = await Promise.all([
-    node.request('/events?topic=orders.**'),
-    node.request('/events/orders/o-1'),
-    node.request('/subscribe?topic=orders'),
-    post(node, '/seen', { ids: [{ topic: 'orders', event_id: '1' }] }),
-    post(node, '/queue/consume', { topic: 'orders.*' }),
-    post(node, '/queue/publish', { topic: 'orders', payload: {} }),
-    post(node, '/locks/acquire', { resource: 'orders/17', client_id: 'a', mode: 'exclusive' }),
-    post(node, '/cache/set', { key: 'orders', value: 1 }),
-    node.request('/cache/get?key=orders'),
-  ])
+const NAME_FIELDS = /"(topic|resource|key)":/
 
-  expect(replies.map(({ body }) => [body.code, body.shard])).toEqual(
-    replies.map(() => ['other_shard', 2]),
+/** The routes whose request can have a topic, a lock or a cache key, by their own description. */
+const WITH_NAMES = CASES.filter(({ route, operation: { path, query, body = {} } }) => {
+  const parts = [path, query, ...Object.values(body)].filter((part) => part !== undefined)
+  const shapes = parts.map(({ schema }) =>
+    z.toJSONSchema(schema, { io: 'input', unrepresentable: 'any' }),
   )
+  return NAME_FIELDS.test(JSON.stringify(shapes)) && !route.startsWith('OPTIONS')
+})
+
+/** Sends the example of the route. If that names nothing, the query gets a name. */
+test.each(WITH_NAMES)('$route $type refuses a name of another shard', async (example) => {
+  // No example has a name that belongs to shard 63 by its hash.
+  const node = await startNode({ shard: { number: 63, of: 64, places: {} } })
+  const { query } = example.operation
+  const field = ['topic', 'resource', 'key'].find((name) => query?.schema.shape[name])
+  const named = field && {
+    query: { ...query!, example: { [field]: 'orders', ...query!.example! } },
+  }
+  const operation = example.operation.body ? example.operation : { ...example.operation, ...named }
+
+  const reply = await send(node, { ...example, operation })
+
+  expect(reply.status).toBe(421)
+  expect(reply.headers.get('sekali-shard')).toBe('63/64')
+})
+
+test('the walk over all routes includes those whose right is a role', () => {
+  const routes = WITH_NAMES.map(({ route }) => route)
+
+  expect(routes).toEqual(expect.arrayContaining(['POST /forget', 'PUT /retention', 'GET /events']))
+})
+
+test('of ids or rules with one of another shard, none takes effect', async () => {
+  const node = await startNode({ shard })
+  const ids = ['payments', 'orders'].map((topic) => ({ topic, event_id: '1' }))
+  await node.publish(ids[0])
+  const rules = ids.map(({ topic }) => ({ topic, max_age_sec: 60 }))
+  const headers = { 'content-type': 'application/json' }
+
+  const forgot = await post(node, '/forget', { ids })
+  const set = await node.request('/retention', {
+    method: 'PUT',
+    headers,
+    body: JSON.stringify({ rules }),
+  })
+
+  for (const { body } of [forgot, set])
+    expect(body).toMatchObject({ code: 'other_shard', shard: 2, index: 1 })
+  expect((await node.request('/events/payments/1')).status).toBe(200)
+  expect((await node.request('/retention')).body.rules).toEqual([])
 })
 
 test('a pattern over all topics stands for those of this shard', async () => {
@@ -73,12 +110,13 @@ test('a worker cannot store a result of another shard with its ack', async () =>
   expect((await post(node, '/queue/ack', { topic: 'payments', token })).status).toBe(200)
 })
 
-test('/cluster and /queue/publish name the shard; without one, all is as before', async () => {
+test('/cluster, /stats and /queue/publish name the shard; without one, all is as before', async () => {
   const places = { orders: 1 }
   const node = await startNode({ shard: { ...shard, places } })
   const alone = await startNode()
 
   expect((await node.request('/cluster')).body.shard).toEqual({ number: 1, of: 3, places })
+  expect((await node.request('/stats')).body.shard).toMatchObject({ number: 1, of: 3 })
   expect((await post(node, '/queue/publish', { topic: 'orders', payload: {} })).body.shard).toBe(
     'shard:1',
   )

@@ -85,7 +85,7 @@ test.each([
   const reply = await node.request(path)
 
   expect(reply.status).toBe(status)
-  const { outcome: _, history: _onlyAfterARestore, ...everywhere } = HEADERS
+  const { outcome: _, history: _onlyAfterARestore, shard: _onlyInAShard, ...everywhere } = HEADERS
   for (const name of Object.values(everywhere)) expect(reply.headers.has(name)).toBe(true)
 })
 

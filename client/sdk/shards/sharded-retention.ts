@@ -1,0 +1,107 @@
+// Retention over several shards. An exact first level goes to its shard; a pattern that begins with a
+// wildcard, and the id of a CloudEvent, go to all. Shards cannot change in one step: after an error,
+// some may have done their part, and repeating the call completes it.
+
+import type { ForgetAnswer, ForgetRequest } from '../../contract/retention.ts'
+import type { Shards } from '../../contract/shards.ts'
+import { SekaliError } from '../../errors.ts'
+import type { CallOptions } from '../connection.ts'
+import type {
+  Forgotten,
+  RetentionCalls,
+  RetentionRule,
+  SetRulesOptions,
+  StandingRule,
+} from '../retention-types.ts'
+import { isElsewhere, type ShardList } from './shard-list.ts'
+
+type Found = NonNullable<ForgetAnswer['results']>[number]
+
+/** Leaves out a rule that is stored in a shard where its topic cannot be: it has no effect. */
+export async function rulesOfShards(
+  shards: ShardList,
+  options: CallOptions,
+): Promise<StandingRule[]> {
+  const lists = await inEach(shards, async (retention, shard, map) => {
+    const rules = await retention.rules(options)
+    return rules.filter(({ topic }) => isIn(map, shard, topic)).map((rule) => ({ ...rule, shard }))
+  })
+  return lists.flat()
+}
+
+export async function setRulesInShards(
+  shards: ShardList,
+  rules: readonly RetentionRule[],
+  options: SetRulesOptions,
+): Promise<StandingRule[]> {
+  // rules() lists a rule once for each shard, and programs send that list back.
+  const distinct = [...new Map(rules.map((rule) => [JSON.stringify(rule), rule])).values()]
+  const lists = await inEach(shards, async (retention, shard, map) => {
+    const own = distinct.filter(({ topic }) => isIn(map, shard, topic))
+    return (await retention.setRules(own, options)).map((rule) => ({ ...rule, shard }))
+  })
+  return lists.flat()
+}
+
+export async function forgetInShards(
+  shards: ShardList,
+  what: ForgetRequest,
+  options: CallOptions,
+): Promise<Forgotten> {
+  const { ids, topic } = what
+  if (topic !== undefined && ids === undefined) return forgetTopic(shards, topic, options)
+  if (topic === undefined && ids?.length) return forgetIds(shards, ids, options)
+  return shards.all[0]!.client.retention.forget(what, options) // The node names the mistake.
+}
+
+async function forgetTopic(
+  shards: ShardList,
+  topic: string,
+  options: CallOptions,
+): Promise<Forgotten> {
+  const parts = await inEach(shards, async (retention, shard, map) => {
+    if (!isIn(map, shard, topic)) return []
+    const { forgotten_to = 0 } = await retention.forget({ topic }, options)
+    return [{ shard, forgotten_to }]
+  })
+  const cuts = parts.flat()
+  return { topic, ...(cuts.length === 1 && { forgotten_to: cuts[0]!.forgotten_to }), shards: cuts }
+}
+
+async function forgetIds(
+  shards: ShardList,
+  ids: NonNullable<ForgetRequest['ids']>,
+  options: CallOptions,
+): Promise<Forgotten> {
+  const results: Found[] = ids.map((id) => ({ ...id, position: null }))
+  await inEach(shards, async (retention, shard, map) => {
+    const own = [...ids.entries()].filter(([, id]) => 'source' in id || isIn(map, shard, id.topic))
+    if (own.length === 0) return
+    const answer = await retention.forget({ ids: own.map(([, id]) => id) }, options)
+    for (const [i, found] of answer.results!.entries()) {
+      if (found.position !== null) results[own[i]![0]] = found
+    }
+  })
+  return { results }
+}
+
+function isIn(map: Shards, shard: number, topic: string): boolean {
+  return (map.of(topic) ?? shard) === shard
+}
+
+/** Waits for all shards, also if one fails. The error names that shard. */
+async function inEach<Result>(
+  shards: ShardList,
+  call: (retention: RetentionCalls, shard: number, map: Shards) => Promise<Result>,
+): Promise<Result[]> {
+  const map = await shards.map()
+  const calls = shards.all.map(({ client }, shard) => call(client.retention, shard, map))
+  return (await Promise.allSettled(calls)).map((outcome, shard) => {
+    if (outcome.status === 'fulfilled') return outcome.value
+    const error: unknown = outcome.reason
+    if (isElsewhere(error)) shards.forget() // An operator has changed SHARD_PLACES.
+    if (!(error instanceof SekaliError)) throw error
+    const detail = `shard ${shard}: ${error.message}`
+    throw new SekaliError(error.code, detail, error.facts, { cause: error })
+  })
+}

@@ -1,0 +1,153 @@
+// Commands over two shards of two nodes each: they do the whole job, or fail, or name their part. The
+// nodes run in this process. `orders` belongs to shard 0, and `mails` to shard 1.
+
+import { execFile } from 'node:child_process'
+import { once } from 'node:events'
+import { createServer } from 'node:net'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import type { Shard } from '../../client/contract/shards.ts'
+import { scopeOf } from '../../cluster/shards.ts'
+import { createApiServer } from '../../node/http/server.ts'
+import { reachNewestFormat, startNodes, type TestNode } from '../node/harness.ts'
+
+const COMMAND = join(import.meta.dirname, '..', '..', 'cluster', 'sekali.mjs')
+const places = { orders: 0, mails: 1 }
+
+async function serve(node: TestNode): Promise<string> {
+  const server = createApiServer(node.api, node.app, 100)
+  onTestFinished(() => server.close(0))
+  return `http://127.0.0.1:${await server.listen('127.0.0.1', 0)}`
+}
+
+async function start(shard?: Shard) {
+  const nodes = await startNodes(2, { ...(shard && { shard }) })
+  await reachNewestFormat(nodes[0]!)
+  const urls = await Promise.all(nodes.map(serve))
+  return { node: nodes[0]!, urls, list: urls.join() }
+}
+
+async function startShards() {
+  const zero = await start({ number: 0, of: 2, places })
+  const one = await start({ number: 1, of: 2, places })
+  await zero.node.publish({ topic: 'orders.7', event_id: '1' })
+  await one.node.publish({ topic: 'mails.7', event_id: '1' })
+  return { zero, one, all: `${zero.list};${one.list}` }
+}
+
+function run(nodes: string, words: string, input = '') {
+  return new Promise<{ code: unknown; stdout: string; stderr: string }>((resolve) => {
+    const all = [COMMAND, ...words.split(' '), '--nodes', nodes]
+    const child = execFile(process.execPath, all, (error, stdout, stderr) => {
+      resolve({ code: error?.code ?? 0, stdout, stderr })
+    })
+    child.stdin!.end(input)
+  })
+}
+
+async function chosen(nodes: string, topic?: string, shard?: string) {
+  return (await scopeOf({ nodes, shard }, { topic })).shards.map(({ name }) => name)
+}
+
+test('a job goes to the shards that it concerns, or to the one that is asked for', async () => {
+  const { one, all } = await startShards()
+
+  expect(await chosen(all)).toEqual(['shard 0 of 2', 'shard 1 of 2'])
+  for (const nodes of [all, one.list]) {
+    expect(await chosen(nodes, 'mails.**')).toEqual(['shard 1 of 2'])
+    expect(await chosen(nodes, '*.7', '1')).toEqual(['shard 1 of 2'])
+  }
+  expect(await chosen((await start()).list, '**', '0')).toEqual([null])
+})
+
+test('missing shards, a wrong order and mixed lists are refused', async () => {
+  const { zero, one, all } = await startShards()
+  const unsharded = await start()
+
+  await expect(chosen(zero.list, '*.7')).rejects.toThrow('shard 0 of 2, but this concerns all')
+  await expect(chosen(zero.list, 'mails')).rejects.toThrow('mails belongs to shard 1')
+  await expect(chosen(all, 'mails', '0')).rejects.toThrow('mails belongs to shard 1')
+  await expect(chosen(zero.list, '**', '1')).rejects.toThrow('--shard is 1, but')
+  await expect(chosen(all, '**', '2')).rejects.toThrow('from 0 to 1')
+  await expect(chosen(`${one.list};${zero.list}`)).rejects.toThrow('shard 1 of 2, not 0 of 2')
+  await expect(chosen(`${all};${unsharded.list}`)).rejects.toThrow('shard 0 of 2, not 0 of 3')
+  await expect(chosen(`${zero.list},${one.list}`, 'orders')).rejects.toThrow('Put a semicolon')
+})
+
+test('a cluster counts as a shard as soon as one of its nodes says so', async () => {
+  const [before, after] = [await start(), await start({ number: 0, of: 3, places })]
+  const restarting = `${before.urls[0]},${after.urls[1]}`
+
+  await expect(chosen(restarting)).rejects.toThrow('shard 0 of 3, but this concerns all')
+  expect(await chosen(restarting, '**', '0')).toEqual(['shard 0 of 3'])
+})
+
+test('a node that hangs does not stop the check, but some node must respond', async () => {
+  const silent = createServer((socket) => socket.resume()).listen(0, '127.0.0.1')
+  await once(silent, 'listening')
+  const url = `http://127.0.0.1:${(silent.address() as { port: number }).port}`
+
+  expect(await chosen(`${url},${(await start()).list}`)).toEqual([null])
+  silent.close()
+  await expect(chosen(url)).rejects.toThrow('no node answers')
+})
+
+test('with the nodes of one shard, no command reports the whole job', async () => {
+  const { zero } = await startShards()
+  const commands = [
+    'forget *.7 --yes',
+    'retention',
+    'tail --existing',
+    'work *.7 --exec true',
+    'compare',
+    'check --ledger -',
+  ]
+
+  const results = await Promise.all(commands.map((words) => run(zero.list, words)))
+
+  const refused = { code: 2, stdout: '', stderr: expect.stringContaining('--shard 0') }
+  expect(results).toEqual(commands.map(() => refused))
+})
+
+test('`forget` and `retention` reach every shard, and name each', async () => {
+  const { one, all } = await startShards()
+
+  const [forgot, kept] = await Promise.all([
+    run(all, 'forget *.7 --yes'),
+    run(all, 'retention mails.** --max-age 30d --yes'),
+  ])
+
+  expect(forgot.stdout).toBe(
+    'shard 0 of 2: *.7 is forgotten up to position 1\nshard 1 of 2: *.7 is forgotten up to position 1\n',
+  )
+  expect((await one.node.request('/events/mails.7/1')).status).toBe(410)
+  expect(kept.stdout).toMatch(/^shard 1 of 2: mails\.\*\*: .*\n$/)
+})
+
+test('`check` compares each shard with its own events of the ledger', async () => {
+  const { all } = await startShards()
+  const ledger = (position: number) =>
+    [
+      { ledger: 1 },
+      {
+        call: 1,
+        at: 0,
+        publish: ['orders.7', 'mails.7'].map((topic) => ({ topic, event_id: '1' })),
+      },
+      {
+        return: 1,
+        at: 1,
+        node: 'n1',
+        results: [1, position].map((at) => ({ outcome: 'accepted', position: at })),
+      },
+    ]
+      .map((line) => `${JSON.stringify(line)}\n`)
+      .join('')
+
+  const [right, wrong] = await Promise.all(
+    [1, 2].map((position) => run(all, 'check --ledger -', ledger(position))),
+  )
+
+  expect(right).toMatchObject({ code: 0, stdout: expect.stringMatching(/shard 1 of 2.*\nPROVED/s) })
+  expect(wrong).toMatchObject({ code: 1, stdout: expect.stringContaining('DISPROVED') })
+})
