@@ -120,6 +120,8 @@ export class Worker {
   #busy = 0
   #reports = 0
   #isTaking = false
+  /** Why the worker ends, unless it was stopped. Messages that have begun are finished first. */
+  #failure: { readonly error: unknown } | null = null
 
   constructor(
     connection: Connection,
@@ -180,8 +182,6 @@ export class Worker {
   async #take(): Promise<void> {
     const { signal } = this.#stopping
     try {
-      // The cluster may have become a shard since the worker began.
-      this.#connection.caller.shardCheck.need(this.#names.topic)
       while (this.#free > 0 && !this.#isTaking && !signal.aborted) {
         this.#isTaking = true
         const passedMs = stopwatch(this.#connection.ports)
@@ -192,7 +192,6 @@ export class Worker {
         })
         this.#isTaking = false
         this.#start(answer, passedMs)
-        this.#connection.caller.shardCheck.need(this.#names.topic)
       }
     } catch (error) {
       this.#fail(error)
@@ -210,6 +209,8 @@ export class Worker {
   }
 
   #start({ messages = [], token }: Pick<AckAnswer, 'messages' | 'token'>, passedMs: () => number) {
+    this.#busy += messages.length
+    this.#checkShard()
     if (token === undefined) return
     const delivery: Delivery = {
       token,
@@ -218,13 +219,21 @@ export class Worker {
       left: messages.length,
     }
     const jobs = messages.map((message): Job => ({ message, delivery, results: [] }))
-    this.#busy += jobs.length
     if (this.#stopping.signal.aborted) return this.#giveBack(jobs, { mode: 'release' })
     // If the answer took long, a part of the time for these messages is already over. Then begin()
     // first asks for more time.
     void this.#leases.begin(delivery, this.#timeoutSeconds * 1_000, passedMs).then(() => {
       for (const job of jobs) void this.#work(job)
     })
+  }
+
+  /** The cluster may have become a shard since the worker began. */
+  #checkShard(): void {
+    try {
+      this.#connection.caller.shardCheck.need(this.#names.topic)
+    } catch (error) {
+      this.#fail(error)
+    }
   }
 
   async #work(job: Job): Promise<void> {
@@ -340,7 +349,8 @@ export class Worker {
   #endIfIdle(): void {
     if (this.#busy > 0 || !this.#stopping.signal.aborted) return
     this.#leases.close()
-    this.#ended.resolve()
+    if (this.#failure === null) this.#ended.resolve()
+    else this.#ended.reject(this.#failure.error)
   }
 
   /** Asks for more time. Returns the token if the messages have ended. */
@@ -362,7 +372,8 @@ export class Worker {
     if (this.#stopping.signal.aborted || this.#connection.isClosed) return this.#endIfIdle()
     this.#tell(error)
     this.#stopping.abort(error)
-    this.#ended.reject(error)
+    this.#failure = { error }
+    this.#endIfIdle()
   }
 
   /** Another worker may have done this message, too. The results of the first one are stored. */

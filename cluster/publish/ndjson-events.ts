@@ -7,6 +7,7 @@
 import { isUtf8 } from 'node:buffer'
 import { type Event, eventSchema, type StoredEvent } from '../../client/contract/event.ts'
 import { REQUEST_LIMITS } from '../../client/contract/limits.ts'
+import type { FollowedEvent } from '../../client/sekali.ts'
 import { CommandError } from '../args.ts'
 import type { RawLine } from '../input/lines.ts'
 import { jsonOf, jsonRecords } from '../input/records.ts'
@@ -75,9 +76,9 @@ const ENVELOPE = 'holds a list of events; take them out of it first: jq -c .even
 const CLOUD_EVENT = 'is a stored CloudEvent; send its payload to POST /publish as a CloudEvent'
 
 /** `sekali tail --json` prints stored events. They can be published again. Null for a CloudEvent. */
-function asPublished(event: StoredEvent): Event | null {
+function asPublished(event: FollowedEvent): Event | null {
   if (event.position === undefined || event.received_at === undefined) return event
-  const { position, received_at, cloudevent, ...published } = event
+  const { position, received_at, cloudevent, place, ...published } = event
   return cloudevent ? null : published
 }
 

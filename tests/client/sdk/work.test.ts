@@ -213,6 +213,27 @@ describe('a worker', () => {
     expect(told).toHaveLength(1)
   })
 
+  test('of all topics ends when its cluster becomes a shard, and releases what it has got', async () => {
+    const scene = await openScene()
+    const errors: unknown[] = []
+    const worker = scene.sekali.work(
+      '**',
+      { onError: (error) => errors.push(error) },
+      () => undefined,
+    )
+    const shard = await startNode({ shard: { number: 0, of: 2, places: { orders: 0 } } })
+    await publish({ ...scene, node: shard }, 1)
+    await until(scene, () => scene.asked('/queue/consume') > 0)
+
+    for (const url of [A, B]) scene.world.script(url, (request) => throughApp(shard, request))
+    await until(scene, () => errors.length > 0)
+
+    expect(await scene.world.failure(worker.ended)).toBeInstanceOf(RangeError)
+    expect((await shard.request('/queue/groups')).body.groups).toMatchObject([
+      { waiting: 1, held: 0 },
+    ])
+  })
+
   test('what is no event fails its message before anything is sent', async () => {
     const scene = await openScene()
     await publish(scene, 1)
