@@ -25,6 +25,8 @@ const BEGINNINGS: readonly (readonly [Buffer, Found])[] = [
   [bytes(0xfe, 0xff), 'utf-16be'],
   [bytes(0x1f, 0x8b), 'gzip'],
   [bytes(0x28, 0xb5, 0x2f, 0xfd), 'zstd'],
+  // A skippable frame, with which pzstd begins its files.
+  ...Array.from({ length: 16 }, (_, low) => [bytes(0x50 + low, '*M', 0x18), 'zstd'] as const),
   [bytes(0xfd, '7zXZ', 0), unpackWith('xz', 'xz -d')],
   [bytes('BZh91AY&SY'), unpackWith('bzip2', 'bzip2 -d')],
   [

@@ -3,11 +3,11 @@
 
 import { fstatSync } from 'node:fs'
 import { open } from 'node:fs/promises'
-import { pipeline, Readable } from 'node:stream'
-import { createGunzip, createZstdDecompress } from 'node:zlib'
 import { CommandError } from '../args.ts'
-import { encodingOf, type Packing } from './encoding.ts'
+import { DamagedError } from './byte-reader.ts'
+import { encodingOf } from './encoding.ts'
 import { Recoder } from './recoder.ts'
+import { unpacked } from './unpack.ts'
 
 export interface InputFile {
   /** For messages. */
@@ -24,22 +24,12 @@ export interface InputFile {
   mayGrow(): boolean
 }
 
-const UNPACKERS = { gzip: createGunzip, zstd: createZstdDecompress }
-
 /** `path`: `-` means standard input. `stopped`: ends the reading, even while the input is silent. */
 export async function openInput(path: string, stopped?: Promise<unknown>): Promise<InputFile> {
   const name = path === '-' ? 'standard input' : path
   let isStopped = false
   let isPacked = false
   let read = 0
-  const explained = (error: unknown): unknown => {
-    const { code } = error as NodeJS.ErrnoException
-    if (code === undefined || error instanceof CommandError) return error
-    const damaged = code.startsWith('Z_') || code.startsWith('ZSTD_')
-    return new CommandError(
-      damaged ? `${name} is damaged or incomplete (${code})` : `${name} cannot be read (${code})`,
-    )
-  }
   try {
     const file = path === '-' ? null : await open(path)
     const stat = file === null ? fstatSync(0, { bigint: true }) : await file.stat({ bigint: true })
@@ -62,12 +52,16 @@ export async function openInput(path: string, stopped?: Promise<unknown>): Promi
       name,
       id: stat.isFile() ? String(stat.ino) : null,
       async *text() {
+        const source = chunks()
         try {
-          yield* textOf(chunks(), name, () => {
+          yield* textOf(source, name, () => {
             isPacked = true
           })
         } catch (error) {
-          if (!isStopped) throw explained(error)
+          if (!isStopped) throw explained(error, name)
+        } finally {
+          // Closes the input. Not awaited, because a read from a silent pipe may be pending.
+          void source.return(undefined)
         }
       },
       bytesRead: () => read,
@@ -75,8 +69,18 @@ export async function openInput(path: string, stopped?: Promise<unknown>): Promi
       mayGrow: () => file !== null && stat.isFile() && !isPacked,
     }
   } catch (error) {
-    throw explained(error)
+    throw explained(error, name)
   }
+}
+
+function explained(error: unknown, name: string): unknown {
+  const damaged = (how: string) => new CommandError(`${name} is damaged or incomplete (${how})`)
+  if (error instanceof DamagedError) return damaged(error.message)
+  const { code } = error as NodeJS.ErrnoException
+  if (code === undefined || error instanceof CommandError) return error
+  return /^Z(STD)?_/.test(code)
+    ? damaged(code)
+    : new CommandError(`${name} cannot be read (${code})`)
 }
 
 async function* textOf(
@@ -103,11 +107,4 @@ async function* textOf(
   const recoder = new Recoder(name)
   for await (const chunk of all()) yield recoder.push(chunk)
   yield recoder.end()
-}
-
-async function* unpacked(chunks: AsyncGenerator<Buffer>, packing: Packing): AsyncGenerator<Buffer> {
-  const unpacker = UNPACKERS[packing]()
-  // The loop gets each error, because it destroys the unpacker.
-  pipeline(Readable.from(chunks), unpacker, () => {})
-  yield* unpacker
 }

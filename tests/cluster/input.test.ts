@@ -34,18 +34,21 @@ interface Item {
   readonly event?: { readonly event_id: string; readonly payload?: object }
 }
 
-async function all(source: Input['source']): Promise<Item[]> {
-  const items: Item[] = []
+async function all(source: Input['source'], items: Item[] = []): Promise<Item[]> {
   for await (const item of source) items.push(item as Item)
   return items
 }
 
 /** What `publish --lines FILE` would publish, and what it would report. */
-async function linesOf(content: string | Uint8Array, complete = false): Promise<Item[]> {
+async function linesOf(
+  content: string | Uint8Array,
+  complete = false,
+  items: Item[] = [],
+): Promise<Item[]> {
   writeFileSync(file, content)
   const wanted = { path: file, follow: false, complete, emptied: false }
   const { source } = await lineInput(wanted, OPTIONS, STOP as never)
-  return all(source)
+  return all(source, items)
 }
 
 async function ndjsonOf(content: string | Uint8Array): Promise<Item[]> {
@@ -83,6 +86,14 @@ describe('the lines of a text', () => {
       Buffer.concat([gzipSync(TEXT.slice(0, 20)), gzipSync(TEXT.slice(20))]),
     ],
     ['zstd', zstdCompressSync(Buffer.from(TEXT))],
+    [
+      'two zstd files, one after the other',
+      Buffer.concat([zstdCompressSync(TEXT.slice(0, 20)), zstdCompressSync(TEXT.slice(20))]),
+    ],
+    [
+      'zstd that begins with a skippable frame',
+      Buffer.concat([Buffer.from('502a4d180100000007', 'hex'), zstdCompressSync(TEXT)]),
+    ],
     ['UTF-16 in gzip', gzipSync(Buffer.from(`\ufeff${TEXT}`, 'utf16le'))],
   ])('are the same in %s', async (_, content) => {
     expect(payloads(await linesOf(content))).toEqual(LINES)
@@ -128,6 +139,28 @@ describe('what is no text is refused before anything is published', () => {
   test('a directory, and a file that does not exist', async () => {
     await expect(openInput(directory)).rejects.toThrow(/is a directory/)
     await expect(openInput(file)).rejects.toThrow(/cannot be read \(ENOENT\)/)
+  })
+})
+
+describe.each([
+  ['gzip', gzipSync],
+  ['zstd', zstdCompressSync],
+])('a file of %s fails, and no part of a line becomes an event,', (_, pack) => {
+  const whole = pack('order 1 paid\norder 2 pa')
+  const rest = pack('id\n')
+
+  test.each([
+    ['if it is cut', rest.subarray(0, 8)],
+    ['if text follows its data', Buffer.from('id\n')],
+    ['if it has a hole of zeros', Buffer.concat([Buffer.alloc(9), rest])],
+  ])('%s', async (_, end) => {
+    const items: Item[] = []
+
+    const reading = linesOf(Buffer.concat([whole, end]), true, items)
+
+    await expect(reading).rejects.toThrow(/input is damaged or incomplete \(.+\)$/)
+    // An error of the decompressor may discard its last output.
+    expect([[], [{ line: 'order 1 paid' }]]).toContainEqual(payloads(items))
   })
 })
 
