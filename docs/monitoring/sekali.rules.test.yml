@@ -38,6 +38,77 @@ tests:
         eval_time: 75s
         exp_samples: []
 
+  # SekaliAllNodesDown: all three for 15 seconds; one that answers is enough
+  - interval: 15s
+    input_series:
+      - { series: 'up{job="sekali", instance="n1"}', values: '1 0 0 0 0 0 0' }
+      - { series: 'up{job="sekali", instance="n2"}', values: '1 0 0 0 0 0 0' }
+      - { series: 'up{job="sekali", instance="n3"}', values: '1 1 1 0 0 0 1' }
+    promql_expr_test:
+      - expr: ALERTS{alertname="SekaliAllNodesDown", alertstate="firing"}
+        eval_time: 30s
+        exp_samples: []
+      - expr: ALERTS{alertname="SekaliAllNodesDown", alertstate="firing"}
+        eval_time: 45s
+        exp_samples: []
+      - expr: ALERTS{alertname="SekaliAllNodesDown", alertstate="firing"}
+        eval_time: 1m
+        exp_samples:
+          - { labels: 'ALERTS{alertname="SekaliAllNodesDown", alertstate="firing", job="sekali", severity="critical"}', value: 1 }
+      - expr: ALERTS{alertname="SekaliAllNodesDown", alertstate="firing"}
+        eval_time: 90s
+        exp_samples: []
+
+  # SekaliAllNodesDown: the only node of one shard
+  - interval: 15s
+    input_series:
+      - { series: 'up{job="sekali", instance="n1", shard="0"}', values: '1x4' }
+      - { series: 'up{job="sekali", instance="n2", shard="1"}', values: '1 0 0 0 0' }
+    promql_expr_test:
+      - expr: ALERTS{alertname="SekaliAllNodesDown", alertstate="firing"}
+        eval_time: 30s
+        exp_samples:
+          - { labels: 'ALERTS{alertname="SekaliAllNodesDown", alertstate="firing", job="sekali", severity="critical", shard="1"}', value: 1 }
+
+  # SekaliNodesAbsent: no target for a minute; one that is down is not absent
+  - interval: 15s
+    input_series:
+      - { series: 'up{job="sekali", instance="n1"}', values: '0x8 stale _x7 1' }
+      - { series: 'up{job="other", instance="a"}', values: '1x20' }
+    promql_expr_test:
+      - expr: ALERTS{alertname="SekaliNodesAbsent", alertstate="firing"}
+        eval_time: 2m
+        exp_samples: []
+      - expr: ALERTS{alertname="SekaliNodesAbsent", alertstate="firing"}
+        eval_time: 3m
+        exp_samples: []
+      - expr: ALERTS{alertname="SekaliNodesAbsent", alertstate="firing"}
+        eval_time: 195s
+        exp_samples:
+          - { labels: 'ALERTS{alertname="SekaliNodesAbsent", alertstate="firing", job="sekali", severity="critical"}', value: 1 }
+      - expr: ALERTS{alertname="SekaliNodesAbsent", alertstate="firing"}
+        eval_time: 255s
+        exp_samples: []
+
+  # SekaliNodesAbsent: a shard that has vanished; a node with a new address is none
+  - interval: 15s
+    input_series:
+      - { series: 'up{job="sekali", instance="n1", shard="0"}', values: '1 1 stale' }
+      - { series: 'up{job="sekali", instance="n4", shard="0"}', values: '_ _ 1x250' }
+      - { series: 'up{job="sekali", instance="n2", shard="1"}', values: '1 1 stale' }
+    promql_expr_test:
+      - expr: ALERTS{alertname="SekaliNodesAbsent", alertstate="firing"}
+        eval_time: 75s
+        exp_samples: []
+      - expr: ALERTS{alertname="SekaliNodesAbsent", alertstate="firing"}
+        eval_time: 90s
+        exp_samples:
+          - { labels: 'ALERTS{alertname="SekaliNodesAbsent", alertstate="firing", job="sekali", severity="critical", shard="1"}', value: 1 }
+      - expr: ALERTS{alertname="SekaliNodesAbsent", alertstate="firing"}
+        eval_time: 1h
+        exp_samples:
+          - { labels: 'ALERTS{alertname="SekaliNodesAbsent", alertstate="firing", job="sekali", severity="critical", shard="1"}', value: 1 }
+
   # SekaliNodeDown: for 30 seconds
   - interval: 15s
     input_series:
@@ -53,6 +124,29 @@ tests:
           - { labels: 'ALERTS{alertname="SekaliNodeDown", alertstate="firing", instance="n2", job="sekali", severity="warning"}', value: 1 }
       - expr: ALERTS{alertname="SekaliNodeDown", alertstate="firing"}
         eval_time: 90s
+        exp_samples: []
+
+  # SekaliNodeMissing: one of three is no target for five minutes; one that is down is a target
+  - interval: 15s
+    input_series:
+      - { series: 'up{job="sekali", instance="n1"}', values: '1x60' }
+      - { series: 'up{job="sekali", instance="n2"}', values: '0x60' }
+      - { series: 'up{job="sekali", instance="n3"}', values: '1x23 stale _x23 1x12' }
+      - { series: 'sekali_raft_peer_match_index{job="sekali", instance="n1", peer="n2"}', values: '0x60' }
+      - { series: 'sekali_raft_peer_match_index{job="sekali", instance="n1", peer="n3"}', values: '7x60' }
+    promql_expr_test:
+      - expr: ALERTS{alertname="SekaliNodeMissing", alertstate="firing"}
+        eval_time: 345s
+        exp_samples: []
+      - expr: ALERTS{alertname="SekaliNodeMissing", alertstate="firing"}
+        eval_time: 645s
+        exp_samples: []
+      - expr: ALERTS{alertname="SekaliNodeMissing", alertstate="firing"}
+        eval_time: 11m
+        exp_samples:
+          - { labels: 'ALERTS{alertname="SekaliNodeMissing", alertstate="firing", job="sekali", severity="warning"}', value: 1 }
+      - expr: ALERTS{alertname="SekaliNodeMissing", alertstate="firing"}
+        eval_time: 12m
         exp_samples: []
 
   # SekaliNodeRestarts: three starts in a quarter of an hour; two are an upgrade that was taken back

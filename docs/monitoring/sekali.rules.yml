@@ -21,6 +21,41 @@ groups:
             the network between the peer ports. Clients keep their events and retry. No stored event
             is lost.
 
+      # A node that is down has no series but `up`, so the rules on its own metrics stay silent.
+      - alert: SekaliAllNodesDown
+        expr: max by (job, shard) (up{job="sekali"}) == 0
+        for: 15s
+        labels:
+          severity: critical
+        annotations:
+          summary: >-
+            No node of {{ $labels.job }}{{ with $labels.shard }}, shard {{ . }},{{ end }} answers.
+          description: >-
+            Nothing can be published or read, unless only Prometheus cannot reach the nodes.
+          runbook: >-
+            The page Targets of Prometheus shows the error of each node. If the nodes run, correct
+            the network, the token or the certificate. Otherwise start them (SekaliNodeDown). No
+            stored event is lost.
+
+      # Service discovery drops a node that is gone, and its `up` with it. The second part finds a
+      # shard that has vanished while others remain.
+      - alert: SekaliNodesAbsent
+        expr: >-
+          absent(up{job="sekali"})
+          or
+          (group by (job, shard) (last_over_time(up{job="sekali", shard!=""}[1d]))
+          unless group by (job, shard) (up{job="sekali"}))
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: >-
+            Prometheus knows no node of {{ $labels.job }}{{ with $labels.shard }}, shard {{ . }}{{ end }}.
+          description: 'The nodes are gone, or nobody watches them. No other alert can fire for them.'
+          runbook: >-
+            Check that the nodes exist, and that Prometheus finds them under the job name sekali. If
+            you have removed a shard on purpose, silence this alert; it ends after a day.
+
       - alert: SekaliNodeDown
         expr: up{job="sekali"} == 0
         for: 30s
@@ -34,6 +69,21 @@ groups:
             Look at the exit code and at the last line of the log. docs/operations.md explains the
             exit codes. With an exit code from 2 to 8, you must correct something first. With 9, install
             the release that ran before. Otherwise start the node again. It copies what it missed.
+
+      # The leader has a series for each other member, whether Prometheus knows that member or not.
+      - alert: SekaliNodeMissing
+        expr: >-
+          count by (job, shard) (up{job="sekali"})
+          <= max by (job, shard) (count by (job, shard, instance) (sekali_raft_peer_match_index))
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Prometheus knows only {{ $value }} of the nodes of {{ $labels.job }}.'
+          description: 'A member of the cluster is no target, so SekaliNodeDown cannot fire for it.'
+          runbook: >-
+            Compare /cluster with the page Targets of Prometheus. Start the missing node, or add it
+            to the targets.
 
       - alert: SekaliNodeRestarts
         expr: changes(process_start_time_seconds{job="sekali"}[15m]) > 2

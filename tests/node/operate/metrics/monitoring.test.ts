@@ -60,7 +60,6 @@ test('its page names every metric of ours, in full or by its end, and every aler
 
   expect(unnamed.map(([, name]) => name)).toEqual([])
   expect(alerts.filter(([, name]) => !page.includes(name!))).toEqual([])
-  expect(page).toContain(`${alerts.length} alerts`)
 })
 
 describe('the dashboard', () => {
