@@ -49,6 +49,7 @@ export class NodeClient {
     this.#transport = new HttpTransport({
       connectionsPerNode: options.connections ?? CONNECTIONS_DEFAULT,
       token: tokenOf(),
+      waitsForLookup: true,
     })
   }
 

@@ -76,7 +76,7 @@ const LAYERS: readonly Layer[] = [
     packages: null,
   },
   // The SDK runs in browsers, too: only these two folders need more, and `#platform` and `#outbox` replace them there.
-  { folder: 'client/sdk/platform/', mayImport: PLATFORM, packages: ['undici'] },
+  { folder: 'client/sdk/platform/', mayImport: PLATFORM, packages: ['undici', 'node:'] },
   { folder: 'client/sdk/outbox/', mayImport: ['client/'], packages: ['node:'] },
   {
     folder: 'client/',

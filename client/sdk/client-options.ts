@@ -30,6 +30,7 @@ import {
   text,
   whole,
 } from './options.ts'
+import type { HttpDispatcher } from './transport.ts'
 
 export interface SekaliOptions extends ConnectionOptions {
   /**
@@ -46,6 +47,11 @@ export interface SekaliOptions extends ConnectionOptions {
    * the event. By default, the process prints a warning.
    */
   readonly onRefused?: (error: RefusedError) => void
+  /**
+   * A dispatcher of undici 7 or later, such as a ProxyAgent, that sends all requests. It must not
+   * repeat them. The client does not close it. Not in browsers.
+   */
+  readonly dispatcher?: HttpDispatcher | undefined
 }
 
 export interface PublishOptions extends CallOptions {
@@ -62,6 +68,10 @@ export const SEKALI_OPTIONS: Rules<SekaliOptions> = {
   inOrder: flag,
   outbox: text,
   onRefused: callback,
+  dispatcher: {
+    must: 'a dispatcher of undici',
+    holds: (value) => typeof (value as Partial<HttpDispatcher>).dispatch === 'function',
+  },
 }
 
 export const PUBLISH_OPTIONS: Rules<PublishOptions> = { ...CALL_OPTIONS, ifHeld: lock }

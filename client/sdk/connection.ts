@@ -38,7 +38,7 @@ export interface ConnectionOptions extends PayloadOptions {
   readonly token?: string | undefined
   /**
    * Certificates in PEM. The client trusts nodes that they confirm. By default, it trusts those
-   * that the system trusts. Browsers do not support this.
+   * that Node.js trusts. Browsers do not support this.
    */
   readonly ca?: string | undefined
   /** The time for one call with all its tries. By default 30 s. */

@@ -45,10 +45,19 @@ export interface Transport {
 export interface TransportOptions {
   /** The token is sent with every request. So ask only nodes that may know it. */
   readonly token?: string | undefined
-  /** Certificates in PEM. They replace those that the system trusts. Not in browsers. */
+  /** Certificates in PEM. They replace those that the runtime trusts. Not in browsers. */
   readonly ca?: string | undefined
   /** How many requests one node gets at the same time. Not in browsers. */
   readonly connectionsPerNode?: number | undefined
+  /** Sends all requests, in place of the transport's own connections. Not in browsers. */
+  readonly dispatcher?: HttpDispatcher | undefined
+  /** The connect timeout excludes the first name lookup: for callers that neither retry nor fail over. */
+  readonly waitsForLookup?: boolean
+}
+
+/** A Dispatcher of undici. Its own type would need the types of Node.js in every project. */
+export interface HttpDispatcher {
+  dispatch(options: never, handler: never): boolean
 }
 
 export function headersOf(body: string | null, token: string | undefined): Record<string, string> {

@@ -17,60 +17,94 @@ import {
   type Transport,
   type TransportOptions,
 } from '../transport.ts'
+import { Lookups } from './lookups.ts'
 
 const CONNECTIONS_PER_NODE = 16
 /** Half the time of a first try. So a new client does not wait long for a machine that is down. */
 const CONNECT_MS_MAX = 1_500
+/** The client has its own time limits. */
+const NO_TIMEOUTS = { headersTimeout: 0, bodyTimeout: 0 }
 
 /** The connections to one node. */
 interface Target {
-  readonly pool: Pool
+  readonly pool: Pick<Dispatcher, 'dispatch'>
   /** For requests that wait at the node. Their number is not limited. */
-  readonly waiting: Pool
+  readonly waiting: Pick<Dispatcher, 'dispatch'>
+  readonly origin: string
   /** The path of the URL, without a slash at its end. */
   readonly prefix: string
+  /** The first name lookup, while requests wait for it. */
+  lookup: Promise<void> | null
 }
 
 export class HttpTransport implements Transport {
   readonly #options: TransportOptions
+  readonly #lookups: Lookups
   readonly #targets = new Map<string, Target>()
+  readonly #pools: Pool[] = []
 
-  constructor(options: TransportOptions) {
+  constructor(options: TransportOptions, lookups = new Lookups()) {
+    const ignored = (['ca', 'connectionsPerNode'] as const).find(
+      (name) => options[name] !== undefined,
+    )
+    if (options.dispatcher !== undefined && ignored !== undefined) {
+      throw new TypeError(`${ignored} has no effect with a dispatcher; configure the dispatcher`)
+    }
     this.#options = options
+    this.#lookups = lookups
   }
 
   request(url: string, request: HttpRequest): Promise<HttpAnswer> {
-    const { method, path, body, signal, waits = false, onSend } = request
+    const { method, body, signal, waits = false, onSend } = request
     const target = this.#targets.get(url) ?? this.#open(url)
+    const { origin, prefix, lookup } = target
+    const path = prefix + request.path
     const headers = headersOf(body, this.#options.token)
     return new Promise((resolve, reject) => {
       const exchange = new Exchange(signal, resolve, reject, onSend)
       const pool = waits ? target.waiting : target.pool
-      pool.dispatch({ method, path: target.prefix + path, body, headers }, exchange)
+      const send = () =>
+        pool.dispatch({ origin, method, path, body, headers, ...NO_TIMEOUTS }, exchange)
+      if (lookup === null) send()
+      else lookup.then(send).catch(reject)
     })
   }
 
+  /** A dispatcher of the program stays open. */
   close(): void {
-    for (const { pool, waiting } of this.#targets.values()) {
-      void pool.destroy()
-      void waiting.destroy()
-    }
+    for (const pool of this.#pools.splice(0)) void pool.destroy()
     this.#targets.clear()
   }
 
   #open(url: string): Target {
-    const { connectionsPerNode = CONNECTIONS_PER_NODE, ca } = this.#options
-    const { origin, pathname } = new URL(url)
-    const connect = { timeout: CONNECT_MS_MAX, ...(ca !== undefined && { ca }) }
-    // The client has its own time limits.
-    const options = { connect, headersTimeout: 0, bodyTimeout: 0 }
-    const target = {
-      pool: new PoolOfClients(origin, { ...options, connections: connectionsPerNode }),
-      waiting: new PoolOfClients(origin, options),
+    const { connectionsPerNode = CONNECTIONS_PER_NODE, waitsForLookup } = this.#options
+    const dispatcher = this.#options.dispatcher as Dispatcher | undefined
+    const { origin, hostname, pathname } = new URL(url)
+    const target: Target = {
+      pool: dispatcher ?? this.#newPool(origin, connectionsPerNode),
+      waiting: dispatcher ?? this.#newPool(origin, null),
+      origin,
       prefix: pathname.replace(/\/+$/, ''),
+      lookup: null,
+    }
+    // An IPv6 address stands in brackets, and is no name.
+    if (waitsForLookup && !hostname.startsWith('[')) {
+      const end = (): void => {
+        target.lookup = null
+      }
+      target.lookup = this.#lookups.addresses(hostname).then(end, end)
     }
     this.#targets.set(url, target)
     return target
+  }
+
+  #newPool(origin: string, connections: number | null): Pool {
+    const { ca } = this.#options
+    const { lookup } = this.#lookups
+    const connect = { timeout: CONNECT_MS_MAX, lookup, ...(ca !== undefined && { ca }) }
+    const pool = new PoolOfClients(origin, { connect, connections })
+    this.#pools.push(pool)
+    return pool
   }
 }
 

@@ -7,9 +7,12 @@ import { readFileSync } from 'node:fs'
 import { createServer, type RequestListener } from 'node:http'
 import { type AddressInfo, connect, createServer as createTcpServer, type Socket } from 'node:net'
 import path from 'node:path'
+import { pipeline } from 'node:stream'
+import { EnvHttpProxyAgent } from 'undici'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { readClients } from '../../../client/contract/clients-file.ts'
 import type { Message } from '../../../client/contract/queue.ts'
+import { Lookups } from '../../../client/sdk/platform/lookups.ts'
 import { HttpTransport } from '../../../client/sdk/platform/node.ts'
 import { HttpTransport as FetchTransport } from '../../../client/sdk/platform/web.ts'
 import { systemPorts } from '../../../client/sdk/ports.ts'
@@ -341,6 +344,68 @@ describe('what was certainly never sent', () => {
       wasNeverSent(new AggregateError([{ code: 'ECONNREFUSED' }, { code: 'ECONNRESET' }])),
     ).toBe(false)
     expect(wasNeverSent(null)).toBe(false)
+  })
+})
+
+test('a name lookup that outlasts the connect timeout delays a call, and fails none', async () => {
+  const node = (await listenNodes(1))[0]!.replace(LOOPBACK, 'localhost')
+  const timedOut = Promise.withResolvers<string>()
+  const slow = () =>
+    new Lookups(() => timedOut.promise.then(() => [{ address: LOOPBACK, family: 4 }]))
+  const single = new HttpTransport({ waitsForLookup: true }, slow())
+  onTestFinished(() => single.close())
+  const onRetry = ({ reason }: { reason: string }) => timedOut.resolve(reason)
+  const sekali = clientOf([node], { tryMs: 60_000, onRetry }, new HttpTransport({}, slow()))
+
+  const signal = new AbortController().signal
+  const asked = single.request(node, { method: 'GET', path: '/livez', body: null, signal })
+  const published = await sekali.publish({ topic: 'a', event_id: '1' })
+
+  // The timeout is what moves a client on to the next node.
+  expect(await timedOut.promise).toMatch(/Connect Timeout.*1500ms/)
+  expect(published.outcome).toBe('accepted')
+  expect((await asked).status).toBe(200)
+})
+
+describe('a dispatcher', () => {
+  /** A proxy that leads every tunnel to `node`, whatever name was asked for. */
+  async function proxyTo(node: string, asked: Set<string>): Promise<string> {
+    const server = createServer().listen(0, LOOPBACK)
+    server.on('connect', ({ url }, socket) => {
+      asked.add(url!)
+      socket.write('HTTP/1.1 200 OK\r\n\r\n')
+      pipeline(socket, connect(Number(new URL(node).port), LOOPBACK), socket, () => {})
+    })
+    onTestFinished(() => void server.close())
+    await once(server, 'listening')
+    return `http://${LOOPBACK}:${(server.address() as AddressInfo).port}`
+  }
+
+  test('takes calls and streams through a proxy, and outlives the client', async () => {
+    const asked = new Set<string>()
+    const httpProxy = await proxyTo((await listenNodes(1))[0]!, asked)
+    const dispatcher = new EnvHttpProxyAgent({ httpProxy, noProxy: '' })
+    onTestFinished(() => dispatcher.destroy())
+    const first = new Sekali({ nodes: NOWHERE, dispatcher })
+    const second = new Sekali({ nodes: NOWHERE, dispatcher })
+    onTestFinished(() => second.close())
+
+    await first.publish({ topic: 'a', event_id: '1' })
+    await first.close()
+    const following = second.follow({ after: 0 })
+
+    expect((await following.next()).value).toMatchObject({ event_id: '1' })
+    expect(asked).toContain(new URL(NOWHERE).host)
+    await following.return(undefined)
+  })
+
+  test('is refused if it is none, or beside options that it would override', () => {
+    const dispatcher = { dispatch: () => true }
+    const client = (options: object) => () => new Sekali({ nodes: NOWHERE, ...options })
+
+    expect(client({ dispatcher: 'http://proxy' })).toThrow(/must be a dispatcher of undici/)
+    expect(client({ dispatcher, ca: '' })).toThrow(/^ca has no effect/)
+    expect(client({ dispatcher, connectionsPerNode: 2 })).toThrow(/^connectionsPerNode has no/)
   })
 })
 
