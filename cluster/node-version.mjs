@@ -1,4 +1,4 @@
-// Which Node.js runs the nodes and the commands. The client library also runs on older ones.
+// Which Node.js, and which system, runs the nodes and the commands. The client library needs less.
 
 /**
  * The first version of Node.js that runs TypeScript without an option and has everything we use.
@@ -13,3 +13,11 @@ export function isNewEnough(version) {
 }
 
 export const TOO_OLD = `sekali needs Node.js ${NODE_VERSION_MIN.join('.')} or later, and this is ${process.version}.`
+
+/** Windows cannot fsync a directory, so neither a node's log nor a backup would be durable. */
+export const IS_WINDOWS = process.platform === 'win32'
+
+/** @param {string} what */
+export function notOnWindows(what) {
+  return `${what} needs Linux, macOS or WSL (https://learn.microsoft.com/windows/wsl/install), and this is Windows.`
+}

@@ -8,7 +8,11 @@ import { spawn } from 'node:child_process'
 import module from 'node:module'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { COMMANDS, helpText } from './commands.mjs'
+import { IS_WINDOWS, notOnWindows } from './node-version.mjs'
 import { orExplain, programFile, setUp } from './setup.mjs'
+
+/** These run or control nodes, or write a backup. All other commands are only clients. */
+const NOT_ON_WINDOWS = ['start', 'node', 'kill', 'restart', 'backup', 'chaos', 'bench']
 
 const [name, ...parameters] = process.argv.slice(2)
 /** In `sekali --help | head`, the program `head` may end first. */
@@ -21,6 +25,9 @@ if (name === undefined || name === '--help' || name === '-h' || name === 'help')
   process.exitCode = 2
 } else if (parameters.includes('--help') || parameters.includes('-h')) {
   print(helpText(name, COMMANDS[name]))
+} else if (IS_WINDOWS && NOT_ON_WINDOWS.includes(name) && !parameters.includes('--print-config')) {
+  process.stderr.write(`${notOnWindows(`sekali ${name}`)}\n`)
+  process.exitCode = 2
 } else {
   const node = await orExplain(() => setUp())
   if (node === process.execPath) {

@@ -9,7 +9,7 @@ import { spawn, spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { isNewEnough, TOO_OLD } from './node-version.mjs'
+import { IS_WINDOWS, isNewEnough, notOnWindows, TOO_OLD } from './node-version.mjs'
 
 export const ROOT = path.dirname(path.dirname(fileURLToPath(import.meta.url)))
 
@@ -90,6 +90,12 @@ function versionOf(binary) {
 }
 
 async function install(root) {
+  if (IS_WINDOWS) {
+    throw new SetupError(
+      `${notOnWindows('A node of sekali')}\n` +
+        'To use only the client, and commands such as publish and tail, run `npm ci` first.',
+    )
+  }
   const startedAt = Date.now()
   const seconds = () => `${Math.round((Date.now() - startedAt) / 1000)} s`
   const onTerminal = process.stderr.isTTY

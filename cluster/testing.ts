@@ -12,7 +12,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { Links } from './chaos/links.ts'
 import { DataDir } from './data-dir.ts'
-import { isNewEnough, TOO_OLD } from './node-version.mjs'
+import { IS_WINDOWS, isNewEnough, notOnWindows, TOO_OLD } from './node-version.mjs'
 import { freeBasePort, portsOf } from './ports.ts'
 import { ClusterProcesses, type NodeEnv } from './processes.ts'
 
@@ -49,6 +49,7 @@ const ALONE: NodeEnv = { HEARTBEAT_MS: '10', ELECTION_TIMEOUT_MS: '100' }
 
 /** Resolves when the cluster accepts events. */
 export async function startCluster(options: ClusterOptions = {}): Promise<TestCluster> {
+  if (IS_WINDOWS) throw new Error(notOnWindows('startCluster()'))
   if (!isNewEnough(process.version)) throw new Error(TOO_OLD)
   const { nodes: count = 1, env = {} } = options
   const directory = mkdtempSync(path.join(tmpdir(), 'sekali-test-'))

@@ -40,6 +40,10 @@ async function main(): Promise<void> {
   }
   const { config, warnings } = configuration()
   if (flag === '--print-config') return void writeSync(1, `${printConfig(config)}\n`)
+  if (process.platform === 'win32') {
+    say('sekali: a node needs Linux, macOS or WSL, because Windows cannot fsync a directory')
+    process.exit(EXIT.configuration)
+  }
 
   const monotonicMs = () => performance.now()
   const log = createLog({ level: config.logLevel, nodeId: config.nodeId, monotonicMs })
