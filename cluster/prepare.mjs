@@ -13,8 +13,19 @@ const EXPORTED = ['client/index', 'cluster/testing']
 /** If npm packs, this variable is the path of the repository. Otherwise it is empty, or `null`. */
 const { npm_package_resolved = '' } = process.env
 const isPacking = path.isAbsolute(npm_package_resolved) && process.argv[2] !== '--clone'
+/**
+ * For a git URL, pnpm runs `npm install` and then the script `publish`, as a lifecycle hook. Ours
+ * would send made-up events to the user's cluster, so the installation must end before that.
+ */
+const { npm_config_user_agent = '', npm_execpath = '' } = process.env
+const isForPnpm = npm_config_user_agent.startsWith('pnpm/') && npm_execpath.endsWith('npm-cli.js')
 
-if (isPacking) {
+if (isForPnpm) {
+  process.stderr.write(
+    'pnpm cannot install sekali from git. Run `npm run build` in a clone, and install the tarball in dist/.\n',
+  )
+  process.exitCode = 1
+} else if (isPacking) {
   const node = await orExplain(() => chooseNode(ROOT))
   execFileSync(node, [path.join(ROOT, 'cluster', 'build.ts')], { stdio: 'inherit' })
 } else {

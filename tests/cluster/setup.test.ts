@@ -1,5 +1,7 @@
 // How a command finds out whether everything is installed, and whether Node.js is new enough.
 
+import { spawnSync } from 'node:child_process'
+import path from 'node:path'
 import { expect, test } from 'vitest'
 import { isNewEnough } from '../../cluster/node-version.mjs'
 
@@ -34,4 +36,18 @@ test.each([
   ['v20.20.2', false],
 ])('Node.js %s is new enough: %s', (version, expected) => {
   expect(isNewEnough(version)).toBe(expected)
+})
+
+test('pnpm is stopped before it runs the script `publish` of a git dependency', () => {
+  const prepare = path.join(setup.ROOT, 'cluster', 'prepare.mjs')
+  // What `npm install` passes to scripts if pnpm 10 has started it.
+  const env = {
+    npm_config_user_agent: 'pnpm/10.34.10 npm/? node/v24.21.0 linux x64',
+    npm_execpath: '/usr/lib/node_modules/npm/bin/npm-cli.js',
+  }
+
+  const { status, stderr } = spawnSync(process.execPath, [prepare], { env, encoding: 'utf8' })
+
+  expect(stderr).toMatch(/^pnpm cannot install sekali from git.*tarball/)
+  expect(status).toBe(1)
 })

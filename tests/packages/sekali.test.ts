@@ -21,10 +21,17 @@ const nodeOf = (version: number) => project.program(`node${version}`, 'bin/node'
 beforeAll(async () => {
   // The oldest 22 that will do.
   const runtimes = ['node20@npm:node@20', 'node22@npm:node@22.19', 'node24@npm:node@24']
-  await project.install(tarball('sekali'), ...runtimes)
+  await project.install(tarball('sekali'), ...runtimes, 'npm@12')
 })
 
 afterAll(() => project.remove())
+
+/** npm 12 refuses git URLs and blocks install scripts, unless it is told otherwise. */
+function installWithNpm12(into: Project, ...parameters: string[]): Promise<string> {
+  const npm = project.program('npm', 'bin/npm-cli.js')
+  const flags = ['--prefix', into.directory, '--no-audit', '--no-fund']
+  return into.run(nodeOf(24), [npm, 'install', ...flags, ...parameters])
+}
 
 /** The program that the README shows to somebody who has nothing but this package. */
 const FIRST_PROGRAM = `
@@ -53,7 +60,11 @@ describe('alone in a project', () => {
   }
 
   // npm packs the last commit. With changes that are not committed, the files differ.
-  beforeAll(() => alone.install(`git+file://${ROOT}`))
+  beforeAll(async () => {
+    const page = readFileSync(path.join(ROOT, 'docs/operations.md'), 'utf8')
+    const [, flags] = /^npm install --prefix \S+ (.*?) ?git\+https:/m.exec(page)!
+    await installWithNpm12(alone, ...flags!.split(' '), `git+file://${ROOT}`)
+  })
   afterAll(() => alone.remove())
 
   test('the URL of the repository brings the same files as the tarball', () => {
@@ -79,6 +90,15 @@ describe('alone in a project', () => {
 
     expect(await alone.run(nodeOf(24), ['first.mjs'])).toBe('accepted duplicate\n')
   })
+})
+
+test('npm 12 installs the tarball without a flag, and a node needs no install script', async () => {
+  const other = new Project()
+  onTestFinished(() => other.remove())
+  await installWithNpm12(other, tarball('sekali'))
+  other.write('first.mjs', FIRST_PROGRAM)
+
+  expect(await other.run(nodeOf(24), ['first.mjs'])).toBe('accepted duplicate\n')
 })
 
 test('in Node.js 20, the client works, and all else says which version it needs', async () => {
