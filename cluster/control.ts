@@ -2,7 +2,7 @@
 // on the page. `start` provides this service; a node never does.
 //
 //   POST /nodes/NODE/kill?for=SECONDS    NODE is an id, or `leader`
-//   POST /nodes/NODE/restart
+//   POST /nodes/NODE/restart?wait        with `wait`, responds when the node is ready
 //
 // Only programs on this machine can reach it. Of all web pages, only those of the nodes may use it:
 // a browser sends the origin of the page with each request, and other origins are refused.
@@ -10,8 +10,14 @@
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { CommandError } from './args.ts'
+import { detailOf, NodeClient } from './node-client.ts'
 import { LOOPBACK } from './ports.ts'
 import { agreedLeader, type ClusterProcesses } from './processes.ts'
+
+const READY_MS_MAX = 20_000
+const POLL_MS = 20
 
 /**
  * `start` starts a killed node again after this time. It is long enough to see on the page what the
@@ -67,7 +73,7 @@ async function serve(
     : method !== 'POST'
       ? refusal(405, 'only POST')
       : await carryOut(clusters, new URL(url, 'http://control')).catch((error: unknown) =>
-          refusal(500, String(error)),
+          refusal(500, error instanceof CommandError ? error.message : String(error)),
         )
   response.writeHead(status, headers).end(`${JSON.stringify(body)}\n`)
 }
@@ -85,6 +91,7 @@ async function carryOut(
   if (!cluster.ids.includes(node)) return refusal(404, `there is no node ${node}`)
   if (action === 'restart') {
     await Promise.all(clusters.map((each) => each.restart(node)))
+    if (searchParams.has('wait')) await Promise.all(clusters.map((each) => untilReady(each, node)))
     return { status: 200, body: { node } }
   }
   const seconds = Number(searchParams.get('for') ?? AWAY_SECONDS)
@@ -95,6 +102,25 @@ async function carryOut(
   if (running.length === 0) return refusal(409, `${node} does not run`)
   await Promise.all(running.map((each) => each.killFor(node, 1_000 * seconds)))
   return { status: 200, body: { node, for: seconds } }
+}
+
+/** Rejects if the node has not caught up in time: then the next one must not be stopped. */
+async function untilReady(cluster: ClusterProcesses, node: string): Promise<void> {
+  const client = new NodeClient(cluster.urls[cluster.ids.indexOf(node)]!)
+  const deadlineMs = performance.now() + READY_MS_MAX
+  try {
+    for (; ; await sleep(POLL_MS)) {
+      const response = await client.request('GET', '/readyz').catch(() => null)
+      if (response?.status === 200) return
+      const hasEnded = cluster.pid(node) === null
+      if (!hasEnded && performance.now() < deadlineMs) continue
+      const why = hasEnded ? ': it has ended' : detailOf(response?.body)
+      const log = cluster.dataDir.logPath(node)
+      throw new CommandError(`${node} was started, but is not ready${why}; see ${log}`)
+    }
+  } finally {
+    await client.close()
+  }
 }
 
 function refusal(status: number, error: string): Answer {

@@ -2,8 +2,12 @@
 
 import { z } from 'zod'
 import { CommandError, UsageError } from './args.ts'
+import { NodeClient } from './node-client.ts'
 import { DATA_DEFAULT, IS_IT_RUNNING } from './nodes.ts'
 import { clusterOn } from './running.ts'
+
+/** A restart waits for the node to stop, and then to be ready. */
+const ORDER_MS_MAX = 60_000
 
 const answerSchema = z.object({
   node: z.string().optional(),
@@ -28,8 +32,11 @@ export async function giveOrder(order: Order): Promise<{ node: string; for?: num
   if (control === null) {
     throw new CommandError(`\`start\` does not run on ${data}. ${IS_IT_RUNNING}`)
   }
-  const url = `${control}/nodes/${encodeURIComponent(name)}/${action}${query}`
-  const answer = answerSchema.parse(await (await fetch(url, { method: 'POST' })).json())
+  // Not fetch(), which would send this loopback call to the proxy of NODE_USE_ENV_PROXY.
+  const client = new NodeClient(control, { timeoutMs: ORDER_MS_MAX })
+  const path = `/nodes/${encodeURIComponent(name)}/${action}${query}`
+  const { body } = await client.request('POST', path).finally(() => client.close())
+  const answer = answerSchema.parse(body)
   const { node, error = 'it was not done' } = answer
   if (node === undefined) throw new CommandError(error)
   return { node, for: answer.for }

@@ -1,11 +1,11 @@
 // `sekali restart NODE`: stops a node of the cluster that `start` runs, and starts it again. The
-// node first hands over the leadership.
+// node first hands over the leadership. Exit code 0 means that it is ready again.
 
 import { runCommand } from './args.ts'
 import { giveOrder } from './orders.ts'
 
 await runCommand('restart', async ({ node, data }) => {
-  const restarted = await giveOrder({ action: 'restart', node, data })
+  const restarted = await giveOrder({ action: 'restart', node, data, query: '?wait' })
   process.stdout.write(`${restarted.node} is started again\n`)
   return 0
 })

@@ -55,6 +55,8 @@ spec:
   replicas: 3
   # The first node is ready when it has found a second one.
   podManagementPolicy: Parallel
+  # An update goes on only when the new pod has stayed ready for this long.
+  minReadySeconds: 10
   selector:
     matchLabels: { app: sekali }
   template:
@@ -89,22 +91,26 @@ spec:
             - name: PEERS
               value: sekali-0=http://sekali-0.sekali-nodes:9001,sekali-1=http://sekali-1.sekali-nodes:9001,sekali-2=http://sekali-2.sekali-nodes:9001
             - { name: ADVERTISE_URL, value: 'http://$(NODE_ID).sekali-nodes:8001' }
+            - { name: OPS_HOST, value: 0.0.0.0 }
+            - { name: OPS_PORT, value: '9000' }
             - { name: CLUSTER_SECRET_FILE, value: /secret/cluster }
             - { name: CLIENTS_FILE, value: /secret/clients.json }
           ports:
             - { name: clients, containerPort: 8001 }
             - { name: peers, containerPort: 9001 }
-          # Opening a store of an older release may take minutes.
+            - { name: ops, containerPort: 9000 }
+          # Clients cannot fill this port, and it is live during a restore or a conversion of any length.
           startupProbe:
-            httpGet: { path: /livez, port: clients }
+            httpGet: { path: /livez, port: ops }
             periodSeconds: 2
-            failureThreshold: 300
+            failureThreshold: 60
           livenessProbe:
-            httpGet: { path: /livez, port: clients }
+            httpGet: { path: /livez, port: ops }
             timeoutSeconds: 5
             failureThreshold: 6
+          # Ready: caught up, and a voter. The disruption budget counts only such pods.
           readinessProbe:
-            httpGet: { path: /readyz, port: clients }
+            httpGet: { path: /readyz, port: ops }
             periodSeconds: 2
           resources:
             requests: { cpu: 500m, memory: 512Mi }

@@ -11,6 +11,7 @@ import { withFirstFingerprints } from '../events/first-fingerprints.ts'
 import type { EntryOutcome, EntryResult, EventReader, StoreStats } from '../events/store/types.ts'
 import type { AddressedOp } from '../machine/records/contract.ts'
 import type { ReplicatedRecords } from '../machine/records/replicated-records.ts'
+import { CatchUp } from './catch-up.ts'
 import { ClusterClock } from './cluster-clock.ts'
 import { FormatUpgrade, type FormatUpgradeOptions } from './format-upgrade.ts'
 import { membersOf } from './members.ts'
@@ -55,6 +56,7 @@ export class Backend implements Api {
   readonly #replica: Consensus
   readonly #waiters = new Waiters()
   readonly #requests: RequestQueue
+  readonly #catchUp: CatchUp
   readonly #clock: ClusterClock
   readonly #history: HistoryMachine
   readonly #preferredLeader: PreferredLeader
@@ -85,6 +87,7 @@ export class Backend implements Api {
     }
     this.#requests = new RequestQueue({ ...options, proposer, waiters: this.#waiters })
     const propose = (data: Uint8Array) => replica.propose(data).done
+    this.#catchUp = new CatchUp(replica, options.readyLagEntriesMax)
     this.#clock = new ClusterClock({ ...options, propose })
     this.formats = new FormatUpgrade({ ...options, propose })
     this.#preferredLeader = new PreferredLeader(options, replica)
@@ -293,10 +296,14 @@ export class Backend implements Api {
     const { leader, commitIndex, appliedIndex } = this.standing()
     if (this.#stopping) reasons.push('stopping')
     if (this.#replica.rebuilding) reasons.push('rebuilding')
-    if (leader === null && monotonicMs() - this.#leaderSeenMs >= readyGraceMs)
+    const isDone = this.#catchUp.check()
+    // The grace time is for a leader that is lost later.
+    if (leader === null && (!isDone || monotonicMs() - this.#leaderSeenMs >= readyGraceMs))
       reasons.push('no_leader')
-    if (this.#getsNoEntries || commitIndex - appliedIndex > readyLagEntriesMax)
-      reasons.push('behind')
+    // A node that does not count for the majority must not let a supervisor take the next one down.
+    const hasJoined = isDone && this.#replica.glance().standing === 'member'
+    const lags = this.#getsNoEntries || commitIndex - appliedIndex > readyLagEntriesMax
+    if (lags || (!hasJoined && reasons.length === 0)) reasons.push('behind')
     return reasons
   }
 

@@ -28,9 +28,10 @@ import { figuresOf, roundSeconds } from './overview/report.ts'
 const DIGEST_WAIT_MS_MAX = 2_000
 
 const WHY: Readonly<Record<UnreadyReason, string>> = {
-  no_leader: 'there has been no leader for longer than the grace time',
+  no_leader: 'this node has not heard a leader yet, or for longer than the grace time',
   rebuilding: 'the state is being rebuilt',
-  behind: 'this node lacks the newest events: it is slow, or its disk has too little room',
+  behind:
+    'this node has not caught up: it has just started, may not vote yet, is slow, or has a full disk',
   stopping: 'this node is stopping',
 }
 
@@ -148,7 +149,7 @@ export function operateRoutes(node: Node) {
         isForOps: true,
         summary: 'Can this node serve requests?',
         description:
-          'A normal election does not change the answer. The node is not ready if it knows no leader for longer than READY_GRACE_MS.',
+          '200 once the node has caught up with a leader and counts for the majority. From then on, a normal election does not change the response; READY_GRACE_MS without a leader do.',
         answer: healthSchema,
         problems: ['no_leader', 'not_leader', 'rebuilding', 'behind', 'stopping'],
       }),

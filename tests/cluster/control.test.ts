@@ -108,3 +108,12 @@ test('of all pages in a browser, only those of the nodes may use it', async () =
   expect(allowed.status).toBe(200)
   expect(allowed.headers.get('access-control-allow-origin')).toBe(own)
 })
+
+test('restart with `wait` fails if the node does not become ready', async () => {
+  cluster.once('started', () => void cluster.kill('n2', 'SIGKILL'))
+
+  expect(await order('/nodes/n2/restart?wait')).toMatchObject({
+    status: 500,
+    body: { error: expect.stringContaining('n2 was started, but is not ready: it has ended') },
+  })
+})

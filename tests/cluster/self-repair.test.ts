@@ -6,6 +6,7 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync }
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { saveInto } from '../../cluster/backup/save.ts'
 import { DataDir } from '../../cluster/data-dir.ts'
 import { nodeProgram } from '../../cluster/node-program.ts'
 import { ClusterProcesses } from '../../cluster/processes.ts'
@@ -133,4 +134,31 @@ test.each(Object.keys(HARM))('%s: the node ends with 10, and keeps its files', (
   expect(stderr).toContain('restore a backup')
   expect(readdirSync(folder)).toEqual(['.lock', 'log', 'state'])
   expect(payloads()).toHaveLength(EVENTS)
+})
+
+test('a member that reaches nobody is live and not ready, also while it waits to restore', async () => {
+  const backup = path.join(root, 'backup')
+  const node = copy()
+  node.cluster.startAll()
+  await node.cluster.waitForAll()
+  await saveInto(backup, { nodes: [node.url], consistency: 'linearizable', checkAll: false })
+  const ops = `http://127.0.0.1:${PORT + 5}`
+  const status = (route: string) =>
+    fetch(ops + route).then(
+      ({ status }) => status,
+      () => null,
+    )
+
+  for (const [name, more] of Object.entries({ new: {}, restoring: { RESTORE_FROM: backup } })) {
+    const dataDir = DataDir.open(path.join(root, name))
+    const env = { OPS_PORT: `${PORT + 5}`, ...more }
+    const alone = new ClusterProcesses({ dataDir, count: 3, basePort: PORT + 1, env })
+    onTestFinished(() => alone.stopAll())
+    alone.start('n1')
+    if (name === 'new') await until('it listens', async () => (await status('/metrics')) === 200)
+    else await until('it is live', async () => (await status('/livez')) === 200)
+
+    expect([await status('/livez'), await status('/readyz')]).toEqual([200, 503])
+    await alone.kill('n1', 'SIGKILL')
+  }
 })

@@ -126,6 +126,7 @@ export class SequencedReplica implements Consensus {
   clusterFull = false
   /** The store was lost and is being filled by a peer. */
   rebuilding = false
+  standing: Glance['standing'] = 'member'
   /** A write to its log does not return. */
   diskStalls = false
   /** After each change, as a replica calls it after each turn. */
@@ -230,7 +231,7 @@ export class SequencedReplica implements Consensus {
       term,
       leader,
       vote: leader,
-      standing: 'member',
+      standing: this.standing,
       store: this.id,
       last: { index: entries.length, term },
       firstIndex: 1,

@@ -343,6 +343,27 @@ describe('the cluster and the probes', () => {
     },
   )
 
+  test('a node that may not vote is not ready, but serves reads', async () => {
+    const node = await startNode()
+    node.replica.standing = 'suspect'
+
+    expect((await node.request('/readyz')).body).toMatchObject({ status: 503, code: 'behind' })
+    expect((await node.request('/events')).status).toBe(200)
+  })
+
+  test('after a rebuild, as after a start, there is no grace time before the first leader', async () => {
+    const node = await startNode()
+    node.replica.rebuilding = true
+    expect(node.backend.unready()).toEqual(['rebuilding'])
+    node.sequencer.loseLeader()
+    node.replica.rebuilding = false
+    expect((await node.request('/readyz')).body).toMatchObject({ status: 503, code: 'no_leader' })
+
+    node.sequencer.heal()
+
+    await turnsUntil(() => node.backend.unready().length === 0)
+  })
+
   test('a store that is being built again is not read, but how far it is may be asked', async () => {
     const node = await startNode()
     node.replica.rebuilding = true
