@@ -14,6 +14,7 @@ import type { Memory } from './http/memory.ts'
 import type { RequestMeter } from './http/metrics/request-meter.ts'
 import type { Reading } from './http/reading.ts'
 import type { Log } from './log.ts'
+import type { JobReport } from './machine/job-health.ts'
 import type { AddressedOp } from './machine/records/contract.ts'
 import type { ScrubReport } from './machine/upkeep.ts'
 import type { DiskUsage } from './operate/metrics/disk-usage.ts'
@@ -146,6 +147,7 @@ interface Instruments {
   settingsFileIsCurrent(): ReadonlyMap<string, boolean>
   readonly diskReserveBytes: number
   scrub(): ScrubReport
+  readonly jobs: readonly JobReport[]
   peerNotes(): { readonly [Type in TransportNoteType]?: number }
 }
 

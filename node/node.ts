@@ -189,8 +189,11 @@ async function startLocked(
     },
     onLogRepair: (note) => log.info('log on disk', { note }),
   })
+  const onJobError = (job: string, error: unknown) =>
+    log.error('a background job has failed, and is tried again', { job, error: String(error) })
   const upkeep = new Upkeep({
     ...around,
+    onJobError,
     store: found.store,
     machine,
     days: config.scrubDays,
@@ -199,6 +202,7 @@ async function startLocked(
     sleep: (ms) => sleep(ms),
   })
   const purging = new Purging({
+    onJobError,
     machine,
     checkpoint: () => replica.checkpoint(),
     monotonicMs,
@@ -230,6 +234,7 @@ async function startLocked(
       diskUsage: diskUsageOf({ log: logDirectory, store: stateDirectory }, monotonicMs),
       diskReserveBytes: disk.reserve.bytes,
       scrub: () => upkeep.report(),
+      jobs: [upkeep.health, purging.purge, purging.sweep],
       peerNotes: () => transport.stats().notes,
     },
   })

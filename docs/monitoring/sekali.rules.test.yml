@@ -453,6 +453,34 @@ tests:
         exp_samples:
           - { labels: 'ALERTS{alertname="SekaliDiskLow", alertstate="firing", instance="n2", job="sekali", severity="critical"}', value: 1 }
 
+  # SekaliBackgroundOverdue: for five minutes
+  - interval: 1m
+    input_series:
+      - { series: 'sekali_background_overdue{job="sekali", instance="n1", task="purge"}', values: '0x20' }
+      - { series: 'sekali_background_overdue{job="sekali", instance="n1", task="scrub"}', values: '0 1x20' }
+    promql_expr_test:
+      - expr: ALERTS{alertname="SekaliBackgroundOverdue", alertstate="firing"}
+        eval_time: 5m
+        exp_samples: []
+      - expr: ALERTS{alertname="SekaliBackgroundOverdue", alertstate="firing"}
+        eval_time: 6m
+        exp_samples:
+          - { labels: 'ALERTS{alertname="SekaliBackgroundOverdue", alertstate="firing", instance="n1", job="sekali", severity="warning", task="scrub"}', value: 1 }
+
+  # SekaliBackgroundFails: not for a single error
+  - interval: 1m
+    input_series:
+      - { series: 'sekali_background_errors_total{job="sekali", instance="n1", task="purge"}', values: '0+6x20' }
+      - { series: 'sekali_background_errors_total{job="sekali", instance="n2", task="purge"}', values: '0 0 1x20' }
+    promql_expr_test:
+      - expr: ALERTS{alertname="SekaliBackgroundFails", alertstate="firing"}
+        eval_time: 0m
+        exp_samples: []
+      - expr: ALERTS{alertname="SekaliBackgroundFails", alertstate="firing"}
+        eval_time: 5m
+        exp_samples:
+          - { labels: 'ALERTS{alertname="SekaliBackgroundFails", alertstate="firing", instance="n1", job="sekali", severity="warning", task="purge"}', value: 1 }
+
   # SekaliClocksDiffer: for ten minutes
   - interval: 1m
     input_series:

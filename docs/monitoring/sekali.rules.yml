@@ -136,6 +136,29 @@ groups:
             Look at sekali_raft_applied_index and sekali_snapshot_received_bytes_total. If one of
             them grows, wait. If not, check the CPU and the disk of the node, and then its log.
 
+      - alert: SekaliBackgroundOverdue
+        expr: sekali_background_overdue == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The {{ $labels.task }} of node {{ $labels.instance }} is overdue.'
+          description: 'A late scrub leaves damage unnoticed. A stalled purge or sweep leaves forgotten content on the disk.'
+          runbook: >-
+            Look at sekali_background_errors_total and at the log of the node. Without errors, the
+            node is too busy for its scrub (raise SCRUB_DAYS), or a backup holds up its purge.
+
+      - alert: SekaliBackgroundFails
+        expr: increase(sekali_background_errors_total[5m]) > 2
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The {{ $labels.task }} of node {{ $labels.instance }} fails again and again.'
+          description: 'The node repeats the step, but gets no further.'
+          runbook: >-
+            The log of the node has the error, after "a background job has failed". If it does not
+            name the disk, report it as a bug.
+
       - alert: SekaliVersionsDiffer
         expr: count by (job, shard) (count by (job, shard, version) (sekali_info)) > 1
         for: 1h

@@ -91,7 +91,14 @@ export const VARIABLES = z.object({
   LOG_FORMAT_MAX: number(1, LOG_FORMAT_LIMIT).default(LOG_FORMAT_LIMIT),
   FSYNC: z.enum(['on', 'off'], "must be 'on' or 'off'").default('on'),
   DISK_RESERVE_BYTES: number(0, Number.MAX_SAFE_INTEGER).optional(),
-  SCRUB_DAYS: number(0, 365).default(7),
+  SCRUB_DAYS: z
+    .string()
+    .refine(
+      (text) => /^\d+(\.\d+)?$/.test(text) && Number(text) <= 365,
+      'must be a number from 0 to 365',
+    )
+    .transform(Number)
+    .default(7),
   LOG_LEVEL: z.enum(LOG_LEVELS, `must be one of ${LOG_LEVELS.join(', ')}`).default('info'),
   ...limits,
 })

@@ -1,8 +1,11 @@
 // Lets a node delete the content of forgotten events, again and again, slowly while clients publish.
 
 import type { DedupStateMachine } from '../events/store/dedup-state-machine.ts'
+import { JobHealth, type JobSurroundings } from '../machine/job-health.ts'
 
 const LOOK_EVERY_MS = 10_000
+/** Without a step that gets further for so long, a job is overdue. */
+const STALLED_AFTER_MS = 600_000
 const RECORDED_SOON_MS = 200
 /** While log entries arrive, the node purges for one part of this many parts of the time. */
 const WORK_SHARE = 5
@@ -11,20 +14,23 @@ const PAUSE_MS_MAX = 1_000
 /** On a very busy node, a read of the sweep mostly waits for its turn. That is pause enough. */
 const PAUSE_AFTER_READ_MS_MAX = 25
 
-export interface PurgingOptions {
+export interface PurgingOptions extends JobSurroundings {
   readonly machine: Pick<DedupStateMachine, 'purge' | 'sweep' | 'appliedIndex'>
   readonly checkpoint: () => Promise<void>
-  readonly monotonicMs: () => number
   readonly sleep: (ms: number) => Promise<unknown>
 }
 
 export class Purging {
+  readonly purge: JobHealth
+  readonly sweep: JobHealth
   readonly #options: PurgingOptions
   #isStopped = false
   #seen = { index: 0, atMs: Number.NEGATIVE_INFINITY }
 
   constructor(options: PurgingOptions) {
     this.#options = options
+    this.purge = new JobHealth('purge', STALLED_AFTER_MS, options)
+    this.sweep = new JobHealth('sweep', STALLED_AFTER_MS, options)
   }
 
   stop(): void {
@@ -33,19 +39,28 @@ export class Purging {
 
   async run(): Promise<void> {
     // Side by side: a purge that waited for the compactions of the sweep would fall behind.
-    await Promise.all([this.#repeat(() => this.#purge()), this.#repeat(() => this.#sweep())])
+    await Promise.all([
+      this.#repeat(this.purge, () => this.#purge()),
+      this.#repeat(this.sweep, () => this.#sweep()),
+    ])
   }
 
   /** `step` returns how long to wait before the next one. */
-  async #repeat(step: () => Promise<number>): Promise<void> {
-    // After an error, the state machine has reported the damage, and the node builds its store again.
-    while (!this.#isStopped) await this.#options.sleep(await step().catch(() => LOOK_EVERY_MS))
+  async #repeat(health: JobHealth, step: () => Promise<number>): Promise<void> {
+    while (!this.#isStopped) {
+      const pauseMs = await step().catch((error) => {
+        if (!this.#isStopped) health.failed(error)
+        return LOOK_EVERY_MS
+      })
+      await this.#options.sleep(pauseMs)
+    }
   }
 
   async #purge(): Promise<number> {
     const { machine, checkpoint, monotonicMs } = this.#options
     const startMs = monotonicMs()
     const step = await machine.purge()
+    if (step !== 'busy' && step !== 'checkpoint') this.purge.advanced()
     if (step === 'done' || step === 'busy') return LOOK_EVERY_MS
     if (step === 'behind') return 0
     if (step !== 'checkpoint') return this.#pauseAfter(startMs, PAUSE_MS_MAX)
@@ -60,6 +75,7 @@ export class Purging {
       await sleep(this.#pauseAfter(startMs, PAUSE_AFTER_READ_MS_MAX))
       startMs = monotonicMs()
     })
+    this.sweep.advanced()
     return hasSwept ? this.#pauseAfter(startMs, LOOK_EVERY_MS) : LOOK_EVERY_MS
   }
 

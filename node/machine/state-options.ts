@@ -10,6 +10,8 @@ export interface StateOptions {
   readonly recentIdsBytes?: number | undefined
   /** How many keys one step of the sweep reads (events/store/sweep.ts). */
   readonly sweptKeys?: number | undefined
+  /** The most events in one step of the purge. */
+  readonly purgeStepEvents?: number | undefined
   readonly newestFormat?: number | undefined
   readonly onFault?: (error: unknown) => void
   /** A read has met damage. */

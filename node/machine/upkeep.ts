@@ -2,17 +2,23 @@
 // everything is read again and again, slowly, to find damage early.
 
 import type { CheckedStore } from './checked-store.ts'
+import { JobHealth, type JobSurroundings } from './job-health.ts'
 import { StoreDamagedError } from './store-errors.ts'
 
 /** Writes wait for a step of the conversion. So fewer than one publish in a hundred may meet one. */
 const PAUSE_IN_CONVERSION_MS = 1_000
-/** The scrubber works at most for one part of this many parts of the time. */
-const WORK_SHARE = 50
+/** Duty cycle of an urgent round: 2 %. */
+const URGENT_SHARE = 50
+/** Duty cycle of a round that is behind its schedule: 20 %. */
+const LATE_SHARE = 5
+/** The parts of a round are spread over this span of its time, which leaves slack at the end. */
+const SCHEDULE = { from: 0.1, to: 0.8 }
 const SLEEP_MS_MAX = 1_000
+/** The longest that waiting clients delay a part of an urgent round. */
 const WAIT_FOR_CLIENTS_MS = 1_000
 const DAY_MS = 86_400_000
 
-export interface UpkeepOptions {
+export interface UpkeepOptions extends JobSurroundings {
   readonly store: CheckedStore
   /** Checks the next part, and returns true at the end of a round. `scrubbed` is from 0 to 1. */
   readonly machine: { scrub(): Promise<boolean>; readonly scrubbed: number }
@@ -20,7 +26,6 @@ export interface UpkeepOptions {
   readonly onDamage: (error: StoreDamagedError) => void
   readonly clientsWait: () => boolean
   readonly wallMs: () => number
-  readonly monotonicMs: () => number
   readonly sleep: (ms: number) => Promise<unknown>
 }
 
@@ -31,7 +36,9 @@ export interface ScrubReport {
 }
 
 export class Upkeep {
+  readonly health: JobHealth
   readonly #options: UpkeepOptions
+  #roundStartMs: number
   #lastEndMs: number | null = null
   #stopped = false
   /** The first round after a start is as fast as the scrubber may be. */
@@ -39,6 +46,8 @@ export class Upkeep {
 
   constructor(options: UpkeepOptions) {
     this.#options = options
+    this.#roundStartMs = options.monotonicMs()
+    this.health = new JobHealth('scrub', options.days * DAY_MS || Number.POSITIVE_INFINITY, options)
   }
 
   report(): ScrubReport {
@@ -66,26 +75,32 @@ export class Upkeep {
     while (days > 0 && !this.#stopped) await this.#scrub(days * DAY_MS)
   }
 
-  /** Reads one part, and waits so long that the whole round takes about `roundMs`. */
+  /** Reads one part, and waits until the next is due. No load delays a part beyond the schedule. */
   async #scrub(roundMs: number): Promise<void> {
     const { machine, clientsWait, wallMs, monotonicMs, sleep } = this.#options
-    while (clientsWait() && !this.#stopped) await sleep(WAIT_FOR_CLIENTS_MS)
-    const before = machine.scrubbed
     const startMs = monotonicMs()
-    let isEnd = false
     try {
-      isEnd = await machine.scrub()
-    } catch {
-      // The state machine has reported the damage, and the node builds its store again.
+      if (await machine.scrub()) {
+        this.#lastEndMs = wallMs()
+        this.#roundStartMs = monotonicMs()
+        this.#isUrgent = false
+        this.health.advanced()
+      }
+    } catch (error) {
+      if (this.#stopped) return
+      this.health.failed(error)
+      await sleep(SLEEP_MS_MAX)
+      return
     }
-    if (isEnd) {
-      this.#lastEndMs = wallMs()
-      this.#isUrgent = false
+    const workMs = monotonicMs() - startMs
+    const share = SCHEDULE.from + machine.scrubbed * (SCHEDULE.to - SCHEDULE.from)
+    const scheduledMs = this.#roundStartMs + share * roundMs
+    while (!this.#stopped) {
+      const urgentMs = startMs + URGENT_SHARE * workMs + (clientsWait() ? WAIT_FOR_CLIENTS_MS : 0)
+      const dueMs = this.#isUrgent ? Math.min(urgentMs, scheduledMs) : scheduledMs
+      const leftMs = Math.max(dueMs, startMs + LATE_SHARE * workMs) - monotonicMs()
+      if (leftMs <= 0) return
+      await sleep(Math.min(Math.ceil(leftMs), SLEEP_MS_MAX))
     }
-    const endMs = monotonicMs()
-    const earliestMs = startMs + WORK_SHARE * (endMs - startMs)
-    const dueMs = startMs + ((isEnd ? 1 : machine.scrubbed) - before) * roundMs
-    const waits = () => monotonicMs() < (this.#isUrgent ? earliestMs : Math.max(earliestMs, dueMs))
-    while (waits() && !this.#stopped) await sleep(SLEEP_MS_MAX)
   }
 }

@@ -204,6 +204,7 @@ async function startNodeIn(
       settingsFileIsCurrent: () => new Map([['CLIENTS_FILE', true]]),
       diskReserveBytes: 50,
       scrub: () => ({ lastEndMs: Date.parse('2026-12-24T00:00:00Z'), progress: 0.25 }),
+      jobs: [{ name: 'purge', errors: 0, isOverdue: false }],
       peerNotes: () => ({ linkUp: 2, dropped: 1 }),
     },
     allowedHosts: options.allowedHosts ?? [],

@@ -339,6 +339,7 @@ export class SimNode implements Observed {
       diskHangTicks: settings.diskHangTicks,
       recentIdsBytes: settings.recentIdsBytes,
       digestsNoted: DIGESTS_NOTED,
+      purgeStepEvents: PURGE_STEP_EVENTS,
       tenants: { ...TENANTS, ...(release === 2 && LATER) },
       newestFormat: release,
       newestFormatOf: (peer) => network.newestFormatOf(peer, this.id),
@@ -543,6 +544,9 @@ export const TENANTS: Tenants = {
 
 /** Between two parts of an image. So long may entries be applied before a checkpoint is durable. */
 const IMAGE_PAUSE_US = 200 * MS
+
+/** So few that one stored value can fill a step. */
+const PURGE_STEP_EVENTS = 64
 
 /** In production a minute. */
 const LEVEL_KNOWN_FOR_MS = 8_000

@@ -37,6 +37,7 @@ export class DedupStateMachine extends ReplicatedState<EntryOutcome> implements 
   readonly #expiry: Expiry
   readonly #scrubber: Scrubber
   readonly #compact: StateOptions['compact']
+  readonly #purgeStepEvents: number | undefined
   /** Since the purge has last looked. */
   #oldestOfferRead: Index = Number.POSITIVE_INFINITY
   #stats: StoreStats | null = null
@@ -68,6 +69,7 @@ export class DedupStateMachine extends ReplicatedState<EntryOutcome> implements 
     this.#expiry = new Expiry(store, cuts)
     this.#scrubber = new Scrubber(store, cuts)
     this.#compact = options?.compact
+    this.#purgeStepEvents = options?.purgeStepEvents
   }
 
   stats(): StoreStats {
@@ -111,6 +113,10 @@ export class DedupStateMachine extends ReplicatedState<EntryOutcome> implements 
     return this.read((position) => this.#queries.positionsOf(ids, position))
   }
 
+  override empty(options?: { isAheadOfLog: boolean }): Promise<void> {
+    return super.empty(options).then(() => this.#scrubber.restart())
+  }
+
   /** Checks the next part of the store. Returns true at the end of each round. */
   async scrub(): Promise<boolean> {
     const { totals } = this.#journal
@@ -131,12 +137,13 @@ export class DedupStateMachine extends ReplicatedState<EntryOutcome> implements 
         applied: this.appliedIndex,
         recorded: this.recordedIndex,
         offered: this.#oldestOfferRead,
+        stepEvents: this.#purgeStepEvents,
         betweenEntries: (work) => this.betweenEntries(work),
       }),
     )
     if (step === 'busy' || step === 'done') this.#oldestOfferRead = Number.POSITIVE_INFINITY
     if (step !== 'compact') return step
-    for (const range of purge.rangesToCompact) await this.#compact?.(range)
+    for (const range of purge.rangesToCompact) await this.read(async () => this.#compact?.(range))
     await this.change(() => purge.compacted())
     return 'more'
   }
@@ -146,7 +153,7 @@ export class DedupStateMachine extends ReplicatedState<EntryOutcome> implements 
     const { sweep } = this.#journal
     if (!sweep.isUnderWay) return false
     const part = await this.read(() => sweep.next(pause))
-    await this.#compact?.(part)
+    await this.read(async () => this.#compact?.(part))
     return true
   }
 
@@ -197,7 +204,7 @@ export class DedupStateMachine extends ReplicatedState<EntryOutcome> implements 
 
   /** The part of the store that the present round has checked, from 0 to 1. */
   get scrubbed(): number {
-    return this.#scrubber.position / Math.max(1, this.#journal.position)
+    return this.#scrubber.progress
   }
 
   topics(after: string | null, limit: number): Promise<TopicsPage> {

@@ -36,6 +36,8 @@ export interface StepSpan {
   readonly from: number
   readonly to: number
   readonly isBehind: boolean
+  /** Replaces the most events of a step. */
+  readonly eventsMax?: number | undefined
 }
 
 export interface Step {
@@ -68,7 +70,8 @@ export class EventGroups {
   }
 
   /** The first groups from `from` to `to` that can have matching events. */
-  async step(pattern: TopicPattern | null, { from, to, isBehind }: StepSpan): Promise<Step> {
+  async step(pattern: TopicPattern | null, wanted: StepSpan): Promise<Step> {
+    const { from, to, isBehind, eventsMax = STEP_MAX.events } = wanted
     const times = isBehind ? 1 : GENTLE_STEPS
     const span = { from, to, descending: false, readBytes: STEP_READ_BYTES / times }
     const groups: EventGroup[] = []
@@ -78,11 +81,7 @@ export class EventGroups {
       groups.push(group)
       events += cursor.count
       bytes += cursor.bytes.length
-      const shares = [
-        groups.length / STEP_MAX.groups,
-        events / STEP_MAX.events,
-        bytes / STEP_MAX.bytes,
-      ]
+      const shares = [groups.length / STEP_MAX.groups, events / eventsMax, bytes / STEP_MAX.bytes]
       if (times * Math.max(...shares) >= 1)
         return { groups, reached: Math.min(to, firstPosition + cursor.count - 1), bytes }
     }
@@ -133,7 +132,9 @@ export class EventGroups {
             if (indexed === undefined) continue
             throw missing(firsts[i]!)
           }
-          yield { firstPosition: firsts[i]!, cursor: openCommand(value) }
+          const cursor = openCommand(value)
+          // The topic's last group before the span is read only because it may reach into it.
+          if (firsts[i]! + cursor.count > span.from) yield { firstPosition: firsts[i]!, cursor }
         }
       }
     } finally {

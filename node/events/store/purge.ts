@@ -11,7 +11,7 @@ import type { Cuts } from '../../machine/records/cuts.ts'
 import type { KeyRange, MakeDurable, SortedStore } from '../../machine/sorted-store.ts'
 import { TopicPattern } from '../../topic-pattern.ts'
 import { type BetweenEntries, Deletion, type OnDeletedIds } from './deletion.ts'
-import { EventGroups } from './event-groups.ts'
+import { EventGroups, type StepSpan } from './event-groups.ts'
 import { entryKey, PURGED_IDS_KEY, PURGED_KEY, positionIn, positionValue } from './keys.ts'
 import { stripped } from './stripped.ts'
 
@@ -44,6 +44,7 @@ export interface PurgeState {
   /** The oldest snapshot that somebody reads now. */
   readonly offered: Index
   readonly betweenEntries: BetweenEntries
+  readonly stepEvents?: number | undefined
 }
 
 interface Task {
@@ -147,9 +148,11 @@ export class Purge {
     this.#touchedIndex = this.#plannedIndex
     const cuts = task.deletes ? state.cuts.ids : state.cuts
     const isBehind = task.pattern !== null && cuts.upToFor(task.pattern) - task.from > BEHIND_EVENTS
+    const span = { from: task.from, to: task.to, isBehind, eventsMax: state.stepEvents }
     const reached = await (task.deletes
-      ? this.#delete(task, isBehind, state.betweenEntries)
-      : this.#strip(task, isBehind))
+      ? this.#delete(task, span, state.betweenEntries)
+      : this.#strip(task, span))
+    if (reached < task.from) throw new Error(`the purge gets no further than position ${reached}`)
     const isEnd = reached === task.to
     const [name, end] = task.place
     this.#places[task.deletes ? 'ids' : 'contents'].set(name, isEnd ? end : reached)
@@ -197,20 +200,20 @@ export class Purge {
   }
 
   async #delete(
-    { pattern, from, to }: Task,
-    isBehind: boolean,
+    { pattern }: Task,
+    span: StepSpan,
     betweenEntries: BetweenEntries,
   ): Promise<number> {
     const known = this.#plannedIndex
-    const done = await this.#deletion.next(pattern!, { from, to, isBehind }, known, betweenEntries)
+    const done = await this.#deletion.next(pattern!, span, known, betweenEntries)
     for (const position of done.changed) this.#noteToCompact(position)
     this.#bytes += done.bytes
     return done.reached
   }
 
   /** Returns the last position that it has reached. */
-  async #strip({ pattern, from, to }: Task, isBehind: boolean): Promise<number> {
-    const { groups, reached, bytes } = await this.#groups.step(pattern, { from, to, isBehind })
+  async #strip({ pattern, from, to }: Task, span: StepSpan): Promise<number> {
+    const { groups, reached, bytes } = await this.#groups.step(pattern, span)
     const batch = this.#store.batch()
     let isChanged = false
     for (const { firstPosition, cursor } of groups) {

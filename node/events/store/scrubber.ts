@@ -21,6 +21,8 @@ const OTHERS = [RECORDS, CONTENT_RANGES.gap, CONTENT_RANGES.purged, CONTENT_RANG
 export class Scrubber {
   readonly #store: SortedStore
   readonly #cuts: Cuts
+  /** The store when the round began. A round that followed new events might never end. */
+  #target: Totals | null = null
   #position = 0
   #digest: DigestSum = EMPTY_SUM
   /** No gap begins before this place and goes on after it. */
@@ -31,20 +33,23 @@ export class Scrubber {
     this.#cuts = cuts
   }
 
-  /** The last event that this round has read. */
-  get position(): number {
-    return this.#position
+  /** The part of this round that is done, from 0 to 1. */
+  get progress(): number {
+    return Math.min(1, this.#position / Math.max(1, this.#target?.position ?? 0))
   }
 
   /** Call this when the store has lost its content. */
   restart(): void {
+    this.#target = null
     this.#position = 0
     this.#digest = EMPTY_SUM
     this.#safePlace = { position: 0, digest: EMPTY_SUM }
   }
 
   /** Reads the next part. Returns true if this was the last part of a round. */
-  async next({ position: last, digest }: Totals): Promise<boolean> {
+  async next(totals: Totals): Promise<boolean> {
+    this.#target ??= totals
+    const { position: last, digest } = this.#target
     const range = { gte: entryKey(this.#position + 1), lte: entryKey(last) }
     let bytes = 0
     for await (const [key, value] of pairsOf(this.#store, range)) {
@@ -56,7 +61,7 @@ export class Scrubber {
       bytes += value.length
       if (bytes >= PART_BYTES) return false
     }
-    if (this.#position !== last) {
+    if (this.#position < last) {
       if ((await gapOver(this.#store, this.#position + 1)) === null)
         throw new StoreDamagedError(`the event at position ${this.#position + 1} is missing`)
       // The purge has put a gap in the place of what was read last.
@@ -64,7 +69,8 @@ export class Scrubber {
       this.#digest = this.#safePlace.digest
       return false
     }
-    if (!sameDigest(this.#digest, digest)) {
+    // If a gap now spans the end of the round, no digest is known for the place that was reached.
+    if (this.#position === last && !sameDigest(this.#digest, digest)) {
       const found = digestText(this.#digest)
       throw new StoreDamagedError(`the events have the digest ${found}, not ${digestText(digest)}`)
     }

@@ -177,6 +177,13 @@ export function metricsOfNode(node: Node): Metrics {
         return lastEndMs === null ? [] : lastEndMs / 1_000
       },
     ),
+    sekali_background_overdue: gauge(
+      '1 if the scrubber has finished no round within SCRUB_DAYS, or the purge or the sweep has got no further for ten minutes.',
+      () => by('task', instruments.jobs, ({ name, isOverdue }) => [name, isOverdue]),
+    ),
+    sekali_background_errors_total: counter('Failed steps of background work.', () =>
+      by('task', instruments.jobs, ({ name, errors }) => [name, errors]),
+    ),
     sekali_store_damage_total: counter(
       'Times this node found damage in its store, and built it again.',
       () => meters.damageFound,

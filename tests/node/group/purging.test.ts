@@ -23,6 +23,7 @@ async function pausesAfter(steps: PurgeStep[], entriesPerStep: number): Promise<
   const purging = new Purging({
     machine,
     checkpoint: async () => {},
+    onJobError: () => {},
     monotonicMs: () => nowMs,
     async sleep(ms) {
       nowMs += ms
@@ -42,4 +43,31 @@ test('while entries arrive, the purge takes a fifth of the time', async () => {
 test('it does not pause on an idle node, or when it is behind', async () => {
   expect(await pausesAfter(['more', 'more'], 0)).toEqual([0, 0])
   expect(await pausesAfter(['behind', 'behind', 'more'], 1)).toEqual([0, 0, 4 * STEP_MS])
+})
+
+test.each([
+  ['fails', () => Promise.reject(new Error('no further')), ['purge']],
+  ['waits for a checkpoint that never comes', async () => 'checkpoint' as const, []],
+])('a purge that %s is overdue after ten minutes', async (_, purge, expected) => {
+  let nowMs = 0
+  const logged: string[] = []
+  const swept = Promise.withResolvers<boolean>()
+  const purging: Purging = new Purging({
+    machine: { appliedIndex: 0, sweep: () => swept.promise, purge },
+    checkpoint: async () => {},
+    onJobError: (job) => logged.push(job),
+    monotonicMs: () => nowMs,
+    async sleep(ms) {
+      nowMs += ms
+      if (!purging.purge.isOverdue) return
+      purging.stop()
+      swept.resolve(false)
+    },
+  })
+
+  await purging.run()
+
+  expect(Math.floor(nowMs / 60_000)).toBe(10)
+  expect([...new Set(logged)]).toEqual(expected)
+  expect(purging.purge.errors > 0).toBe(expected.length > 0)
 })

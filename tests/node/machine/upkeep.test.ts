@@ -6,16 +6,17 @@ import { Upkeep } from '../../../node/machine/upkeep.ts'
 const DAY_MS = 86_400_000
 
 /** Ten parts make a round. Each takes 10 ms. */
-async function partsWithin(ms: number, { days = 7, busyUntilMs = 0 } = {}): Promise<number[]> {
+async function partsWithin(ms: number, { days = 7, busyUntilMs = 0, partMs = 10 } = {}) {
   let nowMs = 0
   let part = 0
   const startedMs: number[] = []
+  let wasOverdue = false
   const upkeep: Upkeep = new Upkeep({
     store: { convert: async () => {} } as never,
     machine: {
       async scrub() {
         startedMs.push(nowMs)
-        nowMs += 10
+        nowMs += partMs
         part = (part + 1) % 10
         return part === 0
       },
@@ -25,37 +26,47 @@ async function partsWithin(ms: number, { days = 7, busyUntilMs = 0 } = {}): Prom
     },
     days,
     onDamage: () => {},
+    onJobError: () => {},
     clientsWait: () => nowMs < busyUntilMs,
     wallMs: () => nowMs,
     monotonicMs: () => nowMs,
     sleep: async (pauseMs) => {
       nowMs += pauseMs
+      wasOverdue ||= upkeep.health.isOverdue
       if (nowMs > ms) upkeep.stop()
     },
   })
   await upkeep.run()
-  return startedMs
+  return { started: startedMs, wasOverdue }
 }
 
 test('the first round is quick, but takes few per cent of the time', async () => {
-  const started = await partsWithin(60_000)
+  const { started } = await partsWithin(60_000)
 
   expect(started).toHaveLength(10)
   expect(started[9]).toBeGreaterThan(9 * 490)
   expect(started[9]).toBeLessThan(20_000)
 })
 
-test('each later round takes about as many days as it should', async () => {
-  const started = await partsWithin(21 * DAY_MS)
+test.each([0, Number.POSITIVE_INFINITY])(
+  'each later round ends within its days, with clients waiting for %d ms',
+  async (busyUntilMs) => {
+    const { started, wasOverdue } = await partsWithin(3 * DAY_MS, { days: 1, busyUntilMs })
 
-  const parts = started.filter((ms) => ms > 60_000).length
-  expect(parts).toBeGreaterThan(25)
-  expect(parts).toBeLessThan(35)
+    const parts = started.filter((ms) => ms > 60_000).length
+    expect(parts).toBeGreaterThan(30)
+    expect(parts).toBeLessThan(45)
+    expect(wasOverdue).toBe(false)
+  },
+)
+
+test('a round that cannot end in time takes a fifth of the time, and is overdue', async () => {
+  const { started, wasOverdue } = await partsWithin(600_000, { days: 0.001, partMs: 3_000 })
+
+  expect(started[2]! - started[1]!).toBe(15_000)
+  expect(wasOverdue).toBe(true)
 })
 
-test('it waits for clients, and 0 days turn it off', async () => {
-  const [first] = await partsWithin(60_000, { busyUntilMs: 30_000 })
-
-  expect(first).toBeGreaterThanOrEqual(30_000)
-  expect(await partsWithin(60_000, { days: 0 })).toEqual([])
+test('0 days turn it off', async () => {
+  expect(await partsWithin(60_000, { days: 0 })).toEqual({ started: [], wasOverdue: false })
 })

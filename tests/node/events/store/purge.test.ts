@@ -155,3 +155,25 @@ test('an event that lost its content, although nobody wants that, is damage', as
   await expect(machine.page({ limit: 10, order: 'asc' })).rejects.toMatchObject(damaged)
   await expect(machine.scrub()).rejects.toMatchObject(damaged)
 })
+
+test.each(['content', 'ids'])(
+  'the purge of the %s of one topic gets past a value that fills a whole step',
+  async (what) => {
+    node = await ForgettingNode.open(undefined, null, [], { purgeStepEvents: 16 })
+    const others = ['1', '2', '3'].map((id) => event('clicks', id, { payload: {} }))
+    const between = event('clicks', 'between', { payload: {} })
+    await node.publish(
+      [event('a', '1'), ...others],
+      [between],
+      [event('a', '2')],
+      [event('b', '1')],
+    )
+
+    if (what === 'ids') await node.forgetIds('a', 6)
+    else await node.ask({ type: 'forgetTopic', topic: 'a', to: 6 })
+    await node.ask({ type: 'forgetTopic', topic: 'b', to: 7 })
+    await node.purge()
+
+    expect(await textsIn()).toBe(0)
+  },
+)

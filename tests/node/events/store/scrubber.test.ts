@@ -4,6 +4,7 @@
 import { beforeEach, expect, test } from 'vitest'
 import { DedupStateMachine } from '../../../../node/events/store/dedup-state-machine.ts'
 import { entryKey, idKey, nameKey, positionValue } from '../../../../node/events/store/keys.ts'
+import { ForgettingNode } from './forgetting-node.ts'
 import { JournalStore } from './journal-store.ts'
 import { logOf } from './logs.ts'
 
@@ -58,4 +59,34 @@ test('an event with other content and a right checksum', async () => {
 
   await expect(machine.scrub()).rejects.toMatchObject({ code: 'rebuilding' })
   expect(found).toEqual([expect.stringContaining('the events have the digest')])
+})
+
+test('a round ends although events come faster than it reads them', async () => {
+  const node = await ForgettingNode.open()
+  const large = () => [
+    { topic: 't', event_id: `${node.log.length}`, payload: { text: 'x'.repeat(300_000) } },
+  ]
+  for (let time = 0; time < 2; time++) await node.publish(large())
+
+  const ends = []
+  for (let part = 0; part < 3; part++) {
+    ends.push(await node.machine.scrub())
+    for (let time = 0; time < 2; time++) await node.publish(large())
+  }
+
+  expect(ends).toEqual([false, false, true])
+})
+
+test('a round whose end the purge has joined into a gap finds no damage', async () => {
+  const node = await ForgettingNode.open()
+  const large = () => [
+    { topic: 't', event_id: `${node.log.length}`, payload: { text: 'x'.repeat(300_000) } },
+  ]
+  for (let time = 0; time < 3; time++) await node.publish(large())
+  expect(await node.machine.scrub()).toBe(false)
+  for (let time = 0; time < 3; time++) await node.publish(large())
+  await node.forgetIds('t', 6)
+  await node.purge()
+
+  expect([await node.machine.scrub(), await node.machine.scrub()]).toContain(true)
 })
