@@ -1,0 +1,140 @@
+// Real nodes are killed at random moments of their start, of publishing, of table writes, of
+// compactions and of the purge. Every acknowledged event stays, and no store is rebuilt (rule 9).
+//
+// KILLS=200 npm run test:tools -- tests/tools/kills.test.ts
+
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { expect, onTestFinished, test } from 'vitest'
+import { DataDir } from '../../cluster/data-dir.ts'
+import { NodeClient } from '../../cluster/node-client.ts'
+import { ClusterProcesses } from '../../cluster/processes.ts'
+import { compare } from '../cluster/load.ts'
+
+const KILLS = Number(process.env.KILLS ?? 15)
+const BASE_PORT = 18_620
+const MOMENT_MS_MAX = 20_000
+const PADDING = 'x'.repeat(8_000)
+/** The log soon loses its first entry, so that the store is the only copy. */
+const SHORT_LOG = {
+  ...{ LOG_KEEP_BYTES: '0', SEGMENT_BYTES: '1048576', CHECKPOINT_BYTES: '1048576' },
+  ...{ FRAME_BYTES_MAX: '1048576', BODY_BYTES_MAX: '400000', EVENT_BYTES_MAX: '400000' },
+  BATCH_EVENTS_MAX: '100',
+}
+
+/** What LevelDB writes to its LOG when this work begins. */
+const SIGNS = {
+  table: /Level-0 table #\d+: started/,
+  compaction: /Compacting \d+@/,
+  purge: /Manual compaction at level-\d from 'e/,
+}
+const MOMENTS = ['start', 'publishing', 'table', 'compaction', 'purge'] as const
+
+class Publisher {
+  readonly acknowledged: string[] = []
+  #isStopped = false
+  readonly #done: Promise<unknown>
+
+  constructor(clients: readonly NodeClient[]) {
+    this.#done = this.#run(clients)
+  }
+
+  async #run(clients: readonly NodeClient[]) {
+    for (let batch = 0; !this.#isStopped; batch += 1) {
+      const ids = Array.from({ length: 10 }, (_, place) => `${batch}-${place}`)
+      const events = ['kept', 'erased'].flatMap((topic) =>
+        ids.map((event_id) => ({
+          topic,
+          event_id,
+          payload: { event_id, text: topic === 'kept' ? PADDING : '' },
+        })),
+      )
+      const client = clients[batch % clients.length]!
+      const response = await client.publish(JSON.stringify(events)).catch(() => null)
+      if (response?.status === 200) this.acknowledged.push(...ids)
+      await sleep(20)
+    }
+  }
+
+  stop() {
+    this.#isStopped = true
+    return this.#done
+  }
+}
+
+/** False if LevelDB has not begun this work in time. */
+async function untilLevelDb(sign: RegExp, state: string): Promise<boolean> {
+  const log = () => readFileSync(path.join(state, 'LOG'), 'latin1')
+  const known = log().length
+  for (const end = performance.now() + MOMENT_MS_MAX; performance.now() < end; await sleep(1)) {
+    if (sign.test(log().slice(known))) return true
+  }
+  return false
+}
+
+async function keptBy(client: NodeClient): Promise<Set<string>> {
+  const ids = new Set<string>()
+  for (let after: number | null = 0; after !== null; ) {
+    const query = `topic=kept&limit=200&consistency=linearizable&after=${after}`
+    const { status, body } = await client.request('GET', `/events?${query}`)
+    expect(status).toBe(200)
+    const page = body as { events: { payload: { event_id: string } }[]; next: number | null }
+    for (const { payload } of page.events) ids.add(payload.event_id)
+    after = page.next
+  }
+  return ids
+}
+
+test.each([1, 3])(`%i nodes survive ${KILLS} kills`, { timeout: KILLS * 60_000 }, async (count) => {
+  const directory = mkdtempSync(path.join(tmpdir(), 'sekali-kills-'))
+  const dataDir = DataDir.open(path.join(directory, 'data'))
+  const cluster = new ClusterProcesses({ dataDir, count, basePort: BASE_PORT, env: SHORT_LOG })
+  const clients = cluster.urls.map((url) => new NodeClient(url))
+  onTestFinished(async () => {
+    await publisher.stop()
+    await Promise.all(clients.map((client) => client.close()))
+    await cluster.stopAll()
+    rmSync(directory, { recursive: true, force: true })
+  })
+  const publisher = new Publisher(clients)
+  const stateOf = (id: string) => path.join(dataDir.nodeDir(id), 'state')
+  const births = () => cluster.ids.map((id) => statSync(stateOf(id)).birthtimeMs)
+  const startMs = performance.now()
+  cluster.startAll()
+  await cluster.waitForAll()
+  const startTakesMs = performance.now() - startMs
+  const stores = births()
+
+  const met: Record<string, number> = {}
+  for (let kill = 0; kill < KILLS; kill += 1) {
+    const moment = MOMENTS[kill % MOMENTS.length]!
+    const victim = cluster.ids[Math.floor(Math.random() * count)]!
+    if (moment === 'start') await cluster.kill(victim, 'SIGKILL')
+    for (const id of cluster.ids) if (cluster.pid(id) === null) cluster.start(id)
+    if (moment !== 'start') await cluster.waitForAll(60_000)
+    if (moment === 'purge') await clients[0]!.request('POST', '/forget', '{"topic":"erased"}')
+    let isMet = true
+    if (moment === 'start' || moment === 'publishing') await sleep(Math.random() * startTakesMs)
+    else isMet = await untilLevelDb(SIGNS[moment], stateOf(victim))
+    const struck = cluster.ids.filter((id) => id === victim || Math.random() < 0.5)
+    await Promise.all(struck.map((id) => cluster.kill(id, 'SIGKILL')))
+    if (isMet) met[moment] = (met[moment] ?? 0) + 1
+  }
+  await publisher.stop()
+  for (const id of cluster.ids) if (cluster.pid(id) === null) cluster.start(id)
+  await cluster.waitForAll(60_000)
+
+  console.log(`${count} nodes, ${publisher.acknowledged.length} events acknowledged, kills:`, met)
+  expect(Object.keys(met).sort()).toEqual([...MOMENTS].sort())
+  for (const client of clients) {
+    const kept = await keptBy(client)
+    expect(publisher.acknowledged.filter((id) => !kept.has(id))).toEqual([])
+  }
+  expect(births()).toEqual(stores)
+  for (const id of cluster.ids) {
+    expect(readdirSync(dataDir.nodeDir(id))).toEqual(['.lock', 'log', 'state'])
+  }
+  if (count > 1) expect(await compare(cluster.urls)).toMatchObject({ code: 0 })
+})
