@@ -67,7 +67,10 @@ async function unzip(
   const whole = createGunzip()
   whole.end(bytes)
   try {
-    return await collect(whole, held, bytesMax, notGzip)
+    const unpacked = await collect(whole, held, bytesMax, notGzip)
+    // zlib stops at a zero byte behind a member. Events after it would be dropped without a word.
+    if (bytes.subarray(whole.bytesWritten).some((byte) => byte !== 0)) throw notGzip()
+    return unpacked
   } finally {
     whole.destroy()
   }

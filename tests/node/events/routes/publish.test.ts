@@ -204,6 +204,19 @@ describe('what is refused, and stored no part of', () => {
     expectRefused(node, reply, 413, 'body_too_large')
   })
 
+  test('gzip with more behind a zero byte, which zlib would drop', async () => {
+    const node = await startNode()
+    const member = (id: string) => gzipSync(`${JSON.stringify(event(id))}\n`)
+
+    const reply = await node.request('/publish', {
+      method: 'POST',
+      headers: { 'content-type': 'application/x-ndjson', 'content-encoding': 'gzip' },
+      body: Buffer.concat([member('1'), Buffer.of(0), member('2')]),
+    })
+
+    expectRefused(node, reply, 400, 'malformed_body')
+  })
+
   test('gzip that is none, and an encoding that is not known', async () => {
     const node = await startNode()
     const post = (encoding: string) =>
