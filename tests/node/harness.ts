@@ -162,7 +162,6 @@ async function startNodeIn(
   replica.beforeTurn = () => backend.gather()
   clock.onAdvance(() => backend.tick())
   await turnsUntil(() => sequencer.leader === null || backend.unready().length === 0)
-  backend.moved()
   const faults: string[] = []
   const told: Uint8Array[] = []
   const unlinked = new Set<string>()

@@ -424,7 +424,7 @@ describe('when the cluster cannot answer', () => {
 
   test('a stopping node sends its clients elsewhere', async () => {
     const node = await startNode()
-    node.sequencer.leader = 'n2'
+    node.sequencer.heal('n2')
     node.backend.stopTaking()
 
     const reply = await node.publish(event('1'))
