@@ -89,7 +89,7 @@ function withUrl(code: string, id: string, url: string) {
 if (process.argv[1] === import.meta.filename) {
   const directory = process.argv[2]!
   // Another process may do the same now, or start the program.
-  const unfinished = `${directory}.${process.pid}`
+  const unfinished = `${directory}.${crypto.randomUUID()}`
   await join({ main: 'node/main.ts' }, unfinished, samePlaces)
   renameSync(unfinished, directory)
 }

@@ -6,7 +6,8 @@
 // of it.
 
 import { hash, randomBytes } from 'node:crypto'
-import { readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, realpathSync } from 'node:fs'
+import { basename, dirname } from 'node:path'
 import {
   type ClientsFile,
   ClientsFileError,
@@ -15,6 +16,8 @@ import {
   readClients,
 } from '../client/contract/clients-file.ts'
 import { CommandError, runCommand, UsageError, type ValuesOf, wholeNumber } from './args.ts'
+import { replaceFile } from './durable.ts'
+import { FileLock, LEASE_MS, LockedError } from './file-lock.ts'
 
 type Values = ValuesOf<'client'>
 type Client = ClientsFile['clients'][number]
@@ -32,25 +35,24 @@ const ROTATION_DAYS = '7'
 
 await runCommand('client', async (values) => {
   const path = values.file ?? (process.env.CLIENTS_FILE || 'clients.json')
-  const clients = read(path, values.action === 'add')
   switch (values.action) {
     case 'add':
-      return add(path, clients, values)
+      return add(path, values)
     case 'rotate':
-      return rotate(path, clients, values)
+      return rotate(path, values)
     case 'remove':
-      write(path, clients.toSpliced(placeOf(clients, values.name), 1))
+      change(path, false, (clients) => clients.toSpliced(placeOf(clients, values.name), 1))
       process.stdout.write(`${values.name} is removed from ${path}\n`)
       return 0
     case 'list':
-      for (const client of clients) process.stdout.write(`${described(client)}\n`)
+      for (const client of read(path, false)) process.stdout.write(`${described(client)}\n`)
       return 0
     default:
       throw new UsageError('ACTION must be add, rotate, remove or list')
   }
 })
 
-function add(path: string, clients: readonly Client[], values: Values): number {
+function add(path: string, values: Values): number {
   const { token, entry } = drawToken(values.days === undefined ? undefined : inDays(values.days))
   const rights = [...PATTERN_RIGHTS, 'sources', 'may'] as const
   const perSecond = values['events-per-second']
@@ -58,7 +60,7 @@ function add(path: string, clients: readonly Client[], values: Values): number {
     ...(perSecond !== undefined && { events_per_second: Number(perSecond) }),
     ...(values.streams !== undefined && { streams: Number(values.streams) }),
   }
-  write(path, [
+  change(path, true, (clients) => [
     ...clients,
     {
       name: nameIn(values),
@@ -76,21 +78,28 @@ function add(path: string, clients: readonly Client[], values: Values): number {
   return 0
 }
 
-function rotate(path: string, clients: readonly Client[], values: Values): number {
-  const place = placeOf(clients, values.name)
-  const client = clients[place]!
+function rotate(path: string, values: Values): number {
   const endsAt = inDays(values.days ?? ROTATION_DAYS)
   const { token, entry } = drawToken()
-  const old = (client.tokens ?? [])
+  let old: readonly Token[] = []
+  change(path, false, (clients) => {
+    const place = placeOf(clients, values.name)
+    const client = clients[place]!
+    old = endingBy(endsAt, client.tokens ?? [])
+    return clients.with(place, { ...client, tokens: [...old, entry] })
+  })
+  show(token)
+  if (old.length > 0) process.stderr.write(`Its other tokens end at ${endsAt} or earlier.\n`)
+  return 0
+}
+
+function endingBy(endsAt: string, tokens: readonly Token[]): Token[] {
+  return tokens
     .filter(({ until }) => until === undefined || Date.parse(until) > Date.now())
     .map(({ sha256, until }) => ({
       sha256,
       until: until !== undefined && Date.parse(until) < Date.parse(endsAt) ? until : endsAt,
     }))
-  write(path, clients.with(place, { ...client, tokens: [...old, entry] }))
-  show(token)
-  if (old.length > 0) process.stderr.write(`Its other tokens end at ${endsAt} or earlier.\n`)
-  return 0
 }
 
 /** Only the token is written to standard output, so that a script can read it. */
@@ -141,15 +150,29 @@ function read(path: string, mayBeNew: boolean): readonly Client[] {
   return (parseClients(text) as ClientsFile).clients
 }
 
-/**
- * Writes a new file, and then gives it the name of the old one. So a node never reads a file that
- * is only half written.
- */
-function write(path: string, clients: readonly Client[]): void {
-  const text = `${JSON.stringify({ clients }, null, 2)}\n`
-  check(path, text)
-  writeFileSync(`${path}.new`, text)
-  renameSync(`${path}.new`, path)
+/** Reads and replaces the file under a lock, so that concurrent commands keep each other's changes. */
+function change(
+  path: string,
+  mayBeNew: boolean,
+  changed: (clients: readonly Client[]) => readonly Client[],
+): void {
+  let lock: FileLock | undefined
+  try {
+    const target = existsSync(path) ? realpathSync(path) : path
+    lock = FileLock.take(dirname(target), basename(target), { patienceMs: 2 * LEASE_MS })
+    const text = `${JSON.stringify({ clients: changed(read(path, mayBeNew)) }, null, 2)}\n`
+    check(path, text)
+    if (!lock.isHeld()) throw new LockedError('it has taken the lock over')
+    replaceFile(target, text)
+  } catch (error) {
+    if (error instanceof LockedError) {
+      throw new CommandError(`another command is changing ${path} (${error.message}): try again`)
+    }
+    const { code } = error as NodeJS.ErrnoException
+    throw code === undefined ? error : new CommandError(`${path} cannot be written (${code})`)
+  } finally {
+    lock?.release()
+  }
 }
 
 function check(path: string, text: string): void {

@@ -2,6 +2,7 @@
 // secret.
 //
 //   DIR/.sekali       says that the directory is ours; without it, nothing is ever deleted
+//   DIR/.start.lock-… keeps a second `start` out (file-lock.ts)
 //   DIR/running.json  which process uses the directory now (running.ts)
 //   DIR/secret        CLUSTER_SECRET, created once; only its owner can read it
 //   DIR/n1 …          DATA_DIR of each node
@@ -23,14 +24,8 @@ import {
 } from 'node:fs'
 import path from 'node:path'
 import { CommandError } from './args.ts'
-import {
-  deleteRunning,
-  isAlive,
-  markOf,
-  type Running,
-  readRunning,
-  writeRunning,
-} from './running.ts'
+import { FileLock, LockedError } from './file-lock.ts'
+import { clusterOn, deleteRunning, markOf, type Running, writeRunning } from './running.ts'
 
 const MARK = '.sekali'
 const NODE_DIRECTORY = /^n\d+$/
@@ -39,10 +34,12 @@ const OURS = new Set([MARK, 'running.json', 'secret', 'logs'])
 
 export class DataDir {
   readonly path: string
+  readonly #lock: FileLock
   #running: Running = { starter: markOf(process.pid), urls: [], control: null }
 
-  private constructor(directory: string) {
+  private constructor(directory: string, lock: FileLock) {
     this.path = directory
+    this.#lock = lock
   }
 
   /**
@@ -53,6 +50,11 @@ export class DataDir {
     try {
       return DataDir.#take(directory)
     } catch (error) {
+      if (error instanceof LockedError) {
+        throw new CommandError(
+          `${directory} is in use by another start (${error.message}): end that one, or give --data another directory`,
+        )
+      }
       const { code } = error as NodeJS.ErrnoException
       if (code === undefined) throw error
       throw new CommandError(`${directory} cannot be used as data directory (${code})`)
@@ -60,15 +62,18 @@ export class DataDir {
   }
 
   static #take(directory: string): DataDir {
-    const dataDir = new DataDir(path.resolve(directory))
-    mkdirSync(dataDir.path, { recursive: true })
-    const strangers = readdirSync(dataDir.path).filter((name) => !isOurName(name))
-    if (strangers.length > 0 && !existsSync(path.join(dataDir.path, MARK))) {
+    const absolute = path.resolve(directory)
+    mkdirSync(absolute, { recursive: true })
+    const strangers = readdirSync(absolute).filter((name) => !isOurName(name))
+    if (strangers.length > 0 && !existsSync(path.join(absolute, MARK))) {
       throw new CommandError(
         `${directory} holds other things (${strangers.slice(0, 3).join(', ')}): give --data an empty or new directory`,
       )
     }
-    dataDir.#refuseIfInUse(directory)
+    // The `start` of an older release takes no lock.
+    const running = clusterOn(absolute)
+    if (running !== null) throw new LockedError(`pid ${running.starter.pid}`)
+    const dataDir = new DataDir(absolute, FileLock.take(absolute, 'start'))
     writeFileSync(path.join(dataDir.path, MARK), 'Made by `sekali start`; --fresh may empty it.\n')
     mkdirSync(path.join(dataDir.path, 'logs'), { recursive: true })
     dataDir.#note({})
@@ -114,15 +119,8 @@ export class DataDir {
 
   /** After this, another process may use the directory. */
   release(): void {
-    deleteRunning(this.path)
-  }
-
-  #refuseIfInUse(directory: string): void {
-    const running = readRunning(this.path)
-    if (running === null || !isAlive(running.starter)) return
-    throw new CommandError(
-      `${directory} is in use by another start (pid ${running.starter.pid}): end that one, or give --data another directory`,
-    )
+    if (this.#lock.isHeld()) deleteRunning(this.path)
+    this.#lock.release()
   }
 
   #note(news: Partial<Running>): void {

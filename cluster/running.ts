@@ -1,11 +1,12 @@
 // DIR/running.json says which process uses a data directory now, and how to reach its cluster.
 //
-// `start` writes the file and deletes it at the end. Another `start` reads it, so that it does not
-// use the same directory. The other commands read it to find the nodes. The file is valid only
-// while the process that wrote it is running.
+// `start` writes the file and deletes it at the end. The other commands read it to find the nodes. The
+// file is valid only while the process that wrote it is running, and only in its container.
 
-import { readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { readFileSync, readlinkSync, rmSync } from 'node:fs'
+import { hostname } from 'node:os'
 import path from 'node:path'
+import { replaceFile } from './durable.ts'
 
 /** A process. A later process may have the same pid, but not the same time of its start. */
 export interface ProcessMark {
@@ -14,6 +15,8 @@ export interface ProcessMark {
    * When it started, in clock ticks since the machine started. Null if the system does not say it.
    */
   readonly startedTicks: number | null
+  /** Where the pid has a meaning: one pid namespace during one boot. Older releases omit it. */
+  readonly namespace?: string
 }
 
 export interface Running {
@@ -29,7 +32,7 @@ export interface Running {
 const fileIn = (directory: string): string => path.join(directory, 'running.json')
 
 /** Null if the file is missing, or if it is incomplete after a crash. */
-export function readRunning(directory: string): Running | null {
+function readRunning(directory: string): Running | null {
   try {
     return JSON.parse(readFileSync(fileIn(directory), 'utf8'))
   } catch {
@@ -38,7 +41,7 @@ export function readRunning(directory: string): Running | null {
 }
 
 export function writeRunning(directory: string, running: Running): void {
-  writeFileSync(fileIn(directory), `${JSON.stringify(running)}\n`)
+  replaceFile(fileIn(directory), `${JSON.stringify(running)}\n`)
 }
 
 export function deleteRunning(directory: string): void {
@@ -48,12 +51,26 @@ export function deleteRunning(directory: string): void {
 /** The cluster whose `start` runs in this directory now. Null if there is none. */
 export function clusterOn(directory: string): Running | null {
   const running = readRunning(directory)
-  return running !== null && isAlive(running.starter) ? running : null
+  return running !== null && isVisible(running.starter) && isAlive(running.starter) ? running : null
 }
 
 export function markOf(pid: number): ProcessMark {
-  return { pid, startedTicks: startedTicksOf(pid) }
+  return { pid, startedTicks: startedTicksOf(pid), namespace: NAMESPACE }
 }
+
+/** False for a process of another container, machine or boot, of which isAlive() can say nothing. */
+export function isVisible({ namespace = NAMESPACE }: ProcessMark): boolean {
+  return namespace === NAMESPACE
+}
+
+const NAMESPACE = (() => {
+  try {
+    const boot = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()
+    return `${boot} ${readlinkSync('/proc/self/ns/pid')}`
+  } catch {
+    return hostname() // Only Linux has /proc and pid namespaces.
+  }
+})()
 
 export function isAlive(mark: ProcessMark): boolean {
   try {

@@ -3,6 +3,7 @@
 //
 // A file keeps its inode number when it is emptied, and a new file may get the number of a deleted one.
 // So for each published file, a small file in the user's directory remembers how it looked.
+// Commands that publish the same file at once share this memory, and agree on its life.
 
 import { hash } from 'node:crypto'
 import {
@@ -13,10 +14,11 @@ import {
   readFileSync,
   readSync,
   statSync,
-  writeFileSync,
 } from 'node:fs'
 import { homedir } from 'node:os'
 import path from 'node:path'
+import { replaceFile } from '../durable.ts'
+import { FileLock, LEASE_MS } from '../file-lock.ts'
 
 interface Memory {
   /** It becomes a part of the ids. Empty unless an earlier life of the file began in the same way. */
@@ -26,7 +28,7 @@ interface Memory {
   /** When the file was created. Null if the system does not say it. */
   readonly born: string | null
   readonly changed: string
-  /** How much was read, and a hash of the last bytes of that. */
+  /** How long the file was, and a hash of the last bytes of that. */
   readonly size: number
   readonly end: string
 }
@@ -72,19 +74,23 @@ export class Lives {
     const stat = statSync(this.#path, { bigint: true })
     // Another file has taken its place in this moment.
     if (String(stat.ino) !== inode) return inode
-    const known = this.#recall(stat)
+    const memory = this.#update(stat, (known) => this.#lifeOf(stat, known, firstLine, isNew))
+    this.#present = { inode, memory }
+    return memory.life === '' ? inode : `${inode}@${memory.life}`
+  }
+
+  #lifeOf(stat: BigIntStats, known: Memory | null, firstLine: Uint8Array, isNew: boolean): Memory {
+    // Another command that follows the file may have begun the new life already.
+    const isNews = isNew && (known === null || isSameLife(known, this.#present?.memory ?? known))
     let { life = '', firstLines = [] } = known ?? {}
-    if (known === null || isNew || this.#isNew(known, stat)) {
+    if (known === null || isNews || this.#isNew(known, stat)) {
       const line = hash('sha256', firstLine).slice(0, 32)
       const isRepeated = firstLines.includes(line)
-      life = isRepeated ? String(this.#nowMs()) : ''
+      life = isRepeated ? String(Math.max(this.#nowMs(), Number(life) + 1)) : ''
       if (!isRepeated) firstLines = [line, ...firstLines].slice(0, FIRST_LINES_KEPT)
     }
-    const changed = String(stat.mtimeNs)
-    const memory = { life, firstLines, born: bornAt(stat), changed, size: 0, end: '' }
-    this.#present = { inode, memory }
-    if (this.note === null) this.#remember(stat, memory)
-    return life === '' ? inode : `${inode}@${life}`
+    const [size, changed] = [Number(stat.size), String(stat.mtimeNs)]
+    return { life, firstLines, born: bornAt(stat), changed, size, end: this.#endAt(size) }
   }
 
   /** Called when so many bytes of the file have been read. */
@@ -95,7 +101,7 @@ export class Lives {
     if (stat === undefined || String(stat.ino) !== inode || size === memory.size) return
     const now = { ...memory, changed: String(stat.mtimeNs), size, end: this.#endAt(size) }
     this.#present = { inode, memory: now }
-    this.#remember(stat, now)
+    this.#update(stat, (known) => (known === null || isSameLife(known, now) ? now : known))
   }
 
   #isNew({ born, size, end, changed }: Memory, stat: BigIntStats): boolean {
@@ -135,16 +141,39 @@ export class Lives {
     }
   }
 
-  #remember(stat: BigIntStats, memory: Memory): void {
-    try {
+  /** Returns what `next` makes of the stored memory, also if that cannot be stored. */
+  #update(stat: BigIntStats, next: (known: Memory | null) => Memory): Memory {
+    const file = this.#fileFor(stat)
+    const lock = this.#writing(() => {
       mkdirSync(this.#directory, { recursive: true, mode: 0o700 })
-      writeFileSync(this.#fileFor(stat), JSON.stringify(memory))
-    } catch (error) {
-      this.note =
-        `${this.#directory} cannot be written (${(error as NodeJS.ErrnoException).code}). So the first lines of ` +
-        'a new file may be taken for duplicates. Set XDG_STATE_HOME to another directory'
+      return FileLock.take(this.#directory, path.basename(file), { patienceMs: 2 * LEASE_MS })
+    })
+    try {
+      const memory = next(this.#recall(stat))
+      this.#writing(() => replaceFile(file, JSON.stringify(memory)))
+      return memory
+    } finally {
+      lock?.release()
     }
   }
+
+  /** After a note, the memory stays as it is, so that the next command can act on the note. */
+  #writing<Result>(write: () => Result): Result | null {
+    if (this.note !== null) return null
+    try {
+      return write()
+    } catch (error) {
+      const { code, message } = error as NodeJS.ErrnoException
+      this.note =
+        `${this.#directory} cannot be written (${code ?? `locked by ${message}`}). So the first lines of ` +
+        'a new file may be taken for duplicates. Set XDG_STATE_HOME to another directory'
+      return null
+    }
+  }
+}
+
+function isSameLife(one: Memory, other: Memory): boolean {
+  return one.life === other.life && one.firstLines[0] === other.firstLines[0]
 }
 
 function bornAt({ birthtimeNs }: BigIntStats): string | null {

@@ -2,12 +2,13 @@
 
 import { execFile } from 'node:child_process'
 import { hash } from 'node:crypto'
-import { mkdtemp, readFile, rm } from 'node:fs/promises'
+import { mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
 import { readClients } from '../../client/contract/clients-file.ts'
+import { FileLock } from '../../cluster/file-lock.ts'
 
 const COMMAND = join(import.meta.dirname, '..', '..', 'cluster', 'client.ts')
 
@@ -47,4 +48,27 @@ test('a client is added, gets another token, and is removed', async () => {
   expect(await clients()).toEqual([rotated])
   await run('remove', 'billing')
   expect(await clients()).toEqual([])
+})
+
+test('commands that run at once keep the changes of each other, and the mode of the file', async () => {
+  const directory = await mkdtemp(join(tmpdir(), 'sekali-client-'))
+  onTestFinished(() => rm(directory, { recursive: true }))
+  const file = join(directory, 'clients.json')
+  await writeFile(file, '{"clients":[{"name":"leaves"}]}', { mode: 0o640 })
+  const lock = FileLock.take(directory, 'clients.json')
+  const commands = [
+    ['add', 'a'],
+    ['add', 'b'],
+    ['remove', 'leaves'],
+  ].map((words) => promisify(execFile)(process.execPath, [COMMAND, ...words, '--file', file]))
+  // Without the lock, this one would be lost, or one of theirs.
+  await promisify(execFile)(process.execPath, [COMMAND, 'list', '--file', file])
+  await writeFile(file, '{"clients":[{"name":"leaves"},{"name":"c"}]}')
+  lock.release()
+  await Promise.all(commands)
+
+  const names = readClients(await readFile(file, 'utf8')).map(({ name }) => name)
+  expect(names.sort()).toEqual(['a', 'b', 'c'])
+  expect((await stat(file)).mode & 0o777).toBe(0o640)
+  expect(await readdir(directory)).toEqual(['clients.json'])
 })

@@ -6,6 +6,7 @@ import {
   mkdtempSync,
   renameSync,
   rmSync,
+  statSync,
   truncateSync,
   utimesSync,
   writeFileSync,
@@ -14,6 +15,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { lineInput } from '../../cluster/publish/input.ts'
+import { Lives } from '../../cluster/publish/lives.ts'
 import type { OutgoingEvent } from '../../cluster/publish/outgoing.ts'
 
 const OPTIONS = { topic: 'boots', source: '', fileId: null }
@@ -117,4 +119,22 @@ test('without a place to remember files, the user is told', async () => {
 
   expect(accepted).toBe(2)
   expect(note).toContain('XDG_STATE_HOME')
+})
+
+test('two commands that follow one file give its lines the same ids after it was emptied', () => {
+  writeFileSync(file, BOOT)
+  const inode = String(statSync(file, { bigint: true }).ino)
+  let nowMs = 1
+  const follower = () => new Lives(file, { emptied: false, nowMs: () => nowMs++ })
+  const begin = (lives: Lives, isNew: boolean) => lives.begin(inode, Buffer.from('started'), isNew)
+  const [quick, slow] = [follower(), follower()]
+  const first = [begin(quick, false), begin(slow, false)]
+
+  writeFileSync(file, BOOT)
+  const second = begin(quick, true)
+  slow.read(BOOT.length - 1) // still of the life before
+
+  expect(first).toEqual([inode, inode])
+  expect(second).not.toBe(inode)
+  expect([begin(slow, true), begin(follower(), false)]).toEqual([second, second])
 })
