@@ -1,22 +1,107 @@
 // `sekali backup DIR`: saves everything that the cluster stores into a folder: the first time all of
 // it, then only what is new. The nodes continue to work.
 
-import { runCommand, UsageError, type ValuesOf } from './args.ts'
-import { saveInto } from './backup/save.ts'
-import { grouped } from './format.ts'
+import type { Label } from '../client/contract/backup.ts'
+import { CommandError, runCommand, UsageError, type ValuesOf } from './args.ts'
+import { folderOf, shardFoldersIn } from './backup/layout.ts'
+import { type Listed, listBackups } from './backup/list.ts'
+import { explained, type Saved, saveInto } from './backup/save.ts'
+import { grouped, table } from './format.ts'
 import { nodesOf } from './nodes.ts'
 
-await runCommand('backup', main)
+type Values = ValuesOf<'backup'>
 
-async function main({ dir, nodes, local, check }: ValuesOf<'backup'>): Promise<number> {
-  if (dir === undefined) throw new UsageError('DIR is missing: where should the backup be?')
-  const { newEvents, position } = await saveInto(dir, {
-    nodes: nodesOf(nodes),
-    consistency: local ? 'local' : 'linearizable',
-    checkAll: check,
-  })
-  process.stdout.write(
-    `${dir}: ${grouped(newEvents)} new events, complete up to position ${position}\n`,
+interface Target {
+  readonly nodes: readonly string[]
+  readonly shard: Label['shard']
+  readonly prefix: string
+  readonly isAlone: boolean
+}
+
+await runCommand('backup', async (values) => {
+  const { dir } = values
+  if (dir === undefined || dir === '') {
+    throw new UsageError('DIR is missing: where should the backup be?')
+  }
+  try {
+    return await (values.list ? list(dir, values) : saveAll(dir, values))
+  } catch (error) {
+    throw explained(error, dir)
+  }
+})
+
+async function saveAll(dir: string, values: Values): Promise<number> {
+  const target = { nodes: nodesOf(values.nodes), shard: { number: 0, of: 1 }, prefix: '' }
+  return (await save(dir, { ...target, isAlone: true }, values)) ? 0 : 1
+}
+
+/** False if anything was wrong, which does not keep the other shards from being saved. */
+async function save(dir: string, target: Target, { local, check }: Values): Promise<boolean> {
+  const { nodes, shard, prefix, isAlone } = target
+  let wasDamaged = false
+  try {
+    const folder = await folderOf(dir, shard, isAlone)
+    const saved = await saveInto(folder, {
+      ...{ nodes, shard, consistency: local ? 'local' : 'linearizable', checkAll: check },
+      onDamage(damage, intact) {
+        wasDamaged = true
+        const good =
+          intact === null
+            ? 'No backup there is intact'
+            : `The last good backup is ${intact}; RESTORE_TO=${intact} restores it`
+        warn(`${prefix}${folder}: ${damage}. ${good}. Saving the rest again now`)
+      },
+    })
+    process.stdout.write(`${prefix}${folder}: ${described(saved, local)}\n`)
+    if (wasDamaged)
+      warn(`${prefix}the new backup needs no damaged file, and the next one builds on it`)
+    if (saved.isOlder) {
+      warn(
+        `${prefix}${saved.url} has an older release, which sends forgotten events until it has purged them`,
+      )
+    }
+    return !wasDamaged
+  } catch (error) {
+    const failure = explained(error, dir)
+    if (!(failure instanceof CommandError)) throw failure
+    warn(prefix + failure.message)
+    return false
+  }
+}
+
+function described({ name, newEvents, position, url, unread }: Saved, isLocal: boolean): string {
+  const reach = isLocal
+    ? `up to position ${position}, as far as ${url} knows`
+    : `complete up to position ${position}`
+  const rest = unread === 0 ? '' : `; older files that only --check reads again: ${grouped(unread)}`
+  return `${grouped(newEvents)} new events, ${reach} (${name})${rest}`
+}
+
+async function list(dir: string, { check }: Values): Promise<number> {
+  let count = 0
+  let isDamaged = false
+  for (const folder of [dir, ...shardFoldersIn(dir)]) {
+    const backups = await listBackups(folder, check)
+    if (backups.length === 0) continue
+    count += backups.length
+    isDamaged ||= backups.some(({ damage }) => damage !== null)
+    process.stdout.write(`${folder}:\n${tableOf(backups)}`)
+  }
+  if (count === 0) throw new CommandError(`${dir} has no backup`)
+  return isDamaged ? 1 : 0
+}
+
+function tableOf(backups: readonly Listed[]): string {
+  const rows = backups.map(({ name, savedAt, position }) => [name, savedAt, String(position)])
+  const notes = backups.map(({ damage, isLocal }) =>
+    damage === null ? (isLocal ? '  --local' : '') : `  broken: ${damage}`,
   )
-  return 0
+  const [head, ...lines] = table([['name', 'saved', 'position'], ...rows])
+    .trimEnd()
+    .split('\n')
+  return [head, ...lines.map((line, place) => line + notes[place]), ''].join('\n')
+}
+
+function warn(text: string): void {
+  process.stderr.write(`sekali backup: ${text}\n`)
 }

@@ -115,14 +115,25 @@ export interface Standing {
 }
 
 export interface Snapshot {
-  readonly checkpoint: Checkpoint
   /** The last event. */
   readonly position: number
   readonly digest: string
   readonly history: string
-  /** The number of events and records. The records come after the last event. */
-  readonly items: number
-  read(after: number): Promise<{ readonly next: number; readonly data: Uint8Array }>
+  readonly cluster: string | null
+  /**
+   * The next events, without the content that is forgotten up to `stripTo`. Null if the purge has
+   * overtaken the snapshot.
+   */
+  events(after: number, stripTo?: number): Promise<SnapshotEvents | null>
+  /** The records, without what they quote of forgotten events. Null as for `events`. */
+  records(): Promise<{ readonly chunks: Uint8Array[]; readonly checkpoint: Checkpoint } | null>
+}
+
+export interface SnapshotEvents {
+  readonly next: number
+  readonly data: Uint8Array
+  /** If so, the cut that took the content may be newer than the snapshot. */
+  readonly wasStripped: boolean
 }
 
 export interface ProcessFacts {

@@ -6,6 +6,7 @@
 //   kind 1    events: position u48 of the event before them · for each value: size u32 · value
 //   kind 2    records (locks, queue and cache), for the node that restores them
 //   kind 3    a summary of all of it, as JSON. It comes last, so a stream without it is incomplete
+//   kind 4    a label, as JSON. Only in files, where it comes first
 //
 // All numbers are big-endian. A value is a list of events as the nodes store it. The number of its
 // events is the u32 at byte 23.
@@ -15,7 +16,13 @@ import { freshnessQuerySchema } from './read.ts'
 
 export const BACKUP_MEDIA_TYPE = 'application/octet-stream'
 
-export const FRAME = { events: 1, records: 2, summary: 3 } as const
+/**
+ * In each response of GET /backup: the id of the cluster, or nothing while it has none. A node of an
+ * older release omits the header, and also sends content that is forgotten but not yet purged.
+ */
+export const CLUSTER_HEADER = 'sekali-cluster'
+
+export const FRAME = { events: 1, records: 2, summary: 3, label: 4 } as const
 
 const FRAME_HEAD_BYTES = 9
 /** If the size of a frame is damaged, the reader must not wait for billions of bytes. */
@@ -38,7 +45,7 @@ export const backupQuerySchema = z.object({
 })
 
 export const summarySchema = z.object({
-  version: z.literal(1, 'was written by a newer release'),
+  version: z.literal(1),
   /** The last event. */
   position: z.int().nonnegative(),
   /** The last log entry. */
@@ -48,15 +55,34 @@ export const summarySchema = z.object({
   digest: z.string().regex(/^[0-9a-f]{32}$/),
   /** The name of the history (headers.ts). It changes with each restore. */
   history: z.string(),
+  /** The id of the cluster, which a restore keeps. It needs log format 3. */
+  cluster: z.string().optional(),
   /** The checkpoint of the state machine, in base64. */
   state: z.base64(),
 })
 
 export type Summary = z.infer<typeof summarySchema>
 
+const labelSchema = z.object({
+  /** The format of the folder. */
+  version: z.literal(2),
+  /** When the summary arrived, by the clock of the command. The backup has nothing later. */
+  saved_at: z.iso.datetime(),
+  /** The id of the last file of events. Empty if there is none, or if it has format 1. */
+  events_id: z.string(),
+  /** A cluster without shards is shard 0 of 1. */
+  shard: z.object({ number: z.int().nonnegative(), of: z.int().positive() }),
+  /** True if no leader has confirmed that the node was up to date. */
+  local: z.boolean(),
+})
+
+export type Label = z.infer<typeof labelSchema>
+
 export class BrokenBackupError extends Error {
   override readonly name = 'BrokenBackupError'
 }
+
+export class NewerBackupError extends BrokenBackupError {}
 
 export type Checksum = (bytes: Uint8Array) => number
 
@@ -100,10 +126,14 @@ export async function* framesIn(
   if (length > 0) throw new BrokenBackupError('it ends within a frame')
 }
 
-export function readSummary(content: Uint8Array): Summary {
-  const parsed = summarySchema.safeParse(JSON.parse(new TextDecoder().decode(content)))
+export const readSummary = (content: Uint8Array): Summary => read(summarySchema, content)
+export const readLabel = (content: Uint8Array): Label => read(labelSchema, content)
+
+/** The checksum of the frame was right, so what does not fit has another format. */
+function read<Value>(schema: z.ZodType<Value>, content: Uint8Array): Value {
+  const parsed = schema.safeParse(JSON.parse(new TextDecoder().decode(content)))
   if (parsed.success) return parsed.data
-  throw new BrokenBackupError(`the summary ${parsed.error.issues[0]!.message}`)
+  throw new NewerBackupError('a backup was written by a newer release')
 }
 
 export interface StoredValue {

@@ -1,84 +1,133 @@
-// Gets a backup from the nodes. If a node fails, the next one continues after the last part that has
-// arrived, because all nodes store the same values.
+// Gets a backup from the nodes. If a node fails, the next one goes on: after the last part that has
+// arrived where that is safe, and otherwise after the last backup.
 
 import { once } from 'node:events'
-import http, { type IncomingMessage } from 'node:http'
+import http, { type IncomingHttpHeaders, type IncomingMessage } from 'node:http'
 import https from 'node:https'
 import { json } from 'node:stream/consumers'
 import { crc32 } from 'node:zlib'
 import {
   BrokenBackupError,
+  CLUSTER_HEADER,
   FRAME,
   framesIn,
   readSummary,
   type Summary,
-  sealFrame,
 } from '../../client/contract/backup.ts'
+import { FIRST_HISTORY, HEADERS } from '../../client/contract/headers.ts'
 import { problemSchema } from '../../client/contract/problem.ts'
 import { CommandError } from '../args.ts'
 import { tokenOf } from '../nodes.ts'
-import type { EventsSum } from './events-sum.ts'
-import { withoutKnown } from './gap.ts'
+import { BaseDroppedError, type Increment } from './increment.ts'
+import { type Consistency, type Origin, OtherHistoryError, refuseStranger } from './lineage.ts'
 
 /** For a node that hangs. While it works, it is never silent for so long. */
 const SILENCE_MS_MAX = 60_000
 
-export type Consistency = 'linearizable' | 'local'
-
-/** The folder has events that the cluster does not have. */
-export class OtherHistoryError extends Error {
-  override readonly name = 'OtherHistoryError'
-}
-
-interface Download {
-  readonly nodes: readonly string[]
-  readonly consistency: Consistency
-  /** Has the events of the folder, and gets the new ones. */
-  readonly sum: EventsSum
-  /** What the events of the folder from this position on add to the checksum. Null if it cannot say. */
-  readonly shareFrom: (first: number) => Promise<bigint | null>
-  readonly writeEvents: (frame: Uint8Array) => Promise<unknown>
-}
-
-interface State {
+export interface Downloaded {
+  readonly url: string
+  /** The node has an older release, which sends forgotten content until it is purged. */
+  readonly isOlder: boolean
   readonly summary: Summary
   /** Frames for the file of the state. The last one is the summary. */
   readonly frames: readonly Uint8Array[]
 }
 
-export async function download(wanted: Download): Promise<State> {
-  const failures = new Map<string, string>()
-  for (let place = 0; failures.size < wanted.nodes.length; place += 1) {
-    const url = wanted.nodes[place % wanted.nodes.length]!
-    const { position } = wanted.sum
-    try {
-      return await downloadFrom(url, wanted)
-    } catch (error) {
-      if (error instanceof CommandError || error instanceof OtherHistoryError) throw error
-      if (wanted.sum.position > position) failures.clear()
-      failures.set(url, reasonOf(error))
-    }
-  }
-  const reasons = [...failures].map(([url, reason]) => `${url}: ${reason}`)
+/** The folder has failed, which is no reason to ask another node. */
+class WriteError extends Error {}
+class OlderNodeError extends Error {}
+
+export async function download(
+  nodes: readonly string[],
+  consistency: Consistency,
+  increment: Increment,
+): Promise<Downloaded> {
+  const failures = new Map<string, Error>()
+  const tryAll = (urls: readonly string[], takesOlder: boolean) =>
+    inTurns(urls, increment, failures, (url) => from(url, consistency, takesOlder, increment))
+  const isOlder = (url: string) => failures.get(url) instanceof OlderNodeError
+  const downloaded =
+    (await tryAll(nodes, consistency === 'local')) ?? (await tryAll(nodes.filter(isOlder), true))
+  if (downloaded !== null) return downloaded
+  const reasons = [...failures].map(([url, error]) => `${url}: ${reasonOf(error)}`)
   throw new CommandError(`no node sent a complete backup: ${reasons.join('; ')}`)
 }
 
-async function downloadFrom(url: string, wanted: Download): Promise<State> {
-  const { sum, consistency, shareFrom, writeEvents } = wanted
-  const answer = await get(`${url}/backup?after=${sum.position}&consistency=${consistency}`)
-  if (answer.statusCode !== 200) throw await refusalOf(url, answer)
-  const state: Uint8Array[] = []
-  for await (const { kind, content, bytes } of framesIn(answer, crc32)) {
-    if (kind === FRAME.events) {
-      const fresh = await withoutKnown(content, sum.position, shareFrom)
-      sum.add(fresh)
-      await writeEvents(fresh === content ? bytes : sealFrame(FRAME.events, fresh, crc32))
-    } else {
-      state.push(bytes)
-      if (kind === FRAME.summary) return { summary: readSummary(content), frames: state }
+/** Null when each node has failed once since the last progress. */
+async function inTurns(
+  urls: readonly string[],
+  increment: Increment,
+  failures: Map<string, Error>,
+  attempt: (url: string) => Promise<Downloaded>,
+): Promise<Downloaded | null> {
+  let furthest = increment.position
+  for (let place = 0, failed = 0; failed < urls.length; ) {
+    const url = urls[place % urls.length]!
+    try {
+      return await attempt(url)
+    } catch (error) {
+      if (error instanceof WriteError) throw error.cause
+      if (error instanceof OtherHistoryError) throw error
+      if (error instanceof BaseDroppedError) {
+        furthest = 0
+        continue
+      }
+      failures.set(url, error as Error)
+      failed = increment.position > furthest ? 0 : failed + 1
+      furthest = Math.max(furthest, increment.position)
+      place += 1
     }
   }
+  return null
+}
+
+async function from(
+  url: string,
+  consistency: Consistency,
+  takesOlder: boolean,
+  increment: Increment,
+): Promise<Downloaded> {
+  // Without a leader, this node may not know of an erasure that the one before has applied.
+  if (consistency === 'local' || !increment.isResumable) await writing(increment.restart())
+  const answer = await get(`${url}/backup?after=${increment.position}&consistency=${consistency}`)
+  try {
+    const refusal = answer.statusCode === 200 ? null : await refusalOf(answer)
+    if (refusal !== null && !(refusal instanceof OtherHistoryError)) throw refusal
+    refuseStranger(increment.known, originIn(answer.headers), consistency)
+    if (refusal !== null) throw refusal
+    const isOlder = answer.headers[CLUSTER_HEADER] === undefined
+    if (isOlder && !takesOlder) throw new OlderNodeError()
+    const { summary, frames } = await receive(answer, increment)
+    refuseStranger(increment.known, summary, consistency)
+    increment.mustAddUpTo(summary)
+    return { url, isOlder, summary, frames }
+  } finally {
+    answer.destroy()
+  }
+}
+
+async function receive(answer: IncomingMessage, increment: Increment) {
+  const frames: Uint8Array[] = []
+  for await (const frame of framesIn(answer, crc32)) {
+    if (frame.kind === FRAME.events) await writing(increment.write(await increment.take(frame)))
+    else frames.push(frame.bytes)
+    if (frame.kind === FRAME.summary) return { summary: readSummary(frame.content), frames }
+  }
   throw new BrokenBackupError('the stream ended too early')
+}
+
+function writing(work: Promise<void>): Promise<void> {
+  return work.catch((cause) => Promise.reject(new WriteError('', { cause })))
+}
+
+/** So the wrong cluster is refused before it has sent all its events. */
+function originIn(headers: IncomingHttpHeaders): Origin {
+  return {
+    cluster: (headers[CLUSTER_HEADER] as string | undefined) || undefined,
+    history: (headers[HEADERS.history] as string | undefined) ?? FIRST_HISTORY,
+    position: Number(headers[HEADERS.position]),
+    index: Number(headers[HEADERS.applied]),
+  }
 }
 
 /** Not fetch(): it fails if a node ends while the disk is slower than the network. */
@@ -93,15 +142,15 @@ async function get(url: string): Promise<IncomingMessage> {
   return answer
 }
 
-async function refusalOf(url: string, answer: IncomingMessage): Promise<Error> {
+async function refusalOf(answer: IncomingMessage): Promise<Error> {
+  if (answer.statusCode === 404) return new Error('it has no GET /backup; is its release too old?')
   const problem = problemSchema.safeParse(await json(answer).catch(() => null))
-  if (!problem.success) return new CommandError(`${url} is not a sekali node`)
-  const { code, detail, field, retryable } = problem.data
-  if (code === 'bad_parameter' && field === 'after') return new OtherHistoryError()
-  return retryable ? new Error(detail) : new CommandError(detail)
+  if (!problem.success)
+    return new Error(`it answered ${answer.statusCode}, but not as a sekali node`)
+  const { code, detail, field } = problem.data
+  return code === 'bad_parameter' && field === 'after' ? new OtherHistoryError() : new Error(detail)
 }
 
-function reasonOf(error: unknown): string {
-  const { message, cause } = error as Error
+function reasonOf({ message, cause }: Error): string {
   return cause instanceof Error ? `${message} (${cause.message})` : message
 }

@@ -6,12 +6,12 @@
 // added to the checksum.
 
 import { hash } from 'node:crypto'
-import { BrokenBackupError, type Summary, valuesIn } from '../../client/contract/backup.ts'
+import { BrokenBackupError, type StoredValue, type Summary } from '../../client/contract/backup.ts'
 
 const KEY_BYTES = 7
 const KEY_OF_EVENTS = 0x65
 const BITS = 128
-const FORM_OF_STRIPPED = 5
+export const FORM_OF_STRIPPED = 5
 const SHARE_AT = 7
 /** Of the four parts of a share, the lowest first. */
 const PLACES = [0, 1, 2, 3]
@@ -36,15 +36,12 @@ export class EventsSum {
     return this.#sum.toString(16).padStart(BITS / 4, '0')
   }
 
-  /** `content`: of a frame with events. */
-  add(content: Uint8Array): void {
-    for (const { first, last, value } of valuesIn(content)) {
-      if (first !== this.#position + 1) {
-        throw new BrokenBackupError(`event ${first} came after event ${this.#position}`)
-      }
-      this.#sum = BigInt.asUintN(BITS, this.#sum + shareOf(first, value))
-      this.#position = last
+  add({ first, last, value }: StoredValue): void {
+    if (first !== this.#position + 1) {
+      throw new BrokenBackupError(`event ${first} came after event ${this.#position}`)
     }
+    this.#sum = BigInt.asUintN(BITS, this.#sum + shareOf(first, value))
+    this.#position = last
   }
 }
 

@@ -1,149 +1,105 @@
-// Writes the folder of a backup (client/contract/backup-folder.ts says what is in it).
+// Writes into a folder of backups (client/contract/backup-folder.ts says what is in it).
 //
-// A new file gets its name when it is complete and synced, and the state comes last. So after a
-// crash, the folder still has the backup before.
+// Each run writes files of its own. They get their names when both are synced, the state last, and
+// nothing that has a name is ever replaced. So a backup is whole or absent, after a crash and beside
+// any other run. The lock only saves the work and the room of two runs that copy the same events.
 
-import {
-  createReadStream,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs'
+import { randomBytes } from 'node:crypto'
+import { createReadStream, mkdirSync, readdirSync, rmSync } from 'node:fs'
 import { type FileHandle, open, rename } from 'node:fs/promises'
 import path from 'node:path'
 import { crc32 } from 'node:zlib'
-import { type Summary, valuesIn } from '../../client/contract/backup.ts'
-import {
-  type BackupFiles,
-  eventsIn,
-  eventsName,
-  eventsUpTo,
-  positionsOf,
-  stateAt,
-  stateName,
-} from '../../client/contract/backup-folder.ts'
-import { CommandError } from '../args.ts'
-import { isAlive, markOf, type ProcessMark } from '../running.ts'
-import { shareOf } from './events-sum.ts'
+import { Catalog } from '../../client/contract/backup-folder.ts'
+import { syncDirectory } from '../durable.ts'
+import { FileLock, LockedError } from '../file-lock.ts'
 
-/** Names the process that writes into the folder. */
-const LOCK = 'backup.lock'
-const NEW_EVENTS = 'events.new'
-const NEW_STATE = 'state.new'
-
+const UNFINISHED = 'unfinished-'
 const OWNER_ONLY = 0o600
+
+export function catalogOf(directory: string): Catalog {
+  return new Catalog({
+    names: readdirSync(directory),
+    read: (name) => createReadStream(path.join(directory, name)),
+    checksumOf: crc32,
+  })
+}
+
+export const drawId = (): string => randomBytes(4).toString('hex')
+
+/** A file that is still being written. */
+export interface Draft {
+  readonly name: string
+  readonly handle: FileHandle
+}
 
 export class BackupFolder {
   readonly path: string
-  readonly #files: BackupFiles
-  #newest: Summary | null = null
+  /** The files that were there at the beginning of this run. */
+  readonly catalog: Catalog
+  readonly #lock: FileLock
+  readonly #drafts = new Set<Draft>()
 
-  private constructor(directory: string) {
+  private constructor(directory: string, lock: FileLock) {
     this.path = directory
-    this.#files = {
-      names: readdirSync(directory),
-      read: (name) => createReadStream(path.join(directory, name)),
-      checksumOf: crc32,
+    this.#lock = lock
+    // If the run that left them is alive after all, it fails when it wants to name them.
+    for (const name of readdirSync(directory)) {
+      if (name.startsWith(UNFINISHED)) rmSync(path.join(directory, name), { force: true })
     }
+    this.catalog = catalogOf(directory)
   }
 
-  /** Reserves the folder for this process until close(). */
-  static async open(directory: string): Promise<BackupFolder> {
-    mkdirSync(directory, { recursive: true, mode: 0o700 })
-    lock(directory)
-    const folder = new BackupFolder(directory)
+  /** Reserves the folder until close(). Throws a LockedError if another run has it. */
+  static open(directory: string): BackupFolder {
+    createDurably(path.resolve(directory))
+    const lock = FileLock.take(directory, 'backup')
     try {
-      const [position] = positionsOf(folder.#files)
-      if (position !== undefined) folder.#newest = (await stateAt(position, folder.#files)).summary
-      return folder
+      return new BackupFolder(directory, lock)
     } catch (error) {
-      folder.close()
+      lock.release()
       throw error
     }
   }
 
-  /** Null if the folder has no backup yet. */
-  get newest(): Summary | null {
-    return this.#newest
+  async draft(): Promise<Draft> {
+    const name = UNFINISHED + drawId()
+    const draft = { name, handle: await open(path.join(this.path, name), 'wx', OWNER_ONLY) }
+    this.#drafts.add(draft)
+    return draft
   }
 
-  /** Reads the old events again, the newest file first, until the time is over. */
-  async check(untilMs: number): Promise<void> {
-    for (const file of eventsUpTo(this.#newest?.position ?? 0, this.#files).reverse()) {
-      for await (const _ of eventsIn(this.#files, file)) if (performance.now() > untilMs) return
+  async discard(draft: Draft): Promise<void> {
+    this.#drafts.delete(draft)
+    await draft.handle.close().catch(() => {}) // Nobody needs what it could not write.
+    rmSync(path.join(this.path, draft.name), { force: true })
+  }
+
+  /** Gives the drafts their names, each durably before the next. */
+  async commit(files: readonly (readonly [Draft, name: string])[]): Promise<void> {
+    for (const [{ handle }] of files) {
+      await handle.sync()
+      await handle.close()
+    }
+    for (const [draft, name] of files) {
+      await rename(path.join(this.path, draft.name), path.join(this.path, name)).catch((error) => {
+        throw this.#lock.isHeld() ? error : new LockedError('it has taken the folder over')
+      })
+      this.#drafts.delete(draft)
+      syncDirectory(this.path)
     }
   }
 
-  /**
-   * What the newest events, from this position on, add to the checksum of all. Null if no stored value
-   * begins there.
-   */
-  async shareFrom(position: number): Promise<bigint | null> {
-    let share = 0n
-    for (const file of eventsUpTo(this.#newest?.position ?? 0, this.#files)) {
-      if (file.last < position) continue
-      for await (const content of eventsIn(this.#files, file)) {
-        for (const { first, last, value } of valuesIn(content)) {
-          if (last < position) continue
-          if (first < position) return null
-          share += shareOf(first, value)
-        }
-      }
-    }
-    return share
-  }
-
-  /** The file for new events. Nothing remains of it if keep() is not called. */
-  createEvents(): Promise<FileHandle> {
-    return open(path.join(this.path, NEW_EVENTS), 'w', OWNER_ONLY)
-  }
-
-  async keep(events: FileHandle, state: readonly Uint8Array[], summary: Summary): Promise<void> {
-    const { position } = summary
-    const before = this.#newest?.position ?? 0
-    if (position > before) await this.#name(events, NEW_EVENTS, eventsName(before + 1, position))
-    const file = await open(path.join(this.path, NEW_STATE), 'w', OWNER_ONLY)
-    for (const frame of state) await file.writeFile(frame)
-    await this.#name(file, NEW_STATE, stateName(position))
-    await file.close()
-  }
-
-  close(): void {
-    for (const name of [NEW_EVENTS, NEW_STATE, LOCK]) {
-      rmSync(path.join(this.path, name), { force: true })
-    }
-  }
-
-  async #name(file: FileHandle, from: string, to: string): Promise<void> {
-    await file.sync()
-    await rename(path.join(this.path, from), path.join(this.path, to))
-    const directory = await open(this.path, 'r')
-    await directory.sync().finally(() => directory.close())
+  async close(): Promise<void> {
+    for (const draft of this.#drafts) await this.discard(draft)
+    this.#lock.release()
   }
 }
 
-function lock(directory: string): void {
-  const file = path.join(directory, LOCK)
-  try {
-    writeFileSync(file, JSON.stringify(markOf(process.pid)), { flag: 'wx' })
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error
-    const other = ownerOf(file)
-    if (other !== null && isAlive(other)) {
-      throw new CommandError(`another backup (pid ${other.pid}) writes to ${directory} now`)
-    }
-    rmSync(file, { force: true })
-    lock(directory)
-  }
-}
-
-/** Null if a power cut has damaged the file. */
-function ownerOf(file: string): ProcessMark | null {
-  try {
-    return JSON.parse(readFileSync(file, 'utf8'))
-  } catch {
-    return null
+function createDurably(directory: string): void {
+  const topmost = mkdirSync(directory, { recursive: true, mode: 0o700 })
+  if (topmost === undefined) return
+  for (let created = directory; created.length >= topmost.length; ) {
+    created = path.dirname(created)
+    syncDirectory(created)
   }
 }

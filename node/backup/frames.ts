@@ -1,20 +1,48 @@
-// Turns what a node stores at one moment into the frames of a backup (client/contract/backup.ts).
+// Turns what a node stores into the frames of a backup (client/contract/backup.ts).
+//
+// The records at the end must explain every event that lacks its content, or the restored store would
+// count as damaged. So after stripping, and when the purge overtakes it, the stream moves on to a newer
+// snapshot. Stored events never change their position, so it just continues.
 
 import { crc32 } from 'node:zlib'
 import { FRAME, type Summary, sealFrame } from '../../client/contract/backup.ts'
+import type { Checkpoint } from '../../raft/core/types.ts'
 import type { Snapshot } from '../api.ts'
 
 /** `after`: the last event that is left out. */
-export async function* framesOf(snapshot: Snapshot, after: number): AsyncGenerator<Uint8Array> {
-  const { checkpoint, position, digest, history, items } = snapshot
-  for (let at = after; at < items; ) {
-    const { next, data } = await snapshot.read(at)
-    if (next === at) throw new Error('the node has begun to build its data again')
-    yield sealFrame(at < position ? FRAME.events : FRAME.records, data, crc32)
-    at = next
+export async function* framesOf(
+  first: Snapshot,
+  after: number,
+  renew: () => Promise<Snapshot>,
+): AsyncGenerator<Uint8Array> {
+  let at = after
+  for (let snapshot = first; at <= snapshot.position; snapshot = await renew()) {
+    let isOutdated = false
+    while (at < snapshot.position) {
+      // Later events were not forgotten before the backup began. Leaving them alone ends the renewals.
+      const chunk = await snapshot.events(at, first.position)
+      isOutdated ||= chunk?.wasStripped ?? true
+      if (chunk === null) break
+      if (chunk.next === at) throw rebuilding()
+      yield sealFrame(FRAME.events, chunk.data, crc32)
+      at = chunk.next
+    }
+    const records = isOutdated ? null : await snapshot.records()
+    if (records === null) continue
+    for (const chunk of records.chunks) yield sealFrame(FRAME.records, chunk, crc32)
+    return yield summaryOf(snapshot, records.checkpoint)
   }
-  const { index, term, state } = checkpoint
-  const text = Buffer.from(state).toString('base64')
-  const summary: Summary = { version: 1, position, index, term, digest, history, state: text }
-  yield sealFrame(FRAME.summary, Buffer.from(JSON.stringify(summary)), crc32)
+  throw rebuilding()
 }
+
+function summaryOf(snapshot: Snapshot, { index, term, state }: Checkpoint): Uint8Array {
+  const { position, digest, history, cluster } = snapshot
+  const summary: Summary = {
+    ...{ version: 1, position, index, term, digest, history },
+    ...(cluster !== null && { cluster }),
+    state: Buffer.from(state).toString('base64'),
+  }
+  return sealFrame(FRAME.summary, Buffer.from(JSON.stringify(summary)), crc32)
+}
+
+const rebuilding = () => new Error('the node has begun to build its data again')

@@ -6,6 +6,9 @@
 //
 //   key     a number that is higher after each restore
 //   value   { position, name }; the first leader replaces the name, which is empty at first
+//
+// One more record, `cluster`, has a random id by which a backup folder knows its cluster. The first
+// backup asks for it.
 
 import { FIRST_HISTORY } from '../../client/contract/headers.ts'
 import { SekaliError } from '../../client/errors.ts'
@@ -16,6 +19,8 @@ import type { Machine, Records } from '../machine/records/contract.ts'
 const BACKUP = 'backup'
 /** Older releases do not know these records. */
 export const HISTORY_LOG_FORMAT = 2
+export const ID_LOG_FORMAT = 3
+const ID_KEY = 'cluster'
 
 export interface Restored {
   /** The last event of the backup. */
@@ -29,21 +34,32 @@ export interface NameOp {
   readonly name: string
 }
 
+export interface IdentifyOp {
+  readonly type: 'identify'
+  readonly id: string
+}
+
+export type HistoryOp = NameOp | IdentifyOp
+
 export const restoredLine = (key: number, restored: Restored): string =>
   JSON.stringify([BACKUP, String(key), null, restored])
 
-export class HistoryMachine implements Machine<NameOp, null> {
-  readonly #records: Records<Restored>
+export class HistoryMachine implements Machine<HistoryOp, null> {
+  readonly #records: Records<Restored | string>
   #restores: readonly (readonly [key: string, Restored])[] = []
 
-  constructor(records: Records<Restored>) {
+  constructor(records: Records<Restored | string>) {
     this.#records = records
   }
 
-  decide({ key, name }: NameOp): null {
-    const restored = this.#records.get(key)
-    if (restored?.name !== '') return null
-    this.#records.put(key, { ...restored, name })
+  decide(op: HistoryOp): null {
+    if (op.type === 'identify') {
+      if (this.clusterId === null) this.#records.put(ID_KEY, op.id)
+      return null
+    }
+    const restored = this.#records.get(op.key)
+    if (typeof restored !== 'object' || restored.name !== '') return null
+    this.#records.put(op.key, { ...restored, name: op.name })
     this.load()
     return null
   }
@@ -51,8 +67,14 @@ export class HistoryMachine implements Machine<NameOp, null> {
   expire(): void {}
 
   load(): void {
-    const restores = [...this.#records.entries()].map(([key, value]) => [key, value] as const)
+    const restores = [...this.#records.entries()].flatMap(([key, value]) =>
+      typeof value === 'object' ? [[key, value] as const] : [],
+    )
     this.#restores = restores.sort(([a], [b]) => Number(a) - Number(b))
+  }
+
+  get clusterId(): string | null {
+    return (this.#records.get(ID_KEY) as string | undefined) ?? null
   }
 
   /** Null without a restore. Empty between a restore and the first leader. */
@@ -82,13 +104,30 @@ export function nameHistory({ backend, random, monotonicMs, publishDeadlineMs }:
     const key = history.keyWithoutName
     if (key === null || isAsked || backend.standing().role !== 'leader') return
     isAsked = true
-    const name = Math.floor(random() * Number.MAX_SAFE_INTEGER).toString(36)
-    const op: NameOp = { type: 'name', key, name }
+    const op: NameOp = { type: 'name', key, name: drawName(random) }
     const again = () => {
       isAsked = false
     }
     backend.request([[BACKUP, op]], monotonicMs() + publishDeadlineMs).then(again, again)
   })
+}
+
+/** A cluster that cannot store an id now, as during an upgrade, is still backed up. */
+export async function identify(
+  node: Pick<Node, 'backend' | 'random' | 'monotonicMs' | 'publishDeadlineMs'>,
+): Promise<void> {
+  const { backend, random, monotonicMs, publishDeadlineMs } = node
+  if (backend.machine(HistoryMachine).clusterId !== null) return
+  const op: IdentifyOp = { type: 'identify', id: drawName(random) }
+  try {
+    await backend.request([[BACKUP, op]], monotonicMs() + publishDeadlineMs)
+  } catch (error) {
+    if (!(error instanceof SekaliError)) throw error
+  }
+}
+
+function drawName(random: () => number): string {
+  return Math.floor(random() * Number.MAX_SAFE_INTEGER).toString(36)
 }
 
 /** Refuses a position that had another event when the client got it. */

@@ -2,7 +2,13 @@
 
 import type { Capability } from '../http/capability.ts'
 import type { Replicated } from '../machine/records/replicated-records.ts'
-import { HISTORY_LOG_FORMAT, HistoryMachine, nameHistory } from './history.ts'
+import {
+  HISTORY_LOG_FORMAT,
+  HistoryMachine,
+  type HistoryOp,
+  ID_LOG_FORMAT,
+  nameHistory,
+} from './history.ts'
 import { backupRoutes } from './routes.ts'
 
 export { HistoryMachine, refuseOtherHistory } from './history.ts'
@@ -13,7 +19,7 @@ export const backup: Capability & Replicated = {
   replicated: {
     create: (records) => new HistoryMachine(records),
     bytesMax: HISTORY_BYTES_MAX,
-    formatOf: () => HISTORY_LOG_FORMAT,
+    formatOf: ({ type }: HistoryOp) => (type === 'identify' ? ID_LOG_FORMAT : HISTORY_LOG_FORMAT),
   },
   tags: { backup: 'Everything that is stored, in one stream.' },
   open(node) {

@@ -2,13 +2,19 @@
 
 import { Hono } from 'hono'
 import { z } from 'zod'
-import { BACKUP_MEDIA_TYPE, backupQuerySchema } from '../../client/contract/backup.ts'
+import {
+  BACKUP_MEDIA_TYPE,
+  backupQuerySchema,
+  CLUSTER_HEADER,
+} from '../../client/contract/backup.ts'
+import { SekaliError } from '../../client/errors.ts'
 import type { Node, Snapshot } from '../api.ts'
 import type { Env } from '../http/env.ts'
 import { badParameter } from '../http/query.ts'
 import { query, route } from '../http/route.ts'
 import { waitUntilFresh } from '../http/wait.ts'
 import { framesOf } from './frames.ts'
+import { identify } from './history.ts'
 
 export function backupRoutes(node: Node) {
   return new Hono<Env>().get(
@@ -18,7 +24,8 @@ export function backupRoutes(node: Node) {
       summary: 'Everything that is stored, or only what is new',
       description:
         'For `sekali backup`, which checks the stream and writes it into a folder. The stream has all events after ' +
-        '`after`, then all locks, the queue and the cache, and at its end a summary. It also needs the right ' +
+        '`after`, then all locks, the queue and the cache, and at its end a summary. It has no content that ' +
+        'was forgotten before the request. It also needs the right ' +
         '`read` for `**`.',
       answers: {
         200: {
@@ -33,19 +40,25 @@ export function backupRoutes(node: Node) {
       const { after, ...freshness } = c.req.valid('query')
       c.get('caller').need('read', '**', 'topic')
       await waitUntilFresh(node, freshness)
+      if (freshness.consistency === 'linearizable') await identify(node)
       const snapshot = await node.backend.snapshot()
+      if (snapshot.history === '') {
+        throw new SekaliError('no_leader', 'the cluster was restored, and has had no leader since')
+      }
+      c.env.outgoing.setHeader(CLUSTER_HEADER, snapshot.cluster ?? '')
       if (!(await canBeginAfter(after, snapshot))) {
         throw badParameter('after', 'is not the end of a backup of this cluster')
       }
-      const frames = ReadableStream.from(untilFailure(framesOf(snapshot, after), node))
+      const all = framesOf(snapshot, after, () => node.backend.snapshot())
+      const frames = ReadableStream.from(untilFailure(all, node))
       return new Response(frames, { headers: { 'content-type': BACKUP_MEDIA_TYPE } })
     },
   )
 }
 
 /** Events that were stored together are one value, so no backup ends between them. */
-async function canBeginAfter(after: number, { position, read }: Snapshot): Promise<boolean> {
-  return after === position || (after < position && (await read(after)).next > after)
+async function canBeginAfter(after: number, { position, events }: Snapshot): Promise<boolean> {
+  return after === position || (after < position && (await events(after))?.next !== after)
 }
 
 /** Without its last frame, a backup is incomplete. So the client notices that the stream ended early. */

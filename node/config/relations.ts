@@ -78,6 +78,10 @@ export function brokenRelations(config: Config): string[] {
     'RESTORE_TO needs RESTORE_FROM, the folder with the backup',
   )
   must(
+    !config.restore.forgotten || config.restore.to !== null,
+    'RESTORE_FORGOTTEN needs RESTORE_TO, a backup from before the mistake',
+  )
+  must(
     config.ops === null ||
       (config.ops.port !== config.port && config.ops.port !== config.self.port),
     'OPS_PORT must be another port than those for clients and for peers',

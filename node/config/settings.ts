@@ -23,7 +23,12 @@ export function toConfig(
     peerHost: values.PEER_HOST,
     ops: OPS_PORT === undefined ? null : { host: values.OPS_HOST, port: OPS_PORT },
     dataDir: values.DATA_DIR ?? `./data/${values.NODE_ID}`,
-    restore: { from: values.RESTORE_FROM ?? null, to: values.RESTORE_TO ?? null },
+    restore: {
+      from: values.RESTORE_FROM ?? null,
+      to: values.RESTORE_TO ?? null,
+      forgotten: values.RESTORE_FORGOTTEN === 'on',
+      shard: found.shard,
+    },
     advertiseUrl: ADVERTISE_URL ?? null,
     allowedHosts: [
       ...values.ALLOWED_HOSTS,

@@ -1,6 +1,7 @@
 // The environment variables of a node, and which values each may have.
 
 import { z } from 'zod'
+import { STATE_NAME } from '../../client/contract/backup-folder.ts'
 import { LOG_LEVELS } from '../log.ts'
 import { LIMITS } from './limits.ts'
 import { isNodeId, NODE_ID_RULE, parsePeers } from './peers.ts'
@@ -58,6 +59,11 @@ const corsOrigins = z
     'must be * or origins, as http://localhost:3000,https://example.org',
   )
 
+const restoreTo = z.union(
+  [z.string().regex(STATE_NAME), number(0, Number.MAX_SAFE_INTEGER)],
+  'must be a position, or the name of a backup as `sekali backup DIR --list` shows it',
+)
+
 export const VARIABLES = z.object({
   NODE_ID: z
     .string('is not set; it says which node of PEERS this is')
@@ -73,7 +79,8 @@ export const VARIABLES = z.object({
     .refine((path) => !path.includes('\0'), 'must be a path')
     .optional(),
   RESTORE_FROM: z.string().optional(),
-  RESTORE_TO: number(0, Number.MAX_SAFE_INTEGER).optional(),
+  RESTORE_TO: restoreTo.optional(),
+  RESTORE_FORGOTTEN: z.enum(['on', 'off'], "must be 'on' or 'off'").default('off'),
   ADVERTISE_URL: plainUrl.optional(),
   ALLOWED_HOSTS: allowedHosts.default([]),
   CORS_ORIGINS: corsOrigins.default([]),

@@ -14,7 +14,14 @@ export { type PublishOptions, readPublish } from './edge/read-publish.ts'
 export { idsOf, needRights, resultsText } from './published.ts'
 export { messageJson } from './store/event-json.ts'
 export { PAGE_BYTES_MAX } from './store/queries.ts'
-export type { EntryOutcome, EntryResult, Page, PageQuery, RenderEvent } from './store/types.ts'
+export type {
+  EntryOutcome,
+  EntryResult,
+  EventReader,
+  Page,
+  PageQuery,
+  RenderEvent,
+} from './store/types.ts'
 
 interface OpenedEvents extends Opened {
   readonly subscribers: Subscribers

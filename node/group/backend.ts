@@ -267,8 +267,11 @@ export class Backend implements Api {
 
   async snapshot(): Promise<Snapshot> {
     if (this.#replica.rebuilding) throw rebuilding()
-    const snapshot = await snapshotOf(this.#replica)
-    return { ...snapshot, history: this.#history.current ?? FIRST_HISTORY }
+    const { current, clusterId } = this.#history
+    const snapshot = await snapshotOf(this.#replica, this.events)
+    // The store may have been emptied while the offer waited for its turn.
+    if (this.#replica.rebuilding) throw rebuilding()
+    return { ...snapshot, history: current ?? FIRST_HISTORY, cluster: clusterId }
   }
 
   process(): ProcessFacts {

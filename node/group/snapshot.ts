@@ -1,23 +1,78 @@
-// Reads everything that a node stores at one moment, for a backup. The parts are the same that a
-// follower gets (raft/snapshot-transfer.ts).
+// Reads everything that a node stores at one moment, for a backup. The parts are those that a follower
+// gets (raft/snapshot-transfer.ts), but without forgotten content: a backup is never purged.
 
+import { setImmediate } from 'node:timers/promises'
+import type { Checkpoint } from '../../raft/core/types.ts'
 import type { Replica } from '../../raft/replica.ts'
 import type { Snapshot } from '../api.ts'
+import { strippedChunk } from '../events/store/snapshot-chunk.ts'
 import { decodeTotals } from '../events/store/totals.ts'
-import { digestText } from '../machine/digest-sum.ts'
-import { decodeState } from '../machine/state.ts'
+import type { EventReader } from '../events/store/types.ts'
+import { added, differenceOf, digestText, hashOf } from '../machine/digest-sum.ts'
+import { chunkOfRecords, linesOfChunk } from '../machine/install.ts'
+import { decodeState, encodeState } from '../machine/state.ts'
+import { withoutQuotes } from '../queue/index.ts'
 
 type Source = Pick<Replica<unknown>, 'offer' | 'readChunk'>
+type Reader = Pick<EventReader, 'cuts' | 'at'>
 
-export async function snapshotOf(replica: Source): Promise<Omit<Snapshot, 'history'>> {
-  const checkpoint = await replica.offer()
-  const { records, events } = decodeState(checkpoint.state)
-  const { position, digest } = decodeTotals(events)
+export async function snapshotOf(
+  replica: Source,
+  reader: Reader,
+): Promise<Omit<Snapshot, 'history' | 'cluster'>> {
+  const offer = await replica.offer()
+  const { position, digest } = decodeTotals(decodeState(offer.state).events)
   return {
-    checkpoint,
     position,
     digest: digestText(digest),
-    items: position + records.count,
-    read: (after) => replica.readChunk(checkpoint, after),
+    async events(after, stripTo = 0) {
+      const { next, data } = await replica.readChunk(offer, after)
+      if (data.length === 0) return null
+      const { cuts } = reader
+      const mayStrip = after < stripTo && !cuts.isEmpty
+      const stripped = mayStrip
+        ? strippedChunk(data, (topic, at) => at <= stripTo && cuts.has(topic, at))
+        : null
+      return { next, data: stripped ?? data, wasStripped: stripped !== null }
+    },
+    async records() {
+      const chunks = await recordsOf(replica, offer, position)
+      if (chunks === null) return null
+      return reader.cuts.isEmpty ? { chunks, checkpoint: offer } : redacted(chunks, offer, reader)
+    },
   }
+}
+
+/** All at once, so that a slow client gives the purge no time to overtake the snapshot. */
+async function recordsOf(
+  replica: Source,
+  offer: Checkpoint,
+  position: number,
+): Promise<Uint8Array[] | null> {
+  const end = position + decodeState(offer.state).records.count
+  const chunks: Uint8Array[] = []
+  for (let at = position; at < end; ) {
+    const { next, data } = await replica.readChunk(offer, at)
+    if (next === at) return null
+    chunks.push(data)
+    at = next
+  }
+  return chunks
+}
+
+async function redacted(chunks: Uint8Array[], offer: Checkpoint, reader: Reader) {
+  const { records, events } = decodeState(offer.state)
+  let { digest } = records
+  for (const [place, chunk] of chunks.entries()) {
+    const lines = linesOfChunk(chunk)
+    const cleaned = await withoutQuotes(lines, reader)
+    for (const [number, line] of lines.entries()) {
+      if (cleaned[number] === line) continue
+      digest = added(differenceOf(digest, hashOf(line)), cleaned[number]!)
+    }
+    chunks[place] = chunkOfRecords(offer, cleaned, 0, Number.POSITIVE_INFINITY).data
+    await setImmediate()
+  }
+  const state = encodeState({ records: { ...records, digest }, events })
+  return { chunks, checkpoint: { ...offer, state } }
 }

@@ -140,7 +140,7 @@ function byPart<Item>(
   return parts
 }
 
-function recordOf(group: number, part: number, sorted: readonly DeadLetter[]): DeadRecord {
+export function recordOf(group: number, part: number, sorted: readonly DeadLetter[]): DeadRecord {
   const deaths = new Map<string, SameDeath & { readonly runs: number[] }>()
   for (const { position, failures, key, reason } of sorted) {
     const name = JSON.stringify([failures, reason, key])
@@ -160,7 +160,7 @@ function recordOf(group: number, part: number, sorted: readonly DeadLetter[]): D
   return { group, dead: [...deaths.values()] }
 }
 
-function lettersIn({ dead }: DeadRecord, part: number): Letters {
+export function lettersIn({ dead }: DeadRecord, part: number): Letters {
   const letters: DeadLetter[] = []
   for (const { failures, reason, key, runs } of dead) {
     for (let at = 0; at < runs.length; at += 2) {

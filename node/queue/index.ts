@@ -17,6 +17,8 @@ import { QueueMachine } from './queue-machine.ts'
 import { QueueService } from './queue-service.ts'
 import { workerRoutes } from './routes.ts'
 
+export { withoutQuotes } from './quotes.ts'
+
 export const queue: Capability & Replicated = {
   replicated: { create: (records) => new QueueMachine(records), bytesMax: QUEUE_BYTES_MAX },
   tags: { queue: 'Groups of workers share events: each event is worked on once.' },

@@ -50,7 +50,8 @@ export async function agreeWithPeers(
     told.set(peer, described(report))
     log.warn('a node has other data than this backup, so no cluster can begin', {
       ...{ peer, has: described(report), backup: described(own) },
-      remedy: 'empty DATA_DIR on all nodes, and set the same RESTORE_FROM and RESTORE_TO',
+      remedy:
+        'empty DATA_DIR on all nodes, and set the same RESTORE_FROM, RESTORE_TO and RESTORE_FORGOTTEN',
     })
   }
   const links = openLinks(hear)

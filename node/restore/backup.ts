@@ -1,24 +1,17 @@
-// Reads the backup that RESTORE_FROM and RESTORE_TO name, and says what it contains.
+// Turns the chosen backup into the state with which a new cluster begins.
 
-import { createReadStream, readdirSync } from 'node:fs'
-import { join } from 'node:path'
-import { crc32 } from 'node:zlib'
-import {
-  type BackupFiles,
-  eventsIn,
-  eventsUpTo,
-  positionsOf,
-  stateAt,
-} from '../../client/contract/backup-folder.ts'
+import { BrokenBackupError, NewerBackupError } from '../../client/contract/backup.ts'
+import type { State } from '../../client/contract/backup-folder.ts'
 import type { Checkpoint } from '../../raft/core/types.ts'
 import { HISTORY_LOG_FORMAT, restoredLine } from '../backup/history.ts'
-import { ConfigError } from '../config/config.ts'
 import { decodeTotals } from '../events/store/totals.ts'
+import type { Log } from '../log.ts'
 import { added, type DigestSum, digestText, EMPTY_SUM } from '../machine/digest-sum.ts'
 import { chunkOfRecords, linesOfChunk } from '../machine/install.ts'
 import { decodeState, encodeState } from '../machine/state.ts'
 import type { PeerReport } from '../operate/overview/report.ts'
-import { withLaterCuts } from '../retention/index.ts'
+import { restoredRetention } from '../retention/index.ts'
+import { type Chosen, choose, type Wanted } from './choice.ts'
 
 /**
  * The old cluster may have given out more numbers after the backup, such as tokens of locks. The new
@@ -39,23 +32,25 @@ export interface Backup {
 }
 
 /** Throws a ConfigError if there is no such backup, and a BrokenBackupError if a file is missing. */
-export async function openBackup(from: string, to: number | null): Promise<Backup> {
-  const files = filesIn(from)
-  const positions = positionsOf(files)
-  const position = to ?? positions[0]
-  if (position === undefined) throw new ConfigError([`RESTORE_FROM=${from}: has no backup`])
-  if (!positions.includes(position)) {
-    const existing = positions.join(', ')
-    throw new ConfigError([`RESTORE_TO=${to}: there are only backups at the positions ${existing}`])
-  }
-  const { summary, records } = await stateAt(position, files)
-  const newest = position === positions[0] ? null : await stateAt(positions[0]!, files)
-  const events = eventsUpTo(position, files)
+export async function openBackup(wanted: Wanted, log: Pick<Log, 'info' | 'warn'>): Promise<Backup> {
+  const chosen = await choose(wanted, log)
+  const { catalog, backup } = chosen
+  const { position } = backup
+  const advise = (error: unknown) => withAdvice(error, chosen)
+  const { state, events } = await filesOf(chosen).catch(advise)
+  const { summary, records } = state
+  const later = wanted.forgotten ? [] : await laterRecords(chosen, state, log)
+  log.info(
+    wanted.forgotten
+      ? 'this restore brings back all that was forgotten after its backup'
+      : 'this restore brings back what was forgotten after the newest backup: forget it again',
+    { backup: backup.name, saved_at: state.label?.saved_at },
+  )
   const { index, term } = summary
   const old = decodeState(Buffer.from(summary.state, 'base64'))
   const lastNumber = old.records.lastNumber + NUMBERS_SKIPPED
   const lines = [
-    ...withLaterCuts(linesOf(records), linesOf(newest?.records ?? []), position),
+    ...restoredRetention(linesOf(records), linesOf(later), position),
     restoredLine(lastNumber, { position, name: '' }),
   ]
   const totals = {
@@ -79,7 +74,11 @@ export async function openBackup(from: string, to: number | null): Promise<Backu
       ...{ uptime_seconds: 0, lags: [] },
     },
     async *chunks() {
-      for (const file of events) yield* eventsIn(files, file)
+      try {
+        for (const file of events) yield* catalog.eventsIn(file)
+      } catch (error) {
+        await advise(error)
+      }
       for (let at = 0; at < lines.length; ) {
         const { next, data } = chunkOfRecords(checkpoint, lines, at, CHUNK_BYTES_MAX)
         yield data
@@ -91,15 +90,34 @@ export async function openBackup(from: string, to: number | null): Promise<Backu
 
 const linesOf = (chunks: readonly Uint8Array[]): string[] => chunks.flatMap(linesOfChunk)
 
-function filesIn(folder: string): BackupFiles {
-  try {
-    return {
-      names: readdirSync(folder),
-      read: (name) => createReadStream(join(folder, name)),
-      checksumOf: crc32,
-    }
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException
-    throw new ConfigError([`RESTORE_FROM=${folder}: cannot be read (${code})`])
+async function filesOf({ catalog, backup }: Chosen) {
+  const state = await catalog.stateOf(backup)
+  return { state, events: catalog.chainOf(backup, state.label) }
+}
+
+/** The records that say what was forgotten after this backup. */
+async function laterRecords({ catalog, backup }: Chosen, own: State, log: Pick<Log, 'warn'>) {
+  if (backup === catalog.backups[0]) return []
+  const newest = (await catalog.newestState())!
+  if (newest.backup !== catalog.backups[0]) {
+    log.warn('the newest backup is damaged, so the erasures that only it knows are undone', {
+      erasures_from: newest.backup.name,
+    })
   }
+  const { cluster = newest.summary.cluster, history } = own.summary
+  if (cluster === newest.summary.cluster && history === newest.summary.history)
+    return newest.records
+  throw new BrokenBackupError(
+    `${newest.backup.name} is of another cluster than ${backup.name}: move it out of the folder`,
+  )
+}
+
+async function withAdvice(error: unknown, { catalog }: Chosen): Promise<never> {
+  if (!(error instanceof BrokenBackupError) || error instanceof NewerBackupError) throw error
+  const intact = await catalog.lastIntact()
+  const advice =
+    intact === null
+      ? 'No backup in this folder is intact'
+      : `The last good backup is at position ${intact.position}: set RESTORE_TO=${intact.name} on all nodes`
+  throw new BrokenBackupError(`${error.message}. ${advice}`)
 }

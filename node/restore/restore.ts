@@ -16,23 +16,23 @@ import { openLevel } from '../machine/open-level.ts'
 import { tenantsOf } from '../machine/records/replicated-records.ts'
 import { agreeWithPeers, type Links, type OnReport } from './agreement.ts'
 import { type Backup, openBackup } from './backup.ts'
+import type { Wanted } from './choice.ts'
 
 /** While DATA_DIR has this file, its data are incomplete. The file contains the store id. */
 const MARK = 'restoring'
 
-export interface RestoreOptions {
+export interface RestoreOptions extends Omit<Wanted, 'from'> {
   readonly dataDir: string
   readonly stateDirectory: string
   readonly logOptions: LogOnDiskOptions
-  /** RESTORE_FROM and RESTORE_TO. */
+  /** RESTORE_FROM. */
   readonly from: string | null
-  readonly to: number | null
   readonly openLinks: (store: string, onReport: OnReport) => Links
   readonly log: Pick<Log, 'info' | 'warn'>
 }
 
 export async function restoreIfEmpty(options: RestoreOptions): Promise<void> {
-  const { dataDir, stateDirectory, logOptions, from, to, openLinks, log } = options
+  const { dataDir, stateDirectory, logOptions, from, openLinks, log } = options
   const mark = join(dataDir, MARK)
   const names = (await readdir(dataDir)).filter((name) => !isOfTheSystem(name))
   const wasInterrupted = names.includes(MARK)
@@ -50,7 +50,7 @@ export async function restoreIfEmpty(options: RestoreOptions): Promise<void> {
   await dropData()
   if (from === null) return removeMark()
 
-  const backup = await openBackup(from, to)
+  const backup = await openBackup({ ...options, from }, log)
   // The other nodes remember the store id from the first connection on. So it must stay the same.
   const store = (wasInterrupted && (await readFile(mark, 'utf8'))) || logOptions.drawStoreId()
   await writeFile(mark, store, { flush: true })

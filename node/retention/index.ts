@@ -8,7 +8,7 @@ import { RetentionMachine } from './retention-machine.ts'
 import { RetentionService } from './retention-service.ts'
 import { retentionRoutes } from './routes.ts'
 
-export { withLaterCuts } from './restored.ts'
+export { restoredRetention } from './restored.ts'
 
 const BYTES_MAX = 4 * 1024 * 1024
 const FORMAT = 2

@@ -1,10 +1,15 @@
-// An older backup still has what was forgotten after it. So a restore takes over everything that the
-// newest backup of the folder says is forgotten.
+// The records of retention with which a restored cluster begins.
+//
+// An older backup still has what was forgotten after it, so it takes over the cuts of the newest one.
+// The votes go: the nodes that cast them may not exist any more, or their names are now those of others.
 
 import { EVENT, type RetentionRecord } from './retention-machine.ts'
 
-/** `lines`: the records of the older backup, as they are stored. `later`: those of the newest one. */
-export function withLaterCuts(
+/**
+ * `lines`: all records of the backup at `position`, as they are stored. `later`: those of the newest
+ * backup, or none.
+ */
+export function restoredRetention(
   lines: readonly string[],
   later: readonly string[],
   position: number,
@@ -18,15 +23,23 @@ export function withLaterCuts(
     } else {
       const rest = typeof before === 'object' ? before : { cut: 0 }
       const cut = Math.max(rest.cut, Math.min(record.cut, position))
-      if (cut > 0) records.set(key, { ...rest, cut })
+      const idsCut = Math.max(rest.idsCut ?? 0, Math.min(record.idsCut ?? 0, position))
+      if (cut > 0) records.set(key, { ...rest, cut, ...(idsCut > 0 && { idsCut }) })
     }
   }
   const others = lines.filter((line) => !line.startsWith(HEAD))
   const ours = Array.from(
     records,
-    ([key, record]) => `${HEAD}${JSON.stringify(key)},null,${JSON.stringify(record)}]`,
+    ([key, record]) =>
+      `${HEAD}${JSON.stringify(key)},null,${JSON.stringify(withoutVotes(record))}]`,
   )
   return [...others, ...ours]
+}
+
+function withoutVotes(record: RetentionRecord): RetentionRecord {
+  if (typeof record === 'number' || record.rule === undefined) return record
+  const { idVotes: _, ...rule } = record.rule
+  return { ...record, rule: { ...rule, votes: {} } }
 }
 
 function recordsIn(lines: readonly string[]): [string, RetentionRecord][] {

@@ -2,10 +2,9 @@
 // Two more lines show how much a backup slows publishers down.
 
 import { execFile } from 'node:child_process'
-import { rmSync, statSync } from 'node:fs'
+import { readdirSync, rmSync, statSync } from 'node:fs'
 import path from 'node:path'
 import { promisify } from 'node:util'
-import { eventsName } from '../../../client/contract/backup-folder.ts'
 import { programFile } from '../../setup.mjs'
 import { fillUpTo, publishing } from '../load.ts'
 import { measure } from '../measure.ts'
@@ -34,7 +33,8 @@ export async function backup(bench: Bench): Promise<Line[]> {
   tell('saving all events')
   const stored = sent.lastPosition
   const all = await save()
-  const bytes = statSync(path.join(folder, eventsName(1, stored))).size
+  const sizes = readdirSync(folder).map((name) => statSync(path.join(folder, name)).size)
+  const bytes = sizes.reduce((sum, size) => sum + size)
   const load = publishing(bench, { inFlight: 1, events: NEW })
   await load.run(PUBLISH_MS_MAX, () => sent.lastPosition > stored)
   load.close()

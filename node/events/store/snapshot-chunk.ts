@@ -18,6 +18,7 @@ import { type EventCursor, MalformedCommandError, openCommand } from '../command
 import { endsAt } from './content.ts'
 import { gapOver } from './gaps.ts'
 import { entryKey, entryPosition } from './keys.ts'
+import { stripped } from './stripped.ts'
 
 const HEAD_BYTES = 6
 const NO_CHECKSUM = new Uint8Array(0)
@@ -40,7 +41,7 @@ export async function readChunk(
   for await (const [key, value] of pairsOf(store, range)) {
     if (entryPosition(key) !== next + 1) break
     if (next > after && size + 4 + value.length > bytesMax) break
-    const checksum = value[0] === FORM_OF_STRIPPED ? uint32(crc32(value)) : NO_CHECKSUM
+    const checksum = checksumOf(value)
     parts.push(uint32(value.length + checksum.length), value, checksum)
     size += 4 + value.length + checksum.length
     next += openCommand(value).count
@@ -54,6 +55,30 @@ export async function readChunk(
     if (isValidRequest) throw new StoreDamagedError(`no value begins at position ${after + 1}`)
   }
   return { next, data: Buffer.concat(parts) }
+}
+
+/** Strips what the purge has not reached yet. Null if nothing changes. */
+export function strippedChunk(
+  data: Uint8Array,
+  isForgotten: (topic: string, position: number) => boolean,
+): Uint8Array | null {
+  let first = chunkAfter(data) + 1
+  let hasChanged = false
+  const parts = chunkValues(data).flatMap((cursor) => {
+    const changed = stripped(cursor, first, (position) =>
+      isForgotten(cursor.text(cursor.topicAt, cursor.eventIdAt), position) ? 'stripped' : 'stays',
+    )
+    first += cursor.count
+    hasChanged ||= changed !== null
+    const value = changed ?? cursor.bytes
+    const checksum = checksumOf(value)
+    return [uint32(value.length + checksum.length), value, checksum]
+  })
+  return hasChanged ? Buffer.concat([data.subarray(0, HEAD_BYTES), ...parts]) : null
+}
+
+function checksumOf(value: Uint8Array): Uint8Array {
+  return value[0] === FORM_OF_STRIPPED ? uint32(crc32(value)) : NO_CHECKSUM
 }
 
 export function chunkAfter(data: Uint8Array): number {

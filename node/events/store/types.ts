@@ -88,7 +88,7 @@ export interface EventReader {
   positionsOf(ids: readonly EventId[]): Promise<readonly (number | null)[]>
   topics(after: string | null, limit: number): Promise<TopicsPage>
   /** What the cluster has forgotten. Reads leave it out. */
-  readonly cuts: Pick<Cuts, 'version' | 'has' | 'upToFor' | 'touching'>
+  readonly cuts: Pick<Cuts, 'version' | 'isEmpty' | 'has' | 'upToFor' | 'touching'>
   /** The next events that a rule no longer allows. */
   expired(query: ExpiryQuery): Promise<Expired>
   /** The bytes of all matching events after this position. */

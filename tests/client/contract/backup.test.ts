@@ -2,8 +2,8 @@
 
 import { crc32 } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
-import { framesIn, sealFrame } from '../../../client/contract/backup.ts'
-import { eventsUpTo, positionsOf } from '../../../client/contract/backup-folder.ts'
+import { framesIn, type Label, sealFrame } from '../../../client/contract/backup.ts'
+import { Catalog } from '../../../client/contract/backup-folder.ts'
 
 const CONTENTS = ['', 'a', 'some more bytes', 'x'.repeat(300)]
 const STREAM = Buffer.concat(
@@ -37,32 +37,54 @@ describe('the frames of a backup', () => {
   })
 })
 
-describe('the folder of a backup', () => {
-  const folder = (...names: string[]) => ({
-    names,
-    checksumOf: crc32,
-    read: () => inPieces(STREAM, 9),
+describe('the folder of backups', () => {
+  const folder = (...names: (string | string[])[]) =>
+    new Catalog({ names: names.flat(), checksumOf: crc32, read: () => inPieces(STREAM, 9) })
+  const chainOf = (catalog: Catalog, place: number, events_id: string | null = null) => {
+    const label = events_id === null ? null : ({ events_id } as Label)
+    return catalog.chainOf(catalog.backups[place]!, label).map(({ name }) => name)
+  }
+
+  test('of format 1 has a chain of events for each position, whatever else is in it', () => {
+    const catalog = folder(
+      ...['state-7', 'events-8-20', 'state-20', 'events-1-7'],
+      ...['events-1-9', 'events-9-8', 'events.new', 'notes.txt'],
+    )
+
+    expect(catalog.backups.map(({ position }) => position)).toEqual([20, 7])
+    expect(chainOf(catalog, 0)).toEqual(['events-1-7', 'events-8-20'])
+    expect(chainOf(catalog, 1)).toEqual(['events-1-7'])
   })
 
-  test('has a chain of events for each position, whatever else is in it', () => {
-    const files = folder(
-      'state-7',
-      'events-8-20',
-      'state-20',
-      'events-1-7',
-      'events.new',
-      'notes.txt',
-    )
+  test('gives each backup the files of its own run, also among others with the same events', () => {
+    const own = ['events-1-7', 'events-8-9-aaaaaaaa', 'events-10-20-cccccccc-after-aaaaaaaa']
+    const others = ['events-8-9', 'events-8-9-bbbbbbbb', 'events-10-20-dddddddd-after-bbbbbbbb']
 
-    const chains = positionsOf(files).map((position) =>
-      eventsUpTo(position, files).map(({ name }) => name),
-    )
+    const catalog = folder(...others, ...own, 'state-20-31-1-cccccccc')
 
-    expect(positionsOf(files)).toEqual([20, 7])
-    expect(chains).toEqual([['events-1-7', 'events-8-20'], ['events-1-7']])
+    expect(chainOf(catalog, 0, 'cccccccc')).toEqual(own)
+  })
+
+  test('orders backups by position, then by log index, then as they were written', () => {
+    const names = [
+      ...['state-10-99-1-00000000', 'state-9-100-2-00000000', 'state-9-100-1-ffffffff'],
+      ...['state-9-98-3-ffffffff', 'state-9'],
+    ]
+
+    expect(folder(...names.toSorted()).backups.map(({ name }) => name)).toEqual(names)
   })
 
   test('names the file that is missing', () => {
-    expect(() => eventsUpTo(20, folder('events-1-7', 'events-12-20'))).toThrow('events-8-…')
+    const catalog = folder('events-1-7', 'events-12-20', 'state-20')
+
+    expect(() => chainOf(catalog, 0)).toThrow('events-…-11 is missing')
+  })
+
+  test('of ten years, with a backup each hour, is searched for an intact one in linear time', async () => {
+    const hours = Array.from({ length: 87_600 }, (_, hour) => hour + 1)
+    const names = hours.flatMap((hour) => [`events-${hour}-${hour}`, `state-${hour}`])
+
+    expect(chainOf(folder(names), 0)).toHaveLength(hours.length)
+    expect(await folder(names.slice(1)).lastIntact()).toBeNull()
   })
 })

@@ -1,71 +1,131 @@
-// Which node a backup is read from, and what happens if a node fails in the middle. Small servers
-// take the place of the nodes.
+// Which node a backup is read from, and what happens if a node fails or purges in the middle.
 
-import { hash } from 'node:crypto'
-import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
-import { crc32 } from 'node:zlib'
-import { expect, onTestFinished, test } from 'vitest'
-import { FRAME, sealFrame } from '../../../client/contract/backup.ts'
-import { download } from '../../../cluster/backup/download.ts'
-import { EventsSum } from '../../../cluster/backup/events-sum.ts'
+import { expect, test, vi } from 'vitest'
+import { CLUSTER_HEADER, FRAME, type Frame } from '../../../client/contract/backup.ts'
+import type { TestNode } from '../../node/harness.ts'
+import { restored } from '../../node/restore/tools.ts'
+import {
+  backup,
+  expire,
+  filesIn,
+  joined,
+  listen,
+  newFolder,
+  publish,
+  purge,
+  servedNode,
+  servedNodes,
+  shown,
+  through,
+} from './tools.ts'
 
-/** A frame with one value of one event. */
-function eventFrame(position: number): Uint8Array {
-  const content = Buffer.alloc(6 + 4 + 27)
-  content.writeUIntBE(position - 1, 0, 6)
-  content.writeUInt32BE(27, 6)
-  content.writeUInt32BE(1, 10 + 23)
-  return sealFrame(FRAME.events, content, crc32)
-}
-
-const summary = {
-  ...{ version: 1, position: 3, index: 9, term: 1 },
-  ...{ digest: hash('md5', ''), history: 'first', state: '' },
-}
-const ALL = [
-  ...[1, 2, 3].map(eventFrame),
-  sealFrame(FRAME.records, Buffer.from('records'), crc32),
-  sealFrame(FRAME.summary, Buffer.from(JSON.stringify(summary)), crc32),
-]
-
-/** Sends the frames after the position in the request, and cuts the connection after `bytesMax`. */
-async function node(bytesMax = Number.POSITIVE_INFINITY): Promise<string> {
-  const server = createServer((request, answer) => {
-    const after = Number(new URL(request.url!, 'http://node').searchParams.get('after'))
-    const bytes = Buffer.concat(ALL.slice(after))
-    answer.writeHead(200)
-    answer.write(bytes.subarray(0, bytesMax), () =>
-      bytes.length > bytesMax ? answer.destroy() : answer.end(),
-    )
+/** Each chunk has one stored value. `before` runs before the node reads one. */
+function inSmallChunks({ replica, machine }: TestNode, before?: (after: number) => Promise<void>) {
+  vi.spyOn(replica, 'readChunk').mockImplementation(async (offer, after) => {
+    await before?.(after)
+    return machine.readChunk(offer, after, 1)
   })
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
-  onTestFinished(() => void server.close())
-  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
 }
 
-async function downloadFrom(nodes: readonly string[]) {
-  const events: Uint8Array[] = []
-  const sum = new EventsSum(null)
-  const writeEvents = async (frame: Uint8Array) => void events.push(frame)
-  const options = { nodes, consistency: 'linearizable', sum, writeEvents } as const
-  const state = await download({ ...options, shareFrom: async () => null })
-  return { bytes: Buffer.concat([...events, ...state.frames]), position: sum.position }
+const topicsOf = async (node: TestNode) => (await node.request('/topics')).body.topics
+
+const CUTS: Readonly<Record<string, (frames: readonly Frame[]) => Uint8Array>> = {
+  'at once': () => new Uint8Array(0),
+  'in a frame': (frames) => joined(frames).subarray(0, frames[0]!.bytes.length + 5),
+  'in the summary': (frames) => joined(frames).subarray(0, -1),
 }
 
-const CUTS = [0, 5, ALL[0]!.length, ALL[0]!.length + 5, Buffer.concat(ALL).length - 1]
+test.each(Object.keys(CUTS))('a node that fails %s is followed by another one', async (when) => {
+  const [node, folder] = [await servedNode(), newFolder()]
+  await publish(node, 'a', 3)
+  inSmallChunks(node)
+  const second = await through(node, {})
 
-test.each(CUTS)('a node that fails after %i bytes is followed by another one', async (bytes) => {
-  const saved = await downloadFrom([await node(bytes), await node()])
+  await backup([await through(node, { bytes: CUTS[when]! }), second], folder)
 
-  expect(saved).toEqual({ bytes: Buffer.concat(ALL), position: 3 })
+  const after = { 'at once': 0, 'in a frame': 1, 'in the summary': 3 }[when]
+  expect(second.asked).toEqual([`/backup?after=${after}&consistency=linearizable`])
+  expect(await shown(await restored(folder))).toHaveLength(3)
 })
 
-test('if no node gets further, all of them are named', async () => {
-  const nodes = [await node(5), await node(5)]
+test('if no node gets further, all of them are named, and the folder stays empty', async () => {
+  const [node, folder] = [await servedNode(), newFolder()]
+  await publish(node, 'a', 3)
+  const bytes = CUTS['in the summary']!
+  const nodes = [await through(node, { bytes }), await through(node, { bytes })]
 
-  const failure = downloadFrom(nodes)
+  for (const consistency of ['linearizable', 'local'] as const) {
+    const { message } = await backup(nodes, folder, { consistency }).catch((error) => error)
+    for (const { url } of nodes) expect(message).toContain(url)
+  }
 
-  await expect(failure).rejects.toThrow(nodes[0])
-  await expect(failure).rejects.toThrow(nodes[1])
+  expect(filesIn(folder)).toEqual([])
+})
+
+test('a node of an older release is asked only if no newer one answers', async () => {
+  const node = await servedNode({ logFormatMax: 2 })
+  await publish(node, 'a')
+  const withoutRoute = { url: await listen((_, response) => response.writeHead(404).end('{}')) }
+  const older = await through(node, { without: CLUSTER_HEADER })
+
+  const mixed = await backup([withoutRoute, older, node], newFolder())
+  const old = await backup([withoutRoute, older], newFolder())
+
+  expect(mixed).toMatchObject({ url: node.url, isOlder: false, position: 1 })
+  expect(old).toMatchObject({ url: older.url, isOlder: true, position: 1 })
+  await expect(backup(withoutRoute, newFolder())).rejects.toThrow('is its release too old?')
+})
+
+test('the counts of topics are right if the next node has purged less', async () => {
+  const [[purged, other], folder] = [await servedNodes(2), newFolder()]
+  for (const id of ['1', '2', '3']) {
+    await purged!.publish(['a', 'kept'].map((topic) => ({ topic, event_id: id })))
+  }
+  await expire(purged!, 'a', 6)
+  await purge(purged!)
+  inSmallChunks(purged!)
+
+  await backup([await through(purged!, { bytes: ([first]) => first!.bytes }), other!], folder)
+
+  expect(await topicsOf(await restored(folder))).toEqual(await topicsOf(other!))
+})
+
+test('a backup takes only the rest of a gap whose first events it has', async () => {
+  const [node, folder] = [await servedNode(), newFolder()]
+  await publish(node, 'a', 5)
+  await backup(node, folder)
+  await publish(node, 'a', 4)
+  await expire(node, 'a', 8)
+  await purge(node)
+
+  expect(await backup(node, folder)).toMatchObject({ newEvents: 4 })
+
+  const copy = await restored(folder)
+  expect(copy.machine.stats().digest).toBe(node.machine.stats().digest)
+  expect([await shown(copy), await topicsOf(copy)]).toEqual([['9 a'], await topicsOf(node)])
+})
+
+test('a purge that overtakes the backup does not end it', async () => {
+  const [node, folder] = [await servedNode(), newFolder()]
+  await publish(node, 'a', 9)
+  let hasPurged = false
+  inSmallChunks(node, async (after) => {
+    if (after !== 3 || hasPurged) return
+    hasPurged = true
+    await expire(node, 'a', 8)
+    await purge(node)
+  })
+  const summaries: number[] = []
+  const watched = await through(node, {
+    bytes(frames) {
+      summaries.push(frames.filter(({ kind }) => kind === FRAME.summary).length)
+      return joined(frames)
+    },
+  })
+
+  await backup(watched, folder)
+
+  const copy = await restored(folder)
+  expect([hasPurged, summaries]).toEqual([true, [1]])
+  expect([await shown(copy), await topicsOf(copy)]).toEqual([['9 a'], await topicsOf(node)])
 })

@@ -1,10 +1,11 @@
 // Moves a cluster of one node to three new nodes, by a backup.
 
 import { expect, test } from 'vitest'
+import { Sekali } from '../../../client/sekali.ts'
 import { NodeClient } from '../../../cluster/node-client.ts'
 import { startCluster, type TestCluster } from '../../../cluster/testing.ts'
 import { compare } from '../load.ts'
-import { backup, newFolder, publish } from './tools.ts'
+import { backup as backupOf, newFolder } from './tools.ts'
 
 const LOCK = { resource: 'r', client_id: 'c', ttl_ms: 600_000 }
 const WORK = { topic: 'a', group: 'g' }
@@ -20,6 +21,20 @@ async function recordsAt({ nodes }: TestCluster, place: number) {
   await client.close()
   const stored = (name: string, value: unknown) => (NOT_STORED.has(name) ? undefined : value)
   return answers.map(({ status, body }) => `${status} ${JSON.stringify(body, stored)}`)
+}
+
+const backup = ({ nodes }: TestCluster, folder: string) =>
+  backupOf(
+    nodes.map((url) => ({ url })),
+    folder,
+  )
+
+async function publish({ nodes }: TestCluster, topic: string, count: number) {
+  const sekali = new Sekali({ nodes })
+  const events = Array.from({ length: count }, (_, place) => ({ topic, event_id: `${place}` }))
+  const outcomes = await Promise.all(events.map((event) => sekali.publish(event)))
+  await sekali.close()
+  return new Set(outcomes.map(({ outcome }) => outcome))
 }
 
 async function post({ nodes }: TestCluster, path: string, body: object) {

@@ -1,11 +1,13 @@
 // Which events a cluster shares with its own past, after several restores.
 
 import { expect, test } from 'vitest'
-import { HistoryMachine, type NameOp, type Restored } from '../../../node/backup/history.ts'
+import { HistoryMachine, type HistoryOp, type Restored } from '../../../node/backup/history.ts'
 import { Trial } from '../machine/records/trial.ts'
 
 test('a history shares events up to the earliest backup that came after it', () => {
-  const trial = new Trial<NameOp, null, Restored>((records) => new HistoryMachine(records))
+  const trial = new Trial<HistoryOp, null, Restored | string>(
+    (records) => new HistoryMachine(records),
+  )
   const records = trial.store.of('it')
   const restore = (key: string, position: number) => records.put(key, { position, name: '' })
   const machine = new HistoryMachine(records as never)
@@ -27,4 +29,16 @@ test('a history shares events up to the earliest backup that came after it', () 
     80, 80, 90, 0,
   ])
   expect(machine.sharedWith('c')).toBe(Number.MAX_SAFE_INTEGER)
+})
+
+test('the first id of a cluster stays, and is no restore', () => {
+  const trial = new Trial<HistoryOp, null, Restored | string>((all) => new HistoryMachine(all))
+  const machine = new HistoryMachine(trial.store.of('it') as never)
+
+  trial.ask({ type: 'identify', id: 'a' })
+  trial.ask({ type: 'identify', id: 'b' })
+  trial.ask({ type: 'name', key: 'cluster', name: 'c' })
+  machine.load()
+
+  expect([machine.clusterId, machine.current]).toEqual(['a', null])
 })

@@ -1,41 +1,32 @@
 // Restores the backup of one node into an empty directory, and breaks it in the ways in which files
 // and disks break.
 
-import { randomBytes } from 'node:crypto'
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { FRAME } from '../../../client/contract/backup.ts'
-import { eventsName, stateName } from '../../../client/contract/backup-folder.ts'
 import { framesOf } from '../../../node/backup/frames.ts'
 import { EXIT, exitCodeOf } from '../../../node/exit-codes.ts'
-import { type RestoreOptions, restoreIfEmpty } from '../../../node/restore/restore.ts'
-import { realFiles } from '../../../raft/log/files.ts'
-import { LogOnDisk } from '../../../raft/log/log-on-disk.ts'
+import { restoreIfEmpty } from '../../../node/restore/restore.ts'
 import { startNode, type TestNode, turnsUntil } from '../harness.ts'
+import { into, newDirectory, started } from './tools.ts'
 
 /** So large that the events are more than one part of a backup. */
 const PAYLOAD = { text: 'x'.repeat(100) }
 const KIND_AT = 8
 
-function newDirectory(): string {
-  const directory = mkdtempSync(path.join(tmpdir(), 'sekali-restore-'))
-  onTestFinished(() => rmSync(directory, { recursive: true, force: true }))
-  return directory
-}
-
-/** Writes the same files as `sekali backup`. */
+/** Writes files of format 1. tests/cluster/backup restores those of the present format. */
 async function save(node: TestNode, folder: string, after = 0): Promise<void> {
   const snapshot = await node.backend.snapshot()
   const { position } = snapshot
   const frames: Uint8Array[] = []
-  for await (const frame of framesOf(snapshot, after)) frames.push(frame)
+  for await (const frame of framesOf(snapshot, after, () => node.backend.snapshot()))
+    frames.push(frame)
   const [events, state] = [true, false].map((wanted) =>
     Buffer.concat(frames.filter((frame) => (frame[KIND_AT] === FRAME.events) === wanted)),
   )
-  if (position > after) writeFileSync(path.join(folder, eventsName(after + 1, position)), events!)
-  writeFileSync(path.join(folder, stateName(position)), state!)
+  if (position > after) writeFileSync(path.join(folder, `events-${after + 1}-${position}`), events!)
+  writeFileSync(path.join(folder, `state-${position}`), state!)
 }
 
 async function publish(node: TestNode, topic: string, count: number): Promise<void> {
@@ -58,37 +49,6 @@ async function savedNode() {
   const held = await node.request('/locks/acquire', { method: 'POST', headers, body })
   await save(node, folder, 20)
   return { node, folder, token: held.body.token as number, body, headers }
-}
-
-function into(dataDir: string, from: string | null, to: number | null = null): RestoreOptions {
-  return {
-    dataDir,
-    stateDirectory: path.join(dataDir, 'state'),
-    logOptions: {
-      directory: path.join(dataDir, 'log'),
-      ...{ nodeId: 'n1', members: ['n1'], fsync: false, files: realFiles },
-      ...{ segmentBytes: 64 * 1024, keepBytes: 0 },
-      drawStoreId: () => randomBytes(16).toString('hex'),
-    },
-    ...{ from, to },
-    openLinks: () => expect.unreachable('a node alone asks nobody'),
-    log: { info: () => {}, warn: () => {} },
-  }
-}
-
-/** Starts the node that was restored, as node.ts does. */
-async function started({ dataDir, logOptions }: RestoreOptions): Promise<TestNode> {
-  const log = new LogOnDisk(logOptions)
-  const { checkpoint, base, hardState } = await log.load()
-  await log.close()
-  expect(base).toEqual({ index: checkpoint!.index, term: checkpoint!.term })
-  expect(hardState.term).toBeGreaterThanOrEqual(base.term)
-  const directory = path.join(dataDir, 'state')
-  const node = await startNode({ directory, log: { checkpoint, entries: [] } })
-  // The next entry follows the backup.
-  node.sequencer.entries.length = base.index
-  node.sequencer.resume()
-  return node
 }
 
 const filesIn = (directory: string) => readdirSync(directory, { recursive: true }).toSorted()
@@ -151,7 +111,7 @@ test('an older backup can be chosen, and the right positions are named', async (
 test('what was forgotten later does not come back with an older backup', async () => {
   const { node, folder, headers } = await savedNode()
   node.clock.advance(100)
-  await turnsUntil(() => node.backend.process().log_format === 2)
+  await turnsUntil(() => node.backend.process().log_format >= 2)
   const forget = async (body: object) => {
     const init = { method: 'POST', headers, body: JSON.stringify(body) }
     expect((await node.request('/forget', init)).status).toBe(200)
@@ -192,7 +152,7 @@ test('a file that is damaged or missing is named, and the directory stays empty'
     writeFileSync(file, bytes)
   }
   rmSync(path.join(folder, 'events-21-30'))
-  await expect(restoreIfEmpty(into(newDirectory(), folder))).rejects.toThrow('events-21-…')
+  await expect(restoreIfEmpty(into(newDirectory(), folder))).rejects.toThrow('events-…-30')
 })
 
 test('undamaged files with other events than the summary says are refused', async () => {

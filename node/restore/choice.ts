@@ -1,0 +1,90 @@
+// Finds the backup that RESTORE_FROM, RESTORE_TO and SHARD name.
+
+import { createReadStream, readdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { crc32 } from 'node:zlib'
+import type { Label } from '../../client/contract/backup.ts'
+import {
+  type Backup,
+  Catalog,
+  SHARD_FOLDER,
+  shardFolder,
+} from '../../client/contract/backup-folder.ts'
+import { ConfigError } from '../config/config.ts'
+import type { Log } from '../log.ts'
+
+const POSITIONS_NAMED_MAX = 10
+
+export interface Wanted {
+  readonly from: string
+  /** A position, or the name of a backup. Null for the newest. */
+  readonly to: number | string | null
+  /** Also restores what was forgotten after this backup. */
+  readonly forgotten: boolean
+  readonly shard: Label['shard'] | null
+}
+
+export interface Chosen {
+  readonly catalog: Catalog
+  readonly backup: Backup
+}
+
+export async function choose(wanted: Wanted, log: Pick<Log, 'warn'>): Promise<Chosen> {
+  const { from, to, shard } = wanted
+  const folder = folderOf(wanted)
+  const catalog = new Catalog({
+    names: namesIn(folder),
+    read: (name) => createReadStream(join(folder, name)),
+    checksumOf: crc32,
+  })
+  const { backups } = catalog
+  if (backups.length === 0) {
+    const whose = shard === null ? '' : ` of shard ${shard.number}`
+    throw new ConfigError([`RESTORE_FROM=${from}: has no backup${whose}`])
+  }
+  const backup = backups.find(({ name, position }) => to === null || to === name || to === position)
+  if (backup === undefined) {
+    const positions = [...new Set(backups.map(({ position }) => position))]
+    throw new ConfigError([
+      `RESTORE_TO=${to}: there is no such backup. The newest are at the positions ` +
+        `${positions.slice(0, POSITIONS_NAMED_MAX).join(', ')}; sekali backup ${from} --list shows all`,
+    ])
+  }
+  await checkShard(wanted, catalog, log)
+  return { catalog, backup }
+}
+
+function folderOf({ from, shard }: Wanted): string {
+  const shards = namesIn(from).filter((name) => SHARD_FOLDER.test(name))
+  if (shard === null && shards.length > 0) {
+    throw new ConfigError([
+      `RESTORE_FROM=${from}: has the backups of shards (${shards.join(', ')}), but SHARD is not set`,
+    ])
+  }
+  const own = shard && shardFolder(shard.number)
+  if (own !== null && shards.includes(own)) return join(from, own)
+  return from
+}
+
+/** Backups of format 1 do not say their shard. The count may differ: it grows when shards are added. */
+async function checkShard({ from, shard }: Wanted, catalog: Catalog, log: Pick<Log, 'warn'>) {
+  const saved = await catalog.shard()
+  if (saved === null) return
+  const whose = saved.of === 1 ? 'a cluster without shards' : `shard ${saved.number} of ${saved.of}`
+  if (shard === null) {
+    if (saved.of > 1) log.warn(`SHARD is not set, and this backup has only ${whose}`, { from })
+  } else if (shard.number !== saved.number) {
+    throw new ConfigError([
+      `RESTORE_FROM=${from}: has the backup of ${whose}, but this node is shard ${shard.number} of ${shard.of}`,
+    ])
+  }
+}
+
+function namesIn(folder: string): string[] {
+  try {
+    return readdirSync(folder)
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException
+    throw new ConfigError([`RESTORE_FROM=${folder}: cannot be read (${code})`])
+  }
+}
