@@ -59,10 +59,13 @@ const corsOrigins = z
     'must be * or origins, as http://localhost:3000,https://example.org',
   )
 
-const restoreTo = z.union(
-  [z.string().regex(STATE_NAME), number(0, Number.MAX_SAFE_INTEGER)],
-  'must be a position, or the name of a backup as `sekali backup DIR --list` shows it',
-)
+const restoreTo = z
+  .string()
+  .refine(
+    (text) => STATE_NAME.test(text) || number(0, Number.MAX_SAFE_INTEGER).safeParse(text).success,
+    'must be a position, or the name of a backup as `sekali backup DIR --list` shows it',
+  )
+  .transform((text) => (STATE_NAME.test(text) ? text : Number(text)))
 
 export const VARIABLES = z.object({
   NODE_ID: z
