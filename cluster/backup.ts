@@ -7,7 +7,7 @@ import { folderOf, shardFoldersIn } from './backup/layout.ts'
 import { type Listed, listBackups } from './backup/list.ts'
 import { explained, type Saved, saveInto } from './backup/save.ts'
 import { grouped, table } from './format.ts'
-import { nodesOf } from './nodes.ts'
+import { prefixOf, scopeOf } from './shards.ts'
 
 type Values = ValuesOf<'backup'>
 
@@ -31,8 +31,21 @@ await runCommand('backup', async (values) => {
 })
 
 async function saveAll(dir: string, values: Values): Promise<number> {
-  const target = { nodes: nodesOf(values.nodes), shard: { number: 0, of: 1 }, prefix: '' }
-  return (await save(dir, { ...target, isAlone: true }, values)) ? 0 : 1
+  // A job from the time before the shards must keep saving what it can.
+  const { shards, of } = await scopeOf(values, { takesPart: true })
+  const isAlone = shards.length === 1
+  let isWhole = true
+  for (const chosen of shards) {
+    const shard = { number: chosen.number, of }
+    const target = { nodes: chosen.urls, shard, prefix: prefixOf(chosen), isAlone }
+    isWhole = (await save(dir, target, values)) && isWhole
+  }
+  if (shards.length === of || values.shard !== undefined) return isWhole ? 0 : 1
+  const { name, number } = shards[0]!
+  throw new CommandError(
+    `these nodes are only ${name}, and the other shards are not in this backup. Give the nodes of all ` +
+      `shards, with a semicolon between two shards, or ask for this one alone with --shard ${number}`,
+  )
 }
 
 /** False if anything was wrong, which does not keep the other shards from being saved. */

@@ -178,6 +178,7 @@ export const COMMANDS = /** @type {const} */ ({
     options: {
       dir: ['DIR', 'the folder; nodes with RESTORE_FROM read it'],
       nodes: NODES,
+      shard: SHARD,
       local: 'save what one node has, also if the cluster has no leader',
       check: 'read all old files again, and not only some',
       list: 'only list the backups of the folder; with --check, also say which are broken',

@@ -2,7 +2,7 @@
 
 import type { Retry } from '../client/sdk/caller.ts'
 import type { SekaliOptions } from '../client/sekali.ts'
-import { nodeUrls, UsageError } from './args.ts'
+import { nodeUrls } from './args.ts'
 import { clusterOn } from './running.ts'
 
 /** The data directory of `start`, if no other one is given. */
@@ -28,16 +28,6 @@ export function shardsOf(given: string | undefined): readonly (readonly string[]
   if (SEKALI_NODES) return lists('SEKALI_NODES', SEKALI_NODES)
   const running = clusterOn(DATA_DEFAULT)
   return running?.shards ?? [running?.urls ?? URLS_DEFAULT]
-}
-
-/** For commands that look at one cluster. */
-export function nodesOf(given: string | undefined): readonly string[] {
-  const [nodes, ...more] = shardsOf(given)
-  if (more.length === 0) return nodes!
-  const first = `--nodes ${nodes!.join()}`
-  throw new UsageError(
-    `there are ${more.length + 1} shards, and this command needs the nodes of one: ${first}`,
-  )
 }
 
 /** What the client needs to reach the cluster. */

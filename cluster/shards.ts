@@ -31,6 +31,8 @@ export interface ChosenShard {
 export interface Scope {
   /** The shards that the job concerns, in their order. A cluster without shards is shard 0. */
   readonly shards: readonly ChosenShard[]
+  /** How many shards exist. */
+  readonly of: number
   readonly map: Shards
   /** For a client of all given nodes. */
   readonly address: Pick<SekaliOptions, 'nodes' | 'shards' | 'shard'>
@@ -41,6 +43,8 @@ export interface ScopeOptions {
   readonly topic?: string | undefined
   /** How long to retry while no node responds. By default not at all. */
   readonly waitMs?: number
+  /** The command works on the given shard even if others are missing, and reports that itself. */
+  readonly takesPart?: boolean
 }
 
 interface Report {
@@ -54,7 +58,7 @@ interface Report {
  */
 export async function scopeOf(
   values: { readonly nodes: string | undefined; readonly shard: string | undefined },
-  { topic = '**', waitMs = 0 }: ScopeOptions = {},
+  { topic = '**', waitMs = 0, takesPart = false }: ScopeOptions = {},
 ): Promise<Scope> {
   const given = shardsOf(values.nodes)
   const asked = askedShard(values.shard, given.length)
@@ -71,12 +75,17 @@ export async function scopeOf(
   const places = Object.assign({}, ...reports.map(({ shard }) => shard.places))
   const map = new Shards({ of, places })
   const home = map.of(topic)
-  if (lists.length < of) refusePart(topic, home, { ...first, of }, asked)
+  if (lists.length < of && !takesPart) refusePart(topic, home, { ...first, of }, asked)
   const shards = lists
     .map((urls, place) => ({ urls, number: numbers[place]! }))
     .filter(({ number }) => home === null || number === home)
     .map((shard) => ({ ...shard, name: of === 1 ? null : `shard ${shard.number} of ${of}` }))
-  return { shards, map, address: { ...addressOf(lists), ...(asked !== null && { shard: asked }) } }
+  return {
+    shards,
+    of,
+    map,
+    address: { ...addressOf(lists), ...(asked !== null && { shard: asked }) },
+  }
 }
 
 /** The start of a line of output that is about this shard alone. */

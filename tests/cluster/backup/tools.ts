@@ -5,10 +5,10 @@ import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import path from 'node:path'
 import { crc32 } from 'node:zlib'
-import { getRequestListener } from '@hono/node-server'
 import { expect, onTestFinished } from 'vitest'
 import { FRAME, type Frame, framesIn, sealFrame } from '../../../client/contract/backup.ts'
 import { type SaveOptions, saveInto } from '../../../cluster/backup/save.ts'
+import { createApiServer } from '../../../node/http/server.ts'
 import type { RetentionOp } from '../../../node/retention/ops.ts'
 import { type NodeOptions, startNodes, type TestNode, turnsUntil } from '../../node/harness.ts'
 import { newDirectory } from '../../node/restore/tools.ts'
@@ -42,8 +42,9 @@ export async function servedNodes(count: number, options: NodeOptions = {}): Pro
 export const servedNode = async (options?: NodeOptions) => (await servedNodes(1, options))[0]!
 
 export async function served(node: TestNode): Promise<Served> {
-  const listener = getRequestListener(node.app.fetch as never, { overrideGlobalObjects: false })
-  return { ...node, url: await listen(listener) }
+  const server = createApiServer(node.api, node.app, 100)
+  onTestFinished(() => server.close(0))
+  return { ...node, url: `http://127.0.0.1:${await server.listen('127.0.0.1', 0)}` }
 }
 
 interface Change {
