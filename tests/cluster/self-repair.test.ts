@@ -6,10 +6,10 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync }
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { saveInto } from '../../cluster/backup/save.ts'
 import { DataDir } from '../../cluster/data-dir.ts'
 import { nodeProgram } from '../../cluster/node-program.ts'
 import { ClusterProcesses } from '../../cluster/processes.ts'
+import { backup as saveBackup } from './backup/tools.ts'
 import { until } from './follow-world.ts'
 
 const PORT = 18_610
@@ -141,7 +141,7 @@ test('a member that reaches nobody is live and not ready, also while it waits to
   const node = copy()
   node.cluster.startAll()
   await node.cluster.waitForAll()
-  await saveInto(backup, { nodes: [node.url], consistency: 'linearizable', checkAll: false })
+  await saveBackup(node, backup)
   const ops = `http://127.0.0.1:${PORT + 5}`
   const status = (route: string) =>
     fetch(ops + route).then(

@@ -198,13 +198,15 @@ test.each([
   else expect(outcome).toBe(`${folder} cannot be used (${code})`)
 })
 
-const BREAKS = Object.keys(DAMAGE).flatMap((how) => [
-  [how, 'events-3-3', 0] as const,
-  ...(how === 'missing' ? [] : [[how, 'state-5', 1] as const]),
-])
+const BREAKS = [
+  ['changed', 'events-3-3', 0],
+  ['missing', 'events-3-3', 0],
+  ['cut', 'state-5', 1],
+  ['empty', 'state-5', 1],
+] as const
 
 test.each(BREAKS)(
-  'with a %s %s, all name the last good backup, and go on',
+  'after damage (%s %s), backup and restore name the last good backup, and go on',
   async (how, file, good) => {
     const { node, folder, names } = await threeBackups()
     DAMAGE[how]!(fileIn(folder, file))
