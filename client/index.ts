@@ -39,6 +39,7 @@ export {
   PublishError,
   type Published,
 } from './sdk/outcome.ts'
+export { ResultError } from './sdk/results.ts'
 export type { Retention } from './sdk/retention.ts'
 export type {
   Forgotten,
@@ -46,5 +47,12 @@ export type {
   SetRulesOptions,
   StandingRule,
 } from './sdk/retention-types.ts'
-export type { Handler, Results, Worker, WorkOptions } from './sdk/work.ts'
+export type { Worker } from './sdk/work.ts'
+export type {
+  Handler,
+  KeyedHandler,
+  KeyedMessage,
+  Results,
+  WorkOptions,
+} from './sdk/work-options.ts'
 export * from './sekali.ts'

@@ -45,7 +45,8 @@ import { ShardList } from './sdk/shards/shard-list.ts'
 import { ShardedCache } from './sdk/shards/sharded-cache.ts'
 import { ShardedSender } from './sdk/shards/sharded-sender.ts'
 import { ShardedWorker, type Work } from './sdk/shards/sharded-worker.ts'
-import { type Handler, Worker, type WorkOptions } from './sdk/work.ts'
+import { Worker } from './sdk/work.ts'
+import type { KeyedHandler, WorkOptions } from './sdk/work-options.ts'
 
 export type {
   EventsQuery,
@@ -175,8 +176,8 @@ export class Sekali {
   /**
    * Calls `handler` for each event of the topic or pattern that no worker of the group has
    * finished. If the handler returns events, they are stored in the same step in which the message
-   * is done. If it throws, the message comes back later. `stop()` ends the worker after its present
-   * messages.
+   * is done. If it throws, the message comes back later. The `key` of a message is its idempotency
+   * key. `stop()` ends the worker after its present messages.
    *
    * @example
    * ```ts
@@ -186,9 +187,9 @@ export class Sekali {
    * process.once('SIGTERM', () => worker.stop())
    * ```
    */
-  work(topic: string, handler: Handler): Worker
-  work(topic: string, options: WorkOptions, handler: Handler): Worker
-  work(topic: string, given: WorkOptions | Handler, last?: Handler): Worker {
+  work(topic: string, handler: KeyedHandler): Worker
+  work(topic: string, options: WorkOptions, handler: KeyedHandler): Worker
+  work(topic: string, given: WorkOptions | KeyedHandler, last?: KeyedHandler): Worker {
     this.#connection.throwIfClosed()
     const [options, handler] = typeof given === 'function' ? [{}, given] : [given, last!]
     const worker = this.#shards
@@ -269,9 +270,9 @@ export class Sekali {
    *
    * @example
    * ```ts
-   * for await (const event of sekali.follow({ topic: 'orders', after: lastPosition })) {
+   * for await (const event of sekali.follow({ topic: 'orders', ...saved })) {
    *   await handle(event)
-   *   lastPosition = event.position
+   *   saved = { after: event.position, history: sekali.history }
    * }
    * ```
    */
@@ -431,6 +432,7 @@ export class Sekali {
     return new ShardedWorker(shards, {
       ...work,
       publish: (events) => this.publish(events),
+      makeId: this.#makeId,
       span: (signal) => this.#connection.spanUntilClosed(signal),
     }) as unknown as Worker
   }

@@ -2,10 +2,11 @@
 // at a time, until a worker says that it is done.
 //
 // Events are neither copied nor removed, so any number of groups and readers can use them. A
-// message is an event as one group sees it. It is identified by its `position`.
+// message is an event as one group sees it. Within its cluster it is addressed by its `position`; its
+// `key` names it everywhere else.
 
 import { z } from 'zod'
-import { eventIdSchema, eventSchema, payloadSchema, topicSchema } from './event.ts'
+import { eventIdSchema, eventSchema, payloadSchema, timestampSchema, topicSchema } from './event.ts'
 import { PAGE_LIMIT_DEFAULT, PAGE_LIMIT_MAX } from './limits.ts'
 import { publishResultSchema } from './publish.ts'
 import { nameSchema, textSchema } from './text.ts'
@@ -153,7 +154,15 @@ export const messageSchema = z
     payload: payloadSchema,
     position: position.meta({
       description:
-        'It is the same each time the message is given to a worker. Use it as a key in other systems.',
+        'For ack and nack. Other events have the same position in other shards, and after a restore.',
+    }),
+    key: z.string().optional().meta({
+      description:
+        'The idempotency key for other systems: the same in each delivery, and different for each event. Nodes of older versions do not have this field.',
+    }),
+    received_at: z.string().optional().meta({
+      description:
+        'When a node received the event. Nodes of older versions do not have this field.',
     }),
     deliveries: z.int().positive().meta({ description: 'This one included.' }),
   })
@@ -192,6 +201,9 @@ const positions = z.array(position).min(1).max(TAKE_MAX)
 const whichMessages = {
   id: eventIdSchema.optional().meta({
     description: 'The id of one message. Only if the group has a single topic, not a pattern.',
+  }),
+  key: z.string().optional().meta({
+    description: 'With id: the key of the message, in case another event has the same id.',
   }),
   positions: positions.optional().meta({
     description: 'Without positions and id, the call is about all messages of the token.',
@@ -266,6 +278,31 @@ export const extendAnswerSchema = z
   .object({ status: z.literal('ok'), positions: z.array(position) })
   .meta({ id: 'ExtendAnswer' })
 
+export const LEGACY_RESULTS_MAX = 1_000
+/** `GROUP/POSITION/N`, or `GROUP/SHARD:POSITION/N` for a message of another shard. */
+export const LEGACY_RESULT_ID = /\/(\d+:)?(\d+)\/\d+$/
+
+const legacyResultSchema = z.strictObject({
+  topic: topicSchema,
+  event_id: eventIdSchema.refine((id) => LEGACY_RESULT_ID.test(id), 'must be GROUP/POSITION/N'),
+  received_at: timestampSchema.meta({ description: 'That of the message.' }),
+  has_timestamp: z.boolean().default(false).meta({
+    description: 'True if the worker sets the timestamp of this result itself.',
+  }),
+})
+
+export const legacyResultsRequestSchema = z
+  .strictObject({ results: z.array(legacyResultSchema).min(1).max(LEGACY_RESULTS_MAX) })
+  .meta({ id: 'LegacyResultsRequest' })
+
+export const legacyResultsAnswerSchema = z
+  .object({
+    stored: z.array(z.boolean()).meta({
+      description: 'For each: true if the event with this id is a result of this message.',
+    }),
+  })
+  .meta({ id: 'LegacyResultsAnswer' })
+
 export const deadQuerySchema = z.object({
   topic,
   group: group.optional(),
@@ -303,6 +340,7 @@ export type GroupSettings = z.input<typeof groupSettingsSchema>
 export type Group = z.infer<typeof groupSchema>
 export type GroupsAnswer = z.infer<typeof groupsAnswerSchema>
 export type Message = z.infer<typeof messageSchema>
+export type LegacyResult = z.infer<typeof legacyResultSchema>
 export type ConsumeRequest = z.input<typeof consumeRequestSchema>
 export type ConsumeAnswer = z.infer<typeof consumeAnswerSchema>
 export type AckRequest = z.input<typeof ackRequestSchema>

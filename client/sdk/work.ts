@@ -1,90 +1,37 @@
 // Works on the messages of a group. It takes messages, calls the function of the program for each,
 // and reports the result to the cluster.
 //
-// The results of a message are stored in the same step in which the message is done. Their ids come
-// from the id of the message. So if a message is worked on twice, its results are stored once.
+// The results of a message are stored in the same step in which the message is done (results.ts).
 
 import {
   type AckAnswer,
   ackAnswerSchema,
   consumeAnswerSchema,
-  DELIVERIES_MAX,
   extendAnswerSchema,
   GROUP_DEFAULT,
   groupSchema,
   type Message,
   nackAnswerSchema,
-  PER_KEY_MAX,
   REASON_LENGTH_MAX,
-  RETRIES_MAX,
   TAKE_MAX,
-  VISIBILITY_SECONDS_MAX,
-  WORK_ORDERS,
-  type WorkOrder,
 } from '../contract/queue.ts'
 import { spansShards } from '../contract/shards.ts'
 import { SekaliError } from '../errors.ts'
 import type { Connection } from './connection.ts'
 import { Deferred } from './deferred.ts'
-import { type EncodedEvent, encodeEvent, type NewEvent } from './encode.ts'
 import { type Held, Leases, stopwatch } from './leases.ts'
+import { checked } from './options.ts'
+import { persistently } from './persistently.ts'
 import {
-  callback,
-  checked,
-  either,
-  listOf,
-  oneOf,
-  type Rules,
-  text,
-  whole,
-  wholeOrInfinity,
-} from './options.ts'
+  conflictOf,
+  type OtherShards,
+  type Result,
+  ResultError,
+  ResultWriter,
+  refusalOf,
+} from './results.ts'
 import { Span } from './span.ts'
-
-export interface WorkOptions {
-  /** Workers with the same topic and group share the messages. By default `default`. */
-  readonly group?: string
-  /** Where a new group begins. By default `first`, which is the oldest stored event. */
-  readonly start?: 'first' | 'now' | number
-  /** With `topic` or `source`, the messages of each are worked on one after another. */
-  readonly order?: WorkOrder
-  /** With an order: how many messages of one topic or source may be worked on at the same time. */
-  readonly perKey?: number
-  /** After this many failures, a message is dead. By default 10. */
-  readonly maxDeliveries?: number
-  /** How long a message waits after its first failure, after its second, and so on. */
-  readonly retrySeconds?: readonly number[]
-  /** How many messages this worker works on at the same time. By default 1. */
-  readonly concurrency?: number
-  /** If this program dies, others get its messages after this time. By default 30 s. */
-  readonly timeoutSeconds?: number
-  /**
-   * Called when a message has failed, or when the worker has ended (then without a message). By
-   * default, the process prints a warning.
-   */
-  readonly onError?: (error: unknown, message?: Message) => void
-}
-
-export const WORK_OPTIONS: Rules<WorkOptions> = {
-  group: text,
-  start: either(oneOf(['first', 'now']), whole(0)),
-  order: oneOf(WORK_ORDERS),
-  perKey: whole(1, PER_KEY_MAX),
-  maxDeliveries: whole(1, DELIVERIES_MAX),
-  retrySeconds: listOf(whole(1, VISIBILITY_SECONDS_MAX), RETRIES_MAX),
-  concurrency: wholeOrInfinity(1),
-  timeoutSeconds: whole(1, VISIBILITY_SECONDS_MAX),
-  onError: callback,
-}
-
-/** Events to store: one, several or none. */
-export type Results = NewEvent | readonly NewEvent[] | undefined
-
-/** `signal` aborts when another worker may have the message. */
-export type Handler = (
-  message: Message,
-  context: { readonly signal: AbortSignal },
-) => Results | Promise<Results> | Promise<void>
+import { type KeyedHandler, keyed, WORK_OPTIONS, type WorkOptions, warn } from './work-options.ts'
 
 const TIMEOUT_SECONDS = 30
 /** How long one request waits for a message. */
@@ -101,14 +48,15 @@ interface Delivery extends Held {
 interface Job {
   readonly message: Message
   readonly delivery: Delivery
-  readonly results: readonly EncodedEvent[]
+  readonly results: readonly Result[]
 }
 
 export class Worker {
   readonly #connection: Connection
   readonly #makeId: () => string
   readonly #options: WorkOptions
-  readonly #handler: Handler
+  readonly #handler: KeyedHandler
+  readonly #results: ResultWriter
   /** Every request to the queue names the topic and the group. */
   readonly #names: { readonly topic: string; readonly group: string }
   readonly #timeoutSeconds: number
@@ -128,7 +76,8 @@ export class Worker {
     makeId: () => string,
     topic: string,
     given: WorkOptions,
-    handler: Handler,
+    handler: KeyedHandler,
+    shards: OtherShards | null = null,
   ) {
     const options = checked('work()', given, WORK_OPTIONS)
     const { group = GROUP_DEFAULT, timeoutSeconds = TIMEOUT_SECONDS } = options
@@ -136,6 +85,7 @@ export class Worker {
     this.#makeId = makeId
     this.#options = options
     this.#handler = handler
+    this.#results = new ResultWriter(connection, group, shards)
     this.#names = { topic, group }
     this.#timeoutSeconds = timeoutSeconds
     const renew = ([token]: readonly number[], deadlineMs: number) => {
@@ -245,11 +195,8 @@ export class Worker {
       return
     }
     try {
-      const given = (await this.#handler(message, { signal: delivery.lost.signal })) as Results
-      const results = [given ?? []].flat().map((event, place) => {
-        const named = { event_id: `${this.#names.group}/${message.position}/${place}`, ...event }
-        return encodeEvent(named, place, this.#makeId, this.#connection.payloads)
-      })
+      const returned = await this.#handler(keyed(message), { signal: delivery.lost.signal })
+      const results = this.#results.encode(message, returned)
       this.#done.push({ ...job, results })
       // Messages that end at the same moment share the request.
       queueMicrotask(() => this.#report())
@@ -265,17 +212,48 @@ export class Worker {
       const jobs = this.#done.filter((job) => job.delivery === delivery)
       this.#done = this.#done.filter((job) => job.delivery !== delivery)
       this.#reports += 1
-      void this.#ack(jobs).finally(() => {
+      void this.#finish(jobs).finally(() => {
         this.#reports -= 1
         this.#report()
       })
     }
   }
 
-  async #ack(jobs: readonly Job[]): Promise<void> {
+  async #finish(jobs: readonly Job[]): Promise<void> {
+    const results = jobs.flatMap((job) => job.results)
+    try {
+      const here = results.length === 0 ? [] : await this.#prepare(results, jobs[0]!.delivery)
+      await this.#ack(jobs, here)
+    } catch (error) {
+      if (jobs.length > 1 && error instanceof SekaliError && !error.retryable) {
+        // The request may be too large, or one of the messages may have caused the refusal.
+        const middle = Math.ceil(jobs.length / 2)
+        await Promise.all([this.#finish(jobs.slice(0, middle)), this.#finish(jobs.slice(middle))])
+      } else if (isNotHeld(error)) {
+        this.#tellLate(jobs[0]!, error)
+        this.#forget(jobs)
+      } else {
+        const cause = (results.length > 0 && refusalOf(error)) || error
+        for (const job of jobs) this.#failed(job, cause)
+      }
+    }
+    void this.#take()
+  }
+
+  /** While another shard is down, the messages are kept, so that their work is not repeated. */
+  async #prepare(results: readonly Result[], { lost }: Delivery): Promise<readonly Result[]> {
+    const span = new Span(this.#connection.ports, Number.POSITIVE_INFINITY, [
+      lost.signal,
+      this.#stopping.signal,
+    ])
+    const { here, conflicts } = await persistently(span, () => this.#results.prepare(results))
+    for (const result of conflicts) this.#tell(conflictOf(result), result.message)
+    return here
+  }
+
+  async #ack(jobs: readonly Job[], results: readonly Result[]): Promise<void> {
     const { token, lost } = jobs[0]!.delivery
     const isLate = lost.signal.aborted
-    const results = jobs.flatMap((job) => job.results)
     const takes = !this.#isTaking && !this.#stopping.signal.aborted
     this.#isTaking ||= takes
     const passedMs = stopwatch(this.#connection.ports)
@@ -283,49 +261,46 @@ export class Worker {
       ...{ ...this.#names, token, positions: positionsOf(jobs) },
       ...(takes && { consume: this.#wanted(this.#free + jobs.length) }),
     }
-    const publish = results.map(({ json }) => json).join(',')
+    const publish = results.map(({ encoded }) => encoded.json).join(',')
     const body =
       publish === '' ? report : `${JSON.stringify(report).slice(0, -1)},"publish":[${publish}]}`
     const reportUntil = (signal: AbortSignal) => {
       const span = this.#connection.spanUntilClosed(signal)
       return this.#connection.ask('POST /queue/ack', ackAnswerSchema, { body, span })
     }
+    let answer: AckAnswer
     try {
-      const answer = await reportUntil(lost.signal).catch((error) => {
+      answer = await reportUntil(lost.signal).catch((error) => {
         if (!lost.signal.aborted) throw error
         // Perhaps only the answer was lost. If another worker has the message, this is refused.
         return reportUntil(this.#stopping.signal)
       })
+    } finally {
       if (takes) this.#isTaking = false
-      if (isLate) {
-        const done = new Set(answer.acked)
-        for (const job of jobs) if (!done.has(job.message.position)) this.#tellLate(job)
-      }
-      this.#start(answer, passedMs)
-      this.#forget(jobs)
-    } catch (error) {
-      if (takes) this.#isTaking = false
-      // The request may be too large, or one of the messages may have caused the error. So each half
-      // of the messages is now reported alone.
-      const middle = Math.ceil(jobs.length / 2)
-      if (jobs.length > 1) {
-        await Promise.all([this.#ack(jobs.slice(0, middle)), this.#ack(jobs.slice(middle))])
-      } else if (isNotHeld(error)) {
-        this.#tellLate(jobs[0]!, error)
-        this.#forget(jobs)
-      } else this.#failed(jobs[0]!, error)
     }
-    void this.#take()
+    for (const [place, result] of results.entries()) {
+      if (answer.results?.[place]?.conflict) this.#tell(conflictOf(result), result.message)
+    }
+    if (isLate) {
+      const done = new Set(answer.acked)
+      for (const job of jobs) if (!done.has(job.message.position)) this.#tellLate(job)
+    }
+    this.#start(answer, passedMs)
+    this.#forget(jobs)
   }
 
   #failed(job: Job, error: unknown): void {
     this.#tell(error, job.message)
     const text = error instanceof Error ? error.message : String(error)
-    this.#giveBack([job], { mode: 'retry', reason: text.slice(0, REASON_LENGTH_MAX) })
+    const mode = error instanceof ResultError ? 'dead' : 'retry'
+    this.#giveBack([job], { mode, reason: text.slice(0, REASON_LENGTH_MAX) })
   }
 
   /** Tells the cluster that messages are not done. Otherwise, they come back after a timeout. */
-  #giveBack(jobs: readonly Job[], how: { mode: 'retry' | 'release'; reason?: string }): void {
+  #giveBack(
+    jobs: readonly Job[],
+    how: { mode: 'retry' | 'release' | 'dead'; reason?: string },
+  ): void {
     const { token } = jobs[0]!.delivery
     const body = { ...this.#names, token, positions: positionsOf(jobs), ...how }
     void this.#connection
@@ -395,9 +370,4 @@ function positionsOf(jobs: readonly Job[]): number[] {
 
 function isNotHeld(error: unknown): boolean {
   return error instanceof SekaliError && error.code === 'not_held'
-}
-
-function warn(error: unknown, message?: Message): void {
-  const what = message === undefined ? 'the worker ended' : `message ${message.position} failed`
-  console.warn(`sekali: ${what}:`, error)
 }

@@ -86,6 +86,12 @@ export class HistoryMachine implements Machine<HistoryOp, null> {
     return this.#restores.find(([, { name }]) => name === '')?.[0] ?? null
   }
 
+  /** The last position that still has the event which it had when this token was given out. */
+  sharedWithNumber(number: number): number {
+    const later = this.#restores.filter(([key]) => number <= Number(key))
+    return Math.min(Number.MAX_SAFE_INTEGER, ...later.map(([, { position }]) => position))
+  }
+
   /** The last position at which `history` had the same events as this cluster. */
   sharedWith(history: string): number {
     const names = [FIRST_HISTORY, ...this.#restores.map(([, { name }]) => name)]

@@ -9,6 +9,8 @@ import {
   consumeRequestSchema,
   extendAnswerSchema,
   extendRequestSchema,
+  legacyResultsAnswerSchema,
+  legacyResultsRequestSchema,
   nackAnswerSchema,
   nackRequestSchema,
   queuePublishAnswerSchema,
@@ -18,7 +20,7 @@ import {
   requeueAnswerSchema,
   requeueRequestSchema,
 } from '../../client/contract/queue.ts'
-import { isPattern } from '../../client/contract/topic.ts'
+import { freshnessQuerySchema } from '../../client/contract/read.ts'
 import { SekaliError } from '../../client/errors.ts'
 import type { OnGone } from '../api.ts'
 import { idsOf, needRights, resultsText } from '../events/index.ts'
@@ -27,11 +29,14 @@ import { readJsonBody } from '../http/body.ts'
 import type { Env } from '../http/env.ts'
 import { type HotRequest, hot } from '../http/hot.ts'
 import { jsonOf, READS_JSON, WRITES } from '../http/openapi/operation.ts'
-import { json, jsonBody, route } from '../http/route.ts'
+import { json, jsonBody, query, route } from '../http/route.ts'
+import { waitUntilFresh } from '../http/wait.ts'
 import { mustHold } from '../locks/index.ts'
 import { ACK_READER, CONSUME_READER, PUBLISH_READER } from './bodies.ts'
 import type { Group } from './group.ts'
+import { areStored } from './legacy-results.ts'
 import { listed } from './messages.ts'
+import { type Named, positionsOf } from './named-messages.ts'
 import { TIME_RAN_OUT } from './queue-machine.ts'
 import type { AckExtras, Asked, QueueApi } from './queue-service.ts'
 
@@ -130,6 +135,32 @@ export function workerRoutes(api: QueueApi) {
         ],
       }),
       hot((request) => ack(api, request)),
+    )
+    .post(
+      '/queue/legacy_results',
+      route('publish', {
+        id: 'findLegacyResults',
+        summary: 'Which results are stored under ids made from positions',
+        description:
+          'Earlier versions of the client library name a result after the position of its message. The ' +
+          'library asks this before it stores a result, so that no message gets a second one. Writes nothing.',
+        answer: legacyResultsAnswerSchema,
+        problems: ['no_leader', 'behind', 'rebuilding', 'position_ahead'],
+      }),
+      query(freshnessQuerySchema),
+      json(legacyResultsRequestSchema, {
+        results: [
+          { topic: 'invoices', event_id: 'default/7/0', received_at: '2026-01-01T00:00:00Z' },
+        ],
+      }),
+      async (c) => {
+        const { results } = c.req.valid('json')
+        for (const [index, { topic }] of results.entries()) {
+          c.get('caller').need('publish', topic, 'topic', index)
+        }
+        await waitUntilFresh(api, c.req.valid('query'))
+        return c.json({ stored: await areStored(api.backend.events, results) })
+      },
     )
     .post(
       '/queue/redrive',
@@ -268,40 +299,8 @@ function askedBy(
   }
 }
 
-interface Named {
-  readonly topic: string
-  readonly group: string
-  readonly id?: string | undefined
-  readonly positions?: readonly number[] | undefined
-  readonly token?: number | undefined
-}
-
 async function groupOf({ service }: QueueApi, { topic, group }: Named): Promise<Group> {
   const found = await service.find(topic, group)
   if (found !== null) return found
   throw new SekaliError('not_held', `nobody has got a message of ${group} yet`)
-}
-
-async function positionsOf(
-  { backend }: QueueApi,
-  { topic, id, positions, token }: Named,
-): Promise<readonly number[] | undefined> {
-  if (id === undefined) {
-    if (positions !== undefined || token !== undefined) return positions
-    throw new SekaliError('invalid_request', 'say which messages: id, positions or token')
-  }
-  if (positions !== undefined) {
-    const detail = 'id and positions both say which messages; give one of them'
-    throw new SekaliError('invalid_request', detail, { field: 'id' })
-  }
-  if (isPattern(topic)) {
-    const detail = 'in a group over a pattern an id may stand for several events; use positions'
-    throw new SekaliError('invalid_request', detail, { field: 'id' })
-  }
-  const [position] = await backend.events.positionsOf([{ topic, event_id: id }])
-  if (position !== null && position !== undefined) return [position]
-  throw new SekaliError(
-    'not_held',
-    'nobody has got a message with this id; for a CloudEvent, use positions',
-  )
 }

@@ -60,7 +60,7 @@ test('a worker that is killed again and again books each payment once', async ()
   const booked = async () => Number((await sql`SELECT count(*) FROM booked`)[0]!.count)
   try {
     while (!(await sql`SELECT 1`.then(Boolean, () => false))) await sleep(100)
-    await sql`CREATE TABLE booked (position bigint PRIMARY KEY)`
+    await sql`CREATE TABLE booked (key text PRIMARY KEY)`
     await sql`CREATE TABLE account (balance bigint)`
     await sql`INSERT INTO account VALUES (0)`
     await sekali.publish(

@@ -9,11 +9,12 @@ import type {
   TopicSummary,
 } from '../client-options.ts'
 import type { FollowQuery } from '../follow.ts'
+import { persistently } from '../persistently.ts'
 import type { Span } from '../span.ts'
 import { merged } from './merge.ts'
 import { placeText, positionsAfter } from './places.ts'
 import type { ShardClient } from './shard-client.ts'
-import { type OneShard, persistently, type ShardList } from './shard-list.ts'
+import type { OneShard, ShardList } from './shard-list.ts'
 
 /** The events of one shard are in their order. There is no order between shards. */
 export async function* followShards(

@@ -14,7 +14,6 @@ import type {
 import type { CallOptions } from '../connection.ts'
 import type { FollowQuery } from '../follow.ts'
 import type { RetentionCalls } from '../retention-types.ts'
-import type { Handler, Worker, WorkOptions } from '../work.ts'
 
 export interface ShardClient {
   readonly history: string
@@ -22,7 +21,6 @@ export interface ShardClient {
   readonly retention: RetentionCalls
   cluster(node?: string, options?: CallOptions): Promise<Cluster>
   cache(options?: CacheOptions): Cache
-  work(topic: string, options: WorkOptions, handler: Handler): Worker
   follow(query?: FollowQuery): AsyncGenerator<FollowedEvent, void, undefined>
   eventsPages(query?: EventsQuery): AsyncGenerator<EventsPage, void, undefined>
   topics(options?: ReadOptions): AsyncGenerator<TopicSummary, void, undefined>

@@ -5,12 +5,10 @@ import { Shards, UNSHARDED } from '../../contract/shards.ts'
 import { SekaliError } from '../../errors.ts'
 import type { Connection } from '../connection.ts'
 import type { Lock } from '../locks.ts'
-import type { Span } from '../span.ts'
 import type { ShardClient } from './shard-client.ts'
 
 /** The first call waits no longer than this for a shard that does not answer. */
 const LEARN_MS_MAX = 3_000
-const AGAIN_MS = 1_000
 
 export interface OneShard<Client> {
   readonly client: Client
@@ -84,21 +82,6 @@ export class ShardList<Client extends ShardClient = ShardClient> {
     const isKnown = answers.some(({ status }) => status === 'fulfilled')
     if (!isKnown) await Promise.all(asked)
     return new Shards({ of: this.all.length, places })
-  }
-}
-
-/** For work without a deadline: tries again until the nodes answer. */
-export async function persistently<Result>(
-  span: Span,
-  work: () => Promise<Result>,
-): Promise<Result> {
-  for (;;) {
-    try {
-      return await work()
-    } catch (error) {
-      if (!(error instanceof SekaliError && error.retryable)) throw error
-      await span.sleep(AGAIN_MS)
-    }
   }
 }
 

@@ -1,22 +1,27 @@
-// Works on messages that are in several shards, or whose results are.
-//
-// Two shards cannot store something in one step. So results that belong to another shard are
-// published before the message is done. Their ids come from the message: if it is worked on twice,
-// they are stored once.
+// Works on messages that are in several shards, or whose results are. Each shard that can have the
+// topic gets a worker of its own.
 
-import { GROUP_DEFAULT, type Message } from '../../contract/queue.ts'
 import type { Shards } from '../../contract/shards.ts'
-import type { NewEvent } from '../encode.ts'
 import { checked } from '../options.ts'
+import { persistently } from '../persistently.ts'
+import type { OtherShards } from '../results.ts'
 import type { Span } from '../span.ts'
-import { type Handler, type Results, WORK_OPTIONS, type Worker, type WorkOptions } from '../work.ts'
-import { persistently, type ShardList } from './shard-list.ts'
+import { Worker } from '../work.ts'
+import {
+  type KeyedHandler,
+  type Results,
+  WORK_OPTIONS,
+  type WorkOptions,
+  warn,
+} from '../work-options.ts'
+import type { ShardList } from './shard-list.ts'
 
 export interface Work {
   readonly topic: string
   readonly options: WorkOptions
-  readonly handler: Handler
-  readonly publish: (events: readonly NewEvent[]) => Promise<unknown>
+  readonly handler: KeyedHandler
+  readonly publish: OtherShards['publish']
+  readonly makeId: () => string
   /** Ends with the client. */
   readonly span: (signal: AbortSignal) => Span
 }
@@ -49,18 +54,32 @@ export class ShardedWorker implements Pick<Worker, keyof Worker> {
       map = await persistently(work.span(signal), () => shards.map())
     } catch (error) {
       if (signal.aborted) return
-      throw error
+      throw told(error, work.options)
     }
     if (signal.aborted) return
     const { topic, options } = work
     const home = map.of(topic)
+    const numbers = home === null ? [...shards.all.keys()] : [home]
+    if (numbers.length > 1 && typeof options.start === 'number' && options.start > 0) {
+      const error = new RangeError(
+        `start is ${options.start}, but positions of different shards cannot be compared. Create the group in each shard first, with sekali.shards[number].work()`,
+      )
+      throw told(error, options)
+    }
     const turns = new Turns(options.concurrency ?? 1)
-    this.#workers = shards.all.flatMap(({ client }, shard) => {
-      if (home !== null && home !== shard) return []
-      const handler = withResultsElsewhere(shards, shard, work)
-      return client.work(topic, options, (message, context) => {
-        return turns.take(() => handler(message, context))
+    const handler: KeyedHandler = (message, context) =>
+      turns.take(async () => {
+        context.signal.throwIfAborted()
+        return (await work.handler(message, context)) as Results
       })
+    this.#workers = numbers.map((own) => {
+      const { connection } = shards.all[own]!
+      const connectionOf = async (name: string) => {
+        const shard = (await shards.map()).of(name) ?? own
+        return shard === own ? null : shards.all[shard]!.connection
+      }
+      const others = { own, connectionOf, publish: work.publish }
+      return new Worker(connection, work.makeId, topic, options, handler, others)
     })
     try {
       await Promise.all(this.#workers.map(({ ended }) => ended))
@@ -70,27 +89,9 @@ export class ShardedWorker implements Pick<Worker, keyof Worker> {
   }
 }
 
-function withResultsElsewhere(
-  shards: ShardList,
-  own: number,
-  { options, handler, publish }: Work,
-): (message: Message, context: Parameters<Handler>[1]) => Promise<Results> {
-  return async (message, context) => {
-    const given = (await handler(message, context)) as Results
-    const map = await shards.map()
-    const here: NewEvent[] = []
-    const elsewhere: NewEvent[] = []
-    for (const [place, event] of [given ?? []].flat().entries()) {
-      const isHere = map.of(event.topic) === own
-      // Messages of two shards can have the same position.
-      const from = isHere ? message.position : `${own}:${message.position}`
-      const event_id = `${options.group ?? GROUP_DEFAULT}/${from}/${place}`
-      const list = isHere ? here : elsewhere
-      list.push({ event_id, ...event })
-    }
-    if (elsewhere.length > 0) await publish(elsewhere)
-    return here
-  }
+function told(error: unknown, { onError = warn }: WorkOptions): unknown {
+  onError(error)
+  return error
 }
 
 /** The workers of all shards together work on no more messages than the program wants. */

@@ -1,6 +1,7 @@
 // Writes a stored event as JSON text, in the three forms that clients get.
 
 import { type EventCursor, receivedAtMsOf } from '../command.ts'
+import { eventKey } from '../event-key.ts'
 
 type Field = 'topic' | 'eventId' | 'source' | 'timestamp'
 type LabelledFields = readonly (readonly [label: Buffer, field: Field])[]
@@ -38,7 +39,9 @@ export function eventJson(cursor: EventCursor, position: number): Uint8Array {
 
 /** Returns JSON without the last `}`, so that the caller can add more fields. */
 export function messageJson(cursor: EventCursor, position: number): Uint8Array {
-  return written(cursor, '', MESSAGE, PAYLOAD, `,"position":${position}`)
+  const receivedAt = new Date(receivedAtMsOf(cursor.bytes)).toISOString()
+  const end = `,"position":${position},"key":"${eventKey(cursor)}","received_at":"${receivedAt}"`
+  return written(cursor, '', MESSAGE, PAYLOAD, end)
 }
 
 export function cloudEventJson(cursor: EventCursor): Uint8Array {

@@ -229,10 +229,9 @@ test('a worker over all shards does each message once; results go to their shard
   await worker.stop()
 
   expect(seen.toSorted()).toEqual(topics.toSorted())
-  const ids = async (topic: string) =>
-    (await take(sekali.events({ topic }), 9)).map(({ event_id }) => event_id).toSorted()
-  expect(await ids('emails.sent')).toEqual(['default/1/0', 'default/1:1/0', 'default/2:1/0'])
-  expect(await ids('orders.log')).toEqual(['default/0:1/1', 'default/1/1', 'default/1:1/1'])
+  for (const topic of ['emails.sent', 'orders.log']) {
+    expect(await take(sekali.events({ topic }), 9)).toHaveLength(3)
+  }
   expect(nodes.map(({ machine }) => machine.stats().duplicates)).toEqual([0, 0, 0])
 })
 
@@ -333,6 +332,59 @@ test('a client notices when its cluster becomes a shard', async () => {
   node = await startNode({ shard: { number: 0, of: 3, places: {} } })
 
   await expect(sekali.topics().next()).rejects.toThrow('is shard 0 of 3')
+})
+
+/** Works on one payment, whose result belongs to another shard. Returns what onError got. */
+async function workOnPayment(nodes: readonly TestNode[], payload: Record<string, unknown>) {
+  const errors: unknown[] = []
+  const { promise: done, resolve } = Promise.withResolvers<void>()
+  const sekali = clientWithin(
+    () => nodes,
+    (what) => what === '/queue/ack answered' && resolve(),
+  )
+  const onError = (error: unknown) => errors.push(error)
+  const worker = sekali.work('payments', { onError }, () => ({ topic: 'orders', payload }))
+  await done
+  await worker.stop()
+  return errors
+}
+
+test('after a shard has given a position out again, the new message gets its own result', async () => {
+  const [nodes, restored] = [await nodesWith({}), (await nodesWith({}))[1]!]
+  await nodes[1]!.publish(event('payments', 'lost'))
+  await restored.publish(event('payments', 'new'))
+
+  await workOnPayment(nodes, { payment: 'lost' })
+  await workOnPayment(nodes.with(1, restored), { payment: 'new' })
+
+  expect(nodes[2]!.machine.stats()).toMatchObject({ unique: 2, duplicates: 0 })
+})
+
+test('a result of an earlier release in another shard counts only for its own message', async () => {
+  const [nodes, restored] = [await nodesWith({}), (await nodesWith({}))[1]!]
+  await nodes[1]!.publish(event('payments', 'old'))
+  await nodes[2]!.publish(event('orders', 'default/1:1/0'))
+  restored.clock.advance(60_000)
+  await restored.publish(event('payments', 'new'))
+
+  expect(await workOnPayment(nodes, { other: 'content' })).toMatchObject([
+    { code: 'result_conflict' },
+  ])
+  expect(nodes[2]!.machine.stats().unique).toBe(1)
+  expect(await workOnPayment(nodes.with(1, restored), {})).toEqual([])
+  expect(nodes[2]!.machine.stats().unique).toBe(2)
+})
+
+test('a group over several shards cannot begin after one position', async () => {
+  const nodes = await nodesWith({})
+
+  const worker = clientWithin(() => nodes).work(
+    '*.new',
+    { start: 7, onError: () => {} },
+    () => undefined,
+  )
+
+  await expect(worker.ended).rejects.toThrow('cannot be compared')
 })
 
 test('a name that an operator has moved is found again', async () => {

@@ -2,68 +2,10 @@
 
 import { describe, expect, test } from 'vitest'
 import type { Message } from '../../../client/contract/queue.ts'
-import type { HttpAnswer, HttpRequest } from '../../../client/sdk/transport.ts'
-import type { Sekali } from '../../../client/sekali.ts'
-import { startNode, type TestNode } from '../../node/harness.ts'
-import { A, B, problem, World } from './world.ts'
-
-interface Scene {
-  readonly world: World
-  readonly node: TestNode
-  readonly sekali: Sekali
-  /** What the node got, by its path. */
-  readonly asked: (path: string) => number
-}
-
-async function openScene(): Promise<Scene> {
-  const world = new World()
-  const node = await startNode()
-  world.clock.onAdvance(() => node.clock.advance(world.nowMs - node.clock.monotonicMs()))
-  for (const url of [A, B]) world.script(url, (request) => throughApp(node, request))
-  const asked = (path: string) => world.asked.filter((one) => one.path === path).length
-  return { world, node, sekali: world.client(), asked }
-}
-
-async function throughApp(node: TestNode, request: HttpRequest): Promise<HttpAnswer> {
-  const { method, path, body, signal } = request
-  const headers = { 'content-type': 'application/json' }
-  const init = body === null ? { method, signal } : { method, signal, headers, body }
-  const reply = await node.request(path, init)
-  signal.throwIfAborted()
-  return { status: reply.status, text: reply.text, header: (name) => reply.headers.get(name) }
-}
-
-async function publish({ node }: Scene, count: number): Promise<void> {
-  const events = Array.from({ length: count }, (_, place) => {
-    return { topic: 'orders', event_id: `o${place + 1}`, source: `s${place % 3}` }
-  })
-  await node.publish(events)
-}
-
-/** Time goes by in small steps until it is so. */
-async function until({ world }: Scene, isSo: () => boolean): Promise<void> {
-  for (let steps = 0; steps < 4_000; steps += 1) {
-    await world.turns()
-    if (isSo()) return
-    world.clock.advance(50)
-  }
-  throw new Error('it never came to be so')
-}
-
-/** A client whose program can stand still: time goes by, and none of its timers fires. */
-function sleepy({ world, node }: Scene) {
-  const ports = world.ports()
-  let stillMs = 0
-  const standStill = (ms: number): void => {
-    stillMs += ms
-    node.clock.advance(ms)
-  }
-  const client = world.client({}, undefined, { wallMs: () => ports.wallMs() + stillMs })
-  return { client, standStill }
-}
-
-const eventsOf = async ({ node }: Scene, topic: string) =>
-  (await node.request(`/events?topic=${topic}&limit=1000`)).body.events
+import type { HttpRequest } from '../../../client/sdk/transport.ts'
+import { startNode } from '../../node/harness.ts'
+import { eventsOf, openScene, publish, sleepy, throughApp, until } from './work-scene.ts'
+import { A, B, problem } from './world.ts'
 
 describe('a worker', () => {
   test('works on each event once, and stores what its function returns', async () => {
@@ -81,7 +23,10 @@ describe('a worker', () => {
     expect(new Set(seen).size).toBe(20)
     const invoices = await eventsOf(scene, 'invoices')
     expect(invoices).toHaveLength(20)
-    expect(invoices[0]).toMatchObject({ event_id: 'default/1/0', payload: { order: 'o1' } })
+    expect(invoices[0]).toMatchObject({
+      event_id: expect.stringMatching(/^default\/[0-9a-f]{32}\/0$/),
+      payload: { order: 'o1' },
+    })
     expect((await scene.node.request('/queue/groups')).body.groups).toMatchObject([
       { waiting: 0, held: 0, retrying: 0, dead: 0 },
     ])
@@ -232,20 +177,6 @@ describe('a worker', () => {
     expect((await shard.request('/queue/groups')).body.groups).toMatchObject([
       { waiting: 1, held: 0 },
     ])
-  })
-
-  test('what is no event fails its message before anything is sent', async () => {
-    const scene = await openScene()
-    await publish(scene, 1)
-    const errors: unknown[] = []
-    const options = { maxDeliveries: 1, onError: (error: unknown) => errors.push(error) }
-    scene.sekali.work('orders', options, () => ({ topic: 'a..b' }))
-    await until(scene, () => scene.asked('/queue/nack') > 0)
-
-    expect(errors).toMatchObject([{ code: 'invalid_event' }])
-    expect(scene.asked('/queue/ack')).toBe(0)
-    await scene.world.drive(scene.sekali.close())
-    expect((await scene.node.request('/queue/dead?topic=orders')).body.messages).toHaveLength(1)
   })
 
   test('whose messages ended before their late answer came takes others', async () => {

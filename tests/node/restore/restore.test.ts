@@ -72,6 +72,30 @@ test('everything is as it was, and no token is given out a second time', async (
   expect(next.body.token).toBeGreaterThan(token + 2 ** 31)
 })
 
+test('a worker from before the restore cannot end the message that has its position now', async () => {
+  const [old, folder] = [await startNode(), newDirectory()]
+  const post = async (node: TestNode, route: string, body: object) => {
+    const init = { method: 'POST', headers: { 'content-type': 'application/json' } }
+    const text = JSON.stringify({ topic: 'jobs', ...body })
+    return (await node.request(`/queue/${route}`, { ...init, body: text })).body
+  }
+  await publish(old, 'jobs', 1)
+  const kept = await post(old, 'consume', {})
+  await save(old, folder)
+  await old.publish({ topic: 'jobs', event_id: 'lost' })
+  const lost = await post(old, 'consume', {})
+  const options = into(newDirectory(), folder)
+  await restoreIfEmpty(options)
+  const restored = await started(options)
+  await restored.publish({ topic: 'jobs', event_id: 'new' })
+  await post(restored, 'nack', { token: (await post(restored, 'consume', {})).token })
+
+  expect(await post(restored, 'ack', { token: lost.token, positions: [2] })).toMatchObject({
+    code: 'not_held',
+  })
+  expect((await post(restored, 'ack', { token: kept.token, positions: [1] })).acked).toEqual([1])
+})
+
 test('readers are told when they know events that a restore has lost', async () => {
   const { folder } = await savedNode()
   const options = into(newDirectory(), folder, 20)

@@ -1,0 +1,84 @@
+// Finds the messages that an ack or a nack names. Neither an id nor a position always means one
+// event: an id can expire and come again, or also be that of a CloudEvent, and a restore gives
+// positions out again.
+
+import { isPattern } from '../../client/contract/topic.ts'
+import { SekaliError } from '../../client/errors.ts'
+import { HistoryMachine } from '../backup/index.ts'
+import { eventKey, type RenderEvent } from '../events/index.ts'
+import { positionOf } from './bundle.ts'
+import type { QueueApi } from './queue-service.ts'
+
+export interface Named {
+  readonly topic: string
+  readonly group: string
+  readonly id?: string | undefined
+  readonly key?: string | undefined
+  readonly positions?: readonly number[] | undefined
+  readonly token?: number | undefined
+}
+
+/** Undefined stands for all messages of the token. */
+export async function positionsOf(
+  api: QueueApi,
+  named: Named,
+): Promise<readonly number[] | undefined> {
+  refuseUnclear(named)
+  const { id, token } = named
+  const positions = id === undefined ? named.positions : [await positionOfId(api, named, id)]
+  if (token === undefined || positions === undefined) return positions
+  const shared = api.backend.machine(HistoryMachine).sharedWithNumber(token)
+  const reissued = positions.filter((position) => position > shared)
+  if (reissued.length === 0) return positions
+  const detail = 'the token is from before a restore, and these positions have other events now'
+  throw new SekaliError('not_held', detail, { positions: reissued })
+}
+
+function refuseUnclear({ topic, id, key, positions, token }: Named): void {
+  const wrong = (field: string, detail: string) =>
+    new SekaliError('invalid_request', detail, { field })
+  if (id === undefined) {
+    if (key !== undefined) throw wrong('key', 'key needs the id of the message beside it')
+    if (positions !== undefined || token !== undefined) return
+    throw new SekaliError('invalid_request', 'say which messages: id, positions or token')
+  }
+  if (positions !== undefined) {
+    throw wrong('id', 'id and positions both say which messages; give one of them')
+  }
+  if (isPattern(topic)) {
+    throw wrong('id', 'in a group over a pattern an id may stand for several events; use positions')
+  }
+}
+
+/** A message of the token comes before the event that has the id now. */
+async function positionOfId(
+  { backend: { events }, service }: QueueApi,
+  { topic, key, token = 0 }: Named,
+  id: string,
+): Promise<number> {
+  const [indexed = null] = await events.positionsOf([{ topic, event_id: id }])
+  const held = service.machine.bundles.get(token)?.messages.map(positionOf) ?? []
+  if (indexed !== null && key === undefined && (held.length === 0 || held.includes(indexed))) {
+    return indexed
+  }
+  const fits: RenderEvent = (cursor) => {
+    const hasId = cursor.text(cursor.eventIdAt, cursor.sourceAt) === id
+    return hasId && (key === undefined || key === eventKey(cursor)) ? YES : NO
+  }
+  for (const candidates of [held.toSorted((a, b) => a - b), indexed === null ? [] : [indexed]]) {
+    const verdicts = await events.at(candidates, fits)
+    const found = candidates.filter((_, place) => verdicts[place] === YES)
+    if (found.length === 1) return found[0]!
+    // The id of a forgotten event is still known, but its key is not.
+    if (candidates[0] === indexed && verdicts[0]?.length === 0) return indexed!
+  }
+  throw new SekaliError(
+    'not_held',
+    key === undefined
+      ? 'nobody has got a message with this id; for a CloudEvent, add the token or use positions'
+      : 'no message has this id and this key',
+  )
+}
+
+const YES = Uint8Array.of(1)
+const NO = Uint8Array.of(0)
