@@ -9,6 +9,7 @@ import { once } from 'node:events'
 import type { StoredEvent } from '../client/contract/event.ts'
 import { patternFault } from '../client/contract/topic.ts'
 import { SekaliError } from '../client/errors.ts'
+import { lossText } from '../client/sdk/forgotten.ts'
 import { Sekali } from '../client/sekali.ts'
 import { CommandError, runCommand, UsageError, type ValuesOf, wholeNumber } from './args.ts'
 import { Complaints, tokenOf } from './nodes.ts'
@@ -46,7 +47,11 @@ async function main(values: ValuesOf<'tail'>): Promise<number> {
   endWithReader()
 
   const show = values.json ? (event: StoredEvent) => payloads.stringifyEvent(event) : line
-  const wanted = { ...(topic !== undefined && { topic }), ...(after !== undefined && { after }) }
+  const wanted = {
+    ...(topic !== undefined && { topic }),
+    ...(after !== undefined && { after }),
+    onForgotten: (position: number, shard?: number) => say(lossText(position, shard)),
+  }
   let shown = 0
   try {
     const existing = { ...wanted, consistency: 'linearizable' } as const

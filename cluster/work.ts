@@ -2,8 +2,6 @@
 // JSON on its standard input. If the exit code is 0, the message is done. Otherwise, it comes back
 // later.
 
-import { spawn } from 'node:child_process'
-import type { Socket } from 'node:net'
 import type { Event } from '../client/contract/event.ts'
 import { type Message, WORK_ORDERS } from '../client/contract/queue.ts'
 import { patternFault } from '../client/contract/topic.ts'
@@ -11,11 +9,9 @@ import { Sekali } from '../client/sekali.ts'
 import { CommandError, runCommand, UsageError, type ValuesOf, wholeNumber } from './args.ts'
 import { Complaints, tokenOf } from './nodes.ts'
 import { PAYLOADS_AS_TEXT, payloads } from './payload-text.ts'
+import { runMessage } from './run-message.ts'
 import { scopeOf } from './shards.ts'
 import { listenForStop } from './signals.ts'
-
-/** If a command fails, the reason is the end of its standard error: so many characters. */
-const REASON_LENGTH = 200
 
 await runCommand('work', main)
 
@@ -58,7 +54,7 @@ async function main(values: ValuesOf<'work'>): Promise<number> {
     complaints.answered()
     begun += 1
     if (begun >= count) void worker.stop()
-    await handle(exec, message, signal)
+    await runMessage(exec, `${payloads.stringifyEvent(message as unknown as Event)}\n`, signal)
     done += 1
   })
   void stop.asked.then(() => worker.stop())
@@ -72,30 +68,6 @@ async function main(values: ValuesOf<'work'>): Promise<number> {
     say(`${done} of ${begun} messages are done`)
   }
   return done === begun ? 0 : 1
-}
-
-/**
- * Resolves when the command itself has ended. It may leave a program behind in the background, which
- * still has the pipe of its standard error. Rejects with the text that it has written there.
- */
-function handle(command: string, message: Message, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const child = spawn(command, { shell: true, stdio: ['pipe', 'inherit', 'pipe'], signal })
-    let errors = ''
-    // Such a program does not keep this one alive.
-    ;(child.stderr as Socket).unref()
-    child.stderr.setEncoding('utf8').on('data', (text: string) => {
-      process.stderr.write(text)
-      errors = (errors + text).slice(-REASON_LENGTH)
-    })
-    child.stdin.on('error', () => {}) // the command may ignore its input
-    child.stdin.end(`${payloads.stringifyEvent(message as unknown as Event)}\n`)
-    child.on('error', reject)
-    child.on('exit', (code, killedBy) => {
-      if (code === 0) resolve()
-      else reject(new Error(errors.trim() || `the command ended with ${code ?? killedBy}`))
-    })
-  })
 }
 
 function numberOf(

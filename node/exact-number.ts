@@ -24,8 +24,8 @@ export function isExact(number: string): boolean {
 /** The types of TypeScript do not have this function yet. */
 const { rawJSON } = JSON as unknown as { rawJSON(text: string): unknown }
 
-/** For JSON.parse. JSON.stringify then writes long numbers with all their digits. */
+/** For JSON.parse. JSON.stringify then writes each number as it was written, such as 1.10. */
 export const keepDigits = ((_: string, value: unknown, { source }: { readonly source?: string }) =>
-  typeof value !== 'number' || source === undefined || isExact(source)
+  typeof value !== 'number' || source === undefined || String(value) === source
     ? value
     : rawJSON(source)) as (key: string, value: unknown) => unknown

@@ -21,6 +21,7 @@ const FIXED: Readonly<Record<string, string>> = {
   '`wait`, `wait_ms`, `wait_sec`': 'WAIT_MS_MAX',
   'messages in one answer': 'TAKE_MAX',
   'results for `/queue/legacy_results`': 'LEGACY_RESULTS_MAX',
+  'events that the figures of a group read': 'BACKLOG_READ_MAX',
   'time of a worker': 'VISIBILITY_SECONDS_MAX',
   groups: 'GROUPS_MAX',
   'messages of one group that workers have or will try again': 'UNFINISHED_PER_GROUP_MAX',

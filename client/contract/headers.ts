@@ -24,3 +24,6 @@ export const FIRST_HISTORY = 'first'
 
 /** The value of `after` for the next page. It is for pages whose body has no place for it. */
 export const NEXT_HEADER = 'sekali-next'
+
+/** The value of `forgotten_to`, for pages whose body has no place for it. */
+export const FORGOTTEN_HEADER = 'sekali-forgotten-to'

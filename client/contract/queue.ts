@@ -99,6 +99,10 @@ export const groupSchema = z
       .nonnegative()
       .meta({ description: 'Failed messages that wait to be tried again.' }),
     dead: z.int().nonnegative(),
+    forgotten: z.int().nonnegative().optional().meta({
+      description:
+        'Messages whose events were forgotten before they were done. Nodes of older versions do not have this field.',
+    }),
     oldest_seconds: z.number().nonnegative().nullable().meta({
       description: 'Seconds since the oldest waiting message was published. Null if none waits.',
     }),
@@ -164,6 +168,10 @@ export const messageSchema = z
       description:
         'When a node received the event. Nodes of older versions do not have this field.',
     }),
+    suspect: z.literal(true).optional().meta({
+      description:
+        'Its earlier workers have vanished, so it may be what kills them. A process should hold one suspect at a time.',
+    }),
     deliveries: z.int().positive().meta({ description: 'This one included.' }),
   })
   .meta({ id: 'Message' })
@@ -177,6 +185,9 @@ const wanted = {
   attempt_id: nameSchema(
     'If you repeat a call with the same attempt_id, you get the same messages.',
   ).optional(),
+  skip_suspects: z.boolean().optional().meta({
+    description: 'Get no message with `suspect`. Set it while your process has one.',
+  }),
 }
 
 export const consumeRequestSchema = z

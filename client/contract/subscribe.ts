@@ -7,8 +7,8 @@ import { historySchema } from './read.ts'
 export const STREAM_MEDIA_TYPE = 'text/event-stream'
 
 /**
- * A stream without a position begins with this item. Its `id:` says where the stream begins. Other
- * streams begin with it only if events after their position were forgotten, up to `forgotten_to`.
+ * A stream without a position begins with this item. Its `id:` says where the stream begins. It also
+ * comes, at any time, when events after its `id:` were forgotten unsent, up to `forgotten_to`.
  */
 export const START_EVENT = 'start'
 

@@ -18,6 +18,7 @@ import {
   CONNECTION_OPTIONS,
   type ConnectionOptions,
 } from './connection.ts'
+import type { OnForgotten } from './forgotten.ts'
 import type { Lock } from './locks.ts'
 import {
   anything,
@@ -95,6 +96,11 @@ export interface EventsQuery extends ReadOptions {
   readonly until?: string
   /** How many events are fetched at a time. By default 1,000, which is also the most. */
   readonly pageSize?: number
+  /**
+   * Called if events were forgotten before you could get them. By default, the process prints a
+   * warning.
+   */
+  readonly onForgotten?: OnForgotten
 }
 
 export const READ_OPTIONS: Rules<ReadOptions> = {
@@ -112,6 +118,7 @@ export const EVENTS_OPTIONS: Rules<EventsQuery> = {
   since: text,
   until: text,
   pageSize: whole(1, PAGE_LIMIT_MAX),
+  onForgotten: callback,
 }
 
 /** An event of follow(). */

@@ -13,6 +13,7 @@ import { START_EVENT, startSchema } from '../contract/subscribe.ts'
 import { Tries } from './caller.ts'
 import { CALL_OPTIONS, type CallOptions, type Connection, pathOf } from './connection.ts'
 import { type StreamItem, streamItems } from './event-stream.ts'
+import { lossReporter, type OnForgotten } from './forgotten.ts'
 import { callback, checked, duration, type Rules, text, whole } from './options.ts'
 import type { HttpAnswer } from './transport.ts'
 
@@ -35,9 +36,9 @@ export interface FollowQuery {
   readonly silenceMs?: number
   /**
    * Called if events after your position were forgotten before you could get them. Up to `position`,
-   * some may be missing.
+   * some may be missing. By default, the process prints a warning.
    */
-  readonly onForgotten?: (position: number) => void
+  readonly onForgotten?: OnForgotten
 }
 
 const FOLLOW_OPTIONS: Rules<FollowQuery & CallOptions> = {
@@ -60,9 +61,10 @@ export async function* followEvents(
   // A program that has no position yet may have null for it. It must not miss the first events.
   const query = given.after === null ? { ...given, after: 0 } : given
   const options = checked('follow()', query, FOLLOW_OPTIONS)
+  const reportLoss = lossReporter(options.onForgotten)
   // An error of the program's own functions ends the loop here. It is no failure of a node.
   for await (const received of receivedEvents(connection, options)) {
-    if ('forgottenTo' in received) options.onForgotten?.(received.forgottenTo)
+    if ('forgottenTo' in received) reportLoss(received.forgottenTo)
     else yield connection.payloads.exact([received.event], received.text)[0]!
   }
 }

@@ -2,6 +2,7 @@
 
 import { HttpTransport } from '#platform'
 import { type EventIdPorts, systemIdPorts } from './event-id.ts'
+import { Quarantine } from './quarantine.ts'
 import type { Transport, TransportOptions } from './transport.ts'
 
 export interface Clock {
@@ -15,6 +16,8 @@ export interface Clock {
 
 export interface Ports extends Clock, EventIdPorts {
   readonly transport: Transport
+  /** Shared by all clients that die together. By default, each worker has its own. */
+  readonly quarantine?: Quarantine
   /** Random numbers from 0 up to 1. */
   random(): number
 }
@@ -24,10 +27,13 @@ const TIMER_MS_MAX = 2 ** 31 - 1
 /** If a timer is later than this, the program has stood still. */
 const LATE_MS = 50
 
+const quarantine = new Quarantine()
+
 export function systemPorts(options: TransportOptions = {}): Ports {
   return {
     ...systemIdPorts(),
     transport: new HttpTransport(options),
+    quarantine,
     monotonicMs: () => performance.now(),
     after: (ms, callback) => {
       const dueMs = performance.now() + ms

@@ -18,6 +18,7 @@ import {
   type TopicSummary,
 } from './client-options.ts'
 import type { Connection, Query } from './connection.ts'
+import { lossReporter } from './forgotten.ts'
 import { checked } from './options.ts'
 
 interface EventId {
@@ -31,11 +32,13 @@ export async function* eventsPages(
 ): AsyncGenerator<EventsPage, void, undefined> {
   const options = checked('events()', given, EVENTS_OPTIONS)
   const { topic, order, source, since, until, pageSize: limit = PAGE_LIMIT_MAX } = options
+  const reportLoss = lossReporter(options.onForgotten)
   let after: string | number | null | undefined = options.after
   do {
     const wanted = read(connection, { topic, after, limit, order, source, since, until }, options)
     const page: EventsPage = await connection.ask('GET /events', eventsPageSchema, wanted)
     connection.caller.shardCheck.need(topic)
+    if (page.forgotten_to !== undefined) reportLoss(page.forgotten_to)
     yield page
     after = page.next
   } while (after !== null)

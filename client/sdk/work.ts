@@ -22,6 +22,7 @@ import { Deferred } from './deferred.ts'
 import { type Held, Leases, stopwatch } from './leases.ts'
 import { checked } from './options.ts'
 import { persistently } from './persistently.ts'
+import { Quarantine } from './quarantine.ts'
 import {
   conflictOf,
   type OtherShards,
@@ -36,6 +37,8 @@ import { type KeyedHandler, keyed, WORK_OPTIONS, type WorkOptions, warn } from '
 const TIMEOUT_SECONDS = 30
 /** How long one request waits for a message. */
 const WAIT_SECONDS = 20
+/** The same while it skips suspects: soon it may take one again. */
+const WAIT_SECONDS_WITH_SUSPECT = 1
 /** How many reports may be sent at the same time. Messages that end later share the next report. */
 const REPORTS_MAX = 2
 
@@ -57,6 +60,7 @@ export class Worker {
   readonly #options: WorkOptions
   readonly #handler: KeyedHandler
   readonly #results: ResultWriter
+  readonly #quarantine: Quarantine
   /** Every request to the queue names the topic and the group. */
   readonly #names: { readonly topic: string; readonly group: string }
   readonly #timeoutSeconds: number
@@ -86,6 +90,7 @@ export class Worker {
     this.#options = options
     this.#handler = handler
     this.#results = new ResultWriter(connection, group, shards)
+    this.#quarantine = connection.ports.quarantine ?? new Quarantine()
     this.#names = { topic, group }
     this.#timeoutSeconds = timeoutSeconds
     const renew = ([token]: readonly number[], deadlineMs: number) => {
@@ -135,10 +140,11 @@ export class Worker {
       while (this.#free > 0 && !this.#isTaking && !signal.aborted) {
         this.#isTaking = true
         const passedMs = stopwatch(this.#connection.ports)
+        const wait_sec = this.#quarantine.isTaken() ? WAIT_SECONDS_WITH_SUSPECT : WAIT_SECONDS
         const answer = await this.#connection.ask('POST /queue/consume', consumeAnswerSchema, {
-          body: { ...this.#names, ...this.#wanted(this.#free), wait_sec: WAIT_SECONDS },
+          body: { ...this.#names, ...this.#wanted(this.#free), wait_sec },
           span: this.#connection.spanUntilClosed(signal),
-          waitMs: WAIT_SECONDS * 1_000,
+          waitMs: wait_sec * 1_000,
         })
         this.#isTaking = false
         this.#start(answer, passedMs)
@@ -152,10 +158,12 @@ export class Worker {
     return (this.#options.concurrency ?? 1) - this.#busy
   }
 
-  #wanted(max: number) {
+  /** `ending`: the messages that are done in the same step. */
+  #wanted(max: number, ending: readonly Message[] = []) {
     const attempt_id = this.#makeId()
     const visibility_timeout_sec = this.#timeoutSeconds
-    return { max: Math.min(max, TAKE_MAX), attempt_id, visibility_timeout_sec }
+    const skips = this.#quarantine.isTaken(ending) && { skip_suspects: true }
+    return { max: Math.min(max, TAKE_MAX), attempt_id, visibility_timeout_sec, ...skips }
   }
 
   #start({ messages = [], token }: Pick<AckAnswer, 'messages' | 'token'>, passedMs: () => number) {
@@ -169,7 +177,9 @@ export class Worker {
       left: messages.length,
     }
     const jobs = messages.map((message): Job => ({ message, delivery, results: [] }))
-    if (this.#stopping.signal.aborted) return this.#giveBack(jobs, { mode: 'release' })
+    // A suspect comes in a response of its own.
+    const isWanted = !this.#stopping.signal.aborted && this.#quarantine.admit(messages[0]!)
+    if (!isWanted) return this.#giveBack(jobs, { mode: 'release' })
     // If the answer took long, a part of the time for these messages is already over. Then begin()
     // first asks for more time.
     void this.#leases.begin(delivery, this.#timeoutSeconds * 1_000, passedMs).then(() => {
@@ -254,12 +264,18 @@ export class Worker {
   async #ack(jobs: readonly Job[], results: readonly Result[]): Promise<void> {
     const { token, lost } = jobs[0]!.delivery
     const isLate = lost.signal.aborted
-    const takes = !this.#isTaking && !this.#stopping.signal.aborted
+    const messages = jobs.map(({ message }) => message)
+    const isRunning = !this.#stopping.signal.aborted
+    const takes = !this.#isTaking && isRunning
     this.#isTaking ||= takes
+    // A request that is waiting skips suspects. So the place of a suspect is filled here.
+    const room = takes
+      ? this.#free + jobs.length
+      : Number(isRunning && messages[0]!.suspect === true)
     const passedMs = stopwatch(this.#connection.ports)
     const report = {
       ...{ ...this.#names, token, positions: positionsOf(jobs) },
-      ...(takes && { consume: this.#wanted(this.#free + jobs.length) }),
+      ...(room > 0 && { consume: this.#wanted(room, messages) }),
     }
     const publish = results.map(({ encoded }) => encoded.json).join(',')
     const body =
@@ -285,12 +301,18 @@ export class Worker {
       const done = new Set(answer.acked)
       for (const job of jobs) if (!done.has(job.message.position)) this.#tellLate(job)
     }
+    this.#quarantine.release(messages)
     this.#start(answer, passedMs)
     this.#forget(jobs)
   }
 
   #failed(job: Job, error: unknown): void {
     this.#tell(error, job.message)
+    if (job.delivery.lost.signal.aborted && !(error instanceof ResultError)) {
+      // Its time runs out by itself. A nack would clear the suspicion of a message that blocks workers.
+      this.#forget([job])
+      return void this.#take()
+    }
     const text = error instanceof Error ? error.message : String(error)
     const mode = error instanceof ResultError ? 'dead' : 'retry'
     this.#giveBack([job], { mode, reason: text.slice(0, REASON_LENGTH_MAX) })
@@ -314,6 +336,7 @@ export class Worker {
 
   #forget(jobs: readonly Job[]): void {
     this.#busy -= jobs.length
+    this.#quarantine.release(jobs.map(({ message }) => message))
     for (const { delivery } of jobs) {
       delivery.left -= 1
       if (delivery.left === 0) this.#leases.end(delivery)

@@ -509,6 +509,22 @@ tests:
         exp_samples:
           - { labels: 'ALERTS{alertname="SekaliMessagesDead", alertstate="firing", job="sekali", severity="warning"}', value: 1 }
 
+  # SekaliMessagesForgotten: for 15 minutes after the count has risen
+  - interval: 1m
+    input_series:
+      - { series: 'sekali_queue_group_forgotten_total{job="sekali", instance="n1", topic="jobs", group="default"}', values: '4x5 6x30' }
+    promql_expr_test:
+      - expr: ALERTS{alertname="SekaliMessagesForgotten", alertstate="firing"}
+        eval_time: 5m
+        exp_samples: []
+      - expr: ALERTS{alertname="SekaliMessagesForgotten", alertstate="firing"}
+        eval_time: 7m
+        exp_samples:
+          - { labels: 'ALERTS{alertname="SekaliMessagesForgotten", alertstate="firing", group="default", job="sekali", severity="warning", topic="jobs"}', value: 1 }
+      - expr: ALERTS{alertname="SekaliMessagesForgotten", alertstate="firing"}
+        eval_time: 25m
+        exp_samples: []
+
   # SekaliMessagesWait: longer than five minutes, for a minute
   - interval: 15s
     input_series:

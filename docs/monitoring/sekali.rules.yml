@@ -378,6 +378,17 @@ groups:
             GET /queue/dead lists them with their reasons. Correct the worker, then send them again
             with POST /queue/redrive.
 
+      - alert: SekaliMessagesForgotten
+        expr: max by (job, shard, topic, group) (increase(sekali_queue_group_forgotten_total[15m])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Messages of the group {{ $labels.group }} of {{ $labels.topic }} were forgotten before they were done.'
+          description: 'A retention rule or a request to forget has removed their events. No worker will get them.'
+          runbook: >-
+            If nobody has asked to forget them, the group is slower than its rule allows. Start more
+            workers, or let the rule keep the events for longer.
+
       - alert: SekaliMessagesWait
         expr: max by (job, shard) (sekali_queue_oldest_waiting_seconds) > 300
         for: 1m

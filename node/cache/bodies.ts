@@ -14,7 +14,9 @@ export const SET_READER: Reader<undefined, SetRequest> = {
   name: 'SET_READER',
   read: (body) => {
     try {
-      const { value, ...asked } = readJson(body, cacheSetRequestSchema, undefined, keepDigits)
+      const { value: _, ...asked } = readJson(body, cacheSetRequestSchema)
+      // Only the numbers of the value stay text; `"ttl_ms": 5000.0` is a number.
+      const { value } = JSON.parse(new TextDecoder().decode(body), keepDigits)
       return { ...asked, text: textOf(value) }
     } catch (error) {
       if (!(error instanceof RangeError)) throw error

@@ -2,6 +2,7 @@
 // parts of the node may import only what this file exports.
 
 import type { Capability, Opened } from '../http/capability.ts'
+import { Losses } from './follow/losses.ts'
 import { Subscribers } from './follow/subscribers.ts'
 import { metricsOfEvents } from './metrics.ts'
 import { Pages } from './pages.ts'
@@ -42,7 +43,12 @@ export const events: Capability<OpenedEvents> = {
       isMemoryFull: () => memory.full,
       log,
     })
-    const api = { ...node, subscribers, pages: new Pages(backend.events, memory) }
+    const api = {
+      ...node,
+      subscribers,
+      losses: new Losses(backend.events),
+      pages: new Pages(backend.events, memory),
+    }
     return {
       subscribers,
       routes: eventsRoutes(api),

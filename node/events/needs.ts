@@ -3,11 +3,13 @@
 import type { z } from 'zod'
 import type { publishQuerySchema } from '../../client/contract/publish.ts'
 import type { Node } from '../api.ts'
+import type { Losses } from './follow/losses.ts'
 import type { Subscribers } from './follow/subscribers.ts'
 import type { Pages } from './pages.ts'
 
 export interface EventsApi extends Node {
   readonly subscribers: Subscribers
+  readonly losses: Losses
   readonly pages: Pages
 }
 

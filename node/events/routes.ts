@@ -10,7 +10,7 @@ import {
   cloudEventsSchema,
 } from '../../client/contract/cloud-event.ts'
 import { storedEventSchema } from '../../client/contract/event.ts'
-import { HEADERS, NEXT_HEADER } from '../../client/contract/headers.ts'
+import { FORGOTTEN_HEADER, HEADERS, NEXT_HEADER } from '../../client/contract/headers.ts'
 import {
   type PublishAnswer,
   publishAnswerSchema,
@@ -177,6 +177,8 @@ export function eventsRoutes(api: EventsApi) {
             headers: {
               [NEXT_HEADER]:
                 'For pages of CloudEvents: the value of `after` for the next page. Absent on the last page.',
+              [FORGOTTEN_HEADER]:
+                'For pages of CloudEvents: the value of `forgotten_to`, if there is one.',
             },
           },
         },
@@ -227,8 +229,8 @@ export function eventsRoutes(api: EventsApi) {
           'The stream ends only when the node stops. If there is no leader, or if this node lags, no events come, ' +
           'but a comment comes every 15 s. A position that the cluster has never given out is refused. Without a ' +
           'position in the request, the stream begins with an event called `start`; its `id:` is the position where ' +
-          'the stream begins. With a position, `start` comes only if events after it were forgotten: its data then ' +
-          'has `forgotten_to`. If Accept also names application/cloudevents+json, each event is a CloudEvent.',
+          'the stream begins. `start` also comes, at any time, when events were forgotten before the stream could send ' +
+          'them: its data then has `forgotten_to`. If Accept also names application/cloudevents+json, each event is a CloudEvent.',
         headers: { schema: subscribeHeadersSchema },
         answers: {
           200: {

@@ -41,13 +41,11 @@ export function readJson<Result>(
   body: Uint8Array,
   schema: z.ZodType<Result>,
   errorFor: (fault: Fault) => SekaliError | null = () => null,
-  reviver?: (key: string, value: unknown) => unknown,
 ): Result {
   let value: unknown
   try {
-    value = JSON.parse(UTF8.decode(body), reviver)
-  } catch (error) {
-    if (error instanceof RangeError) throw error // a reviver cannot follow such deep nesting
+    value = JSON.parse(UTF8.decode(body))
+  } catch {
     throw new SekaliError('malformed_json', 'the body is not well-formed JSON in UTF-8')
   }
   const excess = tooManyParts(value)

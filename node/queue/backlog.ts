@@ -1,17 +1,23 @@
-// Says how many events wait for a group, and for how long. To answer fast, it reads no events that
-// wait: the store knows how many events each topic has up to a position.
+// Says how many events wait for a group, and for how long. To answer fast, it reads few events: the
+// store knows how many events each topic has up to a position, the forgotten ones included.
 
 import type { Backend } from '../api.ts'
 import { type RenderEvent, receivedAtMsOf } from '../events/index.ts'
-import { parseTopicPattern } from '../topic-pattern.ts'
-import type { Group } from './group.ts'
+import { parseTopicPattern, TopicPattern } from '../topic-pattern.ts'
+import type { GroupRecord } from './bundle.ts'
+import { BACKLOG_READ_MAX } from './limits.ts'
 
 const ALL_TOPICS: ReadonlySet<string> = new Set(['**', '>'])
 const REMEMBERED_MAX = 20_000
 const TOPICS_A_PAGE = 1_000
-const EVENTS_CHECKED_MAX = 1_000
+/** If the oldest waiting event is far from the frontier, so many topics are searched for it. */
+const TOPICS_SEARCHED_MAX = 100
 
 const receivedAt: RenderEvent = ({ bytes }) => Buffer.from(String(receivedAtMsOf(bytes)))
+/** Copies nothing. With its size, a page of large events ends early. */
+const whole: RenderEvent = ({ bytes, start, end }) => bytes.subarray(start, end)
+
+type Cursor = Pick<GroupRecord, 'topic' | 'frontier'>
 
 interface TopicTotal {
   readonly topic: string
@@ -19,11 +25,26 @@ interface TopicTotal {
   readonly lastPosition: number
 }
 
+/** Together, these are all events that match the topic of a group. */
+export interface BacklogCount {
+  /** After the frontier, and not forgotten. */
+  readonly unread: number
+  /** Up to the frontier, or forgotten. */
+  readonly passed: number
+}
+
+/** The next events after a frontier: so many up to `reached` are not forgotten. */
+interface Window {
+  readonly kept: number
+  readonly reached: number
+}
+
 export class Backlog {
   readonly #events: Backend['events']
   /** Stored events never change, so neither does a count up to a position. */
   readonly #counts = new Map<string, Promise<number>>()
-  /** When events arrived, for all groups that wait for the same ones. */
+  /** These two are by the version of the cuts, because forgetting changes them. */
+  readonly #windows = new Map<string, Promise<Window>>()
   readonly #arrivals = new Map<string, Promise<number | null>>()
   #totals: { readonly at: number; readonly topics: Promise<readonly TopicTotal[]> } | null = null
 
@@ -31,46 +52,89 @@ export class Backlog {
     this.#events = events
   }
 
-  /** Events after the frontier of the group, which are not yet among its messages. */
-  async countFor({ record }: Group): Promise<number> {
-    const { lastPosition } = this.#events.stats()
-    const { topic } = record
-    const pattern = parseTopicPattern(topic)
-    const frontier = Math.max(record.frontier, this.#events.cuts.upToFor(pattern))
-    if (frontier >= lastPosition) return 0
-    if (ALL_TOPICS.has(topic)) return lastPosition - frontier
-    if (pattern.exact) {
-      const all = await this.#countUpTo(topic, lastPosition)
-      return all - (await this.#countUpTo(topic, frontier))
-    }
-    let count = 0
-    for (const { topic: name, events, lastPosition: last } of await this.#topicsAt(lastPosition)) {
-      if (last <= frontier || !pattern.matches(name)) continue
-      count += events - (await this.#countUpTo(name, frontier))
-    }
-    return count
+  /** Only a read shows events that were forgotten one by one. Beyond the window, they are `unread`. */
+  async count(cursor: Cursor): Promise<BacklogCount> {
+    const { kept, reached } = await this.#windowAfter(cursor)
+    const { unread, passed } = await this.#countByCuts(parseTopicPattern(cursor.topic), reached)
+    return { unread: unread + kept, passed: passed - kept }
   }
 
-  /** When the oldest event arrived that waits for this group. Null if none waits. */
-  async oldestMs(group: Group): Promise<number | null> {
-    const { frontier, record } = group
-    const first = group.firstWaitingPosition()
-    if (first === undefined && frontier >= this.#events.stats().lastPosition) return null
-    const key = first === undefined ? `after ${frontier} ${record.topic}` : `${first}`
+  /** When the oldest waiting event arrived: that at position `first`, or else the first unread one. */
+  async oldestMs({ topic, frontier }: Cursor, first: number | undefined): Promise<number | null> {
+    const key = `${this.#events.cuts.version} ${first ?? `after ${frontier} ${topic}`}`
     const arrival = await remembered(this.#arrivals, key, async () => {
-      const [found] =
-        first === undefined
-          ? await this.#firstAfter(record.topic, frontier)
-          : await this.#events.at([first], receivedAt)
-      return found === undefined || found.length === 0 ? null : Number(found)
+      const [found] = first === undefined ? [] : await this.#events.at([first], receivedAt)
+      return found?.length ? Number(found) : this.#firstAfter(topic, frontier)
     })
     if (arrival === null) this.#arrivals.delete(key) // The event may come later.
     return arrival
   }
 
-  async #firstAfter(topic: string, after: number): Promise<readonly Uint8Array[]> {
-    const query = { topic, after, limit: 1, order: 'asc', render: receivedAt } as const
-    return (await this.#events.page({ ...query, scanMax: EVENTS_CHECKED_MAX })).events
+  #windowAfter({ topic, frontier: after }: Cursor): Promise<Window> {
+    const { isEmpty, version } = this.#events.cuts
+    if (isEmpty) return Promise.resolve({ kept: 0, reached: after })
+    return remembered(this.#windows, `${version} ${after} ${topic}`, async () => {
+      const limits = { limit: BACKLOG_READ_MAX, scanMax: BACKLOG_READ_MAX }
+      const page = await this.#events.page({ topic, after, order: 'asc', render: whole, ...limits })
+      return { kept: page.events.length, reached: page.reached }
+    })
+  }
+
+  async #countByCuts(pattern: TopicPattern, position: number): Promise<BacklogCount> {
+    const { lastPosition } = this.#events.stats()
+    const { cut, isEven } = await this.#cutOf(pattern, position)
+    if (isEven && ALL_TOPICS.has(pattern.text)) {
+      return { unread: Math.max(0, lastPosition - cut), passed: cut }
+    }
+    if (pattern.exact) {
+      const passed = await this.#countUpTo(pattern.text, cut)
+      const all = await this.#countUpTo(pattern.text, Math.max(lastPosition, cut))
+      return { unread: all - passed, passed }
+    }
+    let [unread, passed] = [0, 0]
+    for (const { topic, events, lastPosition: last } of await this.#topicsAt(lastPosition)) {
+      if (!pattern.matches(topic)) continue
+      const own =
+        isEven || last <= cut ? cut : (await this.#cutOf(new TopicPattern(topic), cut)).cut
+      const before = last <= own ? events : await this.#countUpTo(topic, own)
+      unread += events - before
+      passed += before
+    }
+    return { unread, passed }
+  }
+
+  /**
+   * All matching events up to `cut` are before `position` or forgotten. `isEven`: no matching topic has
+   * a higher cut of its own.
+   */
+  async #cutOf(pattern: TopicPattern, position: number): Promise<{ cut: number; isEven: boolean }> {
+    const { cuts } = this.#events
+    const cut = Math.max(position, cuts.upToFor(pattern))
+    return { cut, isEven: cuts.touching(pattern) <= cut }
+  }
+
+  async #firstAfter(topic: string, after: number): Promise<number | null> {
+    const query = { limit: 1, order: 'asc', render: receivedAt, scanMax: BACKLOG_READ_MAX } as const
+    const {
+      events: [found],
+      next,
+    } = await this.#events.page({ ...query, topic, after })
+    if (found !== undefined) return Number(found)
+    if (next === null) return null
+    // The page has ended before a match. The index of each topic leads to it without a scan.
+    const pattern = parseTopicPattern(topic)
+    const arrivals: number[] = []
+    for (const total of await this.#topicsAt(this.#events.stats().lastPosition)) {
+      if (total.lastPosition <= next || !pattern.matches(total.topic)) continue
+      const { events } = await this.#events.page({
+        ...query,
+        topic: total.topic,
+        after: next,
+        scanMax: Number.POSITIVE_INFINITY,
+      })
+      if (events.length > 0 && arrivals.push(Number(events[0])) === TOPICS_SEARCHED_MAX) break
+    }
+    return arrivals.length === 0 ? null : Math.min(...arrivals)
   }
 
   #countUpTo(topic: string, position: number): Promise<number> {

@@ -11,6 +11,15 @@ export interface GroupRecord extends Settings {
   /** Events up to this position have become messages for the workers. Later events have not. */
   readonly frontier: number
   readonly removed?: true
+  /**
+   * These three come with log format 3. `base`: the matching events that the group never had to work
+   * on, because they are before its start or were forgotten before it was created.
+   */
+  readonly base?: number
+  /** How many events have become messages. Others before the frontier were forgotten in time. */
+  readonly stocked?: number
+  /** How many of these messages were dropped, because their events are forgotten. */
+  readonly dropped?: number
 }
 
 /**
@@ -25,10 +34,26 @@ export interface GroupRecord extends Settings {
 export const STATES = ['waiting', 'held', 'back', 'later', 'dead'] as const
 export type State = (typeof STATES)[number]
 
-export type Row = readonly [position: number, failures: number, key?: string]
+/** A suspect may be what kills its workers (rows.ts). */
+export type Row = readonly [
+  position: number,
+  failures: number,
+  key?: string | null,
+  isSuspect?: true,
+]
 
-export function rowOf(position: number, failures: number, key: string | undefined): Row {
+export function rowOf(
+  position: number,
+  failures: number,
+  key: string | undefined,
+  isSuspect = false,
+): Row {
+  if (isSuspect) return [position, failures, key ?? null, true]
   return key === undefined ? [position, failures] : [position, failures, key]
+}
+
+export function keyOf(row: Row): string | undefined {
+  return row[2] ?? undefined
 }
 
 export interface BundleRecord {
@@ -79,6 +104,6 @@ export function deadPartIn(key: string): number | null {
   return found === null ? null : Number(found[1])
 }
 
-export function positionOf([position]: Row): number {
+export function positionOf([position]: readonly [position: number, ...unknown[]]): number {
   return position
 }

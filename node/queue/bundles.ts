@@ -52,8 +52,8 @@ export class Bundles {
   removeFromRecords(messages: readonly Message[]): Row[] {
     const rows: Row[] = []
     const places = new Map<number, Set<number>>()
-    for (const { position, failures, key, bundle } of messages) {
-      rows.push(rowOf(position, failures, key))
+    for (const { position, failures, key, isSuspect, bundle } of messages) {
+      rows.push(rowOf(position, failures, key, isSuspect))
       places.set(bundle, (places.get(bundle) ?? new Set()).add(position))
     }
     for (const [number, positions] of places) this.#shrink(number, positions)

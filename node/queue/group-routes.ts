@@ -26,10 +26,14 @@ import { deadAfter } from './dead-list.ts'
 import { figuresOf } from './figures.ts'
 import type { Group } from './group.ts'
 import type { QueueApi } from './queue-service.ts'
+import { setUpGroup } from './set-up.ts'
 
 export function groupRoutes(api: QueueApi) {
   const { service } = api
-  const figures = (group: Group) => figuresOf(group, api.backlog, api.wallMs())
+  const figures = async (group: Group) => {
+    await api.sweep.catchUp(group)
+    return figuresOf(group, api.backlog, api.wallMs())
+  }
   return new Hono<Env>()
     .put(
       '/queue/groups',
@@ -56,7 +60,7 @@ export function groupRoutes(api: QueueApi) {
         // Drops the settings that the client did not send, so that they keep their old values.
         const settings = JSON.parse(JSON.stringify(given))
         const after = await positionFor(start, api)
-        const group = await service.setUp({ topic, group: name, start, after, settings })
+        const group = await setUpGroup(api, { topic, group: name, start, after, settings })
         return c.json(await figures(group))
       },
     )
@@ -65,6 +69,7 @@ export function groupRoutes(api: QueueApi) {
       route('work', {
         id: 'listGroups',
         summary: 'Groups, and how many messages wait in them',
+        description: 'In the order in which they were created.',
         answer: groupsAnswerSchema,
         problems: ['no_leader', 'group_not_found'],
       }),
@@ -77,6 +82,7 @@ export function groupRoutes(api: QueueApi) {
           return (topic ?? record.topic) === record.topic && (name ?? record.group) === record.group
         })
         if (name !== undefined && found.length === 0) throw notFound(name)
+        found.sort((one, other) => one.number - other.number)
         return c.json<GroupsAnswer>({ groups: await Promise.all(found.map(figures)) })
       },
     )
@@ -98,6 +104,7 @@ export function groupRoutes(api: QueueApi) {
         const group = service.machine.group(topic, name)
         if (group === undefined) throw notFound(name)
         await waitForPosition(api, 'after', after)
+        await api.sweep.catchUp(group)
         const page: DeadLetter[] = []
         for (const letter of deadAfter(after, group, service.machine.bundles)) {
           if (page.push(letter) > limit) break
@@ -111,7 +118,7 @@ export function groupRoutes(api: QueueApi) {
         })
         const forgotten = page.filter((_, place) => texts[place] === null)
         if (forgotten.length > 0)
-          await service.end(
+          await service.drop(
             group,
             forgotten.map(({ position }) => position),
           )

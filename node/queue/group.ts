@@ -3,7 +3,7 @@
 // given out at a time. The key is the topic or the source of the event.
 
 import { Heap } from '../machine/heap.ts'
-import type { GroupRecord, Row, State } from './bundle.ts'
+import { type GroupRecord, keyOf, type Row, type State } from './bundle.ts'
 import type { DeadLetters, SharedUsage } from './dead-letters.ts'
 import { MESSAGE_BYTES_WITHOUT_KEY } from './limits.ts'
 
@@ -11,15 +11,16 @@ export interface Message {
   readonly position: number
   readonly failures: number
   readonly key: string | undefined
+  readonly isSuspect: boolean
   readonly state: State
   readonly bundle: number
 }
 
 /**
- * A message that has failed this often may be the one that makes workers crash. So a worker gets it
- * alone, and no other messages fail with it.
+ * A message that has failed this often may be the one that makes workers crash. So it comes in a
+ * response of its own.
  */
-const ALONE_AFTER_FAILURES = 2
+export const ALONE_AFTER_FAILURES = 2
 
 interface MessagesOfKey {
   readonly waiting: Heap<number>
@@ -42,8 +43,11 @@ export class Group {
   readonly counts: Record<State, number> = { waiting: 0, held: 0, back: 0, later: 0, dead: 0 }
   readonly deadLetters: DeadLetters
   readyCount = 0
+  /** How many of the ready messages are suspects. */
+  suspectCount = 0
   #bytes = 0
   readonly #candidates = new Heap<number>(isBefore)
+  readonly #suspects = new Heap<number>(isBefore)
   readonly #byKey = new Map<string, MessagesOfKey>()
 
   readonly #usage: SharedUsage
@@ -72,10 +76,18 @@ export class Group {
     return this.record.frontier
   }
 
-  add([position, failures, key]: Row, state: State, bundle: number): void {
-    this.messages.set(position, { position, failures, key, state, bundle })
+  /** True for a message that is not done: unfinished or dead. */
+  has(position: number): boolean {
+    return this.messages.has(position) || this.deadLetters.get(position) !== undefined
+  }
+
+  add(row: Row, state: State, bundle: number): void {
+    const [position, failures, , isSuspect = false] = row
+    const key = keyOf(row)
+    this.messages.set(position, { position, failures, key, isSuspect, state, bundle })
     this.#count(1, state, key)
-    if (state === 'back') this.#candidates.add(position)
+    if (state === 'back' && isSuspect) this.suspectCount += 1
+    if (state === 'back') (isSuspect ? this.#suspects : this.#candidates).add(position)
     if (state !== 'waiting') return
     if (key === undefined) this.#candidates.add(position)
     else this.#ofKey(key).waiting.add(position)
@@ -83,18 +95,19 @@ export class Group {
   }
 
   remove(position: number): void {
-    const { state, key } = this.messages.get(position)!
+    const { state, key, isSuspect } = this.messages.get(position)!
+    if (state === 'back' && isSuspect) this.suspectCount -= 1
     this.messages.delete(position)
     this.#count(-1, state, key)
     this.#updateReady(key)
   }
 
-  takeOut(max: number): Message[] {
+  takeOut(max: number, skipsSuspects = false): Message[] {
     const taken: Message[] = []
     while (taken.length < max) {
-      const message = this.#first()
+      const message = earlier(this.#first(), skipsSuspects ? undefined : this.#firstSuspect())
       if (message === undefined) break
-      const isAlone = message.failures >= ALONE_AFTER_FAILURES
+      const isAlone = message.isSuspect || message.failures >= ALONE_AFTER_FAILURES
       if (isAlone && taken.length > 0) break
       this.remove(message.position)
       taken.push(message)
@@ -126,8 +139,17 @@ export class Group {
       const position = this.#candidates.first
       if (position === undefined) return undefined
       const message = this.messages.get(position)
-      if (message?.state === 'back') return message
+      if (message?.state === 'back' && !message.isSuspect) return message
       if (message?.state === 'waiting' && this.#mayBegin(message)) return message
+    }
+  }
+
+  #firstSuspect(): Message | undefined {
+    for (; ; this.#suspects.removeFirst()) {
+      const position = this.#suspects.first
+      if (position === undefined) return undefined
+      const message = this.messages.get(position)
+      if (message?.state === 'back' && message.isSuspect) return message
     }
   }
 
@@ -179,6 +201,10 @@ export class Group {
   #isWaiting(position: number): boolean {
     return this.messages.get(position)?.state === 'waiting'
   }
+}
+
+function earlier(one: Message | undefined, other: Message | undefined): Message | undefined {
+  return one === undefined || (other !== undefined && other.position < one.position) ? other : one
 }
 
 function isBegun(state: State): boolean {

@@ -4,7 +4,7 @@
 import { Hono } from 'hono'
 import type { Capability } from '../http/capability.ts'
 import type { Env } from '../http/env.ts'
-import { by, gauge } from '../http/metrics/family.ts'
+import { by, counter, gauge } from '../http/metrics/family.ts'
 import type { Replicated } from '../machine/records/replicated-records.ts'
 import { stackOf } from '../stack.ts'
 import { Backlog } from './backlog.ts'
@@ -13,14 +13,20 @@ import { figuresOf } from './figures.ts'
 import { groupRoutes } from './group-routes.ts'
 import { QUEUE_BYTES_MAX } from './limits.ts'
 import { Messages } from './messages.ts'
+import { formatOf } from './ops.ts'
 import { QueueMachine } from './queue-machine.ts'
 import { QueueService } from './queue-service.ts'
 import { workerRoutes } from './routes.ts'
+import { Sweep } from './sweep.ts'
 
 export { withoutQuotes } from './quotes.ts'
 
 export const queue: Capability & Replicated = {
-  replicated: { create: (records) => new QueueMachine(records), bytesMax: QUEUE_BYTES_MAX },
+  replicated: {
+    create: (records) => new QueueMachine(records),
+    bytesMax: QUEUE_BYTES_MAX,
+    formatOf,
+  },
   tags: { queue: 'Groups of workers share events: each event is worked on once.' },
   open(node) {
     const { backend, log, wallMs } = node
@@ -36,7 +42,13 @@ export const queue: Capability & Replicated = {
     const { machine } = service
     const figures = () =>
       Promise.all(Array.from(machine.groups, (group) => figuresOf(group, backlog, wallMs())))
-    const api = { ...node, service, backlog, messages }
+    const sweep = new Sweep(node, service, backlog)
+    backend.onMoved(() => {
+      sweep.tick().catch((error) => {
+        log.error('forgotten messages cannot be dropped', { cause: stackOf(error) })
+      })
+    })
+    const api = { ...node, service, backlog, messages, sweep }
     return {
       routes: new Hono<Env>().route('/', groupRoutes(api)).route('/', workerRoutes(api)),
       metrics: {
@@ -73,6 +85,13 @@ export const queue: Capability & Replicated = {
           async () =>
             (await figures()).map(({ topic, group, oldest_seconds: oldest }) => {
               return { labels: { topic, group }, value: oldest ?? 0 }
+            }),
+        ),
+        sekali_queue_group_forgotten_total: counter(
+          'Messages of each group whose events were forgotten before they were done.',
+          async () =>
+            (await figures()).map(({ topic, group, forgotten }) => {
+              return { labels: { topic, group }, value: forgotten ?? 0 }
             }),
         ),
         sekali_queue_waiting_workers: gauge(

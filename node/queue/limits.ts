@@ -20,5 +20,7 @@ export const MESSAGE_BYTES_WITHOUT_KEY = 160
 const EMOJI_LENGTH = 2
 const KEY_LENGTH_MAX = NAME_CODE_POINTS_MAX * EMOJI_LENGTH
 export const MESSAGE_BYTES_MAX = MESSAGE_BYTES_WITHOUT_KEY + KEY_LENGTH_MAX
+/** The figures of a group read so many events after its frontier. */
+export const BACKLOG_READ_MAX = 2_000
 export const WAITING_BUNDLE_MAX = 100
 export const CHANGED_PER_ENTRY_MAX = 1_000

@@ -10,7 +10,7 @@ import type { Delivery, Nack, Taken } from './ops.ts'
 /** Gives back what is not delivered now, and ends what can never be. */
 interface Returning {
   nack(group: Group, nack: Omit<Nack, 'type' | 'group'>): Promise<unknown>
-  end(group: Group, positions: readonly number[], token: number): Promise<unknown>
+  drop(group: Group, positions: readonly number[], token: number): Promise<unknown>
 }
 
 const KEPT_BYTES_MAX = 16 * 1024 * 1024
@@ -61,12 +61,13 @@ export class Messages {
     const texts: (Uint8Array | null)[] = []
     let bytes = 0
     let next = 0
-    for (const [place, [, count]] of deliveries.entries()) {
+    for (const [place, [, count, isSuspect]] of deliveries.entries()) {
       const head = heads[place] ?? read[next++]
       bytes += head?.length ?? 0
       if (head === undefined || (bytes > PAGE_BYTES_MAX && texts.length > 0)) break
       const isForgotten = head.length === 0
-      texts.push(isForgotten ? null : Buffer.concat([head, Buffer.from(`,"deliveries":${count}}`)]))
+      const end = `${isSuspect ? ',"suspect":true' : ''},"deliveries":${count}}`
+      texts.push(isForgotten ? null : Buffer.concat([head, Buffer.from(end)]))
     }
     return texts
   }
@@ -76,7 +77,7 @@ export class Messages {
     const positions = messages.slice(texts.length).map(([position]) => position)
     if (positions.length > 0) await service.nack(group, { token, positions, mode: 'release' })
     const forgotten = messages.filter((_, place) => texts[place] === null)
-    if (forgotten.length > 0) await service.end(group, forgotten.map(positionOf), token)
+    if (forgotten.length > 0) await service.drop(group, forgotten.map(positionOf), token)
     return texts.filter((text) => text !== null)
   }
 }

@@ -2,10 +2,29 @@
 // old commands, so never remove a field (see node/machine/README.md).
 
 import type { WorkOrder } from '../../client/contract/queue.ts'
+import { FIRST_LOG_FORMAT } from '../machine/log-format.ts'
 
 export const QUEUE = 'queue'
 
-export type QueueOp = SetUp | Remove | Stock | Take | Withdraw | Ack | Nack | Extend | Redrive
+export type QueueOp =
+  | SetUp
+  | Remove
+  | Stock
+  | Take
+  | Withdraw
+  | Ack
+  | Nack
+  | Extend
+  | Redrive
+  | Drop
+  | SetBase
+
+/** From this log format on, groups count forgotten messages, and mark suspects. */
+export const FORMAT_OF_LOSSES = 3
+
+export function formatOf({ type }: QueueOp): number {
+  return type === 'drop' || type === 'setBase' ? FORMAT_OF_LOSSES : FIRST_LOG_FORMAT
+}
 
 export type Start = 'first' | 'now' | number
 
@@ -16,6 +35,13 @@ export interface Settings {
   readonly retrySeconds: readonly number[]
 }
 
+export const DEFAULTS: Settings = {
+  order: 'none',
+  perKey: 1,
+  maxDeliveries: 10,
+  retrySeconds: [1, 5, 30, 120, 600],
+}
+
 export interface SetUp {
   readonly type: 'setUp'
   readonly topic: string
@@ -23,6 +49,8 @@ export interface SetUp {
   readonly start?: Start | undefined
   /** A new group gets the events after this position. */
   readonly after: number
+  /** See GroupRecord. Older log formats ignore it. */
+  readonly base?: number | undefined
   readonly settings: Partial<Settings>
 }
 
@@ -53,6 +81,8 @@ export interface Take {
   readonly request: string
   readonly max: number
   readonly ttlMs: number
+  /** Older log formats have no suspects, so it changes nothing there. */
+  readonly skipsSuspects?: true
 }
 
 /** If a worker disconnects before its messages arrive, other workers can take these messages. */
@@ -94,6 +124,21 @@ export interface Redrive {
   readonly positions?: readonly number[] | undefined
 }
 
+/** Ends messages whose events are forgotten. Of those that workers have, only the ones of `token`. */
+export interface Drop {
+  readonly type: 'drop'
+  readonly group: number
+  readonly positions: readonly number[]
+  readonly token?: number | undefined
+}
+
+/** A group from before log format 3 begins to count. Only the first one has an effect. */
+export interface SetBase {
+  readonly type: 'setBase'
+  readonly group: number
+  readonly base: number
+}
+
 export type QueueAnswer = GroupNumber | Taken | Ended | Returned | Extended | Redriven | null
 
 export interface GroupNumber {
@@ -107,7 +152,7 @@ export interface Taken {
 
 export const NOTHING_TAKEN: Taken = { token: 0, messages: [] }
 
-export type Delivery = readonly [position: number, deliveries: number]
+export type Delivery = readonly [position: number, deliveries: number, isSuspect?: true]
 
 export interface Ended {
   readonly acked: readonly number[]

@@ -16,6 +16,7 @@ import {
   type GroupRecord,
   groupKey,
   groupNumberIn,
+  keyOf,
   positionOf,
   type QueueRecord,
   type Row,
@@ -24,7 +25,7 @@ import {
 } from './bundle.ts'
 import { Bundles } from './bundles.ts'
 import { DeadLetters, type SharedUsage } from './dead-letters.ts'
-import { bytesOf, Group, type Message } from './group.ts'
+import { Group, type Message } from './group.ts'
 import {
   CHANGED_PER_ENTRY_MAX,
   GROUPS_MAX,
@@ -33,10 +34,12 @@ import {
 } from './limits.ts'
 import {
   type Ack,
-  type Delivery,
+  DEFAULTS,
+  type Drop,
   type Ended,
   type Extend,
   type Extended,
+  FORMAT_OF_LOSSES,
   type GroupNumber,
   type Match,
   type Nack,
@@ -46,21 +49,15 @@ import {
   type Redrive,
   type Redriven,
   type Returned,
-  type Settings,
+  type SetBase,
   type SetUp,
   type Stock,
   type Take,
   type Taken,
   type Withdraw,
 } from './ops.ts'
-import { FORMAT_OF_ROOMS, roomOf } from './room.ts'
-
-const DEFAULTS: Settings = {
-  order: 'none',
-  perKey: 1,
-  maxDeliveries: 10,
-  retrySeconds: [1, 5, 30, 120, 600],
-}
+import { countFitting, FORMAT_OF_ROOMS, roomOf } from './room.ts'
+import { byDelay, deliveryOf, failedOnce, suspected } from './rows.ts'
 
 export const TIME_RAN_OUT = 'the time of its worker ran out'
 
@@ -78,6 +75,10 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
 
   get groups(): Iterable<Group> {
     return this.#groupsByName.values()
+  }
+
+  get countsLosses(): boolean {
+    return this.#records.format >= FORMAT_OF_LOSSES
   }
 
   group(topic: string, name: string): Group | undefined {
@@ -109,6 +110,10 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
         return this.#extend(op)
       case 'redrive':
         return this.#redrive(op)
+      case 'drop':
+        return this.#drop(op)
+      case 'setBase':
+        return this.#setBase(op)
     }
   }
 
@@ -147,7 +152,7 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
   }
 
   #setUp(op: SetUp): GroupNumber | Refusal {
-    const { topic, group: name, start, after, settings } = op
+    const { topic, group: name, start, after, base, settings } = op
     const known = this.group(topic, name)
     if (known !== undefined) {
       const { record } = known
@@ -164,7 +169,8 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
     }
     if (this.#groupsByName.size >= GROUPS_MAX) return limitReached('groupsMax', GROUPS_MAX)
     const begins = { start: start ?? ('first' as const), frontier: after }
-    const record = { topic, group: name, ...DEFAULTS, ...settings, ...begins }
+    const counts = this.countsLosses && base !== undefined && { base }
+    const record = { topic, group: name, ...DEFAULTS, ...settings, ...begins, ...counts }
     const group = this.#newGroup(this.#records.nextNumber(), record)
     this.#records.put(groupKey(group.number), record)
     this.#remember(group)
@@ -226,7 +232,8 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
     const taken = fresh.slice(0, this.#roomFor(fresh, group))
     const isAll = taken.length === fresh.length
     const frontier = isAll ? to : (taken.at(-1)?.[0] ?? group.frontier)
-    if (frontier > group.frontier) this.#change(group, { ...group.record, frontier })
+    const counts = this.countsLosses && { stocked: (group.record.stocked ?? 0) + taken.length }
+    if (frontier > group.frontier) this.#change(group, { ...group.record, frontier, ...counts })
     const rows = taken.map(([position, key]) => rowOf(position, 0, key))
     this.#addWaiting(group, rows)
     return null
@@ -241,16 +248,7 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
   }
 
   #roomFor(matches: readonly Match[], group: Group): number {
-    const room = roomOf(group, this.#usage, this.#records.format)
-    const countMax = Math.min(matches.length, room.count)
-    let { bytes } = room
-    let count = 0
-    while (count < countMax) {
-      bytes -= bytesOf(matches[count]![1])
-      if (bytes < 0) break
-      count += 1
-    }
-    return count
+    return countFitting(matches, roomOf(group, this.#usage, this.#records.format))
   }
 
   isFull(group: Group): boolean {
@@ -270,7 +268,7 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
       this.bundles.prolong(held, due)
       return { token: held, messages: messages.map(deliveryOf) }
     }
-    const messages = this.bundles.removeFromRecords(group.takeOut(max))
+    const messages = this.bundles.removeFromRecords(group.takeOut(max, op.skipsSuspects))
     if (messages.length === 0) return NOTHING_TAKEN
     const token = this.#records.nextNumber()
     const bundle = { state: 'held', token, messages, attempt, requests: [request] } as const
@@ -375,7 +373,8 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
   #endTime(group: Group, token: number, rows: readonly Row[]): void {
     const failed = rows.map(failedOnce)
     const { maxDeliveries } = group.record
-    const messages = failed.filter(([, failures]) => failures < maxDeliveries)
+    const left = failed.filter(([, failures]) => failures < maxDeliveries)
+    const messages = this.countsLosses ? left.map((row) => suspected(row, group.record)) : left
     const dead = failed.filter(([, failures]) => failures >= maxDeliveries)
     const reason = TIME_RAN_OUT
     if (messages.length > 0) {
@@ -390,7 +389,7 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
       return this.#addIfAny(group, { state: 'dead', token, messages: rows, reason })
     }
     group.deadLetters.add(
-      rows.map(([position, failures, key]) => ({ position, failures, key, reason })),
+      rows.map((row) => ({ position: row[0], failures: row[1], key: keyOf(row), reason })),
     )
   }
 
@@ -407,7 +406,7 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
     const chosen = positions && new Set(positions)
     const dead = group.in('dead').filter(({ position }) => chosen?.has(position) ?? true)
     const rows = this.bundles.remove(group, dead.slice(0, CHANGED_PER_ENTRY_MAX))
-    const fresh = rows.map(([position, , key]) => rowOf(position, 0, key))
+    const fresh = rows.map((row) => rowOf(row[0], 0, keyOf(row)))
     this.#addWaiting(group, fresh)
     if (rows.length < dead.length || group.deadLetters.count === 0) {
       return { redriven: rows.length, isMore: rows.length < dead.length }
@@ -434,6 +433,26 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
     return fitting.length
   }
 
+  #drop({ group: number, positions, token }: Drop): Ended {
+    const group = this.groupAt(number)
+    if (group === undefined) return { acked: [] }
+    const distinct = [...new Set(positions)]
+    const free = distinct
+      .flatMap((position) => group.messages.get(position) ?? [])
+      .filter(({ state, bundle }) => state !== 'held' || bundle === token)
+    const dead = distinct.filter((position) => group.deadLetters.get(position) !== undefined)
+    const acked = [...this.bundles.remove(group, free).map(positionOf), ...dead]
+    group.deadLetters.remove(dead)
+    this.#change(group, { ...group.record, dropped: (group.record.dropped ?? 0) + acked.length })
+    return { acked }
+  }
+
+  #setBase({ group: number, base }: SetBase): null {
+    const group = this.groupAt(number)
+    if (group && group.record.base === undefined) this.#change(group, { ...group.record, base })
+    return null
+  }
+
   #positionsOf({ positions, group, token = 0 }: Ack | Nack): Iterable<number> {
     const bundle = this.bundles.get(token)
     return new Set(positions ?? (bundle?.group === group ? bundle.messages.map(positionOf) : []))
@@ -456,28 +475,6 @@ function messagesIn({ messages }: Pick<BundleRecord, 'messages'>, group: Group):
 
 function isDone(position: number, group: Group | undefined): boolean {
   return group !== undefined && position <= group.frontier && !group.messages.has(position)
-}
-
-function failedOnce([position, failures, key]: Row): Row {
-  return rowOf(position, failures + 1, key)
-}
-
-function deliveryOf([position, failures]: Row): Delivery {
-  return [position, failures + 1]
-}
-
-function byDelay(
-  rows: readonly Row[],
-  delayMs: number | undefined,
-  { retrySeconds }: Settings,
-): Map<number, Row[]> {
-  const delays = new Map<number, Row[]>()
-  for (const row of rows) {
-    const step = Math.min(row[1], retrySeconds.length) - 1
-    const delay = delayMs ?? retrySeconds[step]! * 1_000
-    delays.set(delay, [...(delays.get(delay) ?? []), row])
-  }
-  return delays
 }
 
 function notHeld(positions: number[]): Refusal {

@@ -34,6 +34,7 @@ export interface QueueApi extends Node {
   readonly service: QueueService
   readonly backlog: Backlog
   readonly messages: Messages
+  readonly sweep: { catchUp(group: Group): Promise<void> }
 }
 
 interface QueueNode extends ServiceNode {
@@ -47,6 +48,7 @@ export interface Asked {
   readonly ttlMs: number
   readonly waitMs: number
   readonly attempt: string | undefined
+  readonly skipsSuspects?: boolean | undefined
   readonly onGone: OnGone
 }
 
@@ -85,11 +87,6 @@ export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNod
     const group = this.machine.groupAt(number)
     if (group === undefined) throw new SekaliError('group_not_found', 'it was removed just now')
     return group
-  }
-
-  async groupFor(topic: string, name: string): Promise<Group> {
-    const known = this.machine.group(topic, name)
-    return known ?? this.setUp({ topic, group: name, after: 0, settings: {} })
   }
 
   async find(topic: string, name: string): Promise<Group | null> {
@@ -139,8 +136,13 @@ export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNod
   }
 
   /** For messages whose events are forgotten: nobody can work on them. */
-  async end(group: Group, positions: readonly number[], token?: number): Promise<void> {
-    await this.ask({ type: 'ack', group: group.number, positions, token })
+  async drop(group: Group, positions: readonly number[], token?: number): Promise<void> {
+    const type = this.machine.countsLosses ? 'drop' : 'ack'
+    await this.ask({ type, group: group.number, positions, token })
+  }
+
+  async setBase({ number }: Group, base: number): Promise<void> {
+    await this.ask({ type: 'setBase', group: number, base })
   }
 
   async nack(group: Group, op: Omit<Nack, 'type' | 'group'>): Promise<Returned> {
@@ -173,11 +175,17 @@ export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNod
 
   #takeOrWait(
     group: Group,
-    { max, ttlMs, waitMs, attempt, onGone }: Asked,
+    { max, ttlMs, waitMs, attempt, skipsSuspects, onGone }: Asked,
     takeAtOnce: (wanted: Wanted) => Promise<Taken>,
   ): Promise<Taken> {
     const request = this.newRequest()
-    const wanted = { max, ttlMs, attempt: attempt ?? request, request }
+    const wanted = {
+      max,
+      ttlMs,
+      attempt: attempt ?? request,
+      request,
+      ...(skipsSuspects && { skipsSuspects }),
+    }
     const names = { attempt: wanted.attempt, request }
     const withdraw = { type: 'withdraw', group: group.number, ...names } as const
     return this.withdrawIfLost(withdraw, onGone, async (gone) => {

@@ -3,7 +3,14 @@
 // messages themselves stay, so all counts are as they were.
 
 import type { EventReader } from '../events/index.ts'
-import { type BundleRecord, type DeadRecord, deadPartIn, groupNumberIn, rowOf } from './bundle.ts'
+import {
+  type BundleRecord,
+  type DeadRecord,
+  deadPartIn,
+  groupNumberIn,
+  keyOf,
+  rowOf,
+} from './bundle.ts'
 import { lettersIn, recordOf } from './dead-letters.ts'
 import { TIME_RAN_OUT } from './queue-machine.ts'
 
@@ -48,14 +55,14 @@ async function cleanDead(record: DeadRecord, part: number, events: Reader): Prom
 /** The messages of a bundle share one reason. It stays while one of them is kept. */
 async function cleanBundle(record: BundleRecord, events: Reader): Promise<BundleRecord> {
   const hasReason = isFromWorker(record.reason)
-  const quoting = record.messages.filter(([, , key]) => hasReason || key !== undefined)
+  const quoting = record.messages.filter((row) => hasReason || keyOf(row) !== undefined)
   const forgotten = await forgottenOf(
     quoting.map(([position]) => position),
     events,
   )
   if (forgotten.size === 0) return record
-  const messages = record.messages.map(([position, failures, key]) =>
-    rowOf(position, failures, forgotten.has(position) ? undefined : key),
+  const messages = record.messages.map((row) =>
+    forgotten.has(row[0]) ? rowOf(row[0], row[1], undefined) : row,
   )
   const losesReason = hasReason && forgotten.size === messages.length
   return { ...record, messages, ...(losesReason && { reason: '' }) }

@@ -39,6 +39,7 @@ import { listed } from './messages.ts'
 import { type Named, positionsOf } from './named-messages.ts'
 import { TIME_RAN_OUT } from './queue-machine.ts'
 import type { AckExtras, Asked, QueueApi } from './queue-service.ts'
+import { groupFor } from './set-up.ts'
 
 const BRINGS_EVENTS = [
   ...(['invalid_event', 'event_too_large', 'overloaded', 'client_limit', 'disk_full'] as const),
@@ -235,7 +236,7 @@ async function consume(api: QueueApi, request: HotRequest): Promise<Answer> {
   const { service, messages } = api
   const asked = await readJsonBody(api, request, CONSUME_READER, undefined)
   request.caller.need('work', asked.topic, 'topic')
-  const group = await service.groupFor(asked.topic, asked.group)
+  const group = await groupFor(api, asked.topic, asked.group)
   const take = () => service.take(group, askedBy(request.onGone, asked))
   let taken = await take()
   let texts = await messages.read(service, group, taken)
@@ -288,6 +289,7 @@ function askedBy(
     readonly visibility_timeout_sec: number
     readonly wait_sec: number
     readonly attempt_id?: string | undefined
+    readonly skip_suspects?: boolean | undefined
   },
 ): Asked {
   return {
@@ -295,6 +297,7 @@ function askedBy(
     ttlMs: asked.visibility_timeout_sec * 1_000,
     waitMs: asked.wait_sec * 1_000,
     attempt: asked.attempt_id,
+    skipsSuspects: asked.skip_suspects,
     onGone,
   }
 }

@@ -102,9 +102,10 @@ export class WaitingWorkers {
 
   #opsFor(wanted: Wanted): AddressedOp[] {
     const group = this.#options.group()
-    if (group === undefined || this.#supplyOf(group) <= 0) return []
+    if (group === undefined || this.#supplyOf(group, wanted) <= 0) return []
     const { number, finder } = this.#options
-    const missing = this.#messagesInFlight + wanted.max + SPARE_MESSAGES - group.readyCount
+    const ready = group.readyCount - group.suspectCount
+    const missing = this.#messagesInFlight + wanted.max + SPARE_MESSAGES - ready
     const stock = missing > 0 ? finder.stock(number, group.frontier, missing, REFILL_EXTRA) : null
     const take: Take = { type: 'take', group: number, ...wanted }
     return stock === null
@@ -115,10 +116,11 @@ export class WaitingWorkers {
         ]
   }
 
-  #supplyOf(group: Group): number {
+  #supplyOf(group: Group, { skipsSuspects }: Pick<Wanted, 'skipsSuspects'>): number {
     const { finder, isFull } = this.#options
     const found = isFull(group) ? 0 : finder.countAfter(group.frontier)
-    return group.readyCount + found - this.#messagesInFlight
+    const skipped = skipsSuspects ? group.suspectCount : 0
+    return group.readyCount - skipped + found - this.#messagesInFlight
   }
 
   #serve(): void {
@@ -127,8 +129,10 @@ export class WaitingWorkers {
       this.close(new SekaliError('group_not_found', 'the group was removed'))
       return
     }
-    while (this.#waiting.length > 0 && this.#supplyOf(group) > 0) {
-      const worker = this.#waiting.shift()!
+    while (this.#waiting.length > 0 && this.#supplyOf(group, {}) > 0) {
+      const worker = this.#waiting.find(({ wanted }) => this.#supplyOf(group, wanted) > 0)
+      if (worker === undefined) break
+      this.#leave(worker)
       this.take(worker.wanted, this.#options.request).then((taken) => {
         if (taken.token !== 0) return worker.end(taken)
         // Other nodes have already given these messages to their workers. Wait for new ones.
@@ -143,7 +147,11 @@ export class WaitingWorkers {
     const { finder, isFull } = this.#options
     if (finder.isReading || (this.#waiting.length === 0 && this.#messagesInFlight === 0)) return
     const wanted = this.#waiting.reduce((sum, { wanted }) => sum + wanted.max, SPARE_MESSAGES)
-    if (finder.mayFind && !isFull(group) && this.#supplyOf(group) < wanted) {
+    if (
+      finder.mayFind &&
+      !isFull(group) &&
+      this.#supplyOf(group, { skipsSuspects: true }) < wanted
+    ) {
       finder.read(group.frontier).then(
         () => this.#found(group),
         (error) => {

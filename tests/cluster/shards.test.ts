@@ -124,6 +124,18 @@ test('`forget` and `retention` reach every shard, and name each', async () => {
   expect(kept.stdout).toMatch(/^shard 1 of 2: mails\.\*\*: .*\n$/)
 })
 
+test('`tail` says on standard error that it has missed events', async () => {
+  const { one, all } = await startShards()
+  await one.node.publish({ topic: 'mails.7', event_id: '2' })
+  const init = { method: 'POST', headers: { 'content-type': 'application/json' } }
+  await one.node.request('/forget', { ...init, body: '{"topic":"mails.7"}' })
+
+  const { stdout, stderr } = await run(all, 'tail --existing --after 0:0,1:1')
+
+  expect(stdout).toBe('1  orders.7  1  {}\n')
+  expect(stderr).toContain('up to position 2 of shard 1, some may be missing')
+})
+
 test('`check` compares each shard with its own events of the ledger', async () => {
   const { all } = await startShards()
   const ledger = (position: number) =>

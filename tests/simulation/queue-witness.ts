@@ -69,6 +69,12 @@ export class QueueWitness {
       const { token, messages } = answer as Taken
       const { given, done, isRemoved } = this.#historyOf(op.group)
       if (isRemoved && token !== 0) broken('queue', `group ${op.group} gives, and is removed`)
+      if (
+        messages.some(([, , isSuspect]) => isSuspect) &&
+        (op.skipsSuspects || messages.length > 1)
+      ) {
+        broken('queue', `token ${token} gets a suspect that it skips, or gets it beside others`)
+      }
       for (const [position] of messages) {
         if (done.has(position)) broken('queue', `message ${position} is done, and is given out`)
         given.set(position, token)

@@ -11,6 +11,7 @@ import { type Group, openGroup } from '../../node/group/group.ts'
 import { locks } from '../../node/locks/index.ts'
 import { CheckedStore } from '../../node/machine/checked-store.ts'
 import { beginConversion } from '../../node/machine/conversion.ts'
+import { NEWEST_LOG_FORMAT } from '../../node/machine/log-format.ts'
 import { APPLIED_MARK, decodeAppliedMark, FORMAT_MARK } from '../../node/machine/marks.ts'
 import type { Tenants } from '../../node/machine/records/replicated-records.ts'
 import type { SortedStore } from '../../node/machine/sorted-store.ts'
@@ -341,7 +342,8 @@ export class SimNode implements Observed {
       digestsNoted: DIGESTS_NOTED,
       purgeStepEvents: PURGE_STEP_EVENTS,
       tenants: { ...TENANTS, ...(release === 2 && LATER) },
-      newestFormat: release,
+      // One run in four stays at format 2, as a cluster with LOG_FORMAT_MAX does.
+      newestFormat: release === 1 || world.seed % 4 === 0 ? release : NEWEST_LOG_FORMAT,
       newestFormatOf: (peer) => network.newestFormatOf(peer, this.id),
       formatKnownForMs: LEVEL_KNOWN_FOR_MS,
       shard: this.#around.shard,

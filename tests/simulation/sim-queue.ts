@@ -236,9 +236,11 @@ export class QueueWorkers implements Observer {
     return this.#begin(kind, told.group, told.taken, asked.ttlMs, sentMs, rate)
   }
 
-  #wanted({ max }: Kind): Pick<Asked, 'max' | 'ttlMs'> {
+  #wanted({ max }: Kind): Pick<Asked, 'max' | 'ttlMs' | 'skipsSuspects'> {
     const random = this.#random
-    return { max: random.between(1, max), ttlMs: random.pick([1_000, 3_000, 8_000]) }
+    const wanted = { max: random.between(1, max), ttlMs: random.pick([1_000, 3_000, 8_000]) }
+    // These stand for workers whose process holds a suspect.
+    return { ...wanted, skipsSuspects: wanted.max === 2 }
   }
 
   #begin(

@@ -58,6 +58,8 @@ export class SlowWorker {
     const forgotten = taken.messages
       .map(([position]) => position)
       .filter((position) => machine.cuts.has(this.#topicAt(position), position))
+    const { countsLosses } = service.machine
+    const { dropped: droppedBefore = 0 } = group.record
 
     const texts = await messages.read(service, group, taken)
 
@@ -68,6 +70,11 @@ export class SlowWorker {
       if (service.machine.groupAt(group.number)?.messages.has(position))
         broken('retention', `the message of the forgotten event at ${position} stays in its group`)
     }
-    if (positions.length > 0) await service.end(group, positions, taken.token)
+    const { dropped = 0 } = service.machine.groupAt(group.number)?.record ?? {}
+    if (countsLosses && dropped < droppedBefore + forgotten.length)
+      broken('retention', `the group does not count its forgotten messages at ${forgotten}`)
+    if (positions.length === 0) return
+    const extras = { conditions: [], results: null, next: null }
+    await service.ack(group, { positions, token: taken.token }, extras)
   }
 }

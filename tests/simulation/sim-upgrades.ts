@@ -55,7 +55,7 @@ export class Upgrades implements Observer {
   /** The cluster is raised, and each node does what only the newer release can do. */
   async ended(): Promise<void> {
     const { world, nodes } = this.#cluster
-    const isRaised = (node: SimNode) => node.running?.backend.formats.own.min === 2
+    const isRaised = (node: SimNode) => (node.running?.backend.formats.own.min ?? 0) >= 2
     await world.until(() => nodes.every(isRaised), ALL_RAISED_US, 'the cluster is raised')
     for (const node of nodes) {
       let isDone = false

@@ -9,6 +9,7 @@ import type {
   TopicSummary,
 } from '../client-options.ts'
 import type { FollowQuery } from '../follow.ts'
+import { type OnForgotten, warnOfLoss } from '../forgotten.ts'
 import { persistently } from '../persistently.ts'
 import type { Span } from '../span.ts'
 import { merged } from './merge.ts'
@@ -33,7 +34,12 @@ export async function* followShards(
   const histories = history.split(',')
   const streams = numbers.map((shard) => {
     const own = { after: positions.get(shard)!, history: histories[shard] ?? '' }
-    return shards.all[shard]!.client.follow({ ...query, ...own, signal: signals })
+    return shards.all[shard]!.client.follow({
+      ...query,
+      ...own,
+      ...inShard(query, shard),
+      signal: signals,
+    })
   })
   try {
     for await (const [i, event] of merged(streams)) {
@@ -71,13 +77,13 @@ export async function* pagesOfShards(
     if (start !== undefined) positions.set(numbers[i]!, start)
   for (const [i, shard] of numbers.entries()) {
     const start = from[i]
-    const own = { ...query, ...(start !== undefined && { after: start }) }
+    const own = { ...query, ...inShard(query, shard), ...(start !== undefined && { after: start }) }
     for await (const page of shards.all[shard]!.client.eventsPages(own)) {
       const reached = page.next ?? page.events.at(-1)?.position
       if (reached !== undefined) positions.set(shard, Number(reached))
       const isLast = page.next === null && i === numbers.length - 1
       // Somebody who reads one page of each call must come to the next shard.
-      if (page.events.length === 0 && !isLast) continue
+      if (page.events.length === 0 && !isLast && page.forgotten_to === undefined) continue
       yield { ...page, next: isLast ? null : placeText(positions) }
     }
   }
@@ -122,6 +128,11 @@ export async function* topicsOfShards(
     yield first.next.value!
     first.next = await first.topics.next()
   }
+}
+
+/** A position means nothing without its shard. */
+function inShard({ onForgotten }: { readonly onForgotten?: OnForgotten }, shard: number) {
+  return { onForgotten: (position: number) => (onForgotten ?? warnOfLoss)(position, shard) }
 }
 
 async function shardsOf(shards: ShardList, topic = '**'): Promise<number[]> {

@@ -11,6 +11,8 @@ export interface Sink {
    * more events until `Subscription.resume()` is called.
    */
   take(events: Uint8Array, position: number): boolean
+  /** Events between `position` and `forgottenTo` were forgotten before the client got them. */
+  missed?(position: number, forgottenTo: number): void
   /** Called if no event came for a while, to show the client that the connection still works. */
   idle(position: number | null): void
   end(): void

@@ -14,6 +14,7 @@ import type { Log } from '../../log.ts'
 import { stackOf } from '../../stack.ts'
 import type { EventBlock } from '../store/types.ts'
 import { Channel } from './channel.ts'
+import { Losses, type LossWatch } from './losses.ts'
 import { SendingTurn } from './sending-turn.ts'
 import type { Sink, Subscription, Wanted } from './sink.ts'
 import type { EventFormat } from './stream-text.ts'
@@ -48,6 +49,7 @@ interface Subscriber {
   position: number | null
   lastSentMs: number
   readonly deadlineMs: number
+  readonly watch: LossWatch
 }
 
 export class Subscribers {
@@ -69,10 +71,12 @@ export class Subscribers {
   #lastReadable: number | null = null
   #wakeAtPosition = 0
   readonly #turn: SendingTurn
+  readonly #losses: Losses
 
   constructor(options: SubscribersOptions) {
     this.#options = options
     this.#turn = new SendingTurn(options.monotonicMs)
+    this.#losses = new Losses(options.backend.events)
     options.backend.onMoved(() => this.#moved())
   }
 
@@ -101,6 +105,7 @@ export class Subscribers {
       position: after,
       lastSentMs: this.#options.monotonicMs(),
       deadlineMs,
+      watch: this.#losses.watch(after),
     }
     this.#all.add(subscriber)
     this.#earliestDeadlineMs = Math.min(this.#earliestDeadlineMs, deadlineMs)
@@ -244,8 +249,18 @@ export class Subscribers {
   async #sendBlock(block: EventBlock): Promise<void> {
     const touched = new Set<Channel<Subscriber>>()
     let bytes = 0
+    let previous = this.#livePosition
+    let checkedVersion: number | null = null
+    const { cuts } = this.#options.backend.events
+    // A block leaves out forgotten events, so a gap in the positions shows a loss.
+    const isNewGap = (next: number) => next > previous + 1 && cuts.version !== checkedVersion
     this.#turn.begin()
     for (const { cursor, position } of block.events()) {
+      if (isNewGap(position)) {
+        checkedVersion = cuts.version
+        await this.#tellLive()
+      }
+      previous = position
       if (bytes >= SEND_BYTES_MAX || this.#turn.isOver) {
         await this.#sendUpTo(position - 1, touched)
         bytes = 0
@@ -264,7 +279,21 @@ export class Subscribers {
         touched.add(channel)
       }
     }
+    if (isNewGap(block.upTo + 1)) await this.#tellLive()
     await this.#sendUpTo(block.upTo, touched)
+  }
+
+  async #tellLive(): Promise<void> {
+    for (const subscriber of [...this.#all]) {
+      if (subscriber.state !== 'live' || this.#losses.isCurrent(subscriber.watch)) continue
+      await this.#tellLoss(subscriber, this.#livePosition)
+    }
+  }
+
+  async #tellLoss(subscriber: Subscriber, position: number): Promise<void> {
+    const forgottenTo = await this.#losses.news(subscriber.watch, subscriber.topic, position)
+    if (forgottenTo === null || subscriber.state === 'closed') return
+    subscriber.sink.missed?.(position, forgottenTo)
   }
 
   async #sendUpTo(position: number, touched: Set<Channel<Subscriber>>): Promise<void> {
@@ -338,6 +367,10 @@ export class Subscribers {
       scanMax: PAGE_SCAN_MAX,
       render: channel.format.render,
     })
+    // After the read, because a rule can pass the subscriber during it.
+    if (!this.#losses.isCurrent(subscriber.watch)) {
+      await this.#tellLoss(subscriber, subscriber.position!)
+    }
     if (subscriber.state !== 'behind') return
     subscriber.position = reached
     if (events.length > 0) {

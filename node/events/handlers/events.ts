@@ -7,7 +7,7 @@ import {
   CLOUD_EVENT_MEDIA_TYPE,
   CLOUD_EVENTS_MEDIA_TYPE,
 } from '../../../client/contract/cloud-event.ts'
-import { NEXT_HEADER } from '../../../client/contract/headers.ts'
+import { FORGOTTEN_HEADER, NEXT_HEADER } from '../../../client/contract/headers.ts'
 import { asInstant } from '../../../client/contract/instant.ts'
 import type { eventsQuerySchema } from '../../../client/contract/read.ts'
 import { isPattern } from '../../../client/contract/topic.ts'
@@ -24,7 +24,6 @@ import type { EventsApi } from '../needs.ts'
 import { cloudEventJson, eventJson } from '../store/event-json.ts'
 import type { Page, PageQuery } from '../store/types.ts'
 import { wantsCloudEvents } from './cloud-events.ts'
-import { forgottenAfter } from './forgotten.ts'
 
 type EventsQuery = z.infer<typeof eventsQuerySchema>
 
@@ -39,10 +38,11 @@ export async function answerEvents(
   refuseOtherHistory(api, query.history, wanted.after ?? 0)
   const asCloudEvents = wantsCloudEvents(c)
   const rendered = { ...wanted, render: asCloudEvents ? cloudEventJson : eventJson }
-  const page = (events: readonly Uint8Array[], next: number | null) =>
-    asCloudEvents
-      ? cloudEventsPage(events, next)
-      : eventsPage(events, next, wanted.order === 'asc' ? forgottenAfter(api, wanted) : null)
+  const page = async (events: readonly Uint8Array[], next: number | null) => {
+    const { topic = null, after = 0, order } = wanted
+    const forgottenTo = order === 'asc' ? await api.losses.forgottenAfter(topic, after) : null
+    return (asCloudEvents ? cloudEventsPage : eventsPage)(events, next, forgottenTo)
+  }
   if (query.wait === undefined) {
     await waitUntilFresh(api, query, wanted.after)
     const { events, next } = await api.pages.read(rendered)
@@ -54,7 +54,7 @@ export async function answerEvents(
   const closeStream = caller.openStream()
   try {
     const { events, reached } = await longPoll(api, rendered, query.wait, untilGone(c))
-    return page(events, reached)
+    return await page(events, reached)
   } finally {
     closeStream()
   }
@@ -70,11 +70,16 @@ function eventsPage(
   return answerJson(splice('{"events":[', events, `],"next":${cursor}${told}}`), VARY)
 }
 
-function cloudEventsPage(events: readonly Uint8Array[], next: number | null): Response {
+function cloudEventsPage(
+  events: readonly Uint8Array[],
+  next: number | null,
+  forgottenTo: number | null,
+): Response {
   return answerJson(splice('[', events, ']'), {
     'content-type': CLOUD_EVENTS_MEDIA_TYPE,
     ...VARY,
     ...(next !== null && { [NEXT_HEADER]: String(next) }),
+    ...(forgottenTo !== null && { [FORGOTTEN_HEADER]: String(forgottenTo) }),
   })
 }
 

@@ -22,7 +22,6 @@ import type { Sink, Subscription } from '../follow/sink.ts'
 import { CLOUD_EVENT_STREAM, EVENT_STREAM } from '../follow/stream-text.ts'
 import type { EventsApi } from '../needs.ts'
 import { wantsCloudEvents } from './cloud-events.ts'
-import { forgottenAfter } from './forgotten.ts'
 
 const RETRY_MS = 1_000
 const LAST_EVENT_ID = 'last-event-id'
@@ -65,8 +64,6 @@ export async function subscribe(
   outgoing.writeHead(200, { ...standingHeaders(api), ...HEADERS })
   // If this node stops, its clients must not all connect to another node at the same moment.
   stream.open(subscription, Math.round((0.5 + api.random()) * RETRY_MS))
-  const forgottenTo = forgottenAfter(api, { topic, after })
-  if (forgottenTo !== null) stream.begin(after!, forgottenTo)
   return RESPONSE_ALREADY_SENT
 }
 
@@ -109,6 +106,10 @@ class EventStream implements Sink {
   begin(position: number, forgottenTo?: number): void {
     const start = JSON.stringify({ position, forgotten_to: forgottenTo })
     this.#outgoing.write(`event: ${START_EVENT}\nid: ${position}\ndata: ${start}\n\n`)
+  }
+
+  missed(position: number, forgottenTo: number): void {
+    this.begin(position, forgottenTo)
   }
 
   take(events: Uint8Array): boolean {

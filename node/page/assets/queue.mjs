@@ -71,10 +71,11 @@ function row({ topic, group }) {
 }
 
 /** @param {Group} group */
-function figures({ waiting, held, retrying, dead }) {
+function figures({ waiting, held, retrying, dead, forgotten = 0 }) {
   const parts = [`${whole(waiting)} waiting`, `${whole(held)} being processed`]
   if (retrying > 0) parts.push(`${whole(retrying)} will be tried again`)
   if (dead > 0) parts.push(`${whole(dead)} dead (failed too often)`)
+  if (forgotten > 0) parts.push(`${whole(forgotten)} forgotten before they were done`)
   return parts.join(', ')
 }
 

@@ -160,6 +160,39 @@ test('forgetting goes to the shard of a name, and with a wildcard to all', async
   expect((await take(sekali.events(), 9)).map(({ topic }) => topic)).toEqual(['emails'])
 })
 
+test('a reader hears of forgotten events, with their shard; by default through a warning', async () => {
+  const { sekali } = await startShards()
+  await sekali.publish([
+    event('users', '1'),
+    event('users', '2'),
+    event('orders', '1'),
+    event('orders', '2'),
+  ])
+  await sekali.retention.forget({ topic: 'users' })
+  await sekali.publish(event('users', '3'))
+  const warn = vi.spyOn(console, 'warn').mockImplementation(() => {})
+  onTestFinished(() => warn.mockRestore())
+  const onForgotten = vi.fn()
+  const after = '0:1,1:0,2:1'
+
+  await take(sekali.events({ after, onForgotten }), 9)
+  await take(sekali.follow({ after, onForgotten }), 2)
+  expect(warn).not.toHaveBeenCalled()
+  await take(sekali.follow({ after }), 2)
+  await take(sekali.shards[0]!.follow({ after: 1 }), 1)
+  await take(sekali.shards[0]!.events({ after: 1 }), 9)
+
+  expect(onForgotten.mock.calls).toEqual([
+    [2, 0],
+    [2, 0],
+  ])
+  expect(warn.mock.calls.map(([text]) => /position 2.*,/.exec(text)?.[0])).toEqual([
+    'position 2 of shard 0,',
+    'position 2,',
+    'position 2,',
+  ])
+})
+
 test('rules go to their shards, and their list can be sent back', async () => {
   const { sekali } = await startShards()
   const listed = async () =>

@@ -16,7 +16,9 @@ export interface Scene {
 export async function openScene(): Promise<Scene> {
   const world = new World()
   const node = await startNode()
-  world.clock.onAdvance(() => node.clock.advance(world.nowMs - node.clock.monotonicMs()))
+  world.clock.onAdvance(() =>
+    node.clock.advance(Math.max(0, world.nowMs - node.clock.monotonicMs())),
+  )
   for (const url of [A, B]) world.script(url, (request) => throughApp(node, request))
   const asked = (path: string) => world.asked.filter((one) => one.path === path).length
   return { world, node, sekali: world.client(), asked }

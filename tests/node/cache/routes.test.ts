@@ -77,12 +77,13 @@ test('the longest list that fits into a value is stored', async () => {
 
 test('a value keeps all digits of its numbers, and all its keys', async () => {
   const node = await startNode()
-  const value = '{"id":9007199254740993,"big":1e400,"__proto__":{"a":0.12345678901234567891}}'
+  const value =
+    '{"price":[1.10,1e2,-0.0],"id":9007199254740993,"big":1e400,"__proto__":{"a":0.12345678901234567891}}'
 
   await node.request('/cache/set', {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
-    body: `{"key":"k1","value":${value}}`,
+    body: `{"key":"k1","ttl_ms":5000.0,"value":${value}}`,
   })
 
   expect((await node.request('/cache/get?key=k1')).text).toContain(`"value":${value}`)

@@ -2,7 +2,6 @@
 
 import { expect, test } from 'vitest'
 import { Backlog } from '../../../node/queue/backlog.ts'
-import type { Group } from '../../../node/queue/group.ts'
 import { parseTopicPattern } from '../../../node/topic-pattern.ts'
 import { startNode } from '../harness.ts'
 
@@ -24,8 +23,8 @@ test('the count is right for any topic and any frontier, also within a batch', a
     const pattern = parseTopicPattern(topic)
     for (let frontier = 0; frontier <= last; frontier += 1) {
       const expected = stored.slice(frontier, last).filter((name) => pattern.matches(name)).length
-      const group = { record: { topic, frontier } } as Group
-      expect(await backlog.countFor(group), `${topic} after ${frontier}`).toBe(expected)
+      const { unread } = await backlog.count({ topic, frontier })
+      expect(unread, `${topic} after ${frontier}`).toBe(expected)
     }
   }
 })

@@ -14,10 +14,10 @@ test('a message that is sent again meanwhile is dead or waiting, and never missi
   const group = new Group(1, record as unknown as Group['record'], { bytes: 0 }, deadLetters)
   group.add([5, 3], 'dead', 2)
   const backlog = {
-    countFor: async () => {
+    count: async () => {
       group.remove(5)
       group.add([5, 0], 'waiting', 3)
-      return 0
+      return { unread: 0, passed: 0 }
     },
     oldestMs: async () => null,
   }

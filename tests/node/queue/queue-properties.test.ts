@@ -172,7 +172,7 @@ class Story {
       if (key.startsWith('d')) return deadIn(record as DeadRecord)
       const { state, token, messages } = record as BundleRecord
       return messages.map(([position, failures, key_]) => {
-        return { position, failures, key: key_, state, token, bundle: Number(key) }
+        return { position, failures, key: key_ ?? undefined, state, token, bundle: Number(key) }
       })
     })
     return { frontier, perKey, messages }

@@ -148,8 +148,8 @@ describe('waiting', () => {
   test('workers without messages write nothing into the log', async () => {
     const node = await startNode()
     await publish(node, 1, 'other')
-    await consume(node)
     await pass([node], 50) // The leader raises the log format.
+    await consume(node)
     const before = node.sequencer.entries.length
     const waiting = consume(node, { wait_sec: 30 })
     await workerWaits(node)

@@ -115,6 +115,21 @@ export const QUEUE: readonly Plant[] = [
     'const workerMayHaveMessages = otherRequests.length > 8',
   ),
   queue(
+    'queue-machine.ts',
+    'a worker that holds a suspect gets another one',
+    'group.takeOut(max, op.skipsSuspects)',
+    'group.takeOut(max)',
+  ),
+  {
+    ...queue(
+      'queue-machine.ts',
+      'a group drops forgotten messages, and does not count them',
+      '(group.record.dropped ?? 0) + acked.length',
+      'group.record.dropped ?? 0',
+    ),
+    scenario: 'forgetting',
+  },
+  queue(
     'bundles.ts',
     'to ask again for messages brings their end nearer',
     'const latest = before !== undefined && before.at > due.at ? before : due',

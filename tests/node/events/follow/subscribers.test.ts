@@ -7,7 +7,7 @@ import { EVENT_STREAM } from '../../../../node/events/follow/stream-text.ts'
 import { Subscribers } from '../../../../node/events/follow/subscribers.ts'
 import { parseTopicPattern } from '../../../../node/topic-pattern.ts'
 import fc from '../../../properties.ts'
-import { startNode, type TestNode, turnsUntil } from '../../harness.ts'
+import { reachNewestFormat, startNode, type TestNode, turnsUntil } from '../../harness.ts'
 
 let node: TestNode
 
@@ -28,6 +28,8 @@ class Reader implements Sink {
   begins: number[] = []
   positions: number[] = []
   idles: (number | null)[] = []
+  /** How many events it had when it was told of a loss, and up to where. */
+  losses: [had: number, forgottenTo: number][] = []
   gifts = 0
   ended = false
   /** Says after each gift that it takes no more. */
@@ -40,6 +42,10 @@ class Reader implements Sink {
 
   begin(position: number): void {
     this.begins.push(position)
+  }
+
+  missed(_: number, forgottenTo: number): void {
+    this.losses.push([this.positions.length, forgottenTo])
   }
 
   take(events: Uint8Array, upTo: number): boolean {
@@ -81,6 +87,70 @@ const settled = () => turnsUntil(() => node.subscribers.liveCount === node.subsc
 const turns = async () => {
   for (let turn = 0; turn < 20; turn += 1) await new Promise((resolve) => setImmediate(resolve))
 }
+
+describe('events that are forgotten', () => {
+  const forget = (topic: string) => {
+    const headers = { 'content-type': 'application/json' }
+    return node.request('/forget', { method: 'POST', headers, body: JSON.stringify({ topic }) })
+  }
+  beforeEach(async () => {
+    node = await startNode()
+    await reachNewestFormat(node)
+  })
+
+  test.each([0, 1, null])(
+    'while a slow reader (after %s) is connected are announced before its next event',
+    async (after) => {
+      await publish(1)
+      const reader = new Reader('orders', after)
+      await settled()
+      reader.full = true
+      await publish(1)
+      await turnsUntil(() => reader.positions.includes(2))
+      const had = reader.positions.length
+      await publish(3)
+
+      await forget('orders')
+      await publish(1)
+      reader.full = false
+      reader.following.resume()
+      await turnsUntil(() => reader.positions.includes(6))
+
+      expect(reader.losses).toEqual([[had, 5]])
+    },
+  )
+
+  test('before a live reader could get them are announced', async () => {
+    const [reader, other] = [new Reader('orders', null), new Reader('logs', null)]
+    await settled()
+    const { events } = node.backend
+    const block = events.block.bind(events)
+    events.block = async (...asked) => {
+      events.block = block
+      await forget('orders')
+      return block(...asked)
+    }
+
+    await publish(2)
+    await turnsUntil(() => reader.losses.length > 0)
+
+    expect([reader.losses, other.losses]).toEqual([[[0, 2]], []])
+  })
+
+  test('are not announced to a reader that has had them, or that begins with the first event', async () => {
+    await publish(1, 'logs')
+    await publish(2)
+    const live = new Reader(null, 0)
+    await live.has(3)
+    await forget('orders')
+    const late = new Reader(null, 0)
+
+    await publish(1)
+    await Promise.all([live.has(4), late.has(2)])
+
+    expect([live.losses, late.losses]).toEqual([[], []])
+  })
+})
 
 describe('where one begins', () => {
   test('behind the position it names: what is stored, then what comes', async () => {

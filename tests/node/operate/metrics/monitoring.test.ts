@@ -15,6 +15,8 @@ const sha256 = hash('sha256', 't')
 async function shownText(): Promise<string> {
   const [leader, follower] = await startNodes(2)
   await leader!.publish({ topic: 'a', event_id: '1' })
+  const headers = { 'content-type': 'application/json' }
+  await leader!.request('/queue/groups', { method: 'PUT', headers, body: '{"topic":"a"}' })
   follower!.clock.advance(1_000)
   leader!.view.hear('n2', follower!.told.at(-1)!)
   leader!.api.access.replace(
