@@ -9,7 +9,9 @@ import { COMMANDS, type Command, helpText, type Option } from './commands.mjs'
 import { endWithStarter } from './starter.ts'
 
 export type Values<Options extends Command['options']> = {
-  readonly [Name in keyof Options]: Options[Name] extends string ? boolean : string | undefined
+  readonly [Name in keyof Options]: Options[Name] extends string
+    ? boolean
+    : (Options[Name] extends readonly [string, string, 'many'] ? string[] : string) | undefined
 }
 
 type CommandName = keyof typeof COMMANDS
@@ -34,11 +36,13 @@ export function parseCommand<Options extends Command['options']>(
   parameters: readonly string[],
 ): Values<Options> | null {
   const operands = operand === undefined ? [] : [operand].flat()
-  const types: Record<string, { type: 'boolean' | 'string'; short?: string }> = {
-    help: { type: 'boolean', short: 'h' },
-  }
-  for (const [name, option] of Object.entries(options)) types[name] = { type: typeOf(option) }
-  let given: Record<string, string | boolean | undefined>
+  const types: Record<string, { type: 'boolean' | 'string'; short?: string; multiple?: boolean }> =
+    {
+      help: { type: 'boolean', short: 'h' },
+    }
+  for (const [name, option] of Object.entries(options))
+    types[name] = { type: typeOf(option), multiple: option[2] === 'many' }
+  let given: Record<string, unknown>
   let loose: string[]
   try {
     const parsed = parseArgs({

@@ -5,6 +5,7 @@
 // installed.
 //
 // An option with a value is ['VALUE', 'help']. An option without a value is only its help text.
+// With 'many' as its third item, an option may be repeated, and its value is a list.
 // An option with an empty help text is deprecated: it is accepted, but not shown.
 //
 // `operand` names the option whose value can be written alone, or several options in their order:
@@ -119,14 +120,20 @@ export const COMMANDS = /** @type {const} */ ({
     operand: 'topic',
     options: {
       topic: ['TOPIC', "a topic, or a pattern such as 'logs.**'; without it, all rules are shown"],
-      'max-age': ['TIME', 'forget older events: 90m, 24h or 30d'],
+      'max-age': [
+        'TIME',
+        'forget older events: 90m (minutes), 24h or 30d; none removes this limit',
+      ],
       'max-size': ['SIZE', 'forget the oldest events if there are more: 500MB or 50GB'],
       'max-id-age': [
         'TIME',
         'forget the ids of forgotten events, too, when they are older than this',
       ],
+      except: ['PATTERN', 'leave these topics to other rules; may be repeated', 'many'],
+      'remove-except': ['PATTERN', 'remove this exception; may be repeated', 'many'],
+      resume: 'let a rule go on that a restore has paused',
       remove: 'remove the rule of the topic. What is forgotten stays forgotten',
-      yes: 'change the rule. Without it, you only see what the rule would forget',
+      yes: 'change the rule; limits that you do not name stay. Without it, you only see a preview',
       nodes: NODES,
       shard: SHARD,
     },
@@ -271,7 +278,7 @@ export const COMMANDS = /** @type {const} */ ({
 })
 
 /**
- * @typedef {string | readonly [value: string, help: string]} Option
+ * @typedef {string | readonly [value: string, help: string, repeats?: 'many']} Option
  * @typedef {{
  *   readonly summary: string
  *   readonly options: Readonly<Record<string, Option>>

@@ -20,12 +20,16 @@ import type { ScrubReport } from './machine/upkeep.ts'
 import type { DiskUsage } from './operate/metrics/disk-usage.ts'
 import type { EventLoopDelayMs } from './operate/metrics/event-loop-delay.ts'
 import type { Meters } from './operate/metrics/meters.ts'
+import type { Annex } from './operate/overview/annex.ts'
 import type { Turns } from './turns.ts'
 
 export interface Node {
   readonly backend: Backend
   /** What this node knows of the others. */
-  readonly view: { overview(): Omit<Overview, 'control_url'> }
+  readonly view: {
+    overview(): Omit<Overview, 'control_url'>
+    attach(name: string, annex: Annex): void
+  }
   readonly limits: Omit<RequestLimits, 'jsonDepthMax'> & { readonly subscribersMax: number }
   readonly access: Access
   readonly admission: Admission
@@ -125,8 +129,11 @@ export interface Snapshot {
    * overtaken the snapshot.
    */
   events(after: number, stripTo?: number): Promise<SnapshotEvents | null>
-  /** The records, without what they quote of forgotten events. Null as for `events`. */
-  records(): Promise<{ readonly chunks: Uint8Array[]; readonly checkpoint: Checkpoint } | null>
+  /** The records, without what they quote of forgotten events, and the erasures. Null as for `events`. */
+  records(): Promise<{
+    readonly chunks: AsyncIterable<Uint8Array>
+    readonly checkpoint: Checkpoint
+  } | null>
 }
 
 export interface SnapshotEvents {
@@ -146,6 +153,8 @@ export interface ProcessFacts {
   readonly standing: 'member' | 'forming' | 'suspect'
   readonly diskLow: boolean
   readonly log_format: number
+  /** This node's time of day minus the median of all nodes. */
+  readonly clockOffsetMs: number
   readonly firstIndex: number
   readonly lastIndex: number
 }
@@ -158,7 +167,8 @@ interface Instruments {
   settingsFileIsCurrent(): ReadonlyMap<string, boolean>
   readonly diskReserveBytes: number
   scrub(): ScrubReport
-  readonly jobs: readonly JobReport[]
+  /** A capability may add its own. */
+  readonly jobs: JobReport[]
   peerNotes(): { readonly [Type in TransportNoteType]?: number }
 }
 

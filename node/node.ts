@@ -118,6 +118,7 @@ async function startLocked(
     onNote: (note: TransportNote) => {
       const usual = note.type === 'linkUp' || note.type === 'linkDown'
       log[usual ? 'info' : 'warn']('peer link', { ...note })
+      if (note.type === 'linkUp') view?.reportSoon()
     },
   }
   await restoreIfEmpty({
@@ -189,11 +190,8 @@ async function startLocked(
     },
     onLogRepair: (note) => log.info('log on disk', { note }),
   })
-  const onJobError = (job: string, error: unknown) =>
-    log.error('a background job has failed, and is tried again', { job, error: String(error) })
   const upkeep = new Upkeep({
     ...around,
-    onJobError,
     store: found.store,
     machine,
     days: config.scrubDays,
@@ -202,7 +200,7 @@ async function startLocked(
     sleep: (ms) => sleep(ms),
   })
   const purging = new Purging({
-    onJobError,
+    log,
     machine,
     checkpoint: () => replica.checkpoint(),
     monotonicMs,
@@ -224,6 +222,7 @@ async function startLocked(
     onOutvoted: () =>
       replica.stateDamaged(new StoreDamagedError('most nodes store other events than this one')),
   })
+  view.attach('clock', backend.quorumClock)
   const delay = new EventLoopDelay(monotonicMs())
   const front = openFront(config, around, {
     backend,

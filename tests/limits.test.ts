@@ -39,6 +39,8 @@ const FIXED: Readonly<Record<string, string>> = {
   nodes: 'PEERS_MAX',
   shards: 'SHARDS_MAX',
   'retention rules': 'RETENTION_RULES_MAX',
+  'exceptions of a rule': 'RULE_EXCEPTIONS_MAX',
+  'all rules, and removed ones that had exceptions or expired ids': 'RETENTION_BYTES_MAX',
   'clients with rights': 'CLIENTS_MAX',
 }
 

@@ -7,6 +7,7 @@ import { checkedText } from './text.ts'
 import { patternFault } from './topic.ts'
 
 export const RETENTION_RULES_MAX = 1_000
+export const RULE_EXCEPTIONS_MAX = 32
 /** The most ids in one POST /forget. */
 export const FORGET_IDS_MAX = 1_000
 export const MAX_AGE_SEC_MIN = 60
@@ -32,8 +33,15 @@ const limits = {
     }),
 }
 
+const patterns = z.array(topic).max(RULE_EXCEPTIONS_MAX).optional()
+
+const except = patterns.meta({
+  description:
+    'Topics or patterns that this rule leaves alone. If it is absent, a rule keeps the exceptions that it has; `[]` removes them.',
+})
+
 const ruleSchema = z
-  .strictObject({ topic, ...limits })
+  .strictObject({ topic, ...limits, except })
   .refine(
     ({ max_age_sec, max_bytes }) => max_age_sec !== undefined || max_bytes !== undefined,
     'needs max_age_sec or max_bytes',
@@ -60,6 +68,26 @@ export const setRetentionRequestSchema = z
   })
   .meta({ id: 'SetRetentionRequest' })
 
+export const changeRuleRequestSchema = z
+  .strictObject({
+    topic,
+    max_age_sec: limits.max_age_sec.nullable(),
+    max_bytes: limits.max_bytes.nullable(),
+    max_id_age_sec: limits.max_id_age_sec.nullable(),
+    add_except: patterns.meta({
+      description: 'More topics or patterns that the rule leaves alone.',
+    }),
+    remove_except: patterns.meta({ description: 'Exceptions that the rule no longer has.' }),
+    remove: z.boolean().optional().meta({
+      description: 'Removes the rule. What it has forgotten stays forgotten.',
+    }),
+  })
+  .refine(({ topic: _, remove, ...terms }) => !remove || Object.keys(terms).length === 0, {
+    path: ['remove'],
+    message: 'cannot stand beside limits or exceptions',
+  })
+  .meta({ id: 'ChangeRuleRequest' })
+
 export const setRetentionQuerySchema = z.object({
   dry_run: z.enum(['1', 'true']).optional().meta({
     description: 'Changes nothing. `would_forget` says what each rule would forget now.',
@@ -71,6 +99,18 @@ const position = z.int().nonnegative()
 const standingRuleSchema = z.object({
   topic: z.string(),
   ...limits,
+  except: z.array(z.string()).optional(),
+  overrides: z.array(z.string()).optional().meta({
+    description:
+      'The topics of other rules. This one may forget events or ids that they would keep.',
+  }),
+  overridden_by: z.array(z.string()).optional().meta({
+    description: 'The topics of the rules that override this one.',
+  }),
+  paused: z.boolean().optional().meta({
+    description:
+      'After a restore with RESTORE_FORGOTTEN, the rule forgets nothing until it is changed.',
+  }),
   forgotten_to: position.meta({
     description: 'Matching events up to this position are forgotten. With 0, none is.',
   }),
@@ -97,6 +137,10 @@ const standingRuleSchema = z.object({
 export const retentionAnswerSchema = z
   .object({ rules: z.array(standingRuleSchema) })
   .meta({ id: 'RetentionAnswer' })
+
+export const changeRuleResponseSchema = z
+  .object({ before: standingRuleSchema.nullable(), after: standingRuleSchema.nullable() })
+  .meta({ id: 'ChangeRuleResponse' })
 
 const eventIdSchema = z.strictObject({ topic: z.string(), event_id: z.string() })
 const cloudEventIdSchema = z.strictObject({ source: z.string(), id: z.string() })
@@ -138,5 +182,8 @@ export const forgetAnswerSchema = z
 
 export type SetRetentionRequest = z.infer<typeof setRetentionRequestSchema>
 export type RetentionAnswer = z.infer<typeof retentionAnswerSchema>
+export type ShownRule = z.infer<typeof standingRuleSchema>
+export type ChangeRuleRequest = z.infer<typeof changeRuleRequestSchema>
+export type ChangeRuleResponse = z.infer<typeof changeRuleResponseSchema>
 export type ForgetRequest = z.infer<typeof forgetRequestSchema>
 export type ForgetAnswer = z.infer<typeof forgetAnswerSchema>

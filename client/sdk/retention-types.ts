@@ -1,6 +1,8 @@
 // What the calls of retention take and return, for one cluster and for several shards.
 
 import type {
+  ChangeRuleRequest,
+  ChangeRuleResponse,
   ForgetAnswer,
   ForgetRequest,
   RetentionAnswer,
@@ -11,6 +13,10 @@ import type { CallOptions } from './connection.ts'
 export type RetentionRule = SetRetentionRequest['rules'][number]
 /** With several shards, a rule is listed once for each `shard` that has it. */
 export type StandingRule = RetentionAnswer['rules'][number] & { readonly shard?: number }
+
+export type RuleChange = ChangeRuleRequest
+/** A rule before and after a change, in one `shard` if there are several. Null means no rule. */
+export type ChangedRule = ChangeRuleResponse & { readonly shard?: number }
 
 /** With several shards, `shards` has the cut of each, and `forgotten_to` only that of a single one. */
 export type Forgotten = ForgetAnswer & {
@@ -25,5 +31,6 @@ export interface SetRulesOptions extends CallOptions {
 export interface RetentionCalls {
   rules(options?: CallOptions): Promise<StandingRule[]>
   setRules(rules: readonly RetentionRule[], options?: SetRulesOptions): Promise<StandingRule[]>
+  changeRule(change: RuleChange, options?: SetRulesOptions): Promise<ChangedRule[]>
   forget(what: ForgetRequest, options?: CallOptions): Promise<Forgotten>
 }

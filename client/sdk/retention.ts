@@ -2,15 +2,28 @@
 // safely, so the client repeats them until a node answers.
 
 import {
+  changeRuleResponseSchema,
   type ForgetRequest,
   forgetAnswerSchema,
   retentionAnswerSchema,
 } from '../contract/retention.ts'
 import { CALL_OPTIONS, type CallOptions, type Connection } from './connection.ts'
 import { checked, flag, type Rules } from './options.ts'
-import type { Forgotten, RetentionRule, SetRulesOptions, StandingRule } from './retention-types.ts'
+import type {
+  ChangedRule,
+  Forgotten,
+  RetentionRule,
+  RuleChange,
+  SetRulesOptions,
+  StandingRule,
+} from './retention-types.ts'
 import type { ShardList } from './shards/shard-list.ts'
-import { forgetInShards, rulesOfShards, setRulesInShards } from './shards/sharded-retention.ts'
+import {
+  changeRuleInShards,
+  forgetInShards,
+  rulesOfShards,
+  setRulesInShards,
+} from './shards/sharded-retention.ts'
 
 const SET_RULES_OPTIONS: Rules<SetRulesOptions> = { ...CALL_OPTIONS, dryRun: flag }
 
@@ -58,6 +71,27 @@ export class Retention {
       span: this.#connection.span(options),
     }
     return (await this.#connection.ask('PUT /retention', retentionAnswerSchema, wanted)).rules
+  }
+
+  /**
+   * Sets, changes or removes one rule. Limits that are not named stay, and `null` removes one. Other
+   * rules are untouched, also if somebody changes them at the same time. Returns one item for each shard.
+   *
+   * @example
+   * ```ts
+   * await sekali.retention.changeRule({ topic: '**', max_age_sec: 86_400, add_except: ['audit.**'] })
+   * ```
+   */
+  async changeRule(change: RuleChange, given: SetRulesOptions = {}): Promise<ChangedRule[]> {
+    const { dryRun, ...options } = checked('changeRule()', given, SET_RULES_OPTIONS)
+    if (this.#shards) return changeRuleInShards(this.#shards, change, given)
+    const wanted = {
+      query: { dry_run: dryRun === true ? 1 : undefined },
+      body: change,
+      scope: change.topic,
+      span: this.#connection.span(options),
+    }
+    return [await this.#connection.ask('POST /retention/change', changeRuleResponseSchema, wanted)]
   }
 
   /**

@@ -495,6 +495,45 @@ tests:
         exp_samples:
           - { labels: 'ALERTS{alertname="SekaliClocksDiffer", alertstate="firing", instance="n2", job="sekali", severity="warning"}', value: 1 }
 
+  # SekaliClocksDiffer
+  - interval: 1m
+    input_series:
+      - { series: 'sekali_clock_offset_seconds{job="sekali", instance="n1"}', values: '-1 -60x40' }
+    promql_expr_test:
+      - expr: ALERTS{alertname="SekaliClocksDiffer", alertstate="firing"}
+        eval_time: 10m
+        exp_samples: []
+      - expr: ALERTS{alertname="SekaliClocksDiffer", alertstate="firing"}
+        eval_time: 11m
+        exp_samples:
+          - { labels: 'ALERTS{alertname="SekaliClocksDiffer", alertstate="firing", instance="n1", job="sekali", severity="warning"}', value: 1 }
+
+  # SekaliRulesPaused
+  - interval: 1m
+    input_series:
+      - { series: 'sekali_retention_rules_paused{job="sekali", instance="n1"}', values: '0 2x90' }
+    promql_expr_test:
+      - expr: ALERTS{alertname="SekaliRulesPaused", alertstate="firing"}
+        eval_time: 60m
+        exp_samples: []
+      - expr: ALERTS{alertname="SekaliRulesPaused", alertstate="firing"}
+        eval_time: 61m
+        exp_samples:
+          - { labels: 'ALERTS{alertname="SekaliRulesPaused", alertstate="firing", job="sekali", severity="warning"}', value: 1 }
+
+  # SekaliRulesNearlyFull
+  - interval: 1m
+    input_series:
+      - { series: 'sekali_retention_fill_ratio{job="sekali", instance="n1"}', values: '0.9 0.95x40' }
+    promql_expr_test:
+      - expr: ALERTS{alertname="SekaliRulesNearlyFull", alertstate="firing"}
+        eval_time: 10m
+        exp_samples: []
+      - expr: ALERTS{alertname="SekaliRulesNearlyFull", alertstate="firing"}
+        eval_time: 11m
+        exp_samples:
+          - { labels: 'ALERTS{alertname="SekaliRulesNearlyFull", alertstate="firing", job="sekali", severity="warning"}', value: 1 }
+
   # SekaliMessagesDead: for a minute
   - interval: 15s
     input_series:

@@ -354,17 +354,41 @@ groups:
             itself when twice DISK_RESERVE_BYTES is free.
 
       - alert: SekaliClocksDiffer
-        expr: sekali_retention_vote_alone == 1
+        expr: sekali_retention_vote_alone == 1 or abs(sekali_clock_offset_seconds) > 30
         for: 10m
         labels:
           severity: warning
         annotations:
           summary: 'The clock of {{ $labels.instance }} or of the other nodes is wrong.'
           description: >-
-            This node would forget events that are not too old for most nodes. They stay until more
-            than half of the nodes agree, so the disks may fill up.
+            Its time of day differs from theirs. Events stay until more than half of the nodes find
+            them too old, so the disks may fill up.
           runbook: >-
             Compare the time of day on all machines, and let NTP set it. Nothing else is needed.
+
+      - alert: SekaliRulesPaused
+        expr: max by (job, shard) (sekali_retention_rules_paused) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $value }} rules of retention are paused.'
+          description: 'A restore with RESTORE_FORGOTTEN has paused them, so the disks may fill up.'
+          runbook: >-
+            `sekali retention` lists the rules. Remove a wrong one, and let each right one go on with
+            `sekali retention TOPIC --resume --yes`.
+
+      - alert: SekaliRulesNearlyFull
+        expr: max by (job, shard) (sekali_retention_fill_ratio) > 0.9
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The room for rules of retention is nearly full.'
+          description: 'When it is full, no new rule can be set. In log format 2, nothing can be erased either.'
+          runbook: >-
+            In log format 2, upgrade all nodes and remove LOG_FORMAT_MAX. Otherwise, removed rules with
+            exceptions or expired ids take the room: change a wider rule so that it forgets their events and ids, too.
 
       - alert: SekaliMessagesDead
         expr: max by (job, shard) (sekali_queue_messages{state="dead"}) > 0

@@ -29,7 +29,7 @@ export async function* framesOf(
     }
     const records = isOutdated ? null : await snapshot.records()
     if (records === null) continue
-    for (const chunk of records.chunks) yield sealFrame(FRAME.records, chunk, crc32)
+    for await (const chunk of records.chunks) yield sealFrame(FRAME.records, chunk, crc32)
     return yield summaryOf(snapshot, records.checkpoint)
   }
   throw rebuilding()

@@ -39,6 +39,8 @@ export const KEY_SPACE_SOURCE = 1
 export const KEY_SPACE_AT = 4
 /** This bit of the kind means that the event has lost its content. */
 export const IS_STRIPPED = 2
+/** With IS_STRIPPED: the node had only the leader's word for it, and its records may not say why. */
+export const IS_BORROWED = 8
 /** Stands for events in a row that are deleted whole: size u32 · kind · count u32. */
 export const DELETED = 4
 export const DELETED_COUNT_AT = KEY_SPACE_AT + 1
@@ -177,6 +179,10 @@ export class EventCursor {
 
   get isStripped(): boolean {
     return (this.bytes[this.start + KEY_SPACE_AT]! & IS_STRIPPED) !== 0
+  }
+
+  get isBorrowed(): boolean {
+    return (this.bytes[this.start + KEY_SPACE_AT]! & IS_BORROWED) !== 0
   }
 
   /** The bytes of the whole event, also if it has lost its content. */

@@ -16,6 +16,7 @@ export { eventKey } from './event-key.ts'
 export { idsOf, needRights, resultsText } from './published.ts'
 export { messageJson } from './store/event-json.ts'
 export { PAGE_BYTES_MAX } from './store/queries.ts'
+export type { Expired, Survey } from './store/survey.ts'
 export type {
   EntryOutcome,
   EntryResult,

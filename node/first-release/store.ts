@@ -74,7 +74,7 @@ export async function convertStore(
   try {
     tell(0)
     const { duplicates, conflicts } = state
-    await journal.goTo(encodeTotals({ ...EMPTY_TOTALS, duplicates, conflicts }))
+    await journal.goTo(encodeTotals({ ...EMPTY_TOTALS, duplicates, conflicts }), 0)
     if (old !== null && (await hasAllEvents(old, state))) {
       await copyEvents(old, state, journal, await lastApplied(old, checkpoint), tell)
       await makeDurable()

@@ -16,6 +16,7 @@ import { ClusterClock } from './cluster-clock.ts'
 import { FormatUpgrade, type FormatUpgradeOptions } from './format-upgrade.ts'
 import { membersOf } from './members.ts'
 import { PreferredLeader, type PreferredLeaderOptions } from './preferred-leader.ts'
+import { QuorumClock, type QuorumClockOptions } from './quorum-clock.ts'
 import { type Done, RequestQueue, type RequestQueueOptions } from './request-queue.ts'
 import { snapshotOf } from './snapshot.ts'
 import { Waiters } from './waiters.ts'
@@ -36,7 +37,8 @@ export type Consensus = Pick<
 >
 
 export interface BackendOptions
-  extends Omit<RequestQueueOptions, 'proposer' | 'waiters'>,
+  extends Omit<RequestQueueOptions, 'proposer' | 'waiters' | 'clock'>,
+    QuorumClockOptions,
     Omit<FormatUpgradeOptions, 'propose'>,
     PreferredLeaderOptions {
   readonly replica: Consensus
@@ -52,6 +54,7 @@ export interface BackendOptions
 export class Backend implements Api {
   readonly events: EventReader
   readonly formats: FormatUpgrade
+  readonly quorumClock: QuorumClock
   readonly #options: BackendOptions
   readonly #replica: Consensus
   readonly #waiters = new Waiters()
@@ -85,7 +88,9 @@ export class Backend implements Api {
       abandon: replica.abandon.bind(replica),
       wake: replica.wake.bind(replica),
     }
-    this.#requests = new RequestQueue({ ...options, proposer, waiters: this.#waiters })
+    const clock = new QuorumClock(options)
+    this.quorumClock = clock
+    this.#requests = new RequestQueue({ ...options, proposer, clock, waiters: this.#waiters })
     const propose = (data: Uint8Array) => replica.propose(data).done
     this.#catchUp = new CatchUp(replica, options.readyLagEntriesMax)
     this.#clock = new ClusterClock({ ...options, propose })
@@ -286,6 +291,7 @@ export class Backend implements Api {
       firstIndex,
       lastIndex: last.index,
       log_format: this.formats.own.min,
+      clockOffsetMs: this.quorumClock.offsetMs,
     }
   }
 

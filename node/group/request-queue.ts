@@ -10,6 +10,7 @@ import { encodeRequests } from '../machine/entry.ts'
 import type { AddressedOp } from '../machine/records/contract.ts'
 import { Refusal } from '../machine/records/contract.ts'
 import type { Answered } from '../machine/results.ts'
+import type { QuorumClock } from './quorum-clock.ts'
 import type { Waiters } from './waiters.ts'
 
 /**
@@ -46,7 +47,7 @@ export interface RequestQueueOptions {
   readonly proposer: Proposer
   readonly waiters: Waiters
   readonly entryBytesTarget: number
-  readonly wallMs: () => number
+  readonly clock: Pick<QuorumClock, 'isKnown' | 'nowMs'>
   readonly drawSalt: () => Uint8Array
 }
 
@@ -103,6 +104,7 @@ export class RequestQueue {
   }
 
   get #mayPropose(): boolean {
+    if (!this.#options.clock.isKnown) return false
     if (this.#entriesInFlight === 0) return this.#queue.length > 0
     return (
       this.#entriesInFlight < ENTRIES_IN_FLIGHT_MAX &&
@@ -141,7 +143,7 @@ export class RequestQueue {
   }
 
   async #propose(requests: readonly Request[]): Promise<void> {
-    const { proposer, waiters, wallMs, drawSalt } = this.#options
+    const { proposer, waiters, clock, drawSalt } = this.#options
     // The deadlines of these requests are almost the same, so one timer is enough.
     const deadlineMs = Math.max(...requests.map((request) => request.deadlineMs))
     const { promise: expired, resolve } = Promise.withResolvers<null>()
@@ -149,7 +151,7 @@ export class RequestQueue {
     const cancel = waiters.at(deadlineMs, giveUp)
     this.#giveUps.add(giveUp)
     try {
-      const proposal = proposer.propose(entryOf(requests, wallMs(), drawSalt))
+      const proposal = proposer.propose(entryOf(requests, clock.nowMs, drawSalt))
       const ended = await Promise.race([proposal.done, expired])
       if (ended !== null) return answer(requests, ended.result)
       const errorOf = proposer.abandon(proposal.id) ? noLeader : unknown

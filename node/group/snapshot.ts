@@ -9,12 +9,15 @@ import { strippedChunk } from '../events/store/snapshot-chunk.ts'
 import { decodeTotals } from '../events/store/totals.ts'
 import type { EventReader } from '../events/store/types.ts'
 import { added, differenceOf, digestText, hashOf } from '../machine/digest-sum.ts'
+import { erasureTotalsIn } from '../machine/erasures/erasure.ts'
 import { chunkOfRecords, linesOfChunk } from '../machine/install.ts'
 import { decodeState, encodeState } from '../machine/state.ts'
 import { withoutQuotes } from '../queue/index.ts'
 
 type Source = Pick<Replica<unknown>, 'offer' | 'readChunk'>
-type Reader = Pick<EventReader, 'cuts' | 'at'>
+type Reader = Pick<EventReader, 'cuts' | 'at' | 'erasureLines'>
+
+const CHUNK_BYTES = 192 * 1024
 
 export async function snapshotOf(
   replica: Source,
@@ -26,20 +29,38 @@ export async function snapshotOf(
     position,
     digest: digestText(digest),
     async events(after, stripTo = 0) {
+      const isForgotten = reader.cuts.logged()
       const { next, data } = await replica.readChunk(offer, after)
       if (data.length === 0) return null
-      const { cuts } = reader
-      const mayStrip = after < stripTo && !cuts.isEmpty
+      const mayStrip = after < stripTo && isForgotten !== null
       const stripped = mayStrip
-        ? strippedChunk(data, (topic, at) => at <= stripTo && cuts.has(topic, at))
+        ? strippedChunk(data, (topic, at) => at <= stripTo && isForgotten(topic, at))
         : null
       return { next, data: stripped ?? data, wasStripped: stripped !== null }
     },
     async records() {
       const chunks = await recordsOf(replica, offer, position)
       if (chunks === null) return null
-      return reader.cuts.isEmpty ? { chunks, checkpoint: offer } : redacted(chunks, offer, reader)
+      const { count } = erasureTotalsIn(chunks.flatMap(linesOfChunk))
+      const isWhole = count === 0 && reader.cuts.logged() === null
+      const kept = isWhole ? { chunks, checkpoint: offer } : await redacted(chunks, offer, reader)
+      return { ...kept, chunks: withErasures(kept.chunks, offer, count, reader) }
     },
+  }
+}
+
+/** Erasures never change, so they need no snapshot, and are read as the client takes them. */
+async function* withErasures(
+  records: Uint8Array[],
+  offer: Checkpoint,
+  count: number,
+  reader: Reader,
+) {
+  yield* records
+  for (let after = 0; after < count; ) {
+    const lines = await reader.erasureLines(after, count, CHUNK_BYTES)
+    yield chunkOfRecords(offer, lines, 0, Number.POSITIVE_INFINITY).data
+    after += lines.length
   }
 }
 

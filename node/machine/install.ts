@@ -1,5 +1,5 @@
 // Receives a snapshot from another node: first all events, then all records (locks, queue and
-// cache).
+// cache), then all erasures, as lines like the records.
 //
 //   chunk of records:  checksum u32 · index of the snapshot u48 · lines of JSON
 //
@@ -7,6 +7,9 @@
 
 import { crc32 } from 'node:zlib'
 import type { Checkpoint } from '../../raft/core/types.ts'
+import { sameDigest } from './digest-sum.ts'
+import { type ErasureTotals, erasureTotalsIn, NO_ERASURES, withLine } from './erasures/erasure.ts'
+import type { ErasureLog } from './erasures/erasure-log.ts'
 import { isImageOf, linesIn, nextPart } from './images.ts'
 import type { Chunk, Journal, JournalInstall, Mark } from './journal.ts'
 import { readUint32, readUint48, writeUint32, writeUint48 } from './numbers.ts'
@@ -21,8 +24,12 @@ export class Install {
   #offer: Checkpoint
   #target: State
   #lines: string[] = []
+  readonly #erasureLog: ErasureLog
+  /** What the records promise, once they are all there, and what has arrived. */
+  #erasures: Record<'due' | 'received', ErasureTotals> = { due: NO_ERASURES, received: NO_ERASURES }
 
   constructor(journal: Journal<unknown>, offer: Checkpoint, sender: string) {
+    this.#erasureLog = journal.erasures
     this.sender = sender
     this.#offer = offer
     this.#target = decodeState(offer.state)
@@ -38,18 +45,26 @@ export class Install {
   }
 
   get position(): number {
-    return this.#events.position + this.#lines.length
+    return this.#events.position + this.#lines.length + this.#erasures.received.count
   }
 
   get complete(): boolean {
-    return this.#events.complete && this.#lines.length === this.#target.records.count
+    const { due, received } = this.#erasures
+    return this.#events.complete && this.#hasRecords && received.count >= due.count
+  }
+
+  get #hasRecords(): boolean {
+    return this.#lines.length === this.#target.records.count
   }
 
   retarget(offer: Checkpoint, sender: string): boolean {
     const target = decodeState(offer.state)
     if (!this.#events.retarget(target.events, sender === this.sender)) return false
     this.sender = sender
-    if (offer.index !== this.#offer.index) this.#lines = []
+    if (offer.index !== this.#offer.index) {
+      this.#lines = []
+      this.#erasures = { due: NO_ERASURES, received: NO_ERASURES }
+    }
     this.#offer = offer
     this.#target = target
     return true
@@ -58,19 +73,54 @@ export class Install {
   async add(data: Uint8Array, mark: Mark): Promise<void> {
     if (!this.#events.complete) return this.#events.add(data, mark)
     if (this.complete || !this.#isOfThisOffer(data)) return
+    if (this.#hasRecords) return this.#addErasures(linesOfChunk(data))
     this.#lines.push(...linesOfChunk(data))
     const isAll = this.#lines.length >= this.#target.records.count
     if (isAll && !isImageOf(this.#offer, this.#lines)) this.#lines = []
+    else if (isAll) this.#erasures.due = erasureTotalsIn(this.#lines)
+  }
+
+  /** They go to the disk at once, so that a snapshot needs no memory for them. */
+  async #addErasures(lines: readonly string[]): Promise<void> {
+    await this.#erasureLog.install(lines)
+    this.#erasures.received = lines.reduce(withLine, this.#erasures.received)
   }
 
   agrees(): boolean {
-    return this.#events.agrees()
+    const { due, received } = this.#erasures
+    return this.#events.agrees() && sameDigest(received.digest, due.digest)
   }
 
   #isOfThisOffer(data: Uint8Array): boolean {
     if (data.length <= HEAD_BYTES || readUint32(data, 0) !== crc32(data.subarray(4))) return false
     return readUint48(data, 4) === this.#offer.index
   }
+}
+
+/** What a snapshot has beside its events. */
+export interface Offered {
+  readonly records: readonly RecordLine[]
+  readonly erasures: number
+}
+
+/** The sending side. `after` counts events, records and erasures, in this order. */
+export async function readOffer(
+  journal: Journal<unknown>,
+  offer: Checkpoint,
+  { records, erasures }: Offered = { records: [], erasures: 0 },
+  after: number,
+  bytesMax: number,
+): Promise<Chunk> {
+  const { events } = decodeState(offer.state)
+  const position = journal.positionIn(events)
+  if (after < position) return journal.readChunk(after, events, bytesMax)
+  const erased = after - position - records.length
+  const [lines, from] =
+    erased < 0
+      ? [records, after - position]
+      : [await journal.erasures.part(erased, erasures, bytesMax), 0]
+  const { next, data } = chunkOfRecords(offer, lines, from, bytesMax)
+  return { next: after + next - from, data }
 }
 
 export const linesOfChunk = (data: Uint8Array): string[] => linesIn(data.subarray(HEAD_BYTES))

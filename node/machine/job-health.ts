@@ -2,13 +2,14 @@
 // this, a job that gets no further would look like one that has nothing to do.
 
 import { SekaliError } from '../../client/errors.ts'
+import type { Log } from '../log.ts'
 
 /** A step that fails again and again is logged this seldom. */
 const LOG_EVERY_MS = 600_000
 
 export interface JobSurroundings {
   readonly monotonicMs: () => number
-  readonly onJobError: (job: string, error: unknown) => void
+  readonly log: Pick<Log, 'error'>
 }
 
 export interface JobReport {
@@ -47,6 +48,9 @@ export class JobHealth implements JobReport {
     const nowMs = this.#around.monotonicMs()
     if (nowMs - this.#loggedMs < LOG_EVERY_MS) return
     this.#loggedMs = nowMs
-    this.#around.onJobError(this.name, error)
+    this.#around.log.error('a background job has failed, and is tried again', {
+      job: this.name,
+      error: String(error),
+    })
   }
 }

@@ -2,6 +2,7 @@
 // to a position: the position itself, a checksum and counters.
 
 import type { DigestSum } from './digest-sum.ts'
+import type { ErasureLog } from './erasures/erasure-log.ts'
 import type { RequestEvents } from './records/contract.ts'
 
 export interface Journal<Outcome> {
@@ -9,6 +10,7 @@ export interface Journal<Outcome> {
   readonly state: Uint8Array
   readonly position: number
   readonly digest: DigestSum
+  readonly erasures: ErasureLog
   positionIn(state: Uint8Array): number
 
   /**
@@ -21,7 +23,8 @@ export interface Journal<Outcome> {
   stored(): Promise<void>
 
   endsAt(state: Uint8Array): Promise<boolean>
-  goTo(state: Uint8Array): Promise<void>
+  /** `erasures`: how many that state has. */
+  goTo(state: Uint8Array, erasures: number): Promise<void>
   /**
    * Deletes all events after `position`. If a crash interrupts `dropAbove` or `clear`, the caller
    * must call the same method again at the next start.

@@ -7,7 +7,8 @@ export const FIRST_LOG_FORMAT = 1
  *
  * - 2: each group of the queue has room of its own, and dead messages take little. A restore leaves
  *   a record. Events can be forgotten.
- * - 3: a cluster has an id, by which a backup folder knows it.
+ * - 3: a cluster has an id, by which a backup folder knows it. Erasures are a log on disk, and a rule
+ *   can have exceptions, be paused, and be changed by itself.
  *   Groups of the queue count forgotten messages, and mark the suspects among their messages.
  */
 export const NEWEST_LOG_FORMAT: number = 3

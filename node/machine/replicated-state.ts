@@ -15,8 +15,9 @@ import { type StateMachine, StoreBehindError } from '../../raft/ports.ts'
 import { DigestRing } from './digest-ring.ts'
 import { digestText } from './digest-sum.ts'
 import { type Content, commandsIn, openEntry, type Request } from './entry.ts'
+import { erasureTotalsIn } from './erasures/erasure.ts'
 import { Images, isImageOf } from './images.ts'
-import { chunkOfRecords, Install } from './install.ts'
+import { Install, type Offered, readOffer } from './install.ts'
 import type { Chunk, Journal, JournalStep } from './journal.ts'
 import {
   APPLIED_MARK,
@@ -29,7 +30,6 @@ import {
   type StoreMarks,
 } from './marks.ts'
 import { NO_EVENTS, Refusal } from './records/contract.ts'
-import type { RecordLine } from './records/record-store.ts'
 import { ReplicatedRecords } from './records/replicated-records.ts'
 import type { Answered, Applied, Digests } from './results.ts'
 import type { Database, MakeDurable, SortedStore } from './sorted-store.ts'
@@ -55,7 +55,7 @@ export class ReplicatedState<Outcome extends object> implements StateMachine<App
   readonly #pause: (() => Promise<unknown>) | undefined
   readonly #images: Images
   readonly #options: StateOptions
-  readonly #recordsOfOffer = new WeakMap<Checkpoint, readonly RecordLine[]>()
+  readonly #offered = new WeakMap<Checkpoint, Offered>()
   readonly #emptyCheckpoint: Checkpoint
 
   #shownApplied: EntryId
@@ -218,7 +218,8 @@ export class ReplicatedState<Outcome extends object> implements StateMachine<App
 
   offer(): Checkpoint {
     const offer = this.#present()
-    this.#recordsOfOffer.set(offer, this.records.store.lines())
+    const erasures = this.#journal.erasures.count
+    this.#offered.set(offer, { records: this.records.store.lines(), erasures })
     return offer
   }
 
@@ -229,21 +230,14 @@ export class ReplicatedState<Outcome extends object> implements StateMachine<App
   }
 
   async readChunk(offer: Checkpoint, after: number, bytesMax: number): Promise<Chunk> {
-    const { events } = decodeState(offer.state)
-    const position = this.#journal.positionIn(events)
-    if (after < position) {
-      const emptied = this.#timesEmptied
-      try {
-        await this.stored()
-        return await this.#journal.readChunk(after, events, bytesMax)
-      } catch (error) {
-        if (emptied === this.#timesEmptied) throw error
-        throw new StoreDamagedError('the store was emptied while it was read')
-      }
+    const emptied = this.#timesEmptied
+    try {
+      await this.stored()
+      return await readOffer(this.#journal, offer, this.#offered.get(offer), after, bytesMax)
+    } catch (error) {
+      if (emptied === this.#timesEmptied) throw error
+      throw new StoreDamagedError('the store was emptied while it was read')
     }
-    const lines = this.#recordsOfOffer.get(offer) ?? []
-    const { next, data } = chunkOfRecords(offer, lines, after - position, bytesMax)
-    return { next: position + next, data }
   }
 
   async beginInstall(offer: Checkpoint, sender = ''): Promise<number> {
@@ -443,7 +437,7 @@ export class ReplicatedState<Outcome extends object> implements StateMachine<App
       this.#shownApplied = { index, term }
     }
     const { records, events } = decodeState(state)
-    await this.#journal.goTo(events)
+    await this.#journal.goTo(events, erasureTotalsIn(lines).count)
     this.records.load(lines, records)
     this.#index = index
     this.#term = term

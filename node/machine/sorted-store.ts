@@ -73,3 +73,33 @@ export async function lastOf(
     await iterator.close()
   }
 }
+
+const BATCH = { pairs: 1_000, bytes: 256 * 1024 }
+
+/** For long ranges of small values: one turn of the event loop for many pairs. */
+export async function* batchesOf(
+  store: SortedStore,
+  range: KeyRange,
+): AsyncGenerator<[Uint8Array, Uint8Array][]> {
+  const iterator = store.iterator({ highWaterMarkBytes: BATCH.bytes, ...range })
+  try {
+    for (;;) {
+      const pairs = await iterator.nextv(BATCH.pairs)
+      if (pairs.length === 0) return
+      yield pairs
+    }
+  } finally {
+    await iterator.close()
+  }
+}
+
+/** Fewer than `limit` pairs only if the range has no more. */
+export async function firstOf(
+  store: SortedStore,
+  range: KeyRange,
+  limit: number,
+): Promise<[Uint8Array, Uint8Array][]> {
+  const first: [Uint8Array, Uint8Array][] = []
+  for await (const pairs of batchesOf(store, { ...range, limit })) first.push(...pairs)
+  return first
+}

@@ -3,6 +3,7 @@
 
 import type { Backend } from '../api.ts'
 import { type RenderEvent, receivedAtMsOf } from '../events/index.ts'
+import { Scope } from '../machine/records/scope.ts'
 import { parseTopicPattern, TopicPattern } from '../topic-pattern.ts'
 import type { GroupRecord } from './bundle.ts'
 import { BACKLOG_READ_MAX } from './limits.ts'
@@ -71,9 +72,9 @@ export class Backlog {
   }
 
   #windowAfter({ topic, frontier: after }: Cursor): Promise<Window> {
-    const { isEmpty, version } = this.#events.cuts
-    if (isEmpty) return Promise.resolve({ kept: 0, reached: after })
-    return remembered(this.#windows, `${version} ${after} ${topic}`, async () => {
+    const { hasForgotten, cuts } = this.#events
+    if (!hasForgotten) return Promise.resolve({ kept: 0, reached: after })
+    return remembered(this.#windows, `${cuts.version} ${after} ${topic}`, async () => {
       const limits = { limit: BACKLOG_READ_MAX, scanMax: BACKLOG_READ_MAX }
       const page = await this.#events.page({ topic, after, order: 'asc', render: whole, ...limits })
       return { kept: page.events.length, reached: page.reached }
@@ -108,9 +109,9 @@ export class Backlog {
    * a higher cut of its own.
    */
   async #cutOf(pattern: TopicPattern, position: number): Promise<{ cut: number; isEven: boolean }> {
-    const { cuts } = this.#events
-    const cut = Math.max(position, cuts.upToFor(pattern))
-    return { cut, isEven: cuts.touching(pattern) <= cut }
+    const scope = new Scope(pattern.text)
+    const cut = Math.max(position, await this.#events.forgottenTo(scope))
+    return { cut, isEven: pattern.exact || (await this.#events.touchedTo(scope, cut)) <= cut }
   }
 
   async #firstAfter(topic: string, after: number): Promise<number | null> {

@@ -82,7 +82,7 @@ export class Sweep {
 
   async #dropForgotten(group: Group): Promise<void> {
     const { events } = this.#node.backend
-    if (events.cuts.isEmpty) return
+    if (!events.hasForgotten) return
     const { version } = events.cuts
     const before = this.#swept.get(group)
     const after = before?.version === version ? before.upTo : 0

@@ -27,7 +27,7 @@ export interface Backup {
   readonly logFormat: number
   /** What this node tells the other nodes before it has restored the backup. */
   readonly report: PeerReport
-  /** Events first, then records: in the form of `StateMachine.installChunk`. */
+  /** Events, records and erasures: in the form of `StateMachine.installChunk`. */
   chunks(): AsyncIterable<Uint8Array>
 }
 
@@ -49,13 +49,14 @@ export async function openBackup(wanted: Wanted, log: Pick<Log, 'info' | 'warn'>
   const { index, term } = summary
   const old = decodeState(Buffer.from(summary.state, 'base64'))
   const lastNumber = old.records.lastNumber + NUMBERS_SKIPPED
-  const lines = [
-    ...restoredRetention(linesOf(records), linesOf(later), position),
-    restoredLine(lastNumber, { position, name: '' }),
-  ]
+  const retention = restoredRetention({
+    ...{ lines: linesOf(records), later: linesOf(later), position },
+    pausesRules: wanted.forgotten,
+  })
+  const lines = [...retention.records, restoredLine(lastNumber, { position, name: '' })]
   const totals = {
     ...old.records,
-    format: Math.max(old.records.format, HISTORY_LOG_FORMAT),
+    format: Math.max(old.records.format, HISTORY_LOG_FORMAT, retention.format),
     lastNumber,
     count: lines.length,
     digest: lines.reduce<DigestSum>((sum, line) => added(sum, line), EMPTY_SUM),
@@ -79,10 +80,12 @@ export async function openBackup(wanted: Wanted, log: Pick<Log, 'info' | 'warn'>
       } catch (error) {
         await advise(error)
       }
-      for (let at = 0; at < lines.length; ) {
-        const { next, data } = chunkOfRecords(checkpoint, lines, at, CHUNK_BYTES_MAX)
-        yield data
-        at = next
+      for (const part of [lines, retention.erasures]) {
+        for (let at = 0; at < part.length; ) {
+          const { next, data } = chunkOfRecords(checkpoint, part, at, CHUNK_BYTES_MAX)
+          yield data
+          at = next
+        }
       }
     },
   }

@@ -2,19 +2,27 @@
 // they should be forgotten. The same for their ids, if the rule says so. Each node does this.
 // retention-machine.ts counts the votes.
 
-import type { Node } from '../api.ts'
-import { parseTopicPattern } from '../topic-pattern.ts'
-import type { Limits, RetentionOp, Vote } from './ops.ts'
+import { SekaliError } from '../../client/errors.ts'
+import type { Expired, Survey } from '../events/index.ts'
+import { JobHealth, type JobSurroundings } from '../machine/job-health.ts'
+import type { RetentionOp, Vote } from './ops.ts'
 import type { RetentionMachine, StandingRule } from './retention-machine.ts'
+import { byAge, type Surveyor, type Verdict, verdictsOf } from './verdicts.ts'
 
 const LOOK_EVERY_MS = 10_000
+const SEARCH_MS = 100
+/** Duty cycle of looks that find all: 20 %. It matters with very many topics. */
+const WORK_SHARE = 5
+const STALLED_AFTER_MS = 600_000
 
-type Surroundings = Pick<Node, 'backend' | 'monotonicMs' | 'wallMs'> & {
-  readonly machine: RetentionMachine
-  readonly vote: (op: RetentionOp) => Promise<unknown>
-}
+type Surroundings = Surveyor &
+  JobSurroundings & {
+    readonly machine: RetentionMachine
+    readonly vote: (op: RetentionOp) => Promise<unknown>
+  }
 
 export class Keeper {
+  readonly health: JobHealth
   readonly #around: Surroundings
   #nextMs = 0
   #isLooking = false
@@ -26,6 +34,7 @@ export class Keeper {
 
   constructor(around: Surroundings) {
     this.#around = around
+    this.health = new JobHealth('retention', STALLED_AFTER_MS, around)
   }
 
   /** Call this often. */
@@ -34,19 +43,22 @@ export class Keeper {
     const startMs = monotonicMs()
     if (this.#isLooking || startMs < this.#nextMs) return
     this.#nextMs = startMs + LOOK_EVERY_MS
-    const { rules } = machine
-    if (rules.length === 0 || backend.unready().length > 0) return
+    const rules = machine.rules.filter(({ paused }) => !paused)
+    if (rules.length === 0 || backend.unready().length > 0) return this.health.advanced()
     this.#isLooking = true
     try {
       const { votes, isAll } = await this.#look(rules)
       // While more is to be found, the keeper searches for half of the time.
-      const pauseMs = monotonicMs() - startMs
-      this.#nextMs = startMs + (isAll ? Math.max(LOOK_EVERY_MS, pauseMs) : pauseMs)
+      const workMs = monotonicMs() - startMs
+      this.#nextMs = startMs + (isAll ? Math.max(LOOK_EVERY_MS, WORK_SHARE * workMs) : 2 * workMs)
       const node = backend.standing().nodeId
-      const members = backend.members().length
-      if (votes.length > 0) await this.#around.vote({ type: 'vote', node, members, votes })
-    } catch {
+      const voters = backend.members().map(({ node_id }) => node_id)
+      const vote: Vote = { type: 'vote', node, members: voters.length, voters, votes }
+      if (votes.length > 0) await this.#around.vote(vote)
+      this.health.advanced()
+    } catch (error) {
       // Without a leader, for example, the next look does it.
+      if (!(error instanceof SekaliError)) this.health.failed(error)
     }
     this.#isLooking = false
   }
@@ -58,43 +70,34 @@ export class Keeper {
     const votes: [rule: number, to: number, idsTo: number][] = []
     let isAll = true
     this.isAlone = rules.some(({ cut, votes: { [nodeId]: own = 0 } }) => own > cut)
-    for (const rule of rules) {
-      const { number, topic, cut, idsCut, maxIdAgeSec } = rule
+    const verdicts = await verdictsOf(this.#around, rules, SEARCH_MS)
+    const survey = backend.events.survey()
+    for (const [place, rule] of rules.entries()) {
+      const { number, scope, cut, idsCut, maxIdAgeSec } = rule
       const own = Math.max(cut, rule.votes[nodeId] ?? 0)
-      const found = await this.#search(topic, rule, cut, own)
+      const found = await this.#beyond(own, ownPart(rule, verdicts[place]!), survey, rule)
       const ownIds = Math.max(idsCut, rule.idVotes?.[nodeId] ?? 0)
-      const ids =
-        maxIdAgeSec === undefined
-          ? { to: ownIds, isAll: true }
-          : await this.#search(topic, { maxAgeSec: maxIdAgeSec }, idsCut, ownIds)
+      const idAge = { scope, maxAgeSec: maxIdAgeSec }
+      const oldIds = await byAge(this.#around, survey, idAge, idsCut, SEARCH_MS)
+      const ids = await this.#beyond(ownIds, oldIds, survey, idAge)
       if (found.to !== own || ids.to !== ownIds) votes.push([number, found.to, ids.to])
       isAll &&= found.isAll && ids.isAll
     }
     return { votes, isAll }
   }
 
-  /** `own`: what this node has voted for already. */
-  async #search(topic: string, limits: Limits, cut: number, own: number) {
-    const found = await expired(this.#around, topic, limits, cut)
-    // If the clock of this node was wrong and is right now, its last vote was too high.
-    const isOnItsWay = !found.isAll && found.to < own
-    return isOnItsWay ? expired(this.#around, topic, limits, own) : found
+  /**
+   * A search that has not come as far as this node's last vote goes on from there. One that has ended
+   * before it stands: the clock of this node was wrong, and is right now.
+   */
+  async #beyond(own: number, found: Expired, survey: Survey, rule: Parameters<typeof byAge>[2]) {
+    if (found.isAll || found.to >= own || rule.maxAgeSec === undefined) return found
+    return byAge(this.#around, survey, rule, own, SEARCH_MS)
   }
 }
 
-/** The next events that a rule no longer allows. */
-export function expired(
-  { backend, wallMs }: Pick<Node, 'backend' | 'wallMs'>,
-  topic: string,
-  { maxAgeSec = Number.POSITIVE_INFINITY, maxBytes = Number.POSITIVE_INFINITY }: Limits,
-  after: number,
-) {
-  const nowMs = wallMs()
-  return backend.events.expired({
-    pattern: parseTopicPattern(topic),
-    after,
-    nowMs,
-    beforeMs: nowMs - 1_000 * maxAgeSec,
-    bytesMax: maxBytes,
-  })
+/** What others have forgotten moves this rule's cut only for the sake of its ids: each cut is purged. */
+function ownPart({ cut, maxIdAgeSec }: StandingRule, verdict: Verdict): Expired {
+  const hasFound = verdict.to > verdict.from
+  return hasFound || maxIdAgeSec !== undefined ? verdict : { ...verdict, to: cut }
 }

@@ -1,16 +1,35 @@
 // Carries out the requests of clients: they set the rules of retention, or want events to be
 // forgotten at once.
 
-import type { ForgetRequest, SetRetentionRequest } from '../../client/contract/retention.ts'
+import { FORGET_IDS_MAX, type ForgetRequest } from '../../client/contract/retention.ts'
+import { SekaliError } from '../../client/errors.ts'
 import { waitForEarlierWrites } from '../http/wait.ts'
+import type { ErasedEvent } from '../machine/erasures/erasure.ts'
+import { Scope } from '../machine/records/scope.ts'
 import { RecordsService, type ServiceNode } from '../machine/records/service.ts'
-import type { RetentionOp } from './ops.ts'
+import type { ChangeRule, RetentionOp, Terms } from './ops.ts'
 import { RetentionMachine } from './retention-machine.ts'
+import { changed, faultOf, termsOf } from './rules.ts'
 
 /** Log entries contain this name. Do not change it, or nodes cannot read their old entries. */
 const RETENTION = 'retention'
+const SEEN = Uint8Array.of(1)
+
+type Ids = NonNullable<ForgetRequest['ids']>
+
+interface Changed {
+  readonly before: Terms | null
+  readonly after: Terms | null
+  /** All rules afterwards. */
+  readonly all: readonly Terms[]
+}
 
 export class RetentionService extends RecordsService<RetentionOp, RetentionMachine> {
+  #forgetting: Promise<unknown> = Promise.resolve()
+  #gathering: { readonly ids: Ids; readonly found: Promise<readonly (number | null)[]> } | null =
+    null
+  #changingList: Promise<unknown> = Promise.resolve()
+
   constructor(node: ServiceNode) {
     super(RETENTION, RetentionMachine, node)
   }
@@ -19,21 +38,73 @@ export class RetentionService extends RecordsService<RetentionOp, RetentionMachi
     return this.ask(op)
   }
 
-  async set(rules: SetRetentionRequest['rules']): Promise<void> {
-    const limited = rules.map((rule) => ({
-      ...{ topic: rule.topic, maxAgeSec: rule.max_age_sec, maxBytes: rule.max_bytes },
-      maxIdAgeSec: rule.max_id_age_sec,
-    }))
-    await this.ask({ type: 'set', rules: limited })
+  async set(rules: readonly Terms[]): Promise<void> {
+    // Log format 2 has no exceptions, so there is nothing that `except: []` could clear.
+    await this.ask({ type: 'set', rules: this.machine.hasErasureLog ? rules : rules.map(termsOf) })
   }
 
-  /** Returns the position of each event, or null if it was never accepted. */
-  async forgetEvents(ids: NonNullable<ForgetRequest['ids']>): Promise<readonly (number | null)[]> {
+  async change(change: ChangeRule): Promise<Changed> {
+    if (this.machine.hasErasureLog) return this.#changed(await this.ask(change), change)
+    // Log format 2 can only replace the list. That is atomic among the requests of one node.
+    const done = this.#changingList.then(async () => {
+      const foreseen = await this.foresee(change)
+      await this.set(foreseen.all)
+      return foreseen
+    })
+    this.#changingList = done.catch(() => {})
+    return done
+  }
+
+  /** What a change would make of the present rules. */
+  async foresee(change: ChangeRule): Promise<Changed> {
+    await waitForEarlierWrites(this.node.backend, this.deadline())
+    const foreseen = this.#changed(this.machine.ruleFor(change.topic), change)
+    if (foreseen.after !== null) refuseFault(foreseen.after)
+    return foreseen
+  }
+
+  #changed(before: Terms | null, change: ChangeRule): Changed {
+    const after = changed(before, change)
+    const others = this.machine.rules.filter(({ topic }) => topic !== change.topic)
+    return { before, after, all: after === null ? others : [...others, after] }
+  }
+
+  /**
+   * Returns the position of each event, or null if it was never accepted. Requests that arrive while
+   * another is under way share their reads and one erasure.
+   */
+  forgetEvents(ids: Ids): Promise<readonly (number | null)[]> {
+    if (this.#gathering === null || this.#gathering.ids.length + ids.length > FORGET_IDS_MAX) {
+      const all: Ids = []
+      const deadlineMs = this.deadline()
+      const found = this.#forgetting.then(() => {
+        if (this.#gathering?.ids === all) this.#gathering = null
+        return this.#forgetNow(all, deadlineMs)
+      })
+      this.#forgetting = found.catch(() => {})
+      this.#gathering = { ids: all, found }
+    }
+    const end = this.#gathering.ids.push(...ids)
+    return this.#gathering.found.then((positions) => positions.slice(end - ids.length, end))
+  }
+
+  async #forgetNow(ids: Ids, deadlineMs: number): Promise<readonly (number | null)[]> {
     const { backend } = this.node
-    await waitForEarlierWrites(backend, this.deadline())
+    await waitForEarlierWrites(backend, deadlineMs)
     const found = await backend.events.positionsOf(ids)
     const positions = found.filter((position) => position !== null)
-    if (positions.length > 0) await this.ask({ type: 'forgetEvents', positions })
+    if (!this.machine.hasErasureLog) {
+      if (positions.length > 0) await this.ask({ type: 'forgetEvents', positions })
+      return found
+    }
+    // A read leaves out what is forgotten already, so a repeated request adds nothing to the erasure log.
+    const events: ErasedEvent[] = []
+    const ascending = [...new Set(positions)].sort((one, other) => one - other)
+    await backend.events.at(ascending, (cursor, position) => {
+      events.push([position, cursor.size, cursor.text(cursor.topicAt, cursor.eventIdAt)])
+      return SEEN
+    })
+    if (events.length > 0) await this.ask({ type: 'erase', erasure: { events } })
     return found
   }
 
@@ -42,7 +113,17 @@ export class RetentionService extends RecordsService<RetentionOp, RetentionMachi
     const { backend } = this.node
     await waitForEarlierWrites(backend, this.deadline())
     const { lastPosition: to } = backend.standing()
-    await this.ask({ type: 'forgetTopic', topic, to })
+    if (!this.machine.hasErasureLog) {
+      await this.ask({ type: 'forgetTopic', topic, to })
+      return to
+    }
+    const from = await backend.events.forgottenTo(new Scope(topic))
+    if (from < to) await this.ask({ type: 'erase', erasure: { topic, from, to } })
     return to
   }
+}
+
+export function refuseFault(rule: Terms): void {
+  const fault = faultOf(rule)
+  if (fault !== null) throw new SekaliError('invalid_request', fault.detail, { field: fault.field })
 }

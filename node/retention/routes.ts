@@ -2,6 +2,10 @@
 
 import { Hono } from 'hono'
 import {
+  type ChangeRuleRequest,
+  type ChangeRuleResponse,
+  changeRuleRequestSchema,
+  changeRuleResponseSchema,
   type ForgetAnswer,
   forgetAnswerSchema,
   forgetRequestSchema,
@@ -16,17 +20,14 @@ import type { Env } from '../http/env.ts'
 import { WRITES } from '../http/openapi/operation.ts'
 import { json, query, route } from '../http/route.ts'
 import { waitUntilFresh } from '../http/wait.ts'
-import { parseTopicPattern } from '../topic-pattern.ts'
-import { expired } from './keeper.ts'
-import type { Limits } from './ops.ts'
-import type { StandingRule } from './retention-machine.ts'
-import type { RetentionService } from './retention-service.ts'
+import { Listing } from './listing.ts'
+import type { Loan } from './loan.ts'
+import type { ChangeRule, Terms } from './ops.ts'
+import { type RetentionService, refuseFault } from './retention-service.ts'
 
-type ShownRule = RetentionAnswer['rules'][number]
-
-export function retentionRoutes(node: Node, service: RetentionService) {
+export function retentionRoutes(node: Node, service: RetentionService, loan: Loan) {
   const { machine } = service
-  const { events } = node.backend
+  const listing = new Listing(node, machine)
   return new Hono<Env>()
     .put(
       '/retention',
@@ -44,16 +45,48 @@ export function retentionRoutes(node: Node, service: RetentionService) {
       query(setRetentionQuerySchema, { dry_run: '1' }),
       json(setRetentionRequestSchema, { rules: [{ topic: 'logs.**', max_age_sec: 2_592_000 }] }),
       async (c) => {
-        const { rules } = c.req.valid('json')
-        for (const [index, { topic }] of rules.entries()) {
-          c.get('caller').needShard(topic, 'topic', index)
+        const rules = c.req.valid('json').rules.map(termsIn)
+        for (const [index, rule] of rules.entries()) {
+          c.get('caller').needShard(rule.topic, 'topic', index)
+          refuseFault(rule)
         }
         if (c.req.valid('query').dry_run !== undefined) {
-          const shown = await Promise.all(rules.map((rule) => whatWouldGo(node, service, rule)))
-          return c.json<RetentionAnswer>({ rules: shown })
+          const foreseen = rules.map((rule) => machine.withStandingExceptions(rule))
+          return c.json<RetentionAnswer>({ rules: await listing.previews(foreseen) })
         }
         await service.set(rules)
-        return c.json<RetentionAnswer>({ rules: machine.rules.map(shownRule) })
+        return c.json<RetentionAnswer>({ rules: await listing.shown(machine.rules) })
+      },
+    )
+    .post(
+      '/retention/change',
+      route('forget', {
+        id: 'changeRetentionRule',
+        summary: 'Set, change or remove one rule',
+        description:
+          'Limits that the request does not name stay, and `null` removes one. Other rules are untouched, also under ' +
+          'concurrent requests. All rules that match a topic apply: `overrides` and `overridden_by` name those that ' +
+          'conflict with this one. Any change resumes a paused rule. You can safely repeat the request.',
+        answer: changeRuleResponseSchema,
+        problems: [...WRITES, 'limit_reached', 'other_shard'],
+      }),
+      query(setRetentionQuerySchema, { dry_run: '1' }),
+      json(changeRuleRequestSchema, { topic: 'logs.**', max_bytes: 50_000_000_000 }),
+      async (c) => {
+        const change = changeIn(c.req.valid('json'))
+        // Older releases have stored rules for topics of other shards.
+        const removesStray = change.remove === true && machine.ruleFor(change.topic) !== null
+        if (!removesStray) c.get('caller').needShard(change.topic, 'topic')
+        const isDry = c.req.valid('query').dry_run !== undefined
+        const { before, after, all } = await (isDry
+          ? service.foresee(change)
+          : service.change(change))
+        const [shownBefore = null] = await listing.shown(before ? [before] : [], all)
+        const [shownAfter = null] = await listing[isDry ? 'previews' : 'shown'](
+          after ? [after] : [],
+          all,
+        )
+        return c.json<ChangeRuleResponse>({ before: shownBefore, after: shownAfter })
       },
     )
     .get(
@@ -66,12 +99,8 @@ export function retentionRoutes(node: Node, service: RetentionService) {
       }),
       async (c) => {
         await waitUntilFresh(node, { consistency: 'local' })
-        const rules = machine.rules.map(async (rule) => ({
-          ...shownRule(rule),
-          kept_bytes: await events.bytesAfter(parseTopicPattern(rule.topic), rule.cut),
-          purged_to: events.purgedTo(rule.topic),
-        }))
-        return c.json<RetentionAnswer>({ rules: await Promise.all(rules) })
+        const rules = new Map([...machine.rules, ...loan.rules].map((rule) => [rule.topic, rule]))
+        return c.json<RetentionAnswer>({ rules: await listing.withSizes([...rules.values()]) })
       },
     )
     .post(
@@ -102,34 +131,17 @@ export function retentionRoutes(node: Node, service: RetentionService) {
     )
 }
 
-function shownRule({
-  topic,
-  cut,
-  idsCut,
-  maxAgeSec,
-  maxBytes,
-  maxIdAgeSec,
-}: Limits & Pick<StandingRule, 'topic' | 'cut' | 'idsCut'>): ShownRule {
-  return {
-    ...{ topic, max_age_sec: maxAgeSec, max_bytes: maxBytes, max_id_age_sec: maxIdAgeSec },
-    forgotten_to: cut,
-    ids_forgotten_to: maxIdAgeSec === undefined ? undefined : idsCut,
-  }
+function termsIn(rule: SetRetentionRequest['rules'][number]): Terms {
+  const { topic, except, max_age_sec, max_bytes, max_id_age_sec } = rule
+  return { topic, maxAgeSec: max_age_sec, maxBytes: max_bytes, maxIdAgeSec: max_id_age_sec, except }
 }
 
-async function whatWouldGo(
-  node: Node,
-  { machine }: RetentionService,
-  rule: SetRetentionRequest['rules'][number],
-): Promise<ShownRule> {
-  const { topic, max_age_sec: maxAgeSec, max_bytes: maxBytes } = rule
-  const limits = { maxAgeSec, maxBytes }
-  const cut = machine.cuts.upToFor(parseTopicPattern(topic))
-  const untilMs = node.monotonicMs() + node.publishDeadlineMs
-  let found = { to: cut, events: 0, bytes: 0, more: true }
-  while (found.more && node.monotonicMs() < untilMs) {
-    const { to, events, bytes, isAll } = await expired(node, topic, limits, found.to)
-    found = { to, events: found.events + events, bytes: found.bytes + bytes, more: !isAll }
+function changeIn(request: ChangeRuleRequest): ChangeRule {
+  const { topic, remove, max_age_sec, max_bytes, max_id_age_sec } = request
+  return {
+    type: 'change',
+    ...{ topic, remove },
+    ...{ maxAgeSec: max_age_sec, maxBytes: max_bytes, maxIdAgeSec: max_id_age_sec },
+    ...{ addExcept: request.add_except, removeExcept: request.remove_except },
   }
-  return { ...rule, forgotten_to: cut, would_forget: found }
 }

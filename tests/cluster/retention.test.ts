@@ -87,9 +87,15 @@ test('`sekali retention` changes one rule, and only with --yes', async () => {
   await expect(run('watcher', 'retention', ...limits, '--yes')).rejects.toThrow('watcher may not')
 
   await run('officer', 'retention', ...limits, '--yes')
-  await run('officer', 'retention', 'audit', '--max-age', '90m', '--yes')
-  expect(await run('officer', 'retention', 'audit', '--remove', '--yes')).toBe(
-    'logs.**: at most 30d, at most 50GB, forgotten up to position 0\n',
+  const wide = ['**', '--max-age', '6m', '--except', 'audit', '--except', 'invoices.**']
+  expect((await run('officer', 'retention', ...wide)).split('\n').slice(0, 4)).toEqual([
+    'before: **: no rule',
+    'after:  **: at most 6 minutes, except audit and invoices.**',
+    expect.stringContaining('this rule would forget'),
+    'warning: it overrides the rule for logs.**: it can forget what that rule keeps',
+  ])
+  expect(await run('officer', 'retention', 'logs.**', '--max-size', 'none', '--yes')).toBe(
+    'before: logs.**: at most 30 days, at most 50 GB\nnow:    logs.**: at most 30 days\n',
   )
   await run('officer', 'retention', 'logs.**', '--remove', '--yes')
 })

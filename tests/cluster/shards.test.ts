@@ -121,7 +121,7 @@ test('`forget` and `retention` reach every shard, and name each', async () => {
     'shard 0 of 2: *.7 is forgotten up to position 1\nshard 1 of 2: *.7 is forgotten up to position 1\n',
   )
   expect((await one.node.request('/events/mails.7/1')).status).toBe(410)
-  expect(kept.stdout).toMatch(/^shard 1 of 2: mails\.\*\*: .*\n$/)
+  expect(kept.stdout).toMatch(/^(shard 1 of 2: \w+: +mails\.\*\*: .*\n){2}$/)
 })
 
 test('`tail` says on standard error that it has missed events', async () => {

@@ -158,6 +158,7 @@ async function startNodeIn(
     monotonicMs: clock.monotonicMs,
   })
   sequencer.backends.push(backend)
+  for (const peer of members) if (peer !== id) backend.quorumClock.heard(peer, undefined)
   replica.onTurn = () => backend.moved()
   replica.beforeTurn = () => backend.gather()
   clock.onAdvance(() => backend.tick())

@@ -2,7 +2,7 @@
 // the same keys and values, whatever snapshots, redos and refills lie behind them. Digests and counters would not show
 // what nobody has asked for yet: a key that a damaged snapshot left behind, a topic's count that was added twice.
 
-import { openCommand } from '../../node/events/command.ts'
+import { IS_BORROWED, KEY_SPACE_AT, openCommand } from '../../node/events/command.ts'
 import { isGap, shareOf } from '../../node/events/store/gaps.ts'
 import { entryPosition, positionsIn } from '../../node/events/store/keys.ts'
 import { digestText, EMPTY_SUM, sumOf } from '../../node/machine/digest-sum.ts'
@@ -61,7 +61,7 @@ function contentOf({ storeDisk }: SimNode): ReadonlyMap<string, Uint8Array> {
     const value = stored.subarray(0, -4)
     const cursor = key[0] === 'e' ? openCommand(value) : null
     if (cursor === null || !isGap(cursor)) {
-      content.set(key, value)
+      content.set(key, cursor === null ? value : withoutLoanMarks(value))
       continue
     }
     const firstPosition = entryPosition(Buffer.from(key, 'latin1'))
@@ -79,3 +79,11 @@ function contentOf({ storeDisk }: SimNode): ReadonlyMap<string, Uint8Array> {
 
 /** Keys are bytes, one a character. */
 const shown = (key: string): string => JSON.stringify(key)
+
+/** Only a node whose disk was full has them. */
+function withoutLoanMarks(value: Uint8Array): Uint8Array {
+  const copy = Uint8Array.from(value)
+  for (const cursor = openCommand(copy); cursor.next(); )
+    copy[cursor.start + KEY_SPACE_AT]! &= ~IS_BORROWED
+  return copy
+}

@@ -84,6 +84,7 @@ export const SCENARIOS = {
     'lose the log alone',
     'change values in the store',
   ],
+  'forgetting-on-full-disks': ['disks fill up', 'kill a node', 'power-cut a node', 'hand over'],
   images: [
     'die in a write that matters',
     'kill a node',

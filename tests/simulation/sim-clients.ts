@@ -354,7 +354,7 @@ export class SimClients implements Observer {
     try {
       return told(await readFrom(machine, request, this.forgetting))
     } catch (error) {
-      if ((error as { code?: string }).code === 'rebuilding') return refused
+      if (['rebuilding', 'behind'].includes((error as { code: string }).code)) return refused
       throw error
     }
   }
@@ -417,7 +417,7 @@ export async function readFrom(
   switch (request.type) {
     case 'get': {
       const { topic, eventId } = request
-      const wasHidden = forgetting?.hidden(machine, topic, eventId) ?? null
+      const wasHidden = forgetting?.mustHide(machine, topic, eventId) ?? null
       const found = await eventAt(machine, topic, eventId)
       const isFound = found !== null && found.length > 0
       if (wasHidden !== null && isFound)
@@ -430,8 +430,13 @@ export async function readFrom(
     case 'list': {
       const { topic, after } = request
       const query = { after, limit: 50, order: 'asc' as const }
+      const mustHide = forgetting?.knownTo(machine)
       const page = await machine.page(topic === null ? query : { ...query, topic })
       const events = page.events.map(shownIn)
+      for (const event of events) {
+        if (mustHide?.(event.topic, event.position))
+          broken('retention', `a page shows the forgotten event at ${event.position}`)
+      }
       const span = { after, to: page.reached }
       const whole = forgetting?.whole(machine, topic, span, events) ?? events
       return { type: 'page', events: whole, through: page.next }

@@ -97,6 +97,7 @@ export class SimCluster {
       storeFaults: plan.store,
       damagedChunks: plan.damagedChunks,
       shard: plan.shard,
+      wallMsOf: (id: NodeId) => this.node(id).wallMs,
       isReady: (id: NodeId) => this.node(id).isReady,
     }
     for (const [i, id] of plan.members.entries()) {

@@ -1,5 +1,5 @@
 // Simulated operators who let the cluster forget events, by rules and on request, and nodes that delete the
-// content meanwhile. One node has a clock that is a year ahead.
+// content meanwhile. One node has a clock that is a year ahead or behind.
 //
 // The ledger knows nothing of forgetting. So whatever a node hides is put back into its answer, from what was seen when it was
 // applied; and nothing may be shown that is forgotten.
@@ -14,10 +14,15 @@ import { eventJson } from '../../node/events/store/event-json.ts'
 import { ACCEPTED, type EntryOutcome, type EntryResult } from '../../node/events/store/types.ts'
 import type { Group } from '../../node/group/group.ts'
 import { openEntry } from '../../node/machine/entry.ts'
+import type { Erasure } from '../../node/machine/erasures/erasure.ts'
 import { Refusal } from '../../node/machine/records/contract.ts'
+import { TopicCuts } from '../../node/machine/records/topic-cuts.ts'
 import { Keeper } from '../../node/retention/keeper.ts'
+import { Loan } from '../../node/retention/loan.ts'
+import type { RetentionOp } from '../../node/retention/ops.ts'
 import { RetentionMachine } from '../../node/retention/retention-machine.ts'
 import { RetentionService } from '../../node/retention/retention-service.ts'
+import { TopicPattern } from '../../node/topic-pattern.ts'
 import type { Entry } from '../../raft/core/types.ts'
 import { broken } from './broken.ts'
 import type { Observed, Observer } from './observer.ts'
@@ -37,9 +42,9 @@ const YEAR_MS = 365 * 86_400_000
 /** What the clocks of all nodes show at the beginning. */
 const START_MS = 1.7e12
 /** The topic with this rule has no other one, and nobody asks to forget it. */
-const AGED = { topic: 't.0', max_age_sec: 10 }
+const AGED = { topic: 't.0', maxAgeSec: 10 }
 /** Here, ids are forgotten, too. */
-const AGAIN = { topic: 'again.*', max_age_sec: 2, max_id_age_sec: 4 }
+const AGAIN = { topic: 'again.*', maxAgeSec: 2, maxIdAgeSec: 4 }
 /** No rule and no request is about this topic. */
 const KEPT = 'again.1.kept'
 const AGAIN_TOPICS = ['again.1', 'again.2', 'again.3', KEPT]
@@ -78,12 +83,15 @@ export class Forgetting implements Observer {
 
   start(): void {
     this.#running = true
-    if (this.#nodes.length > 2) this.#nodes[0]!.wallOffsetMs = YEAR_MS
+    if (this.#nodes.length > 2)
+      this.#nodes[0]!.wallOffsetMs = this.#world.seed % 2 === 0 ? YEAR_MS : -YEAR_MS
     this.#actSoon()
     this.#publishAgainSoon()
     for (const node of this.#nodes) this.#purgeSoon(node)
     const topicAt = (position: number) => this.#events.get(position)!.shown.topic
-    const worker = new SlowWorker(this.#world, this.#nodes, topicAt)
+    const worker = new SlowWorker(this.#world, this.#nodes, (machine, position) =>
+      this.knownTo(machine)(topicAt(position), position),
+    )
     worker.work(() => this.#running).catch((error) => this.#world.fail(error))
   }
 
@@ -113,23 +121,78 @@ export class Forgetting implements Observer {
       const result = outcomes[place]!
       if (content.type === 'events') this.#note(content.command, result as EntryOutcome)
       if (content.type !== 'requests') continue
-      for (const [number, { command }] of content.requests.entries()) {
+      for (const [number, { command, ops }] of content.requests.entries()) {
         const answered = (result as Exclude<EntryResult, EntryOutcome>)[number]!
+        for (const [name, op] of ops as [string, RetentionOp][]) {
+          if (name === 'retention' && op.type === 'erase')
+            this.#noteErasure(op.erasure, entries[place]!.index)
+        }
         if (command !== null && !(answered instanceof Refusal))
           this.#note(command, answered.outcome!)
       }
     }
     const own = this.#nodes.find(({ id }) => id === node.id)!
+    for (const [scope, to] of own.running?.machine.cuts.all() ?? []) this.#cuts.move(scope, to)
     this.#checkAges(own)
     this.#checkKept(own)
   }
 
-  /** The event with this id, if the node hides it. */
+  /** The event with this id, if some node has forgotten it. */
   hidden(machine: Group['machine'], topic: string, eventId: string): ShownEvent | null {
     const shown = this.#byId.get(JSON.stringify([topic, eventId]))
     if (shown === undefined || shown.position > machine.stats().lastPosition) return null
-    return machine.cuts.has(topic, shown.position) ? shown : null
+    return this.#mayHide(machine, topic, shown.position) ? shown : null
   }
+
+  /** The same, if this node has forgotten it. */
+  mustHide(machine: Group['machine'], topic: string, eventId: string): ShownEvent | null {
+    const shown = this.hidden(machine, topic, eventId)
+    return shown !== null && this.knownTo(machine)(topic, shown.position) ? shown : null
+  }
+
+  /** What this node has forgotten until now. */
+  knownTo(machine: Group['machine']): (topic: string, position: number) => boolean {
+    const { appliedIndex } = machine
+    const cuts = new TopicCuts()
+    for (const [scope, to] of machine.cuts.all()) cuts.move(scope, to)
+    const singles = new Set(machine.cuts.singleAfter(0).map(([position]) => position))
+    return (topic, position) =>
+      position <= cuts.upTo(topic) ||
+      singles.has(position) ||
+      this.#erasedAt(topic, position) <= appliedIndex
+  }
+
+  #mayHide(machine: Group['machine'], topic: string, position: number): boolean {
+    if (machine.cuts.has(topic, position) || position <= this.#cuts.upTo(topic)) return true
+    return Number.isFinite(this.#erasedAt(topic, position))
+  }
+
+  /** The index of the first entry that erases this event. */
+  #erasedAt(topic: string, position: number): number {
+    let first = this.#erasedEvents.get(position) ?? Number.POSITIVE_INFINITY
+    for (const { index, pattern, to } of this.#erasedTopics.values()) {
+      if (index < first && position <= to && pattern.matches(topic)) first = index
+    }
+    return first
+  }
+
+  #noteErasure(erasure: Erasure, index: number): void {
+    if ('topic' in erasure) {
+      const { topic, to } = erasure
+      this.#erasedTopics.set(`${index} ${topic} ${to}`, {
+        index,
+        pattern: new TopicPattern(topic),
+        to,
+      })
+    } else {
+      for (const [at] of erasure.events)
+        this.#erasedEvents.set(at, Math.min(index, this.#erasedEvents.get(at) ?? index))
+    }
+  }
+  readonly #erasedEvents = new Map<number, number>()
+  readonly #erasedTopics = new Map<string, { index: number; pattern: TopicPattern; to: number }>()
+  /** The highest that any node has had. */
+  readonly #cuts = new TopicCuts()
 
   /** A page with all that the node hides in it. `to`: the last position that the page reaches. */
   whole(
@@ -145,7 +208,7 @@ export class Forgetting implements Observer {
       const shown = this.#events.get(position)?.shown
       if (shown === undefined || known.has(position)) continue
       const isWanted = topic === null || shown.topic === topic
-      if (isWanted && machine.cuts.has(shown.topic, position)) hidden.push(shown)
+      if (isWanted && this.#mayHide(machine, shown.topic, position)) hidden.push(shown)
     }
     return [...named, ...hidden].sort((one, other) => one.position - other.position)
   }
@@ -153,7 +216,7 @@ export class Forgetting implements Observer {
   #note(command: Uint8Array, { positions, flags }: EntryOutcome): void {
     const cursor = openCommand(command)
     const shownMs = receivedAtMsOf(command) - START_MS
-    const atMs = shownMs >= YEAR_MS ? shownMs - YEAR_MS : shownMs
+    const atMs = shownMs - Math.round(shownMs / YEAR_MS) * YEAR_MS
     for (let place = 0; cursor.next(); place += 1) {
       const position = positions[place]!
       if (flags[place] !== ACCEPTED || this.#events.has(position)) continue
@@ -167,8 +230,8 @@ export class Forgetting implements Observer {
   /** One wrong clock makes no event older than it is. */
   #checkAges({ id, running }: SimNode): void {
     for (const { topic, cut, idsCut } of running?.backend.machine(RetentionMachine).rules ?? []) {
-      if (topic === AGED.topic) this.#checkAge(id, cut, AGED.max_age_sec)
-      if (topic === AGAIN.topic) this.#checkAge(id, idsCut, AGAIN.max_id_age_sec)
+      if (topic === AGED.topic) this.#checkAge(id, cut, AGED.maxAgeSec)
+      if (topic === AGAIN.topic) this.#checkAge(id, idsCut, AGAIN.maxIdAgeSec)
     }
   }
 
@@ -216,10 +279,12 @@ export class Forgetting implements Observer {
   async #act(service: RetentionService): Promise<unknown> {
     const random = this.#random
     const act = random.float()
-    if (act < 0.3) {
-      const max_bytes = random.between(500, 20_000)
-      const other = { topic: random.pick(['t.1', 't.2', 't.9']), max_bytes }
-      return service.set(random.chance(0.8) ? [AGED, AGAIN, other] : [AGED, AGAIN])
+    const maxBytes = random.between(500, 20_000)
+    const other = { topic: random.pick(['t.1', 't.2', 't.9']), maxBytes }
+    if (act < 0.25) return service.set(random.chance(0.8) ? [AGED, AGAIN, other] : [AGED, AGAIN])
+    if (act < 0.35) {
+      const wide = { topic: '**', maxBytes, addExcept: ['again.**', AGED.topic] }
+      return service.change({ type: 'change', ...(random.chance(0.5) ? wide : other) })
     }
     if (act < 0.5) return service.forgetTopic(random.pick(['t.1', 't.3', 't.*.x']))
     const positions = [...this.#events.keys()].filter(() => random.chance(0.02))
@@ -245,6 +310,7 @@ export class Forgetting implements Observer {
     if (this.#purging.has(running) || running.replica.rebuilding) return
     this.#purging.add(running)
     try {
+      this.#hearLoans(node, running)
       if (this.#running) await this.#keeperOf(node, running).tick()
       const { version } = running.machine.cuts
       const step = await running.machine.purge()
@@ -256,6 +322,23 @@ export class Forgetting implements Observer {
     this.#purging.delete(running)
   }
 
+  /** What the reports of its peers would tell it, while some disk is low. */
+  #hearLoans(node: SimNode, running: Group): void {
+    if (!this.#nodes.some((one) => one.status()?.diskLow)) return
+    for (const { id, running: peer } of this.#nodes) {
+      if (id !== node.id && peer !== null) this.#loanOf(running).heard(id, this.#loanOf(peer).own())
+    }
+  }
+
+  #loanOf(running: Group): Loan {
+    const { backend } = running
+    const around = { backend, monotonicMs: () => this.#world.nowMs }
+    const loan = this.#loans.get(running) ?? new Loan(around, backend.machine(RetentionMachine))
+    this.#loans.set(running, loan)
+    return loan
+  }
+  readonly #loans = new WeakMap<Group, Loan>()
+
   #keeperOf(node: SimNode, running: Group): Keeper {
     const known = this.#keepers.get(running)
     if (known !== undefined) return known
@@ -264,8 +347,9 @@ export class Forgetting implements Observer {
     const keeper = new Keeper({
       backend,
       machine: service.machine,
+      log: { error: (_, facts) => this.#world.fail(new Error(JSON.stringify(facts))) },
       monotonicMs: () => this.#world.nowMs,
-      wallMs: () => Math.round(this.#world.nowMs + START_MS + node.wallOffsetMs),
+      wallMs: () => node.wallMs,
       vote: (op) => service.vote(op),
     })
     this.#keepers.set(running, keeper)

@@ -79,6 +79,7 @@ export interface NodeSurroundings {
   readonly damagedChunks: number
   readonly shard: number | null
   readonly isReady: (id: NodeId) => boolean
+  readonly wallMsOf: (id: NodeId) => number
 }
 
 export class SimNode implements Observed {
@@ -359,7 +360,7 @@ export class SimNode implements Observed {
       entryBytesTarget: settings.entryBytesTarget,
       readyGraceMs: 5_000,
       readyLagEntriesMax: 10_000,
-      wallMs: () => Math.max(0, Math.round(world.nowMs + 1.7e12 + this.wallOffsetMs)),
+      wallMs: () => this.wallMs,
       drawSalt: () => Buffer.from(identity.hex(32), 'hex'),
       monotonicMs: () => world.nowMs,
       schedule: (turn) => {
@@ -419,9 +420,25 @@ export class SimNode implements Observed {
     life.after(50 * MS, 'scrub', () => void next())
   }
 
+  get wallMs(): number {
+    return Math.max(0, Math.round(this.#around.world.nowMs + 1.7e12 + this.wallOffsetMs))
+  }
+
+  /** What the reports of its peers would tell it. */
+  #hearClocks({ backend }: Group): void {
+    const { members, network, wallMsOf } = this.#around
+    for (const peer of members) {
+      if (peer !== this.id && network.linked(peer, this.id))
+        backend.quorumClock.heard(peer, wallMsOf(peer))
+    }
+  }
+
   #tickForEver(life: Life, group: Group): void {
     const { world, settings } = this.#around
+    let ticks = 0
     const tick = () => {
+      if (!group.backend.quorumClock.isKnown || ++ticks % REPORT_TICKS === 0)
+        this.#hearClocks(group)
       group.tick()
       plan()
     }
@@ -549,6 +566,8 @@ const IMAGE_PAUSE_US = 200 * MS
 
 /** So few that one stored value can fill a step. */
 const PURGE_STEP_EVENTS = 64
+
+const REPORT_TICKS = 50
 
 /** In production a minute. */
 const LEVEL_KNOWN_FOR_MS = 8_000

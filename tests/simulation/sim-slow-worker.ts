@@ -23,11 +23,15 @@ interface Desk {
 
 export class SlowWorker {
   readonly #connections: Connections<Desk>
-  readonly #topicAt: (position: number) => string
+  readonly #isForgotten: (machine: Group['machine'], position: number) => boolean
 
-  constructor(world: World, nodes: readonly SimNode[], topicAt: (position: number) => string) {
+  constructor(
+    world: World,
+    nodes: readonly SimNode[],
+    isForgotten: (machine: Group['machine'], position: number) => boolean,
+  ) {
     const random = world.streams.queue
-    this.#topicAt = topicAt
+    this.#isForgotten = isForgotten
     this.#connections = new Connections(world, nodes, random, ({ backend, machine }) => {
       const messages = new Messages(backend)
       const service = new QueueService({
@@ -57,7 +61,7 @@ export class SlowWorker {
     const taken = await service.take(group, asked)
     const forgotten = taken.messages
       .map(([position]) => position)
-      .filter((position) => machine.cuts.has(this.#topicAt(position), position))
+      .filter((position) => this.#isForgotten(machine, position))
     const { countsLosses } = service.machine
     const { dropped: droppedBefore = 0 } = group.record
 

@@ -154,6 +154,7 @@ const SCENARIO_LIMITS: Partial<Record<Scenario, Overrides>> = {
   locks: { lockClients: 8 },
   queue: { queueWorkers: 8 },
   forgetting: { forgets: true },
+  'forgetting-on-full-disks': { forgets: true },
   images: { lockClients: 4 },
   // A write that takes long would make it hard to say what a leader could know when it began.
   upgrade: { isUpgraded: true, calm: ['disk'] },

@@ -7,9 +7,11 @@ import type { Shards } from '../../contract/shards.ts'
 import { SekaliError } from '../../errors.ts'
 import type { CallOptions } from '../connection.ts'
 import type {
+  ChangedRule,
   Forgotten,
   RetentionCalls,
   RetentionRule,
+  RuleChange,
   SetRulesOptions,
   StandingRule,
 } from '../retention-types.ts'
@@ -39,6 +41,18 @@ export async function setRulesInShards(
   const lists = await inEach(shards, async (retention, shard, map) => {
     const own = distinct.filter(({ topic }) => isIn(map, shard, topic))
     return (await retention.setRules(own, options)).map((rule) => ({ ...rule, shard }))
+  })
+  return lists.flat()
+}
+
+export async function changeRuleInShards(
+  shards: ShardList,
+  change: RuleChange,
+  options: SetRulesOptions,
+): Promise<ChangedRule[]> {
+  const lists = await inEach(shards, async (retention, shard, map) => {
+    if (!isIn(map, shard, change.topic)) return []
+    return (await retention.changeRule(change, options)).map((rule) => ({ ...rule, shard }))
   })
   return lists.flat()
 }

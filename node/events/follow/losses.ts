@@ -1,7 +1,7 @@
 // Finds out whether a reader has missed forgotten events: those of a rule, or of a topic or pattern
 // that somebody has asked to forget. Events that were forgotten one by one are not announced.
 
-import { parseTopicPattern } from '../../topic-pattern.ts'
+import { Scope } from '../../machine/records/scope.ts'
 import type { EventReader } from '../store/types.ts'
 
 const TOPICS_REMEMBERED_MAX = 10_000
@@ -15,11 +15,11 @@ export interface LossWatch {
 }
 
 export class Losses {
-  readonly #events: Pick<EventReader, 'cuts'>
-  readonly #cuts = new Map<string, number>()
+  readonly #events: Pick<EventReader, 'cuts' | 'touchedTo'>
+  readonly #cuts = new Map<string, Promise<number>>()
   #version: number | null = null
 
-  constructor(events: Pick<EventReader, 'cuts'>) {
+  constructor(events: Pick<EventReader, 'cuts' | 'touchedTo'>) {
     this.#events = events
   }
 
@@ -43,22 +43,26 @@ export class Losses {
 
   /** Like forgottenAfter, for a subscriber at `position`. Reports each loss once. */
   async news(watch: LossWatch, topic: string | null, position: number): Promise<number | null> {
-    watch.version = this.#events.cuts.version
+    const { version } = this.#events.cuts
     const cut = await this.#cutOf(topic)
+    watch.version = version
     if (cut <= Math.max(position, watch.toldUpTo)) return null
     watch.toldUpTo = cut
     return cut
   }
 
   /** The highest cut of any topic that matches. */
-  async #cutOf(topic: string | null): Promise<number> {
+  #cutOf(topic: string | null): Promise<number> {
     const { cuts } = this.#events
     if (cuts.version !== this.#version || this.#cuts.size === TOPICS_REMEMBERED_MAX)
       this.#cuts.clear()
     this.#version = cuts.version
     const pattern = topic ?? '**'
-    const cut = this.#cuts.get(pattern) ?? cuts.touching(parseTopicPattern(pattern))
+    const known = this.#cuts.get(pattern)
+    if (known !== undefined) return known
+    const cut = this.#events.touchedTo(new Scope(pattern))
     this.#cuts.set(pattern, cut)
+    cut.catch(() => this.#cuts.delete(pattern))
     return cut
   }
 }

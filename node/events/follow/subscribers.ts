@@ -390,8 +390,8 @@ export class Subscribers {
         if (subscriber.state === 'behind') this.#wait(subscriber)
       return
     }
-    const cause = stackOf(error)
-    this.#options.log.error('events cannot be followed', { cause })
+    if (!(error instanceof SekaliError))
+      this.#options.log.error('events cannot be followed', { cause: stackOf(error) })
     for (const subscriber of subscribers) this.#end(subscriber)
   }
 

@@ -8,15 +8,15 @@ import { digestText } from '../../machine/digest-sum.ts'
 import type { Chunk } from '../../machine/journal.ts'
 import { readMarks, type StoreMarks } from '../../machine/marks.ts'
 import type { Cuts } from '../../machine/records/cuts.ts'
+import type { Scope } from '../../machine/records/scope.ts'
 import { ReplicatedState } from '../../machine/replicated-state.ts'
 import type { Database, MakeDurable, SortedStore } from '../../machine/sorted-store.ts'
 import type { StateOptions } from '../../machine/state-options.ts'
-import type { TopicPattern } from '../../topic-pattern.ts'
 import { EventJournal } from './event-journal.ts'
-import { type Expired, Expiry, type ExpiryQuery } from './expiry.ts'
 import type { PurgeStep } from './purge.ts'
 import { StoreQueries } from './queries.ts'
 import { Scrubber } from './scrubber.ts'
+import { Survey } from './survey.ts'
 import type { Totals } from './totals.ts'
 import type {
   EntryOutcome,
@@ -34,7 +34,7 @@ const NOTHING = new Uint8Array(0)
 export class DedupStateMachine extends ReplicatedState<EntryOutcome> implements EventReader {
   readonly #journal: EventJournal
   readonly #queries: StoreQueries
-  readonly #expiry: Expiry
+  readonly #store: SortedStore
   readonly #scrubber: Scrubber
   readonly #compact: StateOptions['compact']
   readonly #purgeStepEvents: number | undefined
@@ -65,9 +65,9 @@ export class DedupStateMachine extends ReplicatedState<EntryOutcome> implements 
     journal.cuts = this.records.cuts
     const { store } = database
     const { cuts } = this.records
-    this.#queries = new StoreQueries(store, cuts)
-    this.#expiry = new Expiry(store, cuts)
-    this.#scrubber = new Scrubber(store, cuts)
+    this.#queries = new StoreQueries(store, cuts, journal.erasures)
+    this.#store = store
+    this.#scrubber = new Scrubber(store, cuts, journal.erasures.index)
     this.#compact = options?.compact
     this.#purgeStepEvents = options?.purgeStepEvents
   }
@@ -143,8 +143,9 @@ export class DedupStateMachine extends ReplicatedState<EntryOutcome> implements 
     )
     if (step === 'busy' || step === 'done') this.#oldestOfferRead = Number.POSITIVE_INFINITY
     if (step !== 'compact') return step
-    for (const range of purge.rangesToCompact) await this.read(async () => this.#compact?.(range))
-    await this.change(() => purge.compacted())
+    for (const range of await this.change(() => purge.toCompact()))
+      await this.read(async () => this.#compact?.(range))
+    await this.change(() => purge.compacted(this.cuts))
     return 'more'
   }
 
@@ -190,12 +191,35 @@ export class DedupStateMachine extends ReplicatedState<EntryOutcome> implements 
     return this.records.cuts
   }
 
-  expired(query: ExpiryQuery): Promise<Expired> {
-    return this.read((position) => this.#expiry.expired(query, position))
+  get hasForgotten(): boolean {
+    return !this.cuts.isEmpty || this.erasures > 0
   }
 
-  bytesAfter(pattern: TopicPattern, after: number): Promise<number> {
-    return this.read((position) => this.#expiry.bytesAfter(pattern, after, position))
+  get erasures(): number {
+    return this.#journal.erasures.count
+  }
+
+  forgottenTo(scope: Scope): Promise<number> {
+    return this.read(() => this.#queries.forgottenTo(scope))
+  }
+
+  async touchedTo(scope: Scope, after = 0): Promise<number> {
+    const { erasures } = this.#journal
+    if (erasures.count === 0) return this.cuts.touching(scope)
+    return this.read(async () => {
+      const erased = erasures.index.highest > after ? await erasures.index.touching(scope) : 0
+      return Math.max(erased, this.cuts.touching(scope))
+    })
+  }
+
+  erasureLines(after: number, last: number, bytesMax: number): Promise<string[]> {
+    return this.read(() => this.#journal.erasures.part(after, last, bytesMax))
+  }
+
+  survey(): Survey {
+    const { index } = this.#journal.erasures
+    const read = <T>(reading: (position: number) => Promise<T>) => this.read(reading)
+    return new Survey({ store: this.#store, cuts: this.cuts, index, read })
   }
 
   purgedTo(pattern: string): number {

@@ -2,13 +2,12 @@
 // them stays for each topic, without its content, because it says how many events the topic has had.
 
 import type { Index } from '../../../raft/core/types.ts'
+import type { TopicMatcher } from '../../machine/records/scope.ts'
 import { lastOf, pairsOf, type SortedStore, type StoreBatch } from '../../machine/sorted-store.ts'
-import type { TopicPattern } from '../../topic-pattern.ts'
 import { type EventCursor, openCommand } from '../command.ts'
 import { type EventGroup, EventGroups, missing, type StepSpan } from './event-groups.ts'
 import { isGap, joinGaps } from './gaps.ts'
 import {
-  CONTENT_RANGES,
   entryKey,
   entryPosition,
   gapKey,
@@ -22,6 +21,7 @@ import {
   topicState,
   withoutEvents,
 } from './keys.ts'
+import type { PurgeProgress } from './purge-progress.ts'
 import { idKeyOf } from './read-set.ts'
 import { stripped } from './stripped.ts'
 
@@ -75,44 +75,46 @@ export class Deletion {
 
   /**
    * Deletes the first events of the pattern in `wanted`. `known`: the log entry that says that
-   * their ids are forgotten. Returns the last position that it has reached, and the first positions of
-   * the groups that it has changed, in order.
+   * their ids are forgotten. Returns the last position that it has reached.
    */
   async next(
-    pattern: TopicPattern,
+    pattern: TopicMatcher,
     wanted: StepSpan,
     known: Index,
     betweenEntries: BetweenEntries,
-  ): Promise<{ reached: number; bytes: number; changed: number[] }> {
+    progress: Pick<PurgeProgress, 'noteChanged' | 'saveUncompacted'>,
+  ): Promise<{ reached: number; bytes: number }> {
     const { groups, reached, bytes } = await this.#groups.step(pattern, wanted)
     const whole = groups.filter(
       ({ firstPosition, cursor }) => firstPosition + cursor.count - 1 <= wanted.to,
     )
     const changes = await this.#changesFor(pattern, whole)
-    const changed = [...changes.entries.keys()].sort((one, other) => one - other)
-    if (changes.names.length === 0) return { reached, bytes, changed }
+    if (changes.names.length === 0) return { reached, bytes }
     const span = { from: whole[0]!.firstPosition, to: reached }
     await betweenEntries(async () => {
       const batch = await this.#batchOf(changes, known, span)
+      for (const position of changes.entries.keys()) progress.noteChanged(position)
+      progress.saveUncompacted(batch)
       // Later writes rely on this one: a power cut must not undo it and leave them. The next step rewrites
       // some of these groups, and an id that comes again gets no mark if its old event is gone.
       await batch.write({ sync: true })
       this.#onDeletedIds(changes.ids.size)
     })
-    return { reached, bytes, changed }
+    return { reached, bytes }
   }
 
   /** Call this when all earlier steps are durable. A power cut must not undo them and leave what is joined. */
   async joinGaps(last: number, batch: StoreBatch): Promise<void> {
     const firsts: number[] = []
-    for await (const [key] of pairsOf(this.#store, { ...CONTENT_RANGES.gap, values: false })) {
+    const marks = { gte: gapKey(0), lte: gapKey(last), values: false }
+    for await (const [key] of pairsOf(this.#store, marks)) {
       firsts.push(entryPosition(key))
       batch.del(key)
     }
     await joinGaps(this.#store, firsts, last, batch)
   }
 
-  async #changesFor(pattern: TopicPattern, groups: readonly EventGroup[]): Promise<Changes> {
+  async #changesFor(pattern: TopicMatcher, groups: readonly EventGroup[]): Promise<Changes> {
     const changes: Changes = { entries: new Map(), indexes: [], names: [], ids: new Map() }
     const byName = topicsIn(groups, pattern)
     const topics = [...byName.values()].filter((topic) => topic !== null)
@@ -202,7 +204,7 @@ export class Deletion {
   }
 }
 
-function topicsIn(groups: readonly EventGroup[], pattern: TopicPattern): Topics {
+function topicsIn(groups: readonly EventGroup[], pattern: TopicMatcher): Topics {
   const topics: Topics = new Map()
   for (const { firstPosition, cursor } of groups) {
     while (cursor.next()) {
@@ -216,7 +218,7 @@ function topicsIn(groups: readonly EventGroup[], pattern: TopicPattern): Topics 
   return topics
 }
 
-function topicIn(topics: Topics, cursor: EventCursor, pattern: TopicPattern): Topic | null {
+function topicIn(topics: Topics, cursor: EventCursor, pattern: TopicMatcher): Topic | null {
   const { bytes, topicAt, eventIdAt } = cursor
   const name = cursor.text(topicAt, eventIdAt, 'latin1')
   const known = topics.get(name)

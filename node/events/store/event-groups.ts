@@ -1,13 +1,14 @@
 // Reads stored events in groups, in the order of their positions. The database has one value for all
 // events that a log entry has brought together.
 
+import type { TopicMatcher } from '../../machine/records/scope.ts'
 import { type KeyRange, lastOf, pairsOf, type SortedStore } from '../../machine/sorted-store.ts'
 import { StoreDamagedError } from '../../machine/store-errors.ts'
-import type { TopicPattern } from '../../topic-pattern.ts'
 import { type EventCursor, openCommand } from '../command.ts'
 import { entryKey, entryPosition, topicKey, topicPosition } from './keys.ts'
 
 const GROUPS_AT_ONCE = 16
+export const READ_TOGETHER_DISTANCE_MAX = 16
 /** The purge puts one value in the place of several, perhaps just after we have looked for one of them. */
 const LOOKS_MAX = 3
 /**
@@ -65,27 +66,34 @@ export class EventGroups {
   }
 
   /** All groups that can have matching events. */
-  for(pattern: TopicPattern | null, span: Span): AsyncGenerator<EventGroup> {
-    return pattern?.exact ? this.ofTopic(Buffer.from(pattern.text), span) : this.all(span)
+  for(pattern: TopicMatcher, span: Span): AsyncGenerator<EventGroup> {
+    return pattern.exact ? this.ofTopic(Buffer.from(pattern.text), span) : this.all(span)
   }
 
   /** The first groups from `from` to `to` that can have matching events. */
-  async step(pattern: TopicPattern | null, wanted: StepSpan): Promise<Step> {
-    const { from, to, isBehind, eventsMax = STEP_MAX.events } = wanted
-    const times = isBehind ? 1 : GENTLE_STEPS
-    const span = { from, to, descending: false, readBytes: STEP_READ_BYTES / times }
-    const groups: EventGroup[] = []
-    let [events, bytes] = [0, 0]
-    for await (const group of this.for(pattern, span)) {
-      const { firstPosition, cursor } = group
-      groups.push(group)
-      events += cursor.count
-      bytes += cursor.bytes.length
-      const shares = [groups.length / STEP_MAX.groups, events / eventsMax, bytes / STEP_MAX.bytes]
-      if (times * Math.max(...shares) >= 1)
-        return { groups, reached: Math.min(to, firstPosition + cursor.count - 1), bytes }
+  async step(pattern: TopicMatcher, wanted: StepSpan): Promise<Step> {
+    const { from, to, isBehind } = wanted
+    const readBytes = STEP_READ_BYTES / (isBehind ? 1 : GENTLE_STEPS)
+    return stepOf(this.for(pattern, { from, to, descending: false, readBytes }), wanted)
+  }
+
+  /** The first groups that have one of these ascending positions. */
+  stepAt(positions: readonly number[], pace: Omit<StepSpan, 'from' | 'to'>): Promise<Step> {
+    return stepOf(this.at(positions), { ...pace, to: positions.at(-1) ?? 0 })
+  }
+
+  /** Each group that has one of these ascending positions, and some between them. */
+  async *at(positions: readonly number[]): AsyncGenerator<EventGroup> {
+    let reached = 0
+    for (let place = 0; place < positions.length; place += 1) {
+      const from = positions[place]!
+      if (from <= reached) continue
+      while (positions[place + 1]! - positions[place]! <= READ_TOGETHER_DISTANCE_MAX) place += 1
+      for await (const group of this.all({ from, to: positions[place]!, descending: false })) {
+        reached = group.firstPosition + group.cursor.count - 1
+        yield group
+      }
     }
-    return { groups, reached: to, bytes }
   }
 
   async *all(span: Span): AsyncGenerator<EventGroup> {
@@ -148,6 +156,26 @@ export class EventGroups {
     const gte = groupAtStart === undefined ? keyOf(span.from) : groupAtStart[0]
     return { gte, lte: keyOf(span.to), reverse: span.descending }
   }
+}
+
+async function stepOf(
+  found: AsyncIterable<EventGroup>,
+  wanted: Omit<StepSpan, 'from'>,
+): Promise<Step> {
+  const { to, isBehind, eventsMax = STEP_MAX.events } = wanted
+  const times = isBehind ? 1 : GENTLE_STEPS
+  const groups: EventGroup[] = []
+  let [events, bytes] = [0, 0]
+  for await (const group of found) {
+    const { firstPosition, cursor } = group
+    groups.push(group)
+    events += cursor.count
+    bytes += cursor.bytes.length
+    const shares = [groups.length / STEP_MAX.groups, events / eventsMax, bytes / STEP_MAX.bytes]
+    if (times * Math.max(...shares) >= 1)
+      return { groups, reached: Math.min(to, firstPosition + cursor.count - 1), bytes }
+  }
+  return { groups, reached: to, bytes }
 }
 
 export const missing = (position: number) =>

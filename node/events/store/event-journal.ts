@@ -1,6 +1,7 @@
 // Stores the events of a node. It also sends them to other nodes in a snapshot, and receives them.
 
 import type { DigestSum } from '../../machine/digest-sum.ts'
+import { ErasureLog } from '../../machine/erasures/erasure-log.ts'
 import type { Chunk, Journal, Mark } from '../../machine/journal.ts'
 import { Cuts } from '../../machine/records/cuts.ts'
 import type { Database, SortedStore } from '../../machine/sorted-store.ts'
@@ -28,16 +29,18 @@ export class EventJournal implements Journal<EntryOutcome> {
   #writer: EventWriter
   readonly #listeners: ((topics: readonly string[]) => void)[] = []
 
+  readonly erasures: ErasureLog
   readonly purge: Purge
   sweep: Sweep
   /** What is forgotten. The records know it. */
-  cuts: Pick<Cuts, 'ids'> = new Cuts()
+  cuts = new Cuts()
 
   constructor({ store, makeDurable }: Database, { recentIdsBytes, sweptKeys }: StateOptions = {}) {
     this.#sweptKeys = sweptKeys
     this.#recentIdsBytes = recentIdsBytes
     this.#store = store
-    this.purge = new Purge(store, makeDurable, (ids) => {
+    this.erasures = new ErasureLog(store)
+    this.purge = new Purge({ store, makeDurable }, this.erasures, (ids) => {
       this.sweep.noteDeleted(ids)
       this.#writer.forgetRecentIds()
     })
@@ -77,6 +80,7 @@ export class EventJournal implements Journal<EntryOutcome> {
   advance(decision: Decision, mark: Mark): void {
     this.#firstTopics.add(decision.newTopics)
     this.#writer.advance(decision, mark)
+    this.erasures.append(this.cuts)
     if (this.#listeners.length > 0 && decision.topics.length > 0) {
       const topics = decision.topics.map(({ bytes }) => Buffer.from(bytes).toString())
       for (const listener of this.#listeners) listener(topics)
@@ -84,7 +88,8 @@ export class EventJournal implements Journal<EntryOutcome> {
   }
 
   stored(): Promise<void> {
-    return this.#writer.stored()
+    const [events, erasures] = [this.#writer.stored(), this.erasures.stored()]
+    return erasures === null ? events : Promise.all([events, erasures]).then(() => {})
   }
 
   onTopics(listener: (topics: readonly string[]) => void): void {
@@ -95,10 +100,11 @@ export class EventJournal implements Journal<EntryOutcome> {
     return endsAt(this.#store, this.positionIn(state))
   }
 
-  async goTo(state: Uint8Array): Promise<void> {
+  async goTo(state: Uint8Array, erasures: number): Promise<void> {
     const totals = decodeTotals(state)
     await this.#firstTopics.load(this.#store, totals.position)
-    await this.purge.begin(totals.position)
+    await this.purge.begin(totals.position, erasures)
+    await this.erasures.load(this.cuts, erasures, this.purge.erased)
     this.#writer = new EventWriter(this.#store, this.#filter, totals, this.#recentIdsBytes)
   }
 
@@ -111,7 +117,7 @@ export class EventJournal implements Journal<EntryOutcome> {
     await clearContent(this.#store)
     this.#filter = new KeyFilter()
     this.sweep = new Sweep(this.#store, this.#filter, this.#sweptKeys)
-    await this.goTo(this.emptyState)
+    await this.goTo(this.emptyState, 0)
   }
 
   close(): void {

@@ -9,14 +9,16 @@
 //   n · topic                  → position of the first event of this topic
 //   r · position               → nothing: an earlier or later event has the same id, because the id was forgotten
 //                                between them. So the value `d` of this id may be about both
-//   purged                     → how far forgotten events have lost their content, in JSON (purge.ts)
+//   purged                     → how far forgotten events have lost their content, in JSON (purge-progress.ts)
+//   purged ranges              → where old content may still be in a table
 //   g · position               → nothing: the value `e` of this position is a gap that may have neighbours
 //   purged ids                 → the log entry that says which ids are forgotten
 //
 // Positions and counts have 6 bytes, and the 0 or 1 after `d` has one byte. In `t` and `d`, the
 // length of the topic or source (2 bytes) comes before its text. The database also has keys that
-// begin with `m` (machine/marks.ts) or `a` (machine/images.ts).
+// begin with `m` (machine/marks.ts), `a` (machine/images.ts) or `x` (machine/erasures/).
 
+import { ERASURE_KEYS } from '../../machine/erasures/erasure-log.ts'
 import { readUint48, writeUint16, writeUint48 } from '../../machine/numbers.ts'
 import { FINGERPRINT_BYTES, joined } from '../command.ts'
 
@@ -37,9 +39,11 @@ export const CONTENT_RANGES = {
   purged: prefixRange(PURGED),
   returned: prefixRange(RETURNED),
   topic: prefixRange(TOPIC),
+  erasures: ERASURE_KEYS,
 }
 
 export const PURGED_KEY: Uint8Array = Buffer.from('purged')
+export const UNCOMPACTED_KEY: Uint8Array = Buffer.from('purged ranges')
 export const PURGED_IDS_KEY: Uint8Array = Buffer.from('purged ids')
 
 export function entryKey(position: number): Uint8Array {
@@ -128,6 +132,14 @@ export function topicKey(topic: Uint8Array, position: number): Uint8Array {
   key.set(topic, 3)
   writeUint48(key, 3 + topic.length, position)
   return key
+}
+
+export function topicIn(key: Uint8Array): string {
+  return Buffer.from(key.buffer, key.byteOffset, key.length).toString(
+    'utf8',
+    3,
+    key.length - POSITION_BYTES,
+  )
 }
 
 export function topicPosition(key: Uint8Array): number {

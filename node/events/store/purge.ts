@@ -7,25 +7,23 @@
 // while another node or a backup reads a snapshot with older records.
 
 import type { Index } from '../../../raft/core/types.ts'
-import type { Cuts } from '../../machine/records/cuts.ts'
+import type { ErasureLog } from '../../machine/erasures/erasure-log.ts'
+import type { Cuts, IsForgotten } from '../../machine/records/cuts.ts'
+import { Scope } from '../../machine/records/scope.ts'
 import type { KeyRange, MakeDurable, SortedStore } from '../../machine/sorted-store.ts'
-import { TopicPattern } from '../../topic-pattern.ts'
 import { type BetweenEntries, Deletion, type OnDeletedIds } from './deletion.ts'
-import { EventGroups, type StepSpan } from './event-groups.ts'
-import { entryKey, PURGED_IDS_KEY, PURGED_KEY, positionIn, positionValue } from './keys.ts'
-import { stripped } from './stripped.ts'
+import { planErasures } from './erasure-plan.ts'
+import { EventGroups, type Step, type StepSpan } from './event-groups.ts'
+import { entryKey, PURGED_IDS_KEY, positionIn, positionValue } from './keys.ts'
+import { PurgeProgress } from './purge-progress.ts'
+import { type Fate, stripped } from './stripped.ts'
 
 /**
  * With more left, the purge hurries. If it always waited for clients, it would leave more and more on the
- * disk.
+ * disk, or unpurged erasures in memory.
  */
-const BEHIND_EVENTS = 200_000
+const BEHIND = { events: 200_000, bytes: 256 * 1024 * 1024, erasures: 10_000 }
 const COMPACT_AFTER_BYTES = 64 * 1024 * 1024
-/**
- * While clients publish, each compaction first rewrites about 40 MB of new data. So events that are this
- * close to each other share one.
- */
-const COMPACTED_TOGETHER_DISTANCE = 100_000
 
 /**
  * - done: nothing is left to purge.
@@ -47,55 +45,70 @@ export interface PurgeState {
   readonly stepEvents?: number | undefined
 }
 
-interface Task {
-  readonly deletes: boolean
-  /** Null for a single event. */
-  readonly pattern: TopicPattern | null
-  readonly from: number
+/** The events of a scope, up to a position. */
+interface SpanTask {
+  readonly type: 'span'
+  readonly scope: Scope
   readonly to: number
-  /** What is noted at the end of the task. */
-  readonly place: readonly [name: string, reached: number]
+  readonly fate: 'deleted' | 'stripped' | 'borrowed'
+  from: number
 }
 
-/** Stands for all single events. No topic has this name. */
-const SINGLE = ''
-
-interface Places {
-  /** For each pattern, the last position that is purged. For single events, the last number. */
-  readonly contents: Map<string, number>
-  /** For each pattern, the last position whose events are deleted whole. */
-  readonly ids: Map<string, number>
+/** Erased events in the values at these positions. */
+interface PositionsTask {
+  readonly type: 'positions'
+  readonly isErased: IsForgotten
+  /** Notes the progress at the end. */
+  readonly done: () => void
+  positions: readonly number[]
 }
 
-const noPlaces = (): Places => ({ contents: new Map(), ids: new Map() })
+/** The erasures up to this number, in as many plans as they need. */
+interface ErasuresTask {
+  readonly type: 'erasures'
+  readonly upTo: number
+}
+
+type Task = SpanTask | PositionsTask | ErasuresTask
 
 export class Purge {
   readonly #store: SortedStore
   readonly #makeDurable: MakeDurable
+  readonly #erasures: ErasureLog
   readonly #groups: EventGroups
   readonly #onDeletedIds: OnDeletedIds
   #deletion: Deletion
-  #places = noPlaces()
+  #progress = new PurgeProgress()
   #plannedVersion = -1
   #plannedIndex: Index = 0
   #touchedIndex: Index = 0
   #tasks: Task[] = []
-  #ranges: { from: number; to: number }[] = []
-  /** Read since the last compaction. */
-  #bytes = 0
+  /** Read since the last compaction. Null if there was no step since then. */
+  #bytes: number | null = null
+  #bytesPerPosition = 0
 
   /** `onDeletedIds` runs while no log entry is applied. */
-  constructor(store: SortedStore, makeDurable: MakeDurable, onDeletedIds: OnDeletedIds) {
+  constructor(
+    { store, makeDurable }: { store: SortedStore; makeDurable: MakeDurable },
+    erasures: ErasureLog,
+    onDeletedIds: OnDeletedIds,
+  ) {
     this.#store = store
     this.#makeDurable = makeDurable
+    this.#erasures = erasures
     this.#groups = new EventGroups(store)
     this.#onDeletedIds = onDeletedIds
     this.#deletion = new Deletion(store, onDeletedIds)
   }
 
-  placeOf(pattern: string): number {
-    const { contents, ids } = this.#places
-    return Math.max(contents.get(pattern) ?? 0, ids.get(pattern) ?? 0)
+  placeOf(scope: string): number {
+    const { contents, ids } = this.#progress
+    return Math.max(contents.get(scope) ?? 0, ids.get(scope) ?? 0)
+  }
+
+  /** The number of the last erasure that is purged. */
+  get erased(): number {
+    return this.#progress.erased
   }
 
   /** The data on the disk need records that are at least as new as this log entry. */
@@ -115,130 +128,167 @@ export class Purge {
     await batch.write()
   }
 
-  /** Call this when the node has gone to `position`. It then applies what comes after that. */
-  async begin(position: number): Promise<void> {
-    this.#places = noPlaces()
+  /** Call this when the node has gone to a state. It then applies what comes after that. */
+  async begin(position: number, erasures: number): Promise<void> {
     this.#deletion = new Deletion(this.#store, this.#onDeletedIds)
     this.#plannedVersion = -1
     this.#tasks = []
-    this.#ranges = []
-    this.#bytes = 0
-    const [found] = await this.#store.getMany([PURGED_KEY])
-    if (found === undefined) return
-    const { contents, ids }: Record<keyof Places, [string, number][]> = JSON.parse(
-      Buffer.from(found).toString(),
-    )
-    const isBehind = contents.some(([name, place]) => name !== SINGLE && place > position)
-    if (!isBehind) {
-      this.#places = { contents: new Map(contents), ids: new Map(ids) }
-      return
-    }
+    this.#progress = await PurgeProgress.read(this.#store)
+    this.#bytes = this.#progress.uncompacted.length > 0 ? 0 : null
+    if (!this.#progress.isBeyond(position, erasures)) return
     // The node has lost its log. It gets the events again, and they can be whole.
-    await this.#store.clear({ gte: PURGED_KEY, lte: PURGED_KEY })
+    this.#progress = new PurgeProgress()
+    const batch = this.#store.batch()
+    this.#progress.save(batch)
+    await batch.write()
     await this.#makeDurable()
   }
 
   async next(state: PurgeState): Promise<PurgeStep> {
-    if (this.#tasks.length === 0 && this.#bytes === 0) this.#plan(state)
+    if (this.#tasks.length === 0 && this.#bytes === null) this.#plan(state)
     const [task] = this.#tasks
-    if (this.#bytes >= COMPACT_AFTER_BYTES) return 'compact'
-    if (task === undefined) return this.#bytes === 0 ? 'done' : 'compact'
+    if ((this.#bytes ?? 0) >= COMPACT_AFTER_BYTES) return 'compact'
+    if (task === undefined) return this.#bytes === null ? 'done' : 'compact'
     if (state.recorded < this.#plannedIndex) return 'checkpoint'
     if (state.offered < this.#plannedIndex) return 'busy'
     this.#touchedIndex = this.#plannedIndex
-    const cuts = task.deletes ? state.cuts.ids : state.cuts
-    const isBehind = task.pattern !== null && cuts.upToFor(task.pattern) - task.from > BEHIND_EVENTS
-    const span = { from: task.from, to: task.to, isBehind, eventsMax: state.stepEvents }
-    const reached = await (task.deletes
-      ? this.#delete(task, span, state.betweenEntries)
-      : this.#strip(task, span))
-    if (reached < task.from) throw new Error(`the purge gets no further than position ${reached}`)
-    const isEnd = reached === task.to
-    const [name, end] = task.place
-    this.#places[task.deletes ? 'ids' : 'contents'].set(name, isEnd ? end : reached)
-    if (isEnd) this.#tasks.shift()
-    else this.#tasks[0] = { ...task, from: reached + 1 }
+    this.#bytes ??= 0
+    const isBehind = this.#isBehind(task, state.cuts)
+    const pace = { isBehind, eventsMax: state.stepEvents }
+    if (task.type === 'span') await this.#stepOfSpan(task, pace, state.betweenEntries)
+    else if (task.type === 'positions') await this.#stepOfPositions(task, pace)
+    else await this.#planErasures(task)
     return isBehind ? 'behind' : 'more'
   }
 
-  get rangesToCompact(): readonly KeyRange[] {
-    return this.#ranges.map(({ from, to }) => ({ gte: entryKey(from), lte: entryKey(to) }))
+  /** Makes the ranges ready for their compaction, and returns them. */
+  async toCompact(): Promise<readonly KeyRange[]> {
+    const ranges = this.#progress.uncompacted.map(([from, to]) => ({
+      gte: entryKey(from),
+      lte: entryKey(to),
+    }))
+    // LevelDB rewrites a table of its deepest level only if something above overlaps it. That table has
+    // the old value beside the new one if an iterator was open when they met. No value has these keys.
+    const batch = this.#store.batch()
+    for (const { gte, lte } of ranges) {
+      for (const key of [gte.subarray(0, -1), Buffer.concat([lte, Buffer.of(0)])]) batch.del(key)
+    }
+    await batch.write()
+    return ranges
   }
 
   /** Call this after the compaction. If a crash comes before it, this part is purged once more. */
-  async compacted(): Promise<void> {
+  async compacted(cuts: Cuts): Promise<void> {
     // A power cut must not undo the stripping and leave the places.
     await this.#makeDurable()
     const batch = this.#store.batch()
-    await this.#deletion.joinGaps(Math.max(0, ...this.#places.ids.values()), batch)
-    const places = { contents: [...this.#places.contents], ids: [...this.#places.ids] }
-    batch.put(PURGED_KEY, Buffer.from(JSON.stringify(places)))
+    await this.#deletion.joinGaps(Math.max(0, ...this.#progress.ids.values()), batch)
+    this.#progress.save(batch)
     await batch.write()
-    this.#ranges = []
-    this.#bytes = 0
+    this.#bytes = null
+    if (cuts.unpurged.size > 0) cuts.unpurged = cuts.unpurged.after(this.#progress.erased)
+  }
+
+  #isBehind(task: Task, cuts: Cuts): boolean {
+    if (cuts.unpurged.size > BEHIND.erasures) return true
+    if (task.type !== 'span') return false
+    const newest = (task.fate === 'deleted' ? cuts.ids : cuts).upToFor(task.scope)
+    const events = Math.max(newest, task.to) - task.from
+    return events > BEHIND.events || events * this.#bytesPerPosition > BEHIND.bytes
   }
 
   #plan({ cuts, applied }: PurgeState): void {
     if (this.#plannedVersion === cuts.version) return
     this.#plannedVersion = cuts.version
     this.#plannedIndex = applied
-    this.#planUpTo(cuts.ids.all(), true)
-    this.#planUpTo(cuts.all(), false)
-    for (const [at, number] of cuts.singleAfter(this.placeOf(SINGLE))) {
-      const place = [SINGLE, number] as const
-      this.#tasks.push({ deletes: false, pattern: null, from: at, to: at, place })
+    const spansOf = (all: Iterable<readonly [string, number]>, fate: SpanTask['fate']) =>
+      [...all].flatMap(([text, to]) => this.#spanOf(text, 0, to, fate))
+    this.#tasks = [
+      ...spansOf(cuts.ids.all(), 'deleted'),
+      ...spansOf(cuts.all(), 'stripped'),
+      ...spansOf(cuts.borrowed.all(), 'borrowed'),
+    ]
+    const singles = new Map(cuts.singleAfter(this.#progress.single))
+    if (singles.size > 0) {
+      const last = [...singles.values()].at(-1)!
+      const positions = [...singles.keys()].sort((one, other) => one - other)
+      const isErased: IsForgotten = (_, position) => singles.has(position)
+      const done = () => this.#progress.noteSingle(last)
+      this.#tasks.push({ type: 'positions', positions, isErased, done })
     }
+    const upTo = this.#erasures.count
+    if (upTo > this.#progress.erased) this.#tasks.push({ type: 'erasures', upTo })
+    this.#progress.keepOnly([...cuts.all(), ...cuts.borrowed.all()].map(([text]) => text))
   }
 
-  #planUpTo(cuts: Iterable<readonly [pattern: string, to: number]>, deletes: boolean): void {
-    const places = this.#places[deletes ? 'ids' : 'contents']
-    for (const [text, to] of cuts) {
-      const from = (places.get(text) ?? 0) + 1
-      if (from > to) continue
-      this.#tasks.push({ deletes, pattern: new TopicPattern(text), from, to, place: [text, to] })
+  #spanOf(text: string, after: number, to: number, fate: SpanTask['fate']): SpanTask[] {
+    const places = this.#progress[fate === 'deleted' ? 'ids' : 'contents']
+    const from = Math.max(after, places.get(text) ?? 0) + 1
+    return from > to ? [] : [{ type: 'span', scope: new Scope(text), from, to, fate }]
+  }
+
+  async #planErasures({ upTo }: ErasuresTask): Promise<void> {
+    const wanted = { after: this.#progress.erased, upTo }
+    const { last, erased, positions, spans } = await planErasures(
+      this.#store,
+      this.#erasures,
+      wanted,
+    )
+    const done = () => {
+      this.#progress.erased = last
     }
+    if (last === upTo) this.#tasks.shift()
+    this.#tasks.unshift(
+      ...spans.flatMap(({ topic, from, to }) => this.#spanOf(topic, from, to, 'stripped')),
+      { type: 'positions', positions, isErased: (topic, at) => erased.has(topic, at), done },
+    )
   }
 
-  async #delete(
-    { pattern }: Task,
-    span: StepSpan,
-    betweenEntries: BetweenEntries,
-  ): Promise<number> {
-    const known = this.#plannedIndex
-    const done = await this.#deletion.next(pattern!, span, known, betweenEntries)
-    for (const position of done.changed) this.#noteToCompact(position)
-    this.#bytes += done.bytes
-    return done.reached
+  async #stepOfSpan(task: SpanTask, pace: Pace, betweenEntries: BetweenEntries): Promise<void> {
+    const { scope, from, to, fate } = task
+    const span = { from, to, ...pace }
+    const { reached, bytes } = await (fate === 'deleted'
+      ? this.#deletion.next(scope, span, this.#plannedIndex, betweenEntries, this.#progress)
+      : this.#strip(await this.#groups.step(scope, span), (topic, position) => {
+          if (position < from || position > to) return 'stays'
+          return scope.matches(topic) ? fate : 'stays'
+        }))
+    if (reached < from) throw new Error(`the purge gets no further than position ${reached}`)
+    this.#bytes! += bytes
+    this.#bytesPerPosition = bytes / (reached - from + 1)
+    const places = this.#progress[fate === 'deleted' ? 'ids' : 'contents']
+    places.set(scope.text, Math.max(reached, places.get(scope.text) ?? 0))
+    task.from = reached + 1
+    if (reached === to) this.#tasks.shift()
   }
 
-  /** Returns the last position that it has reached. */
-  async #strip({ pattern, from, to }: Task, span: StepSpan): Promise<number> {
-    const { groups, reached, bytes } = await this.#groups.step(pattern, span)
+  async #stepOfPositions(task: PositionsTask, pace: Pace): Promise<void> {
+    const step = await this.#groups.stepAt(task.positions, pace)
+    await this.#strip(step, (topic, at) => (task.isErased(topic, at) ? 'stripped' : 'stays'))
+    this.#bytes! += step.bytes
+    task.positions = task.positions.filter((position) => position > step.reached)
+    if (task.positions.length > 0) return
+    task.done()
+    this.#tasks.shift()
+  }
+
+  async #strip(step: Step, fateOf: (topic: string, position: number) => Fate): Promise<Step> {
     const batch = this.#store.batch()
     let isChanged = false
-    for (const { firstPosition, cursor } of groups) {
-      let isConcerned = false
-      const value = stripped(cursor, firstPosition, (position) => {
-        if (position < from || position > to) return 'stays'
-        const isForgotten = pattern?.matches(cursor.text(cursor.topicAt, cursor.eventIdAt)) ?? true
-        isConcerned ||= isForgotten
-        return isForgotten ? 'stripped' : 'stays'
-      })
-      if (isConcerned) this.#noteToCompact(firstPosition)
-      if (value !== null) batch.put(entryKey(firstPosition), value)
-      isChanged ||= value !== null
+    for (const { firstPosition, cursor } of step.groups) {
+      const value = stripped(cursor, firstPosition, (position) =>
+        fateOf(cursor.text(cursor.topicAt, cursor.eventIdAt), position),
+      )
+      if (value === null) continue
+      batch.put(entryKey(firstPosition), value)
+      this.#progress.noteChanged(firstPosition)
+      isChanged = true
     }
-    if (isChanged) await batch.write()
-    this.#bytes += bytes
-    return reached
-  }
-
-  #noteToCompact(position: number): void {
-    const last = this.#ranges.at(-1)
-    const distance = last && Math.max(last.from - position, position - last.to)
-    if (last !== undefined && distance! <= COMPACTED_TOGETHER_DISTANCE) {
-      last.from = Math.min(last.from, position)
-      last.to = Math.max(last.to, position)
-    } else this.#ranges.push({ from: position, to: position })
+    if (!isChanged) return step
+    this.#progress.saveUncompacted(batch)
+    await batch.write()
+    return step
   }
 }
+
+type Pace = Omit<StepSpan, 'from' | 'to'>

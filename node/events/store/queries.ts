@@ -1,9 +1,12 @@
 // Reads stored events from the database. Events that arrive during a read are not in its answer.
 
 import type { TopicsPage } from '../../../client/contract/read.ts'
+import { SekaliError } from '../../../client/errors.ts'
+import type { ErasureLog } from '../../machine/erasures/erasure-log.ts'
 import type { Cuts } from '../../machine/records/cuts.ts'
+import { Scope } from '../../machine/records/scope.ts'
 import { lastOf, pairsOf, type SortedStore } from '../../machine/sorted-store.ts'
-import { parseTopicPattern, TopicPattern } from '../../topic-pattern.ts'
+import { parseTopicPattern, type TopicPattern } from '../../topic-pattern.ts'
 import { type EventCursor, KEY_SPACE_SOURCE, KEY_SPACE_TOPIC } from '../command.ts'
 import { instantOf } from '../edge/timestamp.ts'
 import {
@@ -12,6 +15,7 @@ import {
   lacksContent,
   missing,
   positionsIn,
+  READ_TOGETHER_DISTANCE_MAX,
   type Span,
 } from './event-groups.ts'
 import { eventJson } from './event-json.ts'
@@ -29,16 +33,16 @@ import { topicStateAt } from './topic-counts.ts'
 import type { EventBlock, EventId, Page, PageQuery, RenderEvent } from './types.ts'
 
 export const PAGE_BYTES_MAX = 8 * 1024 * 1024
-const READ_TOGETHER_DISTANCE_MAX = 16
-const ALL_TOPICS = new TopicPattern('**')
 const FORGOTTEN = new Uint8Array(0)
 
 export class StoreQueries {
   readonly #store: SortedStore
   readonly #groups: EventGroups
   readonly #cuts: Cuts
+  readonly #erasures: ErasureLog
 
-  constructor(store: SortedStore, cuts: Cuts) {
+  constructor(store: SortedStore, cuts: Cuts, erasures: ErasureLog) {
+    this.#erasures = erasures
     this.#store = store
     this.#groups = new EventGroups(store)
     this.#cuts = cuts
@@ -63,9 +67,10 @@ export class StoreQueries {
       scanMax = Number.POSITIVE_INFINITY,
     } = query
     const { descending } = searched
+    const isForgotten = this.#hiding()
     const pattern = query.topic === undefined ? null : parseTopicPattern(query.topic)
     // Everything up to there is forgotten. It may be millions of events, so the search leaves them out.
-    const forgottenTo = this.#cuts.upToFor(pattern ?? ALL_TOPICS)
+    const forgottenTo = await this.forgottenTo(new Scope(query.topic ?? '**'), searched.from)
     let span = { ...searched, from: Math.max(searched.from, forgottenTo + 1) }
     if (query.eventId !== undefined) {
       const position = await this.#positionOf(query, span)
@@ -85,7 +90,7 @@ export class StoreQueries {
       for (const position of positionsIn(group, span)) {
         const { cursor } = group
         if (topic === null || hasTopic(cursor, topic)) {
-          if (fits(cursor) && !this.#isForgotten(cursor, position)) {
+          if (fits(cursor) && !isForgotten(cursor, position)) {
             if (events.length === query.limit) return { events, next: lastTaken }
             const event = render(cursor, position)
             bytes += event.length
@@ -106,6 +111,7 @@ export class StoreQueries {
   }
 
   async block(after: number, bytesMax: number, last: number): Promise<EventBlock | null> {
+    const isForgotten = this.#hiding()
     const groups: EventGroup[] = []
     let bytes = 0
     for await (const group of this.#groups.all({ from: after + 1, to: last, descending: false })) {
@@ -117,7 +123,6 @@ export class StoreQueries {
     if (end === undefined) return null
     const upTo = Math.min(last, end.firstPosition + end.cursor.count - 1)
     const span = { from: after + 1, to: upTo, descending: false }
-    const isForgotten = this.#isForgotten.bind(this)
     return {
       upTo,
       *events() {
@@ -136,6 +141,7 @@ export class StoreQueries {
     last: number,
     render: RenderEvent = eventJson,
   ): Promise<Uint8Array[]> {
+    const isForgotten = this.#hiding()
     const events: Uint8Array[] = []
     let bytes = 0
     while (events.length < positions.length) {
@@ -151,8 +157,7 @@ export class StoreQueries {
         for (const position of positionsIn(group, span)) {
           passDeletedBefore(position)
           if (position !== positions[events.length]) continue
-          const isForgotten = this.#isForgotten(group.cursor, position)
-          const event = isForgotten ? FORGOTTEN : render(group.cursor, position)
+          const event = isForgotten(cursor, position) ? FORGOTTEN : render(cursor, position)
           bytes += event.length
           if (bytes > PAGE_BYTES_MAX && events.length > 0) return events
           events.push(event)
@@ -228,11 +233,35 @@ export class StoreQueries {
     return events - later
   }
 
-  #isForgotten(cursor: EventCursor, position: number): boolean {
-    const isForgotten =
-      !this.#cuts.isEmpty && this.#cuts.has(cursor.text(cursor.topicAt, cursor.eventIdAt), position)
-    if (cursor.isStripped && !isForgotten) throw lacksContent(position)
-    return isForgotten
+  /** All events of the scope up to there are forgotten. Exact only if that is `from` or later. */
+  async forgottenTo(scope: Scope, from = 1): Promise<number> {
+    const { index } = this.#erasures
+    const [erased = 0] = index.highest < from ? [] : await index.upTo([scope])
+    return Math.max(this.#cuts.upToFor(scope), erased)
+  }
+
+  /** For a read that begins now. */
+  #hiding(): (cursor: EventCursor, position: number) => boolean {
+    if (this.#cuts.erasuresOfLeader > this.#erasures.count) {
+      throw new SekaliError(
+        'behind',
+        'this node lacks an erasure, since its disk was full; ask another',
+      )
+    }
+    const cuts = this.#cuts
+    const atStart = cuts.logged()
+    const hides = (topic: string, position: number) =>
+      atStart === null
+        ? cuts.has(topic, position)
+        : atStart(topic, position) || position <= cuts.borrowed.upTo(topic)
+    return (cursor, position) => {
+      // Only the scrubber looks on the disk for the erasure that explains a tombstone.
+      if (cursor.isStripped && (this.#erasures.count > 0 || cursor.isBorrowed)) return true
+      const mayHide = atStart !== null || !cuts.isEmpty
+      const isForgotten = mayHide && hides(cursor.text(cursor.topicAt, cursor.eventIdAt), position)
+      if (cursor.isStripped && !isForgotten) throw lacksContent(position)
+      return isForgotten
+    }
   }
 
   async #positionOf({ topic, source, eventId }: PageQuery, span: Span): Promise<number | null> {

@@ -4,10 +4,12 @@
 // and by its topic, and in the end the digest of all events must be the one that the node shows.
 
 import { type DigestSum, digestText, EMPTY_SUM, sameDigest } from '../../machine/digest-sum.ts'
+import type { ErasureIndex } from '../../machine/erasures/erasure-index.ts'
 import type { Cuts } from '../../machine/records/cuts.ts'
-import { type KeyRange, pairsOf, type SortedStore } from '../../machine/sorted-store.ts'
+import { Scope } from '../../machine/records/scope.ts'
+import { batchesOf, type KeyRange, pairsOf, type SortedStore } from '../../machine/sorted-store.ts'
 import { StoreDamagedError } from '../../machine/store-errors.ts'
-import { type EventCursor, openCommand } from '../command.ts'
+import { openCommand } from '../command.ts'
 import { lacksContent } from './event-groups.ts'
 import { gapOver, mayBeginGap } from './gaps.ts'
 import { CONTENT_RANGES, entryKey, entryPosition, nameKey, positionsIn, topicKey } from './keys.ts'
@@ -16,11 +18,20 @@ import { addToDigest, type Totals } from './totals.ts'
 
 const PART_BYTES = 256 * 1024
 const RECORDS: KeyRange = { gte: Buffer.from('a'), lte: Buffer.from('b') }
-const OTHERS = [RECORDS, CONTENT_RANGES.gap, CONTENT_RANGES.purged, CONTENT_RANGES.returned]
+const OTHERS = [
+  RECORDS,
+  CONTENT_RANGES.gap,
+  CONTENT_RANGES.purged,
+  CONTENT_RANGES.returned,
+  CONTENT_RANGES.erasures,
+]
 
 export class Scrubber {
   readonly #store: SortedStore
   readonly #cuts: Cuts
+  readonly #erasures: ErasureIndex
+  /** What is left to read after the events. */
+  #others = [...OTHERS]
   /** The store when the round began. A round that followed new events might never end. */
   #target: Totals | null = null
   #position = 0
@@ -28,7 +39,8 @@ export class Scrubber {
   /** No gap begins before this place and goes on after it. */
   #safePlace = { position: 0, digest: EMPTY_SUM }
 
-  constructor(store: SortedStore, cuts: Cuts) {
+  constructor(store: SortedStore, cuts: Cuts, erasures: ErasureIndex) {
+    this.#erasures = erasures
     this.#store = store
     this.#cuts = cuts
   }
@@ -41,6 +53,7 @@ export class Scrubber {
   /** Call this when the store has lost its content. */
   restart(): void {
     this.#target = null
+    this.#others = [...OTHERS]
     this.#position = 0
     this.#digest = EMPTY_SUM
     this.#safePlace = { position: 0, digest: EMPTY_SUM }
@@ -74,10 +87,25 @@ export class Scrubber {
       const found = digestText(this.#digest)
       throw new StoreDamagedError(`the events have the digest ${found}, not ${digestText(digest)}`)
     }
-    for (const range of OTHERS) {
-      for await (const _ of pairsOf(this.#store, range)); // Each read compares the checksum.
-    }
+    if (!(await this.#readOthers())) return false
     this.restart()
+    return true
+  }
+
+  /** Each read compares the checksum. Returns true at the end. */
+  async #readOthers(): Promise<boolean> {
+    let bytes = 0
+    for (; this.#others.length > 0; this.#others.shift()) {
+      for await (const pairs of batchesOf(this.#store, this.#others[0]!)) {
+        for (const [key, value] of pairs) bytes += key.length + value.length
+        if (bytes < PART_BYTES) continue
+        this.#others[0] = {
+          ...this.#others[0],
+          gte: Buffer.concat([pairs.at(-1)![0], Buffer.of(0)]),
+        }
+        return false
+      }
+    }
     return true
   }
 
@@ -86,13 +114,16 @@ export class Scrubber {
     const { ids, idIndexOfEvent, topics } = readSetOf([cursor])
     const names = topics.flatMap(({ bytes }) => [nameKey(bytes), topicKey(bytes, first)])
     const found = await this.#store.getMany([...ids.map(({ key }) => key), ...names])
+    const tombstones: (readonly [position: number, topic: string])[] = []
     for (let event = 0; cursor.next(); event += 1) {
       const position = first + cursor.seen - 1
       const id = found[idIndexOfEvent[event]!]
       if (id === undefined || ![...positionsIn(id)].includes(position))
         throw new StoreDamagedError(`no id leads to the event at position ${position}`)
-      this.#checkStripped(cursor, position)
+      if (cursor.isStripped && !cursor.isBorrowed)
+        tombstones.push([position, cursor.text(cursor.topicAt, cursor.eventIdAt)])
     }
+    await this.#checkStripped(tombstones.filter(([at, topic]) => !this.#cuts.has(topic, at)))
     if (found.includes(undefined))
       throw new StoreDamagedError(`no topic leads to the events from position ${first} on`)
     this.#position += cursor.count
@@ -100,9 +131,15 @@ export class Scrubber {
   }
 
   /** The digest does not show this: a stripped value adds to it what the whole one did. */
-  #checkStripped(cursor: EventCursor, position: number): void {
-    const { topicAt, eventIdAt, isStripped } = cursor
-    if (isStripped && !this.#cuts.has(cursor.text(topicAt, eventIdAt), position))
-      throw lacksContent(position)
+  async #checkStripped(tombstones: readonly (readonly [number, string])[]): Promise<void> {
+    if (tombstones.length === 0) return
+    const isSingle = await this.#erasures.hasEvents(tombstones.map(([position]) => position))
+    const others = tombstones.filter((_, place) => !isSingle[place])
+    const topics = [...new Set(others.map(([, topic]) => topic))]
+    const erased = await this.#erasures.upTo(topics.map((topic) => new Scope(topic)))
+    const erasedTo = new Map(topics.map((topic, place) => [topic, erased[place]!]))
+    for (const [position, topic] of others) {
+      if (position > erasedTo.get(topic)!) throw lacksContent(position)
+    }
   }
 }

@@ -23,6 +23,7 @@ import {
   type EventCursor,
   FINGERPRINT_AT,
   FINGERPRINT_BYTES,
+  IS_BORROWED,
   IS_STRIPPED,
   joined,
   KEY_SPACE_AT,
@@ -37,7 +38,7 @@ const TOTALS_BYTES = 12
 const NOTHING = new Uint8Array(0)
 
 /** What becomes of an event. With the totals of its topic, it is stripped, and keeps them. */
-export type Fate = 'stays' | 'stripped' | 'deleted' | TopicCount
+export type Fate = 'stays' | 'stripped' | 'borrowed' | 'deleted' | TopicCount
 
 /**
  * `first` is the position of the first event. While `fateOf` runs, the cursor is at its event.
@@ -67,7 +68,11 @@ export function stripped(
     const totals = typeof fate === 'object' ? fate : null
     const isDone = cursor.isStripped && (totals === null || topicTotalsIn(cursor) !== null)
     const strips = fate !== 'stays' && !isDone
-    parts.push(strips ? withoutContent(cursor, totals) : value.subarray(cursor.start, cursor.end))
+    parts.push(
+      strips
+        ? withoutContent(cursor, totals, fate === 'borrowed')
+        : value.subarray(cursor.start, cursor.end),
+    )
     hasChanged ||= strips
     written = cursor.seen
   }
@@ -98,13 +103,18 @@ export function topicTotalsIn({
   return { events: readUint48(bytes, at), bytes: readUint48(bytes, at + TOTALS_BYTES / 2) }
 }
 
-function withoutContent(cursor: EventCursor, totals: TopicCount | null): Uint8Array {
+function withoutContent(
+  cursor: EventCursor,
+  totals: TopicCount | null,
+  isBorrowed: boolean,
+): Uint8Array {
   const { bytes, start, topicAt, eventIdAt, sourceAt, timestampAt } = cursor
   const names = bytes.subarray(topicAt, cursor.isCloudEvent ? timestampAt : sourceAt)
   const payloadAt = EVENT_HEAD_BYTES + names.length
   const size = payloadAt + SIZE_BYTES + (totals === null ? 0 : TOTALS_BYTES)
   const event = new Uint8Array(size)
-  writeEventHead(event, 0, size, bytes[start + KEY_SPACE_AT]! | IS_STRIPPED, [
+  const kind = bytes[start + KEY_SPACE_AT]! | IS_STRIPPED | (isBorrowed ? IS_BORROWED : 0)
+  writeEventHead(event, 0, size, kind, [
     bytes.subarray(topicAt, eventIdAt),
     bytes.subarray(eventIdAt, sourceAt),
     cursor.isCloudEvent ? bytes.subarray(sourceAt, timestampAt) : NOTHING,

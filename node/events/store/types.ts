@@ -3,10 +3,10 @@
 import type { SeenRequest, TopicsPage } from '../../../client/contract/read.ts'
 import type { Index } from '../../../raft/core/types.ts'
 import type { Cuts } from '../../machine/records/cuts.ts'
+import type { Scope } from '../../machine/records/scope.ts'
 import type { Applied, Digests } from '../../machine/results.ts'
-import type { TopicPattern } from '../../topic-pattern.ts'
 import type { EventCursor } from '../command.ts'
-import type { Expired, ExpiryQuery } from './expiry.ts'
+import type { Survey } from './survey.ts'
 
 export type EventId = SeenRequest['ids'][number]
 
@@ -87,12 +87,18 @@ export interface EventReader {
   onTopics(listener: (topics: readonly string[]) => void): void
   positionsOf(ids: readonly EventId[]): Promise<readonly (number | null)[]>
   topics(after: string | null, limit: number): Promise<TopicsPage>
-  /** What the cluster has forgotten. Reads leave it out. */
-  readonly cuts: Pick<Cuts, 'version' | 'isEmpty' | 'has' | 'upToFor' | 'touching'>
-  /** The next events that a rule no longer allows. */
-  expired(query: ExpiryQuery): Promise<Expired>
-  /** The bytes of all matching events after this position. */
-  bytesAfter(pattern: TopicPattern, position: number): Promise<number>
+  /** Reads leave out what the cluster has forgotten. `version` changes whenever that grows. */
+  readonly cuts: Pick<Cuts, 'version' | 'logged' | 'borrow' | 'unpurged' | 'erasuresOfLeader'>
+  readonly hasForgotten: boolean
+  /** The number of the last erasure. */
+  readonly erasures: number
+  /** All events of the scope up to this position are forgotten. */
+  forgottenTo(scope: Scope): Promise<number>
+  /** Up to this position, some topics of the scope are forgotten. Exact only above `after`. */
+  touchedTo(scope: Scope, after?: number): Promise<number>
+  /** The next erasures after the number `after`, up to `last`, as they are stored. */
+  erasureLines(after: number, last: number, bytesMax: number): Promise<string[]>
+  survey(): Survey
   /** Up to this position, this node has deleted the content of forgotten events. */
   purgedTo(pattern: string): number
   /** How many events this topic has up to this position. It takes as long for many as for few. */

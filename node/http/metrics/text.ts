@@ -1,5 +1,6 @@
 // Writes the metrics as text, for monitoring programs such as Prometheus.
 
+import { SekaliError } from '../../../client/errors.ts'
 import type { Metrics, Sample } from './family.ts'
 
 export async function metricsText(metrics: Metrics, endOfCounters: '' | '_total'): Promise<string> {
@@ -7,12 +8,20 @@ export async function metricsText(metrics: Metrics, endOfCounters: '' | '_total'
   for (const [name, { type, help, read }] of Object.entries(metrics)) {
     const described = type === 'counter' ? name.replace(/_total$/, endOfCounters) : name
     text += `# HELP ${described} ${help}\n# TYPE ${described} ${type}\n`
-    const found = await read()
-    const samples = Array.isArray(found) ? found : [{ value: found }]
+    const found = await Promise.resolve(read()).catch(withoutSamples)
+    const samples = isList(found) ? found : [{ value: found }]
     const boundText = endOfCounters === '' ? openMetricsNumber : String
     for (const sample of samples) text += linesOf(name, sample, boundText)
   }
   return text
+}
+
+const isList = (found: unknown): found is readonly Sample[] => Array.isArray(found)
+
+/** A node that cannot read its events now must still report everything else. */
+function withoutSamples(error: unknown): Sample[] {
+  if (error instanceof SekaliError) return []
+  throw error
 }
 
 /** OpenMetrics writes 1 as 1.0. Prometheus would otherwise store the buckets of two programs apart. */

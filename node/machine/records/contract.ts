@@ -40,6 +40,7 @@ export interface Records<Value> {
   /** This is slow, so call it only in `load()`. */
   entries(): Iterable<readonly [key: string, value: Value, due: Due | undefined]>
   readonly count: number
+  readonly bytes: number
   hasRoom(bytes: number): boolean
   readonly bytesMax: number
   nextNumber(): number

@@ -1,19 +1,32 @@
-// What the cluster has forgotten: for a topic or pattern, all events up to a position, and single
-// events. What is forgotten stays forgotten.
+// What a node keeps in memory of all that the cluster has forgotten. An event is forgotten if has() says
+// so, or if it is a tombstone: an erasure leaves the memory once it is purged (erasures/erasure-log.ts).
 
-import type { TopicPattern } from '../../topic-pattern.ts'
+import type { Erasure } from '../erasures/erasure.ts'
+import { ErasureSet } from '../erasures/erasure-set.ts'
+import type { Scope } from './scope.ts'
 import { TopicCuts } from './topic-cuts.ts'
+
+export type IsForgotten = (topic: string, position: number) => boolean
 
 export class Cuts {
   readonly #contents = new TopicCuts()
   readonly #ids = new TopicCuts()
-  /** By position. The number says which was forgotten first. */
+  /** Events erased in log format 2, by position. The number says which was forgotten first. */
   readonly #single = new Map<number, number>()
+  /** Watermarks that the leader has sent beside the log, which a full disk does not get. */
+  readonly borrowed = new TopicCuts()
+  /** Replaced, never shrunk in place: a read that began before the purge may still meet content. */
+  unpurged = new ErasureSet()
+  /** How many erasures the leader has reported to this node beside the log. */
+  erasuresOfLeader = 0
+  #decided: Erasure[] = []
   /** Changes whenever something is forgotten. */
   version = 0
 
+  /** True if has() is false for every event. */
   get isEmpty(): boolean {
-    return this.#contents.isEmpty && this.#single.size === 0
+    const hasCuts = !this.#contents.isEmpty || !this.borrowed.isEmpty
+    return !hasCuts && this.#single.size === 0 && this.unpurged.size === 0
   }
 
   /** Up to there, everything about these events is forgotten, also their ids. */
@@ -21,12 +34,12 @@ export class Cuts {
     return this.#ids
   }
 
-  /** The cuts of all topics and patterns. */
-  all(): Iterable<readonly [topicOrPattern: string, to: number]> {
+  /** The cuts in the records. */
+  all(): Iterable<readonly [scope: string, to: number]> {
     return this.#contents.all()
   }
 
-  /** Single events in the order in which they were forgotten. */
+  /** Single events of log format 2, in the order in which they were forgotten. */
   singleAfter(number: number): readonly (readonly [position: number, number: number])[] {
     const later = [...this.#single].filter(([, own]) => own > number)
     return later.sort(([, one], [, other]) => one - other)
@@ -34,10 +47,8 @@ export class Cuts {
 
   /** `idsTo` is never higher than `to`. */
   move(text: string, to: number, idsTo = 0): void {
-    if (to > this.#contents.of(text)) this.#contents.move(text, to)
-    else if (idsTo <= this.#ids.of(text)) return
-    if (idsTo > this.#ids.of(text)) this.#ids.move(text, idsTo)
-    this.version += 1
+    const moved = [this.#contents.move(text, to), this.#ids.move(text, idsTo)]
+    if (moved.includes(true)) this.version += 1
   }
 
   forget(position: number, number: number): void {
@@ -45,22 +56,48 @@ export class Cuts {
     this.version += 1
   }
 
+  borrow(text: string, to: number): void {
+    if (to > this.#contents.of(text) && this.borrowed.move(text, to)) this.version += 1
+  }
+
+  /** For `decide`. The erasure log takes it over before the entry counts as applied. */
+  erase(erasure: Erasure): void {
+    this.#decided.push(erasure)
+  }
+
+  takeDecided(): readonly Erasure[] {
+    return this.#decided.length === 0 ? this.#decided : this.#decided.splice(0)
+  }
+
   clear(): void {
-    for (const part of [this.#contents, this.#ids, this.#single]) part.clear()
+    for (const part of [this.#contents, this.#ids, this.#single, this.borrowed]) part.clear()
     this.version += 1
   }
 
   has(topic: string, position: number): boolean {
-    return position <= this.#contents.upTo(topic) || this.#single.has(position)
+    return this.#isLogged(topic, position) || position <= this.borrowed.upTo(topic)
   }
 
-  /** All events that match the pattern, up to this position, are forgotten. */
-  upToFor(pattern: TopicPattern): number {
-    return this.#contents.upToFor(pattern)
+  /** For a read that begins now: has() without what is borrowed. Null if nothing is to be hidden. */
+  logged(): IsForgotten | null {
+    if (this.isEmpty) return null
+    const atStart = this.unpurged
+    return (topic, position) =>
+      this.#isLogged(topic, position) || (atStart !== this.unpurged && atStart.has(topic, position))
   }
 
-  /** Up to this position, some events that match the pattern may be forgotten. */
-  touching(pattern: TopicPattern): number {
-    return this.#contents.touching(pattern)
+  #isLogged(topic: string, position: number): boolean {
+    if (position <= this.#contents.upTo(topic) || this.#single.has(position)) return true
+    return this.unpurged.has(topic, position)
+  }
+
+  /** All events of the scope, up to this position, are forgotten. Purged erasures do not count. */
+  upToFor(scope: Scope): number {
+    return Math.max(this.#contents.upToFor(scope), this.borrowed.upToFor(scope))
+  }
+
+  /** Up to this position, some events of the scope may be forgotten. Erasures do not count. */
+  touching(scope: Scope): number {
+    return Math.max(this.#contents.touching(scope), this.borrowed.touching(scope))
   }
 }

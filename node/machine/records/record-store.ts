@@ -252,6 +252,10 @@ export class CapabilityRecords implements Records<unknown> {
     return byKey.map(([key, record]) => [key, record.value, record.due])
   }
 
+  get bytes(): number {
+    return this.#bytes
+  }
+
   hasRoom(bytes: number): boolean {
     return this.#bytes + bytes <= this.bytesMax
   }

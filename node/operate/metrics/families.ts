@@ -184,6 +184,10 @@ export function metricsOfNode(node: Node): Metrics {
     sekali_background_errors_total: counter('Failed steps of background work.', () =>
       by('task', instruments.jobs, ({ name, errors }) => [name, errors]),
     ),
+    sekali_clock_offset_seconds: gauge(
+      "This node's time of day minus the median of all nodes.",
+      () => backend.process().clockOffsetMs / 1_000,
+    ),
     sekali_store_damage_total: counter(
       'Times this node found damage in its store, and built it again.',
       () => meters.damageFound,

@@ -10,6 +10,7 @@ import type {
 } from '../../../client/contract/overview.ts'
 import type { Backend } from '../../api.ts'
 import type { Log } from '../../log.ts'
+import type { Annex } from './annex.ts'
 import { PeerReports } from './peer-reports.ts'
 import { RATE_INTERVAL_MS, RateHistory } from './rate-history.ts'
 import { encodeReport, figuresOf, type PeerReport } from './report.ts'
@@ -43,6 +44,7 @@ export class ClusterView {
   readonly #reports: PeerReports
   readonly #periods: (Omit<Leadership, 'age_ms'> & { readonly sinceMs: number })[] = []
   readonly #rates = new RateHistory()
+  readonly #annexes = new Map<string, Annex>()
   #reportedMs = Number.NEGATIVE_INFINITY
   #hasChanged = false
   #outvotedMs = Number.NEGATIVE_INFINITY
@@ -72,7 +74,10 @@ export class ClusterView {
     ) {
       this.#reportedMs = nowMs
       this.#hasChanged = false
-      this.#options.tell(encodeReport({ ...this.#ownReport(), lags: this.#ownLags() }))
+      const annexes = Object.fromEntries(
+        Array.from(this.#annexes, ([name, annex]) => [name, annex.own()]),
+      )
+      this.#options.tell(encodeReport({ ...this.#ownReport(), lags: this.#ownLags(), annexes }))
       this.#countVotes(nowMs)
     }
     if (backend.standing().appliedIndex >= redoneAt)
@@ -106,7 +111,17 @@ export class ClusterView {
   }
 
   hear(peer: string, report: Uint8Array): void {
-    this.#reports.hear(peer, report, this.#options.monotonicMs())
+    const annexes = this.#reports.hear(peer, report, this.#options.monotonicMs())
+    for (const [name, annex] of this.#annexes) annex.heard(peer, annexes?.[name])
+  }
+
+  attach(name: string, annex: Annex): void {
+    this.#annexes.set(name, annex)
+  }
+
+  /** For a peer that has just connected. */
+  reportSoon(): void {
+    this.#hasChanged = true
   }
 
   /** False also if the peer is not connected, or runs a release that does not report this. */

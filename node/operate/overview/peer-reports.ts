@@ -34,16 +34,18 @@ export class PeerReports {
     this.#options = options
   }
 
-  hear(peer: string, bytes: Uint8Array, nowMs: number): void {
+  /** Returns the annexes of the report. */
+  hear(peer: string, bytes: Uint8Array, nowMs: number): PeerReport['annexes'] {
     const before = this.of(peer)
     const decoded = decodeReport(bytes)
     if (decoded === null) {
       this.#heard.set(peer, { ...before, ignored: before.ignored + 1 })
       if (before.ignored === 0) this.#options.onIgnored(peer)
-      return
+      return undefined
     }
-    const { lags, ...report } = decoded
+    const { lags, annexes, ...report } = decoded
     this.#heard.set(peer, { ...before, report, lags, atMs: nowMs })
+    return annexes
   }
 
   of(peer: string): Heard {

@@ -7,10 +7,12 @@ import type { Backend } from '../../api.ts'
 
 export interface PeerReport extends NodeReport {
   readonly lags: readonly { readonly node_id: string; readonly lag: number }[]
+  readonly annexes?: Readonly<Record<string, unknown>> | undefined
 }
 
 const schema: z.ZodType<PeerReport> = nodeReportSchema.extend({
   lags: z.array(z.object({ node_id: z.string(), lag: z.int().nonnegative() })),
+  annexes: z.record(z.string(), z.unknown()).optional(),
 })
 
 const UTF8 = new TextDecoder('utf-8', { fatal: true })

@@ -5,6 +5,7 @@ import { listBackups } from '../../../cluster/backup/list.ts'
 import { RetentionMachine, type StandingRule } from '../../../node/retention/retention-machine.ts'
 import type { TestNode } from '../../node/harness.ts'
 import { restored } from '../../node/restore/tools.ts'
+import { pass, rulesOf } from '../../node/retention/tools.ts'
 import {
   ask,
   backup,
@@ -157,4 +158,23 @@ test('a restored cluster has the rules, but not the votes of the old nodes', asy
 
   expect([votes, idVotes]).toEqual([{}, undefined])
   expect(await shown(copy)).toEqual(['2 orders', '3 orders'])
+})
+
+test('a restore that undoes a mistake pauses the rules, until each is changed', async () => {
+  const [node, folder] = [await servedNode(), newFolder()]
+  await publish(node, 'orders')
+  await post(node, '/retention/change', { topic: 'orders', max_age_sec: 60 })
+  await backup(node, folder)
+
+  const copy = await restored(folder, { to: 1, forgotten: true })
+  await pass([copy], 3_600_000)
+  expect(await shown(copy)).toEqual(['1 orders'])
+  expect(await rulesOf(copy)).toMatchObject([{ paused: true }])
+
+  await post(copy, '/retention/change', { topic: 'orders' })
+  const isForgotten = async () => {
+    await pass([copy], 60_000)
+    return (await shown(copy)).length === 0
+  }
+  await expect.poll(isForgotten).toBe(true)
 })

@@ -23,7 +23,7 @@ async function pausesAfter(steps: PurgeStep[], entriesPerStep: number): Promise<
   const purging = new Purging({
     machine,
     checkpoint: async () => {},
-    onJobError: () => {},
+    log: { error() {} },
     monotonicMs: () => nowMs,
     async sleep(ms) {
       nowMs += ms
@@ -55,7 +55,7 @@ test.each([
   const purging: Purging = new Purging({
     machine: { appliedIndex: 0, sweep: () => swept.promise, purge },
     checkpoint: async () => {},
-    onJobError: (job) => logged.push(job),
+    log: { error: (_, facts) => void logged.push(String(facts!.job)) },
     monotonicMs: () => nowMs,
     async sleep(ms) {
       nowMs += ms

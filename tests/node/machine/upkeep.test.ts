@@ -26,7 +26,7 @@ async function partsWithin(ms: number, { days = 7, busyUntilMs = 0, partMs = 10 
     },
     days,
     onDamage: () => {},
-    onJobError: () => {},
+    log: { error() {} },
     clientsWait: () => nowMs < busyUntilMs,
     wallMs: () => nowMs,
     monotonicMs: () => nowMs,

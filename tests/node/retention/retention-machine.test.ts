@@ -6,19 +6,20 @@ import type { RetentionOp } from '../../../node/retention/ops.ts'
 import {
   RetentionMachine,
   type RetentionRecord,
+  type RetentionResult,
 } from '../../../node/retention/retention-machine.ts'
 import { Trial } from '../machine/records/trial.ts'
 
 let machine: RetentionMachine
-let trial: Trial<RetentionOp, null, RetentionRecord>
+let trial: Trial<RetentionOp, RetentionResult, RetentionRecord>
 
-function begin(bytesMax?: number): void {
+function begin(bytesMax?: number, format?: number): void {
   const machines: RetentionMachine[] = []
   const create = (records: Records<RetentionRecord>) => {
     machines.push(new RetentionMachine(records))
     return machines.at(-1)!
   }
-  trial = new Trial(create, bytesMax)
+  trial = new Trial(create, bytesMax, format)
   machine = machines[0]!
 }
 
@@ -99,6 +100,7 @@ test('votes for a rule that was changed since do not count', () => {
 })
 
 test('a cut never falls, not even when its rule goes and comes back', () => {
+  begin(undefined, 2)
   set({ topic: 'a', maxAgeSec: 60 })
   trial.ask({ type: 'forgetTopic', topic: 'a', to: 10 })
   set()
@@ -116,8 +118,8 @@ test('a rule that has forgotten nothing leaves nothing behind', () => {
   expect(trial.store.count).toBe(0)
 })
 
-test('there is room for a limited number of requests, and a refused one changes nothing', () => {
-  begin(1_500)
+test('in log format 2, there is room for a limited number of requests, and a refused one changes nothing', () => {
+  begin(3_000, 2)
   const positions = Array.from({ length: 20 }, (_, place) => place + 1)
   expect(trial.ask({ type: 'forgetEvents', positions })).toBeNull()
   const more = positions.map((position) => position + 100)
@@ -126,4 +128,54 @@ test('there is room for a limited number of requests, and a refused one changes 
   expect(trial.ask({ type: 'forgetEvents', positions })).toBeNull()
   expect(machine.cuts.has('any', 20)).toBe(true)
   expect(machine.cuts.has('any', 101)).toBe(false)
+})
+
+test('only the votes of present members count', () => {
+  set({ topic: 'a', maxAgeSec: 60 })
+  const { number } = machine.rules[0]!
+  vote('gone', number, 1_000)
+
+  trial.ask({ type: 'vote', node: 'n1', members: 1, voters: ['n1'], votes: [[number, 1, 0]] })
+
+  expect(cuts()).toEqual([1])
+})
+
+test('records that log format 2 has filled leave room for erasures and rules in format 3', () => {
+  begin(3_000, 2)
+  for (let at = 1; trial.ask({ type: 'forgetEvents', positions: [at] }) === null; ) at += 1
+  expect(set({ topic: 'a', maxAgeSec: 60 })).toBeInstanceOf(Refusal)
+
+  trial.raise(3)
+
+  expect(trial.ask({ type: 'erase', erasure: { topic: 'a', from: 0, to: 5 } })).toBeNull()
+  expect(set({ topic: 'a', maxAgeSec: 60 })).toBeNull()
+})
+
+test('a removed rule becomes an erasure, and leaves no record of its own', () => {
+  set({ topic: 'a', maxAgeSec: 60 })
+  vote('n1', machine.rules[0]!.number, 10, 1)
+
+  set()
+
+  expect(machine.cuts.takeDecided()).toEqual([{ topic: 'a', from: 0, to: 10 }])
+  expect(trial.store.count).toBe(1)
+})
+
+test('removed rules with expired ids fill the room, until a standing rule covers them', () => {
+  begin(3_000)
+  const expire = (topic: string, to: number) => {
+    const result = trial.ask({ type: 'change', topic, maxAgeSec: 60, maxIdAgeSec: 60 + to })
+    if (!(result instanceof Refusal)) vote('n1', machine.ruleFor(topic)!.number, to, 1, to)
+    return result
+  }
+  expire('tenants.**', 1)
+  let tenant = 0
+  while (expire(`tenants.${++tenant}`, 5) === null)
+    trial.ask({ type: 'change', topic: `tenants.${tenant}`, remove: true })
+  expect(machine.fill).toBeGreaterThan(0.8)
+
+  expire('tenants.**', 5)
+
+  expect(expire(`tenants.${tenant}`, 5)).toBeNull()
+  expect(machine.fill).toBeLessThan(0.2)
 })

@@ -1,49 +1,20 @@
 // Retention over HTTP: rules, requests to forget, and what readers and workers then see.
 
 import { beforeEach, describe, expect, test } from 'vitest'
-import { type Reply, startNode, startNodes, type TestNode } from '../harness.ts'
+import { startNode, startNodes, type TestNode } from '../harness.ts'
+import {
+  forget,
+  idsIn,
+  MINUTE_MS,
+  pass,
+  publish,
+  purge,
+  send,
+  setRules,
+  useNewestFormat,
+} from './tools.ts'
 
 const HOUR_MS = 3_600_000
-const MINUTE_MS = 60_000
-
-async function send(node: TestNode, method: string, path: string, body: object): Promise<Reply> {
-  const headers = { 'content-type': 'application/json' }
-  return node.request(path, { method, headers, body: JSON.stringify(body) })
-}
-
-const publish = (node: TestNode, topic: string, ...ids: string[]) =>
-  node.publish(ids.map((event_id) => ({ topic, event_id, payload: { text: `about ${event_id}` } })))
-
-const setRules = (node: TestNode, ...rules: object[]) => send(node, 'PUT', '/retention', { rules })
-const forget = (node: TestNode, body: object) => send(node, 'POST', '/forget', body)
-
-async function idsIn(node: TestNode, query = ''): Promise<string[]> {
-  const { body } = await node.request(`/events${query}`)
-  return body.events.map(({ event_id }: { event_id: string }) => event_id)
-}
-
-/** Time passes in steps, and every node looks whether something is too old. */
-async function pass(nodes: readonly TestNode[], ms: number): Promise<void> {
-  for (let step = 0; step < 4; step += 1) {
-    nodes[0]!.clock.advance(ms / 4)
-    for (let turns = 0; turns < 30; turns += 1) {
-      await new Promise((resolve) => setImmediate(resolve))
-      for (const node of nodes) await node.replica.settle()
-    }
-  }
-}
-
-async function useNewestFormat(nodes: readonly TestNode[]): Promise<void> {
-  await pass(nodes, 1)
-  await pass(nodes, MINUTE_MS)
-}
-
-/** What the job in the background does, until nothing is left. */
-async function purge({ machine }: TestNode): Promise<void> {
-  for (let step = await machine.purge(); step !== 'done'; step = await machine.purge()) {
-    if (step === 'checkpoint') await machine.recorded((await machine.checkpoint())!.index)
-  }
-}
 
 describe('forgotten on request', () => {
   let node: TestNode
@@ -229,4 +200,22 @@ test('POST /forget takes ids or a topic', async () => {
 
   for (const body of [{}, { ids, topic: 'a' }, { ids: [] }])
     expect(await forget(node, body)).toMatchObject({ status: 422, body: { field: 'ids' } })
+})
+
+test('erasures at the same time get their own results, and a repeated one is not logged again', async () => {
+  const node = await startNode()
+  await useNewestFormat([node])
+  await publish(node, 'mails', 'a', 'b', 'c', 'd')
+  const erase = (...ids: string[]) =>
+    forget(node, { ids: ids.map((event_id) => ({ topic: 'mails', event_id })) })
+
+  const replies = await Promise.all([erase('c'), erase('x', 'a'), erase('a', 'b')])
+  const { erasures } = node.machine
+  await erase('a', 'c')
+
+  const positions = replies.map(({ body }) =>
+    body.results.map(({ position }: { position: number }) => position),
+  )
+  expect(positions).toEqual([[3], [null, 1], [1, 2]])
+  expect([await idsIn(node), node.machine.erasures]).toEqual([['d'], erasures])
 })

@@ -21,8 +21,8 @@ export const RETENTION: readonly Plant[] = [
   forgetting(
     'retention/retention-machine.ts',
     'a cut falls when its rule is removed',
-    'if (!topics.has(topic)) this.#put(topic, cuts)',
-    'if (!topics.has(topic)) this.#put(topic, { ...cuts, cut: cuts.cut - 1 })',
+    'this.#erase({ topic, from: 0, to: cut })',
+    'this.#erase({ topic, from: 0, to: cut - 1 })',
   ),
   forgetting(
     'events/store/decide.ts',
@@ -101,7 +101,52 @@ export const RETENTION: readonly Plant[] = [
   forgetting(
     'events/store/queries.ts',
     'a page shows events that are forgotten',
-    'if (fits(cursor) && !this.#isForgotten(cursor, position))',
+    'if (fits(cursor) && !isForgotten(cursor, position))',
     'if (fits(cursor))',
   ),
+  forgetting(
+    'group/quorum-clock.ts',
+    'a node with a slow clock stamps events by it',
+    'offsetMs < -TOLERANCE_MS',
+    'false',
+  ),
+  forgetting(
+    'machine/records/scope.ts',
+    'a rule ignores its exceptions',
+    '!this.except.some((one) => one.matches(topic))',
+    'true',
+  ),
+  forgetting(
+    'machine/erasures/erasure-log.ts',
+    'a start does not load the erasures that are not purged yet',
+    'cuts.unpurged = unpurged',
+    'cuts.unpurged = new ErasureSet()',
+  ),
+  forgetting(
+    'machine/install.ts',
+    'a snapshot does not store its erasures',
+    'await this.#erasureLog.install(lines)',
+    '',
+  ),
+  forgetting(
+    'events/store/purge.ts',
+    'an erasure leaves the memory before it is purged',
+    'cuts.unpurged.after(this.#progress.erased)',
+    'cuts.unpurged.after(this.#erasures.count)',
+  ),
+  forgetting(
+    'events/store/event-groups.ts',
+    'the purge of a topic begins with a value that ends before its span',
+    'if (firsts[i]! + cursor.count > span.from) yield',
+    'yield',
+  ),
+  {
+    ...node(
+      'retention/loan.ts',
+      'a full disk takes watermarks beyond its own events',
+      'Math.min(item.to, lastPosition)',
+      'item.to',
+    ),
+    scenario: 'forgetting-on-full-disks',
+  },
 ]

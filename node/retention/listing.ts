@@ -1,0 +1,80 @@
+// Describes rules for clients: their limits, what they have forgotten or would forget, and which of them
+// override each other.
+
+import type { ShownRule } from '../../client/contract/retention.ts'
+import type { Node } from '../api.ts'
+import { nextTurn } from '../turns.ts'
+import type { Terms } from './ops.ts'
+import type { RetentionMachine } from './retention-machine.ts'
+import { overrides, type ScopedRule, scopeOf } from './rules.ts'
+import { verdictsOf } from './verdicts.ts'
+
+/** Each rule is compared with all others, so 1,000 of them take several turns. */
+const RULES_PER_TURN = 20
+
+export class Listing {
+  readonly #node: Node
+  readonly #machine: RetentionMachine
+
+  constructor(node: Node, machine: RetentionMachine) {
+    this.#node = node
+    this.#machine = machine
+  }
+
+  /** `beside`: all rules that are, or would be, in force with them. */
+  async shown(rules: readonly Terms[], beside: readonly Terms[] = rules): Promise<ShownRule[]> {
+    const all = beside.map(scoped)
+    const shown: ShownRule[] = []
+    for (const [place, rule] of rules.map(scoped).entries()) {
+      if (place % RULES_PER_TURN === RULES_PER_TURN - 1) await nextTurn()
+      const { topic, scope, maxAgeSec, maxBytes, maxIdAgeSec, except } = rule
+      shown.push({
+        ...{ topic, max_age_sec: maxAgeSec, max_bytes: maxBytes, max_id_age_sec: maxIdAgeSec },
+        except: except?.length ? [...except] : undefined,
+        forgotten_to: await this.#node.backend.events.forgottenTo(scope),
+        ids_forgotten_to: maxIdAgeSec && this.#machine.cuts.ids.upToFor(scope),
+        overrides: topicsOf(all.filter((other) => overrides(rule, other))),
+        overridden_by: topicsOf(all.filter((other) => overrides(other, rule))),
+        paused: rule.paused,
+      })
+    }
+    return shown
+  }
+
+  async withSizes(rules: readonly Terms[]): Promise<ShownRule[]> {
+    const { events } = this.#node.backend
+    const survey = events.survey()
+    const shown = await this.shown(rules)
+    for (const [place, rule] of shown.entries()) {
+      const scope = scopeOf(rules[place]!)
+      rule.kept_bytes = await survey.keptBytes(scope, rule.forgotten_to)
+      rule.purged_to = events.purgedTo(scope.text)
+    }
+    return shown
+  }
+
+  /** Each rule by itself, on the events that are kept now. */
+  async previews(rules: readonly Terms[], beside: readonly Terms[] = rules): Promise<ShownRule[]> {
+    const { monotonicMs, publishDeadlineMs } = this.#node
+    const untilMs = monotonicMs() + publishDeadlineMs / 2
+    const shown = await this.shown(rules, beside)
+    for (const [place, rule] of shown.entries()) {
+      const [verdict] = await verdictsOf(
+        this.#node,
+        [scoped(rules[place]!)],
+        untilMs - monotonicMs(),
+      )
+      const { to, events, bytes, isAll } = verdict!
+      rule.would_forget = { to, events, bytes, more: !isAll }
+    }
+    return shown
+  }
+}
+
+function scoped(rule: Terms): ScopedRule & { readonly paused?: true } {
+  return { ...rule, scope: scopeOf(rule) }
+}
+
+function topicsOf(rules: readonly Terms[]): string[] | undefined {
+  return rules.length === 0 ? undefined : rules.map(({ topic }) => topic)
+}

@@ -1,0 +1,100 @@
+// Lets a rule make room on a disk that is too full to get log entries (raft/README.md, rule 8).
+//
+// The leader lends such a node its committed watermarks, beside the log, in its reports. The node hides
+// and purges the content up to them. That changes no result of apply, so it cannot make replicas differ.
+// Erasures of single events are not lent: while it lacks an erasure, the node shows no events.
+
+import { z } from 'zod'
+import type { Node } from '../api.ts'
+import { erasureIn } from '../machine/erasures/erasure.ts'
+import type { Annex } from '../operate/index.ts'
+import type { Terms } from './ops.ts'
+import type { RetentionMachine } from './retention-machine.ts'
+import { scopeOf, termsOf } from './rules.ts'
+
+/** A report has 4 KiB. What does not fit comes with the next ones. */
+const LOAN_BYTES_MAX = 2_048
+const NEWEST_ERASURES = 20
+const WANTED_FOR_MS = 2_000
+
+const limit = z.number().optional()
+const itemSchema = z.object({
+  ...{ topic: z.string(), except: z.array(z.string()).optional(), to: z.int() },
+  ...{ maxAgeSec: limit, maxBytes: limit, maxIdAgeSec: limit },
+})
+const messageSchema = z.object({
+  wants: z.boolean(),
+  loan: z.object({ index: z.int(), erasures: z.int(), items: z.array(itemSchema) }).optional(),
+})
+
+type Item = Terms & { readonly to: number }
+
+export class Loan implements Annex {
+  readonly #node: Pick<Node, 'backend' | 'monotonicMs'>
+  readonly #machine: RetentionMachine
+  #wantedUntilMs = 0
+  #erased: readonly Item[] = []
+  #next = 0
+  #borrowed = { index: 0, rules: new Map<string, Item>() }
+
+  constructor(node: Pick<Node, 'backend' | 'monotonicMs'>, machine: RetentionMachine) {
+    this.#node = node
+    this.#machine = machine
+  }
+
+  /** The rules that this node knows only from the leader's reports. */
+  get rules(): readonly Terms[] {
+    const isAhead = this.#borrowed.index > this.#node.backend.standing().appliedIndex
+    return isAhead ? [...this.#borrowed.rules.values()] : []
+  }
+
+  own(): unknown {
+    const { backend, monotonicMs } = this.#node
+    const { role, appliedIndex: index } = backend.standing()
+    const wants = backend.process().diskLow
+    if (role !== 'leader' || monotonicMs() >= this.#wantedUntilMs) return { wants }
+    return { wants, loan: { index, erasures: backend.events.erasures, items: this.#nextItems() } }
+  }
+
+  heard(peer: string, message: unknown): void {
+    const { backend, monotonicMs } = this.#node
+    const { wants, loan } = messageSchema.safeParse(message).data ?? {}
+    const { role, leader, appliedIndex, lastPosition } = backend.standing()
+    if (wants && role === 'leader') {
+      this.#wantedUntilMs = monotonicMs() + WANTED_FOR_MS
+      this.#readErasures().catch(() => {}) // The next report asks again.
+    }
+    if (loan === undefined || peer !== leader?.node_id || loan.index <= appliedIndex) return
+    if (!backend.process().diskLow || backend.unready().includes('rebuilding')) return
+    if (this.rules.length === 0) this.#borrowed.rules.clear()
+    this.#borrowed.index = loan.index
+    backend.events.cuts.erasuresOfLeader = loan.erasures
+    for (const item of loan.items) {
+      backend.events.cuts.borrow(scopeOf(item).text, Math.min(item.to, lastPosition))
+      if (item.maxAgeSec ?? item.maxBytes) this.#borrowed.rules.set(item.topic, item)
+    }
+  }
+
+  async #readErasures(): Promise<void> {
+    const { events } = this.#node.backend
+    const after = Math.max(0, events.erasures - NEWEST_ERASURES)
+    const lines = await events.erasureLines(after, events.erasures, Number.POSITIVE_INFINITY)
+    const newest = lines.map((line) => erasureIn(line).erasure).filter((one) => 'topic' in one)
+    this.#erased = newest.map(({ topic, to }) => ({ topic, to }))
+  }
+
+  #nextItems(): Item[] {
+    const rules = this.#machine.rules.map((rule) => ({ ...termsOf(rule), to: rule.cut }))
+    const all = [...rules, ...this.#erased].filter((item) => bytesOf(item) <= LOAN_BYTES_MAX)
+    const items: Item[] = []
+    for (let bytes = 0; items.length < all.length; this.#next += 1) {
+      const item = all[this.#next % all.length]!
+      bytes += bytesOf(item)
+      if (bytes > LOAN_BYTES_MAX) break
+      items.push(item)
+    }
+    return items
+  }
+}
+
+const bytesOf = (item: Item): number => Buffer.byteLength(JSON.stringify(item))

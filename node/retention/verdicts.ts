@@ -1,0 +1,103 @@
+// Up to which position rules would forget now, by the clock of this node. For votes and for previews.
+
+import type { Node } from '../api.ts'
+import type { Expired, Survey } from '../events/index.ts'
+import type { ScopedRule } from './rules.ts'
+
+export type Surveyor = Pick<Node, 'backend' | 'monotonicMs' | 'wallMs'>
+
+export interface Verdict extends Expired {
+  /** All its events up to here are forgotten already. */
+  readonly from: number
+}
+
+/**
+ * In the order of `rules`. Each search goes on for at least `searchMs`, and longer than it took to begin.
+ *
+ * All ages come first, then the sizes from narrow to wide. So a size limit does not count the bytes that
+ * another rule is about to forget.
+ */
+export async function verdictsOf(
+  around: Surveyor,
+  rules: readonly ScopedRule[],
+  searchMs: number,
+): Promise<Verdict[]> {
+  const { events } = around.backend
+  const survey = events.survey()
+  const verdicts = new Map<ScopedRule, Verdict>()
+  for (const rule of rules) {
+    const from = await events.forgottenTo(rule.scope)
+    verdicts.set(rule, { ...(await byAge(around, survey, rule, from, searchMs)), from })
+  }
+  for (const [{ scope }, { to }] of verdicts) survey.assume(scope.text, to)
+  for (const rule of narrowFirst(rules.filter(({ maxBytes }) => maxBytes !== undefined))) {
+    const aged = verdicts.get(rule)!
+    const mustWait = [...verdicts].some(
+      ([{ scope }, { isAll }]) => !isAll && scope.overlaps(rule.scope),
+    )
+    const found = mustWait
+      ? { ...aged, isAll: false }
+      : await bySize(around, survey, rule, aged, searchMs)
+    verdicts.set(rule, { ...aged, ...found })
+    survey.assume(rule.scope.text, found.to)
+  }
+  return [...verdicts.values()]
+}
+
+export function byAge(
+  around: Surveyor,
+  survey: Survey,
+  { scope, maxAgeSec }: Pick<ScopedRule, 'scope' | 'maxAgeSec'>,
+  from: number,
+  searchMs: number,
+): Promise<Expired> {
+  const nothing = { to: from, events: 0, bytes: 0, isAll: true }
+  if (maxAgeSec === undefined) return Promise.resolve(nothing)
+  const step = ({ to }: Expired) => survey.tooOld(scope, to, 1_000 * maxAgeSec, around.wallMs())
+  return inSteps(around, nothing, step, searchMs)
+}
+
+async function bySize(
+  around: Surveyor,
+  survey: Survey,
+  { scope, maxBytes }: ScopedRule,
+  aged: Expired,
+  searchMs: number,
+): Promise<Expired> {
+  const startMs = around.monotonicMs()
+  const excess = (await survey.keptBytes(scope, aged.to, maxBytes)) - maxBytes!
+  if (excess <= 0) return aged
+  const step = ({ to, bytes }: Expired) => survey.oldest(scope, to, excess - (bytes - aged.bytes))
+  return inSteps(around, aged, step, Math.max(searchMs, around.monotonicMs() - startMs))
+}
+
+async function inSteps(
+  { monotonicMs }: Surveyor,
+  start: Expired,
+  step: (soFar: Expired) => Promise<Expired>,
+  searchMs: number,
+): Promise<Expired> {
+  const untilMs = monotonicMs() + searchMs
+  let soFar = start
+  do {
+    const found = await step(soFar)
+    soFar = { ...found, events: soFar.events + found.events, bytes: soFar.bytes + found.bytes }
+  } while (!soFar.isAll && monotonicMs() < untilMs)
+  return soFar
+}
+
+/** A pattern that covers another has no more named levels. With as many, it is the more open one. */
+function narrowFirst(rules: readonly ScopedRule[]): ScopedRule[] {
+  const rankOf = ({ scope: { pattern } }: ScopedRule) => {
+    const tail = pattern.text.endsWith('**') ? 0 : pattern.text.endsWith('>') ? 1 : 2
+    return [pattern.fixed.filter((level) => level !== '*').length, pattern.fixed.length, tail]
+  }
+  return rules.toSorted((one, other) => {
+    const theirs = rankOf(other)
+    return (
+      rankOf(one)
+        .map((rank, place) => theirs[place]! - rank)
+        .find((difference) => difference !== 0) ?? 0
+    )
+  })
+}

@@ -1,0 +1,30 @@
+// One slow clock makes no event older than it is.
+
+import { expect, test } from 'vitest'
+import { QuorumClock } from '../../../node/group/quorum-clock.ts'
+
+const RIGHT = 1.7e12
+const DAYS_40 = 40 * 86_400_000
+const peerUrls = new Map(['n1', 'n2', 'n3'].map((id) => [id, id]))
+
+test.each([
+  ['its own clock is slow', -DAYS_40, [0, 0], 0],
+  ['its own clock is slow, and one peer is down', -DAYS_40, [0], 0],
+  ['a peer is slow, and the other is down', 0, [-DAYS_40], 0],
+  ['a peer is fast', 0, [DAYS_40, 0], 0],
+  ['clocks differ a little', -300, [0, 0], -300],
+  ['no peer reports a clock', -DAYS_40, [undefined], -DAYS_40],
+])('the stamp if %s', (_, own, peers, expected) => {
+  let passedMs = 0
+  const clock = new QuorumClock({
+    wallMs: () => RIGHT + own + passedMs,
+    monotonicMs: () => passedMs,
+    peerUrls,
+  })
+  expect(clock.isKnown).toBe(false)
+  for (const [place, offset] of peers.entries())
+    clock.heard(`n${place + 2}`, offset === undefined ? offset : RIGHT + offset)
+  passedMs += 5_000
+
+  expect([clock.isKnown, clock.nowMs - passedMs - RIGHT]).toEqual([true, expected])
+})

@@ -1,0 +1,55 @@
+// Requests of retention to nodes of tests/node/harness.ts, and the passing of time.
+
+import { expect } from 'vitest'
+import type { Reply, TestNode } from '../harness.ts'
+
+export const MINUTE_MS = 60_000
+
+export async function send(
+  node: TestNode,
+  method: string,
+  path: string,
+  body: object,
+): Promise<Reply> {
+  const headers = { 'content-type': 'application/json' }
+  return node.request(path, { method, headers, body: JSON.stringify(body) })
+}
+
+export const publish = (node: TestNode, topic: string, ...ids: string[]) =>
+  node.publish(ids.map((event_id) => ({ topic, event_id, payload: { text: `about ${event_id}` } })))
+
+export const setRules = (node: TestNode, ...rules: object[]) =>
+  send(node, 'PUT', '/retention', { rules })
+export const changeRule = (node: TestNode, body: object, query = '') =>
+  send(node, 'POST', `/retention/change${query}`, body)
+export const forget = (node: TestNode, body: object) => send(node, 'POST', '/forget', body)
+export const rulesOf = async (node: TestNode) => (await node.request('/retention')).body.rules
+
+export async function idsIn(node: TestNode, query = ''): Promise<string[]> {
+  const { status, body } = await node.request(`/events${query}`)
+  expect(status).toBe(200)
+  return body.events.map(({ event_id }: { event_id: string }) => event_id)
+}
+
+/** Time passes in steps, and every node looks whether something is too old. */
+export async function pass(nodes: readonly TestNode[], ms: number): Promise<void> {
+  for (let step = 0; step < 4; step += 1) {
+    nodes[0]!.clock.advance(ms / 4)
+    for (let turns = 0; turns < 30; turns += 1) {
+      await new Promise((resolve) => setImmediate(resolve))
+      for (const node of nodes) await node.replica.settle()
+    }
+  }
+}
+
+export async function useNewestFormat(nodes: readonly TestNode[]): Promise<void> {
+  await pass(nodes, 1)
+  await pass(nodes, MINUTE_MS)
+}
+
+/** What the job in the background does, until nothing is left. */
+export async function purge({ machine }: TestNode): Promise<void> {
+  for (let step = await machine.purge(); step !== 'done'; step = await machine.purge()) {
+    if (step === 'checkpoint') await machine.recorded((await machine.checkpoint())!.index)
+  }
+}
