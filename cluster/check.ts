@@ -3,6 +3,7 @@
 //
 // Exit code 0: every node does. Exit code 1: a node does not, or could not be read.
 
+import { existsSync } from 'node:fs'
 import { CommandError, decimalNumber, runCommand, UsageError, type ValuesOf } from './args.ts'
 import { openInput } from './input/file.ts'
 import type { RawLine } from './input/lines.ts'
@@ -21,6 +22,10 @@ await runCommand('check', main)
 async function main(values: ValuesOf<'check'>): Promise<number> {
   if (values.ledger === undefined) throw new UsageError('--ledger FILE is needed')
   const waitS = decimalNumber('--wait', values.wait ?? '10', { min: 0, max: 3_600 })
+  // A mistake in the command line must not wait for the nodes.
+  if (values.ledger !== '-' && !existsSync(values.ledger)) {
+    throw new UsageError(`--ledger: there is no file ${values.ledger}`)
+  }
   const scope = await scopeOf(values, { waitMs: 1_000 * waitS })
   const readers = readersOf(scope, values.exclusive)
   await readLedger(values.ledger, readers)
