@@ -7,7 +7,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:f
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { DataDir } from '../../cluster/data-dir.ts'
 import { NodeClient } from '../../cluster/node-client.ts'
 import { ClusterProcesses } from '../../cluster/processes.ts'
@@ -15,7 +15,7 @@ import { compare } from '../cluster/load.ts'
 
 const KILLS = Number(process.env.KILLS ?? 15)
 const BASE_PORT = 18_620
-const MOMENT_MS_MAX = 20_000
+const MOMENT_MS_MAX = 15_000
 const PADDING = 'x'.repeat(8_000)
 /** The log soon loses its first entry, so that the store is the only copy. */
 const SHORT_LOG = {
@@ -54,7 +54,7 @@ class Publisher {
       const client = clients[batch % clients.length]!
       const response = await client.publish(JSON.stringify(events)).catch(() => null)
       if (response?.status === 200) this.acknowledged.push(...ids)
-      await sleep(20)
+      await sleep(50)
     }
   }
 
@@ -66,10 +66,11 @@ class Publisher {
 
 /** False if LevelDB has not begun this work in time. */
 async function untilLevelDb(sign: RegExp, state: string): Promise<boolean> {
-  const log = () => readFileSync(path.join(state, 'LOG'), 'latin1')
-  const known = log().length
-  for (const end = performance.now() + MOMENT_MS_MAX; performance.now() < end; await sleep(1)) {
-    if (sign.test(log().slice(known))) return true
+  const log = () => readFileSync(path.join(state, 'LOG'), { encoding: 'latin1', flag: 'a+' })
+  const before = log()
+  for (const end = performance.now() + MOMENT_MS_MAX; performance.now() < end; await sleep(3)) {
+    const now = log() // Each start begins a new file.
+    if (sign.test(now.startsWith(before) ? now.slice(before.length) : now)) return true
   }
   return false
 }
@@ -87,54 +88,74 @@ async function keptBy(client: NodeClient): Promise<Set<string>> {
   return ids
 }
 
-test.each([1, 3])(`%i nodes survive ${KILLS} kills`, { timeout: KILLS * 60_000 }, async (count) => {
-  const directory = mkdtempSync(path.join(tmpdir(), 'sekali-kills-'))
-  const dataDir = DataDir.open(path.join(directory, 'data'))
-  const cluster = new ClusterProcesses({ dataDir, count, basePort: BASE_PORT, env: SHORT_LOG })
-  const clients = cluster.urls.map((url) => new NodeClient(url))
-  onTestFinished(async () => {
+test.concurrent.for([1, 3])(
+  `%i nodes survive ${KILLS} kills`,
+  { timeout: KILLS * 60_000 },
+  async (count, { onTestFinished }) => {
+    const directory = mkdtempSync(path.join(tmpdir(), 'sekali-kills-'))
+    const dataDir = DataDir.open(path.join(directory, 'data'))
+    const cluster = new ClusterProcesses({
+      dataDir,
+      count,
+      basePort: BASE_PORT + 2 * count,
+      env: SHORT_LOG,
+    })
+    const clients = cluster.urls.map((url) => new NodeClient(url))
+    onTestFinished(async () => {
+      await publisher.stop()
+      await Promise.all(clients.map((client) => client.close()))
+      await cluster.stopAll()
+      rmSync(directory, { recursive: true, force: true })
+    })
+    const publisher = new Publisher(clients)
+    const stateOf = (id: string) => path.join(dataDir.nodeDir(id), 'state')
+    const births = () => cluster.ids.map((id) => statSync(stateOf(id)).birthtimeMs)
+    const startMs = performance.now()
+    cluster.startAll()
+    await cluster.waitForAll()
+    const startTakesMs = performance.now() - startMs
+    const stores = births()
+
+    const startMissing = () => {
+      for (const id of cluster.ids) if (cluster.pid(id) === null) cluster.start(id)
+    }
+    // A node purges right after its start, and otherwise only every ten seconds.
+    const eraseAndKill = async (id: string) => {
+      startMissing()
+      await cluster.waitForAll(60_000)
+      await clients[cluster.ids.indexOf(id)]!.request('POST', '/forget', '{"topic":"erased"}')
+      await cluster.kill(id, 'SIGTERM')
+    }
+
+    const met: Record<string, number> = {}
+    for (let kill = 0; kill < KILLS; kill += 1) {
+      const moment = MOMENTS[kill % MOMENTS.length]!
+      const victim = cluster.ids[Math.floor(Math.random() * count)]!
+      if (moment === 'start') await cluster.kill(victim, 'SIGKILL')
+      if (moment === 'purge') await eraseAndKill(victim)
+      startMissing()
+      if (moment !== 'start' && moment !== 'purge') await cluster.waitForAll(60_000)
+      let isMet = true
+      if (moment === 'start' || moment === 'publishing') await sleep(Math.random() * startTakesMs)
+      else isMet = await untilLevelDb(SIGNS[moment], stateOf(victim))
+      const struck = cluster.ids.filter((id) => id === victim || Math.random() < 0.5)
+      await Promise.all(struck.map((id) => cluster.kill(id, 'SIGKILL')))
+      if (isMet) met[moment] = (met[moment] ?? 0) + 1
+    }
     await publisher.stop()
-    await Promise.all(clients.map((client) => client.close()))
-    await cluster.stopAll()
-    rmSync(directory, { recursive: true, force: true })
-  })
-  const publisher = new Publisher(clients)
-  const stateOf = (id: string) => path.join(dataDir.nodeDir(id), 'state')
-  const births = () => cluster.ids.map((id) => statSync(stateOf(id)).birthtimeMs)
-  const startMs = performance.now()
-  cluster.startAll()
-  await cluster.waitForAll()
-  const startTakesMs = performance.now() - startMs
-  const stores = births()
+    startMissing()
+    await cluster.waitForAll(60_000)
 
-  const met: Record<string, number> = {}
-  for (let kill = 0; kill < KILLS; kill += 1) {
-    const moment = MOMENTS[kill % MOMENTS.length]!
-    const victim = cluster.ids[Math.floor(Math.random() * count)]!
-    if (moment === 'start') await cluster.kill(victim, 'SIGKILL')
-    for (const id of cluster.ids) if (cluster.pid(id) === null) cluster.start(id)
-    if (moment !== 'start') await cluster.waitForAll(60_000)
-    if (moment === 'purge') await clients[0]!.request('POST', '/forget', '{"topic":"erased"}')
-    let isMet = true
-    if (moment === 'start' || moment === 'publishing') await sleep(Math.random() * startTakesMs)
-    else isMet = await untilLevelDb(SIGNS[moment], stateOf(victim))
-    const struck = cluster.ids.filter((id) => id === victim || Math.random() < 0.5)
-    await Promise.all(struck.map((id) => cluster.kill(id, 'SIGKILL')))
-    if (isMet) met[moment] = (met[moment] ?? 0) + 1
-  }
-  await publisher.stop()
-  for (const id of cluster.ids) if (cluster.pid(id) === null) cluster.start(id)
-  await cluster.waitForAll(60_000)
-
-  console.log(`${count} nodes, ${publisher.acknowledged.length} events acknowledged, kills:`, met)
-  expect(Object.keys(met).sort()).toEqual([...MOMENTS].sort())
-  for (const client of clients) {
-    const kept = await keptBy(client)
-    expect(publisher.acknowledged.filter((id) => !kept.has(id))).toEqual([])
-  }
-  expect(births()).toEqual(stores)
-  for (const id of cluster.ids) {
-    expect(readdirSync(dataDir.nodeDir(id))).toEqual(['.lock', 'log', 'state'])
-  }
-  if (count > 1) expect(await compare(cluster.urls)).toMatchObject({ code: 0 })
-})
+    console.log(`${count} nodes, ${publisher.acknowledged.length} events acknowledged, kills:`, met)
+    expect(Object.keys(met).sort()).toEqual([...MOMENTS].sort())
+    for (const client of clients) {
+      const kept = await keptBy(client)
+      expect(publisher.acknowledged.filter((id) => !kept.has(id))).toEqual([])
+    }
+    expect(births()).toEqual(stores)
+    for (const id of cluster.ids) {
+      expect(readdirSync(dataDir.nodeDir(id))).toEqual(['.lock', 'log', 'state'])
+    }
+    if (count > 1) expect(await compare(cluster.urls)).toMatchObject({ code: 0 })
+  },
+)
