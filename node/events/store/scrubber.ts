@@ -7,7 +7,7 @@ import { type DigestSum, digestText, EMPTY_SUM, sameDigest } from '../../machine
 import type { ErasureIndex } from '../../machine/erasures/erasure-index.ts'
 import type { Cuts } from '../../machine/records/cuts.ts'
 import { Scope } from '../../machine/records/scope.ts'
-import { batchesOf, type KeyRange, pairsOf, type SortedStore } from '../../machine/sorted-store.ts'
+import { batchesOf, type KeyRange, type SortedStore } from '../../machine/sorted-store.ts'
 import { StoreDamagedError } from '../../machine/store-errors.ts'
 import { openCommand } from '../command.ts'
 import { lacksContent } from './event-groups.ts'
@@ -17,6 +17,8 @@ import { readSetOf } from './read-set.ts'
 import { addToDigest, type Totals } from './totals.ts'
 
 const PART_BYTES = 256 * 1024
+/** On a busy node, each read waits for a turn of the event loop. These share one. */
+const CHECKS_AT_ONCE = 64
 const RECORDS: KeyRange = { gte: Buffer.from('a'), lte: Buffer.from('b') }
 const OTHERS = [
   RECORDS,
@@ -64,16 +66,26 @@ export class Scrubber {
     this.#target ??= totals
     const { position: last, digest } = this.#target
     const range = { gte: entryKey(this.#position + 1), lte: entryKey(last) }
+    const values: (readonly [first: number, value: Uint8Array])[] = []
     let bytes = 0
-    for await (const [key, value] of pairsOf(this.#store, range)) {
-      const first = this.#position + 1
-      if (entryPosition(key) !== first) break
-      if (mayBeginGap(first, this.#safePlace.position + 1))
-        this.#safePlace = { position: this.#position, digest: this.#digest }
-      await this.#check(first, value)
-      bytes += value.length
-      if (bytes >= PART_BYTES) return false
+    reading: for await (const pairs of batchesOf(this.#store, range)) {
+      for (const [key, value] of pairs) {
+        const first = this.#position + 1
+        if (entryPosition(key) !== first) break reading
+        if (mayBeginGap(first, this.#safePlace.position + 1))
+          this.#safePlace = { position: this.#position, digest: this.#digest }
+        values.push([first, value])
+        this.#position += openCommand(value).count
+        this.#digest = addToDigest(this.#digest, first, value)
+        bytes += value.length
+        if (bytes >= PART_BYTES) break reading
+      }
     }
+    for (let at = 0; at < values.length; at += CHECKS_AT_ONCE) {
+      const some = values.slice(at, at + CHECKS_AT_ONCE)
+      await Promise.all(some.map(([first, value]) => this.#check(first, value)))
+    }
+    if (bytes >= PART_BYTES) return false
     if (this.#position < last) {
       if ((await gapOver(this.#store, this.#position + 1)) === null)
         throw new StoreDamagedError(`the event at position ${this.#position + 1} is missing`)
@@ -126,8 +138,6 @@ export class Scrubber {
     await this.#checkStripped(tombstones.filter(([at, topic]) => !this.#cuts.has(topic, at)))
     if (found.includes(undefined))
       throw new StoreDamagedError(`no topic leads to the events from position ${first} on`)
-    this.#position += cursor.count
-    this.#digest = addToDigest(this.#digest, first, value)
   }
 
   /** The digest does not show this: a stripped value adds to it what the whole one did. */
