@@ -1,8 +1,9 @@
 // `sekali retention`: shows the rules that say how long events are kept, or changes one. Without --yes, it
 // shows the rule before and after, what it would forget, and which other rules it overrides.
 
+import { SekaliError } from '../client/errors.ts'
 import type { RuleChange, StandingRule } from '../client/sdk/retention-types.ts'
-import { runCommand, UsageError, type ValuesOf } from './args.ts'
+import { CommandError, runCommand, UsageError, type ValuesOf } from './args.ts'
 import { inEachShard, type ShardCall } from './one-call.ts'
 import { bytesIn, limitsText, secondsIn, sizeText, standingText, warningsOf } from './rule-text.ts'
 
@@ -24,6 +25,9 @@ async function main(values: ValuesOf<'retention'>): Promise<number> {
 }
 
 function termsOf(values: ValuesOf<'retention'>): Omit<RuleChange, 'topic'> {
+  if (values.except?.some((pattern) => pattern.includes(','))) {
+    throw new UsageError('--except takes one pattern, without a comma; repeat the option for more')
+  }
   return {
     max_age_sec: secondsIn('--max-age', values['max-age']),
     max_bytes: bytesIn('--max-size', values['max-size']),
@@ -38,7 +42,7 @@ async function change(
   yes: boolean,
   { sekali, print }: ShardCall,
 ): Promise<number> {
-  const [changed] = await sekali.retention.changeRule(wanted, { dryRun: !yes })
+  const [changed] = await sekali.retention.changeRule(wanted, { dryRun: !yes }).catch(explained)
   const { before, after } = changed!
   print(`before: ${wanted.topic}: ${limitsText(before)}`)
   print(`${yes ? 'now:   ' : 'after: '} ${wanted.topic}: ${limitsText(after)}`)
@@ -50,6 +54,13 @@ async function change(
   for (const warning of after === null ? [] : warningsOf(after)) print(warning)
   if (!yes) print('nothing was changed; add --yes to change the rule')
   return 0
+}
+
+function explained(error: unknown): never {
+  if (!(error instanceof SekaliError) || error.code !== 'not_found') throw error
+  throw new CommandError(
+    'this node cannot change a single rule: upgrade it, or use the command of its release',
+  )
 }
 
 function show(topic: string | undefined, all: readonly StandingRule[], call: ShardCall): number {

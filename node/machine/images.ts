@@ -16,6 +16,7 @@ import { pairsOf, type SortedStore } from './sorted-store.ts'
 import { decodeState } from './state.ts'
 
 const IMAGE = 0x61
+export const IMAGE_KEYS = { gte: Uint8Array.of(IMAGE), lte: Uint8Array.of(IMAGE + 1) }
 const KEY_BYTES = 11
 const PART_BYTES_MAX = 256 * 1024
 const PARTS_MAX = 2 ** 32 - 1
@@ -31,6 +32,7 @@ export class Images {
   #last: Index = 0
   #firstNeeded: Index = 1
   #neededBytes = 0
+  #expunges = 0
 
   constructor(store: SortedStore) {
     this.#store = store
@@ -39,7 +41,9 @@ export class Images {
   next(records: RecordStore): readonly RecordLine[] {
     const changes = records.takeChanges()
     const isTooLarge = this.#neededBytes > SIZE_FACTOR_MAX * records.bytes
-    return isTooLarge ? [ALL_FOLLOWS, ...records.lines()] : changes
+    const replacesAll = isTooLarge || records.expunges !== this.#expunges
+    this.#expunges = records.expunges
+    return replacesAll ? [ALL_FOLLOWS, ...records.lines()] : changes
   }
 
   async write(

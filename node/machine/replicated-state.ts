@@ -224,8 +224,8 @@ export class ReplicatedState<Outcome extends object> implements StateMachine<App
   }
 
   async recorded(index: Index): Promise<void> {
-    this.#recorded = index
     await this.#images.recorded(index)
+    this.#recorded = index
     if (!this.#refilling) await this.#options.dropOlderCopies?.()
   }
 

@@ -442,6 +442,8 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
       .filter(({ state, bundle }) => state !== 'held' || bundle === token)
     const dead = distinct.filter((position) => group.deadLetters.get(position) !== undefined)
     const acked = [...this.bundles.remove(group, free).map(positionOf), ...dead]
+    if (dead.length > 0 || free.some(({ failures, key }) => failures > 0 || key !== undefined))
+      this.#records.expunge()
     group.deadLetters.remove(dead)
     this.#change(group, { ...group.record, dropped: (group.record.dropped ?? 0) + acked.length })
     return { acked }

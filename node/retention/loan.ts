@@ -85,7 +85,12 @@ export class Loan implements Annex {
 
   #nextItems(): Item[] {
     const rules = this.#machine.rules.map((rule) => ({ ...termsOf(rule), to: rule.cut }))
-    const all = [...rules, ...this.#erased].filter((item) => bytesOf(item) <= LOAN_BYTES_MAX)
+    // A rule that was removed, or has other exceptions now, has left a watermark of its own.
+    const standing = new Set(this.#machine.rules.map(({ scope }) => scope.text))
+    const left = [...this.#machine.cuts.all()].filter(([scope]) => !standing.has(scope))
+    const all = [...rules, ...left.map(([topic, to]) => ({ topic, to })), ...this.#erased].filter(
+      (item) => bytesOf(item) <= LOAN_BYTES_MAX,
+    )
     const items: Item[] = []
     for (let bytes = 0; items.length < all.length; this.#next += 1) {
       const item = all[this.#next % all.length]!

@@ -210,6 +210,7 @@ export class RetentionMachine implements Machine<RetentionOp, RetentionResult> {
   #erase(erasure: Erasure): null {
     const before = (this.#records.get(TOTALS_KEY) as ErasureTotals | undefined) ?? NO_ERASURES
     this.#records.put(TOTALS_KEY, withLine(before, lineOf(before.count + 1, erasure)))
+    this.#records.expunge()
     this.cuts.erase(erasure)
     return null
   }

@@ -14,6 +14,8 @@ import { changed, faultOf, termsOf } from './rules.ts'
 /** Log entries contain this name. Do not change it, or nodes cannot read their old entries. */
 const RETENTION = 'retention'
 const SEEN = Uint8Array.of(1)
+/** An op is one log entry, which must fit the lowest FRAME_BYTES_MAX, 256 KiB. */
+const ERASURE_BYTES_MAX = 128 * 1024
 
 type Ids = NonNullable<ForgetRequest['ids']>
 
@@ -104,7 +106,9 @@ export class RetentionService extends RecordsService<RetentionOp, RetentionMachi
       events.push([position, cursor.size, cursor.text(cursor.topicAt, cursor.eventIdAt)])
       return SEEN
     })
-    if (events.length > 0) await this.ask({ type: 'erase', erasure: { events } })
+    for (const part of erasuresOf(events)) {
+      await this.ask({ type: 'erase', erasure: { events: part } })
+    }
     return found
   }
 
@@ -121,6 +125,23 @@ export class RetentionService extends RecordsService<RetentionOp, RetentionMachi
     if (from < to) await this.ask({ type: 'erase', erasure: { topic, from, to } })
     return to
   }
+}
+
+/** The topics come from the store, so BODY_BYTES_MAX does not bound their sum. */
+function* erasuresOf(events: readonly ErasedEvent[]): Generator<ErasedEvent[]> {
+  let part: ErasedEvent[] = []
+  let bytes = 0
+  for (const event of events) {
+    const size = Buffer.byteLength(JSON.stringify(event))
+    if (bytes + size > ERASURE_BYTES_MAX) {
+      yield part
+      part = []
+      bytes = 0
+    }
+    part.push(event)
+    bytes += size
+  }
+  if (part.length > 0) yield part
 }
 
 export function refuseFault(rule: Terms): void {

@@ -14,8 +14,8 @@ export interface Verdict extends Expired {
 /**
  * In the order of `rules`. Each search goes on for at least `searchMs`, and longer than it took to begin.
  *
- * All ages come first, then the sizes from narrow to wide. So a size limit does not count the bytes that
- * another rule is about to forget.
+ * All ages come first, then the sizes from small to large. So a size limit does not count the bytes that
+ * a stricter rule is about to forget.
  */
 export async function verdictsOf(
   around: Surveyor,
@@ -30,7 +30,8 @@ export async function verdictsOf(
     verdicts.set(rule, { ...(await byAge(around, survey, rule, from, searchMs)), from })
   }
   for (const [{ scope }, { to }] of verdicts) survey.assume(scope.text, to)
-  for (const rule of narrowFirst(rules.filter(({ maxBytes }) => maxBytes !== undefined))) {
+  const sized = rules.filter(({ maxBytes }) => maxBytes !== undefined)
+  for (const rule of sized.sort((one, other) => one.maxBytes! - other.maxBytes!)) {
     const aged = verdicts.get(rule)!
     const mustWait = [...verdicts].some(
       ([{ scope }, { isAll }]) => !isAll && scope.overlaps(rule.scope),
@@ -84,20 +85,4 @@ async function inSteps(
     soFar = { ...found, events: soFar.events + found.events, bytes: soFar.bytes + found.bytes }
   } while (!soFar.isAll && monotonicMs() < untilMs)
   return soFar
-}
-
-/** A pattern that covers another has no more named levels. With as many, it is the more open one. */
-function narrowFirst(rules: readonly ScopedRule[]): ScopedRule[] {
-  const rankOf = ({ scope: { pattern } }: ScopedRule) => {
-    const tail = pattern.text.endsWith('**') ? 0 : pattern.text.endsWith('>') ? 1 : 2
-    return [pattern.fixed.filter((level) => level !== '*').length, pattern.fixed.length, tail]
-  }
-  return rules.toSorted((one, other) => {
-    const theirs = rankOf(other)
-    return (
-      rankOf(one)
-        .map((rank, place) => theirs[place]! - rank)
-        .find((difference) => difference !== 0) ?? 0
-    )
-  })
 }

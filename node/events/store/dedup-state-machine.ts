@@ -5,6 +5,7 @@ import type { TopicsPage } from '../../../client/contract/read.ts'
 import { type Checkpoint, type Index, ORIGIN } from '../../../raft/core/types.ts'
 import { StoreBehindError } from '../../../raft/ports.ts'
 import { digestText } from '../../machine/digest-sum.ts'
+import { IMAGE_KEYS } from '../../machine/images.ts'
 import type { Chunk } from '../../machine/journal.ts'
 import { readMarks, type StoreMarks } from '../../machine/marks.ts'
 import type { Cuts } from '../../machine/records/cuts.ts'
@@ -40,6 +41,8 @@ export class DedupStateMachine extends ReplicatedState<EntryOutcome> implements 
   readonly #purgeStepEvents: number | undefined
   /** Since the purge has last looked. */
   #oldestOfferRead: Index = Number.POSITIVE_INFINITY
+  /** `dueAt`: the images are compacted once the log has a checkpoint from there on. */
+  #images: { expunges: number; dueAt: Index | null } = { expunges: 0, dueAt: 0 }
   #stats: StoreStats | null = null
   #statsOf: Totals | null = null
 
@@ -142,11 +145,27 @@ export class DedupStateMachine extends ReplicatedState<EntryOutcome> implements 
       }),
     )
     if (step === 'busy' || step === 'done') this.#oldestOfferRead = Number.POSITIVE_INFINITY
+    if (step === 'done') return this.#purgeImages()
     if (step !== 'compact') return step
     for (const range of await this.change(() => purge.toCompact()))
       await this.read(async () => this.#compact?.(range))
     await this.change(() => purge.compacted(this.cuts))
     return 'more'
+  }
+
+  /**
+   * Older images of the records can quote forgotten events, as the reason of a dead letter does. The
+   * checkpoint after an expunge() replaces them all. A start compacts them, too: a crash may have come between.
+   */
+  async #purgeImages(): Promise<PurgeStep> {
+    const { expunges } = this.records.store
+    if (this.#images.expunges !== expunges) this.#images = { expunges, dueAt: this.appliedIndex }
+    const { dueAt } = this.#images
+    if (dueAt === null || !this.hasForgotten) return 'done'
+    if (this.recordedIndex < dueAt) return 'checkpoint'
+    await this.read(async () => this.#compact?.(IMAGE_KEYS))
+    this.#images.dueAt = null
+    return 'done'
   }
 
   /** Frees the room of some deleted ids. Returns false if there was nothing to do. */
@@ -179,6 +198,7 @@ export class DedupStateMachine extends ReplicatedState<EntryOutcome> implements 
 
   override async restore(checkpoint: Checkpoint): Promise<void> {
     await super.restore(checkpoint)
+    this.#images.dueAt = checkpoint.index
     await this.#noteForgottenIds()
   }
 

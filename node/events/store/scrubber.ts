@@ -5,6 +5,7 @@
 
 import { type DigestSum, digestText, EMPTY_SUM, sameDigest } from '../../machine/digest-sum.ts'
 import type { ErasureIndex } from '../../machine/erasures/erasure-index.ts'
+import { IMAGE_KEYS } from '../../machine/images.ts'
 import type { Cuts } from '../../machine/records/cuts.ts'
 import { Scope } from '../../machine/records/scope.ts'
 import { batchesOf, type KeyRange, type SortedStore } from '../../machine/sorted-store.ts'
@@ -19,7 +20,7 @@ import { addToDigest, type Totals } from './totals.ts'
 const PART_BYTES = 256 * 1024
 /** On a busy node, each read waits for a turn of the event loop. These share one. */
 const CHECKS_AT_ONCE = 64
-const RECORDS: KeyRange = { gte: Buffer.from('a'), lte: Buffer.from('b') }
+const RECORDS: KeyRange = IMAGE_KEYS
 const OTHERS = [
   RECORDS,
   CONTENT_RANGES.gap,

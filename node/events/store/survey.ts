@@ -104,7 +104,6 @@ export class Survey {
         if (verdict === 'goes') expired = { to: firstPosition + cursor.count - 1, ...passed }
         read += cursor.bytes.length
         if (read >= STEP_BYTES && expired.to > after) return { ...expired, isAll: false }
-        if (read >= STEP_BYTES) break
       }
       return { ...expired, isAll: true }
     })

@@ -35,6 +35,8 @@ export interface Records<Value> {
   dueOf(key: string): Due | undefined
   put(key: string, value: Value, due?: Due): void
   delete(key: string): void
+  /** Earlier values of records may quote a forgotten event, so the node purges them from its disk. */
+  expunge(): void
   /** Wakes the requests that wait for this record, but does not change the record. */
   touch(key: string): void
   /** This is slow, so call it only in `load()`. */

@@ -55,6 +55,8 @@ export class RecordStore {
   readonly #deleted = new Set<string>()
   bytes = 0
   count = 0
+  /** Calls of expunge() in this process. Not replicated. */
+  expunges = 0
   #undo: (() => void)[] = []
   #numberBefore = 0
 
@@ -231,6 +233,10 @@ export class CapabilityRecords implements Records<unknown> {
     this.#count(1, record)
     this.#all.noteAdded(record)
     if (due !== undefined) this.#all.noteDue(this.#name, key, due)
+  }
+
+  expunge(): void {
+    this.#all.expunges += 1
   }
 
   touch(key: string): void {

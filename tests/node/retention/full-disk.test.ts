@@ -84,3 +84,12 @@ test('it takes the word of no node but its leader', async () => {
 
   expect(await idsIn(full)).toEqual(['old', 'order'])
 })
+
+test('it also learns what a rule has forgotten before its exceptions changed', async () => {
+  await changeRule(leader, { topic: '**', max_age_sec: 60, add_except: ['orders'] })
+  await pass([leader, other], 2 * MINUTE_MS)
+  await changeRule(leader, { topic: '**', add_except: ['logs'] })
+  await exchangeReports()
+
+  expect(await idsIn(full)).toEqual(['order'])
+})

@@ -1,6 +1,9 @@
 // Retention over HTTP: rules, requests to forget, and what readers and workers then see.
 
-import { beforeEach, describe, expect, test } from 'vitest'
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { startNode, startNodes, type TestNode } from '../harness.ts'
 import {
   forget,
@@ -218,4 +221,45 @@ test('erasures at the same time get their own results, and a repeated one is not
   )
   expect(positions).toEqual([[3], [null, 1], [1, 2]])
   expect([await idsIn(node), node.machine.erasures]).toEqual([['d'], erasures])
+})
+
+test('1,000 ids with long topics become erasures that each fit the smallest frame', async () => {
+  const node = await startNode()
+  await useNewestFormat([node])
+  const topic = 't'.repeat(255)
+  const ids = Array.from({ length: 1_000 }, (_, id) => ({ topic, event_id: String(id) }))
+  await node.publish(ids.map((id) => ({ ...id, payload: {} })))
+
+  const { status } = await forget(node, { ids })
+
+  expect([status, await idsIn(node), node.machine.erasures]).toEqual([200, [], 3])
+})
+
+test('the reason of a dead letter leaves the files with its event', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'sekali-reason-'))
+  onTestFinished(() => rmSync(directory, { recursive: true, force: true }))
+  const node = await startNode({ directory })
+  const hasReason = () =>
+    readdirSync(directory).some((name) => readFileSync(join(directory, name)).includes('SECRET'))
+  await useNewestFormat([node])
+  await publish(node, 'people', 'a')
+  const { token } = (await send(node, 'POST', '/queue/consume', { topic: 'people' })).body
+  await send(node, 'POST', '/queue/nack', {
+    topic: 'people',
+    token,
+    positions: [1],
+    mode: 'dead',
+    reason: 'SECRET',
+  })
+  await node.machine.recorded((await node.machine.checkpoint())!.index)
+  expect(hasReason()).toBe(true)
+
+  await forget(node, { topic: 'people' })
+
+  const isPurged = async () => {
+    await pass([node], MINUTE_MS)
+    await purge(node)
+    return !hasReason()
+  }
+  await expect.poll(isPurged, { timeout: 30_000 }).toBe(true)
 })

@@ -162,3 +162,22 @@ describe('a size limit counts only what is kept', () => {
     expect(body.after.would_forget).toMatchObject({ to: 20, events: 5 })
   })
 })
+
+test('of two sizes that only overlap, the smaller comes first', async () => {
+  await publish(node, 'shop.eu.orders', 'order')
+  for (let id = 0; id < 30; id += 1)
+    await node.publish({
+      topic: 'shop.eu.debug',
+      event_id: `${id}`,
+      payload: { text: 'x'.repeat(100_000) },
+    })
+
+  await setRules(
+    node,
+    { topic: 'shop.eu.**', max_bytes: 2 * MIB },
+    { topic: '*.*.debug', max_bytes: MIB },
+  )
+  await pass([node], MINUTE_MS)
+
+  expect(await idsIn(node, '?limit=2')).toEqual(['order', '20'])
+})

@@ -3,6 +3,7 @@
 
 import { beforeEach, expect, test } from 'vitest'
 import { entryKey } from '../../../../node/events/store/keys.ts'
+import { IMAGE_KEYS } from '../../../../node/machine/images.ts'
 import { ForgettingNode } from './forgetting-node.ts'
 import { contentsOf } from './journal-store.ts'
 import type { TestEvent } from './logs.ts'
@@ -114,7 +115,7 @@ test('many steps share one compaction, which covers all that they have deleted',
   await node.purge()
 
   const all = { gte: entryKey(LAST + 1), lte: entryKey(LAST + 24_001) }
-  expect(node.store.compacted).toEqual([all, all])
+  expect(node.store.compacted.filter((range) => range !== IMAGE_KEYS)).toEqual([all, all])
 })
 
 test('another node gets a snapshot, from the start or from the middle of what is deleted', async () => {

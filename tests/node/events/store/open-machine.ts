@@ -13,8 +13,8 @@ export async function openMachine(
   newestFormat?: number,
 ): Promise<DedupStateMachine> {
   if (directory !== undefined) {
-    const { store, makeDurable } = await openLevel(directory)
-    return DedupStateMachine.open(store, makeDurable, { tenants, newestFormat })
+    const { store, makeDurable, compact } = await openLevel(directory)
+    return DedupStateMachine.open(store, makeDurable, { tenants, newestFormat, compact })
   }
   const store = new MemoryLevel<Uint8Array, Uint8Array>({
     keyEncoding: 'view',

@@ -5,10 +5,11 @@ import { beforeEach, expect, test, vi } from 'vitest'
 import { openCommand } from '../../../../node/events/command.ts'
 import { entryKey } from '../../../../node/events/store/keys.ts'
 import { stripped } from '../../../../node/events/store/stripped.ts'
+import { Scope } from '../../../../node/machine/records/scope.ts'
 import { nextTurn } from '../../../../node/turns.ts'
 import { ForgettingNode } from './forgetting-node.ts'
 import { contentsOf } from './journal-store.ts'
-import type { TestEvent } from './logs.ts'
+import { logOf, type TestEvent } from './logs.ts'
 
 const text = 'not for everybody'
 const event = (topic: string, event_id: string, more = {}): TestEvent => {
@@ -177,3 +178,21 @@ test.each(['content', 'ids'])(
     expect(await textsIn()).toBe(0)
   },
 )
+
+test('the search by age gets past any amount of events that a fast clock has stamped', async () => {
+  const large = (id: number) => [
+    event('fast', `${id}`, { payload: { text: 'x'.repeat(1_000_000) } }),
+  ]
+  const future = logOf(
+    Array.from({ length: 18 }, (_, id) => large(id)),
+    1_000_000,
+  )
+  await node.apply(
+    ...future.map((entry, place) => ({ ...entry, index: node.log.length + 1 + place })),
+  )
+  await node.publish([event('late', '1')])
+
+  const found = await node.machine.survey().tooOld(new Scope('**'), 5, 60_000, 100_000)
+
+  expect(found.to).toBe(24)
+})
