@@ -66,7 +66,7 @@ function folderOf({ from, shard }: Wanted): string {
   return from
 }
 
-/** Backups of format 1 do not say their shard. The count may differ: it grows when shards are added. */
+/** Backups of format 1 do not say their shard. The count may be higher than the backup's: shards can be added. */
 async function checkShard({ from, shard }: Wanted, catalog: Catalog, log: Pick<Log, 'warn'>) {
   const saved = await catalog.shard()
   if (saved === null) return
@@ -76,6 +76,10 @@ async function checkShard({ from, shard }: Wanted, catalog: Catalog, log: Pick<L
   } else if (shard.number !== saved.number) {
     throw new ConfigError([
       `RESTORE_FROM=${from}: has the backup of ${whose}, but this node is shard ${shard.number} of ${shard.of}`,
+    ])
+  } else if (shard.of < saved.of) {
+    throw new ConfigError([
+      `RESTORE_FROM=${from}: has the backup of ${whose}. With ${shard.of} shards, the events of the others would be missing: set SHARD=${saved.number}/${saved.of}`,
     ])
   }
 }

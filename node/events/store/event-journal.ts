@@ -13,6 +13,7 @@ import { EventWriter } from './event-writer.ts'
 import { FirstTopics } from './first-topics.ts'
 import { Install } from './install.ts'
 import { KeyFilter } from './key-filter.ts'
+import { CONTENT_RANGES, entryKey } from './keys.ts'
 import { Purge } from './purge.ts'
 import { readChunk } from './snapshot-chunk.ts'
 import { Sweep } from './sweep.ts'
@@ -24,6 +25,7 @@ export class EventJournal implements Journal<EntryOutcome> {
   readonly #store: SortedStore
   readonly #recentIdsBytes: number | undefined
   readonly #sweptKeys: number | undefined
+  readonly #compact: StateOptions['compact']
   readonly #firstTopics = new FirstTopics()
   #filter = new KeyFilter()
   #writer: EventWriter
@@ -35,7 +37,9 @@ export class EventJournal implements Journal<EntryOutcome> {
   /** What is forgotten. The records know it. */
   cuts = new Cuts()
 
-  constructor({ store, makeDurable }: Database, { recentIdsBytes, sweptKeys }: StateOptions = {}) {
+  constructor({ store, makeDurable }: Database, options: StateOptions = {}) {
+    const { recentIdsBytes, sweptKeys, compact } = options
+    this.#compact = compact
     this.#sweptKeys = sweptKeys
     this.#recentIdsBytes = recentIdsBytes
     this.#store = store
@@ -108,8 +112,10 @@ export class EventJournal implements Journal<EntryOutcome> {
     this.#writer = new EventWriter(this.#store, this.#filter, totals, this.#recentIdsBytes)
   }
 
-  dropAbove(position: number): Promise<void> {
-    return dropAbove(this.#store, position)
+  async dropAbove(position: number): Promise<void> {
+    await dropAbove(this.#store, position)
+    // These events can come back as tombstones. The purge then has nothing to strip, and compacts nothing.
+    await this.#compact?.({ gte: entryKey(position + 1), lte: CONTENT_RANGES.entry.lte })
   }
 
   async clear(): Promise<void> {

@@ -30,6 +30,8 @@ export class ErasureIndex {
   readonly #store: SortedStore
   readonly #shapes = new Map<string, number>()
   readonly #searches = new Map<string, Search>()
+  /** Of the newest batch. It may be unwritten, so a scan that begins now can miss them. */
+  #newest: { readonly erased: Scope; readonly to: number }[] = []
 
   constructor(store: SortedStore) {
     this.#store = store
@@ -46,12 +48,14 @@ export class ErasureIndex {
       for (const [key, value] of pairs) shapes.push([textIn(key, 2), readUint48(value, 0)])
     }
     this.#searches.clear()
+    this.#newest = []
     this.#shapes.clear()
     for (const [shape, highest] of shapes) this.#shapes.set(shape, highest)
   }
 
   /** Idempotent, and a watermark never falls. Write each batch before the next call. */
   async add(erasures: readonly Erasure[], batch: StoreBatch): Promise<void> {
+    this.#newest = []
     await this.#addEvents(
       erasures.flatMap((one) => ('events' in one ? one.events : [])),
       batch,
@@ -96,6 +100,7 @@ export class ErasureIndex {
   }
 
   #note(erased: Scope, to: number, batch: StoreBatch): void {
+    this.#newest.push({ erased, to })
     const shape = shapeOf(erased.pattern)
     const highest = Math.max(to, this.#shapes.get(shape) ?? 0)
     this.#shapes.set(shape, highest)
@@ -141,6 +146,9 @@ export class ErasureIndex {
     }
     const search: Search = { scope, highest: 0, done: scan() }
     search.done.catch(drop)
+    for (const { erased, to } of this.#newest) {
+      if (to > search.highest && erased.overlaps(scope)) search.highest = to
+    }
     if (this.#searches.size >= REMEMBERED_MAX) this.#searches.clear()
     this.#searches.set(scope.text, search)
     return search

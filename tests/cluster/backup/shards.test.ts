@@ -61,6 +61,7 @@ test('all shards are saved, also after damage in one, and each node restores its
   expect(await shownOf(folder, ZERO)).toEqual(['1 orders'])
   expect(await shownOf(folder, ONE)).toEqual(['1 mails', '2 mails'])
   await expect(shownOf(path.join(folder, 'shard-0'), ONE)).rejects.toThrow('backup of shard 0 of 2')
+  await expect(shownOf(folder, { number: 0, of: 1 })).rejects.toThrow('set SHARD=0/2')
   await expect(shownOf(folder, { number: 2, of: 3 })).rejects.toThrow('no backup of shard 2')
   await expect(shownOf(folder, null)).rejects.toThrow('SHARD is not set')
 })

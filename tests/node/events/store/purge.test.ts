@@ -3,12 +3,13 @@
 
 import { beforeEach, expect, test, vi } from 'vitest'
 import { openCommand } from '../../../../node/events/command.ts'
-import { entryKey } from '../../../../node/events/store/keys.ts'
+import { EventJournal } from '../../../../node/events/store/event-journal.ts'
+import { CONTENT_RANGES, entryKey } from '../../../../node/events/store/keys.ts'
 import { stripped } from '../../../../node/events/store/stripped.ts'
 import { Scope } from '../../../../node/machine/records/scope.ts'
 import { nextTurn } from '../../../../node/turns.ts'
 import { ForgettingNode } from './forgetting-node.ts'
-import { contentsOf } from './journal-store.ts'
+import { contentsOf, JournalStore } from './journal-store.ts'
 import { logOf, type TestEvent } from './logs.ts'
 
 const text = 'not for everybody'
@@ -195,4 +196,16 @@ test('the search by age gets past any amount of events that a fast clock has sta
   const found = await node.machine.survey().tooOld(new Scope('**'), 5, 60_000, 100_000)
 
   expect(found.to).toBe(24)
+})
+
+test('the events of an abandoned snapshot are compacted away, since no purge will find them', async () => {
+  const store = new JournalStore()
+  const journal = new EventJournal(
+    { store, makeDurable: store.makeDurable },
+    { compact: store.compact },
+  )
+
+  await journal.dropAbove(4)
+
+  expect(store.compacted).toEqual([{ gte: entryKey(5), lte: CONTENT_RANGES.entry.lte }])
 })

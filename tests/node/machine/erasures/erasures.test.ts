@@ -154,6 +154,15 @@ test('the index finds what a comparison with every erasure finds', () =>
     { numRuns: 300 },
   ))
 
+test('a search that begins before a batch is written sees its erasures', async () => {
+  const store = new JournalStore()
+  const index = new ErasureIndex(store)
+
+  await index.add([{ topic: 'people.1', from: 0, to: 7 }], store.batch())
+
+  expect(await index.touching(new Scope('people.*'))).toBe(7)
+})
+
 test('a long search is remembered, and sees later erasures', async () => {
   const node = await ForgettingNode.open()
   await node.publish([person(0, 'a'), person(0, 'b')])
