@@ -7,6 +7,7 @@ import { existsSync } from 'node:fs'
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { CheckedStore } from './checked-store.ts'
+import { hasLostEdits } from './manifest.ts'
 import { type OpenedLevel, openLevel } from './open-level.ts'
 import { discard, dropOlderCopies, quarantine, quarantineOf } from './quarantine.ts'
 import type { Database } from './sorted-store.ts'
@@ -47,6 +48,9 @@ async function openExisting(
 ): Promise<OpenedLevel> {
   const isLost = !existsSync(join(directory, 'CURRENT')) && !(await isEmpty(logDirectory))
   if (isLost) throw new StoreDamagedError(`there is no store in ${directory}`)
+  if (await hasLostEdits(directory)) {
+    throw new StoreDamagedError(`the MANIFEST in ${directory} has lost its end`)
+  }
   await countStart(directory, nowMs, () => checkTables(directory))
   return openLevel(directory)
 }

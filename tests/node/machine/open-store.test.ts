@@ -240,3 +240,14 @@ test('a truncated table is damaged', () => {
   expect(isWhole(table.subarray(0, table.length / 2))).toBe(false)
   expect(isWhole(table.subarray(0, 10))).toBe(false)
 })
+
+test('a MANIFEST that has lost its end is damage, and the tables that it no longer names stay', async () => {
+  const table = tableWithKeys()
+  const name = readFileSync(path.join(directory, 'CURRENT'), 'utf8').trim()
+  const manifest = readFileSync(path.join(directory, name))
+  const endOf = (at: number) => at + 7 + manifest.readUInt16LE(at + 4)
+  writeFileSync(path.join(directory, name), manifest.subarray(0, endOf(endOf(0)) + 3))
+
+  expect(await start()).toContain('has lost its end')
+  expect(tableWithKeys()).toBe(table)
+})
