@@ -13,6 +13,7 @@ import { CAPABILITIES } from '../capabilities.ts'
 import { DedupStateMachine } from '../events/store/dedup-state-machine.ts'
 import type { Log } from '../log.ts'
 import { openLevel } from '../machine/open-level.ts'
+import { quarantineOf } from '../machine/quarantine.ts'
 import { tenantsOf } from '../machine/records/replicated-records.ts'
 import { agreeWithPeers, type Links, type OnReport } from './agreement.ts'
 import { type Backup, openBackup } from './backup.ts'
@@ -34,10 +35,14 @@ export interface RestoreOptions extends Omit<Wanted, 'from'> {
 export async function restoreIfEmpty(options: RestoreOptions): Promise<void> {
   const { dataDir, stateDirectory, logOptions, from, openLinks, log } = options
   const mark = join(dataDir, MARK)
-  const names = (await readdir(dataDir)).filter((name) => !isOfTheSystem(name))
+  const names = (await readdir(dataDir)).filter(
+    (name) => !isOfTheSystem(name) && !join(dataDir, name).startsWith(quarantineOf(stateDirectory)),
+  )
   const wasInterrupted = names.includes(MARK)
-  const isEmpty = names.length === 0
-  if (!wasInterrupted && (from === null || !isEmpty)) return
+  if (!wasInterrupted && from === null) return
+  if (!wasInterrupted && names.length > 0) {
+    return log.info('RESTORE_FROM is not used: DATA_DIR has data', { found: names })
+  }
   const dropData = async () => {
     await rm(stateDirectory, { recursive: true, force: true })
     await rm(logOptions.directory, { recursive: true, force: true })

@@ -3,7 +3,7 @@
 
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { FRAME } from '../../../client/contract/backup.ts'
 import { framesOf } from '../../../node/backup/frames.ts'
 import { EXIT, exitCodeOf } from '../../../node/exit-codes.ts'
@@ -228,4 +228,29 @@ test('an interrupted restore begins again, under the store id that other nodes m
   expect(restored.machine.stats().lastPosition).toBe(30)
   expect(readdirSync(path.join(dataDir, 'log')).join()).toContain(store)
   expect(readdirSync(dataDir).toSorted()).toEqual(['log', 'state'])
+})
+
+test('quarantined stores do not keep a directory from being restored, and stay', async () => {
+  const { folder } = await savedNode()
+  const options = into(newDirectory(), folder)
+  const kept = ['state.damaged', 'state.damaged.1'].map((name) => path.join(options.dataDir, name))
+  for (const directory of kept) mkdirSync(directory)
+
+  await restoreIfEmpty(options)
+
+  expect(readdirSync(options.dataDir).toSorted()).toEqual([
+    ...['log', 'state'],
+    ...kept.map((directory) => path.basename(directory)),
+  ])
+  expect((await started(options)).machine.stats().lastPosition).toBe(30)
+})
+
+test('a node with data says that it does not use RESTORE_FROM', async () => {
+  const info = vi.fn()
+  const options = { ...into(newDirectory(), newDirectory()), log: { info, warn: info } }
+  mkdirSync(options.stateDirectory)
+
+  await restoreIfEmpty(options)
+
+  expect(info.mock.calls).toEqual([[expect.stringContaining('not used'), { found: ['state'] }]])
 })
