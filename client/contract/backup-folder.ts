@@ -67,8 +67,7 @@ export function eventsName(first: number, last: number, id: string, previousId: 
 }
 
 export class Catalog {
-  /** The newest first. */
-  readonly backups: readonly Backup[]
+  #backups: readonly Backup[]
   readonly #files: BackupFiles
   /** By last position and id. */
   readonly #events = new Map<string, EventsFile>()
@@ -79,12 +78,29 @@ export class Catalog {
 
   constructor(files: BackupFiles) {
     this.#files = files
-    this.backups = files.names.flatMap((name) => backupNamed(name) ?? []).sort(newestFirst)
+    this.#backups = files.names.flatMap((name) => backupNamed(name) ?? []).sort(newestFirst)
     const events = files.names.flatMap((name) => eventsNamed(name) ?? [])
     // Of two files of format 1 with the same end, the longer one wins.
     for (const file of events.sort((one, other) => other.first - one.first)) {
       this.#events.set(`${file.last}-${file.id}`, file)
     }
+  }
+
+  /** The newest first. Within one position, that holds only after `settleOrder`. */
+  get backups(): readonly Backup[] {
+    return this.#backups
+  }
+
+  /** A name of format 1 lacks the index, and an older release may have written it after ours. */
+  async settleOrder(): Promise<void> {
+    const settled: Backup[] = []
+    for (const backup of this.#backups) {
+      const isTied = backup.index === 0 && settled.at(-1)?.position === backup.position
+      const state = isTied ? await orDamage(this.stateOf(backup)) : null
+      const isKnown = state !== null && !(state instanceof BrokenBackupError)
+      settled.push(isKnown ? { ...backup, index: state.summary.index } : backup)
+    }
+    this.#backups = settled.sort(newestFirst)
   }
 
   /** A name that sorts after every backup that is not newer. */

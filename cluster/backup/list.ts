@@ -15,6 +15,7 @@ export interface Listed extends Pick<Backup, 'name' | 'position'> {
 /** The oldest first. Without `checkAll`, it reads only the label of each backup. */
 export async function listBackups(dir: string, checkAll: boolean): Promise<Listed[]> {
   const catalog = catalogOf(dir)
+  await catalog.settleOrder()
   const listed: Listed[] = []
   for (const backup of catalog.backups.toReversed()) {
     const { name, position } = backup

@@ -35,6 +35,7 @@ export interface Survey {
 
 export async function survey(folder: BackupFolder, checkAll: boolean): Promise<Survey> {
   const { catalog } = folder
+  await catalog.settleOrder()
   const [newest] = catalog.backups
   if (newest === undefined) return { base: null, known: null, damage: null, unread: 0 }
   const found = await orDamage(surveyNewest(folder, newest, checkAll))

@@ -37,6 +37,7 @@ export async function choose(wanted: Wanted, log: Pick<Log, 'warn'>): Promise<Ch
     read: (name) => createReadStream(join(folder, name)),
     checksumOf: crc32,
   })
+  await catalog.settleOrder()
   const { backups } = catalog
   if (backups.length === 0) {
     const whose = shard === null ? '' : ` of shard ${shard.number}`

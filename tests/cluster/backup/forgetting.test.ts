@@ -9,6 +9,7 @@ import { pass, rulesOf } from '../../node/retention/tools.ts'
 import {
   ask,
   backup,
+  backupOfFormat1,
   DAMAGE,
   expire,
   fileIn,
@@ -177,4 +178,16 @@ test('a restore that undoes a mistake pauses the rules, until each is changed', 
     return (await shown(copy)).length === 0
   }
   await expect.poll(isForgotten).toBe(true)
+})
+
+test('a later backup of format 1 at the same position is the newest, and its erasures hold', async () => {
+  const [node, folder] = [await servedNode(), newFolder()]
+  await publish(node, 'secret')
+  const earlier = await backup(node, folder).then(() => listBackups(folder, false))
+  await post(node, '/forget', { topic: 'secret' })
+  await backupOfFormat1(node, folder)
+
+  expect(await shown(await restored(folder))).toEqual([])
+  expect(await shown(await restored(folder, { to: earlier[0]!.name }))).toEqual([])
+  expect((await listBackups(folder, false)).at(-1)!.name).toBe('state-1')
 })
