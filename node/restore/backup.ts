@@ -107,9 +107,10 @@ async function laterRecords({ catalog, backup }: Chosen, own: State, log: Pick<L
       erasures_from: newest.backup.name,
     })
   }
-  const { cluster = newest.summary.cluster, history } = own.summary
-  if (cluster === newest.summary.cluster && history === newest.summary.history)
-    return newest.records
+  const { cluster, history } = own.summary
+  // Older releases do not say their cluster, and either backup can be theirs.
+  const isOther = cluster !== undefined && (newest.summary.cluster ?? cluster) !== cluster
+  if (!isOther && history === newest.summary.history) return newest.records
   throw new BrokenBackupError(
     `${newest.backup.name} is of another cluster than ${backup.name}: move it out of the folder`,
   )

@@ -41,7 +41,7 @@ export async function restoreIfEmpty(options: RestoreOptions): Promise<void> {
   const wasInterrupted = names.includes(MARK)
   if (!wasInterrupted && from === null) return
   if (!wasInterrupted && names.length > 0) {
-    return log.info('RESTORE_FROM is not used: DATA_DIR has data', { found: names })
+    return log.info('RESTORE_FROM is not used: DATA_DIR has data', { found: names.join(', ') })
   }
   const dropData = async () => {
     await rm(stateDirectory, { recursive: true, force: true })

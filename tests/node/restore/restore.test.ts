@@ -252,5 +252,5 @@ test('a node with data says that it does not use RESTORE_FROM', async () => {
 
   await restoreIfEmpty(options)
 
-  expect(info.mock.calls).toEqual([[expect.stringContaining('not used'), { found: ['state'] }]])
+  expect(info.mock.calls).toEqual([[expect.stringContaining('not used'), { found: 'state' }]])
 })
