@@ -308,8 +308,9 @@ export const legacyResultsRequestSchema = z
 
 export const legacyResultsAnswerSchema = z
   .object({
-    stored: z.array(z.boolean()).meta({
-      description: 'For each: true if the event with this id is a result of this message.',
+    stored: z.array(z.boolean().nullable()).meta({
+      description:
+        'For each: true if the event with this id is a result of this message. Null: only if it has the same content.',
     }),
   })
   .meta({ id: 'LegacyResultsAnswer' })

@@ -8,6 +8,7 @@ import { sha256 } from '@noble/hashes/sha2.js'
 import { bytesToHex } from '@noble/hashes/utils.js'
 import type { ErrorCode } from '../contract/error-codes.ts'
 import { isObject } from '../contract/is-object.ts'
+import { publishAnswerSchema } from '../contract/publish.ts'
 import { LEGACY_RESULTS_MAX, legacyResultsAnswerSchema, type Message } from '../contract/queue.ts'
 import { nameFault } from '../contract/topic.ts'
 import { SekaliError } from '../errors.ts'
@@ -114,10 +115,17 @@ export class ResultWriter {
       return !('event_id' in result.given) && nameFault(legacyId(result)) === null
     })
     const asked = unnamed.filter(({ message }) => hasKey(message))
-    const stored = await areStored(other ?? this.#connection, asked, legacyId)
+    const connection = other ?? this.#connection
+    const found = await areStored(connection, asked, legacyId)
+    const stored = await Promise.all(
+      asked.map((result, place) => {
+        const isStored = found === null || found[place]
+        return isStored ?? isDuplicate(connection, this.#named(result, legacyId(result)))
+      }),
+    )
     const legacy = new Set([
       ...unnamed.filter(({ message }) => !hasKey(message)),
-      ...asked.filter((_, place) => stored?.[place] ?? true),
+      ...asked.filter((_, place) => stored[place]),
     ])
     return results.map((result) =>
       legacy.has(result) ? this.#named(result, legacyId(result)) : result,
@@ -147,7 +155,7 @@ async function areStored(
   connection: Connection,
   results: readonly Result[],
   idOf: (result: Result) => string,
-): Promise<readonly boolean[] | null> {
+): Promise<readonly (boolean | null)[] | null> {
   if (results.length === 0) return []
   const body = {
     results: results.map((result) => ({
@@ -167,6 +175,14 @@ async function areStored(
     if (error instanceof SekaliError && error.code === 'not_found') return null
     throw error
   }
+}
+
+/** For an id that is taken: a publish compares fingerprints, which a tombstone has, too. */
+async function isDuplicate(connection: Connection, { encoded }: Result): Promise<boolean> {
+  const { results } = await connection.ask('POST /publish', publishAnswerSchema, {
+    body: encoded.json,
+  })
+  return results[0]!.conflict !== true
 }
 
 /** Refusals that are about the results themselves, and so come again at each try. */

@@ -160,7 +160,10 @@ export function workerRoutes(api: QueueApi) {
           c.get('caller').need('publish', topic, 'topic', index)
         }
         await waitUntilFresh(api, c.req.valid('query'))
-        return c.json({ stored: await areStored(api.backend.events, results) })
+        const found = await areStored(api.backend.events, results)
+        // Only a client that may read the topic sees a conflict.
+        const mayCompare = (place: number) => c.get('caller').may('read', results[place]!.topic)
+        return c.json({ stored: found.map((one, place) => one ?? (mayCompare(place) && null)) })
       },
     )
     .post(

@@ -123,6 +123,26 @@ describe('results of earlier releases, named after positions', () => {
     expect((await ordersOf(scene)).toSorted()).toEqual(['new', 'old'])
   })
 
+  describe.each(['are forgotten', 'have a timestamp of the handler'])('that %s', (doubt) => {
+    const own = doubt === 'are forgotten' ? {} : { timestamp: '2020-01-01T00:00:00Z' }
+
+    test.each([
+      ['o1', []],
+      ['another', ['o1']],
+    ])('count only with the same content: %s', async (id, added) => {
+      const scene = await openScene()
+      await publish(scene, 1)
+      await scene.node.publish({ ...legacy(1, id), ...own })
+      if (doubt === 'are forgotten')
+        await scene.world.drive(scene.sekali.retention.forget({ topic: 'invoices' }))
+      const before = await ordersOf(scene)
+
+      expect(await work(scene, 1, (message) => ({ ...invoice(message), ...own }))).toEqual([])
+
+      expect(await ordersOf(scene)).toEqual([...before, ...added])
+    })
+  })
+
   test('are what a worker stores at a node of such a release, where reading the key fails', async () => {
     const scene = await openScene()
     await publish(scene, 2)
