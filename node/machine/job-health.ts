@@ -37,8 +37,8 @@ export class JobHealth implements JobReport {
     return this.#around.monotonicMs() - this.#advancedMs > this.#dueWithinMs
   }
 
-  advanced(): void {
-    this.#advancedMs = this.#around.monotonicMs()
+  advanced(agoMs = 0): void {
+    this.#advancedMs = this.#around.monotonicMs() - agoMs
   }
 
   failed(error: unknown): void {

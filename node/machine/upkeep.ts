@@ -3,6 +3,7 @@
 
 import type { CheckedStore } from './checked-store.ts'
 import { JobHealth, type JobSurroundings } from './job-health.ts'
+import type { ScrubMark } from './scrub-mark.ts'
 import { StoreDamagedError } from './store-errors.ts'
 
 /** Writes wait for a step of the conversion. So fewer than one publish in a hundred may meet one. */
@@ -23,6 +24,7 @@ export interface UpkeepOptions extends JobSurroundings {
   /** Checks the next part, and returns true at the end of a round. `scrubbed` is from 0 to 1. */
   readonly machine: { scrub(): Promise<boolean>; readonly scrubbed: number }
   readonly days: number
+  readonly mark?: ScrubMark
   readonly onDamage: (error: StoreDamagedError) => void
   readonly clientsWait: () => boolean
   readonly wallMs: () => number
@@ -48,6 +50,7 @@ export class Upkeep {
     this.#options = options
     this.#roundStartMs = options.monotonicMs()
     this.health = new JobHealth('scrub', options.days * DAY_MS || Number.POSITIVE_INFINITY, options)
+    if (options.mark) this.health.advanced(options.wallMs() - options.mark.sinceMs)
   }
 
   report(): ScrubReport {
@@ -85,6 +88,7 @@ export class Upkeep {
         this.#roundStartMs = monotonicMs()
         this.#isUrgent = false
         this.health.advanced()
+        await this.#options.mark?.write(this.#lastEndMs)
       }
     } catch (error) {
       if (this.#stopped) return

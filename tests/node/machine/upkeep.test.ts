@@ -1,13 +1,18 @@
 // How fast the scrubber works, with a clock of the test.
 
 import { expect, test } from 'vitest'
+import { openScrubMark } from '../../../node/machine/scrub-mark.ts'
 import { Upkeep } from '../../../node/machine/upkeep.ts'
+import { newDirectory } from '../restore/tools.ts'
 
 const DAY_MS = 86_400_000
 
 /** Ten parts make a round. Each takes 10 ms. */
-async function partsWithin(ms: number, { days = 7, busyUntilMs = 0, partMs = 10 } = {}) {
-  let nowMs = 0
+async function partsWithin(
+  ms: number,
+  { days = 7, busyUntilMs = 0, partMs = 10, startMs = 0, folder = '' } = {},
+) {
+  let nowMs = startMs
   let part = 0
   const startedMs: number[] = []
   let wasOverdue = false
@@ -25,6 +30,7 @@ async function partsWithin(ms: number, { days = 7, busyUntilMs = 0, partMs = 10 
       },
     },
     days,
+    ...(folder && { mark: await openScrubMark(folder, nowMs) }),
     onDamage: () => {},
     log: { error() {} },
     clientsWait: () => nowMs < busyUntilMs,
@@ -65,6 +71,20 @@ test('a round that cannot end in time takes a fifth of the time, and is overdue'
 
   expect(started[2]! - started[1]!).toBe(15_000)
   expect(wasOverdue).toBe(true)
+})
+
+test('restarts that cut each round short do not hide that it is overdue', async () => {
+  const folder = newDirectory()
+  const life = async (day: number, ms: number) =>
+    (await partsWithin(day * DAY_MS + ms, { startMs: day * DAY_MS, folder })).wasOverdue
+
+  expect([await life(1, 1_000), await life(5, 1_000), await life(9, 1_000)]).toEqual([
+    false,
+    false,
+    true,
+  ])
+  await life(10, 60_000)
+  expect(await life(11, 1_000)).toBe(false)
 })
 
 test('0 days turn it off', async () => {
