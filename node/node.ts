@@ -1,5 +1,6 @@
 // Creates all parts of a node, connects them, and starts and stops them in the right order.
 
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { filesOf } from '../raft/log/files.ts'
@@ -20,7 +21,9 @@ import { Purging } from './group/purging.ts'
 import type { Log } from './log.ts'
 import { FIRST_LOG_FORMAT, NEWEST_LOG_FORMAT } from './machine/log-format.ts'
 import { fileWith, openStore } from './machine/open-store.ts'
+import { quarantineOf } from './machine/quarantine.ts'
 import { tenantsOf } from './machine/records/replicated-records.ts'
+import { openScrubMark } from './machine/scrub-mark.ts'
 import { forgetStarts } from './machine/starts.ts'
 import { DamagedValueError, StoreDamagedError } from './machine/store-errors.ts'
 import { Upkeep } from './machine/upkeep.ts'
@@ -31,6 +34,7 @@ import { observedFiles, observedLog, observedStateMachine } from './operate/metr
 import { ClusterView } from './operate/overview/cluster-view.ts'
 import { NODE_ENDS_AFTER_STALL_MS, raftSettings } from './raft-settings.ts'
 import { logStep } from './raft-steps.ts'
+import { copyForRescue, dropRescueCopy } from './rescue.ts'
 import { restoreIfEmpty } from './restore/restore.ts'
 import { answerWhileStarting, type StartingProbe } from './starting-probe.ts'
 import { Ticker } from './ticker.ts'
@@ -63,14 +67,19 @@ export interface RunningNode {
 export async function startNode(config: Config, around: Surroundings): Promise<RunningNode> {
   await makeDirectory(config.dataDir)
   const lock = await lockDirectory(config.dataDir)
+  const release = async (): Promise<void> => {
+    if (config.isRescue) await dropRescueCopy(config.dataDir)
+    await lock.release()
+  }
   let probe: StartingProbe | undefined
   try {
     probe = await answerWhileStarting(config.ops)
-    const { port, stop } = await startLocked(config, around, probe)
-    return { port, stop: () => stop().then(lock.release) }
+    const dataDir = config.isRescue ? await copyForRescue(config.dataDir) : config.dataDir
+    const { port, stop } = await startLocked({ ...config, dataDir }, around, probe)
+    return { port, stop: () => stop().then(release) }
   } catch (error) {
     await probe?.close()
-    await lock.release()
+    await release()
     throw error
   }
 }
@@ -137,6 +146,7 @@ async function startLocked(
   })
 
   const settings = raftSettings(config)
+  const quarantine = quarantineOf(stateDirectory)
   let roleChanged = false
   const { replica, machine, backend, tick } = await openGroup({
     ...around,
@@ -144,6 +154,8 @@ async function startLocked(
     nodeId: config.nodeId,
     peerUrls: new Map(config.peers.map((peer) => [peer.id, peer.url])),
     database: found,
+    hadData: existsSync(quarantine),
+    isRescue: config.isRescue,
     tenants: tenantsOf(CAPABILITIES),
     onFault: (error) => log.error('a capability met a fault', { error: String(error) }),
     log: observedLog(diskLog, meters, monotonicMs),
@@ -195,6 +207,7 @@ async function startLocked(
     store: found.store,
     machine,
     days: config.scrubDays,
+    mark: await openScrubMark(stateDirectory, around.wallMs()),
     onDamage: (error) => replica.stateDamaged(error),
     clientsWait: () => backend.pending > 0,
     sleep: (ms) => sleep(ms),
@@ -208,7 +221,8 @@ async function startLocked(
   })
   const reportDisk = ({ isLow, bytes: reserveBytes }: DiskReserve, freeBytes: number) => {
     const said = isLow ? 'the disk has too little room' : 'the disk has room again'
-    log[isLow ? 'error' : 'info'](said, { freeBytes, reserveBytes })
+    const hint = isLow && existsSync(quarantine) && { hint: `move ${quarantine} to another disk` }
+    log[isLow ? 'error' : 'info'](said, { freeBytes, reserveBytes, ...hint })
     replica.setDiskLow(isLow)
   }
   const disk = await watchDiskSpace(logDirectory, config.diskReserveBytes, reportDisk)
@@ -290,8 +304,11 @@ async function startLocked(
     if (config.shard !== null && !replica.rebuilding) await refuseMovedTopics(machine, config.shard)
     await probe.close()
     const port = await front.listen()
-    upkeep.run().catch(around.onFatal)
-    void purging.run()
+    if (config.isRescue) log.warn('RESCUE=on: this node only reads, from a copy of its files')
+    else {
+      upkeep.run().catch(around.onFatal)
+      void purging.run()
+    }
     // Nothing can end process 1 of a container from inside while its main thread hangs.
     if (process.pid !== 1) quickWrites.start(watchWrites(NODE_ENDS_AFTER_STALL_MS))
     return { port, stop }

@@ -13,6 +13,7 @@ import {
   type StateMachine,
   StoreBehindError,
 } from './ports.ts'
+import type { ReplicaOptions } from './replica-options.ts'
 
 export interface Redone {
   readonly checkpoint: Checkpoint | null
@@ -26,14 +27,20 @@ export async function redo(
   log: LogStorage,
   stateMachine: StateMachine<unknown>,
   loaded: LoadedLog,
-  onStateDamaged?: (error: unknown) => void,
+  { onStateDamaged, isRescue }: Pick<ReplicaOptions<unknown>, 'onStateDamaged' | 'isRescue'> = {},
 ): Promise<Redone> {
-  const lastIndex = loaded.entries.at(-1)?.index ?? loaded.checkpoint?.index ?? loaded.base.index
+  const lastIndex = lastIndexIn(loaded)
   const shown = stateMachine.shownApplied()
   const term = termIn(loaded, shown.index)
   const lostEnd = shown.index > lastIndex || (term !== null && term !== shown.term)
   const { checkpoint, entries } = loaded
   const isAlone = loaded.identity.members.length === 1
+  if (lostEnd && isRescue && lastIndex > 0) {
+    await stateMachine.redoFrom(checkpoint).catch((error) => {
+      throw new LastCopyError(error)
+    })
+    return { checkpoint, entries, commit: lastIndex, lostEnd: false, rebuilding: false }
+  }
   if (lostEnd && isAlone)
     throw new LastCopyError(
       new Error(`the store has applied entry ${shown.index}; the log lacks it`),
@@ -55,6 +62,18 @@ export async function redo(
   if (!lostEnd) await stateMachine.redoFrom(null)
   const all = await readAll(log, 1, lastIndex)
   return { checkpoint: null, entries: all, commit, lostEnd, rebuilding: false }
+}
+
+/** Such a node is suspect at each start. Otherwise, nodes that all lost their logs would found an empty cluster. */
+export function hasLostLog(
+  loaded: LoadedLog,
+  { hadData }: { readonly hadData?: boolean },
+): boolean {
+  return hadData === true && loaded.identity.members.length > 1 && lastIndexIn(loaded) === 0
+}
+
+function lastIndexIn({ entries, checkpoint, base }: LoadedLog): Index {
+  return entries.at(-1)?.index ?? checkpoint?.index ?? base.index
 }
 
 function termIn({ base, terms }: LoadedLog, index: Index): Term | null {

@@ -16,6 +16,10 @@ export interface ReplicaOptions<Result> {
   readonly clientsWait: () => boolean
   /** Calls `work` once, a little later, like setImmediate(). */
   readonly schedule: (work: () => void) => void
+  /** The node has given up a store before, so an empty log is a lost one. */
+  readonly hadData?: boolean
+  /** The files are a disposable copy, and nothing will be proposed: a lost end of the log is accepted. */
+  readonly isRescue?: boolean
   /** The state machine has met damage, and is built again now. */
   readonly onStateDamaged?: (error: unknown) => void
   /**

@@ -24,7 +24,7 @@ import type {
   WireMessage,
 } from './core/types.ts'
 import { LastCopyError, type LoadedLog, StateDamagedError } from './ports.ts'
-import { type Redone, redo } from './redo.ts'
+import { hasLostLog, type Redone, redo } from './redo.ts'
 import type { ReplicaOptions } from './replica-options.ts'
 import { SnapshotDownload, SnapshotUpload } from './snapshot-transfer.ts'
 import { type Committed, OutcomeUnknownError, WaitingCalls } from './waiting-calls.ts'
@@ -75,13 +75,14 @@ export class Replica<Result> {
   static async open<Result>(options: ReplicaOptions<Result>): Promise<Replica<Result>> {
     const loaded = await options.log.load()
     for (const note of loaded.notes) options.onLogRepair?.(note)
-    const { log, stateMachine, onStateDamaged } = options
-    return new Replica(options, loaded, await redo(log, stateMachine, loaded, onStateDamaged))
+    const { log, stateMachine } = options
+    return new Replica(options, loaded, await redo(log, stateMachine, loaded, options))
   }
 
   private constructor(options: ReplicaOptions<Result>, loaded: LoadedLog, found: Redone) {
     this.#options = options
-    this.#raft = new Raft(options.config, { ...loaded, ...found })
+    const lostEnd = found.lostEnd || hasLostLog(loaded, options)
+    this.#raft = new Raft(options.config, { ...loaded, ...found, lostEnd })
     this.#lostEnd = found.lostEnd
     this.#rebuilding = found.rebuilding
     this.#lacksState = found.rebuilding

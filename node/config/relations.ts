@@ -82,6 +82,10 @@ export function brokenRelations(config: Config): string[] {
     'RESTORE_FORGOTTEN needs RESTORE_TO, a backup from before the mistake',
   )
   must(
+    !config.isRescue || config.peers.length === 1,
+    'RESCUE=on is for a cluster of one node; a node with peers is rebuilt from them',
+  )
+  must(
     config.ops === null ||
       (config.ops.port !== config.port && config.ops.port !== config.self.port),
     'OPS_PORT must be another port than those for clients and for peers',

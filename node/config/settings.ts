@@ -29,6 +29,7 @@ export function toConfig(
       forgotten: values.RESTORE_FORGOTTEN === 'on',
       shard: found.shard,
     },
+    isRescue: values.RESCUE === 'on',
     advertiseUrl: ADVERTISE_URL ?? null,
     allowedHosts: [
       ...values.ALLOWED_HOSTS,

@@ -11,12 +11,12 @@ import { withFirstFingerprints } from '../events/first-fingerprints.ts'
 import type { EntryOutcome, EntryResult, EventReader, StoreStats } from '../events/store/types.ts'
 import type { AddressedOp } from '../machine/records/contract.ts'
 import type { ReplicatedRecords } from '../machine/records/replicated-records.ts'
-import { CatchUp } from './catch-up.ts'
 import { ClusterClock } from './cluster-clock.ts'
 import { FormatUpgrade, type FormatUpgradeOptions } from './format-upgrade.ts'
 import { membersOf } from './members.ts'
 import { PreferredLeader, type PreferredLeaderOptions } from './preferred-leader.ts'
 import { QuorumClock, type QuorumClockOptions } from './quorum-clock.ts'
+import { Readiness, type ReadinessOptions } from './readiness.ts'
 import { type Done, RequestQueue, type RequestQueueOptions } from './request-queue.ts'
 import { snapshotOf } from './snapshot.ts'
 import { Waiters } from './waiters.ts'
@@ -40,14 +40,14 @@ export interface BackendOptions
   extends Omit<RequestQueueOptions, 'proposer' | 'waiters' | 'clock'>,
     QuorumClockOptions,
     Omit<FormatUpgradeOptions, 'propose'>,
-    PreferredLeaderOptions {
+    PreferredLeaderOptions,
+    ReadinessOptions {
   readonly replica: Consensus
   readonly events: EventReader
   readonly records: ReplicatedRecords
   readonly clientUrl: (nodeId: string) => string | null
   readonly fsync: boolean
-  readonly readyGraceMs: number
-  readonly readyLagEntriesMax: number
+  readonly isRescue?: boolean
   readonly onLeader?: () => void
 }
 
@@ -59,16 +59,15 @@ export class Backend implements Api {
   readonly #replica: Consensus
   readonly #waiters = new Waiters()
   readonly #requests: RequestQueue
-  readonly #catchUp: CatchUp
+  readonly #readiness: Readiness
   readonly #clock: ClusterClock
   readonly #history: HistoryMachine
   readonly #preferredLeader: PreferredLeader
   readonly #startedMs: number
   readonly #listeners: (() => void)[] = []
-  #leaderSeenMs: number
   #newestLeaderTerm = 0
   #forwarded = 0
-  #stopping = false
+  #stopping: boolean
   #cachedStanding: Standing | null = null
   #cachedFor: StoreStats | null = null
 
@@ -78,7 +77,7 @@ export class Backend implements Api {
     this.events = options.events
     this.#history = options.records.machine(HistoryMachine)
     this.#startedMs = options.monotonicMs()
-    this.#leaderSeenMs = this.#startedMs
+    this.#stopping = options.isRescue === true
     const { replica } = options
     const proposer = {
       propose: (data: Uint8Array) => {
@@ -92,7 +91,7 @@ export class Backend implements Api {
     this.quorumClock = clock
     this.#requests = new RequestQueue({ ...options, proposer, clock, waiters: this.#waiters })
     const propose = (data: Uint8Array) => replica.propose(data).done
-    this.#catchUp = new CatchUp(replica, options.readyLagEntriesMax)
+    this.#readiness = new Readiness(replica, options)
     this.#clock = new ClusterClock({ ...options, propose })
     this.formats = new FormatUpgrade({ ...options, propose })
     this.#preferredLeader = new PreferredLeader(options, replica)
@@ -106,8 +105,8 @@ export class Backend implements Api {
       this.formats.tick(term)
       this.#preferredLeader.tick(term)
     }
+    this.#readiness.tick(nowMs)
     if (leader !== null) {
-      this.#leaderSeenMs = nowMs
       const isNewLeader = term > this.#newestLeaderTerm
       if (isNewLeader) this.#options.onLeader?.()
       this.#newestLeaderTerm = term
@@ -178,6 +177,7 @@ export class Backend implements Api {
     events: EncodedEvents | null,
     deadlineMs: number,
   ): Promise<Done> {
+    if (this.#options.isRescue) return Promise.reject(readOnly())
     if (this.#replica.rebuilding) return Promise.reject(rebuilding())
     const { clusterFull } = this.#replica.glance()
     // If too many disks are nearly full, the nodes refuse new events. Locks, the queue and the
@@ -300,20 +300,8 @@ export class Backend implements Api {
   }
 
   unready(): readonly UnreadyReason[] {
-    const reasons: UnreadyReason[] = []
-    const { readyGraceMs, readyLagEntriesMax, monotonicMs } = this.#options
-    const { leader, commitIndex, appliedIndex } = this.standing()
-    if (this.#stopping) reasons.push('stopping')
-    if (this.#replica.rebuilding) reasons.push('rebuilding')
-    const isDone = this.#catchUp.check()
-    // The grace time is for a leader that is lost later.
-    if (leader === null && (!isDone || monotonicMs() - this.#leaderSeenMs >= readyGraceMs))
-      reasons.push('no_leader')
-    // A node that does not count for the majority must not let a supervisor take the next one down.
-    const hasJoined = isDone && this.#replica.glance().standing === 'member'
-    const lags = this.#getsNoEntries || commitIndex - appliedIndex > readyLagEntriesMax
-    if (lags || (!hasJoined && reasons.length === 0)) reasons.push('behind')
-    return reasons
+    const reasons = this.#readiness.reasons(this.standing().appliedIndex)
+    return this.#stopping ? ['stopping', ...reasons] : reasons
   }
 
   get #getsNoEntries(): boolean {
@@ -329,5 +317,6 @@ const diskFull = (everywhere: boolean) =>
       ? 'too many nodes have too little room on their disks; reading still works'
       : 'the disk of this node has too little room; ask another node',
   )
+const readOnly = () => new SekaliError('stopping', 'this node runs with RESCUE=on, and only reads')
 const rebuilding = () =>
   new SekaliError('rebuilding', 'this node is building its store again from a peer; ask another')

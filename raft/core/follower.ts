@@ -15,6 +15,7 @@ export class Follower {
   readonly #persistence: Persistence
   clusterFull = false
   clientsWait = true
+  leaderCommit: Index = 0
   /**
    * Up to here, this log is known to equal that of the present leader. Nothing behind it may be
    * committed, because it may come from an old leader.
@@ -63,6 +64,7 @@ export class Follower {
 
   append(message: PeerMessage & { type: 'Append' }): void {
     const { from, session, prev, entries } = message
+    this.leaderCommit = Math.max(this.leaderCommit, message.commit)
     const memoryIsFull = this.#log.waitingBytes > this.#waitingBytesMax
     // If the memory is full, ignore new entries. The leader sends them again later.
     if (memoryIsFull && entries.length > 0) return
@@ -99,6 +101,7 @@ export class Follower {
   }
 
   offered(message: Offer): void {
+    this.leaderCommit = Math.max(this.leaderCommit, message.checkpoint.index)
     // One snapshot must be in force before the next one may come. The leader repeats its offer.
     if (this.#restoring) return
     if (this.#persistence.diskLow) return

@@ -175,6 +175,7 @@ export class Raft {
       last: this.#log.last,
       firstIndex: this.#log.firstIndex,
       commit: this.#log.commit,
+      leaderCommit: this.#follower.leaderCommit,
       applied,
       pendingProposals: this.#requests.proposals.size,
       transferringTo: this.#leader?.transferringTo ?? null,

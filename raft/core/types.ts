@@ -263,6 +263,8 @@ export interface Glance {
   readonly last: EntryId
   readonly firstIndex: Index
   readonly commit: Index
+  /** The highest commit index that a leader has sent. It can be beyond the end of this log. */
+  readonly leaderCommit: Index
   readonly applied: Index
   readonly pendingProposals: number
   readonly transferringTo: NodeId | null

@@ -2,6 +2,7 @@
 // no start, kill or second process may move or delete it (raft/README.md, rule 9).
 
 import { spawnSync } from 'node:child_process'
+import { hash } from 'node:crypto'
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -26,9 +27,14 @@ const SHORT_LOG = {
 
 let root: string
 
-function clusterIn(name: string) {
+function clusterIn(name: string, more = {}, count = 1) {
   const dataDir = DataDir.open(path.join(root, name))
-  const cluster = new ClusterProcesses({ dataDir, count: 1, basePort: PORT, env: SHORT_LOG })
+  const cluster = new ClusterProcesses({
+    dataDir,
+    count,
+    basePort: PORT,
+    env: { ...SHORT_LOG, ...more },
+  })
   return { cluster, url: cluster.urls[0]!, folder: dataDir.nodeDir('n1') }
 }
 
@@ -134,6 +140,98 @@ test.each(Object.keys(HARM))('%s: the node ends with 10, and keeps its files', (
   expect(stderr).toContain('restore a backup')
   expect(readdirSync(folder)).toEqual(['.lock', 'log', 'state'])
   expect(payloads()).toHaveLength(EVENTS)
+})
+
+async function run(name: string, env = {}, count = 1) {
+  const node = clusterIn(name, env, count)
+  onTestFinished(() => node.cluster.stopAll())
+  node.cluster.startAll()
+  await node.cluster.waitForAll()
+  return node
+}
+
+const post = (url: string, body: object) =>
+  fetch(url, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify(body),
+  })
+
+/** Without the text logs of LevelDB, which the test for a second process rotates. */
+const contentOf = (folder: string) =>
+  ['log', 'state'].flatMap((part) =>
+    readdirSync(path.join(folder, part))
+      .filter((name) => !name.startsWith('LOG'))
+      .map((name) => [name, hash('sha1', readFileSync(path.join(folder, part, name)))]),
+  )
+
+test.each(['a damaged event that waits for the purge', 'a log that lost its end'])(
+  '%s: RESCUE=on saves the new events, and changes no file',
+  async (harm) => {
+    const first = copy()
+    const { folder, state, url } = first
+    const backup = path.join(mkdtempSync(path.join(root, 'rescue-')), 'backup')
+    first.cluster.startAll()
+    await first.cluster.waitForAll()
+    await saveBackup(first, backup)
+    await post(`${url}/publish`, { topic: 'new', event_id: 'saved' })
+    if (harm.includes('purge')) {
+      await post(`${url}/forget`, { topic: 't' })
+      await first.cluster.kill('n1', 'SIGKILL')
+      HARM['a changed event']!(state)
+    } else {
+      const log = path.join(folder, 'log')
+      cpSync(log, `${backup}-log`, { recursive: true })
+      await post(`${url}/publish`, { topic: 'new', event_id: 'lost with the log' })
+      await fetch(`${url}/events?topic=new`) // A read waits for the store.
+      await first.cluster.kill('n1', 'SIGKILL')
+      rmSync(log, { recursive: true })
+      cpSync(`${backup}-log`, log, { recursive: true })
+    }
+    await first.cluster.stopAll()
+    expect(runUntilItEnds(folder).status).toBe(10)
+    const before = contentOf(folder)
+
+    const rescue = await run('copy', { RESCUE: 'on' })
+    expect((await post(`${url}/publish`, { topic: 'new', event_id: 'refused' })).status).toBe(503)
+    await saveBackup(rescue, backup, { consistency: 'local' })
+    await rescue.cluster.stopAll()
+
+    expect(contentOf(folder)).toEqual(before)
+    expect(readdirSync(folder)).toEqual(['.lock', 'log', 'state'])
+    await run(`restored-${harm.length}`, { RESTORE_FROM: backup })
+    expect(await (await fetch(`${url}/events?topic=new`)).json()).toMatchObject({
+      events: [{ event_id: 'saved' }],
+    })
+  },
+)
+
+test('nodes that all lost their logs found no empty cluster, also after a restart', async () => {
+  const { cluster, url, folder } = await run('three', {}, 3)
+  await post(`${url}/publish`, { topic: 't', event_id: '1' })
+  await cluster.stopAll()
+  for (const id of cluster.ids) rmSync(path.join(folder, '..', id, 'log'), { recursive: true })
+  const standings = () =>
+    Promise.all(
+      cluster.urls.map((url) =>
+        fetch(`${url}/stats`)
+          .then((r) => r.json())
+          .then(
+            (stats) => stats.node.standing,
+            () => null,
+          ),
+      ),
+    )
+
+  for (let start = 0; start < 2; start += 1) {
+    const { cluster: again } = clusterIn('three', {}, 3)
+    onTestFinished(() => again.stopAll())
+    again.startAll()
+    await until('they listen', async () => !(await standings()).includes(null))
+    expect(await standings()).toEqual(['suspect', 'suspect', 'suspect'])
+    await again.stopAll()
+  }
+  expect(readdirSync(folder)).toEqual(['.lock', 'log', 'state', 'state.damaged'])
 })
 
 test('a member that reaches nobody is live and not ready, also while it waits to restore', async () => {

@@ -129,6 +129,7 @@ export class SequencedReplica implements Consensus {
   standing: Glance['standing'] = 'member'
   /** A write to its log does not return. */
   diskStalls = false
+  leaderCommit = 0
   /** After each change, as a replica calls it after each turn. */
   onTurn: () => void = () => {}
   beforeTurn: () => void = () => {}
@@ -236,6 +237,7 @@ export class SequencedReplica implements Consensus {
       last: { index: entries.length, term },
       firstIndex: 1,
       commit: committed,
+      leaderCommit: this.leaderCommit,
       applied: this.#applied,
       pendingProposals: this.#answers.size,
       transferringTo: null,

@@ -364,6 +364,38 @@ describe('the cluster and the probes', () => {
     await turnsUntil(() => node.backend.unready().length === 0)
   })
 
+  test('a follower is behind while its leader has committed more than its log holds', async () => {
+    const [, n2] = (await startNodes(2)) as [TestNode, TestNode]
+
+    n2.replica.leaderCommit = 1
+
+    expect(n2.backend.unready()).toEqual(['behind'])
+  })
+
+  test('a node that was suspended is ready only after a leader has confirmed its place', async () => {
+    const [, n2] = (await startNodes(2)) as [TestNode, TestNode]
+
+    n2.clock.advance(READY_GRACE_MS)
+
+    expect(n2.backend.unready()).toEqual(['behind'])
+    await turnsUntil(() => n2.backend.unready().length === 0)
+  })
+
+  test('a leader that commits nothing is not ready', async () => {
+    const node = await startNode()
+    node.sequencer.stall()
+    const published = node.publish(event('a', '1'))
+    await turnsUntil(() => node.sequencer.entries.length === 1)
+
+    for (let ms = 0; ms <= READY_GRACE_MS; ms += 1_000) node.clock.advance(1_000)
+    expect(node.backend.unready()).toEqual(['no_leader'])
+
+    node.sequencer.heal()
+    await published
+    node.clock.advance(100)
+    await turnsUntil(() => node.backend.unready().length === 0)
+  })
+
   test('a store that is being built again is not read, but how far it is may be asked', async () => {
     const node = await startNode()
     node.replica.rebuilding = true
