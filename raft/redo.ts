@@ -64,7 +64,7 @@ export async function redo(
   return { checkpoint: null, entries: all, commit, lostEnd, rebuilding: false }
 }
 
-/** Such a node is suspect at each start. Otherwise, nodes that all lost their logs would found an empty cluster. */
+/** Suspect at each start: otherwise, nodes that all lost their logs would found a new cluster. */
 export function hasLostLog(
   loaded: LoadedLog,
   { hadData }: { readonly hadData?: boolean },

@@ -18,7 +18,7 @@ export interface ReplicaOptions<Result> {
   readonly schedule: (work: () => void) => void
   /** The node has given up a store before, so an empty log is a lost one. */
   readonly hadData?: boolean
-  /** The files are a disposable copy, and nothing will be proposed: a lost end of the log is accepted. */
+  /** The files are a disposable copy, and nothing is proposed: the log may have lost its end. */
   readonly isRescue?: boolean
   /** The state machine has met damage, and is built again now. */
   readonly onStateDamaged?: (error: unknown) => void
