@@ -1,6 +1,7 @@
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { defineConfig } from 'vitest/config'
+import { retryReporter } from './tests/retry-reporter.ts'
 
 /** All files of a project run in the same few processes, which load our modules once: a third less CPU time. */
 const shared = { isolate: false }
@@ -23,12 +24,6 @@ const env = {
 /** Only for tests that hang. On a busy machine, a good one may need ten times as long as usual. */
 const patience = { testTimeout: 240_000, hookTimeout: 240_000 }
 
-/**
- * For tests with real sockets and processes, when nobody watches: a machine that stands still for
- * seconds can make a good one fail. Simulated tests get none, because each run is the same.
- */
-const retry = process.env.CI ? 1 : 0
-
 // One project a folder, so that `vitest run --project raft` tests one layer alone.
 const project = (name: string, include: string[], extra: object = {}) => ({
   test: { name, include, environment: 'node' as const, env, experimental, ...patience, ...extra },
@@ -37,13 +32,14 @@ const project = (name: string, include: string[], extra: object = {}) => ({
 export default defineConfig({
   test: {
     maxWorkers: 2,
+    reporters: ['default', retryReporter],
     projects: [
-      project('raft', ['tests/raft/**/*.test.ts'], { ...shared, retry }),
-      project('node', ['tests/node/**/*.test.ts'], { ...shared, retry }),
-      project('client', ['tests/client/**/*.test.ts'], { ...shared, retry }),
+      project('raft', ['tests/raft/**/*.test.ts'], shared),
+      project('node', ['tests/node/**/*.test.ts'], shared),
+      project('client', ['tests/client/**/*.test.ts'], shared),
       project('repository', ['tests/*.test.ts']),
       project('simulation', ['tests/simulation/**/*.test.ts']),
-      project('cluster', ['tests/cluster/**/*.test.ts'], { ...shared, retry }),
+      project('cluster', ['tests/cluster/**/*.test.ts'], shared),
     ],
   },
 })

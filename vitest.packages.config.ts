@@ -1,4 +1,5 @@
 import { defineConfig } from 'vitest/config'
+import { retryReporter } from './tests/retry-reporter.ts'
 
 // Apart from vitest.config.ts: these tests install what `npm run build` has made into projects of their own.
 export default defineConfig({
@@ -7,8 +8,7 @@ export default defineConfig({
     environment: 'node',
     fileParallelism: false,
     testTimeout: 240_000,
-    // A machine that stands still for seconds can make a good test fail when nobody watches.
-    retry: process.env.CI ? 1 : 0,
+    reporters: ['default', retryReporter],
     hookTimeout: 900_000,
   },
 })

@@ -1,4 +1,5 @@
 import { defineConfig } from 'vitest/config'
+import { retryReporter } from './tests/retry-reporter.ts'
 
 // Apart from vitest.config.ts, so that `npm test` needs nothing but npm: these tests use other people's programs
 // (Chromium, Prometheus, syslog-ng …) as Debian packages them, and say which one is missing.
@@ -9,8 +10,7 @@ export default defineConfig({
     maxWorkers: 1,
     fileParallelism: false,
     testTimeout: 180_000,
-    // A machine that stands still for seconds can make a good test fail when nobody watches.
-    retry: process.env.CI ? 1 : 0,
+    reporters: ['default', retryReporter],
     hookTimeout: 120_000,
     passWithNoTests: true,
   },

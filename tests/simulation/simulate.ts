@@ -39,6 +39,7 @@ const { values: options } = parseArgs({
     marks: { type: 'boolean', default: false },
     'keep-going': { type: 'boolean', default: false },
     zoo: { type: 'boolean', default: false },
+    tenth: { type: 'string' },
     bug: { type: 'string', multiple: true },
     'no-shrink': { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
@@ -47,7 +48,7 @@ const { values: options } = parseArgs({
 
 const USAGE = `npm run simulate -- --seed N [--seconds S] [--scenario NAME] [--faults "a,b"] [--calm "a,b"] [--trace]
 npm run simulate -- --seeds N [--from M] [--workers 2] [--seconds S] [--scenario NAME] [--marks] [--keep-going]
-npm run simulate -- --zoo [--bug "part of its name"] [--seeds ${ZOO_SEEDS_MAX}] [--from M] [--workers 2] [--seconds S]
+npm run simulate -- --zoo [--bug "part of its name"] [--tenth 0…9] [--seeds ${ZOO_SEEDS_MAX}] [--from M] [--workers 2] [--seconds S]
 
 Many seeds stop at the first failure; with --keep-going all are run, and those that failed are listed at the end (exit 1).
 
@@ -60,7 +61,7 @@ function fail(sentence: string): never {
   process.exit(2)
 }
 
-function count(name: 'seed' | 'seeds' | 'from' | 'seconds' | 'workers', min = 1): number {
+function count(name: 'seed' | 'seeds' | 'from' | 'seconds' | 'workers' | 'tenth', min = 1): number {
   const text = options[name]
   const value = Number(text)
   if (!Number.isSafeInteger(value) || value < min) fail(`--${name} ${text} is no whole number`)
@@ -212,7 +213,11 @@ async function zoo(): Promise<void> {
   const asked = options.bug ?? ['']
   for (const part of asked)
     if (!ZOO.some(({ bug }) => bug.includes(part))) fail(`no planted bug is called "${part}"`)
-  const plants = ZOO.filter(({ bug }) => asked.some((part) => bug.includes(part)))
+  const tenth = options.tenth === undefined ? null : count('tenth', 0) % 10
+  const plants = ZOO.filter(
+    ({ bug }, place) =>
+      asked.some((part) => bug.includes(part)) && (tenth ?? place % 10) === place % 10,
+  )
   const seedsMax = options.seeds === undefined ? ZOO_SEEDS_MAX : count('seeds')
   const startMs = performance.now()
   let done = 0
