@@ -9,7 +9,13 @@ import { checked } from './checksums.ts'
 import { beginConversion } from './conversion.ts'
 import { FORMAT_MARK, FORMAT_VALUE, FORMAT_VERSION } from './marks.ts'
 import { writeUint48 } from './numbers.ts'
-import type { Database, KeyRange, SortedStore } from './sorted-store.ts'
+import {
+  type Database,
+  type KeyRange,
+  nextBatchSize,
+  type SortedStore,
+  type StoreIterator,
+} from './sorted-store.ts'
 import {
   isRefusalOfTheSystem,
   StoreDamagedError,
@@ -112,8 +118,7 @@ function withIteratorsThatFreeMemory(
       }
       const end = range.reverse === true ? range.gte : range.lte
       const readsLittle = range.limit !== undefined || range.values === false
-      const next = () => told(iterator.next(), directory)
-      const nextv = (size: number) => told(iterator.nextv(size), directory)
+      const { next, nextv } = readingAhead((size) => told(iterator.nextv(size), directory))
       if (readsLittle || end === undefined) return { next, nextv, close }
       const forgetLastValues = async (): Promise<void> => {
         iterator.seek(end)
@@ -128,6 +133,21 @@ function withIteratorsThatFreeMemory(
         },
       }
     },
+  }
+}
+
+/** In place of the binding's next(), which asks for 1,000 pairs at its second call. */
+function readingAhead(read: StoreIterator['nextv']): Omit<StoreIterator, 'close'> {
+  let ahead: Awaited<ReturnType<typeof read>> = []
+  let size = 1
+  return {
+    async next() {
+      if (ahead.length > 0) return ahead.shift()
+      ahead = await read(size)
+      size = nextBatchSize(size, ahead.length)
+      return ahead.shift()
+    },
+    nextv: async (wanted) => (ahead.length > 0 ? ahead.splice(0, wanted) : read(wanted)),
   }
 }
 

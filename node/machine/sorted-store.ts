@@ -75,6 +75,15 @@ export async function lastOf(
 }
 
 const BATCH = { pairs: 1_000, bytes: 256 * 1024 }
+const BATCH_GROWTH = 16
+
+/**
+ * How many pairs to ask for after a read that asked for `size` and got `got`. The binding of LevelDB reserves
+ * 64 bytes for each pair that is asked for, and frees them only in a major GC, which these bytes do not trigger.
+ */
+export function nextBatchSize(size: number, got: number): number {
+  return got < size ? size : Math.min(size * BATCH_GROWTH, BATCH.pairs)
+}
 
 /** For long ranges of small values: one turn of the event loop for many pairs. */
 export async function* batchesOf(
@@ -83,9 +92,10 @@ export async function* batchesOf(
 ): AsyncGenerator<[Uint8Array, Uint8Array][]> {
   const iterator = store.iterator({ highWaterMarkBytes: BATCH.bytes, ...range })
   try {
-    for (;;) {
-      const pairs = await iterator.nextv(BATCH.pairs)
+    for (let size = BATCH_GROWTH; ; ) {
+      const pairs = await iterator.nextv(size)
       if (pairs.length === 0) return
+      size = nextBatchSize(size, pairs.length)
       yield pairs
     }
   } finally {
