@@ -28,6 +28,7 @@ export function toConfig(
       to: values.RESTORE_TO ?? null,
       forgotten: values.RESTORE_FORGOTTEN === 'on',
       shard: found.shard,
+      logFormatMax: values.LOG_FORMAT_MAX,
     },
     isRescue: values.RESCUE === 'on',
     advertiseUrl: ADVERTISE_URL ?? null,

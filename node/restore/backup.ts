@@ -4,6 +4,7 @@ import { BrokenBackupError, NewerBackupError } from '../../client/contract/backu
 import type { State } from '../../client/contract/backup-folder.ts'
 import type { Checkpoint } from '../../raft/core/types.ts'
 import { HISTORY_LOG_FORMAT, restoredLine } from '../backup/history.ts'
+import { ConfigError } from '../config/config.ts'
 import { decodeTotals } from '../events/store/totals.ts'
 import type { Log } from '../log.ts'
 import { added, type DigestSum, digestText, EMPTY_SUM } from '../machine/digest-sum.ts'
@@ -53,6 +54,15 @@ export async function openBackup(wanted: Wanted, log: Pick<Log, 'info' | 'warn'>
     ...{ lines: linesOf(records), later: linesOf(later), position },
     pausesRules: wanted.forgotten,
   })
+  const { logFormatMax = Number.POSITIVE_INFINITY } = wanted
+  if (retention.format > Math.max(old.records.format, logFormatMax)) {
+    const cause = wanted.forgotten
+      ? 'RESTORE_FORGOTTEN pauses the rules of this backup'
+      : 'this restore takes over what the newest backup has forgotten'
+    throw new ConfigError([
+      `LOG_FORMAT_MAX=${logFormatMax}: ${cause}, which needs log format ${retention.format}. Remove LOG_FORMAT_MAX; older releases then cannot open the restored data`,
+    ])
+  }
   const lines = [...retention.records, restoredLine(lastNumber, { position, name: '' })]
   const totals = {
     ...old.records,

@@ -22,6 +22,7 @@ export interface Wanted {
   /** Also restores what was forgotten after this backup. */
   readonly forgotten: boolean
   readonly shard: Label['shard'] | null
+  readonly logFormatMax?: number | undefined
 }
 
 export interface Chosen {
