@@ -4,7 +4,7 @@
 import { SekaliError } from '../../client/errors.ts'
 import type { Proposal } from '../../raft/replica.ts'
 import { OutcomeUnknownError } from '../../raft/waiting-calls.ts'
-import { type EncodedEvents, encodeCommand } from '../events/command.ts'
+import { COMMAND_HEAD_BYTES, type EncodedEvents, encodeCommand } from '../events/command.ts'
 import type { EntryOutcome, EntryResult } from '../events/store/types.ts'
 import { encodeRequests } from '../machine/entry.ts'
 import type { AddressedOp } from '../machine/records/contract.ts'
@@ -20,6 +20,10 @@ import type { Waiters } from './waiters.ts'
  */
 const ENTRY_BYTES_WORTH_SENDING = 64 * 1024
 const ENTRIES_IN_FLIGHT_MAX = 4
+/** What an entry adds to each request at most: two lengths, and the head of its events. */
+const REQUEST_OVERHEAD_BYTES = 8 + COMMAND_HEAD_BYTES
+/** What a frame adds to its only entry at most, with the names of the nodes. */
+const FRAME_OVERHEAD_BYTES = 1_024
 
 export type Done = Exclude<Answered<EntryOutcome>, Refusal>
 
@@ -47,6 +51,8 @@ export interface RequestQueueOptions {
   readonly proposer: Proposer
   readonly waiters: Waiters
   readonly entryBytesTarget: number
+  /** An entry that exceeds a frame reaches no follower, and so no later entry is committed. */
+  readonly frameBytesMax: number
   readonly clock: Pick<QuorumClock, 'isKnown' | 'nowMs'>
   readonly drawSalt: () => Uint8Array
 }
@@ -77,7 +83,8 @@ export class RequestQueue {
     if (this.#stopping) return Promise.reject(stopping())
     return new Promise((resolve, reject) => {
       const ops = addressed.length === 0 ? NO_OPS : JSON.stringify(addressed)
-      const bytes = ops.length + (events?.bytes.length ?? 0)
+      const bytes = Buffer.byteLength(ops) + (events?.bytes.length ?? 0)
+      if (!this.#fitsFrame(bytes, 1)) return reject(tooLarge(bytes, this.#options.frameBytesMax))
       this.#queue.push({ ops, events, bytes, deadlineMs, resolve, reject })
       this.#queuedBytes += bytes
       this.#gatherSoon()
@@ -130,12 +137,18 @@ export class RequestQueue {
     }
   }
 
+  #fitsFrame(bytes: number, requests: number): boolean {
+    const overhead = requests * REQUEST_OVERHEAD_BYTES + FRAME_OVERHEAD_BYTES
+    return bytes + overhead <= this.#options.frameBytesMax
+  }
+
   #takeTogether(): readonly Request[] {
     let bytes = 0
     let end = 0
     while (end < this.#queue.length) {
       bytes += this.#queue[end]!.bytes
-      if (end > 0 && bytes > this.#options.entryBytesTarget) break
+      const fits = bytes <= this.#options.entryBytesTarget && this.#fitsFrame(bytes, end + 1)
+      if (end > 0 && !fits) break
       end++
     }
     for (let i = 0; i < end; i++) this.#queuedBytes -= this.#queue[i]!.bytes
@@ -211,6 +224,13 @@ const isByRequest = (result: EntryResult): result is readonly Answered<EntryOutc
   Array.isArray(result)
 
 const stopping = () => new SekaliError('stopping', 'this node is stopping')
+
+const tooLarge = (bytes: number, value: number) =>
+  new SekaliError(
+    'body_too_large',
+    `this request takes ${bytes} bytes in the log, too many for FRAME_BYTES_MAX; it had no effect`,
+    { limit: { name: 'frameBytesMax', value } },
+  )
 
 const noLeader = ({ events }: Request) =>
   new SekaliError(

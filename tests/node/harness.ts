@@ -10,6 +10,7 @@ import type { Shard } from '../../client/contract/shards.ts'
 import { Access } from '../../node/access/access.ts'
 import type { Node } from '../../node/api.ts'
 import { CAPABILITIES } from '../../node/capabilities.ts'
+import { LIMITS } from '../../node/config/limits.ts'
 import { Admission } from '../../node/events/admission.ts'
 import type { Subscribers } from '../../node/events/follow/subscribers.ts'
 import type { DedupStateMachine } from '../../node/events/store/dedup-state-machine.ts'
@@ -38,6 +39,7 @@ export interface NodeOptions {
   readonly limits?: Partial<Node['limits']>
   readonly pendingRequestsMax?: number
   readonly pendingBytesMax?: number
+  readonly frameBytesMax?: number
   readonly allowedHosts?: readonly string[]
   readonly corsOrigins?: readonly string[]
   readonly controlUrl?: string
@@ -151,6 +153,7 @@ async function startNodeIn(
     newestFormatOf: (peer) => sequencer.newestFormatOf(peer),
     fsync: true,
     entryBytesTarget: 1024 * 1024,
+    frameBytesMax: options.frameBytesMax ?? LIMITS.frameBytesMax[0],
     readyGraceMs: READY_GRACE_MS,
     readyLagEntriesMax: READY_LAG_ENTRIES_MAX,
     wallMs: clock.wallMs,

@@ -358,6 +358,7 @@ export class SimNode implements Observed {
         new Promise<void>((resolve) => life.after(disk.below(IMAGE_PAUSE_US), 'image', resolve)),
       fsync: true,
       entryBytesTarget: settings.entryBytesTarget,
+      frameBytesMax: Number.POSITIVE_INFINITY,
       readyGraceMs: 5_000,
       readyLagEntriesMax: 10_000,
       wallMs: () => this.wallMs,

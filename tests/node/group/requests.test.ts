@@ -117,3 +117,22 @@ test('time passes only while something is held: an idle cluster writes nothing',
   expect(node.sequencer.entries).toHaveLength(length)
   expect(node.machine.records.store.count).toBe(0)
 })
+
+test('no entry exceeds a frame: one request that would is refused, and many are spread', async () => {
+  const frameBytesMax = 8_192
+  const node = await startNode({ tenants: SEATS, frameBytesMax })
+  const ask = (client: string) => node.backend.request([take(client)], untilMs(node))
+
+  const [large, ...small] = await Promise.allSettled([
+    ask('€'.repeat(3_000)),
+    ...Array.from({ length: 5 }, () => ask('€'.repeat(1_000))),
+  ])
+
+  expect(large).toMatchObject({
+    reason: { code: 'body_too_large', facts: { limit: { name: 'frameBytesMax' } } },
+  })
+  expect(small.map(({ status }) => status)).toEqual(Array(5).fill('fulfilled'))
+  expect(Math.max(...node.sequencer.entries.map(({ data }) => data.length))).toBeLessThan(
+    frameBytesMax,
+  )
+})
