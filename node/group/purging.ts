@@ -6,6 +6,8 @@ import { JobHealth, type JobSurroundings } from '../machine/job-health.ts'
 const LOOK_EVERY_MS = 10_000
 /** Without a step that gets further for so long, a job is overdue. */
 const STALLED_AFTER_MS = 600_000
+/** Each time, all records are written again. */
+const EXPUNGE_EVERY_MS = 600_000
 const RECORDED_SOON_MS = 200
 /** While log entries arrive, the node purges for one part of this many parts of the time. */
 const WORK_SHARE = 5
@@ -15,7 +17,7 @@ const PAUSE_MS_MAX = 1_000
 const PAUSE_AFTER_READ_MS_MAX = 25
 
 export interface PurgingOptions extends JobSurroundings {
-  readonly machine: Pick<DedupStateMachine, 'purge' | 'sweep' | 'appliedIndex'>
+  readonly machine: Pick<DedupStateMachine, 'purge' | 'sweep' | 'expungeImages' | 'appliedIndex'>
   readonly checkpoint: () => Promise<void>
   readonly sleep: (ms: number) => Promise<unknown>
 }
@@ -25,10 +27,12 @@ export class Purging {
   readonly sweep: JobHealth
   readonly #options: PurgingOptions
   #isStopped = false
+  #expungedMs: number
   #seen = { index: 0, atMs: Number.NEGATIVE_INFINITY }
 
   constructor(options: PurgingOptions) {
     this.#options = options
+    this.#expungedMs = options.monotonicMs()
     this.purge = new JobHealth('purge', STALLED_AFTER_MS, options)
     this.sweep = new JobHealth('sweep', STALLED_AFTER_MS, options)
   }
@@ -59,6 +63,8 @@ export class Purging {
   async #purge(): Promise<number> {
     const { machine, checkpoint, monotonicMs } = this.#options
     const startMs = monotonicMs()
+    const isDue = startMs - this.#expungedMs >= EXPUNGE_EVERY_MS
+    if (isDue && machine.expungeImages()) this.#expungedMs = startMs
     const step = await machine.purge()
     if (step !== 'busy' && step !== 'checkpoint') this.purge.advanced()
     if (step === 'done' || step === 'busy') return LOOK_EVERY_MS

@@ -168,6 +168,16 @@ export class DedupStateMachine extends ReplicatedState<EntryOutcome> implements 
     return 'done'
   }
 
+  /**
+   * A record that is long gone may have quoted an event that a rule forgets later, so no op knows that an
+   * image must go. Returns false if no checkpoint could replace the images now, or none needs to.
+   */
+  expungeImages(): boolean {
+    if (!this.hasForgotten || this.appliedIndex <= this.recordedIndex) return false
+    this.records.store.expunges += 1
+    return true
+  }
+
   /** Frees the room of some deleted ids. Returns false if there was nothing to do. */
   async sweep(pause?: () => Promise<unknown>): Promise<boolean> {
     const { sweep } = this.#journal

@@ -14,6 +14,7 @@ async function pausesAfter(steps: PurgeStep[], entriesPerStep: number): Promise<
   const machine = {
     appliedIndex: 0,
     sweep: () => swept.promise,
+    expungeImages: () => true,
     async purge() {
       nowMs += STEP_MS
       machine.appliedIndex += entriesPerStep
@@ -53,7 +54,7 @@ test.each([
   const logged: string[] = []
   const swept = Promise.withResolvers<boolean>()
   const purging: Purging = new Purging({
-    machine: { appliedIndex: 0, sweep: () => swept.promise, purge },
+    machine: { appliedIndex: 0, expungeImages: () => true, sweep: () => swept.promise, purge },
     checkpoint: async () => {},
     log: { error: (_, facts) => void logged.push(String(facts!.job)) },
     monotonicMs: () => nowMs,
@@ -70,4 +71,31 @@ test.each([
   expect(Math.floor(nowMs / 60_000)).toBe(10)
   expect([...new Set(logged)]).toEqual(expected)
   expect(purging.purge.errors > 0).toBe(expected.length > 0)
+})
+
+test('the images are replaced every ten minutes, or as soon after that as it is possible', async () => {
+  let nowMs = 0
+  const minutes: number[] = []
+  const swept = Promise.withResolvers<boolean>()
+  const purging: Purging = new Purging({
+    machine: {
+      appliedIndex: 0,
+      sweep: () => swept.promise,
+      purge: async () => 'done',
+      expungeImages: () => nowMs >= 15 * 60_000 && minutes.push(nowMs / 60_000) > 0,
+    },
+    checkpoint: async () => {},
+    log: { error() {} },
+    monotonicMs: () => nowMs,
+    async sleep(ms) {
+      nowMs += ms
+      if (nowMs < 40 * 60_000) return
+      purging.stop()
+      swept.resolve(false)
+    },
+  })
+
+  await purging.run()
+
+  expect(minutes).toEqual([15, 25, 35])
 })

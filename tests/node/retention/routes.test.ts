@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { startNode, startNodes, type TestNode } from '../harness.ts'
 import {
+  changeRule,
   forget,
   idsIn,
   MINUTE_MS,
@@ -233,6 +234,35 @@ test('1,000 ids with long topics become erasures that each fit the smallest fram
   const { status } = await forget(node, { ids })
 
   expect([status, await idsIn(node), node.machine.erasures]).toEqual([200, [], 3])
+})
+
+test('the ordering key of a message that was done leaves the files after a rule has forgotten it', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'sekali-key-'))
+  onTestFinished(() => rmSync(directory, { recursive: true, force: true }))
+  const node = await startNode({ directory })
+  const hasKey = () =>
+    readdirSync(directory).some((name) => readFileSync(join(directory, name)).includes('SECRET'))
+  await useNewestFormat([node])
+  await send(node, 'PUT', '/queue/groups', { topic: 'people', order: 'source' })
+  await node.publish({ topic: 'people', event_id: 'a', source: 'SECRET', payload: {} })
+  const { token } = (await send(node, 'POST', '/queue/consume', { topic: 'people' })).body
+  await node.machine.recorded((await node.machine.checkpoint())!.index)
+  await send(node, 'POST', '/queue/ack', { topic: 'people', token })
+  expect(node.machine.expungeImages()).toBe(false)
+  await changeRule(node, { topic: 'people', max_age_sec: 60 })
+  const isForgotten = async () => {
+    await pass([node], MINUTE_MS)
+    return (await idsIn(node)).length === 0
+  }
+  await expect.poll(isForgotten, { timeout: 30_000 }).toBe(true)
+  await purge(node)
+  expect(hasKey()).toBe(true)
+  await publish(node, 'other', 'b')
+
+  expect(node.machine.expungeImages()).toBe(true)
+  await purge(node)
+
+  expect(hasKey()).toBe(false)
 })
 
 test('the reason of a dead letter leaves the files with its event', async () => {
