@@ -41,6 +41,7 @@ export const retention: Capability & Replicated = {
     return {
       routes: retentionRoutes(node, service, loan),
       metrics: {
+        sekali_retention_rules: gauge('Rules of retention.', () => machine.rules.length),
         sekali_retention_rules_paused: gauge(
           'Rules that a restore has paused.',
           () => machine.rules.filter(({ paused }) => paused).length,
