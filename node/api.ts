@@ -74,6 +74,8 @@ export interface Backend {
   process(): ProcessFacts
   members(): readonly Member[]
   unready(): readonly UnreadyReason[]
+  /** This node's disk is low, and the cluster has gone on without it. So nobody should wait here. */
+  readonly isStalled: boolean
 
   readonly events: EventReader
   /**

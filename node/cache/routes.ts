@@ -68,7 +68,14 @@ export function cacheRoutes(service: CacheService) {
           'cluster then gets the state E. It writes the value, with the `version` of this answer as ' +
           '`if_version`. All others wait for it.',
         answer: cacheGetAnswerSchema,
-        problems: ['no_leader', 'stopping', 'rebuilding', 'outcome_unknown', 'limit_reached'],
+        problems: [
+          'no_leader',
+          'behind',
+          'stopping',
+          'rebuilding',
+          'outcome_unknown',
+          'limit_reached',
+        ],
       }),
       query(cacheGetQuerySchema, { key: 'flags' }),
       async (c) => {

@@ -242,6 +242,7 @@ export class Backend implements Api {
     const cancel = this.#waiters.at(deadlineMs, () => controller.abort())
     try {
       const index = await this.#replica.readIndex(controller.signal)
+      if (this.isStalled && index > this.standing().appliedIndex) return false
       await this.#replica.whenApplied(index, controller.signal)
       return true
     } catch {
@@ -254,6 +255,7 @@ export class Backend implements Api {
   async waitForPosition(position: number, deadlineMs: number): Promise<Reached> {
     const isReached = () => this.events.stats().lastPosition >= position
     if (isReached()) return 'reached'
+    if (this.isStalled) return 'late'
     // Whoever knows a position has it from a node that had applied it. So this node is up to date
     // only after that position, and if it is still missing, no node has ever given it out.
     let isUpToDate = false
@@ -302,6 +304,11 @@ export class Backend implements Api {
   unready(): readonly UnreadyReason[] {
     const reasons = this.#readiness.reasons(this.standing().appliedIndex)
     return this.#stopping ? ['stopping', ...reasons] : reasons
+  }
+
+  get isStalled(): boolean {
+    const { diskLow, leader, role } = this.#replica.glance()
+    return diskLow && leader !== null && role !== 'leader' && this.unready().includes('behind')
   }
 
   get #getsNoEntries(): boolean {

@@ -27,11 +27,17 @@ export async function waitUntilFresh(
 }
 
 export async function waitForEarlierWrites(
-  backend: Pick<Node['backend'], 'linearize'>,
+  backend: Pick<Node['backend'], 'linearize' | 'isStalled'>,
   deadlineMs: number,
 ): Promise<void> {
   if (await backend.linearize(deadlineMs)) return
+  refuseIfStalled(backend)
   throw new SekaliError('no_leader', 'no leader confirmed in time that this node is up to date')
+}
+
+export function refuseIfStalled({ isStalled }: Pick<Node['backend'], 'isStalled'>): void {
+  if (!isStalled) return
+  throw new SekaliError('behind', 'this node gets nothing new while its disk is full; ask another')
 }
 
 /** `field` is the part of the request that names the position. */

@@ -84,7 +84,7 @@ export function locksRoutes(node: Node, service: LockService) {
         summary: 'Who holds which lock, and who waits for whom',
         description: 'By the names of the resources; the same on every node.',
         answer: locksAnswerSchema,
-        problems: ['no_leader'],
+        problems: ['no_leader', 'behind'],
       }),
       query(locksQuerySchema, { limit: 10 }),
       async (c) => {

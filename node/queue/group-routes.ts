@@ -71,7 +71,7 @@ export function groupRoutes(api: QueueApi) {
         summary: 'Groups, and how many messages wait in them',
         description: 'In the order in which they were created.',
         answer: groupsAnswerSchema,
-        problems: ['no_leader', 'group_not_found'],
+        problems: ['no_leader', 'behind', 'group_not_found'],
       }),
       query(groupQuerySchema, { topic: 'orders', group: 'default' }),
       async (c) => {
@@ -133,7 +133,7 @@ export function groupRoutes(api: QueueApi) {
         summary: 'Remove a group with its settings and messages',
         description: 'The events stay.',
         answer: groupRemovedSchema,
-        problems: ['no_leader', 'stopping', 'rebuilding', 'outcome_unknown'],
+        problems: ['no_leader', 'behind', 'stopping', 'rebuilding', 'outcome_unknown'],
       }),
       query(groupQuerySchema, { topic: 'orders' }),
       async (c) => {

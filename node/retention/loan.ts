@@ -2,7 +2,8 @@
 //
 // The leader lends such a node its committed watermarks, beside the log, in its reports. The node hides
 // and purges the content up to them. That changes no result of apply, so it cannot make replicas differ.
-// Erasures of single events are not lent: while it lacks an erasure, the node shows no events.
+// Erasures of single events are not lent, and a report may lack room for all watermarks. So the node
+// shows events only while the leader's last report proves that it hides all that the leader hides.
 
 import { z } from 'zod'
 import type { Node } from '../api.ts'
@@ -24,7 +25,9 @@ const itemSchema = z.object({
 })
 const messageSchema = z.object({
   wants: z.boolean(),
-  loan: z.object({ index: z.int(), erasures: z.int(), items: z.array(itemSchema) }).optional(),
+  loan: z
+    .object({ index: z.int(), erasures: z.int(), neededIndex: z.int(), items: z.array(itemSchema) })
+    .optional(),
 })
 
 type Item = Terms & { readonly to: number }
@@ -36,10 +39,24 @@ export class Loan implements Annex {
   #erased: readonly Item[] = []
   #next = 0
   #borrowed = { index: 0, rules: new Map<string, Item>() }
+  #needed = { index: 0, erasures: 0 }
+  /** Nothing was forgotten after this log entry. */
+  #lastForgetting = { index: 0, version: -1 }
 
   constructor(node: Pick<Node, 'backend' | 'monotonicMs'>, machine: RetentionMachine) {
     this.#node = node
     this.#machine = machine
+    node.backend.onMoved(() => this.#moved())
+  }
+
+  #moved(): void {
+    const { backend } = this.#node
+    const { cuts, erasures } = backend.events
+    const { appliedIndex: index } = backend.standing()
+    if (cuts.version !== this.#lastForgetting.version) {
+      this.#lastForgetting = { index, version: cuts.version }
+    }
+    cuts.isIncomplete = index < this.#needed.index || erasures < this.#needed.erasures
   }
 
   /** The rules that this node knows only from the leader's reports. */
@@ -53,7 +70,12 @@ export class Loan implements Annex {
     const { role, appliedIndex: index } = backend.standing()
     const wants = backend.process().diskLow
     if (role !== 'leader' || monotonicMs() >= this.#wantedUntilMs) return { wants }
-    return { wants, loan: { index, erasures: backend.events.erasures, items: this.#nextItems() } }
+    this.#moved()
+    const all = this.#items()
+    const items = this.#nextOf(all.filter((item) => bytesOf(item) <= LOAN_BYTES_MAX))
+    const isAllLent = items.length === all.length && this.#machine.cuts.singles === 0
+    const neededIndex = isAllLent ? 0 : this.#lastForgetting.index
+    return { wants, loan: { index, erasures: backend.events.erasures, neededIndex, items } }
   }
 
   heard(peer: string, message: unknown): void {
@@ -68,11 +90,12 @@ export class Loan implements Annex {
     if (!backend.process().diskLow || backend.unready().includes('rebuilding')) return
     if (this.rules.length === 0) this.#borrowed.rules.clear()
     this.#borrowed.index = loan.index
-    backend.events.cuts.erasuresOfLeader = loan.erasures
+    this.#needed = { index: loan.neededIndex, erasures: loan.erasures }
     for (const item of loan.items) {
       backend.events.cuts.borrow(scopeOf(item).text, Math.min(item.to, lastPosition))
       if (item.maxAgeSec ?? item.maxBytes) this.#borrowed.rules.set(item.topic, item)
     }
+    this.#moved()
   }
 
   async #readErasures(): Promise<void> {
@@ -83,14 +106,15 @@ export class Loan implements Annex {
     this.#erased = newest.map(({ topic, to }) => ({ topic, to }))
   }
 
-  #nextItems(): Item[] {
+  #items(): Item[] {
     const rules = this.#machine.rules.map((rule) => ({ ...termsOf(rule), to: rule.cut }))
     // A rule that was removed, or has other exceptions now, has left a watermark of its own.
     const standing = new Set(this.#machine.rules.map(({ scope }) => scope.text))
     const left = [...this.#machine.cuts.all()].filter(([scope]) => !standing.has(scope))
-    const all = [...rules, ...left.map(([topic, to]) => ({ topic, to })), ...this.#erased].filter(
-      (item) => bytesOf(item) <= LOAN_BYTES_MAX,
-    )
+    return [...rules, ...left.map(([topic, to]) => ({ topic, to })), ...this.#erased]
+  }
+
+  #nextOf(all: readonly Item[]): Item[] {
     const items: Item[] = []
     for (let bytes = 0; items.length < all.length; this.#next += 1) {
       const item = all[this.#next % all.length]!

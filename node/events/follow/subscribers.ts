@@ -31,7 +31,10 @@ const IDLE_CHECK_EVERY_MS = 1_000
 const IDLES_A_TURN = 256
 
 export interface SubscribersOptions {
-  readonly backend: Pick<Backend, 'events' | 'unready' | 'onMoved' | 'waitForPosition'>
+  readonly backend: Pick<
+    Backend,
+    'events' | 'unready' | 'isStalled' | 'onMoved' | 'waitForPosition'
+  >
   readonly monotonicMs: () => number
   readonly subscribersMax: number
   readonly isMemoryFull: () => boolean
@@ -405,6 +408,8 @@ export class Subscribers {
 
   #checkIdle(nowMs: number): void {
     this.#nextIdleCheckMs = nowMs + IDLE_CHECK_EVERY_MS
+    // Heartbeats would keep the clients here, where no event arrives.
+    if (this.#options.backend.isStalled) for (const subscriber of this.#all) this.#end(subscriber)
     this.#continueWaiting()
     let idles = 0
     for (const subscriber of this.#all) {

@@ -17,7 +17,7 @@ import { refuseOtherHistory } from '../../backup/index.ts'
 import { answerJson, JSON_MEDIA_TYPE } from '../../http/answer.ts'
 import { type Env, onGone } from '../../http/env.ts'
 import { badParameter } from '../../http/query.ts'
-import { type Freshness, refuseIfAhead, waitUntilFresh } from '../../http/wait.ts'
+import { type Freshness, refuseIfAhead, refuseIfStalled, waitUntilFresh } from '../../http/wait.ts'
 import { instantOf } from '../edge/timestamp.ts'
 import { firstEvent } from '../follow/first-event.ts'
 import type { EventsApi } from '../needs.ts'
@@ -95,6 +95,7 @@ async function longPoll(
     after = page.reached
     if (page.events.length > 0 || api.monotonicMs() >= deadlineMs) return page
     if (page.next !== null) continue
+    refuseIfStalled(api.backend)
     const found = await firstEvent(api.subscribers, { topic, after, deadlineMs }, gone)
     if (!found) return page
   }

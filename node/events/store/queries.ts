@@ -242,7 +242,7 @@ export class StoreQueries {
 
   /** For a read that begins now. */
   #hiding(): (cursor: EventCursor, position: number) => boolean {
-    if (this.#cuts.erasuresOfLeader > this.#erasures.count) {
+    if (this.#cuts.isIncomplete) {
       throw new SekaliError(
         'behind',
         'this node lacks an erasure, since its disk was full; ask another',

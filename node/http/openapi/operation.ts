@@ -58,5 +58,5 @@ export function jsonOf<Schema extends z.ZodType>(
 
 /** The errors of every route that writes to the log. */
 export const WRITES: readonly ErrorCode[] = [
-  ...(['no_leader', 'upgrading', 'stopping', 'rebuilding', 'outcome_unknown'] as const),
+  ...(['no_leader', 'behind', 'upgrading', 'stopping', 'rebuilding', 'outcome_unknown'] as const),
 ]

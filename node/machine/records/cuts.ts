@@ -17,8 +17,8 @@ export class Cuts {
   readonly borrowed = new TopicCuts()
   /** Replaced, never shrunk in place: a read that began before the purge may still meet content. */
   unpurged = new ErasureSet()
-  /** How many erasures the leader has reported to this node beside the log. */
-  erasuresOfLeader = 0
+  /** The leader has forgotten events that this node has neither applied nor borrowed. */
+  isIncomplete = false
   #decided: Erasure[] = []
   /** Changes whenever something is forgotten. */
   version = 0
@@ -27,6 +27,11 @@ export class Cuts {
   get isEmpty(): boolean {
     const hasCuts = !this.#contents.isEmpty || !this.borrowed.isEmpty
     return !hasCuts && this.#single.size === 0 && this.unpurged.size === 0
+  }
+
+  /** How many events were erased in log format 2. */
+  get singles(): number {
+    return this.#single.size
   }
 
   /** Up to there, everything about these events is forgotten, also their ids. */

@@ -1,7 +1,8 @@
 // A node whose disk is too full for log entries learns what is forgotten from the leader's reports.
 
-import { beforeEach, expect, test } from 'vitest'
-import { startNodes, type TestNode } from '../harness.ts'
+import { beforeEach, describe, expect, test } from 'vitest'
+import { EVENT_STREAM } from '../../../node/events/follow/stream-text.ts'
+import { type NodeOptions, startNodes, type TestNode, turnsUntil } from '../harness.ts'
 import {
   changeRule,
   forget,
@@ -19,8 +20,8 @@ let leader: TestNode
 let other: TestNode
 let full: TestNode
 
-beforeEach(async () => {
-  ;[leader, other, full] = (await startNodes(3)) as [TestNode, TestNode, TestNode]
+async function start(options: NodeOptions = {}) {
+  ;[leader, other, full] = (await startNodes(3, options)) as [TestNode, TestNode, TestNode]
   await useNewestFormat([leader, other, full])
   await publish(leader, 'logs', 'old')
   await publish(leader, 'orders', 'order')
@@ -29,7 +30,9 @@ beforeEach(async () => {
   full.replica.diskLow = true
   full.replica.pauseApply()
   await publish(leader, 'logs', 'missed')
-})
+}
+
+beforeEach(() => start())
 
 async function exchangeReports(from = leader, name = 'n1') {
   for (let time = 0; time < 3; time += 1) {
@@ -92,4 +95,87 @@ test('it also learns what a rule has forgotten before its exceptions changed', a
   await exchangeReports()
 
   expect(await idsIn(full)).toEqual(['order'])
+})
+
+const BEHIND = { status: 503, code: 'behind' }
+
+test('it also learns what a removed rule has forgotten with its ids', async () => {
+  await changeRule(leader, { topic: 'logs', max_age_sec: 60, max_id_age_sec: 60 })
+  await pass([leader, other], 2 * MINUTE_MS)
+  await changeRule(leader, { topic: 'logs', remove: true })
+  await exchangeReports()
+
+  expect([await rulesOf(leader), await idsIn(full)]).toEqual([[], ['order']])
+})
+
+test('it shows no events while a watermark is too large for a report', async () => {
+  const add_except = Array.from({ length: 20 }, (_, number) => `${'x'.repeat(200)}${number}`)
+  await changeRule(leader, { topic: '*', max_age_sec: 60, add_except })
+  await pass([leader, other], 2 * MINUTE_MS)
+  await exchangeReports()
+
+  expect(await idsIn(leader)).toEqual([])
+  expect((await full.request('/events')).body).toMatchObject(BEHIND)
+})
+
+describe('in log format 2', () => {
+  beforeEach(() => start({ logFormatMax: 2 }))
+
+  test('it shows no events until it has an erasure by id, and later events do not stop it', async () => {
+    await forget(leader, { ids: [{ topic: 'logs', event_id: 'old' }] })
+    await exchangeReports()
+    expect((await full.request('/events/logs/old')).body).toMatchObject(BEHIND)
+
+    full.replica.resumeApply()
+    await full.replica.settle()
+    full.replica.pauseApply()
+    await publish(leader, 'logs', 'later')
+    await exchangeReports()
+    expect(await idsIn(full)).toEqual(['order', 'missed'])
+  })
+
+  test('it shows no events while it lacks more erased topics than one report has', async () => {
+    for (let number = 0; number < 100; number += 1) {
+      await forget(leader, { topic: `${'x'.repeat(200)}${number}` })
+    }
+    await forget(leader, { topic: 'logs' })
+    await exchangeReports()
+
+    expect((await full.request('/events/logs/old')).body).toMatchObject(BEHIND)
+  })
+})
+
+// The clock stands still, so a request that waited would never end.
+test.each([
+  '/events?consistency=linearizable',
+  '/events?min_position=3',
+  '/events?after=3',
+  '/events?after=2&wait=30000',
+  '/events?after=3&wait=30000',
+  '/queue/groups?topic=orders',
+  '/backup?consistency=linearizable',
+])('it refuses %s at once', async (path) => {
+  expect((await full.request(path)).body).toMatchObject(BEHIND)
+})
+
+test('it ends the streams of its readers, so that they move on', async () => {
+  const ended: string[] = []
+  for (const [name, node] of Object.entries({ other, full })) {
+    const sink = { begin() {}, take: () => true, idle() {}, end: () => void ended.push(name) }
+    node.subscribers.add({ topic: null, after: null, format: EVENT_STREAM }, sink)
+  }
+  await turnsUntil(() => other.subscribers.liveCount + full.subscribers.liveCount === 2)
+
+  await pass([leader, other], 1_000)
+
+  expect(ended).toEqual(['full'])
+})
+
+test('if all disks are full, it serves linearizable reads', async () => {
+  full.replica.clusterFull = true
+  full.replica.resumeApply()
+  await full.replica.settle()
+
+  expect(await idsIn(full, '?consistency=linearizable')).toEqual(['old', 'order', 'missed'])
+  expect(full.backend.isStalled).toBe(false)
 })
