@@ -42,9 +42,11 @@ export class Keeper {
     const { machine, backend, monotonicMs } = this.#around
     const startMs = monotonicMs()
     if (this.#isLooking || startMs < this.#nextMs) return
+    // The look stays due: a node that has caught up makes it at once.
+    if (backend.unready().length > 0) return this.health.advanced()
     this.#nextMs = startMs + LOOK_EVERY_MS
     const rules = machine.rules.filter(({ paused }) => !paused)
-    if (rules.length === 0 || backend.unready().length > 0) return this.health.advanced()
+    if (rules.length === 0) return this.health.advanced()
     this.#isLooking = true
     try {
       const { votes, isAll } = await this.#look(rules)

@@ -38,6 +38,8 @@ export async function pass(nodes: readonly TestNode[], ms: number): Promise<void
     for (let turns = 0; turns < 30; turns += 1) {
       await new Promise((resolve) => setImmediate(resolve))
       for (const node of nodes) await node.replica.settle()
+      // After such a jump of time, a node is ready only when it has heard its leader again.
+      if (turns === 0) for (const node of nodes) node.replica.moved()
     }
   }
 }
