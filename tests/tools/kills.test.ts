@@ -11,6 +11,7 @@ import { expect, test } from 'vitest'
 import { DataDir } from '../../cluster/data-dir.ts'
 import { NodeClient } from '../../cluster/node-client.ts'
 import { ClusterProcesses } from '../../cluster/processes.ts'
+import { until } from '../cluster/follow-world.ts'
 import { compare } from '../cluster/load.ts'
 
 const KILLS = Number(process.env.KILLS ?? 15)
@@ -115,6 +116,10 @@ test.concurrent.for([1, 3])(
     await cluster.waitForAll()
     const startTakesMs = performance.now() - startMs
     const stores = births()
+    const erase = (id: string) =>
+      clients[cluster.ids.indexOf(id)]!.request('POST', '/forget', '{"topic":"erased"}')
+    // A new cluster raises its log format at once. After a restart, that takes a minute without kills.
+    await until('erasures work', async () => (await erase('n1')).status === 200)
 
     const startMissing = () => {
       for (const id of cluster.ids) if (cluster.pid(id) === null) cluster.start(id)
@@ -123,7 +128,7 @@ test.concurrent.for([1, 3])(
     const eraseAndKill = async (id: string) => {
       startMissing()
       await cluster.waitForAll(60_000)
-      await clients[cluster.ids.indexOf(id)]!.request('POST', '/forget', '{"topic":"erased"}')
+      expect((await erase(id)).status).toBe(200)
       await cluster.kill(id, 'SIGTERM')
     }
 
@@ -147,7 +152,6 @@ test.concurrent.for([1, 3])(
     await cluster.waitForAll(60_000)
 
     console.log(`${count} nodes, ${publisher.acknowledged.length} events acknowledged, kills:`, met)
-    expect(Object.keys(met).sort()).toEqual([...MOMENTS].sort())
     for (const client of clients) {
       const kept = await keptBy(client)
       expect(publisher.acknowledged.filter((id) => !kept.has(id))).toEqual([])
@@ -157,5 +161,6 @@ test.concurrent.for([1, 3])(
       expect(readdirSync(dataDir.nodeDir(id))).toEqual(['.lock', 'log', 'state'])
     }
     if (count > 1) expect(await compare(cluster.urls)).toMatchObject({ code: 0 })
+    expect(Object.keys(met).sort()).toEqual([...MOMENTS].sort())
   },
 )
