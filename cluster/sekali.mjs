@@ -53,8 +53,9 @@ function load(program) {
 }
 
 function usage() {
+  const width = Math.max(...Object.keys(COMMANDS).map((name) => name.length))
   const rows = Object.entries(COMMANDS).map(([name, { summary }]) => {
-    return `  ${name.padEnd(9)}${summary}\n`
+    return `  ${name.padEnd(width)}  ${summary}\n`
   })
   return `Usage: sekali COMMAND [options]     (sekali COMMAND --help shows its options)\n\n${rows.join('')}`
 }
