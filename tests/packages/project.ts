@@ -1,16 +1,17 @@
 // A project of somebody else: a folder outside the clone with packages from npm, ours among them.
 
 import { execFile } from 'node:child_process'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
 
 export const ROOT = path.join(import.meta.dirname, '..', '..')
 const OUTPUT_BYTES_MAX = 16 * 1024 * 1024
+const { version } = JSON.parse(readFileSync(path.join(ROOT, 'package.json'), 'utf8'))
 
 /** Path of a package that `npm run build` has made. */
-export const tarball = (name: string): string => path.join(ROOT, 'dist', `${name}-0.1.0.tgz`)
+export const tarball = (name: string): string => path.join(ROOT, 'dist', `${name}-${version}.tgz`)
 
 export class Project {
   readonly directory = mkdtempSync(path.join(tmpdir(), 'sekali-project-'))

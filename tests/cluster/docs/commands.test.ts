@@ -1,7 +1,7 @@
 // Runs the commands of README and docs as a new user would: first npm start, then page after page. If a block cannot be
 // run here, its first line says why. Then the test checks that its commands, options and files exist.
 
-import { type ChildProcess, spawn } from 'node:child_process'
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -140,6 +140,20 @@ test('every option that is named stands in the --help of its command', () => {
   )
 
   expect(unknown).toEqual([])
+})
+
+test('sekali --help sets each command apart from its summary', () => {
+  const help = execFileSync(process.execPath, [path.join(ROOT, 'cluster/sekali.mjs'), '--help'])
+  const rows = [...`${help}`.matchAll(/^ {2}(\S+) {2,}(.+)$/gm)].map(([, ...row]) => row)
+
+  expect(rows).toEqual(Object.entries(COMMANDS).map(([name, { summary }]) => [name, summary]))
+})
+
+test('every package that is named has the version of package.json', () => {
+  const { version } = JSON.parse(readFileSync(path.join(ROOT, 'package.json'), 'utf8'))
+  const named = PAGES.flatMap(({ text }) => [...text.matchAll(/-([\d.]+)\.tgz/g)])
+
+  expect(new Set(named.map(([, found]) => found))).toEqual(new Set([version]))
 })
 
 /** The page shows the content of this file, and the reader creates it. */
