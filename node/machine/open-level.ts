@@ -67,6 +67,9 @@ export async function openLevel(directory: string): Promise<OpenedLevel> {
       // LevelDB keeps all values that an open iterator could still read.
       await Promise.all(iterators)
       await told(store.compactRange(gte, lte), directory)
+      // A replaced table that an iterator held meanwhile is deleted only by the next flush.
+      await Promise.all(iterators)
+      await told(store.compactRange(AFTER_ALL_KEYS, AFTER_ALL_KEYS), directory)
     },
   }
   try {
