@@ -40,6 +40,7 @@ export default defineConfig({
       project('repository', ['tests/*.test.ts']),
       project('simulation', ['tests/simulation/**/*.test.ts']),
       project('cluster', ['tests/cluster/**/*.test.ts'], shared),
+      project('model', ['tests/model/*.test.ts']),
     ],
   },
 })

@@ -1,0 +1,107 @@
+// Bundles the node, the commands and the client of a checkout, with small limits and short intervals.
+
+import { createHash } from 'node:crypto'
+import { existsSync, globSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import path from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { type Plugin, rolldown } from 'rolldown'
+
+export const ROOT = path.join(import.meta.dirname, '..', '..')
+
+/** By file, the constants that get another value, as regular expressions. Older releases lack some. */
+export const SMALL: Readonly<Record<string, Readonly<Record<string, string | number>>>> = {
+  'client/contract/retention.ts': { MAX_BYTES_MIN: 1_000 },
+  'node/events/follow/subscribers.ts': { PAGE_EVENTS_MAX: 50, PAGE_SCAN_MAX: 100 },
+  'node/events/pages.ts': { SCAN_EVENTS_MAX: 250 },
+  'node/events/store/erasure-plan.ts': { POSITIONS_MAX: 50, TOPICS_MAX: 2, VALUES_OF_TOPIC_MAX: 4 },
+  'node/events/store/event-groups.ts': { STEP_MAX: '{ groups: 32, events: 1600, bytes: 262144 }' },
+  'node/events/store/gaps.ts': { GAP_EVENTS_MAX: 2_500 },
+  'node/events/store/purge.ts': { COMPACT_AFTER_BYTES: 262_144 },
+  'node/events/store/survey.ts': { STEP_BYTES: 65_536 },
+  'node/events/store/sweep.ts': { PART_KEYS: 100 },
+  'node/group/disk-space.ts': { CHECK_EVERY_MS: 250 },
+  'node/group/purging.ts': { LOOK_EVERY_MS: 400, RECORDED_SOON_MS: 20 },
+  // Larger instead: the thread for large bodies would take a second to start.
+  'node/http/reading.ts': { READ_HERE_BYTES_MAX: 1_048_576 },
+  'node/machine/open-level.ts': { WRITE_BUFFER_BYTES: 131_072 },
+
+  'node/queue/finder.ts': { FOUND_IN_MEMORY_MAX: 200, PAGE_MATCHES_MAX: 100, PAGE_SCAN_MAX: 200 },
+  'node/queue/sweep.ts': { PAUSE_MS: 200 },
+  // Larger, too: ticks are most of what an idle node costs.
+  'node/raft-settings.ts': { TICK_MS_MAX: 50 },
+  'node/restore/agreement.ts': { REPORT_EVERY_MS: 50 },
+  'node/retention/index.ts': { '(?:RETENTION_)?BYTES_MAX': 16_384 },
+  'node/retention/keeper.ts': { LOOK_EVERY_MS: 200 },
+}
+
+export const declarationOf = (name: string): RegExp => new RegExp(`(?<=\\bconst ${name} = ).*`)
+
+const PROGRAMS = {
+  node: 'node/main.ts',
+  'write-watch-thread': 'node/write-watch-thread.ts',
+  client: 'client/index.ts',
+  backup: 'cluster/backup.ts',
+  forget: 'cluster/forget.ts',
+  retention: 'cluster/retention.ts',
+}
+const HELPERS = ['preload', 'shell', 'worker'] as const
+
+export type Program = keyof typeof PROGRAMS | (typeof HELPERS)[number]
+/** Returns the file of a bundled program. */
+export type Checkout = (program: Program) => string
+
+export async function bundled(root: string): Promise<Checkout> {
+  const helpers = HELPERS.map(
+    (name) => [name, path.join(import.meta.dirname, `${name}.ts`)] as const,
+  )
+  const digest = createHash('sha256')
+    .update(root)
+    .update(readFileSync(import.meta.filename))
+  const sources = globSync(path.join(root, '{raft,node,client,cluster}/**/*.{ts,mjs}')).sort()
+  for (const file of [...sources, ...helpers.map(([, file]) => file)])
+    digest.update(`${file} ${statSync(file).mtimeMs}\n`)
+  const directory = path.join(ROOT, 'node_modules/.cache/sekali', `model-${digest.digest('hex')}`)
+  if (!existsSync(directory)) {
+    const input = { ...PROGRAMS, ...Object.fromEntries(helpers) }
+    const bundle = await rolldown({
+      cwd: root,
+      platform: 'node',
+      input,
+      makeAbsoluteExternalsRelative: false,
+      plugins: [shrinking(root)],
+    })
+    const unfinished = `${directory}.${process.pid}`
+    await bundle.write({
+      dir: unfinished,
+      entryFileNames: '[name].mjs',
+      chunkFileNames: '[hash].mjs',
+    })
+    // Another run may have built the same meanwhile.
+    if (existsSync(directory)) rmSync(unfinished, { recursive: true })
+    else renameSync(unfinished, directory)
+  }
+  return (program) => path.join(directory, `${program}.mjs`)
+}
+
+function shrinking(root: string): Plugin {
+  const { resolve } = createRequire(path.join(root, 'package.json'))
+  return {
+    name: 'small-world',
+    resolveId(id, importer) {
+      // Native code cannot be bundled.
+      const isLevelDb = id === './binding' && importer?.includes('classic-level')
+      if (isLevelDb) return { id: resolve('classic-level/binding.js'), external: true }
+      return id === 'msgpackr' ? { id: resolve(id), external: true } : null
+    },
+    transform(source, id) {
+      const file = path.relative(root, id)
+      // write-watch.ts finds its thread beside the bundle; all others find their files in the checkout.
+      if (!path.isAbsolute(id) || /node_modules|write-watch/.test(file)) return null
+      let code = source.replaceAll('import.meta.url', JSON.stringify(pathToFileURL(id).href))
+      for (const [name, value] of Object.entries(SMALL[file] ?? {}))
+        code = code.replace(declarationOf(name), String(value))
+      return { code, map: null }
+    },
+  }
+}

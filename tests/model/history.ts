@@ -1,0 +1,159 @@
+// Draws the history of a seed, runs it, and shrinks it if it fails.
+
+import { createHash } from 'node:crypto'
+import fc from 'fast-check'
+import { checkRest, checkStep } from './checks.ts'
+import { Model, Violation } from './model.ts'
+import { BACKUP_STEPS } from './steps/backup.ts'
+import { EVENT_STEPS } from './steps/events.ts'
+import { FAULT_STEPS } from './steps/faults.ts'
+import { QUEUE_STEPS } from './steps/queue.ts'
+import { RETENTION_STEPS } from './steps/retention.ts'
+import type { Kinds, Step } from './steps/step.ts'
+import { type Setting, World } from './world.ts'
+
+const KINDS: Kinds = {
+  ...EVENT_STEPS,
+  ...RETENTION_STEPS,
+  ...QUEUE_STEPS,
+  ...BACKUP_STEPS,
+  ...FAULT_STEPS,
+}
+const STEPS_MAX = 50
+
+/** Kinds of steps that concern the same parts of the product. */
+const THEMES = [
+  ['batch', 'forget', 'forgetIds', 'repeat', 'rest'],
+  ['rule', 'changeRule', 'timePasses', 'repeat'],
+  ['backup', 'restore', 'forget'],
+  ['work', 'workAndFail', 'forgetIds'],
+  ['batch', 'read', 'follow', 'forget'],
+  ['batch', 'restart', 'killAtNextTable'],
+]
+const CLUSTER_THEMES = [
+  [],
+  ['wrongClock', 'rule', 'timePasses'],
+  ['nodeDown', 'lowDisk', 'heal', 'forget'],
+  ['killAll', 'restart'],
+]
+const SHARD_THEMES = [[], ['forgetAtShard', 'backupAtShard'], ['batch', 'followNew']]
+
+/** Swarm testing: with few kinds in a history, each of them comes often enough to meet the others. */
+const plans = fc.record({
+  // Each node costs processor time, so most worlds have one.
+  shards: fc.constantFrom(1, 1, 1, 1, 2),
+  size: fc.constantFrom(1, 1, 1, 1, 3),
+  themes: fc.shuffledSubarray(THEMES, { minLength: 1, maxLength: 2 }),
+  clusterTheme: fc.constantFrom(...CLUSTER_THEMES),
+  shardTheme: fc.constantFrom(...SHARD_THEMES),
+  others: fc.shuffledSubarray(Object.keys(KINDS), { minLength: 2, maxLength: 6 }),
+})
+
+export interface Options extends Setting {
+  /** Kinds of steps to skip, for a release that lacks their feature. */
+  readonly without?: readonly string[]
+  /** Leaves the folder of a failed history, with the data and the output of its processes. */
+  readonly keeps?: boolean
+}
+
+export interface Outcome {
+  readonly world: string
+  /** Those that were run. */
+  readonly steps: readonly string[]
+  readonly violation: Violation | null
+}
+
+class Command implements fc.AsyncCommand<Model, { world: World; steps: string[] }> {
+  readonly #name: string
+  readonly #step: Step
+
+  constructor(name: string, step: Step) {
+    this.#name = name
+    this.#step = step
+  }
+
+  check(model: Model): boolean {
+    return this.#step.isPossible(model)
+  }
+
+  async run(model: Model, { world, steps }: { world: World; steps: string[] }): Promise<void> {
+    steps.push(this.toString())
+    await this.#step.run(model, world).catch((error) => {
+      throw error instanceof Violation
+        ? error
+        : new Violation(`${this.#name} succeeds`, error.stack)
+    })
+    await checkStep(model, world)
+  }
+
+  toString(): string {
+    return `${this.#name} ${JSON.stringify(this.#step.parameters, (_, value) => value ?? null)}`
+  }
+}
+
+/** With `shrinkMs`, a failing history loses steps for about so long, while the same check fails. */
+export async function runHistory(seed: bigint, setting: Options, shrinkMs = 0): Promise<Outcome> {
+  const drawing = {
+    seed: createHash('sha256').update(String(seed)).digest().readInt32BE(),
+    numRuns: 1,
+    unbiased: true,
+  }
+  const { shards, size, themes, clusterTheme, shardTheme, others } = fc.sample(plans, drawing)[0]!
+  const names = [
+    'publish',
+    'publish',
+    ...themes.flat(),
+    ...others,
+    ...(size > 1 ? clusterTheme : []),
+    ...(shards > 1 ? shardTheme : []),
+  ]
+  // Each run of a history takes seconds, so only steps are left out, and no parameter is shrunk.
+  const commands = names.map((name) =>
+    fc.noShrink(
+      KINDS[name]!.map(
+        (step) =>
+          new Command(
+            name,
+            setting.without?.includes(name) ? { ...step, isPossible: () => false } : step,
+          ),
+      ),
+    ),
+  )
+  let outcome: Outcome | undefined
+  let untilMs = Infinity
+
+  const property = fc.asyncProperty(
+    fc.commands(commands, { maxCommands: STEPS_MAX, size: 'max' }),
+    async (history) => {
+      if (performance.now() > untilMs) return true
+      const model = new Model(shards, size)
+      const real = { world: new World(setting), steps: [] }
+      const play = async () => {
+        await real.world.open(shards, size)
+        await fc.asyncModelRun(() => ({ model, real }), history)
+        await checkRest(model, real.world)
+        await checkStep(model, real.world)
+        return null
+      }
+      const violation = await Promise.race([play(), real.world.failed]).catch((error) =>
+        error instanceof Violation ? error : new Violation('the test runs', error.stack),
+      )
+
+      const keeps = setting.keeps === true && violation !== null && shrinkMs === 0
+      await real.world.close(keeps)
+      if (outcome && violation?.check !== outcome.violation!.check) return true
+      untilMs = Math.min(untilMs, performance.now() + shrinkMs)
+      outcome = {
+        world: `shards: ${shards}, nodes in each: ${size}${keeps ? `, kept in ${real.world.directory}` : ''}`,
+        steps: [...real.steps],
+        violation,
+      }
+      return violation === null
+    },
+  )
+  await fc.check(property, { ...drawing, endOnFailure: shrinkMs === 0 })
+  return outcome!
+}
+
+export const reportOf = ({ world, steps, violation }: Outcome): string =>
+  [violation?.message ?? 'clean', `  ${world}`, ...steps.map((step) => `  ${step}`)].join('\n')

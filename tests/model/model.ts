@@ -1,0 +1,360 @@
+// What a user may see, according to the docs. Arrays and maps only: nothing here knows the product.
+
+export const TOPICS = ['a', 'a.x', 'a.y', 'b.x', 'b.y'] as const
+/** The topic of the results of workers. */
+export const RESULTS = 'out'
+export const PLACES: Readonly<Record<string, number>> = { a: 0, b: 1, [RESULTS]: 1 }
+/** The most that an event takes beside its payload: names, a timestamp and a header. */
+const OVERHEAD_BYTES_MAX = 120
+
+/** A promise of the docs does not hold. Failures are grouped by `check`. */
+export class Violation extends Error {
+  readonly check: string
+
+  constructor(check: string, detail: string) {
+    super(`${check}: ${detail}`)
+    this.check = check
+  }
+}
+
+export function must(holds: unknown, check: string, detail: unknown): asserts holds {
+  if (!holds)
+    throw new Violation(check, typeof detail === 'string' ? detail : JSON.stringify(detail))
+}
+
+/** Each payload has `<<serial>>`, by which its content is found in responses and in raw files. */
+export const serialIn = (payload: string): number => Number(/<<(\d+)>>/.exec(payload)?.[1] ?? 0)
+
+export function matches(pattern: string, topic: string): boolean {
+  const [wanted, levels] = [pattern.split('.'), topic.split('.')]
+  const isOpen = wanted.at(-1) === '**'
+  if (isOpen) wanted.pop()
+  const fits = isOpen ? levels.length >= wanted.length : levels.length === wanted.length
+  return fits && wanted.every((level, place) => level === '*' || level === levels[place])
+}
+
+/** `doomed`: a rule was allowed to take it, and no read has missed it yet. */
+type Fate = 'kept' | 'doomed' | 'gone'
+
+export interface Draft {
+  readonly topic: string
+  readonly id: string
+  readonly isCloudEvent: boolean
+  /** As JSON. */
+  readonly payload: string
+}
+
+export interface Event extends Draft {
+  readonly serial: number
+  readonly position: number
+  /** The position of the first event that was published with it. */
+  readonly batch: number
+  readonly day: number
+  /** A clock that is ahead stamps events late, which also delays those after them. */
+  readonly stampedBy: number
+  content: Fate
+  identity: Fate
+  /** Readers are not told of such a loss. */
+  isErasedById: boolean
+}
+
+export interface Limits {
+  readonly days?: number | undefined
+  readonly bytes?: number | undefined
+  readonly idDays?: number | undefined
+}
+
+export interface Rule extends Limits {
+  readonly except: readonly string[]
+  readonly isPaused: boolean
+}
+
+/** What a handler does with a message. It `stumbles` at the first delivery only. */
+export type Mood = 'answers' | 'silent' | 'stumbles' | 'throws' | 'garbles' | 'kills'
+
+export interface Group {
+  /** By position. */
+  readonly ended: Map<number, 'done' | 'dead'>
+  /** The positions of the messages that were gone before the group began. */
+  readonly goneBefore: Set<number>
+}
+
+/** What a backup saves of a shard. Rules and groups are by their patterns. */
+interface State {
+  readonly events: Event[]
+  readonly rules: Map<string, Rule>
+  readonly groups: Map<string, Group>
+}
+
+export interface Backup {
+  readonly name: string
+  readonly state: State
+}
+
+/** What is wrong with one node of a shard. */
+export interface Trouble {
+  readonly kind: 'down' | 'low disk' | 'clock ahead' | 'clock behind'
+  readonly node: number
+}
+
+export const SKEW_DAYS = 40
+
+const covers = (pattern: string, rule: Rule, { topic }: Event): boolean =>
+  matches(pattern, topic) && !rule.except.some((exception) => matches(exception, topic))
+const bytesOf = (events: readonly Event[], overhead: number): number =>
+  events.reduce((sum, { payload }) => sum + payload.length + overhead, 0)
+const nameOf = ({ topic, id, isCloudEvent }: Draft): string => `${isCloudEvent ? '' : topic} ${id}`
+export const described = ({ topic, id, position }: Event): string => `${topic} ${id} at ${position}`
+
+export class Shard {
+  state: State = { events: [], rules: new Map(), groups: new Map() }
+  /** Those of the present folder, the oldest first. */
+  backups: Backup[] = []
+  trouble: Trouble | null = null
+  size: number
+  day = 0
+
+  constructor(size: number) {
+    this.size = size
+  }
+
+  get isFull(): boolean {
+    return this.size === 1 && this.trouble?.kind === 'low disk'
+  }
+
+  matching(pattern: string): Event[] {
+    return this.state.events.filter(({ topic }) => matches(pattern, topic))
+  }
+
+  readable(pattern: string): Event[] {
+    return this.matching(pattern).filter(({ content }) => content !== 'gone')
+  }
+
+  /** Takes the outcomes of one publish. After a lost response, an event is a duplicate of itself. */
+  published(
+    results: readonly (Draft & { outcome: string; position: number })[],
+    mayRepeat: boolean,
+  ): void {
+    const { events } = this.state
+    const owners = new Map(events.map((event) => [nameOf(event), event]))
+    const batch = events.length + 1
+    const stamp = this.day + (this.trouble?.kind === 'clock ahead' ? SKEW_DAYS : 0)
+    for (const { outcome, position, ...draft } of results) {
+      const owner = owners.get(nameOf(draft))
+      const detail = `${draft.topic} ${draft.id} is ${outcome} at ${position}`
+      if (owner?.position === position) {
+        must(outcome === 'duplicate' && owner.identity !== 'gone', 'an expired id is free', detail)
+        continue
+      }
+      must(owner?.identity !== 'kept', 'an id is stored once', detail)
+      must(position === events.length + 1, 'a new event gets the next position', detail)
+      must(outcome === 'accepted' || mayRepeat, 'a new event is accepted', detail)
+      if (owner) owner.content = owner.identity = 'gone'
+      const stampedBy = Math.max(stamp, events.at(-1)?.stampedBy ?? 0)
+      const times = { batch, day: this.day, stampedBy }
+      const fates = { content: 'kept', identity: 'kept', isErasedById: false } as const
+      events.push({ ...draft, serial: serialIn(draft.payload), position, ...times, ...fates })
+      owners.set(nameOf(draft), events.at(-1)!)
+    }
+  }
+
+  /** The events that own their ids. */
+  owners(): Event[] {
+    return [...new Map(this.state.events.map((event) => [nameOf(event), event])).values()]
+  }
+
+  forget(events: readonly Event[], isById: boolean): void {
+    for (const event of events) {
+      event.isErasedById ||= isById
+      event.content = 'gone'
+    }
+  }
+
+  /** The rule after a change, or null if it must be refused. An `undefined` limit is removed. */
+  changed(pattern: string, limits: Limits, except: readonly string[] = []): Rule | null {
+    const before = this.state.rules.get(pattern)
+    const exceptions = [...new Set([...(before?.except ?? []), ...except])].sort()
+    const rule = { ...before, ...limits, except: exceptions, isPaused: false }
+    const hasLimit = rule.days !== undefined || rule.bytes !== undefined
+    return hasLimit && (rule.idDays ?? Infinity) >= (rule.days ?? 0) ? rule : null
+  }
+
+  /** Marks what the rules may take now. Call it after each change. */
+  doom(): void {
+    for (const { rule, events } of this.#inForce()) {
+      const newer = events.filter(({ content }) => content !== 'gone')
+      let bytes = bytesOf(newer, OVERHEAD_BYTES_MAX)
+      let lastBatch = 0
+      for (const event of newer) {
+        // A batch goes as a whole.
+        if (bytes > (rule.bytes ?? Infinity)) lastBatch = event.batch
+        bytes -= bytesOf([event], OVERHEAD_BYTES_MAX)
+        const isOld = this.day - event.day >= (rule.days ?? Infinity)
+        if (isOld || event.batch === lastBatch) event.content = 'doomed'
+      }
+    }
+    // An id goes with its event, whichever rule takes that.
+    for (const { rule, events } of this.#inForce()) {
+      for (const event of events) {
+        const isOld = this.day - event.day >= (rule.idDays ?? Infinity)
+        if (isOld && event.content !== 'kept' && event.identity === 'kept')
+          event.identity = 'doomed'
+      }
+    }
+  }
+
+  /** What a rule has still to forget, or null. */
+  overdue(): string | null {
+    for (const { pattern, rule, events } of this.#inForce()) {
+      const left = events.filter(({ content }) => content !== 'gone')
+      const isOver = (event: Event, days = Infinity) => this.day - event.stampedBy > days
+      const old = left.find((event) => isOver(event, rule.days))
+      if (old) return `${pattern} keeps ${described(old)}`
+      if (bytesOf(left, 0) > (rule.bytes ?? Infinity))
+        return `${pattern} keeps ${bytesOf(left, 0)} bytes`
+      const isDue = (event: Event) => isOver(event, rule.days) && isOver(event, rule.idDays)
+      const id = events.find((event) => event.identity !== 'gone' && isDue(event))
+      if (id) return `${pattern} keeps the id of ${described(id)}`
+    }
+    return null
+  }
+
+  /** The least and the most that `kept_bytes` of a rule can be. */
+  keptBytes(pattern: string): [number, number] {
+    const rule = this.state.rules.get(pattern)!
+    const kept = this.readable(pattern).filter((event) => covers(pattern, rule, event))
+    return [
+      bytesOf(
+        kept.filter(({ content }) => content === 'kept'),
+        0,
+      ),
+      bytesOf(kept, OVERHEAD_BYTES_MAX),
+    ]
+  }
+
+  /** Takes what a linearizable read of a pattern has returned for the positions in (after, upTo]. */
+  saw(
+    read: readonly (Omit<Draft, 'isCloudEvent'> & { position: number })[],
+    pattern = '**',
+    after = 0,
+    upTo = Infinity,
+  ): void {
+    const wanted = this.matching(pattern).filter(
+      ({ position }) => position > after && position <= upTo,
+    )
+    let next = 0
+    for (const event of wanted) {
+      const { position, topic, id, payload } = read[next] ?? {}
+      if (position === event.position) {
+        next += 1
+        const isSame = topic === event.topic && id === event.id && payload === event.payload
+        must(isSame, 'an event stays as it was published', described(event))
+        must(event.content !== 'gone', 'a forgotten event is unreadable', described(event))
+      } else {
+        must(event.content !== 'kept', 'an acknowledged event is readable', described(event))
+        event.content = 'gone'
+      }
+    }
+    must(next === read.length, 'a read has only what was asked for, in order', read[next])
+  }
+
+  /** Takes the position that the cluster has for the id of an event. */
+  sawId(event: Event, position: number | null): void {
+    const isAllowed =
+      position === null
+        ? event.identity !== 'kept'
+        : position === event.position && event.identity !== 'gone'
+    must(
+      isAllowed,
+      'an id is known until it expires',
+      `${described(event)} has position ${position}`,
+    )
+    if (position === null) event.identity = event.content = 'gone'
+  }
+
+  group(pattern: string): Group {
+    const gone = this.matching(pattern).filter(({ content }) => content !== 'kept')
+    const fresh = { ended: new Map(), goneBefore: new Set(gone.map(({ position }) => position)) }
+    if (!this.state.groups.has(pattern)) this.state.groups.set(pattern, fresh)
+    return this.state.groups.get(pattern)!
+  }
+
+  waiting(pattern: string): Event[] {
+    const ended = this.state.groups.get(pattern)?.ended
+    return this.readable(pattern).filter(({ position }) => !ended?.has(position))
+  }
+
+  /** The least and the most that each figure of a group can be. */
+  figures(pattern: string): Record<'waiting' | 'dead' | 'forgotten', [number, number]> {
+    const { ended, goneBefore } = this.group(pattern)
+    const open = this.matching(pattern).filter(({ position }) => ended.get(position) !== 'done')
+    const lost = open.filter(({ content }) => content === 'gone')
+    const waiting = this.waiting(pattern).length
+    const dead = open.length - lost.length - waiting
+    // Far ahead of a group, an event that was erased by its id still counts as waiting.
+    const unnoticed =
+      this.state.events.length > 2_000 ? lost.filter((event) => event.isErasedById).length : 0
+    const dropped = lost.filter(({ position }) => !goneBefore.has(position)).length
+    return {
+      waiting: [waiting, waiting + unnoticed],
+      dead: [dead, dead],
+      forgotten: [dropped - unnoticed, lost.length],
+    }
+  }
+
+  saved(name: string): void {
+    this.backups.push({ name, state: structuredClone(this.state) })
+  }
+
+  /** What the newest backup knows as forgotten stays so, unless the operator asks for it. */
+  restore({ state }: Backup, size: number, bringsBack: boolean): void {
+    const { events, rules, groups } = structuredClone(state)
+    const newest = this.backups.at(-1)!.state.events
+    if (bringsBack)
+      for (const [pattern, rule] of rules) rules.set(pattern, { ...rule, isPaused: true })
+    this.state = { events: bringsBack ? events : newest.slice(0, events.length), rules, groups }
+    Object.assign(this, { size, backups: [], trouble: null })
+  }
+
+  #inForce(): { pattern: string; rule: Rule; events: Event[] }[] {
+    return [...this.state.rules]
+      .filter(([, { isPaused }]) => !isPaused)
+      .map(([pattern, rule]) => {
+        return {
+          pattern,
+          rule,
+          events: this.state.events.filter((event) => covers(pattern, rule, event)),
+        }
+      })
+  }
+}
+
+export class Model {
+  readonly shards: Shard[]
+  /** Of the last payload. No restore takes it back. */
+  serial = 0
+  /** The key of each message that a worker has had, by serial number. */
+  readonly keys = new Map<number, string>()
+
+  constructor(shards: number, size: number) {
+    this.shards = Array.from({ length: shards }, () => new Shard(size))
+  }
+
+  /** The numbers of the shards that a topic or pattern concerns. */
+  homes(pattern: string): number[] {
+    const place = PLACES[pattern.split('.')[0]!]
+    return place === undefined ? [...this.shards.keys()] : [place % this.shards.length]
+  }
+
+  shardsOf(pattern: string): Shard[] {
+    return this.homes(pattern).map((number) => this.shards[number]!)
+  }
+
+  sawKey(serial: number, key: string): void {
+    const isOwn = this.keys.has(serial)
+      ? this.keys.get(serial) === key
+      : ![...this.keys.values()].includes(key)
+    must(isOwn, 'a key names one event for ever', `event ${serial} has the key ${key}`)
+    this.keys.set(serial, key)
+  }
+}

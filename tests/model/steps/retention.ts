@@ -1,0 +1,211 @@
+// Steps that forget events, set rules, and let time pass.
+
+import fc from 'fast-check'
+import { checkRest, DAY_SEC, idOf } from '../checks.ts'
+import { type Limits, type Model, matches, must, type Shard, TOPICS } from '../model.ts'
+import { DAY_MS, type World } from '../world.ts'
+import { setMachines } from './faults.ts'
+import { type Kinds, kind, oneOf, pattern, pick, picked, topic, wildcard } from './step.ts'
+
+const days = oneOf(10, 30)
+const bytes = oneOf(10_000, 50_000, 400_000)
+const limits: fc.Arbitrary<Limits> = fc.oneof(
+  fc.record({ days }),
+  fc.record({ bytes }),
+  fc.record({ days, idDays: oneOf(30, 45) }),
+  fc.record({ bytes, idDays: oneOf(10, 45) }),
+)
+
+function optionsOf(limits: Limits): string[] {
+  const forms = {
+    days: ['--max-age', 'd', 1],
+    idDays: ['--max-id-age', 'd', 1],
+    bytes: ['--max-size', 'kB', 1_000],
+  } as const
+  return Object.entries(limits).flatMap(([name, value]) => {
+    const [option, unit, factor] = forms[name as keyof Limits]
+    return [option, value === undefined ? 'none' : `${value / factor}${unit}`]
+  })
+}
+
+/** Runs a command that must succeed unless `isRefused`. */
+async function run(
+  world: World,
+  name: 'forget' | 'retention',
+  parameters: string[],
+  isRefused = false,
+): Promise<void> {
+  const ran = await world.command(name, parameters)
+  must((ran.code !== 0) === isRefused, `${name} has a true exit code`, ran)
+}
+
+async function changeRule(
+  model: Model,
+  world: World,
+  pattern: string,
+  limits: Limits,
+  except: string[] = [],
+): Promise<void> {
+  const shards = model.shardsOf(pattern)
+  const rules = shards.map((shard) => shard.changed(pattern, limits, except))
+  const options = [...optionsOf(limits), ...except.flatMap((topic) => ['--except', topic])]
+  await run(
+    world,
+    'retention',
+    [pattern, ...(options.length > 0 ? options : ['--resume']), '--yes'],
+    rules.includes(null),
+  )
+  for (const [place, rule] of rules.entries())
+    if (rule) shards[place]!.state.rules.set(pattern, rule)
+}
+
+const patternsIn = (model: Model): string[] => [
+  ...new Set(model.shards.flatMap(({ state }) => [...state.rules.keys()])),
+]
+const hasRules = (_: unknown, model: Model): boolean => patternsIn(model).length > 0
+const ownersIn = (shard: Shard, topic: string) =>
+  shard.owners().filter((event) => event.topic === topic && event.identity === 'kept')
+const hasIds = ({ topic }: { topic: string }, model: Model): boolean =>
+  ownersIn(model.shardsOf(topic)[0]!, topic).length > 0
+
+export const RETENTION_STEPS: Kinds = {
+  forget: kind({ pattern }, async ({ pattern }, model, world) => {
+    await run(world, 'forget', [pattern, '--yes'])
+    for (const shard of model.shards) shard.forget(shard.matching(pattern), false)
+  }),
+
+  forgetIds: kind(
+    { topic, pick, count: oneOf(1, 3, 400) },
+    async ({ topic, pick, count }, model, world) => {
+      const number = model.homes(topic)[0]!
+      const shard = model.shards[number]!
+      const owners = ownersIn(shard, topic)
+      const events = owners
+        .slice(pick % owners.length)
+        .filter((_, place) => place % 2 === 0)
+        .slice(0, count)
+      const { results } = await world.sekali.shards[number]!.retention.forget({
+        ids: events.map(idOf),
+      })
+      must(
+        events.every(({ position }, place) => results![place]!.position === position),
+        'an id is known until it expires',
+        results,
+      )
+      shard.forget(events, true)
+    },
+    hasIds,
+  ),
+
+  /** A job that knows the nodes of one shard only. */
+  forgetAtShard: kind(
+    { pattern, shard: oneOf(0, 1) },
+    async ({ pattern, shard }, model, world) => {
+      const { code, output } = await world.command('forget', [pattern, '--yes'], {
+        shards: [shard],
+      })
+      const isDone = code === 0
+      must(
+        isDone || model.homes(pattern).join() !== String(shard),
+        'forget has a true exit code',
+        output,
+      )
+      if (isDone) for (const each of model.shards) each.forget(each.matching(pattern), false)
+    },
+    (_, model) => model.shards.length > 1,
+  ),
+
+  rule: kind({ pattern, limits }, ({ pattern, limits }, model, world) =>
+    changeRule(model, world, pattern, limits),
+  ),
+
+  rulesAtOnce: kind(
+    { patterns: fc.uniqueArray(pattern, { minLength: 2, maxLength: 3 }), limits },
+    async ({ patterns, limits }, model, world) => {
+      await Promise.all(patterns.map((pattern) => changeRule(model, world, pattern, limits)))
+    },
+  ),
+
+  /** Without limits, it resumes a paused rule. */
+  changeRule: kind(
+    {
+      pick,
+      limits: fc.oneof(
+        limits,
+        oneOf<Limits>({}, { days: undefined }, { bytes: undefined }, { idDays: undefined }),
+      ),
+    },
+    ({ pick, limits }, model, world) =>
+      changeRule(model, world, picked(patternsIn(model), pick), limits),
+    hasRules,
+  ),
+
+  except: kind({ wildcard, limits, pick }, ({ wildcard, limits, pick }, model, world) => {
+    return changeRule(model, world, wildcard, limits, [
+      picked(
+        TOPICS.filter((topic) => matches(wildcard, topic)),
+        pick,
+      ),
+    ])
+  }),
+
+  removeRule: kind(
+    { pick },
+    async ({ pick }, model, world) => {
+      const pattern = picked(patternsIn(model), pick)
+      await run(world, 'retention', [pattern, '--remove', '--yes'])
+      for (const { state } of model.shards) state.rules.delete(pattern)
+    },
+    hasRules,
+  ),
+
+  replaceRules: kind(
+    {
+      rules: fc.uniqueArray(fc.tuple(pattern, limits), {
+        maxLength: 3,
+        selector: ([pattern]) => pattern,
+      }),
+    },
+    async ({ rules }, model, world) => {
+      const seconds = (days?: number) => days && days * DAY_SEC
+      await world.sekali.retention.setRules(
+        rules.map(([topic, { days, bytes, idDays }]) => ({
+          topic,
+          max_age_sec: seconds(days),
+          max_bytes: bytes,
+          max_id_age_sec: seconds(idDays),
+        })),
+      )
+      for (const shard of model.shards) {
+        const before = new Map(shard.state.rules)
+        shard.state.rules.clear()
+        for (const [pattern, limits] of rules) {
+          if (!model.shardsOf(pattern).includes(shard)) continue
+          const old = before.get(pattern)
+          const isSame =
+            old?.days === limits.days &&
+            old?.bytes === limits.bytes &&
+            old?.idDays === limits.idDays
+          shard.state.rules.set(
+            pattern,
+            old && isSame ? old : { ...limits, except: old?.except ?? [], isPaused: false },
+          )
+        }
+      }
+    },
+  ),
+
+  /** Changes nothing, which the checks after the step see. */
+  preview: kind({ pattern, days }, ({ pattern, days }, model, world) => {
+    const isRefused = model.shardsOf(pattern).some((shard) => !shard.changed(pattern, { days }))
+    return run(world, 'retention', [pattern, ...optionsOf({ days })], isRefused)
+  }),
+
+  timePasses: kind({ days: oneOf(7, 24, 50) }, async ({ days }, model, world) => {
+    world.offsetMs += days * DAY_MS
+    for (const shard of model.shards) shard.day += days
+    await setMachines(model, world)
+  }),
+
+  rest: kind({}, (_, model, world) => checkRest(model, world)),
+}

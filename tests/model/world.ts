@@ -1,0 +1,311 @@
+// The real side of a history: node processes with their folders, the client, and the commands.
+
+import { type ChildProcess, fork } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdirSync, mkdtempSync, rmSync, watch, writeFileSync } from 'node:fs'
+import { createServer, type Server } from 'node:net'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type * as Client from '../../client/index.ts'
+import type { Checkout, Program } from './checkout.ts'
+import { must, PLACES, Violation } from './model.ts'
+import type { Machine } from './preload.ts'
+import type { Ran } from './shell.ts'
+
+export const DAY_MS = 86_400_000
+const PORTS = { first: 21_000, perWorld: 20, worlds: 50 }
+const LOOK_AGAIN_MS = { first: 20, max: 400 }
+const KIB = 1024
+
+const SMALL_SETTINGS = {
+  FSYNC: 'off',
+  BODY_BYTES_MAX: 768 * KIB,
+  EVENT_BYTES_MAX: 256 * KIB,
+  BATCH_EVENTS_MAX: 2_500,
+  FRAME_BYTES_MAX: 1024 * KIB,
+  SEGMENT_BYTES: 1024 * KIB,
+  CHECKPOINT_BYTES: 1024 * KIB,
+  LOG_KEEP_BYTES: 0,
+  DISK_RESERVE_BYTES: 4096 * KIB,
+}
+
+const ENV = { NODE_COMPILE_CACHE: path.join(tmpdir(), 'node-compile-cache') }
+
+/** Shared by all worlds. */
+const idleShells: ChildProcess[] = []
+
+export function closeShells(): void {
+  for (const shell of idleShells.splice(0)) shell.kill('SIGKILL')
+}
+
+export interface Setting {
+  readonly checkout: Checkout
+  /** How long something that must happen may take. Only a failing history waits for so long. */
+  readonly patienceMs: number
+}
+
+export interface Run {
+  readonly child: ChildProcess
+  readonly output: { stdout: string; stderr: string }
+  /** The exit code, or null after a signal. */
+  readonly ended: Promise<number | null>
+}
+
+export class Node {
+  readonly url: string
+  readonly directory: string
+  machine: Machine
+  /** Null while it is meant to be down. */
+  run: Run | null = null
+  readonly #world: World
+  readonly #env: object
+
+  constructor(world: World, port: number, env: object) {
+    this.#world = world
+    this.url = `http://127.0.0.1:${port}`
+    this.directory = mkdtempSync(path.join(world.directory, 'node-'))
+    this.machine = { clockOffsetMs: world.offsetMs, isDiskLow: false }
+    this.#env = { ...SMALL_SETTINGS, PORT: port, DATA_DIR: this.directory, ...env }
+  }
+
+  /** A process with the settings of this node. */
+  launch(env: object = {}): Run {
+    return this.#world.launch('node', [], {
+      ...this.#env,
+      MODEL_MACHINE: JSON.stringify(this.machine),
+      ...env,
+    })
+  }
+
+  start(): void {
+    const run = this.launch()
+    this.run = run
+    void run.ended.then((code) => {
+      if (this.run !== run) return
+      const lastWords = `${run.output.stdout.slice(-300)}${run.output.stderr.slice(-1_000)}`
+      this.#world.fail(new Violation('a node keeps running', `exit code ${code}: ${lastWords}`))
+    })
+  }
+
+  async stop(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
+    const { run } = this
+    this.run = null
+    this.#world.disruptions += 1
+    run?.child.kill(signal)
+    await run?.ended
+  }
+
+  async set(change: Partial<Machine>): Promise<void> {
+    this.machine = { ...this.machine, ...change }
+    if (this.run === null) return
+    const { child, ended } = this.run
+    child.send(this.machine, () => {})
+    await Promise.race([new Promise((resolve) => child.once('message', resolve)), ended])
+  }
+
+  /** Calls back when LevelDB writes to a table: at a start, a flush, a compaction or a purge. */
+  onTable(callback: () => void): { close(): void } {
+    const state = path.join(this.directory, 'state')
+    return watch(state, (_, file) => file?.endsWith('.ldb') && callback()).on('error', () => {})
+  }
+
+  fetch(route: string, init: RequestInit = {}): Promise<Response> {
+    return fetch(this.url + route, { signal: AbortSignal.timeout(this.#world.patienceMs), ...init })
+  }
+
+  async json<Body>(route: string, body?: unknown): Promise<Body> {
+    const post = {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify(body),
+    }
+    const response = await this.fetch(route, body === undefined ? {} : post)
+    if (!response.ok) throw new Error(`${this.url}${route}: ${await response.text()}`)
+    return (await response.json()) as Body
+  }
+
+  /** The values of a metric. A checkout may lack it. */
+  async metric(name: string): Promise<number[]> {
+    const lines = (await (await this.fetch('/metrics')).text()).split('\n')
+    return lines
+      .filter((line) => line.split(/[ {]/)[0] === name)
+      .map((line) => Number(line.split(' ').at(-1)))
+  }
+}
+
+export class World {
+  readonly directory = mkdtempSync(path.join(tmpdir(), 'sekali-model-'))
+  readonly checkout: Checkout
+  readonly patienceMs: number
+  /** By shard. */
+  readonly nodes: Node[][] = []
+  /** How far the right clocks are ahead of this machine's. */
+  offsetMs = 0
+  /** Counts stops of nodes. A call that has overlapped with none has no excuse. */
+  disruptions = 0
+  sekali!: Client.Sekali
+  /** Rejects when something goes wrong beside the steps. */
+  readonly failed: Promise<never>
+  readonly fail: (violation: Violation) => void
+  /** Ends the kill that waits for its moment, if there is one. */
+  disarm: () => Promise<void> = async () => {}
+  readonly #runs = new Set<Run>()
+  /** Those under way, each with what kills it. */
+  readonly #commands = new Map<Promise<Ran>, () => void>()
+  readonly #closing = new AbortController()
+  #reservation!: Server
+  #shards = 1
+
+  constructor({ checkout, patienceMs }: Setting) {
+    this.checkout = checkout
+    this.patienceMs = patienceMs
+    const { promise, reject } = Promise.withResolvers<never>()
+    this.failed = promise
+    this.fail = reject
+    promise.catch(() => {})
+  }
+
+  async open(shards: number, size: number): Promise<void> {
+    this.#reservation = await reservePorts()
+    this.#shards = shards
+    mkdirSync(this.backups)
+    for (let shard = 0; shard < shards; shard += 1) this.found(shard, size)
+    await this.connect()
+  }
+
+  get backups(): string {
+    return path.join(this.directory, 'backups')
+  }
+
+  /** A port of this world. Nodes have those below 16. */
+  port(offset: number): number {
+    return (this.#reservation.address() as { port: number }).port + 1 + offset
+  }
+
+  /** Starts a new cluster as this shard. */
+  found(shard: number, size: number, env: object = {}): void {
+    const places = [...Array(size).keys()]
+    const port = (place: number) => this.port(8 * shard + place)
+    const PEERS = places.map((place) => `n${place}=http://127.0.0.1:${port(place + 4)}`).join()
+    const SHARD_PLACES = Object.entries(PLACES)
+      .map((entry) => entry.join(':'))
+      .join()
+    const sharding = this.#shards > 1 && { SHARD: `${shard}/${this.#shards}`, SHARD_PLACES }
+    this.nodes[shard] = places.map(
+      (place) => new Node(this, port(place), { NODE_ID: `n${place}`, PEERS, ...sharding, ...env }),
+    )
+    for (const node of this.nodes[shard]) node.start()
+  }
+
+  /** As the client takes them. */
+  get addresses(): { shards: string[][] } | { nodes: string[] } {
+    const shards = this.nodes.map((nodes) => nodes.map(({ url }) => url))
+    return shards.length > 1 ? { shards } : { nodes: shards[0]! }
+  }
+
+  /** Waits for the nodes, and replaces the client, which remembers positions and members. */
+  async connect(): Promise<void> {
+    await this.ready(this.nodes.flat().filter(({ run, machine }) => run && !machine.isDiskLow))
+    const { Sekali }: typeof Client = await import(this.checkout('client'))
+    await this.sekali?.close()
+    this.sekali = new Sekali({ ...this.addresses, deadlineMs: this.patienceMs })
+  }
+
+  async ready(nodes: readonly Node[]): Promise<void> {
+    for (const node of nodes)
+      await this.eventually('a node becomes ready', () => node.json('/readyz'))
+  }
+
+  /** Repeats `attempt` while it throws. A Violation ends it at once. */
+  async eventually<Value>(
+    check: string,
+    attempt: () => Promise<Value>,
+    patienceMs = this.patienceMs,
+  ): Promise<Value> {
+    const untilMs = performance.now() + patienceMs
+    for (
+      let pauseMs = LOOK_AGAIN_MS.first;
+      ;
+      pauseMs = Math.min(1.5 * pauseMs, LOOK_AGAIN_MS.max)
+    ) {
+      const isLast = performance.now() > untilMs
+      try {
+        return await attempt()
+      } catch (error) {
+        if (error instanceof Violation) throw error
+        must(!isLast, check, (error as Error).message)
+      }
+      await sleep(pauseMs, undefined, { signal: this.#closing.signal })
+    }
+  }
+
+  /** Runs a command with the nodes of these shards. `kill` ends it like kill -9. */
+  async command(
+    name: Program,
+    parameters: readonly string[],
+    { shards = [...this.nodes.keys()], kill = new Promise<void>(() => {}) } = {},
+  ): Promise<Ran> {
+    this.#closing.signal.throwIfAborted()
+    const nodes = shards.map((shard) => this.nodes[shard]!.map(({ url }) => url).join()).join(';')
+    const shell = idleShells.pop() ?? fork(this.checkout('shell'), { env: ENV, execArgv: [] })
+    const { promise, resolve } = Promise.withResolvers<Ran>()
+    const killed = () => resolve({ code: null, output: '' })
+    let isKilled = false
+    const end = () => {
+      if (this.#commands.has(promise)) isKilled = shell.kill('SIGKILL')
+    }
+    shell.once('message', resolve).once('exit', killed)
+    shell.send([this.checkout(name), ...parameters, '--nodes', nodes])
+    this.#commands.set(promise, end)
+    void kill.then(end)
+    const ran = await promise
+    this.#commands.delete(promise)
+    if (!isKilled && ran.code !== null) idleShells.push(shell.off('exit', killed))
+    return ran
+  }
+
+  launch(program: Program, parameters: readonly string[], env: object = {}): Run {
+    this.#closing.signal.throwIfAborted()
+    const child = fork(this.checkout(program), parameters, {
+      execArgv: program === 'node' ? ['--import', this.checkout('preload')] : [],
+      env: { ...ENV, ...env },
+      stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
+    })
+    const output = { stdout: '', stderr: '' }
+    for (const name of ['stdout', 'stderr'] as const)
+      child[name]!.on('data', (text) => {
+        output[name] += text
+      })
+    const ends = [once(child, 'exit'), once(child.stdout!, 'close'), once(child.stderr!, 'close')]
+    const run = { child, output, ended: Promise.all(ends).then(() => child.exitCode) }
+    this.#runs.add(run)
+    return run
+  }
+
+  async close(keeps: boolean): Promise<void> {
+    this.#closing.abort()
+    await this.disarm().catch(() => {})
+    for (const { child } of this.#runs) child.kill('SIGKILL')
+    for (const kill of this.#commands.values()) kill()
+    await Promise.all([...this.#commands.keys(), ...[...this.#runs].map(({ ended }) => ended)])
+    // After a failure, a call may still be repeating itself. It must not reach the next world.
+    await this.sekali?.close()
+    this.#reservation?.close()
+    if (!keeps) return rmSync(this.directory, { recursive: true, force: true })
+    for (const [place, { output }] of [...this.#runs].entries())
+      writeFileSync(
+        path.join(this.directory, `process-${place}.log`),
+        output.stdout + output.stderr,
+      )
+  }
+}
+
+/** Whoever listens on the first port of a block owns the block, also against other processes. */
+async function reservePorts(): Promise<Server> {
+  for (let block = 0; block < PORTS.worlds; block += 1) {
+    const server = createServer().listen(PORTS.first + block * PORTS.perWorld, '127.0.0.1')
+    if (await once(server, 'listening').catch(() => false)) return server
+  }
+  throw new Error(`no block of ports from ${PORTS.first} on is free`)
+}
