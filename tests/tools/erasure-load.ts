@@ -77,7 +77,11 @@ async function medianMs(routeOf: () => string) {
 
 async function measure() {
   const any = () => 1 + Math.floor(Math.random() * (KEPT - 200))
+  const startMs = performance.now()
+  await call('/events?topic=*.eu&after=1')
   const reads = {
+    // It searches the erased topics, and the node remembers the result.
+    'first of a pattern, ms': Math.round(performance.now() - startMs),
     'by id, ms': await medianMs(() => `/events/orders.eu/${any()}`),
     'page of a topic, ms': await medianMs(() => `/events?topic=orders.eu&after=${any()}`),
     'page of a pattern, ms': await medianMs(() => `/events?topic=*.eu&after=${any()}`),

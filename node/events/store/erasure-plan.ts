@@ -13,6 +13,8 @@ import { nameIn, nameKey, topicKey, topicPosition } from './keys.ts'
 /** Bounds of one plan. Each topic costs a seek. */
 const POSITIONS_MAX = 20_000
 const TOPICS_MAX = 2_000
+/** Each seek waits for a turn of the node. One at a time, they fall behind clients that erase concurrently. */
+const SEEKS_AT_ONCE = 64
 /** With more stored values or more names, an erasure gets a span of its own. */
 const VALUES_OF_TOPIC_MAX = 256
 const NAMES_MAX = 256
@@ -36,6 +38,15 @@ export async function planErasures(
   const erased = new ErasureSet()
   const positions: number[] = []
   const spans: TopicErasure[] = []
+  const unsought: TopicErasure[] = []
+  const seek = async () => {
+    const some = unsought.splice(0)
+    const all = await Promise.all(some.map((erasure) => valuesOf(store, erasure)))
+    for (const [place, found] of all.entries()) {
+      if (found === null) spans.push(some[place]!)
+      else for (const position of found) positions.push(position)
+    }
+  }
   let [last, topics] = [after, 0]
   for await (const line of log.lines(after, upTo)) {
     const { number, erasure } = erasureIn(line)
@@ -44,12 +55,11 @@ export async function planErasures(
     if ('events' in erasure) positions.push(...erasure.events.map(([position]) => position))
     else {
       topics += 1
-      const found = await valuesOf(store, erasure)
-      if (found === null) spans.push(erasure)
-      else for (const position of found) positions.push(position)
+      if (unsought.push(erasure) === SEEKS_AT_ONCE) await seek()
     }
     if (positions.length >= POSITIONS_MAX || topics >= TOPICS_MAX) break
   }
+  await seek()
   return { last, erased, positions: positions.sort((one, other) => one - other), spans }
 }
 

@@ -209,3 +209,24 @@ test('the events of an abandoned snapshot are compacted away, since no purge wil
 
   expect(store.compacted).toEqual([{ gte: entryKey(5), lte: CONTENT_RANGES.entry.lte }])
 })
+
+test('the purge seeks many erased topics at once, and misses none of them', async () => {
+  const topics = Array.from({ length: 100 }, (_, number) => `people.${number}`)
+  await node.publish(...topics.map((topic) => [event(topic, '1')]))
+  await node.ask(
+    ...topics.map((topic) => ({ type: 'erase', erasure: { topic, from: 0, to: 105 } }) as const),
+  )
+  let [open, most] = [0, 0]
+  const iterator = node.store.iterator.bind(node.store)
+  vi.spyOn(node.store, 'iterator').mockImplementation((range) => {
+    const one = iterator(range)
+    const close = one.close.bind(one)
+    most = Math.max(most, ++open)
+    return Object.assign(one, { close: () => close().finally(() => open--) })
+  })
+
+  await node.purge()
+
+  expect(most).toBeGreaterThanOrEqual(64)
+  expect([await textsIn(), node.machine.cuts.unpurged.size]).toEqual([5, 0])
+})
