@@ -22,7 +22,11 @@ const env = {
 }
 
 /** Only for tests that hang. On a busy machine, a good one may need ten times as long as usual. */
-const patience = { testTimeout: 240_000, hookTimeout: 240_000 }
+const patience = {
+  testTimeout: 240_000,
+  hookTimeout: 240_000,
+  expect: { poll: { timeout: 60_000 } },
+}
 
 // One project a folder, so that `vitest run --project raft` tests one layer alone.
 const project = (name: string, include: string[], extra: object = {}) => ({

@@ -19,7 +19,7 @@ import { committed, compare, expectAllStored, Load } from '../cluster/load.ts'
 
 const BASE_PORT = 18_480
 const EVENTS = 3_000
-const TOPIC = 'orders'
+const TOPIC = 'amounts'
 const MENDED_MS_MAX = 60_000
 
 const idOf = (number: number): string => `o-${number}`
@@ -100,13 +100,19 @@ test.each(Object.keys(DAMAGE).flatMap((what) => Object.keys(STRUCK).map((who) =>
     await load.more(10)
     await load.stop()
 
-    const read = async (client: NodeClient): Promise<unknown[]> =>
-      Promise.all(
-        events.map(async ({ event_id }) => {
-          const answer = await client.request('GET', `/events/${TOPIC}/${event_id}`)
-          return (answer.body as { payload?: unknown }).payload
-        }),
-      )
+    const read = async (client: NodeClient): Promise<unknown[]> => {
+      const payloads: unknown[] = []
+      for (let after: number | null = 0; typeof after === 'number'; ) {
+        const { body } = await client.request(
+          'GET',
+          `/events?topic=${TOPIC}&limit=1000&after=${after}`,
+        )
+        const page = body as { events?: { payload: unknown }[]; next: number | null }
+        payloads.push(...(page.events ?? []).map(({ payload }) => payload))
+        after = page.next
+      }
+      return payloads
+    }
     for (const client of clients) {
       await expect
         .poll(() => read(client), { timeout: MENDED_MS_MAX, interval: 500 })

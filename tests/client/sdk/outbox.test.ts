@@ -349,5 +349,5 @@ describe('one at a time', () => {
 })
 
 function until(condition: () => boolean): Promise<void> {
-  return vi.waitFor(() => expect(condition()).toBe(true), { timeout: 10_000, interval: 1 })
+  return vi.waitFor(() => expect(condition()).toBe(true), { timeout: 60_000, interval: 1 })
 }

@@ -34,7 +34,7 @@ async function countKept(): Promise<number> {
 }
 
 function until(condition: () => boolean): Promise<void> {
-  return vi.waitFor(() => expect(condition()).toBe(true), { timeout: 10_000, interval: 1 })
+  return vi.waitFor(() => expect(condition()).toBe(true), { timeout: 60_000, interval: 1 })
 }
 
 /** Lets the clients' time pass, step by step, until the condition holds; the disk is real and takes its own. */

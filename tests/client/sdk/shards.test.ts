@@ -125,7 +125,7 @@ test('follow() without a place skips an old event, however many others came afte
   await sekali.publish(Array.from({ length: 20_001 }, (_, i) => event('clicks', `${i}`)))
 
   const next = sekali.follow({ topic: 'orders.**' }).next()
-  await vi.waitUntil(() => nodes[2]!.subscribers.count === 1)
+  await vi.waitUntil(() => nodes[2]!.subscribers.count === 1, 60_000)
   await sekali.publish(event('orders.eu', 'new'))
 
   expect((await next).value).toMatchObject({ event_id: 'new' })

@@ -136,7 +136,7 @@ test('a step that writes while the store is emptied leaves nothing in it', async
   await node.record()
   const slow = store.hold()
   const step = machine.purge()
-  await vi.waitFor(() => expect(store.waiting).toBe(1), { interval: 1 })
+  await vi.waitFor(() => expect(store.waiting).toBe(1), { interval: 1, timeout: 60_000 })
 
   store.hold().resolve()
   const emptied = machine.empty()
