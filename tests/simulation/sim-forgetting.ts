@@ -328,6 +328,11 @@ export class Forgetting implements Observer {
     for (const { id, running: peer } of this.#nodes) {
       if (id !== node.id && peer !== null) this.#loanOf(running).heard(id, this.#loanOf(peer).own())
     }
+    // The purge would note its progress beyond events that arrive later, and leave their content.
+    const { lastPosition } = running.backend.standing()
+    for (const [scope, to] of running.machine.cuts.borrowed.all()) {
+      if (to > lastPosition) broken('retention', `${node.id} borrows ${scope} beyond its events`)
+    }
   }
 
   #loanOf(running: Group): Loan {
