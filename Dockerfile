@@ -44,5 +44,5 @@ VOLUME /data
 EXPOSE 8001 9001
 STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=5s --timeout=3s --retries=3 --start-period=10s CMD ["node", "node_modules/sekali/dist/sekali/node/healthcheck.js"]
-# Why these flags: cluster/processes.ts.
+# Why these flags: cluster/local/processes.ts.
 CMD ["node", "--enable-source-maps", "--v8-pool-size=1", "--initial-heap-size=64", "--max-semi-space-size=8", "node_modules/sekali/dist/sekali/node/main.js"]

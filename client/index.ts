@@ -20,39 +20,39 @@ export * from './contract/subscribe.ts'
 export * from './contract/topic.ts'
 export * from './errors.ts'
 export type { Publisher, PublisherOptions, Refused } from './publisher.ts'
+export type { NewEvent } from './sdk/base/encode.ts'
+export { eventIds } from './sdk/base/event-id.ts'
+export {
+  OutboxError,
+  type OutboxErrorCode,
+  PublishError,
+  type Published,
+} from './sdk/base/outcome.ts'
 export type {
   Cache,
   Cached,
   CacheGetOptions,
   CacheOptions,
   CacheSetOptions,
-} from './sdk/cache.ts'
-export type { Retry } from './sdk/caller.ts'
-export type { CallOptions } from './sdk/connection.ts'
-export type { NewEvent } from './sdk/encode.ts'
-export { eventIds } from './sdk/event-id.ts'
-export type { FollowQuery } from './sdk/follow.ts'
-export type { Lock, LockOptions } from './sdk/locks.ts'
-export {
-  OutboxError,
-  type OutboxErrorCode,
-  PublishError,
-  type Published,
-} from './sdk/outcome.ts'
-export { ResultError } from './sdk/results.ts'
-export type { Retention } from './sdk/retention.ts'
+} from './sdk/cache/cache.ts'
+export type { Retry } from './sdk/call/caller.ts'
+export type { CallOptions } from './sdk/call/connection.ts'
+export type { Lock, LockOptions } from './sdk/locks/locks.ts'
+export type { FollowQuery } from './sdk/read/follow.ts'
+export type { Retention } from './sdk/retention/retention.ts'
 export type {
   Forgotten,
   RetentionRule,
   SetRulesOptions,
   StandingRule,
-} from './sdk/retention-types.ts'
-export type { Worker } from './sdk/work.ts'
+} from './sdk/retention/retention-types.ts'
+export { ResultError } from './sdk/work/results.ts'
+export type { Worker } from './sdk/work/work.ts'
 export type {
   Handler,
   KeyedHandler,
   KeyedMessage,
   Results,
   WorkOptions,
-} from './sdk/work-options.ts'
+} from './sdk/work/work-options.ts'
 export * from './sekali.ts'

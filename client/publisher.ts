@@ -2,8 +2,8 @@
 // new programs need nothing of this file.
 
 import type { SekaliError } from './errors.ts'
-import type { NewEvent } from './sdk/encode.ts'
-import { PublishError, type Published } from './sdk/outcome.ts'
+import type { NewEvent } from './sdk/base/encode.ts'
+import { PublishError, type Published } from './sdk/base/outcome.ts'
 
 /** @deprecated Calls share requests without any options. */
 export interface PublisherOptions {

@@ -12,7 +12,13 @@ import type { StoredEvent } from './contract/event.ts'
 import type { EventsPage } from './contract/read.ts'
 import { type Cluster, clusterSchema, type Stats, statsSchema } from './contract/state.ts'
 import { Publisher, type PublisherOptions } from './publisher.ts'
-import { CACHE_OPTIONS, Cache, type CacheOptions } from './sdk/cache.ts'
+import { encodeEvent, type NewEvent } from './sdk/base/encode.ts'
+import { eventIds } from './sdk/base/event-id.ts'
+import { checked } from './sdk/base/options.ts'
+import type { Published } from './sdk/base/outcome.ts'
+import { CACHE_OPTIONS, Cache, type CacheOptions } from './sdk/cache/cache.ts'
+import { CALL_OPTIONS, type CallOptions, Connection, type Schema } from './sdk/call/connection.ts'
+import { type Ports, systemPorts } from './sdk/call/ports.ts'
 import {
   type EventsQuery,
   type FollowedEvent,
@@ -24,17 +30,11 @@ import {
   type SekaliOptions,
   type TopicSummary,
 } from './sdk/client-options.ts'
-import { CALL_OPTIONS, type CallOptions, Connection, type Schema } from './sdk/connection.ts'
-import { encodeEvent, type NewEvent } from './sdk/encode.ts'
-import { eventIds } from './sdk/event-id.ts'
-import { type FollowQuery, followEvents } from './sdk/follow.ts'
-import { type Lock, LockKeeper, type LockOptions } from './sdk/locks.ts'
-import { checked } from './sdk/options.ts'
-import type { Published } from './sdk/outcome.ts'
-import { type Ports, systemPorts } from './sdk/ports.ts'
-import { eventsPages, getEvent, seenIds, topicSummaries } from './sdk/reads.ts'
-import { Retention } from './sdk/retention.ts'
-import { Sender, type SenderOptions } from './sdk/sender.ts'
+import { type Lock, LockKeeper, type LockOptions } from './sdk/locks/locks.ts'
+import { Sender, type SenderOptions } from './sdk/publish/sender.ts'
+import { type FollowQuery, followEvents } from './sdk/read/follow.ts'
+import { eventsPages, getEvent, seenIds, topicSummaries } from './sdk/read/reads.ts'
+import { Retention } from './sdk/retention/retention.ts'
 import {
   followShards,
   pagesOfShards,
@@ -45,8 +45,8 @@ import { ShardList } from './sdk/shards/shard-list.ts'
 import { ShardedCache } from './sdk/shards/sharded-cache.ts'
 import { ShardedSender } from './sdk/shards/sharded-sender.ts'
 import { ShardedWorker, type Work } from './sdk/shards/sharded-worker.ts'
-import { Worker } from './sdk/work.ts'
-import type { KeyedHandler, WorkOptions } from './sdk/work-options.ts'
+import { Worker } from './sdk/work/work.ts'
+import type { KeyedHandler, WorkOptions } from './sdk/work/work-options.ts'
 
 export type {
   EventsQuery,

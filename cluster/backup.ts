@@ -2,12 +2,12 @@
 // it, then only what is new. The nodes continue to work.
 
 import type { Label } from '../client/contract/backup.ts'
-import { CommandError, runCommand, UsageError, type ValuesOf } from './args.ts'
 import { folderOf, shardFoldersIn } from './backup/layout.ts'
 import { type Listed, listBackups } from './backup/list.ts'
 import { explained, type Saved, saveInto } from './backup/save.ts'
-import { grouped, table } from './format.ts'
-import { prefixOf, scopeOf } from './shards.ts'
+import { CommandError, runCommand, UsageError, type ValuesOf } from './cli/args.ts'
+import { grouped, table } from './cli/format.ts'
+import { prefixOf, scopeOf } from './cli/shards.ts'
 
 type Values = ValuesOf<'backup'>
 

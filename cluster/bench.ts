@@ -7,15 +7,15 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { runCommand, type ValuesOf } from './args.ts'
 import { benchOptions } from './bench/options.ts'
 import { reportLines, runLine } from './bench/report.ts'
 import type { Run } from './bench/results.ts'
 import { runBench } from './bench/run.ts'
-import { Guard } from './guard.ts'
-import { refuseBusyPorts } from './ports.ts'
-import { Screen } from './screen.ts'
-import { listenForStop } from './signals.ts'
+import { runCommand, type ValuesOf } from './cli/args.ts'
+import { Screen } from './cli/screen.ts'
+import { listenForStop } from './cli/signals.ts'
+import { Guard } from './local/guard.ts'
+import { refuseBusyPorts } from './local/ports.ts'
 
 const INTERRUPTED = 130
 

@@ -7,6 +7,13 @@ import { randomInt } from 'node:crypto'
 import { mkdtempSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
+import { ComposeEngine } from './chaos/compose-engine.ts'
+import { htmlReport } from './chaos/html.ts'
+import { ProcessEngine } from './chaos/process-engine.ts'
+import { faultsFound, type Report, type RunOptions, reportLines } from './chaos/report.ts'
+import { runChaos } from './chaos/run.ts'
+import { faultsOf, SCENARIOS, type Scenario } from './chaos/scenarios.ts'
+import { liveBlock, liveLine } from './chaos/view.ts'
 import {
   decimalNumber,
   nodeUrls,
@@ -14,19 +21,12 @@ import {
   UsageError,
   type ValuesOf,
   wholeNumber,
-} from './args.ts'
-import { ComposeEngine } from './chaos/compose-engine.ts'
-import { Engine, FAULTS, urlsById } from './chaos/engine.ts'
-import { htmlReport } from './chaos/html.ts'
-import { ProcessEngine } from './chaos/process-engine.ts'
-import { faultsFound, type Report, type RunOptions, reportLines } from './chaos/report.ts'
-import { runChaos } from './chaos/run.ts'
-import { faultsOf, SCENARIOS, type Scenario } from './chaos/scenarios.ts'
-import { liveBlock, liveLine } from './chaos/view.ts'
-import { LedgerFile } from './ledger-file.ts'
-import { basePortOf, NODES_MAX, refuseBusyPorts } from './ports.ts'
-import { Screen } from './screen.ts'
-import { listenForStop } from './signals.ts'
+} from './cli/args.ts'
+import { Screen } from './cli/screen.ts'
+import { listenForStop } from './cli/signals.ts'
+import { LedgerFile } from './ledger/ledger-file.ts'
+import { Engine, FAULTS, urlsById } from './local/engine.ts'
+import { basePortOf, NODES_MAX, refuseBusyPorts } from './local/ports.ts'
 
 const TERMINAL_REFRESH_MS = 250
 const LINE_EVERY_MS = 3_000

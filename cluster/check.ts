@@ -4,16 +4,16 @@
 // Exit code 0: every node does. Exit code 1: a node does not, or could not be read.
 
 import { existsSync } from 'node:fs'
-import { CommandError, decimalNumber, runCommand, UsageError, type ValuesOf } from './args.ts'
+import { CommandError, decimalNumber, runCommand, UsageError, type ValuesOf } from './cli/args.ts'
+import { NodeClient } from './cli/node-client.ts'
+import { type Scope, scopeOf } from './cli/shards.ts'
 import { openInput } from './input/file.ts'
 import type { RawLine } from './input/lines.ts'
 import { isJson, jsonOf, jsonRecords } from './input/records.ts'
 import type { Ledger } from './ledger/ledger.ts'
 import { LedgerLineError, LedgerReader } from './ledger/lines.ts'
-import { NodeClient } from './node-client.ts'
-import { readBack } from './read-back.ts'
-import { type Scope, scopeOf } from './shards.ts'
-import { verdictLines } from './verdict-text.ts'
+import { readBack } from './ledger/read-back.ts'
+import { verdictLines } from './ledger/verdict-text.ts'
 
 const CUT = 'the last line of the ledger is incomplete and is ignored'
 

@@ -15,9 +15,9 @@ import {
   parseClients,
   readClients,
 } from '../client/contract/clients-file.ts'
-import { CommandError, runCommand, UsageError, type ValuesOf, wholeNumber } from './args.ts'
-import { replaceFile } from './durable.ts'
-import { FileLock, LEASE_MS, LockedError } from './file-lock.ts'
+import { CommandError, runCommand, UsageError, type ValuesOf, wholeNumber } from './cli/args.ts'
+import { replaceFile } from './cli/durable.ts'
+import { FileLock, LEASE_MS, LockedError } from './cli/file-lock.ts'
 
 type Values = ValuesOf<'client'>
 type Client = ClientsFile['clients'][number]

@@ -5,12 +5,12 @@
 // index, or a node does not answer in time. It only reads, so it can run while clients publish.
 
 import { performance } from 'node:perf_hooks'
-import { decimalNumber, runCommand, UsageError, type ValuesOf } from './args.ts'
-import { meet, type WatchedNode } from './meeting.ts'
-import { NodeClient } from './node-client.ts'
-import { IS_IT_RUNNING } from './nodes.ts'
-import { scopeOf } from './shards.ts'
-import { type DigestLook, judge, NodeHistory, sideBySide } from './verdict.ts'
+import { decimalNumber, runCommand, UsageError, type ValuesOf } from './cli/args.ts'
+import { NodeClient } from './cli/node-client.ts'
+import { IS_IT_RUNNING } from './cli/nodes.ts'
+import { scopeOf } from './cli/shards.ts'
+import { meet, type WatchedNode } from './compare/meeting.ts'
+import { type DigestLook, judge, NodeHistory, sideBySide } from './compare/verdict.ts'
 
 const ANSWER_MS_MAX = 3_000
 

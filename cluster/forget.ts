@@ -1,8 +1,8 @@
 // `sekali forget`: forgets one event, or all events that a topic has now. Nobody can read them any
 // more, and this cannot be undone.
 
-import { runCommand, UsageError, type ValuesOf } from './args.ts'
-import { inEachShard } from './one-call.ts'
+import { runCommand, UsageError, type ValuesOf } from './cli/args.ts'
+import { inEachShard } from './cli/one-call.ts'
 
 await runCommand('forget', main)
 

@@ -1,9 +1,9 @@
 // `sekali kill NODE`: kills a node of the cluster that `start` runs. The node cannot finish
 // anything, and it is started again a little later.
 
-import { decimalNumber, runCommand } from './args.ts'
-import { seconds } from './format.ts'
-import { giveOrder } from './orders.ts'
+import { decimalNumber, runCommand } from './cli/args.ts'
+import { seconds } from './cli/format.ts'
+import { giveOrder } from './local/orders.ts'
 
 await runCommand('kill', async ({ node, data, for: away }) => {
   const query = away && `?for=${decimalNumber('--for', away, { min: 0, max: 3_600 })}`

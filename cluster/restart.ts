@@ -1,8 +1,8 @@
 // `sekali restart NODE`: stops a node of the cluster that `start` runs, and starts it again. The
 // node first hands over the leadership. Exit code 0 means that it is ready again.
 
-import { runCommand } from './args.ts'
-import { giveOrder } from './orders.ts'
+import { runCommand } from './cli/args.ts'
+import { giveOrder } from './local/orders.ts'
 
 await runCommand('restart', async ({ node, data }) => {
   const restarted = await giveOrder({ action: 'restart', node, data, query: '?wait' })

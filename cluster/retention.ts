@@ -2,10 +2,17 @@
 // shows the rule before and after, what it would forget, and which other rules it overrides.
 
 import { SekaliError } from '../client/errors.ts'
-import type { RuleChange, StandingRule } from '../client/sdk/retention-types.ts'
-import { CommandError, runCommand, UsageError, type ValuesOf } from './args.ts'
-import { inEachShard, type ShardCall } from './one-call.ts'
-import { bytesIn, limitsText, secondsIn, sizeText, standingText, warningsOf } from './rule-text.ts'
+import type { RuleChange, StandingRule } from '../client/sdk/retention/retention-types.ts'
+import { CommandError, runCommand, UsageError, type ValuesOf } from './cli/args.ts'
+import { inEachShard, type ShardCall } from './cli/one-call.ts'
+import {
+  bytesIn,
+  limitsText,
+  secondsIn,
+  sizeText,
+  standingText,
+  warningsOf,
+} from './cli/rule-text.ts'
 
 await runCommand('retention', main)
 

@@ -37,7 +37,7 @@ if (name === undefined || name === '--help' || name === '-h' || name === 'help')
     process.setSourceMapsEnabled(true)
     process.argv.splice(2, 1)
     if (name === 'node') {
-      const { endWithStarter } = await load('cluster/starter')
+      const { endWithStarter } = await load('cluster/cli/starter')
       endWithStarter()
       await load('node/main')
     } else {

@@ -5,17 +5,17 @@
 // and the reason is shown. If a majority of the nodes has stopped in this way, the command ends.
 
 import { performance } from 'node:perf_hooks'
-import { CommandError, runCommand, type ValuesOf, wholeNumber } from './args.ts'
-import { Control } from './control.ts'
-import { DataDir } from './data-dir.ts'
-import { seconds } from './format.ts'
-import { nodeEnv } from './node-env.ts'
-import { DATA_DEFAULT } from './nodes.ts'
-import { basePortOf, NODES_MAX, refuseBusyPorts } from './ports.ts'
-import { ClusterProcesses, exitText } from './processes.ts'
-import { Screen } from './screen.ts'
-import { listenForStop, type StopWish } from './signals.ts'
-import { comparisonText, type Look, summaryBlock, summaryLine } from './summary.ts'
+import { CommandError, runCommand, type ValuesOf, wholeNumber } from './cli/args.ts'
+import { seconds } from './cli/format.ts'
+import { DATA_DEFAULT } from './cli/nodes.ts'
+import { Screen } from './cli/screen.ts'
+import { listenForStop, type StopWish } from './cli/signals.ts'
+import { Control } from './local/control.ts'
+import { DataDir } from './local/data-dir.ts'
+import { nodeEnv } from './local/node-env.ts'
+import { basePortOf, NODES_MAX, refuseBusyPorts } from './local/ports.ts'
+import { ClusterProcesses, exitText } from './local/processes.ts'
+import { comparisonText, type Look, summaryBlock, summaryLine } from './local/summary.ts'
 
 const TERMINAL_REFRESH_MS = 1_000
 const LINE_EVERY_MS = 5_000

@@ -10,11 +10,11 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { Links } from './chaos/links.ts'
-import { DataDir } from './data-dir.ts'
+import { DataDir } from './local/data-dir.ts'
+import { Links } from './local/links.ts'
+import { freeBasePort, portsOf } from './local/ports.ts'
+import { ClusterProcesses, type NodeEnv } from './local/processes.ts'
 import { IS_WINDOWS, isNewEnough, notOnWindows, TOO_OLD } from './node-version.mjs'
-import { freeBasePort, portsOf } from './ports.ts'
-import { ClusterProcesses, type NodeEnv } from './processes.ts'
 
 export interface ClusterOptions {
   /** One node starts faster. With three nodes, one may fail. By default 1. */

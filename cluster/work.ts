@@ -6,12 +6,12 @@ import type { Event } from '../client/contract/event.ts'
 import { type Message, WORK_ORDERS } from '../client/contract/queue.ts'
 import { patternFault } from '../client/contract/topic.ts'
 import { Sekali } from '../client/sekali.ts'
-import { CommandError, runCommand, UsageError, type ValuesOf, wholeNumber } from './args.ts'
-import { Complaints, tokenOf } from './nodes.ts'
-import { PAYLOADS_AS_TEXT, payloads } from './payload-text.ts'
-import { runMessage } from './run-message.ts'
-import { scopeOf } from './shards.ts'
-import { listenForStop } from './signals.ts'
+import { CommandError, runCommand, UsageError, type ValuesOf, wholeNumber } from './cli/args.ts'
+import { Complaints, tokenOf } from './cli/nodes.ts'
+import { PAYLOADS_AS_TEXT, payloads } from './cli/payload-text.ts'
+import { runMessage } from './cli/run-message.ts'
+import { scopeOf } from './cli/shards.ts'
+import { listenForStop } from './cli/signals.ts'
 
 await runCommand('work', main)
 

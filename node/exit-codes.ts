@@ -6,13 +6,13 @@ import { InvariantError } from '../raft/core/invariant.ts'
 import { ForeignDirectoryError, MembersChangedError, NewerFormatError } from '../raft/log/errors.ts'
 import { LastCopyError, LogDamageError } from '../raft/ports.ts'
 import { ConfigError } from './config/config.ts'
-import { UnknownVersionError } from './machine/entry.ts'
 import {
   isRefusalOfTheSystem,
   StoreFormatError,
   StoreLockedError,
   UnreadableRecordsError,
-} from './machine/store-errors.ts'
+} from './leveldb/store-errors.ts'
+import { UnknownVersionError } from './machine/entry.ts'
 
 export const EXIT = {
   ok: 0,

@@ -7,11 +7,11 @@ import { randomBytes, randomInt } from 'node:crypto'
 import { readFileSync, statSync, writeSync } from 'node:fs'
 import { flushCompileCache } from 'node:module'
 import { ConfigError, printConfig, readConfig } from './config/config.ts'
-import { SALT_BYTES } from './events/command.ts'
 import { adviceFor, EXIT, exitCodeOf } from './exit-codes.ts'
-import { createLog, type Log } from './log.ts'
+import { SALT_BYTES } from './machine/events/command.ts'
 import { type RunningNode, startNode } from './node.ts'
-import { mapStacksOnlyWhenAsked, stackOf } from './stack.ts'
+import { createLog, type Log } from './util/log.ts'
+import { mapStacksOnlyWhenAsked, stackOf } from './util/stack.ts'
 
 // The log and the database share the threads of Node.js. With 8 threads instead of 4, the log
 // rarely waits for the database.

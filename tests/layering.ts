@@ -31,13 +31,13 @@ const CONTRACT = ['client/contract/', 'client/errors.ts', 'client/index.ts']
 /** Small helpers at the top of node/ that everything in it may use. */
 const HELPERS = [
   'node/api.ts',
-  'node/exact-number.ts',
-  'node/file-system.ts',
-  'node/log.ts',
-  'node/show-input.ts',
-  'node/stack.ts',
-  'node/topic-pattern.ts',
-  'node/turns.ts',
+  'node/util/exact-number.ts',
+  'node/util/file-system.ts',
+  'node/util/log.ts',
+  'node/util/show-input.ts',
+  'node/util/stack.ts',
+  'node/util/topic-pattern.ts',
+  'node/admission/turns.ts',
 ]
 
 /** What all rooms of a node share. It knows no room. */
@@ -49,10 +49,10 @@ const COMPUTED_NAME = 'a computed name'
  * The thread loads what a room names by its own `import.meta.url`: always a file of that room. The
  * command loads the program of the same name.
  */
-const LOAD_BY_NAME = ['node/http/reading-thread.ts', 'cluster/sekali.mjs']
+const LOAD_BY_NAME = ['node/admission/reading-thread.ts', 'cluster/sekali.mjs']
 
 /** The lowest layer of the SDK. */
-const PLATFORM = ['client/sdk/platform/', 'client/sdk/transport.ts', 'client/contract/']
+const PLATFORM = ['client/sdk/platform/', 'client/sdk/platform/transport.ts', 'client/contract/']
 
 /** A file belongs to the layer with the longest folder that matches. */
 const LAYERS: readonly Layer[] = [

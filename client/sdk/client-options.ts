@@ -12,14 +12,7 @@ import {
 } from '../contract/read.ts'
 import { SHARDS_MAX } from '../contract/shards.ts'
 import type { RefusedError } from '../publisher.ts'
-import {
-  CALL_OPTIONS,
-  type CallOptions,
-  CONNECTION_OPTIONS,
-  type ConnectionOptions,
-} from './connection.ts'
-import type { OnForgotten } from './forgotten.ts'
-import type { Lock } from './locks.ts'
+import type { OnForgotten } from './base/forgotten.ts'
 import {
   anything,
   callback,
@@ -30,8 +23,15 @@ import {
   type Rules,
   text,
   whole,
-} from './options.ts'
-import type { HttpDispatcher } from './transport.ts'
+} from './base/options.ts'
+import {
+  CALL_OPTIONS,
+  type CallOptions,
+  CONNECTION_OPTIONS,
+  type ConnectionOptions,
+} from './call/connection.ts'
+import type { Lock } from './locks/locks.ts'
+import type { HttpDispatcher } from './platform/transport.ts'
 
 export interface SekaliOptions extends ConnectionOptions {
   /**

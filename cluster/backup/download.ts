@@ -16,8 +16,8 @@ import {
 } from '../../client/contract/backup.ts'
 import { FIRST_HISTORY, HEADERS } from '../../client/contract/headers.ts'
 import { problemSchema } from '../../client/contract/problem.ts'
-import { CommandError } from '../args.ts'
-import { tokenOf } from '../nodes.ts'
+import { CommandError } from '../cli/args.ts'
+import { tokenOf } from '../cli/nodes.ts'
 import { BaseDroppedError, type Increment } from './increment.ts'
 import { type Consistency, type Origin, OtherHistoryError, refuseStranger } from './lineage.ts'
 

@@ -10,8 +10,8 @@ import { type FileHandle, open, rename } from 'node:fs/promises'
 import path from 'node:path'
 import { crc32 } from 'node:zlib'
 import { Catalog } from '../../client/contract/backup-folder.ts'
-import { syncDirectory } from '../durable.ts'
-import { FileLock, LockedError } from '../file-lock.ts'
+import { syncDirectory } from '../cli/durable.ts'
+import { FileLock, LockedError } from '../cli/file-lock.ts'
 
 const UNFINISHED = 'unfinished-'
 const OWNER_ONLY = 0o600

@@ -5,7 +5,7 @@ import { existsSync, readdirSync } from 'node:fs'
 import path from 'node:path'
 import type { Label } from '../../client/contract/backup.ts'
 import { SHARD_FOLDER, shardFolder } from '../../client/contract/backup-folder.ts'
-import { CommandError } from '../args.ts'
+import { CommandError } from '../cli/args.ts'
 import { catalogOf } from './folder.ts'
 
 /** `isAlone`: this run saves no other shard. */

@@ -11,9 +11,9 @@ import {
   sealFrame,
 } from '../../client/contract/backup.ts'
 import { eventsName } from '../../client/contract/backup-folder.ts'
-import { CommandError } from '../args.ts'
-import { syncDirectory } from '../durable.ts'
-import { LockedError } from '../file-lock.ts'
+import { CommandError } from '../cli/args.ts'
+import { syncDirectory } from '../cli/durable.ts'
+import { LockedError } from '../cli/file-lock.ts'
 import { type Downloaded, download } from './download.ts'
 import { BackupFolder, drawId } from './folder.ts'
 import { Increment } from './increment.ts'

@@ -6,7 +6,7 @@
 
 import { closeSync, fsyncSync, openSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import path from 'node:path'
-import { statFieldsOf } from '../running.ts'
+import { statFieldsOf } from '../cli/running.ts'
 
 export interface ProcessUsage {
   readonly cpuSeconds: number

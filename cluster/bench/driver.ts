@@ -9,7 +9,7 @@
 import { statSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import path from 'node:path'
-import { UsageError } from '../args.ts'
+import { UsageError } from '../cli/args.ts'
 import { OUR_NAME } from './names.ts'
 
 export interface Driver {

@@ -6,9 +6,9 @@
 
 import { performance } from 'node:perf_hooks'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { CommandError } from '../args.ts'
-import { Latencies } from '../latencies.ts'
-import { tokenOf } from '../nodes.ts'
+import { CommandError } from '../cli/args.ts'
+import { Latencies } from '../cli/latencies.ts'
+import { tokenOf } from '../cli/nodes.ts'
 import { Connection } from './connection.ts'
 import type { Bench } from './types.ts'
 

@@ -1,6 +1,6 @@
 // Everything that can be measured, by name. commands.mjs describes each mode.
 
-import type { NodeEnv } from '../processes.ts'
+import type { NodeEnv } from '../local/processes.ts'
 import { backup } from './modes/backup.ts'
 import { cache } from './modes/cache.ts'
 import { catchUp } from './modes/catch-up.ts'

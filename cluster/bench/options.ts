@@ -1,8 +1,8 @@
 // Reads the command line of `npm run bench`.
 
-import { decimalNumber, UsageError, type ValuesOf, wholeNumber } from '../args.ts'
-import { nodeEnv } from '../node-env.ts'
-import { basePortOf } from '../ports.ts'
+import { decimalNumber, UsageError, type ValuesOf, wholeNumber } from '../cli/args.ts'
+import { nodeEnv } from '../local/node-env.ts'
+import { basePortOf } from '../local/ports.ts'
 import { opponentAt } from './driver.ts'
 import { MODE_NAMES, type ModeName } from './names.ts'
 

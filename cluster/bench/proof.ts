@@ -7,11 +7,11 @@
 import { performance } from 'node:perf_hooks'
 import type { EventsPage } from '../../client/contract/read.ts'
 import type { Stats } from '../../client/contract/state.ts'
-import { failureText } from '../../client/sdk/transport.ts'
-import { meet } from '../meeting.ts'
-import { NodeClient } from '../node-client.ts'
-import { eventsOf } from '../read-back.ts'
-import { judge, NodeHistory } from '../verdict.ts'
+import { failureText } from '../../client/sdk/platform/transport.ts'
+import { NodeClient } from '../cli/node-client.ts'
+import { meet } from '../compare/meeting.ts'
+import { judge, NodeHistory } from '../compare/verdict.ts'
+import { eventsOf } from '../ledger/read-back.ts'
 import type { SentEvents } from './sent-events.ts'
 
 const MEETING_MS_MAX = 60_000

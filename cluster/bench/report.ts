@@ -2,7 +2,7 @@
 // values, and what was wrong. It prints nothing.
 
 import { spreadOf } from '../chaos/meter.ts'
-import { grouped, table } from '../format.ts'
+import { grouped, table } from '../cli/format.ts'
 import { NOT_DURABLE, OUR_NAME } from './names.ts'
 import type { Figures, Line, Report, Run, Value } from './results.ts'
 

@@ -1,6 +1,6 @@
 // What a mode gets: a new cluster, and where to say what it does.
 
-import type { ClusterProcesses } from '../processes.ts'
+import type { ClusterProcesses } from '../local/processes.ts'
 import type { BenchOptions } from './options.ts'
 import type { SentEvents } from './sent-events.ts'
 

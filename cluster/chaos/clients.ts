@@ -9,7 +9,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { storedEventSchema } from '../../client/contract/event.ts'
 import { eventsPageSchema } from '../../client/contract/read.ts'
 import { statsSchema } from '../../client/contract/state.ts'
-import { failureText } from '../../client/sdk/transport.ts'
+import { failureText } from '../../client/sdk/platform/transport.ts'
+import type { Answer, NodeClient } from '../cli/node-client.ts'
 import type { Answer as LedgerAnswer, Reading, Request } from '../ledger/history.ts'
 import {
   countersOf,
@@ -20,8 +21,7 @@ import {
   sentEvent,
   shownEvent,
 } from '../ledger/wire.ts'
-import type { Answer, NodeClient } from '../node-client.ts'
-import type { Engine } from './engine.ts'
+import type { Engine } from '../local/engine.ts'
 import type { Recorder, Returned } from './recorder.ts'
 import { SdkPublisher } from './sdk-publisher.ts'
 import type { ChaosEvent, Workload } from './workload.ts'

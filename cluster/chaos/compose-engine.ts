@@ -13,10 +13,10 @@ import { hostname } from 'node:os'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import { CommandError } from '../args.ts'
-import { LOOPBACK } from '../ports.ts'
+import { CommandError } from '../cli/args.ts'
+import { Engine, type FaultType, type LinkFault, type Order, urlsById } from '../local/engine.ts'
+import { LOOPBACK } from '../local/ports.ts'
 import { DockerApi } from './docker-api.ts'
-import { Engine, type FaultType, type LinkFault, type Order, urlsById } from './engine.ts'
 
 /** Runs `docker compose` with these words, such as `up`. Rejects if the command fails. */
 export type Compose = (...words: string[]) => Promise<void>

@@ -6,9 +6,9 @@
 
 import { Pool } from 'undici'
 import { z } from 'zod'
-import { failureText } from '../../client/sdk/transport.ts'
-import { CommandError } from '../args.ts'
-import type { Order } from './engine.ts'
+import { failureText } from '../../client/sdk/platform/transport.ts'
+import { CommandError } from '../cli/args.ts'
+import type { Order } from '../local/engine.ts'
 
 /** A container of a compose project. */
 export interface ServiceContainer {

@@ -3,7 +3,7 @@
 //
 // Times are milliseconds since the start of the run.
 
-import type { FaultType } from './engine.ts'
+import type { FaultType } from '../local/engine.ts'
 
 export interface Fault {
   /** Two faults with the same number happened at the same time. */

@@ -4,7 +4,7 @@
 // Each chart has one or more rows (lanes) of bars. A bar begins and ends at some time of the run,
 // and its height can show a value. When the user points at a bar, its title appears.
 
-import { grouped, milliseconds, seconds } from '../format.ts'
+import { grouped, milliseconds, seconds } from '../cli/format.ts'
 import { faultsFound, type Report, reportLines } from './report.ts'
 import { clock } from './view.ts'
 

@@ -1,7 +1,7 @@
 // Causes the planned faults, one step after the other. It breaks nodes, repairs them after a while,
 // and waits until all nodes follow one leader again. Then the next step can begin.
 
-import { type Engine, FAULTS, type LinkFault } from './engine.ts'
+import { type Engine, FAULTS, type LinkFault } from '../local/engine.ts'
 import type { Fault, Faults } from './faults.ts'
 import type { PlannedFault, Step, Target } from './scenarios.ts'
 import type { Watcher } from './watcher.ts'

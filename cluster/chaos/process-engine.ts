@@ -5,11 +5,11 @@
 // There are proxies only if the scenario needs them, because they make the cluster slower.
 
 import { rmSync } from 'node:fs'
-import { DataDir } from '../data-dir.ts'
-import { portsOf } from '../ports.ts'
-import { ClusterProcesses, exitText } from '../processes.ts'
-import { Engine, type FaultType, type LinkFault, type Order } from './engine.ts'
-import { Links } from './links.ts'
+import { DataDir } from '../local/data-dir.ts'
+import { Engine, type FaultType, type LinkFault, type Order } from '../local/engine.ts'
+import { Links } from '../local/links.ts'
+import { portsOf } from '../local/ports.ts'
+import { ClusterProcesses, exitText } from '../local/processes.ts'
 import { SlowDisk, slowDiskLacks } from './slow-disk.ts'
 
 export interface ProcessEngineOptions {

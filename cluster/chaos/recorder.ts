@@ -4,9 +4,9 @@
 
 import type { Answer, Answered, Request, Taken } from '../ledger/history.ts'
 import { Ledger } from '../ledger/ledger.ts'
+import type { LedgerFile } from '../ledger/ledger-file.ts'
 import { formatCall, formatReturn, formatTaken } from '../ledger/lines.ts'
-import type { LedgerFile } from '../ledger-file.ts'
-import type { Engine } from './engine.ts'
+import type { Engine } from '../local/engine.ts'
 import type { Faults } from './faults.ts'
 import { Meter } from './meter.ts'
 

@@ -1,9 +1,9 @@
 // The results of a chaos run: the faults, what the clients saw, and the verdict. `--report` writes
 // them as JSON. The HTML page and the last lines on the terminal show the same data.
 
-import { grouped, milliseconds, seconds } from '../format.ts'
+import { grouped, milliseconds, seconds } from '../cli/format.ts'
 import type { Verdict } from '../ledger/ledger.ts'
-import { verdictLines } from '../verdict-text.ts'
+import { verdictLines } from '../ledger/verdict-text.ts'
 import type { Fault } from './faults.ts'
 import { longestGapMs, type Second, type Spread, spreadOf } from './meter.ts'
 import type { Client, ErrorReport, Recorder } from './recorder.ts'

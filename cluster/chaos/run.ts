@@ -1,15 +1,15 @@
 // One chaos run. Clients publish and read while chaos breaks the nodes. When the time is over,
 // every event is read from every node, and the report is made.
 
-import { failureText } from '../../client/sdk/transport.ts'
-import { CommandError } from '../args.ts'
-import type { LedgerFile } from '../ledger-file.ts'
-import { NodeClient, type NodeClientOptions } from '../node-client.ts'
-import { leaderOfAll, poll, statsOf } from '../processes.ts'
-import { readBack } from '../read-back.ts'
-import type { StopWish } from '../signals.ts'
+import { failureText } from '../../client/sdk/platform/transport.ts'
+import { CommandError } from '../cli/args.ts'
+import { NodeClient, type NodeClientOptions } from '../cli/node-client.ts'
+import type { StopWish } from '../cli/signals.ts'
+import type { LedgerFile } from '../ledger/ledger-file.ts'
+import { readBack } from '../ledger/read-back.ts'
+import type { Engine } from '../local/engine.ts'
+import { leaderOfAll, poll, statsOf } from '../local/processes.ts'
 import { Clients } from './clients.ts'
-import type { Engine } from './engine.ts'
 import { Faults } from './faults.ts'
 import { Injector } from './injector.ts'
 import { Recorder } from './recorder.ts'

@@ -4,8 +4,8 @@
 // Nobody knows in advance which node will lead. So a plan can say "the leader" instead of the name
 // of a node.
 
+import { type CutMode, FAULTS, type FaultType, type LinkFault } from '../local/engine.ts'
 import { seededRandom } from '../publish/synthetic.ts'
-import { type CutMode, FAULTS, type FaultType, type LinkFault } from './engine.ts'
 
 /** The nodes that a fault hits. A number means one node: 0 is the first. */
 export type Target = 'leader' | 'all' | number

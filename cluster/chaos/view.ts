@@ -3,7 +3,7 @@
 
 import { styleText } from 'node:util'
 import type { Stats } from '../../client/contract/state.ts'
-import { grouped, milliseconds, percent, seconds as secondsText, table } from '../format.ts'
+import { grouped, milliseconds, percent, seconds as secondsText, table } from '../cli/format.ts'
 import { longestGapMs } from './meter.ts'
 import { type Progress, total } from './report.ts'
 import type { Phase } from './watcher.ts'

@@ -11,12 +11,12 @@ import {
   ackAnswerSchema,
   groupsAnswerSchema,
 } from '../../client/contract/queue.ts'
-import { systemPorts } from '../../client/sdk/ports.ts'
-import type { HttpAnswer, HttpRequest, Transport } from '../../client/sdk/transport.ts'
-import type { Worker } from '../../client/sdk/work.ts'
+import { systemPorts } from '../../client/sdk/call/ports.ts'
+import type { HttpAnswer, HttpRequest, Transport } from '../../client/sdk/platform/transport.ts'
+import type { Worker } from '../../client/sdk/work/work.ts'
 import { Sekali } from '../../client/sekali.ts'
+import { answerOf, type NodeClient } from '../cli/node-client.ts'
 import { sentEvent } from '../ledger/wire.ts'
-import { answerOf, type NodeClient } from '../node-client.ts'
 import { learned } from './clients.ts'
 import type { Recorder } from './recorder.ts'
 

@@ -3,7 +3,7 @@
 
 import { fstatSync } from 'node:fs'
 import { open } from 'node:fs/promises'
-import { CommandError } from '../args.ts'
+import { CommandError } from '../cli/args.ts'
 import { DamagedError } from './byte-reader.ts'
 import { encodingOf } from './encoding.ts'
 import { Recoder } from './recoder.ts'

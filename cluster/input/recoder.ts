@@ -2,7 +2,7 @@
 // ids of its lines depend on each byte.
 
 import { TextDecoder } from 'node:util'
-import { CommandError } from '../args.ts'
+import { CommandError } from '../cli/args.ts'
 import { encodingOf } from './encoding.ts'
 
 export class Recoder {

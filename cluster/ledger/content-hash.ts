@@ -5,7 +5,7 @@
 // This is not the code of the nodes, because the ledger must find mistakes in that code.
 
 import { hash } from 'node:crypto'
-import { isRawJSON } from '../exact-json.ts'
+import { isRawJSON } from '../cli/exact-json.ts'
 
 /** 32 hexadecimal digits. If the payload comes from JSON, read it with parseExactly(). */
 export function contentHash(event: {

@@ -46,7 +46,7 @@
 import { z } from 'zod'
 import { payloadSchema } from '../../client/contract/event.ts'
 import { CONSISTENCIES } from '../../client/contract/read.ts'
-import { parseExactly } from '../exact-json.ts'
+import { parseExactly } from '../cli/exact-json.ts'
 import { contentHash } from './content-hash.ts'
 import type { Answer, Outcome, Request, Taken } from './history.ts'
 import { Ledger, type LedgerOptions, type ReturnContext } from './ledger.ts'

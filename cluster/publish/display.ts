@@ -2,7 +2,7 @@
 // and again. Otherwise, a new line is printed every 5 seconds.
 
 import { performance } from 'node:perf_hooks'
-import { Screen } from '../screen.ts'
+import { Screen } from '../cli/screen.ts'
 import type { Input } from './input.ts'
 import { progressLine, settledCount } from './progress.ts'
 import type { Tally } from './publisher.ts'

@@ -2,9 +2,9 @@
 //
 // It also says how much has been read, and ends early when the user wants to stop.
 
+import type { StopWish } from '../cli/signals.ts'
 import { type InputFile, openInput } from '../input/file.ts'
 import { Recoder } from '../input/recoder.ts'
-import type { StopWish } from '../signals.ts'
 import { type LineOptions, lineEvents } from './line-events.ts'
 import { Lives } from './lives.ts'
 import { ndjsonEvents } from './ndjson-events.ts'

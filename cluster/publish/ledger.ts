@@ -3,12 +3,12 @@
 
 import type { Event } from '../../client/contract/event.ts'
 import type { SekaliError } from '../../client/errors.ts'
-import type { Published } from '../../client/sdk/outcome.ts'
+import type { Published } from '../../client/sdk/base/outcome.ts'
+import { payloads } from '../cli/payload-text.ts'
 import type { Answer } from '../ledger/history.ts'
+import { LedgerFile } from '../ledger/ledger-file.ts'
 import { formatReturn } from '../ledger/lines.ts'
 import { failedAnswer, publishedAnswer } from '../ledger/wire.ts'
-import { LedgerFile } from '../ledger-file.ts'
-import { payloads } from '../payload-text.ts'
 
 export class PublishLedger {
   readonly #file: LedgerFile

@@ -17,8 +17,8 @@ import {
 } from 'node:fs'
 import { homedir } from 'node:os'
 import path from 'node:path'
-import { replaceFile } from '../durable.ts'
-import { FileLock, LEASE_MS } from '../file-lock.ts'
+import { replaceFile } from '../cli/durable.ts'
+import { FileLock, LEASE_MS } from '../cli/file-lock.ts'
 
 interface Memory {
   /** It becomes a part of the ids. Empty unless an earlier life of the file began in the same way. */

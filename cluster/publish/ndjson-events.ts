@@ -8,10 +8,10 @@ import { isUtf8 } from 'node:buffer'
 import { type Event, eventSchema, type StoredEvent } from '../../client/contract/event.ts'
 import { REQUEST_LIMITS } from '../../client/contract/limits.ts'
 import type { FollowedEvent } from '../../client/sekali.ts'
-import { CommandError } from '../args.ts'
+import { CommandError } from '../cli/args.ts'
+import { PayloadText, payloads } from '../cli/payload-text.ts'
 import type { RawLine } from '../input/lines.ts'
 import { jsonOf, jsonRecords } from '../input/records.ts'
-import { PayloadText, payloads } from '../payload-text.ts'
 import type { Source, SourceItem } from './outgoing.ts'
 
 /** A little more than the largest event, because line ends and spaces around the event do not count. */

@@ -1,6 +1,6 @@
 // The progress and the final result of `sekali publish`, as text.
 
-import { grouped, milliseconds, percent, seconds, table } from '../format.ts'
+import { grouped, milliseconds, percent, seconds, table } from '../cli/format.ts'
 import type { Tally } from './publisher.ts'
 
 export interface Progress {

@@ -6,7 +6,7 @@
 import type { Event } from '../../client/contract/event.ts'
 import { SekaliError } from '../../client/errors.ts'
 import type { Sekali } from '../../client/sekali.ts'
-import { Latencies } from '../latencies.ts'
+import { Latencies } from '../cli/latencies.ts'
 import type { PublishLedger } from './ledger.ts'
 import type { Source } from './outgoing.ts'
 

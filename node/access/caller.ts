@@ -2,7 +2,7 @@
 
 import type { PatternRight, Role } from '../../client/contract/clients-file.ts'
 import type { SekaliError } from '../../client/errors.ts'
-import { showInput } from '../show-input.ts'
+import { showInput } from '../util/show-input.ts'
 import type { Client } from './client.ts'
 import type { ShardGuard } from './shard-guard.ts'
 

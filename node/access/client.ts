@@ -7,7 +7,7 @@ import {
   type PatternRight,
   type Role,
 } from '../../client/contract/clients-file.ts'
-import { parseTopicPattern, type TopicPattern } from '../topic-pattern.ts'
+import { parseTopicPattern, type TopicPattern } from '../util/topic-pattern.ts'
 import type { Usage } from './usage.ts'
 
 const ANSWERS_MAX = 1_000

@@ -2,7 +2,7 @@
 
 import { type Shard, Shards } from '../../client/contract/shards.ts'
 import { SekaliError } from '../../client/errors.ts'
-import { showInput } from '../show-input.ts'
+import { showInput } from '../util/show-input.ts'
 
 export class ShardGuard {
   readonly #own: number

@@ -3,9 +3,9 @@
 import type { z } from 'zod'
 import { CACHE_VALUE_BYTES_MAX, cacheSetRequestSchema } from '../../client/contract/cache.ts'
 import { SekaliError } from '../../client/errors.ts'
-import { keepDigits } from '../exact-number.ts'
+import type { Reader } from '../admission/reading.ts'
 import { readJson } from '../http/json.ts'
-import type { Reader } from '../http/reading.ts'
+import { keepDigits } from '../util/exact-number.ts'
 
 type SetRequest = Omit<z.infer<typeof cacheSetRequestSchema>, 'value'> & { readonly text: string }
 

@@ -2,9 +2,9 @@
 
 import { SekaliError } from '../../client/errors.ts'
 import type { OnGone } from '../api.ts'
+import { RecordsService, type ServiceNode } from '../http/records-service.ts'
 import { waitForEarlierWrites } from '../http/wait.ts'
 import type { AddressedOp } from '../machine/records/contract.ts'
-import { RecordsService, type ServiceNode } from '../machine/records/service.ts'
 import { CacheMachine, watchName } from './cache-machine.ts'
 import { LEASE_MS } from './limits.ts'
 import type { CacheOp, Found, Holder, WaitingWrite, Waits, Watched, Write, Written } from './ops.ts'

@@ -1,8 +1,8 @@
 // Connects the cache to the node: its routes, its metrics and its replicated part.
 
 import type { Capability } from '../http/capability.ts'
-import { counter, gauge } from '../http/metrics/family.ts'
 import type { Replicated } from '../machine/records/replicated-records.ts'
+import { counter, gauge } from '../metrics/family.ts'
 import { CacheMachine } from './cache-machine.ts'
 import { CacheService } from './cache-service.ts'
 import { CACHE_BYTES_MAX } from './limits.ts'

@@ -1,7 +1,7 @@
 // Reads the settings of a node from environment variables. Nodes can have different settings, but
 // they must store the same data. So the code that applies log entries must not depend on settings.
 
-import { showInput } from '../show-input.ts'
+import { showInput } from '../util/show-input.ts'
 import { oddityOf, type ReadFile, readFiles } from './files.ts'
 import { isSetByKubernetes, misspeltVariables } from './misspelt.ts'
 import { brokenRelations, isLoopback } from './relations.ts'

@@ -2,7 +2,7 @@
 // the new content of a file has a mistake, the node keeps the old settings.
 
 import { unwatchFile, watchFile } from 'node:fs'
-import type { Log } from '../log.ts'
+import type { Log } from '../util/log.ts'
 
 /** Some containers do not report changes of files. So the node checks its files every second. */
 const LOOK_MS = 1_000

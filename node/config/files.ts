@@ -2,7 +2,7 @@
 // other, the list of clients with their rights, and the certificates.
 
 import { ClientsFileError, readClients } from '../../client/contract/clients-file.ts'
-import { showInput } from '../show-input.ts'
+import { showInput } from '../util/show-input.ts'
 import { type CertificateFiles, readCertificates } from './certificates.ts'
 import type { Values } from './variables.ts'
 

@@ -2,7 +2,7 @@
 
 import { z } from 'zod'
 import { STATE_NAME } from '../../client/contract/backup-folder.ts'
-import { LOG_LEVELS } from '../log.ts'
+import { LOG_LEVELS } from '../util/log.ts'
 import { LIMITS } from './limits.ts'
 import { isNodeId, NODE_ID_RULE, parsePeers } from './peers.ts'
 import { shardNumber, shardPlaces } from './shard.ts'

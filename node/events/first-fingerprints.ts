@@ -4,10 +4,15 @@
 //
 // This is decided before the event goes into the log. All nodes still compare only fingerprints.
 
-import { type EncodedEvents, EventCursor, FINGERPRINT_AT, FINGERPRINT_BYTES } from './command.ts'
+import {
+  type EncodedEvents,
+  EventCursor,
+  FINGERPRINT_AT,
+  FINGERPRINT_BYTES,
+} from '../machine/events/command.ts'
+import type { EventReader } from '../machine/events/types.ts'
 import { readCloudEvents } from './edge/read-cloud-events.ts'
 import { readPublish } from './edge/read-publish.ts'
-import type { EventReader } from './store/types.ts'
 
 /** The stored event has passed these limits already. */
 const NO_LIMITS = {

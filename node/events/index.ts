@@ -8,15 +8,12 @@ import { metricsOfEvents } from './metrics.ts'
 import { Pages } from './pages.ts'
 import { eventsRoutes } from './routes.ts'
 
-export type { Admission } from './admission.ts'
-export { type EncodedEvents, receivedAtMsOf } from './command.ts'
-export { cutField } from './edge/cut-field.ts'
-export { type PublishOptions, readPublish } from './edge/read-publish.ts'
-export { eventKey } from './event-key.ts'
-export { idsOf, needRights, resultsText } from './published.ts'
-export { messageJson } from './store/event-json.ts'
-export { PAGE_BYTES_MAX } from './store/queries.ts'
-export type { Expired, Survey } from './store/survey.ts'
+export type { Admission } from '../admission/admission.ts'
+export { type EncodedEvents, receivedAtMsOf } from '../machine/events/command.ts'
+export { messageJson } from '../machine/events/event-json.ts'
+export { eventKey } from '../machine/events/event-key.ts'
+export { PAGE_BYTES_MAX } from '../machine/events/queries.ts'
+export type { Expired, Survey } from '../machine/events/survey.ts'
 export type {
   EntryOutcome,
   EntryResult,
@@ -24,7 +21,10 @@ export type {
   Page,
   PageQuery,
   RenderEvent,
-} from './store/types.ts'
+} from '../machine/events/types.ts'
+export { cutField } from './edge/cut-field.ts'
+export { type PublishOptions, readPublish } from './edge/read-publish.ts'
+export { idsOf, needRights, resultsText } from './published.ts'
 
 interface OpenedEvents extends Opened {
   readonly subscribers: Subscribers

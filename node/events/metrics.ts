@@ -1,7 +1,7 @@
 // The metrics about events: what the cluster has stored, what clients publish to this node, and how
 // many clients follow new events here.
 
-import { counter, gauge, type Metrics } from '../http/metrics/family.ts'
+import { counter, gauge, type Metrics } from '../metrics/family.ts'
 import type { EventsApi } from './needs.ts'
 
 export function metricsOfEvents({ backend, admission, memory, subscribers }: EventsApi): Metrics {

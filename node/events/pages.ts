@@ -2,10 +2,10 @@
 // long. So a page ends after SCAN_EVENTS_MAX events, even if it is not full.
 
 import { SekaliError } from '../../client/errors.ts'
-import type { Memory } from '../http/memory.ts'
-import { nextTurn } from '../turns.ts'
-import { PAGE_BYTES_MAX } from './store/queries.ts'
-import type { EventReader, Page, PageQuery } from './store/types.ts'
+import type { Memory } from '../admission/memory.ts'
+import { nextTurn } from '../admission/turns.ts'
+import { PAGE_BYTES_MAX } from '../machine/events/queries.ts'
+import type { EventReader, Page, PageQuery } from '../machine/events/types.ts'
 
 const SCAN_EVENTS_MAX = 20_000
 const SCAN_EVENTS_A_TURN = 1_000

@@ -2,9 +2,9 @@
 // queue uses these functions, too, because its workers can publish the results of their work.
 
 import type { Caller } from '../access/caller.ts'
-import { nextTurn } from '../turns.ts'
-import { type EncodedEvents, EventCursor } from './command.ts'
-import { ACCEPTED, CONFLICT, type EntryOutcome } from './store/types.ts'
+import { nextTurn } from '../admission/turns.ts'
+import { type EncodedEvents, EventCursor } from '../machine/events/command.ts'
+import { ACCEPTED, CONFLICT, type EntryOutcome } from '../machine/events/types.ts'
 
 export interface PublishedId {
   readonly topic: string

@@ -12,9 +12,14 @@
 // did not change then. So only the lengths tell the two formats apart.
 
 import type { EntryId } from '../../raft/core/types.ts'
-import { EventCursor, encodeCommand, MalformedCommandError, SALT_BYTES } from '../events/command.ts'
 import type { DigestSum } from '../machine/digest-sum.ts'
-import { readUint32, readUint48, writeUint48 } from '../machine/numbers.ts'
+import {
+  EventCursor,
+  encodeCommand,
+  MalformedCommandError,
+  SALT_BYTES,
+} from '../machine/events/command.ts'
+import { readUint32, readUint48, writeUint48 } from '../util/numbers.ts'
 
 const VERSION_OF_EVENTS = 1
 const VERSION_OF_CLOUD_EVENTS = 2

@@ -2,15 +2,15 @@
 
 import { Level } from 'level'
 import { type Checkpoint, type EntryId, ORIGIN } from '../../raft/core/types.ts'
-import { EventJournal } from '../events/store/event-journal.ts'
-import { EMPTY_TOTALS, encodeTotals } from '../events/store/totals.ts'
-import type { Log } from '../log.ts'
+import { APPLIED_MARK, encodeAppliedMark } from '../leveldb/marks.ts'
+import { openLevel } from '../leveldb/open-level.ts'
+import { isRefusalOfTheSystem, StoreLockedError } from '../leveldb/store-errors.ts'
 import { added, EMPTY_SUM, sameDigest } from '../machine/digest-sum.ts'
+import { EventJournal } from '../machine/event-journal.ts'
+import { EMPTY_TOTALS, encodeTotals } from '../machine/events/totals.ts'
 import { FIRST_LOG_FORMAT } from '../machine/log-format.ts'
-import { APPLIED_MARK, encodeAppliedMark } from '../machine/marks.ts'
-import { openLevel } from '../machine/open-level.ts'
 import { encodeState, type RecordTotals } from '../machine/state.ts'
-import { isRefusalOfTheSystem, StoreLockedError } from '../machine/store-errors.ts'
+import type { Log } from '../util/log.ts'
 import {
   newCommand,
   OLD_APPLIED_KEY,

@@ -3,11 +3,11 @@
 
 import { type Handler, Hono } from 'hono'
 import { z } from 'zod'
+import type { Metrics } from '../metrics/family.ts'
+import { metricsText } from '../metrics/text.ts'
 import { prefers } from './accept.ts'
 import { answerJson } from './answer.ts'
 import type { Env } from './env.ts'
-import type { Metrics } from './metrics/family.ts'
-import { metricsText } from './metrics/text.ts'
 import { type Described, openApiDocument } from './openapi/document.ts'
 import type { Answer } from './openapi/operation.ts'
 import { docsFile, docsPage } from './pages/docs.ts'

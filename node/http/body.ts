@@ -7,11 +7,11 @@ import type { IncomingHttpHeaders } from 'node:http'
 import type { Readable } from 'node:stream'
 import { createGunzip } from 'node:zlib'
 import { SekaliError } from '../../client/errors.ts'
+import type { RequestMemory } from '../admission/memory.ts'
+import type { Reader } from '../admission/reading.ts'
 import type { Node } from '../api.ts'
 import { JSON_MEDIA_TYPE } from './answer.ts'
 import type { Env } from './env.ts'
-import type { RequestMemory } from './memory.ts'
-import type { Reader } from './reading.ts'
 
 interface Unread {
   readonly headers: IncomingHttpHeaders

@@ -3,8 +3,8 @@
 
 import type { Hono } from 'hono'
 import type { Node } from '../api.ts'
+import type { Metrics } from '../metrics/family.ts'
 import type { Env } from './env.ts'
-import type { Metrics } from './metrics/family.ts'
 
 export interface Capability<Part extends Opened = Opened> {
   /** The groups of its routes in the API description. */

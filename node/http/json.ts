@@ -7,7 +7,7 @@ import * as locks from '../../client/contract/locks.ts'
 import * as queue from '../../client/contract/queue.ts'
 import * as retention from '../../client/contract/retention.ts'
 import { SekaliError } from '../../client/errors.ts'
-import type { Reader } from './reading.ts'
+import type { Reader } from '../admission/reading.ts'
 
 /** The check of a body with a million fields would block this node for seconds. */
 const FIELDS_MAX = 1_000

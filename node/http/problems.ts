@@ -5,8 +5,8 @@ import { ERROR_KINDS, type ErrorCode } from '../../client/contract/error-codes.t
 import { PROBLEM_MEDIA_TYPE, type Problem, problemType } from '../../client/contract/problem.ts'
 import { SekaliError } from '../../client/errors.ts'
 import type { Node, Standing } from '../api.ts'
-import { showInput } from '../show-input.ts'
-import { stackOf } from '../stack.ts'
+import { showInput } from '../util/show-input.ts'
+import { stackOf } from '../util/stack.ts'
 import { type Answer, responseOf } from './answer.ts'
 import type { Env } from './env.ts'
 

@@ -3,7 +3,7 @@
 
 import { z } from 'zod'
 import { SekaliError } from '../../client/errors.ts'
-import { showInput } from '../show-input.ts'
+import { showInput } from '../util/show-input.ts'
 
 const PARAMETERS_MAX = 32
 

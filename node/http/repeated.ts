@@ -5,11 +5,11 @@
 
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
+import { RequestMemory } from '../admission/memory.ts'
 import type { Node, OnGone } from '../api.ts'
 import type { Answer } from './answer.ts'
 import { AnswerHeads } from './answer-heads.ts'
 import { takeBody } from './body.ts'
-import { RequestMemory } from './memory.ts'
 
 const HEAD_BYTES_MAX = 2_048
 const HEAD_END = '\r\n\r\n'

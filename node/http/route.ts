@@ -6,13 +6,13 @@ import type { Context, Hono, MiddlewareHandler } from 'hono'
 import { matchedRoutes } from 'hono/route'
 import { z } from 'zod'
 import type { Caller, Need } from '../access/caller.ts'
+import type { Reader } from '../admission/reading.ts'
 import type { Node } from '../api.ts'
 import { readBody, readJsonBody } from './body.ts'
 import type { Env } from './env.ts'
 import { nameOf, SCHEMA_READER } from './json.ts'
 import { jsonOf, type Operation, type Operations, READS_JSON } from './openapi/operation.ts'
 import { queryReader } from './query.ts'
-import type { Reader } from './reading.ts'
 
 /** All routes of a capability. */
 export type Routes = Pick<Hono<Env>, 'routes'>

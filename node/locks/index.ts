@@ -3,9 +3,9 @@
 
 import type { Caller } from '../access/caller.ts'
 import type { Capability } from '../http/capability.ts'
-import { counter, gauge, histogram } from '../http/metrics/family.ts'
 import type { AddressedOp } from '../machine/records/contract.ts'
 import type { Replicated } from '../machine/records/replicated-records.ts'
+import { counter, gauge, histogram } from '../metrics/family.ts'
 import { LockMachine } from './lock-machine.ts'
 import { LOCKS, LockService } from './lock-service.ts'
 import type { LockOp } from './ops.ts'

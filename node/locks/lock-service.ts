@@ -4,8 +4,8 @@
 import type { LockMode } from '../../client/contract/locks.ts'
 import { SekaliError } from '../../client/errors.ts'
 import type { OnGone } from '../api.ts'
-import { Buckets } from '../http/metrics/buckets.ts'
-import { RecordsService, type ServiceNode } from '../machine/records/service.ts'
+import { RecordsService, type ServiceNode } from '../http/records-service.ts'
+import { Buckets } from '../metrics/buckets.ts'
 import { LockMachine } from './lock-machine.ts'
 import type { Acquire, Held, LockOp, Released, Renewed, Waits, Withdraw } from './ops.ts'
 

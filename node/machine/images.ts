@@ -9,10 +9,10 @@
 //   []                       this image lists all records, so older images are not needed
 
 import type { Checkpoint, Index } from '../../raft/core/types.ts'
+import { pairsOf, type SortedStore } from '../leveldb/sorted-store.ts'
+import { readUint48, writeUint32, writeUint48 } from '../util/numbers.ts'
 import { added, EMPTY_SUM, sameDigest } from './digest-sum.ts'
-import { readUint48, writeUint32, writeUint48 } from './numbers.ts'
 import type { RecordLine, RecordStore } from './records/record-store.ts'
-import { pairsOf, type SortedStore } from './sorted-store.ts'
 import { decodeState } from './state.ts'
 
 const IMAGE = 0x61

@@ -7,12 +7,12 @@
 
 import { crc32 } from 'node:zlib'
 import type { Checkpoint } from '../../raft/core/types.ts'
+import { readUint32, readUint48, writeUint32, writeUint48 } from '../util/numbers.ts'
 import { sameDigest } from './digest-sum.ts'
 import { type ErasureTotals, erasureTotalsIn, NO_ERASURES, withLine } from './erasures/erasure.ts'
 import type { ErasureLog } from './erasures/erasure-log.ts'
 import { isImageOf, linesIn, nextPart } from './images.ts'
 import type { Chunk, Journal, JournalInstall, Mark } from './journal.ts'
-import { readUint32, readUint48, writeUint32, writeUint48 } from './numbers.ts'
 import type { RecordLine } from './records/record-store.ts'
 import { decodeState, type State } from './state.ts'
 

@@ -12,13 +12,6 @@ import {
   type Term,
 } from '../../raft/core/types.ts'
 import { type StateMachine, StoreBehindError } from '../../raft/ports.ts'
-import { DigestRing } from './digest-ring.ts'
-import { digestText } from './digest-sum.ts'
-import { type Content, commandsIn, openEntry, type Request } from './entry.ts'
-import { erasureTotalsIn } from './erasures/erasure.ts'
-import { Images, isImageOf } from './images.ts'
-import { Install, type Offered, readOffer } from './install.ts'
-import type { Chunk, Journal, JournalStep } from './journal.ts'
 import {
   APPLIED_MARK,
   encodeAppliedMark,
@@ -28,14 +21,21 @@ import {
   type InstallMark,
   REFILL_MARK,
   type StoreMarks,
-} from './marks.ts'
+} from '../leveldb/marks.ts'
+import type { Database, MakeDurable, SortedStore } from '../leveldb/sorted-store.ts'
+import { ForeignStoreError, StoreDamagedError } from '../leveldb/store-errors.ts'
+import { DigestRing } from './digest-ring.ts'
+import { digestText } from './digest-sum.ts'
+import { type Content, commandsIn, openEntry, type Request } from './entry.ts'
+import { erasureTotalsIn } from './erasures/erasure.ts'
+import { Images, isImageOf } from './images.ts'
+import { Install, type Offered, readOffer } from './install.ts'
+import type { Chunk, Journal, JournalStep } from './journal.ts'
 import { NO_EVENTS, Refusal } from './records/contract.ts'
 import { ReplicatedRecords } from './records/replicated-records.ts'
 import type { Answered, Applied, Digests } from './results.ts'
-import type { Database, MakeDurable, SortedStore } from './sorted-store.ts'
 import { decodeState, encodeState } from './state.ts'
 import type { StateOptions } from './state-options.ts'
-import { ForeignStoreError, StoreDamagedError } from './store-errors.ts'
 
 const LONG_APPLY_BYTES = 256 * 1024
 

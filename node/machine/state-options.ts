@@ -1,14 +1,14 @@
 // The options of the state machine, which is in replicated-state.ts.
 
+import type { Database } from '../leveldb/sorted-store.ts'
+import type { StoreDamagedError } from '../leveldb/store-errors.ts'
 import type { Tenants } from './records/replicated-records.ts'
-import type { Database } from './sorted-store.ts'
-import type { StoreDamagedError } from './store-errors.ts'
 
 export interface StateOptions {
   readonly tenants?: Tenants
   readonly digestsNoted?: number | undefined
   readonly recentIdsBytes?: number | undefined
-  /** How many keys one step of the sweep reads (events/store/sweep.ts). */
+  /** How many keys one step of the sweep reads (machine/purge/sweep.ts). */
   readonly sweptKeys?: number | undefined
   /** The most events in one step of the purge. */
   readonly purgeStepEvents?: number | undefined

@@ -4,7 +4,7 @@ import type { Capability } from '../http/capability.ts'
 import { metricsOfNode } from './metrics/families.ts'
 import { operateRoutes } from './routes.ts'
 
-export type { Annex } from './overview/annex.ts'
+export type { Annex } from '../util/annex.ts'
 
 export const operate: Capability = {
   tags: { operate: 'Information about this node and the cluster.' },

@@ -8,9 +8,9 @@ import {
   queuePublishRequestSchema,
 } from '../../client/contract/queue.ts'
 import { SekaliError } from '../../client/errors.ts'
+import type { Reader } from '../admission/reading.ts'
 import { cutField, type EncodedEvents, type PublishOptions, readPublish } from '../events/index.ts'
 import { readJson } from '../http/json.ts'
-import type { Reader } from '../http/reading.ts'
 
 const HERE = import.meta.url
 const OPEN_BRACKET = 0x5b

@@ -2,7 +2,7 @@
 // gets. If the group works on events in their order, only `perKey` messages with the same key are
 // given out at a time. The key is the topic or the source of the event.
 
-import { Heap } from '../machine/heap.ts'
+import { Heap } from '../util/heap.ts'
 import { type GroupRecord, keyOf, type Row, type State } from './bundle.ts'
 import type { DeadLetters, SharedUsage } from './dead-letters.ts'
 import { MESSAGE_BYTES_WITHOUT_KEY } from './limits.ts'

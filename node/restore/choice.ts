@@ -11,7 +11,7 @@ import {
   shardFolder,
 } from '../../client/contract/backup-folder.ts'
 import { ConfigError } from '../config/config.ts'
-import type { Log } from '../log.ts'
+import type { Log } from '../util/log.ts'
 
 const POSITIONS_NAMED_MAX = 10
 

@@ -1,9 +1,9 @@
 // Lets the cluster forget events: by their age, by their size, or because a client asks for it.
 
 import type { Capability } from '../http/capability.ts'
-import { gauge } from '../http/metrics/family.ts'
 import { ERASURE_LOG_FORMAT } from '../machine/erasures/erasure.ts'
 import type { Replicated } from '../machine/records/replicated-records.ts'
+import { gauge } from '../metrics/family.ts'
 import { Keeper } from './keeper.ts'
 import { Loan } from './loan.ts'
 import type { RetentionOp } from './ops.ts'

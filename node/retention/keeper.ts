@@ -3,8 +3,8 @@
 // retention-machine.ts counts the votes.
 
 import { SekaliError } from '../../client/errors.ts'
+import { JobHealth, type JobSurroundings } from '../background/job-health.ts'
 import type { Expired, Survey } from '../events/index.ts'
-import { JobHealth, type JobSurroundings } from '../machine/job-health.ts'
 import type { RetentionOp, Vote } from './ops.ts'
 import type { RetentionMachine, StandingRule } from './retention-machine.ts'
 import { byAge, type Surveyor, type Verdict, verdictsOf } from './verdicts.ts'

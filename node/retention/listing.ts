@@ -2,8 +2,8 @@
 // override each other.
 
 import type { ShownRule } from '../../client/contract/retention.ts'
+import { nextTurn } from '../admission/turns.ts'
 import type { Node } from '../api.ts'
-import { nextTurn } from '../turns.ts'
 import type { Terms } from './ops.ts'
 import type { RetentionMachine } from './retention-machine.ts'
 import { overrides, type ScopedRule, scopeOf } from './rules.ts'

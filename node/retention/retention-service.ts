@@ -3,10 +3,10 @@
 
 import { FORGET_IDS_MAX, type ForgetRequest } from '../../client/contract/retention.ts'
 import { SekaliError } from '../../client/errors.ts'
+import { RecordsService, type ServiceNode } from '../http/records-service.ts'
 import { waitForEarlierWrites } from '../http/wait.ts'
 import type { ErasedEvent } from '../machine/erasures/erasure.ts'
 import { Scope } from '../machine/records/scope.ts'
-import { RecordsService, type ServiceNode } from '../machine/records/service.ts'
 import type { ChangeRule, RetentionOp, Terms } from './ops.ts'
 import { RetentionMachine } from './retention-machine.ts'
 import { changed, faultOf, termsOf } from './rules.ts'

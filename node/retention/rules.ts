@@ -2,7 +2,7 @@
 
 import { RULE_EXCEPTIONS_MAX } from '../../client/contract/retention.ts'
 import { Scope, scopeText } from '../machine/records/scope.ts'
-import { TopicPattern } from '../topic-pattern.ts'
+import { TopicPattern } from '../util/topic-pattern.ts'
 import type { ChangeRule, Terms } from './ops.ts'
 
 export const scopeOf = ({ topic, except }: Terms): Scope => new Scope(scopeText(topic, except))

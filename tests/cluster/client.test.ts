@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
 import { readClients } from '../../client/contract/clients-file.ts'
-import { FileLock } from '../../cluster/file-lock.ts'
+import { FileLock } from '../../cluster/cli/file-lock.ts'
 
 const COMMAND = join(import.meta.dirname, '..', '..', 'cluster', 'client.ts')
 

@@ -7,9 +7,9 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import type { PublishAnswer } from '../../client/contract/publish.ts'
-import { DataDir } from '../../cluster/data-dir.ts'
-import { NodeClient } from '../../cluster/node-client.ts'
-import { ClusterProcesses } from '../../cluster/processes.ts'
+import { NodeClient } from '../../cluster/cli/node-client.ts'
+import { DataDir } from '../../cluster/local/data-dir.ts'
+import { ClusterProcesses } from '../../cluster/local/processes.ts'
 import { committed, compare, expectAllStored, Load, newId, run } from './load.ts'
 
 const BASE_PORT = 18_110

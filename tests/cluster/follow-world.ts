@@ -4,10 +4,10 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { EventSource } from 'eventsource'
 import { expect } from 'vitest'
-import { systemPorts } from '../../client/sdk/ports.ts'
-import type { HttpRequest } from '../../client/sdk/transport.ts'
+import { systemPorts } from '../../client/sdk/call/ports.ts'
+import type { HttpRequest } from '../../client/sdk/platform/transport.ts'
 import { Sekali } from '../../client/sekali.ts'
-import type { ClusterProcesses } from '../../cluster/processes.ts'
+import type { ClusterProcesses } from '../../cluster/local/processes.ts'
 
 const TOPIC = 'orders.paid'
 const LOOK_MS = 20

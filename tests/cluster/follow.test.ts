@@ -6,8 +6,8 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { DataDir } from '../../cluster/data-dir.ts'
-import { ClusterProcesses } from '../../cluster/processes.ts'
+import { DataDir } from '../../cluster/local/data-dir.ts'
+import { ClusterProcesses } from '../../cluster/local/processes.ts'
 import {
   type Consumer,
   eventSourceConsumer,

@@ -7,7 +7,7 @@ import { promisify } from 'node:util'
 import { expect } from 'vitest'
 import { type PublishAnswer, publishAnswerSchema } from '../../client/contract/publish.ts'
 import { seenAnswerSchema } from '../../client/contract/read.ts'
-import type { Answer, NodeClient } from '../../cluster/node-client.ts'
+import type { Answer, NodeClient } from '../../cluster/cli/node-client.ts'
 
 const COMMANDS = path.join(import.meta.dirname, '..', '..', 'cluster')
 export const run = promisify(execFile)

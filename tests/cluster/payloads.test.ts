@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { DataDir } from '../../cluster/data-dir.ts'
-import { ClusterProcesses } from '../../cluster/processes.ts'
+import { DataDir } from '../../cluster/local/data-dir.ts'
+import { ClusterProcesses } from '../../cluster/local/processes.ts'
 
 const BASE_PORT = 18_390
 const COMMANDS = path.join(import.meta.dirname, '..', '..', 'cluster')

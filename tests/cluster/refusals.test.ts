@@ -7,7 +7,7 @@ import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { nodeProgram } from '../../cluster/node-program.ts'
+import { nodeProgram } from '../../cluster/local/node-program.ts'
 
 const PORT = 18_420
 

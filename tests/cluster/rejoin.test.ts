@@ -7,9 +7,9 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
-import { DataDir } from '../../cluster/data-dir.ts'
-import { NodeClient } from '../../cluster/node-client.ts'
-import { ClusterProcesses, isRefusal, type NodeExit } from '../../cluster/processes.ts'
+import { NodeClient } from '../../cluster/cli/node-client.ts'
+import { DataDir } from '../../cluster/local/data-dir.ts'
+import { ClusterProcesses, isRefusal, type NodeExit } from '../../cluster/local/processes.ts'
 import { compare, expectAllStored, Load } from './load.ts'
 
 const BASE_PORT = 15_600

@@ -7,9 +7,9 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync }
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { DataDir } from '../../cluster/data-dir.ts'
-import { nodeProgram } from '../../cluster/node-program.ts'
-import { ClusterProcesses } from '../../cluster/processes.ts'
+import { DataDir } from '../../cluster/local/data-dir.ts'
+import { nodeProgram } from '../../cluster/local/node-program.ts'
+import { ClusterProcesses } from '../../cluster/local/processes.ts'
 import { backup as saveBackup } from './backup/tools.ts'
 import { until } from './follow-world.ts'
 

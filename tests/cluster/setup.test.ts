@@ -39,7 +39,7 @@ test.each([
 })
 
 test('pnpm is stopped before it runs the script `publish` of a git dependency', () => {
-  const prepare = path.join(setup.ROOT, 'cluster', 'prepare.mjs')
+  const prepare = path.join(setup.ROOT, 'cluster', 'packaging', 'prepare.mjs')
   // What `npm install` passes to scripts if pnpm 10 has started it.
   const env = {
     npm_config_user_agent: 'pnpm/10.34.10 npm/? node/v24.21.0 linux x64',

@@ -1,8 +1,8 @@
 // The image alone, as `docker run -p 8001:8001 sekali` starts it: one node that works, though nothing is set.
 
 import { expect, test } from 'vitest'
-import { NodeClient } from '../../cluster/node-client.ts'
-import { freeBasePort } from '../../cluster/ports.ts'
+import { NodeClient } from '../../cluster/cli/node-client.ts'
+import { freeBasePort } from '../../cluster/local/ports.ts'
 import { docker, missingEngine, ROOT, until } from './project.ts'
 
 const BYTES_MAX = 200 * 1024 * 1024

@@ -9,8 +9,8 @@ import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import type { Stats } from '../../client/contract/state.ts'
-import { NodeClient } from '../../cluster/node-client.ts'
-import { agreedLeader } from '../../cluster/processes.ts'
+import { NodeClient } from '../../cluster/cli/node-client.ts'
+import { agreedLeader } from '../../cluster/local/processes.ts'
 
 export const ROOT = path.join(import.meta.dirname, '..', '..')
 export const SERVICES = ['n1', 'n2', 'n3'] as const

@@ -14,22 +14,28 @@ export const SMALL: Readonly<Record<string, Readonly<Record<string, string | num
   'client/contract/retention.ts': { MAX_BYTES_MIN: 1_000 },
   'node/events/follow/subscribers.ts': { PAGE_EVENTS_MAX: 50, PAGE_SCAN_MAX: 100 },
   'node/events/pages.ts': { SCAN_EVENTS_MAX: 250 },
-  'node/events/store/erasure-plan.ts': { POSITIONS_MAX: 50, TOPICS_MAX: 2, VALUES_OF_TOPIC_MAX: 4 },
-  'node/events/store/event-groups.ts': { STEP_MAX: '{ groups: 32, events: 1600, bytes: 262144 }' },
-  'node/events/store/gaps.ts': { GAP_EVENTS_MAX: 2_500 },
-  'node/events/store/purge.ts': { COMPACT_AFTER_BYTES: 262_144 },
-  'node/events/store/survey.ts': { STEP_BYTES: 65_536 },
-  'node/events/store/sweep.ts': { PART_KEYS: 100 },
-  'node/group/disk-space.ts': { CHECK_EVERY_MS: 250 },
-  'node/group/purging.ts': { LOOK_EVERY_MS: 400, RECORDED_SOON_MS: 20 },
+  'node/machine/purge/erasure-plan.ts': {
+    POSITIONS_MAX: 50,
+    TOPICS_MAX: 2,
+    VALUES_OF_TOPIC_MAX: 4,
+  },
+  'node/machine/events/event-groups.ts': {
+    STEP_MAX: '{ groups: 32, events: 1600, bytes: 262144 }',
+  },
+  'node/machine/events/gaps.ts': { GAP_EVENTS_MAX: 2_500 },
+  'node/machine/purge/purge.ts': { COMPACT_AFTER_BYTES: 262_144 },
+  'node/machine/events/survey.ts': { STEP_BYTES: 65_536 },
+  'node/machine/purge/sweep.ts': { PART_KEYS: 100 },
+  'node/background/disk-space.ts': { CHECK_EVERY_MS: 250 },
+  'node/background/purging.ts': { LOOK_EVERY_MS: 400, RECORDED_SOON_MS: 20 },
   // Larger instead: the thread for large bodies would take a second to start.
-  'node/http/reading.ts': { READ_HERE_BYTES_MAX: 1_048_576 },
-  'node/machine/open-level.ts': { WRITE_BUFFER_BYTES: 131_072 },
+  'node/admission/reading.ts': { READ_HERE_BYTES_MAX: 1_048_576 },
+  'node/leveldb/open-level.ts': { WRITE_BUFFER_BYTES: 131_072 },
 
   'node/queue/finder.ts': { FOUND_IN_MEMORY_MAX: 200, PAGE_MATCHES_MAX: 100, PAGE_SCAN_MAX: 200 },
   'node/queue/sweep.ts': { PAUSE_MS: 200 },
   // Larger, too: ticks are most of what an idle node costs.
-  'node/raft-settings.ts': { TICK_MS_MAX: 50 },
+  'node/group/raft-settings.ts': { TICK_MS_MAX: 50 },
   'node/restore/agreement.ts': { REPORT_EVERY_MS: 50 },
   'node/retention/index.ts': { '(?:RETENTION_)?BYTES_MAX': 16_384 },
   'node/retention/keeper.ts': { LOOK_EVERY_MS: 200 },
@@ -39,7 +45,7 @@ export const declarationOf = (name: string): RegExp => new RegExp(`(?<=\\bconst 
 
 const PROGRAMS = {
   node: 'node/main.ts',
-  'write-watch-thread': 'node/write-watch-thread.ts',
+  'write-watch-thread': 'node/background/write-watch-thread.ts',
   client: 'client/index.ts',
   backup: 'cluster/backup.ts',
   forget: 'cluster/forget.ts',

@@ -2,8 +2,8 @@
 
 import { expect, test } from 'vitest'
 import { EXIT, exitCodeOf } from '../../node/exit-codes.ts'
+import { StoreLockedError, UnreadableRecordsError } from '../../node/leveldb/store-errors.ts'
 import { UnknownVersionError } from '../../node/machine/entry.ts'
-import { StoreLockedError, UnreadableRecordsError } from '../../node/machine/store-errors.ts'
 import { InvariantError } from '../../raft/core/invariant.ts'
 import { MembersChangedError } from '../../raft/log/errors.ts'
 import { LastCopyError, LogDamageError } from '../../raft/ports.ts'

@@ -4,9 +4,9 @@
 // It can lose its leader (nothing is proposed) or stall (proposed, not committed): the two ways in
 // which a publish may have to wait, with different answers at the deadline.
 
-import type { DedupStateMachine } from '../../node/events/store/dedup-state-machine.ts'
-import type { EntryResult } from '../../node/events/store/types.ts'
 import type { Backend, Consensus } from '../../node/group/backend.ts'
+import type { DedupStateMachine } from '../../node/machine/dedup-state-machine.ts'
+import type { EntryResult } from '../../node/machine/events/types.ts'
 import type { Checkpoint, Entry, Glance, ProposalId, Status } from '../../raft/core/types.ts'
 import type { Proposal } from '../../raft/replica.ts'
 import type { ManualClock } from './manual-clock.ts'

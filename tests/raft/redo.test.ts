@@ -5,7 +5,7 @@ import { expect, test } from 'vitest'
 import { type Checkpoint, type Entry, type EntryId, ORIGIN } from '../../raft/core/types.ts'
 import { LastCopyError, type LoadedLog, StoreBehindError } from '../../raft/ports.ts'
 import { redo } from '../../raft/redo.ts'
-import { SimLogDisk } from '../simulation/sim-log.ts'
+import { SimLogDisk } from '../simulation/world/sim-log.ts'
 
 const MEMBERS = ['n1', 'n2', 'n3']
 

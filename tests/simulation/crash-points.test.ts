@@ -2,7 +2,7 @@
 // CRASH_POINT_STRIDE=1.
 
 import { describe, expect, test } from 'vitest'
-import { CRASH_MODES, runCrashPoint } from './crash-points.ts'
+import { CRASH_MODES, runCrashPoint } from './faults/crash-points.ts'
 
 const STRIDE = Number(process.env.CRASH_POINT_STRIDE ?? 80)
 

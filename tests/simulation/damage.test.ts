@@ -2,8 +2,8 @@
 // node builds its store again: from its log, or from another node.
 
 import { expect, test } from 'vitest'
+import { CALM_PLAN } from './faults/swarm.ts'
 import { simulated } from './index.ts'
-import { CALM_PLAN } from './swarm.ts'
 
 const WHOLE_LOG = [1_000, 1_000, 1_000]
 const SHORT_LOG = [5, 5, 5]

@@ -16,14 +16,14 @@
 import type { Answer } from '../../cluster/ledger/history.ts'
 import type { Verdict } from '../../cluster/ledger/ledger.ts'
 import type { Glance, NodeId } from '../../raft/core/types.ts'
-import { GOOD_DISK } from './log-probe.ts'
-import { eventOf } from './sim-clients.ts'
-import type { SimDirectory, SimNode } from './sim-node.ts'
+import { CALM_PLAN, type Plan } from './faults/swarm.ts'
+import { answerInWords, story, TEST } from './run/story.ts'
+import { Trace } from './run/trace.ts'
 import { Simulation } from './simulation.ts'
-import { answerInWords, story, TEST } from './story.ts'
-import { CALM_PLAN, type Plan } from './swarm.ts'
-import { Trace } from './trace.ts'
-import { SECOND } from './world.ts'
+import { eventOf } from './workloads/sim-clients.ts'
+import { GOOD_DISK } from './world/log-probe.ts'
+import type { SimDirectory, SimNode } from './world/sim-node.ts'
+import { SECOND } from './world/world.ts'
 
 /** Virtual time within which anything that is awaited has to come true. */
 const PATIENCE_US = 30 * SECOND

@@ -2,10 +2,10 @@
 // coverage sees what they reach.
 
 import { expect, test } from 'vitest'
+import { addMarks, MARKS, type Mark } from './checks/marks.ts'
+import { overridesOf } from './faults/swarm.ts'
 import { KEPT_SEEDS } from './kept-seeds.ts'
-import { addMarks, MARKS, type Mark } from './marks.ts'
-import { runSeed } from './run-seed.ts'
-import { overridesOf } from './swarm.ts'
+import { runSeed } from './run/run-seed.ts'
 
 const SECONDS = 30
 

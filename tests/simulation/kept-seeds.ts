@@ -1,7 +1,7 @@
 // Seeds that found something, with what they found. Plans are drawn anew when the swarm changes, so a kept seed is no
 // longer the very run of its story; it stays because the neighbourhood of a bug is worth another look.
 
-import type { Scenario } from './faults.ts'
+import type { Scenario } from './faults/faults.ts'
 
 export interface KeptSeed {
   readonly seed: number

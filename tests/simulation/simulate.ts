@@ -10,15 +10,15 @@
 // failure is one line when it comes, and all are listed at the end; nothing is shrunk.
 
 import { parseArgs } from 'node:util'
-import { FAULT_KINDS, type FaultKind, SCENARIOS, type Scenario } from './faults.ts'
-import { addMarks, MARKS, type Mark } from './marks.ts'
-import { runSeed, runSeeds, type SeedResult, type SeedRun, traceSeed } from './run-seed.ts'
-import { huntAll } from './run-zoo.ts'
-import { shrink } from './shrink.ts'
-import { CALMS, type Calm, type Overrides, overridesOf, planOf } from './swarm.ts'
-import { statusLines, timelineLine } from './timeline.ts'
+import { addMarks, MARKS, type Mark } from './checks/marks.ts'
+import { FAULT_KINDS, type FaultKind, SCENARIOS, type Scenario } from './faults/faults.ts'
+import { CALMS, type Calm, type Overrides, overridesOf, planOf } from './faults/swarm.ts'
+import { runSeed, runSeeds, type SeedResult, type SeedRun, traceSeed } from './run/run-seed.ts'
+import { huntAll } from './run/run-zoo.ts'
+import { shrink } from './run/shrink.ts'
+import { statusLines, timelineLine } from './run/timeline.ts'
+import { huntLine, zooSummary, zooTable } from './run/zoo-table.ts'
 import { ZOO, ZOO_SEEDS_MAX } from './zoo.ts'
-import { huntLine, zooSummary, zooTable } from './zoo-table.ts'
 
 const LAST_STEPS = 200
 /** Each mark is due so often in so many seeds; from there on a missing one is a failure. */

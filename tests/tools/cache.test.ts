@@ -9,10 +9,10 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { SekaliError } from '../../client/errors.ts'
 import { Sekali } from '../../client/sekali.ts'
-import { Links } from '../../cluster/chaos/links.ts'
-import { DataDir } from '../../cluster/data-dir.ts'
-import { freeBasePort, portsOf } from '../../cluster/ports.ts'
-import { ClusterProcesses } from '../../cluster/processes.ts'
+import { DataDir } from '../../cluster/local/data-dir.ts'
+import { Links } from '../../cluster/local/links.ts'
+import { freeBasePort, portsOf } from '../../cluster/local/ports.ts'
+import { ClusterProcesses } from '../../cluster/local/processes.ts'
 
 const PROGRAMS = 30
 const KEYS = ['flags', 'prices', 'texts']

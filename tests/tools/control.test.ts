@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, test } from 'vitest'
-import { freeBasePort } from '../../cluster/ports.ts'
+import { freeBasePort } from '../../cluster/local/ports.ts'
 import { until } from '../cluster/follow-world.ts'
 import { launchBrowser, openTab } from './browser.ts'
 

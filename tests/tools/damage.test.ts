@@ -12,9 +12,9 @@ import {
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { DataDir } from '../../cluster/data-dir.ts'
-import { NodeClient } from '../../cluster/node-client.ts'
-import { ClusterProcesses } from '../../cluster/processes.ts'
+import { NodeClient } from '../../cluster/cli/node-client.ts'
+import { DataDir } from '../../cluster/local/data-dir.ts'
+import { ClusterProcesses } from '../../cluster/local/processes.ts'
 import { committed, compare, expectAllStored, Load } from '../cluster/load.ts'
 
 const BASE_PORT = 18_480

@@ -8,9 +8,9 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
-import { DataDir } from '../../cluster/data-dir.ts'
-import { NodeClient } from '../../cluster/node-client.ts'
-import { ClusterProcesses } from '../../cluster/processes.ts'
+import { NodeClient } from '../../cluster/cli/node-client.ts'
+import { DataDir } from '../../cluster/local/data-dir.ts'
+import { ClusterProcesses } from '../../cluster/local/processes.ts'
 
 const IN_FLIGHT = 64
 const BATCH = 1_000

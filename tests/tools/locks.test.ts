@@ -7,9 +7,9 @@ import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { Sekali } from '../../client/sekali.ts'
-import { DataDir } from '../../cluster/data-dir.ts'
-import { freeBasePort } from '../../cluster/ports.ts'
-import { ClusterProcesses } from '../../cluster/processes.ts'
+import { DataDir } from '../../cluster/local/data-dir.ts'
+import { freeBasePort } from '../../cluster/local/ports.ts'
+import { ClusterProcesses } from '../../cluster/local/processes.ts'
 
 const CLIENTS = 200
 const LOCKS = 20

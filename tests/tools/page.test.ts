@@ -8,8 +8,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { Sekali } from '../../client/index.ts'
-import { DataDir } from '../../cluster/data-dir.ts'
-import { ClusterProcesses } from '../../cluster/processes.ts'
+import { DataDir } from '../../cluster/local/data-dir.ts'
+import { ClusterProcesses } from '../../cluster/local/processes.ts'
 import { launchBrowser, openTab, type Tab } from './browser.ts'
 
 const BASE_PORT = 18_640

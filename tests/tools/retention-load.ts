@@ -12,11 +12,11 @@ import path from 'node:path'
 import { parseArgs } from 'node:util'
 import { diskBytesOf, usageOf } from '../../cluster/bench/accounting.ts'
 import { httpLoad, requestText } from '../../cluster/bench/load.ts'
-import { DataDir } from '../../cluster/data-dir.ts'
-import { meet } from '../../cluster/meeting.ts'
-import { NodeClient } from '../../cluster/node-client.ts'
-import { ClusterProcesses } from '../../cluster/processes.ts'
-import { judge, NodeHistory } from '../../cluster/verdict.ts'
+import { NodeClient } from '../../cluster/cli/node-client.ts'
+import { meet } from '../../cluster/compare/meeting.ts'
+import { judge, NodeHistory } from '../../cluster/compare/verdict.ts'
+import { DataDir } from '../../cluster/local/data-dir.ts'
+import { ClusterProcesses } from '../../cluster/local/processes.ts'
 
 const MB = 1_000_000
 const MINUTE_MS = 60_000

@@ -8,8 +8,8 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { Sekali } from '../../client/index.ts'
-import { DataDir } from '../../cluster/data-dir.ts'
-import { ClusterProcesses, type NodeEnv } from '../../cluster/processes.ts'
+import { DataDir } from '../../cluster/local/data-dir.ts'
+import { ClusterProcesses, type NodeEnv } from '../../cluster/local/processes.ts'
 
 const BASE_PORT = 18_410
 const CLIENT = path.join(import.meta.dirname, '..', '..', 'cluster', 'client.ts')

@@ -9,9 +9,9 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { type GroupsAnswer, groupsAnswerSchema } from '../../client/contract/queue.ts'
 import { Sekali } from '../../client/sekali.ts'
-import { DataDir } from '../../cluster/data-dir.ts'
-import { freeBasePort } from '../../cluster/ports.ts'
-import { ClusterProcesses } from '../../cluster/processes.ts'
+import { DataDir } from '../../cluster/local/data-dir.ts'
+import { freeBasePort } from '../../cluster/local/ports.ts'
+import { ClusterProcesses } from '../../cluster/local/processes.ts'
 
 const EVENTS = 100_000
 const WORKERS = 8

@@ -24,9 +24,9 @@ import {
 import path from 'node:path'
 import { crc32 } from 'node:zlib'
 import type { Event } from '../../contract/event.ts'
-import { bytesOf, type EncodedEvent } from '../encode.ts'
-import { OutboxError } from '../outcome.ts'
-import { endOfObject } from '../payload.ts'
+import { bytesOf, type EncodedEvent } from '../base/encode.ts'
+import { OutboxError } from '../base/outcome.ts'
+import { endOfObject } from '../base/payload.ts'
 import { takeLock } from './lock.ts'
 
 /** An event in the outbox. It has its own number, because the same event may be there twice. */

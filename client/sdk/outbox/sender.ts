@@ -6,10 +6,10 @@
 
 import { SekaliError } from '../../errors.ts'
 import { RefusedError } from '../../publisher.ts'
-import type { EncodedEvent } from '../encode.ts'
-import { PublishError, type Published } from '../outcome.ts'
-import type { Channel, Sender } from '../sender.ts'
-import { Span } from '../span.ts'
+import type { EncodedEvent } from '../base/encode.ts'
+import { PublishError, type Published } from '../base/outcome.ts'
+import { Span } from '../call/span.ts'
+import type { Channel, Sender } from '../publish/sender.ts'
 import { type KeptEvent, Outbox } from './outbox.ts'
 
 type Sending = Pick<Sender, 'send'>

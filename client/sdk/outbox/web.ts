@@ -1,6 +1,6 @@
 // Stands for the outbox in browsers and edge runtimes. It has the same name as the class in sender.ts.
 
-import { OutboxError } from '../outcome.ts'
+import { OutboxError } from '../base/outcome.ts'
 
 export const OutboxSender = {
   async open(): Promise<never> {

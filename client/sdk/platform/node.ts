@@ -9,6 +9,7 @@
 import type { Dispatcher, Pool } from 'undici'
 import PoolOfClients from 'undici/lib/dispatcher/pool.js'
 import { STREAM_MEDIA_TYPE } from '../../contract/subscribe.ts'
+import { Lookups } from './lookups.ts'
 import {
   type ByteStream,
   type HttpAnswer,
@@ -16,8 +17,7 @@ import {
   headersOf,
   type Transport,
   type TransportOptions,
-} from '../transport.ts'
-import { Lookups } from './lookups.ts'
+} from './transport.ts'
 
 const CONNECTIONS_PER_NODE = 16
 /** Half the time of a first try. So a new client does not wait long for a machine that is down. */

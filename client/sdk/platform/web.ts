@@ -8,7 +8,7 @@ import {
   headersOf,
   type Transport,
   type TransportOptions,
-} from '../transport.ts'
+} from './transport.ts'
 
 export class HttpTransport implements Transport {
   readonly #token: string | undefined

@@ -1,6 +1,9 @@
 // Reads from several shards. If the topic or pattern belongs to one of them, only that one is asked.
 
 import type { EventsPage } from '../../contract/read.ts'
+import { type OnForgotten, warnOfLoss } from '../base/forgotten.ts'
+import { persistently } from '../call/persistently.ts'
+import type { Span } from '../call/span.ts'
 import type {
   EventsQuery,
   FollowedEvent,
@@ -8,10 +11,7 @@ import type {
   SeenId,
   TopicSummary,
 } from '../client-options.ts'
-import type { FollowQuery } from '../follow.ts'
-import { type OnForgotten, warnOfLoss } from '../forgotten.ts'
-import { persistently } from '../persistently.ts'
-import type { Span } from '../span.ts'
+import type { FollowQuery } from '../read/follow.ts'
 import { merged } from './merge.ts'
 import { placeText, positionsAfter } from './places.ts'
 import type { ShardClient } from './shard-client.ts'

@@ -3,7 +3,8 @@
 
 import type { EventsPage } from '../../contract/read.ts'
 import type { Cluster } from '../../contract/state.ts'
-import type { Cache, CacheOptions } from '../cache.ts'
+import type { Cache, CacheOptions } from '../cache/cache.ts'
+import type { CallOptions } from '../call/connection.ts'
 import type {
   EventsQuery,
   FollowedEvent,
@@ -11,9 +12,8 @@ import type {
   SeenId,
   TopicSummary,
 } from '../client-options.ts'
-import type { CallOptions } from '../connection.ts'
-import type { FollowQuery } from '../follow.ts'
-import type { RetentionCalls } from '../retention-types.ts'
+import type { FollowQuery } from '../read/follow.ts'
+import type { RetentionCalls } from '../retention/retention-types.ts'
 
 export interface ShardClient {
   readonly history: string

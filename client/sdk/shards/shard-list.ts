@@ -3,8 +3,8 @@
 
 import { Shards, UNSHARDED } from '../../contract/shards.ts'
 import { SekaliError } from '../../errors.ts'
-import type { Connection } from '../connection.ts'
-import type { Lock } from '../locks.ts'
+import type { Connection } from '../call/connection.ts'
+import type { Lock } from '../locks/locks.ts'
 import type { ShardClient } from './shard-client.ts'
 
 /** The first call waits no longer than this for a shard that does not answer. */

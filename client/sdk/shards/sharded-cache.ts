@@ -1,7 +1,13 @@
 // The cache of several shards. Each key is in the cache of one of them.
 
-import type { Cache, Cached, CacheGetOptions, CacheOptions, CacheSetOptions } from '../cache.ts'
-import type { CallOptions } from '../connection.ts'
+import type {
+  Cache,
+  Cached,
+  CacheGetOptions,
+  CacheOptions,
+  CacheSetOptions,
+} from '../cache/cache.ts'
+import type { CallOptions } from '../call/connection.ts'
 import type { ShardList } from './shard-list.ts'
 
 export class ShardedCache implements Pick<Cache, keyof Cache> {

@@ -5,7 +5,7 @@
 import type { ForgetAnswer, ForgetRequest } from '../../contract/retention.ts'
 import type { Shards } from '../../contract/shards.ts'
 import { SekaliError } from '../../errors.ts'
-import type { CallOptions } from '../connection.ts'
+import type { CallOptions } from '../call/connection.ts'
 import type {
   ChangedRule,
   Forgotten,
@@ -14,7 +14,7 @@ import type {
   RuleChange,
   SetRulesOptions,
   StandingRule,
-} from '../retention-types.ts'
+} from '../retention/retention-types.ts'
 import { isElsewhere, type ShardList } from './shard-list.ts'
 
 type Found = NonNullable<ForgetAnswer['results']>[number]

@@ -2,11 +2,11 @@
 // order of the events.
 
 import { SekaliError } from '../../errors.ts'
-import type { EncodedEvent } from '../encode.ts'
-import type { Lock } from '../locks.ts'
-import { PublishError, type Published } from '../outcome.ts'
-import { Sender, type SenderOptions } from '../sender.ts'
-import type { Span } from '../span.ts'
+import type { EncodedEvent } from '../base/encode.ts'
+import { PublishError, type Published } from '../base/outcome.ts'
+import type { Span } from '../call/span.ts'
+import type { Lock } from '../locks/locks.ts'
+import { Sender, type SenderOptions } from '../publish/sender.ts'
 import { isElsewhere, type ShardList } from './shard-list.ts'
 
 /** Some events of a call that went to the same shard. */

@@ -2,18 +2,18 @@
 // topic gets a worker of its own.
 
 import type { Shards } from '../../contract/shards.ts'
-import { checked } from '../options.ts'
-import { persistently } from '../persistently.ts'
-import type { OtherShards } from '../results.ts'
-import type { Span } from '../span.ts'
-import { Worker } from '../work.ts'
+import { checked } from '../base/options.ts'
+import { persistently } from '../call/persistently.ts'
+import type { Span } from '../call/span.ts'
+import type { OtherShards } from '../work/results.ts'
+import { Worker } from '../work/work.ts'
 import {
   type KeyedHandler,
   type Results,
   WORK_OPTIONS,
   type WorkOptions,
   warn,
-} from '../work-options.ts'
+} from '../work/work-options.ts'
 import type { ShardList } from './shard-list.ts'
 
 export interface Work {

@@ -3,7 +3,7 @@
 // slows publishers down. Two more lines show the same while other clients change 300 values per
 // second, so that each checkpoint has values to write.
 
-import { CommandError } from '../../args.ts'
+import { CommandError } from '../../cli/args.ts'
 import { httpLoad, type LoadOptions, publishing, requestText } from '../load.ts'
 import { measure } from '../measure.ts'
 import type { Line } from '../results.ts'

@@ -11,7 +11,7 @@ import {
   FINGERPRINT_BYTES,
   type RoundedFingerprint,
   writeEventHead,
-} from '../command.ts'
+} from '../../machine/events/command.ts'
 import { eventTooLarge, invalidEvent } from './faults.ts'
 import { copy, JsonScanner } from './json-scanner.ts'
 

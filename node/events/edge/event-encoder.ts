@@ -7,12 +7,16 @@ import { hash } from 'node:crypto'
 import { asInstant, INSTANT_FAULT } from '../../../client/contract/instant.ts'
 import { NAME_CODE_POINTS_MAX } from '../../../client/contract/limits.ts'
 import { textFault } from '../../../client/contract/topic.ts'
-import { writeUint16 } from '../../machine/numbers.ts'
-import { showInput } from '../../show-input.ts'
-import { type EventParts, FINGERPRINT_BYTES, KEY_SPACE_TOPIC } from '../command.ts'
+import {
+  type EventParts,
+  FINGERPRINT_BYTES,
+  KEY_SPACE_TOPIC,
+} from '../../machine/events/command.ts'
+import { writeUint16 } from '../../util/numbers.ts'
+import { showInput } from '../../util/show-input.ts'
+import { instantOf } from '../../util/timestamp.ts'
 import { Encoder, type PublishLimits } from './encoder.ts'
 import { CANONICAL_AT, copy, type JsonScanner } from './json-scanner.ts'
-import { instantOf } from './timestamp.ts'
 import { topicFault } from './topic-rule.ts'
 
 const FIELDS = ['topic', 'event_id', 'source', 'timestamp', 'payload'] as const

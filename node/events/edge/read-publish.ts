@@ -2,9 +2,9 @@
 // event per line. If one event is wrong, the node stores none of them.
 
 import { SekaliError } from '../../../client/errors.ts'
-import type { Reader } from '../../http/reading.ts'
-import { showInput } from '../../show-input.ts'
-import type { EncodedEvents } from '../command.ts'
+import type { Reader } from '../../admission/reading.ts'
+import type { EncodedEvents } from '../../machine/events/command.ts'
+import { showInput } from '../../util/show-input.ts'
 import type { PublishLimits } from './encoder.ts'
 import { EventEncoder } from './event-encoder.ts'
 import type { JsonScanner } from './json-scanner.ts'

@@ -4,8 +4,8 @@
 import { SEEN_IDS_MAX } from '../../../client/contract/limits.ts'
 import { type SeenRequest, seenRequestSchema } from '../../../client/contract/read.ts'
 import { SekaliError } from '../../../client/errors.ts'
+import type { Reader } from '../../admission/reading.ts'
 import { readJson } from '../../http/json.ts'
-import type { Reader } from '../../http/reading.ts'
 
 type Ids = SeenRequest['ids']
 

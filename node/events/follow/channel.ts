@@ -1,7 +1,7 @@
 // A channel is a group of subscribers that follow the same topics in the same format. The node
 // writes each new event in this format only once, and sends the same bytes to all members.
 
-import { parseTopicPattern, type TopicPattern } from '../../topic-pattern.ts'
+import { parseTopicPattern, type TopicPattern } from '../../util/topic-pattern.ts'
 import type { EventFormat } from './stream-text.ts'
 
 export class Channel<Member> {

@@ -1,7 +1,7 @@
 // Says when the node must pause while it sends events to many clients. Without pauses, it would
 // send its heartbeats too late.
 
-import { nextTurn, TURN_MS } from '../../turns.ts'
+import { nextTurn, TURN_MS } from '../../admission/turns.ts'
 
 const SENDS_MAX = 32
 

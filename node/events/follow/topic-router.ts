@@ -1,8 +1,8 @@
 // Finds out which channels want an event, by the topic of the event. A channel is a group of
 // clients that follow the same topics.
 
-import { levelsOf } from '../../topic-pattern.ts'
-import type { EventCursor } from '../command.ts'
+import type { EventCursor } from '../../machine/events/command.ts'
+import { levelsOf } from '../../util/topic-pattern.ts'
 import type { Channel } from './channel.ts'
 
 const KEPT_MAX = 100_000

@@ -3,9 +3,9 @@
 
 import type { SeenRequest } from '../../../client/contract/read.ts'
 import type { Caller } from '../../access/caller.ts'
+import { nextTurn } from '../../admission/turns.ts'
 import { answerJson } from '../../http/answer.ts'
 import { type Freshness, waitUntilFresh } from '../../http/wait.ts'
-import { nextTurn } from '../../turns.ts'
 import type { EventsApi } from '../needs.ts'
 
 const IDS_A_TURN = 1_000

@@ -8,7 +8,7 @@ import { ERROR_KINDS, type ErrorCode } from '../../../client/contract/error-code
 import { HEADERS } from '../../../client/contract/headers.ts'
 import { PROBLEM_MEDIA_TYPE, problemSchema } from '../../../client/contract/problem.ts'
 import type { Need } from '../../access/caller.ts'
-import { nextTurn } from '../../turns.ts'
+import { nextTurn } from '../../admission/turns.ts'
 import type { Answer, Content, Operation, Operations, Shown } from './operation.ts'
 
 const PROBLEMS_OF_EVERY_ROUTE: readonly ErrorCode[] = ['bad_parameter', 'internal']

@@ -7,10 +7,15 @@
 // The shape of a pattern is its levels with `n` for each name: `customers.4711.**` has `n.n.**`, and the
 // names `customers.4711.`. There are few shapes, so all patterns that match a topic are a few point reads.
 
-import { levelsOf, TopicPattern } from '../../topic-pattern.ts'
-import { readUint48, writeUint48 } from '../numbers.ts'
+import {
+  batchesOf,
+  type KeyRange,
+  type SortedStore,
+  type StoreBatch,
+} from '../../leveldb/sorted-store.ts'
+import { readUint48, writeUint48 } from '../../util/numbers.ts'
+import { levelsOf, TopicPattern } from '../../util/topic-pattern.ts'
 import { Scope } from '../records/scope.ts'
-import { batchesOf, type KeyRange, type SortedStore, type StoreBatch } from '../sorted-store.ts'
 import type { ErasedEvent, Erasure, TopicErasure } from './erasure.ts'
 
 const POSITION_BYTES = 6

@@ -4,10 +4,10 @@
 // The database may have erasures beyond `count`: from entries that a start applies again, or from a snapshot
 // that was given up. They are committed, and the same lines come again.
 
-import { readUint48, writeUint48 } from '../numbers.ts'
+import { batchesOf, type KeyRange, type SortedStore } from '../../leveldb/sorted-store.ts'
+import { StoreDamagedError } from '../../leveldb/store-errors.ts'
+import { readUint48, writeUint48 } from '../../util/numbers.ts'
 import type { Cuts } from '../records/cuts.ts'
-import { batchesOf, type KeyRange, type SortedStore } from '../sorted-store.ts'
-import { StoreDamagedError } from '../store-errors.ts'
 import { type Erasure, erasureIn, lineOf } from './erasure.ts'
 import { ErasureIndex } from './erasure-index.ts'
 import { ErasureSet } from './erasure-set.ts'

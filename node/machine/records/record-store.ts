@@ -1,8 +1,8 @@
 // Keeps all records of a node in memory: locks, queue and cache. It also finds the records whose
 // time is over, such as a lock that nobody has renewed.
 
+import { Heap } from '../../util/heap.ts'
 import { type DigestSum, differenceOf, EMPTY_SUM, hashOf, sumOf } from '../digest-sum.ts'
-import { Heap } from '../heap.ts'
 import { FIRST_LOG_FORMAT } from '../log-format.ts'
 import type { Due, LogTime, Records } from './contract.ts'
 

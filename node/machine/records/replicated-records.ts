@@ -1,10 +1,10 @@
 // Applies log entries to the locks, the queue and the cache. The leader also writes the time into
 // the log, so that a lock ends at the same log entry on every node.
 
+import { UnreadableRecordsError } from '../../leveldb/store-errors.ts'
 import { type ClockEntry, UnknownVersionError } from '../entry.ts'
 import { FIRST_LOG_FORMAT, NEWEST_LOG_FORMAT } from '../log-format.ts'
 import type { RecordTotals } from '../state.ts'
-import { UnreadableRecordsError } from '../store-errors.ts'
 import {
   type AddressedOp,
   type LogTime,

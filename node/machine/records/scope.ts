@@ -3,7 +3,7 @@
 // Watermarks and the purge's progress are stored under the text of a scope. So a rule whose exceptions
 // change gets a watermark of its own, and the old one keeps its meaning.
 
-import { TopicPattern } from '../../topic-pattern.ts'
+import { TopicPattern } from '../../util/topic-pattern.ts'
 
 /** No pattern contains this, because it would be an empty level. */
 const SEPARATOR = '..'

@@ -4,7 +4,7 @@
 import { ROLES, standingSchema, UNREADY_REASONS } from '../../../client/contract/state.ts'
 import type { TransportNoteType } from '../../../raft/transport/notes.ts'
 import type { Node } from '../../api.ts'
-import { by, counter, gauge, histogram, type Metrics } from '../../http/metrics/family.ts'
+import { by, counter, gauge, histogram, type Metrics } from '../../metrics/family.ts'
 
 const NO_LINK_EVENTS_YET: Readonly<Record<TransportNoteType, 0>> = {
   linkUp: 0,

@@ -4,8 +4,8 @@
 import type { FileSystem } from '../../../raft/log/files.ts'
 import type { LogStorage, StateMachine } from '../../../raft/ports.ts'
 import type { EntryResult } from '../../events/index.ts'
-import type { Buckets } from '../../http/metrics/buckets.ts'
-import type { Meters } from './meters.ts'
+import type { Buckets } from '../../metrics/buckets.ts'
+import type { Meters } from '../../metrics/meters.ts'
 
 type Clock = () => number
 

@@ -9,8 +9,8 @@ import type {
   OverviewNode,
 } from '../../../client/contract/overview.ts'
 import type { Backend } from '../../api.ts'
-import type { Log } from '../../log.ts'
-import type { Annex } from './annex.ts'
+import type { Annex } from '../../util/annex.ts'
+import type { Log } from '../../util/log.ts'
 import { PeerReports } from './peer-reports.ts'
 import { RATE_INTERVAL_MS, RateHistory } from './rate-history.ts'
 import { encodeReport, figuresOf, type PeerReport } from './report.ts'

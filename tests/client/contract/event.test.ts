@@ -10,7 +10,7 @@ import {
   REQUEST_LIMITS,
   SekaliError,
 } from '../../../client/index.ts'
-import { encodeEvent, type NewEvent } from '../../../client/sdk/encode.ts'
+import { encodeEvent, type NewEvent } from '../../../client/sdk/base/encode.ts'
 import { events, read } from '../../node/events/edge/batches.ts'
 import fc from '../../properties.ts'
 

@@ -1,8 +1,8 @@
 // Lists: as few requests as the limits allow, results in the order given, and what is left when one of them fails.
 
 import { describe, expect, test } from 'vitest'
-import type { PublishError } from '../../../client/sdk/outcome.ts'
-import type { HttpAnswer, HttpRequest } from '../../../client/sdk/transport.ts'
+import type { PublishError } from '../../../client/sdk/base/outcome.ts'
+import type { HttpAnswer, HttpRequest } from '../../../client/sdk/platform/transport.ts'
 import { A, B, eventNumber, events, problem, World } from './world.ts'
 
 /** A node that takes so many events at a time. */

@@ -16,7 +16,7 @@ import {
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import { type EncodedEvent, encodeEvent } from '../../../client/sdk/encode.ts'
+import { type EncodedEvent, encodeEvent } from '../../../client/sdk/base/encode.ts'
 import { Outbox, type OutboxOptions } from '../../../client/sdk/outbox/outbox.ts'
 import { eventNumber } from './world.ts'
 

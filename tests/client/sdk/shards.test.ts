@@ -3,7 +3,7 @@
 
 import { expect, onTestFinished, test, vi } from 'vitest'
 import type { SekaliError } from '../../../client/errors.ts'
-import type { HttpAnswer, HttpRequest } from '../../../client/sdk/transport.ts'
+import type { HttpAnswer, HttpRequest } from '../../../client/sdk/platform/transport.ts'
 import { Sekali } from '../../../client/sekali.ts'
 import { createApiServer } from '../../../node/http/server.ts'
 import { reachNewestFormat, startNode, type TestNode } from '../../node/harness.ts'

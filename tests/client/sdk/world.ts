@@ -4,8 +4,8 @@
 import { ERROR_KINDS, type ErrorCode } from '../../../client/contract/error-codes.ts'
 import type { Event } from '../../../client/contract/event.ts'
 import type { Member } from '../../../client/contract/state.ts'
-import type { Ports } from '../../../client/sdk/ports.ts'
-import type { HttpAnswer, HttpRequest } from '../../../client/sdk/transport.ts'
+import type { Ports } from '../../../client/sdk/call/ports.ts'
+import type { HttpAnswer, HttpRequest } from '../../../client/sdk/platform/transport.ts'
 import { Sekali, type SekaliOptions } from '../../../client/sekali.ts'
 import { ManualClock } from '../../node/manual-clock.ts'
 

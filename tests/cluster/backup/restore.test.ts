@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest'
 import { Sekali } from '../../../client/sekali.ts'
-import { NodeClient } from '../../../cluster/node-client.ts'
+import { NodeClient } from '../../../cluster/cli/node-client.ts'
 import { startCluster, type TestCluster } from '../../../cluster/testing.ts'
 import { compare } from '../load.ts'
 import { backup as backupOf, newFolder } from './tools.ts'

@@ -4,7 +4,7 @@
 
 import { createServer } from 'node:http'
 import type { EventsPage } from '../../../client/contract/read.ts'
-import { NodeClient } from '../../../cluster/node-client.ts'
+import { NodeClient } from '../../../cluster/cli/node-client.ts'
 
 const FORGOTTEN_POSITION = 7
 const FORGETFUL = 'n2'

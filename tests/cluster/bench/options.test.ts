@@ -4,11 +4,11 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { parseCommand, UsageError } from '../../../cluster/args.ts'
 import { benchOptions } from '../../../cluster/bench/options.ts'
+import { parseCommand, UsageError } from '../../../cluster/cli/args.ts'
 import { COMMANDS } from '../../../cluster/commands.mjs'
 
-const FORMAT = path.join(import.meta.dirname, '../../../cluster/format.ts')
+const FORMAT = path.join(import.meta.dirname, '../../../cluster/cli/format.ts')
 const README = path.join(import.meta.dirname, '../../../README.md')
 
 const optionsOf = (...parameters: string[]) =>

@@ -12,8 +12,8 @@ import { ProcessEngine } from '../../../cluster/chaos/process-engine.ts'
 import { faultsFound, type Report } from '../../../cluster/chaos/report.ts'
 import { runChaos } from '../../../cluster/chaos/run.ts'
 import { liveLine } from '../../../cluster/chaos/view.ts'
-import { LedgerFile } from '../../../cluster/ledger-file.ts'
-import type { StopWish } from '../../../cluster/signals.ts'
+import type { StopWish } from '../../../cluster/cli/signals.ts'
+import { LedgerFile } from '../../../cluster/ledger/ledger-file.ts'
 import { Liar } from './liar.ts'
 
 const BASE_PORT = 18_240

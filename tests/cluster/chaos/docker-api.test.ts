@@ -1,8 +1,8 @@
 // How an engine is found, and what is made of its answers.
 
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { CommandError } from '../../../cluster/args.ts'
 import { DockerApi } from '../../../cluster/chaos/docker-api.ts'
+import { CommandError } from '../../../cluster/cli/args.ts'
 import { StubDocker } from './stub-docker.ts'
 
 let stub: StubDocker

@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { EventsPage } from '../../../client/contract/read.ts'
-import { NodeClient } from '../../../cluster/node-client.ts'
+import { NodeClient } from '../../../cluster/cli/node-client.ts'
 
 export class Liar {
   readonly #server: Server

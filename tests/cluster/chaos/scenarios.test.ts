@@ -1,7 +1,6 @@
 // Plans of faults: the same seed gives the same plan, and each scenario holds what its name says.
 
 import { expect, test } from 'vitest'
-import type { FaultType } from '../../../cluster/chaos/engine.ts'
 import {
   faultsOf,
   SCENARIOS,
@@ -9,6 +8,7 @@ import {
   type Step,
   schedule,
 } from '../../../cluster/chaos/scenarios.ts'
+import type { FaultType } from '../../../cluster/local/engine.ts'
 
 function plan(
   scenario: Scenario,

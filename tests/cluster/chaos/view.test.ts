@@ -5,7 +5,7 @@ import { expect, test } from 'vitest'
 import type { Stats } from '../../../client/contract/state.ts'
 import type { Fault } from '../../../cluster/chaos/faults.ts'
 import { liveBlock, liveLine, type Moment } from '../../../cluster/chaos/view.ts'
-import { clipped } from '../../../cluster/screen.ts'
+import { clipped } from '../../../cluster/cli/screen.ts'
 
 function stats(id: string, role: Stats['role']): Stats {
   return {

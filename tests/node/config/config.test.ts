@@ -5,9 +5,9 @@ import { ConfigError, printConfig, readConfig } from '../../../node/config/confi
 import type { ReadFile } from '../../../node/config/files.ts'
 import { entryBytesMax } from '../../../node/config/relations.ts'
 import type { Config } from '../../../node/config/settings.ts'
-import { encodeCommand } from '../../../node/events/command.ts'
 import { readCloudEvents } from '../../../node/events/edge/read-cloud-events.ts'
 import { readPublish } from '../../../node/events/edge/read-publish.ts'
+import { encodeCommand } from '../../../node/machine/events/command.ts'
 import { DEFAULT_LIMITS } from '../../../raft/transport/limits.ts'
 
 const PEERS = 'n1=http://127.0.0.1:9001,n2=http://127.0.0.1:9002,n3=http://127.0.0.1:9003'

@@ -2,9 +2,9 @@
 // Their fingerprints were made of rounded numbers.
 
 import { describe, expect, test } from 'vitest'
-import { type EncodedEvents, FINGERPRINT_AT } from '../../../node/events/command.ts'
 import { readCloudEvents } from '../../../node/events/edge/read-cloud-events.ts'
 import { readPublish } from '../../../node/events/edge/read-publish.ts'
+import { type EncodedEvents, FINGERPRINT_AT } from '../../../node/machine/events/command.ts'
 import { startNode, type TestNode } from '../harness.ts'
 
 const LIMITS = { batchEventsMax: 10, eventBytesMax: 4_096, bodyBytesMax: 8_192 }

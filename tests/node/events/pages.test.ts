@@ -1,9 +1,9 @@
 // Pages that have to look at much do so a little at a time, and few of them at once.
 
 import { expect, test } from 'vitest'
+import { Memory } from '../../../node/admission/memory.ts'
 import { Pages } from '../../../node/events/pages.ts'
-import type { EventReader, PageQuery } from '../../../node/events/store/types.ts'
-import { Memory } from '../../../node/http/memory.ts'
+import type { EventReader, PageQuery } from '../../../node/machine/events/types.ts'
 import { startNode } from '../harness.ts'
 
 const QUERY: PageQuery = { limit: 10, order: 'asc' }

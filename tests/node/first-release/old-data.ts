@@ -3,13 +3,13 @@
 
 import { join } from 'node:path'
 import { Level } from 'level'
-import { COMMAND_HEAD_BYTES } from '../../../node/events/command.ts'
 import { added, type DigestSum, EMPTY_SUM } from '../../../node/machine/digest-sum.ts'
+import { COMMAND_HEAD_BYTES } from '../../../node/machine/events/command.ts'
 import type { Entry } from '../../../raft/core/types.ts'
 import { realFiles } from '../../../raft/log/files.ts'
 import { LogOnDisk } from '../../../raft/log/log-on-disk.ts'
 import type { LogWrite } from '../../../raft/ports.ts'
-import { logOf, type TestEntry, type TestEvent } from '../events/store/logs.ts'
+import { logOf, type TestEntry, type TestEvent } from '../machine/events/logs.ts'
 
 export const STORE_ID = '0123456789abcdef'.repeat(2)
 export const SETTINGS = {

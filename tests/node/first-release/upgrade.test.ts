@@ -12,8 +12,8 @@ import {
   upgradeFromFirstRelease,
 } from '../../../node/first-release/upgrade.ts'
 import { redo } from '../../../raft/redo.ts'
-import type { TestEntry } from '../events/store/logs.ts'
-import { eventAt, openMachine } from '../events/store/open-machine.ts'
+import type { TestEntry } from '../machine/events/logs.ts'
+import { eventAt, openMachine } from '../machine/events/open-machine.ts'
 import { HARD_STATE, type OldData, openLog, SETTINGS, STORE_ID, writeOldData } from './old-data.ts'
 
 const ENTRIES: readonly TestEntry[] = [

@@ -4,7 +4,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Images } from '../../../node/machine/images.ts'
 import { RecordStore } from '../../../node/machine/records/record-store.ts'
-import { contentsOf, JournalStore } from '../events/store/journal-store.ts'
+import { contentsOf, JournalStore } from './events/journal-store.ts'
 
 /** Names that JSON must escape, and some that begin alike. */
 const KEYS = ['a', 'a"', 'a",', 'a\\', 'ä\n', '1', '12']

@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { Level } from 'level'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { openLevel } from '../../../node/machine/open-level.ts'
-import { batchesOf, pairsOf } from '../../../node/machine/sorted-store.ts'
+import { openLevel } from '../../../node/leveldb/open-level.ts'
+import { batchesOf, pairsOf } from '../../../node/leveldb/sorted-store.ts'
 
 const key = (number: number) => Buffer.from(`e${String(number).padStart(9, '0')}`)
 

@@ -2,7 +2,7 @@
 // and nothing else.
 
 import { expect, test } from 'vitest'
-import { DedupStateMachine } from '../../../node/events/store/dedup-state-machine.ts'
+import { DedupStateMachine } from '../../../node/machine/dedup-state-machine.ts'
 import { encodeClockEntry, encodeRequests } from '../../../node/machine/entry.ts'
 import type { Tenants } from '../../../node/machine/records/replicated-records.ts'
 import type { Checkpoint, Entry } from '../../../raft/core/types.ts'
@@ -10,7 +10,7 @@ import { StoreBehindError } from '../../../raft/ports.ts'
 import { decodeMessage, encodeMessage } from '../../../raft/transport/codec.ts'
 import { FRAME_HEAD_BYTES } from '../../../raft/transport/frame.ts'
 import { DEFAULT_LIMITS } from '../../../raft/transport/limits.ts'
-import { JournalStore } from '../events/store/journal-store.ts'
+import { JournalStore } from './events/journal-store.ts'
 import { SEATS, type SeatOp, Seats } from './records/seats.ts'
 
 const TERM = 3

@@ -2,9 +2,9 @@
 
 import { describe, expect, test } from 'vitest'
 import { ERROR_KINDS } from '../../../client/contract/error-codes.ts'
-import { Buckets } from '../../../node/http/metrics/buckets.ts'
-import { counter, gauge, histogram } from '../../../node/http/metrics/family.ts'
-import { metricsText } from '../../../node/http/metrics/text.ts'
+import { Buckets } from '../../../node/metrics/buckets.ts'
+import { counter, gauge, histogram } from '../../../node/metrics/family.ts'
+import { metricsText } from '../../../node/metrics/text.ts'
 import { startNode, startNodes, type TestNode } from '../harness.ts'
 
 const TEXT = 'text/plain; version=0.0.4; charset=utf-8'

@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest'
 import { Backlog } from '../../../node/queue/backlog.ts'
-import { parseTopicPattern } from '../../../node/topic-pattern.ts'
+import { parseTopicPattern } from '../../../node/util/topic-pattern.ts'
 import { startNode } from '../harness.ts'
 
 const TOPICS = ['a', 'a.b', 'a.c', 'b', '/a/b']

@@ -11,7 +11,7 @@ const cache = (file: string, bug: string, find: string, put: string): Plant => (
 })
 
 const MACHINE = 'node/cache/cache-machine.ts'
-const COPIES = 'client/sdk/copies.ts'
+const COPIES = 'client/sdk/cache/copies.ts'
 
 export const CACHE: readonly Plant[] = [
   cache(

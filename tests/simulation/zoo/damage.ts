@@ -13,25 +13,25 @@ const conversion = (...plant: Parameters<typeof node>): Plant => ({
 
 export const DAMAGE: readonly Plant[] = [
   disk(
-    'machine/checksums.ts',
+    'leveldb/checksums.ts',
     'a checksum covers the value alone, so two values may change places',
     'return continued(continued(0, key), value)',
     'return continued(0, value)',
   ),
   disk(
-    'machine/checked-store.ts',
+    'leveldb/checked-store.ts',
     'an iterator does not compare the checksums',
     'return [key, stored && checked(key, stored)]',
     'return [key, stored && stored.subarray(0, stored.length - 4)]',
   ),
   disk(
-    'machine/checked-store.ts',
+    'leveldb/checked-store.ts',
     'a read by key does not compare the checksums',
     'return found.map((stored, i) => stored && checked(keys[i]!, stored))',
     'return found.map((stored) => stored && stored.subarray(0, stored.length - 4))',
   ),
   conversion(
-    'machine/conversion.ts',
+    'leveldb/conversion.ts',
     'the mark of the conversion is written before the values',
     'const last = await this.#convert(batch)',
     `const last = await this.#convert(batch)
@@ -40,13 +40,13 @@ export const DAMAGE: readonly Plant[] = [
       await mark.write({ sync: true })`,
   ),
   conversion(
-    'machine/conversion.ts',
+    'leveldb/conversion.ts',
     'a write during the conversion always gets a checksum',
     'isDone ? withChecksum(key, value) : value',
     'withChecksum(key, value)',
   ),
   conversion(
-    'machine/conversion.ts',
+    'leveldb/conversion.ts',
     'the values of the conversion are not synced',
     'await batch.write({ sync: true })\n      this.#done',
     'await batch.write()\n      this.#done',

@@ -1,6 +1,6 @@
 // What a plant is: a piece of source text, and what stands in its place. The plants themselves are in the files beside.
 
-import type { Scenario } from '../faults.ts'
+import type { Scenario } from '../faults/faults.ts'
 
 export interface Plant extends Edit {
   readonly bug: string

@@ -58,7 +58,7 @@ export const RECORDS: readonly Plant[] = [
     also: UNCHECKED,
   },
   image(
-    'events/store/decide.ts',
+    'machine/events/decide.ts',
     'in a redo an event that was stored later counts as known',
     'const at = newestUpTo(stored, this.totals.position)',
     'const at = 0',

@@ -25,13 +25,13 @@ export const RETENTION: readonly Plant[] = [
     'this.#erase({ topic, from: 0, to: cut - 1 })',
   ),
   forgetting(
-    'events/store/decide.ts',
+    'machine/events/decide.ts',
     'a node decides by what it has deleted, and not by what the records say',
     'if (this.#forgottenIds.isEmpty) return false',
     'return false',
   ),
   forgetting(
-    'events/store/event-journal.ts',
+    'machine/event-journal.ts',
     'an id that is deleted stays among the recent ones',
     'this.#writer.forgetRecentIds()',
     '',
@@ -49,7 +49,7 @@ export const RETENTION: readonly Plant[] = [
     '',
   ),
   forgetting(
-    'events/store/content.ts',
+    'machine/events/content.ts',
     'a snapshot that is broken off leaves the marks of ids that came again',
     'await store.clear({ gte: returnedKey',
     'void ({ gte: returnedKey',
@@ -62,44 +62,44 @@ export const RETENTION: readonly Plant[] = [
   ),
   {
     ...forgetting(
-      'events/store/purge.ts',
+      'machine/purge/purge.ts',
       'it deletes what somebody who reads an older snapshot still needs',
       "if (state.offered < this.#plannedIndex) return 'busy'",
       '',
     ),
     also: {
-      file: 'node/events/store/dedup-state-machine.ts',
+      file: 'node/machine/dedup-state-machine.ts',
       find: 'offer.index < this.#journal.purge.touchedIndex',
       put: 'false',
     },
   },
   forgetting(
-    'events/store/purge.ts',
+    'machine/purge/purge.ts',
     'it strips what the last checkpoint does not know to be forgotten',
     "if (state.recorded < this.#plannedIndex) return 'checkpoint'",
     '',
   ),
   forgetting(
-    'events/store/purge.ts',
+    'machine/purge/purge.ts',
     'it notes the place before the stripped values are durable',
     `await this.#makeDurable()
     const batch`,
     'const batch',
   ),
   forgetting(
-    'events/store/purge.ts',
+    'machine/purge/purge.ts',
     'it strips all events that were stored together with a forgotten one',
     "if (position < from || position > to) return 'stays'",
     "return 'stripped'",
   ),
   forgetting(
-    'events/store/totals.ts',
+    'machine/events/totals.ts',
     'what a stripped value adds to the digest is computed anew',
     'if (value[0] === FORM_OF_STRIPPED) return',
     'if (value[0] === 0) return',
   ),
   forgetting(
-    'events/store/queries.ts',
+    'machine/events/queries.ts',
     'a page shows events that are forgotten',
     'if (fits(cursor) && !isForgotten(cursor, position))',
     'if (fits(cursor))',
@@ -129,13 +129,13 @@ export const RETENTION: readonly Plant[] = [
     '',
   ),
   forgetting(
-    'events/store/purge.ts',
+    'machine/purge/purge.ts',
     'an erasure leaves the memory before it is purged',
     'cuts.unpurged.after(this.#progress.erased)',
     'cuts.unpurged.after(this.#erasures.count)',
   ),
   forgetting(
-    'events/store/event-groups.ts',
+    'machine/events/event-groups.ts',
     'the purge of a topic begins with a value that ends before its span',
     'if (firsts[i]! + cursor.count > span.from) yield',
     'yield',

@@ -58,7 +58,7 @@ export const SNAPSHOTS: readonly Plant[] = [
     scenario: 'next-snapshot',
   },
   node(
-    'events/store/totals.ts',
+    'machine/events/totals.ts',
     'a checkpoint does not hold the counters',
     'writeUint48(bytes, 7, totals.duplicates)',
     'writeUint48(bytes, 7, 0)',
@@ -79,7 +79,7 @@ export const SNAPSHOTS: readonly Plant[] = [
     scenario: 'refill',
   },
   node(
-    'events/store/event-journal.ts',
+    'machine/event-journal.ts',
     'a start that goes on from a checkpoint counts one duplicate more',
     'new EventWriter(this.#store, this.#filter, totals,',
     'new EventWriter(this.#store, this.#filter, { ...totals, duplicates: totals.duplicates + Math.min(totals.position, 1) },',
@@ -91,7 +91,7 @@ export const SNAPSHOTS: readonly Plant[] = [
     'return true ||',
   ),
   node(
-    'events/store/install.ts',
+    'machine/events/install.ts',
     'a snapshot comes into force unverified',
     '!this.#broken &&',
     'true ||',

@@ -3,12 +3,16 @@
 
 import { expect, test } from 'vitest'
 import { SekaliError } from '../../../../client/errors.ts'
-import type { EncodedEvents } from '../../../../node/events/command.ts'
-import { EventCursor, FINGERPRINT_AT, FINGERPRINT_BYTES } from '../../../../node/events/command.ts'
 import {
   readCloudEventData,
   readCloudEvents,
 } from '../../../../node/events/edge/read-cloud-events.ts'
+import type { EncodedEvents } from '../../../../node/machine/events/command.ts'
+import {
+  EventCursor,
+  FINGERPRINT_AT,
+  FINGERPRINT_BYTES,
+} from '../../../../node/machine/events/command.ts'
 import fc from '../../../properties.ts'
 
 const OPTIONS = {

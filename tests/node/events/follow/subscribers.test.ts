@@ -5,7 +5,7 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import type { Sink, Subscription } from '../../../../node/events/follow/sink.ts'
 import { EVENT_STREAM } from '../../../../node/events/follow/stream-text.ts'
 import { Subscribers } from '../../../../node/events/follow/subscribers.ts'
-import { parseTopicPattern } from '../../../../node/topic-pattern.ts'
+import { parseTopicPattern } from '../../../../node/util/topic-pattern.ts'
 import fc from '../../../properties.ts'
 import { reachNewestFormat, startNode, type TestNode, turnsUntil } from '../../harness.ts'
 

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { Channel } from '../../../../node/events/follow/channel.ts'
 import { EVENT_STREAM, NOTICE } from '../../../../node/events/follow/stream-text.ts'
 import { TopicRouter } from '../../../../node/events/follow/topic-router.ts'
-import { parseTopicPattern } from '../../../../node/topic-pattern.ts'
+import { parseTopicPattern } from '../../../../node/util/topic-pattern.ts'
 import fc from '../../../properties.ts'
 
 const walkOn = (topic: string) => {

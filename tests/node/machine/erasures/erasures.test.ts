@@ -1,12 +1,12 @@
 // Erasures take no memory once they are purged, and survive restarts, snapshots and power cuts.
 
 import { expect, test } from 'vitest'
-import { entryKey } from '../../../../node/events/store/keys.ts'
 import { ErasureIndex } from '../../../../node/machine/erasures/erasure-index.ts'
+import { entryKey } from '../../../../node/machine/events/keys.ts'
 import { Scope } from '../../../../node/machine/records/scope.ts'
 import fc from '../../../properties.ts'
-import { ForgettingNode } from '../../events/store/forgetting-node.ts'
-import { JournalStore } from '../../events/store/journal-store.ts'
+import { ForgettingNode } from '../events/forgetting-node.ts'
+import { JournalStore } from '../events/journal-store.ts'
 
 const PEOPLE = 40
 const person = (number: number, id: string) => ({

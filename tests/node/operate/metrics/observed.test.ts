@@ -4,8 +4,8 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { DISK_LOOK_MS, diskUsageOf } from '../../../../node/operate/metrics/disk-usage.ts'
-import { Meters } from '../../../../node/operate/metrics/meters.ts'
+import { DISK_LOOK_MS, diskUsageOf } from '../../../../node/metrics/disk-usage.ts'
+import { Meters } from '../../../../node/metrics/meters.ts'
 import {
   observedFiles,
   observedLog,
@@ -14,7 +14,7 @@ import {
 import type { Entry } from '../../../../raft/core/types.ts'
 import { realFiles } from '../../../../raft/log/files.ts'
 import { LogOnDisk } from '../../../../raft/log/log-on-disk.ts'
-import { openMachine } from '../../events/store/open-machine.ts'
+import { openMachine } from '../../machine/events/open-machine.ts'
 import { ManualClock } from '../../manual-clock.ts'
 
 async function directory(): Promise<string> {

@@ -1,0 +1,74 @@
+// Turns an event from the user into the JSON text that is sent. Every retry sends the same text.
+//
+// Mistakes are found here, before anything is sent. So if one event of a list is wrong, nothing of
+// the list is sent, even if it needs several requests. The node checks the events again, because it
+// may have other limits.
+
+import { byteLength } from '#platform'
+import type { Event } from '../../contract/event.ts'
+import { asInstant, INSTANT_FAULT } from '../../contract/instant.ts'
+import { isObject } from '../../contract/is-object.ts'
+import { REQUEST_LIMITS } from '../../contract/limits.ts'
+import { nameFault, textFault, topicFault } from '../../contract/topic.ts'
+import { SekaliError } from '../../errors.ts'
+import { PayloadJson } from './payload.ts'
+
+/** An event to publish. If it has no `event_id`, it gets one. */
+export type NewEvent = Omit<Event, 'event_id'> & { readonly event_id?: string }
+
+export interface EncodedEvent {
+  readonly topic: string
+  readonly eventId: string
+  readonly json: string
+  /** The size of `json` in UTF-8. */
+  readonly bytes: number
+}
+
+/** `index`: its place in the list. Throws SekaliError, or TypeError if it cannot be JSON. */
+export function encodeEvent(
+  event: NewEvent,
+  index: number,
+  makeId: () => string,
+  payloads = new PayloadJson(),
+): EncodedEvent {
+  // An event_id that is undefined is a mistake. Usually a header or variable is missing. If the
+  // client created an id then, each retry would have a new one.
+  const { topic } = event
+  const eventId = 'event_id' in event ? (event as Event).event_id : makeId()
+  const whole = { ...event, topic, event_id: eventId } // so that both are checked if missing
+  for (const [field, value] of Object.entries(whole)) {
+    const fault = faultOf(field, value)
+    if (fault !== null)
+      throw new SekaliError('invalid_event', `${field} ${fault}`, { index, field })
+  }
+  const json = payloads.stringifyEvent(whole)
+  const bytes = byteLength(json)
+  if (bytes > REQUEST_LIMITS.eventBytesMax) {
+    const limit = { name: 'eventBytesMax', value: REQUEST_LIMITS.eventBytesMax }
+    throw new SekaliError('event_too_large', `the event takes ${bytes} bytes`, { index, limit })
+  }
+  return { topic, eventId, json, bytes }
+}
+
+export function bytesOf(events: readonly EncodedEvent[]): number {
+  return events.reduce((sum, { bytes }) => sum + bytes, 0)
+}
+
+const FIELDS: ReadonlySet<string> = new Set(['topic', 'event_id', 'source', 'timestamp', 'payload'])
+
+/** Has the rules of eventSchema. It needs less time, and each publish calls it for each field. */
+function faultOf(field: string, value: unknown): string | null {
+  if (!FIELDS.has(field)) return 'is not a field of an event'
+  if (value === undefined) {
+    if (field === 'event_id') return 'is undefined; to get a new id, leave out the field'
+    return field === 'topic' ? 'is missing' : null // JSON leaves out the other fields
+  }
+  if (field === 'payload') {
+    return isObject(value) ? null : 'is not an object'
+  }
+  if (typeof value !== 'string') return 'is not a string'
+  if (field === 'topic') return topicFault(value)
+  if (field === 'event_id') return nameFault(value)
+  if (field === 'source') return textFault(value)
+  return asInstant(value) === null ? INSTANT_FAULT : null
+}

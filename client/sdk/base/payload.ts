@@ -1,0 +1,116 @@
+// Payloads between their JSON text, which the cluster keeps as it was published, and the objects of
+// the program.
+//
+// JavaScript rounds some numbers of JSON. So a program can read and write the text itself.
+
+import type { Event } from '../../contract/event.ts'
+import { isObject } from '../../contract/is-object.ts'
+
+export type Payload = NonNullable<Event['payload']>
+
+export interface PayloadOptions {
+  /**
+   * Makes the payload of each event and message that is read, from the exact text that was
+   * published. It must return an object. By default JSON.parse, which rounds integers above 2^53
+   * and long fractions.
+   */
+  readonly parsePayload?: (json: string) => unknown
+  /** Makes the JSON text of each payload that is published. By default JSON.stringify. */
+  readonly stringifyPayload?: (payload: Payload) => string | undefined
+}
+
+/** An event or a message. */
+interface Carrier {
+  readonly payload?: Payload | undefined
+}
+
+export class PayloadJson {
+  readonly #parse: PayloadOptions['parsePayload']
+  readonly #stringify: PayloadOptions['stringifyPayload']
+
+  constructor({ parsePayload, stringifyPayload }: PayloadOptions = {}) {
+    this.#parse = parsePayload
+    this.#stringify = stringifyPayload
+  }
+
+  stringifyEvent(event: Event): string {
+    if (this.#stringify === undefined || event.payload === undefined) return JSON.stringify(event)
+    const { payload, ...others } = event
+    // A line of the outbox has no line breaks. In JSON, they are only spaces.
+    const text = this.#stringify(payload)?.replaceAll(/[\r\n]/g, ' ')
+    if (text === undefined) throw new TypeError('stringifyPayload has returned no text')
+    return `${JSON.stringify(others).slice(0, -1)},"payload":${text}}`
+  }
+
+  /** The event of a text that stringifyEvent() has made. If it is published again, it is equal. */
+  parseEvent(json: string): Event {
+    return this.exact([JSON.parse(json, keepRawNumbers as Reviver)], json)[0]!
+  }
+
+  /** Reads the payloads of the events or messages in an answer again, from its `text`. */
+  inAnswer<Answer>(answer: Answer, text: string): Answer {
+    if (this.#parse === undefined) return answer
+    const { events, messages } = answer as { events?: Carrier[]; messages?: Carrier[] }
+    if (events !== undefined) return { ...answer, events: this.exact(events, text) }
+    return messages === undefined ? answer : { ...answer, messages: this.exact(messages, text) }
+  }
+
+  /** `text`: the JSON text of these events or messages. */
+  exact<Item extends Carrier>(items: readonly Item[], text: string): readonly Item[] {
+    if (this.#parse === undefined) return items
+    const texts = payloadTexts(text)
+    return items.map((item) => {
+      if (item.payload === undefined) return item
+      const payload = this.#parse!(texts.next().value!)
+      if (isObject(payload)) return { ...item, payload }
+      throw new TypeError('parsePayload must return an object')
+    })
+  }
+}
+
+/** The text of each payload, in its order. The `text` must be valid JSON, written by a node or us. */
+function* payloadTexts(text: string): Generator<string, undefined> {
+  // Inside a string, the quotation mark would follow a backslash.
+  const name = /[{,]\s*"payload"\s*:\s*/g
+  while (name.test(text)) {
+    const start = name.lastIndex
+    name.lastIndex = endOfObject(text, start)
+    yield text.slice(start, name.lastIndex)
+  }
+}
+
+/** The place after the object or array that begins at `start` of a valid JSON text. */
+export function endOfObject(text: string, start: number): number {
+  let depth = 0
+  for (let at = start; at < text.length; at += 1) {
+    const character = text[at]
+    if (character === '"') at = endOfString(text, at)
+    else if (character === '{' || character === '[') depth += 1
+    else if (character === '}' || character === ']') {
+      depth -= 1
+      if (depth === 0) return at + 1
+    }
+  }
+  throw new SyntaxError('the JSON text ends within an object')
+}
+
+/** The place of the quotation mark that ends the string. */
+function endOfString(text: string, start: number): number {
+  for (let at = start + 1; ; at += 1) {
+    at = text.indexOf('"', at)
+    let backslashes = 0
+    while (text[at - 1 - backslashes] === '\\') backslashes += 1
+    if (backslashes % 2 === 0) return at
+  }
+}
+
+type Reviver = (key: string, value: unknown) => unknown
+
+/** From Node.js 22 on, a program can publish `JSON.rawJSON('9007199254740993')`. */
+const { rawJSON } = JSON as { rawJSON?: (text: string) => unknown }
+
+function keepRawNumbers(_: string, value: unknown, context?: { readonly source?: string }) {
+  const source = context?.source
+  const isRaw = typeof value === 'number' && source !== undefined && String(value) !== source
+  return isRaw && rawJSON !== undefined ? rawJSON(source) : value
+}

@@ -1,0 +1,50 @@
+// What the SDK needs from outside: time, random numbers and the network. Tests replace them.
+
+import { HttpTransport } from '#platform'
+import { type EventIdPorts, systemIdPorts } from '../base/event-id.ts'
+import { Quarantine } from '../base/quarantine.ts'
+import type { Transport, TransportOptions } from '../platform/transport.ts'
+
+export interface Clock {
+  /** A clock for measuring. Only differences matter. */
+  monotonicMs(): number
+  /** Milliseconds since 1970. */
+  wallMs(): number
+  /** Calls back once, after `ms`. The function that it returns cancels this. */
+  after(ms: number, callback: () => void): () => void
+}
+
+export interface Ports extends Clock, EventIdPorts {
+  readonly transport: Transport
+  /** Shared by all clients that die together. By default, each worker has its own. */
+  readonly quarantine?: Quarantine
+  /** Random numbers from 0 up to 1. */
+  random(): number
+}
+
+/** The longest time for setTimeout. With a longer one, it would fire at once. */
+const TIMER_MS_MAX = 2 ** 31 - 1
+/** If a timer is later than this, the program has stood still. */
+const LATE_MS = 50
+
+const quarantine = new Quarantine()
+
+export function systemPorts(options: TransportOptions = {}): Ports {
+  return {
+    ...systemIdPorts(),
+    transport: new HttpTransport(options),
+    quarantine,
+    monotonicMs: () => performance.now(),
+    after: (ms, callback) => {
+      const dueMs = performance.now() + ms
+      // Answers that came while the program stood still are read before their time is over.
+      const fire = (): void => {
+        if (performance.now() - dueMs < LATE_MS) callback()
+        else timer = setTimeout(callback, 0)
+      }
+      let timer = setTimeout(fire, Math.min(Math.ceil(ms), TIMER_MS_MAX))
+      return () => clearTimeout(timer)
+    },
+    random: Math.random,
+  }
+}

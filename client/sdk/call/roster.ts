@@ -1,0 +1,189 @@
+// The nodes that a client knows, and which of them it asks next. This file sends nothing.
+//
+// A client begins with a random node, so that many clients use all nodes equally. It stays there
+// while the node answers. So it can read at once what it has published. If the node fails, the
+// client moves to the node whose last failure is the oldest. If several are equal, the nodes from
+// the user come first, because addresses from /cluster may not work from here. After them comes the
+// leader. A Retry-After is valid only for the node that sent it.
+//
+// Publishes, work and locks need the leader, so they go straight there as soon as the client knows
+// it. Another node would have to pass them on. This needs an address from the user: with only one,
+// perhaps that of a load balancer, the client stays there.
+
+import type { Member } from '../../contract/state.ts'
+
+export interface KnownNode {
+  /** Has no slash at the end. */
+  readonly url: string
+  /** The user has named this node, so it is never forgotten. */
+  readonly given: boolean
+  /** Null until this node or another one has said it. */
+  id: string | null
+  /** The number of its last failure, counted over all nodes. 0 if it has answered since. */
+  failure: number
+  /** The node has asked for a pause until this time of the monotonic clock. */
+  barredUntilMs: number
+}
+
+/** A client keeps at most this many nodes that it has learned. A real cluster has fewer. */
+const LEARNED_MAX = 32
+
+export class Roster {
+  readonly nodes: KnownNode[]
+  readonly #learnsHttpsOnly: boolean
+  #current: KnownNode
+  #leaderId: string | null = null
+  #term = 0
+  /** Null if the client does not know it, or has no other address than that of one node. */
+  #leader: KnownNode | null = null
+  #failures = 0
+
+  /** With `learnsHttpsOnly`, new nodes need https: a token must not reach an unknown program. */
+  constructor(urls: readonly string[], random: () => number, learnsHttpsOnly = false) {
+    if (urls.length === 0) throw new TypeError('nodes: at least one URL is needed')
+    this.#learnsHttpsOnly = learnsHttpsOnly
+    this.nodes = [...new Set(urls.map(nodeUrl))].map((url) => newNode(url, true, null))
+    this.#current = this.nodes[Math.floor(random() * this.nodes.length)]!
+  }
+
+  /**
+   * The node to ask now. If it has asked for a pause, all other nodes have, too. `needsLeader`: the
+   * request is for the leader, if that is known and well.
+   */
+  pick(nowMs: number, needsLeader = false): KnownNode {
+    const leader = needsLeader ? this.#leader : null
+    if (leader !== null && leader.failure === 0 && leader.barredUntilMs <= nowMs) return leader
+    if (this.#current.barredUntilMs > nowMs) this.#current = this.#best(nowMs)
+    return this.#current
+  }
+
+  /** How long to wait if all nodes, or this `node`, have asked for a pause. Otherwise 0. */
+  barredMs(nowMs: number, node?: KnownNode): number {
+    const nodes = node === undefined ? this.nodes : [node]
+    return Math.max(0, Math.min(...nodes.map(({ barredUntilMs }) => barredUntilMs)) - nowMs)
+  }
+
+  /** Finds a node by its id or URL. Returns null for an id that no node has told yet. */
+  find(name: string): KnownNode | null {
+    const found = this.nodes.find((node) => node.id === name)
+    if (found !== undefined) return found
+    if (!URL.canParse(name)) return null
+    const url = nodeUrl(name)
+    return this.nodes.find((node) => node.url === url) ?? newNode(url, false, null)
+  }
+
+  answered(node: KnownNode, id: string | null): void {
+    node.failure = 0
+    node.barredUntilMs = 0
+    if (id === null || node.id === id) return
+    node.id = id
+    this.#findLeader()
+    if (node.given) this.#forget((other) => other !== node && !other.given && other.id === id)
+  }
+
+  failed(node: KnownNode, retryAfterMs: number, nowMs: number): void {
+    this.#failures += 1
+    node.failure = this.#failures
+    node.barredUntilMs = nowMs + retryAfterMs
+    // Another call may already have chosen another node.
+    if (this.#current === node) this.#current = this.#best(nowMs)
+  }
+
+  /** `id`: from the headers of an answer. It is empty or null if no leader is known. */
+  leads(id: string | null, term = 0): void {
+    // A node that lags names the leader of an older term.
+    if (term < this.#term || id === this.#leaderId) return
+    this.#term = term
+    this.#leaderId = id === '' ? null : id
+    this.#findLeader()
+    // It was elected, so it is well again.
+    if (this.#leader !== null) this.#leader.failure = 0
+  }
+
+  learn(members: readonly Pick<Member, 'node_id' | 'url'>[]): void {
+    for (const { node_id: id, url: text } of members) {
+      if (text === null || !URL.canParse(text) || !isHttp(text)) continue
+      const url = nodeUrl(text)
+      const sameUrl = this.nodes.find((node) => node.url === url)
+      if (sameUrl !== undefined) {
+        sameUrl.id = id
+        this.#findLeader()
+        continue
+      }
+      if (this.#learnsHttpsOnly && !url.startsWith('https:')) continue
+      if (this.nodes.some((node) => node.given && node.id === id)) continue
+      this.#forget((node) => !node.given && node.id === id) // the node has a new address
+      if (this.nodes.filter((node) => !node.given).length >= LEARNED_MAX) return
+      this.nodes.push(newNode(url, false, id))
+    }
+  }
+
+  /** True if requests go to this node because it leads. */
+  isLeader(node: KnownNode): boolean {
+    return node === this.#leader
+  }
+
+  /** True if another node is known to lead. */
+  isReplaced(node: KnownNode): boolean {
+    return this.#leaderId !== null && node.id !== this.#leaderId
+  }
+
+  /** The nodes from the user, without the leader. */
+  get followers(): readonly KnownNode[] {
+    return this.nodes.filter((node) => node.given && node !== this.#leader)
+  }
+
+  /** Nodes that may lead: the address that the user has given is not the one that they tell. */
+  get unnamed(): readonly KnownNode[] {
+    if (this.#leader !== null || this.#leaderId === null) return []
+    return this.nodes.filter(({ given, id, failure }) => given && id === null && failure === 0)
+  }
+
+  #findLeader(): void {
+    const given = this.nodes.filter((node) => node.given)
+    const leader = given.find(({ id }) => id !== null && id === this.#leaderId)
+    this.#leader = given.length > 1 ? (leader ?? null) : null
+  }
+
+  #best(nowMs: number): KnownNode {
+    const rank = (node: KnownNode): number[] => [
+      Math.max(0, node.barredUntilMs - nowMs),
+      node.failure,
+      node.given ? 0 : 1,
+      node.id !== null && node.id === this.#leaderId ? 0 : 1,
+    ]
+    return this.nodes.reduce((best, node) => (isLess(rank(node), rank(best)) ? node : best))
+  }
+
+  #forget(which: (node: KnownNode) => boolean): void {
+    for (const node of this.nodes.filter(which)) {
+      this.nodes.splice(this.nodes.indexOf(node), 1)
+      if (this.#current === node) this.#current = this.nodes[0]!
+    }
+  }
+}
+
+/** Compares two lists of equal length, item by item. */
+function isLess(left: readonly number[], right: readonly number[]): boolean {
+  const place = left.findIndex((value, at) => value !== right[at])
+  return place !== -1 && left[place]! < right[place]!
+}
+
+function newNode(url: string, given: boolean, id: string | null): KnownNode {
+  return { url, given, id, failure: 0, barredUntilMs: 0 }
+}
+
+/**
+ * Writes a URL always in the same form, so that a node is not counted twice. Throws a TypeError if
+ * it cannot be the URL of a node.
+ */
+function nodeUrl(text: string): string {
+  if (!URL.canParse(text) || !isHttp(text))
+    throw new TypeError(`nodes: ${text} is not an http(s) URL`)
+  const { origin, pathname } = new URL(text)
+  return origin + pathname.replace(/\/+$/, '')
+}
+
+function isHttp(url: string): boolean {
+  return /^https?:$/.test(new URL(url).protocol)
+}

@@ -1,0 +1,62 @@
+// Reads the stream of Server-Sent Events of GET /subscribe, in the form in which a node writes it:
+// a field a line, each with a colon and a space, and an empty line at the end of each item.
+
+import type { Span } from '../call/span.ts'
+import type { ByteStream } from '../platform/transport.ts'
+
+export interface StreamItem {
+  /** Empty for a stored event. */
+  readonly name: string
+  /** Empty if there is none. */
+  readonly id: string
+  /** Null if the item only says that everything up to its id was sent. */
+  readonly data: string | null
+}
+
+const NOTHING: StreamItem = { name: '', id: '', data: null }
+
+/**
+ * Reads more only when the next item is needed, so the node sends no faster. Ends with the stream.
+ * Rejects if the connection is lost, or with a TimeoutError after `silenceMs` without any bytes.
+ */
+export async function* streamItems(
+  stream: ByteStream,
+  span: Span,
+  silenceMs: number,
+): AsyncGenerator<StreamItem, void, undefined> {
+  const decoder = new TextDecoder()
+  let rest = ''
+  let item = NOTHING
+  try {
+    for (;;) {
+      const next = await span.within(silenceMs, (signal) => orAborted(stream.next(), signal))
+      if (next.done === true) return
+      const lines = (rest + decoder.decode(next.value, { stream: true })).split('\n')
+      rest = lines.pop()!
+      for (const line of lines) {
+        if (line !== '') item = withLine(item, line)
+        else {
+          if (item !== NOTHING) yield item
+          item = NOTHING
+        }
+      }
+    }
+  } finally {
+    stream.close()
+  }
+}
+
+/** Other lines are comments, or say how long to wait before the next connection. */
+function withLine(item: StreamItem, line: string): StreamItem {
+  if (line.startsWith('data: ')) return { ...item, data: line.slice(6) }
+  if (line.startsWith('id: ')) return { ...item, id: line.slice(4) }
+  if (line.startsWith('event: ')) return { ...item, name: line.slice(7) }
+  return item
+}
+
+function orAborted<Result>(work: Promise<Result>, signal: AbortSignal): Promise<Result> {
+  return new Promise((resolve, reject) => {
+    signal.addEventListener('abort', () => reject(signal.reason), { once: true })
+    work.then(resolve, reject)
+  })
+}

@@ -1,0 +1,36 @@
+// What the calls of retention take and return, for one cluster and for several shards.
+
+import type {
+  ChangeRuleRequest,
+  ChangeRuleResponse,
+  ForgetAnswer,
+  ForgetRequest,
+  RetentionAnswer,
+  SetRetentionRequest,
+} from '../../contract/retention.ts'
+import type { CallOptions } from '../call/connection.ts'
+
+export type RetentionRule = SetRetentionRequest['rules'][number]
+/** With several shards, a rule is listed once for each `shard` that has it. */
+export type StandingRule = RetentionAnswer['rules'][number] & { readonly shard?: number }
+
+export type RuleChange = ChangeRuleRequest
+/** A rule before and after a change, in one `shard` if there are several. Null means no rule. */
+export type ChangedRule = ChangeRuleResponse & { readonly shard?: number }
+
+/** With several shards, `shards` has the cut of each, and `forgotten_to` only that of a single one. */
+export type Forgotten = ForgetAnswer & {
+  readonly shards?: readonly { readonly shard: number; readonly forgotten_to: number }[]
+}
+
+export interface SetRulesOptions extends CallOptions {
+  /** Changes nothing. `would_forget` says what each rule would forget now. */
+  readonly dryRun?: boolean
+}
+
+export interface RetentionCalls {
+  rules(options?: CallOptions): Promise<StandingRule[]>
+  setRules(rules: readonly RetentionRule[], options?: SetRulesOptions): Promise<StandingRule[]>
+  changeRule(change: RuleChange, options?: SetRulesOptions): Promise<ChangedRule[]>
+  forget(what: ForgetRequest, options?: CallOptions): Promise<Forgotten>
+}

@@ -1,0 +1,116 @@
+// Says how long the cluster keeps events, and lets it forget some at once. All calls can be repeated
+// safely, so the client repeats them until a node answers.
+
+import {
+  changeRuleResponseSchema,
+  type ForgetRequest,
+  forgetAnswerSchema,
+  retentionAnswerSchema,
+} from '../../contract/retention.ts'
+import { checked, flag, type Rules } from '../base/options.ts'
+import { CALL_OPTIONS, type CallOptions, type Connection } from '../call/connection.ts'
+import type { ShardList } from '../shards/shard-list.ts'
+import {
+  changeRuleInShards,
+  forgetInShards,
+  rulesOfShards,
+  setRulesInShards,
+} from '../shards/sharded-retention.ts'
+import type {
+  ChangedRule,
+  Forgotten,
+  RetentionRule,
+  RuleChange,
+  SetRulesOptions,
+  StandingRule,
+} from './retention-types.ts'
+
+const SET_RULES_OPTIONS: Rules<SetRulesOptions> = { ...CALL_OPTIONS, dryRun: flag }
+
+export class Retention {
+  readonly #connection: Connection
+  /** Null if there is only one cluster. */
+  readonly #shards: ShardList | null
+
+  constructor(connection: Connection, shards: ShardList | null) {
+    this.#connection = connection
+    this.#shards = shards
+  }
+
+  /**
+   * @example
+   * ```ts
+   * const rules = await sekali.retention.rules()
+   * ```
+   */
+  async rules(given: CallOptions = {}): Promise<StandingRule[]> {
+    const options = checked('rules()', given, CALL_OPTIONS)
+    if (this.#shards) return rulesOfShards(this.#shards, options)
+    const wanted = { span: this.#connection.span(options), scope: '**' }
+    return (await this.#connection.ask('GET /retention', retentionAnswerSchema, wanted)).rules
+  }
+
+  /**
+   * Replaces all rules. Events that a rule no longer allows are forgotten for good.
+   *
+   * @example
+   * ```ts
+   * await sekali.retention.setRules([{ topic: 'logs.**', max_age_sec: 30 * 86_400 }])
+   * ```
+   */
+  async setRules(
+    rules: readonly RetentionRule[],
+    given: SetRulesOptions = {},
+  ): Promise<StandingRule[]> {
+    const { dryRun, ...options } = checked('setRules()', given, SET_RULES_OPTIONS)
+    if (this.#shards) return setRulesInShards(this.#shards, rules, given)
+    const wanted = {
+      query: { dry_run: dryRun === true ? 1 : undefined },
+      body: { rules },
+      scope: '**',
+      span: this.#connection.span(options),
+    }
+    return (await this.#connection.ask('PUT /retention', retentionAnswerSchema, wanted)).rules
+  }
+
+  /**
+   * Sets, changes or removes one rule. Limits that are not named stay, and `null` removes one. Other
+   * rules are untouched, also if somebody changes them at the same time. Returns one item for each shard.
+   *
+   * @example
+   * ```ts
+   * await sekali.retention.changeRule({ topic: '**', max_age_sec: 86_400, add_except: ['audit.**'] })
+   * ```
+   */
+  async changeRule(change: RuleChange, given: SetRulesOptions = {}): Promise<ChangedRule[]> {
+    const { dryRun, ...options } = checked('changeRule()', given, SET_RULES_OPTIONS)
+    if (this.#shards) return changeRuleInShards(this.#shards, change, given)
+    const wanted = {
+      query: { dry_run: dryRun === true ? 1 : undefined },
+      body: change,
+      scope: change.topic,
+      span: this.#connection.span(options),
+    }
+    return [await this.#connection.ask('POST /retention/change', changeRuleResponseSchema, wanted)]
+  }
+
+  /**
+   * Forgets single events, or all events that a topic or pattern has now. Their ids stay, so
+   * publishing them again gives `duplicate`.
+   *
+   * @example
+   * ```ts
+   * await sekali.retention.forget({ ids: [{ topic: 'orders', event_id: 'o-1' }] })
+   * await sekali.retention.forget({ topic: 'customers.4711' })
+   * ```
+   */
+  async forget(what: ForgetRequest, given: CallOptions = {}): Promise<Forgotten> {
+    const options = checked('forget()', given, CALL_OPTIONS)
+    if (this.#shards) return forgetInShards(this.#shards, what, options)
+    const span = this.#connection.span(options)
+    // The id of a CloudEvent has no topic, so the event can be in any shard.
+    const hasCloudEvents = what.ids?.some((id) => 'source' in id) ?? false
+    const scope = hasCloudEvents ? '**' : what.topic
+    return this.#connection.ask('POST /forget', forgetAnswerSchema, { body: what, span, scope })
+  }
+}

@@ -1,0 +1,96 @@
+// What a program gives to work(): its options and its handler.
+
+import {
+  DELIVERIES_MAX,
+  type Message,
+  PER_KEY_MAX,
+  RETRIES_MAX,
+  VISIBILITY_SECONDS_MAX,
+  WORK_ORDERS,
+  type WorkOrder,
+} from '../../contract/queue.ts'
+import type { NewEvent } from '../base/encode.ts'
+import {
+  callback,
+  either,
+  listOf,
+  oneOf,
+  type Rules,
+  text,
+  whole,
+  wholeOrInfinity,
+} from '../base/options.ts'
+
+export interface WorkOptions {
+  /** Workers with the same topic and group share the messages. By default `default`. */
+  readonly group?: string
+  /** Where a new group begins. By default `first`, which is the oldest stored event. */
+  readonly start?: 'first' | 'now' | number
+  /** With `topic` or `source`, the messages of each are worked on one after another. */
+  readonly order?: WorkOrder
+  /** With an order: how many messages of one topic or source may be worked on at the same time. */
+  readonly perKey?: number
+  /** After this many failures, a message is dead. By default 10. */
+  readonly maxDeliveries?: number
+  /** How long a message waits after its first failure, after its second, and so on. */
+  readonly retrySeconds?: readonly number[]
+  /** How many messages this worker works on at the same time. By default 1. */
+  readonly concurrency?: number
+  /** If this program dies, others get its messages after this time. By default 30 s. */
+  readonly timeoutSeconds?: number
+  /**
+   * Called when a message has failed, when a result is not stored (a ResultError), or when the worker
+   * has ended (then without a message). By default, the process prints a warning.
+   */
+  readonly onError?: (error: unknown, message?: Message) => void
+}
+
+export const WORK_OPTIONS: Rules<WorkOptions> = {
+  group: text,
+  start: either(oneOf(['first', 'now']), whole(0)),
+  order: oneOf(WORK_ORDERS),
+  perKey: whole(1, PER_KEY_MAX),
+  maxDeliveries: whole(1, DELIVERIES_MAX),
+  retrySeconds: listOf(whole(1, VISIBILITY_SECONDS_MAX), RETRIES_MAX),
+  concurrency: wholeOrInfinity(1),
+  timeoutSeconds: whole(1, VISIBILITY_SECONDS_MAX),
+  onError: callback,
+}
+
+/** Events to store: one, several or none. */
+export type Results = NewEvent | readonly NewEvent[] | undefined
+
+/** `key` is the idempotency key for other systems. */
+export type KeyedMessage = Message & { readonly key: string }
+
+/** `signal` aborts when another worker may have the message. */
+export type KeyedHandler = (
+  message: KeyedMessage,
+  context: { readonly signal: AbortSignal },
+) => Results | Promise<Results> | Promise<void>
+
+/** A handler that does not use the key. */
+export type Handler = (
+  message: Message,
+  context: Parameters<KeyedHandler>[1],
+) => ReturnType<KeyedHandler>
+
+/**
+ * Nodes of earlier releases send no key. Reading it then throws, so that the message fails: with
+ * `undefined`, another system would take all messages for one.
+ */
+export function keyed(message: Message): KeyedMessage {
+  if (message.key !== undefined) return message as KeyedMessage
+  const get = (): never => {
+    throw new Error(
+      'this message has no key, because its node runs an older release; upgrade the nodes',
+    )
+  }
+  return Object.defineProperty({ ...message }, 'key', { get }) as KeyedMessage
+}
+
+/** The default of onError. */
+export function warn(error: unknown, message?: Message): void {
+  const what = message === undefined ? 'the worker ended' : `message ${message.position}`
+  console.warn(`sekali: ${what}:`, error)
+}

@@ -1,0 +1,49 @@
+// Checks regularly how much space is free. A node cannot run with a full disk. So when little space
+// is left, it stores no new events, and clients can still read (raft/README.md, rule 8).
+
+import { statfs } from 'node:fs/promises'
+import { spaceIn } from '../util/file-system.ts'
+
+const GIB = 1024 ** 3
+const CHECK_EVERY_MS = 1_000
+
+export function defaultReserve(sizeBytes: number): number {
+  return Math.min(Math.max(GIB, sizeBytes / 20), sizeBytes / 4)
+}
+
+export class DiskReserve {
+  readonly bytes: number
+  isLow = false
+
+  constructor(bytes: number) {
+    this.bytes = bytes
+  }
+
+  update(freeBytes: number): boolean {
+    const wasLow = this.isLow
+    this.isLow = freeBytes < (wasLow ? 2 * this.bytes : this.bytes)
+    return this.isLow !== wasLow
+  }
+}
+
+export interface DiskWatch {
+  readonly reserve: DiskReserve
+  stop(): void
+}
+
+export async function watchDiskSpace(
+  directory: string,
+  reserveBytes: number | null,
+  onChange: (reserve: DiskReserve, freeBytes: number) => void,
+): Promise<DiskWatch> {
+  const { sizeBytes } = spaceIn(await statfs(directory))
+  const reserve = new DiskReserve(reserveBytes ?? defaultReserve(sizeBytes))
+  const look = async () => {
+    const { freeBytes } = spaceIn(await statfs(directory))
+    if (reserve.update(freeBytes)) onChange(reserve, freeBytes)
+  }
+  await look()
+  // If the directory was deleted, statfs() fails. data-directory.ts then ends the process.
+  const timer = setInterval(() => look().catch(() => {}), CHECK_EVERY_MS)
+  return { reserve, stop: () => clearInterval(timer) }
+}

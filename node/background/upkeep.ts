@@ -1,0 +1,110 @@
+// The work in the background that keeps the database of a node whole: old data get checksums, and
+// everything is read again and again, slowly, to find damage early.
+
+import type { CheckedStore } from '../leveldb/checked-store.ts'
+import { StoreDamagedError } from '../leveldb/store-errors.ts'
+import { JobHealth, type JobSurroundings } from './job-health.ts'
+import type { ScrubMark } from './scrub-mark.ts'
+
+/** Writes wait for a step of the conversion. So fewer than one publish in a hundred may meet one. */
+const PAUSE_IN_CONVERSION_MS = 1_000
+/** Duty cycle of an urgent round: 2 %. */
+const URGENT_SHARE = 50
+/** Duty cycle of a round that is behind its schedule: 20 %. */
+const LATE_SHARE = 5
+/** The parts of a round are spread over this span of its time, which leaves slack at the end. */
+const SCHEDULE = { from: 0.1, to: 0.8 }
+const SLEEP_MS_MAX = 1_000
+/** The longest that waiting clients delay a part of an urgent round. */
+const WAIT_FOR_CLIENTS_MS = 1_000
+const DAY_MS = 86_400_000
+
+export interface UpkeepOptions extends JobSurroundings {
+  readonly store: CheckedStore
+  /** Checks the next part, and returns true at the end of a round. `scrubbed` is from 0 to 1. */
+  readonly machine: { scrub(): Promise<boolean>; readonly scrubbed: number }
+  readonly days: number
+  readonly mark?: ScrubMark
+  readonly onDamage: (error: StoreDamagedError) => void
+  readonly clientsWait: () => boolean
+  readonly wallMs: () => number
+  readonly sleep: (ms: number) => Promise<unknown>
+}
+
+export interface ScrubReport {
+  /** The end of the last round that found nothing. */
+  readonly lastEndMs: number | null
+  readonly progress: number
+}
+
+export class Upkeep {
+  readonly health: JobHealth
+  readonly #options: UpkeepOptions
+  #roundStartMs: number
+  #lastEndMs: number | null = null
+  #stopped = false
+  /** The first round after a start is as fast as the scrubber may be. */
+  #isUrgent = true
+
+  constructor(options: UpkeepOptions) {
+    this.#options = options
+    this.#roundStartMs = options.monotonicMs()
+    this.health = new JobHealth('scrub', options.days * DAY_MS || Number.POSITIVE_INFINITY, options)
+    if (options.mark) this.health.advanced(options.wallMs() - options.mark.sinceMs)
+  }
+
+  report(): ScrubReport {
+    return { lastEndMs: this.#lastEndMs, progress: this.#options.machine.scrubbed }
+  }
+
+  /** Call this if the database may be wrong, so that the damage is found soon. */
+  hurry(): void {
+    this.#isUrgent = true
+  }
+
+  stop(): void {
+    this.#stopped = true
+  }
+
+  async run(): Promise<void> {
+    const { store, days, sleep, onDamage } = this.#options
+    try {
+      await store.convert(() => sleep(PAUSE_IN_CONVERSION_MS))
+    } catch (error) {
+      // The new database needs no conversion.
+      if (!(error instanceof StoreDamagedError)) throw error
+      onDamage(error)
+    }
+    while (days > 0 && !this.#stopped) await this.#scrub(days * DAY_MS)
+  }
+
+  /** Reads one part, and waits until the next is due. No load delays a part beyond the schedule. */
+  async #scrub(roundMs: number): Promise<void> {
+    const { machine, clientsWait, wallMs, monotonicMs, sleep } = this.#options
+    const startMs = monotonicMs()
+    try {
+      if (await machine.scrub()) {
+        this.#lastEndMs = wallMs()
+        this.#roundStartMs = monotonicMs()
+        this.#isUrgent = false
+        this.health.advanced()
+        await this.#options.mark?.write(this.#lastEndMs)
+      }
+    } catch (error) {
+      if (this.#stopped) return
+      this.health.failed(error)
+      await sleep(SLEEP_MS_MAX)
+      return
+    }
+    const workMs = monotonicMs() - startMs
+    const share = SCHEDULE.from + machine.scrubbed * (SCHEDULE.to - SCHEDULE.from)
+    const scheduledMs = this.#roundStartMs + share * roundMs
+    while (!this.#stopped) {
+      const urgentMs = startMs + URGENT_SHARE * workMs + (clientsWait() ? WAIT_FOR_CLIENTS_MS : 0)
+      const dueMs = this.#isUrgent ? Math.min(urgentMs, scheduledMs) : scheduledMs
+      const leftMs = Math.max(dueMs, startMs + LATE_SHARE * workMs) - monotonicMs()
+      if (leftMs <= 0) return
+      await sleep(Math.min(Math.ceil(leftMs), SLEEP_MS_MAX))
+    }
+  }
+}

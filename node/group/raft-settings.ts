@@ -1,0 +1,48 @@
+// The settings of the Raft replica of a node. Raft counts time in ticks, and the settings of a node are in
+// milliseconds.
+
+import type { RaftConfig } from '../../raft/core/config.ts'
+import type { ReplicaOptions } from '../../raft/replica-options.ts'
+import type { Config } from '../config/settings.ts'
+
+const TICK_MS_MAX = 10
+const LEADER_RESIGNS_AFTER_STALL_MS = 500
+export const NODE_ENDS_AFTER_STALL_MS = 20_000
+const MIB = 1024 * 1024
+const INFLIGHT_MESSAGES_MAX = 64
+const INFLIGHT_BYTES_MAX = 16 * MIB
+const MESSAGE_BYTES_MAX = MIB
+const HELD_BACK_BYTES_MAX = 256 * 1024
+const APPLY_BYTES_MAX = 4 * MIB
+const RECENT_ENTRIES_BYTES_MAX = 2 * MIB
+const CHUNK_BYTES_MAX = 192 * 1024
+
+export interface RaftSettings
+  extends Pick<ReplicaOptions<never>, 'chunkBytesMax' | 'diskHangTicks'> {
+  readonly tickMs: number
+  readonly raft: Omit<RaftConfig, 'id' | 'members' | 'life' | 'seed' | 'spareStore'>
+}
+
+export function raftSettings({ limits, peers }: Config): RaftSettings {
+  const tickMs = Math.min(TICK_MS_MAX, limits.heartbeatMs)
+  const ticks = (ms: number) => Math.max(1, Math.round(ms / tickMs))
+  return {
+    tickMs,
+    raft: {
+      heartbeatTicks: ticks(limits.heartbeatMs),
+      startTicks: 2 * ticks(limits.heartbeatMs),
+      electionTicks: ticks(limits.electionTimeoutMs),
+      diskStallTicks: ticks(LEADER_RESIGNS_AFTER_STALL_MS),
+      messageBytesMax: MESSAGE_BYTES_MAX,
+      inflightMessagesMax: INFLIGHT_MESSAGES_MAX,
+      inflightBytesMax: INFLIGHT_BYTES_MAX,
+      // What clients may send to all nodes together.
+      uncommittedBytesMax: peers.length * limits.pendingBytesMax,
+      heldBackBytesMax: HELD_BACK_BYTES_MAX,
+      applyBytesMax: APPLY_BYTES_MAX,
+      memoryBytesMax: RECENT_ENTRIES_BYTES_MAX,
+    },
+    chunkBytesMax: CHUNK_BYTES_MAX,
+    diskHangTicks: ticks(NODE_ENDS_AFTER_STALL_MS),
+  }
+}

@@ -1,0 +1,30 @@
+// Chooses the steps of Raft, such as an election, that somebody who runs a cluster wants to see in the
+// log output.
+
+import type { TraceEvent } from '../../raft/core/types.ts'
+import type { Log } from '../util/log.ts'
+
+const LOGGED_STEPS = new Set([
+  'leader',
+  'follower',
+  'candidate',
+  'preCandidate',
+  'became member',
+  'lost',
+  'cleared',
+  'pinned',
+  'peer is suspect',
+  'vouch',
+  'refused',
+  'transfer',
+  'transfer given up',
+  'hears no majority',
+  'disk stalled, silent',
+  'snapshot needed',
+  'snapshot offered',
+  'snapshot in force',
+])
+
+export function logStep(log: Log, { type, term, detail }: TraceEvent): void {
+  if (LOGGED_STEPS.has(type)) log.info(`raft: ${type}`, { term, ...detail })
+}

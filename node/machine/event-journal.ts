@@ -1,0 +1,140 @@
+// Stores the events of a node. It also sends them to other nodes in a snapshot, and receives them.
+
+import type { Database, SortedStore } from '../leveldb/sorted-store.ts'
+import type { DigestSum } from './digest-sum.ts'
+import { ErasureLog } from './erasures/erasure-log.ts'
+import { openCommand } from './events/command.ts'
+import { clearContent, dropAbove, endsAt } from './events/content.ts'
+import type { Decision } from './events/decide.ts'
+import { EventWriter } from './events/event-writer.ts'
+import { FirstTopics } from './events/first-topics.ts'
+import { Install } from './events/install.ts'
+import { KeyFilter } from './events/key-filter.ts'
+import { CONTENT_RANGES, entryKey } from './events/keys.ts'
+import { readChunk } from './events/snapshot-chunk.ts'
+import { decodeTotals, EMPTY_TOTALS, encodeTotals, type Totals } from './events/totals.ts'
+import type { EntryOutcome } from './events/types.ts'
+import type { Chunk, Journal, Mark } from './journal.ts'
+import { Purge } from './purge/purge.ts'
+import { Sweep } from './purge/sweep.ts'
+import { Cuts } from './records/cuts.ts'
+import type { StateOptions } from './state-options.ts'
+
+export class EventJournal implements Journal<EntryOutcome> {
+  readonly emptyState = encodeTotals(EMPTY_TOTALS)
+  readonly #store: SortedStore
+  readonly #recentIdsBytes: number | undefined
+  readonly #sweptKeys: number | undefined
+  readonly #compact: StateOptions['compact']
+  readonly #firstTopics = new FirstTopics()
+  #filter = new KeyFilter()
+  #writer: EventWriter
+  readonly #listeners: ((topics: readonly string[]) => void)[] = []
+
+  readonly erasures: ErasureLog
+  readonly purge: Purge
+  sweep: Sweep
+  /** What is forgotten. The records know it. */
+  cuts = new Cuts()
+
+  constructor({ store, makeDurable }: Database, options: StateOptions = {}) {
+    const { recentIdsBytes, sweptKeys, compact } = options
+    this.#compact = compact
+    this.#sweptKeys = sweptKeys
+    this.#recentIdsBytes = recentIdsBytes
+    this.#store = store
+    this.erasures = new ErasureLog(store)
+    this.purge = new Purge({ store, makeDurable }, this.erasures, (ids) => {
+      this.sweep.noteDeleted(ids)
+      this.#writer.forgetRecentIds()
+    })
+    this.sweep = new Sweep(store, this.#filter, sweptKeys)
+    this.#writer = new EventWriter(store, this.#filter, EMPTY_TOTALS, recentIdsBytes)
+  }
+
+  get totals(): Totals {
+    return this.#writer.totals
+  }
+
+  get firstTopics(): readonly string[] {
+    return this.#firstTopics.names()
+  }
+
+  get state(): Uint8Array {
+    return encodeTotals(this.totals)
+  }
+
+  get position(): number {
+    return this.totals.position
+  }
+
+  get digest(): DigestSum {
+    return this.totals.digest
+  }
+
+  positionIn(state: Uint8Array): number {
+    return decodeTotals(state).position
+  }
+
+  async prepare(commands: readonly Uint8Array[], besideOps = false): Promise<Decision> {
+    const { ids } = this.cuts
+    return this.#writer.prepare(commands.map(openCommand), ids, besideOps || !ids.isEmpty)
+  }
+
+  advance(decision: Decision, mark: Mark): void {
+    this.#firstTopics.add(decision.newTopics)
+    this.#writer.advance(decision, mark)
+    this.erasures.append(this.cuts)
+    if (this.#listeners.length > 0 && decision.topics.length > 0) {
+      const topics = decision.topics.map(({ bytes }) => Buffer.from(bytes).toString())
+      for (const listener of this.#listeners) listener(topics)
+    }
+  }
+
+  stored(): Promise<void> {
+    const [events, erasures] = [this.#writer.stored(), this.erasures.stored()]
+    return erasures === null ? events : Promise.all([events, erasures]).then(() => {})
+  }
+
+  onTopics(listener: (topics: readonly string[]) => void): void {
+    this.#listeners.push(listener)
+  }
+
+  endsAt(state: Uint8Array): Promise<boolean> {
+    return endsAt(this.#store, this.positionIn(state))
+  }
+
+  async goTo(state: Uint8Array, erasures: number): Promise<void> {
+    const totals = decodeTotals(state)
+    await this.#firstTopics.load(this.#store, totals.position)
+    await this.purge.begin(totals.position, erasures)
+    await this.erasures.load(this.cuts, erasures, this.purge.erased)
+    this.#writer = new EventWriter(this.#store, this.#filter, totals, this.#recentIdsBytes)
+  }
+
+  async dropAbove(position: number): Promise<void> {
+    await dropAbove(this.#store, position)
+    // These events can come back as tombstones. The purge then has nothing to strip, and compacts nothing.
+    await this.#compact?.({ gte: entryKey(position + 1), lte: CONTENT_RANGES.entry.lte })
+  }
+
+  async clear(): Promise<void> {
+    this.#filter.abandon()
+    await clearContent(this.#store)
+    this.#filter = new KeyFilter()
+    this.sweep = new Sweep(this.#store, this.#filter, this.#sweptKeys)
+    await this.goTo(this.emptyState, 0)
+  }
+
+  close(): void {
+    this.#filter.abandon()
+  }
+
+  readChunk(after: number, state: Uint8Array, bytesMax: number): Promise<Chunk> {
+    return readChunk(this.#store, after, this.positionIn(state), bytesMax)
+  }
+
+  install(state: Uint8Array): Install {
+    return new Install(this.#store, this.#filter, this.totals, state)
+  }
+}

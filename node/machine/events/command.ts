@@ -1,0 +1,240 @@
+// The format of events in the Raft log and in the database. A list of events in this format is
+// called a command. All numbers are big-endian.
+//
+//   command:  version u8 · received_at u48 (ms since 1970) · salt 16 bytes · count u32 · events
+//   event:    size u32 (of the whole event) · kind u8 (1 for a CloudEvent, else 0)
+//             · fingerprint 16 bytes (a hash of the content)
+//             · lengths of topic u16, event_id u16, source u16, timestamp u8
+//             · topic · event_id · source · timestamp · payload (JSON text), all UTF-8
+//
+// In the database, the content of forgotten events is gone; stripped.ts describes what stays.
+//
+// The random salt changes the digest of the events. So nobody can guess a payload and then check
+// the guess with the digest.
+//
+// If a client sends the same event again, the new fingerprint must equal the stored one. Otherwise,
+// the client gets a conflict. So never change how the fingerprint is computed. This was done once:
+// the first releases rounded long numbers before; see first-fingerprints.ts.
+
+import {
+  readUint16,
+  readUint32,
+  readUint48,
+  writeUint16,
+  writeUint32,
+  writeUint48,
+} from '../../util/numbers.ts'
+import { FORM_OF_EVENTS, FORM_OF_STRIPPED, UnknownVersionError } from '../entry.ts'
+
+export const SALT_AT = 7
+export const SALT_BYTES = 16
+export const COUNT_AT = SALT_AT + SALT_BYTES
+export const COMMAND_HEAD_BYTES = COUNT_AT + 4
+export const EVENT_HEAD_BYTES = 28
+export const FINGERPRINT_BYTES = 16
+
+export const KEY_SPACE_TOPIC = 0
+export const KEY_SPACE_SOURCE = 1
+
+export const KEY_SPACE_AT = 4
+/** This bit of the kind means that the event has lost its content. */
+export const IS_STRIPPED = 2
+/** With IS_STRIPPED: the node had only the leader's word for it, and its records may not say why. */
+export const IS_BORROWED = 8
+/** Stands for events in a row that are deleted whole: size u32 · kind · count u32. */
+export const DELETED = 4
+export const DELETED_COUNT_AT = KEY_SPACE_AT + 1
+export const DELETED_BYTES = DELETED_COUNT_AT + 4
+export const FINGERPRINT_AT = 5
+const TOPIC_LENGTH_AT = 21
+const ID_LENGTH_AT = 23
+const SOURCE_LENGTH_AT = 25
+const TIMESTAMP_LENGTH_AT = 27
+
+export class MalformedCommandError extends Error {
+  override name = 'MalformedCommandError'
+}
+
+export type EventParts = [
+  topic: Uint8Array,
+  eventId: Uint8Array,
+  source: Uint8Array,
+  timestamp: Uint8Array,
+  payload: Uint8Array,
+]
+
+export interface EncodedEvents {
+  readonly count: number
+  readonly bytes: Uint8Array
+  /** Only if there are events with long numbers. */
+  readonly rounded?: readonly RoundedFingerprint[]
+}
+
+/** The fingerprint that the first releases gave to an event with long numbers. */
+export interface RoundedFingerprint {
+  /** The number of the event in the list. */
+  readonly place: number
+  /** Where the event begins. */
+  readonly start: number
+  /** One character for each byte. */
+  readonly fingerprint: string
+}
+
+export function encodeCommand(
+  batches: readonly EncodedEvents[],
+  receivedAtMs: number,
+  salt: Uint8Array,
+): Uint8Array {
+  const head = new Uint8Array(COMMAND_HEAD_BYTES)
+  head[0] = FORM_OF_EVENTS
+  writeUint48(head, 1, receivedAtMs)
+  head.set(salt, SALT_AT)
+  let count = 0
+  for (const batch of batches) count += batch.count
+  writeUint32(head, COUNT_AT, count)
+  return joined([head, ...batches.map(({ bytes }) => bytes)])
+}
+
+export function partOf(command: Uint8Array, extents: readonly number[]): Uint8Array {
+  const head = new Uint8Array(command.subarray(0, COMMAND_HEAD_BYTES))
+  writeUint32(head, COUNT_AT, extents.length / 2)
+  const parts: Uint8Array[] = [head]
+  for (let i = 0; i < extents.length; i += 2) {
+    parts.push(command.subarray(extents[i]!, extents[i + 1]!))
+  }
+  return joined(parts)
+}
+
+/** Do not use Buffer.concat() here: its small results keep much more memory than they need. */
+export function joined(parts: readonly Uint8Array[]): Uint8Array {
+  let size = 0
+  for (const part of parts) size += part.length
+  const bytes = new Uint8Array(size)
+  let at = 0
+  for (const part of parts) {
+    bytes.set(part, at)
+    at += part.length
+  }
+  return bytes
+}
+
+export function writeEventHead(
+  bytes: Uint8Array,
+  at: number,
+  size: number,
+  keySpace: number,
+  parts: EventParts,
+): void {
+  writeUint32(bytes, at, size)
+  bytes[at + KEY_SPACE_AT] = keySpace
+  writeUint16(bytes, at + TOPIC_LENGTH_AT, parts[0].length)
+  writeUint16(bytes, at + ID_LENGTH_AT, parts[1].length)
+  writeUint16(bytes, at + SOURCE_LENGTH_AT, parts[2].length)
+  bytes[at + TIMESTAMP_LENGTH_AT] = parts[3].length
+}
+
+export function openCommand(bytes: Uint8Array): EventCursor {
+  if (bytes.length === 0) throw new MalformedCommandError('the command is empty')
+  if (bytes[0] !== FORM_OF_EVENTS && bytes[0] !== FORM_OF_STRIPPED) {
+    throw new UnknownVersionError(
+      `events of version ${bytes[0]}; this release knows ${FORM_OF_EVENTS}`,
+    )
+  }
+  if (bytes.length < COMMAND_HEAD_BYTES) throw new MalformedCommandError('its head is cut')
+  return new EventCursor(bytes, COMMAND_HEAD_BYTES, readUint32(bytes, COUNT_AT))
+}
+
+export function receivedAtMsOf(command: Uint8Array): number {
+  return readUint48(command, 1)
+}
+
+export class EventCursor {
+  readonly bytes: Uint8Array
+  readonly count: number
+  /** The number of the event in the list, from 1. Deleted events count, but next() leaves them out. */
+  seen = 0
+  start = 0
+  topicAt = 0
+  eventIdAt = 0
+  sourceAt = 0
+  timestampAt = 0
+  payloadAt = 0
+  end: number
+  readonly #first: number
+  readonly #text: Buffer
+  readonly #mayLackEvents: boolean
+
+  constructor(bytes: Uint8Array, first: number, count: number) {
+    this.bytes = bytes
+    this.count = count
+    this.#first = first
+    this.#text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+    this.#mayLackEvents = first > 0 && bytes[0] === FORM_OF_STRIPPED
+    this.end = first
+  }
+
+  get isCloudEvent(): boolean {
+    return (this.bytes[this.start + KEY_SPACE_AT]! & KEY_SPACE_SOURCE) !== 0
+  }
+
+  get isStripped(): boolean {
+    return (this.bytes[this.start + KEY_SPACE_AT]! & IS_STRIPPED) !== 0
+  }
+
+  get isBorrowed(): boolean {
+    return (this.bytes[this.start + KEY_SPACE_AT]! & IS_BORROWED) !== 0
+  }
+
+  /** The bytes of the whole event, also if it has lost its content. */
+  get size(): number {
+    return this.isStripped ? readUint32(this.bytes, this.payloadAt) : this.end - this.start
+  }
+
+  text(from: number, to: number, encoding: 'utf8' | 'latin1' = 'utf8'): string {
+    return this.#text.toString(encoding, from, to)
+  }
+
+  rewind(): void {
+    this.seen = 0
+    this.end = this.#first
+  }
+
+  goTo(place: number, start: number): void {
+    this.seen = place
+    this.end = start
+    this.next()
+  }
+
+  next(): boolean {
+    const bytes = this.bytes
+    if (this.#mayLackEvents) this.#passDeleted()
+    const start = this.end
+    if (this.seen === this.count) {
+      if (start !== bytes.length) throw new MalformedCommandError('bytes follow the last event')
+      return false
+    }
+
+    const parts = start + EVENT_HEAD_BYTES
+    if (parts > bytes.length) throw new MalformedCommandError(`event ${this.seen} is cut`)
+    this.start = start
+    this.end = start + readUint32(bytes, start)
+    this.topicAt = parts
+    this.eventIdAt = parts + readUint16(bytes, start + TOPIC_LENGTH_AT)
+    this.sourceAt = this.eventIdAt + readUint16(bytes, start + ID_LENGTH_AT)
+    this.timestampAt = this.sourceAt + readUint16(bytes, start + SOURCE_LENGTH_AT)
+    this.payloadAt = this.timestampAt + bytes[start + TIMESTAMP_LENGTH_AT]!
+    if (this.payloadAt > this.end || this.end > bytes.length) {
+      throw new MalformedCommandError(`event ${this.seen} has lengths that do not fit`)
+    }
+    this.seen += 1
+    return true
+  }
+
+  #passDeleted(): void {
+    const { bytes, count } = this
+    while (this.seen < count && bytes[this.end + KEY_SPACE_AT] === DELETED) {
+      this.seen += readUint32(bytes, this.end + DELETED_COUNT_AT)
+      this.end += DELETED_BYTES
+    }
+  }
+}

@@ -1,0 +1,53 @@
+// Deletes all events of this node if some are damaged or missing, or only the newest events if a
+// snapshot has not arrived completely. Another node then sends the deleted events again.
+
+import { lastOf, pairsOf, type SortedStore } from '../../leveldb/sorted-store.ts'
+import { openCommand } from './command.ts'
+import {
+  CONTENT_RANGES,
+  entryKey,
+  entryPosition,
+  nameKey,
+  positionIn,
+  returnedKey,
+  topicKey,
+  withoutEvents,
+} from './keys.ts'
+import { readSetOf } from './read-set.ts'
+
+export async function clearContent(store: SortedStore): Promise<void> {
+  for (const range of Object.values(CONTENT_RANGES)) await store.clear(range)
+}
+
+export async function dropAbove(store: SortedStore, position: number): Promise<void> {
+  const range = { gte: entryKey(position + 1), lte: CONTENT_RANGES.entry.lte }
+  for await (const [key, value] of pairsOf(store, range)) {
+    const { ids, topics } = readSetOf([openCommand(value)])
+    const names = topics.map((topic) => nameKey(topic.bytes))
+    const values = await store.getMany(ids.map(({ key }) => key))
+    const firsts = await store.getMany([...names])
+    const batch = store.batch()
+    ids.forEach(({ key: id }, i) => {
+      const earlier = values[i] && withoutEvents(values[i], (other) => other > position)
+      if (earlier === null) batch.del(id)
+      else if (earlier !== undefined) batch.put(id, earlier)
+    })
+    names.forEach((name, i) => {
+      const first = firsts[i]
+      if (first !== undefined && positionIn(first) > position) batch.del(name)
+    })
+    for (const topic of topics) batch.del(topicKey(topic.bytes, entryPosition(key)))
+    batch.del(key)
+    await batch.write()
+  }
+  await store.clear({ gte: returnedKey(position + 1), lte: CONTENT_RANGES.returned.lte })
+}
+
+export async function endsAt(store: SortedStore, position: number): Promise<boolean> {
+  if (position === 0) return true
+  const last = await lastOf(store, { gte: entryKey(0), lte: entryKey(position) })
+  if (last === undefined) return false
+  const [key, events] = last
+  const lastPosition = entryPosition(key) + openCommand(events).count - 1
+  return lastPosition === position
+}

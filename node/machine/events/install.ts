@@ -1,0 +1,116 @@
+// Receives the events of a snapshot from another node. If their checksum is wrong, this node
+// empties its database and begins again.
+
+import type { SortedStore } from '../../leveldb/sorted-store.ts'
+import { ForeignStoreError } from '../../leveldb/store-errors.ts'
+import { EMPTY_SUM, sameDigest, sumOf } from '../digest-sum.ts'
+import type { JournalInstall, Mark } from '../journal.ts'
+import { type EventCursor, MalformedCommandError } from './command.ts'
+import type { Decision } from './decide.ts'
+import { EventGroups } from './event-groups.ts'
+import { EventWriter } from './event-writer.ts'
+import { isGap, shareOf, withoutFirst } from './gaps.ts'
+import type { KeyFilter } from './key-filter.ts'
+import { chunkAfter, chunkValues } from './snapshot-chunk.ts'
+import { decodeTotals, type Totals } from './totals.ts'
+
+export class Install implements JournalInstall {
+  readonly #writer: EventWriter
+  #target: Totals
+  #broken = false
+  #isOutdated = false
+  #hasGaps = false
+  readonly #start: number
+  readonly #groups: EventGroups
+
+  constructor(store: SortedStore, filter: KeyFilter, from: Totals, state: Uint8Array) {
+    this.#writer = new EventWriter(store, filter, from, 0)
+    this.#target = decodeTotals(state)
+    this.#start = from.position
+    this.#groups = new EventGroups(store)
+    const hasTooManyEvents = from.position > this.#target.position
+    this.#broken = hasTooManyEvents
+  }
+
+  get position(): number {
+    return this.#broken ? this.#target.position : this.#writer.totals.position
+  }
+
+  get complete(): boolean {
+    return this.position === this.#target.position
+  }
+
+  retarget(state: Uint8Array, isSameSender: boolean): boolean {
+    // A later event says how many events of its topic are deleted, but only at a node that has deleted them.
+    if (this.#hasGaps && !isSameSender) return false
+    const target = decodeTotals(state)
+    if (this.#broken || this.#isOutdated || target.position < this.position) return false
+    this.#target = target
+    return true
+  }
+
+  async add(chunk: Uint8Array, mark: Mark): Promise<void> {
+    if (this.complete || chunkAfter(chunk) > this.position) return
+    const decision = await this.#decide(chunk)
+    if (decision === null) this.#broken = true
+    else if (decision !== 'late') this.#writer.advance(decision, mark)
+    await this.#writer.stored()
+  }
+
+  agrees(): boolean {
+    const { position, digest } = this.#writer.totals
+    const { position: due, digest: promised } = this.#target
+    return !this.#broken && position === due && sameDigest(digest, promised)
+  }
+
+  async #decide(chunk: Uint8Array): Promise<Decision | 'late' | null> {
+    try {
+      const after = chunkAfter(chunk)
+      const all = chunkValues(chunk)
+      const isWhole = after === this.position
+      const due = isWhole ? all : await this.#fromMiddle(after + 1, all)
+      if (due === null || due === 'late') return due
+      const values = this.#upToTarget(due)
+      if (values.length === 0) return null
+      const decision = await this.#writer.prepare(values)
+      for (const _ of values) decision.take()
+      this.#hasGaps ||= decision.newIds.length < decision.totals.position - this.position
+      return decision
+    } catch (error) {
+      if (error instanceof MalformedCommandError || error instanceof ForeignStoreError) return null
+      throw error
+    }
+  }
+
+  /**
+   * The sender has put one gap in the place of many events, and this node has the first of them. So it
+   * takes only the rest of the gap. Null if it cannot do that.
+   */
+  async #fromMiddle(first: number, values: readonly EventCursor[]) {
+    const [cursor, ...others] = values
+    const known = this.position + 1 - first
+    if (cursor === undefined || !isGap(cursor) || cursor.count <= known) return 'late'
+    if (this.position > this.#start) {
+      // Nobody has checked yet what has arrived since the start, so the sum could hide damage.
+      this.#isOutdated = true
+      return 'late'
+    }
+    let share = EMPTY_SUM
+    const span = { from: first, to: this.position, descending: false }
+    for await (const group of this.#groups.all(span)) {
+      if (group.firstPosition < first) return null
+      share = sumOf(share, shareOf(group))
+    }
+    return [withoutFirst({ firstPosition: first, cursor }, known, share), ...others]
+  }
+
+  #upToTarget(values: readonly EventCursor[]): readonly EventCursor[] {
+    let position = this.position
+    const beyond = values.findIndex(({ count }) => {
+      if (position >= this.#target.position) return true
+      position += count
+      return false
+    })
+    return beyond === -1 ? values : values.slice(0, beyond)
+  }
+}

@@ -1,0 +1,313 @@
+// Reads stored events from the database. Events that arrive during a read are not in its answer.
+
+import type { TopicsPage } from '../../../client/contract/read.ts'
+import { SekaliError } from '../../../client/errors.ts'
+import { lastOf, pairsOf, type SortedStore } from '../../leveldb/sorted-store.ts'
+import { instantOf } from '../../util/timestamp.ts'
+import { parseTopicPattern, type TopicPattern } from '../../util/topic-pattern.ts'
+import type { ErasureLog } from '../erasures/erasure-log.ts'
+import type { Cuts } from '../records/cuts.ts'
+import { Scope } from '../records/scope.ts'
+import { type EventCursor, KEY_SPACE_SOURCE, KEY_SPACE_TOPIC } from './command.ts'
+import {
+  type EventGroup,
+  EventGroups,
+  lacksContent,
+  missing,
+  positionsIn,
+  READ_TOGETHER_DISTANCE_MAX,
+  type Span,
+} from './event-groups.ts'
+import { eventJson } from './event-json.ts'
+import {
+  CONTENT_RANGES,
+  idKey,
+  nameIn,
+  nameKey,
+  newestUpTo,
+  positionIn,
+  topicKey,
+  topicState,
+} from './keys.ts'
+import { topicStateAt } from './topic-counts.ts'
+import type { EventBlock, EventId, Page, PageQuery, RenderEvent } from './types.ts'
+
+export const PAGE_BYTES_MAX = 8 * 1024 * 1024
+const FORGOTTEN = new Uint8Array(0)
+
+export class StoreQueries {
+  readonly #store: SortedStore
+  readonly #groups: EventGroups
+  readonly #cuts: Cuts
+  readonly #erasures: ErasureLog
+
+  constructor(store: SortedStore, cuts: Cuts, erasures: ErasureLog) {
+    this.#erasures = erasures
+    this.#store = store
+    this.#groups = new EventGroups(store)
+    this.#cuts = cuts
+  }
+
+  async page(query: PageQuery, stored: number): Promise<Page> {
+    const last = Math.min(stored, query.upTo ?? stored)
+    const descending = query.order === 'desc'
+    const after = query.after ?? (descending ? last + 1 : 0)
+    const span: Span = descending
+      ? { from: 1, to: Math.min(last, after - 1), descending }
+      : { from: after + 1, to: last, descending }
+    const { events, next } = await this.#pageOf(query, span)
+    const end = descending ? span.from : Math.max(last, after)
+    return { events, next, reached: next ?? end }
+  }
+
+  async #pageOf(query: PageQuery, searched: Span): Promise<Omit<Page, 'reached'>> {
+    const {
+      render = eventJson,
+      bytesMax = PAGE_BYTES_MAX,
+      scanMax = Number.POSITIVE_INFINITY,
+    } = query
+    const { descending } = searched
+    const isForgotten = this.#hiding()
+    const pattern = query.topic === undefined ? null : parseTopicPattern(query.topic)
+    // Everything up to there is forgotten. It may be millions of events, so the search leaves them out.
+    const forgottenTo = await this.forgottenTo(new Scope(query.topic ?? '**'), searched.from)
+    let span = { ...searched, from: Math.max(searched.from, forgottenTo + 1) }
+    if (query.eventId !== undefined) {
+      const position = await this.#positionOf(query, span)
+      if (position === null) return { events: [], next: null }
+      span = { from: position, to: position, descending }
+    }
+
+    const fits = filterOf(query, pattern === null || pattern.exact ? null : pattern)
+    const topic = pattern?.exact ? Buffer.from(pattern.text) : null
+    const groups =
+      topic === null ? this.#groups.all(span) : this.#groups.ofTopic(topic, span, query.limit)
+    const events: Uint8Array[] = []
+    let lastTaken = 0
+    let bytes = 0
+    let seen = 0
+    for await (const group of groups) {
+      for (const position of positionsIn(group, span)) {
+        const { cursor } = group
+        if (topic === null || hasTopic(cursor, topic)) {
+          if (fits(cursor) && !isForgotten(cursor, position)) {
+            if (events.length === query.limit) return { events, next: lastTaken }
+            const event = render(cursor, position)
+            bytes += event.length
+            if (bytes > bytesMax && events.length > 0) return { events, next: lastTaken }
+            events.push(event)
+            lastTaken = position
+          }
+        }
+        seen += 1
+        if (seen === scanMax) {
+          const end = descending ? span.from : span.to
+          const next = events.length === query.limit ? lastTaken : position
+          return { events, next: position === end ? null : next }
+        }
+      }
+    }
+    return { events, next: null }
+  }
+
+  async block(after: number, bytesMax: number, last: number): Promise<EventBlock | null> {
+    const isForgotten = this.#hiding()
+    const groups: EventGroup[] = []
+    let bytes = 0
+    for await (const group of this.#groups.all({ from: after + 1, to: last, descending: false })) {
+      groups.push(group)
+      bytes += group.cursor.bytes.length
+      if (bytes >= bytesMax) break
+    }
+    const end = groups.at(-1)
+    if (end === undefined) return null
+    const upTo = Math.min(last, end.firstPosition + end.cursor.count - 1)
+    const span = { from: after + 1, to: upTo, descending: false }
+    return {
+      upTo,
+      *events() {
+        for (const group of groups) {
+          const { cursor } = group
+          for (const position of positionsIn(group, span)) {
+            if (!isForgotten(cursor, position)) yield { cursor, position }
+          }
+        }
+      },
+    }
+  }
+
+  async at(
+    positions: readonly number[],
+    last: number,
+    render: RenderEvent = eventJson,
+  ): Promise<Uint8Array[]> {
+    const isForgotten = this.#hiding()
+    const events: Uint8Array[] = []
+    let bytes = 0
+    while (events.length < positions.length) {
+      const first = events.length
+      let end = first + 1
+      while (positions[end]! - positions[end - 1]! <= READ_TOGETHER_DISTANCE_MAX) end += 1
+      const span = { from: positions[first]!, to: positions[end - 1]!, descending: false }
+      for await (const group of this.#groups.all(span)) {
+        const { firstPosition, cursor } = group
+        const passDeletedBefore = (end: number): void => {
+          while (positions[events.length]! < end) events.push(FORGOTTEN)
+        }
+        for (const position of positionsIn(group, span)) {
+          passDeletedBefore(position)
+          if (position !== positions[events.length]) continue
+          const event = isForgotten(cursor, position) ? FORGOTTEN : render(cursor, position)
+          bytes += event.length
+          if (bytes > PAGE_BYTES_MAX && events.length > 0) return events
+          events.push(event)
+        }
+        passDeletedBefore(Math.min(firstPosition + cursor.count, span.to + 1))
+      }
+      if (events.length < end || positions[end - 1]! > last) {
+        throw missing(positions[events.length]!)
+      }
+    }
+    return events
+  }
+
+  async positionsOf(ids: readonly EventId[], last: number): Promise<(number | null)[]> {
+    const keys = ids.map((id) =>
+      'id' in id
+        ? idKey(KEY_SPACE_SOURCE, id.source, id.id)
+        : idKey(KEY_SPACE_TOPIC, id.topic, id.event_id),
+    )
+    const found = await this.#store.getMany(keys)
+    const positions = found.map((value, i) => {
+      const at = value === undefined ? 0 : newestUpTo(value, last)
+      const isFound = value !== undefined && at < value.length && isWellFormed(ids[i]!)
+      return isFound ? positionIn(value, at) : null
+    })
+    return this.#cuts.ids.isEmpty ? positions : this.#withoutForgotten(ids, positions)
+  }
+
+  #withoutForgotten(
+    ids: readonly EventId[],
+    positions: readonly (number | null)[],
+  ): Promise<(number | null)[]> {
+    const known = positions.map(async (position, i) => {
+      if (position === null) return null
+      const id = ids[i]!
+      const topic = 'topic' in id ? id.topic : await this.#groups.topicAt(position)
+      return topic === null || position <= this.#cuts.ids.upTo(topic) ? null : position
+    })
+    return Promise.all(known)
+  }
+
+  async topics(after: string | null, limit: number, last: number): Promise<TopicsPage> {
+    const range = { ...CONTENT_RANGES.name }
+    if (after !== null) range.gte = nameKey(Buffer.from(after))
+    const topics: TopicsPage['topics'] = []
+    for await (const [key, value] of pairsOf(this.#store, range)) {
+      const name = nameIn(key)
+      const topic = Buffer.from(name).toString()
+      if (topic === after || positionIn(value) > last) continue
+      if (topics.length === limit) return { topics, next: topics.at(-1)!.topic }
+      const { events, lastPosition } = await topicStateAt(this.#store, name, last)
+      topics.push({ topic, events, last_position: lastPosition })
+    }
+    return { topics, next: null }
+  }
+
+  async countUpTo(name: string, asked: number): Promise<number> {
+    const position = Math.max(asked, this.#cuts.ids.upTo(name)) // What comes before may be deleted.
+    const topic = Buffer.from(name)
+    const range = { gte: topicKey(topic, 0), lte: topicKey(topic, position) }
+    const found = await lastOf(this.#store, range)
+    if (found === undefined) return 0
+    const { events, lastPosition } = topicState(found[1])
+    if (lastPosition <= position) return events
+    // The position is within a group of events. Their count includes those that come later.
+    const from = position + 1
+    let later = 0
+    for await (const group of this.#groups.all({ from, to: lastPosition, descending: false })) {
+      for (const _ of positionsIn(group, { from, to: lastPosition, descending: false })) {
+        if (hasTopic(group.cursor, topic)) later += 1
+      }
+    }
+    return events - later
+  }
+
+  /** All events of the scope up to there are forgotten. Exact only if that is `from` or later. */
+  async forgottenTo(scope: Scope, from = 1): Promise<number> {
+    const { index } = this.#erasures
+    const [erased = 0] = index.highest < from ? [] : await index.upTo([scope])
+    return Math.max(this.#cuts.upToFor(scope), erased)
+  }
+
+  /** For a read that begins now. */
+  #hiding(): (cursor: EventCursor, position: number) => boolean {
+    if (this.#cuts.isIncomplete) {
+      throw new SekaliError(
+        'behind',
+        'this node lacks an erasure, since its disk was full; ask another',
+      )
+    }
+    const cuts = this.#cuts
+    const atStart = cuts.logged()
+    const hides = (topic: string, position: number) =>
+      atStart === null
+        ? cuts.has(topic, position)
+        : atStart(topic, position) || position <= cuts.borrowed.upTo(topic)
+    return (cursor, position) => {
+      // Only the scrubber looks on the disk for the erasure that explains a tombstone.
+      if (cursor.isStripped && (this.#erasures.count > 0 || cursor.isBorrowed)) return true
+      const mayHide = atStart !== null || !cuts.isEmpty
+      const isForgotten = mayHide && hides(cursor.text(cursor.topicAt, cursor.eventIdAt), position)
+      if (cursor.isStripped && !isForgotten) throw lacksContent(position)
+      return isForgotten
+    }
+  }
+
+  async #positionOf({ topic, source, eventId }: PageQuery, span: Span): Promise<number | null> {
+    const id =
+      topic === undefined ? { source: source!, id: eventId! } : { topic, event_id: eventId! }
+    const [position = null] = await this.positionsOf([id], span.to)
+    return position !== null && position >= span.from ? position : null
+  }
+}
+
+function filterOf(
+  { source, sinceMs = Number.NEGATIVE_INFINITY, untilMs = Number.POSITIVE_INFINITY }: PageQuery,
+  pattern: TopicPattern | null,
+): (cursor: EventCursor) => boolean {
+  const sourceBytes = source === undefined ? null : Buffer.from(source)
+  const timed = sinceMs !== Number.NEGATIVE_INFINITY || untilMs !== Number.POSITIVE_INFINITY
+  const verdicts = new Map<string, boolean>()
+  return ({ bytes, topicAt, eventIdAt, sourceAt, timestampAt, payloadAt }) => {
+    if (pattern !== null) {
+      const topic = Buffer.from(bytes.subarray(topicAt, eventIdAt))
+      const key = topic.toString('latin1')
+      let verdict = verdicts.get(key)
+      if (verdict === undefined) {
+        verdict = pattern.matches(topic.toString())
+        verdicts.set(key, verdict)
+      }
+      if (!verdict) return false
+    }
+    if (sourceBytes !== null && !sourceBytes.equals(bytes.subarray(sourceAt, timestampAt))) {
+      return false
+    }
+    if (!timed) return true
+    const instantMs = instantOf(bytes, timestampAt, payloadAt)
+    return sinceMs <= instantMs && instantMs < untilMs
+  }
+}
+
+/**
+ * False for an id with a broken character, such as half an emoji. No stored event has such an id.
+ */
+function isWellFormed(id: EventId): boolean {
+  return 'id' in id
+    ? id.source.isWellFormed() && id.id.isWellFormed()
+    : id.topic.isWellFormed() && id.event_id.isWellFormed()
+}
+
+function hasTopic(cursor: EventCursor, topic: Buffer): boolean {
+  return topic.equals(cursor.bytes.subarray(cursor.topicAt, cursor.eventIdAt))
+}

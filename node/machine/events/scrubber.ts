@@ -1,0 +1,156 @@
+// Reads the whole database again and again, part by part, to find damage in events that nobody reads.
+//
+// A checksum shows a changed value, but not a missing one. So each event must also be named by its id
+// and by its topic, and in the end the digest of all events must be the one that the node shows.
+
+import { batchesOf, type KeyRange, type SortedStore } from '../../leveldb/sorted-store.ts'
+import { StoreDamagedError } from '../../leveldb/store-errors.ts'
+import { type DigestSum, digestText, EMPTY_SUM, sameDigest } from '../digest-sum.ts'
+import type { ErasureIndex } from '../erasures/erasure-index.ts'
+import { IMAGE_KEYS } from '../images.ts'
+import type { Cuts } from '../records/cuts.ts'
+import { Scope } from '../records/scope.ts'
+import { openCommand } from './command.ts'
+import { lacksContent } from './event-groups.ts'
+import { gapOver, mayBeginGap } from './gaps.ts'
+import { CONTENT_RANGES, entryKey, entryPosition, nameKey, positionsIn, topicKey } from './keys.ts'
+import { readSetOf } from './read-set.ts'
+import { addToDigest, type Totals } from './totals.ts'
+
+const PART_BYTES = 256 * 1024
+/** On a busy node, each read waits for a turn of the event loop. These share one. */
+const CHECKS_AT_ONCE = 64
+const RECORDS: KeyRange = IMAGE_KEYS
+const OTHERS = [
+  RECORDS,
+  CONTENT_RANGES.gap,
+  CONTENT_RANGES.purged,
+  CONTENT_RANGES.returned,
+  CONTENT_RANGES.erasures,
+]
+
+export class Scrubber {
+  readonly #store: SortedStore
+  readonly #cuts: Cuts
+  readonly #erasures: ErasureIndex
+  /** What is left to read after the events. */
+  #others = [...OTHERS]
+  /** The store when the round began. A round that followed new events might never end. */
+  #target: Totals | null = null
+  #position = 0
+  #digest: DigestSum = EMPTY_SUM
+  /** No gap begins before this place and goes on after it. */
+  #safePlace = { position: 0, digest: EMPTY_SUM }
+
+  constructor(store: SortedStore, cuts: Cuts, erasures: ErasureIndex) {
+    this.#erasures = erasures
+    this.#store = store
+    this.#cuts = cuts
+  }
+
+  /** The part of this round that is done, from 0 to 1. */
+  get progress(): number {
+    return Math.min(1, this.#position / Math.max(1, this.#target?.position ?? 0))
+  }
+
+  /** Call this when the store has lost its content. */
+  restart(): void {
+    this.#target = null
+    this.#others = [...OTHERS]
+    this.#position = 0
+    this.#digest = EMPTY_SUM
+    this.#safePlace = { position: 0, digest: EMPTY_SUM }
+  }
+
+  /** Reads the next part. Returns true if this was the last part of a round. */
+  async next(totals: Totals): Promise<boolean> {
+    this.#target ??= totals
+    const { position: last, digest } = this.#target
+    const range = { gte: entryKey(this.#position + 1), lte: entryKey(last) }
+    const values: (readonly [first: number, value: Uint8Array])[] = []
+    let bytes = 0
+    reading: for await (const pairs of batchesOf(this.#store, range)) {
+      for (const [key, value] of pairs) {
+        const first = this.#position + 1
+        if (entryPosition(key) !== first) break reading
+        if (mayBeginGap(first, this.#safePlace.position + 1))
+          this.#safePlace = { position: this.#position, digest: this.#digest }
+        values.push([first, value])
+        this.#position += openCommand(value).count
+        this.#digest = addToDigest(this.#digest, first, value)
+        bytes += value.length
+        if (bytes >= PART_BYTES) break reading
+      }
+    }
+    for (let at = 0; at < values.length; at += CHECKS_AT_ONCE) {
+      const some = values.slice(at, at + CHECKS_AT_ONCE)
+      await Promise.all(some.map(([first, value]) => this.#check(first, value)))
+    }
+    if (bytes >= PART_BYTES) return false
+    if (this.#position < last) {
+      if ((await gapOver(this.#store, this.#position + 1)) === null)
+        throw new StoreDamagedError(`the event at position ${this.#position + 1} is missing`)
+      // The purge has put a gap in the place of what was read last.
+      this.#position = this.#safePlace.position
+      this.#digest = this.#safePlace.digest
+      return false
+    }
+    // If a gap now spans the end of the round, no digest is known for the place that was reached.
+    if (this.#position === last && !sameDigest(this.#digest, digest)) {
+      const found = digestText(this.#digest)
+      throw new StoreDamagedError(`the events have the digest ${found}, not ${digestText(digest)}`)
+    }
+    if (!(await this.#readOthers())) return false
+    this.restart()
+    return true
+  }
+
+  /** Each read compares the checksum. Returns true at the end. */
+  async #readOthers(): Promise<boolean> {
+    let bytes = 0
+    for (; this.#others.length > 0; this.#others.shift()) {
+      for await (const pairs of batchesOf(this.#store, this.#others[0]!)) {
+        for (const [key, value] of pairs) bytes += key.length + value.length
+        if (bytes < PART_BYTES) continue
+        this.#others[0] = {
+          ...this.#others[0],
+          gte: Buffer.concat([pairs.at(-1)![0], Buffer.of(0)]),
+        }
+        return false
+      }
+    }
+    return true
+  }
+
+  async #check(first: number, value: Uint8Array): Promise<void> {
+    const cursor = openCommand(value)
+    const { ids, idIndexOfEvent, topics } = readSetOf([cursor])
+    const names = topics.flatMap(({ bytes }) => [nameKey(bytes), topicKey(bytes, first)])
+    const found = await this.#store.getMany([...ids.map(({ key }) => key), ...names])
+    const tombstones: (readonly [position: number, topic: string])[] = []
+    for (let event = 0; cursor.next(); event += 1) {
+      const position = first + cursor.seen - 1
+      const id = found[idIndexOfEvent[event]!]
+      if (id === undefined || ![...positionsIn(id)].includes(position))
+        throw new StoreDamagedError(`no id leads to the event at position ${position}`)
+      if (cursor.isStripped && !cursor.isBorrowed)
+        tombstones.push([position, cursor.text(cursor.topicAt, cursor.eventIdAt)])
+    }
+    await this.#checkStripped(tombstones.filter(([at, topic]) => !this.#cuts.has(topic, at)))
+    if (found.includes(undefined))
+      throw new StoreDamagedError(`no topic leads to the events from position ${first} on`)
+  }
+
+  /** The digest does not show this: a stripped value adds to it what the whole one did. */
+  async #checkStripped(tombstones: readonly (readonly [number, string])[]): Promise<void> {
+    if (tombstones.length === 0) return
+    const isSingle = await this.#erasures.hasEvents(tombstones.map(([position]) => position))
+    const others = tombstones.filter((_, place) => !isSingle[place])
+    const topics = [...new Set(others.map(([, topic]) => topic))]
+    const erased = await this.#erasures.upTo(topics.map((topic) => new Scope(topic)))
+    const erasedTo = new Map(topics.map((topic, place) => [topic, erased[place]!]))
+    for (const [position, topic] of others) {
+      if (position > erasedTo.get(topic)!) throw lacksContent(position)
+    }
+  }
+}

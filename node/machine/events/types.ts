@@ -1,0 +1,106 @@
+// Types for reading stored events, and for what happened to each published event.
+
+import type { SeenRequest, TopicsPage } from '../../../client/contract/read.ts'
+import type { Index } from '../../../raft/core/types.ts'
+import type { Cuts } from '../records/cuts.ts'
+import type { Scope } from '../records/scope.ts'
+import type { Applied, Digests } from '../results.ts'
+import type { EventCursor } from './command.ts'
+import type { Survey } from './survey.ts'
+
+export type EventId = SeenRequest['ids'][number]
+
+export const ACCEPTED = 0
+export const DUPLICATE = 1
+export const CONFLICT = 2
+
+export interface EntryOutcome {
+  readonly count: number
+  readonly positions: Float64Array
+  readonly flags: Uint8Array
+  readonly accepted: number
+}
+
+export type EntryResult = Applied<EntryOutcome>
+
+export type RenderEvent = (cursor: EventCursor, position: number) => Uint8Array
+
+export interface PageQuery {
+  /** A topic, or a pattern such as `orders.*`. */
+  readonly topic?: string | undefined
+  /** With an `eventId`, also set `topic`. For a CloudEvent, set `source` instead of `topic`. */
+  readonly eventId?: string | undefined
+  readonly after?: number | undefined
+  readonly limit: number
+  readonly order: 'asc' | 'desc'
+  readonly source?: string | undefined
+  readonly sinceMs?: number | undefined
+  readonly untilMs?: number | undefined
+  /** The node checks at most this many stored events. So the page can have few events, or none. */
+  readonly scanMax?: number
+  readonly upTo?: number
+  readonly bytesMax?: number
+  readonly render?: RenderEvent
+}
+
+export interface Page {
+  readonly events: readonly Uint8Array[]
+  readonly next: number | null
+  /** The position at which this query ended. To read new events later, use it as `after`. */
+  readonly reached: number
+}
+
+export interface EventBlock {
+  readonly upTo: number
+  /** The iterator may reuse `cursor` for the next event, so do not keep it. */
+  events(): Iterable<{ readonly cursor: EventCursor; readonly position: number }>
+}
+
+export interface StoreStats {
+  readonly appliedIndex: Index
+  readonly lastPosition: number
+  readonly received: number
+  readonly unique: number
+  readonly duplicates: number
+  readonly conflicts: number
+  readonly topics: readonly string[]
+  readonly topicsTotal: number
+  readonly digest: string
+  /** A checksum of all locks, the queue and the cache. */
+  readonly stateDigest: string
+}
+
+export interface EventReader {
+  stats(): StoreStats
+  /**
+   * The checksums of all data, right after the log entry `index` was applied. Null if the entry is
+   * too old, or not applied yet.
+   */
+  digestsAt(index: Index): Digests | null
+  page(query: PageQuery): Promise<Page>
+  block(after: number, bytesMax: number): Promise<EventBlock | null>
+  /**
+   * The positions must be in ascending order. If the events are too large for one answer, only the
+   * first ones are returned, but at least one.
+   */
+  at(positions: readonly number[], render?: RenderEvent): Promise<readonly Uint8Array[]>
+  onTopics(listener: (topics: readonly string[]) => void): void
+  positionsOf(ids: readonly EventId[]): Promise<readonly (number | null)[]>
+  topics(after: string | null, limit: number): Promise<TopicsPage>
+  /** Reads leave out what the cluster has forgotten. `version` changes whenever that grows. */
+  readonly cuts: Pick<Cuts, 'version' | 'logged' | 'borrow' | 'unpurged' | 'isIncomplete'>
+  readonly hasForgotten: boolean
+  /** The number of the last erasure. */
+  readonly erasures: number
+  /** All events of the scope up to this position are forgotten. */
+  forgottenTo(scope: Scope): Promise<number>
+  /** Up to this position, some topics of the scope are forgotten. Exact only above `after`. */
+  touchedTo(scope: Scope, after?: number): Promise<number>
+  /** The next erasures after the number `after`, up to `last`, as they are stored. */
+  erasureLines(after: number, last: number, bytesMax: number): Promise<string[]>
+  survey(): Survey
+  /** Up to this position, this node has deleted the content of forgotten events. */
+  purgedTo(pattern: string): number
+  /** How many events this topic has up to this position. It takes as long for many as for few. */
+  countUpTo(topic: string, position: number): Promise<number>
+}

@@ -1,0 +1,70 @@
+// Frees the room of deleted ids, on the disk and in the filter of ids.
+//
+// LevelDB deletes a key by writing a tombstone. Both stay until a compaction reaches the deepest level,
+// which may be gigabytes later. Ids are in no order of time, so the purge cannot name their range. And a
+// Bloom filter cannot forget a key. So when more than half of the ids are deleted, a round goes through
+// all indexes: it reads the keys that are left, for a new filter, and has each part compacted.
+
+import type { KeyRange, SortedStore } from '../../leveldb/sorted-store.ts'
+import { type KeyFilter, keysIn } from '../events/key-filter.ts'
+import { CONTENT_RANGES } from '../events/keys.ts'
+
+/** About 20 MB. A whole round at once would halve the speed of publishing for a minute. */
+const PART_KEYS = 400_000
+/** Fewer ids are not worth the work. */
+const PARTS_MIN = 3
+
+const IDS = CONTENT_RANGES.dedup
+/** All keys after the events. Most of them are the index of topics. */
+const OTHERS = { gte: CONTENT_RANGES.gap.gte, lte: CONTENT_RANGES.topic.lte }
+
+export class Sweep {
+  readonly #store: SortedStore
+  readonly #filter: KeyFilter
+  readonly #partKeys: number
+  /** Since the last round has begun. */
+  #deleted = 0
+  /** What is left of this round. */
+  #ranges: (typeof IDS)[] = []
+
+  constructor(store: SortedStore, filter: KeyFilter, partKeys = PART_KEYS) {
+    this.#store = store
+    this.#filter = filter
+    this.#partKeys = partKeys
+  }
+
+  get isUnderWay(): boolean {
+    return this.#ranges.length > 0
+  }
+
+  /** Call this while nobody writes: an id must be in the store, or be added to the filter later. */
+  noteDeleted(ids: number): void {
+    this.#deleted += ids
+    const { keys, isComplete } = this.#filter
+    const isWorthIt = keys >= PARTS_MIN * this.#partKeys && this.#deleted > keys / 2
+    if (!isWorthIt || !isComplete || this.isUnderWay) return
+    this.#deleted = 0
+    this.#ranges = [IDS, OTHERS]
+    this.#filter.beginRenewal()
+  }
+
+  /** Reads the next part of the round, and returns it, to be compacted. */
+  async next(pause?: () => Promise<unknown>): Promise<KeyRange> {
+    const range = this.#ranges[0]!
+    const areIds = range.lte === IDS.lte
+    let read = 0
+    for await (const keys of keysIn(this.#store, range, this.#partKeys)) {
+      if (areIds) this.#filter.keep(keys)
+      read += keys.length
+      if (read >= this.#partKeys) {
+        const last = keys.at(-1)!
+        this.#ranges[0] = { gte: last, lte: range.lte }
+        return { gte: range.gte, lte: last }
+      }
+      await pause?.()
+    }
+    if (areIds) this.#filter.endRenewal()
+    this.#ranges.shift()
+    return range
+  }
+}

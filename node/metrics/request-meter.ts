@@ -1,0 +1,69 @@
+// Measures how long requests take and counts the errors, for the metrics. All requests with an
+// unknown path are counted together. Otherwise, clients could fill the memory with invented paths.
+
+import { ERROR_KINDS, type ErrorCode } from '../../client/contract/error-codes.ts'
+import type { Access } from '../access/access.ts'
+import { Buckets, REQUEST_SECONDS } from './buckets.ts'
+import { by, counter, histogram, type Metrics, type Sample } from './family.ts'
+
+const STATUS_CLASSES = ['1xx', '2xx', '3xx', '4xx', '5xx']
+
+export class RouteMeter {
+  readonly #classes: (Sample & { readonly value: Buckets })[]
+
+  constructor(route: string, method: string) {
+    this.#classes = STATUS_CLASSES.map((status) => ({
+      labels: { route, method, status },
+      value: new Buckets(REQUEST_SECONDS),
+    }))
+  }
+
+  observe(status: number, ms: number): void {
+    this.#classes[Math.floor(status / 100) - 1]!.value.observe(ms / 1_000)
+  }
+
+  durations(): Sample[] {
+    return this.#classes.filter(({ value }) => value.count > 0)
+  }
+}
+
+export class RequestMeter {
+  readonly #routes: RouteMeter[] = []
+  readonly #known = new Map<string, RouteMeter>()
+  readonly unmatched = this.route('none', 'other')
+  readonly #problems = new Map(Object.keys(ERROR_KINDS).map((code) => [code, 0]))
+
+  route(route: string, method: string): RouteMeter {
+    const meter = new RouteMeter(route, method)
+    this.#routes.push(meter)
+    return meter
+  }
+
+  of(route: string, asked: string): RouteMeter {
+    const method = asked === 'HEAD' ? 'GET' : asked
+    const known = this.#known.get(`${method} ${route}`)
+    const meter = known ?? this.route(route, method)
+    if (known === undefined) this.#known.set(`${method} ${route}`, meter)
+    return meter
+  }
+
+  problem(code: ErrorCode): void {
+    this.#problems.set(code, this.#problems.get(code)! + 1)
+  }
+
+  metrics(access: Access): Metrics {
+    return {
+      sekali_http_request_duration_seconds: histogram(
+        'Time from the head of a request to its answer, by route and class of status.',
+        () => this.#routes.flatMap((route) => route.durations()),
+      ),
+      sekali_http_problems_total: counter('Requests that got an error, by its code.', () =>
+        by('code', this.#problems, (entry) => entry),
+      ),
+      sekali_client_refusals_total: counter(
+        'Requests refused because a client lacks a right or has reached its limits.',
+        () => access.refusals(),
+      ),
+    }
+  }
+}

@@ -1,0 +1,34 @@
+// RESCUE=on: a node whose store is the last copy, and does not start, serves what can still be read.
+// Opening LevelDB and replaying the log both write, so it runs on a disposable copy (raft/README.md, rule 9).
+
+import { cp, link, mkdir, readdir, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { ConfigError } from '../config/config.ts'
+import { liveTablesIn } from '../leveldb/manifest.ts'
+
+const COPY = '.rescue-copy'
+
+/** Returns the folder to use in place of `dataDir`. The caller holds the lock. */
+export async function copyForRescue(dataDir: string): Promise<string> {
+  const names = await readdir(dataDir)
+  if (!names.includes('log') || !names.includes('state')) {
+    throw new ConfigError([`RESCUE=on needs the folders log and state in ${dataDir}`])
+  }
+  const copy = join(dataDir, COPY)
+  const tables = new Set(await liveTablesIn(join(dataDir, 'state')))
+  await dropRescueCopy(dataDir)
+  await mkdir(join(copy, 'state'), { recursive: true, mode: 0o700 })
+  await cp(join(dataDir, 'log'), join(copy, 'log'), { recursive: true })
+  for (const name of await readdir(join(dataDir, 'state'))) {
+    if (name === 'starts.json') continue // It would call for the table check.
+    const [from, to] = [join(dataDir, 'state', name), join(copy, 'state', name)]
+    // LevelDB never changes a live table, so a hard link is as good as a copy, and needs no space.
+    if (tables.has(name)) await link(from, to).catch(() => cp(from, to))
+    else await cp(from, to)
+  }
+  return copy
+}
+
+export function dropRescueCopy(dataDir: string): Promise<void> {
+  return rm(join(dataDir, COPY), { recursive: true, force: true })
+}

@@ -1,0 +1,92 @@
+// How fast the scrubber works, with a clock of the test.
+
+import { expect, test } from 'vitest'
+import { openScrubMark } from '../../../node/background/scrub-mark.ts'
+import { Upkeep } from '../../../node/background/upkeep.ts'
+import { newDirectory } from '../restore/tools.ts'
+
+const DAY_MS = 86_400_000
+
+/** Ten parts make a round. Each takes 10 ms. */
+async function partsWithin(
+  ms: number,
+  { days = 7, busyUntilMs = 0, partMs = 10, startMs = 0, folder = '' } = {},
+) {
+  let nowMs = startMs
+  let part = 0
+  const startedMs: number[] = []
+  let wasOverdue = false
+  const upkeep: Upkeep = new Upkeep({
+    store: { convert: async () => {} } as never,
+    machine: {
+      async scrub() {
+        startedMs.push(nowMs)
+        nowMs += partMs
+        part = (part + 1) % 10
+        return part === 0
+      },
+      get scrubbed() {
+        return part / 10
+      },
+    },
+    days,
+    ...(folder && { mark: await openScrubMark(folder, nowMs) }),
+    onDamage: () => {},
+    log: { error() {} },
+    clientsWait: () => nowMs < busyUntilMs,
+    wallMs: () => nowMs,
+    monotonicMs: () => nowMs,
+    sleep: async (pauseMs) => {
+      nowMs += pauseMs
+      wasOverdue ||= upkeep.health.isOverdue
+      if (nowMs > ms) upkeep.stop()
+    },
+  })
+  await upkeep.run()
+  return { started: startedMs, wasOverdue }
+}
+
+test('the first round is quick, but takes few per cent of the time', async () => {
+  const { started } = await partsWithin(60_000)
+
+  expect(started).toHaveLength(10)
+  expect(started[9]).toBeGreaterThan(9 * 490)
+  expect(started[9]).toBeLessThan(20_000)
+})
+
+test.each([0, Number.POSITIVE_INFINITY])(
+  'each later round ends within its days, with clients waiting for %d ms',
+  async (busyUntilMs) => {
+    const { started, wasOverdue } = await partsWithin(3 * DAY_MS, { days: 1, busyUntilMs })
+
+    const parts = started.filter((ms) => ms > 60_000).length
+    expect(parts).toBeGreaterThan(30)
+    expect(parts).toBeLessThan(45)
+    expect(wasOverdue).toBe(false)
+  },
+)
+
+test('a round that cannot end in time takes a fifth of the time, and is overdue', async () => {
+  const { started, wasOverdue } = await partsWithin(600_000, { days: 0.001, partMs: 3_000 })
+
+  expect(started[2]! - started[1]!).toBe(15_000)
+  expect(wasOverdue).toBe(true)
+})
+
+test('restarts that cut each round short do not hide that it is overdue', async () => {
+  const folder = newDirectory()
+  const life = async (day: number, ms: number) =>
+    (await partsWithin(day * DAY_MS + ms, { startMs: day * DAY_MS, folder })).wasOverdue
+
+  expect([await life(1, 1_000), await life(5, 1_000), await life(9, 1_000)]).toEqual([
+    false,
+    false,
+    true,
+  ])
+  await life(10, 60_000)
+  expect(await life(11, 1_000)).toBe(false)
+})
+
+test('0 days turn it off', async () => {
+  expect(await partsWithin(60_000, { days: 0 })).toEqual({ started: [], wasOverdue: false })
+})

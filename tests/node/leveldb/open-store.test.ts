@@ -1,0 +1,253 @@
+// A database that ends the process at each start: its live tables are checked then. What is given up
+// stays on the disk until a replacement is durable.
+
+import { spawnSync } from 'node:child_process'
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { beforeEach, expect, onTestFinished, test } from 'vitest'
+import { liveTablesIn } from '../../../node/leveldb/manifest.ts'
+import { openStore } from '../../../node/leveldb/open-store.ts'
+import { forgetStarts } from '../../../node/leveldb/starts.ts'
+import { checkTables, isWhole } from '../../../node/leveldb/table-check.ts'
+import { DedupStateMachine } from '../../../node/machine/dedup-state-machine.ts'
+import { logOf } from '../machine/events/logs.ts'
+
+const ROOT = path.join(import.meta.dirname, '..', '..', '..')
+const HOUR_MS = 3_600_000
+const KEY = 'a-key-of-the-store'
+
+let directory: string
+let logDirectory: string
+let nowMs: number
+
+beforeEach(async () => {
+  const parent = mkdtempSync(path.join(tmpdir(), 'sekali-store-'))
+  onTestFinished(() => rmSync(parent, { recursive: true }))
+  directory = path.join(parent, 'state')
+  logDirectory = path.join(parent, 'log')
+  mkdirSync(logDirectory)
+  nowMs = 1_000 * HOUR_MS
+
+  const { store, compact } = await openStore(directory, logDirectory, nowMs)
+  const batch = store.batch()
+  for (let number = 0; number < 200; number += 1) {
+    batch.put(Buffer.from(`${KEY}-${number}`), Buffer.alloc(100, number))
+  }
+  await batch.write({ sync: true })
+  await compact!({})
+  await store.close()
+  writeFileSync(path.join(logDirectory, 'segment'), '')
+})
+
+const COMPACTING = `
+  import { openStore } from './node/leveldb/open-store.ts'
+  const [directory, logDirectory, nowMs] = process.argv.slice(1)
+  const { store, compact } = await openStore(directory, logDirectory, Number(nowMs))
+  // Among the other keys, so that their table is written anew
+  const batch = store.batch()
+  batch.put(Buffer.from('${KEY}-5-new'), Buffer.from([1]))
+  await batch.write({ sync: true })
+  await compact({})
+  await store.close()`
+
+/** Opens the database in a process of its own, which LevelDB may end. */
+function compactInProcess() {
+  const parameters = [directory, logDirectory, String(nowMs)]
+  const command = ['--input-type=module', '--eval', COMPACTING, ...parameters]
+  return spawnSync(process.execPath, command, { cwd: ROOT, encoding: 'utf8' })
+}
+
+/** What a start says about the database. Then the process ends at once. */
+async function start(): Promise<string | null> {
+  nowMs += 1_000
+  const { store } = await openStore(directory, logDirectory, nowMs)
+  const said = await store.getMany([Buffer.from('m')]).then(
+    () => null,
+    (error) => error.message,
+  )
+  await store.close()
+  return said
+}
+
+function tableWithKeys(): string {
+  const files = readdirSync(directory).map((name) => path.join(directory, name))
+  return files.find((file) => file.endsWith('.ldb') && readFileSync(file).includes(KEY))!
+}
+
+const folders = () => readdirSync(path.dirname(directory)).filter((name) => name !== 'log')
+
+function changeKey(): void {
+  const file = tableWithKeys()
+  const table = readFileSync(file)
+  const second = table.indexOf(KEY, table.indexOf(KEY) + 1)
+  table[second] = 'z'.charCodeAt(0)
+  writeFileSync(file, table)
+}
+
+test('after three starts without a clean stop, a damaged table is found and named', async () => {
+  changeKey()
+  const file = tableWithKeys()
+
+  const said = [await start(), await start(), await start(), await start(), await start()]
+
+  expect(said.slice(0, 3)).toEqual([null, null, null])
+  expect(said.slice(3)).toEqual([`${file} is damaged`, `${file} is damaged`])
+  expect(folders()).toEqual(['state'])
+})
+
+test('a key out of order ends the process when LevelDB compacts, but not for ever', () => {
+  changeKey()
+
+  const [first, second, third, fourth] = Array.from({ length: 4 }, compactInProcess)
+
+  const signals = [first, second, third].map((ended) => ended!.signal)
+  expect(signals).toEqual(['SIGABRT', 'SIGABRT', 'SIGABRT'])
+  expect(fourth!.stderr).toContain('is damaged')
+})
+
+test('a healthy database stays, however often the node was killed while it wrote a table', async () => {
+  for (let time = 0; time < 9; time += 1) {
+    const unfinished = readFileSync(tableWithKeys()).subarray(0, 1_000 * time)
+    writeFileSync(path.join(directory, '900000.ldb'), unfinished)
+    expect(await start()).toBeNull()
+  }
+})
+
+test('a kill while LevelDB creates the database is no damage', async () => {
+  for (const folder of [directory, logDirectory]) rmSync(folder, { recursive: true })
+  mkdirSync(directory)
+  writeFileSync(path.join(directory, 'MANIFEST-000001'), 'torn')
+
+  expect(await start()).toBeNull()
+})
+
+test('the live tables are those that LevelDB keeps, also if edits span blocks or are torn', async () => {
+  const { store, compact, makeDurable } = await openStore(directory, logDirectory, nowMs)
+  for (let round = 0; round < 9; round += 1) {
+    const batch = store.batch()
+    batch.put(Buffer.alloc(20_000, 0x6e + (round % 5)), Buffer.from([round]))
+    await batch.write()
+    await (round === 6 ? compact({}) : makeDurable())
+  }
+  await store.close()
+  const names = readdirSync(directory)
+  const manifest = path.join(directory, names.find((name) => name.startsWith('MANIFEST'))!)
+  writeFileSync(manifest, Buffer.from([1, 2, 3, 4, 99, 0, 1, 7]), { flag: 'a' })
+
+  const tables = names.filter((name) => name.endsWith('.ldb'))
+  expect(tables.length).toBeGreaterThan(2)
+  expect((await liveTablesIn(directory)).sort()).toEqual(tables)
+})
+
+test.each([
+  ['EIO', 'StoreDamagedError'],
+  ['EMFILE', 'Error'],
+])('%s in a live table is a %s', async (code, name) => {
+  const failing = () => Promise.reject(Object.assign(new Error(code), { code }))
+
+  await expect(checkTables(directory, failing)).rejects.toMatchObject({ name })
+})
+
+async function machine() {
+  const database = await openStore(directory, logDirectory, nowMs)
+  const opened = await DedupStateMachine.open(database.store, database.makeDurable, database)
+  onTestFinished(() => opened.close())
+  return opened
+}
+
+async function refill(state: DedupStateMachine, id: string) {
+  await state.apply(logOf([[{ topic: 'orders', event_id: id }]]))
+  await state.stored()
+}
+
+const holds = (folder: string, text: string) => {
+  const place = path.join(path.dirname(directory), folder)
+  return readdirSync(place).some((name) => readFileSync(path.join(place, name)).includes(text))
+}
+
+test('an unfinished replacement never takes the place of the store that was given up', async () => {
+  const state = await machine()
+
+  await state.empty()
+  await state.empty()
+  await refill(state, 'half')
+  await state.empty()
+
+  expect(folders()).toEqual(['state', 'state.damaged'])
+  expect(holds('state.damaged', KEY)).toBe(true)
+})
+
+test('an unfinished replacement is kept if the log has lost what it has applied', async () => {
+  const state = await machine()
+  await state.empty()
+  await refill(state, 'only-here')
+
+  await state.empty({ isAheadOfLog: true })
+
+  expect([holds('state.damaged', 'only-here'), holds('state.damaged.1', KEY)]).toEqual([true, true])
+})
+
+test('an older copy goes only when the log has a checkpoint of a complete store', async () => {
+  const state = await machine()
+  await state.empty()
+  await refill(state, 'second')
+  const { index } = (await state.checkpoint())!
+  await state.empty()
+
+  await state.recorded(index)
+  expect(folders()).toEqual(['state', 'state.damaged', 'state.damaged.1'])
+
+  await refill(state, 'third')
+  await state.recorded((await state.checkpoint())!.index)
+  expect(folders()).toEqual(['state', 'state.damaged'])
+  expect(holds('state.damaged', 'second')).toBe(true)
+})
+
+test.each([
+  ['clean stops', () => forgetStarts(directory)],
+  [
+    'an hour between them',
+    () => {
+      nowMs += HOUR_MS
+    },
+  ],
+])('starts with %s are no reason to check', async (_, between) => {
+  changeKey()
+  for (let time = 0; time < 9; time += 1) {
+    expect(await start()).toBeNull()
+    await between()
+  }
+})
+
+test('a changed bit is found wherever it is in a table', () => {
+  const table = readFileSync(tableWithKeys())
+  expect(isWhole(table)).toBe(true)
+  // LevelDB itself checks the rest: padding and a magic number.
+  const checkedBytes = table.length - 48
+  const missed: number[] = []
+  for (let at = 0; at < checkedBytes; at += 7) {
+    table[at]! ^= 0x10
+    if (isWhole(table)) missed.push(at)
+    table[at]! ^= 0x10
+  }
+  expect(missed).toEqual([])
+})
+
+test('a truncated table is damaged', () => {
+  const table = readFileSync(tableWithKeys())
+
+  expect(isWhole(table.subarray(0, table.length / 2))).toBe(false)
+  expect(isWhole(table.subarray(0, 10))).toBe(false)
+})
+
+test('a MANIFEST that has lost its end is damage, and the tables that it no longer names stay', async () => {
+  const table = tableWithKeys()
+  const name = readFileSync(path.join(directory, 'CURRENT'), 'utf8').trim()
+  const manifest = readFileSync(path.join(directory, name))
+  const endOf = (at: number) => at + 7 + manifest.readUInt16LE(at + 4)
+  writeFileSync(path.join(directory, name), manifest.subarray(0, endOf(endOf(0)) + 3))
+
+  expect(await start()).toContain('has lost its end')
+  expect(tableWithKeys()).toBe(table)
+})

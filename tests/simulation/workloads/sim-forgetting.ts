@@ -1,0 +1,379 @@
+// Simulated operators who let the cluster forget events, by rules and on request, and nodes that delete the
+// content meanwhile. One node has a clock that is a year ahead or behind.
+//
+// The ledger knows nothing of forgetting. So whatever a node hides is put back into its answer, from what was seen when it was
+// applied; and nothing may be shown that is forgotten.
+//
+// Where ids are forgotten, too, the same ids come again and again. The ledger takes these events for those of another
+// program, each with a name of its own.
+
+import { SekaliError } from '../../../client/errors.ts'
+import type { ShownEvent } from '../../../cluster/ledger/history.ts'
+import type { Group } from '../../../node/group/group.ts'
+import { openEntry } from '../../../node/machine/entry.ts'
+import type { Erasure } from '../../../node/machine/erasures/erasure.ts'
+import { openCommand, receivedAtMsOf } from '../../../node/machine/events/command.ts'
+import { eventJson } from '../../../node/machine/events/event-json.ts'
+import {
+  ACCEPTED,
+  type EntryOutcome,
+  type EntryResult,
+} from '../../../node/machine/events/types.ts'
+import { Refusal } from '../../../node/machine/records/contract.ts'
+import { TopicCuts } from '../../../node/machine/records/topic-cuts.ts'
+import { Keeper } from '../../../node/retention/keeper.ts'
+import { Loan } from '../../../node/retention/loan.ts'
+import type { RetentionOp } from '../../../node/retention/ops.ts'
+import { RetentionMachine } from '../../../node/retention/retention-machine.ts'
+import { RetentionService } from '../../../node/retention/retention-service.ts'
+import { TopicPattern } from '../../../node/util/topic-pattern.ts'
+import type { Entry } from '../../../raft/core/types.ts'
+import { broken } from '../checks/broken.ts'
+import type { Observed, Observer } from '../checks/observer.ts'
+import type { SimNode } from '../world/sim-node.ts'
+import type { Stream } from '../world/stream.ts'
+import { MS, SECOND, type World } from '../world/world.ts'
+import { eventOf, PUBLISH_LIMITS, shownIn } from './sim-clients.ts'
+import { cloudEventOf, readBody } from './sim-cloud-events.ts'
+import { Connections } from './sim-connections.ts'
+import { SlowWorker } from './sim-slow-worker.ts'
+
+const ACT_EVERY_US = 700 * MS
+const PURGE_EVERY_US = 40 * MS
+const DEADLINE_MS = 3_000
+const ALL_PURGED_US = 60 * SECOND
+const YEAR_MS = 365 * 86_400_000
+/** What the clocks of all nodes show at the beginning. */
+const START_MS = 1.7e12
+/** The topic with this rule has no other one, and nobody asks to forget it. */
+const AGED = { topic: 't.0', maxAgeSec: 10 }
+/** Here, ids are forgotten, too. */
+const AGAIN = { topic: 'again.*', maxAgeSec: 2, maxIdAgeSec: 4 }
+/** No rule and no request is about this topic. */
+const KEPT = 'again.1.kept'
+const AGAIN_TOPICS = ['again.1', 'again.2', 'again.3', KEPT]
+const AGAIN_IDS = 12
+const AGAIN_EVERY_US = 150 * MS
+/** Clocks show whole milliseconds. */
+const AGE_TOLERANCE_MS = 1
+
+export class Forgetting implements Observer {
+  readonly #world: World
+  readonly #nodes: readonly SimNode[]
+  readonly #random: Stream
+  readonly #connections: Connections<Operator>
+  readonly #keepers = new WeakMap<Group, Keeper>()
+  readonly #purging = new WeakSet<Group>()
+  /** What each node has purged: the version of its cuts. */
+  readonly #purged = new WeakMap<Group, number>()
+  /** By position. `atMs`: when it was received. */
+  readonly #events = new Map<number, { readonly shown: ShownEvent; readonly atMs: number }>()
+  readonly #byId = new Map<string, ShownEvent>()
+  #running = false
+
+  constructor(world: World, nodes: readonly SimNode[]) {
+    this.#world = world
+    this.#nodes = nodes
+    this.#random = world.streams.forgetting
+    const open = ({ backend }: Group) =>
+      new Operator({
+        backend,
+        monotonicMs: () => world.nowMs,
+        publishDeadlineMs: DEADLINE_MS,
+        random: () => this.#random.float(),
+      })
+    this.#connections = new Connections(world, nodes, this.#random, open)
+  }
+
+  start(): void {
+    this.#running = true
+    if (this.#nodes.length > 2)
+      this.#nodes[0]!.wallOffsetMs = this.#world.seed % 2 === 0 ? YEAR_MS : -YEAR_MS
+    this.#actSoon()
+    this.#publishAgainSoon()
+    for (const node of this.#nodes) this.#purgeSoon(node)
+    const topicAt = (position: number) => this.#events.get(position)!.shown.topic
+    const worker = new SlowWorker(this.#world, this.#nodes, (machine, position) =>
+      this.knownTo(machine)(topicAt(position), position),
+    )
+    worker.work(() => this.#running).catch((error) => this.#world.fail(error))
+  }
+
+  stop(): void {
+    this.#running = false
+  }
+
+  /** Every node has deleted all that is forgotten. */
+  async ended(): Promise<void> {
+    const isPurged = ({ running }: SimNode) =>
+      running !== null && this.#purged.get(running) === running.machine.cuts.version
+    const all = () => this.#nodes.every(isPurged)
+    await this.#world.until(all, ALL_PURGED_US, 'all nodes delete what is forgotten')
+    this.#isOver = true
+    await this.#world.run(1 * SECOND)
+  }
+  #isOver = false
+
+  applied(
+    node: Observed,
+    entries: readonly Entry[],
+    outcomes: readonly (EntryResult | null)[],
+  ): void {
+    for (const [place, { type, data }] of entries.entries()) {
+      if (type !== 'normal') continue
+      const content = openEntry(data)
+      const result = outcomes[place]!
+      if (content.type === 'events') this.#note(content.command, result as EntryOutcome)
+      if (content.type !== 'requests') continue
+      for (const [number, { command, ops }] of content.requests.entries()) {
+        const answered = (result as Exclude<EntryResult, EntryOutcome>)[number]!
+        for (const [name, op] of ops as [string, RetentionOp][]) {
+          if (name === 'retention' && op.type === 'erase')
+            this.#noteErasure(op.erasure, entries[place]!.index)
+        }
+        if (command !== null && !(answered instanceof Refusal))
+          this.#note(command, answered.outcome!)
+      }
+    }
+    const own = this.#nodes.find(({ id }) => id === node.id)!
+    for (const [scope, to] of own.running?.machine.cuts.all() ?? []) this.#cuts.move(scope, to)
+    this.#checkAges(own)
+    this.#checkKept(own)
+  }
+
+  /** The event with this id, if some node has forgotten it. */
+  hidden(machine: Group['machine'], topic: string, eventId: string): ShownEvent | null {
+    const shown = this.#byId.get(JSON.stringify([topic, eventId]))
+    if (shown === undefined || shown.position > machine.stats().lastPosition) return null
+    return this.#mayHide(machine, topic, shown.position) ? shown : null
+  }
+
+  /** The same, if this node has forgotten it. */
+  mustHide(machine: Group['machine'], topic: string, eventId: string): ShownEvent | null {
+    const shown = this.hidden(machine, topic, eventId)
+    return shown !== null && this.knownTo(machine)(topic, shown.position) ? shown : null
+  }
+
+  /** What this node has forgotten until now. */
+  knownTo(machine: Group['machine']): (topic: string, position: number) => boolean {
+    const { appliedIndex } = machine
+    const cuts = new TopicCuts()
+    for (const [scope, to] of machine.cuts.all()) cuts.move(scope, to)
+    const singles = new Set(machine.cuts.singleAfter(0).map(([position]) => position))
+    return (topic, position) =>
+      position <= cuts.upTo(topic) ||
+      singles.has(position) ||
+      this.#erasedAt(topic, position) <= appliedIndex
+  }
+
+  #mayHide(machine: Group['machine'], topic: string, position: number): boolean {
+    if (machine.cuts.has(topic, position) || position <= this.#cuts.upTo(topic)) return true
+    return Number.isFinite(this.#erasedAt(topic, position))
+  }
+
+  /** The index of the first entry that erases this event. */
+  #erasedAt(topic: string, position: number): number {
+    let first = this.#erasedEvents.get(position) ?? Number.POSITIVE_INFINITY
+    for (const { index, pattern, to } of this.#erasedTopics.values()) {
+      if (index < first && position <= to && pattern.matches(topic)) first = index
+    }
+    return first
+  }
+
+  #noteErasure(erasure: Erasure, index: number): void {
+    if ('topic' in erasure) {
+      const { topic, to } = erasure
+      this.#erasedTopics.set(`${index} ${topic} ${to}`, {
+        index,
+        pattern: new TopicPattern(topic),
+        to,
+      })
+    } else {
+      for (const [at] of erasure.events)
+        this.#erasedEvents.set(at, Math.min(index, this.#erasedEvents.get(at) ?? index))
+    }
+  }
+  readonly #erasedEvents = new Map<number, number>()
+  readonly #erasedTopics = new Map<string, { index: number; pattern: TopicPattern; to: number }>()
+  /** The highest that any node has had. */
+  readonly #cuts = new TopicCuts()
+
+  /** A page with all that the node hides in it. `to`: the last position that the page reaches. */
+  whole(
+    machine: Group['machine'],
+    topic: string | null,
+    { after, to }: { readonly after: number; readonly to: number },
+    page: readonly ShownEvent[],
+  ): readonly ShownEvent[] {
+    const known = new Set(page.map(({ position }) => position))
+    const named = page.map((event) => renamed(event))
+    const hidden: ShownEvent[] = []
+    for (let position = after + 1; position <= to; position += 1) {
+      const shown = this.#events.get(position)?.shown
+      if (shown === undefined || known.has(position)) continue
+      const isWanted = topic === null || shown.topic === topic
+      if (isWanted && this.#mayHide(machine, shown.topic, position)) hidden.push(shown)
+    }
+    return [...named, ...hidden].sort((one, other) => one.position - other.position)
+  }
+
+  #note(command: Uint8Array, { positions, flags }: EntryOutcome): void {
+    const cursor = openCommand(command)
+    const shownMs = receivedAtMsOf(command) - START_MS
+    const atMs = shownMs - Math.round(shownMs / YEAR_MS) * YEAR_MS
+    for (let place = 0; cursor.next(); place += 1) {
+      const position = positions[place]!
+      if (flags[place] !== ACCEPTED || this.#events.has(position)) continue
+      const shown = renamed(shownIn(eventJson(cursor, position)))
+      this.#events.set(position, { shown, atMs })
+      if (shown.topic === KEPT) this.#firstKept = Math.min(this.#firstKept, position)
+      this.#byId.set(JSON.stringify([shown.topic, shown.eventId]), shown)
+    }
+  }
+
+  /** One wrong clock makes no event older than it is. */
+  #checkAges({ id, running }: SimNode): void {
+    for (const { topic, cut, idsCut } of running?.backend.machine(RetentionMachine).rules ?? []) {
+      if (topic === AGED.topic) this.#checkAge(id, cut, AGED.maxAgeSec)
+      if (topic === AGAIN.topic) this.#checkAge(id, idsCut, AGAIN.maxIdAgeSec)
+    }
+  }
+
+  /** What is about `again.*` is not about topics with more levels. */
+  #checkKept({ id, running }: SimNode): void {
+    const position = this.#firstKept
+    if (running?.machine.cuts.has(KEPT, position))
+      broken('retention', `${id} forgets the event at ${position}, which nobody wants`)
+  }
+  #firstKept = Number.POSITIVE_INFINITY
+
+  #checkAge(node: string, cut: number, maxAgeSec: number): void {
+    const last = this.#events.get(cut)
+    const ageMs = last === undefined ? Number.POSITIVE_INFINITY : this.#world.nowMs - last.atMs
+    if (ageMs + AGE_TOLERANCE_MS < 1_000 * maxAgeSec)
+      broken('retention', `${node} forgets the event at ${cut} after ${ageMs} ms`)
+  }
+
+  #publishAgainSoon(): void {
+    this.#world.after(this.#random.exponential(AGAIN_EVERY_US), 'an id comes again', () => {
+      if (!this.#running) return
+      this.#world.unsettled()
+      const topic = this.#random.pick(AGAIN_TOPICS)
+      const id = `i${this.#random.below(AGAIN_IDS)}`
+      const isCloudEvent = this.#random.chance(0.3)
+      const { json } = isCloudEvent
+        ? cloudEventOf(topic, `["again","${id}"]`, {})
+        : eventOf(topic, id, 'again', { variant: this.#random.below(2) })
+      void this.#connections.ask((service) => service.publish(`[${json}]`), DEADLINE_MS)
+      this.#publishAgainSoon()
+    })
+  }
+
+  #actSoon(): void {
+    const { exponential } = this.#random
+    const us = exponential.call(this.#random, ACT_EVERY_US)
+    this.#world.after(us, 'somebody wants to forget', () => {
+      if (!this.#running) return
+      this.#world.unsettled()
+      void this.#connections.ask((service) => this.#act(service), DEADLINE_MS)
+      this.#actSoon()
+    })
+  }
+
+  async #act(service: RetentionService): Promise<unknown> {
+    const random = this.#random
+    const act = random.float()
+    const maxBytes = random.between(500, 20_000)
+    const other = { topic: random.pick(['t.1', 't.2', 't.9']), maxBytes }
+    if (act < 0.25) return service.set(random.chance(0.8) ? [AGED, AGAIN, other] : [AGED, AGAIN])
+    if (act < 0.35) {
+      const wide = { topic: '**', maxBytes, addExcept: ['again.**', AGED.topic] }
+      return service.change({ type: 'change', ...(random.chance(0.5) ? wide : other) })
+    }
+    if (act < 0.5) return service.forgetTopic(random.pick(['t.1', 't.3', 't.*.x']))
+    const positions = [...this.#events.keys()].filter(() => random.chance(0.02))
+    const events = positions.map((position) => this.#events.get(position)!.shown)
+    const ids = events.filter(
+      ({ topic, eventId }) => topic[0] === 't' && topic !== AGED.topic && eventId[0] !== '[',
+    )
+    if (ids.length === 0) return null
+    return service.forgetEvents(ids.map(({ topic, eventId }) => ({ topic, event_id: eventId })))
+  }
+
+  #purgeSoon(node: SimNode): void {
+    this.#world.after(this.#random.exponential(PURGE_EVERY_US), 'purge', () => {
+      if (this.#isOver) return
+      const { running, process } = node
+      if (running !== null) process.enter(() => void this.#purge(node, running))
+      this.#purgeSoon(node)
+    })
+  }
+
+  /** What retention/index.ts and background/purging.ts let a node do. */
+  async #purge(node: SimNode, running: Group): Promise<void> {
+    if (this.#purging.has(running) || running.replica.rebuilding) return
+    this.#purging.add(running)
+    try {
+      this.#hearLoans(node, running)
+      if (this.#running) await this.#keeperOf(node, running).tick()
+      const { version } = running.machine.cuts
+      const step = await running.machine.purge()
+      if (step === 'done') this.#purged.set(running, version)
+      if (step === 'checkpoint') await running.replica.checkpoint()
+    } catch (error) {
+      if (!(error instanceof SekaliError)) this.#world.fail(error)
+    }
+    this.#purging.delete(running)
+  }
+
+  /** What the reports of its peers would tell it, while some disk is low. */
+  #hearLoans(node: SimNode, running: Group): void {
+    if (!this.#nodes.some((one) => one.status()?.diskLow)) return
+    for (const { id, running: peer } of this.#nodes) {
+      if (id !== node.id && peer !== null) this.#loanOf(running).heard(id, this.#loanOf(peer).own())
+    }
+    // The purge would note its progress beyond events that arrive later, and leave their content.
+    const { lastPosition } = running.backend.standing()
+    for (const [scope, to] of running.machine.cuts.borrowed.all()) {
+      if (to > lastPosition) broken('retention', `${node.id} borrows ${scope} beyond its events`)
+    }
+  }
+
+  #loanOf(running: Group): Loan {
+    const { backend } = running
+    const around = { backend, monotonicMs: () => this.#world.nowMs }
+    const loan = this.#loans.get(running) ?? new Loan(around, backend.machine(RetentionMachine))
+    this.#loans.set(running, loan)
+    return loan
+  }
+  readonly #loans = new WeakMap<Group, Loan>()
+
+  #keeperOf(node: SimNode, running: Group): Keeper {
+    const known = this.#keepers.get(running)
+    if (known !== undefined) return known
+    const { backend } = running
+    const service = this.#connections.serviceOf(running)
+    const keeper = new Keeper({
+      backend,
+      machine: service.machine,
+      log: { error: (_, facts) => this.#world.fail(new Error(JSON.stringify(facts))) },
+      monotonicMs: () => this.#world.nowMs,
+      wallMs: () => node.wallMs,
+      vote: (op) => service.vote(op),
+    })
+    this.#keepers.set(running, keeper)
+    return keeper
+  }
+}
+
+class Operator extends RetentionService {
+  publish(body: string): Promise<unknown> {
+    const batch = readBody(body, PUBLISH_LIMITS, this.node.monotonicMs())
+    return this.node.backend.publish(batch, this.deadline())
+  }
+}
+
+function renamed(event: ShownEvent): ShownEvent {
+  const { topic, eventId, position } = event
+  return AGAIN_TOPICS.includes(topic) ? { ...event, eventId: `${eventId} at ${position}` } : event
+}

@@ -1,0 +1,305 @@
+// LevelDB's place in the simulation: a sorted store in memory that loses at a power cut what LevelDB can lose.
+//
+// Batches are atomic and, until something makes them durable, only as safe as the LevelDB log file they stand in.
+// A file that fills up is closed without a sync, so at a power cut each file loses a suffix of its own: a later
+// batch may survive an earlier one. Reading a damaged file may also drop batches in its middle. A mere kill
+// loses nothing. makeDurable flushes all of it.
+//
+// The disk outlives the process; a SimStore is one life's handle on it, and its promises end with that life.
+
+import { CONVERTED_MARK, FORMAT_MARK, FORMAT_VALUE } from '../../../node/leveldb/marks.ts'
+import type {
+  KeyRange,
+  MakeDurable,
+  SortedStore,
+  StoreBatch,
+  StoreIterator,
+} from '../../../node/leveldb/sorted-store.ts'
+import type { Stream } from './stream.ts'
+
+interface Change {
+  readonly key: string
+  /** null: deleted. */
+  readonly value: Uint8Array | null
+}
+
+type Batch = readonly Change[]
+
+/** `synced`: so many of the first batches are durable. */
+type LogFile = Batch[] & { synced?: number }
+
+export interface StoreFaults {
+  /** Batches in a log file before the next one is begun. */
+  readonly batchesPerFile: number
+  /** How likely the table of a full file is written, and its batches durable, when the next file is full too. */
+  readonly flush: number
+  /** How likely a power cut also costs a batch in the middle of a file, beside its suffix. */
+  readonly middle: number
+}
+
+export const STORE_FAULTS: StoreFaults = { batchesPerFile: 8, flush: 0.5, middle: 0.1 }
+
+/** What stays when the process dies. */
+export class SimStoreDisk {
+  faults: StoreFaults
+  readonly #random: Stream
+  /** What a power cut cannot take. */
+  #durable = new Map<string, Uint8Array>()
+  /** LevelDB's log files, each with the batches that only it holds; the last one is being written. */
+  #files: LogFile[] = [[]]
+  #now = new SortedMap()
+  batches = 0
+  /** Batches that power cuts took, and those after which an earlier one was missing. */
+  lost = 0
+  holes = 0
+
+  constructor(random: Stream, faults: StoreFaults = STORE_FAULTS) {
+    this.#random = random
+    this.faults = faults
+  }
+
+  get content(): SortedMap {
+    return this.#now
+  }
+
+  write(batch: Batch, sync = false): void {
+    if (batch.length === 0) return
+    this.batches++
+    for (const change of batch) this.#now.change(change)
+    let file = this.#files.at(-1)!
+    if (file.length >= this.faults.batchesPerFile) {
+      file = []
+      this.#files.push(file)
+      if (this.#files.length > 2 && this.#random.chance(this.faults.flush)) this.#flushOldest()
+    }
+    file.push(batch)
+    if (sync) file.synced = file.length
+  }
+
+  makeDurable(): void {
+    while (this.#files.length > 1) this.#flushOldest()
+    this.#flushOldest()
+    this.#files = [[]]
+  }
+
+  powerCut(): void {
+    let missing = false
+    for (const file of this.#files) {
+      const synced = file.synced ?? 0
+      const kept = this.#random.between(synced, file.length)
+      const middle =
+        kept > 1 && this.#random.chance(this.faults.middle) ? this.#random.below(kept) : -1
+      for (const [i, batch] of file.entries()) {
+        if (i >= kept || (i === middle && i >= synced)) {
+          this.lost++
+          missing = true
+          continue
+        }
+        if (missing) this.holes++
+        this.#settle(batch)
+      }
+    }
+    // Opening the store writes what it read into a table.
+    this.#files = [[]]
+    this.#now = new SortedMap(this.#durable)
+  }
+
+  /**
+   * What a bad disk does to values that were written long ago: a bit changes, or two of them change
+   * places. Returns false if there is none.
+   */
+  damage(random: Stream): boolean {
+    // Nobody can notice a change in old data that have no checksum yet.
+    const mark = this.#durable.get(CONVERTED_MARK.toString())
+    const last = mark && Buffer.from(mark).toString('latin1', 0, mark.length - 4)
+    const keys = [...this.#durable.keys()].filter(
+      (key) => key[0] !== 'm' && (last === undefined || key <= last),
+    )
+    if (keys.length < 2) return false
+    const [key, other] = random.shuffle(keys) as [string, string]
+    const value = this.#durable.get(key)!
+    const changed = random.chance(0.2) ? this.#durable.get(other)! : flipped(value, random)
+    this.#durable.set(key, changed)
+    if (this.#now.get(key) === value) this.#now.change({ key, value: changed })
+    this.#damaged.set(key, changed)
+    return true
+  }
+  readonly #damaged = new Map<string, Uint8Array>()
+
+  /** A value that was overwritten or deleted since then does no harm. */
+  get isDamaged(): boolean {
+    for (const [key, value] of this.#damaged) if (this.#now.get(key) === value) return true
+    return false
+  }
+
+  /** As a release without checksums would have left it. The process must be down. */
+  becomeOld(): void {
+    const format = FORMAT_MARK.toString()
+    if (this.#now.get(CONVERTED_MARK.toString()) !== undefined || this.isDamaged) return
+    const isEmptyOrOld = (this.#now.get(format)?.length ?? 0) <= 1
+    if (isEmptyOrOld) return
+    const old = [...this.#now.entries()].map(
+      ([key, value]) => [key, value.subarray(0, value.length - 4)] as const,
+    )
+    this.restore(new Map(old))
+  }
+
+  wipe(): void {
+    this.#durable = new Map()
+    this.#files = [[]]
+    this.#now = new SortedMap()
+  }
+
+  /** A copy of all that is durable, as a backup of the stopped node would hold it. */
+  copy(): ReadonlyMap<string, Uint8Array> {
+    return new Map(this.#now.entries())
+  }
+
+  restore(copy: ReadonlyMap<string, Uint8Array>): void {
+    this.#durable = new Map(copy)
+    this.#files = [[]]
+    this.#now = new SortedMap(this.#durable)
+  }
+
+  #flushOldest(): void {
+    for (const batch of this.#files.shift()!) this.#settle(batch)
+  }
+
+  #settle(batch: Batch): void {
+    for (const { key, value } of batch)
+      if (value === null) this.#durable.delete(key)
+      else this.#durable.set(key, value)
+  }
+}
+
+/** Runs work of the disk: at once or later, and never once its life is over. */
+export type Carry = <T>(work: () => T) => Promise<T>
+
+export class SimStore implements SortedStore {
+  readonly #disk: SimStoreDisk
+  readonly #carry: Carry
+
+  constructor(disk: SimStoreDisk, carry: Carry) {
+    this.#disk = disk
+    this.#carry = carry
+  }
+
+  getMany(keys: Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
+    return this.#carry(() => keys.map((key) => this.#disk.content.get(textOf(key))))
+  }
+
+  batch(): StoreBatch {
+    const changes: Change[] = []
+    return {
+      put: (key, value) => changes.push({ key: textOf(key), value: value.slice() }),
+      del: (key) => changes.push({ key: textOf(key), value: null }),
+      write: (options) => this.#carry(() => this.#disk.write(changes, options?.sync)),
+    }
+  }
+
+  /** Sees the store as it was when it was made. */
+  iterator(range: KeyRange): StoreIterator {
+    const { content } = this.#disk
+    const keys = content.range(range)
+    const pairs = keys.map((key): [Uint8Array, Uint8Array] => [bytesOf(key), content.get(key)!])
+    let at = 0
+    return {
+      next: () => this.#carry(() => pairs[at++]),
+      nextv: (size) =>
+        this.#carry(() => {
+          at += size
+          return pairs.slice(at - size, at)
+        }),
+      close: async () => {},
+    }
+  }
+
+  /** In steps, as LevelDB does it: a crash between them leaves a part. */
+  async clear(range: KeyRange): Promise<void> {
+    const keys = this.#disk.content.range(range)
+    for (let at = 0; at < keys.length; at += 64)
+      await this.#carry(() =>
+        this.#disk.write(keys.slice(at, at + 64).map((key) => ({ key, value: null }))),
+      )
+  }
+
+  async close(): Promise<void> {}
+
+  readonly replaceFiles = (): Promise<void> => this.#carry(() => this.#disk.wipe())
+
+  readonly makeDurable: MakeDurable = () =>
+    this.#carry(() => {
+      this.#disk.write([{ key: textOf(FORMAT_MARK), value: FORMAT_VALUE }])
+      this.#disk.makeDurable()
+    })
+}
+
+function flipped(value: Uint8Array, random: Stream): Uint8Array {
+  const copy = Uint8Array.from(value)
+  copy[random.below(copy.length)]! ^= 1 << random.below(8)
+  return copy
+}
+
+/** Keys byte for byte as strings, in order. */
+class SortedMap {
+  readonly #values: Map<string, Uint8Array>
+  readonly #keys: string[]
+
+  constructor(values: ReadonlyMap<string, Uint8Array> = new Map()) {
+    this.#values = new Map(values)
+    this.#keys = [...values.keys()].sort(byCode)
+  }
+
+  get(key: string): Uint8Array | undefined {
+    return this.#values.get(key)
+  }
+
+  entries(): Iterable<[string, Uint8Array]> {
+    return this.#values.entries()
+  }
+
+  change({ key, value }: Change): void {
+    const known = this.#values.has(key)
+    if (value === null) {
+      if (!known) return
+      this.#values.delete(key)
+      this.#keys.splice(this.#firstAtOrAbove(key), 1)
+      return
+    }
+    this.#values.set(key, value)
+    if (known) return
+    if (this.#keys.length === 0 || this.#keys.at(-1)! < key) this.#keys.push(key)
+    else this.#keys.splice(this.#firstAtOrAbove(key), 0, key)
+  }
+
+  range({ gte, lte, reverse = false, limit = -1 }: KeyRange): string[] {
+    let from = gte === undefined ? 0 : this.#firstAtOrAbove(textOf(gte))
+    let to = lte === undefined ? this.#keys.length : this.#firstAtOrAbove(`${textOf(lte)}\0`)
+    if (limit >= 0 && reverse) from = Math.max(from, to - limit)
+    if (limit >= 0 && !reverse) to = Math.min(to, from + limit)
+    const keys = this.#keys.slice(from, Math.max(from, to))
+    return reverse ? keys.reverse() : keys
+  }
+
+  #firstAtOrAbove(key: string): number {
+    let low = 0
+    let high = this.#keys.length
+    while (low < high) {
+      const middle = (low + high) >> 1
+      if (this.#keys[middle]! < key) low = middle + 1
+      else high = middle
+    }
+    return low
+  }
+}
+
+const byCode = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0)
+
+/** One character a byte: such strings sort as the bytes do. */
+function textOf(key: Uint8Array): string {
+  return Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString('latin1')
+}
+
+function bytesOf(key: string): Uint8Array {
+  return Buffer.from(key, 'latin1')
+}
