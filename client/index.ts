@@ -29,7 +29,7 @@ export {
   type Published,
 } from './sdk/base/outcome.ts'
 export type {
-  Cache,
+  CacheCalls as Cache,
   Cached,
   CacheGetOptions,
   CacheOptions,
@@ -39,7 +39,7 @@ export type { Retry } from './sdk/call/caller.ts'
 export type { CallOptions } from './sdk/call/connection.ts'
 export type { Lock, LockOptions } from './sdk/locks/locks.ts'
 export type { FollowQuery } from './sdk/read/follow.ts'
-export type { Retention } from './sdk/retention/retention.ts'
+export type { RetentionCalls as Retention } from './sdk/retention/retention.ts'
 export type {
   Forgotten,
   RetentionRule,
@@ -47,7 +47,7 @@ export type {
   StandingRule,
 } from './sdk/retention/retention-types.ts'
 export { ResultError } from './sdk/work/results.ts'
-export type { Worker } from './sdk/work/work.ts'
+export type { WorkerCalls as Worker } from './sdk/work/work.ts'
 export type {
   Handler,
   KeyedHandler,

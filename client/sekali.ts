@@ -4,8 +4,8 @@
 // leader if it knows it, and repeats a publish with the same ids until a node says what happened, or
 // until the deadline. It never guesses.
 //
-// Each part is a file in sdk/. A new capability is a class there, which makes its calls through the
-// Connection, and one field here.
+// This class is the public surface. A new capability is a folder in sdk/, which makes its calls through
+// the Connection, and a member of Target.
 
 import type { OutboxSender } from '#outbox'
 import type { StoredEvent } from './contract/event.ts'
@@ -16,8 +16,8 @@ import { encodeEvent, type NewEvent } from './sdk/base/encode.ts'
 import { eventIds } from './sdk/base/event-id.ts'
 import { checked } from './sdk/base/options.ts'
 import type { Published } from './sdk/base/outcome.ts'
-import { CACHE_OPTIONS, Cache, type CacheOptions } from './sdk/cache/cache.ts'
-import { CALL_OPTIONS, type CallOptions, Connection, type Schema } from './sdk/call/connection.ts'
+import { CACHE_OPTIONS, type CacheCalls as Cache, type CacheOptions } from './sdk/cache/cache.ts'
+import { CALL_OPTIONS, type CallOptions, Connection } from './sdk/call/connection.ts'
 import { type Ports, systemPorts } from './sdk/call/ports.ts'
 import {
   type EventsQuery,
@@ -30,22 +30,14 @@ import {
   type SekaliOptions,
   type TopicSummary,
 } from './sdk/client-options.ts'
-import { type Lock, LockKeeper, type LockOptions } from './sdk/locks/locks.ts'
-import { Sender, type SenderOptions } from './sdk/publish/sender.ts'
-import { type FollowQuery, followEvents } from './sdk/read/follow.ts'
-import { eventsPages, getEvent, seenIds, topicSummaries } from './sdk/read/reads.ts'
-import { Retention } from './sdk/retention/retention.ts'
-import {
-  followShards,
-  pagesOfShards,
-  seenInShards,
-  topicsOfShards,
-} from './sdk/shards/read-shards.ts'
+import type { Lock, LockOptions } from './sdk/locks/locks.ts'
+import { oneCluster } from './sdk/one-cluster.ts'
+import type { FollowQuery } from './sdk/read/follow.ts'
+import type { RetentionCalls as Retention } from './sdk/retention/retention.ts'
+import { router } from './sdk/router.ts'
 import { ShardList } from './sdk/shards/shard-list.ts'
-import { ShardedCache } from './sdk/shards/sharded-cache.ts'
-import { ShardedSender } from './sdk/shards/sharded-sender.ts'
-import { ShardedWorker, type Work } from './sdk/shards/sharded-worker.ts'
-import { Worker } from './sdk/work/work.ts'
+import type { SenderCalls, Target } from './sdk/target.ts'
+import type { WorkerCalls as Worker } from './sdk/work/work.ts'
 import type { KeyedHandler, WorkOptions } from './sdk/work/work-options.ts'
 
 export type {
@@ -70,14 +62,12 @@ export class Sekali {
   /** How long events are kept, and how to forget some. */
   readonly retention: Retention
   readonly #connection: Connection
-  /** Null if there is only one cluster. */
-  readonly #shards: ShardList<Sekali> | null
-  readonly #sender: Sender | ShardedSender
+  readonly #target: Target
+  /** Empty if there is only one cluster. */
+  readonly #shards: readonly Sekali[]
+  readonly #sender: SenderCalls
   readonly #outbox: Promise<OutboxSender> | null
   readonly #makeId: () => string
-  readonly #locks: LockKeeper
-  readonly #cache: Cache
-  readonly #nearCache: Cache
   readonly #workers = new Set<Worker>()
   readonly #publishers: Publisher[] = []
 
@@ -93,16 +83,12 @@ export class Sekali {
     }
     const nodes = shards?.join() ?? options.nodes
     this.#connection = new Connection({ ...options, nodes }, ports ?? systemPorts(options))
-    const clients = shards?.map((own, shard) => new Sekali({ ...rest, nodes: own, shard }, ports))
-    this.#shards = clients
-      ? new ShardList(clients.map((client) => ({ client, connection: client.#connection })))
-      : null
-    this.#sender = this.#newSender(inOrder === true ? { requestsMax: 1 } : {})
-    this.retention = new Retention(this.#connection, this.#shards)
     this.#makeId = eventIds(this.#connection.ports)
-    this.#locks = new LockKeeper(this.#connection, this.#makeId)
-    this.#cache = new Cache(this.#connection, this.#makeId, { near: false })
-    this.#nearCache = new Cache(this.#connection, this.#makeId, { near: true })
+    this.#shards =
+      shards?.map((own, shard) => new Sekali({ ...rest, nodes: own, shard }, ports)) ?? []
+    this.#target = shards ? this.#router() : oneCluster(this.#connection, this.#makeId)
+    this.#sender = this.#target.sender(inOrder === true ? { requestsMax: 1 } : {})
+    this.retention = this.#target.retention
     this.#outbox = outbox === undefined ? null : this.#openOutbox(outbox, onRefused)
     this.#outbox?.catch(() => {}) // each publish reports this error itself
   }
@@ -154,8 +140,7 @@ export class Sekali {
    * ```
    */
   lock(resource: string, options: LockOptions = {}): Promise<Lock> {
-    if (this.#shards) return this.#shards.at(resource, (client) => client.lock(resource, options))
-    return this.#locks.acquire(resource, options)
+    return this.#target.lock(resource, options)
   }
 
   /**
@@ -168,9 +153,7 @@ export class Sekali {
    * ```
    */
   cache(options: CacheOptions = {}): Cache {
-    const { near } = checked('cache()', options, CACHE_OPTIONS)
-    if (this.#shards) return new ShardedCache(this.#shards, options) as unknown as Cache
-    return near ? this.#nearCache : this.#cache
+    return this.#target.cache(checked('cache()', options, CACHE_OPTIONS))
   }
 
   /**
@@ -192,9 +175,7 @@ export class Sekali {
   work(topic: string, given: WorkOptions | KeyedHandler, last?: KeyedHandler): Worker {
     this.#connection.throwIfClosed()
     const [options, handler] = typeof given === 'function' ? [{}, given] : [given, last!]
-    const worker = this.#shards
-      ? this.#workInShards(this.#shards, { topic, options, handler })
-      : new Worker(this.#connection, this.#makeId, topic, options, handler)
+    const worker = this.#target.work(topic, options, handler)
     this.#workers.add(worker)
     const forget = () => void this.#workers.delete(worker)
     worker.ended.then(forget, forget)
@@ -229,8 +210,7 @@ export class Sekali {
     ids: readonly { readonly topic: string; readonly event_id: string }[],
     given: ReadOptions = {},
   ): Promise<SeenId[]> {
-    if (this.#shards) return seenInShards(this.#shards, ids, given)
-    return seenIds(this.#connection, ids, given)
+    return this.#target.seen(ids, given)
   }
 
   /**
@@ -257,8 +237,7 @@ export class Sekali {
    * ```
    */
   async *eventsPages(given: EventsQuery = {}): AsyncGenerator<EventsPage, void, undefined> {
-    if (this.#shards) return yield* pagesOfShards(this.#shards, given)
-    yield* eventsPages(this.#connection, given)
+    yield* this.#target.eventsPages(given)
   }
 
   /**
@@ -277,13 +256,12 @@ export class Sekali {
    * ```
    */
   follow(query: FollowQuery = {}): AsyncGenerator<FollowedEvent, void, undefined> {
-    if (this.#shards === null) return followEvents(this.#connection, query)
-    return followShards(this.#shards, query, this.#connection.spanUntilClosed(query.signal))
+    return this.#target.follow(query)
   }
 
   /** Positions belong to this history. Each restore of the cluster begins a new one. */
   get history(): string {
-    return this.#shards ? this.#shards.history : this.#connection.caller.history
+    return this.#target.history
   }
 
   /**
@@ -296,10 +274,7 @@ export class Sekali {
    * ```
    */
   async get(topic: string, eventId: string, given: ReadOptions = {}): Promise<StoredEvent | null> {
-    if (this.#shards) {
-      return this.#shards.at(topic, (client) => client.get(topic, eventId, given))
-    }
-    return getEvent(this.#connection, { topic, event_id: eventId }, given)
+    return this.#target.get({ topic, event_id: eventId }, given)
   }
 
   /**
@@ -311,13 +286,12 @@ export class Sekali {
    * ```
    */
   async *topics(given: ReadOptions = {}): AsyncGenerator<TopicSummary, void, undefined> {
-    if (this.#shards) return yield* topicsOfShards(this.#shards, given)
-    yield* topicSummaries(this.#connection, given)
+    yield* this.#target.topics(given)
   }
 
   /** One client for each shard, for calls about the cluster itself, such as stats(). */
   get shards(): readonly Sekali[] {
-    return this.#shards?.all.map(({ client }) => client) ?? [this]
+    return this.#shards.length > 0 ? [...this.#shards] : [this]
   }
 
   /**
@@ -330,7 +304,12 @@ export class Sekali {
    * ```
    */
   async stats(node?: string, options: CallOptions = {}): Promise<Stats> {
-    return this.#get('/stats', statsSchema, checked('stats()', options, CALL_OPTIONS), node)
+    return this.#target.inspect(
+      '/stats',
+      statsSchema,
+      checked('stats()', options, CALL_OPTIONS),
+      node,
+    )
   }
 
   /**
@@ -343,7 +322,7 @@ export class Sekali {
    */
   async cluster(node?: string, given: CallOptions = {}): Promise<Cluster> {
     const options = checked('cluster()', given, CALL_OPTIONS)
-    return this.#get('/cluster', clusterSchema, options, node)
+    return this.#target.inspect('/cluster', clusterSchema, options, node)
   }
 
   /** @deprecated Use publish(). Calls at the same time share requests. */
@@ -376,7 +355,7 @@ export class Sekali {
    */
   async flush(): Promise<void> {
     await this.#connection.inFlight.ended()
-    await Promise.all(this.#shards?.all.map(({ client }) => client.flush()) ?? [])
+    await Promise.all(this.#shards.map((shard) => shard.flush()))
     for (const publisher of this.#publishers) await publisher.flush()
     await (await this.#outbox)?.idle()
   }
@@ -396,12 +375,12 @@ export class Sekali {
       await Promise.all([...this.#workers].map((worker) => worker.stop()))
     }
     // These calls begin before new calls are refused.
-    const released = [this.#locks.close(), this.#nearCache.close()]
+    const released = this.#target.release()
     await this.#connection.close()
-    await Promise.all(released)
+    await released
     const outbox = await this.#outbox?.catch(() => null)
     await outbox?.close()
-    await Promise.all(this.#shards?.all.map(({ client }) => client.close()) ?? [])
+    await Promise.all(this.#shards.map((shard) => shard.close()))
     this.#connection.ports.transport.close()
     for (const publisher of this.#publishers) await publisher.close()
   }
@@ -411,42 +390,22 @@ export class Sekali {
     const { OutboxSender } = await import('#outbox')
     return OutboxSender.open(file, {
       sender: this.#sender,
-      background: this.#newSender({ requestsMax: 1 }),
+      background: this.#target.sender({ requestsMax: 1 }),
       connection: this.#connection,
       onRefused,
     })
   }
 
-  #senderFor({ ifHeld }: PublishOptions): Promise<Pick<Sender, 'send'>> | Pick<Sender, 'send'> {
+  #senderFor({
+    ifHeld,
+  }: PublishOptions): Promise<Pick<SenderCalls, 'send'>> | Pick<SenderCalls, 'send'> {
     if (ifHeld === undefined) return this.#outbox ?? this.#sender
-    return this.#newSender({ ifHeld: ifHeld.token }, ifHeld)
+    return this.#target.sender({ ifHeld: ifHeld.token }, ifHeld)
   }
 
-  #newSender(options: SenderOptions, ifHeld?: Lock): Sender | ShardedSender {
-    return this.#shards
-      ? new ShardedSender(this.#shards, options, ifHeld)
-      : new Sender(this.#connection, options)
-  }
-
-  #workInShards(shards: ShardList, work: Pick<Work, 'topic' | 'options' | 'handler'>): Worker {
-    return new ShardedWorker(shards, {
-      ...work,
-      publish: (events) => this.publish(events),
-      makeId: this.#makeId,
-      span: (signal) => this.#connection.spanUntilClosed(signal),
-    }) as unknown as Worker
-  }
-
-  #get<Value>(
-    path: `/${string}`,
-    schema: Schema<Value>,
-    options: CallOptions,
-    node?: string,
-  ): Promise<Value> {
-    if (this.#shards) throw new TypeError('each shard has its own answer: ask sekali.shards[0]')
-    return this.#connection.ask(`GET ${path}`, schema, {
-      node,
-      span: this.#connection.span(options),
-    })
+  #router(): Target {
+    const all = this.#shards.map((client) => ({ client, connection: client.#connection }))
+    const publish = (events: readonly NewEvent[]) => this.publish(events)
+    return router(new ShardList(all), this.#connection, { publish, makeId: this.#makeId })
   }
 }

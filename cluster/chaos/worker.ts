@@ -13,7 +13,7 @@ import {
 } from '../../client/contract/queue.ts'
 import { systemPorts } from '../../client/sdk/call/ports.ts'
 import type { HttpAnswer, HttpRequest, Transport } from '../../client/sdk/platform/transport.ts'
-import type { Worker } from '../../client/sdk/work/work.ts'
+import type { WorkerCalls as Worker } from '../../client/sdk/work/work.ts'
 import { Sekali } from '../../client/sekali.ts'
 import { answerOf, type NodeClient } from '../cli/node-client.ts'
 import { sentEvent } from '../ledger/wire.ts'

@@ -245,3 +245,5 @@ function frozen(value: unknown): unknown {
   }
   return value
 }
+
+export type CacheCalls = Pick<Cache, keyof Cache>

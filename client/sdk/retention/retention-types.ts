@@ -4,7 +4,6 @@ import type {
   ChangeRuleRequest,
   ChangeRuleResponse,
   ForgetAnswer,
-  ForgetRequest,
   RetentionAnswer,
   SetRetentionRequest,
 } from '../../contract/retention.ts'
@@ -26,11 +25,4 @@ export type Forgotten = ForgetAnswer & {
 export interface SetRulesOptions extends CallOptions {
   /** Changes nothing. `would_forget` says what each rule would forget now. */
   readonly dryRun?: boolean
-}
-
-export interface RetentionCalls {
-  rules(options?: CallOptions): Promise<StandingRule[]>
-  setRules(rules: readonly RetentionRule[], options?: SetRulesOptions): Promise<StandingRule[]>
-  changeRule(change: RuleChange, options?: SetRulesOptions): Promise<ChangedRule[]>
-  forget(what: ForgetRequest, options?: CallOptions): Promise<Forgotten>
 }

@@ -9,13 +9,6 @@ import {
 } from '../../contract/retention.ts'
 import { checked, flag, type Rules } from '../base/options.ts'
 import { CALL_OPTIONS, type CallOptions, type Connection } from '../call/connection.ts'
-import type { ShardList } from '../shards/shard-list.ts'
-import {
-  changeRuleInShards,
-  forgetInShards,
-  rulesOfShards,
-  setRulesInShards,
-} from '../shards/sharded-retention.ts'
 import type {
   ChangedRule,
   Forgotten,
@@ -25,16 +18,13 @@ import type {
   StandingRule,
 } from './retention-types.ts'
 
-const SET_RULES_OPTIONS: Rules<SetRulesOptions> = { ...CALL_OPTIONS, dryRun: flag }
+export const SET_RULES_OPTIONS: Rules<SetRulesOptions> = { ...CALL_OPTIONS, dryRun: flag }
 
 export class Retention {
   readonly #connection: Connection
-  /** Null if there is only one cluster. */
-  readonly #shards: ShardList | null
 
-  constructor(connection: Connection, shards: ShardList | null) {
+  constructor(connection: Connection) {
     this.#connection = connection
-    this.#shards = shards
   }
 
   /**
@@ -45,7 +35,6 @@ export class Retention {
    */
   async rules(given: CallOptions = {}): Promise<StandingRule[]> {
     const options = checked('rules()', given, CALL_OPTIONS)
-    if (this.#shards) return rulesOfShards(this.#shards, options)
     const wanted = { span: this.#connection.span(options), scope: '**' }
     return (await this.#connection.ask('GET /retention', retentionAnswerSchema, wanted)).rules
   }
@@ -63,7 +52,6 @@ export class Retention {
     given: SetRulesOptions = {},
   ): Promise<StandingRule[]> {
     const { dryRun, ...options } = checked('setRules()', given, SET_RULES_OPTIONS)
-    if (this.#shards) return setRulesInShards(this.#shards, rules, given)
     const wanted = {
       query: { dry_run: dryRun === true ? 1 : undefined },
       body: { rules },
@@ -84,7 +72,6 @@ export class Retention {
    */
   async changeRule(change: RuleChange, given: SetRulesOptions = {}): Promise<ChangedRule[]> {
     const { dryRun, ...options } = checked('changeRule()', given, SET_RULES_OPTIONS)
-    if (this.#shards) return changeRuleInShards(this.#shards, change, given)
     const wanted = {
       query: { dry_run: dryRun === true ? 1 : undefined },
       body: change,
@@ -106,7 +93,6 @@ export class Retention {
    */
   async forget(what: ForgetRequest, given: CallOptions = {}): Promise<Forgotten> {
     const options = checked('forget()', given, CALL_OPTIONS)
-    if (this.#shards) return forgetInShards(this.#shards, what, options)
     const span = this.#connection.span(options)
     // The id of a CloudEvent has no topic, so the event can be in any shard.
     const hasCloudEvents = what.ids?.some((id) => 'source' in id) ?? false
@@ -114,3 +100,5 @@ export class Retention {
     return this.#connection.ask('POST /forget', forgetAnswerSchema, { body: what, span, scope })
   }
 }
+
+export type RetentionCalls = Pick<Retention, keyof Retention>

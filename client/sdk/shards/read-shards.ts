@@ -54,7 +54,7 @@ export async function* followShards(
 
 /** The last position of the shard, whatever its topic is. Events that come later are new. */
 async function lastOf(
-  { client, connection }: OneShard<ShardClient>,
+  { client, connection }: OneShard,
   { topic }: FollowQuery,
   signal: AbortSignal,
 ): Promise<number> {

@@ -1,9 +1,10 @@
 // What the code for several shards needs of the client of one shard. That client is a Sekali, which may
 // itself have shards. So it is an interface here, and the two do not import each other.
 
+import type { StoredEvent } from '../../contract/event.ts'
 import type { EventsPage } from '../../contract/read.ts'
 import type { Cluster } from '../../contract/state.ts'
-import type { Cache, CacheOptions } from '../cache/cache.ts'
+import type { CacheCalls, CacheOptions } from '../cache/cache.ts'
 import type { CallOptions } from '../call/connection.ts'
 import type {
   EventsQuery,
@@ -12,15 +13,18 @@ import type {
   SeenId,
   TopicSummary,
 } from '../client-options.ts'
+import type { Lock, LockOptions } from '../locks/locks.ts'
 import type { FollowQuery } from '../read/follow.ts'
-import type { RetentionCalls } from '../retention/retention-types.ts'
+import type { RetentionCalls } from '../retention/retention.ts'
 
 export interface ShardClient {
   readonly history: string
   readonly nodes: readonly string[]
   readonly retention: RetentionCalls
   cluster(node?: string, options?: CallOptions): Promise<Cluster>
-  cache(options?: CacheOptions): Cache
+  cache(options?: CacheOptions): CacheCalls
+  lock(resource: string, options?: LockOptions): Promise<Lock>
+  get(topic: string, eventId: string, options?: ReadOptions): Promise<StoredEvent | null>
   follow(query?: FollowQuery): AsyncGenerator<FollowedEvent, void, undefined>
   eventsPages(query?: EventsQuery): AsyncGenerator<EventsPage, void, undefined>
   topics(options?: ReadOptions): AsyncGenerator<TopicSummary, void, undefined>

@@ -10,16 +10,16 @@ import type { ShardClient } from './shard-client.ts'
 /** The first call waits no longer than this for a shard that does not answer. */
 const LEARN_MS_MAX = 3_000
 
-export interface OneShard<Client> {
-  readonly client: Client
+export interface OneShard {
+  readonly client: ShardClient
   readonly connection: Connection
 }
 
-export class ShardList<Client extends ShardClient = ShardClient> {
-  readonly all: readonly OneShard<Client>[]
+export class ShardList {
+  readonly all: readonly OneShard[]
   #map: Promise<Shards> | null = null
 
-  constructor(all: readonly OneShard<Client>[]) {
+  constructor(all: readonly OneShard[]) {
     this.all = all
   }
 
@@ -43,7 +43,7 @@ export class ShardList<Client extends ShardClient = ShardClient> {
   }
 
   /** Makes a call about this name at its shard. */
-  async at<Result>(name: string, call: (client: Client) => Promise<Result>): Promise<Result> {
+  async at<Result>(name: string, call: (client: ShardClient) => Promise<Result>): Promise<Result> {
     const there = async () => call(this.all[(await this.map()).of(name) ?? 0]!.client)
     try {
       return await there()

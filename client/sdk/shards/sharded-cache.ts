@@ -1,7 +1,7 @@
 // The cache of several shards. Each key is in the cache of one of them.
 
 import type {
-  Cache,
+  CacheCalls,
   Cached,
   CacheGetOptions,
   CacheOptions,
@@ -10,7 +10,7 @@ import type {
 import type { CallOptions } from '../call/connection.ts'
 import type { ShardList } from './shard-list.ts'
 
-export class ShardedCache implements Pick<Cache, keyof Cache> {
+export class ShardedCache implements CacheCalls {
   readonly #shards: ShardList
   readonly #options: CacheOptions
 
@@ -20,7 +20,10 @@ export class ShardedCache implements Pick<Cache, keyof Cache> {
   }
 
   get<Value>(key: string, options?: CacheGetOptions<Value>): Promise<Cached<Value>> {
-    return this.#at(key, (cache) => cache.get(key, options as Parameters<Cache['get']>[1]) as never)
+    return this.#at(
+      key,
+      (cache) => cache.get(key, options as Parameters<CacheCalls['get']>[1]) as never,
+    )
   }
 
   async set<Value>(
@@ -40,7 +43,7 @@ export class ShardedCache implements Pick<Cache, keyof Cache> {
     await Promise.all(this.#shards.all.map(({ client }) => client.cache(this.#options).close()))
   }
 
-  #at<Result>(key: string, call: (cache: Cache) => Promise<Result>): Promise<Result> {
+  #at<Result>(key: string, call: (cache: CacheCalls) => Promise<Result>): Promise<Result> {
     return this.#shards.at(key, (client) => call(client.cache(this.#options)))
   }
 }

@@ -5,11 +5,12 @@
 import type { ForgetAnswer, ForgetRequest } from '../../contract/retention.ts'
 import type { Shards } from '../../contract/shards.ts'
 import { SekaliError } from '../../errors.ts'
-import type { CallOptions } from '../call/connection.ts'
+import { checked } from '../base/options.ts'
+import { CALL_OPTIONS, type CallOptions } from '../call/connection.ts'
+import { type RetentionCalls, SET_RULES_OPTIONS } from '../retention/retention.ts'
 import type {
   ChangedRule,
   Forgotten,
-  RetentionCalls,
   RetentionRule,
   RuleChange,
   SetRulesOptions,
@@ -19,11 +20,20 @@ import { isElsewhere, type ShardList } from './shard-list.ts'
 
 type Found = NonNullable<ForgetAnswer['results']>[number]
 
+export function shardedRetention(shards: ShardList): RetentionCalls {
+  return {
+    rules: async (given = {}) => rulesOfShards(shards, checked('rules()', given, CALL_OPTIONS)),
+    setRules: async (rules, given = {}) =>
+      setRulesInShards(shards, rules, checked('setRules()', given, SET_RULES_OPTIONS)),
+    changeRule: async (change, given = {}) =>
+      changeRuleInShards(shards, change, checked('changeRule()', given, SET_RULES_OPTIONS)),
+    forget: async (what, given = {}) =>
+      forgetInShards(shards, what, checked('forget()', given, CALL_OPTIONS)),
+  }
+}
+
 /** Leaves out a rule that is stored in a shard where its topic cannot be: it has no effect. */
-export async function rulesOfShards(
-  shards: ShardList,
-  options: CallOptions,
-): Promise<StandingRule[]> {
+async function rulesOfShards(shards: ShardList, options: CallOptions): Promise<StandingRule[]> {
   const lists = await inEach(shards, async (retention, shard, map) => {
     const rules = await retention.rules(options)
     return rules.filter(({ topic }) => isIn(map, shard, topic)).map((rule) => ({ ...rule, shard }))
@@ -31,7 +41,7 @@ export async function rulesOfShards(
   return lists.flat()
 }
 
-export async function setRulesInShards(
+async function setRulesInShards(
   shards: ShardList,
   rules: readonly RetentionRule[],
   options: SetRulesOptions,
@@ -45,7 +55,7 @@ export async function setRulesInShards(
   return lists.flat()
 }
 
-export async function changeRuleInShards(
+async function changeRuleInShards(
   shards: ShardList,
   change: RuleChange,
   options: SetRulesOptions,
@@ -57,7 +67,7 @@ export async function changeRuleInShards(
   return lists.flat()
 }
 
-export async function forgetInShards(
+async function forgetInShards(
   shards: ShardList,
   what: ForgetRequest,
   options: CallOptions,

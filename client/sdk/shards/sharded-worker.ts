@@ -6,7 +6,7 @@ import { checked } from '../base/options.ts'
 import { persistently } from '../call/persistently.ts'
 import type { Span } from '../call/span.ts'
 import type { OtherShards } from '../work/results.ts'
-import { Worker } from '../work/work.ts'
+import { Worker, type WorkerCalls } from '../work/work.ts'
 import {
   type KeyedHandler,
   type Results,
@@ -26,7 +26,7 @@ export interface Work {
   readonly span: (signal: AbortSignal) => Span
 }
 
-export class ShardedWorker implements Pick<Worker, keyof Worker> {
+export class ShardedWorker implements WorkerCalls {
   readonly ended: Promise<void>
   readonly #stopping = new AbortController()
   #workers: readonly Worker[] = []

@@ -387,6 +387,8 @@ export class Worker {
   }
 }
 
+export type WorkerCalls = Pick<Worker, keyof Worker>
+
 function positionsOf(jobs: readonly Job[]): number[] {
   return jobs.map(({ message }) => message.position)
 }

@@ -1,0 +1,35 @@
+// The target of a client without shards: every call goes through its own connection.
+
+import { Cache } from './cache/cache.ts'
+import type { Connection } from './call/connection.ts'
+import { LockKeeper } from './locks/locks.ts'
+import { Sender } from './publish/sender.ts'
+import { followEvents } from './read/follow.ts'
+import { eventsPages, getEvent, seenIds, topicSummaries } from './read/reads.ts'
+import { Retention } from './retention/retention.ts'
+import type { Target } from './target.ts'
+import { Worker } from './work/work.ts'
+
+export function oneCluster(connection: Connection, makeId: () => string): Target {
+  const locks = new LockKeeper(connection, makeId)
+  const cache = new Cache(connection, makeId, { near: false })
+  const nearCache = new Cache(connection, makeId, { near: true })
+  return {
+    retention: new Retention(connection),
+    get history() {
+      return connection.caller.history
+    },
+    sender: (options) => new Sender(connection, options),
+    lock: (resource, options) => locks.acquire(resource, options),
+    cache: ({ near }) => (near ? nearCache : cache),
+    work: (topic, options, handler) => new Worker(connection, makeId, topic, options, handler),
+    seen: (ids, options) => seenIds(connection, ids, options),
+    get: (id, options) => getEvent(connection, id, options),
+    eventsPages: (query) => eventsPages(connection, query),
+    follow: (query) => followEvents(connection, query),
+    topics: (options) => topicSummaries(connection, options),
+    inspect: (path, schema, options, node) =>
+      connection.ask(`GET ${path}`, schema, { node, span: connection.span(options) }),
+    release: () => Promise.all([locks.close(), nearCache.close()]),
+  }
+}

@@ -1,0 +1,40 @@
+// The target of a client with shards: a call goes to the client of its name's shard, or to all of them.
+
+import type { Connection } from './call/connection.ts'
+import { followShards, pagesOfShards, seenInShards, topicsOfShards } from './shards/read-shards.ts'
+import type { ShardList } from './shards/shard-list.ts'
+import { ShardedCache } from './shards/sharded-cache.ts'
+import { shardedRetention } from './shards/sharded-retention.ts'
+import { ShardedSender } from './shards/sharded-sender.ts'
+import { ShardedWorker, type Work } from './shards/sharded-worker.ts'
+import type { Target } from './target.ts'
+
+/** `connection` sends nothing. It ends workers and streams when the client is closed. */
+export function router(
+  shards: ShardList,
+  connection: Connection,
+  results: Pick<Work, 'publish' | 'makeId'>,
+): Target {
+  const span = (signal?: AbortSignal) => connection.spanUntilClosed(signal)
+  return {
+    retention: shardedRetention(shards),
+    get history() {
+      return shards.history
+    },
+    sender: (options, ifHeld) => new ShardedSender(shards, options, ifHeld),
+    lock: (resource, options) => shards.at(resource, (client) => client.lock(resource, options)),
+    cache: (options) => new ShardedCache(shards, options),
+    work: (topic, options, handler) =>
+      new ShardedWorker(shards, { topic, options, handler, span, ...results }),
+    seen: (ids, options) => seenInShards(shards, ids, options),
+    get: ({ topic, event_id }, options) =>
+      shards.at(topic, (client) => client.get(topic, event_id, options)),
+    eventsPages: (query) => pagesOfShards(shards, query),
+    follow: (query) => followShards(shards, query, span(query.signal)),
+    topics: (options) => topicsOfShards(shards, options),
+    inspect: () => {
+      throw new TypeError('each shard has its own answer: ask sekali.shards[0]')
+    },
+    release: async () => {}, // The client of each shard holds its own.
+  }
+}

@@ -1,0 +1,49 @@
+// Where the calls of a client go: to one cluster (one-cluster.ts), or to the shard of each name (router.ts).
+
+import type { StoredEvent } from '../contract/event.ts'
+import type { EventsPage } from '../contract/read.ts'
+import type { CacheCalls, CacheOptions } from './cache/cache.ts'
+import type { CallOptions, Schema } from './call/connection.ts'
+import type {
+  EventsQuery,
+  FollowedEvent,
+  ReadOptions,
+  SeenId,
+  TopicSummary,
+} from './client-options.ts'
+import type { Lock, LockOptions } from './locks/locks.ts'
+import type { Sender, SenderOptions } from './publish/sender.ts'
+import type { FollowQuery } from './read/follow.ts'
+import type { RetentionCalls } from './retention/retention.ts'
+import type { WorkerCalls } from './work/work.ts'
+import type { KeyedHandler, WorkOptions } from './work/work-options.ts'
+
+export type SenderCalls = Pick<Sender, 'send' | 'keepOrder'>
+
+export interface EventId {
+  readonly topic: string
+  readonly event_id: string
+}
+
+export interface Target {
+  readonly retention: RetentionCalls
+  readonly history: string
+  sender(options: SenderOptions, ifHeld?: Lock): SenderCalls
+  lock(resource: string, options: LockOptions): Promise<Lock>
+  cache(options: CacheOptions): CacheCalls
+  work(topic: string, options: WorkOptions, handler: KeyedHandler): WorkerCalls
+  seen(ids: readonly EventId[], options: ReadOptions): Promise<SeenId[]>
+  get(id: EventId, options: ReadOptions): Promise<StoredEvent | null>
+  eventsPages(query: EventsQuery): AsyncGenerator<EventsPage, void, undefined>
+  follow(query: FollowQuery): AsyncGenerator<FollowedEvent, void, undefined>
+  topics(options: ReadOptions): AsyncGenerator<TopicSummary, void, undefined>
+  /** A GET about the cluster itself. */
+  inspect<Value>(
+    path: `/${string}`,
+    schema: Schema<Value>,
+    options: CallOptions,
+    node?: string,
+  ): Promise<Value>
+  /** Releases locks and near-cache copies. Its requests begin before the call returns. */
+  release(): Promise<unknown>
+}
