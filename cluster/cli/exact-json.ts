@@ -1,6 +1,8 @@
 // Reads JSON without rounding: a number that JavaScript cannot hold is kept as text, and
 // JSON.stringify writes it again. Equal numbers become equal text: 1e400 and 10e399.
 
+import { digitsOf } from '../../client/contract/digits.ts'
+
 /** The types of TypeScript do not have these functions yet. */
 const { rawJSON, isRawJSON } = JSON as unknown as {
   rawJSON(text: string): object
@@ -22,16 +24,4 @@ function exactNumber(_: string, value: unknown, { source }: { readonly source?: 
   if (typeof value !== 'number' || source === undefined) return value
   const digits = digitsOf(source)
   return digits === digitsOf(String(value)) ? value : rawJSON(digits)
-}
-
-/** The same text for equal numbers: 120.50 becomes 1205e-1. */
-function digitsOf(number: string): string {
-  const match = /^(-?)(\d+)(?:\.(\d+))?(?:[eE]([+-]?\d+))?$/.exec(number)
-  if (match === null) return number // Infinity
-  const [, sign, whole = '', fraction = '', exponent = '0'] = match
-  const digits = (whole + fraction).replace(/^0+/, '')
-  const short = digits.replace(/0+$/, '')
-  if (short === '') return '0'
-  const zeros = digits.length - short.length
-  return `${sign}${short}e${BigInt(exponent) - BigInt(fraction.length - zeros)}`
 }
