@@ -10,10 +10,10 @@ import { digestText } from './digest-sum.ts'
 import { EventJournal } from './event-journal.ts'
 import { StoreQueries } from './events/queries.ts'
 import { Scrubber } from './events/scrubber.ts'
+import type { Chunk } from './events/snapshot-chunk.ts'
 import { Survey } from './events/survey.ts'
 import type { Totals } from './events/totals.ts'
 import type {
-  EntryOutcome,
   EventBlock,
   EventId,
   EventReader,
@@ -23,7 +23,6 @@ import type {
   StoreStats,
 } from './events/types.ts'
 import { IMAGE_KEYS } from './images.ts'
-import type { Chunk } from './journal.ts'
 import type { PurgeStep } from './purge/purge.ts'
 import type { Cuts } from './records/cuts.ts'
 import type { Scope } from './records/scope.ts'
@@ -32,7 +31,7 @@ import type { StateOptions } from './state-options.ts'
 
 const NOTHING = new Uint8Array(0)
 
-export class DedupStateMachine extends ReplicatedState<EntryOutcome> implements EventReader {
+export class DedupStateMachine extends ReplicatedState implements EventReader {
   readonly #journal: EventJournal
   readonly #queries: StoreQueries
   readonly #store: SortedStore

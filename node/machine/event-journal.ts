@@ -1,4 +1,5 @@
 // Stores the events of a node. It also sends them to other nodes in a snapshot, and receives them.
+// A `state` sums up all events to a position: the position itself, a digest and counters.
 
 import type { Database, SortedStore } from '../leveldb/sorted-store.ts'
 import type { DigestSum } from './digest-sum.ts'
@@ -6,21 +7,19 @@ import { ErasureLog } from './erasures/erasure-log.ts'
 import { openCommand } from './events/command.ts'
 import { clearContent, dropAbove, endsAt } from './events/content.ts'
 import type { Decision } from './events/decide.ts'
-import { EventWriter } from './events/event-writer.ts'
+import { EventWriter, type Mark } from './events/event-writer.ts'
 import { FirstTopics } from './events/first-topics.ts'
 import { Install } from './events/install.ts'
 import { KeyFilter } from './events/key-filter.ts'
 import { CONTENT_RANGES, entryKey } from './events/keys.ts'
-import { readChunk } from './events/snapshot-chunk.ts'
+import { type Chunk, readChunk } from './events/snapshot-chunk.ts'
 import { decodeTotals, EMPTY_TOTALS, encodeTotals, type Totals } from './events/totals.ts'
-import type { EntryOutcome } from './events/types.ts'
-import type { Chunk, Journal, Mark } from './journal.ts'
 import { Purge } from './purge/purge.ts'
 import { Sweep } from './purge/sweep.ts'
 import { Cuts } from './records/cuts.ts'
 import type { StateOptions } from './state-options.ts'
 
-export class EventJournal implements Journal<EntryOutcome> {
+export class EventJournal {
   readonly emptyState = encodeTotals(EMPTY_TOTALS)
   readonly #store: SortedStore
   readonly #recentIdsBytes: number | undefined
@@ -76,11 +75,13 @@ export class EventJournal implements Journal<EntryOutcome> {
     return decodeTotals(state).position
   }
 
+  /** Looks up the ids of these lists of events. `besideOps`: between them, operations change the records. */
   async prepare(commands: readonly Uint8Array[], besideOps = false): Promise<Decision> {
     const { ids } = this.cuts
     return this.#writer.prepare(commands.map(openCommand), ids, besideOps || !ids.isEmpty)
   }
 
+  /** Only prepare() sees the changes at once. They go to the database when stored() is called. */
   advance(decision: Decision, mark: Mark): void {
     this.#firstTopics.add(decision.newTopics)
     this.#writer.advance(decision, mark)
@@ -104,6 +105,7 @@ export class EventJournal implements Journal<EntryOutcome> {
     return endsAt(this.#store, this.positionIn(state))
   }
 
+  /** `erasures`: how many that state has. */
   async goTo(state: Uint8Array, erasures: number): Promise<void> {
     const totals = decodeTotals(state)
     await this.#firstTopics.load(this.#store, totals.position)
@@ -112,6 +114,7 @@ export class EventJournal implements Journal<EntryOutcome> {
     this.#writer = new EventWriter(this.#store, this.#filter, totals, this.#recentIdsBytes)
   }
 
+  /** If a crash interrupts this or clear(), the caller must call the same method at the next start. */
   async dropAbove(position: number): Promise<void> {
     await dropAbove(this.#store, position)
     // These events can come back as tombstones. The purge then has nothing to strip, and compacts nothing.
@@ -130,6 +133,7 @@ export class EventJournal implements Journal<EntryOutcome> {
     this.#filter.abandon()
   }
 
+  /** Returns at least one event, even if it has more than `bytesMax` bytes. */
   readChunk(after: number, state: Uint8Array, bytesMax: number): Promise<Chunk> {
     return readChunk(this.#store, after, this.positionIn(state), bytesMax)
   }

@@ -11,8 +11,11 @@ import { readUint32, readUint48, writeUint32, writeUint48 } from '../util/number
 import { sameDigest } from './digest-sum.ts'
 import { type ErasureTotals, erasureTotalsIn, NO_ERASURES, withLine } from './erasures/erasure.ts'
 import type { ErasureLog } from './erasures/erasure-log.ts'
+import type { EventJournal } from './event-journal.ts'
+import type { Mark } from './events/event-writer.ts'
+import type { Install as EventInstall } from './events/install.ts'
+import type { Chunk } from './events/snapshot-chunk.ts'
 import { isImageOf, linesIn, nextPart } from './images.ts'
-import type { Chunk, Journal, JournalInstall, Mark } from './journal.ts'
 import type { RecordLine } from './records/record-store.ts'
 import { decodeState, type State } from './state.ts'
 
@@ -20,7 +23,7 @@ const HEAD_BYTES = 10
 
 export class Install {
   sender: string
-  readonly #events: JournalInstall
+  readonly #events: EventInstall
   #offer: Checkpoint
   #target: State
   #lines: string[] = []
@@ -28,7 +31,7 @@ export class Install {
   /** What the records promise, once they are all there, and what has arrived. */
   #erasures: Record<'due' | 'received', ErasureTotals> = { due: NO_ERASURES, received: NO_ERASURES }
 
-  constructor(journal: Journal<unknown>, offer: Checkpoint, sender: string) {
+  constructor(journal: EventJournal, offer: Checkpoint, sender: string) {
     this.#erasureLog = journal.erasures
     this.sender = sender
     this.#offer = offer
@@ -105,7 +108,7 @@ export interface Offered {
 
 /** The sending side. `after` counts events, records and erasures, in this order. */
 export async function readOffer(
-  journal: Journal<unknown>,
+  journal: EventJournal,
   offer: Checkpoint,
   { records, erasures }: Offered = { records: [], erasures: 0 },
   after: number,

@@ -28,12 +28,15 @@ import { DigestRing } from './digest-ring.ts'
 import { digestText } from './digest-sum.ts'
 import { type Content, commandsIn, openEntry, type Request } from './entry.ts'
 import { erasureTotalsIn } from './erasures/erasure.ts'
+import type { EventJournal } from './event-journal.ts'
+import type { Decision } from './events/decide.ts'
+import type { Chunk } from './events/snapshot-chunk.ts'
+import type { EntryOutcome, EntryResult } from './events/types.ts'
 import { Images, isImageOf } from './images.ts'
 import { Install, type Offered, readOffer } from './install.ts'
-import type { Chunk, Journal, JournalStep } from './journal.ts'
 import { NO_EVENTS, Refusal } from './records/contract.ts'
 import { ReplicatedRecords } from './records/replicated-records.ts'
-import type { Answered, Applied, Digests } from './results.ts'
+import type { Answered, Digests } from './results.ts'
 import { decodeState, encodeState } from './state.ts'
 import type { StateOptions } from './state-options.ts'
 
@@ -45,11 +48,11 @@ function rethrow(error: unknown): never {
   throw error
 }
 
-export class ReplicatedState<Outcome extends object> implements StateMachine<Applied<Outcome>> {
+export class ReplicatedState implements StateMachine<EntryResult> {
   readonly records: ReplicatedRecords
   readonly #store: SortedStore
   readonly #makeDurable: MakeDurable
-  readonly #journal: Journal<Outcome>
+  readonly #journal: EventJournal
   readonly #ring: DigestRing
   readonly #nextTurn: (() => Promise<void>) | undefined
   readonly #pause: (() => Promise<unknown>) | undefined
@@ -77,7 +80,7 @@ export class ReplicatedState<Outcome extends object> implements StateMachine<App
   protected constructor(
     { store, makeDurable }: Database,
     marks: StoreMarks,
-    journal: Journal<Outcome>,
+    journal: EventJournal,
     options: StateOptions = {},
   ) {
     const { tenants = {}, digestsNoted, newestFormat, onFault = rethrow } = options
@@ -157,11 +160,11 @@ export class ReplicatedState<Outcome extends object> implements StateMachine<App
     this.#shownApplied = ORIGIN
   }
 
-  apply(entries: readonly Entry[]): Promise<readonly (Applied<Outcome> | null)[]> {
+  apply(entries: readonly Entry[]): Promise<readonly (EntryResult | null)[]> {
     return this.#oneAfterTheOther(() => this.#apply(entries))
   }
 
-  async #apply(entries: readonly Entry[]): Promise<readonly (Applied<Outcome> | null)[]> {
+  async #apply(entries: readonly Entry[]): Promise<readonly (EntryResult | null)[]> {
     const last = entries.at(-1)
     if (last === undefined) return []
     if (entries[0]!.index !== this.#index + 1) {
@@ -349,8 +352,8 @@ export class ReplicatedState<Outcome extends object> implements StateMachine<App
   async #decide(
     entries: readonly Entry[],
     contents: readonly (Content | null)[],
-    step: JournalStep<Outcome>,
-  ): Promise<readonly (Applied<Outcome> | null)[]> {
+    step: Decision,
+  ): Promise<readonly (EntryResult | null)[]> {
     return entries.map((entry, place) => {
       const applied = this.#decideOne(entry, contents[place]!, step)
       this.#ring.note(entry.index, { events: step.digest, records: this.records.store.digest })
@@ -358,11 +361,7 @@ export class ReplicatedState<Outcome extends object> implements StateMachine<App
     })
   }
 
-  #decideOne(
-    { index, term }: Entry,
-    content: Content | null,
-    step: JournalStep<Outcome>,
-  ): Applied<Outcome> | null {
+  #decideOne({ index, term }: Entry, content: Content | null, step: Decision): EntryResult | null {
     if (index === 1) this.records.firstEntryTerm = term
     switch (content?.type) {
       case 'events':
@@ -381,7 +380,7 @@ export class ReplicatedState<Outcome extends object> implements StateMachine<App
     }
   }
 
-  #carryOut({ ops, command }: Request, step: JournalStep<Outcome>): Answered<Outcome> {
+  #carryOut({ ops, command }: Request, step: Decision): Answered<EntryOutcome> {
     const answers = this.records.carryOut(ops, command === null ? NO_EVENTS : step.look())
     if (answers instanceof Refusal) {
       if (command !== null) step.skip()

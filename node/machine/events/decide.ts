@@ -7,7 +7,6 @@
 import { ForeignStoreError } from '../../leveldb/store-errors.ts'
 import { writeUint48 } from '../../util/numbers.ts'
 import type { DigestSum } from '../digest-sum.ts'
-import type { JournalStep } from '../journal.ts'
 import type { RequestEvents } from '../records/contract.ts'
 import type { Cuts } from '../records/cuts.ts'
 import {
@@ -50,7 +49,7 @@ export interface View {
 
 const NONE = new Uint8Array(0)
 
-export class Decision implements JournalStep<EntryOutcome> {
+export class Decision {
   totals: Totals
   readonly keys: Uint8Array[] = []
   readonly values: Uint8Array[] = []

@@ -5,7 +5,6 @@
 // memory, and share the write that stored() begins. A crash loses nothing: the entries are in the log.
 
 import type { SortedStore, StoreBatch } from '../../leveldb/sorted-store.ts'
-import type { Mark } from '../journal.ts'
 import { Cuts } from '../records/cuts.ts'
 import { type EventCursor, KEY_SPACE_SOURCE } from './command.ts'
 import { Decision } from './decide.ts'
@@ -19,6 +18,12 @@ import { TopicCounts } from './topic-counts.ts'
 import type { Totals } from './totals.ts'
 
 const NOTHING_FORGOTTEN = new Cuts().ids
+
+/** A metadata key that is written in the same batch as the events. */
+export interface Mark {
+  readonly key: Uint8Array
+  readonly value: Uint8Array
+}
 
 export class EventWriter {
   readonly #store: SortedStore

@@ -4,17 +4,16 @@
 import type { SortedStore } from '../../leveldb/sorted-store.ts'
 import { ForeignStoreError } from '../../leveldb/store-errors.ts'
 import { EMPTY_SUM, sameDigest, sumOf } from '../digest-sum.ts'
-import type { JournalInstall, Mark } from '../journal.ts'
 import { type EventCursor, MalformedCommandError } from './command.ts'
 import type { Decision } from './decide.ts'
 import { EventGroups } from './event-groups.ts'
-import { EventWriter } from './event-writer.ts'
+import { EventWriter, type Mark } from './event-writer.ts'
 import { isGap, shareOf, withoutFirst } from './gaps.ts'
 import type { KeyFilter } from './key-filter.ts'
 import { chunkAfter, chunkValues } from './snapshot-chunk.ts'
 import { decodeTotals, type Totals } from './totals.ts'
 
-export class Install implements JournalInstall {
+export class Install {
   readonly #writer: EventWriter
   #target: Totals
   #broken = false
@@ -40,6 +39,7 @@ export class Install implements JournalInstall {
     return this.position === this.#target.position
   }
 
+  /** False if what has arrived is of no use for this other snapshot. */
   retarget(state: Uint8Array, isSameSender: boolean): boolean {
     // A later event says how many events of its topic are deleted, but only at a node that has deleted them.
     if (this.#hasGaps && !isSameSender) return false
@@ -57,6 +57,7 @@ export class Install implements JournalInstall {
     await this.#writer.stored()
   }
 
+  /** True if the whole snapshot has arrived, and its checksum is correct. */
   agrees(): boolean {
     const { position, digest } = this.#writer.totals
     const { position: due, digest: promised } = this.#target
