@@ -14,7 +14,6 @@ import type {
 import type { FollowQuery } from '../read/follow.ts'
 import { merged } from './merge.ts'
 import { placeText, positionsAfter } from './places.ts'
-import type { ShardClient } from './shard-client.ts'
 import type { OneShard, ShardList } from './shard-list.ts'
 
 /** The events of one shard are in their order. There is no order between shards. */
