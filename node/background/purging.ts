@@ -2,6 +2,7 @@
 
 import type { DedupStateMachine } from '../machine/dedup-state-machine.ts'
 import { JobHealth, type JobSurroundings } from './job-health.ts'
+import { type Duty, type Load, pauseAfter } from './pace.ts'
 
 const LOOK_EVERY_MS = 10_000
 /** Without a step that gets further for so long, a job is overdue. */
@@ -9,15 +10,15 @@ const STALLED_AFTER_MS = 600_000
 /** Each time, all records are written again. */
 const EXPUNGE_EVERY_MS = 600_000
 const RECORDED_SOON_MS = 200
-/** While log entries arrive, the node purges for one part of this many parts of the time. */
-const WORK_SHARE = 5
-/** LevelDB compacts for some seconds, mostly beside the main thread. */
-const PAUSE_MS_MAX = 1_000
+/** LevelDB compacts for some seconds, mostly beside the main thread: that needs no longer pause. */
+const PURGE: Duty = { cycle: 0.2, pauseMsMax: 1_000 }
+const SWEEP: Duty = { cycle: 0.2, pauseMsMax: LOOK_EVERY_MS }
 /** On a very busy node, a read of the sweep mostly waits for its turn. That is pause enough. */
-const PAUSE_AFTER_READ_MS_MAX = 25
+const SWEEP_READ: Duty = { cycle: 0.2, pauseMsMax: 25 }
 
 export interface PurgingOptions extends JobSurroundings {
-  readonly machine: Pick<DedupStateMachine, 'purge' | 'sweep' | 'expungeImages' | 'appliedIndex'>
+  readonly machine: Pick<DedupStateMachine, 'purge' | 'sweep' | 'expungeImages'>
+  readonly load: Pick<Load, 'isBusy'>
   readonly checkpoint: () => Promise<void>
   readonly sleep: (ms: number) => Promise<unknown>
 }
@@ -28,7 +29,6 @@ export class Purging {
   readonly #options: PurgingOptions
   #isStopped = false
   #expungedMs: number
-  #seen = { index: 0, atMs: Number.NEGATIVE_INFINITY }
 
   constructor(options: PurgingOptions) {
     this.#options = options
@@ -69,7 +69,7 @@ export class Purging {
     if (step !== 'busy' && step !== 'checkpoint') this.purge.advanced()
     if (step === 'done' || step === 'busy') return LOOK_EVERY_MS
     if (step === 'behind') return 0
-    if (step !== 'checkpoint') return this.#pauseAfter(startMs, PAUSE_MS_MAX)
+    if (step !== 'checkpoint') return this.#pauseAfter(startMs, PURGE)
     await checkpoint()
     return RECORDED_SOON_MS
   }
@@ -78,20 +78,15 @@ export class Purging {
     const { machine, monotonicMs, sleep } = this.#options
     let startMs = monotonicMs()
     const hasSwept = await machine.sweep(async () => {
-      await sleep(this.#pauseAfter(startMs, PAUSE_AFTER_READ_MS_MAX))
+      await sleep(this.#pauseAfter(startMs, SWEEP_READ))
       startMs = monotonicMs()
     })
     this.sweep.advanced()
-    return hasSwept ? this.#pauseAfter(startMs, LOOK_EVERY_MS) : LOOK_EVERY_MS
+    return hasSwept ? this.#pauseAfter(startMs, SWEEP) : LOOK_EVERY_MS
   }
 
-  /** Clients wait for followers, too. So new entries count, and not the requests of this node. */
-  #pauseAfter(startMs: number, msMax: number): number {
-    const { machine, monotonicMs } = this.#options
-    const nowMs = monotonicMs()
-    const index = machine.appliedIndex
-    if (index !== this.#seen.index) this.#seen = { index, atMs: nowMs }
-    const isIdle = nowMs - this.#seen.atMs > PAUSE_MS_MAX
-    return isIdle ? 0 : Math.min((WORK_SHARE - 1) * (nowMs - startMs), msMax)
+  #pauseAfter(startMs: number, duty: Duty): number {
+    const { load, monotonicMs } = this.#options
+    return load.isBusy ? pauseAfter(monotonicMs() - startMs, duty) : 0
   }
 }

@@ -4,18 +4,18 @@
 import type { CheckedStore } from '../leveldb/checked-store.ts'
 import { StoreDamagedError } from '../leveldb/store-errors.ts'
 import { JobHealth, type JobSurroundings } from './job-health.ts'
+import { type Duty, type Load, pauseAfter } from './pace.ts'
 import type { ScrubMark } from './scrub-mark.ts'
 
 /** Writes wait for a step of the conversion. So fewer than one publish in a hundred may meet one. */
 const PAUSE_IN_CONVERSION_MS = 1_000
-/** Duty cycle of an urgent round: 2 %. */
-const URGENT_SHARE = 50
-/** Duty cycle of a round that is behind its schedule: 20 %. */
-const LATE_SHARE = 5
+const URGENT: Duty = { cycle: 0.02 }
+/** For a round that is behind its schedule. */
+const LATE: Duty = { cycle: 0.2 }
 /** The parts of a round are spread over this span of its time, which leaves slack at the end. */
 const SCHEDULE = { from: 0.1, to: 0.8 }
 const SLEEP_MS_MAX = 1_000
-/** The longest that waiting clients delay a part of an urgent round. */
+/** The longest that load delays a part of an urgent round. */
 const WAIT_FOR_CLIENTS_MS = 1_000
 const DAY_MS = 86_400_000
 
@@ -26,7 +26,7 @@ export interface UpkeepOptions extends JobSurroundings {
   readonly days: number
   readonly mark?: ScrubMark
   readonly onDamage: (error: StoreDamagedError) => void
-  readonly clientsWait: () => boolean
+  readonly load: Pick<Load, 'isBusy'>
   readonly wallMs: () => number
   readonly sleep: (ms: number) => Promise<unknown>
 }
@@ -80,7 +80,7 @@ export class Upkeep {
 
   /** Reads one part, and waits until the next is due. No load delays a part beyond the schedule. */
   async #scrub(roundMs: number): Promise<void> {
-    const { machine, clientsWait, wallMs, monotonicMs, sleep } = this.#options
+    const { machine, load, wallMs, monotonicMs, sleep } = this.#options
     const startMs = monotonicMs()
     try {
       if (await machine.scrub()) {
@@ -96,13 +96,14 @@ export class Upkeep {
       await sleep(SLEEP_MS_MAX)
       return
     }
-    const workMs = monotonicMs() - startMs
+    const endMs = monotonicMs()
+    const after = (duty: Duty) => endMs + pauseAfter(endMs - startMs, duty)
     const share = SCHEDULE.from + machine.scrubbed * (SCHEDULE.to - SCHEDULE.from)
     const scheduledMs = this.#roundStartMs + share * roundMs
     while (!this.#stopped) {
-      const urgentMs = startMs + URGENT_SHARE * workMs + (clientsWait() ? WAIT_FOR_CLIENTS_MS : 0)
+      const urgentMs = after(URGENT) + (load.isBusy ? WAIT_FOR_CLIENTS_MS : 0)
       const dueMs = this.#isUrgent ? Math.min(urgentMs, scheduledMs) : scheduledMs
-      const leftMs = Math.max(dueMs, startMs + LATE_SHARE * workMs) - monotonicMs()
+      const leftMs = Math.max(dueMs, after(LATE)) - monotonicMs()
       if (leftMs <= 0) return
       await sleep(Math.min(Math.ceil(leftMs), SLEEP_MS_MAX))
     }

@@ -4,6 +4,7 @@
 
 import { SekaliError } from '../../client/errors.ts'
 import { JobHealth, type JobSurroundings } from '../background/job-health.ts'
+import { type Duty, pauseAfter } from '../background/pace.ts'
 import type { Expired, Survey } from '../events/index.ts'
 import type { RetentionOp, Vote } from './ops.ts'
 import type { RetentionMachine, StandingRule } from './retention-machine.ts'
@@ -11,8 +12,9 @@ import { byAge, type Surveyor, type Verdict, verdictsOf } from './verdicts.ts'
 
 const LOOK_EVERY_MS = 10_000
 const SEARCH_MS = 100
-/** Duty cycle of looks that find all: 20 %. It matters with very many topics. */
-const WORK_SHARE = 5
+/** For looks that find all. It matters with very many topics. */
+const COMPLETE: Duty = { cycle: 0.2 }
+const WHILE_MORE: Duty = { cycle: 0.5 }
 const STALLED_AFTER_MS = 600_000
 
 type Surroundings = Surveyor &
@@ -50,9 +52,9 @@ export class Keeper {
     this.#isLooking = true
     try {
       const { votes, isAll } = await this.#look(rules)
-      // While more is to be found, the keeper searches for half of the time.
-      const workMs = monotonicMs() - startMs
-      this.#nextMs = startMs + (isAll ? Math.max(LOOK_EVERY_MS, WORK_SHARE * workMs) : 2 * workMs)
+      const endMs = monotonicMs()
+      const restedMs = endMs + pauseAfter(endMs - startMs, isAll ? COMPLETE : WHILE_MORE)
+      this.#nextMs = isAll ? Math.max(this.#nextMs, restedMs) : restedMs
       const node = backend.standing().nodeId
       const voters = backend.members().map(({ node_id }) => node_id)
       const vote: Vote = { type: 'vote', node, members: voters.length, voters, votes }

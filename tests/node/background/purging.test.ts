@@ -1,6 +1,7 @@
 // The purge and the sweep leave most of the time to clients, also on a follower, unless they are behind.
 
 import { expect, test } from 'vitest'
+import { Load } from '../../../node/background/pace.ts'
 import { Purging } from '../../../node/background/purging.ts'
 import type { PurgeStep } from '../../../node/machine/purge/purge.ts'
 
@@ -23,6 +24,7 @@ async function pausesAfter(steps: PurgeStep[], entriesPerStep: number): Promise<
   }
   const purging = new Purging({
     machine,
+    load: new Load(machine, () => nowMs),
     checkpoint: async () => {},
     log: { error() {} },
     monotonicMs: () => nowMs,
@@ -54,7 +56,8 @@ test.each([
   const logged: string[] = []
   const swept = Promise.withResolvers<boolean>()
   const purging: Purging = new Purging({
-    machine: { appliedIndex: 0, expungeImages: () => true, sweep: () => swept.promise, purge },
+    load: { isBusy: false },
+    machine: { expungeImages: () => true, sweep: () => swept.promise, purge },
     checkpoint: async () => {},
     log: { error: (_, facts) => void logged.push(String(facts!.job)) },
     monotonicMs: () => nowMs,

@@ -33,7 +33,11 @@ async function partsWithin(
     ...(folder && { mark: await openScrubMark(folder, nowMs) }),
     onDamage: () => {},
     log: { error() {} },
-    clientsWait: () => nowMs < busyUntilMs,
+    load: {
+      get isBusy() {
+        return nowMs < busyUntilMs
+      },
+    },
     wallMs: () => nowMs,
     monotonicMs: () => nowMs,
     sleep: async (pauseMs) => {
