@@ -1,0 +1,154 @@
+// Makes a real node a member of the Raft group: the replica with its storage, links, clock, log and metrics.
+
+import { existsSync } from 'node:fs'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { TcpTransport } from '../../raft/transport/tcp-transport.ts'
+import { nextTurn } from '../admission/turns.ts'
+import { CAPABILITIES } from '../capabilities.ts'
+import { type Group, type GroupOptions, openGroup } from '../group/group.ts'
+import { raftSettings } from '../group/raft-settings.ts'
+import { logStep } from '../group/raft-steps.ts'
+import { Ticker } from '../group/ticker.ts'
+import { fileWith } from '../leveldb/open-store.ts'
+import { quarantineOf } from '../leveldb/quarantine.ts'
+import { forgetStarts } from '../leveldb/starts.ts'
+import { DamagedValueError, StoreDamagedError } from '../leveldb/store-errors.ts'
+import { tenantsOf } from '../machine/records/replicated-records.ts'
+import { EventLoopDelay } from '../metrics/event-loop-delay.ts'
+import { observedLog, observedStateMachine } from '../operate/metrics/observed.ts'
+import { ClusterView } from '../operate/overview/cluster-view.ts'
+import type { Log } from '../util/log.ts'
+import type { Assembly } from './assembly.ts'
+import type { Links } from './links.ts'
+import type { Storage } from './storage.ts'
+
+const PAUSE_WITHIN_CHECKPOINT_MS = 10
+const ROLE_CHANGES = new Set(['leader', 'follower', 'candidate', 'preCandidate'])
+
+export interface Member extends Group {
+  readonly transport: TcpTransport
+  readonly view: ClusterView
+  readonly delay: EventLoopDelay
+}
+
+interface Around {
+  readonly storage: Storage
+  readonly links: Links
+  /** A peer has refused a snapshot of this store. */
+  readonly onDoubt: () => void
+}
+
+export async function openMember(assembly: Assembly, parts: Around): Promise<Member> {
+  const { config, around, meters, defer } = assembly
+  const { storage, links } = parts
+  const transport = links.forRaft(() => group.backend.formats.own)
+  const settings = raftSettings(config)
+  const seed = Math.floor(around.random() * Number.MAX_SAFE_INTEGER)
+  let ticker: Ticker | undefined
+  const group: Group = await openGroup({
+    ...{ ...around, ...config.limits, ...settings },
+    ...observers(assembly, parts, () => ticker?.look()),
+    nodeId: config.nodeId,
+    peerUrls: new Map(config.peers.map((peer) => [peer.id, peer.url])),
+    database: storage.database,
+    hadData: existsSync(quarantineOf(storage.directories.store)),
+    isRescue: config.isRescue,
+    tenants: tenantsOf(CAPABILITIES),
+    log: observedLog(storage.log, meters, around.monotonicMs),
+    transport,
+    raft: { ...settings.raft, life: links.life, seed, spareStore: around.drawStoreId() },
+    logFormatMax: config.logFormatMax,
+    shard: config.shard?.number ?? null,
+    isReady: (peer) => links.view?.isReady(peer) ?? false,
+    newestFormatOf: (peer) => transport.newestFormatOf(peer),
+    clientUrl: (id) => links.clientUrl(id),
+    fsync: config.fsync,
+    schedule: setImmediate,
+    sleep,
+    nextTurn,
+    pause: () => sleep(PAUSE_WITHIN_CHECKPOINT_MS),
+  })
+  const { replica, machine, backend } = group
+  defer(() => forgetStarts(storage.directories.store))
+  defer(() => machine.close())
+  defer(() => storage.log.close())
+  defer(() => replica.stop())
+
+  const view = new ClusterView({
+    ...{ backend, monotonicMs: around.monotonicMs, log: around.log, redoneAt: replica.redoneAt },
+    linked: (peer) => transport.stats().peers[peer]?.in ?? false,
+    tell: (report) => transport.tell(report),
+    onOutvoted: () =>
+      replica.stateDamaged(new StoreDamagedError('most nodes store other events than this one')),
+  })
+  view.attach('clock', backend.quorumClock)
+  links.view = view
+  const member = { ...group, transport, view, delay: new EventLoopDelay(around.monotonicMs()) }
+  ticker = startTicker(assembly, member)
+  defer(() => ticker.stop())
+  return member
+}
+
+function observers(
+  { around, meters }: Assembly,
+  { storage, links, onDoubt }: Around,
+  afterTurn: () => void,
+) {
+  const { log, monotonicMs } = around
+  let roleChanged = false
+  return {
+    watched: (stateMachine) => observedStateMachine(stateMachine, meters, monotonicMs),
+    onFault: (error) => log.error('a capability met a fault', { error: String(error) }),
+    onHandOver: (to) => log.info('handing over to the preferred leader of this shard', { to }),
+    onLeader: () => {
+      meters.leaderChanges += 1
+    },
+    onTrace: (event) => {
+      meters.trace(event)
+      logStep(log, event)
+      if (ROLE_CHANGES.has(event.type)) roleChanged = true
+    },
+    onTurn: () => {
+      if (roleChanged) links.view?.look()
+      roleChanged = false
+      afterTurn()
+    },
+    onStateDamaged: (error) => {
+      meters.damageFound += 1
+      void reportDamage(error, storage.directories.store, log)
+    },
+    onSnapshotRefused: (peer) => {
+      log.error('a peer has refused a snapshot of this node, which now checks its store', { peer })
+      onDoubt()
+    },
+    onLogRepair: (note) => log.info('log on disk', { note }),
+  } satisfies Partial<GroupOptions>
+}
+
+function startTicker(
+  { config, around }: Assembly,
+  { replica, backend, tick, view, delay }: Member,
+): Ticker {
+  const { tickMs, raft } = raftSettings(config)
+  let commitAtLastTick = 0
+  const isCalm = (): boolean => {
+    const { role, leader, commit } = replica.glance()
+    if (backend.pending > 0) return false
+    // A leader that has committed something tells it to its followers with one of the next ticks.
+    return role === 'leader' ? commit === commitAtLastTick : role === 'follower' && leader !== null
+  }
+  return new Ticker({
+    ...{ tickMs, calmTicks: raft.heartbeatTicks, isCalm, monotonicMs: around.monotonicMs, tick },
+    ticked: (lateMs, nowMs) => {
+      commitAtLastTick = replica.glance().commit
+      view.tick()
+      delay.record(lateMs, nowMs)
+    },
+  })
+}
+
+async function reportDamage(error: unknown, directory: string, log: Log): Promise<void> {
+  const stored = error instanceof DamagedValueError ? error.stored : null
+  const file = stored && (await fileWith(directory, stored))
+  log.error('the store is damaged and is built again', { file, error: String(error) })
+}

@@ -1,0 +1,46 @@
+// Opens what a node has in DATA_DIR: the Raft log and the store, after an upgrade or a restore if one is due.
+
+import { join } from 'node:path'
+import { filesOf } from '../../raft/log/files.ts'
+import { LogOnDisk } from '../../raft/log/log-on-disk.ts'
+import { QuickWrites } from '../../raft/log/quick-writes.ts'
+import { upgradeFromFirstRelease } from '../first-release/upgrade.ts'
+import { type FoundStore, openStore } from '../leveldb/open-store.ts'
+import { observedFiles } from '../operate/metrics/observed.ts'
+import { restoreIfEmpty } from '../restore/restore.ts'
+import type { Assembly } from './assembly.ts'
+import type { Links } from './links.ts'
+
+export interface Storage {
+  readonly directories: { readonly log: string; readonly store: string }
+  readonly log: LogOnDisk
+  readonly database: FoundStore
+  readonly quickWrites: QuickWrites
+}
+
+export async function openStorage(
+  { config, around, meters }: Assembly,
+  links: Links,
+): Promise<Storage> {
+  const { dataDir, limits } = config
+  const { log, monotonicMs } = around
+  await upgradeFromFirstRelease(config, log)
+  const directories = { log: join(dataDir, 'log'), store: join(dataDir, 'state') }
+  const quickWrites = new QuickWrites(monotonicMs)
+  const logOptions = {
+    directory: directories.log,
+    nodeId: config.nodeId,
+    members: config.peers.map((peer) => peer.id),
+    drawStoreId: around.drawStoreId,
+    fsync: config.fsync,
+    segmentBytes: limits.segmentBytes,
+    keepBytes: limits.logKeepBytes,
+    files: observedFiles(filesOf(process.platform, quickWrites), meters, monotonicMs),
+  }
+  await restoreIfEmpty({
+    ...{ dataDir, stateDirectory: directories.store, logOptions, log, ...config.restore },
+    openLinks: (store, onReport) => links.forRestore(store, onReport),
+  })
+  const database = await openStore(directories.store, directories.log, around.wallMs())
+  return { directories, log: new LogOnDisk(logOptions), database, quickWrites }
+}
