@@ -31,12 +31,12 @@ import {
   type TopicSummary,
 } from './sdk/client-options.ts'
 import type { Lock, LockOptions } from './sdk/locks/locks.ts'
-import { oneCluster } from './sdk/one-cluster.ts'
 import type { FollowQuery } from './sdk/read/follow.ts'
 import type { RetentionCalls as Retention } from './sdk/retention/retention.ts'
-import { router } from './sdk/router.ts'
 import { ShardList } from './sdk/shards/shard-list.ts'
-import type { SenderCalls, Target } from './sdk/target.ts'
+import { oneCluster } from './sdk/target/one-cluster.ts'
+import { router } from './sdk/target/router.ts'
+import type { SenderCalls, Target } from './sdk/target/target.ts'
 import type { WorkerCalls as Worker } from './sdk/work/work.ts'
 import type { KeyedHandler, WorkOptions } from './sdk/work/work-options.ts'
 

@@ -1,12 +1,12 @@
 // The target of a client with shards: a call goes to the client of its name's shard, or to all of them.
 
-import type { Connection } from './call/connection.ts'
-import { followShards, pagesOfShards, seenInShards, topicsOfShards } from './shards/read-shards.ts'
-import type { ShardList } from './shards/shard-list.ts'
-import { ShardedCache } from './shards/sharded-cache.ts'
-import { shardedRetention } from './shards/sharded-retention.ts'
-import { ShardedSender } from './shards/sharded-sender.ts'
-import { ShardedWorker, type Work } from './shards/sharded-worker.ts'
+import type { Connection } from '../call/connection.ts'
+import { followShards, pagesOfShards, seenInShards, topicsOfShards } from '../shards/read-shards.ts'
+import type { ShardList } from '../shards/shard-list.ts'
+import { ShardedCache } from '../shards/sharded-cache.ts'
+import { shardedRetention } from '../shards/sharded-retention.ts'
+import { ShardedSender } from '../shards/sharded-sender.ts'
+import { ShardedWorker, type Work } from '../shards/sharded-worker.ts'
 import type { Target } from './target.ts'
 
 /** `connection` sends nothing. It ends workers and streams when the client is closed. */

@@ -1,22 +1,22 @@
 // Where the calls of a client go: to one cluster (one-cluster.ts), or to the shard of each name (router.ts).
 
-import type { StoredEvent } from '../contract/event.ts'
-import type { EventsPage } from '../contract/read.ts'
-import type { CacheCalls, CacheOptions } from './cache/cache.ts'
-import type { CallOptions, Schema } from './call/connection.ts'
+import type { StoredEvent } from '../../contract/event.ts'
+import type { EventsPage } from '../../contract/read.ts'
+import type { CacheCalls, CacheOptions } from '../cache/cache.ts'
+import type { CallOptions, Schema } from '../call/connection.ts'
 import type {
   EventsQuery,
   FollowedEvent,
   ReadOptions,
   SeenId,
   TopicSummary,
-} from './client-options.ts'
-import type { Lock, LockOptions } from './locks/locks.ts'
-import type { Sender, SenderOptions } from './publish/sender.ts'
-import type { FollowQuery } from './read/follow.ts'
-import type { RetentionCalls } from './retention/retention.ts'
-import type { WorkerCalls } from './work/work.ts'
-import type { KeyedHandler, WorkOptions } from './work/work-options.ts'
+} from '../client-options.ts'
+import type { Lock, LockOptions } from '../locks/locks.ts'
+import type { Sender, SenderOptions } from '../publish/sender.ts'
+import type { FollowQuery } from '../read/follow.ts'
+import type { RetentionCalls } from '../retention/retention.ts'
+import type { WorkerCalls } from '../work/work.ts'
+import type { KeyedHandler, WorkOptions } from '../work/work-options.ts'
 
 export type SenderCalls = Pick<Sender, 'send' | 'keepOrder'>
 

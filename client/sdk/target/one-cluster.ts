@@ -1,14 +1,14 @@
 // The target of a client without shards: every call goes through its own connection.
 
-import { Cache } from './cache/cache.ts'
-import type { Connection } from './call/connection.ts'
-import { LockKeeper } from './locks/locks.ts'
-import { Sender } from './publish/sender.ts'
-import { followEvents } from './read/follow.ts'
-import { eventsPages, getEvent, seenIds, topicSummaries } from './read/reads.ts'
-import { Retention } from './retention/retention.ts'
+import { Cache } from '../cache/cache.ts'
+import type { Connection } from '../call/connection.ts'
+import { LockKeeper } from '../locks/locks.ts'
+import { Sender } from '../publish/sender.ts'
+import { followEvents } from '../read/follow.ts'
+import { eventsPages, getEvent, seenIds, topicSummaries } from '../read/reads.ts'
+import { Retention } from '../retention/retention.ts'
+import { Worker } from '../work/work.ts'
 import type { Target } from './target.ts'
-import { Worker } from './work/work.ts'
 
 export function oneCluster(connection: Connection, makeId: () => string): Target {
   const locks = new LockKeeper(connection, makeId)
