@@ -1,6 +1,6 @@
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { defineConfig } from 'vitest/config'
+import { defineConfig, type TestUserConfig } from 'vitest/config'
 import { retryReporter } from './tests/retry-reporter.ts'
 
 /** All files of a project run in the same few processes, which load our modules once: a third less CPU time. */
@@ -33,18 +33,54 @@ const project = (name: string, include: string[], extra: object = {}) => ({
   test: { name, include, environment: 'node' as const, env, experimental, ...patience, ...extra },
 })
 
-export default defineConfig({
-  test: {
-    maxWorkers: 2,
-    reporters: ['default', retryReporter],
-    projects: [
-      project('raft', ['tests/raft/**/*.test.ts'], shared),
-      project('node', ['tests/node/**/*.test.ts'], shared),
-      project('client', ['tests/client/**/*.test.ts'], shared),
-      project('repository', ['tests/*.test.ts']),
-      project('simulation', ['tests/simulation/**/*.test.ts']),
-      project('cluster', ['tests/cluster/**/*.test.ts'], shared),
-      project('model', ['tests/model/*.test.ts']),
-    ],
-  },
+/** `npm test`: it needs nothing but npm. */
+const test: TestUserConfig = {
+  maxWorkers: 2,
+  projects: [
+    project('raft', ['tests/raft/**/*.test.ts'], shared),
+    project('node', ['tests/node/**/*.test.ts'], shared),
+    project('client', ['tests/client/**/*.test.ts'], shared),
+    project('repository', ['tests/*.test.ts']),
+    project('simulation', ['tests/simulation/**/*.test.ts']),
+    project('cluster', ['tests/cluster/**/*.test.ts'], shared),
+    project('model', ['tests/model/*.test.ts']),
+  ],
+}
+
+/** A suite that needs more than npm. Its files run one after the other. */
+const suite = (name: string, extra: object): TestUserConfig => ({
+  fileParallelism: false,
+  projects: [{ test: { name, include: [`tests/${name}/**/*.test.ts`], ...patience, ...extra } }],
 })
+
+/** Chosen by `--mode`. */
+const MODES: Record<string, TestUserConfig> = {
+  test,
+  // Other people's programs (Chromium, Prometheus, syslog-ng …), as Debian packages them.
+  tools: suite('tools', {}),
+  // Installs what `npm run build` has made into new projects.
+  packages: suite('packages', { hookTimeout: 900_000 }),
+  // Needs a Docker engine, and builds an image. Each test goes on with the containers of the one before.
+  compose: { ...suite('compose', { testTimeout: 600_000, hookTimeout: 600_000 }), bail: 1 },
+  // Nothing is counted on other threads, so only the simulations that run in the test's thread take part.
+  coverage: {
+    maxWorkers: 2,
+    ...patience,
+    include: [
+      'tests/raft/**/*.test.ts',
+      'tests/simulation/{example,crash-points,kept-seeds}.test.ts',
+    ],
+    coverage: {
+      enabled: true,
+      provider: 'v8',
+      include: ['raft/**'],
+      reporter: ['text'],
+      reportOnFailure: true,
+      thresholds: { lines: 95, branches: 90 },
+    },
+  },
+}
+
+export default defineConfig(({ mode }) => ({
+  test: { reporters: ['default', retryReporter], ...(MODES[mode] ?? test) },
+}))
