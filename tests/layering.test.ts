@@ -3,7 +3,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { brokenRules, SOURCE_LINES_MAX, type Sources } from './layering.ts'
+import { brokenRules, FUNCTION_LINES_MAX, longFunctions, ORDER, type Sources } from './layering.ts'
 
 const ROOT = path.dirname(import.meta.dirname)
 const FOLDERS = ['raft', 'node', 'client', 'cluster', 'tests']
@@ -18,13 +18,9 @@ function sourcesOfRepository(): Sources {
   return new Map(files.map((file) => [file, readFileSync(path.join(ROOT, file), 'utf8')]))
 }
 
-/** `npm run build` joins these into the program, so nobody who installs it needs them. */
-const JOINED = ['@hono/node-server', 'hono', 'level', 'sonic-boom']
-const FOR_THE_BUILD = ['rolldown', 'typescript']
-
 function dependenciesOfRepository(): Set<string> {
   const manifest = JSON.parse(readFileSync(path.join(ROOT, 'package.json'), 'utf8'))
-  return new Set([...Object.keys(manifest.dependencies), ...JOINED, ...FOR_THE_BUILD])
+  return new Set(Object.keys(manifest.dependencies))
 }
 
 /** What the rules say of these files, given their text below the header. */
@@ -38,6 +34,21 @@ test('the house is in order', () => {
 
   expect(sources.size).toBeGreaterThan(30)
   expect(brokenRules(sources, dependenciesOfRepository())).toEqual([])
+})
+
+/** A ratchet: lower these figures when you shorten a function, and never raise them. */
+const LONG = { functions: 13, longest: 238 }
+
+test(`functions of more than ${FUNCTION_LINES_MAX} lines only become fewer and shorter`, () => {
+  const found = longFunctions(sourcesOfRepository())
+
+  expect({ functions: found.length, longest: found[0]?.lines }, JSON.stringify(found)).toEqual(LONG)
+})
+
+test('CONTRIBUTING.md shows the order', () => {
+  const page = readFileSync(path.join(ROOT, 'CONTRIBUTING.md'), 'utf8').replaceAll(/\s+/g, ' ')
+
+  for (const [top, line] of Object.entries(ORDER)) expect(page).toContain(`${top}/: ${line}`)
 })
 
 describe('a planted violation is caught', () => {
@@ -57,6 +68,12 @@ describe('a planted violation is caught', () => {
     ['node/http/a.ts', "import { x } from '../events/index.ts'", 'imports node/events/index.ts'],
     ['node/machine/a.ts', "import { x } from '../events/b.ts'", 'imports node/events/b.ts'],
     ['node/machine/a.ts', "import { x } from '../access/b.ts'", 'imports node/access/b.ts'],
+    ['node/leveldb/a.ts', "import { x } from '../machine/b.ts'", 'imports node/machine/b.ts'],
+    ['node/util/a.ts', "import { x } from '../api.ts'", 'imports node/api.ts'],
+    ['node/new/a.ts', '', 'has no place in the order'],
+    ['node/a.ts', "import { x } from '../client/index.ts'", 'imports client/index.ts'],
+    ['node/a.ts', "import { x } from 'vitest'", 'imports vitest'],
+    ['cluster/cli/a.ts', "import { x } from '../local/b.ts'", 'imports cluster/local/b.ts'],
     ['client/a.ts', "import { x } from '../node/b.ts'", 'imports node/b.ts'],
     ['client/a.ts', "import { x } from 'hono'", 'imports hono'],
     ['client/sdk/a.ts', "import { x } from 'node:fs'", 'imports node:fs'],
@@ -97,17 +114,11 @@ describe('a planted violation is caught', () => {
     ])
   })
 
-  test('a node that loads the SDK, even through the index', () => {
-    const broken = judged({
-      'node/a.ts': "import { x } from '../client/index.ts'",
-      'client/index.ts': "export * from './errors.ts'\nexport * from './sdk.ts'",
-      'client/sdk.ts': 'export const sdk = 1',
-    })
+  test('a long function, also inside a class', () => {
+    const method = (lines: number) => `class A {\nf() {\n${'g()\n'.repeat(lines - 2)}}\n}`
+    const sources = new Map([70, 71].map((lines) => [`raft/${lines}.ts`, method(lines)]))
 
-    expect(broken).toEqual(['node/ loads client/sdk.ts, which is more than the contract'])
-    expect(judged({ 'node/a.ts': "import { x } from '../client/sdk.ts'" })[0]).toContain(
-      'imports client/sdk.ts, which node/ may not',
-    )
+    expect(longFunctions(sources)).toEqual([{ at: 'raft/71.ts:2', lines: 71 }])
   })
 
   test('a circle of imports', () => {
@@ -119,16 +130,14 @@ describe('a planted violation is caught', () => {
     expect(broken).toEqual(['a circle of imports: raft/a.ts → raft/b.ts → raft/a.ts'])
   })
 
-  test('a file that is too long, one without a header, and a line that is too long', () => {
+  test('a file without a header, and a line that is too long', () => {
     const sources = new Map([
       ['raft/c.ts', `${HEADER}// ${'x'.repeat(98)}`],
-      ['raft/a.ts', HEADER + 'x\n'.repeat(SOURCE_LINES_MAX)],
       ['raft/b.ts', 'export const b = 1\n'],
     ])
 
     expect(brokenRules(sources, new Set())).toEqual([
       'raft/c.ts:3 is longer than 100 columns',
-      `raft/a.ts has ${SOURCE_LINES_MAX + 2} lines, more than ${SOURCE_LINES_MAX}`,
       'raft/b.ts does not begin with a header comment',
     ])
   })

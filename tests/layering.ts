@@ -1,5 +1,5 @@
-// The rules of the house, as functions over the texts of the source files: who may import
-// whom, what the core must not even name, how long a file may be, and that each says first what it is for.
+// The rules of the house, as functions over the texts of the source files: which folder may import which,
+// what the core must not even name, how long functions may be, and that each file says first what it is for.
 //
 // Judges texts only, so that layering.test.ts can plant violations and see them caught.
 
@@ -9,82 +9,59 @@ import ts from 'typescript'
 /** Path from the root of the repository → text. */
 export type Sources = ReadonlyMap<string, string>
 
-/** A file longer than this holds two ideas. Tests may list more cases than one idea needs. */
-export const SOURCE_LINES_MAX = 500
-const TEST_LINES_MAX = 700
+export const FUNCTION_LINES_MAX = 70
 
-/** The formatter keeps code within this width. In these folders comments and messages keep it, too. */
+/** The formatter keeps code within this width. In raft/, comments and messages keep it, too. */
 const COLUMNS_MAX = 100
-const NARROW = ['raft/']
-
-interface Layer {
-  readonly folder: string
-  /** Folders and files of ours it may import, itself included. */
-  readonly mayImport: readonly string[]
-  /** 'node:' stands for all that comes with Node.js; null: that, and any dependency that package.json declares. */
-  readonly packages: readonly string[] | null
-}
-
-/** What a node may load of client/: the index too, as long as nothing but the contract stands behind it. */
-const CONTRACT = ['client/contract/', 'client/errors.ts', 'client/index.ts']
-
-/** Small helpers at the top of node/ that everything in it may use. */
-const HELPERS = [
-  'node/api.ts',
-  'node/util/exact-number.ts',
-  'node/util/file-system.ts',
-  'node/util/log.ts',
-  'node/util/show-input.ts',
-  'node/util/stack.ts',
-  'node/util/topic-pattern.ts',
-  'node/admission/turns.ts',
-]
-
-/** What all rooms of a node share. It knows no room. */
-const SHARED = ['node/access/', 'node/http/', 'node/machine/']
-
-const COMPUTED_NAME = 'a computed name'
 
 /**
- * The thread loads what a room names by its own `import.meta.url`: always a file of that room. The
- * command loads the program of the same name.
+ * Bottom up: a file may import from its own place and from earlier ones, so folders form no circle.
+ * It belongs to the longest place that matches. CONTRIBUTING.md shows these lines.
  */
-const LOAD_BY_NAME = ['node/admission/reading-thread.ts', 'cluster/sekali.mjs']
+export const ORDER: Readonly<Record<string, string>> = {
+  raft: 'core/ ports.ts log/ transport/ ./',
+  client:
+    'contract/ errors.ts sdk/platform/ sdk/base/ sdk/call/ publisher.ts sdk/publish/ sdk/outbox/ sdk/locks/ ' +
+    'sdk/cache/ sdk/work/ sdk/retention/ sdk/ sdk/read/ sdk/shards/ sdk/target/ ./',
+  node:
+    'util/ leveldb/ machine/ config/ first-release/ background/ access/ admission/ metrics/ api.ts http/ ' +
+    'backup/ locks/ events/ cache/ queue/ operate/ retention/ page/ capabilities.ts group/ restore/ assembly/ ./',
+  cluster:
+    'commands.mjs node-version.mjs setup.mjs packaging/ cli/ input/ compare/ backup/ local/ ledger/ publish/ chaos/ bench/ ./',
+}
 
-/** The lowest layer of the SDK. */
-const PLATFORM = ['client/sdk/platform/', 'client/sdk/platform/transport.ts', 'client/contract/']
+const PLACES = Object.entries(ORDER).flatMap(([top, line]) =>
+  line.split(' ').map((place) => `${top}/${place.replace('./', '')}`),
+)
 
-/** A file belongs to the layer with the longest folder that matches. */
-const LAYERS: readonly Layer[] = [
-  { folder: 'raft/core/', mayImport: ['raft/core/'], packages: [] },
-  { folder: 'raft/', mayImport: ['raft/'], packages: null },
-  // What browsers load: its own files and nothing else. (Types in its comments may come from the contract.)
-  { folder: 'node/page/assets/', mayImport: ['node/page/assets/'], packages: [] },
-  // Routes ask for rights where they are wrapped. Replicated state knows nothing of clients.
-  ...SHARED.map((folder) => ({
-    folder,
-    mayImport: [
-      folder,
-      ...(folder === 'node/http/' ? ['node/access/'] : []),
-      ...['raft/', ...HELPERS, ...CONTRACT],
-    ],
-    packages: null,
-  })),
-  {
-    folder: 'node/',
-    mayImport: ['node/', 'raft/', ...CONTRACT],
-    packages: null,
-  },
-  // The SDK runs in browsers, too: only these two folders need more, and `#platform` and `#outbox` replace them there.
-  { folder: 'client/sdk/platform/', mayImport: PLATFORM, packages: ['undici', 'node:'] },
-  { folder: 'client/sdk/outbox/', mayImport: ['client/'], packages: ['node:'] },
-  {
-    folder: 'client/',
-    mayImport: ['client/'],
-    packages: ['zod', '@noble/hashes', '#platform', '#outbox'],
-  },
-  { folder: 'cluster/', mayImport: ['cluster/', 'client/'], packages: null },
-]
+const COMPUTED_NAME = 'a computed name'
+const CONTRACT = ['client/contract/', 'client/errors.ts']
+
+interface Reach {
+  /** What it may import outside of its top-level folder. */
+  readonly others?: readonly string[]
+  /** 'node:' stands for all that comes with Node.js, 'dependencies' for those of package.json. */
+  readonly packages: readonly string[]
+}
+
+const PROGRAM = ['node:', 'dependencies', COMPUTED_NAME]
+
+/** By the longest folder that matches. */
+const REACH: Readonly<Record<string, Reach>> = {
+  'raft/core/': { packages: [] },
+  'raft/': { packages: ['node:', 'dependencies'] },
+  // The SDK runs in browsers, too. There, `#platform` and `#outbox` replace the two folders that need more.
+  'client/': { packages: ['zod', '@noble/hashes', '#platform', '#outbox'] },
+  'client/sdk/platform/': { packages: ['undici', 'node:'] },
+  'client/sdk/outbox/': { packages: ['node:'] },
+  'node/': { others: ['raft/', ...CONTRACT], packages: PROGRAM },
+  // It starts nodes as processes.
+  'cluster/': { others: ['client/'], packages: PROGRAM },
+  'cluster/packaging/': { packages: ['node:', 'rolldown', 'typescript'] },
+}
+
+/** Browsers load these files as they are. */
+const ASSETS = 'node/page/assets/'
 
 /** Clock, random, waiting and the outside world: the core is handed these or does without. */
 const FORBIDDEN_IN_CORE: ReadonlySet<string> = new Set([
@@ -111,16 +88,15 @@ const FORBIDDEN_IN_CORE: ReadonlySet<string> = new Set([
 export function brokenRules(sources: Sources, dependencies: ReadonlySet<string>): string[] {
   const broken: string[] = []
   const imports = new Map<string, Import[]>()
-  const layers = [...LAYERS, ...roomsIn(sources)]
   for (const [file, text] of sources) {
     broken.push(...formFaults(file, text))
     const source = ts.createSourceFile(file, text, ts.ScriptTarget.Latest, true)
     const found = importsOf(source)
     imports.set(file, found)
-    broken.push(...importFaults(file, layerOf(file, layers), found, dependencies))
+    broken.push(...importFaults(file, found, sources, dependencies))
     if (file.startsWith('raft/core/')) broken.push(...coreFaults(file, source))
   }
-  return [...broken, ...circles(imports), ...loadedBeyondContract(imports)]
+  return [...broken, ...circles(imports)]
 }
 
 interface Import {
@@ -133,10 +109,7 @@ function formFaults(file: string, text: string): string[] {
   const faults: string[] = []
   const withoutShebang = text.replace(/^#!.*\n/, '')
   if (!withoutShebang.startsWith('// ')) faults.push(`${file} does not begin with a header comment`)
-  const lines = text.split('\n').length - 1
-  const linesMax = file.startsWith('tests/') ? TEST_LINES_MAX : SOURCE_LINES_MAX
-  if (lines > linesMax) faults.push(`${file} has ${lines} lines, more than ${linesMax}`)
-  if (isAmong(NARROW, file))
+  if (file.startsWith('raft/'))
     for (const [place, line] of text.split('\n').entries())
       if (line.length > COLUMNS_MAX)
         faults.push(`${file}:${place + 1} is longer than ${COLUMNS_MAX} columns`)
@@ -163,49 +136,66 @@ function importsOf(source: ts.SourceFile): Import[] {
   return found
 }
 
-/** Nobody can tell where a computed name leads, so only tests and LOAD_BY_NAME may import one. */
 function textOf(node: ts.Node | undefined): string {
   return node !== undefined && ts.isStringLiteralLike(node) ? node.text : COMPUTED_NAME
 }
 
-/** A folder of node/ with an index.ts is a room, and that file is its door: all that other rooms may import. */
-function roomsIn(sources: Sources): Layer[] {
-  const doors = [...sources.keys()].filter((file) => /^node\/[^/]+\/index\.ts$/.test(file))
-  return doors.map((door) => {
-    const folder = door.replace('index.ts', '')
-    const mayImport = [folder, ...doors, ...SHARED, 'raft/', ...HELPERS, ...CONTRACT]
-    return { folder, mayImport, packages: null }
-  })
-}
-
-function layerOf(file: string, layers: readonly Layer[]): Layer | undefined {
-  return layers
-    .filter(({ folder }) => file.startsWith(folder))
-    .toSorted((one, other) => other.folder.length - one.folder.length)[0]
-}
-
 function importFaults(
   file: string,
-  layer: Layer | undefined,
   imports: readonly Import[],
+  sources: Sources,
   dependencies: ReadonlySet<string>,
 ): string[] {
-  if (layer === undefined) return []
-  return imports.flatMap(({ specifier }) => {
-    if (specifier.startsWith('.')) {
-      const target = resolved(file, specifier)
-      return isAmong(layer.mayImport, target)
-        ? []
-        : [`${file} imports ${target}, which ${layer.folder} may not`]
+  const place = longestAmong(PLACES, file)
+  if (place === undefined) return []
+  if (place.split('/').length === 2 && place.endsWith('/') && file.split('/').length > 2)
+    return [`${file} is in a folder that has no place in the order`]
+  const { others = [], packages } = REACH[longestAmong(Object.keys(REACH), file)!]!
+  const mayImport = (specifier: string): boolean => {
+    const target = specifier.startsWith('.') ? resolved(file, specifier) : null
+    if (file.startsWith(ASSETS)) return target?.startsWith(ASSETS) === true
+    if (target === null) {
+      const name = packageOf(specifier)
+      return (
+        packages.includes(name) || (packages.includes('dependencies') && dependencies.has(name))
+      )
     }
-    if (specifier === COMPUTED_NAME && LOAD_BY_NAME.includes(file)) return []
-    const name = packageOf(specifier)
-    const allowed =
-      layer.packages === null
-        ? name === 'node:' || dependencies.has(name)
-        : layer.packages.includes(name)
-    return allowed ? [] : [`${file} imports ${specifier}, which ${layer.folder} may not`]
-  })
+    if (target.split('/')[0] !== file.split('/')[0]) return isAmong(others, target)
+    const other = longestAmong(PLACES, target)!
+    // To another capability, a folder with an index.ts shows only that file.
+    const door = `${other}index.ts`
+    const isInside =
+      other !== place && sources.has(`${place}index.ts`) && sources.has(door) && target !== door
+    return PLACES.indexOf(other) <= PLACES.indexOf(place) && !(file.startsWith('node/') && isInside)
+  }
+  return imports
+    .filter(({ specifier }) => !mayImport(specifier))
+    .map(({ specifier }) => (specifier.startsWith('.') ? resolved(file, specifier) : specifier))
+    .map((target) => `${file} imports ${target}, which ${place} may not`)
+}
+
+/** The functions of the source with more than FUNCTION_LINES_MAX lines, the longest first. */
+export function longFunctions(sources: Sources): { at: string; lines: number }[] {
+  const found: { at: string; lines: number }[] = []
+  for (const [file, text] of sources) {
+    if (file.startsWith('tests/')) continue
+    const source = ts.createSourceFile(file, text, ts.ScriptTarget.Latest, true)
+    const lineOf = (position: number) => source.getLineAndCharacterOfPosition(position).line + 1
+    const visit = (node: ts.Node): void => {
+      const lines = ts.isFunctionLike(node) ? lineOf(node.end) - lineOf(node.getStart()) + 1 : 0
+      if (lines > FUNCTION_LINES_MAX)
+        found.push({ at: `${file}:${lineOf(node.getStart())}`, lines })
+      ts.forEachChild(node, visit)
+    }
+    visit(source)
+  }
+  return found.sort((one, other) => other.lines - one.lines)
+}
+
+function longestAmong(places: readonly string[], file: string): string | undefined {
+  return places
+    .filter((place) => isAmong([place], file))
+    .sort((one, other) => other.length - one.length)[0]
 }
 
 function coreFaults(file: string, source: ts.SourceFile): string[] {
@@ -225,19 +215,6 @@ function coreFaults(file: string, source: ts.SourceFile): string[] {
   }
   visit(source)
   return faults
-}
-
-/** Parts of client/ other than the contract that a node would load, through whatever leads there. */
-function loadedBeyondContract(imports: ReadonlyMap<string, readonly Import[]>): string[] {
-  const reached = new Set([...imports.keys()].filter((file) => file.startsWith('node/')))
-  for (const file of reached) {
-    for (const { specifier, typeOnly } of imports.get(file) ?? []) {
-      if (!typeOnly && specifier.startsWith('.')) reached.add(resolved(file, specifier))
-    }
-  }
-  return [...reached]
-    .filter((file) => file.startsWith('client/') && !isAmong(CONTRACT, file))
-    .map((file) => `node/ loads ${file}, which is more than the contract`)
 }
 
 /**

@@ -18,7 +18,7 @@ import {
 } from 'node:fs'
 import path from 'node:path'
 
-export const LOG_BYTES_MAX = 16 * 1024 * 1024
+const LOG_BYTES_MAX = 16 * 1024 * 1024
 /** Lines that do not help people: JSON, empty lines, and what Node.js prints around an error. */
 const SAYS_NOTHING = /^\s*([\^}].*|\{.*|at .*|Node\.js v.*|)$/
 /** A line for people begins with this, for example `sekali n1: `. */
