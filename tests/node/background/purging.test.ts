@@ -81,8 +81,8 @@ test('the images are replaced every ten minutes, or as soon after that as it is 
   const minutes: number[] = []
   const swept = Promise.withResolvers<boolean>()
   const purging: Purging = new Purging({
+    load: { isBusy: false },
     machine: {
-      appliedIndex: 0,
       sweep: () => swept.promise,
       purge: async () => 'done',
       expungeImages: () => nowMs >= 15 * 60_000 && minutes.push(nowMs / 60_000) > 0,
