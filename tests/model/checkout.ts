@@ -69,7 +69,7 @@ export async function bundled(root: string): Promise<Checkout> {
     digest.update(`${file} ${statSync(file).mtimeMs}\n`)
   const directory = path.join(ROOT, 'node_modules/.cache/sekali', `model-${digest.digest('hex')}`)
   if (!existsSync(directory)) {
-    const input = { ...PROGRAMS, ...Object.fromEntries(helpers) }
+    const input = { ...programsIn(root), ...Object.fromEntries(helpers) }
     const bundle = await rolldown({
       cwd: root,
       platform: 'node',
@@ -90,6 +90,23 @@ export async function bundled(root: string): Promise<Checkout> {
   return (program) => path.join(directory, `${program}.mjs`)
 }
 
+/** In an older checkout, a file may have the same name in another folder. */
+function isSameFile(root: string, ours: string, theirs: string): boolean {
+  if (existsSync(path.join(root, ours))) return ours === theirs
+  return path.basename(ours) === path.basename(theirs)
+}
+
+function programsIn(root: string): Record<string, string> {
+  const files = globSync('{node,client,cluster}/**/*.ts', { cwd: root })
+  const find = (ours: string) => files.find((theirs) => isSameFile(root, ours, theirs))!
+  return Object.fromEntries(Object.entries(PROGRAMS).map(([name, file]) => [name, find(file)]))
+}
+
+const constantsOf = (root: string, file: string) =>
+  Object.entries(SMALL).flatMap(([ours, constants]) =>
+    isSameFile(root, ours, file) ? Object.entries(constants) : [],
+  )
+
 function shrinking(root: string): Plugin {
   const { resolve } = createRequire(path.join(root, 'package.json'))
   return {
@@ -105,7 +122,7 @@ function shrinking(root: string): Plugin {
       // write-watch.ts finds its thread beside the bundle; all others find their files in the checkout.
       if (!path.isAbsolute(id) || /node_modules|write-watch/.test(file)) return null
       let code = source.replaceAll('import.meta.url', JSON.stringify(pathToFileURL(id).href))
-      for (const [name, value] of Object.entries(SMALL[file] ?? {}))
+      for (const [name, value] of constantsOf(root, file))
         code = code.replace(declarationOf(name), String(value))
       return { code, map: null }
     },
