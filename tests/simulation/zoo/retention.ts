@@ -55,7 +55,7 @@ export const RETENTION: readonly Plant[] = [
     'void ({ gte: returnedKey',
   ),
   forgetting(
-    'topic-pattern.ts',
+    'util/topic-pattern.ts',
     '* is taken for **',
     'this.#levelsMax = tail === null ? fixed.length : Number.POSITIVE_INFINITY',
     'this.#levelsMax = Number.POSITIVE_INFINITY',
