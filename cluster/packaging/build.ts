@@ -94,7 +94,7 @@ function compile(entries: readonly string[], from: string, target: string): void
   const config = path.join(ROOT, 'dist', 'tsconfig.json')
   mkdirSync(target, { recursive: true })
   writeJson(config, {
-    extends: '../../tsconfig.json',
+    extends: '../tsconfig.json',
     compilerOptions: {
       ...{ noEmit: false, declaration: true, rewriteRelativeImportExtensions: true },
       ...{ rootDir: path.join(ROOT, from), outDir: target, incremental: false },
