@@ -246,4 +246,6 @@ function frozen(value: unknown): unknown {
   return value
 }
 
+/** The public type, which the variant for shards has, too. Programs may also write `typeof Cache`. */
 export type CacheCalls = Pick<Cache, keyof Cache>
+export declare const CacheCalls: typeof Cache

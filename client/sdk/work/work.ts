@@ -387,7 +387,9 @@ export class Worker {
   }
 }
 
+/** The public type, which the variant for shards has, too. Programs may also write `typeof Worker`. */
 export type WorkerCalls = Pick<Worker, keyof Worker>
+export declare const WorkerCalls: typeof Worker
 
 function positionsOf(jobs: readonly Job[]): number[] {
   return jobs.map(({ message }) => message.position)
