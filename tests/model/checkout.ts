@@ -27,6 +27,7 @@ export const SMALL: Readonly<Record<string, Readonly<Record<string, string | num
   'node/machine/events/survey.ts': { STEP_BYTES: 65_536 },
   'node/machine/purge/sweep.ts': { PART_KEYS: 100 },
   'node/background/disk-space.ts': { CHECK_EVERY_MS: 250 },
+  'node/group/format-upgrade.ts': { KNOWN_FOR_MS: 1_000 },
   'node/background/purging.ts': { LOOK_EVERY_MS: 400, RECORDED_SOON_MS: 20 },
   // Larger instead: the thread for large bodies would take a second to start.
   'node/admission/reading.ts': { READ_HERE_BYTES_MAX: 1_048_576 },
