@@ -3,7 +3,16 @@
 import fc from 'fast-check'
 import type { FollowedEvent } from '../../../client/sdk/client-options.ts'
 import { CLOUD_SOURCE, healthy, seen, soon } from '../checks.ts'
-import { type Draft, described, type Model, matches, must, TOPICS, Violation } from '../model.ts'
+import {
+  type Draft,
+  described,
+  type Event,
+  type Model,
+  matches,
+  must,
+  TOPICS,
+  Violation,
+} from '../model.ts'
 import type { World } from '../world.ts'
 import { hasRoom, type Kinds, kind, oneOf, pattern, pick, picked, topic } from './step.ts'
 
@@ -38,6 +47,8 @@ class Reader {
   /** By shard, like `#told`. */
   readonly #positions: number[]
   readonly #told: number[]
+  /** A reader that begins with the first event expects nothing that was forgotten before. */
+  readonly #unexpected = new Set<Event>()
 
   /** `behind`: the part of each shard that is still to be read. */
   constructor(model: Model, pattern: string, behind: number) {
@@ -81,10 +92,15 @@ class Reader {
       matches(this.#pattern, event.topic) &&
       events[event.position - 1]?.payload === seen(event).payload
     must(isRight, 'a read has only what was asked for, in order', seen(event))
+    if (after === 0)
+      for (const each of events) if (each.content !== 'kept') this.#unexpected.add(each)
     for (const missed of events.slice(after, event.position - 1)) {
       if (!matches(this.#pattern, missed.topic)) continue
       must(missed.content !== 'kept', 'an acknowledged event is readable', described(missed))
-      const isTold = after === 0 || missed.isErasedById || missed.position <= this.#told[number]!
+      const isTold =
+        this.#unexpected.has(missed) ||
+        missed.isErasedById ||
+        missed.position <= this.#told[number]!
       must(isTold, 'a reader is told what it has missed', described(missed))
     }
     this.#positions[number] = event.position
