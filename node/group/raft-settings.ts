@@ -12,6 +12,8 @@ const MIB = 1024 * 1024
 const INFLIGHT_MESSAGES_MAX = 64
 const INFLIGHT_BYTES_MAX = 16 * MIB
 const MESSAGE_BYTES_MAX = MIB
+/** An Append must fit a frame. With their headers, the smallest entries are several times their data. */
+const FRAME_PER_DATA = 16
 const HELD_BACK_BYTES_MAX = 256 * 1024
 const APPLY_BYTES_MAX = 4 * MIB
 const RECENT_ENTRIES_BYTES_MAX = 2 * MIB
@@ -33,7 +35,10 @@ export function raftSettings({ limits, peers }: Config): RaftSettings {
       startTicks: 2 * ticks(limits.heartbeatMs),
       electionTicks: ticks(limits.electionTimeoutMs),
       diskStallTicks: ticks(LEADER_RESIGNS_AFTER_STALL_MS),
-      messageBytesMax: MESSAGE_BYTES_MAX,
+      messageBytesMax: Math.min(
+        MESSAGE_BYTES_MAX,
+        Math.floor(limits.frameBytesMax / FRAME_PER_DATA),
+      ),
       inflightMessagesMax: INFLIGHT_MESSAGES_MAX,
       inflightBytesMax: INFLIGHT_BYTES_MAX,
       // What clients may send to all nodes together.
