@@ -11,6 +11,7 @@ type Source = Pick<Replica<unknown>, 'readIndex' | 'whenApplied' | 'glance' | 'r
 
 export interface ReadinessOptions {
   readonly monotonicMs: () => number
+  readonly heartbeatMs?: number
   readonly readyGraceMs: number
   readonly readyLagEntriesMax: number
 }
@@ -67,9 +68,10 @@ export class Readiness {
     return this.#isLongAgo(this.#ledMs, nowMs)
   }
 
-  /** A grace time of 0 must not take the span between two ticks for an outage. */
+  /** A calm node ticks once in a heartbeat, and that gap is no outage, however short the grace. */
   #isLongAgo(thenMs: number, nowMs: number): boolean {
-    return nowMs - thenMs >= Math.max(this.#options.readyGraceMs, OUTAGE_MS_MIN)
+    const { readyGraceMs, heartbeatMs = 0 } = this.#options
+    return nowMs - thenMs >= Math.max(readyGraceMs, 2 * heartbeatMs, OUTAGE_MS_MIN)
   }
 
   #fallBehind(): void {
