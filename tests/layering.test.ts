@@ -70,6 +70,7 @@ describe('a planted violation is caught', () => {
     ['node/machine/a.ts', "import { x } from '../access/b.ts'", 'imports node/access/b.ts'],
     ['node/leveldb/a.ts', "import { x } from '../machine/b.ts'", 'imports node/machine/b.ts'],
     ['node/util/a.ts', "import { x } from '../api.ts'", 'imports node/api.ts'],
+    ['client/sdk/new/a.ts', '', 'has no place in the order'],
     ['node/new/a.ts', '', 'has no place in the order'],
     ['node/a.ts', "import { x } from '../client/index.ts'", 'imports client/index.ts'],
     ['node/a.ts', "import { x } from 'vitest'", 'imports vitest'],

@@ -148,7 +148,8 @@ function importFaults(
 ): string[] {
   const place = longestAmong(PLACES, file)
   if (place === undefined) return []
-  if (place.split('/').length === 2 && place.endsWith('/') && file.split('/').length > 2)
+  const hasOrderedFolders = PLACES.some((other) => other !== place && other.startsWith(place))
+  if (hasOrderedFolders && file.slice(place.length).includes('/'))
     return [`${file} is in a folder that has no place in the order`]
   const { others = [], packages } = REACH[longestAmong(Object.keys(REACH), file)!]!
   const mayImport = (specifier: string): boolean => {
