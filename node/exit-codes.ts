@@ -36,7 +36,7 @@ const ADVICE: Readonly<Record<number, string>> = {
     'DATA_DIR must be a folder that this user may write to, on a disk with free space.',
   [EXIT.addressInUse]: 'Stop the other program, or choose another port.',
   [EXIT.lastCopyDamaged]:
-    'Its files were left as they are. Keep them, and restore a backup into an empty DATA_DIR (RESTORE_FROM). With RESCUE=on, one more backup may succeed first.',
+    'Its files were left as they are. Keep them, and restore a backup into an empty DATA_DIR (RESTORE_FROM). If it starts with RESCUE=on, take one more backup first.',
   [EXIT.addressMissing]:
     'This machine does not have that address now: check HOST, PEER_HOST and OPS_HOST, or start again when the network is up.',
 }

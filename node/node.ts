@@ -38,6 +38,7 @@ export async function startNode(given: Config, around: Surroundings): Promise<Ru
     defer(() => lock.release())
     const probe = await answerWhileStarting(given.ops)
     defer(() => probe.close())
+    await dropRescueCopy(given.dataDir)
     if (given.isRescue) defer(() => dropRescueCopy(given.dataDir))
     const dataDir = given.isRescue ? await copyForRescue(given.dataDir) : given.dataDir
     const assembly = { config: { ...given, dataDir }, around, meters: new Meters(), defer }

@@ -23,11 +23,13 @@ export interface Redone {
   readonly rebuilding: boolean
 }
 
+type Circumstances = Pick<ReplicaOptions<unknown>, 'onStateDamaged' | 'onLostEnd' | 'isRescue'>
+
 export async function redo(
   log: LogStorage,
   stateMachine: StateMachine<unknown>,
   loaded: LoadedLog,
-  { onStateDamaged, isRescue }: Pick<ReplicaOptions<unknown>, 'onStateDamaged' | 'isRescue'> = {},
+  { onStateDamaged, onLostEnd, isRescue }: Circumstances = {},
 ): Promise<Redone> {
   const lastIndex = lastIndexIn(loaded)
   const shown = stateMachine.shownApplied()
@@ -39,6 +41,7 @@ export async function redo(
     await stateMachine.redoFrom(checkpoint).catch((error) => {
       throw new LastCopyError(error)
     })
+    onLostEnd?.(lastIndex, shown.index)
     return { checkpoint, entries, commit: lastIndex, lostEnd: false, rebuilding: false }
   }
   if (lostEnd && isAlone)

@@ -1,7 +1,7 @@
 // What a member of a Raft cluster (replica.ts) needs to run.
 
 import type { RaftConfig } from './core/config.ts'
-import type { NodeId, TraceEvent } from './core/types.ts'
+import type { Index, NodeId, TraceEvent } from './core/types.ts'
 import type { LogStorage, StateMachine, Transport } from './ports.ts'
 
 export interface ReplicaOptions<Result> {
@@ -20,6 +20,8 @@ export interface ReplicaOptions<Result> {
   readonly hadData?: boolean
   /** The files are a disposable copy, and nothing is proposed: the log may have lost its end. */
   readonly isRescue?: boolean
+  /** A rescue goes on without the entries after `last` that the store had applied. */
+  readonly onLostEnd?: (last: Index, applied: Index) => void
   /** The state machine has met damage, and is built again now. */
   readonly onStateDamaged?: (error: unknown) => void
   /**

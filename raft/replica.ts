@@ -237,7 +237,8 @@ export class Replica<Result> {
    * `rebuilding` is true.
    */
   stateDamaged(error: StateDamagedError): void {
-    if (this.#rebuilding || this.#stopped) return
+    // In a rescue, only the read that has met the damage fails.
+    if (this.#rebuilding || this.#stopped || this.#options.isRescue) return
     this.#rebuilding = true
     const mended = this.#applying.inOrder(async () => {
       if (await this.#buildAgain(error)) return

@@ -121,6 +121,11 @@ function observers(
       log.error('a peer has refused a snapshot of this node, which now checks its store', { peer })
       onDoubt()
     },
+    onLostEnd: (last, applied) =>
+      log.error(
+        'the log has lost its tail: those events are missing, and those erasures must be repeated',
+        { last, applied },
+      ),
     onLogRepair: (note) => log.info('log on disk', { note }),
   } satisfies Partial<GroupOptions>
 }

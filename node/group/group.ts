@@ -41,8 +41,7 @@ export async function openGroup(options: GroupOptions): Promise<Group> {
     dropOlderCopies: database.dropOlderCopies,
     compact: database.compact,
     isReadable: () => !replica.rebuilding,
-    // In a rescue, only the read that meets the damage fails.
-    onDamage: (error) => options.isRescue || replica.stateDamaged(error),
+    onDamage: (error) => replica.stateDamaged(error),
   })
   let backend: Backend | undefined
   const isBusy = (): boolean => {

@@ -7,6 +7,8 @@ import { ConfigError } from '../config/config.ts'
 import { liveTablesIn } from '../leveldb/manifest.ts'
 
 const COPY = '.rescue-copy'
+/** A copied symlink would let the node write to the original. */
+const CONTENT = { recursive: true, dereference: true }
 
 /** Returns the folder to use in place of `dataDir`. The caller holds the lock. */
 export async function copyForRescue(dataDir: string): Promise<string> {
@@ -16,19 +18,19 @@ export async function copyForRescue(dataDir: string): Promise<string> {
   }
   const copy = join(dataDir, COPY)
   const tables = new Set(await liveTablesIn(join(dataDir, 'state')))
-  await dropRescueCopy(dataDir)
   await mkdir(join(copy, 'state'), { recursive: true, mode: 0o700 })
-  await cp(join(dataDir, 'log'), join(copy, 'log'), { recursive: true })
+  await cp(join(dataDir, 'log'), join(copy, 'log'), CONTENT)
   for (const name of await readdir(join(dataDir, 'state'))) {
     if (name === 'starts.json') continue // It would call for the table check.
     const [from, to] = [join(dataDir, 'state', name), join(copy, 'state', name)]
     // LevelDB never changes a live table, so a hard link is as good as a copy, and needs no space.
-    if (tables.has(name)) await link(from, to).catch(() => cp(from, to))
-    else await cp(from, to)
+    if (tables.has(name)) await link(from, to).catch(() => cp(from, to, CONTENT))
+    else await cp(from, to, CONTENT)
   }
   return copy
 }
 
+/** Also for a normal start: a killed rescue leaves its copy, which no purge would reach. */
 export function dropRescueCopy(dataDir: string): Promise<void> {
   return rm(join(dataDir, COPY), { recursive: true, force: true })
 }

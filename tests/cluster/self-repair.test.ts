@@ -3,7 +3,16 @@
 
 import { spawnSync } from 'node:child_process'
 import { hash } from 'node:crypto'
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
@@ -44,7 +53,7 @@ beforeAll(async () => {
   cluster.startAll()
   await cluster.waitForAll()
   for (let number = 0; number < EVENTS; number += 1) {
-    const payload = { text: `PAYLOAD${'x'.repeat(150_000)}` }
+    const payload = { text: `PAYLOAD-${number}-${'x'.repeat(150_000)}` }
     const body = JSON.stringify({ topic: 't', event_id: `${number}`, payload })
     const headers = { 'content-type': 'application/json' }
     expect((await fetch(`${url}/publish`, { method: 'POST', headers, body })).status).toBe(200)
@@ -119,7 +128,7 @@ const HARM: Record<string, (state: string) => void> = {
   'a changed event': (state) => {
     for (const name of tablesIn(state)) {
       const table = readFileSync(path.join(state, name), 'latin1')
-      writeFileSync(path.join(state, name), table.replace('PAYLOAD', 'PAYLOAF'), 'latin1')
+      writeFileSync(path.join(state, name), table.replace('PAYLOAD-0-', 'PAYLOAF-0-'), 'latin1')
     }
   },
   'a store that does not open': (state) => writeFileSync(path.join(state, 'CURRENT'), 'torn'),
@@ -205,6 +214,48 @@ test.each(['a damaged event that waits for the purge', 'a log that lost its end'
     })
   },
 )
+
+test('a rescue outlives a backup that meets damage, spares a linked log, and leaves no copy', async () => {
+  const { cluster, folder, state } = copy()
+  await cluster.stopAll()
+  const log = path.join(root, 'copy', 'other-disk')
+  renameSync(path.join(folder, 'log'), log)
+  symlinkSync(log, path.join(folder, 'log'))
+  HARM['a changed event']!(state)
+  const before = contentOf(folder)
+
+  const rescue = await run('copy', { RESCUE: 'on' })
+  const saving = saveBackup(rescue, path.join(root, 'copy', 'backup'), { consistency: 'local' })
+  await expect(saving).rejects.toThrow('no node sent a complete backup')
+  expect((await fetch(`${rescue.url}/events?after=${EVENTS - 1}`)).status).toBe(200)
+  await rescue.cluster.kill('n1', 'SIGKILL')
+  await rescue.cluster.stopAll()
+  expect(contentOf(folder)).toEqual(before)
+
+  await run('copy', { SCRUB_DAYS: '0' })
+  expect(readdirSync(folder)).toEqual(['.lock', 'log', 'state'])
+})
+
+test('a follower catches up with the smallest frames', async () => {
+  const limits = {
+    FRAME_BYTES_MAX: '262144',
+    BODY_BYTES_MAX: '200000',
+    EVENT_BYTES_MAX: '150000',
+    ENTRY_BYTES_TARGET: '100000',
+    LOG_KEEP_BYTES: '67108864',
+  }
+  const { cluster, url } = await run('small-frames', limits, 3)
+  await cluster.stop('n3')
+  for (let number = 0; number < 12; number += 1) {
+    const event = { topic: 't', event_id: `${number}`, payload: { text: 'x'.repeat(50_000) } }
+    expect((await post(`${url}/publish`, event)).status).toBe(200)
+  }
+
+  cluster.start('n3')
+
+  await cluster.waitForAll()
+  expect((await fetch(`${cluster.urls[2]}/events/t/11?min_position=12`)).status).toBe(200)
+})
 
 test('nodes that all lost their logs found no empty cluster, also after a restart', async () => {
   const { cluster, url, folder } = await run('three', {}, 3)
