@@ -12,7 +12,7 @@ import { RETENTION_STEPS } from './steps/retention.ts'
 import type { Kinds, Step } from './steps/step.ts'
 import { type Setting, World } from './world.ts'
 
-const KINDS: Kinds = {
+export const KINDS: Kinds = {
   ...EVENT_STEPS,
   ...RETENTION_STEPS,
   ...QUEUE_STEPS,

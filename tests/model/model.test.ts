@@ -27,3 +27,18 @@ test('every constant that the small world changes exists', () => {
   })
   expect(missing).toEqual([])
 })
+
+// For the sake of older releases, a check passes if its figure is absent.
+test('every metric and field that the checks read exists', () => {
+  const source = (file: string) => readFileSync(path.join(ROOT, file), 'utf8')
+  const metrics = source('node/operate/metrics/families.ts') + source('node/retention/index.ts')
+
+  for (const name of [
+    'retention_unpurged_erasures',
+    'background_errors_total',
+    'clock_offset_seconds',
+  ])
+    expect(metrics).toContain(`sekali_${name}:`)
+  expect(source('client/contract/retention.ts')).toContain('kept_bytes:')
+  expect(source('client/contract/state.ts')).toContain('state_digest:')
+})

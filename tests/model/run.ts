@@ -1,10 +1,11 @@
 // `npm run model`: runs many histories, and reports the first failure of each check.
 
 import { randomInt } from 'node:crypto'
+import { existsSync } from 'node:fs'
 import path from 'node:path'
 import { parseArgs } from 'node:util'
 import { bundled, ROOT } from './checkout.ts'
-import { reportOf, runHistory } from './history.ts'
+import { KINDS, reportOf, runHistory } from './history.ts'
 import { closeShells } from './world.ts'
 
 const USAGE = `Usage: npm run model -- [options]
@@ -50,13 +51,24 @@ if (
   process.exit(values.help ? 0 : 2)
 }
 
+function refuse(sentence: string): never {
+  console.error(sentence)
+  process.exit(2)
+}
+
 const first = BigInt(values.seed)
 const root = path.resolve(process.env.INIT_CWD ?? '.', values.checkout ?? ROOT)
+const without = values.without?.split(',') ?? []
+const unknown = without.find((name) => !Object.hasOwn(KINDS, name))
+if (unknown !== undefined)
+  refuse(`--without: "${unknown}" is none of ${Object.keys(KINDS).join(', ')}`)
+if (!existsSync(path.join(root, 'node_modules', 'level')))
+  refuse(`--checkout: ${root} is no clone with installed packages`)
 const setting = {
   checkout: await bundled(root),
   patienceMs: 1_000 * patience,
   keeps: values.keep,
-  without: values.without?.split(',') ?? [],
+  without,
 }
 const sameOptions = `${values.checkout ? ` --checkout ${root}` : ''}${values.without ? ` --without ${values.without}` : ''}`
 /** The seeds that have failed, by check. */
