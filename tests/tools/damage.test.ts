@@ -64,7 +64,9 @@ test.each(Object.keys(DAMAGE).flatMap((what) => Object.keys(STRUCK).map((who) =>
     const directory = mkdtempSync(path.join(tmpdir(), 'sekali-damage-'))
     const dataDir = DataDir.open(path.join(directory, 'data'))
     const cluster = new ClusterProcesses({ dataDir, count: 3, basePort: BASE_PORT })
-    const clients = cluster.urls.map((url) => new NodeClient(url, { connections: 32 }))
+    const clients = cluster.urls.map(
+      (url) => new NodeClient(url, { connections: 32, timeoutMs: MENDED_MS_MAX }),
+    )
     onTestFinished(async () => {
       await Promise.all(clients.map((client) => client.close()))
       await cluster.stopAll()
@@ -90,11 +92,14 @@ test.each(Object.keys(DAMAGE).flatMap((what) => Object.keys(STRUCK).map((who) =>
       cluster.start(id)
       await cluster.waitForAll()
     }
+    const sample = events.filter((_, number) => number % 10 === 0)
     for (const client of clients) {
-      for (let number = 0; number < EVENTS; number += 10) {
-        const answer = await client.request('GET', `/events/${TOPIC}/${idOf(number)}`)
-        expect([200, 503]).toContain(answer.status)
-        if (answer.status === 200) expect(answer.body).toMatchObject({ payload: payloadOf(number) })
+      const responses = await Promise.all(
+        sample.map(({ event_id }) => client.request('GET', `/events/${TOPIC}/${event_id}`)),
+      )
+      for (const [place, { status, body }] of responses.entries()) {
+        expect([200, 503]).toContain(status)
+        if (status === 200) expect(body).toMatchObject({ payload: sample[place]!.payload })
       }
     }
     await load.more(10)
