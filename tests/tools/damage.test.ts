@@ -107,14 +107,14 @@ test.each(Object.keys(DAMAGE).flatMap((what) => Object.keys(STRUCK).map((who) =>
 
     const read = async (client: NodeClient): Promise<unknown[]> => {
       const payloads: unknown[] = []
-      for (let after: number | null = 0; typeof after === 'number'; ) {
+      for (let after: string | null = '0'; after !== null; ) {
         const { body } = await client.request(
           'GET',
           `/events?topic=${TOPIC}&limit=1000&after=${after}`,
         )
-        const page = body as { events?: { payload: unknown }[]; next: number | null }
+        const page = body as { events?: { payload: unknown }[]; next?: string | null }
         payloads.push(...(page.events ?? []).map(({ payload }) => payload))
-        after = page.next
+        after = page.next ?? null
       }
       return payloads
     }
