@@ -187,7 +187,12 @@ describe('before the handshake', () => {
   })
 
   test.each([
-    ['random bytes', randomBytes(500), 'notHttp'],
+    // Not random: one first byte in 256 would begin a TLS record.
+    [
+      'binary noise',
+      Buffer.from(Array.from({ length: 500 }, (_, at) => (at * 167 + 201) % 256)),
+      'notHttp',
+    ],
     ['the beginning of a TLS hello', Buffer.from('16030100f8010000f40303', 'hex'), 'timeout'],
     [
       'a header without end',
