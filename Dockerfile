@@ -13,7 +13,9 @@ RUN npm pack --silent
 WORKDIR /app
 RUN npm install --ignore-scripts --no-audit --no-fund --loglevel=error /build/sekali-*.tgz \
  && find node_modules/classic-level/prebuilds -mindepth 1 -maxdepth 1 ! -name 'linux*' -exec rm -r {} + \
- && rm -r node_modules/classic-level/deps
+ && rm -r node_modules/classic-level/deps \
+ # The bundle has these.
+ && rm -r node_modules/hono node_modules/@hono node_modules/level node_modules/sonic-boom
 # Node.js keeps here what it compiles, so that a node starts with half of the CPU time. It uses this only for the same
 # user and the same flags as in CMD.
 RUN install -d -o node compiled \

@@ -10,10 +10,7 @@ import { type Plugin, rolldown } from 'rolldown'
 
 const ROOT = path.join(import.meta.dirname, '..', '..')
 
-/**
- * What is native cannot be joined, so it is loaded from node_modules. These packages and those of the
- * client are the `dependencies` in package.json.
- */
+/** What is native cannot be joined, so it is loaded from node_modules. */
 const LEVELDB = 'classic-level/binding.js'
 const NATIVE = [LEVELDB, 'msgpackr']
 
