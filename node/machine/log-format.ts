@@ -10,5 +10,6 @@ export const FIRST_LOG_FORMAT = 1
  * - 3: a cluster has an id, by which a backup folder knows it. Erasures are a log on disk, and a rule
  *   can have exceptions, be paused, and be changed by itself.
  *   Groups of the queue count forgotten messages, and mark the suspects among their messages.
+ * - 4: members can change. The names of the last config entry are the voters.
  */
-export const NEWEST_LOG_FORMAT: number = 3
+export const NEWEST_LOG_FORMAT: number = 4
