@@ -30,6 +30,7 @@ export interface Node {
   readonly view: {
     overview(): Omit<Overview, 'control_url'>
     attach(name: string, annex: Annex): void
+    waiting(): readonly WaitingNode[]
   }
   readonly limits: Omit<RequestLimits, 'jsonDepthMax'> & { readonly subscribersMax: number }
   readonly access: Access
@@ -54,6 +55,13 @@ export interface Node {
   readonly monotonicMs: () => number
   readonly random: () => number
   readonly log: Pick<Log, 'error'>
+}
+
+/** A node without a log that is connected to some member, and is no member itself. */
+export interface WaitingNode {
+  readonly node_id: string
+  readonly peer_url: string
+  readonly newest_log_format: number
 }
 
 /** The cluster, through this node. */

@@ -77,6 +77,7 @@ export async function openMember(assembly: Assembly, parts: Around): Promise<Mem
   const view = new ClusterView({
     ...{ backend, monotonicMs: around.monotonicMs, log: around.log, redoneAt: replica.redoneAt },
     linked: (peer) => transport.stats().peers[peer]?.in ?? false,
+    newcomers: () => [],
     tell: (report) => transport.tell(report),
     onOutvoted: () =>
       replica.stateDamaged(new StoreDamagedError('most nodes store other events than this one')),

@@ -13,7 +13,7 @@ import { Admission } from '../../node/admission/admission.ts'
 import { Memory } from '../../node/admission/memory.ts'
 import { Reading } from '../../node/admission/reading.ts'
 import { Turns } from '../../node/admission/turns.ts'
-import type { Node } from '../../node/api.ts'
+import type { Node, WaitingNode } from '../../node/api.ts'
 import { CAPABILITIES } from '../../node/capabilities.ts'
 import { LIMITS } from '../../node/config/limits.ts'
 import type { Subscribers } from '../../node/events/follow/subscribers.ts'
@@ -87,6 +87,8 @@ export interface TestNode {
   readonly told: readonly Uint8Array[]
   /** Peers whose link to it is down. */
   readonly unlinked: Set<string>
+  /** Empty nodes that are connected; a test pushes them here, and `view.waiting()` has them. */
+  readonly newcomers: WaitingNode[]
   /** What its view of the cluster logged. */
   readonly warnings: readonly string[]
   readonly sequencer: Sequencer
@@ -176,11 +178,13 @@ async function startNodeIn(
   const faults: string[] = []
   const told: Uint8Array[] = []
   const unlinked = new Set<string>()
+  const newcomers: WaitingNode[] = []
   const warnings: string[] = []
   const view = new ClusterView({
     backend,
     monotonicMs: clock.monotonicMs,
     linked: (peer) => !unlinked.has(peer),
+    newcomers: () => newcomers,
     tell: (report) => told.push(report),
     redoneAt: 0,
     log: {
@@ -266,6 +270,7 @@ async function startNodeIn(
     view,
     told,
     unlinked,
+    newcomers,
     warnings,
     sequencer,
     clock,

@@ -8,7 +8,7 @@ import type {
   Overview,
   OverviewNode,
 } from '../../../client/contract/overview.ts'
-import type { Backend } from '../../api.ts'
+import type { Backend, WaitingNode } from '../../api.ts'
 import type { Annex } from '../../util/annex.ts'
 import type { Log } from '../../util/log.ts'
 import { PeerReports } from './peer-reports.ts'
@@ -25,6 +25,8 @@ export interface ClusterViewOptions {
   readonly backend: Pick<Backend, 'standing' | 'events' | 'process' | 'members' | 'unready'>
   readonly monotonicMs: () => number
   readonly linked: (peer: string) => boolean
+  /** The nodes without a log that are connected to this node or to a peer. */
+  readonly newcomers: () => readonly WaitingNode[]
   readonly tell: (report: Uint8Array) => void
   /**
    * After a restart, the node applies old events again, up to this log index. The chart on the web
@@ -117,6 +119,11 @@ export class ClusterView {
 
   attach(name: string, annex: Annex): void {
     this.#annexes.set(name, annex)
+  }
+
+  waiting(): readonly WaitingNode[] {
+    const members = this.#options.backend.members().map(({ node_id }) => node_id)
+    return this.#options.newcomers().filter(({ node_id }) => !members.includes(node_id))
   }
 
   /** For a peer that has just connected. */
