@@ -3,7 +3,7 @@
 
 import type { SekaliError } from './errors.ts'
 import type { NewEvent } from './sdk/base/encode.ts'
-import { PublishError, type Published } from './sdk/base/outcome.ts'
+import { type MemberCode, PublishError, type Published } from './sdk/base/outcome.ts'
 
 /** @deprecated Calls share requests without any options. */
 export interface PublisherOptions {
@@ -85,7 +85,9 @@ export interface Refused {
 /** Only POST /hooks/NAME responds with these. */
 type HookCode = 'bad_signature' | 'no_event_id' | 'unavailable'
 
-type PublishCause = SekaliError & { readonly code: Exclude<SekaliError['code'], HookCode> }
+type PublishCause = SekaliError & {
+  readonly code: Exclude<SekaliError['code'], HookCode | MemberCode>
+}
 
 /** A refused event of the outbox. It has the fields of `Refused`, which are not printed with it. */
 export class RefusedError extends PublishError implements Refused {

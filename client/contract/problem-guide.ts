@@ -124,6 +124,18 @@ export const PROBLEM_GUIDE: Readonly<Record<ErrorCode, ProblemGuide>> = {
     'The key no longer has the version that the write names. Somebody else has written or deleted the value, or the time to write it is over. `version` is the present one. 0 means that there is no value.',
     'Read the value again, and then decide what to write.',
   ),
+  not_connected: read(
+    'Only a node that is connected to the cluster can be added, and none has this id. Nothing was changed.',
+    'Check the id. Start the node with an empty `DATA_DIR`, the secret of the cluster, and `PEERS` that names itself and a member. `GET /cluster` then lists it as `waiting`.',
+  ),
+  id_was_removed: read(
+    'A node with this id was removed, or is leaving. An id is never used again. Nothing was changed.',
+    'Give the node a new `NODE_ID` and an empty `DATA_DIR`, and add that.',
+  ),
+  would_lose_majority: read(
+    'Without this node, too few voters would be alive for a majority, or no node would be left. `away` names the voters that are missing. Nothing was changed.',
+    'Bring those nodes back, remove them first, or add another node first.',
+  ),
   body_too_large: refused(
     'The body has more bytes than `limit`, before or after decompression. The connection is closed.',
     'Send it in several requests.',

@@ -37,6 +37,8 @@ export const problemFactsSchema = z.object({
   shard: z.int().nonnegative().optional(),
   /** Nodes with an older release, or nodes that are not connected. */
   behind: z.array(z.string()).optional(),
+  /** Voters that are down, cut off or rebuilding, and so are missing from a majority. */
+  away: z.array(z.string()).optional(),
 })
 
 export const problemSchema = z

@@ -122,6 +122,16 @@ export const digestAnswerSchema = z
   })
   .meta({ id: 'Digest' })
 
+export const membershipSchema = z.enum(['voter', 'learner', 'leaving', 'waiting']).meta({
+  description:
+    'A learner replicates and serves reads, but does not vote. A waiting node is connected, but not added.',
+})
+export type Membership = z.infer<typeof membershipSchema>
+
+export const mayFailSchema = count.meta({
+  description: 'How many more voters may fail now before the cluster loses its majority.',
+})
+
 export const memberSchema = z
   .object({
     node_id: z.string(),
@@ -143,6 +153,8 @@ export const memberSchema = z
     }),
     counts: z.boolean().meta({ description: 'True if it votes and counts towards a majority.' }),
     recently_active: z.boolean(),
+    /** Nodes of older versions do not have this field. All their members are voters. */
+    membership: membershipSchema.optional(),
   })
   .meta({ id: 'Member' })
 
@@ -159,6 +171,7 @@ export const clusterSchema = z
       description: 'The version of the log format that the cluster uses. It never falls.',
     }),
     members: z.array(memberSchema),
+    may_fail: mayFailSchema.optional(),
     shard: shardSchema.optional().meta({
       description: 'Which topics this cluster stores. Without this field, it stores all.',
     }),

@@ -14,12 +14,15 @@ export interface Published extends PublishResult {
   readonly maybeOwn?: true
 }
 
+/** Only PUT and DELETE /members/ID respond with these. */
+export type MemberCode = 'not_connected' | 'id_was_removed' | 'would_lose_majority'
+
 /** A publish rejects with this. With the code `outcome_unknown` the events may be stored or not. */
 export class PublishError extends SekaliError {
   /** A publish reads no events and asks for no position. */
   declare readonly code: Exclude<
     ErrorCode,
-    'position_ahead' | 'history_changed' | 'event_forgotten'
+    'position_ahead' | 'history_changed' | 'event_forgotten' | MemberCode
   >
   /** All events of the call with their ids. If you publish these again, nothing is stored twice. */
   readonly events: readonly Event[]

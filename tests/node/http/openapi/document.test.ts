@@ -14,7 +14,7 @@ const OF_NO_ROUTE: readonly ErrorCode[] = [
   ...(['malformed_request', 'method_not_allowed', 'headers_too_large', 'unreachable'] as const),
   ...(['bad_parameter', 'internal', 'foreign_origin', 'wrong_host'] as const), // of every route
   ...(['unauthenticated', 'forbidden'] as const), // of every route that needs a right
-  // of every route that takes names
+  ...(['not_connected', 'id_was_removed', 'would_lose_majority'] as const),
 ]
 
 /** Read as whoever gets it would. */
