@@ -88,7 +88,10 @@ export interface Backend {
   snapshot(): Promise<Snapshot>
 
   process(): ProcessFacts
+  /** Voters and learners. */
   members(): readonly Member[]
+  /** The names of the last config entry in this node's log. Leaving nodes may be among them. */
+  voters(): readonly string[]
   unready(): readonly UnreadyReason[]
   /** This node's disk is low, and the cluster has gone on without it. So nobody should wait here. */
   readonly isStalled: boolean

@@ -7,6 +7,7 @@ import { events } from './events/index.ts'
 import { hooks } from './hooks/index.ts'
 import { locks } from './locks/index.ts'
 import { logs } from './logs/index.ts'
+import { members } from './members/index.ts'
 import { operate } from './operate/index.ts'
 import { page } from './page/index.ts'
 import { queue } from './queue/index.ts'
@@ -20,6 +21,7 @@ export const CAPABILITIES = {
   retention,
   logs,
   operate,
+  members,
   backup,
   hooks,
   page,

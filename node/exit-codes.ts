@@ -2,8 +2,9 @@
 // next start. If it is 64 or higher, a restart may help.
 
 import { BrokenBackupError } from '../client/contract/backup.ts'
+import { FoundedAnewError } from '../raft/core/introductions.ts'
 import { InvariantError } from '../raft/core/invariant.ts'
-import { ForeignDirectoryError, MembersChangedError, NewerFormatError } from '../raft/log/errors.ts'
+import { ForeignDirectoryError, NewerFormatError } from '../raft/log/errors.ts'
 import { LastCopyError, LogDamageError } from '../raft/ports.ts'
 import { ConfigError } from './config/config.ts'
 import {
@@ -54,7 +55,7 @@ export function exitCodeOf(error: unknown): number {
   if (error instanceof LastCopyError) return EXIT.lastCopyDamaged
   if (error instanceof BrokenBackupError) return EXIT.damagedLog
   if (error instanceof ForeignDirectoryError) return EXIT.foreignDirectory
-  if (error instanceof MembersChangedError) return EXIT.foreignDirectory
+  if (error instanceof FoundedAnewError) return EXIT.foreignDirectory
   if (error instanceof StoreLockedError) return EXIT.directoryInUse
   if (error instanceof NewerFormatError || error instanceof UnknownVersionError)
     return EXIT.newerFormat

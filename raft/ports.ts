@@ -79,9 +79,10 @@ export interface Transport {
   send(message: WireMessage): void
   /**
    * Tells the other nodes the id of this node's data, before they get any later message. The id
-   * changes when the node loses data.
+   * changes when the node loses data. `founders` name its cluster, and change when an empty node is
+   * invited. Of a node with other founders, only `Invite` arrives, and neither `met` nor `lost`.
    */
-  announce(store: StoreId): void
+  announce(store: StoreId, founders: readonly NodeId[]): void
   close(): Promise<void>
 }
 

@@ -4,6 +4,7 @@
 
 import { termAt } from './core/log.ts'
 import type { Checkpoint, Entry, Index, Term } from './core/types.ts'
+import { configOf, storeIn } from './core/voters.ts'
 import { readAll } from './log/read-run.ts'
 import {
   LastCopyError,
@@ -36,7 +37,7 @@ export async function redo(
   const term = termIn(loaded, shown.index)
   const lostEnd = shown.index > lastIndex || (term !== null && term !== shown.term)
   const { checkpoint, entries } = loaded
-  const isAlone = loaded.identity.members.length === 1
+  const isAlone = isOnlyVoter(loaded)
   if (lostEnd && isRescue && lastIndex > 0) {
     await stateMachine.redoFrom(checkpoint).catch((error) => {
       throw new LastCopyError(error)
@@ -72,7 +73,13 @@ export function hasLostLog(
   loaded: LoadedLog,
   { hadData }: { readonly hadData?: boolean },
 ): boolean {
-  return hadData === true && loaded.identity.members.length > 1 && lastIndexIn(loaded) === 0
+  return hadData === true && !isOnlyVoter(loaded) && lastIndexIn(loaded) === 0
+}
+
+/** A node pins everybody but itself, so a single voter that has a pin is another node. */
+function isOnlyVoter({ identity, entries }: LoadedLog): boolean {
+  const { voters } = configOf(identity, entries)
+  return identity.member && voters.length === 1 && storeIn(identity.pins, voters[0]!) === null
 }
 
 function lastIndexIn({ entries, checkpoint, base }: LoadedLog): Index {

@@ -13,6 +13,7 @@ import type {
   Checkpoint,
   Entry,
   Glance,
+  Identity,
   Index,
   LocalMessage,
   NodeId,
@@ -70,7 +71,8 @@ export class Replica<Result> {
   /** After a restart, the data are old until the entry with this index is applied. */
   readonly redoneAt: Index
   #applied: Index
-  #store: string
+  #announced: Identity
+  #isCheckpointDue = false
 
   static async open<Result>(options: ReplicaOptions<Result>): Promise<Replica<Result>> {
     const loaded = await options.log.load()
@@ -88,7 +90,7 @@ export class Replica<Result> {
     this.#lacksState = found.rebuilding
     this.redoneAt = found.rebuilding ? 0 : found.commit
     this.#applied = found.rebuilding ? 0 : (found.checkpoint?.index ?? 0)
-    this.#store = loaded.identity.store
+    this.#announced = loaded.identity
     this.#applying = new Applying({
       ...options,
       isStopped: () => this.#stopped,
@@ -121,7 +123,7 @@ export class Replica<Result> {
     if (ready.append !== null) await this.#append(ready.append)
     if (this.#stopped) return
     if (this.#lostEnd) await this.#applying.inOrder(() => this.#emptyStore())
-    this.#options.transport.announce(this.#store)
+    this.#options.transport.announce(this.#announced.store, this.#announced.members)
     this.#joined = true
     this.#carryOut({ ...ready, append: null })
     await this.#options.transport.start({
@@ -232,6 +234,19 @@ export class Replica<Result> {
     return this.#raft.transferLeadership(to)
   }
 
+  setLearners(nodes: readonly NodeId[]): void {
+    this.#input({ type: 'Learners', nodes })
+  }
+
+  changeVoters(change: 'add' | 'remove', node: NodeId): boolean {
+    this.wake()
+    return this.#raft.changeVoters(change, node)
+  }
+
+  checkpointSoon(): void {
+    this.#isCheckpointDue = true
+  }
+
   /**
    * Call this when the state machine has met damage in a read. Until its state is whole again,
    * `rebuilding` is true.
@@ -310,13 +325,17 @@ export class Replica<Result> {
     await this.#options.log.append(task)
     this.#appendTicks = null
     if (this.#stopped) return
-    if (task.identity !== null && task.identity.store !== this.#store) {
-      this.#store = task.identity.store
-      this.#options.transport.announce(this.#store)
-    }
+    if (task.identity !== null) this.#announce(task.identity)
     for (const message of task.thenSend) this.#options.transport.send(message)
     if (task.checkpoint !== null) this.#recorded(task.checkpoint.index)
     this.#input({ type: 'AppendDone', seq: task.seq })
+  }
+
+  #announce(identity: Identity): void {
+    const { store, members } = identity
+    if (store === this.#announced.store && members === this.#announced.members) return
+    this.#announced = identity
+    this.#options.transport.announce(store, members)
   }
 
   #recorded(index: Index): void {
@@ -364,8 +383,9 @@ export class Replica<Result> {
     const { stateMachine, log, onStateDamaged } = this.#options
     this.#rebuilding = true
     await this.#removing
-    const isAlone = this.#options.config.members.length === 1
-    if (isAlone && this.#raft.glance().firstIndex > 1) throw new LastCopyError(error)
+    const { id, voters, firstIndex } = this.#raft.glance()
+    const isAlone = voters.length === 1 && voters[0] === id
+    if (isAlone && firstIndex > 1) throw new LastCopyError(error)
     onStateDamaged?.(error)
     this.#download.giveUp()
     await this.#handOver()
@@ -461,8 +481,11 @@ export class Replica<Result> {
 
   #maybeCheckpoint(): void {
     if (this.#download.busy || this.#rebuilding) return
-    if (this.#options.log.bytesSinceCheckpoint() < this.#options.checkpointBytes) return
-    if (this.#checkpoints.mayTake) this.#mendIfRejected(this.#checkpoints.take())
+    const { log, checkpointBytes } = this.#options
+    if (!this.#isCheckpointDue && log.bytesSinceCheckpoint() < checkpointBytes) return
+    if (!this.#checkpoints.mayTake) return
+    this.#isCheckpointDue = false
+    this.#mendIfRejected(this.#checkpoints.take())
   }
 
   #guard(work: () => void): void {

@@ -11,13 +11,16 @@ import type { EncodedEvents } from '../machine/events/command.ts'
 import type { EntryOutcome, EntryResult, EventReader, StoreStats } from '../machine/events/types.ts'
 import type { AddressedOp } from '../machine/records/contract.ts'
 import type { ReplicatedRecords } from '../machine/records/replicated-records.ts'
+import { MEMBERS, MEMBERS_LOG_FORMAT, MembersMachine, type MembersOp } from '../members/index.ts'
 import { ClusterClock } from './cluster-clock.ts'
 import { FormatUpgrade, type FormatUpgradeOptions } from './format-upgrade.ts'
 import { membersOf } from './members.ts'
 import { PreferredLeader, type PreferredLeaderOptions } from './preferred-leader.ts'
 import { QuorumClock, type QuorumClockOptions } from './quorum-clock.ts'
 import { Readiness, type ReadinessOptions } from './readiness.ts'
+import { Reconciler, type ReconcilerOptions } from './reconciler.ts'
 import { type Done, RequestQueue, type RequestQueueOptions } from './request-queue.ts'
+import { Roll, type RollOptions } from './roll.ts'
 import { snapshotOf } from './snapshot.ts'
 import { Waiters } from './waiters.ts'
 
@@ -34,13 +37,20 @@ export type Consensus = Pick<
   | 'offer'
   | 'readChunk'
   | 'transferLeadership'
+  | 'changeVoters'
+  | 'setLearners'
+  | 'checkpointSoon'
 >
+
+const OWN_REQUEST_MS = 5_000
 
 export interface BackendOptions
   extends Omit<RequestQueueOptions, 'proposer' | 'waiters' | 'clock'>,
-    QuorumClockOptions,
-    Omit<FormatUpgradeOptions, 'propose'>,
-    PreferredLeaderOptions,
+    Omit<QuorumClockOptions, 'voters'>,
+    Omit<FormatUpgradeOptions, 'propose' | 'members'>,
+    Omit<PreferredLeaderOptions, 'staying'>,
+    RollOptions,
+    ReconcilerOptions,
     ReadinessOptions {
   readonly replica: Consensus
   readonly events: EventReader
@@ -55,6 +65,7 @@ export class Backend implements Api {
   readonly events: EventReader
   readonly formats: FormatUpgrade
   readonly quorumClock: QuorumClock
+  readonly roll: Roll
   readonly #options: BackendOptions
   readonly #replica: Consensus
   readonly #waiters = new Waiters()
@@ -63,6 +74,7 @@ export class Backend implements Api {
   readonly #clock: ClusterClock
   readonly #history: HistoryMachine
   readonly #preferredLeader: PreferredLeader
+  readonly #reconciler: Reconciler
   readonly #startedMs: number
   readonly #listeners: (() => void)[] = []
   #newestLeaderTerm = 0
@@ -87,14 +99,20 @@ export class Backend implements Api {
       abandon: replica.abandon.bind(replica),
       wake: replica.wake.bind(replica),
     }
-    const clock = new QuorumClock(options)
+    const roll = new Roll(options, replica, options.records.machine(MembersMachine))
+    this.roll = roll
+    const clock = new QuorumClock({ ...options, voters: () => roll.voters })
     this.quorumClock = clock
     this.#requests = new RequestQueue({ ...options, proposer, clock, waiters: this.#waiters })
     const propose = (data: Uint8Array) => replica.propose(data).done
     this.#readiness = new Readiness(replica, options)
     this.#clock = new ClusterClock({ ...options, propose })
-    this.formats = new FormatUpgrade({ ...options, propose })
-    this.#preferredLeader = new PreferredLeader(options, replica)
+    this.formats = new FormatUpgrade({ ...options, propose, members: () => roll.members })
+    const staying = () => roll.staying
+    this.#preferredLeader = new PreferredLeader({ ...options, staying }, replica)
+    const wish = (op: MembersOp) =>
+      this.request([[MEMBERS, op]], options.monotonicMs() + OWN_REQUEST_MS)
+    this.#reconciler = new Reconciler(options, { replica, roll, propose: wish })
   }
 
   tick(): void {
@@ -105,17 +123,26 @@ export class Backend implements Api {
       this.formats.tick(term)
       this.#preferredLeader.tick(term)
     }
+    if (this.#options.records.format >= MEMBERS_LOG_FORMAT) this.#followWishes(role === 'leader')
     this.#readiness.tick(nowMs)
     if (leader !== null) {
       const isNewLeader = term > this.#newestLeaderTerm
       if (isNewLeader) this.#options.onLeader?.()
       this.#newestLeaderTerm = term
     }
-    const othersCanHelp = this.#options.peerUrls.size > 1
-    if (othersCanHelp && this.#replica.glance().diskStalls) this.#requests.giveUp()
+    const { diskStalls, voters, id } = this.#replica.glance()
+    const othersCanHelp = voters.some((voter) => voter !== id)
+    if (othersCanHelp && diskStalls) this.#requests.giveUp()
     this.#requests.expire(nowMs)
     this.#waiters.expire(nowMs)
     for (const listener of this.#listeners) listener()
+  }
+
+  #followWishes(leads: boolean): void {
+    if (this.#options.isRescue || this.#replica.rebuilding) return
+    this.roll.tick()
+    if (leads) this.#reconciler.tick()
+    if (!this.#stopping && this.roll.isRetired(this.#options.nodeId)) this.stopTaking()
   }
 
   gather(): void {
@@ -302,7 +329,11 @@ export class Backend implements Api {
   }
 
   members(): readonly Member[] {
-    return membersOf(this.#replica.status(), this.#options, this.formats)
+    return membersOf(this.#replica.status(), this.#options, this.roll, this.formats)
+  }
+
+  voters(): readonly string[] {
+    return this.roll.voters
   }
 
   unready(): readonly UnreadyReason[] {

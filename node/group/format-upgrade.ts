@@ -14,7 +14,8 @@ export interface FormatUpgradeOptions {
     'format' | 'formatOf' | 'newestFormat' | 'firstEntryTerm'
   >
   readonly nodeId: string
-  readonly peerUrls: ReadonlyMap<string, string>
+  /** Voters and learners. */
+  readonly members: () => readonly string[]
   readonly logFormatMax?: number | undefined
   /** The newest log format that the peer can read. Null if the peer is not connected. */
   readonly newestFormatOf: (peer: string) => number | null
@@ -47,9 +48,9 @@ export class FormatUpgrade {
   tick(term: number): void {
     const { min, max } = this.own
     if (max === min) return
-    const { records, peerUrls, monotonicMs, propose } = this.#options
+    const { records, members, monotonicMs, propose } = this.#options
     const { formatKnownForMs = KNOWN_FOR_MS } = this.#options
-    const format = Math.min(...Array.from(peerUrls.keys(), (id) => this.newestOf(id) ?? 0))
+    const format = Math.min(...members().map((id) => this.newestOf(id) ?? 0))
     const nowMs = monotonicMs()
     if (format !== this.#knownByAll.format || term !== this.#knownByAll.term) {
       this.#knownByAll = { format, term, sinceMs: nowMs, isFirstMeeting: !this.#hasMetAll }
@@ -65,10 +66,10 @@ export class FormatUpgrade {
   }
 
   refusal(ops: readonly AddressedOp[]): SekaliError | null {
-    const { records, peerUrls } = this.#options
+    const { records, members } = this.#options
     const format = records.formatOf(ops)
     if (format <= records.format) return null
-    const behind = [...peerUrls.keys()].filter((id) => (this.newestOf(id) ?? 0) < format)
+    const behind = members().filter((id) => (this.newestOf(id) ?? 0) < format)
     const reason =
       behind.length > 0
         ? `these nodes do not know it yet or are not connected: ${behind.join(', ')}`

@@ -19,7 +19,7 @@ type ForReplica = Omit<
 type ForBackend = Omit<BackendOptions, 'replica' | 'events' | 'records'>
 
 export interface GroupOptions extends ForReplica, ForBackend, StateOptions {
-  readonly raft: Omit<RaftConfig, 'id' | 'members'>
+  readonly raft: Omit<RaftConfig, 'id'>
   readonly database: Database
   readonly watched?: (machine: StateMachine<EntryResult>) => StateMachine<EntryResult>
   readonly sleep?: (ms: number) => Promise<unknown>
@@ -33,7 +33,7 @@ export interface Group {
 }
 
 export async function openGroup(options: GroupOptions): Promise<Group> {
-  const { database, raft, nodeId, peerUrls, monotonicMs, sleep } = options
+  const { database, raft, nodeId, monotonicMs, sleep } = options
   const { watched = (machine: StateMachine<EntryResult>) => machine } = options
   const machine = await DedupStateMachine.open(database.store, database.makeDurable, {
     ...options,
@@ -51,7 +51,7 @@ export async function openGroup(options: GroupOptions): Promise<Group> {
   const pace = sleep === undefined ? null : new ChunkPace({ isBusy, monotonicMs, sleep })
   const replica: Replica<EntryResult> = await Replica.open<EntryResult>({
     ...options,
-    config: { ...raft, id: nodeId, members: [...peerUrls.keys()] },
+    config: { ...raft, id: nodeId },
     stateMachine: watched(machine),
     ...(pace && { beforeChunk: () => pace.turn() }),
     clientsWait: () => backend === undefined || backend.waiting > 0,

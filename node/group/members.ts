@@ -3,22 +3,24 @@
 import type { Member } from '../../client/contract/state.ts'
 import type { Status } from '../../raft/core/types.ts'
 import type { FormatUpgrade } from './format-upgrade.ts'
+import type { Roll } from './roll.ts'
 
 interface Addresses {
   readonly nodeId: string
-  readonly peerUrls: ReadonlyMap<string, string>
   readonly clientUrl: (nodeId: string) => string | null
 }
 
 export function membersOf(
   status: Status,
-  { nodeId, peerUrls, clientUrl }: Addresses,
+  { nodeId, clientUrl }: Addresses,
+  roll: Roll,
   formats: Pick<FormatUpgrade, 'newestOf'>,
 ): Member[] {
-  return [...peerUrls].map(([id, peerUrl]) => ({
+  return roll.members.map((id) => ({
     node_id: id,
     url: clientUrl(id),
-    peer_url: peerUrl,
+    peer_url: roll.peerUrlOf(id) ?? '',
+    membership: roll.membershipOf(id),
     self: id === nodeId,
     leader: id === status.leader,
     newest_log_format: formats.newestOf(id),
@@ -28,18 +30,21 @@ export function membersOf(
 
 type Progress = Pick<Member, 'state' | 'match_index' | 'lag' | 'counts' | 'recently_active'>
 
-function ownProgress({ commit, applied, last, standing }: Status): Progress {
+function ownProgress({ id, commit, applied, last, standing, voters }: Status): Progress {
   return {
     state: 'replicate',
     match_index: last.index,
     lag: Math.max(0, commit - applied),
-    counts: standing === 'member',
+    counts: standing === 'member' && voters.includes(id),
     recently_active: true,
   }
 }
 
+/** Raft learns of a new learner with the next tick. */
+const UNSEEN = { state: 'unknown', match: 0, counts: false, recentlyActive: false } as const
+
 function peerProgress({ commit, peers }: Status, id: string): Progress {
-  const peer = peers.find(({ node }) => node === id)!
+  const peer = peers.find(({ node }) => node === id) ?? UNSEEN
   const { state, match, counts, recentlyActive } = peer
   const known = match > 0
   return {

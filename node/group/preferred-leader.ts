@@ -12,7 +12,8 @@ export interface PreferredLeaderOptions {
   /** The number of the shard. Without it, every node may lead for good. */
   readonly shard?: number | null
   readonly nodeId: string
-  readonly peerUrls: ReadonlyMap<string, string>
+  /** The voters that are not leaving. */
+  readonly staying: () => readonly string[]
   /** True if the peer has just said that it can serve requests, so that it is not stopping. */
   readonly isReady?: (peer: string) => boolean
   readonly readyForMs?: number
@@ -28,24 +29,25 @@ interface Leading {
 export class PreferredLeader {
   readonly #options: PreferredLeaderOptions
   readonly #replica: Leading
-  readonly #preferred: string | null
+  #preferred: string | null = null
   #term = 0
   #readySinceMs = 0
 
   constructor(options: PreferredLeaderOptions, replica: Leading) {
-    const { shard = null, peerUrls } = options
     this.#options = options
     this.#replica = replica
-    this.#preferred = shard === null ? null : preferredOf(shard, [...peerUrls.keys()])
   }
 
   /** Call this regularly while this node leads. */
   tick(term: number): void {
     const { nodeId, monotonicMs, readyForMs = READY_FOR_MS, onHandOver } = this.#options
-    const to = this.#preferred
+    const { shard = null, staying } = this.#options
+    const to = shard === null ? null : preferredOf(shard, staying())
+    const isAnother = to !== this.#preferred
+    this.#preferred = to
     if (to === null || to === nodeId) return
     const nowMs = monotonicMs()
-    if (term !== this.#term || !this.#canLead(to)) {
+    if (term !== this.#term || isAnother || !this.#canLead(to)) {
       this.#term = term
       this.#readySinceMs = nowMs
     }
@@ -62,6 +64,6 @@ export class PreferredLeader {
   }
 }
 
-function preferredOf(shard: number, members: readonly string[]): string {
-  return members.toSorted()[shard % members.length]!
+function preferredOf(shard: number, members: readonly string[]): string | null {
+  return members.toSorted()[shard % members.length] ?? null
 }

@@ -1,7 +1,7 @@
 // The time of day with which this node stamps events (`received_at`). Retention judges an event's age by
 // that stamp, so it must not be early because one clock is slow (raft/README.md, rule 11).
 //
-// Each node reports its clock to the others. If this node's is behind their median, it takes the median.
+// Each node reports its clock to the others. If this node's is behind the voters' median, it takes that.
 // Of two clocks, the later one counts: a late stamp only keeps an event longer.
 
 /** Reports take time, and right clocks differ a little. */
@@ -10,7 +10,8 @@ const TOLERANCE_MS = 1_000
 export interface QuorumClockOptions {
   readonly wallMs: () => number
   readonly monotonicMs: () => number
-  readonly peerUrls: ReadonlyMap<string, string>
+  readonly nodeId: string
+  readonly voters: () => readonly string[]
 }
 
 export class QuorumClock {
@@ -22,16 +23,19 @@ export class QuorumClock {
     this.#options = options
   }
 
-  /** Nothing is stamped before. A node that has heard no peer has no leader either. */
+  /** Nothing is stamped before. A node that has heard no voter has no leader either. */
   get isKnown(): boolean {
-    return this.#peers.size > 0 || this.#options.peerUrls.size === 1
+    const { nodeId, voters } = this.#options
+    const others = voters().filter((id) => id !== nodeId)
+    return others.length === 0 || others.some((id) => this.#peers.has(id))
   }
 
   /** This node's clock minus the median. */
   get offsetMs(): number {
-    const { wallMs, monotonicMs } = this.#options
+    const { wallMs, monotonicMs, voters } = this.#options
     const own = wallMs() - monotonicMs()
-    const all = [own, ...this.#peers.values()].filter((clock) => clock !== null)
+    const heard = voters().map((id) => this.#peers.get(id) ?? null)
+    const all = [own, ...heard].filter((clock) => clock !== null)
     return own - all.sort((one, other) => one - other)[all.length >> 1]!
   }
 

@@ -22,7 +22,7 @@ const CHUNK_BYTES_MAX = 192 * 1024
 export interface RaftSettings
   extends Pick<ReplicaOptions<never>, 'chunkBytesMax' | 'diskHangTicks'> {
   readonly tickMs: number
-  readonly raft: Omit<RaftConfig, 'id' | 'members' | 'life' | 'seed' | 'spareStore'>
+  readonly raft: Omit<RaftConfig, 'id' | 'life' | 'seed' | 'spareStore'>
 }
 
 export function raftSettings({ limits, peers }: Config): RaftSettings {

@@ -15,6 +15,8 @@ const LOGGED_STEPS = new Set([
   'pinned',
   'peer is suspect',
   'vouch',
+  'invited',
+  'voters change',
   'refused',
   'transfer',
   'transfer given up',

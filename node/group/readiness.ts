@@ -46,7 +46,8 @@ export class Readiness {
   reasons(appliedIndex: number): UnreadyReason[] {
     const { monotonicMs, readyGraceMs, readyLagEntriesMax } = this.#options
     const nowMs = monotonicMs()
-    const { leader, standing, commit, leaderCommit, diskLow, clusterFull } = this.#replica.glance()
+    const { leader, standing, commit, leaderCommit, diskLow, clusterFull, id, voters } =
+      this.#replica.glance()
     const { rebuilding } = this.#replica
     const lags = Math.max(commit, leaderCommit) - appliedIndex > readyLagEntriesMax
     const isLeaderless = leader === null && nowMs - this.#ledMs >= readyGraceMs
@@ -57,8 +58,8 @@ export class Readiness {
     const isStuck = this.#stuck !== null && this.#isLongAgo(this.#stuck.sinceMs, nowMs)
     const reasons: UnreadyReason[] = rebuilding ? ['rebuilding'] : []
     if (isStuck || (leader === null && !isDone)) reasons.push('no_leader')
-    // A node that does not count for the majority must not let a supervisor take the next one down.
-    const hasJoined = isDone && standing === 'member'
+    // A voter that does not count for the majority must not let a supervisor take the next one down.
+    const hasJoined = isDone && (standing === 'member' || !voters.includes(id))
     const getsNoEntries = diskLow && !clusterFull
     if (lags || getsNoEntries || (!hasJoined && reasons.length === 0)) reasons.push('behind')
     return reasons

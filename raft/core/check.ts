@@ -12,15 +12,9 @@ export const TERM_STEP_MAX = 1e9
 const isCount = (n: number): boolean => Number.isSafeInteger(n) && n >= 0
 const isEntryId = (id: EntryId): boolean => isCount(id.index) && isCount(id.term)
 
-export function faultOf(
-  message: PeerMessage,
-  self: NodeId,
-  members: readonly NodeId[],
-  ownTerm: number,
-): string | null {
+export function faultOf(message: PeerMessage, self: NodeId, ownTerm: number): string | null {
   if (message.to !== self) return 'not for this node'
   if (message.from === self) return 'names this node as its sender'
-  if (!members.includes(message.from)) return 'its sender is not a member'
   if (!isCount(message.term)) return 'the term is not a safe integer'
   if (message.term > ownTerm + TERM_STEP_MAX) return 'the term is far above ours'
   switch (message.type) {
@@ -64,6 +58,8 @@ export function faultOf(
       return message.type === 'ProposeRefused' || message.id.node === message.from
         ? null
         : 'the proposal names another node'
+    case 'Invite':
+      return message.founders.length > 0 ? null : 'the cluster has no founders'
     case 'Remembered':
       if (!isCount(message.commit)) return 'the commit index is not an index'
       return message.seen === null || (isCount(message.seen.term) && isEntryId(message.seen.match))

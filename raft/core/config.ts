@@ -14,7 +14,6 @@ import type {
 
 export interface RaftConfig {
   readonly id: NodeId
-  readonly members: readonly NodeId[]
   /** A new number at each start of the node, so that no two proposals get the same id. */
   readonly life: number
   readonly seed: number

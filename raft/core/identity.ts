@@ -15,6 +15,7 @@ import {
   type StoreId,
   type Term,
 } from './types.ts'
+import { appliedVoters, type Configuration, namesOf, sameNames, storeIn, Voters } from './voters.ts'
 
 export class Identities {
   #identity: Identity
@@ -25,13 +26,17 @@ export class Identities {
   readonly #appliedAtAnswer = new Map<NodeId, Index>()
   readonly #storesOfVoters = new Map<NodeId, StoreId>()
   readonly #seen = new Map<NodeId, Seen>()
+  readonly #voters: Voters
   #hasLostData = false
+  /** A peer that pins another store has applied so much, so no such entry clears this node. */
+  #outdatedUpTo: Index | null = null
 
   constructor({ id, spareStore }: RaftConfig, start: RaftStart, log: RaftLog) {
     this.#self = id
     this.#identity = start.identity
     this.#spareStore = spareStore
     this.#log = log
+    this.#voters = new Voters(id, log)
     // This node voted for `candidate` in `term`, so the candidate had saved this term on its disk.
     // If the candidate has a lower term now, it has lost data.
     const { term, vote: candidate } = start.hardState
@@ -47,16 +52,39 @@ export class Identities {
     return this.#identity.member
   }
 
+  get configuration(): Configuration {
+    return this.#voters.at(this.#identity)
+  }
+
+  get voters(): readonly NodeId[] {
+    return this.configuration.voters
+  }
+
+  get peers(): readonly NodeId[] {
+    return this.configuration.peers
+  }
+
+  set learners(nodes: readonly NodeId[]) {
+    this.#voters.learners = nodes
+  }
+
+  /** Releases that cannot change members cannot read `Invite` either. */
+  get mayInvite(): boolean {
+    const hasChanged = this.#identity.voters !== undefined || this.configuration.change !== null
+    return hasChanged || this.#voters.learners !== null
+  }
+
   get standing(): Glance['standing'] {
     if (this.#identity.member) return 'member'
-    return this.#hasLostData ? 'suspect' : 'forming'
+    return this.#hasLostData && this.voters.includes(this.#self) ? 'suspect' : 'forming'
   }
 
   counts(node: NodeId): boolean {
+    if (!this.voters.includes(node)) return false
     if (node === this.#self) return this.#identity.member
     const shown = this.#shownStores.get(node)
     if (shown === undefined) return false
-    return shown === this.pinned(node) || shown === this.#storesOfVoters.get(node)
+    return shown === this.trusted(node) || shown === this.#storesOfVoters.get(node)
   }
 
   voted(peer: NodeId): void {
@@ -66,12 +94,23 @@ export class Identities {
   }
 
   pinned(node: NodeId): StoreId | null {
-    return this.#identity.pins.find((pin) => pin.node === node)?.store ?? null
+    return storeIn(this.#identity.pins, node)
   }
 
+  /** A new voter counts before its entry is committed, because that commit may need it. */
+  trusted(voter: NodeId): StoreId | null {
+    const { change } = this.configuration
+    return change === null ? this.pinned(voter) : storeIn(change.pins, voter)
+  }
+
+  shown(peer: NodeId): StoreId | null {
+    return this.#shownStores.get(peer) ?? null
+  }
+
+  /** The new store of a voter that has lost its data. */
   unpinned(peer: NodeId): StoreId | null {
-    const shown = this.#shownStores.get(peer)
-    return shown === undefined || shown === this.pinned(peer) ? null : shown
+    const shown = this.shown(peer)
+    return shown === this.trusted(peer) || !this.voters.includes(peer) ? null : shown
   }
 
   isIntroducedTo(peer: NodeId): boolean {
@@ -80,7 +119,11 @@ export class Identities {
 
   meet(peer: NodeId, store: StoreId): void {
     this.#shownStores.set(peer, store)
-    if (this.pinned(peer) === null) this.#pin([{ node: peer, store }])
+    const pinned = this.pinned(peer)
+    // Nobody relies on the promises of a learner, so any store of it will do.
+    const isLearner = !appliedVoters(this.#identity).includes(peer)
+    if (pinned === null || (isLearner && pinned !== store))
+      this.#pin([...this.#identity.pins, { node: peer, store }])
     if (this.pinned(peer) !== store) this.#seen.delete(peer)
   }
 
@@ -118,15 +161,19 @@ export class Identities {
     peer: NodeId,
     said: { pinned: StoreId | null; seen: Seen | null; commit: Index },
     term: Term,
-  ): 'nothing' | 'became member' | 'lost' {
+  ): 'nothing' | 'became member' | 'lost' | 'founded anew' {
     if (said.pinned === null) return 'nothing'
     if (said.pinned !== this.#identity.store) {
       const peerIsBehind = said.commit <= this.#identity.configIndex
       if (this.#identity.member && !peerIsBehind) {
+        if (this.#mayBeFoundedAnew && !this.peers.includes(peer)) return 'founded anew'
         this.becomeSuspect()
         return 'lost'
       }
-      if (!this.#identity.member) this.#hasLostData = true
+      if (!this.#identity.member) {
+        this.#hasLostData = true
+        this.#outdatedUpTo = Math.max(this.#outdatedUpTo ?? 0, said.commit)
+      }
       this.#appliedAtAnswer.set(peer, said.commit)
       return 'nothing'
     }
@@ -139,9 +186,22 @@ export class Identities {
     return this.becomesMember() ? 'became member' : 'nothing'
   }
 
+  get #mayBeFoundedAnew(): boolean {
+    return this.#identity.configIndex === 0 && !this.#identity.invited
+  }
+
+  /** An empty node gives up founding a cluster, and belongs to that of these founders. */
+  join(founders: readonly NodeId[]): boolean {
+    const { member, invited, members } = this.#identity
+    if (member || invited || this.#log.last.index > 0 || sameNames(members, founders)) return false
+    this.#identity = { ...this.#identity, members: founders, pins: [], invited: true }
+    for (const known of [this.#shownStores, this.#appliedAtAnswer, this.#seen]) known.clear()
+    return true
+  }
+
   becomesMember(): boolean {
-    if (this.#identity.member || this.#hasLostData) return false
-    // A new node must first hear from all other nodes and catch up with them. Then it may vote.
+    if (this.#identity.member || this.#hasLostData || this.#identity.invited) return false
+    // A founder must first hear from all other nodes and catch up with them. Then it may vote.
     for (const node of this.#identity.members) {
       if (node === this.#self) continue
       const peerHadApplied = this.#appliedAtAnswer.get(node)
@@ -162,56 +222,48 @@ export class Identities {
   becomeSuspect(): void {
     this.#hasLostData = true
     this.#appliedAtAnswer.clear()
+    this.#outdatedUpTo = null
     this.#identity = { ...this.#identity, store: this.#spareStore, member: false }
   }
 
+  /** Takes over a committed config. Returns true if this node may vote because of it. */
   adopt(pins: readonly Pin[], configIndex: Index): boolean {
     if (configIndex <= this.#identity.configIndex) return false
-    this.#pin(
-      pins.filter((pin) => pin.node !== this.#self),
-      configIndex,
-    )
-    const own = pins.find((pin) => pin.node === this.#self)
-    const mayVoteAgain = !this.#identity.member && own?.store === this.#identity.store
-    if (!mayVoteAgain) return false
+    const voters = namesOf(pins)
+    const learners = Array.from(this.#shownStores, ([node, store]) => ({ node, store }))
+    this.#pin([...learners, ...pins.filter((pin) => pin.node !== this.#self)])
+    const hasChanged = !sameNames(voters, appliedVoters(this.#identity))
+    this.#identity = { ...this.#identity, configIndex, ...(hasChanged && { voters }) }
+    return this.admit(storeIn(pins, this.#self), configIndex)
+  }
+
+  /** A config entry makes `store` a voter; `index` is 0 if unknown. True if that is this node. */
+  admit(store: StoreId | null, index: Index): boolean {
+    if (this.#identity.member || store !== this.#identity.store) return false
+    if (this.#outdatedUpTo !== null && index <= this.#outdatedUpTo) return false
     this.#hasLostData = false
     this.#identity = { ...this.#identity, member: true }
     return true
   }
 
   pinsAtEnd(): Map<NodeId, Pin> {
-    const pins = new Map(this.pinsAndOwn.map((pin) => [pin.node, pin]))
-    const { applied, last } = this.#log
-    const pending = this.#log.slice(applied + 1, last.index, Number.POSITIVE_INFINITY) ?? []
-    for (const entry of pending)
-      if (entry.type === 'config') for (const pin of decodePins(entry.data)) pins.set(pin.node, pin)
-    return pins
+    const pins = this.configuration.open ?? this.pinsAndOwn
+    return new Map(pins.map((pin) => [pin.node, pin]))
   }
 
+  /** The applied config. */
   get pinsAndOwn(): readonly Pin[] {
-    return [...this.#identity.pins, { node: this.#self, store: this.#identity.store }]
+    const { pins, store } = this.#identity
+    const voters = appliedVoters(this.#identity)
+    return [...pins, { node: this.#self, store }].filter(({ node }) => voters.includes(node))
   }
 
-  #pin(pins: readonly Pin[], configIndex = this.#identity.configIndex): void {
-    const merged = new Map(this.#identity.pins.map((pin) => [pin.node, pin.store]))
-    for (const pin of pins) {
-      if (!this.#identity.members.includes(pin.node)) continue
-      if (merged.get(pin.node) !== pin.store) this.#seen.delete(pin.node)
-      merged.set(pin.node, pin.store)
-    }
+  /** Of two pins of a node, the later one holds. */
+  #pin(pins: readonly Pin[]): void {
+    const merged = new Map(pins.map((pin) => [pin.node, pin.store]))
+    for (const [node, store] of merged) if (this.pinned(node) !== store) this.#seen.delete(node)
     const sorted = [...merged].map(([node, store]) => ({ node, store }))
     sorted.sort((a, b) => (a.node < b.node ? -1 : 1))
-    this.#identity = { ...this.#identity, pins: sorted, configIndex }
+    this.#identity = { ...this.#identity, pins: sorted }
   }
-}
-
-export function encodePins(pins: Iterable<Pin>): Uint8Array {
-  return new TextEncoder().encode([...pins].map(({ node, store }) => `${node} ${store}`).join(' '))
-}
-
-export function decodePins(data: Uint8Array): readonly Pin[] {
-  const pins: Pin[] = []
-  const words = new TextDecoder().decode(data).split(' ')
-  for (let i = 0; i + 1 < words.length; i += 2) pins.push({ node: words[i]!, store: words[i + 1]! })
-  return pins
 }

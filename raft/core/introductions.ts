@@ -7,6 +7,19 @@
 
 import type { Parts } from './parts.ts'
 import type { Identity, Index, NodeId, PeerMessage, Pin } from './types.ts'
+import { sameNames, storeIn } from './voters.ts'
+
+/** The founders have lost their data and begun again, while their cluster went on without them. */
+export class FoundedAnewError extends Error {
+  override name = 'FoundedAnewError'
+
+  constructor(self: NodeId, peer: NodeId) {
+    super(
+      `${peer} runs in a cluster that knows ${self} with other data, so this DATA_DIR belongs ` +
+        `to another one. To rejoin, move DATA_DIR aside and name ${peer} in PEERS`,
+    )
+  }
+}
 
 export class Introductions {
   readonly #parts: Parts
@@ -18,13 +31,39 @@ export class Introductions {
   }
 
   saved(identity: Identity): void {
-    if (identity.store === this.#parts.identities.current.store) this.ignoresMessages = false
+    const { store, members } = this.#parts.identities.current
+    if (identity.store === store && identity.members === members) this.ignoresMessages = false
   }
 
   askPeers(): void {
-    const { peers, identities, outgoing } = this.#parts
-    for (const peer of peers)
+    const { identities, outgoing } = this.#parts
+    for (const peer of identities.peers)
       if (!identities.isIntroducedTo(peer)) outgoing.send(peer, { type: 'Introduce' })
+  }
+
+  onInvite(
+    { from, founders, store }: PeerMessage & { type: 'Invite' },
+    leaderId: NodeId | null,
+  ): void {
+    const { identities, outgoing, persistence } = this.#parts
+    if (identities.join(founders)) {
+      outgoing.note('invited', { by: from, founders: founders.join(' ') })
+      // What it has said to the nodes with which it tried to found a cluster is void.
+      outgoing.dropWaiting()
+      persistence.dropUnsent()
+      this.ignoresMessages = true
+      return
+    }
+    if (!sameNames(founders, identities.current.members) || !identities.isIntroducedTo(from)) return
+    if (identities.admit(store, 0)) this.#cleared(leaderId)
+  }
+
+  /** A new voter votes before its entry is committed: the leader may die before it tells that. */
+  appended(leaderId: NodeId): void {
+    const { config, identities } = this.#parts
+    const { change } = identities.configuration
+    if (change !== null && identities.admit(storeIn(change.pins, config.id), change.index))
+      this.#cleared(leaderId)
   }
 
   sendRemembered(peer: NodeId): void {
@@ -33,9 +72,10 @@ export class Introductions {
   }
 
   onRemembered(message: PeerMessage & { type: 'Remembered' }): boolean {
-    const { identities, outgoing, persistence } = this.#parts
+    const { config, identities, outgoing, persistence } = this.#parts
     const outcome = identities.onRemembered(message.from, message, persistence.term)
     if (outcome === 'nothing') return false
+    if (outcome === 'founded anew') throw new FoundedAnewError(config.id, message.from)
     outgoing.note(outcome, { told: message.from, store: identities.current.store })
     if (outcome !== 'lost') return false
     // One of the waiting messages may be a vote, but a node that has lost data must not vote.
@@ -50,14 +90,17 @@ export class Introductions {
   }
 
   adopt(pins: readonly Pin[], configIndex: Index, leaderId: NodeId | null): void {
-    const { config, identities, outgoing, persistence } = this.#parts
+    const { identities, outgoing } = this.#parts
     outgoing.note('pinned', { configIndex })
-    if (identities.adopt(pins, configIndex)) {
-      // This node may have lost data, such as its vote in this term. So it saves a vote for the
-      // leader (or for itself). Then no other candidate can get its vote.
-      if (persistence.vote === null) persistence.voteFor(leaderId ?? config.id)
-      outgoing.note('cleared', { store: identities.current.store })
-    }
+    if (identities.adopt(pins, configIndex)) this.#cleared(leaderId)
     this.caughtUp()
+  }
+
+  #cleared(leaderId: NodeId | null): void {
+    const { config, identities, outgoing, persistence } = this.#parts
+    // This node may have lost data, such as its vote in this term. So it saves a vote for the
+    // leader (or for itself). Then no other candidate can get its vote.
+    if (persistence.vote === null) persistence.voteFor(leaderId ?? config.id)
+    outgoing.note('cleared', { store: identities.current.store })
   }
 }

@@ -1,7 +1,6 @@
 // What a node does while it is the leader: it appends entries, decides which entries are committed,
 // and answers linearizable reads. replication.ts sends the entries to the followers.
 
-import { encodePins } from './identity.ts'
 import type { Parts } from './parts.ts'
 import { AppendedProposals } from './proposals.ts'
 import { reachedByMajority } from './quorum.ts'
@@ -18,12 +17,13 @@ import type {
   Refusal,
   StoreId,
 } from './types.ts'
+import { encodePins } from './voters.ts'
 
 export class Leader {
   readonly replication: Replication
   readonly #parts: Parts
   readonly #appended = new AppendedProposals()
-  readonly #reads: LeaderReads
+  readonly #reads = new LeaderReads()
   readonly #firstIndexOfTerm: Index
   readonly #announcedStores = new Map<NodeId, StoreId>()
   #transfer: { to: NodeId; ticks: number; electionRequested: boolean } | null = null
@@ -31,7 +31,6 @@ export class Leader {
   constructor(parts: Parts) {
     this.#parts = parts
     this.replication = new Replication(parts)
-    this.#reads = new LeaderReads(parts.config.members.length)
     this.#firstIndexOfTerm = parts.log.last.index + 1
     // When this empty entry is committed, all entries before it are committed, too (§5.4.2).
     this.#append({ type: 'noop', proposal: null, data: new Uint8Array(0) })
@@ -64,10 +63,11 @@ export class Leader {
 
   maybeCommit(): void {
     const { config, log, identities, persistence } = this.#parts
-    const matches = config.members
+    const { voters } = identities
+    const matches = voters
       .filter((node) => identities.counts(node))
       .map((node) => (node === config.id ? log.stable : this.replication.matchOf(node)))
-    const index = reachedByMajority(matches, config.members.length)
+    const index = reachedByMajority(matches, voters.length)
     // Do not commit an entry of an earlier term yet: a new leader could still replace it (§5.4.2).
     if (index <= log.commit || log.term(index) !== persistence.term) return
     const first = !this.#commitsOwnTerm
@@ -106,7 +106,8 @@ export class Leader {
   answerReads(): readonly ReadState[] {
     const own: ReadState[] = []
     const { identities, outgoing, config } = this.#parts
-    const confirmed = this.#reads.takeConfirmed((node) => identities.counts(node), config.id)
+    const counts = (node: NodeId) => identities.counts(node)
+    const confirmed = this.#reads.takeConfirmed(counts, config.id, identities.voters.length)
     for (const { from, readId, index } of confirmed) {
       if (from === config.id) own.push({ readId, index })
       else outgoing.send(from, { type: 'ReadIndexResp', readId, index })
@@ -128,6 +129,33 @@ export class Leader {
     this.#append({ type: 'config', proposal: null, data: encodePins(pins.values()) })
   }
 
+  /**
+   * Two leaders may each begin a change from the same config, and the majorities of the two results
+   * need not overlap. A committed entry of this term rules out the change of every earlier leader.
+   */
+  get mayChangeVoters(): boolean {
+    const { log, identities } = this.#parts
+    const hasAppliedOwnTerm = log.done >= this.#firstIndexOfTerm
+    return hasAppliedOwnTerm && identities.configuration.open === null && this.#transfer === null
+  }
+
+  /** One name at a time, so that each majority of the old voters overlaps each of the new ones. */
+  changeVoters(change: 'add' | 'remove', node: NodeId): boolean {
+    const { config, identities, outgoing } = this.#parts
+    if (!this.mayChangeVoters || node === config.id) return false
+    const pins = identities.pinsAtEnd()
+    if (change === 'add') {
+      const store = identities.shown(node)
+      if (store === null || pins.has(node) || !identities.peers.includes(node)) return false
+      pins.set(node, { node, store })
+    } else if (!pins.delete(node)) return false
+    this.#announcedStores.delete(node)
+    outgoing.note('voters change', { change, node })
+    this.#append({ type: 'config', proposal: null, data: encodePins(pins.values()) })
+    this.replication.followPeers()
+    return true
+  }
+
   tick(): void {
     this.replication.tick()
     const { config, outgoing } = this.#parts
@@ -137,8 +165,8 @@ export class Leader {
   }
 
   transfer(to = this.replication.bestSuccessor()): boolean {
-    const { peers, identities } = this.#parts
-    if (to === null || !peers.includes(to) || !identities.counts(to)) return false
+    const { identities } = this.#parts
+    if (to === null || !identities.peers.includes(to) || !identities.counts(to)) return false
     if (this.#transfer?.to === to) return true
     this.#parts.outgoing.note('transfer', { to })
     this.#transfer = { to, ticks: 0, electionRequested: false }

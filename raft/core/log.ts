@@ -49,6 +49,8 @@ export class RaftLog {
   #done: Index
   #uncommittedBytes = 0
   #waitingBytes = 0
+  /** The config entries behind the start's checkpoint. Replaced at each change. */
+  #configs: readonly Entry[]
 
   constructor(loaded: {
     base: EntryId
@@ -59,6 +61,7 @@ export class RaftLog {
     this.#base = loaded.base
     this.#termStarts = [...loaded.terms]
     this.#entries = [...loaded.entries]
+    this.#configs = loaded.entries.filter(({ type }) => type === 'config')
     this.#memoryFirst = loaded.applied + 1
     invariant(
       this.#entries.length === 0 || this.#entries[0]!.index === this.#memoryFirst,
@@ -102,6 +105,9 @@ export class RaftLog {
   get applied(): Index {
     return this.#applied
   }
+  get configs(): readonly Entry[] {
+    return this.#configs
+  }
 
   term(index: Index): Term | null {
     if (index === this.#base.index) return this.#base.term
@@ -137,6 +143,7 @@ export class RaftLog {
     if (entry.term !== this.#last.term || this.#last.index === this.#base.index)
       this.#termStarts.push({ index: entry.index, term: entry.term })
     this.#entries.push(entry)
+    if (entry.type === 'config') this.#configs = [...this.#configs, entry]
     this.#memoryBytes += entryBytes(entry)
     this.#uncommittedBytes += entryBytes(entry)
     this.#last = { index: entry.index, term: entry.term }
@@ -167,6 +174,7 @@ export class RaftLog {
     this.#memoryBytes -= bytes
     this.#uncommittedBytes -= bytes
     this.#entries.length = Math.max(0, index - this.#memoryFirst)
+    this.#configs = this.#configs.filter((entry) => entry.index < index)
     this.#memoryFirst = Math.min(this.#memoryFirst, index)
     while (this.#termStarts.length > 0 && this.#termStarts.at(-1)!.index >= index)
       this.#termStarts.pop()
@@ -256,6 +264,7 @@ export class RaftLog {
     const later = this.#termStarts.filter((start) => start.index > first)
     this.#termStarts = firstTerm === null ? [] : [{ index: first, term: firstTerm }, ...later]
     this.#base = { index, term }
+    this.#configs = this.#configs.filter((entry) => entry.index > index)
     this.#forget(first - this.#memoryFirst)
   }
 
@@ -266,6 +275,7 @@ export class RaftLog {
     this.#base = { index: snapshot.index, term: snapshot.term }
     this.#termStarts = []
     this.#entries = []
+    this.#configs = []
     this.#memoryBytes = 0
     this.#uncommittedBytes = 0
     this.#memoryFirst = snapshot.index + 1

@@ -5,11 +5,9 @@ import type { Identities } from './identity.ts'
 import type { RaftLog } from './log.ts'
 import type { Outgoing } from './outgoing.ts'
 import type { Persistence } from './persistence.ts'
-import type { NodeId } from './types.ts'
 
 export interface Parts {
   readonly config: RaftConfig
-  readonly peers: readonly NodeId[]
   readonly log: RaftLog
   readonly identities: Identities
   readonly outgoing: Outgoing

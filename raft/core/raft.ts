@@ -4,7 +4,7 @@
 import { faultOf } from './check.ts'
 import type { RaftConfig, RaftStart } from './config.ts'
 import { Follower } from './follower.ts'
-import { decodePins, Identities } from './identity.ts'
+import { Identities } from './identity.ts'
 import { Introductions } from './introductions.ts'
 import { invariant } from './invariant.ts'
 import type { Leader } from './leader.ts'
@@ -29,6 +29,7 @@ import {
   type StoreId,
   type Term,
 } from './types.ts'
+import { decodePins } from './voters.ts'
 
 /**
  * When a node sends one of these messages, its term is already on its disk. If the node has a lower
@@ -45,7 +46,6 @@ const TERM_IS_DURABLE: ReadonlySet<PeerMessage['type']> = new Set([
 
 export class Raft {
   readonly #config: RaftConfig
-  readonly #peers: readonly NodeId[]
   readonly #log: RaftLog
   readonly #outgoing: Outgoing
   readonly #persistence: Persistence
@@ -73,10 +73,8 @@ export class Raft {
     const persistence = new Persistence(start.hardState, start.identity)
     const outgoing = new Outgoing(id, () => persistence.term)
     const identities = new Identities(config, start, log)
-    const peers = config.members.filter((node) => node !== id)
-    const parts = { config, peers, log, identities, outgoing, persistence }
+    const parts = { config, log, identities, outgoing, persistence }
     this.#config = config
-    this.#peers = peers
     this.#log = log
     this.#persistence = persistence
     this.#outgoing = outgoing
@@ -123,6 +121,11 @@ export class Raft {
     return this.#leader?.transfer(to) ?? false
   }
 
+  /** False if this node may not do that now. A removed voter can stay as a learner. */
+  changeVoters(change: 'add' | 'remove', node: NodeId): boolean {
+    return this.#leader?.changeVoters(change, node) ?? false
+  }
+
   ready(): Ready {
     const restore = this.#restore
     this.#restore = null
@@ -159,7 +162,7 @@ export class Raft {
   status(applied = this.#log.done): Status {
     const peers =
       this.#leader?.replication.status() ??
-      this.#peers.map((node) => this.#identities.statusOf(node))
+      this.#identities.peers.map((node) => this.#identities.statusOf(node))
     return { ...this.glance(applied), peers }
   }
 
@@ -179,6 +182,9 @@ export class Raft {
       applied,
       pendingProposals: this.#requests.proposals.size,
       transferringTo: this.#leader?.transferringTo ?? null,
+      founders: this.#identities.current.members,
+      voters: this.#identities.voters,
+      mayChangeVoters: this.#leader?.mayChangeVoters ?? false,
       diskLow: this.#persistence.diskLow,
       diskStalls: this.#persistence.unfinishedTicks > this.#config.diskStallTicks,
       clusterFull: this.#leader?.replication.clusterFull ?? this.#follower.clusterFull,
@@ -233,6 +239,9 @@ export class Raft {
         return this.#peerMet(message.peer, message.store)
       case 'PeerLost':
         return this.#roles.lost(message.peer)
+      case 'Learners':
+        this.#identities.learners = message.nodes
+        return
       case 'CheckpointTaken':
         if (message.checkpoint.index > this.#log.base.index)
           this.#persistence.save(message.checkpoint, false)
@@ -275,7 +284,8 @@ export class Raft {
 
   #peerMet(peer: NodeId, store: StoreId): void {
     this.#identities.meet(peer, store)
-    if (!this.#identities.counts(peer)) this.#outgoing.note('peer is suspect', { peer, store })
+    if (this.#identities.voters.includes(peer) && !this.#identities.counts(peer))
+      this.#outgoing.note('peer is suspect', { peer, store })
     this.#introductions.sendRemembered(peer)
     this.#leader?.replication.renew(peer)
     this.#roles.met(peer)
@@ -283,12 +293,13 @@ export class Raft {
     this.#requests.sendAgain()
   }
 
+  /** The sender need not be a peer: it may have been added in this node's absence (thesis §4.2). */
   #fromPeer(message: PeerMessage): void {
-    const { id, members } = this.#config
-    const fault = faultOf(message, id, members, this.#term)
+    const fault = faultOf(message, this.#config.id, this.#term)
     if (fault !== null) return this.#outgoing.note('refused', { from: message.from, fault })
     if (this.#introductions.ignoresMessages) return
     if (message.type === 'Introduce') return this.#introductions.sendRemembered(message.from)
+    if (message.type === 'Invite') return this.#introductions.onInvite(message, this.#leaderId)
     if (message.type === 'Remembered') {
       if (this.#introductions.onRemembered(message)) this.#roles.becomeFollower(null)
       return
@@ -317,7 +328,8 @@ export class Raft {
         return this.#roles.onVoteResp(message)
       case 'Append':
         this.#roles.followLeader(from)
-        return this.#follower.append(message)
+        this.#follower.append(message)
+        return this.#introductions.appended(from)
       case 'Commit':
         this.#roles.followLeader(from)
         return this.#follower.commitUpTo(message.commit)
@@ -349,6 +361,7 @@ export class Raft {
       case 'PreVoteResp':
       case 'StaleTerm':
       case 'Introduce':
+      case 'Invite':
       case 'Remembered':
         return
       default:

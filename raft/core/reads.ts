@@ -12,17 +12,12 @@ interface WaitingRead {
 }
 
 export class LeaderReads {
-  readonly #members: number
   readonly #beforeFirstCommit: { from: NodeId; readId: number }[] = []
   readonly #waiting: WaitingRead[] = []
   readonly #unanswered = new Set<string>()
   readonly #lastAnsweredRounds = new Map<NodeId, number>()
   round = 0
   roundDue = false
-
-  constructor(members: number) {
-    this.#members = members
-  }
 
   add(from: NodeId, readId: number, commit: Index | null): void {
     const key = `${from} ${readId}`
@@ -49,11 +44,15 @@ export class LeaderReads {
     if (round > (this.#lastAnsweredRounds.get(node) ?? 0)) this.#lastAnsweredRounds.set(node, round)
   }
 
-  takeConfirmed(counts: (node: NodeId) => boolean, self: NodeId): readonly WaitingRead[] {
+  takeConfirmed(
+    counts: (node: NodeId) => boolean,
+    self: NodeId,
+    voters: number,
+  ): readonly WaitingRead[] {
     if (this.#waiting.length === 0 || this.roundDue) return []
     const answered: number[] = counts(self) ? [this.round] : []
     for (const [node, round] of this.#lastAnsweredRounds) if (counts(node)) answered.push(round)
-    const confirmed = reachedByMajority(answered, this.#members)
+    const confirmed = reachedByMajority(answered, voters)
     const end = this.#waiting.findIndex((read) => read.round > confirmed)
     const released = this.#waiting.splice(0, end === -1 ? this.#waiting.length : end)
     for (const { from, readId } of released) this.#unanswered.delete(`${from} ${readId}`)

@@ -32,6 +32,7 @@ const ENTRIES_WAIT_TICKS = 2
 export class Replication {
   readonly #parts: Parts
   readonly #progress = new Map<NodeId, Progress>()
+  #peers: readonly NodeId[] = []
   #newestSession: number
   #ticks = 0
   readonly #readTasks: ReadTask[] = []
@@ -40,7 +41,15 @@ export class Replication {
   constructor(parts: Parts) {
     this.#parts = parts
     this.#newestSession = parts.persistence.term * SESSIONS_PER_TERM
-    for (const peer of parts.peers) this.renew(peer)
+    this.followPeers()
+  }
+
+  followPeers(): void {
+    const { peers } = this.#parts.identities
+    if (peers === this.#peers) return
+    this.#peers = peers
+    for (const peer of this.#progress.keys()) if (!peers.includes(peer)) this.#progress.delete(peer)
+    for (const peer of peers) if (!this.#progress.has(peer)) this.renew(peer)
   }
 
   takeReadTasks(): readonly ReadTask[] {
@@ -53,6 +62,7 @@ export class Replication {
 
   /** `successor`: the node that shall take over. It needs all entries for that. */
   replicate(successor: NodeId | null): void {
+    this.followPeers()
     for (const [peer, progress] of this.#progress) {
       if (peer !== successor && this.#mayWait(progress)) continue
       if (this.#getsNoEntries(progress)) {
@@ -80,7 +90,9 @@ export class Replication {
   }
 
   committed(index: Index): void {
-    for (const progress of this.#progress.values()) progress.isNeeded = progress.match >= index
+    const { voters } = this.#parts.identities
+    for (const [peer, progress] of this.#progress)
+      progress.isNeeded = progress.match >= index && voters.includes(peer)
   }
 
   #sendAppend(peer: NodeId, progress: Progress): boolean {
@@ -156,13 +168,18 @@ export class Replication {
   heartbeat(readSequence: number): void {
     const { config, log, identities, outgoing } = this.#parts
     // What each node has on its disk. If it ever has less, the others notice that it has lost data.
-    const matches = config.members.flatMap((node) => {
+    const matches = identities.voters.flatMap((node) => {
       const index = node === config.id ? log.stable : this.matchOf(node)
       const term = log.term(index)
       return identities.counts(node) && index > 0 && term !== null ? [{ node, index, term }] : []
     })
     const { clusterFull } = this
-    for (const [peer, { session, match }] of this.#progress) {
+    for (const [peer, progress] of this.#progress) {
+      const { session, match } = progress
+      // An empty node hears nothing else of this cluster, unless its PEERS are the founders.
+      const isSilent = progress.diskLow === null || !this.#isActive(progress)
+      if (isSilent && identities.mayInvite)
+        outgoing.send(peer, { type: 'Invite', founders: identities.current.members, store: null })
       const commit = Math.min(log.commit, match)
       const content = { session, commit, readSequence, matches, clusterFull }
       outgoing.send(peer, { type: 'Heartbeat', ...content })
@@ -223,6 +240,7 @@ export class Replication {
   }
 
   renew(peer: NodeId): void {
+    if (!this.#peers.includes(peer)) return
     const { log, config } = this.#parts
     const window = { messagesMax: config.inflightMessagesMax, bytesMax: config.inflightBytesMax }
     this.#progress.set(peer, new Progress(++this.#newestSession, log.last.index + 1, window))
@@ -236,7 +254,8 @@ export class Replication {
   }
 
   snapshotWanted(peer: NodeId): void {
-    const progress = this.#progress.get(peer)!
+    const progress = this.#progress.get(peer)
+    if (progress === undefined) return
     progress.heard()
     if (progress.state !== 'snapshot') this.#needsSnapshot(peer, progress)
   }
@@ -309,7 +328,7 @@ export class Replication {
     let count = self && identities.counts(config.id) ? 1 : 0
     for (const [peer, progress] of this.#progress)
       if (this.#isActive(progress) && identities.counts(peer) && holds(progress)) count++
-    return count >= majority(config.members.length)
+    return count >= majority(identities.voters.length)
   }
 
   #isActive(progress: Progress): boolean {
@@ -334,17 +353,18 @@ export class Replication {
   }
 
   matchOf(peer: NodeId): Index {
-    return this.#progress.get(peer)!.match
+    return this.#progress.get(peer)?.match ?? 0
   }
 
   disconnected(peer: NodeId): void {
-    this.#progress.get(peer)!.disconnected()
+    this.#progress.get(peer)?.disconnected()
     for (const progress of this.#progress.values()) progress.isNeeded = true
   }
 
   /** The follower has asked for something. Its next answer to a heartbeat would say so, too. */
   clientsWaitAt(peer: NodeId): void {
-    this.#progress.get(peer)!.clientsWait = true
+    const progress = this.#progress.get(peer)
+    if (progress !== undefined) progress.clientsWait = true
   }
 
   status(): readonly PeerStatus[] {

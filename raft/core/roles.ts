@@ -109,7 +109,9 @@ export class Roles {
   }
 
   met(peer: NodeId): void {
-    const othersInMajority = majority(this.#config.members.length) - 1
+    const { voters } = this.#identities
+    if (!voters.includes(peer)) return
+    const othersInMajority = majority(voters.length) - 1
     const justReachesMajority = this.#metAtStart?.add(peer).size === othersInMajority
     if (!justReachesMajority) return
     const soon = this.#electionTimer + this.#config.startTicks
@@ -138,7 +140,7 @@ export class Roles {
   }
 
   get #mayLead(): boolean {
-    return this.#identities.mayVote && !this.#follower.rebuilding
+    return this.#identities.counts(this.#config.id) && !this.#follower.rebuilding
   }
 
   get #mayBeCandidate(): boolean {
@@ -171,7 +173,7 @@ export class Roles {
     if (!this.#mayBeCandidate) return this.becomeFollower(null)
     this.#resetElectionTimer()
     this.leaderId = null
-    this.#candidacy = new Candidacy('preCandidate', this.#config.members)
+    this.#candidacy = new Candidacy('preCandidate', this.#identities.voters)
     this.#candidacy.count(this.#config.id, true)
     this.#outgoing.note('preCandidate', { why })
     if (this.#candidacy.won) this.#becomeCandidate(false)
@@ -224,11 +226,12 @@ export class Roles {
     this.#termBegins()
     this.#resetElectionTimer()
     this.#outgoing.note('candidate', { force })
-    this.#candidacy = new Candidacy('candidate', this.#config.members, force)
+    this.#candidacy = new Candidacy('candidate', this.#identities.voters, force)
     this.#candidacyOfTerm = this.#candidacy
     // The request also tells the vote of this node for itself, which must be durable first.
-    for (const peer of this.#parts.peers)
-      this.#outgoing.sendWhenDurable(peer, { type: 'Vote', last: this.#log.last, force })
+    for (const peer of this.#identities.voters)
+      if (peer !== this.#config.id)
+        this.#outgoing.sendWhenDurable(peer, { type: 'Vote', last: this.#log.last, force })
   }
 
   #candidacyTick(candidacy: Candidacy): void {
@@ -243,8 +246,18 @@ export class Roles {
     const { role, force } = candidacy
     const type = role === 'preCandidate' ? 'PreVote' : 'Vote'
     const term = role === 'preCandidate' ? this.#persistence.term + 1 : this.#persistence.term
-    for (const peer of candidacy.nodesWithoutAnswer())
+    for (const peer of candidacy.nodesWithoutAnswer()) {
+      this.#invite(peer)
       this.#outgoing.send(peer, { type, last: this.#log.last, force }, term)
+    }
+  }
+
+  /** A new voter may lack the entry that adds it, and without a leader it cannot get that entry. */
+  #invite(voter: NodeId): void {
+    const identities = this.#identities
+    if (!identities.mayInvite) return
+    const founders = identities.current.members
+    this.#outgoing.send(voter, { type: 'Invite', founders, store: identities.trusted(voter) })
   }
 
   onVote(message: PeerMessage & { type: 'Vote' }): void {

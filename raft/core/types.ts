@@ -44,7 +44,12 @@ export interface Pin {
 /** The log files contain this object as JSON, so the names of its fields must not change. */
 export interface Identity {
   readonly store: StoreId
+  /** The founders: the voters before the first config entry. They also name the cluster. */
   readonly members: readonly NodeId[]
+  /** As of `configIndex`. Absent while they have always been the founders. */
+  readonly voters?: readonly NodeId[]
+  /** This node has joined a running cluster, so it must not take part in founding it. */
+  readonly invited?: true
   readonly pins: readonly Pin[]
   /** True if this node may vote. */
   readonly member: boolean
@@ -134,6 +139,13 @@ export type PeerMessage = Envelope &
       }
     | { readonly type: 'ProposeRefused'; readonly id: ProposalId; readonly reason: Refusal }
     | { readonly type: 'Introduce' }
+    // The receiver belongs to the cluster of these founders. With `store`, a config entry of the
+    // sender makes that store a voter.
+    | {
+        readonly type: 'Invite'
+        readonly founders: readonly NodeId[]
+        readonly store: StoreId | null
+      }
     | {
         readonly type: 'Remembered'
         readonly pinned: StoreId | null
@@ -168,6 +180,8 @@ export type LocalMessage =
     }
   | { readonly type: 'PeerMet'; readonly peer: NodeId; readonly store: StoreId }
   | { readonly type: 'PeerLost'; readonly peer: NodeId }
+  /** Who gets the log without being a voter. It may name voters, too. */
+  | { readonly type: 'Learners'; readonly nodes: readonly NodeId[] }
   /** The state machine is empty now, and needs a snapshot of another node. Not for a leader. */
   | { readonly type: 'StateLost' }
   | { readonly type: 'CheckpointTaken'; readonly checkpoint: Checkpoint }
@@ -268,6 +282,11 @@ export interface Glance {
   readonly applied: Index
   readonly pendingProposals: number
   readonly transferringTo: NodeId | null
+  readonly founders: readonly NodeId[]
+  /** The names of the last config entry in the log, committed or not. */
+  readonly voters: readonly NodeId[]
+  /** This node leads, and has applied an entry of its term and all config entries. */
+  readonly mayChangeVoters: boolean
   readonly diskLow: boolean
   /** Its disk takes so long that it can finish nothing, although others can. */
   readonly diskStalls: boolean

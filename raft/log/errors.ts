@@ -2,10 +2,6 @@
 // these errors is thrown, nothing on the disk has been changed yet. So the operator can correct the
 // mistake and start again.
 
-export class MembersChangedError extends Error {
-  override name = 'MembersChangedError'
-}
-
 export class ForeignDirectoryError extends Error {
   override name = 'ForeignDirectoryError'
 }

@@ -10,10 +10,11 @@ import {
   ORIGIN,
   type StoreId,
 } from '../core/types.ts'
+import { foundingIdentity, identityFor } from '../core/voters.ts'
 import type { LoadedLog, LogStorage, LogWrite } from '../ports.ts'
 import { checkWrite } from './check-write.ts'
 import { EntryIndex } from './entry-index.ts'
-import { ForeignDirectoryError, MembersChangedError } from './errors.ts'
+import { ForeignDirectoryError } from './errors.ts'
 import { type LogFile, makeDirectory, syncDirectory, writeAll } from './files.ts'
 import { readAll, readRun } from './read-run.ts'
 import { type LogState, RecordWriter, writeBytesMax } from './record.ts'
@@ -28,6 +29,7 @@ import {
 
 export interface LogOnDiskOptions extends SegmentOptions {
   readonly nodeId: NodeId
+  /** With whom an empty log tries to found a cluster. Any other log knows its members. */
   readonly members: readonly NodeId[]
   readonly drawStoreId: () => StoreId
   readonly keepBytes: number
@@ -173,13 +175,7 @@ export class LogOnDisk implements LogStorage {
     this.#newestName = segmentName(0, store)
     this.#state = {
       node: nodeId,
-      identity: {
-        store,
-        members: [...members].sort(),
-        pins: [],
-        member: members.length === 1,
-        configIndex: 0,
-      },
+      identity: foundingIdentity(store, members),
       hardState: { term: 0, vote: null },
       checkpoint: null,
     }
@@ -194,15 +190,8 @@ export class LogOnDisk implements LogStorage {
         `${directory} belongs to node ${node}, this is node ${nodeId}. Nothing was changed.`,
       )
     }
-    const configured = [...members].sort().join(',')
-    const pinned = identity.members.join(',')
-    if (configured !== pinned) {
-      throw new MembersChangedError(
-        `${directory} belongs to a cluster of ${pinned}, but the configuration names ` +
-          `${configured}. Nothing was changed.`,
-      )
-    }
-    this.#state = found.state
+    const isEmpty = found.entries.last.index === 0
+    this.#state = { ...found.state, identity: isEmpty ? identityFor(identity, members) : identity }
     this.#entries = found.entries
     this.#closedSegments = [...found.segments]
     this.#newestName = found.newestName

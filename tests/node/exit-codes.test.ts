@@ -4,15 +4,15 @@ import { expect, test } from 'vitest'
 import { EXIT, exitCodeOf } from '../../node/exit-codes.ts'
 import { StoreLockedError, UnreadableRecordsError } from '../../node/leveldb/store-errors.ts'
 import { UnknownVersionError } from '../../node/machine/entry.ts'
+import { FoundedAnewError } from '../../raft/core/introductions.ts'
 import { InvariantError } from '../../raft/core/invariant.ts'
-import { MembersChangedError } from '../../raft/log/errors.ts'
 import { LastCopyError, LogDamageError } from '../../raft/ports.ts'
 
 const systemError = (code: string) => Object.assign(new Error(code), { code })
 
 test.each([
   [new LogDamageError('x'), EXIT.damagedLog],
-  [new MembersChangedError('x'), EXIT.foreignDirectory],
+  [new FoundedAnewError('n1', 'n2'), EXIT.foreignDirectory],
   [new StoreLockedError('x'), EXIT.directoryInUse],
   [new UnknownVersionError('x'), EXIT.newerFormat],
   [new UnreadableRecordsError('x'), EXIT.unreadableRecords],

@@ -151,6 +151,7 @@ async function startNodeIn(
   )
   await redo(machine, options.log?.checkpoint ?? null, sequencer.entries)
   const replica = new SequencedReplica(id, sequencer, machine)
+  replica.voters = members
   const backend = new Backend({
     nodeId: id,
     replica,

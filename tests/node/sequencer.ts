@@ -224,6 +224,13 @@ export class SequencedReplica implements Consensus {
     return this.#until(() => this.#applied >= index, signal)
   }
 
+  /** Fixed, unless a test sets them. Changes of voters need the real core. */
+  voters: readonly string[] = []
+
+  setLearners(): void {}
+
+  checkpointSoon(): void {}
+
   glance(): Glance {
     const { leader, term, committed, entries } = this.#sequencer
     return {
@@ -241,6 +248,9 @@ export class SequencedReplica implements Consensus {
       applied: this.#applied,
       pendingProposals: this.#answers.size,
       transferringTo: null,
+      founders: this.voters,
+      voters: this.voters,
+      mayChangeVoters: false,
       diskLow: this.diskLow,
       diskStalls: this.diskStalls,
       clusterFull: this.clusterFull,

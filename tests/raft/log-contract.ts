@@ -6,7 +6,7 @@
 
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { Checkpoint, Entry, EntryId, Identity, NodeId } from '../../raft/core/types.ts'
-import { ForeignDirectoryError, MembersChangedError } from '../../raft/log/errors.ts'
+import { ForeignDirectoryError } from '../../raft/log/errors.ts'
 import type { LoadedLog, LogStorage, LogWrite } from '../../raft/ports.ts'
 import fc from '../properties.ts'
 
@@ -314,7 +314,7 @@ export function logContract(
       },
     )
 
-    test('another node, or other members, are refused and nothing is changed', async () => {
+    test('another node is refused, and other members change nothing', async () => {
       const log = world.open()
       const { identity } = await log.load()
       await log.append({ ...NOTHING, entries: entries(1, 3, 1) })
@@ -322,10 +322,23 @@ export function logContract(
 
       await expect(world.open({ nodeId: 'n2' }).load()).rejects.toThrow(ForeignDirectoryError)
       const members = ['n1', 'n2', 'n4']
-      await expect(world.open({ members }).load()).rejects.toThrow(MembersChangedError)
-      const loaded = await world.open().load()
+      const loaded = await world.open({ members }).load()
       expect(loaded.identity).toEqual(identity)
       expect(loaded.entries).toEqual(entries(1, 3, 1))
+    })
+
+    test.each([
+      ['has founded nothing takes other members', {}, ['n1', 'n4']],
+      ['may vote keeps its members', { member: true }, ['n1', 'n2', 'n3']],
+      ['was invited keeps its founders', { invited: true }, ['n1', 'n2', 'n3']],
+    ])('an empty log that %s', async (_, changed, expected) => {
+      const log = world.open()
+      const { identity } = await log.load()
+      await log.append({ ...NOTHING, identity: { ...identity, ...changed } })
+      await log.close()
+
+      const loaded = await world.open({ members: ['n4', 'n1'] }).load()
+      expect(loaded.identity).toEqual({ ...identity, ...changed, members: expected })
     })
 
     test('a closed log does nothing more', async () => {

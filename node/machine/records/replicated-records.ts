@@ -29,7 +29,7 @@ export interface Replicated {
   readonly replicated: Tenant
 }
 
-const ALL_RECORDS_BYTES_MAX = 89 * 1024 * 1024
+const ALL_RECORDS_BYTES_MAX = 90 * 1024 * 1024
 
 export function tenantsOf(capabilities: Readonly<Record<string, object>>): Tenants {
   const tenants = Object.entries(capabilities).flatMap(([name, capability]) =>

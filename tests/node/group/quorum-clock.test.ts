@@ -5,13 +5,14 @@ import { QuorumClock } from '../../../node/group/quorum-clock.ts'
 
 const RIGHT = 1.7e12
 const DAYS_40 = 40 * 86_400_000
-const peerUrls = new Map(['n1', 'n2', 'n3'].map((id) => [id, id]))
+const voters = () => ['n1', 'n2', 'n3']
 
 test.each([
   ['its own clock is slow', -DAYS_40, [0, 0], 0],
   ['its own clock is slow, and one peer is down', -DAYS_40, [0], 0],
   ['a peer is slow, and the other is down', 0, [-DAYS_40], 0],
   ['a peer is fast', 0, [DAYS_40, 0], 0],
+  ['a peer and a learner are fast', 0, [0, DAYS_40, DAYS_40], 0],
   ['clocks differ a little', -300, [0, 0], -300],
   ['no peer reports a clock', -DAYS_40, [undefined], -DAYS_40],
 ])('the stamp if %s', (_, own, peers, expected) => {
@@ -19,7 +20,8 @@ test.each([
   const clock = new QuorumClock({
     wallMs: () => RIGHT + own + passedMs,
     monotonicMs: () => passedMs,
-    peerUrls,
+    nodeId: 'n1',
+    voters,
   })
   expect(clock.isKnown).toBe(false)
   for (const [place, offset] of peers.entries())

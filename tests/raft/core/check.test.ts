@@ -3,7 +3,7 @@
 import { describe, expect, test } from 'vitest'
 import { faultOf, TERM_STEP_MAX } from '../../../raft/core/check.ts'
 import type { PeerMessage } from '../../../raft/core/types.ts'
-import { entriesOf, IDS } from './network.ts'
+import { entriesOf } from './network.ts'
 import { Solo } from './solo.ts'
 
 const envelope = { from: 'n2', to: 'n1', term: 5 }
@@ -57,7 +57,7 @@ const good: readonly object[] = [
 const bad: readonly (readonly [string, object])[] = [
   ['not for this node', { ...beat, to: 'n3' }],
   ['names this node as its sender', { ...beat, from: 'n1' }],
-  ['its sender is not a member', { ...beat, from: 'n9' }],
+  ['the cluster has no founders', { ...beat, type: 'Invite', founders: [], store: null }],
   ['the term is not a safe integer', { ...beat, term: -1 }],
   ['the term is not a safe integer', { ...beat, term: 1.5 }],
   ['the term is not a safe integer', { ...beat, term: Number.NaN }],
@@ -134,12 +134,12 @@ const message = (content: object) => ({ ...envelope, ...content }) as PeerMessag
 test.each(good.map((content) => [(content as PeerMessage).type, content] as const))(
   'a sound %s may come in',
   (_, content) => {
-    expect(faultOf(message(content), 'n1', IDS, 3)).toBeNull()
+    expect(faultOf(message(content), 'n1', 3)).toBeNull()
   },
 )
 
 test.each(bad)('%s: %o', (fault, content) => {
-  expect(faultOf(message(content), 'n1', IDS, 3)).toBe(fault)
+  expect(faultOf(message(content), 'n1', 3)).toBe(fault)
 })
 
 describe('what is refused changes nothing', () => {

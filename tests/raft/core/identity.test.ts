@@ -1,9 +1,10 @@
 // Who may promise: pins, evidence of a loss, and the way back to membership.
 
 import { describe, expect, test } from 'vitest'
-import { decodePins, encodePins, Identities } from '../../../raft/core/identity.ts'
+import { Identities } from '../../../raft/core/identity.ts'
 import { RaftLog } from '../../../raft/core/log.ts'
 import { type Identity, ORIGIN } from '../../../raft/core/types.ts'
+import { decodePins, encodePins } from '../../../raft/core/voters.ts'
 import { CONFIG, entriesOf, startOf, storeOf } from './network.ts'
 
 const MEMBERS = ['n1', 'n2', 'n3']
@@ -182,9 +183,9 @@ describe('what it remembers of others at its start', () => {
 })
 
 describe('pins from the log', () => {
-  test('are taken over once, in order, and only of members', () => {
+  test('are taken over once, and in order', () => {
     const known = identities()
-    expect(known.adopt([...pins('n2', 'n9'), { node: 'n3', store: 'new' }], 5)).toBe(false)
+    expect(known.adopt([...pins('n2'), { node: 'n3', store: 'new' }], 5)).toBe(false)
     expect(known.current.pins).toEqual([...pins('n2'), { node: 'n3', store: 'new' }])
     expect(known.adopt(pins('n3'), 4)).toBe(false)
     expect(known.pinned('n3')).toBe('new')

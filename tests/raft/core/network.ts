@@ -15,9 +15,10 @@ import {
   type Ready,
   type Status,
 } from '../../../raft/core/types.ts'
+import { sameNames } from '../../../raft/core/voters.ts'
 import { Disk } from './disk.ts'
 
-export const CONFIG: Omit<RaftConfig, 'id' | 'members' | 'seed' | 'spareStore'> = {
+export const CONFIG: Omit<RaftConfig, 'id' | 'seed' | 'spareStore'> = {
   life: 1,
   electionTicks: 10,
   heartbeatTicks: 1,
@@ -87,6 +88,8 @@ export interface Shared {
   readonly history: Map<Index, Entry>
   /** A node shows another store than before. */
   announced(id: NodeId): void
+  /** An empty node has taken the founders of another. */
+  invited?(id: NodeId): void
   /** The state machine of a node applies an entry. */
   applied?(id: NodeId, entry: Entry): void
 }
@@ -187,7 +190,9 @@ export class Member {
     const append = this.unfinished
     if (append === null) return
     this.unfinished = null
+    const wasInvited = this.disk.identity.invited
     this.disk.write(append)
+    if (this.disk.identity.invited !== wasInvited) this.#shared.invited?.(this.id)
     if (this.disk.identity.store !== this.#store) {
       this.#store = this.disk.identity.store
       this.#shared.announced(this.id)
@@ -272,7 +277,7 @@ function proposalKey({ proposal }: Entry): string | null {
 }
 
 export class Network {
-  readonly ids: readonly NodeId[]
+  ids: readonly NodeId[]
   /** Those that are up. */
   readonly members = new Map<NodeId, Member>()
   readonly disks = new Map<NodeId, Disk>()
@@ -294,7 +299,8 @@ export class Network {
   ) {
     this.ids = ids
     this.#config = config
-    this.#shared = { history: new Map(), announced: (id) => this.#meetAll(id) }
+    const announced = (id: NodeId) => this.#meetAll(id)
+    this.#shared = { history: new Map(), announced, invited: (id) => this.#link(id) }
     for (const id of ids) this.disks.set(id, new Disk(starts[id] ?? startOf(id, ids)))
     for (const id of ids) this.#boot(id)
     for (const id of ids) for (const peer of ids) if (peer !== id) this.meet(id, peer)
@@ -306,7 +312,6 @@ export class Network {
       ...CONFIG,
       ...this.#config,
       id,
-      members: this.ids,
       life: ++this.#lives,
       seed: this.#lives + 1000 * (this.#config.seed ?? 0),
       spareStore: `spare-of-${id}-${this.#lives}`,
@@ -332,7 +337,12 @@ export class Network {
   /** `id` hears that the link from `peer` is up. */
   meet(id: NodeId, peer: NodeId): void {
     const { store } = this.disks.get(peer)!.identity
-    this.get(id).step({ type: 'PeerMet', peer, store })
+    if (!this.#areStrangers(id, peer)) this.get(id).step({ type: 'PeerMet', peer, store })
+  }
+
+  #areStrangers(one: NodeId, other: NodeId): boolean {
+    const [some, others] = [one, other].map((id) => this.disks.get(id)?.identity.members)
+    return some !== undefined && others !== undefined && !sameNames(some, others)
   }
 
   /** `id` hears that the link from `peer` has closed. */
@@ -369,12 +379,25 @@ export class Network {
   restart(id: NodeId): Member {
     this.members.delete(id)
     this.#boot(id)
+    this.#link(id)
+    return this.get(id)
+  }
+
+  #link(id: NodeId): void {
     for (const peer of this.members.keys()) {
       if (peer === id) continue
       if (!this.cut.has(`${peer}>${id}`)) this.meet(id, peer)
       if (!this.cut.has(`${id}>${peer}`)) this.meet(peer, id)
     }
-    return this.get(id)
+  }
+
+  /** Starts an empty node whose PEERS are these. */
+  boot(id: NodeId, peers: readonly NodeId[], store = storeOf(id)): Member {
+    if (!this.ids.includes(id)) this.ids = [...this.ids, id]
+    const start = freshOf(id, peers, store)
+    const identity = { ...start.identity, member: peers.length === 1 }
+    this.disks.set(id, new Disk({ ...start, identity }))
+    return this.restart(id)
   }
 
   /** As it was at the first start of the cluster, under another store id. */
@@ -402,6 +425,7 @@ export class Network {
   }
 
   hand(message: PeerMessage): void {
+    if (message.type !== 'Invite' && this.#areStrangers(message.from, message.to)) return
     this.delivered.push(message)
     this.members.get(message.to)?.step(message)
   }

@@ -7,8 +7,9 @@
 
 import type { Entry, EntryId, Index, NodeId, StoreId } from '../../../raft/core/types.ts'
 import { ORIGIN } from '../../../raft/core/types.ts'
+import { foundingIdentity, identityFor } from '../../../raft/core/voters.ts'
 import { checkWrite } from '../../../raft/log/check-write.ts'
-import { ForeignDirectoryError, MembersChangedError } from '../../../raft/log/errors.ts'
+import { ForeignDirectoryError } from '../../../raft/log/errors.ts'
 import {
   type LoadedLog,
   LogDamageError,
@@ -237,7 +238,10 @@ export class SimLog implements LogStorage {
       const { image, notes } = this.#disk.find()
       if (image !== null) this.#checkOwner(image)
       await this.#finished('load')
-      const started = image ?? newImage(this.#nodeId, this.#newIdentity())
+      const found = image ?? newImage(this.#nodeId, this.#newIdentity())
+      const isEmpty = lastIndex(found) === 0
+      const identity = isEmpty ? identityFor(found.identity, this.#members) : found.identity
+      const started = identity === found.identity ? found : { ...found, identity }
       this.#disk.started(started)
       this.#loaded = true
       return loadedFrom(started, notes)
@@ -326,17 +330,12 @@ export class SimLog implements LogStorage {
   }
 
   #newIdentity(): Image['identity'] {
-    const store = this.#disk.options.drawStoreId()
-    const member = this.#members.length === 1
-    return { store, members: this.#members, pins: [], member, configIndex: 0 }
+    return foundingIdentity(this.#disk.options.drawStoreId(), this.#members)
   }
 
-  #checkOwner({ node, identity }: Image): void {
+  #checkOwner({ node }: Image): void {
     if (node !== this.#nodeId) {
       throw new ForeignDirectoryError(`the directory belongs to node ${node}`)
-    }
-    if (identity.members.join() !== this.#members.join()) {
-      throw new MembersChangedError(`the directory belongs to a cluster of ${identity.members}`)
     }
   }
 }

@@ -15,6 +15,7 @@ import { locks } from '../../../node/locks/index.ts'
 import type { EntryResult, StoreStats } from '../../../node/machine/events/types.ts'
 import { NEWEST_LOG_FORMAT } from '../../../node/machine/log-format.ts'
 import type { Tenants } from '../../../node/machine/records/replicated-records.ts'
+import { members as wishes } from '../../../node/members/index.ts'
 import { queue } from '../../../node/queue/index.ts'
 import { retention } from '../../../node/retention/index.ts'
 import type { RaftConfig } from '../../../raft/core/config.ts'
@@ -559,6 +560,7 @@ export const TENANTS: Tenants = {
   backup: backup.replicated,
   cache: cache.replicated,
   locks: locks.replicated,
+  members: wishes.replicated,
   queue: queue.replicated,
   retention: retention.replicated,
 }

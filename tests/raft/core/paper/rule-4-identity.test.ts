@@ -333,7 +333,7 @@ test('five nodes, two wiped at once, form again by themselves', () => {
   for (const id of FIVE) expect(network.get(id).texts).toEqual(['kept'])
 })
 
-test('a node refuses to know members that are not in its configuration', () => {
+test('a node follows an unknown sender only after an introduction', () => {
   const network = new Network(IDS, { n1: startOf('n1', IDS) })
   network.get('n1').step({
     type: 'Heartbeat',
@@ -348,7 +348,7 @@ test('a node refuses to know members that are not in its configuration', () => {
   })
   network.deliver()
   expect(network.get('n1').status.term).toBe(0)
-  expect(network.get('n1').trace).toContain('refused')
+  expect(network.delivered.at(-1)).toMatchObject({ type: 'Introduce', to: 'stranger' })
 })
 
 test('a cleared node knows the others’ stores from the cluster, not from whom it happens to meet first', () => {

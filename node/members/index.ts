@@ -1,0 +1,23 @@
+// Lets an operator add and remove nodes while the cluster runs.
+
+import { Hono } from 'hono'
+import type { Capability } from '../http/capability.ts'
+import type { Replicated } from '../machine/records/replicated-records.ts'
+import { MembersMachine } from './members-machine.ts'
+import { MEMBERS_LOG_FORMAT } from './ops.ts'
+
+export { MembersMachine } from './members-machine.ts'
+export { MEMBERS, MEMBERS_LOG_FORMAT, type MembersOp } from './ops.ts'
+
+/** Room for NODE_IDS_MAX ids of the greatest length. */
+const BYTES_MAX = 256 * 1024
+
+export const members: Capability & Replicated = {
+  replicated: {
+    create: (records) => new MembersMachine(records),
+    bytesMax: BYTES_MAX,
+    formatOf: () => MEMBERS_LOG_FORMAT,
+  },
+  tags: {},
+  open: () => ({ routes: new Hono(), metrics: {} }),
+}

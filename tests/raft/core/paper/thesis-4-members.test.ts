@@ -1,0 +1,282 @@
+// Thesis chapter 4: the voters change by one name at a time, while the cluster runs.
+
+import { describe, expect, test } from 'vitest'
+import { FoundedAnewError } from '../../../../raft/core/introductions.ts'
+import { IDS, Network } from '../network.ts'
+
+/** n1 leads the founders, and the learners have caught up. */
+function cluster(founders, learners = []) {
+  const net = new Network(founders)
+  net.elect('n1')
+  net.propose('n1', 'first')
+  for (const id of learners) net.boot(id, ['n1', id])
+  wish(net, learners)
+  net.tick(8)
+  return net
+}
+
+function wish(net, nodes) {
+  for (const member of net.members.values()) member.step({ type: 'Learners', nodes })
+}
+
+function change(net, how, node, at = net.leader) {
+  const isBegun = net.get(at).raft.changeVoters(how, node)
+  net.deliver()
+  return isBegun
+}
+
+const votersAt = (net, id) => net.get(id).status.voters.join(' ')
+const carriesConfig = (message) => message.entries?.some(({ type }) => type === 'config') ?? false
+
+function commits(net, at, text) {
+  net.propose(at, text)
+  net.tick(2, [at])
+  return net.get(at).texts.includes(text)
+}
+
+describe('a learner', () => {
+  test('gets nothing before it is added, and the whole log afterwards', () => {
+    const net = cluster(IDS)
+    const n4 = net.boot('n4', ['n1', 'n4'])
+    net.tick(30)
+    expect(net.delivered.filter(({ to }) => to === 'n4')).toEqual([])
+
+    wish(net, ['n4'])
+    net.tick(8)
+
+    expect(n4.texts).toEqual(['first'])
+    expect(n4.status).toMatchObject({ founders: IDS, voters: IDS, standing: 'forming' })
+  })
+
+  test('counts for no commit, no read and no check of the quorum', () => {
+    const net = cluster(IDS, ['n4', 'n5'])
+    for (const id of ['n2', 'n3']) net.crash(id)
+    const n1 = net.get('n1')
+
+    n1.raft.readIndex()
+    expect(commits(net, 'n1', 'second')).toBe(false)
+    net.tick(40)
+
+    expect(n1.readies.flatMap(({ readStates }) => readStates)).toEqual([])
+    expect(net.leader).toBeNull()
+    const votes = net.delivered.filter(({ type, granted }) => granted || type.endsWith('Vote'))
+    expect(votes.filter(({ from }) => from > 'n3')).toEqual([])
+  })
+
+  test('founds nothing with the other nodes of its PEERS', () => {
+    const net = cluster(['n1'])
+    for (const id of ['n2', 'n3']) net.boot(id, IDS)
+    net.tick(8)
+    wish(net, ['n2', 'n3'])
+    net.tick(8)
+
+    net.crash('n1')
+    net.tick(60)
+
+    expect(net.get('n2').texts).toEqual(['first'])
+    expect([net.leader, net.get('n2').status.standing]).toEqual([null, 'forming'])
+  })
+
+  test('that has lost its disk is promoted with its new store', () => {
+    const net = cluster(IDS, ['n4'])
+    net.boot('n4', ['n1', 'n4'], 'second-store')
+    net.tick(16)
+
+    expect(change(net, 'add', 'n4')).toBe(true)
+    net.crash('n2')
+
+    expect(commits(net, 'n1', 'second')).toBe(true)
+    expect(net.get('n4').status.standing).toBe('member')
+  })
+
+  test('cannot be a node that has a log of its own', () => {
+    const net = cluster(IDS)
+    net.boot('n4', ['n4']).step({ type: 'Learners', nodes: [] })
+    net.tickUntil(() => net.disks.get('n4').entries.length > 0 || net.get('n4').status.term > 0)
+    wish(net, ['n4'])
+    net.tick(8)
+
+    expect(net.get('n4').status.founders).toEqual(['n4'])
+    expect(change(net, 'add', 'n4', 'n1')).toBe(false)
+  })
+})
+
+describe('a change', () => {
+  test('is in force when it is appended, and a truncation brings the old voters back', () => {
+    const net = cluster(IDS, ['n4'])
+    for (const id of ['n2', 'n3']) for (const other of ['n1', 'n4']) net.cutBetween(id, other)
+
+    change(net, 'add', 'n4')
+    expect([votersAt(net, 'n1'), votersAt(net, 'n4')]).toEqual(['n1 n2 n3 n4', 'n1 n2 n3 n4'])
+    net.tickUntil(() => net.leader !== null && net.leader !== 'n1')
+    net.heal()
+    net.tick(8)
+
+    for (const id of net.ids) expect(votersAt(net, id)).toBe('n1 n2 n3')
+  })
+
+  test('waits until the one before it is committed', () => {
+    const net = cluster(IDS, ['n4', 'n5'])
+    net.hold = ({ type }) => type === 'AppendOk'
+
+    expect([change(net, 'add', 'n4'), change(net, 'add', 'n5')]).toEqual([true, false])
+    net.release()
+    expect(change(net, 'add', 'n5')).toBe(true)
+  })
+
+  test('waits for a commit of the own term, which rules out the change of an earlier leader', () => {
+    const net = cluster(IDS, ['n4'])
+    net.isolate('n1')
+    change(net, 'remove', 'n2')
+    net.hold = ({ type }) => type === 'AppendOk'
+    net.tickUntil(() => net.leader !== null && net.leader !== 'n1')
+
+    expect(change(net, 'add', 'n4')).toBe(false)
+    net.release()
+    expect(change(net, 'add', 'n4')).toBe(true)
+  })
+
+  test('survives a restart, a checkpoint and a snapshot', () => {
+    const net = cluster(IDS, ['n4', 'n5'])
+    net.crash('n3')
+    for (const id of ['n4', 'n5']) change(net, 'add', id)
+    net.propose('n1', 'second')
+    net.get('n1').takeCheckpoint()
+    net.deliver()
+
+    net.restart('n3')
+    net.tick(8)
+
+    expect(net.get('n3').trace).toContain('snapshot in force')
+    for (const id of ['n1', 'n2', 'n3']) expect(net.restart(id).status.voters).toHaveLength(5)
+  })
+})
+
+describe('from one voter to more', () => {
+  test('the second commits the entry that adds it', () => {
+    const net = cluster(['n1'], ['n2'])
+
+    change(net, 'add', 'n2')
+
+    expect(commits(net, 'n1', 'second')).toBe(true)
+    net.crash('n2')
+    expect(commits(net, 'n1', 'third')).toBe(false)
+  })
+
+  test('the first is elected again although only it has that entry', () => {
+    const net = cluster(['n1'], ['n2'])
+    net.hold = carriesConfig
+    change(net, 'add', 'n2')
+    net.held = []
+    net.release()
+
+    net.restart('n1')
+    net.tickUntil(() => net.leader === 'n1')
+
+    expect(commits(net, 'n1', 'second')).toBe(true)
+  })
+
+  test('the third votes although the leader died before it told the commit', () => {
+    const net = cluster(['n1'], ['n2', 'n3'])
+    change(net, 'add', 'n2')
+    net.cutBetween('n1', 'n2')
+    net.hold = ({ type }) => type === 'AppendOk'
+    change(net, 'add', 'n3')
+
+    net.crash('n1')
+    net.release()
+    net.tickUntil(() => net.leader !== null)
+
+    expect(net.leader).toBe('n3')
+    expect(commits(net, 'n3', 'second')).toBe(true)
+  })
+
+  test('a new voter that comes back with another store is a suspect', () => {
+    const net = cluster(['n1'], ['n2'])
+    net.hold = carriesConfig
+    change(net, 'add', 'n2')
+    net.held = []
+    net.release()
+
+    net.boot('n2', ['n1', 'n2'], 'second-store')
+    net.tick(4)
+    expect(commits(net, 'n1', 'second')).toBe(false)
+    net.restart('n1')
+    net.tick(60)
+
+    expect(net.leader).toBeNull()
+  })
+
+  test('the founder that has lost its disk rejoins if PEERS names another node, and else ends', () => {
+    const net = cluster(['n1'], ['n2', 'n3'])
+    for (const id of ['n2', 'n3']) change(net, 'add', id)
+    net.tick(2)
+
+    net.boot('n1', ['n1'], 'second-store')
+    expect(() => net.tick(8)).toThrow(FoundedAnewError)
+
+    const n1 = net.boot('n1', IDS, 'third-store')
+    net.tickUntil(() => n1.status.standing === 'member')
+    expect(n1.trace).toContain('cleared')
+    expect(n1.texts).toEqual(['first'])
+  })
+})
+
+describe('a removed voter', () => {
+  test('is never the leader itself', () => {
+    expect(change(cluster(IDS), 'remove', 'n1')).toBe(false)
+  })
+
+  test('counts no more, and does not disturb the leader', () => {
+    const net = cluster(IDS, ['n4'])
+    change(net, 'add', 'n4')
+    change(net, 'remove', 'n3')
+    const { term } = net.get('n1').status
+
+    net.tick(60)
+    expect(net.get('n1').status).toMatchObject({ role: 'leader', term })
+
+    for (const id of ['n1', 'n4']) net.crash(id)
+    net.tick(60)
+    expect(net.leader).toBeNull()
+  })
+
+  test('that stays a learner gets its removal only when that is committed', () => {
+    const net = cluster(IDS, ['n4'])
+    change(net, 'add', 'n4')
+    wish(net, net.ids)
+    for (const id of ['n2', 'n4']) net.cutBetween('n1', id)
+    change(net, 'remove', 'n3')
+    net.tick(2)
+    expect(votersAt(net, 'n3')).toBe('n1 n2 n3 n4')
+
+    net.heal()
+    net.tick(4)
+    net.propose('n1', 'second')
+    net.tick(2)
+
+    expect(votersAt(net, 'n3')).toBe('n1 n2 n4')
+    expect(net.get('n3').texts).toEqual(['first', 'second'])
+  })
+})
+
+test('a node that was away follows, and elects, nodes of which it has never heard', () => {
+  const net = cluster(IDS)
+  net.crash('n3')
+  for (const id of ['n4', 'n5']) net.boot(id, ['n1', id])
+  wish(net, ['n4', 'n5'])
+  net.tick(8)
+  for (const id of ['n4', 'n5']) change(net, 'add', id)
+  change(net, 'remove', 'n2')
+  net.get('n1').raft.transferLeadership('n4')
+  net.deliver()
+  change(net, 'remove', 'n1')
+  for (const id of ['n1', 'n2', 'n5']) net.crash(id)
+  net.restart('n4')
+
+  net.restart('n3')
+  net.elect('n4')
+
+  expect(commits(net, 'n4', 'second')).toBe(true)
+  expect(votersAt(net, 'n3')).toBe('n3 n4 n5')
+})
