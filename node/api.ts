@@ -23,6 +23,7 @@ import type { Meters } from './metrics/meters.ts'
 import type { RequestMeter } from './metrics/request-meter.ts'
 import type { Annex } from './util/annex.ts'
 import type { Log } from './util/log.ts'
+import type { MemberNews } from './util/member-news.ts'
 
 export interface Node {
   readonly backend: Backend
@@ -32,6 +33,7 @@ export interface Node {
     attach(name: string, annex: Annex): void
     waiting(): readonly WaitingNode[]
   }
+  readonly memberNews: MemberNews
   readonly limits: Omit<RequestLimits, 'jsonDepthMax'> & { readonly subscribersMax: number }
   readonly access: Access
   /** Set for HOOKS_PORT, whose responses reach strangers: they omit the state of the cluster. */

@@ -19,6 +19,7 @@ import type { Backend } from './group/backend.ts'
 import { openHttpApi } from './http/app.ts'
 import { createApiServer, SERVER_TIMES } from './http/server.ts'
 import { RequestMeter } from './metrics/request-meter.ts'
+import { MemberNews } from './util/member-news.ts'
 
 const OPS_CONNECTIONS_MAX = 64
 
@@ -54,6 +55,7 @@ export function openFront(config: Config, around: Around, behind: Behind): Front
   const api: Node = {
     ...around,
     ...behind,
+    memberNews: new MemberNews(backend, around.monotonicMs),
     limits,
     access,
     hooks: watchHooks(config, files),

@@ -27,3 +27,6 @@ export const NEXT_HEADER = 'sekali-next'
 
 /** The value of `forgotten_to`, for pages whose body has no place for it. */
 export const FORGOTTEN_HEADER = 'sekali-forgotten-to'
+
+/** For a while after the members have changed: all of them, as `n1=URL n2=URL`. Needs a token. */
+export const MEMBERS_HEADER = 'sekali-members'

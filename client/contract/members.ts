@@ -1,7 +1,7 @@
 // PUT and DELETE /members/ID: adding and removing nodes while the cluster runs.
 
 import { z } from 'zod'
-import { mayFailSchema, membershipSchema } from './state.ts'
+import { type Member, mayFailSchema, membershipSchema } from './state.ts'
 
 /** Voters and learners together. */
 export const MEMBERS_MAX = 9
@@ -17,3 +17,22 @@ export const memberChangeSchema = z
   .meta({ id: 'MemberChange' })
 
 export type MemberChange = z.infer<typeof memberChangeSchema>
+
+/** For how long after a change a node sends the members with its responses. */
+export const MEMBER_NEWS_MS = 60_000
+
+/** In a stream, this is followed by the applied index, a space and the list. It is a comment. */
+export const MEMBERS_LINE = ': members '
+
+type Address = Pick<Member, 'node_id' | 'url'>
+
+/** Printable ASCII. The URL is empty until the node has told it. */
+export function memberListText(members: readonly Address[]): string {
+  const href = (url: string | null) => (url !== null && URL.canParse(url) ? new URL(url).href : '')
+  return members.map(({ node_id, url }) => `${node_id}=${href(url)}`).join(' ')
+}
+
+export function parseMemberList(text: string): Address[] {
+  const pairs = [...text.matchAll(/([^\s=]+)=(\S*)/g)]
+  return pairs.map(([, id, url]) => ({ node_id: id!, url: url || null }))
+}

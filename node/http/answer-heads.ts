@@ -1,21 +1,24 @@
 // Writes the status line and the headers of the answers that do not pass node:http (repeated.ts).
 // Most lines are the same in many answers, so they are made only once.
 
+import { MEMBERS_HEADER } from '../../client/contract/headers.ts'
 import type { Node, Standing } from '../api.ts'
 import { type Answer, headerLines, JSON_TYPE, standingHeaders, statusLine } from './answer.ts'
 
 const JSON_LINE = headerLines(JSON_TYPE)
 const CLOSE_LINE = headerLines({ connection: 'close' })
 
+type Needs = Pick<Node, 'backend' | 'wallMs' | 'shard' | 'memberNews'>
+
 export class AnswerHeads {
-  readonly #node: Pick<Node, 'backend' | 'wallMs' | 'shard'>
+  readonly #node: Needs
   readonly #keepAliveLine: string
   #standing: Standing | null = null
   #standingLines = ''
   #second = Number.NaN
   #dateLine = ''
 
-  constructor(node: Pick<Node, 'backend' | 'wallMs' | 'shard'>, keepAliveTimeoutMs: number) {
+  constructor(node: Needs, keepAliveTimeoutMs: number) {
     this.#node = node
     const seconds = Math.floor(keepAliveTimeoutMs / 1_000)
     this.#keepAliveLine = headerLines({ 'keep-alive': `timeout=${seconds}` })
@@ -26,7 +29,9 @@ export class AnswerHeads {
     this.#refresh()
     const type = 'content-type' in headers ? '' : JSON_LINE
     const connection = isLast ? CLOSE_LINE : this.#keepAliveLine
-    const own = `${type}${headerLines(headers)}content-length: ${bodyBytes}\r\n`
+    const { text } = this.#node.memberNews
+    const news = text === null || status === 401 ? '' : `${MEMBERS_HEADER}: ${text}\r\n`
+    const own = `${news}${type}${headerLines(headers)}content-length: ${bodyBytes}\r\n`
     return `${statusLine(status)}${this.#standingLines}${own}${this.#dateLine}${connection}\r\n`
   }
 

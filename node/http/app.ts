@@ -4,6 +4,7 @@
 import { type Context, Hono, type MiddlewareHandler } from 'hono'
 import { methodNotAllowed } from 'hono/method-not-allowed'
 import { routePath } from 'hono/route'
+import { MEMBERS_HEADER } from '../../client/contract/headers.ts'
 import { SekaliError } from '../../client/errors.ts'
 import type { Node } from '../api.ts'
 import { aboutRoutes, TAGS } from './about.ts'
@@ -87,6 +88,9 @@ function headersOf(node: Node): MiddlewareHandler<Env> {
     if (outgoing.headersSent) return
     const standing = standingHeaders(node)
     for (const name in standing) outgoing.setHeader(name, standing[name]!)
+    const { text } = node.memberNews
+    const isKnown = c.get('caller') !== undefined && c.get('need') !== 'nothing'
+    if (text !== null && isKnown && !node.isPublic) outgoing.setHeader(MEMBERS_HEADER, text)
   }
 }
 

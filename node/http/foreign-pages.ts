@@ -3,7 +3,12 @@
 
 import type { IncomingMessage } from 'node:http'
 import type { MiddlewareHandler } from 'hono'
-import { FORGOTTEN_HEADER, HEADERS, NEXT_HEADER } from '../../client/contract/headers.ts'
+import {
+  FORGOTTEN_HEADER,
+  HEADERS,
+  MEMBERS_HEADER,
+  NEXT_HEADER,
+} from '../../client/contract/headers.ts'
 import { SekaliError } from '../../client/errors.ts'
 import type { Node } from '../api.ts'
 import type { Env } from './env.ts'
@@ -14,7 +19,13 @@ const READING = ['GET', 'HEAD']
 const HARMLESS = [...READING, 'OPTIONS']
 const WRITING = ['POST', 'PUT', 'DELETE']
 const PREFLIGHT_SECONDS = '600'
-const EXPOSED = [...Object.values(HEADERS), NEXT_HEADER, FORGOTTEN_HEADER, 'retry-after'].join(', ')
+const EXPOSED = [
+  ...Object.values(HEADERS),
+  NEXT_HEADER,
+  FORGOTTEN_HEADER,
+  MEMBERS_HEADER,
+  'retry-after',
+].join(', ')
 
 type Settings = Pick<Node, 'corsOrigins'> & {
   readonly access: Pick<Node['access'], 'knowsClients'>

@@ -26,6 +26,7 @@ import { type Tenants, tenantsOf } from '../../node/machine/records/replicated-r
 import { Meters } from '../../node/metrics/meters.ts'
 import { RequestMeter } from '../../node/metrics/request-meter.ts'
 import { ClusterView } from '../../node/operate/overview/cluster-view.ts'
+import { MemberNews } from '../../node/util/member-news.ts'
 import type { Checkpoint, Entry } from '../../raft/core/types.ts'
 import { openMachine } from './machine/events/open-machine.ts'
 import { ManualClock } from './manual-clock.ts'
@@ -204,6 +205,7 @@ async function startNodeIn(
   const api: Node = {
     backend,
     view,
+    memberNews: new MemberNews(backend, clock.monotonicMs),
     limits: { ...REQUEST_LIMITS, subscribersMax: 100, ...options.limits },
     access: new Access(clock, options.shard),
     hooks: () => hooks,

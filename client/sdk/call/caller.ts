@@ -7,16 +7,16 @@ import { z } from 'zod'
 import { ERROR_KINDS, type ErrorCode } from '../../contract/error-codes.ts'
 import { FIRST_HISTORY, HEADERS } from '../../contract/headers.ts'
 import { problemFactsSchema } from '../../contract/problem.ts'
-import { shardSchema, spansShards, UNSHARDED } from '../../contract/shards.ts'
-import { memberSchema } from '../../contract/state.ts'
+import { spansShards } from '../../contract/shards.ts'
 import { SekaliError } from '../../errors.ts'
 import { failureText, type HttpAnswer, wasNeverSent } from '../platform/transport.ts'
+import { Discovery, jsonOf, rosterSchema } from './discovery.ts'
 import { LeaderWatch } from './leader-watch.ts'
 import type { Ports } from './ports.ts'
 import { parseRetryAfter, pauseBeforeTry, shouldRetry } from './retry.ts'
 import type { KnownNode, Roster } from './roster.ts'
 import { ShardCheck } from './shard-check.ts'
-import { Span } from './span.ts'
+import type { Span } from './span.ts'
 
 export interface Call<Value> {
   readonly method: 'GET' | 'POST' | 'PUT'
@@ -36,12 +36,6 @@ export interface Call<Value> {
   /** Returns the value in an answer with status 200, or null if this is no answer to the call. */
   read(json: unknown, answer: HttpAnswer): Value | null
 }
-
-/** The part of GET /cluster that the client needs. So it can read the answers of every release. */
-const rosterSchema = z.object({
-  members: z.array(memberSchema.pick({ node_id: true, url: true })),
-  shard: shardSchema.default(UNSHARDED),
-})
 
 /** A try that failed and will be repeated. */
 export interface Retry {
@@ -87,12 +81,11 @@ interface CallerOptions {
 
 export class Caller {
   readonly shardCheck: ShardCheck
+  readonly discovery: Discovery
   readonly #roster: Roster
   readonly #ports: Ports
   readonly #options: CallerOptions
   readonly #leaderWatch: LeaderWatch
-  /** True if the cluster may have changed since the client last asked for its members. */
-  #stale = true
   #position = 0
   #history: string = FIRST_HISTORY
 
@@ -101,6 +94,7 @@ export class Caller {
     this.#ports = ports
     this.#options = options
     this.shardCheck = new ShardCheck(options.shard)
+    this.discovery = new Discovery(roster, ports, this.shardCheck, options.tryMs)
     this.#leaderWatch = new LeaderWatch(roster, ports)
   }
 
@@ -189,6 +183,7 @@ export class Caller {
       return null
     }
     tries.isWriting = false
+    this.discovery.readNews(answer)
     const json = jsonOf(answer.text)
     const value = answer.status === 200 ? call.read(json, answer) : null
     const error = value === null ? errorOf(answer.status, json) : null
@@ -223,7 +218,7 @@ export class Caller {
     tries.failures += 1
     if (cause instanceof Error && cause.name === 'TimeoutError') tries.timeouts += 1
     tries.last = { url: node.url, reason, open, cause }
-    this.#stale = true
+    this.discovery.suspectChange()
     this.#roster.failed(node, retryAfterMs, this.#ports.monotonicMs())
   }
 
@@ -234,27 +229,7 @@ export class Caller {
     this.#history = answer.header(HEADERS.history) ?? FIRST_HISTORY
     const [number, of] = answer.header(HEADERS.shard)?.split('/').map(Number) ?? []
     if (of !== undefined) this.shardCheck.note(node.url, { number: number!, of })
-    if (this.#stale) void this.#learn(node)
-  }
-
-  /** Asks a node which nodes the cluster has. No call waits for this answer. */
-  async #learn(node: KnownNode): Promise<void> {
-    this.#stale = false
-    const request = { method: 'GET', path: '/cluster', body: null } as const
-    try {
-      const answer = await new Span(this.#ports).within(this.#options.tryMs, (signal) =>
-        this.#ports.transport.request(node.url, { ...request, signal }),
-      )
-      const cluster = rosterSchema.safeParse(jsonOf(answer.text))
-      if (!cluster.success) return
-      this.#roster.answered(node, answer.header(HEADERS.node))
-      this.#roster.learn(cluster.data.members)
-      this.shardCheck.note(node.url, cluster.data.shard)
-      const [unnamed] = this.#roster.unnamed
-      if (unnamed !== undefined) await this.#learn(unnamed)
-    } catch {
-      this.#stale = true
-    }
+    this.discovery.answered(node)
   }
 }
 
@@ -303,12 +278,4 @@ function knownCode(code: string, status: number): ErrorCode {
   if (status === 503) return 'outcome_unknown'
   const codes = Object.keys(ERROR_KINDS) as ErrorCode[]
   return codes.find((known) => ERROR_KINDS[known].status === status) ?? 'internal'
-}
-
-function jsonOf(text: string): unknown {
-  try {
-    return JSON.parse(text)
-  } catch {
-    return undefined
-  }
 }

@@ -185,6 +185,7 @@ export class Connection {
   /** Accepts no more calls. Resolves when all have ended. Connections stay open until then. */
   async close(): Promise<void> {
     this.#closing.abort()
+    this.caller.discovery.close()
     await this.inFlight.ended()
   }
 }

@@ -18,6 +18,8 @@ export interface Ports extends Clock, EventIdPorts {
   readonly transport: Transport
   /** Shared by all clients that die together. By default, each worker has its own. */
   readonly quarantine?: Quarantine
+  /** Like `after`, but never keeps the program alive. Where no timer can do that, it does nothing. */
+  whenIdle?(ms: number, callback: () => void): () => void
   /** Random numbers from 0 up to 1. */
   random(): number
 }
@@ -43,6 +45,13 @@ export function systemPorts(options: TransportOptions = {}): Ports {
         else timer = setTimeout(callback, 0)
       }
       let timer = setTimeout(fire, Math.min(Math.ceil(ms), TIMER_MS_MAX))
+      return () => clearTimeout(timer)
+    },
+    whenIdle: (ms, callback) => {
+      const timer = setTimeout(callback, ms)
+      const { unref } = timer as { unref?: () => void }
+      if (unref === undefined) clearTimeout(timer)
+      else unref.call(timer)
       return () => clearTimeout(timer)
     },
     random: Math.random,

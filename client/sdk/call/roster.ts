@@ -37,6 +37,8 @@ export class Roster {
   /** Null if the client does not know it, or has no other address than that of one node. */
   #leader: KnownNode | null = null
   #failures = 0
+  /** The highest applied index of a node whose list of members the client has seen. */
+  #listedAt = 0
 
   /** With `learnsHttpsOnly`, new nodes need https: a token must not reach an unknown program. */
   constructor(urls: readonly string[], random: () => number, learnsHttpsOnly = false) {
@@ -100,6 +102,21 @@ export class Roster {
     if (this.#leader !== null) this.#leader.failure = 0
   }
 
+  /**
+   * `members`: all that a node knows at `appliedIndex`. Returns false if that node lags: it may lack
+   * the newest members, so nobody is dropped for it.
+   */
+  update(members: readonly Pick<Member, 'node_id' | 'url'>[], appliedIndex: number): boolean {
+    const isCurrent = appliedIndex >= this.#listedAt
+    if (isCurrent) this.#listedAt = appliedIndex
+    // After a restore, the index may stay lower for good. Nodes that fail are dropped even then.
+    const isGone = ({ id, given, failure }: KnownNode) =>
+      !given && (isCurrent || failure > 0) && !members.some(({ node_id }) => node_id === id)
+    this.learn(members)
+    this.#forget(isGone)
+    return isCurrent
+  }
+
   learn(members: readonly Pick<Member, 'node_id' | 'url'>[]): void {
     for (const { node_id: id, url: text } of members) {
       if (text === null || !URL.canParse(text) || !isHttp(text)) continue
@@ -158,7 +175,7 @@ export class Roster {
   #forget(which: (node: KnownNode) => boolean): void {
     for (const node of this.nodes.filter(which)) {
       this.nodes.splice(this.nodes.indexOf(node), 1)
-      if (this.#current === node) this.#current = this.nodes[0]!
+      if (this.#current === node) this.#current = this.#best(Number.POSITIVE_INFINITY)
     }
   }
 }

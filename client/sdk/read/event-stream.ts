@@ -1,6 +1,7 @@
 // Reads the stream of Server-Sent Events of GET /subscribe, in the form in which a node writes it:
 // a field a line, each with a colon and a space, and an empty line at the end of each item.
 
+import { MEMBERS_LINE } from '../../contract/members.ts'
 import type { Span } from '../call/span.ts'
 import type { ByteStream } from '../platform/transport.ts'
 
@@ -11,6 +12,8 @@ export interface StreamItem {
   readonly id: string
   /** Null if the item only says that everything up to its id was sent. */
   readonly data: string | null
+  /** The members have changed. */
+  readonly members?: { readonly list: string; readonly appliedIndex: number }
 }
 
 const NOTHING: StreamItem = { name: '', id: '', data: null }
@@ -51,7 +54,9 @@ function withLine(item: StreamItem, line: string): StreamItem {
   if (line.startsWith('data: ')) return { ...item, data: line.slice(6) }
   if (line.startsWith('id: ')) return { ...item, id: line.slice(4) }
   if (line.startsWith('event: ')) return { ...item, name: line.slice(7) }
-  return item
+  if (!line.startsWith(MEMBERS_LINE)) return item
+  const [index, ...list] = line.slice(MEMBERS_LINE.length).split(' ')
+  return { ...item, members: { list: list.join(' '), appliedIndex: Number(index) } }
 }
 
 function orAborted<Result>(work: Promise<Result>, signal: AbortSignal): Promise<Result> {

@@ -111,6 +111,7 @@ async function* receivedEvents(
       try {
         for await (const item of streamItems(stream, span, silenceMs)) {
           tries.failures = 0
+          if (item.members) caller.discovery.told(item.members.list, item.members.appliedIndex)
           const sent = positionOf(item)
           if (item.data !== null && item.name !== START_EVENT) {
             const event = storedEventSchema.parse(JSON.parse(item.data))

@@ -5,6 +5,7 @@
 import type { ServerResponse } from 'node:http'
 import type { Context } from 'hono'
 import type { z } from 'zod'
+import { MEMBERS_LINE } from '../../../client/contract/members.ts'
 import {
   START_EVENT,
   STREAM_MEDIA_TYPE,
@@ -59,7 +60,10 @@ export async function subscribe(
   const filters = isFiltered ? filtersOf(query) : undefined
   const subscription = api.subscribers.add({ topic, after, format, filters }, stream)
   const closeStream = openStream(caller, subscription)
+  const tellMembers = (list: string) => stream.members(api.backend.standing().appliedIndex, list)
+  const stopTelling = api.memberNews.listen(tellMembers)
   const end = (): void => {
+    stopTelling()
     subscription.close()
     closeStream()
   }
@@ -69,6 +73,7 @@ export async function subscribe(
   outgoing.writeHead(200, { ...standingHeaders(api), ...HEADERS })
   // If this node stops, its clients must not all connect to another node at the same moment.
   stream.open(subscription, Math.round((0.5 + api.random()) * RETRY_MS))
+  if (api.memberNews.text !== null) tellMembers(api.memberNews.text)
   return RESPONSE_ALREADY_SENT
 }
 
@@ -135,6 +140,11 @@ class EventStream implements Sink {
     const given = Math.min(bytes, this.#unsentBytes)
     this.#unsentBytes -= given
     this.#memory.giveBack(given)
+  }
+
+  members(appliedIndex: number, list: string): void {
+    if (this.#outgoing.writableEnded || !this.#mayStillRead()) return
+    this.#outgoing.write(`${MEMBERS_LINE}${appliedIndex} ${list}\n\n`)
   }
 
   idle(position: number | null): void {

@@ -1,0 +1,120 @@
+// Keeps the roster current while members come and go. No call waits for any of this.
+//
+// For MEMBER_NEWS_MS after a change, responses and streams carry the members. A client that has not
+// asked for longer asks GET /cluster. So every response after a change leads to the new list.
+
+import { z } from 'zod'
+import { HEADERS, MEMBERS_HEADER } from '../../contract/headers.ts'
+import { MEMBER_NEWS_MS, parseMemberList } from '../../contract/members.ts'
+import { shardSchema, UNSHARDED } from '../../contract/shards.ts'
+import { memberSchema } from '../../contract/state.ts'
+import type { HttpAnswer } from '../platform/transport.ts'
+import type { Ports } from './ports.ts'
+import type { KnownNode, Roster } from './roster.ts'
+import type { ShardCheck } from './shard-check.ts'
+import { Span } from './span.ts'
+
+/** The part of GET /cluster that the client needs. So it can read the answers of every release. */
+export const rosterSchema = z.object({
+  members: z.array(memberSchema.pick({ node_id: true, url: true })),
+  shard: shardSchema.default(UNSHARDED),
+})
+
+export class Discovery {
+  readonly #roster: Roster
+  readonly #ports: Ports
+  readonly #shardCheck: ShardCheck
+  readonly #tryMs: number
+  /** When the client last asked for the members; -∞ if they may have changed since. */
+  #askedMs = Number.NEGATIVE_INFINITY
+  #news: string | null = null
+  #cancelIdle: (() => void) | undefined
+  #isClosed = false
+
+  constructor(roster: Roster, ports: Ports, shardCheck: ShardCheck, tryMs: number) {
+    this.#roster = roster
+    this.#ports = ports
+    this.#shardCheck = shardCheck
+    this.#tryMs = tryMs
+  }
+
+  /** The next node that responds is asked. */
+  suspectChange(): void {
+    this.#askedMs = Number.NEGATIVE_INFINITY
+  }
+
+  /** For every response, also a refusal: that of a stopping node may be its last word. */
+  readNews({ header }: HttpAnswer): void {
+    const news = header(MEMBERS_HEADER)
+    if (news !== null) this.told(news, Number(header(HEADERS.applied)))
+  }
+
+  told(news: string, appliedIndex: number): void {
+    if (news === this.#news) return
+    if (this.#roster.update(parseMemberList(news), appliedIndex)) this.#news = news
+  }
+
+  answered(node: KnownNode): void {
+    if (this.#ports.monotonicMs() - this.#askedMs >= MEMBER_NEWS_MS) void this.#ask(node)
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#cancelIdle?.()
+  }
+
+  /** Resolves with false if the node does not respond. */
+  async #ask(node: KnownNode): Promise<boolean> {
+    this.#askedMs = this.#ports.monotonicMs()
+    this.#askAgainWhenIdle()
+    const request = { method: 'GET', path: '/cluster', body: null } as const
+    let answer: HttpAnswer
+    try {
+      answer = await new Span(this.#ports).within(this.#tryMs, (signal) =>
+        this.#ports.transport.request(node.url, { ...request, signal }),
+      )
+    } catch {
+      this.suspectChange()
+      return false
+    }
+    const cluster = rosterSchema.safeParse(jsonOf(answer.text))
+    if (!cluster.success) return false
+    this.#roster.answered(node, answer.header(HEADERS.node))
+    this.#roster.update(cluster.data.members, Number(answer.header(HEADERS.applied)))
+    this.#news = null
+    this.#shardCheck.note(node.url, cluster.data.shard)
+    const [unnamed] = this.#roster.unnamed
+    if (unnamed !== undefined) await this.#ask(unnamed)
+    return true
+  }
+
+  #askAgainWhenIdle(): void {
+    this.#cancelIdle?.()
+    if (this.#isClosed) return
+    this.#cancelIdle = this.#ports.whenIdle?.(MEMBER_NEWS_MS, Discovery.#idleOf(new WeakRef(this)))
+  }
+
+  /** Static, so that the timer does not keep a client that was dropped without close(). */
+  static #idleOf(weak: WeakRef<Discovery>): () => void {
+    return () => {
+      const discovery = weak.deref()
+      if (discovery !== undefined) void discovery.#askAny()
+    }
+  }
+
+  async #askAny(): Promise<void> {
+    for (let left = this.#roster.nodes.length; left > 0 && !this.#isClosed; left -= 1) {
+      const node = this.#roster.pick(this.#ports.monotonicMs())
+      if (await this.#ask(node)) return
+      this.#roster.failed(node, 0, this.#ports.monotonicMs())
+    }
+  }
+}
+
+export function jsonOf(text: string): unknown {
+  try {
+    return JSON.parse(text)
+  } catch {
+    return undefined
+  }
+}
