@@ -8,6 +8,7 @@ import { spawn } from 'node:child_process'
 import module from 'node:module'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { COMMANDS, helpText } from './commands.mjs'
+import { NODE_FLAGS, restartWithNodeFlags } from './node-flags.mjs'
 import { IS_WINDOWS, notOnWindows } from './node-version.mjs'
 import { orExplain, programFile, setUp } from './setup.mjs'
 
@@ -30,7 +31,9 @@ if (name === undefined || name === '--help' || name === '-h' || name === 'help')
   process.exitCode = 2
 } else {
   const node = await orExplain(() => setUp())
+  const runsNode = name === 'node' && parameters.length === 0
   if (node === process.execPath) {
+    if (runsNode) restartWithNodeFlags()
     // Node.js keeps what it has compiled, so the next command starts in half the time.
     module.enableCompileCache?.()
     // The package has JavaScript. With this, errors still name the lines of the TypeScript.
@@ -44,7 +47,8 @@ if (name === undefined || name === '--help' || name === '-h' || name === 'help')
       await load(`cluster/${name}`)
     }
   } else {
-    handOver(node, [fileURLToPath(import.meta.url), name, ...parameters])
+    const flags = runsNode ? NODE_FLAGS : []
+    handOver(node, [...flags, fileURLToPath(import.meta.url), name, ...parameters])
   }
 }
 

@@ -14,6 +14,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Stats } from '../../client/contract/state.ts'
 import { CommandError } from '../cli/args.ts'
 import { NodeClient } from '../cli/node-client.ts'
+import { NODE_FLAGS } from '../node-flags.mjs'
 import type { DataDir } from './data-dir.ts'
 import { Guard } from './guard.ts'
 import { nodeProgram } from './node-program.ts'
@@ -91,19 +92,6 @@ const LOG_CHECK_MS = 5_000
 
 /** Node.js keeps compiled code in this directory. So a node starts twice as fast. */
 const COMPILE_CACHE = process.env.NODE_COMPILE_CACHE ?? path.join(tmpdir(), 'node-compile-cache')
-/**
- * All nodes share the cores of one machine. So the JavaScript engine of each node has only one
- * helper thread. The engine cleans up its memory only above 64 MB. Otherwise it would do so too
- * often, because it also counts the network buffers that pass through. Its space for new objects
- * has half of the usual size, which saves memory.
- */
-const NODE_FLAGS = [
-  '--enable-source-maps',
-  '--disable-warning=ExperimentalWarning',
-  '--v8-pool-size=1',
-  '--initial-heap-size=64',
-  '--max-semi-space-size=8',
-]
 
 interface Member {
   readonly ports: NodePorts

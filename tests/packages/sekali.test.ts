@@ -1,7 +1,7 @@
 // The package sekali as a user gets it: installed into an empty project, from the tarball and by the URL of the
 // repository, and used there by each Node.js.
 
-import { spawn } from 'node:child_process'
+import { execFileSync, spawn } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { existsSync, globSync, readFileSync, statSync } from 'node:fs'
 import path from 'node:path'
@@ -9,6 +9,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { DataDir } from '../../cluster/local/data-dir.ts'
 import { freeBasePort } from '../../cluster/local/ports.ts'
 import { ClusterProcesses } from '../../cluster/local/processes.ts'
+import { NODE_FLAGS } from '../../cluster/node-flags.mjs'
 import { until } from '../cluster/follow-world.ts'
 import { Project, ROOT, tarball } from './project.ts'
 
@@ -190,6 +191,8 @@ describe.each([22, 24])('in Node.js %i', (version) => {
     const styles = await fetch(`http://127.0.0.1:${port}/docs/swagger-ui.css`)
     expect(styles.status).toBe(200)
     expect((await fetch(`http://127.0.0.1:${port}/assets/page.css`)).status).toBe(200)
+    const commandLine = execFileSync('ps', ['-ww', '-o', 'args=', '-p', String(started.pid)])
+    expect(String(commandLine)).toContain(NODE_FLAGS.join(' '))
 
     started.kill('SIGTERM')
     expect(await ended).toBe(0)

@@ -1,0 +1,24 @@
+// The flags of Node.js for a node, however it is started: `npm start`, `sekali node` and the image
+// run the program that the benchmarks measure.
+
+export const NODE_FLAGS = [
+  '--enable-source-maps',
+  '--disable-warning=ExperimentalWarning',
+  // Nodes often share their cores, so V8 gets one helper thread.
+  '--v8-pool-size=1',
+  // V8 also counts the network buffers that pass through, and would collect too often below 64 MB.
+  '--initial-heap-size=64',
+  // Half of the usual young generation saves memory.
+  '--max-semi-space-size=8',
+]
+
+/**
+ * Replaces this process by itself with these flags. The pid stays, so a supervisor's signals and
+ * the exit code need no relay. The user's own flags come last, and win.
+ */
+export function restartWithNodeFlags() {
+  const { execPath, execArgv, argv, env } = process
+  // The IPC channel of a forked process would not survive.
+  if (NODE_FLAGS.every((flag) => execArgv.includes(flag)) || process.channel !== undefined) return
+  process.execve?.(execPath, [execPath, ...NODE_FLAGS, ...execArgv, ...argv.slice(1)], env)
+}
