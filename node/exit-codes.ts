@@ -6,6 +6,7 @@ import { FoundedAnewError } from '../raft/core/introductions.ts'
 import { InvariantError } from '../raft/core/invariant.ts'
 import { ForeignDirectoryError, NewerFormatError } from '../raft/log/errors.ts'
 import { LastCopyError, LogDamageError } from '../raft/ports.ts'
+import { RemovedError } from './assembly/removal.ts'
 import { ConfigError } from './config/config.ts'
 import {
   isRefusalOfTheSystem,
@@ -51,6 +52,7 @@ const UNUSABLE = new Set(['EACCES', 'EPERM', 'EROFS', 'ENOSPC', 'EDQUOT', 'ENOTD
 
 export function exitCodeOf(error: unknown): number {
   if (error instanceof ConfigError) return EXIT.configuration
+  if (error instanceof RemovedError) return EXIT.foreignDirectory
   if (error instanceof LogDamageError) return EXIT.damagedLog
   if (error instanceof LastCopyError) return EXIT.lastCopyDamaged
   if (error instanceof BrokenBackupError) return EXIT.damagedLog

@@ -19,6 +19,13 @@ process.env.UV_THREADPOOL_SIZE ??= '8'
 
 const SALTS_AT_ONCE = 256
 
+/** A running node can find these, and a supervisor must learn that a restart does not help. */
+const TOLD_TO_SUPERVISOR: readonly number[] = [
+  EXIT.foreignDirectory,
+  EXIT.newerFormat,
+  EXIT.lastCopyDamaged,
+]
+
 const USAGE = `Usage: node node/main.ts [--print-config]
 
 One node of a cluster. It is configured by its environment: NODE_ID, PEERS, PORT, DATA_DIR, … (docs/operations.md).
@@ -71,7 +78,7 @@ async function main(): Promise<void> {
   }
   log.info('listening', { host: config.host, port: node.port, fsync: config.fsync })
   flushCompileCache()
-  stopOnSignals(node, log)
+  stopWhenAsked(node, log)
 }
 
 /** To ask the system for each salt would take 2 % of the time of a single publish. */
@@ -103,16 +110,24 @@ function configuration(): ReturnType<typeof readConfig> {
   }
 }
 
-function stopOnSignals(node: RunningNode, log: Log): void {
-  let stopping = false
+function stopWhenAsked(node: RunningNode, log: Log): void {
+  let stopped: Promise<void> | null = null
+  let hadSignal = false
+  const stop = (exit: () => void) => {
+    stopped ??= node.stop()
+    stopped.then(exit, (error) => dieOf(error, log))
+  }
+  void node.removed.then((error) =>
+    stop(() => {
+      say(`sekali: ${error.message}`)
+      process.exit(exitCodeOf(error))
+    }),
+  )
   const onSignal = (signal: NodeJS.Signals) => {
-    if (stopping) process.exit(EXIT.bug)
-    stopping = true
+    if (hadSignal) process.exit(EXIT.bug)
+    hadSignal = true
     log.info('signal', { signal })
-    node.stop().then(
-      () => process.exit(EXIT.ok),
-      (error) => dieOf(error, log),
-    )
+    stop(() => process.exit(EXIT.ok))
   }
   process.on('SIGTERM', onSignal)
   process.on('SIGINT', onSignal)
@@ -124,7 +139,7 @@ function dieOf(error: unknown, log: Log): void {
   log.error('fatal', { error: messagesOf(error), code })
   log.flush()
   say(`sekali: ${messagesOf(error)}${adviceFor(code)}`)
-  if (code === EXIT.newerFormat || code === EXIT.lastCopyDamaged) process.exit(code)
+  if (TOLD_TO_SUPERVISOR.includes(code)) process.exit(code)
   if (code === EXIT.bug && error instanceof Error) say(stackOf(error))
   // Stop immediately, because the node must not write to the disk after a serious error.
   process.kill(process.pid, 'SIGKILL')

@@ -5,6 +5,7 @@ import type { Assembly, Surroundings } from './assembly/assembly.ts'
 import { type Background, openBackground } from './assembly/background.ts'
 import { Links } from './assembly/links.ts'
 import { type Member, openMember } from './assembly/member.ts'
+import { markRemoved, type RemovedError, refuseIfRemoved } from './assembly/removal.ts'
 import { openStorage } from './assembly/storage.ts'
 import { makeDirectory } from './background/data-directory.ts'
 import { watchWrites } from './background/write-watch.ts'
@@ -16,13 +17,15 @@ import { answerWhileStarting, type StartingProbe } from './http/starting-probe.t
 import { lockDirectory } from './leveldb/directory-lock.ts'
 import { diskUsageOf } from './metrics/disk-usage.ts'
 import { Meters } from './metrics/meters.ts'
-import { copyForRescue, dropRescueCopy } from './restore/rescue.ts'
+import { copyForRescue, dropRescueCopy, refuseRescueWithPeers } from './restore/rescue.ts'
 
 const HANDOVER_MS_MAX = 1_500
 const DRAIN_MS_MAX = 2_500
 
 export interface RunningNode {
   readonly port: number
+  /** Resolves when the cluster has removed this node. The caller must then stop it. */
+  readonly removed: Promise<RemovedError>
   stop(): Promise<void>
 }
 
@@ -36,13 +39,14 @@ export async function startNode(given: Config, around: Surroundings): Promise<Ru
     await makeDirectory(given.dataDir)
     const lock = await lockDirectory(given.dataDir)
     defer(() => lock.release())
+    refuseIfRemoved(given.dataDir)
     const probe = await answerWhileStarting(given.ops)
     defer(() => probe.close())
     await dropRescueCopy(given.dataDir)
     if (given.isRescue) defer(() => dropRescueCopy(given.dataDir))
     const dataDir = given.isRescue ? await copyForRescue(given.dataDir) : given.dataDir
     const assembly = { config: { ...given, dataDir }, around, meters: new Meters(), defer }
-    const { port, member, front } = await startParts(assembly, probe)
+    const { port, member, front, removed } = await startParts(assembly, probe)
     const stop = async (): Promise<void> => {
       around.log.info('stopping')
       await drain(member, front, around.monotonicMs)
@@ -50,7 +54,7 @@ export async function startNode(given: Config, around: Surroundings): Promise<Ru
       around.log.info('stopped')
       around.log.flush()
     }
-    return { port, stop }
+    return { port, removed, stop }
   } catch (error) {
     await closeAll()
     throw error
@@ -60,9 +64,13 @@ export async function startNode(given: Config, around: Surroundings): Promise<Ru
 async function startParts(assembly: Assembly, probe: StartingProbe) {
   const { config, around, meters, defer } = assembly
   const links = new Links(assembly)
-  const storage = await openStorage(assembly, links)
+  const removed = links.removed.then((by) => markRemoved(assembly, by))
+  // A restore waits for the peers, which a removed node never hears.
+  const refused = removed.then((error) => Promise.reject(error))
+  const storage = await Promise.race([openStorage(assembly, links), refused])
   const onDoubt = (): void => background.upkeep.hurry()
   const member = await openMember(assembly, { storage, links, onDoubt })
+  if (config.isRescue) refuseRescueWithPeers(config.nodeId, member.backend.voters())
   const background: Background = await openBackground(assembly, storage, member)
   const { replica, machine, backend, view } = member
   const { upkeep, purging, summarizing, diskReserveBytes } = background
@@ -81,6 +89,7 @@ async function startParts(assembly: Assembly, probe: StartingProbe) {
 
   await replica.join()
   await replica.whenApplied(replica.redoneAt, new AbortController().signal)
+  links.checkPeers()
   if (config.shard !== null && !replica.rebuilding) await refuseMovedTopics(machine, config.shard)
   await probe.close()
   const port = await front.listen()
@@ -92,7 +101,7 @@ async function startParts(assembly: Assembly, probe: StartingProbe) {
   }
   // Nothing can end process 1 of a container from inside while its main thread hangs.
   if (process.pid !== 1) storage.quickWrites.start(watchWrites(NODE_ENDS_AFTER_STALL_MS))
-  return { port, member, front }
+  return { port, member, front, removed }
 }
 
 /** Hands over the leadership, finishes pending requests, and logs a checkpoint for a quick start. */

@@ -20,6 +20,7 @@ const FIXED: Readonly<Record<string, string>> = {
   'events in a page': 'PAGE_LIMIT_MAX',
   '`contains`, `where`': 'FILTERS_MAX',
   'intervals of a histogram': 'HISTOGRAM_INTERVALS_MAX',
+  'peers that have dialled it, and nodes that wait to be added': 'LINKS_MAX',
   'pages that wait to be read': 'PAGES_WAITING_MAX',
   'long searches at once': 'SEARCHES_MAX',
   '`wait`, `wait_ms`, `wait_sec`': 'WAIT_MS_MAX',
@@ -100,7 +101,9 @@ function settingValue(setting: string): number {
 
 /** The limits of nodes and requests, by their names, wherever the code has them. */
 function fixedLimits(): Map<string, number> {
-  const files = globSync('{node,client/contract}/**/*.ts', { cwd: ROOT })
+  const files = globSync(['{node,client/contract}/**/*.ts', 'raft/transport/limits.ts'], {
+    cwd: ROOT,
+  })
   const text = files.map((file) => readFileSync(path.join(ROOT, file), 'utf8')).join('\n')
   const constant =
     /^(?:export )?const ([A-Z_]+_MAX) = ([\d_]+(?: \* [\w ]+)*)$|^ {2}(jsonDepthMax): (\d+),$/gm

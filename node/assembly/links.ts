@@ -1,47 +1,150 @@
 // The links of a node to its peers, and what the peers tell over them beside Raft's messages.
+//
+// A node dials the members that it knows, and every node of its cluster that has dialled it: after an
+// absence, it may not know the leader. While its log is empty, it also dials all of PEERS.
 
 import type { TransportNote } from '../../raft/transport/notes.ts'
 import { TcpTransport } from '../../raft/transport/tcp-transport.ts'
+import { admitsPeers } from '../config/relations.ts'
+import type { Group } from '../group/group.ts'
 import { FIRST_LOG_FORMAT, NEWEST_LOG_FORMAT } from '../machine/log-format.ts'
 import type { ClusterView } from '../operate/overview/cluster-view.ts'
-import type { OnReport } from '../restore/agreement.ts'
+import { PeerAddresses } from '../operate/overview/peer-addresses.ts'
+import { decodeReport, encodeReport } from '../operate/overview/report.ts'
+import type { Links as AgreementLinks, OnReport } from '../restore/agreement.ts'
 import type { Assembly } from './assembly.ts'
+import { addressWarning, foundersWarning, logNote, peersWarning } from './link-advice.ts'
 
 type Formats = () => { readonly min: number; readonly max: number }
+
+const ANNEX = 'addresses'
+const FOLLOW_EVERY_MS = 100
 
 export class Links {
   /** The incarnation of this process. */
   readonly life: number
+  readonly addresses: PeerAddresses
   /** Null until the node is a member of the Raft group. */
   view: ClusterView | null = null
   readonly #assembly: Assembly
   readonly #clientUrls = new Map<string, string>()
+  readonly #removed = Promise.withResolvers<string>()
+  #transport: TcpTransport | null = null
+  #group: Group | null = null
+  #followedMs = Number.NEGATIVE_INFINITY
+  #hadLog = false
 
   constructor(assembly: Assembly) {
-    const { nodeId, advertiseUrl, certificates, host, port } = assembly.config
+    const { nodeId, advertiseUrl, certificates, host, port, self } = assembly.config
     const scheme = certificates === null ? 'http' : 'https'
     this.#assembly = assembly
     this.#clientUrls.set(nodeId, advertiseUrl ?? `${scheme}://${host}:${port}`)
     this.life = assembly.around.drawLife()
+    this.addresses = new PeerAddresses({
+      ownUrl: self.url,
+      isEmpty: () => this.#isEmpty,
+      callers: () => this.#transport?.callers() ?? [],
+      strangers: () => this.#transport?.strangers() ?? new Map(),
+      onUrl: (peer, url, isStranger) => this.#onUrl(peer, url, isStranger),
+    })
+  }
+
+  /** Resolves with the peer that has refused this node because it was removed. */
+  get removed(): Promise<string> {
+    return this.#removed.promise
   }
 
   clientUrl(node: string): string | null {
     return this.#clientUrls.get(node) ?? null
   }
 
-  forRestore(store: string, onReport: OnReport): TcpTransport {
-    const formats = () => ({ min: FIRST_LOG_FORMAT, max: NEWEST_LOG_FORMAT })
-    return new TcpTransport({ ...this.#options(), store, onReport, formats })
+  /**
+   * A cluster that runs may have other founders than PEERS says, and may not have added this node
+   * yet. So the node shows itself as a newcomer, and a stranger's word counts if it has a leader.
+   */
+  forRestore(store: string, onReport: OnReport): AgreementLinks {
+    const transport = new TcpTransport({
+      ...{ ...this.#options(), store, onReport },
+      formats: () => ({ min: FIRST_LOG_FORMAT, max: NEWEST_LOG_FORMAT }),
+      onStrangerReport: (peer, report) => {
+        if (decodeReport(report)?.leader_id) onReport(peer, report)
+      },
+    })
+    const annexes = { [ANNEX]: this.addresses.own() }
+    return {
+      start: (events) => transport.start(events),
+      tell: (report) => transport.tell(encodeReport({ ...decodeReport(report)!, annexes })),
+      close: () => transport.close(),
+    }
   }
 
   forRaft(formats: Formats): TcpTransport {
-    return new TcpTransport({
+    this.#transport = new TcpTransport({
       ...this.#options(),
       store: '',
       formats,
+      isRemoved: (peer) => this.#group?.backend.roll.isRemoved(peer) ?? false,
       onAbout: (peer, about) => this.#clientUrls.set(peer, about),
       onReport: (peer, report) => this.view?.hear(peer, report),
+      onStrangerReport: (peer, report) =>
+        this.addresses.heard(peer, decodeReport(report)?.annexes?.[ANNEX], true),
     })
+    return this.#transport
+  }
+
+  serve(group: Group, view: ClusterView): void {
+    this.#group = group
+    this.view = view
+    view.attach(ANNEX, this.addresses)
+    this.#follow()
+  }
+
+  /** Call this when the log is applied again, as far as before the start. */
+  checkPeers(): void {
+    if (this.#isEmpty) return
+    this.#warn(peersWarning(this.#assembly.config, this.#group!.backend.roll.members))
+  }
+
+  tick(nowMs: number): void {
+    if (this.#group === null || nowMs - this.#followedMs < FOLLOW_EVERY_MS) return
+    this.#followedMs = nowMs
+    this.#follow()
+    if (this.#hadLog || this.#isEmpty) return
+    this.#hadLog = true
+    this.#warn(foundersWarning(this.#group.replica.glance()))
+  }
+
+  get #isEmpty(): boolean {
+    const glance = this.#group?.replica.glance()
+    return glance === undefined || glance.last.index === 0
+  }
+
+  #follow(): void {
+    if (this.#group === null || this.#transport === null) return
+    const { roll } = this.#group.backend
+    const { peers, nodeId } = this.#assembly.config
+    const ids = new Set([...roll.members, ...this.#transport.callers(), nodeId])
+    if (this.#isEmpty) for (const { id } of peers) ids.add(id)
+    const urls = new Map<string, string>()
+    for (const id of ids) {
+      const url = roll.isRemoved(id) ? null : roll.peerUrlOf(id)
+      if (url !== null) urls.set(id, url)
+    }
+    this.#transport.dial(urls)
+    this.addresses.keep(roll.members)
+    for (const id of this.#clientUrls.keys()) if (!ids.has(id)) this.#clientUrls.delete(id)
+  }
+
+  #onUrl(peer: string, url: string, isStranger: boolean): void {
+    const { config } = this.#assembly
+    const isUsed = isStranger || config.peers.every(({ id }) => id !== peer)
+    if (isUsed) this.#warn(addressWarning(config, peer, url))
+    this.view?.reportSoon()
+    this.#follow()
+  }
+
+  #warn(warning: string | null): void {
+    if (warning !== null) this.#assembly.around.log.warn('configuration', { warning })
   }
 
   #options() {
@@ -49,7 +152,10 @@ export class Links {
     return {
       id: config.nodeId,
       peers: Object.fromEntries(config.peers.map((peer) => [peer.id, peer.url])),
+      // A rescue leads on a disposable copy, whose entries no learner may get.
+      isClosed: config.isRescue || !admitsPeers(config),
       listenHost: config.peerHost,
+      listenPort: config.peerPort,
       secret: config.clusterSecret ?? '',
       alsoSecret: config.clusterSecretAlso,
       tls: config.peerTls,
@@ -57,9 +163,9 @@ export class Links {
       random: around.random,
       about: this.clientUrl(config.nodeId)!,
       limits: { frameBytesMax: config.limits.frameBytesMax },
+      onRemoved: this.#removed.resolve,
       onNote: (note: TransportNote) => {
-        const usual = note.type === 'linkUp' || note.type === 'linkDown'
-        around.log[usual ? 'info' : 'warn']('peer link', { ...note })
+        logNote(around.log, config, note, this.#isEmpty)
         if (note.type === 'linkUp') this.view?.reportSoon()
       },
     }

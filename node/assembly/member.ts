@@ -61,6 +61,8 @@ export async function openMember(assembly: Assembly, parts: Around): Promise<Mem
     shard: config.shard?.number ?? null,
     isReady: (peer) => links.view?.isReady(peer) ?? false,
     newestFormatOf: (peer) => transport.newestFormatOf(peer),
+    toldPeerUrlOf: (id) => links.addresses.urlOf(id),
+    hasStrangers: () => links.addresses.newcomers().length > 0,
     clientUrl: (id) => links.clientUrl(id),
     fsync: config.fsync,
     schedule: setImmediate,
@@ -77,15 +79,15 @@ export async function openMember(assembly: Assembly, parts: Around): Promise<Mem
   const view = new ClusterView({
     ...{ backend, monotonicMs: around.monotonicMs, log: around.log, redoneAt: replica.redoneAt },
     linked: (peer) => transport.stats().peers[peer]?.in ?? false,
-    newcomers: () => [],
+    newcomers: () => links.addresses.newcomers(),
     tell: (report) => transport.tell(report),
     onOutvoted: () =>
       replica.stateDamaged(new StoreDamagedError('most nodes store other events than this one')),
   })
   view.attach('clock', backend.quorumClock)
-  links.view = view
+  links.serve(group, view)
   const member = { ...group, transport, view, delay: new EventLoopDelay(around.monotonicMs()) }
-  ticker = startTicker(assembly, member)
+  ticker = startTicker(assembly, member, links)
   defer(() => ticker.stop())
   return member
 }
@@ -134,6 +136,7 @@ function observers(
 function startTicker(
   { config, around }: Assembly,
   { replica, backend, tick, view, delay }: Member,
+  links: Links,
 ): Ticker {
   const { tickMs, raft } = raftSettings(config)
   let commitAtLastTick = 0
@@ -147,6 +150,7 @@ function startTicker(
     ...{ tickMs, calmTicks: raft.heartbeatTicks, isCalm, monotonicMs: around.monotonicMs, tick },
     ticked: (lateMs, nowMs) => {
       commitAtLastTick = replica.glance().commit
+      links.tick(nowMs)
       view.tick()
       delay.record(lateMs, nowMs)
     },

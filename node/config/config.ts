@@ -4,7 +4,8 @@
 import { showInput } from '../util/show-input.ts'
 import { oddityOf, type ReadFile, readFiles } from './files.ts'
 import { isSetByKubernetes, misspeltVariables } from './misspelt.ts'
-import { brokenRelations, isLoopback } from './relations.ts'
+import { isLocalUrl, isLoopback } from './peers.ts'
+import { brokenRelations } from './relations.ts'
 import { type Config, toConfig } from './settings.ts'
 import { readShard } from './shard.ts'
 import { VARIABLES } from './variables.ts'
@@ -92,9 +93,9 @@ function warningsOf(config: Config): string[] {
     warnings.push('every user of this machine can read the secrets in HOOKS_FILE')
   }
   if (!config.fsync) warnings.push('FSYNC=off: acknowledged events can be lost in a power cut')
-  if (config.peers.length % 2 === 0) {
+  if (isLocalUrl(config.self.url) && config.peers.some(({ url }) => !isLocalUrl(url))) {
     warnings.push(
-      `${config.peers.length} nodes survive no more crashes than ${config.peers.length - 1}`,
+      `PEERS gives this node the address ${config.self.url}, which it tells to its peers, but which other machines cannot reach`,
     )
   }
   return warnings

@@ -1,6 +1,5 @@
-// Reads the setting PEERS, the list of all nodes of the cluster, for example
-// `n1=http://127.0.0.1:9001,n2=…`. The other nodes reach a node at this address. Clients use
-// another one.
+// Reads the setting PEERS, for example `n1=http://127.0.0.1:9001,n2=…`. The other nodes reach a node
+// at this address. Clients use another one. The names count only for a node without a log.
 
 export interface PeerAddress {
   readonly id: string
@@ -16,6 +15,18 @@ const ID = /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/
 export const NODE_ID_RULE =
   "must be 1 to 63 letters, digits, '.', '_' or '-', a letter or digit first"
 export const isNodeId = (text: string): boolean => ID.test(text)
+
+export const isPeerUrl = (url: string): boolean => typeof parsePeer(`n=${url}`) !== 'string'
+
+export function isLoopback(host: string): boolean {
+  return host === 'localhost' || host === '::1' || host.startsWith('127.')
+}
+
+/** Whoever dials such a peer URL reaches their own machine. */
+export function isLocalUrl(url: string): boolean {
+  const host = hostOf(new URL(url))
+  return isLoopback(host) || host === '0.0.0.0' || host === '::'
+}
 
 export function parsePeers(text: string): { peers: PeerAddress[]; faults: string[] } {
   const peers: PeerAddress[] = []
@@ -52,8 +63,16 @@ function parsePeer(item: string): PeerAddress | string {
   const port = /:(\d{1,5})\/?$/.exec(given)?.[1]
   if (port === undefined) return `gives ${id} a URL without a port`
   if (Number(port) === 0) return `gives ${id} the port 0`
-  const host = url.hostname.replace(/^\[|\]$/g, '')
-  return { id, host, port: Number(port), url: `http://${url.hostname}:${Number(port)}` }
+  return {
+    id,
+    host: hostOf(url),
+    port: Number(port),
+    url: `http://${url.hostname}:${Number(port)}`,
+  }
+}
+
+function hostOf(url: URL): string {
+  return url.hostname.replace(/^\[|\]$/g, '')
 }
 
 function repeated(values: readonly string[]): Set<string> {

@@ -7,10 +7,11 @@ import {
   TARGET_EVENT_BYTES,
   TARGET_EVENTS_PER_SECOND,
 } from './limits.ts'
+import { isLoopback } from './peers.ts'
 import type { Config } from './settings.ts'
 
 /** If the secret is short, an attacker can find it by trying all possible secrets. */
-const SECRET_CHARACTERS_MIN = 32
+export const SECRET_CHARACTERS_MIN = 32
 
 export function brokenRelations(config: Config): string[] {
   const { limits } = config
@@ -20,9 +21,7 @@ export function brokenRelations(config: Config): string[] {
   }
 
   must(
-    config.peers.length === 1 ||
-      isLoopback(config.peerHost) ||
-      (config.clusterSecret ?? '').length >= SECRET_CHARACTERS_MIN,
+    config.peers.length === 1 || admitsPeers(config),
     `PEER_HOST=${config.peerHost} can be reached from other machines, so CLUSTER_SECRET_FILE or CLUSTER_SECRET must be set, to at least ${SECRET_CHARACTERS_MIN} characters; \`openssl rand -hex 32\` makes a good one`,
   )
   must(
@@ -70,7 +69,7 @@ export function brokenRelations(config: Config): string[] {
     'DISK_RESERVE_BYTES must be 0 or at least 4 × SEGMENT_BYTES, or the log alone can fill the reserve',
   )
   must(
-    config.port !== config.self.port,
+    config.port !== config.peerPort,
     'PORT is also the port of this node in PEERS; clients and peers need different ports',
   )
   must(
@@ -82,26 +81,26 @@ export function brokenRelations(config: Config): string[] {
     'RESTORE_FORGOTTEN needs RESTORE_TO, a backup from before the mistake',
   )
   must(
-    !config.isRescue || config.peers.length === 1,
-    'RESCUE=on is for a cluster of one node; a node with peers is rebuilt from them',
-  )
-  must(
-    config.ops === null ||
-      (config.ops.port !== config.port && config.ops.port !== config.self.port),
+    config.ops === null || (config.ops.port !== config.port && config.ops.port !== config.peerPort),
     'OPS_PORT must be another port than those for clients and for peers',
   )
   return [...broken, ...brokenHooksPort(config)]
 }
 
-function brokenHooksPort({ hooksAddress, hooks, port, self, ops }: Config): string[] {
+function brokenHooksPort({ hooksAddress, hooks, port, peerPort, ops }: Config): string[] {
   if (hooksAddress === null) return []
   if (hooks === null) return ['HOOKS_PORT needs HOOKS_FILE, which names the hooks']
-  const isTaken = [port, self.port, ops?.port].includes(hooksAddress.port)
+  const isTaken = [port, peerPort, ops?.port].includes(hooksAddress.port)
   return isTaken ? ['HOOKS_PORT must differ from PORT, OPS_PORT and the port in PEERS'] : []
 }
 
-export function isLoopback(host: string): boolean {
-  return host === 'localhost' || host === '::1' || host.startsWith('127.')
+/**
+ * Whoever is admitted as a peer can write the log. A single node starts without a secret, but then
+ * admits peers only where they gain nothing: on loopback, and without CLIENTS_FILE.
+ */
+export function admitsPeers({ peers, peerHost, clusterSecret, clients }: Config): boolean {
+  if ((clusterSecret ?? '').length >= SECRET_CHARACTERS_MIN) return true
+  return isLoopback(peerHost) && (peers.length > 1 || clients === null)
 }
 
 export function entryBytesMax(limits: Config['limits']): number {

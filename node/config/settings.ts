@@ -21,6 +21,7 @@ export function toConfig(
     host: values.HOST,
     port: values.PORT,
     peerHost: values.PEER_HOST,
+    peerPort: values.PEER_PORT ?? self.port,
     ops: OPS_PORT === undefined ? null : { host: values.OPS_HOST, port: OPS_PORT },
     hooksAddress: HOOKS_PORT === undefined ? null : { host: HOOKS_HOST, port: HOOKS_PORT },
     dataDir: values.DATA_DIR ?? `./data/${values.NODE_ID}`,

@@ -75,6 +75,7 @@ export const VARIABLES = z.object({
   PORT: number(0, 65_535).default(8001),
   HOST: host.default('127.0.0.1'),
   PEER_HOST: host.default('127.0.0.1'),
+  PEER_PORT: number(1, 65_535).optional(),
   OPS_PORT: number(1, 65_535).optional(),
   OPS_HOST: host.default('127.0.0.1'),
   HOOKS_PORT: number(1, 65_535).optional(),

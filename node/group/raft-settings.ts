@@ -8,6 +8,7 @@ import type { Config } from '../config/settings.ts'
 const TICK_MS_MAX = 10
 const LEADER_RESIGNS_AFTER_STALL_MS = 500
 export const NODE_ENDS_AFTER_STALL_MS = 20_000
+const USUAL_NODES = 3
 const MIB = 1024 * 1024
 const INFLIGHT_MESSAGES_MAX = 64
 const INFLIGHT_BYTES_MAX = 16 * MIB
@@ -41,8 +42,8 @@ export function raftSettings({ limits, peers }: Config): RaftSettings {
       ),
       inflightMessagesMax: INFLIGHT_MESSAGES_MAX,
       inflightBytesMax: INFLIGHT_BYTES_MAX,
-      // What clients may send to all nodes together.
-      uncommittedBytesMax: peers.length * limits.pendingBytesMax,
+      // What clients may send to all nodes together. PEERS may name fewer than the cluster has.
+      uncommittedBytesMax: Math.max(peers.length, USUAL_NODES) * limits.pendingBytesMax,
       heldBackBytesMax: HELD_BACK_BYTES_MAX,
       applyBytesMax: APPLY_BYTES_MAX,
       memoryBytesMax: RECENT_ENTRIES_BYTES_MAX,

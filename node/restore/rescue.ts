@@ -30,6 +30,14 @@ export async function copyForRescue(dataDir: string): Promise<string> {
   return copy
 }
 
+export function refuseRescueWithPeers(nodeId: string, voters: readonly string[]): void {
+  const others = voters.filter((id) => id !== nodeId)
+  if (others.length === 0) return
+  throw new ConfigError([
+    `RESCUE=on is for a cluster of one voter; this node is rebuilt from ${others.join(', ')}`,
+  ])
+}
+
 /** Also for a normal start: a killed rescue leaves its copy, which no purge would reach. */
 export function dropRescueCopy(dataDir: string): Promise<void> {
   return rm(join(dataDir, COPY), { recursive: true, force: true })

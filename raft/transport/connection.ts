@@ -3,15 +3,19 @@
 import { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 
+import type { NodeId } from '../core/types.ts'
 import { BadFrameError, type FrameBounds, FrameDecoder, type FrameKind } from './frame.ts'
 import type { Self } from './handshake.ts'
 import type { TransportLimits } from './limits.ts'
 import type { Notes } from './notes.ts'
 
 export interface LinkSettings {
+  readonly id: NodeId
   readonly self: (socket: Duplex) => Self
   readonly limits: TransportLimits
   readonly notes: Notes
+  /** A proven peer has refused this node, because it was removed from the cluster. */
+  readonly onRemoved: (by: NodeId) => void
 }
 
 export interface ConnectionHandler {

@@ -50,6 +50,7 @@ export function sealFrame(kind: FrameKind, frame: Buffer): Buffer {
 
 export const KEEPALIVE_FRAME = sealFrame(FRAME.keepalive, Buffer.alloc(FRAME_HEAD_BYTES))
 export const WELCOME_FRAME = sealFrame(FRAME.welcome, Buffer.alloc(FRAME_HEAD_BYTES))
+export const STRANGER_WELCOME_FRAME = sealFrame(FRAME.welcome, Buffer.alloc(FRAME_HEAD_BYTES + 1))
 
 const EMPTY: Buffer = Buffer.alloc(0)
 

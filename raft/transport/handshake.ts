@@ -4,17 +4,21 @@
 //   dialler  → hello      formats, from, to, members, store, life, about, nonce1
 //   acceptor → challenge  id, nonce2, HMAC(secret, 'acceptor', hello, id, nonce2)
 //   dialler  → proof      HMAC(secret, 'dialler', hello, id, nonce2)
-//   acceptor → welcome
+//   acceptor → welcome    empty, or one byte for a stranger
 //
 //   formats   the log format that the cluster uses, and the newest one that the dialler knows
 //   from      the id of the dialler
 //   to        the id of the node that the dialler wants to reach
-//   members   a checksum of the ids of all nodes
+//   members   a checksum of the ids of the founders, which identifies the cluster
 //   store     the id of the dialler's data directory
 //   life      a new number for each start of the dialler
 //   about     the dialler's address for clients
 //   id        the id of the acceptor, which must be the same as `to`
 //   nonce1/2  random numbers, so that nobody can record a proof and use it again
+//
+// A *stranger* proves the secret, but has other founders: a new node, before it is invited. It is
+// admitted only if one side uses OPEN_FORMAT. Then the other side knows that format too, so an
+// older release never meets one. An invited node has the founders' checksum, and may have any id.
 //
 // Without TLS, nothing protects the messages after the handshake.
 
@@ -36,11 +40,17 @@ export interface Formats {
   readonly max: number
 }
 
+/** The first log format in which members can change. */
+const OPEN_FORMAT = 4
+
 export const NONCE_BYTES = 32
 
 export interface Self {
   readonly id: NodeId
+  /** The founders. */
   readonly members: readonly NodeId[]
+  /** Refuses every dialler. */
+  readonly isClosed?: boolean
   readonly store: StoreId
   readonly life: number
   readonly secret: string
@@ -54,6 +64,8 @@ export interface PeerIdentity {
   readonly life: number
   readonly about: string
   readonly newestFormat: number
+  /** See clusterOf(). */
+  readonly cluster: string
 }
 
 export const ABOUT_LENGTH_MAX = 512
@@ -66,6 +78,8 @@ const REFUSAL_REASONS = [
   'other_members',
   'wrong_secret',
   'duplicate_identity',
+  'removed',
+  'too_many_links',
 ] as const
 
 export type RefusalReason = (typeof REFUSAL_REASONS)[number]
@@ -83,7 +97,7 @@ export interface Refusal {
   readonly frame?: Buffer
 }
 
-export type DiallerStep = Send | Refusal | { readonly type: 'welcomed' }
+export type DiallerStep = Send | Refusal | { readonly type: 'welcomed' | 'welcomedAsStranger' }
 export type AcceptorStep =
   | Send
   | Refusal
@@ -97,7 +111,7 @@ export const ACCEPTOR_BOUNDS: FrameBounds = {
 
 export const DIALLER_BOUNDS: FrameBounds = {
   [FRAME.challenge]: HANDSHAKE_BYTES_MAX,
-  [FRAME.welcome]: 0,
+  [FRAME.welcome]: 1,
   [FRAME.refused]: HANDSHAKE_BYTES_MAX,
 }
 
@@ -118,7 +132,7 @@ export class Dialler {
       self.formats.max,
       self.id,
       target,
-      membersDigest(self.members),
+      Buffer.from(clusterOf(self.members), 'hex'),
       self.store,
       self.life,
       self.about === '' ? null : self.about,
@@ -131,10 +145,16 @@ export class Dialler {
   }
 
   step(kind: FrameKind, payload: Buffer): DiallerStep {
-    if (kind === FRAME.refused) return readRefusal(payload)
+    if (kind === FRAME.refused) return this.#onRefusal(readRefusal(payload))
     if (kind === FRAME.challenge && !this.#proved) return this.#onChallenge(payload)
-    if (kind === FRAME.welcome && this.#proved) return { type: 'welcomed' }
-    throw outOfTurn(kind)
+    if (kind !== FRAME.welcome || !this.#proved) throw outOfTurn(kind)
+    return { type: payload.length === 0 ? 'welcomed' : 'welcomedAsStranger' }
+  }
+
+  /** `removed` ends a node for good, so it counts only after the acceptor's proof. */
+  #onRefusal(refusal: Refusal): Refusal {
+    if (refusal.reason === 'removed' && !this.#proved) throw outOfTurn(FRAME.refused)
+    return refusal
   }
 
   #onChallenge(payload: Buffer): DiallerStep {
@@ -196,21 +216,23 @@ export class Acceptor {
 
     const from = readNodeId(fields)
     const to = readNodeId(fields)
-    const digest = fields.bytes(DIGEST_BYTES)
+    const cluster = Buffer.from(fields.bytes(DIGEST_BYTES)).toString('hex')
     const store = fields.matching(STORE_ID_PATTERN)
     const life = fields.count()
     const about = fields.none() ? '' : fields.text(ABOUT_LENGTH_MAX)
     fields.bytes(NONCE_BYTES)
     fields.end()
 
-    const { id, members, secret } = this.#self
+    const { id, members, secret, isClosed } = this.#self
     if (to !== id) return refuse('wrong_target', `this is ${id}`, from)
     if (from === id) return refuse('duplicate_identity', `this is ${id} too`, from)
-    if (!members.includes(from)) return refuse('unknown_node', '', from)
-    if (!membersDigest(members).equals(digest)) return refuse('other_members', '', from)
+    if (isClosed) return refuse('unknown_node', '', from)
+    if (cluster !== clusterOf(members) && Math.max(formats.min, theirs.min) < OPEN_FORMAT) {
+      return refuse(members.includes(from) ? 'other_members' : 'unknown_node', '', from)
+    }
 
     const challenge = packTuple([id, this.#nonce])
-    this.#identity = { peer: from, store, life, about, newestFormat: theirs.max }
+    this.#identity = { peer: from, store, life, about, newestFormat: theirs.max, cluster }
     this.#expected = proof(secret, 'dialler', hello, challenge)
     const mac = proof(secret, 'acceptor', hello, challenge)
     return { type: 'send', frame: packFrame(FRAME.challenge, [challenge, mac]) }
@@ -234,8 +256,9 @@ export function refuse(reason: RefusalReason, detail: string, peer: NodeId | nul
   return { type: 'refused', reason, detail: text, peer, frame }
 }
 
-function membersDigest(members: readonly NodeId[]): Buffer {
-  return hash('sha256', JSON.stringify([...members].sort()), 'buffer')
+/** The identity of a cluster on its links. */
+export function clusterOf(founders: readonly NodeId[]): string {
+  return hash('sha256', JSON.stringify([...founders].sort()), 'hex')
 }
 
 function proof(

@@ -7,32 +7,42 @@ import type { Duplex } from 'node:stream'
 import type { Bytes, NodeId, WireMessage } from '../core/types.ts'
 import { decodeMessage } from './codec.ts'
 import { Connection, type LinkSettings } from './connection.ts'
-import { FRAME, type FrameKind, KEEPALIVE_FRAME, WELCOME_FRAME } from './frame.ts'
+import {
+  FRAME,
+  type FrameKind,
+  KEEPALIVE_FRAME,
+  STRANGER_WELCOME_FRAME,
+  WELCOME_FRAME,
+} from './frame.ts'
 import {
   ACCEPTOR_BOUNDS,
   Acceptor,
   type AcceptorStep,
   NONCE_BYTES,
   type PeerIdentity,
+  type RefusalReason,
   refuse,
 } from './handshake.ts'
 import { MESSAGE_BYTES_MAX, REPORT_BYTES_MAX } from './limits.ts'
 import type { NoteDraft } from './notes.ts'
 
 export interface InboundEvents {
-  met(identity: PeerIdentity): void
+  isStranger(identity: PeerIdentity): boolean
+  met(identity: PeerIdentity, isStranger: boolean): void
   message(message: WireMessage): void
-  report(peer: NodeId, report: Bytes): void
+  report(peer: NodeId, report: Bytes, isStranger: boolean): void
 }
 
 interface InboundHost extends InboundEvents {
-  claim(link: InboundLink, identity: PeerIdentity): boolean
+  /** Null if the link is admitted. */
+  claim(link: InboundLink, identity: PeerIdentity): RefusalReason | null
   ended(link: InboundLink): void
 }
 
 export class InboundLink {
   readonly connection: Connection
   identity: PeerIdentity | null = null
+  isStranger = false
   readonly #settings: LinkSettings
   readonly #host: InboundHost
   readonly #acceptor: Acceptor
@@ -55,7 +65,7 @@ export class InboundLink {
     if (this.identity === null) this.#onStep(this.#acceptor.step(kind, payload))
     else if (kind === FRAME.message) this.#onMessage(decodeMessage('message', payload))
     else if (kind === FRAME.entries) this.#onMessage(decodeMessage('entries', payload))
-    else if (kind === FRAME.report) this.#host.report(this.identity.peer, payload)
+    else if (kind === FRAME.report) this.#host.report(this.identity.peer, payload, this.isStranger)
     // Answers a keepalive, but only while the other node reads the answers. Unread answers would
     // fill the memory.
     else if (this.connection.ready) this.connection.write(KEEPALIVE_FRAME)
@@ -64,7 +74,8 @@ export class InboundLink {
   #onMessage(message: WireMessage): void {
     const { type, from, to } = message
     const { peer } = this.identity!
-    if (from === peer && to === this.#id) this.#host.message(message)
+    if (this.isStranger && type !== 'Invite') this.#note('dropped', peer, 'stranger', type)
+    else if (from === peer && to === this.#id) this.#host.message(message)
     else this.#note('dropped', peer, 'wrongAddress', `${type} from ${from} to ${to}`)
   }
 
@@ -74,10 +85,11 @@ export class InboundLink {
     } else if (step.type !== 'proven') {
       this.#note(step.type, step.peer, step.reason, step.detail)
       this.connection.close('refused', '', step.frame)
-    } else if (this.#host.claim(this, step.identity)) {
-      this.#admit(step.identity)
     } else {
-      this.#onStep(refuse('duplicate_identity', '', step.identity.peer))
+      this.isStranger = this.#host.isStranger(step.identity)
+      const refusal = this.#host.claim(this, step.identity)
+      if (refusal === null) this.#admit(step.identity)
+      else this.#onStep(refuse(refusal, '', step.identity.peer))
     }
   }
 
@@ -89,9 +101,9 @@ export class InboundLink {
       [FRAME.entries]: this.#settings.limits.frameBytesMax,
       [FRAME.report]: REPORT_BYTES_MAX,
     })
-    this.connection.write(WELCOME_FRAME)
-    this.#note('linkUp', identity.peer, 'up')
-    this.#host.met(identity)
+    this.connection.write(this.isStranger ? STRANGER_WELCOME_FRAME : WELCOME_FRAME)
+    this.#note('linkUp', identity.peer, this.isStranger ? 'stranger' : 'up')
+    this.#host.met(identity, this.isStranger)
   }
 
   #onClosed(reason: string, detail: string): void {

@@ -13,6 +13,8 @@ export interface TransportLimits {
   readonly identityHoldMs: number
   readonly handshakeTimeoutMs: number
   readonly pendingMax: number
+  /** Inbound links of the own cluster. Strangers may have as many again. */
+  readonly linksMax: number
   readonly redialMinMs: number
   readonly redialMaxMs: number
   readonly noteEveryMs: number
@@ -23,6 +25,8 @@ export const MESSAGE_BYTES_MAX = 256 * 1024
 export const HANDSHAKE_BYTES_MAX = 4 * 1024
 export const REPORT_BYTES_MAX = 4 * 1024
 
+const LINKS_MAX = 32
+
 export const DEFAULT_LIMITS: TransportLimits = {
   frameBytesMax: 16 * 1024 * 1024,
   queueBytesMax: 32 * 1024 * 1024,
@@ -32,6 +36,7 @@ export const DEFAULT_LIMITS: TransportLimits = {
   identityHoldMs: 1_000,
   handshakeTimeoutMs: 3_000,
   pendingMax: 64,
+  linksMax: LINKS_MAX,
   redialMinMs: 20,
   redialMaxMs: 500,
   noteEveryMs: 10_000,

@@ -30,11 +30,12 @@ interface Attempt {
   connection: Connection | null
   dialler: Dialler | null
   live: boolean
+  isStranger: boolean
 }
 
 export class PeerLink {
+  readonly url: string
   readonly #peer: NodeId
-  readonly #url: URL
   readonly #tlsKey: PeerKey | null
   readonly #settings: LinkSettings
   readonly #random: () => number
@@ -54,7 +55,7 @@ export class PeerLink {
     random: () => number,
   ) {
     this.#peer = peer
-    this.#url = new URL(url)
+    this.url = url
     this.#tlsKey = tlsKey
     this.#settings = settings
     this.#random = random
@@ -74,9 +75,12 @@ export class PeerLink {
     if (this.#redialTimer !== null) clearTimeout(this.#redialTimer)
     this.#redialTimer = null
 
-    const upgrade = http.request(new URL(PEER_PATH, this.#url), {
-      headers: { connection: 'upgrade', upgrade: PEER_PROTOCOL },
-      createConnection: () => connectTo(this.#url, this.#tlsKey),
+    const url = new URL(PEER_PATH, this.url)
+    const userAgent = `sekali/${encodeURIComponent(this.#settings.id)}`
+    const upgrade = http.request(url, {
+      // The user agent is for proxies on the way. The acceptor believes only the handshake.
+      headers: { connection: 'upgrade', upgrade: PEER_PROTOCOL, 'user-agent': userAgent },
+      createConnection: () => connectTo(url, this.#tlsKey),
     })
     const attempt: Attempt = {
       upgrade,
@@ -87,6 +91,7 @@ export class PeerLink {
       connection: null,
       dialler: null,
       live: false,
+      isStranger: false,
     }
     this.#attempt = attempt
     const failed = (reason: string, detail: string): void => {
@@ -106,8 +111,8 @@ export class PeerLink {
   }
 
   send(message: WireMessage): void {
-    if (!this.live) {
-      this.dropped++ // this is normal while a peer is down, so it is not reported
+    if (!this.live || (this.#attempt!.isStranger && message.type !== 'Invite')) {
+      this.dropped++ // normal while a peer is down or not yet invited, so it is not reported
       return
     }
     const frame = encodeMessage(message, this.#settings.limits.frameBytesMax)
@@ -176,15 +181,17 @@ export class PeerLink {
     const connection = attempt.connection!
     if (step.type === 'send') {
       connection.write(step.frame)
-    } else if (step.type === 'welcomed') {
+    } else if ('reason' in step) {
+      this.#note(step.type, step.reason, step.detail)
+      connection.close('refused', '', step.frame)
+      if (step.reason === 'removed') this.#settings.onRemoved(this.#peer)
+    } else {
       clearTimeout(attempt.deadline)
       connection.expect(ONLY_KEEPALIVES)
       attempt.live = true
+      attempt.isStranger = step.type === 'welcomedAsStranger'
       this.#failedTries = 0
-      this.#note('linkUp', 'up')
-    } else {
-      this.#note(step.type, step.reason, step.detail)
-      connection.close('refused', '', step.frame)
+      this.#note('linkUp', attempt.isStranger ? 'stranger' : 'up')
     }
   }
 

@@ -1,5 +1,6 @@
 // Listens for connections from other nodes, with and without TLS on the same port. A connection is
-// *pending* until the other node has proved who it is.
+// *pending* until the other node has proved who it is. Strangers (handshake.ts) are kept apart, so
+// one cannot displace or block the member of the same name.
 
 import type { Server as HttpServer, IncomingMessage, ServerResponse } from 'node:http'
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net'
@@ -7,7 +8,7 @@ import type { Duplex } from 'node:stream'
 import type { Server as TlsServer } from 'node:tls'
 import type { NodeId } from '../core/types.ts'
 import type { LinkSettings } from './connection.ts'
-import { PEER_PATH, PEER_PROTOCOL, type PeerIdentity } from './handshake.ts'
+import { PEER_PATH, PEER_PROTOCOL, type PeerIdentity, type RefusalReason } from './handshake.ts'
 import { type InboundEvents, InboundLink } from './inbound-link.ts'
 import { http } from './node-http.ts'
 import type { NoteDraft } from './notes.ts'
@@ -16,7 +17,8 @@ import { type PeerKey, TLS_FIRST_BYTE, tlsAcceptor } from './peer-tls.ts'
 const HEADER_BYTES_MAX = 8 * 1024
 
 export interface PeerServerEvents extends InboundEvents {
-  lost(peer: NodeId): void
+  isRemoved(peer: NodeId): boolean
+  lost(peer: NodeId, isStranger: boolean): void
 }
 
 export class PeerServer {
@@ -28,6 +30,7 @@ export class PeerServer {
   readonly #http: HttpServer
   readonly #pending = new Map<string, { readonly socket: Socket; deadline: NodeJS.Timeout }>()
   readonly #links = new Map<NodeId, InboundLink>()
+  readonly #strangers = new Map<NodeId, InboundLink>()
   #opening: Promise<void> = Promise.resolve()
   #closed = false
 
@@ -80,17 +83,32 @@ export class PeerServer {
     return this.#links
   }
 
+  get strangers(): ReadonlyMap<NodeId, InboundLink> {
+    return this.#strangers
+  }
+
   get pendingCount(): number {
     return this.#pending.size
   }
 
   sweep(): void {
-    for (const { connection } of this.#links.values()) connection.sweep(this.#settings.limits)
+    for (const { connection } of this.#strangers.values()) connection.sweep(this.#settings.limits)
+    for (const [peer, { connection }] of this.#links) {
+      // It dials again, and learns the reason from the refusal.
+      if (this.#events.isRemoved(peer)) connection.close('removed')
+      else connection.sweep(this.#settings.limits)
+    }
+  }
+
+  closeLinks(reason: string): void {
+    for (const link of [...this.#links.values(), ...this.#strangers.values()]) {
+      link.connection.close(reason)
+    }
   }
 
   async close(): Promise<void> {
     this.#closed = true
-    for (const link of [...this.#links.values()]) link.connection.close('closing')
+    this.closeLinks('closing')
     for (const { socket } of [...this.#pending.values()]) socket.destroy()
     await this.#opening
     const { promise, resolve } = Promise.withResolvers<void>()
@@ -152,32 +170,37 @@ export class PeerServer {
   }
 
   /** If two running processes use the same node id, the second one is refused. */
-  #claim(link: InboundLink, identity: PeerIdentity, end: string): boolean {
-    if (this.#closed) return false
+  #claim(link: InboundLink, identity: PeerIdentity, end: string): RefusalReason | null {
+    if (this.#closed) return 'duplicate_identity'
     const { peer, life, store } = identity
-    const holder = this.#links.get(peer)
+    const { identityHoldMs, linksMax } = this.#settings.limits
+    if (!link.isStranger && this.#events.isRemoved(peer)) return 'removed'
+    const links = this.#placeOf(link)
+    const holder = links.get(peer)
     if (holder !== undefined) {
       const isSameProcess = holder.identity!.life === life
-      const wasHeardRecently = holder.connection.silentMs <= this.#settings.limits.identityHoldMs
-      if (wasHeardRecently && !isSameProcess) return false
+      const wasHeardRecently = holder.connection.silentMs <= identityHoldMs
+      if (wasHeardRecently && !isSameProcess) return 'duplicate_identity'
       const hasSameData = holder.identity!.store === store
-      if (isSameProcess && hasSameData) this.#doNotReportLossOf(peer)
+      if (isSameProcess && hasSameData) links.delete(peer) // so its loss is not reported
       holder.connection.close('replaced')
     }
-    this.#links.set(peer, link)
+    if (links.size >= linksMax) return 'too_many_links'
+    links.set(peer, link)
     this.#removePending(end)
-    return true
+    return null
   }
 
-  #doNotReportLossOf(peer: NodeId): void {
-    this.#links.delete(peer)
+  #placeOf(link: InboundLink): Map<NodeId, InboundLink> {
+    return link.isStranger ? this.#strangers : this.#links
   }
 
   #onEnded(link: InboundLink): void {
     const peer = link.identity?.peer
-    if (peer === undefined || this.#links.get(peer) !== link) return
-    this.#links.delete(peer)
-    if (!this.#closed) this.#events.lost(peer)
+    const links = this.#placeOf(link)
+    if (peer === undefined || links.get(peer) !== link) return
+    links.delete(peer)
+    if (!this.#closed) this.#events.lost(peer, link.isStranger)
   }
 
   #drop(socket: Duplex, reason: string): void {

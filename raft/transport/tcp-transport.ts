@@ -1,11 +1,12 @@
 // Sends messages between the nodes over TCP. Between two nodes there are two connections. Each node
-// sends on the one that it has opened, and receives on the other one.
+// sends on the one that it has opened, and receives on the other one. Of a stranger (handshake.ts),
+// Raft sees only `Invite`.
 
 import type { Bytes, NodeId, StoreId, WireMessage } from '../core/types.ts'
 import type { Transport, TransportEvents } from '../ports.ts'
 import type { LinkSettings } from './connection.ts'
 import { FRAME, FRAME_HEAD_BYTES, sealFrame } from './frame.ts'
-import { ABOUT_LENGTH_MAX, type Formats } from './handshake.ts'
+import { ABOUT_LENGTH_MAX, clusterOf, type Formats } from './handshake.ts'
 import { checkLimits, DEFAULT_LIMITS, REPORT_BYTES_MAX, type TransportLimits } from './limits.ts'
 import { Notes, type TransportNote, type TransportNoteType } from './notes.ts'
 import { PeerLink } from './peer-link.ts'
@@ -14,8 +15,10 @@ import { type PeerKey, type PeerTls, peerKey, secretOn } from './peer-tls.ts'
 
 export interface TcpTransportOptions {
   readonly id: NodeId
-  /** For each node of the cluster: the URL at which the other nodes reach it. */
+  /** Peer URLs, also the own: the founders until announce(), and who is dialled until dial(). */
   readonly peers: Readonly<Record<NodeId, string>>
+  /** Neither dials nor admits any node. */
+  readonly isClosed?: boolean
   readonly listenHost: string
   readonly listenPort?: number
   readonly secret: string
@@ -29,6 +32,10 @@ export interface TcpTransportOptions {
   readonly about?: string
   readonly onAbout?: (peer: NodeId, about: string) => void
   readonly onReport?: (peer: NodeId, report: Bytes) => void
+  readonly onStrangerReport?: (peer: NodeId, report: Bytes) => void
+  readonly isRemoved?: (peer: NodeId) => boolean
+  /** This node was removed, says the peer `by`. Is called at each refusal. */
+  readonly onRemoved?: (by: NodeId) => void
   readonly formats?: () => Formats
   readonly limits?: Partial<TransportLimits>
   readonly onNote?: (note: TransportNote) => void
@@ -53,6 +60,7 @@ export class TcpTransport implements Transport {
   readonly #keys: readonly PeerKey[]
   readonly #links = new Map<NodeId, PeerLink>()
   #store: StoreId
+  #founders: readonly NodeId[]
   #server: PeerServer | null = null
   #sweeper: NodeJS.Timeout | null = null
   #port = 0
@@ -67,14 +75,17 @@ export class TcpTransport implements Transport {
     if (secret === '' && (tls !== 'off' || alsoSecret)) throw new RangeError('there is no secret')
     this.#options = options
     this.#store = options.store
+    this.#founders = Object.keys(peers)
     this.#keys = [secret, alsoSecret].flatMap((one) => (one ? [peerKey(one)] : []))
     const key = this.#keys[0] ?? null
     const limits = checkLimits({ ...DEFAULT_LIMITS, ...options.limits })
     const sweepsPerPeriod = Math.ceil(limits.noteEveryMs / limits.keepaliveMs)
     this.#settings = {
+      id,
       self: (socket) => ({
         id,
-        members: Object.keys(peers),
+        members: this.#founders,
+        isClosed: options.isClosed === true,
         store: this.#store,
         life,
         secret: secretOn(socket, key),
@@ -83,31 +94,64 @@ export class TcpTransport implements Transport {
       }),
       limits,
       notes: new Notes(options.onNote ?? (() => {}), sweepsPerPeriod),
+      onRemoved: (by) => options.onRemoved?.(by),
     }
-    const tlsKey = tls === 'off' ? null : key
-    for (const [peer, url] of Object.entries(peers)) {
-      if (peer === id) continue
-      this.#links.set(peer, new PeerLink(peer, url, tlsKey, this.#settings, options.random))
-    }
+    this.dial(new Map(Object.entries(peers)))
   }
 
   async start(events: TransportEvents): Promise<void> {
     if (this.#server !== null) throw new Error('the transport was started before')
-    const { id, peers, listenHost, listenPort, tls, onAbout, onReport } = this.#options
+    const { id, peers, listenHost, listenPort, tls, onAbout, isRemoved } = this.#options
+    const { onReport, onStrangerReport } = this.#options
     this.#server = new PeerServer(this.#keys, tls === 'require', this.#settings, {
+      isStranger: ({ cluster }) => cluster !== clusterOf(this.#founders),
+      isRemoved: (peer) => isRemoved?.(peer) ?? false,
       message: (message) => events.message(message),
-      report: (peer, report) => onReport?.(peer, report),
-      met: ({ peer, store, about }) => {
-        onAbout?.(peer, about)
+      report: (peer, report, isStranger) =>
+        (isStranger ? onStrangerReport : onReport)?.(peer, report),
+      met: ({ peer, store, about }, isStranger) => {
         this.#links.get(peer)?.dial() // the peer is up, so do not wait for the next retry
+        if (isStranger) return
+        onAbout?.(peer, about)
         events.met(peer, store)
       },
-      lost: (peer) => events.lost(peer),
+      lost: (peer, isStranger) => {
+        if (!isStranger) events.lost(peer)
+      },
     })
     this.#port = await this.#server.listen(listenHost, listenPort ?? portOf(peers[id]!))
     if (this.#closed) return
     this.#sweeper = setInterval(() => this.#sweep(), this.#settings.limits.keepaliveMs)
     for (const link of this.#links.values()) link.dial()
+  }
+
+  /** From now on, this node has outbound links to exactly these peer URLs. */
+  dial(peers: ReadonlyMap<NodeId, string>): void {
+    const { id, isClosed, tls = 'off', random } = this.#options
+    if (this.#closed || isClosed) return
+    for (const [peer, link] of this.#links) {
+      if (peers.get(peer) === link.url) continue
+      this.#links.delete(peer)
+      link.close()
+    }
+    const tlsKey = tls === 'off' ? null : this.#keys[0]!
+    for (const [peer, url] of peers) {
+      if (peer === id || this.#links.has(peer)) continue
+      const link = new PeerLink(peer, url, tlsKey, this.#settings, random)
+      this.#links.set(peer, link)
+      if (this.#sweeper !== null) link.dial()
+    }
+  }
+
+  /** The nodes of this cluster that have an inbound link. */
+  callers(): NodeId[] {
+    return [...(this.#server?.links.keys() ?? [])]
+  }
+
+  /** The strangers that have an inbound link, each with the newest log format that it can read. */
+  strangers(): Map<NodeId, number> {
+    const links = [...(this.#server?.strangers ?? [])]
+    return new Map(links.map(([peer, link]) => [peer, link.identity!.newestFormat]))
   }
 
   newestFormatOf(peer: NodeId): number | null {
@@ -135,9 +179,13 @@ export class TcpTransport implements Transport {
     for (const link of this.#links.values()) link.sendReport(frame)
   }
 
-  announce(store: StoreId): void {
-    if (store === this.#store) return
+  announce(store: StoreId, founders: readonly NodeId[]): void {
+    const isOtherCluster = clusterOf(founders) !== clusterOf(this.#founders)
+    if (store === this.#store && !isOtherCluster) return
     this.#store = store
+    this.#founders = founders
+    // Who was a stranger may now be of this cluster, and the other way round.
+    if (isOtherCluster) this.#server?.closeLinks('renewed')
     if (this.#sweeper === null) return
     for (const link of this.#links.values()) link.reconnect()
   }

@@ -226,7 +226,7 @@ export function transportContract(name: string, factory: TransportWorldFactory):
       const told = first!.seen.length
       world.transport('n2').send(readIndex('n2', 'n1', 1))
       world.transport('n1').send(readIndex('n1', 'n2', 2))
-      world.transport('n1').announce(OTHER_STORE)
+      world.transport('n1').announce(OTHER_STORE, world.ids)
       await closing
       await world.until(() => second!.newsOf('n1').at(-1) === 'lost')
 
@@ -278,7 +278,7 @@ export function transportContract(name: string, factory: TransportWorldFactory):
     test('an announced store is shown by renewed links; its messages come after that', async () => {
       const [, second, third] = await open(3)
 
-      world.transport('n1').announce(OTHER_STORE)
+      world.transport('n1').announce(OTHER_STORE, world.ids)
       const shown = () =>
         [second!, third!].every((node) => node.newsOf('n1').at(-1) === `met ${OTHER_STORE}`)
       await world.until(() => shown() && allLinked())

@@ -22,7 +22,10 @@ export const REPORT_FRESH_MS = 4 * REPORT_EVERY_MS
 export const PERIODS_MAX = 64
 
 export interface ClusterViewOptions {
-  readonly backend: Pick<Backend, 'standing' | 'events' | 'process' | 'members' | 'unready'>
+  readonly backend: Pick<
+    Backend,
+    'standing' | 'events' | 'process' | 'members' | 'voters' | 'unready'
+  >
   readonly monotonicMs: () => number
   readonly linked: (peer: string) => boolean
   /** The nodes without a log that are connected to this node or to a peer. */
@@ -80,6 +83,7 @@ export class ClusterView {
         Array.from(this.#annexes, ([name, annex]) => [name, annex.own()]),
       )
       this.#options.tell(encodeReport({ ...this.#ownReport(), lags: this.#ownLags(), annexes }))
+      this.#reports.keep(backend.members().map(({ node_id }) => node_id))
       this.#countVotes(nowMs)
     }
     if (backend.standing().appliedIndex >= redoneAt)
@@ -91,12 +95,14 @@ export class ClusterView {
    * digests of the other nodes do.
    */
   #countVotes(nowMs: number): void {
-    const members = this.#options.backend.members()
-    const others = members.filter(({ self }) => !self)
-    const against = others.filter(
-      ({ node_id }) => this.#reports.of(node_id).check?.verdict === 'differs',
+    const { backend } = this.#options
+    const { nodeId } = backend.standing()
+    // A learner copies from the leader, so its digest is no second opinion.
+    const voters = backend.voters()
+    const against = voters.filter(
+      (id) => id !== nodeId && this.#reports.of(id).check?.verdict === 'differs',
     )
-    const isOutvoted = against.length > members.length / 2
+    const isOutvoted = against.length > voters.length / 2
     if (!isOutvoted || nowMs - this.#outvotedMs < OUTVOTED_AGAIN_MS) return
     this.#outvotedMs = nowMs
     this.#options.onOutvoted?.()

@@ -48,6 +48,10 @@ export class PeerReports {
     return annexes
   }
 
+  keep(members: readonly string[]): void {
+    for (const peer of this.#heard.keys()) if (!members.includes(peer)) this.#heard.delete(peer)
+  }
+
   of(peer: string): Heard {
     const heard = this.#heard.get(peer) ?? NEVER
     if (heard.report === null || heard.check?.reportAtMs === heard.atMs) return heard

@@ -363,12 +363,18 @@ describe('what is allowed but worth a word', () => {
     expect(warnings[0]).toContain(oddity)
   })
 
-  test('FSYNC=off, and an even number of nodes', () => {
+  test('FSYNC=off', () => {
     expect(read({ FSYNC: 'off' }).warnings[0]).toContain('FSYNC=off')
-    expect(
-      read({ PEERS: 'n1=http://127.0.0.1:9001,n2=http://127.0.0.1:9002' }).warnings[0],
-    ).toContain('2 nodes survive no more crashes than 1')
   })
+
+  test.each(['0.0.0.0', '127.0.0.1', '[::]'])(
+    'an own address of %s among other machines',
+    (host) => {
+      const { warnings } = read({ PEERS: `n1=http://${host}:9001,n2=http://10.0.0.2:9001` })
+
+      expect(warnings).toEqual([expect.stringContaining('other machines cannot reach')])
+    },
+  )
 })
 
 describe('HOOKS_FILE', () => {

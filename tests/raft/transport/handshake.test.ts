@@ -12,9 +12,11 @@ import {
 import {
   Acceptor,
   type AcceptorStep,
+  clusterOf,
   Dialler,
   type DiallerStep,
   NONCE_BYTES,
+  refuse,
   type Self,
 } from '../../../raft/transport/handshake.ts'
 import fc from '../../properties.ts'
@@ -82,6 +84,7 @@ describe('handshake', () => {
         life: 11,
         about: one.about,
         newestFormat: 1,
+        cluster: clusterOf(members),
       },
     })
   })
@@ -106,7 +109,7 @@ describe('handshake', () => {
   test.each([
     ['wrong_target', dialler(one, 'n3'), 'this is n2'],
     ['duplicate_identity', dialler({ ...one, id: 'n2' }, 'n2'), 'this is n2 too'],
-    ['unknown_node', dialler({ ...one, id: 'n9' }), ''],
+    ['unknown_node', dialler({ ...one, id: 'n9', members: ['n2', 'n9'] }), ''],
     ['other_members', dialler({ ...one, members: ['n1', 'n2'] }), ''],
     ['other_members', dialler({ ...one, members: [...members, 'n4'] }), ''],
   ])('%s is told to the other side', (reason, dial, detail) => {
@@ -114,6 +117,46 @@ describe('handshake', () => {
 
     expect(met.acceptor).toMatchObject({ type: 'refused', reason, detail })
     expect(met.dialler).toMatchObject({ type: 'refusedByPeer', reason, detail })
+  })
+
+  test.each([
+    ['the dialler', { min: 4, max: 4 }, { min: 1, max: 4 }],
+    ['the acceptor', { min: 1, max: 4 }, { min: 4, max: 4 }],
+  ])(
+    'a stranger is admitted if %s uses format 4, but only with the secret',
+    (_, dials, accepts) => {
+      const stranger = { ...one, id: 'n9', members: ['n2', 'n9'], formats: dials }
+      const member = { ...two, formats: accepts }
+
+      expect(meet(dialler(stranger), acceptor(member)).acceptor).toMatchObject({
+        type: 'proven',
+        identity: { peer: 'n9', cluster: clusterOf(['n9', 'n2']) },
+      })
+      expect(
+        meet(dialler({ ...stranger, secret: 'loud' }), acceptor(member)).acceptor,
+      ).toMatchObject({
+        reason: 'wrong_secret',
+      })
+    },
+  )
+
+  test('an invited node is admitted before either side has applied the switch to format 4', () => {
+    expect(meet(dialler({ ...one, id: 'n9' }), acceptor()).acceptor.type).toBe('proven')
+  })
+
+  test('a closed node refuses even a founder', () => {
+    const met = meet(dialler(), acceptor({ ...two, isClosed: true }))
+
+    expect(met.dialler).toMatchObject({ type: 'refusedByPeer', reason: 'unknown_node' })
+  })
+
+  test('a dialler believes that it was removed only after the proof of the acceptor', () => {
+    const removed = opened(frameOf(refuse('removed', '', 'n1')))
+    const dial = dialler()
+    dial.step(...opened(frameOf(acceptor().step(...opened(dial.hello())))))
+
+    expect(() => dialler().step(...removed)).toThrow(BadFrameError)
+    expect(dial.step(...removed)).toMatchObject({ type: 'refusedByPeer', reason: 'removed' })
   })
 
   test('a dialler that reached another node than it meant refuses', () => {

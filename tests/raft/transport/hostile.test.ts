@@ -264,7 +264,7 @@ describe('before the handshake', () => {
     const wrong: [string, Self][] = [
       ['wrong_secret', { ...self(), secret: 'wrong' }],
       ['other_members', { ...self(), members: ['n1', 'n3'] }],
-      ['unknown_node', { ...self(), id: 'n9' }],
+      ['unknown_node', { ...self(), id: 'n9', members: ['n1', 'n9'] }],
       ['duplicate_identity', { ...self(), id: 'n1' }], // the id of the node that is called
     ]
     for (const [reason, who] of wrong) {

@@ -73,7 +73,7 @@ export class TcpWorld implements TransportWorld {
         for (const from of this.ids) this.#proxies.get(`${from} ${id}`)?.leadTo(transport.port)
       },
       send: (message) => transport.send(message),
-      announce: (store) => transport.announce(store),
+      announce: (store, founders) => transport.announce(store, founders),
       close: () => transport.close(),
     }
   }

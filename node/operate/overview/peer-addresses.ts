@@ -1,0 +1,107 @@
+// The annex by which nodes learn each other's peer URLs, and who waits to be added. A node tells its
+// own URL, and those of the nodes that have dialled it. It never passes on what it was told by a third
+// node, so an entry disappears with its link.
+
+import { z } from 'zod'
+import type { WaitingNode } from '../../api.ts'
+import { isNodeId, isPeerUrl } from '../../config/peers.ts'
+import type { Annex } from '../../util/annex.ts'
+
+/** Half of a report. What does not fit is left out, members' URLs first. */
+const ANNEX_BYTES_MAX = 2_048
+
+const nodeId = z.string().refine(isNodeId)
+const peerUrl = z.string().refine(isPeerUrl)
+const schema = z.object({
+  url: peerUrl,
+  isEmpty: z.boolean(),
+  newcomers: z.array(z.object({ node_id: nodeId, peer_url: peerUrl, newest_log_format: z.int() })),
+  peers: z.array(z.tuple([nodeId, peerUrl])),
+})
+type Told = z.infer<typeof schema>
+
+export interface PeerAddressesOptions {
+  readonly ownUrl: string
+  /** This node has no log, so a cluster may add it. */
+  readonly isEmpty: () => boolean
+  /** The nodes of this cluster that have an inbound link. */
+  readonly callers: () => readonly string[]
+  /** The same for nodes with other founders, each with its newest log format. */
+  readonly strangers: () => ReadonlyMap<string, number>
+  /** A node has told its URL for the first time, or another one. */
+  readonly onUrl: (peer: string, url: string, isStranger: boolean) => void
+}
+
+export class PeerAddresses implements Annex {
+  readonly #options: PeerAddressesOptions
+  readonly #ofPeers = new Map<string, Told>()
+  readonly #ofStrangers = new Map<string, Told>()
+
+  constructor(options: PeerAddressesOptions) {
+    this.#options = options
+  }
+
+  own(): Told {
+    const { ownUrl, isEmpty, callers } = this.#options
+    const peers = callers().flatMap((id): Told['peers'] => {
+      const url = this.#ofPeers.get(id)?.url
+      return url === undefined ? [] : [[id, url]]
+    })
+    const told = { url: ownUrl, isEmpty: isEmpty(), newcomers: this.#ownNewcomers(), peers }
+    while (JSON.stringify(told).length > ANNEX_BYTES_MAX) {
+      if ((told.peers.pop() ?? told.newcomers.pop()) === undefined) break
+    }
+    return told
+  }
+
+  heard(peer: string, message: unknown, isStranger = false): void {
+    const told = schema.safeParse(message).data
+    if (told === undefined || !isNodeId(peer)) return
+    const heard = isStranger ? this.#ofStrangers : this.#ofPeers
+    const before = heard.get(peer)
+    heard.set(peer, told)
+    if (before?.url !== told.url) this.#options.onUrl(peer, told.url, isStranger)
+  }
+
+  /** The nodes without a log that have dialled this node or one of its peers, by id. */
+  newcomers(): WaitingNode[] {
+    const all = [...this.#ofCallers().flatMap((told) => told.newcomers), ...this.#ownNewcomers()]
+    const byId = new Map(all.map((node) => [node.node_id, node]))
+    return [...byId.values()].sort((one, other) => (one.node_id < other.node_id ? -1 : 1))
+  }
+
+  /**
+   * A newcomer counts only while nobody has a link from the member of that name: it may be that
+   * member on a new machine, or a mistyped NODE_ID.
+   */
+  urlOf(id: string): string | null {
+    const last = this.#ofPeers.get(id)?.url
+    if (last !== undefined && this.#options.callers().includes(id)) return last
+    const passedOn = this.#ofCallers().flatMap((told) => told.peers)
+    return (
+      passedOn.find(([peer]) => peer === id)?.[1] ??
+      this.newcomers().find(({ node_id }) => node_id === id)?.peer_url ??
+      last ??
+      null
+    )
+  }
+
+  /** Forgets every node that is neither a member nor connected. */
+  keep(members: readonly string[]): void {
+    const kept = [...members, ...this.#options.callers()]
+    const strangers = this.#options.strangers()
+    for (const id of this.#ofPeers.keys()) if (!kept.includes(id)) this.#ofPeers.delete(id)
+    for (const id of this.#ofStrangers.keys()) if (!strangers.has(id)) this.#ofStrangers.delete(id)
+  }
+
+  #ofCallers(): Told[] {
+    return this.#options.callers().flatMap((id) => this.#ofPeers.get(id) ?? [])
+  }
+
+  #ownNewcomers(): WaitingNode[] {
+    return [...this.#options.strangers()].flatMap(([node_id, newest_log_format]) => {
+      const told = this.#ofStrangers.get(node_id)
+      return told?.isEmpty ? [{ node_id, peer_url: told.url, newest_log_format }] : []
+    })
+  }
+}
