@@ -254,6 +254,23 @@ export const COMMANDS = /** @type {const} */ ({
       file: ['FILE', 'the file (HOOKS_FILE, or hooks.json)'],
     },
   },
+  members: {
+    summary: 'shows the members, or adds or removes a node while the cluster runs',
+    operand: ['action', 'id'],
+    options: {
+      action: ['ACTION', '`add` or `remove`; without it, the members are shown'],
+      id: ['ID', 'the NODE_ID; a removed one can never be used again'],
+      wait: [
+        'SECONDS',
+        'for the node to connect (15), and for the cluster to come to rest (120); 0 does not wait',
+      ],
+      nodes: NODES,
+      shard: SHARD,
+    },
+    notes:
+      'Start a new node with an empty DATA_DIR, the secret of the cluster, and PEERS that names itself and a member.\n' +
+      'The number of voters stays odd; a node beyond that is a learner. To replace a node, add first, then remove.',
+  },
   backup: {
     summary: 'saves everything into a folder: first all events, then only the new ones',
     operand: 'dir',

@@ -32,7 +32,7 @@ export async function inEachShard(
     try {
       code = Math.max(code, await inShard(shard, scope, work))
     } catch (error) {
-      if (!(error instanceof SekaliError)) throw error
+      if (!(error instanceof SekaliError || error instanceof CommandError)) throw error
       failures.push(`${prefixOf(shard)}${error.message}`)
     }
   }

@@ -9,7 +9,12 @@ import { FIRST_HISTORY, HEADERS } from '../../contract/headers.ts'
 import { problemFactsSchema } from '../../contract/problem.ts'
 import { spansShards } from '../../contract/shards.ts'
 import { SekaliError } from '../../errors.ts'
-import { failureText, type HttpAnswer, wasNeverSent } from '../platform/transport.ts'
+import {
+  failureText,
+  type HttpAnswer,
+  type HttpRequest,
+  wasNeverSent,
+} from '../platform/transport.ts'
 import { Discovery, jsonOf, rosterSchema } from './discovery.ts'
 import { LeaderWatch } from './leader-watch.ts'
 import type { Ports } from './ports.ts'
@@ -19,7 +24,7 @@ import { ShardCheck } from './shard-check.ts'
 import type { Span } from './span.ts'
 
 export interface Call<Value> {
-  readonly method: 'GET' | 'POST' | 'PUT'
+  readonly method: HttpRequest['method']
   /** The path with its query. */
   readonly path: string
   readonly body?: string | null

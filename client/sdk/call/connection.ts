@@ -16,7 +16,7 @@ import {
   wholeOrInfinity,
 } from '../base/options.ts'
 import { PayloadJson, type PayloadOptions } from '../base/payload.ts'
-import type { HttpAnswer } from '../platform/transport.ts'
+import type { HttpAnswer, HttpRequest } from '../platform/transport.ts'
 import { Caller, type Retry, type Tries } from './caller.ts'
 import { InFlight } from './in-flight.ts'
 import type { Ports } from './ports.ts'
@@ -141,13 +141,13 @@ export class Connection {
    * be repeated safely. For example: ask('POST /seen', seenAnswerSchema, { body })
    */
   ask<Value>(
-    request: `${'GET' | 'POST' | 'PUT'} /${string}`,
+    request: `${HttpRequest['method']} /${string}`,
     schema: Schema<Value>,
     { query = {}, body, span = this.span(), waitMs, node, tries, scope, payloads }: RequestOptions,
   ): Promise<Value> {
     return this.run(async () => {
       if (scope !== undefined) await this.caller.checkShard(scope, span)
-      const [method, path] = request.split(' ') as ['GET' | 'POST' | 'PUT', string]
+      const [method, path] = request.split(' ') as [HttpRequest['method'], string]
       const call = {
         method,
         path: pathOf(path, query),

@@ -2,7 +2,7 @@
 // answers. But it knows whether a failed request may have reached the node.
 
 export interface HttpRequest {
-  readonly method: 'GET' | 'POST' | 'PUT'
+  readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE'
   /** The path with its query. */
   readonly path: string
   /** JSON text. */

@@ -1,0 +1,140 @@
+// `sekali members`: shows the members, or adds or removes one and waits until the cluster is at rest.
+
+import { setTimeout as sleep } from 'node:timers/promises'
+import { memberChangeSchema } from '../client/contract/members.ts'
+import { type Cluster, clusterSchema } from '../client/contract/state.ts'
+import { SekaliError } from '../client/errors.ts'
+import { Tries } from '../client/sdk/call/caller.ts'
+import { Connection } from '../client/sdk/call/connection.ts'
+import { systemPorts } from '../client/sdk/call/ports.ts'
+import { CommandError, decimalNumber, runCommand, UsageError, type ValuesOf } from './cli/args.ts'
+import { isAtRest, membersLine, removalWarning } from './cli/member-text.ts'
+import { Complaints, tokenOf } from './cli/nodes.ts'
+import { inEachShard } from './cli/one-call.ts'
+
+/** Short, because a mistyped id waits for all of it. */
+const CONNECT_MS = 15_000
+const REST_MS = 120_000
+const POLL_MS = 200
+const LEADER_MS = 1_000
+
+interface Change {
+  readonly action: 'add' | 'remove'
+  readonly id: string
+  /** Null for the defaults. */
+  readonly waitMs: number | null
+}
+
+type Print = (line: string) => void
+
+class Members {
+  readonly #connection: Connection
+  readonly #print: Print
+  /** Of the call that changes the members, while it runs. */
+  #tries: Tries | null = null
+
+  constructor(nodes: readonly string[], print: Print) {
+    const token = tokenOf()
+    const complaints = new Complaints(nodes, (text) => process.stderr.write(`${text}\n`))
+    const onRetry: Complaints['retrying'] = (retry) => {
+      if (this.#tries === null) return
+      const cause = this.#tries.last?.cause
+      // The SDK repeats every 429, but this limit stays until somebody removes a node.
+      if (cause instanceof SekaliError && cause.code === 'limit_reached') throw cause
+      complaints.retrying(retry)
+    }
+    this.#connection = new Connection({ nodes, token, onRetry }, systemPorts({ token }))
+    this.#print = print
+  }
+
+  async show(): Promise<void> {
+    this.#print(membersLine(await this.#cluster()))
+  }
+
+  async change(change: Change): Promise<void> {
+    const { action, id, waitMs } = change
+    const before = await this.#cluster()
+    if (before.may_fail === undefined) {
+      throw new CommandError(`${before.node_id} runs a release with fixed members: upgrade first`)
+    }
+    await this.#storeWhenConnected(change)
+    const warning = action === 'remove' ? removalWarning(before, id) : null
+    if (warning !== null) this.#print(warning)
+    if (waitMs === 0) return this.show()
+
+    const stored = `the change is stored, and the cluster goes on with it`
+    const untilMs = performance.now() + (waitMs ?? REST_MS)
+    for (;;) {
+      const cluster = await this.#cluster().catch((error: Error) => {
+        throw new CommandError(`${stored}; ask another node with --nodes: ${error.message}`)
+      })
+      const isDone = isAtRest(cluster, action, id, before.commit_index)
+      if (isDone || performance.now() >= untilMs) {
+        this.#print(membersLine(cluster))
+        if (isDone) return
+        throw new CommandError(`not yet at rest; ${stored}. Repeat the command to wait again`)
+      }
+      await sleep(POLL_MS)
+    }
+  }
+
+  async close(): Promise<void> {
+    await this.#connection.close()
+    this.#connection.ports.transport.close()
+  }
+
+  async #storeWhenConnected({ action, id, waitMs }: Change): Promise<void> {
+    const request =
+      `${action === 'add' ? 'PUT' : 'DELETE'} /members/${encodeURIComponent(id)}` as const
+    const untilMs = performance.now() + (waitMs ?? CONNECT_MS)
+    for (let isFirst = true; ; isFirst = false) {
+      this.#tries = new Tries()
+      try {
+        await this.#connection.ask(request, memberChangeSchema, { tries: this.#tries })
+        return
+      } catch (error) {
+        const code = error instanceof SekaliError ? error.code : null
+        if (code === 'outcome_unknown') {
+          throw new CommandError('the change may or may not be stored; repeat the command')
+        }
+        if (code !== 'not_connected' || performance.now() >= untilMs) throw error
+      } finally {
+        this.#tries = null
+      }
+      if (isFirst) process.stderr.write(`waiting for ${id} to connect\n`)
+      await sleep(POLL_MS)
+    }
+  }
+
+  /** From the leader if it can be reached, because only it knows how far a learner is. */
+  async #cluster(): Promise<Cluster> {
+    const connection = this.#connection
+    const any = await connection.ask('GET /cluster', clusterSchema, {})
+    if (any.leader === null || any.role === 'leader') return any
+    const span = connection.span({ deadlineMs: LEADER_MS })
+    const node = any.leader.node_id
+    return connection.ask('GET /cluster', clusterSchema, { node, span }).catch(() => any)
+  }
+}
+
+await runCommand('members', async (values) => {
+  const change = changeOf(values)
+  return inEachShard({ ...values, topic: undefined }, async ({ sekali, print }) => {
+    const members = new Members(sekali.nodes, print)
+    try {
+      await (change === null ? members.show() : members.change(change))
+      return 0
+    } finally {
+      await members.close()
+    }
+  })
+})
+
+function changeOf({ action, id, wait }: ValuesOf<'members'>): Change | null {
+  if (action === undefined && id === undefined && wait === undefined) return null
+  if (action !== 'add' && action !== 'remove') throw new UsageError('say `add ID` or `remove ID`')
+  if (!id) throw new UsageError(`say which node: ${action} n4`)
+  const range = { min: 0, max: 86_400 }
+  const waitMs = wait === undefined ? null : 1_000 * decimalNumber('--wait', wait, range)
+  return { action, id, waitMs }
+}
