@@ -5,7 +5,14 @@
 // need not agree.
 
 import { z } from 'zod'
-import { countFields, digestSchema, progressFields, roleSchema, standingSchema } from './state.ts'
+import {
+  countFields,
+  digestSchema,
+  membershipSchema,
+  progressFields,
+  roleSchema,
+  standingSchema,
+} from './state.ts'
 
 const count = z.int().nonnegative()
 const ageMs = z.number().nonnegative()
@@ -51,6 +58,7 @@ export const overviewNodeSchema = z
         'How many committed entries it lacks, according to the leader. Null if nobody knows.',
     }),
     counts: z.boolean().meta({ description: 'True if it votes and counts towards a majority.' }),
+    membership: membershipSchema.optional(),
     digest_check: z
       .object({
         verdict: z.enum(['equal', 'differs']),
@@ -96,7 +104,13 @@ export const overviewSchema = z
     term: count,
     leader_id: z.string().nullable(),
     topics_total: count,
-    nodes: z.array(overviewNodeSchema),
+    nodes: z.array(overviewNodeSchema).meta({ description: 'Voters and learners.' }),
+    voters: z.array(z.string()).optional().meta({
+      description: 'Those of a majority, also if they are leaving. In older versions, all nodes.',
+    }),
+    waiting: z.array(z.string()).optional().meta({
+      description: 'Nodes that are connected, but not added.',
+    }),
     leadership: z.array(leadershipSchema).meta({
       description: 'Terms and leaders as the answering node saw them, oldest first.',
     }),

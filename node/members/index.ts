@@ -1,13 +1,15 @@
 // Lets an operator add and remove nodes while the cluster runs.
 
-import { Hono } from 'hono'
 import type { Capability } from '../http/capability.ts'
 import type { Replicated } from '../machine/records/replicated-records.ts'
 import { MembersMachine } from './members-machine.ts'
+import { MembersService } from './members-service.ts'
 import { MEMBERS_LOG_FORMAT } from './ops.ts'
+import { membersRoutes } from './routes.ts'
 
 export { MembersMachine } from './members-machine.ts'
 export { MEMBERS, MEMBERS_LOG_FORMAT, type MembersOp } from './ops.ts'
+export { quorumOf } from './quorum.ts'
 
 /** Room for NODE_IDS_MAX ids of the greatest length. */
 const BYTES_MAX = 256 * 1024
@@ -18,6 +20,6 @@ export const members: Capability & Replicated = {
     bytesMax: BYTES_MAX,
     formatOf: () => MEMBERS_LOG_FORMAT,
   },
-  tags: {},
-  open: () => ({ routes: new Hono(), metrics: {} }),
+  tags: { members: 'Add and remove nodes while the cluster runs.' },
+  open: (node) => ({ routes: membersRoutes(new MembersService(node)), metrics: {} }),
 }

@@ -12,17 +12,19 @@ import {
   type Health,
   healthSchema,
   livenessSchema,
+  type Member,
   readinessQuerySchema,
   type Stats,
   statsSchema,
   type UnreadyReason,
 } from '../../client/contract/state.ts'
 import { SekaliError } from '../../client/errors.ts'
-import type { Backend, Node } from '../api.ts'
+import type { Backend, Node, WaitingNode } from '../api.ts'
 import type { Env } from '../http/env.ts'
 import { RETRY_AFTER } from '../http/openapi/document.ts'
 import { query, route } from '../http/route.ts'
 import { isRebuilding, waitUntilFresh } from '../http/wait.ts'
+import { quorumOf } from '../members/index.ts'
 import { figuresOf, roundSeconds } from './overview/report.ts'
 
 const DIGEST_WAIT_MS_MAX = 2_000
@@ -93,7 +95,8 @@ export function operateRoutes(node: Node) {
           commit_index: commitIndex,
           applied_index: appliedIndex,
           log_format,
-          members: [...backend.members()],
+          members: [...backend.members(), ...node.view.waiting().map(waitingMember)],
+          may_fail: quorumOf(node).mayFail,
           ...(node.shard !== null && { shard: node.shard }),
         })
       },
@@ -164,6 +167,15 @@ export function operateRoutes(node: Node) {
         return c.json(healthOf(backend))
       },
     )
+}
+
+/** It has no `url`, because clients send requests to every URL that they find here. */
+function waitingMember({ node_id, peer_url, newest_log_format }: WaitingNode): Member {
+  return {
+    ...{ node_id, url: null, peer_url, membership: 'waiting', self: false, leader: false },
+    ...{ newest_log_format, state: 'unknown', match_index: null, lag: null },
+    ...{ counts: false, recently_active: false },
+  }
 }
 
 function healthOf(backend: Backend): Health {

@@ -154,6 +154,8 @@ export class ClusterView {
       leader_id: leader?.node_id ?? null,
       topics_total: backend.events.stats().topicsTotal,
       nodes: this.#nodes(nowMs),
+      voters: [...backend.voters()],
+      waiting: this.waiting().map(({ node_id }) => node_id),
       leadership: this.#periods.map(({ sinceMs, ...period }) => ({
         ...period,
         age_ms: ageMs(sinceMs, nowMs),
@@ -169,10 +171,10 @@ export class ClusterView {
 
   #nodes(nowMs: number): OverviewNode[] {
     const lags = this.#lags(nowMs)
-    return this.#options.backend.members().map(({ node_id, url, self, counts }) => {
+    return this.#options.backend.members().map(({ node_id, url, self, counts, membership }) => {
       const lag = lags.find((one) => one.node_id === node_id)?.lag ?? null
       const facts = self ? this.#ownFacts() : this.#peerFacts(node_id, nowMs)
-      return { node_id, url, self, counts, lag, ...facts }
+      return { node_id, url, self, counts, membership, lag, ...facts }
     })
   }
 

@@ -14,7 +14,6 @@ const OF_NO_ROUTE: readonly ErrorCode[] = [
   ...(['malformed_request', 'method_not_allowed', 'headers_too_large', 'unreachable'] as const),
   ...(['bad_parameter', 'internal', 'foreign_origin', 'wrong_host'] as const), // of every route
   ...(['unauthenticated', 'forbidden'] as const), // of every route that needs a right
-  ...(['not_connected', 'id_was_removed', 'would_lose_majority'] as const),
 ]
 
 /** Read as whoever gets it would. */
@@ -66,6 +65,7 @@ test('every error stands where it can be answered', () => {
 
 test('every example works, in the order of the routes, and its answer is what the schema says', async () => {
   const node = await startNode()
+  node.newcomers.push({ node_id: 'n4', peer_url: 'http://n4.test:9001', newest_log_format: 4 })
 
   for (const one of CASES) {
     const name = `${one.route} ${one.type ?? ''}`

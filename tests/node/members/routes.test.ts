@@ -1,0 +1,262 @@
+// PUT and DELETE /members/ID, and the members in GET /cluster. The voters stand still here; the
+// reconciler has tests of its own.
+
+import { describe, expect, test } from 'vitest'
+import { readClients } from '../../../client/contract/clients-file.ts'
+import { MEMBERS_MAX } from '../../../client/contract/members.ts'
+import { type Cluster, clusterSchema } from '../../../client/contract/state.ts'
+import { hashToken } from '../../../node/access/access.ts'
+import { MembersMachine } from '../../../node/members/index.ts'
+import { REPORT_FRESH_MS } from '../../../node/operate/overview/cluster-view.ts'
+import {
+  PUBLISH_DEADLINE_MS,
+  type Reply,
+  reachNewestFormat,
+  startNodes,
+  type TestNode,
+  turnsUntil,
+} from '../harness.ts'
+
+async function start(count = 3): Promise<[TestNode, TestNode, TestNode]> {
+  const nodes = await startNodes(count)
+  await reachNewestFormat(nodes[0]!)
+  for (const { replica } of nodes) await replica.settle()
+  return nodes as [TestNode, TestNode, TestNode]
+}
+
+function connect(node: TestNode, id: string): void {
+  node.newcomers.push({ node_id: id, peer_url: `http://${id}.test:9001`, newest_log_format: 4 })
+}
+
+const add = (node: TestNode, id: string) => node.request(`/members/${id}`, { method: 'PUT' })
+const remove = (node: TestNode, id: string) => node.request(`/members/${id}`, { method: 'DELETE' })
+const wishesOf = ({ backend }: TestNode) => backend.machine(MembersMachine).all
+const clusterOf = async (node: TestNode): Promise<Cluster> =>
+  clusterSchema.parse((await node.request('/cluster')).body)
+const membershipsOf = async (node: TestNode) =>
+  (await clusterOf(node)).members.map((one) => `${one.node_id} ${one.membership}`).join(', ')
+
+/** Returns the problem, after it has checked that no wish has changed. */
+async function refusal(node: TestNode, call: () => Promise<Reply>) {
+  const before = [...wishesOf(node)]
+  const { body } = await call()
+  await node.replica.settle()
+  expect([...wishesOf(node)]).toEqual(before)
+  return body
+}
+
+describe('adding', () => {
+  test('a waiting node has no URL for clients, and becomes a learner', async () => {
+    const [leader, follower] = await start()
+    connect(follower, 'n4')
+    expect((await clusterOf(follower)).members[3]).toMatchObject({
+      ...{ node_id: 'n4', membership: 'waiting', counts: false },
+      ...{ url: null, peer_url: 'http://n4.test:9001' },
+    })
+
+    const { body } = await add(follower, 'n4')
+
+    const voters = ['n1', 'n2', 'n3']
+    expect(body).toEqual({ node_id: 'n4', membership: 'learner', voters, may_fail: 1 })
+    await leader.replica.settle()
+    for (const node of [leader, follower]) {
+      expect(await membershipsOf(node)).toBe('n1 voter, n2 voter, n3 voter, n4 learner')
+    }
+    expect((await clusterOf(leader)).members[3]!.peer_url).toBe('http://n4.test:9001')
+  })
+
+  test('a repetition succeeds, also after the node has gone down', async () => {
+    const [node] = await start()
+    connect(node, 'n4')
+    const first = await add(node, 'n4')
+    node.newcomers.length = 0
+
+    expect(await refusal(node, () => add(node, 'n4'))).toEqual(first.body)
+  })
+
+  test('a founder is a member already, and gets no record', async () => {
+    const [node] = await start(2)
+
+    expect(await refusal(node, () => add(node, 'n2'))).toMatchObject({ membership: 'voter' })
+  })
+
+  test.each(['n5', 'N4', 'constructor'])('%s is not connected', async (id) => {
+    const [node] = await start()
+    connect(node, 'n4')
+
+    expect(await refusal(node, () => add(node, id))).toMatchObject({
+      status: 409,
+      code: 'not_connected',
+      detail: `${id} is not connected; nodes that wait: n4`,
+    })
+  })
+
+  test('an id that is leaving or removed never comes back, connected or not', async () => {
+    const [node] = await start()
+    await remove(node, 'n3')
+    const refused = { status: 409, code: 'id_was_removed' }
+    expect(await refusal(node, () => add(node, 'n3'))).toMatchObject(refused)
+
+    await node.backend.request([['members', { type: 'removed', node: 'n3' }]], 1e9)
+    expect(await refusal(node, () => add(node, 'n3'))).toMatchObject(refused)
+    connect(node, 'n3')
+    expect(await refusal(node, () => add(node, 'n3'))).toMatchObject(refused)
+    expect((await remove(node, 'n3')).body).toMatchObject({ membership: 'removed' })
+  })
+
+  test('of two calls at once for the last place, one gets it', async () => {
+    const [one, other] = await start()
+    for (let number = 4; number < MEMBERS_MAX; number += 1) {
+      connect(one, `n${number}`)
+      await add(one, `n${number}`)
+    }
+    connect(one, 'a')
+    connect(other, 'b')
+
+    const replies = await Promise.all([add(one, 'a'), add(other, 'b')])
+
+    expect(replies.map(({ status }) => status).sort()).toEqual([200, 429])
+    expect(replies.find(({ status }) => status === 429)!.body).toMatchObject({
+      code: 'limit_reached',
+      limit: { value: MEMBERS_MAX },
+    })
+    expect(wishesOf(other).size).toBe(MEMBERS_MAX)
+  })
+})
+
+describe('removing', () => {
+  test('a voter is leaving, and a repetition changes nothing', async () => {
+    const [node] = await start()
+
+    const { body } = await remove(node, 'n3')
+
+    expect(body).toMatchObject({ node_id: 'n3', membership: 'leaving', may_fail: 1 })
+    expect(await membershipsOf(node)).toBe('n1 voter, n2 voter, n3 leaving')
+    expect(await refusal(node, () => remove(node, 'n3'))).toEqual(body)
+  })
+
+  test.each(['n9', 'n4', 'toString'])('%s is no member', async (id) => {
+    const [node] = await start()
+    connect(node, 'n4')
+
+    expect(await refusal(node, () => remove(node, id))).toMatchObject({ code: 'not_found' })
+  })
+
+  test('the only node stays', async () => {
+    const [node] = await start(1)
+
+    const problem = await refusal(node, () => remove(node, 'n1'))
+
+    expect(problem).toMatchObject({ status: 409, code: 'would_lose_majority', away: [] })
+  })
+
+  const ABSENCES: Record<string, (asked: TestNode, absent: TestNode) => void> = {
+    'is not connected': (asked) => void asked.unlinked.add('n3'),
+    hangs: (asked, absent) => {
+      asked.view.hear('n3', absent.told.at(-1)!)
+      asked.clock.advance(REPORT_FRESH_MS + 1)
+    },
+    'has lost its data': (asked, absent) => {
+      absent.replica.standing = 'suspect'
+      asked.clock.advance(REPORT_FRESH_MS)
+      asked.view.hear('n3', absent.told.at(-1)!)
+    },
+  }
+
+  test.each(Object.keys(ABSENCES))('while n3 %s, it can go, but n2 cannot', async (absence) => {
+    const [node, , third] = await start()
+    expect((await clusterOf(node)).may_fail).toBe(1)
+
+    ABSENCES[absence]!(node, third)
+
+    expect((await clusterOf(node)).may_fail).toBe(0)
+    const problem = await refusal(node, () => remove(node, 'n2'))
+    expect(problem).toMatchObject({ status: 409, code: 'would_lose_majority', away: ['n3'] })
+    expect((await remove(node, 'n3')).status).toBe(200)
+  })
+
+  test('a learner that is down costs no margin', async () => {
+    const [node] = await start()
+    connect(node, 'n4')
+    await add(node, 'n4')
+
+    node.unlinked.add('n4')
+
+    expect((await clusterOf(node)).may_fail).toBe(1)
+    expect((await remove(node, 'n4')).body).toMatchObject({ membership: 'leaving', may_fail: 1 })
+  })
+
+  test('three calls at once for all three nodes leave one', async () => {
+    const nodes = await start()
+
+    const replies = await Promise.all(nodes.map((node) => remove(node, node.replica.id)))
+
+    expect(replies.map(({ status }) => status).sort()).toEqual([200, 200, 409])
+  })
+})
+
+test('a follower that lags responds with the latest wishes', async () => {
+  const [leader, follower] = await start()
+  follower.replica.pauseApply()
+  connect(leader, 'n4')
+  await add(leader, 'n4')
+  await remove(leader, 'n3')
+
+  const replies = Promise.all([add(follower, 'n4'), add(follower, 'n3'), remove(follower, 'n4')])
+  await new Promise((resolve) => setImmediate(resolve))
+  follower.replica.resumeApply()
+
+  const outcomes = (await replies).map(({ body }) => body.code ?? body.membership)
+  expect(outcomes).toEqual(['learner', 'id_was_removed', 'leaving'])
+})
+
+describe.each([add, remove])('%o', (call) => {
+  test.each(['-n4', 'n%204', 'n%2F4', 'n%ff', 'ü', '__proto__', 'n'.repeat(64)])(
+    'refuses the id %s',
+    async (id) => {
+      const [node] = await start(1)
+
+      const problem = await refusal(node, () => call(node, id))
+
+      expect(problem).toMatchObject({ status: 400, code: 'bad_parameter', field: 'id' })
+    },
+  )
+
+  test('needs the right `operate`', async () => {
+    const [node] = await start()
+    connect(node, 'n4')
+    const client = { name: 'a', may: ['observe', 'forget'], tokens: [{ sha256: hashToken('a') }] }
+    node.api.access.replace(readClients(JSON.stringify({ clients: [client] })))
+    const [path, method] = call === add ? ['/members/n4', 'PUT'] : ['/members/n3', 'DELETE']
+    const ask = (headers: Record<string, string>) =>
+      refusal(node, () => node.request(path, { method, headers }))
+
+    expect(await ask({})).toMatchObject({ code: 'unauthenticated' })
+    expect(await ask({ authorization: 'Bearer a' })).toMatchObject({ code: 'forbidden' })
+  })
+
+  test('waits for the upgrade', async () => {
+    const [node] = await startNodes(3, { logFormatMax: 3 })
+
+    const problem = await refusal(node!, () => call(node!, call === add ? 'n4' : 'n3'))
+
+    expect(problem).toMatchObject({ status: 503, code: 'upgrading' })
+  })
+
+  test('needs a leader', async () => {
+    const [node] = await start()
+    connect(node, 'n4')
+    node.sequencer.loseLeader()
+    let problem: unknown
+
+    void refusal(node, () => call(node, call === add ? 'n4' : 'n3')).then((body) => {
+      problem = body
+    })
+    await turnsUntil(() => {
+      node.clock.advance(PUBLISH_DEADLINE_MS)
+      return problem !== undefined
+    })
+
+    expect(problem).toMatchObject({ status: 503, code: 'no_leader' })
+  })
+})
