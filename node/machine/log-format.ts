@@ -1,6 +1,7 @@
 // The versions of the log format. Nodes use a new one only when all of them can read it.
 
 export const FIRST_LOG_FORMAT = 1
+export const MEMBERS_LOG_FORMAT = 4
 
 /**
  * Add 1 if your change writes something that older releases cannot read (see README.md).

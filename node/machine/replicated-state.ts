@@ -11,6 +11,7 @@ import {
   ORIGIN,
   type Term,
 } from '../../raft/core/types.ts'
+import { decodePins } from '../../raft/core/voters.ts'
 import { type StateMachine, StoreBehindError } from '../../raft/ports.ts'
 import {
   APPLIED_MARK,
@@ -178,7 +179,9 @@ export class ReplicatedState implements StateMachine<EntryResult> {
     )
     const outcomes = await this.#emptyAtNextStartIfForeign(this.#decide(entries, contents, step))
     const isLong = entries.reduce((sum, { data }) => sum + data.length, 0) > LONG_APPLY_BYTES
-    const onlyEvents = contents.every((content) => content === null || content.type === 'events')
+    const onlyEvents = entries.every(
+      ({ type }, place) => type === 'noop' || contents[place]?.type === 'events',
+    )
     // Pause after much work, so that heartbeats are sent in time. But if locks or the queue have
     // changed, go on without a pause. Otherwise, clients could read an incomplete change.
     if (isLong && onlyEvents) await this.#nextTurn?.()
@@ -361,8 +364,10 @@ export class ReplicatedState implements StateMachine<EntryResult> {
     })
   }
 
-  #decideOne({ index, term }: Entry, content: Content | null, step: Decision): EntryResult | null {
+  #decideOne(entry: Entry, content: Content | null, step: Decision): EntryResult | null {
+    const { index, term, type, data } = entry
     if (index === 1) this.records.firstEntryTerm = term
+    if (type === 'config') this.records.configure(decodePins(data).map(({ node }) => node))
     switch (content?.type) {
       case 'events':
         return step.decide()

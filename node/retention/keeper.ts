@@ -1,5 +1,5 @@
 // Looks every ten seconds whether events are too old or too many, and votes for the position up to which
-// they should be forgotten. The same for their ids, if the rule says so. Each node does this.
+// they should be forgotten. The same for their ids, if the rule says so. Each voter does this.
 // retention-machine.ts counts the votes.
 
 import { SekaliError } from '../../client/errors.ts'
@@ -7,7 +7,7 @@ import { JobHealth, type JobSurroundings } from '../background/job-health.ts'
 import { type Duty, pauseAfter } from '../background/pace.ts'
 import type { Expired, Survey } from '../events/index.ts'
 import type { RetentionOp, Vote } from './ops.ts'
-import type { RetentionMachine, StandingRule } from './retention-machine.ts'
+import { needsRecount, type RetentionMachine, type StandingRule } from './retention-machine.ts'
 import { byAge, type Surveyor, type Verdict, verdictsOf } from './verdicts.ts'
 
 const LOOK_EVERY_MS = 10_000
@@ -29,7 +29,7 @@ export class Keeper {
   #nextMs = 0
   #isLooking = false
   /**
-   * True if most nodes do not want to forget what this node wanted to forget at its last look. Its
+   * True if most voters do not want to forget what this node wanted to forget at its last look. Its
    * clock may be ahead of theirs.
    */
   isAlone = false
@@ -48,15 +48,18 @@ export class Keeper {
     if (backend.unready().length > 0) return this.health.advanced()
     this.#nextMs = startMs + LOOK_EVERY_MS
     const rules = machine.rules.filter(({ paused }) => !paused)
-    if (rules.length === 0) return this.health.advanced()
+    const node = backend.standing().nodeId
+    if (rules.length === 0 || !backend.voters().includes(node)) {
+      this.isAlone = false
+      return this.health.advanced()
+    }
     this.#isLooking = true
     try {
       const { votes, isAll } = await this.#look(rules)
       const endMs = monotonicMs()
       const restedMs = endMs + pauseAfter(endMs - startMs, isAll ? COMPLETE : WHILE_MORE)
       this.#nextMs = isAll ? Math.max(this.#nextMs, restedMs) : restedMs
-      const node = backend.standing().nodeId
-      const voters = backend.members().map(({ node_id }) => node_id)
+      const voters = backend.voters()
       const vote: Vote = { type: 'vote', node, members: voters.length, voters, votes }
       if (votes.length > 0) await this.#around.vote(vote)
       this.health.advanced()
@@ -84,7 +87,9 @@ export class Keeper {
       const idAge = { scope, maxAgeSec: maxIdAgeSec }
       const oldIds = await byAge(this.#around, survey, idAge, idsCut, SEARCH_MS)
       const ids = await this.#beyond(ownIds, oldIds, survey, idAge)
-      if (found.to !== own || ids.to !== ownIds) votes.push([number, found.to, ids.to])
+      const isNew = found.to !== own || ids.to !== ownIds
+      if (isNew || needsRecount(rule, backend.voters().length))
+        votes.push([number, found.to, ids.to])
       isAll &&= found.isAll && ids.isAll
     }
     return { votes, isAll }

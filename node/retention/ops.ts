@@ -46,7 +46,7 @@ export interface Erase {
 export interface Vote {
   readonly type: 'vote'
   readonly node: string
-  /** How many nodes the cluster has. */
+  /** How many voters the cluster has, as far as the node knows. */
   readonly members: number
   /** Their names. From log format 3 on, the votes of others are dropped. */
   readonly voters?: readonly string[]

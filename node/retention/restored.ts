@@ -15,7 +15,7 @@ import {
   withLine,
 } from '../machine/erasures/erasure.ts'
 import { hasExceptions } from '../machine/records/scope.ts'
-import { EVENT, type TopicRecord } from './retention-machine.ts'
+import { ELECTORATE, EVENT, type TopicRecord } from './retention-machine.ts'
 
 export interface RestoredRetention {
   /** Of all capabilities. */
@@ -79,7 +79,7 @@ function cutsIn(lines: readonly string[]): [string, TopicRecord | number][] {
   return lines.flatMap((line) => {
     if (!line.startsWith(HEAD)) return []
     const [, key, , record] = JSON.parse(line)
-    return key === TOTALS_KEY ? [] : [[key, record]]
+    return key === TOTALS_KEY || key === ELECTORATE ? [] : [[key, record]]
   })
 }
 

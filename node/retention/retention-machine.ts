@@ -2,7 +2,8 @@
 // for it.
 //
 // The age of an event depends on a clock, and the clock of one node can be wrong. So each node says up
-// to which position it would forget, and events go only when more than half of the nodes agree.
+// to which position it would forget, and events go only when more than half of the voters agree.
+// The voters are those at the vote's place in the log, whatever its node knew when it cast the vote.
 
 import { RETENTION_RULES_MAX } from '../../client/contract/retention.ts'
 import {
@@ -53,14 +54,20 @@ export interface StandingRule extends Rule, ScopedRule {
   readonly idsCut: number
 }
 
+/** The voters of the last config entry. Absent if no rule stood at that entry: every vote is then newer. */
+interface Electorate {
+  readonly voters: readonly string[]
+}
+
 /** The record of a single event of log format 2 has its number as the value. */
-export type RetentionRecord = TopicRecord | ErasureTotals | number
+export type RetentionRecord = TopicRecord | ErasureTotals | Electorate | number
 
 /** For `change`, the rule before. */
 export type RetentionResult = Terms | null
 
 const TOPIC = 'topic:'
 export const EVENT = 'event:'
+export const ELECTORATE = 'voters'
 /** The most that a record takes beside the name of its topic. */
 const RECORD_BYTES_MAX = 512
 const EVENT_BYTES_MAX = 64
@@ -117,6 +124,25 @@ export class RetentionMachine implements Machine<RetentionOp, RetentionResult> {
   }
 
   expire(): void {}
+
+  configure(voters: readonly string[]): void {
+    if (this.#rules.size > 0) this.#records.put(ELECTORATE, { voters })
+    else if (this.#electorate !== undefined) this.#records.delete(ELECTORATE)
+    // A learner does not take its vote back, so the vote must not return when it is promoted again.
+    for (const { scope } of this.rules) {
+      const record = this.#recordOf(scope.text)
+      const { votes, idVotes } = record.rule!
+      const kept = {
+        votes: only(votes, voters),
+        ...(idVotes && { idVotes: only(idVotes, voters) }),
+      }
+      this.#put(scope.text, { ...record, rule: { ...record.rule!, ...kept } })
+    }
+  }
+
+  get #electorate(): Electorate | undefined {
+    return this.#records.get(ELECTORATE) as Electorate | undefined
+  }
 
   load(): void {
     this.cuts.clear()
@@ -182,12 +208,13 @@ export class RetentionMachine implements Machine<RetentionOp, RetentionResult> {
     this.#erase({ topic, from: 0, to: cut })
   }
 
-  #vote({ node, members, voters, votes }: Vote): null {
+  #vote({ node, votes, ...said }: Vote): null {
+    const present = this.#electorate?.voters
+    const members = present?.length ?? said.members
+    const voters = this.hasErasureLog ? (present ?? said.voters) : undefined
     const byRule = new Map(votes.map(([rule, ...positions]) => [rule, positions]))
-    const counts = ([voter]: [string, number]) =>
-      !this.hasErasureLog || (voters?.includes(voter) ?? true)
     const withOwn = (others: Votes | undefined, to: number): Votes =>
-      Object.fromEntries(Object.entries({ ...others, [node]: to }).filter(counts))
+      only({ ...others, [node]: to }, voters)
     for (const { number, scope } of this.rules) {
       const [to, idsTo] = byRule.get(number) ?? []
       if (to === undefined || idsTo === undefined) continue
@@ -300,7 +327,21 @@ export class RetentionMachine implements Machine<RetentionOp, RetentionResult> {
   }
 }
 
-/** The highest position for which more than half of the nodes have voted. */
+/** True if the standing votes would move a cut, because there are fewer voters than at the last count. */
+export function needsRecount(
+  { votes, idVotes = {}, cut, idsCut }: StandingRule,
+  voters: number,
+): boolean {
+  return agreed(votes, voters) > cut || Math.min(cut, agreed(idVotes, voters)) > idsCut
+}
+
+function only(votes: Votes, voters: readonly string[] | undefined): Votes {
+  return Object.fromEntries(
+    Object.entries(votes).filter(([node]) => voters?.includes(node) ?? true),
+  )
+}
+
+/** The highest position for which more than half of the voters have voted. */
 function agreed(votes: Votes, members: number): number {
   const highestFirst = Object.values(votes).sort((one, other) => other - one)
   return highestFirst[Math.floor(members / 2)] ?? 0

@@ -55,6 +55,8 @@ export interface NodeOptions {
   readonly newestFormat?: number
   readonly logFormatMax?: number
   readonly shard?: Shard
+  /** By node id, how many ms the time of day of its capabilities is ahead. */
+  readonly skews?: ReadonlyMap<string, number>
   /** Keeps the store there; absent: in memory. */
   readonly directory?: string
   /** A restart: what an earlier node left behind. */
@@ -231,7 +233,7 @@ async function startNodeIn(
     controlUrl: options.controlUrl ?? null,
     publishDeadlineMs: PUBLISH_DEADLINE_MS,
     shard: options.shard ?? null,
-    wallMs: clock.wallMs,
+    wallMs: () => clock.wallMs() + (options.skews?.get(id) ?? 0),
     monotonicMs: clock.monotonicMs,
     random: () => 0,
     log,

@@ -8,6 +8,7 @@ import type { Backend, Consensus } from '../../node/group/backend.ts'
 import type { DedupStateMachine } from '../../node/machine/dedup-state-machine.ts'
 import type { EntryResult } from '../../node/machine/events/types.ts'
 import type { Checkpoint, Entry, Glance, ProposalId, Status } from '../../raft/core/types.ts'
+import { encodePins } from '../../raft/core/voters.ts'
 import type { Proposal } from '../../raft/replica.ts'
 import type { ManualClock } from './manual-clock.ts'
 
@@ -77,6 +78,15 @@ export class Sequencer {
     this.term += 1
     this.#turn()
     this.#moved()
+  }
+
+  /** Appends a config entry. */
+  changeVoters(voters: readonly string[]): void {
+    const data = encodePins(voters.map((node) => ({ node, store: node })))
+    const index = this.entries.length + 1
+    this.entries.push({ index, term: this.term, type: 'config', proposal: null, data })
+    for (const replica of this.replicas) replica.voters = voters
+    this.#turn()
   }
 
   propose(id: ProposalId, data: Uint8Array): void {

@@ -60,6 +60,8 @@ export interface Machine<Op, Answer> {
   decide(op: Op, events: RequestEvents): Answer | Refusal
   expire(key: string): void
   load(): void
+  /** At each config entry, from log format 4 on. The voters may be the same as before. */
+  configure?(voters: readonly string[]): void
   /** Only one capability has these: its records say what the cluster has forgotten. */
   readonly cuts?: Cuts
 }

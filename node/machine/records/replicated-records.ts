@@ -3,7 +3,7 @@
 
 import { UnreadableRecordsError } from '../../leveldb/store-errors.ts'
 import { type ClockEntry, UnknownVersionError } from '../entry.ts'
-import { FIRST_LOG_FORMAT, NEWEST_LOG_FORMAT } from '../log-format.ts'
+import { FIRST_LOG_FORMAT, MEMBERS_LOG_FORMAT, NEWEST_LOG_FORMAT } from '../log-format.ts'
 import type { RecordTotals } from '../state.ts'
 import {
   type AddressedOp,
@@ -123,11 +123,25 @@ export class ReplicatedRecords {
       }
       return answers
     } catch (error) {
-      this.#onFault(error)
-      this.store.undoChanges()
-      this.#loadMachines()
+      this.#undo(error)
       return new Refusal('internal', 'the request failed because of a bug in this program')
     }
+  }
+
+  configure(voters: readonly string[]): void {
+    if (this.format < MEMBERS_LOG_FORMAT) return
+    this.store.begin()
+    try {
+      for (const machine of Object.values(this.#machines)) machine.configure?.(voters)
+    } catch (error) {
+      this.#undo(error)
+    }
+  }
+
+  #undo(error: unknown): void {
+    this.#onFault(error)
+    this.store.undoChanges()
+    this.#loadMachines()
   }
 
   passTime({ elapsedMs, wallMs }: ClockEntry): void {

@@ -64,6 +64,17 @@ test('a rule hides and purges there, and the node is equal to the others afterwa
   expect(digests[1]).toEqual(digests[0])
 })
 
+test('a learner gets the watermarks too, but lends none', async () => {
+  leader.sequencer.changeVoters(['n1'])
+  await changeRule(leader, { topic: 'logs', max_age_sec: 60 })
+  await pass([leader, other], 2 * MINUTE_MS)
+
+  await exchangeReports(other, 'n2')
+  expect(await idsIn(full)).toEqual(['old', 'order'])
+  await exchangeReports()
+  expect(await idsIn(full)).toEqual(['order'])
+})
+
 test('an erased topic makes room there; until it has the erasure, the node shows no events', async () => {
   await forget(leader, { topic: 'logs' })
   await exchangeReports()

@@ -1,6 +1,7 @@
 // Who decides what is forgotten: one op at a time, and again after a restart.
 
-import { beforeEach, expect, test } from 'vitest'
+import fc from 'fast-check'
+import { beforeEach, describe, expect, test } from 'vitest'
 import { type Records, Refusal } from '../../../node/machine/records/contract.ts'
 import type { RetentionOp } from '../../../node/retention/ops.ts'
 import {
@@ -66,6 +67,89 @@ test('all of two nodes must agree, and a single node decides alone', () => {
   expect(cuts()).toEqual([0])
   vote('n1', number, 10, 1)
   expect(cuts()).toEqual([10])
+})
+
+describe('when the voters change', () => {
+  /** `voters`: what the node knew when it cast the vote. */
+  const cast = (node: string, to: number, voters: string[]) =>
+    trial.ask({
+      ...{ type: 'vote', node, members: voters.length, voters },
+      votes: [[machine.rules[0]!.number, to, to]],
+    })
+  const forgotten = () => [machine.rules[0]!.cut, machine.rules[0]!.idsCut]
+  const THREE = ['n1', 'n2', 'n3']
+
+  beforeEach(() => void set({ topic: 'a', maxAgeSec: 60, maxIdAgeSec: 60 }))
+
+  test('a vote that the change has overtaken is counted among the new voters', () => {
+    trial.configure(THREE)
+    cast('n1', 1_000, ['n1'])
+    expect(forgotten()).toEqual([0, 0])
+
+    cast('n2', 10, ['n1', 'n2'])
+    expect(forgotten()).toEqual([10, 10])
+  })
+
+  test('the vote of a removed node does not count, neither an old one nor a late one', () => {
+    cast('n3', 1_000, THREE)
+    trial.configure(['n1', 'n2', 'n4'])
+    cast('n1', 1_000, THREE)
+    cast('n3', 1_000, THREE)
+
+    expect(forgotten()).toEqual([0, 0])
+  })
+
+  test('a vote does not return with a node that was a learner meanwhile', () => {
+    cast('n2', 1_000, THREE)
+    trial.configure(['n1'])
+    trial.configure(THREE)
+    cast('n3', 1_000, THREE)
+
+    expect(forgotten()).toEqual([0, 0])
+  })
+
+  test('a majority of the new voters is needed, and enough', () => {
+    const voters = fc.subarray(['n1', 'n2', 'n3', 'n4', 'n5'], { minLength: 1 })
+    const ballot = fc.record({
+      node: fc.constantFrom(...THREE, 'n4', 'n5'),
+      to: fc.nat(50),
+      voters,
+    })
+    const history = fc.tuple(voters, fc.array(fc.oneof(voters, ballot, ballot), { size: 'medium' }))
+    const property = fc.property(history, ([first, steps]) => {
+      begin()
+      set({ topic: 'a', maxAgeSec: 60, maxIdAgeSec: 60 })
+      let present = new Map<string, number>()
+      let cut = 0
+      for (const step of [first, ...steps]) {
+        if (Array.isArray(step)) {
+          trial.configure(step)
+          present = new Map(step.map((node) => [node, present.get(node) ?? 0]))
+        } else {
+          cast(step.node, step.to, step.voters)
+          if (present.has(step.node)) present.set(step.node, step.to)
+          const all = [...present.values()]
+          const hasMajority = (to: number) => 2 * all.filter((one) => one >= to).length > all.length
+          cut = Math.max(cut, ...all.filter(hasMajority))
+        }
+        expect(forgotten()).toEqual([cut, cut])
+      }
+    })
+    fc.assert(property, { numRuns: 30 })
+  })
+
+  test('no record stays without rules, and none is written below log format 4', () => {
+    trial.configure(THREE)
+    set()
+    trial.configure(['n1', 'n2'])
+    expect(trial.store.count).toBe(0)
+
+    begin(undefined, 3)
+    set({ topic: 'a', maxAgeSec: 60 })
+    const { digest } = trial.store
+    trial.configure(THREE)
+    expect(trial.store.digest).toEqual(digest)
+  })
 })
 
 test('ids are forgotten after their events, also by more than half of the nodes', () => {

@@ -52,9 +52,9 @@ export interface Observer {
   forgot?(node: Observed): void
 }
 
-/** Plain events and the entries of Raft change no records. */
+/** Plain events and no-ops change no records. */
 export function touchesRecords({ type, data }: Entry): boolean {
-  return type === 'normal' && openEntry(data).type !== 'events'
+  return type === 'config' || (type === 'normal' && openEntry(data).type !== 'events')
 }
 
 /** kill: the operating system keeps what was written; power: only what was synced stays. */

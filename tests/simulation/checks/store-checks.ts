@@ -21,6 +21,7 @@ import {
 } from '../../../node/machine/records/replicated-records.ts'
 import type { Answered } from '../../../node/machine/results.ts'
 import type { Entry, Index, NodeId } from '../../../raft/core/types.ts'
+import { decodePins } from '../../../raft/core/voters.ts'
 import { broken } from './broken.ts'
 import type { Observed, Observer } from './observer.ts'
 
@@ -116,6 +117,8 @@ export class DecidesAsTheModel implements Observer {
   /** The answers of ops are taken as they are: what they must be, other checkers know. */
   #decide({ entry, result }: Waiting): EntryResult | null {
     if (entry.index === 1 && this.#records !== null) this.#records.firstEntryTerm = entry.term
+    if (entry.type === 'config')
+      this.#records?.configure(decodePins(entry.data).map(({ node }) => node))
     if (entry.type !== 'normal') return null
     const content = openEntry(entry.data)
     if (content.type === 'events') return this.#decideEvents(content.command)

@@ -60,6 +60,10 @@ export class Trial<Op, Answer, Value> {
     }) as Answer | Refusal
   }
 
+  configure(voters: readonly string[]): void {
+    this.#bothDo((records) => records.configure(voters))
+  }
+
   /** Clock entries come until so much time has passed. */
   pass(ms: number): void {
     for (let passed = 0; passed < ms; ) {
