@@ -32,11 +32,10 @@ export class QuorumClock {
 
   /** This node's clock minus the median. */
   get offsetMs(): number {
-    const { wallMs, monotonicMs, voters } = this.#options
+    const { wallMs, monotonicMs, voters, nodeId } = this.#options
     const own = wallMs() - monotonicMs()
-    const heard = voters().map((id) => this.#peers.get(id) ?? null)
-    const all = [own, ...heard].filter((clock) => clock !== null)
-    return own - all.sort((one, other) => one - other)[all.length >> 1]!
+    const all = voters().flatMap((id) => (id === nodeId ? own : (this.#peers.get(id) ?? [])))
+    return own - (all.sort((one, other) => one - other)[all.length >> 1] ?? own)
   }
 
   get nowMs(): number {

@@ -30,3 +30,16 @@ test.each([
 
   expect([clock.isKnown, clock.nowMs - passedMs - RIGHT]).toEqual([true, expected])
 })
+
+test.each([DAYS_40, -DAYS_40])(
+  'a learner that is off by %i ms from the only voter knows it',
+  (own) => {
+    const clocks = { wallMs: () => RIGHT + own, monotonicMs: () => 0 }
+    const clock = new QuorumClock({ ...clocks, nodeId: 'n2', voters: () => ['n1'] })
+    expect(clock.offsetMs).toBe(0)
+
+    clock.heard('n1', RIGHT)
+
+    expect(clock.offsetMs).toBe(own)
+  },
+)
