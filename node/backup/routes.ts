@@ -42,6 +42,10 @@ export function backupRoutes(node: Node) {
       await waitUntilFresh(node, freshness)
       if (freshness.consistency === 'linearizable') await identify(node)
       const snapshot = await node.backend.snapshot()
+      const { appliedIndex, leader } = node.backend.standing()
+      if (appliedIndex === 0 && leader === null) {
+        throw new SekaliError('no_leader', 'this node has no data: it has not joined a cluster yet')
+      }
       if (snapshot.history === '') {
         throw new SekaliError('no_leader', 'the cluster was restored, and has had no leader since')
       }

@@ -40,7 +40,8 @@ export async function agreeWithPeers(
   const { promise: agreed, resolve } = Promise.withResolvers<Agreement>()
   const hear = (peer: string, bytes: Uint8Array): void => {
     const report = decodeReport(bytes)
-    if (report === null) return
+    // A node of the old cluster may still dial this address, under a name that PEERS does not have.
+    if (report === null || !peers.includes(peer)) return
     if (report.leader_id !== null) return resolve('join')
     const isSame = described(report) === described(own)
     if (isSame) waitingFor.delete(peer)
@@ -55,7 +56,8 @@ export async function agreeWithPeers(
     })
   }
   const links = openLinks(hear)
-  await links.start({ message: () => {}, met: () => {}, lost: (peer) => void waitingFor.add(peer) })
+  const lost = (peer: string) => void (peers.includes(peer) && waitingFor.add(peer))
+  await links.start({ message: () => {}, met: () => {}, lost })
   const telling = setInterval(() => links.tell(encodeReport(own)), REPORT_EVERY_MS)
   log.info('waiting until all nodes have the same backup', { backup: described(own) })
   try {

@@ -9,6 +9,7 @@ import { added, type DigestSum, digestText, EMPTY_SUM } from '../machine/digest-
 import { decodeTotals } from '../machine/events/totals.ts'
 import { chunkOfRecords, linesOfChunk } from '../machine/install.ts'
 import { decodeState, encodeState } from '../machine/state.ts'
+import { MEMBERS } from '../members/index.ts'
 import type { PeerReport } from '../operate/overview/report.ts'
 import { restoredRetention } from '../retention/index.ts'
 import type { Log } from '../util/log.ts'
@@ -21,6 +22,7 @@ import { type Chosen, choose, type Wanted } from './choice.ts'
 const NUMBERS_SKIPPED = 2 ** 32
 
 const CHUNK_BYTES_MAX = 256 * 1024
+const MEMBERS_HEAD = `["${MEMBERS}",`
 
 export interface Backup {
   readonly checkpoint: Checkpoint
@@ -51,7 +53,9 @@ export async function openBackup(wanted: Wanted, log: Pick<Log, 'info' | 'warn'>
   const old = decodeState(Buffer.from(summary.state, 'base64'))
   const lastNumber = old.records.lastNumber + NUMBERS_SKIPPED
   const retention = restoredRetention({
-    ...{ lines: linesOf(records), later: linesOf(later), position },
+    // The members are those of PEERS: no address of the old cluster is dialled, and its ids are free.
+    lines: linesOf(records).filter((line) => !line.startsWith(MEMBERS_HEAD)),
+    ...{ later: linesOf(later), position },
     pausesRules: wanted.forgotten,
   })
   const { logFormatMax = Number.POSITIVE_INFINITY } = wanted

@@ -112,3 +112,16 @@ test('it joins a cluster that runs already, and does not bring back old data', a
 
   expect(node.agreements).toEqual(['join'])
 })
+
+test('a node that PEERS does not name has no say, even if it has a leader', async () => {
+  const node = await restoring()
+  node.says('n7', { leader_id: 'n7' })
+  node.says('n8', { last_position: 90 })
+  node.loses('n9')
+  node.says('n2')
+  node.says('n3')
+  await node.ended
+
+  expect(node.agreements).toEqual(['restore'])
+  expect(node.warnings).toEqual([])
+})
