@@ -7,6 +7,7 @@ import { existsSync } from 'node:fs'
 import { CommandError, decimalNumber, runCommand, UsageError, type ValuesOf } from './cli/args.ts'
 import { NodeClient } from './cli/node-client.ts'
 import { type Scope, scopeOf } from './cli/shards.ts'
+import { presentMembers } from './compare/members.ts'
 import { openInput } from './input/file.ts'
 import type { RawLine } from './input/lines.ts'
 import { isJson, jsonOf, jsonRecords } from './input/records.ts'
@@ -33,7 +34,8 @@ async function main(values: ValuesOf<'check'>): Promise<number> {
   let isClean = true
   for (const [place, { urls, name }] of scope.shards.entries()) {
     if (name !== null) process.stdout.write(`${name}\n`)
-    if (!(await checkNodes(readers[place]!.ledger, urls, 1_000 * waitS))) isClean = false
+    const members = await presentMembers(urls, values.nodes !== undefined)
+    if (!(await checkNodes(readers[place]!.ledger, members, 1_000 * waitS))) isClean = false
   }
   process.stdout.write(isClean ? 'PROVED\n' : 'DISPROVED\n')
   return isClean ? 0 : 1

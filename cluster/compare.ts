@@ -10,6 +10,7 @@ import { NodeClient } from './cli/node-client.ts'
 import { IS_IT_RUNNING } from './cli/nodes.ts'
 import { scopeOf } from './cli/shards.ts'
 import { meet, type WatchedNode } from './compare/meeting.ts'
+import { presentMembers } from './compare/members.ts'
 import { type DigestLook, judge, NodeHistory, sideBySide } from './compare/verdict.ts'
 
 const ANSWER_MS_MAX = 3_000
@@ -22,7 +23,8 @@ async function main(values: ValuesOf<'compare'>): Promise<number> {
   let code = 0
   for (const { urls, name } of shards) {
     if (name !== null) process.stdout.write(`${name}\n`)
-    code = Math.max(code, await compareNodes(urls, waitS, values['allow-missing']))
+    const members = await presentMembers(urls, values.nodes !== undefined)
+    code = Math.max(code, await compareNodes(members, waitS, values['allow-missing']))
   }
   return code
 }
