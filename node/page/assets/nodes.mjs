@@ -121,9 +121,11 @@ const entries = (lag) => (lag === 0 ? 'none' : `${whole(lag)} ${lag === 1 ? 'ent
  * @param {OverviewNode} node
  * @param {boolean} fresh
  */
-function roleText({ report, linked }, fresh) {
-  if (report === null) return linked ? 'connected' : 'no answer'
-  return ROLES[report.role][fresh ? 0 : 1]
+function roleText({ report, linked, membership = 'voter' }, fresh) {
+  const note = membership === 'voter' ? '' : `, ${membership}`
+  if (report === null) return `${linked ? 'connected' : 'no answer'}${note}`
+  if (membership === 'learner') return 'learner'
+  return `${ROLES[report.role][fresh ? 0 : 1]}${note}`
 }
 
 /**
@@ -131,7 +133,7 @@ function roleText({ report, linked }, fresh) {
  * @param {boolean} fresh
  * @param {number | null} ageMs
  */
-function troubleOf({ report, linked }, fresh, ageMs) {
+function troubleOf({ report, linked, membership }, fresh, ageMs) {
   if (report === null && linked)
     return 'Connected, but it sends no reports. It may run an older version.'
   if (report === null) return 'It has not answered yet.'
@@ -145,10 +147,10 @@ function troubleOf({ report, linked }, fresh, ageMs) {
   }
   if (report.rebuilding)
     return 'It is loading its data again. Until this is done, it answers no reads.'
-  if (report.standing === 'suspect') {
+  if (report.standing === 'suspect' && membership !== 'learner') {
     return 'Suspect: it has lost data. It may not vote until it has copied everything.'
   }
-  if (report.standing === 'forming')
+  if (report.standing === 'forming' && membership !== 'learner')
     return 'Forming: it is new. It may vote when all other nodes know it.'
   if (!report.fsync) return 'FSYNC=off: a power cut can delete events that it has confirmed.'
   return ''

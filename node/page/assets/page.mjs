@@ -14,7 +14,7 @@ import { showNodes } from './nodes.mjs'
 import { showPace } from './pace.mjs'
 import { refreshQueue } from './queue.mjs'
 import { refreshTopics } from './topics.mjs'
-import { judge, LIVE_MS } from './verdict.mjs'
+import { judge, LIVE_MS, waitingText } from './verdict.mjs'
 
 /** @typedef {import('../../../client/contract/overview.ts').Overview} Overview */
 
@@ -29,6 +29,7 @@ const liveness = byId('liveness', HTMLSpanElement)
 const signal = byId('signal', HTMLSpanElement)
 const pause = byId('pause', HTMLButtonElement)
 const nodes = byId('nodes', HTMLUListElement)
+const waiting = byId('waiting', HTMLParagraphElement)
 const topicsTotal = byId('topics-total', HTMLParagraphElement)
 
 let overview = /** @type {Overview | null} */ (null)
@@ -89,6 +90,7 @@ function show() {
   const { term, topics_total: topics, control_url: controlUrl } = overview
   setText(topicsTotal, `${whole(topics)} in all`)
   showNodes(nodes, overview.nodes, { live, asleep, elapsedMs, term, controlUrl })
+  setText(waiting, waitingText(overview))
   showPace(overview, elapsedMs, live)
 }
 

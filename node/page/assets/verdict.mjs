@@ -38,6 +38,16 @@ export function judge({ overview, elapsedMs, askingMs, paused }) {
   return led(overview, overview.leader_id, elapsedMs)
 }
 
+/**
+ * The line below the cards of the members.
+ * @param {Pick<Overview, 'waiting'>} overview
+ */
+export function waitingText({ waiting = [] }) {
+  if (waiting.length === 0) return ''
+  const names = `${list(waiting)} ${waiting.length === 1 ? 'is' : 'are'}`
+  return `${names} connected and waiting to be added: sekali members add ${waiting[0]}`
+}
+
 /** @param {number} askingMs */
 function unanswered(askingMs) {
   if (askingMs <= LIVE_MS) {
@@ -75,14 +85,18 @@ function lost(overview, elapsedMs) {
  * @param {Overview} overview
  * @param {number} elapsedMs
  */
-function leaderless({ node_id, nodes, leadership }, elapsedMs) {
+function leaderless(overview, elapsedMs) {
+  const { node_id, nodes, leadership } = overview
   const forMs = leaderlessMs(periodsOf(leadership, elapsedMs, true)) ?? 0
-  const needed = majorityOf(nodes)
-  const heard = nodes.filter(isHeard).length
-  const answers = `It gets answers from ${heard - 1} of ${nodes.length - 1} other nodes`
+  const voters = votersOf(overview)
+  const needed = majorityOf(voters)
+  const heard = voters.filter(isHeard).length
+  const others = voters.filter(({ self }) => !self)
+  const kind = voters.length === nodes.length ? 'nodes' : 'voters'
+  const answers = `It gets answers from ${others.filter(isHeard).length} of ${others.length} other ${kind}`
   const why =
     heard < needed
-      ? `${answers}. An election needs ${needed} of all ${nodes.length} nodes.`
+      ? `${answers}. An election needs ${needed} of all ${voters.length} ${kind}.`
       : `${answers}, which is enough for an election.`
   const silent = silentPhrase(node_id, nodes, elapsedMs)
   const detail = `${node_id} has known no leader for ${span(forMs)}. ${why}${silent}`
@@ -109,8 +123,13 @@ function led(overview, leader, elapsedMs) {
   const silent = nodes.filter((node) => !isHeard(node))
   if (silent.length > 0) {
     const names = list(silent.map((node) => node.node_id))
-    const spare = nodes.length - silent.length - majorityOf(nodes)
-    const onlyJust = spare > 0 ? '' : ' If one more node fails, they must wait.'
+    const voters = votersOf(overview)
+    const spare = voters.filter(isHeard).length - majorityOf(voters)
+    const onlyJust = voters.every(isHeard)
+      ? ' All voters answer.'
+      : spare > 0
+        ? ''
+        : ' If one more node fails, they must wait.'
     const detail = `New events are still stored.${onlyJust}${silentPhrase(node_id, nodes, elapsedMs)}`
     const headline = `${leads}; ${names} ${silent.length === 1 ? 'does' : 'do'} not answer`
     return say('warn', `${headline}.`, detail, headline)
@@ -130,9 +149,11 @@ function led(overview, leader, elapsedMs) {
 }
 
 /** @param {OverviewNode} node */
-function whyNotReady({ node_id, report }) {
+function whyNotReady({ node_id, report, membership }) {
+  if (membership === 'leaving') return `${node_id} is leaving`
   if (report === null) return `${node_id} sends no reports`
   if (report.rebuilding) return `${node_id} is loading its data again`
+  if (membership === 'learner') return report.ready ? null : `${node_id} is catching up`
   if (report.standing === 'suspect') return `${node_id} has lost data and may not vote yet`
   if (report.standing === 'forming') return `${node_id} is new and may not vote yet`
   return null
@@ -173,6 +194,10 @@ function silentPhrase(own, nodes, elapsedMs) {
  * @param {OverviewNode} node
  */
 const isHeard = ({ fresh, linked, report }) => fresh || (linked && report === null)
+
+/** @param {Overview} overview */
+const votersOf = ({ nodes, voters }) =>
+  nodes.filter(({ node_id }) => voters?.includes(node_id) ?? true)
 
 /** @param {readonly OverviewNode[]} nodes */
 const majorityOf = (nodes) => Math.floor(nodes.length / 2) + 1

@@ -1,7 +1,7 @@
 // The page's one sentence: true in every case, and never surer than what is known.
 
 import { describe, expect, test } from 'vitest'
-import { judge, LIVE_MS } from '../../../node/page/assets/verdict.mjs'
+import { judge, LIVE_MS, waitingText } from '../../../node/page/assets/verdict.mjs'
 import { node, overview, report } from './samples.ts'
 
 const now = { elapsedMs: 100, askingMs: 100, paused: false }
@@ -180,5 +180,54 @@ describe('judge', () => {
 
     expect(spoken[0]).toBe('n1 is the leader in term 3; n3 does not answer')
     expect(spoken[1]).toBe(spoken[0])
+  })
+})
+
+describe('with learners', () => {
+  const voters = ['n1', 'n2', 'n3']
+  const down = { fresh: false, linked: false }
+  const learner = (id: string, change = {}) =>
+    node(id, {
+      ...{ membership: 'learner', counts: false },
+      report: report({ standing: 'forming', ready: true }),
+      ...change,
+    })
+  const verdictOf = (nodes: ReturnType<typeof node>[], change = {}) =>
+    judge({ overview: overview({ nodes, voters, ...change }), ...now })
+
+  test('one that has caught up is no trouble, and one that has not is named', () => {
+    const nodes = voters.map((id) => node(id))
+    const lagging = learner('n4', { report: report({ ready: false }) })
+
+    expect(verdictOf([...nodes, learner('n4')]).tone).toBe('good')
+    expect(verdictOf([...nodes, lagging]).headline).toContain('n4 is catching up')
+  })
+
+  test('one that is down does not endanger the majority', () => {
+    const { tone, detail } = verdictOf([...voters.map((id) => node(id)), learner('n4', down)])
+
+    expect(tone).toBe('warn')
+    expect(detail).toMatch(/^New events are still stored. All voters answer./)
+  })
+
+  test('those that answer do not make up for voters', () => {
+    const learners = [learner('n4'), learner('n5')]
+    const one = verdictOf([node('n1'), node('n2'), node('n3', down), ...learners])
+    const nodes = [node('n1', down), node('n2'), node('n3', down), ...learners]
+
+    const two = verdictOf(nodes, { leader_id: null })
+
+    expect(one.detail).toContain('If one more node fails')
+    expect(two.detail).toContain('from 0 of 2 other voters. An election needs 2 of all 3 voters.')
+  })
+
+  test('nodes that leave or wait are named', () => {
+    const nodes = [node('n1'), node('n2'), node('n3', { membership: 'leaving' })]
+
+    expect(verdictOf(nodes).headline).toBe('n1 is the leader in term 3; n3 is leaving.')
+    expect(waitingText({ waiting: ['n4', 'n5'] })).toBe(
+      'n4 and n5 are connected and waiting to be added: sekali members add n4',
+    )
+    expect(waitingText(overview())).toBe('')
   })
 })

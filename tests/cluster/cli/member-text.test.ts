@@ -1,0 +1,74 @@
+// What `sekali members` makes of GET /cluster.
+
+import { expect, test } from 'vitest'
+import type { Cluster, Membership } from '../../../client/contract/state.ts'
+import { isAtRest, membersLine, removalWarning } from '../../../cluster/cli/member-text.ts'
+
+const KINDS: Record<string, Membership> = { v: 'voter', l: 'learner', x: 'leaving', w: 'waiting' }
+
+/** A letter of KINDS for each of n1, n2 …; a capital is not connected. n1 leads and responds. */
+function cluster(letters: string, change: Partial<Cluster> = {}): Cluster {
+  const members = [...letters].map((letter, place) => ({
+    ...{
+      node_id: `n${place + 1}`,
+      url: null,
+      peer_url: '',
+      membership: KINDS[letter.toLowerCase()]!,
+    },
+    ...{ self: place === 0, leader: place === 0, counts: true, recently_active: true },
+    ...{ state: 'replicate' as const, match_index: 10, lag: 0 },
+    newest_log_format: letter in KINDS ? 4 : null,
+  }))
+  return {
+    ...{ node_id: 'n1', role: 'leader', term: 1, leader: { node_id: 'n1', url: null } },
+    ...{ standing: 'member', commit_index: 10, applied_index: 10, log_format: 4, members },
+    ...change,
+  }
+}
+
+test('the line names each node, and how many may fail', () => {
+  expect(membersLine(cluster('vvv', { may_fail: 1 }))).toBe(
+    'n1 voter (leader) · n2 voter · n3 voter · one node may fail',
+  )
+  expect(membersLine(cluster('vLxw', { may_fail: 0 }))).toBe(
+    'n1 voter (leader) · n2 learner (away) · n3 leaving · n4 waiting · no node may fail',
+  )
+  expect(membersLine(cluster('vvvvv', { may_fail: 2 }))).toMatch(/two nodes may fail$/)
+})
+
+test.each([
+  ['vvv', 'n3', 'one voter and one learner, and survives no failure instead of one'],
+  ['vvvL', 'n3', 'one voter and one learner, and survives no failure instead of one'],
+  ['vvvvv', 'n1', 'three voters and one learner, and survives one failure instead of two'],
+  ['vvvl', 'n3', null],
+  ['vvvl', 'n4', null],
+  ['vvx', 'n3', null],
+  ['vl', 'n1', null],
+])('%s without %s warns: %s', (letters, id, warning) => {
+  const expected = warning === null ? null : expect.stringContaining(warning)
+
+  expect(removalWarning(cluster(letters), id)).toEqual(expected)
+})
+
+test.each([
+  ['vw', 'add', 'n2', false],
+  ['vl', 'add', 'n2', true],
+  ['vL', 'add', 'n2', false],
+  ['vll', 'add', 'n3', false],
+  ['vvl', 'add', 'n3', false],
+  ['vvv', 'add', 'n3', true],
+  ['vvvLl', 'add', 'n5', true],
+  ['vv', 'add', 'n2', true],
+  ['vvv', 'remove', 'n3', false],
+  ['vvxv', 'remove', 'n3', false],
+  ['vv', 'remove', 'n3', false],
+  ['vl', 'remove', 'n3', true],
+  ['vvvw', 'remove', 'n4', true],
+] as const)('%s after %s %s is at rest: %s', (letters, action, id, expected) => {
+  expect(isAtRest(cluster(letters), action, id, 10)).toBe(expected)
+})
+
+test('a learner that lacks entries, or a cluster without a leader, is not at rest', () => {
+  expect(isAtRest(cluster('vl'), 'add', 'n2', 11)).toBe(false)
+  expect(isAtRest(cluster('vvv', { leader: null }), 'add', 'n3', 10)).toBe(false)
+})
