@@ -35,7 +35,7 @@ spec:
     - { name: clients, port: 8001 }
     - { name: peers, port: 9001 }
 ---
-# Two of three nodes must run.
+# A majority must run.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -51,7 +51,7 @@ metadata:
   name: sekali
 spec:
   serviceName: sekali-nodes
-  # Not more and not fewer: PEERS names all nodes of the cluster.
+  # PEERS names exactly these pods. To change them, see docs/members.md.
   replicas: 3
   # The first node is ready when it has found a second one.
   podManagementPolicy: Parallel
@@ -108,7 +108,7 @@ spec:
             httpGet: { path: /livez, port: ops }
             timeoutSeconds: 5
             failureThreshold: 6
-          # Ready: caught up, and a voter. The disruption budget counts only such pods.
+          # Ready: a member that has caught up. The disruption budget counts only such pods.
           readinessProbe:
             httpGet: { path: /readyz, port: ops }
             periodSeconds: 2
