@@ -81,10 +81,16 @@ export class Identities {
 
   counts(node: NodeId): boolean {
     if (!this.voters.includes(node)) return false
-    if (node === this.#self) return this.#identity.member
+    if (node === this.#self) return this.#identity.member && this.#hasOwnConfig
     const shown = this.#shownStores.get(node)
     if (shown === undefined) return false
     return shown === this.trusted(node) || shown === this.#storesOfVoters.get(node)
+  }
+
+  /** Without it, the log may end under an old config that names an earlier store of this node. */
+  get #hasOwnConfig(): boolean {
+    const { awaitsConfig, store } = this.#identity
+    return !awaitsConfig || storeIn(this.configuration.open ?? [], this.#self) === store
   }
 
   voted(peer: NodeId): void {
@@ -234,7 +240,10 @@ export class Identities {
     this.#pin([...learners, ...pins.filter((pin) => pin.node !== this.#self)])
     const hasChanged = !sameNames(voters, appliedVoters(this.#identity))
     this.#identity = { ...this.#identity, configIndex, ...(hasChanged && { voters }) }
-    return this.admit(storeIn(pins, this.#self), configIndex)
+    const own = storeIn(pins, this.#self)
+    const { awaitsConfig, ...confirmed } = this.#identity
+    if (awaitsConfig && own === confirmed.store) this.#identity = confirmed
+    return this.admit(own, configIndex)
   }
 
   /** A config entry makes `store` a voter; `index` is 0 if unknown. True if that is this node. */
@@ -242,7 +251,7 @@ export class Identities {
     if (this.#identity.member || store !== this.#identity.store) return false
     if (this.#outdatedUpTo !== null && index <= this.#outdatedUpTo) return false
     this.#hasLostData = false
-    this.#identity = { ...this.#identity, member: true }
+    this.#identity = { ...this.#identity, member: true, ...(index === 0 && { awaitsConfig: true }) }
     return true
   }
 

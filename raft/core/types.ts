@@ -50,6 +50,8 @@ export interface Identity {
   readonly voters?: readonly NodeId[]
   /** This node has joined a running cluster, so it must not take part in founding it. */
   readonly invited?: true
+  /** An `Invite` has let this node vote, before it has applied a config that names its store. */
+  readonly awaitsConfig?: true
   readonly pins: readonly Pin[]
   /** True if this node may vote. */
   readonly member: boolean

@@ -220,6 +220,24 @@ describe('from one voter to more', () => {
     expect(n1.trace).toContain('cleared')
     expect(n1.texts).toEqual(['first'])
   })
+
+  test('the founder that an Invite has cleared votes, but does not lead with its empty log', () => {
+    const net = cluster(['n1'], ['n2', 'n3'])
+    for (const id of ['n2', 'n3']) change(net, 'add', id)
+    net.tick(2)
+    net.hold = ({ to, type }) => to === 'n1' && type === 'Append'
+    net.boot('n1', IDS, 'second-store')
+    net.tickUntil(() => net.leader !== null)
+    net.tick(4)
+
+    net.crash(net.leader)
+    const n1 = net.restart('n1')
+    net.tickUntil(() => n1.status.standing === 'member')
+    for (const id of ['n2', 'n3']) net.crash(id)
+    net.tick(60)
+
+    expect(n1.status).toMatchObject({ role: 'follower', voters: ['n1'], last: { index: 0 } })
+  })
 })
 
 describe('a removed voter', () => {
