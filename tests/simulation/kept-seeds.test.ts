@@ -3,7 +3,7 @@
 
 import { expect, test } from 'vitest'
 import { addMarks, MARKS, type Mark } from './checks/marks.ts'
-import { overridesOf } from './faults/swarm.ts'
+import { FIXED_MEMBERS, overridesOf } from './faults/swarm.ts'
 import { KEPT_SEEDS } from './kept-seeds.ts'
 import { runSeed } from './run/run-seed.ts'
 
@@ -11,9 +11,14 @@ const SECONDS = 30
 
 const marks = new Map<Mark, number>()
 
-test.each(KEPT_SEEDS)('seed $seed: $story', async ({ seed, seconds = SECONDS, scenario }) => {
-  const overrides = scenario && overridesOf(scenario)
-  const result = await runSeed({ seed, seconds, ...(overrides && { overrides }) })
+test.each(KEPT_SEEDS)('seed $seed: $story', async (kept) => {
+  const { seed, seconds = SECONDS, scenario, changesMembers } = kept
+  const overrides = scenario
+    ? overridesOf(scenario)
+    : changesMembers
+      ? { changesMembers }
+      : FIXED_MEMBERS
+  const result = await runSeed({ seed, seconds, overrides })
   addMarks(marks, result.marks)
 
   expect(result.failure?.message).toBeUndefined()

@@ -8,10 +8,29 @@ export interface KeptSeed {
   /** 30 if absent. */
   readonly seconds?: number
   readonly scenario?: Scenario
+  readonly changesMembers?: true
   readonly story: string
 }
 
 export const KEPT_SEEDS: readonly KeptSeed[] = [
+  {
+    seed: 6,
+    seconds: 15,
+    scenario: 'members',
+    story: 'All founders are replaced, while leaders die with a change open.',
+  },
+  {
+    seed: 18,
+    seconds: 15,
+    scenario: 'members',
+    story: 'Nodes vote before they have their promotion, and for nodes that they do not know.',
+  },
+  {
+    seed: 21,
+    seconds: 15,
+    scenario: 'members',
+    story: 'A change of voters is truncated.',
+  },
   {
     seed: 5,
     scenario: 'slow-disk',

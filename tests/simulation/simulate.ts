@@ -33,6 +33,7 @@ const { values: options } = parseArgs({
     seconds: { type: 'string', default: '60' },
     workers: { type: 'string', default: '2' },
     scenario: { type: 'string' },
+    members: { type: 'string' },
     faults: { type: 'string' },
     calm: { type: 'string' },
     trace: { type: 'boolean', default: false },
@@ -46,8 +47,8 @@ const { values: options } = parseArgs({
   },
 })
 
-const USAGE = `npm run simulate -- --seed N [--seconds S] [--scenario NAME] [--faults "a,b"] [--calm "a,b"] [--trace]
-npm run simulate -- --seeds N [--from M] [--workers 2] [--seconds S] [--scenario NAME] [--marks] [--keep-going]
+const USAGE = `npm run simulate -- --seed N [--seconds S] [--scenario NAME] [--members change|stay] [--faults "a,b"] [--calm "a,b"] [--trace]
+npm run simulate -- --seeds N [--from M] [--workers 2] [--seconds S] [--scenario NAME] [--members change|stay] [--marks] [--keep-going]
 npm run simulate -- --zoo [--bug "part of its name"] [--tenth 0…9] [--seeds ${ZOO_SEEDS_MAX}] [--from M] [--workers 2] [--seconds S]
 
 Many seeds stop at the first failure; with --keep-going all are run, and those that failed are listed at the end (exit 1).
@@ -80,17 +81,27 @@ function overrides(): Overrides {
   const faults = options.faults !== undefined && {
     faults: listOf<FaultKind>('faults', FAULT_KINDS),
   }
-  if (options.scenario === undefined) return { ...faults, calm }
+  if (![undefined, 'change', 'stay'].includes(options.members))
+    fail(`--members ${options.members} is neither change nor stay`)
+  const members = options.members !== undefined && { changesMembers: options.members === 'change' }
+  if (options.scenario === undefined) return { ...faults, ...members, calm }
   const scenario = (Object.keys(SCENARIOS) as Scenario[]).find((name) => name === options.scenario)
   if (scenario === undefined) fail(`there is no scenario "${options.scenario}"`)
-  return { ...overridesOf(scenario), ...faults, calm }
+  return { ...overridesOf(scenario), ...faults, ...members, calm }
 }
 
 async function one(): Promise<void> {
   const run = { seed: count('seed', 0), seconds: count('seconds'), overrides: overrides() }
-  const { members, faults, workload, network } = planOf(run.seed, run.seconds, run.overrides)
-  console.log(`seed ${run.seed}: ${members.length} nodes, ${workload.clients} clients`)
-  console.log(`faults: ${faults.join(', ') || 'none'}; loss ${network.loss.toFixed(3)}`)
+  const { members, changes, faults, workload, network } = planOf(
+    run.seed,
+    run.seconds,
+    run.overrides,
+  )
+  const spares = changes === null ? '' : ` and ${changes.spares.length} spares`
+  console.log(`seed ${run.seed}: ${members.length} nodes${spares}, ${workload.clients} clients`)
+  console.log(
+    `faults: ${[...new Set(faults)].join(', ') || 'none'}; loss ${network.loss.toFixed(3)}`,
+  )
   const { result, lines, simulation } = await traceSeed(run)
   const shown = options.trace ? lines : result.failure === null ? [] : lines.slice(-LAST_STEPS)
   for (const line of shown) console.log(timelineLine(line))
@@ -202,9 +213,10 @@ async function shrunk(run: SeedRun, { failure }: SeedResult): Promise<void> {
   const { faults, calm = [] } = smaller.overrides ?? {}
   const quoted = (list: readonly string[]) => `"${list.join(',')}"`
   const scenario = options.scenario === undefined ? '' : ` --scenario ${options.scenario}`
+  const members = options.members === undefined ? '' : ` --members ${options.members}`
   console.log(
-    `npm run simulate -- --seed ${smaller.seed} --seconds ${smaller.seconds}${scenario}` +
-      ` --faults ${quoted(faults ?? planOf(run.seed, run.seconds).faults)} --calm ${quoted(calm)}`,
+    `npm run simulate -- --seed ${smaller.seed} --seconds ${smaller.seconds}${scenario}${members}` +
+      ` --faults ${quoted(faults ?? planOf(run.seed, run.seconds, run.overrides).faults)} --calm ${quoted(calm)}`,
   )
 }
 

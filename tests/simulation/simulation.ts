@@ -5,16 +5,19 @@ import type { NodeReading } from '../../cluster/ledger/final.ts'
 import { Ledger, type Verdict } from '../../cluster/ledger/ledger.ts'
 import { scanDigest } from '../node/machine/events/digest-scan.ts'
 import { broken } from './checks/broken.ts'
+import { converged } from './checks/converged.ts'
 import { equalStores } from './checks/equal-stores.ts'
 import type { MarkCounts } from './checks/marks.ts'
 import { TimeMovesByEntries } from './checks/time-checks.ts'
 import { strike } from './faults/faults.ts'
+import { healMajority } from './faults/healed-majority.ts'
 import type { Plan } from './faults/swarm.ts'
 import { Trace } from './run/trace.ts'
 import { CacheClients } from './workloads/sim-cache.ts'
 import { countersOf, readFrom, SimClients } from './workloads/sim-clients.ts'
 import { Forgetting } from './workloads/sim-forgetting.ts'
 import { LockClients } from './workloads/sim-locks.ts'
+import { Operator } from './workloads/sim-operator.ts'
 import { QueueWorkers } from './workloads/sim-queue.ts'
 import { Upgrades } from './workloads/sim-upgrades.ts'
 import { SimCluster } from './world/sim-cluster.ts'
@@ -45,6 +48,7 @@ export class Simulation {
   readonly lockClients: LockClients
   readonly queueWorkers: QueueWorkers
   readonly upgrades: Upgrades
+  readonly operator: Operator | null
 
   constructor(plan: Plan, trace = new Trace()) {
     this.plan = plan
@@ -71,6 +75,8 @@ export class Simulation {
       this.cluster.observers.push(this.clients.forgetting)
     }
     if (plan.lockClients > 0) this.cluster.observers.push(new TimeMovesByEntries(world, nodes))
+    this.operator = plan.changes && new Operator(this.cluster, plan.changes)
+    if (this.operator !== null) this.cluster.observers.push(this.operator)
     this.cluster.burst = (node, publishes) => this.clients.burst(node, publishes)
     this.cluster.readAt = (node) => this.clients.readAt(node)
     world.afterStep = () => this.#judgeClients()
@@ -86,6 +92,7 @@ export class Simulation {
     if (plan.queueWorkers > 0) this.queueWorkers.start(plan.queueWorkers)
     this.clients.forgetting?.start()
     if (plan.isUpgraded) this.upgrades.start()
+    this.operator?.start()
     this.#strikeSoon()
     await cluster.world.run(plan.safetyUs)
     this.#safety = false
@@ -95,7 +102,8 @@ export class Simulation {
     this.queueWorkers.stop()
     this.clients.forgetting?.stop()
     if (plan.isUpgraded) this.upgrades.finish()
-    await this.#healed()
+    if (this.operator === null) await this.#healed()
+    else await this.#healedAmidChanges(this.operator)
     if (plan.isUpgraded) await this.upgrades.ended()
     if (plan.cacheClients > 0) await this.cacheClients.ended()
     await this.lockClients.ended()
@@ -139,6 +147,18 @@ export class Simulation {
       broken('I19', `${terms() - termBefore} terms passed after the cluster was healed`)
     if (core.length < nodes.length) cluster.heal()
     await world.until(() => converged(nodes), CONVERGE_US, 'all healed, converge')
+  }
+
+  /** The same while members change. In the end, only the wished members are in service. */
+  async #healedAmidChanges(operator: Operator): Promise<void> {
+    const { cluster } = this
+    operator.stop()
+    const core = await healMajority(cluster, CONVERGE_US)
+    for (const node of core) if (!operator.mayLeave(node)) await this.#publishThrough(node)
+    cluster.heal()
+    await operator.ended(CONVERGE_US)
+    for (const node of cluster.nodes) await this.#publishThrough(node)
+    await this.settled()
   }
 
   #drawCore(): readonly SimNode[] {
@@ -240,26 +260,4 @@ export class Simulation {
       marks: this.cluster.marks.counts,
     }
   }
-}
-
-/**
- * One leader whom all know, everybody has applied all there is, and nothing more is on its way: no
- * answer, no write (one that hangs ends its process later), no end of a process that is stopping.
- */
-function converged(nodes: readonly SimNode[]): boolean {
-  if (!nodes.every((node) => node.isIdle && node.writingSinceUs === null)) return false
-  if (nodes.some((node) => node.storeDisk.isDamaged || node.running!.replica.rebuilding))
-    return false
-  const statuses = nodes.map((node) => node.status())
-  const leader = statuses.find((status) => status?.role === 'leader')
-  if (leader === undefined || leader === null) return false
-  return statuses.every(
-    (status) =>
-      status !== null &&
-      status.leader === leader.id &&
-      status.standing === 'member' &&
-      status.pendingProposals === 0 &&
-      status.last.index === leader.last.index &&
-      status.applied === leader.last.index,
-  )
 }

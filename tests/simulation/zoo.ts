@@ -15,6 +15,7 @@ import { ELECTIONS } from './zoo/elections.ts'
 import { FORMATS } from './zoo/formats.ts'
 import { HANDOVERS } from './zoo/handovers.ts'
 import { LOCKS } from './zoo/locks.ts'
+import { MEMBERS } from './zoo/members.ts'
 import type { Plant } from './zoo/plant.ts'
 import { PROPOSALS } from './zoo/proposals.ts'
 import { QUEUE } from './zoo/queue.ts'
@@ -47,4 +48,5 @@ export const ZOO: readonly Plant[] = [
   ...DAMAGE,
   ...HANDOVERS,
   ...RETENTION,
+  ...MEMBERS,
 ]

@@ -17,6 +17,8 @@ import type { LogWrite } from '../../../raft/ports.ts'
 import type { Plan } from '../faults/swarm.ts'
 import { TENANTS } from '../world/sim-node.ts'
 import { broken } from './broken.ts'
+import { type Configs, isMajorityOf } from './configs.ts'
+import { LearnersDoNotVote, VotersElect, VotersFollowTheLog } from './member-checks.ts'
 import type { Memories } from './memory.ts'
 import type { Observed, Observer } from './observer.ts'
 import { DecidesAsTheModel, EqualStates } from './store-checks.ts'
@@ -147,7 +149,6 @@ class CommitsInItsTerm implements Observer {
 
 /** What a leader must be able to hear, to be one. */
 export interface Audience {
-  readonly nodes: readonly Observed[]
   readonly world: { readonly nowUs: number }
   readonly plan: {
     readonly settings: {
@@ -170,8 +171,8 @@ export class LeadsOnlyWhoIsHeard implements Observer {
     this.#audience = audience
   }
 
-  turned({ id, life }: Observed, { role, term }: Glance): void {
-    if (role !== 'leader' || this.#hearsMajority(id)) {
+  turned({ id, life }: Observed, { role, term, voters }: Glance): void {
+    if (role !== 'leader' || this.#hearsMajority(id, voters)) {
       this.#deafSinceUs.delete(id)
       return
     }
@@ -187,12 +188,12 @@ export class LeadsOnlyWhoIsHeard implements Observer {
       broken('I19', `${id} leads term ${term} and has heard no majority for ${deafUs / 1e6} s`)
   }
 
-  #hearsMajority(id: NodeId): boolean {
-    const { nodes, network } = this.#audience
-    let heard = 0
-    for (const node of nodes)
-      if (node.id === id || (network.linked(node.id, id) && !network.isCut(node.id, id))) heard++
-    return heard > nodes.length / 2
+  #hearsMajority(id: NodeId, voters: readonly NodeId[]): boolean {
+    const { network } = this.#audience
+    return isMajorityOf(
+      voters,
+      (voter) => voter === id || (network.linked(voter, id) && !network.isCut(voter, id)),
+    )
   }
 }
 /** A paused leader cannot step down. */
@@ -202,13 +203,19 @@ const PAUSE_MAX_US = 5_500_000
 class StateMachineSafety implements Observer {
   readonly #memories: Memories
   readonly #committed: Committed
-  readonly #majority: number
+  readonly #configs: Configs
+  /** The voters of each node as it last led. */
+  readonly #leadsWith = new Map<NodeId, readonly NodeId[]>()
   readonly #proposals = new Map<string, Index>()
 
-  constructor(memories: Memories, committed: Committed, members: number) {
+  constructor(memories: Memories, committed: Committed, configs: Configs) {
     this.#memories = memories
     this.#committed = committed
-    this.#majority = Math.floor(members / 2) + 1
+    this.#configs = configs
+  }
+
+  turned({ id }: Observed, { role, voters }: Glance): void {
+    if (role === 'leader') this.#leadsWith.set(id, voters)
   }
 
   applied({ id }: Observed, entries: readonly Entry[]): void {
@@ -228,10 +235,11 @@ class StateMachineSafety implements Observer {
   #first(node: NodeId, entry: Entry): void {
     this.#committed.entries[entry.index] = entry
     const holders = this.#memories.holders(entry)
-    if (holders < this.#majority)
+    const { voters } = this.#configs.at(entry)!
+    if (!this.#mayCommit(holders, voters))
       broken(
         'I9',
-        `${node} applies index ${entry.index}, which only ${holders} nodes have ever held durably`,
+        `${node} applies index ${entry.index} under the voters ${voters}; only ${holders} have ever held it durably`,
       )
     const { proposal } = entry
     if (proposal === null) return
@@ -240,6 +248,18 @@ class StateMachineSafety implements Observer {
     if (before !== undefined)
       broken('I11', `proposal ${key} stands at index ${before} and again at index ${entry.index}`)
     this.#proposals.set(key, entry.index)
+  }
+
+  /**
+   * A leader may count with the next config, which may be on no disk yet. Its majority still meets
+   * every majority of these voters.
+   */
+  #mayCommit(holders: readonly NodeId[], voters: readonly NodeId[]): boolean {
+    const holds = (id: NodeId) => holders.includes(id)
+    if (isMajorityOf(voters, holds)) return true
+    const isNext = (next: readonly NodeId[]) =>
+      new Set(next).symmetricDifference(new Set(voters)).size === 1
+    return [...this.#leadsWith.values()].some((next) => isNext(next) && isMajorityOf(next, holds))
   }
 }
 
@@ -395,16 +415,18 @@ class Bounded implements Observer {
 
 export function allInvariants(
   memories: Memories,
-  { members, forgets }: Pick<Plan, 'members' | 'forgets'>,
+  configs: Configs,
+  { forgets }: Pick<Plan, 'forgets'>,
 ): readonly Observer[] {
   const committed = new Committed()
   return [
     new LogMatching(memories), // before memories: it looks at what stood there
     memories,
+    configs,
     new ElectionSafety(),
     new LeaderCompleteness(memories, committed),
     new CommitsInItsTerm(memories),
-    new StateMachineSafety(memories, committed, members.length),
+    new StateMachineSafety(memories, committed, configs),
     new CommitMoves(),
     new OneVote(),
     new DurableBeforeMessage(memories),
@@ -413,6 +435,9 @@ export function allInvariants(
     new KeepsItsLog(memories),
     new OnlyMembersVote(memories),
     new Bounded(2_000),
+    new VotersFollowTheLog(configs),
+    new LearnersDoNotVote(configs),
+    new VotersElect(configs, memories),
   ]
 }
 

@@ -132,7 +132,7 @@ interface Memory {
   forgot: boolean
 }
 
-const keyOf = ({ index, term }: EntryId): number => term * 2 ** 32 + index
+export const keyOf = ({ index, term }: EntryId): number => term * 2 ** 32 + index
 
 /** All nodes' disks; other checkers ask it. It also judges what a restart finds (I7). */
 export class Memories implements Observer {
@@ -140,6 +140,7 @@ export class Memories implements Observer {
   readonly #memories = new Map<NodeId, Memory>()
   /** Which nodes have ever held an entry durably, as bits. */
   readonly #holders = new Map<number, number>()
+  readonly #reach = new Map<StoreId, Index>()
 
   constructor(members: readonly NodeId[]) {
     this.#members = members
@@ -151,12 +152,15 @@ export class Memories implements Observer {
     return this.#memories.get(node)!.view
   }
 
-  /** How many nodes have ever held this entry durably. */
-  holders(id: EntryId): number {
-    let bits = this.#holders.get(keyOf(id)) ?? 0
-    let count = 0
-    for (; bits !== 0; bits &= bits - 1) count++
-    return count
+  /** The nodes that have ever held this entry durably. */
+  holders(id: EntryId): readonly NodeId[] {
+    const bits = this.#holders.get(keyOf(id)) ?? 0
+    return this.#members.filter((_, place) => (bits >> place) & 1)
+  }
+
+  /** The highest index that the log of this store has ever held durably. */
+  reachOf(store: StoreId): Index {
+    return this.#reach.get(store) ?? 0
   }
 
   loaded({ id }: Observed, log: LoadedLog): void {
@@ -174,6 +178,7 @@ export class Memories implements Observer {
     memory.view = found
     memory.inFlight = null
     memory.forgot = false
+    this.#reached(found)
     for (let index = found.base.index + 1; index <= found.last; index++)
       this.#hold(id, { index, term: found.termAt(index)! })
   }
@@ -194,6 +199,7 @@ export class Memories implements Observer {
       write.checkpoint !== null &&
       view.termAt(write.checkpoint.index) === write.checkpoint.term
     view.apply(write)
+    this.#reached(view)
     if (connects && view.last < last)
       broken(
         'I17',
@@ -204,6 +210,10 @@ export class Memories implements Observer {
 
   forgot({ id }: Observed): void {
     this.#memories.get(id)!.forgot = true
+  }
+
+  #reached({ store, last }: LogView): void {
+    this.#reach.set(store!, Math.max(last, this.reachOf(store!)))
   }
 
   #hold(node: NodeId, id: EntryId | Entry): void {

@@ -11,6 +11,7 @@ import type { SimNode } from '../world/sim-node.ts'
 import type { Stream } from '../world/stream.ts'
 import { MS, SECOND } from '../world/world.ts'
 import { DIRECTED_FAULTS } from './directed-faults.ts'
+import { MEMBER_FAULTS } from './member-faults.ts'
 
 /** Strikes once; what it breaks it mends by itself, later. */
 export type Fault = (cluster: SimCluster, random: Stream) => void
@@ -110,6 +111,17 @@ export const SCENARIOS = {
     'lose the store',
     'hand over',
   ],
+  members: [
+    'the leader dies in a change',
+    'the leader is cut off in a change',
+    'a new voter misses its promotion',
+    'a node loses its directory in a change',
+    'a node is away for several changes',
+    'lose the directory',
+    'kill the leader',
+  ],
+  'early-voucher': ['a voter is vouched for before it has the log'],
+  'rival-changes': ['two leaders change the voters'],
   // Directed faults alone: each leads to one state that the swarm hardly ever reaches.
   'lost-tail': ['a tail that only a follower has'],
   'lagging-heir': ['the preferred leader gets no entries', 'hand over'],
@@ -403,17 +415,21 @@ const FAULTS = {
 
 type DrawnFaultKind = keyof typeof FAULTS
 type DirectedFaultKind = keyof typeof DIRECTED_FAULTS
-export type FaultKind = DrawnFaultKind | DirectedFaultKind
+type MemberFaultKind = keyof typeof MEMBER_FAULTS
+export type FaultKind = DrawnFaultKind | DirectedFaultKind | MemberFaultKind
 
 /** What a seed draws from. Directed faults are left out: they strike where a scenario names them, and change no seed. */
 export const DRAWN_FAULT_KINDS = Object.keys(FAULTS) as readonly DrawnFaultKind[]
 
+export const MEMBER_FAULT_KINDS = Object.keys(MEMBER_FAULTS) as readonly MemberFaultKind[]
+
 export const FAULT_KINDS: readonly FaultKind[] = [
   ...DRAWN_FAULT_KINDS,
+  ...MEMBER_FAULT_KINDS,
   ...(Object.keys(DIRECTED_FAULTS) as DirectedFaultKind[]),
 ]
 
-const ALL_FAULTS: Record<FaultKind, Fault> = { ...FAULTS, ...DIRECTED_FAULTS }
+const ALL_FAULTS: Record<FaultKind, Fault> = { ...FAULTS, ...DIRECTED_FAULTS, ...MEMBER_FAULTS }
 
 /** Drawn after everything else of a plan, so that earlier seeds keep the rest of what they had. */
 export const LATER_FAULT_KINDS: readonly FaultKind[] = [

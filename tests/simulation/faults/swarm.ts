@@ -6,6 +6,7 @@
 
 import type { NodeId } from '../../../raft/core/types.ts'
 import type { Workload } from '../workloads/sim-clients.ts'
+import type { Changes } from '../workloads/sim-operator.ts'
 import { type DiskWeather, GOOD_DISK } from '../world/log-probe.ts'
 import { CLEAR, type NetworkWeather } from '../world/sim-network.ts'
 import type { NodeSettings } from '../world/sim-node.ts'
@@ -16,13 +17,17 @@ import {
   DRAWN_FAULT_KINDS,
   type FaultKind,
   LATER_FAULT_KINDS,
+  MEMBER_FAULT_KINDS,
   SCENARIOS,
   type Scenario,
 } from './faults.ts'
 
 export interface Plan {
   readonly seed: number
+  /** The founders. */
   readonly members: readonly NodeId[]
+  /** Null: they stay the members. */
+  readonly changes: Changes | null
   readonly settings: NodeSettings
   /** Of each node's clock, as a multiple of the nominal tick. */
   readonly tickRates: readonly number[]
@@ -56,6 +61,7 @@ export interface Plan {
 
 /** Nothing goes wrong by itself, and no limit is tight: the ground for tests that break one thing. */
 export const CALM_PLAN: Omit<Plan, 'seed' | 'members' | 'tickRates'> = {
+  changes: null,
   settings: {
     raft: {
       heartbeatTicks: 5,
@@ -112,6 +118,7 @@ export const CALM_PLAN: Omit<Plan, 'seed' | 'members' | 'tickRates'> = {
 
 /** What a replay leaves out of the seed's own plan, to see whether it still fails. */
 export interface Overrides {
+  readonly changesMembers?: boolean
   readonly faults?: readonly FaultKind[]
   readonly faultEveryUs?: number
   readonly calm?: readonly Calm[]
@@ -159,11 +166,18 @@ const SCENARIO_LIMITS: Partial<Record<Scenario, Overrides>> = {
   // A write that takes long would make it hard to say what a leader could know when it began.
   upgrade: { isUpgraded: true, calm: ['disk'] },
   shard: { shard: 1 },
+  members: { changesMembers: true },
+  'early-voucher': { changesMembers: true },
+  'rival-changes': { changesMembers: true },
   'lagging-heir': { shard: 1, calm: ['loss', 'disk', 'skew'] },
 }
 
+/** Kept seeds and planted bugs that name no scenario need no change of members, which costs time. */
+export const FIXED_MEMBERS: Overrides = { changesMembers: false }
+
 /** Nothing strikes but what the scenario names, and that often. */
 export const overridesOf = (scenario: Scenario): Overrides => ({
+  ...FIXED_MEMBERS,
   faults: SCENARIOS[scenario],
   faultEveryUs: SCENARIO_FAULT_EVERY_US,
   ...SCENARIO_LIMITS[scenario],
@@ -180,7 +194,7 @@ export function planOf(seed: number, safetySeconds = 60, overrides: Overrides = 
     shard,
     calm = [],
   } = overrides
-  let plan = drawPlan(seed, safetySeconds)
+  let plan = withChanges(drawPlan(seed, safetySeconds), overrides.changesMembers)
   if (faults !== undefined) plan = { ...plan, faults }
   if (faultEveryUs !== undefined) plan = { ...plan, faultEveryUs }
   if (messageBytesMax !== undefined) {
@@ -188,7 +202,7 @@ export function planOf(seed: number, safetySeconds = 60, overrides: Overrides = 
     plan = { ...plan, settings: { ...plan.settings, raft } }
   }
   if (keepEntries !== undefined)
-    plan = { ...plan, keepEntries: plan.members.map(() => keepEntries) }
+    plan = { ...plan, keepEntries: plan.keepEntries.map(() => keepEntries) }
   if (damagedChunks !== undefined) plan = { ...plan, damagedChunks }
   if (cacheClients !== undefined) plan = { ...plan, cacheClients }
   if (lockClients !== undefined) plan = { ...plan, lockClients }
@@ -239,6 +253,7 @@ function drawPlan(seed: number, safetySeconds: number): Plan {
   const plan: Plan = {
     seed,
     members,
+    changes: null,
     settings: drawSettings(random),
     tickRates: members.map(() => (random.chance(0.5) ? 1 : random.logarithmic(0.7, 1.5))),
     keepEntries: members.map(() =>
@@ -274,6 +289,35 @@ function drawPlan(seed: number, safetySeconds: number): Plan {
     recentIdsBytes: random.pick([0, 0, 1_000, 1024 * 1024]),
   }
   return { ...plan, settings, faults: [...faults, ...later], workload }
+}
+
+/** The share of seeds in which members change. */
+const CHANGES_DRAWN = 0.4
+
+/** From a stream of its own, so that the same seed without changes is the same run as ever. */
+function withChanges(plan: Plan, changesMembers?: boolean): Plan {
+  const random = streamsOf(plan.seed).members
+  const isDrawn = random.chance(CHANGES_DRAWN)
+  if (!(changesMembers ?? isDrawn)) return plan
+  const founders = random.pick([1, 1, 2, 3, 3, 3, 3, 5])
+  const ids = Array.from({ length: founders + random.between(2, 6) }, (_, i) => `n${i + 1}`)
+  // Half of the runs strike at changes as often as all other faults strike together.
+  const aimed = MEMBER_FAULT_KINDS.filter(() => random.chance(0.6))
+  const times = random.chance(0.5) ? 1 : Math.ceil(plan.faults.length / (aimed.length || 1))
+  return {
+    ...plan,
+    members: ids.slice(0, founders),
+    changes: {
+      spares: ids.slice(founders),
+      thinkUs: Math.round(random.logarithmic(plan.safetyUs / 100, plan.safetyUs / 10)),
+      patienceMs: Math.round(random.logarithmic(100, 3_000)),
+      refusesRemoved: random.chance(0.5),
+    },
+    tickRates: ids.map(() => (random.chance(0.5) ? 1 : random.logarithmic(0.7, 1.5))),
+    keepEntries: ids.map(() => random.pick(plan.keepEntries)),
+    faults: [...plan.faults, ...Array.from({ length: times }, () => aimed).flat()],
+    faultEveryUs: Math.min(plan.faultEveryUs, Math.round(plan.safetyUs / 8)),
+  }
 }
 
 function drawSettings(random: Stream): NodeSettings {

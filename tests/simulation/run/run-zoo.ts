@@ -1,7 +1,7 @@
 // How many seeds it takes until each planted bug is caught.
 
 import { Worker } from 'node:worker_threads'
-import { overridesOf } from '../faults/swarm.ts'
+import { FIXED_MEMBERS, overridesOf } from '../faults/swarm.ts'
 import type { Plant } from '../zoo.ts'
 import { type Failure, runSeeds, type SeedRun } from './run-seed.ts'
 
@@ -21,9 +21,8 @@ export async function hunt(
 ): Promise<Caught> {
   let caught: { seed: number; failure: Failure } | null = null
   function* runs(): Generator<SeedRun> {
-    const overrides = plant.scenario && overridesOf(plant.scenario)
-    for (let seed = fromSeed; seed < fromSeed + seedsMax; seed++)
-      yield { seed, seconds, ...(overrides && { overrides }) }
+    const overrides = plant.scenario ? overridesOf(plant.scenario) : FIXED_MEMBERS
+    for (let seed = fromSeed; seed < fromSeed + seedsMax; seed++) yield { seed, seconds, overrides }
   }
   await runSeeds(
     runs(),

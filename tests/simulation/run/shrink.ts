@@ -27,11 +27,11 @@ export async function shrink(
     ...best,
     overrides: { ...best.overrides, ...overrides },
   })
-  const faults = () => best.overrides?.faults ?? planOf(run.seed, run.seconds).faults
+  const faults = () => planOf(run.seed, run.seconds, best.overrides).faults
 
   for (let smaller = true; smaller; ) {
     smaller = false
-    for (const kind of faults()) {
+    for (const kind of new Set(faults())) {
       const rest = faults().filter((other) => other !== kind)
       if (await accepts(changed({ faults: rest }))) smaller = true
     }

@@ -14,7 +14,7 @@ export function statusLines(nodes: readonly SimNode[]): string[] {
     const { role, term, vote, leader, standing, last, firstIndex, commit, applied } = status
     const stats = node.stats()
     return (
-      `${node.id}  ${role} of term ${term}, vote ${vote}, leader ${leader}, ${standing}; ` +
+      `${node.id}  ${role} of term ${term}, vote ${vote}, leader ${leader}, ${standing}, voters ${status.voters}; ` +
       `log ${firstIndex}…${last.index}@${last.term}, commit ${commit}, applied ${applied}; ` +
       `position ${stats?.lastPosition}, digest ${stats?.digest.slice(0, 8)}` +
       (node.isPaused ? ', paused' : '')

@@ -4,9 +4,12 @@
 // scenario, a test).
 
 import type { NodeId, StoreId, WireMessage } from '../../../raft/core/types.ts'
+import { Configs } from '../checks/configs.ts'
 import { ClearedHasVoted, OnlyTheForgetfulAreSuspected } from '../checks/identity-checks.ts'
 import { allInvariants, LeadsOnlyWhoIsHeard } from '../checks/invariants.ts'
 import { Marks } from '../checks/marks.ts'
+import { VotersChangeByOne } from '../checks/member-checks.ts'
+import { MemberMarks } from '../checks/member-marks.ts'
 import { LogView, Memories } from '../checks/memory.ts'
 import { type Observer, Observers } from '../checks/observer.ts'
 import { MatchNeverFalls } from '../checks/progress-checks.ts'
@@ -29,7 +32,7 @@ export type Loss = 'lost' | 'set back' | 'damaged'
 export type ImportantWrite = 'vote' | 'checkpoint' | 'base' | 'overwrite'
 
 /** What leaves, what has arrived and, unless its receiver is paused, been taken in, and what begins to be written. */
-export interface Look extends Pick<Observer, 'sent' | 'writing'> {
+export interface Look extends Pick<Observer, 'sent' | 'writing' | 'noted'> {
   arrived?(message: WireMessage): void
 }
 
@@ -51,7 +54,11 @@ export class SimCluster {
   readonly network: SimNetwork
   readonly memories: Memories
   readonly marks: Marks
-  readonly nodes: SimNode[]
+  readonly configs: Configs
+  /** Founders and spares. */
+  readonly machines: SimNode[] = []
+  /** The machines in service, whether they are members or not. */
+  readonly nodes: SimNode[] = []
   readonly observers: Observers
   /** Nodes whose directory was lost or set back, with the life that found it so. */
   readonly #amnesiacs = new Map<SimNode, Amnesia>()
@@ -61,13 +68,15 @@ export class SimCluster {
   constructor(plan: Plan, trace = new Trace()) {
     this.plan = plan
     this.world = new World(plan.seed, trace)
-    this.memories = new Memories(plan.members)
-    this.nodes = []
+    const ids = [...plan.members, ...(plan.changes?.spares ?? [])]
+    this.memories = new Memories(ids)
+    this.configs = new Configs(plan.members, this.memories)
     this.marks = new Marks(this.memories, this.nodes)
     this.observers = new Observers(
       this.marks,
-      ...allInvariants(this.memories, plan),
+      ...allInvariants(this.memories, this.configs, plan),
       new LeadsOnlyWhoIsHeard(this),
+      new VotersChangeByOne(this.configs, this.memories, this.world),
       new MatchNeverFalls(),
       new LowDisksDoNotFill(plan),
       new HandsOverWell(this),
@@ -76,8 +85,10 @@ export class SimCluster {
       this.#watchSuspects(),
       this.#watchWrites(),
     )
+    if (plan.changes !== null)
+      this.observers.push(new MemberMarks(this.configs, (mark) => this.marks.hit(mark)))
     const byId = new Map<NodeId, SimNode>()
-    this.network = new SimNetwork(this.world, plan.members, {
+    this.network = new SimNetwork(this.world, ids, {
       sent: (message) => {
         this.observers.sent(byId.get(message.from)!, message)
       },
@@ -92,6 +103,8 @@ export class SimCluster {
       world: this.world,
       network: this.network,
       members: plan.members,
+      machines: ids,
+      changes: plan.changes,
       observers: this.observers,
       settings: plan.settings,
       storeFaults: plan.store,
@@ -100,21 +113,28 @@ export class SimCluster {
       wallMsOf: (id: NodeId) => this.node(id).wallMs,
       isReady: (id: NodeId) => this.node(id).isReady,
     }
-    for (const [i, id] of plan.members.entries()) {
+    for (const [i, id] of ids.entries()) {
       const node = new SimNode(id, { ...around, keepEntries: plan.keepEntries[i] ?? 0 }, plan.disk)
       node.tickRate = plan.tickRates[i] ?? 1
       node.onEnd = () => this.#ended(node)
       byId.set(id, node)
-      this.nodes.push(node)
+      this.machines.push(node)
+      if (plan.members.includes(id)) this.nodes.push(node)
     }
   }
 
   // ---- Who is there ----
 
   node(id: NodeId): SimNode {
-    const node = this.nodes.find((candidate) => candidate.id === id)
+    const node = this.machines.find((candidate) => candidate.id === id)
     if (node === undefined) throw new RangeError(`no node ${id}`)
     return node
+  }
+
+  /** Of the committed config, and of those that may still be committed. */
+  get voters(): readonly SimNode[] {
+    const { live } = this.configs
+    return this.nodes.filter(({ id }) => live.some(({ voters }) => voters.includes(id)))
   }
 
   anyNode(): SimNode {
@@ -142,9 +162,30 @@ export class SimCluster {
 
   startSoon(node: SimNode, delayUs: number): void {
     this.world.after(delayUs, 'start', () => {
-      if (!this.#keptDown.has(node)) node.start()
+      if (!this.#keptDown.has(node) && this.nodes.includes(node)) node.start()
     })
   }
+
+  commission(node: SimNode): void {
+    if (!this.nodes.includes(node)) this.nodes.push(node)
+    node.start()
+  }
+
+  /** It is switched off, and neither faults nor clients find it. */
+  retire(node: SimNode): void {
+    node.crash('kill')
+    if (this.nodes.includes(node)) this.nodes.splice(this.nodes.indexOf(node), 1)
+  }
+
+  /** It is removed, so whatever it forgets matters to nobody. */
+  excuse(node: SimNode): void {
+    this.#excused.add(node)
+    this.#amnesiacs.delete(node)
+  }
+  readonly #excused = new Set<SimNode>()
+
+  /** Whatever changes of members are under way, a majority without this node remains. */
+  isDispensable: (node: SimNode) => boolean = () => this.nodes.length > 1
 
   /** So many publishes reach this node at once: set by whoever has clients. */
   burst: (node: SimNode, publishes: number) => void = () => {}
@@ -192,6 +233,9 @@ export class SimCluster {
 
   #watchWrites(): Observer {
     return {
+      noted: (observed, event) => {
+        for (const look of this.#looks) look.noted?.(observed, event)
+      },
       sent: (observed, message) => {
         for (const look of this.#looks) look.sent?.(observed, message)
         if (this.#forgetsVote === null || this.#safe) return
@@ -306,16 +350,16 @@ export class SimCluster {
 
   /** Losing the store alone costs this node nothing but time, if somebody can refill it. */
   maySuffer(node: SimNode): boolean {
-    return this.nodes.length > 1 && this.#othersAreSound(node)
+    return this.isDispensable(node) && this.#othersAreSound(node)
   }
 
   mayForget(node: SimNode): boolean {
-    const onlyOne = this.#amnesiacs.size === 0 || this.#amnesiacs.has(node)
-    return this.nodes.length > 1 && onlyOne && this.#othersAreSound(node)
+    if (this.#amnesiacs.has(node)) return this.#othersAreSound(node)
+    return this.#amnesiacs.size === 0 && this.maySuffer(node)
   }
 
   #othersAreSound(node: SimNode): boolean {
-    return this.nodes.every((other) => {
+    return this.voters.every((other) => {
       if (other === node) return true
       const isWhole = !other.storeDisk.isDamaged && other.running?.replica.rebuilding === false
       return this.#isMember(other) && isWhole
@@ -336,6 +380,8 @@ export class SimCluster {
     const answers = (other: SimNode) => other.writingForUs < 200 * MS
     return (
       this.mayForget(node) &&
+      this.configs.live.length === 1 &&
+      this.configs.isVoter(node.id) &&
       this.network.isWhole &&
       this.nodes.every((other) => sound(other) && answers(other))
     )
@@ -356,8 +402,11 @@ export class SimCluster {
     if (image === undefined) return this.forget(node, 'lost', () => node.putBack(older))
     const left = LogView.of(loadedFrom(image, []))
     const had = this.memories.of(node.id)
+    // The voters of an older config may be gone, and the present ones need not know them.
+    const then = this.configs.at({ index: left.last, term: left.termAt(left.last)! })
+    if (String(then?.voters) !== String(this.configs.committed.voters)) return
     const tells = (other: SimNode) => other === node || this.#canTell(other, node, had, left)
-    const isFoundOut = left.lacksApplied(shownBy(older)) || this.nodes.every(tells)
+    const isFoundOut = left.lacksApplied(shownBy(older)) || this.voters.every(tells)
     if (left.keeps(had) || isFoundOut) this.forget(node, 'set back', () => node.putBack(older))
   }
 
@@ -374,6 +423,7 @@ export class SimCluster {
     node.hasLost = true
     how()
     this.observers.forgot(node)
+    if (this.#excused.has(node)) return
     this.#amnesiacs.set(node, { life: node.life + 1, loss, had, found: null })
   }
 
@@ -391,7 +441,9 @@ export class SimCluster {
         const node = observed as SimNode
         const amnesia = this.#amnesiacs.get(node)
         if (amnesia === undefined || node.life < amnesia.life) return
-        if (this.#isMember(node) && this.#isOver(node, amnesia)) this.#amnesiacs.delete(node)
+        const isLearner = node.status()?.leader != null && !this.configs.isVoter(node.id)
+        if (isLearner || (this.#isMember(node) && this.#isOver(node, amnesia)))
+          this.#amnesiacs.delete(node)
       },
     }
   }

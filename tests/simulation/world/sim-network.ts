@@ -6,8 +6,12 @@
 // any order, in a burst after a clog, and, if told so, out of an earlier life of either end, as
 // long as the sender still shows the same store.
 //
+// Nodes with different founders are strangers: their link carries `Invite` alone, and is neither met
+// nor lost. When members change, a node dials only whom it has a reason to (sim-dialling.ts).
+//
 // Messages are handed over as they are: they are immutable, and the codec has tests of its own.
 
+import { MEMBERS_LOG_FORMAT } from '../../../node/members/index.ts'
 import type { NodeId, StoreId, WireMessage } from '../../../raft/core/types.ts'
 import type { Transport, TransportEvents } from '../../../raft/ports.ts'
 import type { Formats } from '../../../raft/transport/handshake.ts'
@@ -45,6 +49,7 @@ interface Connection {
   readonly sender: SimTransport
   readonly receiver: SimTransport
   readonly store: StoreId
+  readonly isStrange: boolean
   /** The receiver has met the sender on it. */
   met: boolean
   inFlight: number
@@ -69,6 +74,16 @@ interface Link {
  * settles no promise.
  */
 export type Enter = (run: () => void, quiet?: boolean) => void
+
+/** Whom a process wants links with. */
+export interface Dialling {
+  dials(peer: NodeId): boolean
+  refuses(peer: NodeId): boolean
+  /** A peer has refused this node as removed. */
+  refused(): void
+}
+
+const DIALS_ALL: Dialling = { dials: () => true, refuses: () => false, refused: () => {} }
 
 export interface NetworkEvents {
   /** Before the message takes its way; for invariants about what leaves. */
@@ -123,7 +138,9 @@ export class SimNetwork {
     enter: Enter,
     formats = () => ({ min: 1, max: 1 }),
   ): SimTransport {
-    return new SimTransport(this, id, store, enter, formats)
+    const transport = new SimTransport(this, id, store, enter, formats)
+    transport.founders = this.#nodes.join()
+    return transport
   }
 
   /** What `from` says of itself on its link to `to`. */
@@ -134,6 +151,10 @@ export class SimNetwork {
 
   linked(from: NodeId, to: NodeId): boolean {
     return this.#link(from, to).connection?.met === true
+  }
+
+  isStrange(from: NodeId, to: NodeId): boolean {
+    return this.#link(from, to).connection?.isStrange === true
   }
 
   isCut(from: NodeId, to: NodeId): boolean {
@@ -208,9 +229,19 @@ export class SimNetwork {
     for (const link of this.#linksOf(transport.id)) this.#dial(link)
   }
 
-  announced(transport: SimTransport): void {
+  /** Its members may have changed. */
+  review({ id, dialling }: SimTransport): void {
+    for (const link of this.#linksFrom.get(id)!.values()) {
+      if (dialling.refuses(link.to)) {
+        this.#close(link)
+        if (this.linked(link.to, id)) this.#close(this.#link(link.to, id))
+      } else this.#dial(link)
+    }
+  }
+
+  announced(transport: SimTransport, hasOtherFounders: boolean): void {
     for (const link of this.#linksOf(transport.id)) {
-      if (link.from !== transport.id) continue
+      if (link.from !== transport.id && !hasOtherFounders) continue
       this.#close(link)
       this.#dial(link)
     }
@@ -242,7 +273,8 @@ export class SimNetwork {
     const link = this.#linksFrom.get(message.from)?.get(message.to)
     if (link === undefined || message.from !== sender.id) return
     const connection = link.connection
-    if (connection === null || !connection.met || connection.sender !== sender) {
+    const carries = connection?.isStrange ? message.type === 'Invite' : connection?.met
+    if (connection === null || !carries || connection.sender !== sender) {
       this.events.dropped(message)
       return
     }
@@ -312,7 +344,7 @@ export class SimNetwork {
       return
     }
     this.deliveredCount++
-    current.receiver.receive(message, current.store)
+    current.receiver.receive(message, current.isStrange ? null : current.store)
     this.events.arrived?.(message)
   }
 
@@ -332,26 +364,36 @@ export class SimNetwork {
    * A link that is cut one way still carries the other way: its acknowledgements take the open one.
    */
   #canConnect(link: Link): boolean {
-    const sender = this.#present.get(link.from)?.formats()
-    const receiver = this.#present.get(link.to)?.formats()
-    if (link.cut || sender === undefined || receiver === undefined) return false
-    return sender.max >= receiver.min && receiver.max >= sender.min // as in the handshake
+    const from = this.#present.get(link.from)
+    const to = this.#present.get(link.to)
+    if (link.cut || from === undefined || to === undefined) return false
+    if (!from.dialling.dials(link.to)) return false
+    // As in the handshake.
+    const [sender, receiver] = [from.formats(), to.formats()]
+    const knowsStrangers = Math.max(sender.min, receiver.min) >= MEMBERS_LOG_FORMAT
+    if (from.founders !== to.founders && !knowsStrangers) return false
+    return sender.max >= receiver.min && receiver.max >= sender.min
   }
 
   #connect(link: Link): void {
     const sender = this.#present.get(link.from)!
     const receiver = this.#present.get(link.to)!
     const { store } = sender
+    const isStrange = sender.founders !== receiver.founders
+    if (!isStrange && receiver.dialling.refuses(link.from))
+      return sender.enter(() => sender.dialling.refused())
     if (link.known === receiver) this.#tellLost(link)
     const connection: Connection = {
       sender,
       receiver,
       store,
+      isStrange,
       met: false,
       inFlight: 0,
       lastArrivalUs: 0,
     }
     link.connection = connection
+    if (isStrange) return
     link.known = receiver
     receiver.hear(link.from, () => {
       connection.met = true
@@ -405,6 +447,8 @@ function newLink(from: NodeId, to: NodeId): Link {
 export class SimTransport implements Transport {
   readonly id: NodeId
   store: StoreId
+  founders = ''
+  dialling = DIALS_ALL
   readonly enter: Enter
   readonly formats: () => Formats
   readonly #network: SimNetwork
@@ -438,10 +482,12 @@ export class SimTransport implements Transport {
     if (!this.#closed) this.#network.send(message, this)
   }
 
-  announce(store: StoreId): void {
-    if (store === this.store || this.#closed) return
+  announce(store: StoreId, founders: readonly NodeId[]): void {
+    const hasOtherFounders = founders.join() !== this.founders
+    if ((store === this.store && !hasOtherFounders) || this.#closed) return
     this.store = store
-    if (this.#events !== null) this.#network.announced(this)
+    this.founders = founders.join()
+    if (this.#events !== null) this.#network.announced(this, hasOtherFounders)
   }
 
   async close(): Promise<void> {
@@ -454,11 +500,12 @@ export class SimTransport implements Transport {
     this.#network.ended(this, silently)
   }
 
-  /** `store`: of the link that it comes on. A process that was paused may wake to another one. */
-  receive(message: WireMessage, store: StoreId): void {
+  /** `store`: of the link that it comes on, null if a stranger's. A paused process may wake to another one. */
+  receive(message: WireMessage, store: StoreId | null): void {
     const bulk = message.type === 'Chunk' || message.type === 'ChunkAsk'
     this.enter(() => {
-      if (!this.#closed && this.#shown.get(message.from) === store) this.#events?.message(message)
+      const fits = store === null || this.#shown.get(message.from) === store
+      if (!this.#closed && fits) this.#events?.message(message)
     }, !bulk)
   }
 

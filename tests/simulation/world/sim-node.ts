@@ -36,9 +36,11 @@ import { DiskHangError } from '../../../raft/replica.ts'
 import { broken } from '../checks/broken.ts'
 import type { Mark } from '../checks/marks.ts'
 import type { Death, Observed, Observers } from '../checks/observer.ts'
+import type { Changes } from '../workloads/sim-operator.ts'
 import { LATER } from './later.ts'
 import { Life } from './life.ts'
 import { type DiskWeather, InjectedFault, LogProbe, logDelayUs } from './log-probe.ts'
+import { peerUrlOf, SimDialling } from './sim-dialling.ts'
 import { type SimLogCopy, SimLogDisk } from './sim-log.ts'
 import type { SimNetwork, SimTransport } from './sim-network.ts'
 import { SimStore, SimStoreDisk, type StoreFaults } from './sim-store.ts'
@@ -72,7 +74,10 @@ export function shownBy({ store }: SimDirectory): EntryId {
 export interface NodeSurroundings {
   readonly world: World
   readonly network: SimNetwork
+  /** The founders. */
   readonly members: readonly NodeId[]
+  readonly machines: readonly NodeId[]
+  readonly changes: Changes | null
   readonly observers: Observers
   readonly settings: NodeSettings
   readonly storeFaults: StoreFaults
@@ -98,6 +103,11 @@ export class SimNode implements Observed {
   release: 1 | 2 = 2
   /** Called when the process has ended by itself: its disk failed, or it refused to start. */
   onEnd: (error: unknown) => void = () => {}
+  /** Called when a peer has refused it as removed. */
+  onRefused: () => void = () => {}
+  /** What the operator sets PEERS to when the directory is empty. */
+  peersWhenEmpty = (): readonly NodeId[] => this.#around.members
+  #peers: readonly NodeId[] = []
   #life: Life
   #transport: SimTransport | null = null
   #running: Group | null = null
@@ -297,7 +307,9 @@ export class SimNode implements Observed {
   // ---- Inside ----
 
   async #boot(life: Life): Promise<void> {
-    const { world, network, members, settings, observers } = this.#around
+    const { world, network, changes, settings, observers } = this.#around
+    if (this.logDisk.durable === null) this.#peers = this.peersWhenEmpty()
+    const members = this.#peers
     const { identity, disk } = world.streams
     const carry = life.carry(
       () =>
@@ -325,9 +337,12 @@ export class SimNode implements Observed {
       () => group.backend.formats.own,
     )
     this.#transport = transport
+    const dialling = changes && new SimDialling(this, members, this.#around, () => group)
+    if (dialling !== null) transport.dialling = dialling
     const group: Group = await openGroup({
       nodeId: this.id,
-      peerUrls: new Map(members.map((member) => [member, `http://${member}`])),
+      peerUrls: new Map(members.map((member) => [member, peerUrlOf(member)])),
+      ...dialling?.groupOptions,
       database: { store, makeDurable: raw.makeDurable, replaceFiles: raw.replaceFiles },
       log,
       transport,
@@ -346,9 +361,11 @@ export class SimNode implements Observed {
       blockPositions: BLOCK_POSITIONS,
       tenants: { ...TENANTS, ...(release === 2 && LATER) },
       // One run in four stays at format 2, as a cluster with LOG_FORMAT_MAX does.
-      newestFormat: release === 1 || world.seed % 4 === 0 ? release : NEWEST_LOG_FORMAT,
+      newestFormat:
+        release === 1 || (world.seed % 4 === 0 && !changes) ? release : NEWEST_LOG_FORMAT,
       newestFormatOf: (peer) => network.newestFormatOf(peer, this.id),
-      formatKnownForMs: LEVEL_KNOWN_FOR_MS,
+      // No member changes before the format is raised.
+      formatKnownForMs: changes === null ? LEVEL_KNOWN_FOR_MS : LEVEL_KNOWN_FOR_MS / 8,
       shard: this.#around.shard,
       isReady: (peer) => network.linked(peer, this.id) && this.#around.isReady(peer),
       readyForMs: READY_FOR_MS,
@@ -429,19 +446,21 @@ export class SimNode implements Observed {
 
   /** What the reports of its peers would tell it. */
   #hearClocks({ backend }: Group): void {
-    const { members, network, wallMsOf } = this.#around
-    for (const peer of members) {
+    const { machines, network, wallMsOf } = this.#around
+    for (const peer of machines) {
       if (peer !== this.id && network.linked(peer, this.id))
         backend.quorumClock.heard(peer, wallMsOf(peer))
     }
   }
 
   #tickForEver(life: Life, group: Group): void {
-    const { world, settings } = this.#around
+    const { world, network, settings, changes } = this.#around
     let ticks = 0
+    let reviews = 0
     const tick = () => {
       if (!group.backend.quorumClock.isKnown || ++ticks % REPORT_TICKS === 0)
         this.#hearClocks(group)
+      if (changes !== null && ++reviews % REVIEW_TICKS === 0) network.review(this.#transport!)
       group.tick()
       plan()
     }
@@ -573,6 +592,7 @@ const PURGE_STEP_EVENTS = 64
 export const BLOCK_POSITIONS = 16
 
 const REPORT_TICKS = 50
+const REVIEW_TICKS = 4
 
 /** In production a minute. */
 const LEVEL_KNOWN_FOR_MS = 8_000

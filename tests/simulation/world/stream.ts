@@ -60,6 +60,7 @@ const CONCERNS = [
   'queue',
   'cache',
   'forgetting',
+  'members',
 ] as const
 
 export type Streams = { readonly [Concern in (typeof CONCERNS)[number]]: Stream }

@@ -6,8 +6,8 @@ export const ELECTIONS: readonly Plant[] = [
   core(
     'roles.ts',
     'a candidate counts its own vote at once',
-    "this.#candidacy = new Candidacy('candidate', this.#config.members, force)",
-    "this.#candidacy = new Candidacy('candidate', this.#config.members, force)\n    this.#candidacy.count(this.#config.id, true)",
+    "this.#candidacy = new Candidacy('candidate', this.#identities.voters, force)",
+    "this.#candidacy = new Candidacy('candidate', this.#identities.voters, force)\n    this.#candidacy.count(this.#config.id, true)",
   ),
   core(
     'roles.ts',

@@ -23,7 +23,7 @@ export const HANDOVERS: readonly Plant[] = [
   ),
   handover(
     'two nodes hand over to each other for ever',
-    'preferredOf(shard, [...peerUrls.keys()])',
-    'preferredOf(shard, [...peerUrls.keys()].filter((id) => id !== options.nodeId))',
+    'preferredOf(shard, staying())',
+    'preferredOf(shard, staying().filter((id) => id !== nodeId))',
   ),
 ]

@@ -6,7 +6,7 @@ export const READS: readonly Plant[] = [
   core(
     'reads.ts',
     'a leader reads without asking a majority',
-    'const confirmed = reachedByMajority(answered, this.#members)',
+    'const confirmed = reachedByMajority(answered, voters)',
     'const confirmed = this.round',
   ),
   core(

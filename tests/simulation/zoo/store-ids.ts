@@ -19,7 +19,7 @@ export const STORE_IDS: readonly Plant[] = [
     ...core(
       'identity.ts',
       'every store counts, pinned or not',
-      'return shown === this.pinned(node) || ',
+      'return shown === this.trusted(node) || ',
       'return true || ',
     ),
     scenario: 'forgotten-vote',
@@ -61,7 +61,7 @@ export const STORE_IDS: readonly Plant[] = [
       'a new leader vouches for a store that it has not heard of in its term',
       "this.#append({ type: 'noop', proposal: null, data: new Uint8Array(0) })",
       "this.#append({ type: 'noop', proposal: null, data: new Uint8Array(0) })\n" +
-        '    for (const peer of parts.config.members) this.announceNewStore(peer)',
+        '    for (const peer of parts.identities.voters) this.announceNewStore(peer)',
     ),
     scenario: 'replaced-store',
   },
@@ -69,8 +69,8 @@ export const STORE_IDS: readonly Plant[] = [
     ...core(
       'identity.ts',
       'a suspect is cleared by whom it meets',
-      'if (this.#identity.member || this.#hasLostData) return false',
-      'if (this.#identity.member) return false',
+      'if (this.#identity.member || this.#hasLostData || ',
+      'if (this.#identity.member || ',
     ),
     scenario: 'forgotten-vote',
   },

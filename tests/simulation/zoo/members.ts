@@ -1,0 +1,109 @@
+// Zoo: changes of members.
+
+import { core, node, type Plant } from './plant.ts'
+
+const PLANTS: readonly Plant[] = [
+  core(
+    'voters.ts',
+    'a config is in force only when it is committed',
+    'const configuration = { voters, peers, open, change }',
+    'const configuration = { voters: appliedVoters(identity), peers, open, change }',
+  ),
+  core(
+    'leader.ts',
+    'voters change before an entry of the term has committed',
+    'return hasAppliedOwnTerm && ',
+    'return ',
+  ),
+  core(
+    'leader.ts',
+    'two changes of voters are open at once',
+    'identities.configuration.open === null && ',
+    '',
+  ),
+  core(
+    'log.ts',
+    'a truncation keeps the new voters',
+    'this.#configs = this.#configs.filter((entry) => entry.index < index)',
+    '',
+  ),
+  core(
+    'raft.ts',
+    'a snapshot loses the voters',
+    'this.#introductions.adopt(offer.pins, offer.configIndex, this.#leaderId)',
+    'if (offer.pins.length === this.#identities.voters.length)\n' +
+      '      this.#introductions.adopt(offer.pins, offer.configIndex, this.#leaderId)',
+  ),
+  core(
+    'leader.ts',
+    'a learner counts for a commit',
+    'const matches = voters\n      .filter((node) => identities.counts(node))',
+    'const matches = [config.id, ...identities.peers]\n' +
+      '      .filter((node) => identities.counts(node) || !voters.includes(node))',
+  ),
+  core(
+    'roles.ts',
+    'the vote of a removed node counts',
+    'if (this.#candidacyOfTerm !== null && this.#identities.counts(from))',
+    'if (this.#candidacyOfTerm !== null && (this.#identities.counts(from) || !this.#identities.voters.includes(from)))',
+    {
+      file: 'raft/core/roles.ts',
+      find: 'for (const peer of this.#identities.voters)\n',
+      put: 'for (const peer of new Set([...this.#identities.voters, ...this.#identities.current.pins.map(({ node }) => node)]))\n',
+    },
+  ),
+  node(
+    'group/reconciler.ts',
+    'a lagging node is promoted',
+    " && peer.state === 'replicate' && peer.match >= commit",
+    '',
+  ),
+  {
+    ...node(
+      'group/next-step.ts',
+      'a leader removes itself without handing over',
+      "{ type: 'handOver', node: successor.id }",
+      "{ type: 'remove', node: leader }",
+    ),
+    also: {
+      file: 'raft/core/leader.ts',
+      find: ' || node === config.id) return false',
+      put: ') return false',
+    },
+  },
+  core(
+    'identity.ts',
+    'a new store under an old id counts like a new name',
+    'const { change } = this.configuration\n    return change === null ? this.pinned(voter) : storeIn(change.pins, voter)',
+    'const { open } = this.configuration\n    return open === null ? this.pinned(voter) : storeIn(open, voter)',
+  ),
+  core(
+    'roles.ts',
+    'a pre-candidate does not tell a new voter of its promotion',
+    'store: identities.trusted(voter)',
+    'store: null',
+  ),
+  core(
+    'identity.ts',
+    'an invited node takes part in the founding',
+    ' || this.#hasLostData || this.#identity.invited) return false',
+    ' || this.#hasLostData) return false',
+  ),
+  core(
+    'voters.ts',
+    'a node gets the entry that removes it before that is committed',
+    '.filter((node) => !appliedVoters(identity).includes(node))',
+    '',
+  ),
+  {
+    ...core(
+      'identity.ts',
+      'a node that an Invite has cleared stands for election under an old config',
+      'this.#identity.member && this.#hasOwnConfig',
+      'this.#identity.member',
+    ),
+    scenario: 'early-voucher',
+  },
+]
+
+export const MEMBERS: readonly Plant[] = PLANTS.map((plant) => ({ scenario: 'members', ...plant }))
