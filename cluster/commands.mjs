@@ -42,7 +42,7 @@ export const COMMANDS = /** @type {const} */ ({
       ],
       data: ['DIR', 'where data and logs are kept (./data)'],
       fresh: 'first delete the data of an earlier start',
-      nodes: ['N', 'how many nodes (3), 1 to 9'],
+      nodes: ['N', 'how many nodes, 1 to 9 (those of the data, or 3); more than it has are added'],
       shards: ['N', 'how many clusters share the topics (1), 1 to 9; their ports are 10 apart'],
       'node-env': ['NAME=VALUE,…', 'more environment variables for every node, such as FSYNC=off'],
     },

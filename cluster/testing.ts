@@ -12,7 +12,8 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { DataDir } from './local/data-dir.ts'
 import { Links } from './local/links.ts'
-import { freeBasePort, portsOf } from './local/ports.ts'
+import { addMember, removeMember, untilSettled } from './local/membership.ts'
+import { freeBasePort, PORTS_PER_CLUSTER, portsOf, refuseBusyNodes } from './local/ports.ts'
 import { ClusterProcesses, type NodeEnv } from './local/processes.ts'
 import { IS_WINDOWS, isNewEnough, notOnWindows, TOO_OLD } from './node-version.mjs'
 
@@ -38,6 +39,10 @@ export interface TestCluster extends AsyncDisposable, Disposable {
   restart(node?: string): Promise<string>
   /** Cuts a node off from the others. Clients can still reach it. */
   partition(node?: string): Promise<string>
+  /** Starts another node and makes it a member. Returns its id, such as n4. */
+  add(): Promise<string>
+  /** Removes a member for good. Resolves when its process has ended. */
+  remove(node?: string): Promise<string>
   /** Starts killed nodes and repairs all links. Resolves when all nodes follow one leader. */
   heal(): Promise<void>
   /** Ends the nodes and deletes their data. `using` and `await using` do this for you. */
@@ -60,8 +65,9 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
     // The system still has everything that a killed process has written. So a test need not wait
     // for the disk.
     env: { FSYNC: 'off', ...(count === 1 && ALONE), ...env },
-    envOf: (id) => ({ PEERS: links.peersOf(id) }),
+    envOf: (id) => links.envOf(id),
   })
+  cluster.on('removed', (id) => links.remove(id))
 
   /** Makes a method of an action. The method takes the name of a node, and returns its id. */
   const onNode =
@@ -86,11 +92,15 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
     rmSync(directory, { recursive: true, force: true })
   }
   const testCluster: TestCluster = {
-    nodes: cluster.urls,
+    get nodes() {
+      return cluster.urls
+    },
     leader: () => cluster.waitForLeader(),
     kill: onNode((id) => cluster.kill(id)),
     restart: onNode((id) => cluster.restart(id)),
     partition: onNode((id) => links.set(id, { cut: 'drop' })),
+    add: () => addNode(cluster, links),
+    remove: onNode((id) => removeNode(cluster, id)),
     heal: async () => {
       for (const id of cluster.ids) {
         links.set(id, {})
@@ -110,4 +120,31 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
     await close()
     throw error
   }
+}
+
+async function addNode(cluster: ClusterProcesses, links: Links): Promise<string> {
+  let ports = cluster.nextPorts()
+  // Another test may have taken these ports since the start.
+  for (let tries = 1; tries < PORTS_PER_CLUSTER; tries++) {
+    if (
+      await refuseBusyNodes([ports]).then(
+        () => true,
+        () => false,
+      )
+    )
+      break
+    ports = cluster.nextPorts([ports.id])
+  }
+  cluster.add(ports.id)
+  await links.add(ports)
+  cluster.start(ports.id)
+  await addMember(cluster, ports.id)
+  await untilSettled(cluster)
+  return ports.id
+}
+
+async function removeNode(cluster: ClusterProcesses, id: string): Promise<void> {
+  await removeMember(cluster, id)
+  await untilSettled(cluster)
+  await cluster.retire(id)
 }

@@ -51,7 +51,7 @@ export class ProcessEngine extends Engine {
       basePort,
       temporary,
       supervise: true,
-      envOf: (id) => (links === null ? {} : { PEERS: links.peersOf(id) }),
+      envOf: (id) => links?.envOf(id) ?? {},
     })
     return new ProcessEngine(cluster, links, await slowDiskLacks())
   }

@@ -55,7 +55,7 @@ export class NodeClient {
 
   /** Returns every answer, also an error. Rejects only if no answer came in time. */
   async request(
-    method: 'GET' | 'POST' | 'PUT',
+    method: 'GET' | 'POST' | 'PUT' | 'DELETE',
     path: string,
     body: string | null = null,
     timeoutMs: number = this.#timeoutMs,

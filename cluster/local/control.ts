@@ -41,11 +41,7 @@ export class Control {
   }
 
   static async open(clusters: readonly ClusterProcesses[]): Promise<Control> {
-    const urls = clusters.flatMap((cluster) => cluster.urls)
-    const pages = urls.flatMap((url) => [url, url.replace(LOOPBACK, 'localhost')])
-    const server = createServer(
-      (request, response) => void serve(clusters, pages, request, response),
-    )
+    const server = createServer((request, response) => void serve(clusters, request, response))
     server.listen(0, LOOPBACK)
     await once(server, 'listening')
     return new Control(server)
@@ -59,10 +55,11 @@ export class Control {
 
 async function serve(
   clusters: readonly ClusterProcesses[],
-  pages: readonly string[],
   { method, url = '', headers: { origin } }: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
+  const urls = clusters.flatMap((cluster) => cluster.urls)
+  const pages = urls.flatMap((page) => [page, page.replace(LOOPBACK, 'localhost')])
   const isAllowed = origin === undefined || pages.includes(origin)
   const headers = {
     'content-type': 'application/json',
@@ -88,17 +85,18 @@ async function carryOut(
   const cluster = clusters[0]!
   const node = name === 'leader' ? agreedLeader(await cluster.stats(), cluster.ids.length) : name
   if (node === null) return refusal(404, 'there is no leader now')
-  if (!cluster.ids.includes(node)) return refusal(404, `there is no node ${node}`)
+  const having = clusters.filter((each) => each.ids.includes(node))
+  if (having.length === 0) return refusal(404, `there is no node ${node}`)
   if (action === 'restart') {
-    await Promise.all(clusters.map((each) => each.restart(node)))
-    if (searchParams.has('wait')) await Promise.all(clusters.map((each) => untilReady(each, node)))
+    await Promise.all(having.map((each) => each.restart(node)))
+    if (searchParams.has('wait')) await Promise.all(having.map((each) => untilReady(each, node)))
     return { status: 200, body: { node } }
   }
   const seconds = Number(searchParams.get('for') ?? AWAY_SECONDS)
   if (!(seconds >= 0 && seconds <= AWAY_SECONDS_MAX)) {
     return refusal(400, `for must be 0 to ${AWAY_SECONDS_MAX} seconds`)
   }
-  const running = clusters.filter((each) => each.pid(node) !== null)
+  const running = having.filter((each) => each.pid(node) !== null)
   if (running.length === 0) return refusal(409, `${node} does not run`)
   await Promise.all(running.map((each) => each.killFor(node, 1_000 * seconds)))
   return { status: 200, body: { node, for: seconds } }
@@ -106,7 +104,7 @@ async function carryOut(
 
 /** Rejects if the node has not caught up in time: then the next one must not be stopped. */
 async function untilReady(cluster: ClusterProcesses, node: string): Promise<void> {
-  const client = new NodeClient(cluster.urls[cluster.ids.indexOf(node)]!)
+  const client = new NodeClient(cluster.url(node))
   const deadlineMs = performance.now() + READY_MS_MAX
   try {
     for (; ; await sleep(POLL_MS)) {

@@ -5,6 +5,7 @@
 //   DIR/.start.lock-… keeps a second `start` out (file-lock.ts)
 //   DIR/running.json  which process uses the directory now (running.ts)
 //   DIR/secret        CLUSTER_SECRET, created once; only its owner can read it
+//   DIR/retired       the ids that are never started again, one in a line
 //   DIR/n1 …          DATA_DIR of each node
 //   DIR/logs/n1.log   what each node has printed
 //   DIR/shard-1 …     the same for each further shard
@@ -18,19 +19,23 @@ import {
   mkdirSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   statSync,
   writeFileSync,
 } from 'node:fs'
 import path from 'node:path'
 import { CommandError } from '../cli/args.ts'
+import { replaceFile } from '../cli/durable.ts'
 import { FileLock, LockedError } from '../cli/file-lock.ts'
 import { clusterOn, deleteRunning, markOf, type Running, writeRunning } from '../cli/running.ts'
+import { numberOf } from './ports.ts'
 
 const MARK = '.sekali'
-const NODE_DIRECTORY = /^n\d+$/
+const NODE_DIRECTORY = /^n[1-9]\d*$/
 const SHARD_DIRECTORY = /^shard-\d+$/
-const OURS = new Set([MARK, 'running.json', 'secret', 'logs'])
+const RETIRED = 'retired'
+const OURS = new Set([MARK, RETIRED, 'running.json', 'secret', 'logs'])
 
 export class DataDir {
   readonly path: string
@@ -83,7 +88,7 @@ export class DataDir {
   /** Deletes the data and the logs of the nodes. The secret stays. */
   empty(): void {
     for (const name of readdirSync(this.path)) {
-      if (!NODE_DIRECTORY.test(name) && name !== 'logs') continue
+      if (!NODE_DIRECTORY.test(name) && name !== 'logs' && name !== RETIRED) continue
       rmSync(path.join(this.path, name), { recursive: true, force: true })
     }
     mkdirSync(path.join(this.path, 'logs'), { recursive: true })
@@ -92,6 +97,41 @@ export class DataDir {
   /** Shard 0 has this directory itself, so a cluster without shards can become shard 0. */
   ofShard(shard: number): DataDir {
     return shard === 0 ? this : DataDir.open(path.join(this.path, `shard-${shard}`))
+  }
+
+  /**
+   * The nodes of earlier starts that are not retired. A log file counts, too: a node whose directory
+   * was deleted is still a member, and gets its data from the others.
+   */
+  nodeIds(): string[] {
+    const directories = readdirSync(this.path).filter((name) => NODE_DIRECTORY.test(name))
+    const retired = this.retiredIds()
+    if (directories.every((id) => retired.includes(id))) return []
+    const logged = readdirSync(path.join(this.path, 'logs')).map((name) => name.split('.')[0]!)
+    return [...new Set([...directories, ...logged])]
+      .filter((id) => NODE_DIRECTORY.test(id) && !retired.includes(id))
+      .sort((one, other) => numberOf(one) - numberOf(other))
+  }
+
+  /** Before a new cluster is founded: the logs of a former one must not pass for its members. */
+  setLogsAside(founders: readonly string[]): void {
+    const logs = path.join(this.path, 'logs')
+    for (const name of readdirSync(logs)) {
+      const id = name.split('.')[0]!
+      if (!NODE_DIRECTORY.test(id) || founders.includes(id)) continue
+      renameSync(path.join(logs, name), path.join(logs, `former-${name}`))
+    }
+  }
+
+  retiredIds(): string[] {
+    const file = path.join(this.path, RETIRED)
+    return existsSync(file) ? (readFileSync(file, 'utf8').match(/n\d+/g) ?? []) : []
+  }
+
+  /** The directory of the node stays. */
+  retire(id: string): void {
+    const ids = new Set([...this.retiredIds(), id])
+    replaceFile(path.join(this.path, RETIRED), `${[...ids].join('\n')}\n`)
   }
 
   nodeDir(id: string): string {

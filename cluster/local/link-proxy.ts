@@ -24,7 +24,7 @@ export class LinkProxy {
   private constructor(server: Server, targetPort: number) {
     this.#server = server
     this.targetPort = targetPort
-    server.on('connection', (dialler) => this.#accept(dialler))
+    server.on('connection', (dialler) => this.accept(dialler))
   }
 
   /** Listens on a free port of the loopback interface. The other node need not run yet. */
@@ -50,7 +50,7 @@ export class LinkProxy {
     await once(this.#server, 'close')
   }
 
-  #accept(dialler: Socket): void {
+  accept(dialler: Socket): void {
     if (this.fault.cut === 'refuse') {
       dialler.on('error', () => {})
       dialler.resetAndDestroy()

@@ -1,11 +1,16 @@
 // The links between the nodes of a local cluster. Each link goes through a proxy, so it can be cut
 // or slowed down.
 //
-// Each node gets the addresses of these proxies instead of the addresses of its peers.
+// Each node gets the addresses of these proxies instead of the addresses of its peers. A node that is
+// added later is missing in the PEERS of those that run already. So it tells them the address of a
+// *door*, which hands each connection to the proxy of the node that has dialled.
 
+import { once } from 'node:events'
+import { type AddressInfo, createServer, type Server, type Socket } from 'node:net'
 import type { LinkFault } from './engine.ts'
 import { LinkProxy } from './link-proxy.ts'
 import { LOOPBACK, type NodePorts } from './ports.ts'
+import type { NodeEnv } from './processes.ts'
 
 interface Link {
   readonly from: string
@@ -14,31 +19,46 @@ interface Link {
 }
 
 export class Links {
-  readonly #nodes: readonly NodePorts[]
-  readonly #links: readonly Link[]
+  readonly #nodes = new Map<string, NodePorts>()
+  readonly #removed = new Set<string>()
+  readonly #links: Link[] = []
+  readonly #doors = new Map<string, Server>()
   readonly #faults = new Map<string, LinkFault>()
 
-  private constructor(nodes: readonly NodePorts[], links: readonly Link[]) {
-    this.#nodes = nodes
-    this.#links = links
+  static async open(nodes: readonly NodePorts[]): Promise<Links> {
+    const links = new Links()
+    for (const node of nodes) await links.#connect(node)
+    return links
   }
 
-  static async open(nodes: readonly NodePorts[]): Promise<Links> {
-    const links: Link[] = []
-    for (const from of nodes) {
-      for (const to of nodes) {
-        if (from === to) continue
-        links.push({ from: from.id, to: to.id, proxy: await LinkProxy.open(to.peerPort) })
-      }
-    }
-    return new Links(nodes, links)
+  /** Call this before the node starts, and give it envOf(). */
+  async add(node: NodePorts): Promise<void> {
+    await this.#connect(node)
+    const door = createServer({ allowHalfOpen: true }, (socket) => this.#handOn(socket, node.id))
+    await once(door.listen(0, LOOPBACK), 'listening')
+    this.#doors.set(node.id, door)
+    this.set(node.id, {})
+  }
+
+  /** The node is no longer in the PEERS of others. */
+  remove(id: string): void {
+    this.#removed.add(id)
+  }
+
+  envOf(id: string): NodeEnv {
+    const listens = this.#doors.has(id) && { PEER_PORT: String(this.#nodes.get(id)!.peerPort) }
+    return { PEERS: this.peersOf(id), ...listens }
   }
 
   /** PEERS for this node: its own address, and proxies for all others. */
   peersOf(id: string): string {
+    const door = this.#doors.get(id)?.address() as AddressInfo | undefined
     const portTo = (to: NodePorts): number =>
-      this.#links.find((link) => link.from === id && link.to === to.id)?.proxy.port ?? to.peerPort
-    return this.#nodes.map((to) => `${to.id}=http://${LOOPBACK}:${portTo(to)}`).join(',')
+      this.#proxy(id, to.id)?.port ?? door?.port ?? to.peerPort
+    return [...this.#nodes.values()]
+      .filter((to) => to.id === id || !this.#removed.has(to.id))
+      .map((to) => `${to.id}=http://${LOOPBACK}:${portTo(to)}`)
+      .join(',')
   }
 
   /** Sets the fault of all links between this node and the others. `{}` repairs them. */
@@ -51,7 +71,37 @@ export class Links {
   }
 
   async close(): Promise<void> {
+    for (const door of this.#doors.values()) door.close()
     await Promise.all(this.#links.map(({ proxy }) => proxy.close()))
+  }
+
+  async #connect(node: NodePorts): Promise<void> {
+    for (const other of this.#nodes.values()) {
+      for (const [from, to] of [
+        [node, other],
+        [other, node],
+      ] as const) {
+        this.#links.push({ from: from.id, to: to.id, proxy: await LinkProxy.open(to.peerPort) })
+      }
+    }
+    this.#nodes.set(node.id, node)
+  }
+
+  #proxy(from: string, to: string): LinkProxy | undefined {
+    return this.#links.find((link) => link.from === from && link.to === to)?.proxy
+  }
+
+  /** A node writes its upgrade request at once, and local links have no TLS. */
+  #handOn(socket: Socket, to: string): void {
+    socket.on('error', () => {})
+    socket.once('readable', () => {
+      const request: Buffer | null = socket.read()
+      const from = /^user-agent: sekali\/(\S+)/im.exec(String(request))?.[1]
+      const proxy = this.#proxy(from ?? '', to)
+      if (proxy === undefined) return void socket.destroy()
+      socket.unshift(request)
+      proxy.accept(socket)
+    })
   }
 
   #faultOf(id: string, direction: 'in' | 'out'): LinkFault {

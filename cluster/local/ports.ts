@@ -16,14 +16,21 @@ export interface NodePorts {
   readonly peerPort: number
 }
 
+/** Shards are so many ports apart. So n11 has the ports of n1, and can begin only when that is gone. */
+export const PORTS_PER_CLUSTER = 10
+
 /** n1 uses basePort, n2 the next port, and so on. */
 export function portsOf(count: number, basePort: number): NodePorts[] {
-  return Array.from({ length: count }, (_, place) => ({
-    id: `n${place + 1}`,
-    port: basePort + place,
-    peerPort: basePort + PEER_PORT_DISTANCE + place,
-  }))
+  return Array.from({ length: count }, (_, place) => portsOfNode(`n${place + 1}`, basePort))
 }
+
+export function portsOfNode(id: string, basePort: number): NodePorts {
+  const port = basePort + ((numberOf(id) - 1) % PORTS_PER_CLUSTER)
+  return { id, port, peerPort: port + PEER_PORT_DISTANCE }
+}
+
+/** 4 for n4. */
+export const numberOf = (id: string): number => Number(id.slice(1))
 
 /** The value of the option --base-port: the client port of n1. */
 export function basePortOf(text: string): number {
@@ -31,8 +38,12 @@ export function basePortOf(text: string): number {
 }
 
 /** Throws a CommandError if a port of these nodes is not free. */
-export async function refuseBusyPorts(count: number, basePort: number): Promise<void> {
-  for (const port of portsOf(count, basePort).flatMap(({ port, peerPort }) => [port, peerPort])) {
+export function refuseBusyPorts(count: number, basePort: number): Promise<void> {
+  return refuseBusyNodes(portsOf(count, basePort))
+}
+
+export async function refuseBusyNodes(nodes: readonly NodePorts[]): Promise<void> {
+  for (const port of nodes.flatMap(({ port, peerPort }) => [port, peerPort])) {
     const code = await listenFault(port)
     if (code === null) continue
     const why =

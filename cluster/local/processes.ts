@@ -18,7 +18,14 @@ import { NODE_FLAGS } from '../node-flags.mjs'
 import type { DataDir } from './data-dir.ts'
 import { Guard } from './guard.ts'
 import { nodeProgram } from './node-program.ts'
-import { LOOPBACK, type NodePorts, portsOf } from './ports.ts'
+import {
+  LOOPBACK,
+  type NodePorts,
+  numberOf,
+  PORTS_PER_CLUSTER,
+  portsOf,
+  portsOfNode,
+} from './ports.ts'
 import { ProcessLog } from './process-log.ts'
 
 export type NodeEnv = Readonly<Record<string, string>>
@@ -26,6 +33,8 @@ export type NodeEnv = Readonly<Record<string, string>>
 export interface ClusterOptions {
   readonly dataDir: DataDir
   readonly count: number
+  /** In place of n1 to n`count`. */
+  readonly ids?: readonly string[]
   /** The port on which clients reach n1. n2 uses the next one, and so on. */
   readonly basePort: number
   /** If true, a node that ends by itself is started again. A node that refuses to run is not. */
@@ -59,6 +68,9 @@ export interface ClusterEvents {
   restarting: [exit: NodeExit, delayMs: number]
   /** The node has ended, and another start would not help. */
   refused: [exit: NodeExit]
+  added: [id: string]
+  /** The node is no longer among `ids`. Its directory stays. */
+  removed: [id: string]
 }
 
 /**
@@ -67,6 +79,8 @@ export interface ClusterEvents {
  */
 const REFUSAL_CODE_MIN = 2
 const REFUSAL_CODE_MAX = 63
+/** Its exit code has other causes, too. */
+const REMOVED = { code: 4, words: 'was removed from its cluster' }
 
 /**
  * Before a node stops, it hands over the leadership and finishes its requests. This may take 10
@@ -108,7 +122,6 @@ interface Member {
 }
 
 export class ClusterProcesses extends EventEmitter<ClusterEvents> {
-  readonly ids: readonly string[]
   readonly dataDir: DataDir
   readonly #options: ClusterOptions
   readonly #members = new Map<string, Member>()
@@ -116,6 +129,9 @@ export class ClusterProcesses extends EventEmitter<ClusterEvents> {
   readonly #logCheck: NodeJS.Timeout
   readonly #guard: Guard
   readonly #entry: string
+  #ids: readonly string[] = []
+  /** Added, and not yet seen to follow a leader. */
+  readonly #joining = new Set<string>()
   #isOver = false
   readonly #killAllNow = (): void => {
     for (const member of this.#members.values()) member.process?.kill('SIGKILL')
@@ -127,22 +143,8 @@ export class ClusterProcesses extends EventEmitter<ClusterEvents> {
     this.dataDir = options.dataDir
     this.#secret = options.dataDir.secret()
     this.#entry = options.entry ?? nodeProgram()
-    for (const ports of portsOf(options.count, options.basePort)) {
-      const url = `http://${LOOPBACK}:${ports.port}`
-      this.#members.set(ports.id, {
-        ports,
-        url,
-        log: new ProcessLog(options.dataDir.logPath(ports.id)),
-        client: new NodeClient(url, { connections: 2, timeoutMs: POLL_TIMEOUT_MS }),
-        process: null,
-        ended: null,
-        lastExit: null,
-        stopping: false,
-        quickDeaths: 0,
-        restartTimer: null,
-      })
-    }
-    this.ids = [...this.#members.keys()]
+    const { count, basePort, ids = portsOf(count, basePort).map(({ id }) => id) } = options
+    for (const id of ids) this.#joining.delete(this.add(id))
     this.#logCheck = setInterval(() => {
       for (const member of this.#members.values()) member.log.rotateIfLarge()
     }, LOG_CHECK_MS).unref()
@@ -150,6 +152,55 @@ export class ClusterProcesses extends EventEmitter<ClusterEvents> {
     // When this process ends, its nodes end, too. If it is killed, the guard does that. This handler
     // runs before all others, so that no node writes while the others delete its data.
     process.prependOnceListener('exit', this.#killAllNow)
+  }
+
+  /** Without the nodes that were removed. */
+  get ids(): readonly string[] {
+    return this.#ids
+  }
+
+  get isOver(): boolean {
+    return this.#isOver
+  }
+
+  /** The first id after all that were used, or are `taken`, whose ports no present node has. */
+  nextPorts(taken: readonly string[] = []): NodePorts {
+    const used = [...this.#members.keys(), ...this.dataDir.retiredIds(), ...taken]
+    const last = Math.max(0, ...used.map((id) => numberOf(id) || 0))
+    for (let number = last + 1; number <= last + PORTS_PER_CLUSTER; number++) {
+      const ports = portsOfNode(`n${number}`, this.#options.basePort)
+      if (this.ids.every((id) => this.#member(id).ports.port !== ports.port)) return ports
+    }
+    throw new CommandError('all ports of this cluster are taken')
+  }
+
+  /** Makes room for another node. Then start() runs it, and addMember() makes it a member. */
+  add(id = this.nextPorts().id): string {
+    if (this.#members.has(id)) throw new Error(`there is or was a node ${id} already`)
+    const ports = portsOfNode(id, this.#options.basePort)
+    const url = `http://${LOOPBACK}:${ports.port}`
+    this.#members.set(id, {
+      ports,
+      url,
+      log: new ProcessLog(this.dataDir.logPath(id)),
+      client: new NodeClient(url, { connections: 2, timeoutMs: POLL_TIMEOUT_MS }),
+      process: null,
+      ended: null,
+      lastExit: null,
+      stopping: false,
+      quickDeaths: 0,
+      restartTimer: null,
+    })
+    this.#ids = [...this.#ids, id]
+    this.#joining.add(id)
+    this.emit('added', id)
+    return id
+  }
+
+  /** Stops a node that is no member, for good. A removed node that runs comes to this by itself. */
+  async retire(id: string): Promise<void> {
+    await this.stop(id)
+    this.#forget(id)
   }
 
   get urls(): string[] {
@@ -268,7 +319,7 @@ export class ClusterProcesses extends EventEmitter<ClusterEvents> {
    */
   async stopAll(timeoutMs = STOP_MS_MAX): Promise<void> {
     this.#isOver = true
-    await Promise.all(this.ids.map((id) => this.stop(id, timeoutMs)))
+    await Promise.all([...this.#members.keys()].map((id) => this.stop(id, timeoutMs)))
     clearInterval(this.#logCheck)
     process.removeListener('exit', this.#killAllNow)
     await Promise.all([...this.#members.values()].map((member) => member.client.close()))
@@ -306,20 +357,40 @@ export class ClusterProcesses extends EventEmitter<ClusterEvents> {
       if (gone.length > 0 && gone.length * 2 >= this.ids.length) {
         throw new CommandError(`too many nodes have ended for a leader: ${exitText(gone[0]!)}`)
       }
-      return agreedLeader(stats, this.ids.length)
+      if (this.#isOver) throw new CommandError('the cluster has been stopped')
+      const count = [...stats].filter(([id, view]) => !this.#isOutside(id, view)).length
+      return agreedLeader(stats, count) ?? foreignLeader(stats, count, [...this.#members.keys()])
     })
   }
 
   /** Resolves when every node answers and all name the same leader. */
   waitForAll(timeoutMs = LEADER_MS_MAX): Promise<string> {
-    return this.#poll(timeoutMs, 'not every node follows a leader', (stats) => {
+    return this.#poll(timeoutMs, 'not every node follows a leader', async (stats) => {
       const crashed = this.#goneForGood().find((exit) => !exit.wanted)
       if (crashed !== undefined) {
         const logs = path.dirname(this.dataDir.logPath(crashed.id))
         throw new CommandError(`${exitText(crashed)}; the nodes' logs are in ${logs}`)
       }
-      return leaderOfAll(stats)
+      return leaderOfAll(stats, await this.#learners(stats))
     })
+  }
+
+  /** A node that waits to be added is no part of any majority. During a restore, it does not respond. */
+  #isOutside(id: string, view: Stats | null): boolean {
+    if (view?.leader_id) this.#joining.delete(id)
+    return this.#joining.has(id) || (view?.leader_id === null && view.node.standing === 'forming')
+  }
+
+  /** A learner stays `forming`, so only the leader can tell it from a founder that does not vote yet. */
+  async #learners(stats: NodeStats): Promise<string[]> {
+    const leader = agreedLeader(stats, stats.size)
+    const isForming = [...stats.values()].some((view) => view?.node.standing === 'forming')
+    if (leader === null || !isForming) return []
+    const cluster = await this.#member(leader)
+      .client.cluster()
+      .catch(() => null)
+    const learners = cluster?.members.filter(({ membership }) => membership === 'learner') ?? []
+    return learners.map(({ node_id }) => node_id)
   }
 
   #clients(): (readonly [id: string, client: NodeClient | null])[] {
@@ -327,7 +398,7 @@ export class ClusterProcesses extends EventEmitter<ClusterEvents> {
   }
 
   #guardNodes(): void {
-    this.#guard.watch(this.ids.flatMap((id) => this.pid(id) ?? []))
+    this.#guard.watch([...this.#members.keys()].flatMap((id) => this.pid(id) ?? []))
   }
 
   #poll(timeoutMs: number, complaint: string, look: Look): Promise<string> {
@@ -341,7 +412,9 @@ export class ClusterProcesses extends EventEmitter<ClusterEvents> {
     const { id, port } = member.ports
     return {
       NODE_ID: id,
-      PEERS: this.ids.map((peer) => `${peer}=${this.peerUrl(peer)}`).join(','),
+      PEERS: [...new Set([...this.ids, id])]
+        .map((peer) => `${peer}=${this.peerUrl(peer)}`)
+        .join(','),
       PORT: String(port),
       HOST: LOOPBACK,
       PEER_HOST: LOOPBACK,
@@ -359,6 +432,10 @@ export class ClusterProcesses extends EventEmitter<ClusterEvents> {
 
   #afterExit(member: Member, exit: NodeExit): void {
     this.emit('exited', exit)
+    if (exit.code === REMOVED.code && exit.lastWords.join().includes(REMOVED.words)) {
+      this.#forget(exit.id)
+      return
+    }
     if (exit.wanted || this.#options.supervise !== true) return
     if (isRefusal(exit.code)) {
       this.emit('refused', exit)
@@ -368,6 +445,13 @@ export class ClusterProcesses extends EventEmitter<ClusterEvents> {
     const delayMs = Math.min(RESTART_MS_MAX, RESTART_MS_MIN * 2 ** member.quickDeaths)
     member.quickDeaths += 1
     this.#startLater(member, exit, delayMs)
+  }
+
+  #forget(id: string): void {
+    if (!this.ids.includes(id)) return
+    this.dataDir.retire(id)
+    this.#ids = this.ids.filter((other) => other !== id)
+    this.emit('removed', id)
   }
 
   #startLater(member: Member, exit: NodeExit, delayMs: number): void {
@@ -381,11 +465,13 @@ export class ClusterProcesses extends EventEmitter<ClusterEvents> {
 
   /** Nodes that have ended and will not be started again. */
   #goneForGood(): NodeExit[] {
-    return [...this.#members.values()].flatMap((member) =>
-      member.process === null && member.restartTimer === null && member.lastExit !== null
-        ? [member.lastExit]
-        : [],
-    )
+    return this.ids
+      .map((id) => this.#member(id))
+      .flatMap((member) =>
+        member.process === null && member.restartTimer === null && member.lastExit !== null
+          ? [member.lastExit]
+          : [],
+      )
   }
 
   #cancelRestart(member: Member): void {
@@ -405,7 +491,7 @@ export function isRefusal(code: number | null): boolean {
 }
 
 type NodeStats = ReadonlyMap<string, Stats | null>
-type Look = (stats: NodeStats) => string | null
+type Look = (stats: NodeStats) => string | null | Promise<string | null>
 
 /** The statistics of each node. Null for a node that does not answer in time. */
 export async function statsOf(
@@ -433,7 +519,7 @@ export async function poll(
   more = '',
 ): Promise<string> {
   for (const deadlineMs = performance.now() + timeoutMs; ; await sleep(POLL_MS)) {
-    const found = look(await ask())
+    const found = await look(await ask())
     if (found !== null) return found
     if (performance.now() > deadlineMs) {
       throw new CommandError(`${complaint} after ${timeoutMs / 1000} s${more}`)
@@ -445,10 +531,11 @@ export async function poll(
  * The leader, if every node answers and follows it. A new node must also have met all others: until
  * then it does not vote, and the cluster would not survive the end of this leader.
  */
-export function leaderOfAll(stats: NodeStats): string | null {
+export function leaderOfAll(stats: NodeStats, learners: readonly string[] = []): string | null {
   const leader = agreedLeader(stats, stats.size)
   const follows = (view: Stats | null) =>
-    view?.leader_id === leader && view.node.standing !== 'forming'
+    view?.leader_id === leader &&
+    (view.node.standing !== 'forming' || learners.includes(view.node_id))
   return [...stats.values()].every(follows) ? leader : null
 }
 
@@ -468,6 +555,13 @@ export function agreedLeader(
     if (followers.length * 2 > count) return id
   }
   return null
+}
+
+/** A leader that is none of `ours`, such as a node that was added by hand, if most of `count` name it. */
+function foreignLeader(stats: NodeStats, count: number, ours: readonly string[]): string | null {
+  const named = [...stats.values()].flatMap((view) => view?.leader_id ?? [])
+  const isAgreed = (id: string) => named.filter((other) => other === id).length * 2 > count
+  return named.find((id) => !ours.includes(id) && isAgreed(id)) ?? null
 }
 
 /** One sentence that says how a process has ended. */

@@ -1,0 +1,77 @@
+// Adds and removes the nodes of a running local cluster, by the routes that an operator uses.
+
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Member } from '../../client/contract/state.ts'
+import { CommandError } from '../cli/args.ts'
+import { detailOf, NodeClient } from '../cli/node-client.ts'
+import type { ClusterProcesses } from './processes.ts'
+
+/** After an upgrade, a cluster admits new nodes only when it has switched its log format, in a minute. */
+const CHANGE_MS_MAX = 120_000
+const POLL_MS = 100
+
+/**
+ * Stores the wish that a started node be a member. Waits for it to connect, and for a leader. A refusal
+ * is a CommandError whose `cause` is the error code.
+ */
+export function addMember(cluster: ClusterProcesses, id: string): Promise<void> {
+  return change(cluster, 'PUT', id)
+}
+
+/** Resolves when the wish is stored. The process ends later, and then `cluster` emits `removed`. */
+export function removeMember(cluster: ClusterProcesses, id: string): Promise<void> {
+  return change(cluster, 'DELETE', id)
+}
+
+/** The voters and learners, as the leader sees them. */
+export async function membersOf(cluster: ClusterProcesses): Promise<Member[]> {
+  const { members } = await askLeader(cluster, (client) => client.cluster())
+  return members.filter(({ membership }) => membership !== 'waiting')
+}
+
+/** Resolves with the voters when no change is under way: nobody leaves, and no learner is due. */
+export async function untilSettled(
+  cluster: ClusterProcesses,
+  timeoutMs = CHANGE_MS_MAX,
+): Promise<string[]> {
+  for (const deadlineMs = performance.now() + timeoutMs; ; await sleep(POLL_MS)) {
+    const members = await membersOf(cluster).catch(() => [])
+    const voters = members.filter(({ membership = 'voter' }) => membership === 'voter')
+    const isSettled =
+      voters.length === members.length - 1 + (members.length % 2) &&
+      voters.every(({ counts }) => counts) &&
+      members.every(({ membership }) => membership !== 'leaving')
+    if (isSettled) return voters.map(({ node_id }) => node_id)
+    if (performance.now() < deadlineMs && !cluster.isOver) continue
+    const states = members.map(({ node_id, membership }) => `${node_id} ${membership}`)
+    throw new CommandError(`the members have not settled: ${states.join(', ') || 'no leader'}`)
+  }
+}
+
+async function change(cluster: ClusterProcesses, method: 'PUT' | 'DELETE', id: string) {
+  for (const deadlineMs = performance.now() + CHANGE_MS_MAX; ; await sleep(POLL_MS)) {
+    const response = await askLeader(cluster, (client) =>
+      client.request(method, `/members/${id}`),
+    ).catch((error: Error) => ({ status: 503, body: { detail: error.message } }))
+    if (response.status === 200) return
+    const { code } = response.body as { code?: string }
+    const mayPass = response.status === 503 || code === 'not_connected'
+    const isGone = cluster.isOver || (method === 'PUT' && !cluster.ids.includes(id))
+    if (mayPass && !isGone && performance.now() < deadlineMs) continue
+    const verb = method === 'PUT' ? 'added' : 'removed'
+    throw new CommandError(`${id} was not ${verb}${detailOf(response.body)}`, { cause: code })
+  }
+}
+
+async function askLeader<Result>(
+  cluster: ClusterProcesses,
+  ask: (client: NodeClient) => Promise<Result>,
+): Promise<Result> {
+  const leader = await cluster.waitForLeader()
+  // A leader that somebody else has started is known to its followers.
+  const follower = async () =>
+    [...(await cluster.stats())].find(([, stats]) => stats?.leader_id === leader)?.[0]
+  const id = cluster.ids.includes(leader) ? leader : ((await follower()) ?? cluster.ids[0]!)
+  const client = new NodeClient(cluster.url(id), { connections: 1 })
+  return ask(client).finally(() => client.close())
+}
