@@ -10,11 +10,11 @@ import { expect, onTestFinished, test } from 'vitest'
 import { Sekali } from '../../client/index.ts'
 import { DataDir } from '../../cluster/local/data-dir.ts'
 import { ClusterProcesses, type NodeEnv } from '../../cluster/local/processes.ts'
+import { SteadyLoad } from './steady-load.ts'
 
 const BASE_PORT = 18_410
 const CLIENT = path.join(import.meta.dirname, '..', '..', 'cluster', 'client.ts')
 const PER_SECOND = 1_000
-const STEP_MS = 10
 const OPERATOR = 'token-of-the-operator'
 
 const directory = mkdtempSync(path.join(tmpdir(), 'sekali-rolling-'))
@@ -22,42 +22,6 @@ const file = (name: string, text: string): string => {
   const made = path.join(directory, name)
   writeFileSync(made, text, { mode: 0o600 })
   return made
-}
-
-/** Publishes at a steady pace, whatever the nodes do. */
-class SteadyLoad {
-  readonly ids: string[] = []
-  readonly failures: unknown[] = []
-  readonly #open = new Set<Promise<void>>()
-  readonly #timer: NodeJS.Timeout
-  #began = performance.now()
-  #count = 0
-  sekali: Sekali
-
-  constructor(sekali: Sekali) {
-    this.sekali = sekali
-    this.#timer = setInterval(() => this.#step(), STEP_MS)
-  }
-
-  #step(): void {
-    const due = ((performance.now() - this.#began) * PER_SECOND) / 1_000
-    for (; this.#count < due; this.#count += 1) {
-      const event_id = `r-${this.#count}`
-      const call = this.sekali.publish({ topic: 'rolling', event_id }).then(
-        () => void this.ids.push(event_id),
-        (error: unknown) => void this.failures.push(error),
-      )
-      this.#open.add(call)
-      void call.finally(() => this.#open.delete(call))
-    }
-  }
-
-  async stop(): Promise<number> {
-    clearInterval(this.#timer)
-    const seconds = (performance.now() - this.#began) / 1_000
-    await Promise.all(this.#open)
-    return this.#count / seconds
-  }
 }
 
 test('no publish fails while links are encrypted, the secret is replaced, and a token too', async () => {
@@ -106,7 +70,7 @@ test('no publish fails while links are encrypted, the secret is replaced, and a 
     onTestFinished(() => sekali.close())
     return sekali
   }
-  const load = new SteadyLoad(clientWith(firstToken))
+  const load = new SteadyLoad(clientWith(firstToken), PER_SECOND)
 
   for (const [place, round] of rounds.entries()) {
     for (const id of cluster.ids) {
