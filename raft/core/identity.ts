@@ -167,12 +167,13 @@ export class Identities {
     peer: NodeId,
     said: { pinned: StoreId | null; seen: Seen | null; commit: Index },
     term: Term,
-  ): 'nothing' | 'became member' | 'lost' | 'founded anew' {
+  ): 'nothing' | 'became member' | 'lost' | 'founded anew' | 'other cluster' {
     if (said.pinned === null) return 'nothing'
     if (said.pinned !== this.#identity.store) {
       const peerIsBehind = said.commit <= this.#identity.configIndex
+      if (!peerIsBehind && !this.peers.includes(peer) && this.#hasOwnHistory)
+        return this.#mayBeFoundedAnew ? 'founded anew' : 'other cluster'
       if (this.#identity.member && !peerIsBehind) {
-        if (this.#mayBeFoundedAnew && !this.peers.includes(peer)) return 'founded anew'
         this.becomeSuspect()
         return 'lost'
       }
@@ -192,8 +193,19 @@ export class Identities {
     return this.becomesMember() ? 'became member' : 'nothing'
   }
 
+  /**
+   * It votes, or has begun with a backup. A new cluster may have the founders of an old one, whose
+   * surviving nodes must neither make it a suspect nor lead it.
+   */
+  get #hasOwnHistory(): boolean {
+    const { member, configIndex, invited } = this.#identity
+    return member || (this.#log.base.index > 0 && configIndex === 0 && !invited)
+  }
+
+  /** Only a single founder begins a cluster by accident: an empty disk is all that it needs. */
   get #mayBeFoundedAnew(): boolean {
-    return this.#identity.configIndex === 0 && !this.#identity.invited
+    const { members, configIndex, invited } = this.#identity
+    return members.length === 1 && configIndex === 0 && !invited && this.#log.base.index === 0
   }
 
   /** An empty node gives up founding a cluster, and belongs to that of these founders. */

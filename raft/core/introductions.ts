@@ -9,20 +9,21 @@ import type { Parts } from './parts.ts'
 import type { Identity, Index, NodeId, PeerMessage, Pin } from './types.ts'
 import { sameNames, storeIn } from './voters.ts'
 
-/** The founders have lost their data and begun again, while their cluster went on without them. */
+/** The only founder has lost its data and begun again, while its cluster went on without it. */
 export class FoundedAnewError extends Error {
   override name = 'FoundedAnewError'
 
   constructor(self: NodeId, peer: NodeId) {
     super(
-      `${peer} runs in a cluster that knows ${self} with other data, so this DATA_DIR belongs ` +
-        `to another one. To rejoin, move DATA_DIR aside and name ${peer} in PEERS`,
+      `${peer} belongs to a cluster that knows ${self} with other data. If ${self} has lost its ` +
+        `disk, move DATA_DIR aside and name ${peer} in PEERS. Otherwise, stop ${peer}`,
     )
   }
 }
 
 export class Introductions {
   readonly #parts: Parts
+  readonly #ofOtherCluster = new Set<NodeId>()
   ignoresMessages: boolean
 
   constructor(parts: Parts, ignoresMessages: boolean) {
@@ -76,6 +77,10 @@ export class Introductions {
     const outcome = identities.onRemembered(message.from, message, persistence.term)
     if (outcome === 'nothing') return false
     if (outcome === 'founded anew') throw new FoundedAnewError(config.id, message.from)
+    if (outcome === 'other cluster') {
+      if (this.#ofOtherCluster.has(message.from)) return false
+      this.#ofOtherCluster.add(message.from)
+    }
     outgoing.note(outcome, { told: message.from, store: identities.current.store })
     if (outcome !== 'lost') return false
     // One of the waiting messages may be a vote, but a node that has lost data must not vote.

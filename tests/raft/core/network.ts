@@ -288,6 +288,7 @@ export class Network {
   /** Messages for which it answers true wait in `held`. */
   hold: (message: PeerMessage) => boolean = () => false
   held: PeerMessage[] = []
+  readonly history = new Map<Index, Entry>()
   readonly #config: Partial<RaftConfig>
   readonly #shared: Shared
   #lives = 0
@@ -300,7 +301,7 @@ export class Network {
     this.ids = ids
     this.#config = config
     const announced = (id: NodeId) => this.#meetAll(id)
-    this.#shared = { history: new Map(), announced, invited: (id) => this.#link(id) }
+    this.#shared = { history: this.history, announced, invited: (id) => this.#link(id) }
     for (const id of ids) this.disks.set(id, new Disk(starts[id] ?? startOf(id, ids)))
     for (const id of ids) this.#boot(id)
     for (const id of ids) for (const peer of ids) if (peer !== id) this.meet(id, peer)

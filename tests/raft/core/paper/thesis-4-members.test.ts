@@ -2,7 +2,8 @@
 
 import { describe, expect, test } from 'vitest'
 import { FoundedAnewError } from '../../../../raft/core/introductions.ts'
-import { IDS, Network } from '../network.ts'
+import { Disk } from '../disk.ts'
+import { freshOf, IDS, Network } from '../network.ts'
 
 /** n1 leads the founders, and the learners have caught up. */
 function cluster(founders, learners = []) {
@@ -276,6 +277,33 @@ describe('a removed voter', () => {
     expect(votersAt(net, 'n3')).toBe('n1 n2 n4')
     expect(net.get('n3').texts).toEqual(['first', 'second'])
   })
+})
+
+test.each([
+  ['is founded', {}],
+  ['has begun with a backup', { base: { index: 1, term: 1 }, hardState: { term: 1, vote: null } }],
+])('a survivor of the old cluster does no harm to a new one that %s', (_, restored) => {
+  const net = cluster(IDS, ['n4'])
+  change(net, 'add', 'n4')
+  net.tick(2)
+  net.crash('n4')
+  for (const id of IDS) net.crash(id)
+  for (const id of IDS) {
+    const checkpoint = restored.base ? { ...restored.base, state: new Uint8Array(0) } : null
+    net.disks.set(id, new Disk({ ...freshOf(id, IDS, `new-${id}`), ...restored, checkpoint }))
+  }
+  net.disks.get('n4').shown = 0 // so it applies nothing of the old history again
+  net.history.clear()
+  if (restored.base) net.restart('n4')
+  for (const id of IDS) net.restart(id)
+  net.tickUntil(() => net.leader !== null)
+
+  net.restart('n4')
+  net.tick(40)
+
+  expect(IDS.map((id) => net.get(id).status.standing)).toEqual(['member', 'member', 'member'])
+  expect(net.get('n1').trace.filter((type) => type === 'other cluster')).toHaveLength(1)
+  expect(commits(net, net.leader, 'second')).toBe(true)
 })
 
 test('a node that was away follows, and elects, nodes of which it has never heard', () => {
