@@ -126,6 +126,76 @@ tests:
         eval_time: 90s
         exp_samples: []
 
+  # SekaliNoVoterToSpare: one of three voters is away for five minutes, until a learner takes its place
+  - interval: 15s
+    input_series:
+      - { series: 'sekali_raft_role{job="sekali", instance="n1", role="leader"}', values: '1x30' }
+      - { series: 'sekali_raft_voters{job="sekali", instance="n1"}', values: '3x30' }
+      - { series: 'sekali_raft_may_fail{job="sekali", instance="n1"}', values: '1 0x24 1x4' }
+      - { series: 'sekali_raft_role{job="sekali", instance="n2", role="leader"}', values: '0x30' }
+      - { series: 'sekali_raft_voters{job="sekali", instance="n2"}', values: '3x30' }
+      - { series: 'sekali_raft_may_fail{job="sekali", instance="n2"}', values: '1x30' }
+    promql_expr_test:
+      - expr: ALERTS{alertname="SekaliNoVoterToSpare", alertstate="firing"}
+        eval_time: 5m
+        exp_samples: []
+      - expr: ALERTS{alertname="SekaliNoVoterToSpare", alertstate="firing"}
+        eval_time: 315s
+        exp_samples:
+          - { labels: 'ALERTS{alertname="SekaliNoVoterToSpare", alertstate="firing", job="sekali", severity="warning"}', value: 1 }
+      - expr: ALERTS{alertname="SekaliNoVoterToSpare", alertstate="firing"}
+        eval_time: 7m
+        exp_samples: []
+
+  # SekaliNoVoterToSpare: not for a learner that is down, a follower that is cut off, or a single voter
+  - interval: 15s
+    input_series:
+      - { series: 'sekali_raft_role{job="sekali", instance="n1", role="leader"}', values: '1x30' }
+      - { series: 'sekali_raft_voters{job="sekali", instance="n1"}', values: '3x30' }
+      - { series: 'sekali_raft_may_fail{job="sekali", instance="n1"}', values: '1x30' }
+      - { series: 'sekali_raft_role{job="sekali", instance="n2", role="leader"}', values: '0x30' }
+      - { series: 'sekali_raft_voters{job="sekali", instance="n2"}', values: '3x30' }
+      - { series: 'sekali_raft_may_fail{job="sekali", instance="n2"}', values: '0x30' }
+      - { series: 'up{job="sekali", instance="n4"}', values: '0x30' }
+      - { series: 'sekali_raft_role{job="sekali", instance="m1", role="leader", shard="1"}', values: '1x30' }
+      - { series: 'sekali_raft_voters{job="sekali", instance="m1", shard="1"}', values: '1x30' }
+      - { series: 'sekali_raft_may_fail{job="sekali", instance="m1", shard="1"}', values: '0x30' }
+    promql_expr_test:
+      - expr: ALERTS{alertname="SekaliNoVoterToSpare", alertstate="firing"}
+        eval_time: 7m
+        exp_samples: []
+
+  # SekaliMembersUnsettled: a node waits for an hour; a short removal and a learner are none
+  - interval: 15s
+    input_series:
+      - { series: 'sekali_members{job="sekali", instance="n1", membership="waiting"}', values: '1x250 0x9' }
+      - { series: 'sekali_members{job="sekali", instance="n1", membership="leaving"}', values: '1x8 0x250' }
+      - { series: 'sekali_members{job="sekali", instance="n1", membership="learner"}', values: '1x260' }
+    promql_expr_test:
+      - expr: ALERTS{alertname="SekaliMembersUnsettled", alertstate="firing"}
+        eval_time: 59m
+        exp_samples: []
+      - expr: ALERTS{alertname="SekaliMembersUnsettled", alertstate="firing"}
+        eval_time: 1h
+        exp_samples:
+          - { labels: 'ALERTS{alertname="SekaliMembersUnsettled", alertstate="firing", job="sekali", membership="waiting", severity="warning"}', value: 1 }
+      - expr: ALERTS{alertname="SekaliMembersUnsettled", alertstate="firing"}
+        eval_time: 64m
+        exp_samples: []
+
+  # SekaliNodeMissing: a removed node is not missed, because the leader's series of it ends
+  - interval: 15s
+    input_series:
+      - { series: 'up{job="sekali", instance="n1"}', values: '1x40' }
+      - { series: 'up{job="sekali", instance="n2"}', values: '1x40' }
+      - { series: 'up{job="sekali", instance="n3"}', values: '1 1 stale' }
+      - { series: 'sekali_raft_peer_match_index{job="sekali", instance="n1", peer="n2"}', values: '7x40' }
+      - { series: 'sekali_raft_peer_match_index{job="sekali", instance="n1", peer="n3"}', values: '7 7 stale' }
+    promql_expr_test:
+      - expr: ALERTS{alertname="SekaliNodeMissing", alertstate="firing"}
+        eval_time: 10m
+        exp_samples: []
+
   # SekaliNodeMissing: one of three is no target for five minutes; one that is down is a target
   - interval: 15s
     input_series:

@@ -14,9 +14,9 @@ groups:
         annotations:
           summary: 'No node of {{ $labels.job }} knows a leader. Nothing can be published.'
           description: >-
-            An election takes about a second. If it takes longer, no two nodes can reach each other.
+            An election takes about a second. If it takes longer, no majority of the voters is connected.
           runbook: >-
-            Start the nodes that are down (SekaliNodeDown). Two of three nodes are enough. If all
+            Start the nodes that are down (SekaliNodeDown). Most voters are enough. If all
             nodes are up, open /cluster on each of them to see which nodes it can reach, and check
             the network between the peer ports. Clients keep their events and retry. No stored event
             is lost.
@@ -64,11 +64,40 @@ groups:
         annotations:
           summary: 'Node {{ $labels.instance }} does not answer.'
           description: >-
-            The cluster works with one of three nodes down. With two nodes down, it stops.
+            The cluster works while most of its voters are up. A learner is never needed for that.
           runbook: >-
             Look at the exit code and at the last line of the log. docs/operations.md explains the
             exit codes. With an exit code from 2 to 8, you must correct something first. With 9, install
             the release that ran before. Otherwise start the node again. It copies what it missed.
+            If you have removed the node from the cluster, remove it from the targets, too.
+
+      # Only the leader hears every voter. A cluster with one voter never has one to spare.
+      - alert: SekaliNoVoterToSpare
+        expr: >-
+          max by (job, shard) (sekali_raft_may_fail
+          and sekali_raft_voters > 1
+          and ignoring (role) sekali_raft_role{role="leader"} == 1) == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'If one more voter of {{ $labels.job }} fails, nothing can be published.'
+          description: 'The voters that are up and may vote are a bare majority.'
+          runbook: >-
+            `sekali members` shows which voters are away. Start them. If a machine is lost, add a
+            new node, and remove the lost one.
+
+      - alert: SekaliMembersUnsettled
+        expr: max by (job, shard, membership) (sekali_members{membership=~"waiting|leaving"}) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: 'A node of {{ $labels.job }} has been {{ $labels.membership }} for an hour.'
+          description: 'waiting: it is connected, but stores nothing. leaving: it cannot be spared yet.'
+          runbook: >-
+            `sekali members` names the node. Add a waiting node, or stop it. A leaving node goes when
+            the others are up and have caught up (SekaliNodeDown, SekaliNodeLags).
 
       # The leader has a series for each other member, whether Prometheus knows that member or not.
       - alert: SekaliNodeMissing
@@ -95,7 +124,7 @@ groups:
           runbook: >-
             Read the last lines of its log. If a signal ended the node, its disk probably reported
             an error. Exit code 70 is a bug: please report it. You can stop this node while you
-            look, because the other two continue without it.
+            look if sekali_raft_may_fail is above 0.
 
       - alert: SekaliLeaderChanges
         expr: max by (job, shard) (increase(sekali_raft_leader_changes_total[15m])) > 4
@@ -117,11 +146,11 @@ groups:
         annotations:
           summary: 'Node {{ $labels.instance }} has lost data and may not vote.'
           description: >-
-            The node copies the data from the others. It may vote again when both other nodes have
-            agreed.
+            The node copies the data from the others. It may vote again when a majority of the voters has
+            agreed without it.
           runbook: >-
-            Start the other two nodes if one of them is down. Until this node may vote again, the
-            cluster stops if one more node fails. If nobody replaced or deleted the data folder,
+            Start the other voters if one of them is down. Until this node may vote again, it
+            counts as a failed one. If nobody replaced or deleted the data folder,
             check the disk.
 
       - alert: SekaliNodeNotReady
@@ -181,7 +210,7 @@ groups:
           description: >-
             Two nodes have different digests at the same log entry. This must never happen.
           runbook: >-
-            Run `npm run compare`. It shows which node has another digest than the other two. Stop
+            Run `npm run compare`. It shows which node has another digest than the others. Stop
             this node and keep a copy of its data folder for a bug report. Then start it with an
             empty folder. It copies all events from the others.
 
@@ -194,8 +223,8 @@ groups:
           summary: >-
             Node {{ $labels.peer }} of {{ $labels.job }} is {{ $value | humanize }} entries behind.
           description: >-
-            The node does not have the newest events yet. If one more node fails now, the cluster
-            stops.
+            The node does not have the newest events yet. If it is a voter, publishes wait for it
+            when another one fails.
           runbook: >-
             If the node is down, start it. If its lag becomes smaller, wait. If the lag grows, the
             disk (SekaliDiskSlow), the CPU or the network of the node is too slow for what is
@@ -362,7 +391,7 @@ groups:
         annotations:
           summary: 'The disk of {{ $labels.instance }} has too little room for new events.'
           description: >-
-            The other nodes go on without this node. When a majority of the nodes is in this state,
+            The other nodes go on without this node. When a majority of the voters is in this state,
             all publishes are refused with 429 disk_full. Reading still works.
           runbook: >-
             Delete other files from the disk, or give the node a larger one. The node continues by
@@ -376,7 +405,7 @@ groups:
         annotations:
           summary: 'The clock of {{ $labels.instance }} or of the other nodes is wrong.'
           description: >-
-            Its time of day differs from theirs. Events stay until more than half of the nodes find
+            Its time of day differs from theirs. Events stay until more than half of the voters find
             them too old, so the disks may fill up.
           runbook: >-
             Compare the time of day on all machines, and let NTP set it. Nothing else is needed.

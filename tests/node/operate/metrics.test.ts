@@ -2,10 +2,11 @@
 
 import { describe, expect, test } from 'vitest'
 import { ERROR_KINDS } from '../../../client/contract/error-codes.ts'
+import type { MembersOp } from '../../../node/members/index.ts'
 import { Buckets } from '../../../node/metrics/buckets.ts'
 import { counter, gauge, histogram } from '../../../node/metrics/family.ts'
 import { metricsText } from '../../../node/metrics/text.ts'
-import { startNode, startNodes, type TestNode } from '../harness.ts'
+import { reachNewestFormat, startNode, startNodes, type TestNode } from '../harness.ts'
 
 const TEXT = 'text/plain; version=0.0.4; charset=utf-8'
 const OPEN_METRICS = 'application/openmetrics-text; version=1.0.0; charset=utf-8'
@@ -365,4 +366,35 @@ describe('labels', () => {
       expect(samples.get(`sekali_http_problems_total{code="${code}"}`)).toBe(0)
     }
   })
+})
+
+test('the metrics follow the members: a silent learner is no loss, and the series of a removed node end', async () => {
+  const nodes = await startNodes(4)
+  const leader = nodes[0]!
+  await reachNewestFormat(leader)
+  const known = leader.backend.roll.peerUrls()
+  const wish = (op: MembersOp) =>
+    leader.backend.request([['members', op]], Number.POSITIVE_INFINITY)
+  const figures = async () => {
+    const samples = await scrape(leader)
+    const kinds = ['voter', 'learner', 'leaving'].map((kind) => `members{membership="${kind}"}`)
+    return ['raft_voters', 'raft_may_fail', ...kinds].map((name) => samples.get(`sekali_${name}`))
+  }
+  const seriesOfN3 = async () =>
+    [...(await scrape(leader)).keys()].filter((name) => name.includes('"n3"'))
+  leader.sequencer.changeVoters(['n1', 'n2', 'n3'])
+  await wish({ type: 'add', node: 'n4', peerUrl: null, known })
+  leader.unlinked.add('n4')
+  expect(await figures()).toEqual([3, 1, 3, 1, 0])
+
+  leader.unlinked.clear()
+  leader.unlinked.add('n3')
+  await wish({ type: 'remove', node: 'n3', known, voters: ['n1', 'n2', 'n3'], away: ['n3'] })
+  expect(await figures()).toEqual([3, 0, 2, 1, 1])
+  expect(await seriesOfN3()).not.toEqual([])
+
+  leader.sequencer.changeVoters(['n1', 'n2', 'n4'])
+  await wish({ type: 'removed', node: 'n3' })
+  expect(await figures()).toEqual([3, 1, 3, 0, 0])
+  expect(await seriesOfN3()).toEqual([])
 })
