@@ -6,6 +6,7 @@ import { cache } from './modes/cache.ts'
 import { catchUp } from './modes/catch-up.ts'
 import { failover } from './modes/failover.ts'
 import { find } from './modes/find.ts'
+import { learner } from './modes/learner.ts'
 import { otlp } from './modes/otlp.ts'
 import { batch, concurrent, sdk, single } from './modes/publish.ts'
 import { read } from './modes/read.ts'
@@ -37,6 +38,7 @@ export const MODES: Readonly<Record<ModeName, Mode>> = {
   failover: { run: failover },
   restart: { run: restart },
   'catch-up': { run: catchUp },
+  learner: { run: learner },
   size: { run: size },
   backup: { run: backup },
   subscribers: { run: subscribers },

@@ -13,6 +13,7 @@ export const MODE_NAMES = [
   'failover',
   'restart',
   'catch-up',
+  'learner',
   'size',
   'backup',
   'subscribers',
