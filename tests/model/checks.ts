@@ -5,6 +5,7 @@ import path from 'node:path'
 import type { StoredEvent } from '../../client/contract/event.ts'
 import type { EventsPage } from '../../client/contract/read.ts'
 import type { RetentionAnswer } from '../../client/contract/retention.ts'
+import type { Cluster } from '../../client/contract/state.ts'
 import { described, type Event, type Model, type Shard } from './model.ts'
 import type { Node, World } from './world.ts'
 
@@ -69,6 +70,45 @@ export async function checkStep(model: Model, world: World): Promise<void> {
     await agrees('topics count their events', checkTopics)
     await agrees('a group counts its messages', checkGroups)
   }
+}
+
+/** Waits until a change of members has come to rest on every node, and notes who votes. */
+export async function checkMembers(
+  shard: Shard,
+  all: readonly Node[],
+  world: World,
+): Promise<void> {
+  if (!shard.hasChangedMembers) return
+  const { members, size, hasAbsentee, trouble } = shard
+  await world.eventually('the members are as wished, with an odd number of voters', async () => {
+    const views = await Promise.all(
+      healthy(shard, all).map((node) => node.json<Cluster>('/cluster')),
+    )
+    const idsOf = (view: Cluster, ...kinds: string[]) =>
+      view.members
+        .flatMap(({ node_id, membership }) => (kinds.includes(membership!) ? [node_id] : []))
+        .sort()
+    const voters = idsOf(views[0]!, 'voter')
+    for (const view of views) {
+      const detail = {
+        at: view.node_id,
+        wished: members,
+        may_fail: view.may_fail,
+        members: view.members.map(
+          ({ node_id, membership, counts }) => `${node_id} ${membership} ${counts}`,
+        ),
+      }
+      soon(idsOf(view, 'voter', 'learner').join() === members.toSorted().join(), detail)
+      soon(
+        idsOf(view, 'leaving').length === 0 && idsOf(view, 'voter').join() === voters.join(),
+        detail,
+      )
+      soon(voters.length % 2 === 1 && (hasAbsentee || voters.length >= size - 1), detail)
+      const down = trouble?.kind === 'down' && voters.includes(members[trouble.node]!) ? 1 : 0
+      soon(trouble?.kind === 'low disk' || view.may_fail === (voters.length - 1) / 2 - down, detail)
+    }
+    shard.voters = voters
+  })
 }
 
 async function checkEvents(shard: Shard, node: Node): Promise<void> {
@@ -175,6 +215,7 @@ export async function checkRest(model: Model, world: World): Promise<void> {
   for (const [number, shard] of model.shards.entries()) {
     const all = world.nodes[number]!
     const nodes = healthy(shard, all)
+    await checkMembers(shard, all, world)
     const gone = shard.state.events.filter(({ content }) => content === 'gone')
     for (const node of all.filter(({ machine }) => machine.isDiskLow))
       await world.eventually('a full disk shows no forgotten event', async () => {

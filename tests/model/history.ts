@@ -8,13 +8,14 @@ import { BACKUP_STEPS } from './steps/backup.ts'
 import { EVENT_STEPS } from './steps/events.ts'
 import { FAULT_STEPS } from './steps/faults.ts'
 import { LOG_STEPS } from './steps/logs.ts'
+import { MEMBER_STEPS } from './steps/members.ts'
 import { QUEUE_STEPS } from './steps/queue.ts'
 import { RETENTION_STEPS } from './steps/retention.ts'
 import { SAMPLE_STEPS, SEARCH_STEPS } from './steps/search.ts'
 import type { Kinds, Step } from './steps/step.ts'
 import { type Setting, World } from './world.ts'
 
-export const KINDS: Kinds = {
+const COMMON: Kinds = {
   ...EVENT_STEPS,
   ...LOG_STEPS,
   ...RETENTION_STEPS,
@@ -24,6 +25,7 @@ export const KINDS: Kinds = {
   ...SAMPLE_STEPS,
   ...SEARCH_STEPS,
 }
+export const KINDS: Kinds = { ...COMMON, ...MEMBER_STEPS }
 const STEPS_MAX = 50
 
 /** Kinds of steps that concern the same parts of the product. */
@@ -46,6 +48,13 @@ const CLUSTER_THEMES = [
   ['killAll', 'restart'],
 ]
 const SHARD_THEMES = [[], ['forgetAtShard', 'backupAtShard'], ['batch', 'followNew']]
+/** Each added node is a process, so most histories keep their members. */
+const MEMBER_THEMES = [
+  ...Array.from({ length: 9 }, () => []),
+  ['addNode', 'removeNode', 'badMemberCall'],
+  ['addNode', 'replaceNode', 'removeNode'],
+  ['replaceNode', 'badMemberCall'],
+]
 
 /** Swarm testing: with few kinds in a history, each of them comes often enough to meet the others. */
 const plans = fc.record({
@@ -55,12 +64,15 @@ const plans = fc.record({
   themes: fc.shuffledSubarray(THEMES, { minLength: 1, maxLength: 2 }),
   clusterTheme: fc.constantFrom(...CLUSTER_THEMES),
   shardTheme: fc.constantFrom(...SHARD_THEMES),
-  others: fc.shuffledSubarray(Object.keys(KINDS), { minLength: 2, maxLength: 6 }),
+  others: fc.shuffledSubarray(Object.keys(COMMON), { minLength: 2, maxLength: 6 }),
+  memberTheme: fc.constantFrom<string[]>(...MEMBER_THEMES),
 })
 
 export interface Options extends Setting {
   /** Kinds of steps to skip, for a release that lacks their feature. */
   readonly without?: readonly string[]
+  /** Kinds of steps that every history has. */
+  readonly with?: readonly string[]
   /** Leaves the folder of a failed history, with the data and the output of its processes. */
   readonly keeps?: boolean
 }
@@ -107,14 +119,14 @@ export async function runHistory(seed: bigint, setting: Options, shrinkMs = 0): 
     numRuns: 1,
     unbiased: true,
   }
-  const { shards, size, themes, clusterTheme, shardTheme, others } = fc.sample(plans, drawing)[0]!
+  const { shards, size, ...plan } = fc.sample(plans, drawing)[0]!
+  const chosen = [...plan.themes.flat(), ...plan.others]
+  const added = [...plan.memberTheme, ...(setting.with ?? [])]
   const names = [
-    'publish',
-    'publish',
-    ...themes.flat(),
-    ...others,
-    ...(size > 1 ? clusterTheme : []),
-    ...(shards > 1 ? shardTheme : []),
+    ...['publish', 'publish', ...chosen],
+    ...(size > 1 || added.includes('addNode') ? plan.clusterTheme : []),
+    ...(shards > 1 ? plan.shardTheme : []),
+    ...added,
   ]
   // Each run of a history takes seconds, so only steps are left out, and no parameter is shrunk.
   const commands = names.map((name) =>

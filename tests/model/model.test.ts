@@ -11,7 +11,7 @@ const setting = { checkout: await bundled(ROOT), patienceMs: 60_000 }
 
 afterAll(closeShells)
 
-test.concurrent.for([12n, 40n, 49n])(
+test.concurrent.for([12n, 40n, 49n, 139n])(
   'the product agrees with the model in the history of seed %s',
   async (seed, { expect }) => {
     const outcome = await runHistory(seed, setting)

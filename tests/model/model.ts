@@ -115,11 +115,58 @@ export class Shard {
   /** Those of the present folder, the oldest first. */
   backups: Backup[] = []
   trouble: Trouble | null = null
-  size: number
+  /** The ids of the nodes, the oldest first. */
+  members: string[] = []
+  /** As last seen: the docs say how many vote, but not which. */
+  voters: string[] = []
+  removed: string[] = []
+  /** Only this node's clock is ever wrong. Two nodes in turn could be a majority of wrong votes. */
+  oddNode: string | null = null
   day = 0
+  #founders = 0
 
   constructor(size: number) {
-    this.size = size
+    this.#found(size)
+  }
+
+  get size(): number {
+    return this.members.length
+  }
+
+  /** After a restore, these are ids that the old cluster may have removed. */
+  get nextId(): string {
+    return `n${this.size + this.removed.length}`
+  }
+
+  /** False until a node is added or removed, and so in releases that cannot. */
+  get hasChangedMembers(): boolean {
+    return this.size + this.removed.length !== this.#founders || this.removed.length > 0
+  }
+
+  /** The places of the nodes without which a majority is left, once all have caught up. */
+  get spare(): number[] {
+    const { members, voters, size } = this
+    return [...members.keys()].filter((place) => size > 2 || !voters.includes(members[place]!))
+  }
+
+  /** The leader promotes only learners that have caught up. */
+  get hasAbsentee(): boolean {
+    return this.trouble?.kind === 'down' || this.trouble?.kind === 'low disk'
+  }
+
+  remove(place: number): void {
+    const { trouble } = this
+    const id = this.members.splice(place, 1)[0]!
+    this.removed.push(id)
+    if (this.oddNode === id) this.oddNode = null
+    if (trouble === null || trouble.node < place) return
+    this.trouble = trouble.node === place ? null : { ...trouble, node: trouble.node - 1 }
+  }
+
+  #found(size: number): void {
+    this.members = Array.from({ length: size }, (_, place) => `n${place}`)
+    this.#founders = size
+    Object.assign(this, { voters: [...this.members], removed: [], oddNode: null })
   }
 
   get isFull(): boolean {
@@ -317,7 +364,8 @@ export class Shard {
     if (bringsBack)
       for (const [pattern, rule] of rules) rules.set(pattern, { ...rule, isPaused: true })
     this.state = { events: bringsBack ? events : newest.slice(0, events.length), rules, groups }
-    Object.assign(this, { size, backups: [], trouble: null })
+    Object.assign(this, { backups: [], trouble: null })
+    this.#found(size)
   }
 
   #inForce(): { pattern: string; rule: Rule; events: Event[] }[] {

@@ -6,6 +6,7 @@ import path from 'node:path'
 import { parseArgs } from 'node:util'
 import { bundled, ROOT } from './checkout.ts'
 import { KINDS, reportOf, runHistory } from './history.ts'
+import { MEMBER_STEPS } from './steps/members.ts'
 import { SEARCH_STEPS } from './steps/search.ts'
 import { closeShells } from './world.ts'
 
@@ -13,6 +14,7 @@ const USAGE = `Usage: npm run model -- [options]
   --histories N       how many (20)
   --seed S            of the first history, any integer; the next has S + 1 (random)
   --checkout DIR      the sekali to test, with its packages installed (this one)
+  --with A,B          kinds of steps that every history has
   --without A,B       kinds of steps to skip, such as those that an older release lacks
   --jobs N            histories at the same time (2)
   --patience SECONDS  for something that must happen (60)
@@ -26,6 +28,7 @@ const { values } = parseArgs({
     histories: { type: 'string', default: '20' },
     seed: { type: 'string', default: String(randomInt(2 ** 47)) },
     checkout: { type: 'string' },
+    with: { type: 'string' },
     without: { type: 'string' },
     jobs: { type: 'string', default: '2' },
     patience: { type: 'string', default: '60' },
@@ -60,20 +63,28 @@ function refuse(sentence: string): never {
 const first = BigInt(values.seed)
 const root = path.resolve(process.env.INIT_CWD ?? '.', values.checkout ?? ROOT)
 const without = values.without?.split(',') ?? []
-const unknown = without.find((name) => !Object.hasOwn(KINDS, name))
+const added = values.with?.split(',') ?? []
+const unknown = [...added, ...without].find((name) => !Object.hasOwn(KINDS, name))
 if (unknown !== undefined)
-  refuse(`--without: "${unknown}" is none of ${Object.keys(KINDS).join(', ')}`)
+  refuse(`the kind "${unknown}" is none of ${Object.keys(KINDS).join(', ')}`)
 if (!existsSync(path.join(root, 'node_modules', 'level')))
   refuse(`--checkout: ${root} is no clone with installed packages`)
 if (!existsSync(path.join(root, 'client/contract/search.ts')))
   without.push(...Object.keys(SEARCH_STEPS))
+if (!existsSync(path.join(root, 'node/members/routes.ts')))
+  without.push(...Object.keys(MEMBER_STEPS))
 const setting = {
   checkout: await bundled(root),
   patienceMs: 1_000 * patience,
   keeps: values.keep,
+  with: added,
   without,
 }
-const sameOptions = `${values.checkout ? ` --checkout ${root}` : ''}${values.without ? ` --without ${values.without}` : ''}`
+const sameOptions = [
+  values.checkout ? ` --checkout ${root}` : '',
+  values.with ? ` --with ${values.with}` : '',
+  values.without ? ` --without ${values.without}` : '',
+].join('')
 /** The seeds that have failed, by check. */
 const failures = new Map<string, bigint[]>()
 let begun = 0

@@ -14,7 +14,9 @@ import type { Machine } from './preload.ts'
 import type { Ran } from './shell.ts'
 
 export const DAY_MS = 86_400_000
-const PORTS = { first: 21_000, perWorld: 20, worlds: 50 }
+const PORTS = { first: 21_000, perWorld: 40, worlds: 25 }
+/** A shard has this many client ports, and then as many peer ports. */
+const SLOTS = 8
 const LOOK_AGAIN_MS = { first: 20, max: 400 }
 const KIB = 1024
 
@@ -55,22 +57,36 @@ export interface Run {
   readonly ended: Promise<number | null>
 }
 
-export class Node {
+/** A node and its ports. */
+interface Seat {
+  readonly id: string
+  readonly port: number
+}
+
+const peerOf = ({ id, port }: Seat): string => `${id}=http://127.0.0.1:${port + SLOTS}`
+
+export class Node implements Seat {
+  readonly id: string
+  readonly port: number
   readonly url: string
   readonly directory: string
   machine: Machine
   /** Null while it is meant to be down. */
   run: Run | null = null
+  /** The members when it went down. */
+  knew: readonly string[] = []
   readonly #world: World
   readonly #env: object
 
-  constructor(world: World, port: number, env: object) {
+  constructor(world: World, { id, port }: Seat, env: object) {
     this.#world = world
+    this.id = id
+    this.port = port
     this.url = `http://127.0.0.1:${port}`
     this.directory = mkdtempSync(path.join(world.directory, 'node-'))
     this.machine = { clockOffsetMs: world.offsetMs, isDiskLow: false }
     const files = { DATA_DIR: this.directory, HOOKS_FILE: world.hooksFile }
-    this.#env = { ...SMALL_SETTINGS, PORT: port, ...files, ...env }
+    this.#env = { ...SMALL_SETTINGS, NODE_ID: id, PORT: port, ...files, ...env }
   }
 
   /** A process with the settings of this node. */
@@ -189,24 +205,37 @@ export class World {
     return path.join(this.directory, 'backups')
   }
 
-  /** A port of this world. Nodes have those below 16. */
+  /** A port of this world. Nodes have those below 32. */
   port(offset: number): number {
     return (this.#reservation.address() as { port: number }).port + 1 + offset
   }
 
   /** Starts a new cluster as this shard. */
   found(shard: number, size: number, env: object = {}): void {
-    const places = [...Array(size).keys()]
-    const port = (place: number) => this.port(8 * shard + place)
-    const PEERS = places.map((place) => `n${place}=http://127.0.0.1:${port(place + 4)}`).join()
+    const seats = Array.from({ length: size }, (_, slot) => ({
+      id: `n${slot}`,
+      port: this.port(2 * SLOTS * shard + slot),
+    }))
+    this.nodes[shard] = seats.map((seat) => this.#started(shard, seat, seats, env))
+  }
+
+  /** Starts a machine that knows one member. It may have the address of a removed node. */
+  newcomer(shard: number, id: string, known: Node, choice: number): Node {
+    const free = Array.from({ length: SLOTS }, (_, slot) =>
+      this.port(2 * SLOTS * shard + slot),
+    ).filter((port) => !this.nodes[shard]!.some((node) => node.port === port))
+    const seat = { id, port: free[choice % free.length]! }
+    return this.#started(shard, seat, [seat, known], {})
+  }
+
+  #started(shard: number, seat: Seat, peers: readonly Seat[], env: object): Node {
     const SHARD_PLACES = Object.entries(PLACES)
       .map((entry) => entry.join(':'))
       .join()
     const sharding = this.#shards > 1 && { SHARD: `${shard}/${this.#shards}`, SHARD_PLACES }
-    this.nodes[shard] = places.map(
-      (place) => new Node(this, port(place), { NODE_ID: `n${place}`, PEERS, ...sharding, ...env }),
-    )
-    for (const node of this.nodes[shard]) node.start()
+    const node = new Node(this, seat, { PEERS: peers.map(peerOf).join(), ...sharding, ...env })
+    node.start()
+    return node
   }
 
   /** As the client takes them. */

@@ -1,13 +1,11 @@
 // Steps that kill nodes, and that give one of them a wrong clock or a full disk.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { DAY_SEC, healthy, soon } from '../checks.ts'
-import { type Model, must, SKEW_DAYS, type Trouble } from '../model.ts'
+import { checkMembers, DAY_SEC, healthy, soon } from '../checks.ts'
+import { type Model, must, type Shard, SKEW_DAYS, type Trouble } from '../model.ts'
 import { DAY_MS, type Node, type World } from '../world.ts'
 import { type Kinds, kind, oneOf, pick, picked } from './step.ts'
 
-/** Only this node's clock is ever wrong. Two nodes in turn could be a majority of wrong votes. */
-const ODD_NODE = 0
 /** A start that has written no table by then is killed anyway. */
 const START_MS = 500
 
@@ -35,11 +33,11 @@ export async function setMachines(model: Model, world: World): Promise<void> {
 }
 
 /** Ends the trouble that a shard has, and begins another. */
-async function setTrouble(
+export async function setTrouble(
   model: Model,
   world: World,
   choice: number,
-  trouble: Trouble | null,
+  choose: (shard: Shard) => Trouble | null = () => null,
 ): Promise<void> {
   const shard = picked(model.shards, choice)
   const nodes = picked(world.nodes, choice)
@@ -49,9 +47,14 @@ async function setTrouble(
     for (const node of nodes) if (node.run === null) node.start()
     await setMachines(model, world)
     await world.ready(nodes)
+    await checkMembers(shard, nodes, world)
   }
+  const trouble = choose(shard)
   shard.trouble = trouble
-  if (trouble?.kind === 'down') await nodes[trouble.node]!.stop()
+  if (trouble?.kind === 'down') {
+    nodes[trouble.node]!.knew = [...shard.members]
+    await nodes[trouble.node]!.stop()
+  }
   await setMachines(model, world)
 }
 
@@ -111,7 +114,8 @@ export const FAULT_STEPS: Kinds = {
     const first = picked(nodes, pick)
     first.start()
     const { ok } = await world.eventually('a node starts', () => first.fetch('/readyz'))
-    must(!ok || nodes.length === 1, 'a node without a majority is not ready', first.url)
+    const isSoleVoter = picked(model.shards, shard).voters.join() === first.id
+    must(!ok || isSoleVoter, 'a node without a majority is not ready', first.url)
     for (const node of nodes) if (node !== first) node.start()
     await world.ready(healthy(picked(model.shards, shard), picked(world.nodes, shard)))
   }),
@@ -121,7 +125,7 @@ export const FAULT_STEPS: Kinds = {
     const node = picked(running(world), pick)
     await world.eventually('a node starts', () => node.json('/stats'))
     for (let left = times; left > 0; left -= 1) {
-      const { child, output } = node.launch({ PORT: world.port(16) })
+      const { child, output } = node.launch({ PORT: world.port(32) })
       await world.eventually('a second process on a folder is refused', async () =>
         soon(child.exitCode, output),
       )
@@ -129,27 +133,33 @@ export const FAULT_STEPS: Kinds = {
   }),
 
   nodeDown: kind(
-    { shard, node: oneOf(0, 1, 2) },
-    ({ shard, node }, model, world) => setTrouble(model, world, shard, { kind: 'down', node }),
+    { shard, pick },
+    ({ shard, pick }, model, world) =>
+      setTrouble(model, world, shard, ({ spare }) => ({ kind: 'down', node: picked(spare, pick) })),
     hasPeers,
   ),
 
   wrongClock: kind(
     { shard, kind: oneOf('clock ahead', 'clock behind') },
-    ({ shard, kind }, model, world) => setTrouble(model, world, shard, { kind, node: ODD_NODE }),
+    ({ shard, kind }, model, world) =>
+      setTrouble(model, world, shard, (troubled) => {
+        troubled.oddNode ??= troubled.members[troubled.spare.at(-1)!]!
+        const node = troubled.members.indexOf(troubled.oddNode)
+        return troubled.spare.includes(node) ? { kind, node } : null
+      }),
     hasPeers,
   ),
 
   lowDisk: kind({ shard, pick }, ({ shard, pick }, model, world) =>
-    setTrouble(model, world, shard, {
+    setTrouble(model, world, shard, ({ spare }) => ({
       kind: 'low disk',
-      node: pick % picked(model.shards, shard).size,
-    }),
+      node: picked(spare, pick) ?? 0,
+    })),
   ),
 
   heal: kind(
     { shard },
-    ({ shard }, model, world) => setTrouble(model, world, shard, null),
+    ({ shard }, model, world) => setTrouble(model, world, shard),
     ({ shard }, model) => picked(model.shards, shard).trouble !== null,
   ),
 }
