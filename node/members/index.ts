@@ -4,6 +4,7 @@ import type { Capability } from '../http/capability.ts'
 import type { Replicated } from '../machine/records/replicated-records.ts'
 import { MembersMachine } from './members-machine.ts'
 import { MembersService } from './members-service.ts'
+import { metricsOfMembers } from './metrics.ts'
 import { MEMBERS_LOG_FORMAT } from './ops.ts'
 import { membersRoutes } from './routes.ts'
 
@@ -21,5 +22,8 @@ export const members: Capability & Replicated = {
     formatOf: () => MEMBERS_LOG_FORMAT,
   },
   tags: { members: 'Add and remove nodes while the cluster runs.' },
-  open: (node) => ({ routes: membersRoutes(new MembersService(node)), metrics: {} }),
+  open: (node) => ({
+    routes: membersRoutes(new MembersService(node)),
+    metrics: metricsOfMembers(node),
+  }),
 }

@@ -1,15 +1,9 @@
 // The metrics about this node: its role in the cluster, its disk and its process. Names that do not
 // begin with `sekali_` are common names, which every Prometheus dashboard knows.
 
-import {
-  membershipSchema,
-  ROLES,
-  standingSchema,
-  UNREADY_REASONS,
-} from '../../../client/contract/state.ts'
+import { ROLES, standingSchema, UNREADY_REASONS } from '../../../client/contract/state.ts'
 import type { TransportNoteType } from '../../../raft/transport/notes.ts'
 import type { Node } from '../../api.ts'
-import { quorumOf } from '../../members/index.ts'
 import { by, counter, gauge, histogram, type Metrics } from '../../metrics/family.ts'
 
 const NO_LINK_EVENTS_YET: Readonly<Record<TransportNoteType, 0>> = {
@@ -51,19 +45,6 @@ export function metricsOfNode(node: Node): Metrics {
       'Whether this node knows a leader.',
       () => backend.standing().leader !== null,
     ),
-    sekali_raft_voters: gauge('Voters, as this node knows them.', () => backend.voters().length),
-    sekali_raft_may_fail: gauge(
-      'How many more voters may fail now, by what this node hears of them.',
-      () => quorumOf(node).mayFail,
-    ),
-    sekali_members: gauge('Nodes by membership, as in GET /cluster.', () => {
-      const waiting = view.waiting().map(() => 'waiting')
-      const all = [...backend.members().map(({ membership }) => membership), ...waiting]
-      return by('membership', membershipSchema.options, (kind) => [
-        kind,
-        all.filter((one) => one === kind).length,
-      ])
-    }),
     sekali_raft_term: gauge('Current term.', () => backend.standing().term),
     sekali_raft_first_index: gauge(
       'First log entry that this node still holds.',
