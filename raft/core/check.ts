@@ -59,6 +59,7 @@ export function faultOf(message: PeerMessage, self: NodeId, ownTerm: number): st
         ? null
         : 'the proposal names another node'
     case 'Invite':
+      if (!isCount(message.configIndex)) return 'the config index is not an index'
       return message.founders.length > 0 ? null : 'the cluster has no founders'
     case 'Remembered':
       if (!isCount(message.commit)) return 'the commit index is not an index'

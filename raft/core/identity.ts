@@ -89,8 +89,9 @@ export class Identities {
 
   /** Without it, the log may end under an old config that names an earlier store of this node. */
   get #hasOwnConfig(): boolean {
-    const { awaitsConfig, store } = this.#identity
-    return !awaitsConfig || storeIn(this.configuration.open ?? [], this.#self) === store
+    const { awaitedConfig, store } = this.#identity
+    if (awaitedConfig === undefined) return true
+    return storeIn(this.configuration.open ?? [], this.#self) === store
   }
 
   voted(peer: NodeId): void {
@@ -170,7 +171,7 @@ export class Identities {
   ): 'nothing' | 'became member' | 'lost' | 'founded anew' | 'other cluster' {
     if (said.pinned === null) return 'nothing'
     if (said.pinned !== this.#identity.store) {
-      const peerIsBehind = said.commit <= this.#identity.configIndex
+      const peerIsBehind = said.commit <= this.#knownConfigIndex
       if (!peerIsBehind && !this.peers.includes(peer) && this.#hasOwnHistory)
         return this.#mayBeFoundedAnew ? 'founded anew' : 'other cluster'
       if (this.#identity.member && !peerIsBehind) {
@@ -206,6 +207,10 @@ export class Identities {
   get #mayBeFoundedAnew(): boolean {
     const { members, configIndex, invited } = this.#identity
     return members.length === 1 && configIndex === 0 && !invited && this.#log.base.index === 0
+  }
+
+  get #knownConfigIndex(): Index {
+    return Math.max(this.#identity.configIndex, this.#identity.awaitedConfig ?? 0)
   }
 
   /** An empty node gives up founding a cluster, and belongs to that of these founders. */
@@ -253,17 +258,24 @@ export class Identities {
     const hasChanged = !sameNames(voters, appliedVoters(this.#identity))
     this.#identity = { ...this.#identity, configIndex, ...(hasChanged && { voters }) }
     const own = storeIn(pins, this.#self)
-    const { awaitsConfig, ...confirmed } = this.#identity
-    if (awaitsConfig && own === confirmed.store) this.#identity = confirmed
+    const { awaitedConfig, ...confirmed } = this.#identity
+    if (awaitedConfig !== undefined && own === confirmed.store) this.#identity = confirmed
     return this.admit(own, configIndex)
   }
 
-  /** A config entry makes `store` a voter; `index` is 0 if unknown. True if that is this node. */
+  /** Like admit(), for an entry that only a candidate has. */
+  admitAhead(store: StoreId | null, index: Index): boolean {
+    if (!this.admit(store, index)) return false
+    this.#identity = { ...this.#identity, awaitedConfig: index }
+    return true
+  }
+
+  /** The config entry at `index` makes `store` a voter. True if that is this node. */
   admit(store: StoreId | null, index: Index): boolean {
     if (this.#identity.member || store !== this.#identity.store) return false
     if (this.#outdatedUpTo !== null && index <= this.#outdatedUpTo) return false
     this.#hasLostData = false
-    this.#identity = { ...this.#identity, member: true, ...(index === 0 && { awaitsConfig: true }) }
+    this.#identity = { ...this.#identity, member: true }
     return true
   }
 

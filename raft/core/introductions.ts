@@ -43,7 +43,7 @@ export class Introductions {
   }
 
   onInvite(
-    { from, founders, store }: PeerMessage & { type: 'Invite' },
+    { from, founders, store, configIndex }: PeerMessage & { type: 'Invite' },
     leaderId: NodeId | null,
   ): void {
     const { identities, outgoing, persistence } = this.#parts
@@ -56,7 +56,7 @@ export class Introductions {
       return
     }
     if (!sameNames(founders, identities.current.members) || !identities.isIntroducedTo(from)) return
-    if (identities.admit(store, 0)) this.#cleared(leaderId)
+    if (identities.admitAhead(store, configIndex)) this.#cleared(leaderId)
   }
 
   /** A new voter votes before its entry is committed: the leader may die before it tells that. */

@@ -179,7 +179,12 @@ export class Replication {
       // An empty node hears nothing else of this cluster, unless its PEERS are the founders.
       const isSilent = progress.diskLow === null || !this.#isActive(progress)
       if (isSilent && identities.mayInvite)
-        outgoing.send(peer, { type: 'Invite', founders: identities.current.members, store: null })
+        outgoing.send(peer, {
+          type: 'Invite',
+          founders: identities.current.members,
+          store: null,
+          configIndex: 0,
+        })
       const commit = Math.min(log.commit, match)
       const content = { session, commit, readSequence, matches, clusterFull }
       outgoing.send(peer, { type: 'Heartbeat', ...content })

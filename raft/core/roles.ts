@@ -257,7 +257,10 @@ export class Roles {
     const identities = this.#identities
     if (!identities.mayInvite) return
     const founders = identities.current.members
-    this.#outgoing.send(voter, { type: 'Invite', founders, store: identities.trusted(voter) })
+    const configIndex = identities.configuration.change?.index ?? identities.current.configIndex
+    // Before the first config entry, only the pins of all founders may admit a store (rule 4).
+    const store = configIndex === 0 ? null : identities.trusted(voter)
+    this.#outgoing.send(voter, { type: 'Invite', founders, store, configIndex })
   }
 
   onVote(message: PeerMessage & { type: 'Vote' }): void {

@@ -50,8 +50,8 @@ export interface Identity {
   readonly voters?: readonly NodeId[]
   /** This node has joined a running cluster, so it must not take part in founding it. */
   readonly invited?: true
-  /** An `Invite` has let this node vote, before it has applied a config that names its store. */
-  readonly awaitsConfig?: true
+  /** The config entry of which an `Invite` has told, until this node applies one with its store. */
+  readonly awaitedConfig?: Index
   readonly pins: readonly Pin[]
   /** True if this node may vote. */
   readonly member: boolean
@@ -141,12 +141,13 @@ export type PeerMessage = Envelope &
       }
     | { readonly type: 'ProposeRefused'; readonly id: ProposalId; readonly reason: Refusal }
     | { readonly type: 'Introduce' }
-    // The receiver belongs to the cluster of these founders. With `store`, a config entry of the
-    // sender makes that store a voter.
+    // The receiver belongs to the cluster of these founders. With `store`, the sender's config
+    // entry at `configIndex` makes that store a voter.
     | {
         readonly type: 'Invite'
         readonly founders: readonly NodeId[]
         readonly store: StoreId | null
+        readonly configIndex: Index
       }
     | {
         readonly type: 'Remembered'

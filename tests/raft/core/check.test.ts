@@ -57,7 +57,10 @@ const good: readonly object[] = [
 const bad: readonly (readonly [string, object])[] = [
   ['not for this node', { ...beat, to: 'n3' }],
   ['names this node as its sender', { ...beat, from: 'n1' }],
-  ['the cluster has no founders', { ...beat, type: 'Invite', founders: [], store: null }],
+  [
+    'the cluster has no founders',
+    { ...beat, type: 'Invite', founders: [], store: null, configIndex: 0 },
+  ],
   ['the term is not a safe integer', { ...beat, term: -1 }],
   ['the term is not a safe integer', { ...beat, term: 1.5 }],
   ['the term is not a safe integer', { ...beat, term: Number.NaN }],

@@ -239,6 +239,18 @@ describe('from one voter to more', () => {
 
     expect(n1.status).toMatchObject({ role: 'follower', voters: ['n1'], last: { index: 0 } })
   })
+
+  test('a node that an Invite has cleared is not suspected by a peer that lacks that config', () => {
+    const net = cluster(['n1'], ['n2'])
+    const n2 = net.get('n2')
+    const { store, last } = n2.status
+    const envelope = { from: 'n1', to: 'n2', term: 1 }
+
+    n2.step({ ...envelope, type: 'Invite', founders: ['n1'], store, configIndex: last.index + 9 })
+    n2.step({ ...envelope, type: 'Remembered', pinned: 'old', seen: null, commit: last.index + 8 })
+
+    expect(n2.status).toMatchObject({ standing: 'member', store })
+  })
 })
 
 describe('a removed voter', () => {
