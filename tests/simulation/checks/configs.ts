@@ -24,6 +24,8 @@ export interface Config extends EntryId {
   /** The names by which it differs from the previous config. */
   readonly added: readonly NodeId[]
   readonly removed: readonly NodeId[]
+  /** The names that it gives another store than the previous config entry did. */
+  readonly renewed: readonly NodeId[]
 }
 
 export const changesVoters = ({ added, removed }: Config): boolean =>
@@ -44,7 +46,8 @@ export class Configs implements Observer {
   constructor(founders: readonly NodeId[], memories: Memories) {
     this.#memories = memories
     const stores = new Map()
-    this.committed = { ...ORIGIN, voters: founders, stores, previous: null, added: [], removed: [] }
+    const same = { added: [], removed: [], renewed: [] }
+    this.committed = { ...ORIGIN, voters: founders, stores, previous: null, ...same }
     this.all = [this.committed]
     this.#inForce.set(keyOf(ORIGIN), this.committed)
   }
@@ -100,7 +103,10 @@ export class Configs implements Observer {
     const voters = [...stores.keys()].sort()
     const added = voters.filter((id) => !previous.voters.includes(id))
     const removed = previous.voters.filter((id) => !stores.has(id))
-    const config = { index, term, voters, stores, previous, added, removed }
+    const renewed = voters.filter(
+      (id) => (previous.stores.get(id) ?? stores.get(id)) !== stores.get(id),
+    )
+    const config = { index, term, voters, stores, previous, added, removed, renewed }
     this.all.push(config)
     return config
   }

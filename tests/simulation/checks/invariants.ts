@@ -18,7 +18,12 @@ import type { Plan } from '../faults/swarm.ts'
 import { TENANTS } from '../world/sim-node.ts'
 import { broken } from './broken.ts'
 import { type Configs, isMajorityOf } from './configs.ts'
-import { LearnersDoNotVote, VotersElect, VotersFollowTheLog } from './member-checks.ts'
+import {
+  LearnersDoNotVote,
+  RemovalsArriveCommitted,
+  VotersElect,
+  VotersFollowTheLog,
+} from './member-checks.ts'
 import type { Memories } from './memory.ts'
 import type { Observed, Observer } from './observer.ts'
 import { DecidesAsTheModel, EqualStates } from './store-checks.ts'
@@ -234,8 +239,10 @@ class StateMachineSafety implements Observer {
 
   #first(node: NodeId, entry: Entry): void {
     this.#committed.entries[entry.index] = entry
-    const holders = this.#memories.holders(entry)
-    const { voters } = this.#configs.at(entry)!
+    const { voters, renewed } = this.#configs.at(entry)!
+    // A suspect must not help to commit the entry that clears it (rule 4).
+    const suspects = entry.type === 'config' ? renewed : []
+    const holders = this.#memories.holders(entry).filter((id) => !suspects.includes(id))
     if (!this.#mayCommit(holders, voters))
       broken(
         'I9',
@@ -436,6 +443,7 @@ export function allInvariants(
     new OnlyMembersVote(memories),
     new Bounded(2_000),
     new VotersFollowTheLog(configs),
+    new RemovalsArriveCommitted(configs),
     new LearnersDoNotVote(configs),
     new VotersElect(configs, memories),
   ]

@@ -107,6 +107,28 @@ export class VotersFollowTheLog implements Observer {
   }
 }
 
+/** I19: with an open removal in its log, a node would neither stand nor vote for one that lacks it. */
+export class RemovalsArriveCommitted implements Observer {
+  readonly #configs: Configs
+  #commit: Index = 0
+
+  constructor(configs: Configs) {
+    this.#configs = configs
+  }
+
+  noted(_: Observed, { type, detail }: TraceEvent): void {
+    if (type === 'commit') this.#commit = Math.max(this.#commit, detail.index as Index)
+  }
+
+  writing({ id }: Observed, { entries }: LogWrite): void {
+    for (const entry of entries) {
+      if (entry.type !== 'config' || entry.index <= this.#commit) continue
+      const config = this.#configs.at(entry)!
+      if (config.removed.includes(id)) broken('I19', `${id} writes the open ${nameOf(config)}`)
+    }
+  }
+}
+
 /** I24: only a founder may vote, or a store that some leader has made a voter. */
 export class LearnersDoNotVote implements Observer {
   readonly #configs: Configs

@@ -117,10 +117,12 @@ export const SCENARIOS = {
     'a new voter misses its promotion',
     'a node loses its directory in a change',
     'a node is away for several changes',
+    'learners get no entries',
     'lose the directory',
     'kill the leader',
   ],
   'early-voucher': ['a voter is vouched for before it has the log'],
+  'eager-suspect': ['only a suspect acknowledges'],
   'rival-changes': ['two leaders change the voters'],
   // Directed faults alone: each leads to one state that the swarm hardly ever reaches.
   'lost-tail': ['a tail that only a follower has'],

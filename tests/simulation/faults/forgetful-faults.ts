@@ -134,6 +134,21 @@ export const FORGETFUL_FAULTS = {
     })
   }),
 
+  'only a suspect acknowledges': (cluster, random) => {
+    const node = random.pick(cluster.voters)
+    if (node === cluster.leader() || !cluster.mayForget(node)) return
+    node.crash('power')
+    cluster.forget(node, 'lost', () => node.wipe())
+    cluster.startSoon(node, 0)
+    const watch = cluster.watch({
+      sent: ({ id }, message) => {
+        if (id === node.id || message.type !== 'Append' || message.to === node.id) return
+        if (message.entries.some(({ type }) => type === 'config')) cluster.network.hold(message)
+      },
+    })
+    cluster.later(2 * SECOND, 'all acknowledge', () => watch.end())
+  },
+
   'die with half a snapshot': directed(4, (scene) => {
     const { cluster, random, follower } = scene
     if (!cluster.mayForget(follower)) return

@@ -1,8 +1,9 @@
 // The liveness phase of a run in which members change: a majority of the voters is healed, all other
-// nodes stay broken, and that majority must go on (I19).
+// nodes stay broken, and that majority must go on (I19). While a change is open, it is a majority
+// of the configs before and after it.
 
 import { broken } from '../checks/broken.ts'
-import { isMajorityOf } from '../checks/configs.ts'
+import { type Config, isMajorityOf } from '../checks/configs.ts'
 import { converged } from '../checks/converged.ts'
 import type { SimCluster } from '../world/sim-cluster.ts'
 import type { SimNode } from '../world/sim-node.ts'
@@ -18,40 +19,44 @@ export async function healMajority(
 ): Promise<readonly SimNode[]> {
   const { world, configs } = cluster
   const order = world.streams.members.shuffle(cluster.nodes)
-  const isBare = !cluster.voters.some((node) => needsAll(cluster, node))
-  const core = isBare ? [] : order
-  const lacking = () =>
-    configs.live.find(
-      ({ voters }) => !isMajorityOf(voters, (id) => core.includes(cluster.node(id))),
-    )
+  const core = cluster.voters.some((node) => needsAll(cluster, node)) ? [...order] : []
+  const helps = (config: Config, node: SimNode) =>
+    config.voters.includes(node.id) && !hasOutlived(cluster, node, config)
+  const lacksMajority = (config: Config) =>
+    !isMajorityOf(config.voters, (id) => core.some((node) => node.id === id && helps(config, node)))
+  const needed = () => {
+    const lacking = configs.live.filter(lacksMajority)
+    return order.find((node) => !core.includes(node) && lacking.some((one) => helps(one, node)))
+  }
   const healed = () => core.filter(({ id }) => configs.committed.voters.includes(id))
   const startUs = world.nowUs
-  let known = 0
-  const mayLack = () => known !== configs.all.length
-  for (let isFirst = true; ; isFirst = false) {
-    const before = core.length
-    for (let config = lacking(); config !== undefined; config = lacking()) {
-      const { voters } = config
-      if (world.nowUs - startUs > UNNOTICED_US)
-        broken('I19', `a leader makes ${voters} the voters, of which no majority lives`)
-      core.push(order.find((node) => voters.includes(node.id) && !core.includes(node))!)
-    }
-    if (isFirst || core.length > before) cluster.heal(core)
-    known = configs.all.length
-    const names = core.map(({ id }) => id)
-    const isOver = () => mayLack() || converged(healed())
-    await world.until(isOver, withinUs, `${names} healed, elect and converge`)
-    if (!mayLack()) break
-  }
+  do {
+    for (let node = needed(); node !== undefined; node = needed()) core.push(node)
+    if (world.nowUs - startUs > UNNOTICED_US)
+      broken('I19', `a leader makes ${configs.live.at(-1)!.voters} the voters; no majority lives`)
+    cluster.heal(core)
+    const isOver = () => needed() !== undefined || converged(healed())
+    await world.until(isOver, withinUs, `${core.map(({ id }) => id)} healed, elect and converge`)
+  } while (needed() !== undefined)
   if (configs.committed.index > 0 && healed().length < configs.committed.voters.length)
     cluster.marks.hit('a bare majority of changed voters goes on')
   return healed()
 }
 
-/** A voter that has forgotten, lacks its state, or has not finished the founding. */
+/** A voter that has forgotten, may lack its state, or has not finished the founding. */
 function needsAll({ amnesiacs, memories, plan }: SimCluster, node: SimNode): boolean {
   if (amnesiacs.includes(node) || node.lacksStore || node.storeDisk.isDamaged) return true
   // A damaged snapshot costs a store, too.
-  if (node.running?.replica.rebuilding ?? plan.damagedChunks > 0) return true
+  if (node.running?.replica.rebuilding ?? (node.hasLost || plan.damagedChunks > 0)) return true
   return !memories.of(node.id).member && (node.hasLost || plan.members.includes(node.id))
+}
+
+/**
+ * The log of this learner has gone on without its open promotion. It cannot stand, and refuses its
+ * vote to whoever has that entry (raft/README.md, "Members").
+ */
+function hasOutlived({ memories, configs }: SimCluster, { id }: SimNode, config: Config): boolean {
+  if (config === configs.committed || !config.added.includes(id)) return false
+  const log = memories.of(id)
+  return log.termAt(log.last)! > config.term && !log.holds(config)
 }

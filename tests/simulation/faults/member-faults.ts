@@ -63,6 +63,16 @@ export const MEMBER_FAULTS = {
     comeBack()
   },
 
+  'learners get no entries': (cluster, random) => {
+    const watch = cluster.watch({
+      sent: (_, message) => {
+        const carriesLog = message.type === 'Append' || message.type === 'SnapshotOffer'
+        if (carriesLog && !cluster.configs.isVoter(message.to)) cluster.network.hold(message)
+      },
+    })
+    cluster.later(random.logarithmic(200 * MS, 8 * SECOND), 'they get the log', () => watch.end())
+  },
+
   'a voter is vouched for before it has the log': (cluster, random) => {
     // What it has of the log ends under an old config, in which it may be a majority by itself.
     const node = random.pick([cluster.voters[0]!, random.pick(cluster.voters)])
@@ -100,7 +110,7 @@ function rivalChanges(cluster: SimCluster, random: Stream): void {
   const { raft, tickUs } = cluster.plan.settings
   const electionUs = raft.electionTicks * tickUs
   atNextChange(cluster, 'sent', (first, { term, added, previous }) => {
-    const healFirst = partition(cluster, [first.id, ...added])
+    const healFirst = partition(cluster, [first.id, ...(random.chance(0.5) ? added : [])])
     const old = previous!.voters
     let reached: readonly NodeId[] | null = null
     const watch = cluster.watch({

@@ -168,6 +168,7 @@ const SCENARIO_LIMITS: Partial<Record<Scenario, Overrides>> = {
   shard: { shard: 1 },
   members: { changesMembers: true },
   'early-voucher': { changesMembers: true },
+  'eager-suspect': { changesMembers: true },
   'rival-changes': { changesMembers: true },
   'lagging-heir': { shard: 1, calm: ['loss', 'disk', 'skew'] },
 }

@@ -9,12 +9,15 @@ const PLANTS: readonly Plant[] = [
     'const configuration = { voters, peers, open, change }',
     'const configuration = { voters: appliedVoters(identity), peers, open, change }',
   ),
-  core(
-    'leader.ts',
-    'voters change before an entry of the term has committed',
-    'return hasAppliedOwnTerm && ',
-    'return ',
-  ),
+  {
+    ...core(
+      'leader.ts',
+      'voters change before an entry of the term has committed',
+      'return hasAppliedOwnTerm && ',
+      'return ',
+    ),
+    scenario: 'rival-changes',
+  },
   core(
     'leader.ts',
     'two changes of voters are open at once',
@@ -55,8 +58,8 @@ const PLANTS: readonly Plant[] = [
   node(
     'group/reconciler.ts',
     'a lagging node is promoted',
-    " && peer.state === 'replicate' && peer.match >= commit",
-    '',
+    'isSound: isCaughtUp === true && (',
+    'isSound: (!isVoter && peer?.recentlyActive === true) || isCaughtUp === true && (',
   ),
   {
     ...node(
@@ -71,17 +74,20 @@ const PLANTS: readonly Plant[] = [
       put: ') return false',
     },
   },
-  core(
-    'identity.ts',
-    'a new store under an old id counts like a new name',
-    'const { change } = this.configuration\n    return change === null ? this.pinned(voter) : storeIn(change.pins, voter)',
-    'const { open } = this.configuration\n    return open === null ? this.pinned(voter) : storeIn(open, voter)',
-  ),
+  {
+    ...core(
+      'identity.ts',
+      'a new store under an old id counts like a new name',
+      'const { change } = this.configuration\n    return change === null ? this.pinned(voter) : storeIn(change.pins, voter)',
+      'const { open } = this.configuration\n    return open === null ? this.pinned(voter) : storeIn(open, voter)',
+    ),
+    scenario: 'eager-suspect',
+  },
   core(
     'roles.ts',
     'a pre-candidate does not tell a new voter of its promotion',
-    'store: identities.trusted(voter)',
-    'store: null',
+    'configIndex === 0 ? null : identities.trusted(voter)',
+    'null',
   ),
   core(
     'identity.ts',
@@ -101,6 +107,15 @@ const PLANTS: readonly Plant[] = [
       'a node that an Invite has cleared stands for election under an old config',
       'this.#identity.member && this.#hasOwnConfig',
       'this.#identity.member',
+    ),
+    scenario: 'early-voucher',
+  },
+  {
+    ...core(
+      'identity.ts',
+      'a node that an Invite has cleared believes a removed node that pins its old store',
+      'Math.max(this.#identity.configIndex, this.#identity.awaitedConfig ?? 0)',
+      'this.#identity.configIndex',
     ),
     scenario: 'early-voucher',
   },
