@@ -409,8 +409,10 @@ export class Raft {
     this.#roles.followLeader(from)
     this.#follower.commitUpTo(message.commit)
     this.#follower.clusterFull = message.clusterFull
+    // A late heartbeat may speak of a store that a config entry has replaced since.
+    const isCurrent = message.commit >= this.#identities.current.configIndex
     for (const { node, index, term } of message.matches)
-      if (node !== this.#config.id)
+      if (isCurrent && node !== this.#config.id)
         this.#identities.observe(node, { term: message.term, match: { index, term } })
     const { diskLow } = this.#persistence
     const { clientsWait } = this.#follower

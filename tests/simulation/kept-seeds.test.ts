@@ -11,13 +11,8 @@ const SECONDS = 30
 
 const marks = new Map<Mark, number>()
 
-test.each(KEPT_SEEDS)('seed $seed: $story', async (kept) => {
-  const { seed, seconds = SECONDS, scenario, changesMembers } = kept
-  const overrides = scenario
-    ? overridesOf(scenario)
-    : changesMembers
-      ? { changesMembers }
-      : FIXED_MEMBERS
+test.each(KEPT_SEEDS)('seed $seed: $story', async ({ seed, seconds = SECONDS, scenario }) => {
+  const overrides = scenario ? overridesOf(scenario) : FIXED_MEMBERS
   const result = await runSeed({ seed, seconds, overrides })
   addMarks(marks, result.marks)
 

@@ -8,7 +8,6 @@ export interface KeptSeed {
   /** 30 if absent. */
   readonly seconds?: number
   readonly scenario?: Scenario
-  readonly changesMembers?: true
   readonly story: string
 }
 
@@ -20,7 +19,7 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     story: 'All founders are replaced, while leaders die with a change open.',
   },
   {
-    seed: 18,
+    seed: 1,
     seconds: 15,
     scenario: 'members',
     story: 'Nodes vote before they have their promotion, and for nodes that they do not know.',
@@ -30,6 +29,20 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     seconds: 15,
     scenario: 'members',
     story: 'A change of voters is truncated.',
+  },
+  {
+    seed: 20,
+    seconds: 15,
+    scenario: 'members',
+    story: 'A removed node is refused, and a bare majority goes on.',
+  },
+  {
+    seed: 1,
+    seconds: 60,
+    scenario: 'early-voucher',
+    story:
+      'A late heartbeat told what a lost store had acknowledged. A learner held that against the new ' +
+      'store, which an Invite had just cleared.',
   },
   {
     seed: 5,

@@ -119,6 +119,15 @@ const PLANTS: readonly Plant[] = [
     ),
     scenario: 'early-voucher',
   },
+  {
+    ...core(
+      'raft.ts',
+      'a late heartbeat about a lost store is held against the new one',
+      'if (isCurrent && node !== ',
+      'if (node !== ',
+    ),
+    scenario: 'early-voucher',
+  },
 ]
 
 export const MEMBERS: readonly Plant[] = PLANTS.map((plant) => ({ scenario: 'members', ...plant }))
