@@ -1,0 +1,106 @@
+// `sekali members` and a sharded client, against nodes in this process whose voters stand still. So a
+// removal never comes to rest here; members.test.ts has real nodes.
+
+import { execFile } from 'node:child_process'
+import { join } from 'node:path'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import type { Shard } from '../../client/contract/shards.ts'
+import { Sekali } from '../../client/sekali.ts'
+import { createApiServer } from '../../node/http/server.ts'
+import { MembersMachine } from '../../node/members/index.ts'
+import { reachNewestFormat, startNodes } from '../node/harness.ts'
+
+const COMMAND = join(import.meta.dirname, '..', '..', 'cluster', 'sekali.mjs')
+const places = { orders: 0, mails: 1 }
+
+async function start(count: number, shard?: Shard) {
+  const node = (await startNodes(count, { ...(shard && { shard }) }))[0]!
+  await reachNewestFormat(node)
+  const server = createApiServer(node.api, node.app, 100)
+  onTestFinished(() => server.close(0))
+  return {
+    node,
+    url: `http://127.0.0.1:${await server.listen('127.0.0.1', 0)}`,
+    wishOf: (id: string) => node.backend.machine(MembersMachine).all.get(id)?.wish,
+    connect: (node_id: string) =>
+      node.newcomers.push({ node_id, peer_url: 'http://127.0.0.1:1', newest_log_format: 4 }),
+  }
+}
+
+const startShards = () =>
+  Promise.all([start(3, { number: 0, of: 2, places }), start(3, { number: 1, of: 2, places })])
+
+function run(nodes: string, words: string) {
+  return new Promise<{ code: unknown; stdout: string; stderr: string }>((resolve) => {
+    const all = [COMMAND, ...`members ${words} --nodes ${nodes}`.split(/ +/)]
+    execFile(process.execPath, all, (error, stdout, stderr) => {
+      resolve({ code: error?.code ?? 0, stdout, stderr })
+    })
+  })
+}
+
+test('`add` waits for a node that is still connecting', async () => {
+  const { node, url, connect } = await start(4)
+  node.replica.voters = ['n1', 'n2', 'n3']
+  vi.spyOn(node.api.requests, 'problem').mockImplementationOnce(() => void connect('n4'))
+
+  expect(await run(url, 'add n4')).toEqual({
+    code: 0,
+    stdout: expect.stringContaining('n1 voter (leader) · n2 voter · n3 voter · n4 learner'),
+    stderr: 'waiting for n4 to connect\n',
+  })
+})
+
+test('a removal says what it costs, and fails if the cluster does not come to rest', async () => {
+  const { url } = await start(3)
+
+  expect(await run(url, 'remove n3 --wait 0.1')).toEqual({
+    code: 1,
+    stdout: expect.stringMatching(/survives no failure instead of one.*\n.*n3 leaving/),
+    stderr: expect.stringContaining('not yet at rest; the change is stored'),
+  })
+})
+
+test('a tenth member is refused without retries', async () => {
+  const { node, url, connect } = await start(9)
+  const problem = vi.spyOn(node.api.requests, 'problem')
+  connect('n10')
+
+  expect(await run(url, 'add n10')).toMatchObject({ code: 1, stdout: '' })
+  expect(problem).toHaveBeenCalledExactlyOnceWith('limit_reached')
+})
+
+test('a change covers all shards or the one that is named, and goes on after one that fails', async () => {
+  const [zero, one] = await startShards()
+  const all = `${zero.url};${one.url}`
+  const wishes = (id: string) => [zero.wishOf(id), one.wishOf(id)]
+  one.connect('n4')
+
+  expect(await run(zero.url, 'remove n3')).toMatchObject({ code: 2 })
+  expect(await run(all, 'add n4 --wait 0')).toMatchObject({
+    code: 1,
+    stdout: expect.stringMatching(/^shard 1 of 2: n1 voter \(leader\).*n4 learner/),
+    stderr: expect.stringContaining('shard 0 of 2: n4 is not connected'),
+  })
+  expect(wishes('n4')).toEqual([undefined, 'member'])
+  expect(await run(all, 'remove n3 --shard 0 --wait 0')).toMatchObject({ code: 0 })
+  expect(wishes('n3')).toEqual(['leaving', 'member'])
+  expect(await run(all, 'remove n3 --wait 0')).toMatchObject({ code: 0 })
+  expect(wishes('n3')).toEqual(['leaving', 'leaving'])
+})
+
+test('a sharded client learns a new node for its shard alone', async () => {
+  const [zero, one] = await startShards()
+  const sekali = new Sekali({ shards: [[zero.url], [one.url]] })
+  onTestFinished(() => sekali.close())
+  const publish = () => sekali.publish([{ topic: 'orders' }, { topic: 'mails' }])
+  await publish()
+  one.connect('n4')
+  await one.node.request('/members/n4', { method: 'PUT' })
+  one.node.clock.advance(100)
+
+  await publish()
+
+  const knows = sekali.shards.map(({ nodes }) => nodes.includes('http://n4.test:8001'))
+  expect(knows).toEqual([false, true])
+})
