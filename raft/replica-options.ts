@@ -1,7 +1,7 @@
 // What a member of a Raft cluster (replica.ts) needs to run.
 
 import type { RaftConfig } from './core/config.ts'
-import type { Index, NodeId, TraceEvent } from './core/types.ts'
+import type { Index, NodeId, ReadTask, TraceEvent } from './core/types.ts'
 import type { LogStorage, StateMachine, Transport } from './ports.ts'
 
 export interface ReplicaOptions<Result> {
@@ -12,6 +12,8 @@ export interface ReplicaOptions<Result> {
   readonly checkpointBytes: number
   readonly chunkBytesMax: number
   readonly beforeChunk?: () => Promise<void>
+  /** Delays entries that were read from the disk for a learner. No commit waits for them. */
+  readonly beforeOldEntries?: (task: ReadTask) => Promise<void>
   readonly diskHangTicks: number
   readonly clientsWait: () => boolean
   /** Calls `work` once, a little later, like setImmediate(). */

@@ -468,6 +468,8 @@ export class Replica<Result> {
   async #readEntries(task: ReadTask): Promise<void> {
     const { peer, session, from } = task
     const entries = await this.#options.log.read(from, task.to, task.bytesMax)
+    const { beforeOldEntries } = this.#options
+    if (beforeOldEntries && !this.glance().voters.includes(peer)) await beforeOldEntries(task)
     this.#input({ type: 'ReadDone', peer, session, from, entries })
   }
 

@@ -1,5 +1,7 @@
-// Sends a snapshot to another node more slowly while clients publish events. At full speed, it
-// could halve the speed of publishing.
+// Sends a snapshot, and old entries for a learner, more slowly while clients publish events. At full
+// speed, it could halve the speed of publishing.
+
+import type { ReadTask } from '../../raft/core/types.ts'
 
 /** This pause between two parts of a snapshot limits the speed to about 10 MB per second. */
 export const CHUNK_PAUSE_MS = 20
@@ -12,10 +14,19 @@ export interface PaceOptions {
 
 export class ChunkPace {
   readonly #options: PaceOptions
+  readonly #leastLag = new Map<string, { readonly session: number; readonly entries: number }>()
   #nextChunkMs = 0
 
   constructor(options: PaceOptions) {
     this.#options = options
+  }
+
+  /** A learner pauses only when it is nearer than ever, so it catches up however fast the log grows. */
+  async entries({ peer, session, from, to }: ReadTask): Promise<void> {
+    const least = this.#leastLag.get(peer)
+    if (least?.session === session && to - from >= least.entries) return
+    this.#leastLag.set(peer, { session, entries: to - from })
+    await this.turn()
   }
 
   async turn(): Promise<void> {

@@ -14,7 +14,7 @@ import { ChunkPace } from './chunk-pace.ts'
 
 type ForReplica = Omit<
   ReplicaOptions<EntryResult>,
-  'config' | 'stateMachine' | 'beforeChunk' | 'clientsWait' | 'beforeTurn'
+  'config' | 'stateMachine' | 'beforeChunk' | 'beforeOldEntries' | 'clientsWait' | 'beforeTurn'
 >
 type ForBackend = Omit<BackendOptions, 'replica' | 'events' | 'records'>
 
@@ -53,7 +53,7 @@ export async function openGroup(options: GroupOptions): Promise<Group> {
     ...options,
     config: { ...raft, id: nodeId },
     stateMachine: watched(machine),
-    ...(pace && { beforeChunk: () => pace.turn() }),
+    ...(pace && { beforeChunk: () => pace.turn(), beforeOldEntries: (task) => pace.entries(task) }),
     clientsWait: () => backend === undefined || backend.waiting > 0,
     beforeTurn: () => backend?.gather(),
     onTurn: () => {

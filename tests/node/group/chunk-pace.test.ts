@@ -43,3 +43,16 @@ test('when nobody publishes, nobody waits, and no debt is left for later', async
 
   expect(slept).toEqual([CHUNK_PAUSE_MS])
 })
+
+test('a learner gets old entries with pauses, but without when the log grows faster', async () => {
+  const { pace, slept } = world()
+  const read = (lag: number, session = 1) =>
+    pace.entries({ peer: 'n4', session, from: 5_000, to: 5_000 + lag, bytesMax: 1 })
+
+  for (const lag of [900, 800, 850, 820]) await read(lag)
+  expect(slept).toHaveLength(1)
+  await read(790)
+  await read(2_000, 2)
+
+  expect(slept).toHaveLength(3)
+})
