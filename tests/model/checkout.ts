@@ -54,6 +54,7 @@ const PROGRAMS = {
   'write-watch-thread': 'node/background/write-watch-thread.ts',
   client: 'client/index.ts',
   backup: 'cluster/backup.ts',
+  compare: 'cluster/compare.ts',
   forget: 'cluster/forget.ts',
   retention: 'cluster/retention.ts',
 }

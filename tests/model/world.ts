@@ -280,14 +280,20 @@ export class World {
     }
   }
 
-  /** Runs a command with the nodes of these shards. `kill` ends it like kill -9. */
+  /** Runs a command with the nodes of these shards, and `stale` ones. `kill` ends it like kill -9. */
   async command(
     name: Program,
     parameters: readonly string[],
-    { shards = [...this.nodes.keys()], kill = new Promise<void>(() => {}) } = {},
+    {
+      shards = [...this.nodes.keys()],
+      stale = [] as Node[],
+      kill = new Promise<void>(() => {}),
+    } = {},
   ): Promise<Ran> {
     this.#closing.signal.throwIfAborted()
-    const nodes = shards.map((shard) => this.nodes[shard]!.map(({ url }) => url).join()).join(';')
+    const nodes = shards
+      .map((shard) => [...stale, ...this.nodes[shard]!].map(({ url }) => url).join())
+      .join(';')
     const shell = idleShells.pop() ?? fork(this.checkout('shell'), { env: ENV, execArgv: [] })
     const { promise, resolve } = Promise.withResolvers<Ran>()
     const killed = () => resolve({ code: null, output: '' })

@@ -151,6 +151,15 @@ async function remove(site: Site, place: number, { pick, meanwhile }: Drawn): Pr
   const canHear = healthy(shard, nodes).some(({ id }) => node.knew.includes(id))
   if (run === null ? canHear : pick % 3 === 0)
     await exits(world, node.launch(), 'a removed node does not start again')
+  if (shard.size > 1 && !shard.hasAbsentee) await compareWithout(site, node)
+}
+
+async function compareWithout({ world, number, shard }: Site, removed: Node): Promise<void> {
+  await world.eventually('compare does not miss a removed node', async () => {
+    const options = { shards: [number], stale: [removed] }
+    const ran = await world.command('compare', ['--shard', String(number), '--wait', '2'], options)
+    soon(ran.code === 0 && ran.output.includes(`of ${shard.size} nodes`), ran)
+  })
 }
 
 async function exits(world: World, { child, output }: Run, check: string): Promise<void> {
