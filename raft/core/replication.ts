@@ -101,16 +101,26 @@ export class Replication {
       if (this.#isActive(progress)) this.#needsSnapshot(peer, progress)
       return false
     }
-    if (progress.next > log.last.index && progress.state !== 'probe') return false
+    const end = this.#lastIndexFor(peer)
+    if (progress.next > end && progress.state !== 'probe') return false
     const prevTerm = log.term(progress.next - 1)
     invariant(prevTerm !== null, 'the entry before the next one is known')
-    const entries = log.slice(progress.next, log.last.index, config.messageBytesMax)
+    const entries = progress.next > end ? [] : log.slice(progress.next, end, config.messageBytesMax)
     if (entries === null) {
       this.#readFromDisk(peer, progress)
       return false
     }
     this.#sendEntries(peer, progress, prevTerm, entries)
     return entries.length > 0
+  }
+
+  /**
+   * A learner gets only committed entries. A voter may still hold a promotion of it that was never
+   * committed, and then needs its vote, which a learner with a newer log would refuse.
+   */
+  #lastIndexFor(peer: NodeId): Index {
+    const { log, identities } = this.#parts
+    return identities.voters.includes(peer) ? log.last.index : log.commit
   }
 
   #sendEntries(peer: NodeId, progress: Progress, prevTerm: Term, entries: readonly Entry[]): void {
@@ -136,7 +146,7 @@ export class Replication {
       peer,
       session: progress.session,
       from: progress.next,
-      to: this.#parts.log.stable,
+      to: Math.min(this.#parts.log.stable, this.#lastIndexFor(peer)),
       bytesMax: this.#parts.config.messageBytesMax,
     })
   }
@@ -203,7 +213,7 @@ export class Replication {
     if (diskLow && progress.state === 'snapshot') progress.becomeProbe()
     if (this.#getsNoEntries(progress)) return true
     // Entries may be lost on the way. The answer to an empty message shows which ones are missing.
-    const stalled = progress.state === 'replicate' && progress.match < this.#parts.log.last.index
+    const stalled = progress.state === 'replicate' && progress.match < this.#lastIndexFor(peer)
     if (stalled && progress.ticksSinceAdvance > this.#parts.config.electionTicks / 5)
       this.#sendEmptyAppend(peer, progress)
     return true

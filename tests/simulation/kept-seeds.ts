@@ -19,22 +19,28 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     story: 'All founders are replaced, while leaders die with a change open.',
   },
   {
-    seed: 1,
-    seconds: 15,
-    scenario: 'members',
-    story: 'Nodes vote before they have their promotion, and for nodes that they do not know.',
-  },
-  {
     seed: 21,
     seconds: 15,
     scenario: 'members',
-    story: 'A change of voters is truncated.',
+    story: 'A change of voters is truncated, and a node votes before it has its promotion.',
   },
   {
-    seed: 20,
+    seed: 3,
     seconds: 15,
     scenario: 'members',
-    story: 'A removed node is refused, and a bare majority goes on.',
+    story: 'A learner loses its directory, and a removed node stands for election.',
+  },
+  {
+    seed: 16,
+    seconds: 15,
+    scenario: 'members',
+    story: 'A promoted voter loses its directory, and a vote goes to an unknown node.',
+  },
+  {
+    seed: 4,
+    seconds: 15,
+    scenario: 'members',
+    story: 'Two voters become one.',
   },
   {
     seed: 1,

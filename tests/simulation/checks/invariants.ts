@@ -20,7 +20,7 @@ import { broken } from './broken.ts'
 import { type Configs, isMajorityOf } from './configs.ts'
 import {
   LearnersDoNotVote,
-  RemovalsArriveCommitted,
+  LearnersGetOnlyCommitted,
   VotersElect,
   VotersFollowTheLog,
 } from './member-checks.ts'
@@ -443,7 +443,7 @@ export function allInvariants(
     new OnlyMembersVote(memories),
     new Bounded(2_000),
     new VotersFollowTheLog(configs),
-    new RemovalsArriveCommitted(configs),
+    new LearnersGetOnlyCommitted(configs),
     new LearnersDoNotVote(configs),
     new VotersElect(configs, memories),
   ]

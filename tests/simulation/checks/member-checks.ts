@@ -107,8 +107,8 @@ export class VotersFollowTheLog implements Observer {
   }
 }
 
-/** I19: with an open removal in its log, a node would neither stand nor vote for one that lacks it. */
-export class RemovalsArriveCommitted implements Observer {
+/** I19: a node that cannot stand must not have the newest log, with which it would refuse its vote. */
+export class LearnersGetOnlyCommitted implements Observer {
   readonly #configs: Configs
   #commit: Index = 0
 
@@ -118,6 +118,15 @@ export class RemovalsArriveCommitted implements Observer {
 
   noted(_: Observed, { type, detail }: TraceEvent): void {
     if (type === 'commit') this.#commit = Math.max(this.#commit, detail.index as Index)
+  }
+
+  sent(leader: Observed, message: WireMessage): void {
+    if (message.type !== 'Append') return
+    const { to, entries, commit } = message
+    if ((entries.at(-1)?.index ?? 0) <= commit || this.#configs.committed.voters.includes(to))
+      return
+    if (!this.#configs.isVoter(to) && leader.status()?.voters.includes(to) === false)
+      broken('I19', `${leader.id} sends uncommitted entries to the learner ${to}`)
   }
 
   writing({ id }: Observed, { entries }: LogWrite): void {

@@ -3,7 +3,7 @@
 // of the configs before and after it.
 
 import { broken } from '../checks/broken.ts'
-import { type Config, isMajorityOf } from '../checks/configs.ts'
+import { isMajorityOf } from '../checks/configs.ts'
 import { converged } from '../checks/converged.ts'
 import type { SimCluster } from '../world/sim-cluster.ts'
 import type { SimNode } from '../world/sim-node.ts'
@@ -20,13 +20,10 @@ export async function healMajority(
   const { world, configs } = cluster
   const order = world.streams.members.shuffle(cluster.nodes)
   const core = cluster.voters.some((node) => needsAll(cluster, node)) ? [...order] : []
-  const helps = (config: Config, node: SimNode) =>
-    config.voters.includes(node.id) && !hasOutlived(cluster, node, config)
-  const lacksMajority = (config: Config) =>
-    !isMajorityOf(config.voters, (id) => core.some((node) => node.id === id && helps(config, node)))
+  const isHealed = (id: string) => core.some((node) => node.id === id)
   const needed = () => {
-    const lacking = configs.live.filter(lacksMajority)
-    return order.find((node) => !core.includes(node) && lacking.some((one) => helps(one, node)))
+    const lacking = configs.live.find(({ voters }) => !isMajorityOf(voters, isHealed))
+    return order.find(({ id }) => lacking?.voters.includes(id) && !isHealed(id))
   }
   const healed = () => core.filter(({ id }) => configs.committed.voters.includes(id))
   const startUs = world.nowUs
@@ -49,14 +46,4 @@ function needsAll({ amnesiacs, memories, plan }: SimCluster, node: SimNode): boo
   // A damaged snapshot costs a store, too.
   if (node.running?.replica.rebuilding ?? (node.hasLost || plan.damagedChunks > 0)) return true
   return !memories.of(node.id).member && (node.hasLost || plan.members.includes(node.id))
-}
-
-/**
- * The log of this learner has gone on without its open promotion. It cannot stand, and refuses its
- * vote to whoever has that entry (raft/README.md, "Members").
- */
-function hasOutlived({ memories, configs }: SimCluster, { id }: SimNode, config: Config): boolean {
-  if (config === configs.committed || !config.added.includes(id)) return false
-  const log = memories.of(id)
-  return log.termAt(log.last)! > config.term && !log.holds(config)
 }

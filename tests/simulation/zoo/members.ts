@@ -1,6 +1,12 @@
 // Zoo: changes of members.
 
-import { core, node, type Plant } from './plant.ts'
+import { core, type Edit, node, type Plant } from './plant.ts'
+
+const SENDS_ALL: Edit = {
+  file: 'raft/core/replication.ts',
+  find: 'identities.voters.includes(peer) ? log.last.index : log.commit',
+  put: 'log.last.index',
+}
 
 const PLANTS: readonly Plant[] = [
   core(
@@ -43,6 +49,7 @@ const PLANTS: readonly Plant[] = [
     'const matches = voters\n      .filter((node) => identities.counts(node))',
     'const matches = [config.id, ...identities.peers]\n' +
       '      .filter((node) => identities.counts(node) || !voters.includes(node))',
+    SENDS_ALL,
   ),
   core(
     'roles.ts',
@@ -100,7 +107,12 @@ const PLANTS: readonly Plant[] = [
     'a node gets the entry that removes it before that is committed',
     '.filter((node) => !appliedVoters(identity).includes(node))',
     '',
+    {
+      ...SENDS_ALL,
+      put: `identities.pinsAndOwn.some((pin) => pin.node === peer) || ${SENDS_ALL.find}`,
+    },
   ),
+  { ...SENDS_ALL, bug: 'a learner gets entries that are not committed' },
   {
     ...core(
       'identity.ts',

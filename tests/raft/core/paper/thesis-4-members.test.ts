@@ -64,6 +64,19 @@ describe('a learner', () => {
     expect(votes.filter(({ from }) => from > 'n3')).toEqual([])
   })
 
+  test('gets an entry only when that is committed', () => {
+    const net = cluster(IDS, ['n4'])
+    const before = net.terms('n4')
+    net.hold = ({ type, from }) => type === 'AppendOk' && from !== 'n4'
+
+    expect(commits(net, 'n1', 'second')).toBe(false)
+    expect(net.terms('n4')).toBe(before)
+    net.release()
+    net.tick(2)
+
+    expect(net.get('n4').texts).toEqual(['first', 'second'])
+  })
+
   test('founds nothing with the other nodes of its PEERS', () => {
     const net = cluster(['n1'])
     for (const id of ['n2', 'n3']) net.boot(id, IDS)
