@@ -46,10 +46,10 @@ const PLANTS: readonly Plant[] = [
   core(
     'leader.ts',
     'a learner counts for a commit',
-    'const matches = voters\n      .filter((node) => identities.counts(node))',
-    'const matches = [config.id, ...identities.peers]\n' +
-      '      .filter((node) => identities.counts(node) || !voters.includes(node))',
-    SENDS_ALL,
+    'const index = reachedByMajority(matches, voters.length)',
+    // It is sent only committed entries, so it must be taken to have the rest.
+    'for (const node of identities.peers) if (!voters.includes(node)) matches.push(log.stable)\n' +
+      '    const index = reachedByMajority(matches, voters.length)',
   ),
   core(
     'roles.ts',
@@ -128,15 +128,6 @@ const PLANTS: readonly Plant[] = [
       'a node that an Invite has cleared believes a removed node that pins its old store',
       'Math.max(this.#identity.configIndex, this.#identity.awaitedConfig ?? 0)',
       'this.#identity.configIndex',
-    ),
-    scenario: 'early-voucher',
-  },
-  {
-    ...core(
-      'raft.ts',
-      'a late heartbeat about a lost store is held against the new one',
-      'if (isCurrent && node !== ',
-      'if (node !== ',
     ),
     scenario: 'early-voucher',
   },

@@ -331,6 +331,19 @@ test.each([
   expect(commits(net, net.leader, 'second')).toBe(true)
 })
 
+test('a late heartbeat about a lost store is not held against the new one', () => {
+  const net = cluster(IDS)
+  const late = net.delivered.findLast(({ type, to }) => type === 'Heartbeat' && to === 'n2')
+  net.hold = ({ type, to }) => type === 'Append' && to === 'n3'
+  net.boot('n3', IDS, 'second-store')
+  net.tick(4)
+
+  net.hand(late)
+
+  const n3 = net.get('n2').status.peers.find(({ node }) => node === 'n3')
+  expect(n3).toMatchObject({ counts: true, match: 0 })
+})
+
 test('a node that was away follows, and elects, nodes of which it has never heard', () => {
   const net = cluster(IDS)
   net.crash('n3')
