@@ -247,6 +247,8 @@ export class Identities {
     this.#appliedAtAnswer.clear()
     this.#outdatedUpTo = null
     this.#identity = { ...this.#identity, store: this.#spareStore, member: false }
+    // With its compacted log, it would pass for a node that founds a cluster from a backup.
+    if (this.#log.base.index > 0) this.#identity = { ...this.#identity, invited: true }
   }
 
   /** Takes over a committed config. Returns true if this node may vote because of it. */

@@ -3,7 +3,7 @@
 
 import { expect, test } from 'vitest'
 import { addMarks, MARKS, type Mark } from './checks/marks.ts'
-import { FIXED_MEMBERS, overridesOf } from './faults/swarm.ts'
+import { overridesOf } from './faults/swarm.ts'
 import { KEPT_SEEDS } from './kept-seeds.ts'
 import { runSeed } from './run/run-seed.ts'
 
@@ -11,8 +11,9 @@ const SECONDS = 30
 
 const marks = new Map<Mark, number>()
 
-test.each(KEPT_SEEDS)('seed $seed: $story', async ({ seed, seconds = SECONDS, scenario }) => {
-  const overrides = scenario ? overridesOf(scenario) : FIXED_MEMBERS
+test.each(KEPT_SEEDS)('seed $seed: $story', async (kept) => {
+  const { seed, seconds = SECONDS, scenario, changesMembers = false } = kept
+  const overrides = scenario ? overridesOf(scenario) : { changesMembers }
   const result = await runSeed({ seed, seconds, overrides })
   addMarks(marks, result.marks)
 

@@ -8,10 +8,19 @@ export interface KeptSeed {
   /** 30 if absent. */
   readonly seconds?: number
   readonly scenario?: Scenario
+  readonly changesMembers?: true
   readonly story: string
 }
 
 export const KEPT_SEEDS: readonly KeptSeed[] = [
+  {
+    seed: 402332,
+    seconds: 10,
+    changesMembers: true,
+    story:
+      'A founder became a suspect while all voters that it knew were replaced. It took their ' +
+      'successors for another cluster, for ever.',
+  },
   {
     seed: 6,
     seconds: 15,

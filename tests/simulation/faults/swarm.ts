@@ -173,7 +173,7 @@ const SCENARIO_LIMITS: Partial<Record<Scenario, Overrides>> = {
   'lagging-heir': { shard: 1, calm: ['loss', 'disk', 'skew'] },
 }
 
-/** Kept seeds and planted bugs that name no scenario need no change of members, which costs time. */
+/** Planted bugs that name no scenario need no change of members, which costs time. */
 export const FIXED_MEMBERS: Overrides = { changesMembers: false }
 
 /** Nothing strikes but what the scenario names, and that often. */
