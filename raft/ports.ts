@@ -79,8 +79,9 @@ export interface Transport {
   send(message: WireMessage): void
   /**
    * Tells the other nodes the id of this node's data, before they get any later message. The id
-   * changes when the node loses data. `founders` name its cluster, and change when an empty node is
-   * invited. Of a node with other founders, only `Invite` arrives, and neither `met` nor `lost`.
+   * changes when the node loses data. `founders` name its cluster (clusterNameOf()), and change
+   * when an empty node is invited. Of a node with another name, only `Invite` arrives, and neither
+   * `met` nor `lost`.
    */
   announce(store: StoreId, founders: readonly NodeId[]): void
   close(): Promise<void>

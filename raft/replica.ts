@@ -24,6 +24,7 @@ import type {
   Status,
   WireMessage,
 } from './core/types.ts'
+import { clusterNameOf } from './core/voters.ts'
 import { LastCopyError, type LoadedLog, StateDamagedError } from './ports.ts'
 import { hasLostLog, type Redone, redo } from './redo.ts'
 import type { ReplicaOptions } from './replica-options.ts'
@@ -123,7 +124,7 @@ export class Replica<Result> {
     if (ready.append !== null) await this.#append(ready.append)
     if (this.#stopped) return
     if (this.#lostEnd) await this.#applying.inOrder(() => this.#emptyStore())
-    this.#options.transport.announce(this.#announced.store, this.#announced.members)
+    this.#options.transport.announce(this.#announced.store, clusterNameOf(this.#announced))
     this.#joined = true
     this.#carryOut({ ...ready, append: null })
     await this.#options.transport.start({
@@ -335,7 +336,7 @@ export class Replica<Result> {
     const { store, members } = identity
     if (store === this.#announced.store && members === this.#announced.members) return
     this.#announced = identity
-    this.#options.transport.announce(store, members)
+    this.#options.transport.announce(store, clusterNameOf(identity))
   }
 
   #recorded(index: Index): void {

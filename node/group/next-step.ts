@@ -29,13 +29,15 @@ export function nextStep(seats: readonly Seat[], leader: string): Step | null {
     staying.length < oddUpTo(staying.length + more.length)
 
   const sound = learners.filter(({ isSound }) => isSound)
-  if (wouldGrowWith(sound)) return { type: 'add', node: sound[0]!.id }
+  const leaving = voters.filter(({ isLeaving }) => isLeaving)
+  const dead = leaving.filter(({ isSound }) => !isSound)
+  // Beside a dead voter, the majority would need the new one.
+  if (wouldGrowWith(sound))
+    return removal(dead, voters, leader) ?? { type: 'add', node: sound[0]!.id }
   if (staying.length === 0) return null
 
-  const leaving = voters.filter(({ isLeaving }) => isLeaving)
   if (wouldGrowWith(learners.filter(({ isAwaited }) => isAwaited))) {
     // Leaving voters hold their place for the learners, unless they only raise the majority.
-    const dead = leaving.filter(({ isSound }) => !isSound)
     return voters.length > TOLERANT_VOTERS_MIN ? removal(dead, voters, leader) : null
   }
   if (leaving.length === 0) return staying.length % 2 === 0 ? removal(voters, voters, leader) : null

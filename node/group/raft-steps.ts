@@ -28,7 +28,7 @@ const LOGGED_STEPS = new Set([
 ])
 
 const OTHER_CLUSTER =
-  'a node that is no member here knows this one with other data, and is ignored. Stop it if its cluster was replaced; if this DATA_DIR is the old one, move it aside'
+  'a node of another cluster takes this one for its member, and is ignored. Stop it if its cluster was replaced; if this DATA_DIR is the old one, move it aside'
 
 export function logStep(log: Log, { type, term, detail }: TraceEvent): void {
   if (type === 'other cluster') log.error(OTHER_CLUSTER, { peer: detail.told })

@@ -35,7 +35,7 @@ export class Reconciler {
   readonly #parts: Parts
   readonly #heardMs = new Map<string, number>()
   readonly #retiredMs = new Map<string, number>()
-  #round = { term: 0, commit: 0, endsMs: 0 }
+  #round = { term: 0, commit: 0, wishes: {}, endsMs: 0 }
   #isProposing = false
 
   constructor(options: ReconcilerOptions, parts: Parts) {
@@ -52,12 +52,14 @@ export class Reconciler {
     const last = this.#round
     // A new leader's commit index may be old, so a round begins only after its first commit.
     const term = status.mayChangeVoters ? status.term : 0
-    this.#round = { term, commit: status.commit, endsMs: nowMs + ROUND_MS }
+    this.#round = { term, commit: status.commit, wishes: roll.wishes, endsMs: nowMs + ROUND_MS }
     if (last.term !== status.term) this.#heardMs.clear()
     // From here on, the records have every wish that an earlier leader has acted on.
     if (!status.mayChangeVoters || last.term !== status.term) return
 
     this.#dismissRetired(nowMs)
+    // A node is sound only if it has the newest wish: one that died before still seems active.
+    if (last.wishes !== roll.wishes) return
     const seats = roll.members.map((id) => this.#seatOf(id, status, last.commit, nowMs))
     const step = nextStep(seats, status.id)
     if (step === null) return

@@ -35,6 +35,11 @@ export class Roll {
     return this.#wishes.all.size > 0
   }
 
+  /** Replaced at each change. */
+  get wishes(): object {
+    return this.#wishes.all
+  }
+
   get voters(): readonly string[] {
     return this.#replica.glance().voters
   }

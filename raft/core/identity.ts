@@ -15,7 +15,15 @@ import {
   type StoreId,
   type Term,
 } from './types.ts'
-import { appliedVoters, type Configuration, namesOf, sameNames, storeIn, Voters } from './voters.ts'
+import {
+  appliedVoters,
+  type Configuration,
+  namesOf,
+  originOf,
+  sameNames,
+  storeIn,
+  Voters,
+} from './voters.ts'
 
 export class Identities {
   #identity: Identity
@@ -28,8 +36,8 @@ export class Identities {
   readonly #seen = new Map<NodeId, Seen>()
   readonly #voters: Voters
   #hasLostData = false
-  /** A peer that pins another store has applied so much, so no such entry clears this node. */
-  #outdatedUpTo: Index | null = null
+  /** Who pins another store for this node, and how much it has applied. No such entry clears it. */
+  readonly #outdatedUpTo = new Map<NodeId, Index>()
 
   constructor({ id, spareStore }: RaftConfig, start: RaftStart, log: RaftLog) {
     this.#self = id
@@ -168,19 +176,18 @@ export class Identities {
     peer: NodeId,
     said: { pinned: StoreId | null; seen: Seen | null; commit: Index },
     term: Term,
-  ): 'nothing' | 'became member' | 'lost' | 'founded anew' | 'other cluster' {
+  ): 'nothing' | 'became member' | 'lost' | 'other cluster' {
     if (said.pinned === null) return 'nothing'
     if (said.pinned !== this.#identity.store) {
       const peerIsBehind = said.commit <= this.#knownConfigIndex
-      if (!peerIsBehind && !this.peers.includes(peer) && this.#hasOwnHistory)
-        return this.#mayBeFoundedAnew ? 'founded anew' : 'other cluster'
+      if (!peerIsBehind && !this.peers.includes(peer) && this.#hasOwnHistory) return 'other cluster'
       if (this.#identity.member && !peerIsBehind) {
         this.becomeSuspect()
         return 'lost'
       }
       if (!this.#identity.member) {
         this.#hasLostData = true
-        this.#outdatedUpTo = Math.max(this.#outdatedUpTo ?? 0, said.commit)
+        this.#outdatedUpTo.set(peer, Math.max(this.#outdatedUpTo.get(peer) ?? 0, said.commit))
       }
       this.#appliedAtAnswer.set(peer, said.commit)
       return 'nothing'
@@ -203,21 +210,16 @@ export class Identities {
     return member || (this.#log.base.index > 0 && configIndex === 0 && !invited)
   }
 
-  /** Only a single founder begins a cluster by accident: an empty disk is all that it needs. */
-  get #mayBeFoundedAnew(): boolean {
-    const { members, configIndex, invited } = this.#identity
-    return members.length === 1 && configIndex === 0 && !invited && this.#log.base.index === 0
-  }
-
   get #knownConfigIndex(): Index {
     return Math.max(this.#identity.configIndex, this.#identity.awaitedConfig ?? 0)
   }
 
   /** An empty node gives up founding a cluster, and belongs to that of these founders. */
-  join(founders: readonly NodeId[]): boolean {
-    const { member, invited, members } = this.#identity
-    if (member || invited || this.#log.last.index > 0 || sameNames(members, founders)) return false
-    this.#identity = { ...this.#identity, members: founders, pins: [], invited: true }
+  join(founders: readonly NodeId[], origin: StoreId | null): boolean {
+    const { member, invited } = this.#identity
+    if (member || invited || this.#log.last.index > 0) return false
+    const cluster = { members: founders, ...(origin !== null && { origin }) }
+    this.#identity = { ...this.#identity, ...cluster, pins: [], invited: true }
     for (const known of [this.#shownStores, this.#appliedAtAnswer, this.#seen]) known.clear()
     return true
   }
@@ -245,8 +247,10 @@ export class Identities {
   becomeSuspect(): void {
     this.#hasLostData = true
     this.#appliedAtAnswer.clear()
-    this.#outdatedUpTo = null
-    this.#identity = { ...this.#identity, store: this.#spareStore, member: false }
+    this.#outdatedUpTo.clear()
+    const origin = originOf(this.#identity)
+    const kept = { ...this.#identity, ...(origin !== null && { origin }) }
+    this.#identity = { ...kept, store: this.#spareStore, member: false }
     // With its compacted log, it would pass for a node that founds a cluster from a backup.
     if (this.#log.base.index > 0) this.#identity = { ...this.#identity, invited: true }
   }
@@ -275,7 +279,8 @@ export class Identities {
   /** The config entry at `index` makes `store` a voter. True if that is this node. */
   admit(store: StoreId | null, index: Index): boolean {
     if (this.#identity.member || store !== this.#identity.store) return false
-    if (this.#outdatedUpTo !== null && index <= this.#outdatedUpTo) return false
+    // Any other node may count the entries of another cluster.
+    if (this.peers.some((peer) => index <= (this.#outdatedUpTo.get(peer) ?? -1))) return false
     this.#hasLostData = false
     this.#identity = { ...this.#identity, member: true }
     return true

@@ -7,18 +7,26 @@
 
 import type { Parts } from './parts.ts'
 import type { Identity, Index, NodeId, PeerMessage, Pin } from './types.ts'
-import { sameNames, storeIn } from './voters.ts'
+import { clusterName, clusterNameOf, originOf, sameNames, storeIn } from './voters.ts'
 
-/** The only founder has lost its data and begun again, while its cluster went on without it. */
+/** A member has lost its data and founded a cluster of one, while its own cluster went on. */
 export class FoundedAnewError extends Error {
   override name = 'FoundedAnewError'
 
   constructor(self: NodeId, peer: NodeId) {
     super(
-      `${peer} belongs to a cluster that knows ${self} with other data. If ${self} has lost its ` +
-        `disk, move DATA_DIR aside and name ${peer} in PEERS. Otherwise, stop ${peer}`,
+      `${peer} leads a cluster that has ${self} as a member, but this DATA_DIR belongs to ` +
+        `another one. To rejoin, move DATA_DIR aside and name ${peer} in PEERS. ` +
+        'Otherwise, stop that cluster',
     )
   }
+}
+
+type Invite = PeerMessage & { type: 'Invite' }
+
+/** The part of an `Invite` that names the cluster. */
+export function invitation(identity: Identity): Pick<Invite, 'type' | 'founders' | 'origin'> {
+  return { type: 'Invite', founders: identity.members, origin: originOf(identity) }
 }
 
 export class Introductions {
@@ -42,12 +50,20 @@ export class Introductions {
       if (!identities.isIntroducedTo(peer)) outgoing.send(peer, { type: 'Introduce' })
   }
 
-  onInvite(
-    { from, founders, store, configIndex }: PeerMessage & { type: 'Invite' },
-    leaderId: NodeId | null,
-  ): void {
-    const { identities, outgoing, persistence } = this.#parts
-    if (identities.join(founders)) {
+  onInvite(invite: Invite, leaderId: NodeId | null): void {
+    const { identities } = this.#parts
+    const { from, founders, origin, store, configIndex } = invite
+    if (!sameNames(clusterName(founders, origin), clusterNameOf(identities.current)))
+      return this.#onStrangersInvite(invite)
+    if (identities.isIntroducedTo(from) && identities.admitAhead(store, configIndex))
+      this.#cleared(leaderId)
+  }
+
+  /** Only a leader proves that its cluster lives. Anybody else may be a survivor of an old one. */
+  #onStrangersInvite({ from, founders, origin, leads }: Invite): void {
+    const { config, identities, outgoing, persistence } = this.#parts
+    if (!leads) return
+    if (identities.join(founders, origin)) {
       outgoing.note('invited', { by: from, founders: founders.join(' ') })
       // What it has said to the nodes with which it tried to found a cluster is void.
       outgoing.dropWaiting()
@@ -55,8 +71,14 @@ export class Introductions {
       this.ignoresMessages = true
       return
     }
-    if (!sameNames(founders, identities.current.members) || !identities.isIntroducedTo(from)) return
-    if (identities.admitAhead(store, configIndex)) this.#cleared(leaderId)
+    const isAlone = identities.peers.length === 0 && identities.current.configIndex === 0
+    if (isAlone) throw new FoundedAnewError(config.id, from)
+    this.#noteOtherCluster(from)
+  }
+
+  #noteOtherCluster(peer: NodeId): void {
+    if (!this.#ofOtherCluster.has(peer)) this.#parts.outgoing.note('other cluster', { told: peer })
+    this.#ofOtherCluster.add(peer)
   }
 
   /** A new voter votes before its entry is committed: the leader may die before it tells that. */
@@ -73,14 +95,10 @@ export class Introductions {
   }
 
   onRemembered(message: PeerMessage & { type: 'Remembered' }): boolean {
-    const { config, identities, outgoing, persistence } = this.#parts
+    const { identities, outgoing, persistence } = this.#parts
     const outcome = identities.onRemembered(message.from, message, persistence.term)
-    if (outcome === 'nothing') return false
-    if (outcome === 'founded anew') throw new FoundedAnewError(config.id, message.from)
-    if (outcome === 'other cluster') {
-      if (this.#ofOtherCluster.has(message.from)) return false
-      this.#ofOtherCluster.add(message.from)
-    }
+    if (outcome === 'other cluster') this.#noteOtherCluster(message.from)
+    if (outcome === 'nothing' || outcome === 'other cluster') return false
     outgoing.note(outcome, { told: message.from, store: identities.current.store })
     if (outcome !== 'lost') return false
     // One of the waiting messages may be a vote, but a node that has lost data must not vote.

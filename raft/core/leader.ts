@@ -150,7 +150,7 @@ export class Leader {
       pins.set(node, { node, store })
     } else if (!pins.delete(node)) return false
     this.#announcedStores.delete(node)
-    outgoing.note('voters change', { change, node })
+    outgoing.note('voters change', { change, peer: node })
     this.#append({ type: 'config', proposal: null, data: encodePins(pins.values()) })
     this.replication.followPeers()
     return true

@@ -1,6 +1,7 @@
 // Sends the leader's entries, heartbeats and offers of snapshots to the followers. leader.ts
 // decides which entries are committed.
 
+import { invitation } from './introductions.ts'
 import { invariant } from './invariant.ts'
 import { entryBytes } from './log.ts'
 import type { Parts } from './parts.ts'
@@ -190,8 +191,8 @@ export class Replication {
       const isSilent = progress.diskLow === null || !this.#isActive(progress)
       if (isSilent && identities.mayInvite)
         outgoing.send(peer, {
-          type: 'Invite',
-          founders: identities.current.members,
+          ...invitation(identities.current),
+          leads: true,
           store: null,
           configIndex: 0,
         })

@@ -13,6 +13,7 @@ import { Candidacy } from './candidacy.ts'
 import type { RaftConfig } from './config.ts'
 import type { Follower } from './follower.ts'
 import type { Identities } from './identity.ts'
+import { invitation } from './introductions.ts'
 import { invariant } from './invariant.ts'
 import { Leader } from './leader.ts'
 import { compareLogs, type RaftLog } from './log.ts'
@@ -256,11 +257,15 @@ export class Roles {
   #invite(voter: NodeId): void {
     const identities = this.#identities
     if (!identities.mayInvite) return
-    const founders = identities.current.members
     const configIndex = identities.configuration.change?.index ?? identities.current.configIndex
     // Before the first config entry, only the pins of all founders may admit a store (rule 4).
     const store = configIndex === 0 ? null : identities.trusted(voter)
-    this.#outgoing.send(voter, { type: 'Invite', founders, store, configIndex })
+    this.#outgoing.send(voter, {
+      ...invitation(identities.current),
+      leads: false,
+      store,
+      configIndex,
+    })
   }
 
   onVote(message: PeerMessage & { type: 'Vote' }): void {

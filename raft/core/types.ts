@@ -46,6 +46,8 @@ export interface Identity {
   readonly store: StoreId
   /** The founders: the voters before the first config entry. They also name the cluster. */
   readonly members: readonly NodeId[]
+  /** See originOf(). Absent while it is `store`, or null. */
+  readonly origin?: StoreId
   /** As of `configIndex`. Absent while they have always been the founders. */
   readonly voters?: readonly NodeId[]
   /** This node has joined a running cluster, so it must not take part in founding it. */
@@ -146,6 +148,8 @@ export type PeerMessage = Envelope &
     | {
         readonly type: 'Invite'
         readonly founders: readonly NodeId[]
+        readonly origin: StoreId | null
+        readonly leads: boolean
         readonly store: StoreId | null
         readonly configIndex: Index
       }

@@ -62,6 +62,26 @@ export function identityFor(found: Identity, members: readonly NodeId[]): Identi
   return isSettled ? found : foundingIdentity(found.store, members)
 }
 
+/**
+ * The first store of a single founder. It is part of the cluster's name, because an empty disk is
+ * all that such a node needs to found another cluster.
+ */
+export function originOf({ members, origin, store }: Identity): StoreId | null {
+  return members.length === 1 ? (origin ?? store) : null
+}
+
+/** Nodes belong to one cluster if these are equal. */
+export function clusterName(
+  founders: readonly NodeId[],
+  origin: StoreId | null,
+): readonly string[] {
+  return origin === null ? founders : founders.map((node) => `${node} ${origin}`)
+}
+
+export function clusterNameOf(identity: Identity): readonly string[] {
+  return clusterName(identity.members, originOf(identity))
+}
+
 export function appliedVoters({ voters, members }: Identity): readonly NodeId[] {
   return voters ?? members
 }

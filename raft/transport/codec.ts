@@ -84,7 +84,13 @@ const MESSAGES: {
   ChunkAsk: group({ session: count, after: count }),
   Chunk: group({ session: count, after: count, next: count, data: bytes }),
   NeedSnapshot: group({}),
-  Invite: group({ founders: listOf(MEMBERS_MAX, node), store: orNull(store), configIndex: count }),
+  Invite: group({
+    founders: listOf(MEMBERS_MAX, node),
+    origin: orNull(store),
+    leads: flag,
+    store: orNull(store),
+    configIndex: count,
+  }),
 }
 const TYPES = Object.keys(MESSAGES) as MessageType[]
 

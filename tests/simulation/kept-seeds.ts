@@ -52,6 +52,12 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     story: 'Two voters become one.',
   },
   {
+    seed: 5,
+    seconds: 15,
+    scenario: 'members',
+    story: 'A node without a vote loses its directory.',
+  },
+  {
     seed: 1,
     seconds: 60,
     scenario: 'early-voucher',

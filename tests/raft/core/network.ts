@@ -15,7 +15,7 @@ import {
   type Ready,
   type Status,
 } from '../../../raft/core/types.ts'
-import { sameNames } from '../../../raft/core/voters.ts'
+import { clusterNameOf, sameNames } from '../../../raft/core/voters.ts'
 import { Disk } from './disk.ts'
 
 export const CONFIG: Omit<RaftConfig, 'id' | 'seed' | 'spareStore'> = {
@@ -342,8 +342,12 @@ export class Network {
   }
 
   #areStrangers(one: NodeId, other: NodeId): boolean {
-    const [some, others] = [one, other].map((id) => this.disks.get(id)?.identity.members)
-    return some !== undefined && others !== undefined && !sameNames(some, others)
+    const [some, others] = [one, other].map((id) => this.disks.get(id)?.identity)
+    return (
+      some !== undefined &&
+      others !== undefined &&
+      !sameNames(clusterNameOf(some), clusterNameOf(others))
+    )
   }
 
   /** `id` hears that the link from `peer` has closed. */

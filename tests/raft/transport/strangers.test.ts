@@ -55,7 +55,14 @@ test('of a stranger, Raft hears only an Invite, and everything once it has adopt
 
   fresh.transport.tell(Buffer.from('here'))
   member.send('n4')
-  member.send('n4', { type: 'Invite', founders: FOUNDERS, store: null, configIndex: 0 })
+  member.send('n4', {
+    type: 'Invite',
+    founders: FOUNDERS,
+    origin: null,
+    leads: true,
+    store: null,
+    configIndex: 0,
+  })
   await until(() => fresh.heard.length > 0 && member.heard.length > 0)
   expect([member.heard, fresh.heard]).toEqual([["stranger's report n4"], ['Invite n1']])
   expect(member.transport.strangers()).toEqual(new Map([['n4', 4]]))

@@ -3,7 +3,7 @@
 import { describe, expect, test } from 'vitest'
 import { FoundedAnewError } from '../../../../raft/core/introductions.ts'
 import { Disk } from '../disk.ts'
-import { freshOf, IDS, Network } from '../network.ts'
+import { freshOf, IDS, Network, storeOf } from '../network.ts'
 
 /** n1 leads the founders, and the learners have caught up. */
 function cluster(founders, learners = []) {
@@ -103,15 +103,29 @@ describe('a learner', () => {
     expect(net.get('n4').status.standing).toBe('member')
   })
 
-  test('cannot be a node that has a log of its own', () => {
-    const net = cluster(IDS)
-    net.boot('n4', ['n4']).step({ type: 'Learners', nodes: [] })
-    net.tickUntil(() => net.disks.get('n4').entries.length > 0 || net.get('n4').status.term > 0)
-    wish(net, ['n4'])
-    net.tick(8)
+  test('that has founded a cluster of its own ends, and gets no entry', () => {
+    const net = cluster(['n1'], ['n2'])
+    change(net, 'add', 'n2')
+    net.get('n1').raft.transferLeadership('n2')
+    net.deliver()
+    wish(net, ['n1', 'n2'])
+    change(net, 'remove', 'n1')
+    net.tick(2)
 
-    expect(net.get('n4').status.founders).toEqual(['n4'])
-    expect(change(net, 'add', 'n4', 'n1')).toBe(false)
+    net.boot('n1', ['n1'], 'second-store')
+
+    expect(() => net.tick(20, ['n2'])).toThrow(FoundedAnewError)
+    expect(net.disks.get('n1').entries).toEqual([])
+  })
+
+  test('is promoted although a survivor of an older cluster pins another store for it', () => {
+    const net = cluster(IDS, ['n4'])
+    const said = { type: 'Remembered', pinned: 'old-store', seen: null, commit: 1_000 }
+    net.get('n4').step({ from: 'n9', to: 'n4', term: 0, ...said })
+
+    change(net, 'add', 'n4')
+
+    expect(net.get('n4').status.standing).toBe('member')
   })
 })
 
@@ -227,7 +241,7 @@ describe('from one voter to more', () => {
     net.tick(2)
 
     net.boot('n1', ['n1'], 'second-store')
-    expect(() => net.tick(8)).toThrow(FoundedAnewError)
+    expect(() => net.tick(60, ['n2', 'n3'])).toThrow(FoundedAnewError)
 
     const n1 = net.boot('n1', IDS, 'third-store')
     net.tickUntil(() => n1.status.standing === 'member')
@@ -259,7 +273,15 @@ describe('from one voter to more', () => {
     const { store, last } = n2.status
     const envelope = { from: 'n1', to: 'n2', term: 1 }
 
-    n2.step({ ...envelope, type: 'Invite', founders: ['n1'], store, configIndex: last.index + 9 })
+    n2.step({
+      ...envelope,
+      type: 'Invite',
+      founders: ['n1'],
+      origin: storeOf('n1'),
+      leads: false,
+      store,
+      configIndex: last.index + 9,
+    })
     n2.step({ ...envelope, type: 'Remembered', pinned: 'old', seen: null, commit: last.index + 8 })
 
     expect(n2.status).toMatchObject({ standing: 'member', store })
