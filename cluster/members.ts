@@ -97,6 +97,8 @@ class Members {
         if (code === 'outcome_unknown') {
           throw new CommandError('the change may or may not be stored; repeat the command')
         }
+        // With a field, the node is connected and has a wrong setting.
+        if (error instanceof SekaliError && error.facts.field !== undefined) throw error
         if (code !== 'not_connected' || performance.now() >= untilMs) throw error
       } finally {
         this.#tries = null

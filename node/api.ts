@@ -64,6 +64,8 @@ export interface WaitingNode {
   readonly node_id: string
   readonly peer_url: string
   readonly newest_log_format: number
+  /** From shardMark(). */
+  readonly shard?: string | undefined
 }
 
 /** The cluster, through this node. */

@@ -6,6 +6,7 @@
 import type { TransportNote } from '../../raft/transport/notes.ts'
 import { TcpTransport } from '../../raft/transport/tcp-transport.ts'
 import { admitsPeers } from '../config/relations.ts'
+import { shardMark } from '../config/shard.ts'
 import type { Group } from '../group/group.ts'
 import { FIRST_LOG_FORMAT, NEWEST_LOG_FORMAT } from '../machine/log-format.ts'
 import type { ClusterView } from '../operate/overview/cluster-view.ts'
@@ -42,6 +43,7 @@ export class Links {
     this.life = assembly.around.drawLife()
     this.addresses = new PeerAddresses({
       ownUrl: self.url,
+      shard: shardMark(assembly.config.shard),
       isEmpty: () => this.#isEmpty,
       callers: () => this.#transport?.callers() ?? [],
       strangers: () => this.#transport?.strangers() ?? new Map(),

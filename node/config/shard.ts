@@ -1,6 +1,7 @@
 // Reads the settings SHARD and SHARD_PLACES: which shard a node belongs to, and which names are not
 // where their hash says.
 
+import { createHash } from 'node:crypto'
 import { z } from 'zod'
 import { SHARDS_MAX, type Shard } from '../../client/contract/shards.ts'
 import { topicLevels } from '../../client/contract/topic.ts'
@@ -38,6 +39,14 @@ export function placesText(places: Iterable<readonly [level: string, shard: numb
   return Array.from(places, ([level, shard]) => {
     return `${level.replace(/[%,\s\p{C}]/gu, encodeURIComponent)}:${shard}`
   }).join()
+}
+
+/** SHARD and a digest of SHARD_PLACES, such as `0/2 e3b0c442`. Nodes of one cluster have the same. */
+export function shardMark(shard: Shard | null): string | undefined {
+  if (shard === null) return undefined
+  const places = Object.entries(shard.places).sort(([one], [other]) => (one < other ? -1 : 1))
+  const digest = createHash('sha256').update(placesText(places)).digest('hex')
+  return `${shard.number}/${shard.of} ${digest.slice(0, 8)}`
 }
 
 function decoded(text: string): string | null {

@@ -3,7 +3,8 @@
 
 import type { MemberChange } from '../../client/contract/members.ts'
 import { SekaliError } from '../../client/errors.ts'
-import type { Node } from '../api.ts'
+import type { Node, WaitingNode } from '../api.ts'
+import { shardMark } from '../config/shard.ts'
 import { RecordsService } from '../http/records-service.ts'
 import { waitForEarlierWrites } from '../http/wait.ts'
 import { MembersMachine } from './members-machine.ts'
@@ -23,7 +24,9 @@ export class MembersService extends RecordsService<MembersOp, MembersMachine, No
     // No record for this: the first one would make a cluster of two or four founders demote a voter.
     if (wish === 'member') return this.#stateOf(id)
     const waiting = view.waiting()
-    const peerUrl = waiting.find(({ node_id }) => node_id === id)?.peer_url ?? null
+    const newcomer = waiting.find(({ node_id }) => node_id === id)
+    if (wish === null && newcomer !== undefined) this.#refuseOtherShard(newcomer)
+    const peerUrl = newcomer?.peer_url ?? null
     // Before that format no stranger is admitted, and the proposal is refused with the real reason.
     const admitsStrangers = backend.process().log_format >= MEMBERS_LOG_FORMAT
     if (wish === null && peerUrl === null && admitsStrangers) {
@@ -39,6 +42,20 @@ export class MembersService extends RecordsService<MembersOp, MembersMachine, No
     const { voters, away } = quorumOf(this.node)
     await this.ask({ type: 'remove', node: id, known: this.#known(), voters, away })
     return this.#stateOf(id)
+  }
+
+  /** It would commit events of another shard to this log. */
+  #refuseOtherShard({ node_id: id, shard: its }: WaitingNode): void {
+    const own = shardMark(this.node.shard)
+    if (its === own) return
+    const [itsShard, ownShard] = [its, own].map((mark) =>
+      mark === undefined ? 'no SHARD' : `SHARD=${mark.split(' ')[0]}`,
+    )
+    const [field, detail] =
+      itsShard === ownShard
+        ? ['SHARD_PLACES', `${id} has other SHARD_PLACES than this cluster`]
+        : ['SHARD', `${id} has ${itsShard}, but this cluster has ${ownShard}`]
+    throw new SekaliError('not_connected', `${detail}; correct it, and restart ${id}`, { field })
   }
 
   #known(): Known {

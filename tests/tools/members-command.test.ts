@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import type { Shard } from '../../client/contract/shards.ts'
 import { Sekali } from '../../client/sekali.ts'
+import { shardMark } from '../../node/config/shard.ts'
 import { createApiServer } from '../../node/http/server.ts'
 import { MembersMachine } from '../../node/members/index.ts'
 import { reachNewestFormat, startNodes } from '../node/harness.ts'
@@ -22,8 +23,13 @@ async function start(count: number, shard?: Shard) {
     node,
     url: `http://127.0.0.1:${await server.listen('127.0.0.1', 0)}`,
     wishOf: (id: string) => node.backend.machine(MembersMachine).all.get(id)?.wish,
-    connect: (node_id: string) =>
-      node.newcomers.push({ node_id, peer_url: 'http://127.0.0.1:1', newest_log_format: 4 }),
+    connect: (node_id: string, its = shard) =>
+      node.newcomers.push({
+        node_id,
+        peer_url: 'http://127.0.0.1:1',
+        newest_log_format: 4,
+        shard: shardMark(its ?? null),
+      }),
   }
 }
 
@@ -48,6 +54,16 @@ test('`add` waits for a node that is still connecting', async () => {
     code: 0,
     stdout: expect.stringContaining('n1 voter (leader) · n2 voter · n3 voter · n4 learner'),
     stderr: 'waiting for n4 to connect\n',
+  })
+})
+
+test('`add` does not wait for a node of another shard', async () => {
+  const { url, connect } = await start(1)
+  connect('n2', { number: 1, of: 2, places })
+
+  expect(await run(url, 'add n2 --wait 600')).toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/^sekali members: n2 has SHARD=1\/2, but this cluster has no/),
   })
 })
 

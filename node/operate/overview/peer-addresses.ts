@@ -12,16 +12,22 @@ const ANNEX_BYTES_MAX = 2_048
 
 const nodeId = z.string().refine(isNodeId)
 const peerUrl = z.string().refine(isPeerUrl)
+const shard = z.string().max(32).optional()
 const schema = z.object({
   url: peerUrl,
   isEmpty: z.boolean(),
-  newcomers: z.array(z.object({ node_id: nodeId, peer_url: peerUrl, newest_log_format: z.int() })),
+  shard,
+  newcomers: z.array(
+    z.object({ node_id: nodeId, peer_url: peerUrl, newest_log_format: z.int(), shard }),
+  ),
   peers: z.array(z.tuple([nodeId, peerUrl])),
 })
 type Told = z.infer<typeof schema>
 
 export interface PeerAddressesOptions {
   readonly ownUrl: string
+  /** From shardMark(). */
+  readonly shard?: string | undefined
   /** This node has no log, so a cluster may add it. */
   readonly isEmpty: () => boolean
   /** The nodes of this cluster that have an inbound link. */
@@ -42,12 +48,12 @@ export class PeerAddresses implements Annex {
   }
 
   own(): Told {
-    const { ownUrl, isEmpty, callers } = this.#options
+    const { ownUrl, shard, isEmpty, callers } = this.#options
     const peers = callers().flatMap((id): Told['peers'] => {
       const url = this.#ofPeers.get(id)?.url
       return url === undefined ? [] : [[id, url]]
     })
-    const told = { url: ownUrl, isEmpty: isEmpty(), newcomers: this.#ownNewcomers(), peers }
+    const told = { url: ownUrl, isEmpty: isEmpty(), shard, newcomers: this.#ownNewcomers(), peers }
     while (JSON.stringify(told).length > ANNEX_BYTES_MAX) {
       if ((told.peers.pop() ?? told.newcomers.pop()) === undefined) break
     }
@@ -101,7 +107,8 @@ export class PeerAddresses implements Annex {
   #ownNewcomers(): WaitingNode[] {
     return [...this.#options.strangers()].flatMap(([node_id, newest_log_format]) => {
       const told = this.#ofStrangers.get(node_id)
-      return told?.isEmpty ? [{ node_id, peer_url: told.url, newest_log_format }] : []
+      if (!told?.isEmpty) return []
+      return [{ node_id, peer_url: told.url, newest_log_format, shard: told.shard }]
     })
   }
 }

@@ -6,6 +6,7 @@ import { readClients } from '../../../client/contract/clients-file.ts'
 import { MEMBERS_MAX } from '../../../client/contract/members.ts'
 import { type Cluster, clusterSchema } from '../../../client/contract/state.ts'
 import { hashToken } from '../../../node/access/access.ts'
+import { shardMark } from '../../../node/config/shard.ts'
 import { MembersMachine } from '../../../node/members/index.ts'
 import { REPORT_FRESH_MS } from '../../../node/operate/overview/cluster-view.ts'
 import {
@@ -24,8 +25,9 @@ async function start(count = 3): Promise<[TestNode, TestNode, TestNode]> {
   return nodes as [TestNode, TestNode, TestNode]
 }
 
-function connect(node: TestNode, id: string): void {
-  node.newcomers.push({ node_id: id, peer_url: `http://${id}.test:9001`, newest_log_format: 4 })
+function connect(node: TestNode, id: string, shard?: string): void {
+  const peer_url = `http://${id}.test:9001`
+  node.newcomers.push({ node_id: id, peer_url, newest_log_format: 4, shard })
 }
 
 const add = (node: TestNode, id: string) => node.request(`/members/${id}`, { method: 'PUT' })
@@ -89,6 +91,28 @@ describe('adding', () => {
       code: 'not_connected',
       detail: `${id} is not connected; nodes that wait: n4`,
     })
+  })
+
+  const zero = { number: 0, of: 2, places: { a: 0, b: 1 } }
+
+  test.each([
+    [zero, { ...zero, number: 1 }, 'SHARD', 'SHARD=1/2, but this cluster has SHARD=0/2'],
+    [zero, { ...zero, of: 3 }, 'SHARD', 'SHARD=0/3, but this cluster has SHARD=0/2'],
+    [zero, null, 'SHARD', 'no SHARD, but this cluster has SHARD=0/2'],
+    [null, zero, 'SHARD', 'SHARD=0/2, but this cluster has no SHARD'],
+    [zero, { ...zero, places: { a: 1, b: 1 } }, 'SHARD_PLACES', 'other SHARD_PLACES'],
+  ])('a cluster of %j refuses a node of %j', async (shard, its, field, cause) => {
+    const node = (await startNodes(1, { ...(shard && { shard }) }))[0]!
+    await reachNewestFormat(node)
+    connect(node, 'n2', shardMark(its))
+
+    expect(await refusal(node, () => add(node, 'n2'))).toMatchObject({
+      ...{ status: 409, code: 'not_connected', field },
+      detail: expect.stringContaining(`n2 has ${cause}`),
+    })
+
+    connect(node, 'n3', shardMark(shard && { ...shard, places: { b: 1, a: 0 } }))
+    expect((await add(node, 'n3')).status).toBe(200)
   })
 
   test('an id that is leaving or removed never comes back, connected or not', async () => {

@@ -4,11 +4,14 @@ import { expect, test } from 'vitest'
 import { PeerAddresses } from '../../../node/operate/overview/peer-addresses.ts'
 import { REPORT_BYTES_MAX } from '../../../raft/transport/limits.ts'
 
-function node(id: string, { host = id, isEmpty = false } = {}) {
+function node(
+  id: string,
+  { host = id, isEmpty = false, shard = undefined as string | undefined } = {},
+) {
   const callers = new Set<string>()
   const strangers = new Map<string, number>()
   const addresses = new PeerAddresses({
-    ...{ ownUrl: `http://${host}:9001`, isEmpty: () => isEmpty, onUrl: () => {} },
+    ...{ ownUrl: `http://${host}:9001`, isEmpty: () => isEmpty, shard, onUrl: () => {} },
     ...{ callers: () => [...callers], strangers: () => strangers },
   })
   const hear = (from: { id: string; addresses: PeerAddresses }, isStranger = false) => {
@@ -21,11 +24,13 @@ function node(id: string, { host = id, isEmpty = false } = {}) {
 
 test('every member knows an empty node that has dialled one of them, as long as its link lasts', () => {
   const [n1, n2] = [node('n1'), node('n2')]
-  n1.hear(node('n4', { isEmpty: true }), true)
+  n1.hear(node('n4', { isEmpty: true, shard: '1/2 abc' }), true)
   n1.hear(node('founded'), true)
   n2.hear(n1)
   n1.hear(n2)
-  const waiting = [{ node_id: 'n4', peer_url: 'http://n4:9001', newest_log_format: 4 }]
+  const waiting = [
+    { node_id: 'n4', peer_url: 'http://n4:9001', newest_log_format: 4, shard: '1/2 abc' },
+  ]
   expect([n1.addresses.newcomers(), n2.addresses.newcomers()]).toEqual([waiting, waiting])
 
   n1.strangers.clear()
