@@ -12,6 +12,7 @@ import type { EntryOutcome, EntryResult, EventReader, StoreStats } from '../mach
 import type { AddressedOp } from '../machine/records/contract.ts'
 import type { ReplicatedRecords } from '../machine/records/replicated-records.ts'
 import { MEMBERS, MEMBERS_LOG_FORMAT, MembersMachine, type MembersOp } from '../members/index.ts'
+import { AddressBook } from './address-book.ts'
 import { ClusterClock } from './cluster-clock.ts'
 import { FormatUpgrade, type FormatUpgradeOptions } from './format-upgrade.ts'
 import { membersOf } from './members.ts'
@@ -75,6 +76,7 @@ export class Backend implements Api {
   readonly #history: HistoryMachine
   readonly #preferredLeader: PreferredLeader
   readonly #reconciler: Reconciler
+  readonly #addressBook: AddressBook
   readonly #startedMs: number
   readonly #listeners: (() => void)[] = []
   #newestLeaderTerm = 0
@@ -99,7 +101,8 @@ export class Backend implements Api {
       abandon: replica.abandon.bind(replica),
       wake: replica.wake.bind(replica),
     }
-    const roll = new Roll(options, replica, options.records.machine(MembersMachine))
+    const wishes = options.records.machine(MembersMachine)
+    const roll = new Roll(options, replica, wishes)
     this.roll = roll
     const clock = new QuorumClock({ ...options, voters: () => roll.voters })
     this.quorumClock = clock
@@ -113,6 +116,7 @@ export class Backend implements Api {
     const wish = (op: MembersOp) =>
       this.request([[MEMBERS, op]], options.monotonicMs() + OWN_REQUEST_MS)
     this.#reconciler = new Reconciler(options, { replica, roll, propose: wish })
+    this.#addressBook = new AddressBook(options, { wishes, propose: wish })
   }
 
   tick(): void {
@@ -142,6 +146,7 @@ export class Backend implements Api {
     if (this.#options.isRescue || this.#replica.rebuilding) return
     this.roll.tick()
     if (leads) this.#reconciler.tick()
+    if (leads && !this.#stopping) this.#addressBook.tick()
     if (!this.#stopping && this.roll.isRetired(this.#options.nodeId)) this.stopTaking()
   }
 

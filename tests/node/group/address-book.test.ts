@@ -1,0 +1,61 @@
+// The leader records the peer URLs that members tell.
+
+import { expect, test } from 'vitest'
+import { AddressBook } from '../../../node/group/address-book.ts'
+import { MembersMachine, type MembersOp } from '../../../node/members/index.ts'
+import type { Wish } from '../../../node/members/members-machine.ts'
+import { reachNewestFormat, startNodes, turnsUntil } from '../harness.ts'
+
+/** n1 leads; the record of n2 says `old`. */
+function book(wish: Wish | null, isReady = true) {
+  let nowMs = 0
+  let told = 'old'
+  const proposed: MembersOp[] = []
+  const all = new Map(wish === null ? [] : [['n2', { wish, peerUrl: 'old' }]])
+  const addresses = new AddressBook(
+    {
+      ...{ nodeId: 'n1', peerUrls: new Map([['n2', 'stale']]), monotonicMs: () => nowMs },
+      ...{ isReady: () => isReady, toldPeerUrlOf: () => told },
+    },
+    { wishes: { all }, propose: async (op) => proposed.push(op) },
+  )
+  return (url: string, afterMs = 1_000) => {
+    told = url
+    nowMs += afterMs
+    addresses.tick()
+    return proposed.splice(0)
+  }
+}
+
+test('a new URL is proposed, and the next one only after a pause', () => {
+  const tell = book('member')
+
+  expect(tell('old')).toEqual([])
+  expect(tell('new')).toEqual([{ type: 'add', node: 'n2', peerUrl: 'new', known: {} }])
+  expect(tell('newer')).toEqual([])
+  expect(tell('newer', 10_000)).toMatchObject([{ peerUrl: 'newer' }])
+})
+
+test.each([
+  ['leaving', true],
+  ['removed', true],
+  [null, true],
+  ['member', false],
+] as const)('nothing is proposed for the wish %s and readiness %s', (wish, isReady) => {
+  expect(book(wish, isReady)('new')).toEqual([])
+})
+
+test('a leader that has moved records its own URL', async () => {
+  const node = (await startNodes(1))[0]!
+  await reachNewestFormat(node)
+  const recorded = () => node.backend.machine(MembersMachine).all.get('n1')?.peerUrl
+  const op = { type: 'add', node: 'n1', peerUrl: 'http://old:9001', known: {} }
+  await node.backend.request([['members', op]], 1e9)
+
+  await turnsUntil(() => {
+    node.clock.advance(100)
+    return recorded() !== op.peerUrl
+  })
+
+  expect(recorded()).toBe('http://n1.test:9001')
+})
