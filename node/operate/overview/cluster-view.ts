@@ -137,10 +137,10 @@ export class ClusterView {
     this.#hasChanged = true
   }
 
-  /** False also if the peer is not connected, or runs a release that does not report this. */
+  /** False also if the peer is not connected, stores other events, or runs a release without `ready`. */
   isReady(peer: string): boolean {
-    const { fresh, report } = this.#peerFacts(peer, this.#options.monotonicMs())
-    return fresh && report?.ready === true
+    const { fresh, report, digest_check } = this.#peerFacts(peer, this.#options.monotonicMs())
+    return fresh && report?.ready === true && digest_check?.verdict !== 'differs'
   }
 
   overview(): Omit<Overview, 'control_url'> {

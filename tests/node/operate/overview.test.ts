@@ -79,6 +79,21 @@ describe('the nodes', () => {
     expect(isReady()).toBe(false)
   })
 
+  test('a peer is not ready while it stores other events', async () => {
+    const [n1, n2] = await pair()
+    await n1.publish(event('1'))
+    await n2.replica.settle()
+    report(n2, n1)
+    const said = JSON.parse(Buffer.from(n2.told.at(-1)!).toString())
+
+    n1.clock.advance(1)
+    n1.view.hear('n2', Buffer.from(JSON.stringify({ ...said, digest: 'f'.repeat(32) })))
+    expect(n1.view.isReady('n2')).toBe(false)
+
+    report(n2, n1)
+    expect(n1.view.isReady('n2')).toBe(true)
+  })
+
   test('what a peer says of itself is shown as it said it, with its age', async () => {
     const [n1, n2] = await pair()
     await n1.publish([event('1'), event('2')])
