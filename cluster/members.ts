@@ -1,7 +1,7 @@
 // `sekali members`: shows the members, or adds or removes one and waits until the cluster is at rest.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { memberChangeSchema } from '../client/contract/members.ts'
+import { type MemberChange, memberChangeSchema } from '../client/contract/members.ts'
 import { type Cluster, clusterSchema } from '../client/contract/state.ts'
 import { SekaliError } from '../client/errors.ts'
 import { Tries } from '../client/sdk/call/caller.ts'
@@ -16,6 +16,8 @@ import { inEachShard } from './cli/one-call.ts'
 const CONNECT_MS = 15_000
 const REST_MS = 120_000
 const POLL_MS = 200
+/** A cluster that uses this log format has no node with fixed members. */
+const MEMBERS_LOG_FORMAT = 4
 const LEADER_MS = 1_000
 
 interface Change {
@@ -39,8 +41,9 @@ class Members {
     const onRetry: Complaints['retrying'] = (retry) => {
       if (this.#tries === null) return
       const cause = this.#tries.last?.cause
-      // The SDK repeats every 429, but this limit stays until somebody removes a node.
-      if (cause instanceof SekaliError && cause.code === 'limit_reached') throw cause
+      // The SDK would repeat these, but every node says the same until an operator acts.
+      const code = cause instanceof SekaliError ? cause.code : null
+      if (code === 'limit_reached' || code === 'upgrading') throw cause
       complaints.retrying(retry)
     }
     this.#connection = new Connection({ nodes, token, onRetry }, systemPorts({ token }))
@@ -53,11 +56,7 @@ class Members {
 
   async change(change: Change): Promise<void> {
     const { action, id, waitMs } = change
-    const before = await this.#cluster()
-    if (before.may_fail === undefined) {
-      throw new CommandError(`${before.node_id} runs a release with fixed members: upgrade first`)
-    }
-    await this.#storeWhenConnected(change)
+    const { before } = await this.#storeWhenPossible(change)
     const warning = action === 'remove' ? removalWarning(before, id) : null
     if (warning !== null) this.#print(warning)
     if (waitMs === 0) return this.show()
@@ -83,28 +82,50 @@ class Members {
     this.#connection.ports.transport.close()
   }
 
-  async #storeWhenConnected({ action, id, waitMs }: Change): Promise<void> {
+  /** Waits for the upgrade, and then for the node. Also returns the cluster as it was before. */
+  async #storeWhenPossible(change: Change): Promise<{ before: Cluster; stored: MemberChange }> {
+    const startMs = performance.now()
+    const told = new Set<string>()
+    let upgradedMs = startMs
+    for (let before = await this.#cluster(); ; ) {
+      try {
+        return { before, stored: await this.#store(change, before) }
+      } catch (error) {
+        // With a field, the node is connected and has a wrong setting.
+        if (!(error instanceof SekaliError) || error.facts.field !== undefined) throw error
+        const isUpgrading = error.code === 'upgrading'
+        if (!isUpgrading && error.code !== 'not_connected') throw error
+        const nowMs = performance.now()
+        // When no node is behind, the cluster switches by itself.
+        if (error.facts.behind?.length === 0) upgradedMs = Math.min(nowMs, startMs + REST_MS)
+        const untilMs = change.waitMs === null ? upgradedMs + CONNECT_MS : startMs + change.waitMs
+        if (nowMs >= untilMs) throw error
+        const reason = isUpgrading ? `the upgrade: ${error.message}` : `${change.id} to connect`
+        if (!told.has(reason)) process.stderr.write(`waiting for ${reason}\n`)
+        told.add(reason)
+      }
+      await sleep(POLL_MS)
+      if (before.may_fail === undefined) before = await this.#cluster()
+    }
+  }
+
+  async #store({ action, id }: Change, before: Cluster): Promise<MemberChange> {
+    if (before.may_fail === undefined) {
+      const detail = `${before.node_id} runs a release with fixed members: upgrade first`
+      throw new SekaliError('upgrading', detail)
+    }
     const request =
       `${action === 'add' ? 'PUT' : 'DELETE'} /members/${encodeURIComponent(id)}` as const
-    const untilMs = performance.now() + (waitMs ?? CONNECT_MS)
-    for (let isFirst = true; ; isFirst = false) {
-      this.#tries = new Tries()
-      try {
-        await this.#connection.ask(request, memberChangeSchema, { tries: this.#tries })
-        return
-      } catch (error) {
-        const code = error instanceof SekaliError ? error.code : null
-        if (code === 'outcome_unknown') {
-          throw new CommandError('the change may or may not be stored; repeat the command')
-        }
-        // With a field, the node is connected and has a wrong setting.
-        if (error instanceof SekaliError && error.facts.field !== undefined) throw error
-        if (code !== 'not_connected' || performance.now() >= untilMs) throw error
-      } finally {
-        this.#tries = null
-      }
-      if (isFirst) process.stderr.write(`waiting for ${id} to connect\n`)
-      await sleep(POLL_MS)
+    // Another node may run a release without this route.
+    const node = before.log_format < MEMBERS_LOG_FORMAT ? before.node_id : undefined
+    this.#tries = new Tries()
+    try {
+      return await this.#connection.ask(request, memberChangeSchema, { tries: this.#tries, node })
+    } catch (error) {
+      if (!(error instanceof SekaliError) || error.code !== 'outcome_unknown') throw error
+      throw new CommandError('the change may or may not be stored; repeat the command')
+    } finally {
+      this.#tries = null
     }
   }
 

@@ -2,26 +2,45 @@
 // removal never comes to rest here; members.test.ts has real nodes.
 
 import { execFile } from 'node:child_process'
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { HEADERS } from '../../client/contract/headers.ts'
 import type { Shard } from '../../client/contract/shards.ts'
 import { Sekali } from '../../client/sekali.ts'
 import { shardMark } from '../../node/config/shard.ts'
 import { createApiServer } from '../../node/http/server.ts'
 import { MembersMachine } from '../../node/members/index.ts'
-import { reachNewestFormat, startNodes } from '../node/harness.ts'
+import { reachNewestFormat, startNodes, type TestNode } from '../node/harness.ts'
 
 const COMMAND = join(import.meta.dirname, '..', '..', 'cluster', 'sekali.mjs')
 const places = { orders: 0, mails: 1 }
 
+async function listen({ api, app }: TestNode): Promise<string> {
+  const server = createApiServer(api, app, 100)
+  onTestFinished(() => server.close(0))
+  return `http://127.0.0.1:${await server.listen('127.0.0.1', 0)}`
+}
+
+/** The same cluster through n3, which has no /members. */
+async function listenAsOld(node: TestNode): Promise<string> {
+  const server = createServer(async ({ url }, response) => {
+    const { status, text } = await node.request(url!.replace('/members', '/nothing'))
+    response.writeHead(status, { [HEADERS.node]: 'n3' }).end(text)
+  })
+  onTestFinished(() => void server.close())
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+}
+
 async function start(count: number, shard?: Shard) {
   const node = (await startNodes(count, { ...(shard && { shard }) }))[0]!
   await reachNewestFormat(node)
-  const server = createApiServer(node.api, node.app, 100)
-  onTestFinished(() => server.close(0))
   return {
     node,
-    url: `http://127.0.0.1:${await server.listen('127.0.0.1', 0)}`,
+    url: await listen(node),
     wishOf: (id: string) => node.backend.machine(MembersMachine).all.get(id)?.wish,
     connect: (node_id: string, its = shard) =>
       node.newcomers.push({
@@ -64,6 +83,24 @@ test('`add` does not wait for a node of another shard', async () => {
   expect(await run(url, 'add n2 --wait 600')).toMatchObject({
     code: 1,
     stderr: expect.stringMatching(/^sekali members: n2 has SHARD=1\/2, but this cluster has no/),
+  })
+})
+
+test('a change waits for the upgrade, names who needs it, and spares a node without the route', async () => {
+  const node = (await startNodes(3))[0]!
+  const formatOf = vi.spyOn(node.sequencer, 'newestFormatOf')
+  formatOf.mockImplementation((id) => (id === 'n3' ? 2 : 4))
+  const [url, old] = await Promise.all([listen(node), listenAsOld(node)])
+  const members = node.backend.members()
+  const urls = [url, null, old]
+  vi.spyOn(node.backend, 'members').mockReturnValue(
+    members.map((one, at) => ({ ...one, url: urls[at]! })),
+  )
+  const reason = 'this needs log format 4: these nodes do not know it yet or are not connected: n3'
+
+  expect(await run(url, 'remove n2 --wait 2')).toEqual({
+    ...{ code: 1, stdout: '' },
+    stderr: `waiting for the upgrade: ${reason}\nsekali members: ${reason}\n`,
   })
 })
 
