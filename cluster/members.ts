@@ -2,13 +2,14 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type MemberChange, memberChangeSchema } from '../client/contract/members.ts'
+import { overviewSchema } from '../client/contract/overview.ts'
 import { type Cluster, clusterSchema } from '../client/contract/state.ts'
 import { SekaliError } from '../client/errors.ts'
 import { Tries } from '../client/sdk/call/caller.ts'
 import { Connection } from '../client/sdk/call/connection.ts'
 import { systemPorts } from '../client/sdk/call/ports.ts'
 import { CommandError, decimalNumber, runCommand, UsageError, type ValuesOf } from './cli/args.ts'
-import { isAtRest, membersLine, removalWarning } from './cli/member-text.ts'
+import { hasCaughtUp, isAtRest, isRetired, membersLine, removalWarning } from './cli/member-text.ts'
 import { Complaints, tokenOf } from './cli/nodes.ts'
 import { inEachShard } from './cli/one-call.ts'
 
@@ -19,6 +20,8 @@ const POLL_MS = 200
 /** A cluster that uses this log format has no node with fixed members. */
 const MEMBERS_LOG_FORMAT = 4
 const LEADER_MS = 1_000
+/** For finding another node when the one that responded last is about to exit. */
+const EXIT_MS = 3_000
 
 interface Change {
   readonly action: 'add' | 'remove'
@@ -56,22 +59,31 @@ class Members {
 
   async change(change: Change): Promise<void> {
     const { action, id, waitMs } = change
-    const { before } = await this.#storeWhenPossible(change)
+    const { before, stored } = await this.#storeWhenPossible(change)
     const warning = action === 'remove' ? removalWarning(before, id) : null
     if (warning !== null) this.#print(warning)
     if (waitMs === 0) return this.show()
 
-    const stored = `the change is stored, and the cluster goes on with it`
+    const goesOn = `the change is stored, and the cluster goes on with it`
     const untilMs = performance.now() + (waitMs ?? REST_MS)
+    let willExit = action === 'remove' && before.node_id === id && !stored.voters.includes(id)
     for (;;) {
-      const cluster = await this.#cluster().catch((error: Error) => {
-        throw new CommandError(`${stored}; ask another node with --nodes: ${error.message}`)
+      const cluster = await this.#cluster(willExit ? EXIT_MS : undefined).catch((error: Error) => {
+        if (willExit) return null
+        throw new CommandError(`${goesOn}; ask another node with --nodes: ${error.message}`)
       })
-      const isDone = isAtRest(cluster, action, id, before.commit_index)
+      if (cluster === null) {
+        const open = 'ask another node with --nodes to confirm that the others are at rest'
+        return this.#print(`${id} is no voter any more, and has gone; ${open}`)
+      }
+      willExit = action === 'remove' && isRetired(cluster, id)
+      const isDone =
+        isAtRest(cluster, action, id, before.commit_index) &&
+        (action === 'remove' || (await this.#hasCaughtUp(cluster, id, before.commit_index)))
       if (isDone || performance.now() >= untilMs) {
         this.#print(membersLine(cluster))
         if (isDone) return
-        throw new CommandError(`not yet at rest; ${stored}. Repeat the command to wait again`)
+        throw new CommandError(`not yet at rest; ${goesOn}. Repeat the command to wait again`)
       }
       await sleep(POLL_MS)
     }
@@ -129,10 +141,26 @@ class Members {
     }
   }
 
+  /** In GET /cluster, only the leader knows that. Every node has the learner's own report. */
+  async #hasCaughtUp(cluster: Cluster, id: string, commitIndex: number): Promise<boolean> {
+    const member = cluster.members.find(({ node_id }) => node_id === id)
+    if (cluster.role === 'leader' || member?.membership !== 'learner') return true
+    try {
+      const overview = await this.#connection.ask('GET /overview', overviewSchema, {})
+      return hasCaughtUp(overview, id, commitIndex)
+    } catch (error) {
+      if (!(error instanceof SekaliError) || error.code !== 'forbidden') throw error
+      const needs = 'waiting for that needs the leader in --nodes, or the right "observe"'
+      this.#print(`${id} is added, but may not have caught up; ${needs}`)
+      return true
+    }
+  }
+
   /** From the leader if it can be reached, because only it knows how far a learner is. */
-  async #cluster(): Promise<Cluster> {
+  async #cluster(deadlineMs?: number): Promise<Cluster> {
     const connection = this.#connection
-    const any = await connection.ask('GET /cluster', clusterSchema, {})
+    const first = connection.span(deadlineMs === undefined ? {} : { deadlineMs })
+    const any = await connection.ask('GET /cluster', clusterSchema, { span: first })
     if (any.leader === null || any.role === 'leader') return any
     const span = connection.span({ deadlineMs: LEADER_MS })
     const node = any.leader.node_id

@@ -1,5 +1,6 @@
 // What `sekali members` reads from GET /cluster: the line that it prints, and whether a change is done.
 
+import type { Overview } from '../../client/contract/overview.ts'
 import type { Cluster, Member } from '../../client/contract/state.ts'
 
 const NUMBERS = ['no', 'one', 'two', 'three', 'four', 'five', 'six', 'seven', 'eight', 'nine']
@@ -57,4 +58,18 @@ export function isAtRest(
   // Adding a voter again changes nothing, also in a cluster that was founded with an even number.
   if (action === 'add' && voters === members.length) return true
   return voters === votersOf(eligible(cluster).length)
+}
+
+/** True if the node itself reports that it has applied the log up to `commitIndex`. */
+export function hasCaughtUp({ nodes }: Overview, id: string, commitIndex: number): boolean {
+  const node = nodes.find(({ node_id }) => node_id === id)
+  if (!node?.fresh || node.report === null) return false
+  return !node.report.rebuilding && node.report.applied_index >= commitIndex
+}
+
+/** True if this node has responded, is leaving, and has left the voters: it will soon exit. */
+export function isRetired({ node_id, standing, members }: Cluster, id: string): boolean {
+  const own = members.find(({ self }) => self)
+  // With another standing, a voter does not count either.
+  return node_id === id && standing === 'member' && own?.membership === 'leaving' && !own.counts
 }

@@ -3,7 +3,7 @@
 
 import { execFile } from 'node:child_process'
 import { once } from 'node:events'
-import { createServer } from 'node:http'
+import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
@@ -13,6 +13,7 @@ import { Sekali } from '../../client/sekali.ts'
 import { shardMark } from '../../node/config/shard.ts'
 import { createApiServer } from '../../node/http/server.ts'
 import { MembersMachine } from '../../node/members/index.ts'
+import { REPORT_EVERY_MS } from '../../node/operate/overview/cluster-view.ts'
 import { reachNewestFormat, startNodes, type TestNode } from '../node/harness.ts'
 
 const COMMAND = join(import.meta.dirname, '..', '..', 'cluster', 'sekali.mjs')
@@ -30,6 +31,10 @@ async function listenAsOld(node: TestNode): Promise<string> {
     const { status, text } = await node.request(url!.replace('/members', '/nothing'))
     response.writeHead(status, { [HEADERS.node]: 'n3' }).end(text)
   })
+  return listenPlain(server)
+}
+
+async function listenPlain(server: Server): Promise<string> {
   onTestFinished(() => void server.close())
   await once(server.listen(0, '127.0.0.1'), 'listening')
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
@@ -55,12 +60,17 @@ async function start(count: number, shard?: Shard) {
 const startShards = () =>
   Promise.all([start(3, { number: 0, of: 2, places }), start(3, { number: 1, of: 2, places })])
 
-function run(nodes: string, words: string) {
+function run(nodes: string, words: string, env = {}) {
   return new Promise<{ code: unknown; stdout: string; stderr: string }>((resolve) => {
     const all = [COMMAND, ...`members ${words} --nodes ${nodes}`.split(/ +/)]
-    execFile(process.execPath, all, (error, stdout, stderr) => {
-      resolve({ code: error?.code ?? 0, stdout, stderr })
-    })
+    execFile(
+      process.execPath,
+      all,
+      { env: { ...process.env, ...env } },
+      (error, stdout, stderr) => {
+        resolve({ code: error?.code ?? 0, stdout, stderr })
+      },
+    )
   })
 }
 
@@ -101,6 +111,46 @@ test('a change waits for the upgrade, names who needs it, and spares a node with
   expect(await run(url, 'remove n2 --wait 2')).toEqual({
     ...{ code: 1, stdout: '' },
     stderr: `waiting for the upgrade: ${reason}\nsekali members: ${reason}\n`,
+  })
+})
+
+test('`add` at a follower waits until the learner reports that it has caught up', async () => {
+  const nodes = await startNodes(4)
+  const [leader, follower, , learner] = nodes as [TestNode, TestNode, TestNode, TestNode]
+  await reachNewestFormat(leader)
+  for (const { replica } of nodes) replica.voters = ['n1', 'n2', 'n3']
+  follower.newcomers.push({ node_id: 'n4', peer_url: 'http://127.0.0.1:1', newest_log_format: 4 })
+  const url = await listen(follower)
+  // As with a token over http, the command learns no other nodes.
+  const token = { SEKALI_TOKEN: 'sk_unchecked' }
+
+  expect(await run(url, 'add n4 --wait 0.1', token)).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('not yet at rest'),
+  })
+
+  await learner.replica.settle()
+  learner.clock.advance(REPORT_EVERY_MS)
+  follower.view.hear('n4', learner.told.at(-1)!)
+  expect(await run(url, 'add n4', token)).toMatchObject({ code: 0 })
+})
+
+test('a removal succeeds if the only node in reach exits after it has left the voters', async () => {
+  const [leader, leaving] = (await startNodes(3)) as [TestNode, TestNode]
+  await reachNewestFormat(leader)
+  let polls = 0
+  const server = createServer(async ({ url, method }, response) => {
+    const { status, headers, text } = await leaving.request(url!, { method: method! })
+    response.writeHead(status, { ...Object.fromEntries(headers), connection: 'close' }).end(text)
+    if (method === 'DELETE') leaving.replica.voters = ['n1', 'n3']
+    // One of the requests may be the SDK's own search for nodes.
+    else if (!leaving.replica.voters.includes('n2') && ++polls === 3) server.close()
+  })
+  const url = await listenPlain(server)
+
+  expect(await run(url, 'remove n2', { SEKALI_TOKEN: 'sk_unchecked' })).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining('n2 is no voter any more, and has gone; ask another node'),
   })
 })
 
