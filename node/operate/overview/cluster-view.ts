@@ -25,7 +25,7 @@ export interface ClusterViewOptions {
   readonly backend: Pick<
     Backend,
     'standing' | 'events' | 'process' | 'members' | 'voters' | 'unready'
-  >
+  > & { readonly roll: { isRemoved(id: string): boolean } }
   readonly monotonicMs: () => number
   readonly linked: (peer: string) => boolean
   /** The nodes without a log that are connected to this node or to a peer. */
@@ -128,8 +128,11 @@ export class ClusterView {
   }
 
   waiting(): readonly WaitingNode[] {
-    const members = this.#options.backend.members().map(({ node_id }) => node_id)
-    return this.#options.newcomers().filter(({ node_id }) => !members.includes(node_id))
+    const { backend, newcomers } = this.#options
+    const members = backend.members().map(({ node_id }) => node_id)
+    return newcomers().filter(
+      ({ node_id: id }) => !members.includes(id) && !backend.roll.isRemoved(id),
+    )
   }
 
   /** For a peer that has just connected. */

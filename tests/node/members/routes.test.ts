@@ -124,6 +124,7 @@ describe('adding', () => {
     await node.backend.request([['members', { type: 'removed', node: 'n3' }]], 1e9)
     expect(await refusal(node, () => add(node, 'n3'))).toMatchObject(refused)
     connect(node, 'n3')
+    expect(await membershipsOf(node)).toBe('n1 voter, n2 voter')
     expect(await refusal(node, () => add(node, 'n3'))).toMatchObject(refused)
     expect((await remove(node, 'n3')).body).toMatchObject({ membership: 'removed' })
   })
