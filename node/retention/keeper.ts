@@ -64,8 +64,9 @@ export class Keeper {
       if (votes.length > 0) await this.#around.vote(vote)
       this.health.advanced()
     } catch (error) {
-      // Without a leader, for example, the next look does it.
-      if (!(error instanceof SekaliError)) this.health.failed(error)
+      // Without a leader, for example, the next look does it. A stop closes the store under a look.
+      const isStopping = backend.unready().includes('stopping')
+      if (!(error instanceof SekaliError) && !isStopping) this.health.failed(error)
     }
     this.#isLooking = false
   }

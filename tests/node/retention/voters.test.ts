@@ -1,6 +1,6 @@
 // Retention in a cluster with a learner, and while its voters change.
 
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { startNodes, type TestNode } from '../harness.ts'
 import { changeRule, idsIn, MINUTE_MS, pass, publish, useNewestFormat } from './tools.ts'
 
@@ -70,4 +70,20 @@ test('a vote of the only voter forgets nothing if the cluster grows before it is
   leader.sequencer.changeVoters(['n1'])
   await send()
   expect(await idsIn(leader)).toEqual([])
+})
+
+test.each([
+  [false, 1],
+  [true, 0],
+])('a look fails while the node is stopping (%s): %i faults', async (isStopping, faults) => {
+  const { nodes, leader } = await start(['n1'], [])
+  const survey = vi.spyOn(leader.backend.events, 'survey').mockImplementation(() => {
+    if (isStopping) leader.backend.stopTaking()
+    throw new Error('Iterator is not open')
+  })
+
+  await pass(nodes, MINUTE_MS)
+
+  expect(survey).toHaveBeenCalled()
+  expect(leader.faults).toHaveLength(faults)
 })
