@@ -26,13 +26,20 @@ export async function healMajority(
     return order.find(({ id }) => lacking?.voters.includes(id) && !isHealed(id))
   }
   const healed = () => core.filter(({ id }) => configs.committed.voters.includes(id))
+  const isNoticed = () => {
+    const peers =
+      healed()
+        .find((node) => node.status()?.role === 'leader')
+        ?.status()?.peers ?? []
+    return peers.every(({ node, recentlyActive }) => isHealed(node) || !recentlyActive)
+  }
   const startUs = world.nowUs
   do {
     for (let node = needed(); node !== undefined; node = needed()) core.push(node)
     if (world.nowUs - startUs > UNNOTICED_US)
       broken('I19', `a leader makes ${configs.live.at(-1)!.voters} the voters; no majority lives`)
     cluster.heal(core)
-    const isOver = () => needed() !== undefined || converged(healed())
+    const isOver = () => needed() !== undefined || (converged(healed()) && isNoticed())
     await world.until(isOver, withinUs, `${core.map(({ id }) => id)} healed, elect and converge`)
   } while (needed() !== undefined)
   if (configs.committed.index > 0 && healed().length < configs.committed.voters.length)
