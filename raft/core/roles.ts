@@ -257,7 +257,10 @@ export class Roles {
   #invite(voter: NodeId): void {
     const identities = this.#identities
     if (!identities.mayInvite) return
-    const configIndex = identities.configuration.change?.index ?? identities.current.configIndex
+    const { change } = identities.configuration
+    // The voter relies on this entry, so it must survive a crash here (I8).
+    if (change !== null && change.index > this.#log.stable) return
+    const configIndex = change?.index ?? identities.current.configIndex
     // Before the first config entry, only the pins of all founders may admit a store (rule 4).
     const store = configIndex === 0 ? null : identities.trusted(voter)
     this.#outgoing.send(voter, {

@@ -204,6 +204,22 @@ describe('from one voter to more', () => {
     expect(commits(net, 'n1', 'second')).toBe(true)
   })
 
+  test('a candidate tells nobody of a promotion that it has only in memory', () => {
+    const net = cluster(['n1'], ['n2'])
+    const n1 = net.get('n1')
+    n1.slowDisk = true
+    net.hold = ({ type }) => type === 'Append' || type === 'HeartbeatResp'
+    net.tick(9, ['n1'])
+    change(net, 'add', 'n2')
+
+    net.tickUntil(() => n1.status.role === 'preCandidate', 40, ['n1'])
+    expect(net.get('n2').status.standing).toBe('forming')
+    n1.finishAppend()
+    net.tick(1, ['n1'])
+
+    expect(net.get('n2').status.standing).toBe('member')
+  })
+
   test('the third votes although the leader died before it told the commit', () => {
     const net = cluster(['n1'], ['n2', 'n3'])
     change(net, 'add', 'n2')
