@@ -263,7 +263,9 @@ export class Raft {
       case 'OfferReady':
         return this.#leader?.replication.offerReady(message)
       case 'SnapshotVerified':
-        if (message.checkpoint === null) return this.#follower.installFailed()
+        // A leader has all committed entries, and its followers need the log that it would give up.
+        if (message.checkpoint === null || this.#leader !== null)
+          return this.#follower.installFailed()
         return this.#snapshotVerified(message.checkpoint)
       default:
         message satisfies never

@@ -171,6 +171,19 @@ describe('taking a snapshot', () => {
     expect(solo.member.applied).toHaveLength(4)
   })
 
+  test('§5 a node that has become the leader meanwhile keeps its log', () => {
+    const solo = new Solo({ entries: entriesOf([1, 1, 1]) })
+    solo.member.slowInstall = true
+    solo.hear('n2', 1, offer(3, 1))
+    solo.hear('n2', 1, { type: 'TimeoutNow' })
+    solo.hear('n2', 2, { type: 'VoteResp', granted: true })
+
+    solo.member.finishInstall()
+    solo.said()
+
+    expect(solo.status).toMatchObject({ role: 'leader', commit: 0, firstIndex: 1 })
+  })
+
   test('§5 a write under way makes nothing durable that a snapshot has replaced', () => {
     const solo = new Solo({ entries: entriesOf([1]) })
     solo.member.slowDisk = true
