@@ -352,11 +352,12 @@ export const COMMANDS = /** @type {const} */ ({
   single       one client, one event in a request
   concurrent   64 requests at once, one event each: to the leader, and to all nodes
   batch        16 requests at once, 100 events each
-  sdk          the SDK's publish(), as many at once as it allows
+  calls        the SDK's publish(): 64 calls at once, and one
+  sdk          the same, as many at once as it allows
   otlp         16 requests at once, 100 log records each, in turn with batches at /publish
   read         pages of 100 events, and /stats, 50 requests at once
   find         six searches in 200,000 and 2,000,000 log events; new streams and groups in them
-  work         the queue: batches of 100, 64 workers with one message each, one worker
+  work         the queue: 64 workers with one message each, one worker, batches of 100
   cache        the cache: reads from memory, writes alone, and while 1 and 8 programs have copies
   failover     the leader killed, or paused (--signal), 10 times (--kills) under load
   restart      a store of 1,000,000 events opened

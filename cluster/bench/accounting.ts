@@ -13,6 +13,8 @@ export interface ProcessUsage {
   readonly rssBytes: number
   /** Like `rssBytes`, but memory that several processes share is divided between them. */
   readonly pssBytes: number
+  /** The part of `rssBytes` that is no mapped file, so the kernel cannot drop it. */
+  readonly anonymousBytes: number
 }
 
 export interface DeviceUsage {
@@ -27,7 +29,7 @@ const TICKS_PER_SECOND = 100
 
 /** The usage of a process and of all processes that it started. */
 export function usageOf(pid: number): ProcessUsage {
-  const usage = { cpuSeconds: 0, rssBytes: 0, pssBytes: 0 }
+  const usage = { cpuSeconds: 0, rssBytes: 0, pssBytes: 0, anonymousBytes: 0 }
   for (const member of withDescendants(pid)) {
     const fields = statFieldsOf(member)
     if (fields === null) continue
@@ -35,6 +37,7 @@ export function usageOf(pid: number): ProcessUsage {
     const memory = textOf(`/proc/${member}/smaps_rollup`)
     usage.rssBytes += kibOf(memory, 'Rss') * KIB
     usage.pssBytes += kibOf(memory, 'Pss') * KIB
+    usage.anonymousBytes += kibOf(memory, 'Anonymous') * KIB
   }
   return usage
 }

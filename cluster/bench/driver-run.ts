@@ -5,19 +5,21 @@
 // check whether they are correct.
 
 import { mkdirSync, rmSync } from 'node:fs'
-import type { Driver, DriverEvent } from './driver.ts'
+import type { Driver, DriverCluster, DriverEvent } from './driver.ts'
 import { Load } from './load.ts'
 import { measure } from './measure.ts'
-import { CONCURRENT_REQUESTS } from './modes/publish.ts'
+import { CONCURRENT_REQUESTS, measureCalls } from './modes/publish.ts'
+import { measureWorkers, STORED_FOR_WORKERS } from './modes/work.ts'
 import type { ModeName } from './names.ts'
-import type { Run } from './results.ts'
+import type { Line, Run } from './results.ts'
 import type { SentEvents } from './sent-events.ts'
 import type { Measurable } from './types.ts'
 
-/** The modes in which another system can take part. */
+/** The modes in which every driver can take part. */
 export const DRIVER_MODES: readonly ModeName[] = ['single', 'concurrent', 'batch']
 
 const TIMEOUT_MS = 10_000
+const FILL_MS_MAX = 3_600_000
 /** Only sekali has positions. For another system, this number just means "acknowledged". */
 const SOME_POSITION = 1
 
@@ -32,29 +34,56 @@ export async function runDriver(
   tell('starting')
   const cluster = await driver.start(directory)
   try {
-    const client = await cluster.connect([await cluster.leader()], TIMEOUT_MS)
-    const { inFlight, eventsPerRequest } =
-      mode === 'batch'
-        ? driver.batch
-        : { inFlight: mode === 'single' ? 1 : CONCURRENT_REQUESTS, eventsPerRequest: 1 }
-    const send = async (): Promise<number> => {
-      const numbers = sent.take(eventsPerRequest)
-      await client.publish(numbers.map((number) => eventOf(sent, number)))
-      for (const number of numbers) sent.acknowledge(number, SOME_POSITION)
-      return eventsPerRequest
-    }
-    const load = new Load({ inFlight }, send)
-    // As for our nodes: if there is one client, the warm-up has many.
-    const warmUp = mode === 'single' ? new Load({ inFlight: CONCURRENT_REQUESTS }, send) : load
-    const line = await measure({ ...common, pids: () => [...cluster.pids] }, mode, load, warmUp)
-    const stored = await cluster.stored()
-    await client.close()
+    const bench = { ...common, pids: () => [...cluster.pids] }
+    const lines = await (mode === 'calls'
+      ? callLibrary(cluster, bench)
+      : publishFor(mode, driver, cluster, bench))
     return {
-      ...{ lines: [line], promise: driver.promise, proved: false, stored },
+      ...{ lines, promise: driver.promise, proved: false, stored: await cluster.stored() },
       ...{ distinct: sent.distinct, leaderChanges: 0, faults: [] },
     }
   } finally {
     await cluster.stop()
+  }
+}
+
+async function callLibrary(cluster: DriverCluster, bench: Measurable): Promise<Line[]> {
+  const library = await cluster.library!()
+  const lines = await measureCalls(bench, (event) =>
+    library.publish(event).then(() => SOME_POSITION),
+  )
+  await library.close()
+  return lines
+}
+
+async function publishFor(
+  mode: ModeName,
+  { batch }: Driver,
+  cluster: DriverCluster,
+  bench: Measurable,
+): Promise<Line[]> {
+  const { sent, options } = bench
+  const client = await cluster.connect([await cluster.leader()], TIMEOUT_MS)
+  const loadOf = ({ inFlight, eventsPerRequest }: Driver['batch']): Load =>
+    new Load({ inFlight }, async () => {
+      const numbers = sent.take(eventsPerRequest)
+      await client.publish(numbers.map((number) => eventOf(sent, number)))
+      for (const number of numbers) sent.acknowledge(number, SOME_POSITION)
+      return eventsPerRequest
+    })
+  try {
+    if (mode === 'batch') return [await measure(bench, mode, loadOf(batch))]
+    if (mode === 'work') {
+      const stored = options.events || STORED_FOR_WORKERS
+      await loadOf(batch).run(FILL_MS_MAX, () => sent.distinct >= stored)
+      return await measureWorkers(bench, (name) => cluster.group!(name, TIMEOUT_MS))
+    }
+    // As for our nodes: if there is one client, the warm-up has many.
+    const many = loadOf({ inFlight: CONCURRENT_REQUESTS, eventsPerRequest: 1 })
+    const load = mode === 'single' ? loadOf({ inFlight: 1, eventsPerRequest: 1 }) : many
+    return [await measure(bench, mode, load, many)]
+  } finally {
+    await client.close()
   }
 }
 

@@ -9,8 +9,9 @@
 import { statSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import path from 'node:path'
+import type { Event } from '../../client/contract/event.ts'
 import { UsageError } from '../cli/args.ts'
-import { OUR_NAME } from './names.ts'
+import { type ModeName, OUR_NAME } from './names.ts'
 
 export interface Driver {
   readonly name: string
@@ -18,6 +19,8 @@ export interface Driver {
   readonly promise: string
   /** The fastest way to publish: so many requests at the same time, with so many events each. */
   readonly batch: { readonly inFlight: number; readonly eventsPerRequest: number }
+  /** By default single, concurrent and batch. `calls` needs `library()`, and `work` needs `group()`. */
+  readonly modes?: readonly ModeName[]
   /** Resolves when a new cluster accepts events. `directory` is empty, for its data. */
   start(directory: string): Promise<DriverCluster>
 }
@@ -29,6 +32,10 @@ export interface DriverCluster {
   leader(): Promise<number>
   /** A client of only these nodes. A publish rejects after `timeoutMs` without an outcome. */
   connect(nodes: readonly number[], timeoutMs: number): Promise<DriverClient>
+  /** The system's own client library, as a user's program would call it. */
+  library?(): Promise<Library>
+  /** Creates a consumer group that begins with the first event. */
+  group?(name: string, timeoutMs: number): Promise<Workers>
   /** How many events are stored. Null if the system cannot say it. */
   stored(): Promise<number | null>
   stop(): Promise<void>
@@ -37,6 +44,17 @@ export interface DriverCluster {
 export interface DriverClient {
   /** Publishes one event, or `batch.eventsPerRequest`. Resolves when all are acknowledged. */
   publish(events: readonly DriverEvent[]): Promise<void>
+  close(): Promise<void>
+}
+
+export interface Library {
+  publish(event: Event): Promise<unknown>
+  close(): Promise<void>
+}
+
+export interface Workers {
+  /** Acks the messages of this worker, with a confirmation. Resolves with the number of its next ones. */
+  next(worker: number, max: number): Promise<number>
   close(): Promise<void>
 }
 

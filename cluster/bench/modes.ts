@@ -8,7 +8,7 @@ import { failover } from './modes/failover.ts'
 import { find } from './modes/find.ts'
 import { learner } from './modes/learner.ts'
 import { otlp } from './modes/otlp.ts'
-import { batch, concurrent, sdk, single } from './modes/publish.ts'
+import { batch, calls, concurrent, sdk, single } from './modes/publish.ts'
 import { read } from './modes/read.ts'
 import { records, SHORT_LOG } from './modes/records.ts'
 import { restart } from './modes/restart.ts'
@@ -29,6 +29,7 @@ export const MODES: Readonly<Record<ModeName, Mode>> = {
   single: { run: single },
   concurrent: { run: concurrent },
   batch: { run: batch },
+  calls: { run: calls },
   sdk: { run: sdk },
   otlp: { run: otlp },
   read: { run: read },

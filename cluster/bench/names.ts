@@ -4,6 +4,7 @@ export const MODE_NAMES = [
   'single',
   'concurrent',
   'batch',
+  'calls',
   'sdk',
   'otlp',
   'read',

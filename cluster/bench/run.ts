@@ -60,8 +60,9 @@ export async function runBench(
 
 function systemsFor(mode: ModeName, { entry, opponent }: BenchOptions): Opponent[] {
   const ours = { name: OUR_NAME, entry }
-  if (!opponent || (opponent.driver && !DRIVER_MODES.includes(mode))) return [ours]
-  return [ours, opponent]
+  if (!opponent) return [ours]
+  const { driver } = opponent
+  return driver && !(driver.modes ?? DRIVER_MODES).includes(mode) ? [ours] : [ours, opponent]
 }
 
 /** Starts a new cluster, runs the mode, checks what is stored, and stops the cluster. */

@@ -1,10 +1,11 @@
 // Normal publishing: one client, many clients, batches, and the SDK.
 
+import type { Event } from '../../../client/contract/event.ts'
 import { Sekali } from '../../../client/sekali.ts'
 import { Load, publishing } from '../load.ts'
 import { measure } from '../measure.ts'
 import type { Line } from '../results.ts'
-import type { Bench } from '../types.ts'
+import type { Bench, Measurable } from '../types.ts'
 
 export const CONCURRENT_REQUESTS = 64
 /** The `ready` of the SDK allows so many events of this size at the same time. */
@@ -30,6 +31,29 @@ export async function concurrent(bench: Bench): Promise<Line[]> {
 
 export async function batch(bench: Bench): Promise<Line[]> {
   return [await measure(bench, 'batch', publishing(bench, { inFlight: 16, events: 100 }))]
+}
+
+export async function calls(bench: Bench): Promise<Line[]> {
+  const sekali = new Sekali({ nodes: bench.cluster.urls })
+  const publish = async (event: Event) => (await sekali.publish(event)).position
+  return measureCalls(bench, publish).finally(() => sekali.close())
+}
+
+/** `publish` resolves with the position of the event. */
+export async function measureCalls(
+  bench: Measurable,
+  publish: (event: Event) => Promise<number>,
+): Promise<Line[]> {
+  const { sent } = bench
+  const call = async (): Promise<number> => {
+    const [number] = sent.take(1)
+    sent.acknowledge(number!, await publish(sent.event(number!)))
+    return 1
+  }
+  return [
+    await measure(bench, 'calls: 64 at once', new Load({ inFlight: CONCURRENT_REQUESTS }, call)),
+    await measure(bench, 'calls: one', new Load({ inFlight: 1 }, call)),
+  ]
 }
 
 export async function sdk(bench: Bench): Promise<Line[]> {

@@ -20,15 +20,19 @@ export async function size(bench: Bench): Promise<Line[]> {
     unit: 'MiB',
   })
   const memory = (): Value => largest(pids().map((pid) => usageOf(pid).rssBytes))
+  const anonymous = (): Value => largest(pids().map((pid) => usageOf(pid).anonymousBytes))
   const lines: Line[] = []
   for (const stored of options.events ? [options.events] : STORED) {
     await fillUpTo(bench, stored)
-    const underLoad = memory()
+    const underLoad = { 'RSS under load': memory(), 'anonymous under load': anonymous() }
     tell(`waiting for the disk to rest at ${stored} ids`)
     const disk = await diskAtRest(cluster.ids.map((id) => cluster.dataDir.nodeDir(id)))
     lines.push({
       label: `size at ${stored} ids, largest node`,
-      values: { 'RSS under load': underLoad, 'RSS at rest': memory(), disk: largest(disk) },
+      values: {
+        ...underLoad,
+        ...{ 'RSS at rest': memory(), 'anonymous at rest': anonymous(), disk: largest(disk) },
+      },
     })
   }
   return lines

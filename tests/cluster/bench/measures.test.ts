@@ -42,7 +42,12 @@ test('the usage of this process is more after work than before', () => {
 })
 
 test('a process that has gone has used nothing', () => {
-  expect(usageOf(2 ** 22 + 1)).toEqual({ cpuSeconds: 0, rssBytes: 0, pssBytes: 0 })
+  expect(usageOf(2 ** 22 + 1)).toEqual({
+    cpuSeconds: 0,
+    rssBytes: 0,
+    pssBytes: 0,
+    anonymousBytes: 0,
+  })
 })
 
 test('a measurement leaves the warm-up out, but for its failures', async () => {
