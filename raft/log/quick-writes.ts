@@ -1,14 +1,22 @@
 // Writes small records to the log on the main thread. To wake another thread, and to be woken by
-// it, takes longer than the write itself. Publishes become 3 to 4 % faster.
+// it, takes longer than the write itself. With one client, publishes become a sixth faster.
 
 import { writeSync } from 'node:fs'
 import type { FileHandle } from 'node:fs/promises'
 import type { LogFile } from './files.ts'
 
-const QUICK_BYTES_MAX = 4 * 1024
-/** If small writes take longer on average, another thread writes, so that this one can go on. */
-const QUICK_MS_MAX = 1
-const WRITES_IN_AVERAGE = 8
+const QUICK_BYTES_MAX = 64 * 1024
+/**
+ * A busy machine delays some writes to a quick disk, and a slow disk delays all. So the main thread
+ * leaves the writes to another one after several slow ones in a row, or after one that stalled.
+ */
+const SLOW = { ms: 1, inRow: 4 }
+const STALL_MS = 20
+/**
+ * After so many writes without a stall, the main thread tries again. The times of the other thread
+ * cannot show that the disk is quick: they include the wait for the main thread.
+ */
+const WRITES_ELSEWHERE = 32
 
 /**
  * While a disk hangs, the main thread is deaf: it cannot hand over its leadership, and it keeps its
@@ -22,7 +30,8 @@ export interface WriteWatch {
 export class QuickWrites {
   readonly #monotonicMs: () => number
   #watch: WriteWatch | null = null
-  #averageMs = 0
+  #slowInRow = 0
+  #writesElsewhere = 0
 
   constructor(monotonicMs: () => number) {
     this.#monotonicMs = monotonicMs
@@ -42,18 +51,24 @@ export class QuickWrites {
         // Messages to the other nodes leave in a microtask. They must not wait for this disk.
         await null
         const startMs = this.#monotonicMs()
-        const watch = this.#averageMs < QUICK_MS_MAX ? this.#watch : null
+        const watch = this.#writesElsewhere === 0 ? this.#watch : null
         const bytesWritten =
           watch === null
             ? (await file.write(...place)).bytesWritten
             : writeWatched(watch, file.fd, ...place)
-        this.#averageMs += (this.#monotonicMs() - startMs - this.#averageMs) / WRITES_IN_AVERAGE
+        this.#took(this.#monotonicMs() - startMs, watch !== null)
         return { bytesWritten }
       },
       sync: () => file.sync(),
       stat: () => file.stat(),
       close: () => file.close(),
     }
+  }
+
+  #took(ms: number, onMainThread: boolean): void {
+    if (onMainThread) this.#slowInRow = ms > SLOW.ms ? this.#slowInRow + 1 : 0
+    const isSlow = ms > STALL_MS || (onMainThread && this.#slowInRow >= SLOW.inRow)
+    this.#writesElsewhere = isSlow ? WRITES_ELSEWHERE : Math.max(0, this.#writesElsewhere - 1)
   }
 }
 

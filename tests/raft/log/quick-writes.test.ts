@@ -39,7 +39,7 @@ test('writes small records on the main thread, as soon as somebody watches', asy
   await write('one')
   quick.start(watch)
   expect(await write('two', 3)).toEqual({ bytesWritten: 3 })
-  await write('x'.repeat(40_000), 6)
+  await write('x'.repeat(70_000), 6)
 
   expect(threads).toEqual(['other', 'main', 'other'])
   expect((await handle.readFile('utf8')).slice(0, 7)).toBe('onetwox')
@@ -58,6 +58,29 @@ test('leaves a slow disk to the other threads until it is quick again', async ()
 
   expect(threads.slice(0, 4)).toEqual(['main', 'main', 'other', 'other'])
   expect(threads.length).toBeLessThan(60)
+})
+
+test('a few late writes change nothing; a disk that is always slow is tried only now and then', async () => {
+  const { quick, watch, disk, threads, write } = await openLog()
+  quick.start(watch)
+
+  for (disk.takesMs of [9, 9, 9, 0.1, 9, 9, 9, 0.1]) await write('1')
+  expect(threads.splice(0)).toEqual(Array(8).fill('main'))
+
+  disk.takesMs = 3
+  for (let count = 0; count < 70; count++) await write('2')
+  const onMain = threads.flatMap((thread, place) => (thread === 'main' ? [place] : []))
+  expect(onMain).toEqual([0, 1, 2, 3, 36, 69])
+})
+
+test('a disk that stalls in the other thread is never tried', async () => {
+  const { quick, watch, disk, threads, write } = await openLog()
+  quick.start(watch)
+  disk.takesMs = 500
+
+  for (let count = 0; count < 100; count++) await write('1')
+
+  expect(threads.lastIndexOf('main')).toBe(0)
 })
 
 test('lets messages leave before it blocks the thread', async () => {
