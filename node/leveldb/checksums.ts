@@ -8,7 +8,7 @@ import { DamagedValueError } from './store-errors.ts'
 const CHECKSUM_BYTES = 4
 
 /** Up to this size, a loop is faster than the call of the native function. */
-const SMALL_BYTES_MAX = 48
+const SMALL_BYTES_MAX = 64
 
 const TABLE = Int32Array.from({ length: 256 }, (_, byte) => {
   let rest = byte

@@ -45,8 +45,14 @@ function uint32At(digest: string, at: number): number {
   )
 }
 
+const HEX = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'))
+
+/** Made after each apply, and toString(16) is slow above 2^31. */
 export function digestText(sum: DigestSum): string {
-  return sum.reduce((text, part) => part.toString(16).padStart(8, '0') + text, '')
+  let text = ''
+  for (const part of sum)
+    text = `${HEX[part >>> 24]}${HEX[(part >>> 16) & 255]}${HEX[(part >>> 8) & 255]}${HEX[part & 255]}${text}`
+  return text
 }
 
 export function sameDigest(a: DigestSum, b: DigestSum): boolean {

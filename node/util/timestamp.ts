@@ -14,7 +14,8 @@ const LOWER_T = 0x74
 const LOWER_Z = 0x7a
 
 const DAYS_IN_MONTH = [31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31]
-const DAYS_IN_400_YEARS = 146_097
+const DAYS_FROM_MARCH = [306, 337, 0, 31, 61, 92, 122, 153, 184, 214, 245, 275]
+const DAYS_FROM_YEAR_0_TO_1970 = 719_468
 
 /** Returns the time in ms since 1970, or NaN if the text is not valid. */
 export function instantOf(bytes: Uint8Array, from: number, to: number): number {
@@ -40,7 +41,7 @@ export function instantOf(bytes: Uint8Array, from: number, to: number): number {
 
   let at = from + 19
   let fractionMs = 0
-  if (bytes[at] === DOT) {
+  if (at < to && bytes[at] === DOT) {
     const first = ++at
     for (let scaleMs = 100; at < to && isDigit(bytes[at]); at++, scaleMs /= 10) {
       fractionMs += (bytes[at]! - ZERO) * scaleMs
@@ -54,10 +55,15 @@ export function instantOf(bytes: Uint8Array, from: number, to: number): number {
   const isLeapSecond = second === 60
   if (isLeapSecond && !isEndOfUtcDay) return Number.NaN
 
-  // Date.UTC reads the year 99 as 1999, so add 400 years and subtract them again below. The
-  // calendar repeats every 400 years.
-  const laterMs = Date.UTC(year + 400, month - 1, day, 0, minuteOfDay, second)
-  return laterMs - DAYS_IN_400_YEARS * 86_400_000 + fractionMs
+  const minutes = 1_440 * daysSince1970(year, month, day) + minuteOfDay
+  return 1_000 * (60 * minutes + second) + fractionMs
+}
+
+/** Several times as fast as Date.UTC. Its years begin in March, so that a leap day is their last. */
+function daysSince1970(year: number, month: number, day: number): number {
+  const years = month > 2 ? year : year - 1
+  const leapDays = Math.floor(years / 4) - Math.floor(years / 100) + Math.floor(years / 400)
+  return 365 * years + leapDays + DAYS_FROM_MARCH[month - 1]! + day - 1 - DAYS_FROM_YEAR_0_TO_1970
 }
 
 /** Also in the other spellings that `asInstant` reads. */

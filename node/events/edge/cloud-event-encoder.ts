@@ -13,7 +13,7 @@ import {
   KEY_SPACE_SOURCE,
 } from '../../machine/events/command.ts'
 import { showInput } from '../../util/show-input.ts'
-import { Encoder, type PublishLimits } from './encoder.ts'
+import { Encoder, Part, type PublishLimits } from './encoder.ts'
 import { invalidEvent } from './faults.ts'
 import { CANONICAL_AT } from './json-scanner.ts'
 
@@ -138,11 +138,11 @@ export class CloudEventEncoder extends Encoder {
     const topic = this.#options.topic ?? attributes.type
     const time = attributes.time ?? new Date(this.#options.receivedAtMs).toISOString()
     const start = this.appendWithoutFingerprint(KEY_SPACE_SOURCE, [
-      Buffer.from(topic),
-      Buffer.from(attributes.id),
-      Buffer.from(attributes.source),
-      Buffer.from(String(time)),
-      text,
+      new Part(Buffer.from(topic)),
+      new Part(Buffer.from(attributes.id)),
+      new Part(Buffer.from(attributes.source)),
+      new Part(Buffer.from(String(time))),
+      new Part(text),
     ])
     const rounded = this.#roundedData
     this.writeFingerprint(

@@ -6,7 +6,6 @@ import { SekaliError } from '../../../client/errors.ts'
 import {
   type EncodedEvents,
   EVENT_HEAD_BYTES,
-  type EventParts,
   FINGERPRINT_AT,
   FINGERPRINT_BYTES,
   type RoundedFingerprint,
@@ -16,6 +15,34 @@ import { eventTooLarge, invalidEvent } from './faults.ts'
 import { copy, JsonScanner } from './json-scanner.ts'
 
 export type PublishLimits = Pick<RequestLimits, 'batchEventsMax' | 'eventBytesMax'>
+
+/** A range of bytes that is used for one event after another. A subarray would be allocated for each. */
+export class Part {
+  bytes: Uint8Array
+  start = 0
+  length: number
+
+  constructor(bytes: Uint8Array) {
+    this.bytes = bytes
+    this.length = bytes.length
+  }
+
+  get end(): number {
+    return this.start + this.length
+  }
+
+  set(bytes: Uint8Array, start = 0, end = bytes.length): void {
+    this.bytes = bytes
+    this.start = start
+    this.length = end - start
+  }
+
+  toString(): string {
+    return Buffer.from(this.bytes.subarray(this.start, this.end)).toString()
+  }
+}
+
+export type Parts = readonly [topic: Part, id: Part, source: Part, timestamp: Part, payload: Part]
 
 export abstract class Encoder {
   readonly json: JsonScanner
@@ -65,12 +92,13 @@ export abstract class Encoder {
 
   /** `start`: that of the event. `rounded`: only for an event with long numbers. */
   protected writeFingerprint(start: number, fingerprint: string, rounded: string | null): void {
-    this.out.write(fingerprint, start + FINGERPRINT_AT, FINGERPRINT_BYTES, 'latin1')
+    for (let at = 0; at < FINGERPRINT_BYTES; at++)
+      this.out[start + FINGERPRINT_AT + at] = fingerprint.charCodeAt(at)
     if (rounded === null) return
     this.#rounded.push({ place: this.json.eventIndex, start, fingerprint: rounded })
   }
 
-  protected appendWithoutFingerprint(keySpace: number, parts: EventParts): number {
+  protected appendWithoutFingerprint(keySpace: number, parts: Parts): number {
     const start = this.#outEnd
     let size = EVENT_HEAD_BYTES
     for (const part of parts) size += part.length
@@ -82,7 +110,7 @@ export abstract class Encoder {
     }
     writeEventHead(this.out, start, size, keySpace, parts)
     let at = start + EVENT_HEAD_BYTES
-    for (const part of parts) at = copy(part, 0, part.length, this.out, at)
+    for (const part of parts) at = copy(part.bytes, part.start, part.end, this.out, at)
     return start
   }
 }

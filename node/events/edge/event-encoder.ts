@@ -7,15 +7,11 @@ import { hash } from 'node:crypto'
 import { asInstant, INSTANT_FAULT } from '../../../client/contract/instant.ts'
 import { NAME_CODE_POINTS_MAX } from '../../../client/contract/limits.ts'
 import { textFault } from '../../../client/contract/topic.ts'
-import {
-  type EventParts,
-  FINGERPRINT_BYTES,
-  KEY_SPACE_TOPIC,
-} from '../../machine/events/command.ts'
+import { FINGERPRINT_BYTES, KEY_SPACE_TOPIC } from '../../machine/events/command.ts'
 import { writeUint16 } from '../../util/numbers.ts'
 import { showInput } from '../../util/show-input.ts'
 import { instantOf } from '../../util/timestamp.ts'
-import { Encoder, type PublishLimits } from './encoder.ts'
+import { Encoder, Part, type Parts, type PublishLimits } from './encoder.ts'
 import { CANONICAL_AT, copy, type JsonScanner } from './json-scanner.ts'
 import { topicFault } from './topic-rule.ts'
 
@@ -34,10 +30,12 @@ const ABSENT = Buffer.alloc(0)
 const EMPTY = Buffer.alloc(0)
 const EMPTY_OBJECT = Buffer.from('{}')
 
+const absent = (): Part => new Part(ABSENT)
+
 export class EventEncoder extends Encoder {
   readonly #receivedAtMs: number
   #receivedAt: Buffer | null = null
-  #parts: EventParts = [ABSENT, ABSENT, ABSENT, ABSENT, ABSENT]
+  readonly #parts: Parts = [absent(), absent(), absent(), absent(), absent()]
   #payloadAt = 0
   #canonicalPayloadEnd = 0
 
@@ -53,9 +51,9 @@ export class EventEncoder extends Encoder {
       this.note(null, 'must be a JSON object')
       return
     }
-    this.#parts = [ABSENT, ABSENT, ABSENT, ABSENT, ABSENT]
+    for (const part of this.#parts) part.set(ABSENT)
     json.hasLongNumber = false
-    json.object(() => this.#member())
+    json.object(this.#member)
     this.#check()
     if (this.fault !== null) return
     const start = this.appendWithoutFingerprint(KEY_SPACE_TOPIC, this.#parts)
@@ -63,7 +61,7 @@ export class EventEncoder extends Encoder {
     this.writeFingerprint(start, fingerprint, json.hasLongNumber ? this.#rounded() : null)
   }
 
-  #member(): void {
+  readonly #member = (): void => {
     const { json } = this
     const keyAt = json.at
     json.string()
@@ -72,14 +70,16 @@ export class EventEncoder extends Encoder {
       this.#unknownMember()
       return
     }
-    if (this.#parts[field] !== ABSENT) {
+    const part = this.#parts[field]!
+    if (part.bytes !== ABSENT) {
       json.at = keyAt
       json.fail(`"${FIELDS[field]}" only once`)
     }
     json.colon()
     json.field = FIELDS[field]!
     json.hasLoneSurrogate = false
-    this.#parts[field] = field === PAYLOAD ? this.#payload() : this.#text(json.field)
+    if (field === PAYLOAD) this.#payload(part)
+    else this.#text(json.field, part)
     if (json.hasLoneSurrogate) this.note(json.field, 'holds half a surrogate pair')
   }
 
@@ -91,54 +91,57 @@ export class EventEncoder extends Encoder {
     this.note(json.field, 'is no field of an event')
   }
 
-  #payload(): Uint8Array {
+  #payload(part: Part): void {
     const { json } = this
     const from = json.at
     if (json.text[from] !== OPEN_BRACE) this.note('payload', 'must be a JSON object')
     this.#payloadAt = from
     json.value(0)
     this.#canonicalPayloadEnd = json.outEnd
-    return json.lineFrom(from)
+    if (json.hasLineBreaks) part.set(json.lineFrom(from))
+    else part.set(json.text, from, json.at)
   }
 
-  #text(field: string): Uint8Array {
+  #text(field: string, part: Part): void {
     const { json } = this
     if (json.text[json.at] !== QUOTE) {
       json.value(0)
       this.note(field, 'must be a string')
-      return EMPTY
+      part.set(EMPTY)
+      return
     }
     json.string()
-    if (json.stringEscaped) return Buffer.from(json.lastString())
-    return json.text.subarray(json.stringStart, json.stringEnd)
+    if (json.stringEscaped) part.set(Buffer.from(json.lastString()))
+    else part.set(json.text, json.stringStart, json.stringEnd)
   }
 
   #check(): void {
     const parts = this.#parts
     for (let field = TOPIC; field <= SOURCE; field++) {
-      const { length } = parts[field]!
+      const { length, bytes } = parts[field]!
       if (length === 0 && field !== SOURCE) {
-        this.note(FIELDS[field]!, parts[field] === ABSENT ? 'is missing' : 'is empty')
+        this.note(FIELDS[field]!, bytes === ABSENT ? 'is missing' : 'is empty')
       } else if (length > NAME_CODE_POINTS_MAX) {
-        const fault = textFault(Buffer.from(parts[field]!).toString())
+        const fault = textFault(String(parts[field]))
         if (fault !== null) this.note(FIELDS[field]!, fault)
       }
     }
-    const fault = topicFault(parts[TOPIC]!)
+    const topic = parts[TOPIC]
+    const fault = topicFault(topic.bytes, topic.start, topic.end)
     if (fault !== null) this.note('topic', fault)
 
-    const timestamp = parts[TIMESTAMP]!
-    if (timestamp === ABSENT) {
+    const timestamp = parts[TIMESTAMP]
+    if (timestamp.bytes === ABSENT) {
       this.#receivedAt ??= Buffer.from(new Date(this.#receivedAtMs).toISOString())
-      parts[TIMESTAMP] = this.#receivedAt
-    } else if (Number.isNaN(instantOf(timestamp, 0, timestamp.length))) {
-      const text = Buffer.from(timestamp).toString()
+      timestamp.set(this.#receivedAt)
+    } else if (Number.isNaN(instantOf(timestamp.bytes, timestamp.start, timestamp.end))) {
+      const text = String(timestamp)
       const instant = asInstant(text)
       if (instant === null) this.note('timestamp', `${showInput(text)} ${INSTANT_FAULT}`)
-      else parts[TIMESTAMP] = Buffer.from(instant)
+      else timestamp.set(Buffer.from(instant))
     }
-    if (parts[PAYLOAD] === ABSENT) {
-      parts[PAYLOAD] = EMPTY_OBJECT
+    if (parts[PAYLOAD].bytes === ABSENT) {
+      parts[PAYLOAD].set(EMPTY_OBJECT)
       this.#canonicalPayloadEnd = copy(EMPTY_OBJECT, 0, 2, this.json.out, CANONICAL_AT)
     }
   }
@@ -161,7 +164,7 @@ export class EventEncoder extends Encoder {
     let start = CANONICAL_AT
     for (const part of [this.#parts[SOURCE]!, this.#parts[TOPIC]!]) {
       start -= part.length
-      copy(part, 0, part.length, out, start)
+      copy(part.bytes, part.start, part.end, out, start)
       start -= 2
       writeUint16(out, start, part.length)
     }

@@ -53,7 +53,9 @@ export class JsonScanner {
   readonly out: Buffer
   outEnd = CANONICAL_AT
 
+  /** A stack, with three numbers for each member: where its name begins and ends, and where it ends. */
   readonly #members: number[] = []
+  #membersEnd = 0
   readonly #valueBytesMax: number
 
   constructor(text: Uint8Array, valueBytesMax: number) {
@@ -128,6 +130,10 @@ export class JsonScanner {
     throw malformed(this.textAt + this.at, `${end}expected ${expected}`, this.eventIndex)
   }
 
+  get hasLineBreaks(): boolean {
+    return this.#hasLineBreaks
+  }
+
   lineFrom(from: number): Uint8Array {
     const text = this.text.subarray(from, this.at)
     if (!this.#hasLineBreaks) return text
@@ -199,11 +205,11 @@ export class JsonScanner {
 
   #object(depth: number): void {
     this.#checkDepth(depth)
-    const first = this.#members.length
+    const first = this.#membersEnd
     const outStart = this.outEnd
     this.#list(OPEN_BRACE, depth)
     this.#sortMembers(first, outStart)
-    this.#members.length = first
+    this.#membersEnd = first
   }
 
   #member(depth: number): void {
@@ -213,14 +219,17 @@ export class JsonScanner {
     this.colon()
     this.out[this.outEnd++] = COLON
     this.#value(depth)
-    this.#members.push(start, keyEnd, this.outEnd)
+    const members = this.#members
+    members[this.#membersEnd++] = start
+    members[this.#membersEnd++] = keyEnd
+    members[this.#membersEnd++] = this.outEnd
   }
 
   #sortMembers(firstMember: number, objectStart: number): void {
     const members = this.#members
     const { out } = this
     let isSorted = true
-    for (let m = firstMember + 3; m < members.length && isSorted; m += 3) {
+    for (let m = firstMember + 3; m < this.#membersEnd && isSorted; m += 3) {
       isSorted = compareKeys(out, members, m - 3, m) < 0
     }
     if (isSorted) return
@@ -230,7 +239,7 @@ export class JsonScanner {
     const shift = unsortedAt - objectStart
     out.copyWithin(unsortedAt, objectStart, this.outEnd)
     const order: number[] = []
-    for (let m = firstMember; m < members.length; m += 3) {
+    for (let m = firstMember; m < this.#membersEnd; m += 3) {
       members[m]! += shift
       members[m + 1]! += shift
       members[m + 2]! += shift
@@ -250,7 +259,27 @@ export class JsonScanner {
     this.outEnd = to
   }
 
+  /** Copies a string without escapes while it looks for its end. Returns false for any other. */
+  #plainString(): boolean {
+    const { text, out } = this
+    let from = this.at
+    let to = this.outEnd
+    if (text[from++] !== QUOTE) return false
+    out[to++] = QUOTE
+    while (from < text.length) {
+      const byte = text[from++]!
+      if (byte === BACKSLASH || byte < 0x20) break
+      out[to++] = byte
+      if (byte !== QUOTE) continue
+      this.at = from
+      this.outEnd = to
+      return true
+    }
+    return false
+  }
+
   #canonicalString(): void {
+    if (this.#plainString()) return
     this.string()
     const text = this.text
     const out = this.out
@@ -366,6 +395,8 @@ export class JsonScanner {
 const SHORT_ESCAPES = Buffer.from('"\\bfnrt')
 
 const FASTER_IN_LOOP_BYTES_MAX = 40
+/** Unlike set(), it needs no subarray. */
+const copyNatively = Buffer.prototype.copy as Buffer['copy']
 
 export function copy(
   from: Uint8Array,
@@ -374,7 +405,7 @@ export function copy(
   to: Uint8Array,
   at: number,
 ): number {
-  if (end - start > FASTER_IN_LOOP_BYTES_MAX) to.set(from.subarray(start, end), at)
+  if (end - start > FASTER_IN_LOOP_BYTES_MAX) copyNatively.call(from, to, at, start, end)
   else for (let i = start, o = at; i < end; i++, o++) to[o] = from[i]!
   return at + end - start
 }

@@ -6,11 +6,10 @@ const SLASH = 0x2f
 const STAR = 0x2a
 const GREATER = 0x3e
 
-export function topicFault(topic: Uint8Array): string | null {
-  let levelStart = topic[0] === SLASH ? 1 : 0
-  for (let at = levelStart; at <= topic.length; at++) {
-    const byte = topic[at]
-    if (byte !== undefined && byte !== DOT && byte !== SLASH) continue
+export function topicFault(topic: Uint8Array, start = 0, end = topic.length): string | null {
+  let levelStart = start < end && topic[start] === SLASH ? start + 1 : start
+  for (let at = levelStart; at <= end; at++) {
+    if (at < end && topic[at] !== DOT && topic[at] !== SLASH) continue
 
     const size = at - levelStart
     const first = topic[levelStart]

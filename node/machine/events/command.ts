@@ -55,14 +55,6 @@ export class MalformedCommandError extends Error {
   override name = 'MalformedCommandError'
 }
 
-export type EventParts = [
-  topic: Uint8Array,
-  eventId: Uint8Array,
-  source: Uint8Array,
-  timestamp: Uint8Array,
-  payload: Uint8Array,
-]
-
 export interface EncodedEvents {
   readonly count: number
   readonly bytes: Uint8Array
@@ -98,11 +90,14 @@ export function encodeCommand(
 export function partOf(command: Uint8Array, extents: readonly number[]): Uint8Array {
   const head = new Uint8Array(command.subarray(0, COMMAND_HEAD_BYTES))
   writeUint32(head, COUNT_AT, extents.length / 2)
-  const parts: Uint8Array[] = [head]
-  for (let i = 0; i < extents.length; i += 2) {
-    parts.push(command.subarray(extents[i]!, extents[i + 1]!))
-  }
-  return joined(parts)
+  let size = head.length
+  for (let i = 0; i < extents.length; i += 2) size += extents[i + 1]! - extents[i]!
+  const part = new Uint8Array(size)
+  part.set(head)
+  const from = Buffer.from(command.buffer, command.byteOffset, command.length)
+  for (let i = 0, at = head.length; i < extents.length; i += 2)
+    at += from.copy(part, at, extents[i], extents[i + 1])
+  return part
 }
 
 /** Do not use Buffer.concat() here: its small results keep much more memory than they need. */

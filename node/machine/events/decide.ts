@@ -116,7 +116,6 @@ export class Decision {
     const cursor = this.#commands[this.#commandIndex++]!
     const positions = new Float64Array(cursor.count)
     const flags = new Uint8Array(cursor.count)
-    const dedupValues = new Uint8Array(cursor.count * DEDUP_VALUE_BYTES)
     const first = this.totals.position + 1
     const acceptedExtents: number[] = []
     const touchedTopics: number[] = []
@@ -143,8 +142,7 @@ export class Decision {
       if (known !== undefined && at > 0) refuseOther(known, at - DEDUP_VALUE_BYTES, next, cursor)
       positions[place] = next
       flags[place] = ACCEPTED
-      const value = dedupValues.subarray(place * DEDUP_VALUE_BYTES, (place + 1) * DEDUP_VALUE_BYTES)
-      this.#accept(cursor, next, value, touchedTopics)
+      this.#accept(cursor, next, touchedTopics)
       acceptedExtents.push(cursor.start, cursor.end)
       next += 1
     }
@@ -174,8 +172,7 @@ export class Decision {
     const { position: before, digest } = this.totals
     const touchedTopics: number[] = []
     for (; cursor.next(); this.#eventIndex++) {
-      const value = new Uint8Array(DEDUP_VALUE_BYTES)
-      this.#accept(cursor, before + cursor.seen, value, touchedTopics)
+      this.#accept(cursor, before + cursor.seen, touchedTopics)
     }
     cursor.rewind()
     this.#put(entryKey(before + 1), cursor.bytes)
@@ -188,7 +185,8 @@ export class Decision {
     }
   }
 
-  #accept(cursor: EventCursor, position: number, value: Uint8Array, touched: number[]): void {
+  #accept(cursor: EventCursor, position: number, touched: number[]): void {
+    const value = new Uint8Array(DEDUP_VALUE_BYTES)
     const dedup = this.#reads.idIndexOfEvent[this.#eventIndex]!
     const id = this.#reads.ids[dedup]!
     const known = this.#known[dedup]

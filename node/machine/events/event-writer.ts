@@ -59,8 +59,9 @@ export class EventWriter {
     if (unknown.length > 0) await this.#learn(unknown)
     const dedup = reads.ids.map((id) => this.#recent.get(id))
     const asked: number[] = []
-    for (const [place, { key }] of reads.ids.entries()) {
-      if (dedup[place] === undefined && this.#filter.mayHold(key)) asked.push(place)
+    for (let place = 0; place < dedup.length; place++) {
+      if (dedup[place] === undefined && this.#filter.mayHold(reads.ids[place]!.key))
+        asked.push(place)
     }
     if (asked.length > 0) {
       const found = await this.#store.getMany(asked.map((place) => reads.ids[place]!.key))

@@ -14,12 +14,16 @@ export interface HashedKey {
 const SEED = randomInt(2 ** 31)
 
 export function hashed(key: Uint8Array): HashedKey {
+  return { key, hash: hashOf(key, 0, key.length) }
+}
+
+function hashOf(bytes: Uint8Array, start: number, end: number): number {
   let hash = SEED
-  for (let i = 0; i < key.length; i++) {
-    hash = Math.imul(hash ^ key[i]!, 0x5bd1e995)
+  for (let i = start; i < end; i++) {
+    hash = Math.imul(hash ^ bytes[i]!, 0x5bd1e995)
     hash ^= hash >>> 15
   }
-  return { key, hash }
+  return hash
 }
 
 export function isKeyAt(key: Uint8Array, bytes: Uint8Array, at: number): boolean {
@@ -31,6 +35,15 @@ export function isKeyAt(key: Uint8Array, bytes: Uint8Array, at: number): boolean
 export class KeyList {
   readonly keys: HashedKey[] = []
   readonly #numbers = new Map<number, number>()
+
+  /** Allocates nothing for a key that is known. */
+  numberOfRange(bytes: Uint8Array, start: number, end: number): number {
+    const hash = hashOf(bytes, start, end)
+    const number = this.#numbers.get(hash)
+    const key = number === undefined ? null : this.keys[number]!.key
+    if (key?.length === end - start && isKeyAt(key, bytes, start)) return number!
+    return this.numberOf({ key: bytes.subarray(start, end), hash })
+  }
 
   numberOf(id: HashedKey): number {
     // If two keys have the same hash, the later one takes the next.

@@ -28,9 +28,12 @@ export function readSetOf(commands: readonly EventCursor[]): ReadSet {
     while (cursor.next()) {
       idIndexOfEvent.push(ids.numberOf(hashed(idKeyOf(cursor))))
       const { topicAt, eventIdAt } = cursor
-      const bytes = cursor.bytes.subarray(topicAt, eventIdAt)
-      const topic = names.numberOf(hashed(bytes))
-      topics[topic] ??= { bytes, key: cursor.text(topicAt, eventIdAt, 'latin1') }
+      const topic = names.numberOfRange(cursor.bytes, topicAt, eventIdAt)
+      if (topic === topics.length)
+        topics.push({
+          bytes: names.keys[topic]!.key,
+          key: cursor.text(topicAt, eventIdAt, 'latin1'),
+        })
       topicIndexOfEvent.push(topic)
     }
     cursor.rewind()
