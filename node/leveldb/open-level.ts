@@ -9,6 +9,7 @@ import { CheckedStore } from './checked-store.ts'
 import { checked } from './checksums.ts'
 import { beginConversion } from './conversion.ts'
 import { FORMAT_MARK, FORMAT_VALUE, FORMAT_VERSION } from './marks.ts'
+import { nativeBatchesOf } from './native-batches.ts'
 import {
   type Database,
   type KeyRange,
@@ -91,10 +92,11 @@ function withIteratorsThatFreeMemory(
   open: Set<Promise<void>>,
 ): SortedStore {
   const lastKeys = new LastKeys()
+  const newBatch = nativeBatchesOf(store)
   return {
     getMany: (keys) => told(store.getMany(keys), directory),
     batch: () => {
-      const batch = store.batch()
+      const batch = newBatch()
       return {
         put(key, value) {
           lastKeys.noteWritten(value.length)
