@@ -1,7 +1,7 @@
 // Which file runs a node.
 //
 // The npm package has it built. In a clone, it is built here, at the first start after a source file
-// has changed. A node then starts in half the time, because Node.js loads 3 files instead of 400.
+// has changed. A node then starts in half the time, because Node.js loads 30 files instead of 400.
 
 import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'

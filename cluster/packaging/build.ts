@@ -9,7 +9,7 @@ import { cpSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from
 import path from 'node:path'
 import ts from 'typescript'
 import { COMMANDS } from '../commands.mjs'
-import { bundle } from './bundle.ts'
+import { bundle, nodeEntries } from './bundle.ts'
 
 const ROOT = path.join(import.meta.dirname, '..', '..')
 const PROGRAM = path.join(ROOT, 'dist', 'sekali')
@@ -46,8 +46,7 @@ async function buildProgram(): Promise<void> {
   await bundle(
     [
       ...[...commands, 'cli/starter', 'testing'].map((name) => `cluster/${name}.ts`),
-      ...['node/healthcheck.ts', ...globSync('node/**/*-thread.ts', { cwd: ROOT })],
-      ...filesWithUrls(),
+      ...['node/healthcheck.ts', ...nodeEntries()],
     ],
     PROGRAM,
   )
@@ -68,16 +67,6 @@ async function buildProgram(): Promise<void> {
 function withoutLinksOutside(page: string): string {
   const text = readFileSync(path.join(ROOT, page), 'utf8')
   return text.replaceAll(/\[([^\]]+)\]\(\.\.\/([^)#]+)[^)]*\)/g, '$1 (`$2`)')
-}
-
-/**
- * The thread that reads bodies imports other files by their URLs (node/admission/reading.ts). The program
- * of a node, node/main.ts, is also one of these files.
- */
-function filesWithUrls(): string[] {
-  return globSync('node/**/*.ts', { cwd: ROOT }).filter((file) =>
-    readFileSync(path.join(ROOT, file), 'utf8').includes('import.meta.url'),
-  )
 }
 
 /** The types of a file that takes none from other files. */

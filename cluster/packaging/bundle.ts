@@ -3,7 +3,7 @@
 //
 //   node cluster/packaging/bundle.ts DIR     joins the program of a node into DIR/main.js (node-program.ts)
 
-import { renameSync } from 'node:fs'
+import { globSync, readFileSync, renameSync } from 'node:fs'
 import path from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { type Plugin, rolldown } from 'rolldown'
@@ -19,15 +19,29 @@ const NATIVE = [LEVELDB, 'msgpackr']
  * repository. In `directory`, they keep these names, with the ending .js.
  */
 export async function bundle(entries: readonly string[], directory: string): Promise<void> {
-  const input = entries.map((file) => [file.replace(/\.ts$/, ''), file])
-  await join(Object.fromEntries(input), directory, movedPlaces)
+  await join(inputOf(entries), directory, [movedPlaces])
 }
+
+/**
+ * The threads of a node, and the files that use their own URL: the thread that reads bodies imports
+ * some of them by it (node/admission/reading.ts). node/main.ts is one of them, too.
+ */
+export function nodeEntries(): string[] {
+  return globSync('node/**/*.ts', { cwd: ROOT }).filter(
+    (file) => file.endsWith('-thread.ts') || sourceOf(file).includes('import.meta.url'),
+  )
+}
+
+const sourceOf = (file: string): string => readFileSync(path.join(ROOT, file), 'utf8')
+
+const inputOf = (entries: readonly string[]): Record<string, string> =>
+  Object.fromEntries(entries.map((file) => [file.replace(/\.ts$/, ''), file]))
 
 /** `places` says what `import.meta.url` is, because a module finds other files from there. */
 async function join(
   input: Readonly<Record<string, string>>,
   directory: string,
-  places: Plugin,
+  places: readonly Plugin[],
 ): Promise<void> {
   const joined = await rolldown({
     cwd: ROOT,
@@ -36,7 +50,7 @@ async function join(
       Object.entries(input).map(([name, file]) => [name, path.join(ROOT, file)]),
     ),
     external: [...NATIVE, /^node:/],
-    plugins: [nativeLevelDb, places],
+    plugins: [nativeLevelDb, ...places],
   })
   await joined.write({
     dir: directory,
@@ -71,10 +85,14 @@ const movedPlaces: Plugin = {
 
 const placeOf = (id: string): string => path.relative(ROOT, id).replace(/\.ts$/, '.js')
 
-/** Everything that a module looks for is still in the repository. */
+/** Finds a file that is not code, such as `new URL('../package.json', import.meta.url)`. */
+const LOOKS_FOR_DATA = /new URL\(['"]\./
+
+/** The data that a module looks for are still in the repository. */
 const samePlaces: Plugin = {
   name: 'same-places',
-  transform: (code, id) => withUrl(code, id, JSON.stringify(pathToFileURL(id).href)),
+  transform: (code, id) =>
+    LOOKS_FOR_DATA.test(code) ? withUrl(code, id, JSON.stringify(pathToFileURL(id).href)) : null,
 }
 
 function withUrl(code: string, id: string, url: string) {
@@ -87,6 +105,9 @@ if (process.argv[1] === import.meta.filename) {
   const directory = process.argv[2]!
   // Another process may do the same now, or start the program.
   const unfinished = `${directory}.${crypto.randomUUID()}`
-  await join({ main: 'node/main.ts' }, unfinished, samePlaces)
+  // The threads are joined, too. Each would otherwise load a TypeScript parser of its own.
+  const forThreads = nodeEntries().filter((file) => !LOOKS_FOR_DATA.test(sourceOf(file)))
+  const input = { main: 'node/main.ts', ...inputOf(forThreads) }
+  await join(input, unfinished, [samePlaces, movedPlaces])
   renameSync(unfinished, directory)
 }
