@@ -86,14 +86,21 @@ export function commandsIn(content: Content | null): readonly Uint8Array[] {
 export function encodeRequests(
   requests: readonly { readonly ops: string; readonly command: Uint8Array | null }[],
 ): Uint8Array {
-  const parts: Uint8Array[] = [Uint8Array.of(FORM_OF_REQUESTS)]
+  let size = 1
+  for (const { ops, command } of requests)
+    size += 8 + Buffer.byteLength(ops) + (command?.length ?? 0)
+  const data = Buffer.allocUnsafe(size)
+  data[0] = FORM_OF_REQUESTS
+  let at = 1
   for (const { ops, command } of requests) {
-    const text = Buffer.from(ops)
-    parts.push(sizeOf(text), text)
-    parts.push(command === null ? new Uint8Array(4) : sizeOf(command))
-    if (command !== null) parts.push(command)
+    const opsBytes = data.write(ops, at + 4)
+    writeUint32(data, at, opsBytes)
+    at += 4 + opsBytes
+    writeUint32(data, at, command?.length ?? 0)
+    if (command !== null) data.set(command, at + 4)
+    at += 4 + (command?.length ?? 0)
   }
-  return Buffer.concat(parts)
+  return data
 }
 
 export function encodeClockEntry({ term, elapsedMs, wallMs }: ClockEntry): Uint8Array {
@@ -115,21 +122,16 @@ export function encodeRaise({ term, format }: Raise): Uint8Array {
 
 function openRequests(data: Uint8Array): Request[] {
   const requests: Request[] = []
+  const text = Buffer.from(data.buffer, data.byteOffset, data.length)
   for (let at = 1; at < data.length; ) {
     const opsAt = at + 4
     const opsEnd = opsAt + readUint32(data, at)
     const commandAt = opsEnd + 4
     at = commandAt + readUint32(data, opsEnd)
     requests.push({
-      ops: JSON.parse(Buffer.from(data.subarray(opsAt, opsEnd)).toString()),
+      ops: JSON.parse(text.toString('utf8', opsAt, opsEnd)),
       command: at === commandAt ? null : data.subarray(commandAt, at),
     })
   }
   return requests
-}
-
-function sizeOf(bytes: Uint8Array): Uint8Array {
-  const size = new Uint8Array(4)
-  writeUint32(size, 0, bytes.length)
-  return size
 }

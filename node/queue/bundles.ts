@@ -50,13 +50,18 @@ export class Bundles {
   }
 
   removeFromRecords(messages: readonly Message[]): Row[] {
-    const rows: Row[] = []
-    const places = new Map<number, Set<number>>()
-    for (const { position, failures, key, isSuspect, bundle } of messages) {
-      rows.push(rowOf(position, failures, key, isSuspect))
-      places.set(bundle, (places.get(bundle) ?? new Set()).add(position))
+    const rows = messages.map(({ position, failures, key, isSuspect }) =>
+      rowOf(position, failures, key, isSuspect),
+    )
+    if (messages.length === 1) {
+      const { bundle, position } = messages[0]!
+      this.#shrink(bundle, (row) => row[0] !== position)
+      return rows
     }
-    for (const [number, positions] of places) this.#shrink(number, positions)
+    for (const [number, ofBundle] of Map.groupBy(messages, ({ bundle }) => bundle)) {
+      const gone = new Set(ofBundle.map(({ position }) => position))
+      this.#shrink(number, (row) => !gone.has(row[0]))
+    }
     return rows
   }
 
@@ -64,9 +69,9 @@ export class Bundles {
     this.#tokenByAttempt.clear()
   }
 
-  #shrink(number: number, gone: ReadonlySet<number>): void {
+  #shrink(number: number, stays: (row: Row) => boolean): void {
     const bundle = this.get(number)!
-    const messages = bundle.messages.filter(([position]) => !gone.has(position))
+    const messages = bundle.messages.filter(stays)
     if (messages.length > 0) return this.#change(number, { messages })
     this.#records.delete(String(number))
     if (bundle.attempt !== undefined) {

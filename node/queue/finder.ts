@@ -93,7 +93,7 @@ export class Finder {
   #forgetUpTo(frontier: number): void {
     let passed = 0
     while (passed < this.#found.length && this.#found[passed]![0] <= frontier) passed += 1
-    this.#found.splice(0, passed)
+    if (passed > 0) this.#found.splice(0, passed)
     this.#proposedCount = Math.max(0, this.#proposedCount - passed)
     this.#searchedTo = Math.max(this.#searchedTo, frontier)
   }

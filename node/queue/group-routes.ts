@@ -120,7 +120,7 @@ export function groupRoutes(api: QueueApi) {
         )
         const messages = texts.flatMap((text, place) => {
           const reason = JSON.stringify(page[place]!.reason)
-          return text === null ? [] : [`${String(text).slice(0, -1)},"reason":${reason}}`]
+          return text === null ? [] : [`${text.slice(0, -1)},"reason":${reason}}`]
         })
         const forgotten = page.filter((_, place) => texts[place] === null)
         if (forgotten.length > 0)

@@ -50,7 +50,7 @@ export class Messages {
    * Null for a message whose event is forgotten. If the messages together are larger than
    * PAGE_BYTES_MAX, returns only the first ones.
    */
-  async texts(deliveries: readonly Delivery[]): Promise<(Uint8Array | null)[]> {
+  async texts(deliveries: readonly Delivery[]): Promise<(string | null)[]> {
     const { version } = this.#events.cuts
     if (version !== this.#cutsVersion) this.#forgetAll()
     this.#cutsVersion = version
@@ -58,7 +58,7 @@ export class Messages {
     const unknown = deliveries.filter((_, place) => heads[place] === undefined)
     const positions = unknown.map(([position]) => position)
     const read = unknown.length === 0 ? [] : await this.#events.at(positions, messageJson)
-    const texts: (Uint8Array | null)[] = []
+    const texts: (string | null)[] = []
     let bytes = 0
     let next = 0
     for (const [place, [, count, isSuspect]] of deliveries.entries()) {
@@ -67,13 +67,14 @@ export class Messages {
       if (head === undefined || (bytes > PAGE_BYTES_MAX && texts.length > 0)) break
       const isForgotten = head.length === 0
       const end = `${isSuspect ? ',"suspect":true' : ''},"deliveries":${count}}`
-      texts.push(isForgotten ? null : Buffer.concat([head, Buffer.from(end)]))
+      texts.push(isForgotten ? null : `${head}${end}`)
     }
     return texts
   }
 
-  async read(service: Returning, group: Group, { token, messages }: Taken): Promise<Uint8Array[]> {
+  async read(service: Returning, group: Group, { token, messages }: Taken): Promise<string[]> {
     const texts = await this.texts(messages)
+    if (texts.length === messages.length && !texts.includes(null)) return texts as string[]
     const positions = messages.slice(texts.length).map(([position]) => position)
     if (positions.length > 0) await service.nack(group, { token, positions, mode: 'release' })
     const forgotten = messages.filter((_, place) => texts[place] === null)
@@ -81,10 +82,3 @@ export class Messages {
     return texts.filter((text) => text !== null)
   }
 }
-
-export function listed(before: string, texts: readonly Uint8Array[], after: string): Uint8Array {
-  const parts = texts.flatMap((text, place) => (place === 0 ? [text] : [COMMA, text]))
-  return Buffer.concat([Buffer.from(`${before}[`), ...parts, Buffer.from(`]${after}`)])
-}
-
-const COMMA = Buffer.from(',')

@@ -468,7 +468,7 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
 }
 
 function nameOf(topic: string, group: string): string {
-  return JSON.stringify([topic, group])
+  return `${topic.length} ${topic}${group}`
 }
 
 function messagesIn({ messages }: Pick<BundleRecord, 'messages'>, group: Group): Message[] {

@@ -109,7 +109,7 @@ export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNod
     op: Omit<Ack, 'type' | 'group'>,
     { conditions, results, next }: AckExtras,
   ): Promise<{ ended: Ended; outcome: EntryOutcome | null; taken: Taken | null }> {
-    await this.#refuseForeign(group, op.positions)
+    if (op.positions !== undefined) await this.#refuseForeign(group, op.positions)
     const ack: AddressedOp = [QUEUE, { type: 'ack', group: group.number, ...op } satisfies QueueOp]
     let ended: Ended | undefined
     let outcome: EntryOutcome | null = null
@@ -179,15 +179,14 @@ export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNod
     takeAtOnce: (wanted: Wanted) => Promise<Taken>,
   ): Promise<Taken> {
     const request = this.newRequest()
-    const wanted = {
-      max,
-      ttlMs,
-      attempt: attempt ?? request,
+    const always = { max, ttlMs, attempt: attempt ?? request, request }
+    const wanted = skipsSuspects ? { ...always, skipsSuspects } : always
+    const withdraw: QueueOp = {
+      type: 'withdraw',
+      group: group.number,
+      attempt: wanted.attempt,
       request,
-      ...(skipsSuspects && { skipsSuspects }),
     }
-    const names = { attempt: wanted.attempt, request }
-    const withdraw = { type: 'withdraw', group: group.number, ...names } as const
     return this.withdrawIfLost(withdraw, onGone, async (gone) => {
       const taken = await takeAtOnce(wanted)
       if (taken.token !== 0) return taken
@@ -263,13 +262,13 @@ export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNod
     throw new SekaliError('not_held', detail, { positions: foreign })
   }
 
-  async #request(
+  #request(
     ops: readonly AddressedOp[],
     results: EncodedEvents | null,
   ): Promise<{ answers: readonly unknown[]; outcome: EntryOutcome | null }> {
     const { backend, admission } = this.node
     if (results === null) {
-      return { answers: await backend.request(ops, this.deadline()), outcome: null }
+      return backend.request(ops, this.deadline()).then((answers) => ({ answers, outcome: null }))
     }
     return admission.run(() => backend.publish(results, this.deadline(), ops))
   }

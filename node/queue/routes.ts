@@ -35,7 +35,6 @@ import { mustHold } from '../locks/index.ts'
 import { ACK_READER, CONSUME_READER, PUBLISH_READER } from './bodies.ts'
 import type { Group } from './group.ts'
 import { areStored } from './legacy-results.ts'
-import { listed } from './messages.ts'
 import { type Named, positionsOf } from './named-messages.ts'
 import { TIME_RAN_OUT } from './queue-machine.ts'
 import type { AckExtras, Asked, QueueApi } from './queue-service.ts'
@@ -251,8 +250,8 @@ async function consume(api: QueueApi, request: HotRequest): Promise<Answer> {
   if (taken.token === 0) return { body: '{"messages":[]}' }
   // Without `max`, there is only one message. Clients can read it as
   // `answer.messages[0].payload` or simply as `answer.payload`.
-  const end = asked.max === undefined ? `,${String(texts[0]).slice(1)}` : '}'
-  return { body: listed('{"messages":', texts, `,"token":${taken.token}${end}`) }
+  const end = asked.max === undefined ? `,${texts[0]!.slice(1)}` : '}'
+  return { body: `{"messages":[${texts}],"token":${taken.token}${end}` }
 }
 
 async function ack(api: QueueApi, request: HotRequest): Promise<Answer> {
@@ -269,7 +268,7 @@ async function ack(api: QueueApi, request: HotRequest): Promise<Answer> {
   const next = consume === undefined ? null : askedBy(onGone, consume)
   const extras: AckExtras = { conditions, results, next }
   const positions = await positionsOf(api, asked)
-  const group = await groupOf(api, asked)
+  const group = service.machine.group(topic, asked.group) ?? (await groupOf(api, asked))
   const done = await service.ack(group, { positions, token }, extras)
   const { acked } = done.ended
   const parts = [`"status":"acked"`]
@@ -282,7 +281,7 @@ async function ack(api: QueueApi, request: HotRequest): Promise<Answer> {
   if (done.taken === null) return { body: `{${parts.join()}}` }
   const texts = await messages.read(service, group, done.taken)
   const end = texts.length === 0 ? '}' : `,"token":${done.taken.token}}`
-  return { body: listed(`{${parts.join()},"messages":`, texts, end) }
+  return { body: `{${parts.join()},"messages":[${texts}]${end}` }
 }
 
 function askedBy(

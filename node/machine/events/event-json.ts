@@ -30,8 +30,17 @@ const DATA = Buffer.from(',"data":')
 const LABELS_AND_QUOTES_BYTES_MAX = 128
 const ESCAPE_BYTES_MAX = '\\u0001'.length
 
+/** The events of one entry share their time, and toISOString() takes a microsecond. */
+let lastReceived = { ms: Number.NaN, text: '' }
+
+function receivedAtOf({ bytes }: EventCursor): string {
+  const ms = receivedAtMsOf(bytes)
+  if (ms !== lastReceived.ms) lastReceived = { ms, text: new Date(ms).toISOString() }
+  return lastReceived.text
+}
+
 export function eventJson(cursor: EventCursor, position: number): Uint8Array {
-  const receivedAt = new Date(receivedAtMsOf(cursor.bytes)).toISOString()
+  const receivedAt = receivedAtOf(cursor)
   const kind = cursor.isCloudEvent ? ',"cloudevent":true' : ''
   const end = `,"received_at":"${receivedAt}"${kind}}`
   return written(cursor, `{"position":${position}`, EVENT, PAYLOAD, end)
@@ -39,7 +48,7 @@ export function eventJson(cursor: EventCursor, position: number): Uint8Array {
 
 /** Returns JSON without the last `}`, so that the caller can add more fields. */
 export function messageJson(cursor: EventCursor, position: number): Uint8Array {
-  const receivedAt = new Date(receivedAtMsOf(cursor.bytes)).toISOString()
+  const receivedAt = receivedAtOf(cursor)
   const end = `,"position":${position},"key":"${eventKey(cursor)}","received_at":"${receivedAt}"`
   return written(cursor, '', MESSAGE, PAYLOAD, end)
 }

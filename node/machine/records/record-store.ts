@@ -17,28 +17,32 @@ class StoredRecord implements RecordLine {
   readonly key: string
   readonly value: unknown
   readonly due: Due | undefined
-  readonly length: number
-  #hash: DigestSum | null = null
-  /** Only until the hash is known. */
-  #text: string | null
+  #measures: { readonly length: number; readonly hash: DigestSum } | null = null
 
   constructor(name: string, key: string, value: unknown, due: Due | undefined) {
     this.name = name
     this.key = key
     this.value = value
     this.due = due
-    this.#text = JSON.stringify([name, key, due ?? null, value])
-    this.length = this.#text.length
   }
 
   toString(): string {
-    return this.#text ?? JSON.stringify([this.name, this.key, this.due ?? null, this.value])
+    return JSON.stringify([this.name, this.key, this.due ?? null, this.value])
+  }
+
+  get length(): number {
+    return this.#measure().length
   }
 
   get hash(): DigestSum {
-    this.#hash ??= hashOf(this.toString())
-    this.#text = null
-    return this.#hash
+    return this.#measure().hash
+  }
+
+  #measure() {
+    if (this.#measures !== null) return this.#measures
+    const text = this.toString()
+    this.#measures = { length: text.length, hash: hashOf(text) }
+    return this.#measures
   }
 }
 
@@ -49,11 +53,15 @@ export class RecordStore {
   now: LogTime = { run: 0, wall: 0 }
   format = FIRST_LOG_FORMAT
   #digest: DigestSum = EMPTY_SUM
-  /** Not yet in the digest. A record that a later request of the same entry replaces needs no hash. */
+  /**
+   * Not yet in the digest and the sizes. A record that a later request of the same entry replaces
+   * needs no text, and each take from the queue replaces one with a hundred messages.
+   */
   readonly #unhashed = new Set<StoredRecord>()
   readonly #unsaved = new Set<StoredRecord>()
   readonly #deleted = new Set<string>()
-  bytes = 0
+  /** By capability. */
+  readonly #bytes = new Map<string, number>()
   count = 0
   /** Calls of expunge() in this process. Not replicated. */
   expunges = 0
@@ -73,18 +81,40 @@ export class RecordStore {
   }
 
   get digest(): DigestSum {
-    for (const { hash } of this.#unhashed) this.#digest = sumOf(this.#digest, hash)
-    this.#unhashed.clear()
+    this.#settle()
     return this.#digest
   }
 
+  get bytes(): number {
+    this.#settle()
+    return [...this.#bytes.values()].reduce((sum, bytes) => sum + bytes, 0)
+  }
+
+  bytesOf(capability: string): number {
+    this.#settle()
+    return this.#bytes.get(capability) ?? 0
+  }
+
+  #settle(): void {
+    if (this.#unhashed.size === 0) return
+    for (const record of this.#unhashed) this.#account(1, record)
+    this.#unhashed.clear()
+  }
+
+  #account(sign: 1 | -1, { name, length, hash }: StoredRecord): void {
+    this.#digest = sign === 1 ? sumOf(this.#digest, hash) : differenceOf(this.#digest, hash)
+    this.#bytes.set(name, (this.#bytes.get(name) ?? 0) + sign * length)
+  }
+
   noteAdded(record: StoredRecord): void {
+    this.count += 1
     this.#unhashed.add(record)
     this.#unsaved.add(record)
   }
 
   noteRemoved(record: StoredRecord): void {
-    if (!this.#unhashed.delete(record)) this.#digest = differenceOf(this.#digest, record.hash)
+    this.count -= 1
+    if (!this.#unhashed.delete(record)) this.#account(-1, record)
     if (!this.#unsaved.delete(record)) this.#deleted.add(JSON.stringify([record.name, record.key]))
   }
 
@@ -124,7 +154,7 @@ export class RecordStore {
     for (const clock of ['run', 'wall'] as const) this.#due[clock] = new Heap(isDueBefore)
     this.#digest = EMPTY_SUM
     this.#unhashed.clear()
-    this.bytes = 0
+    this.#bytes.clear()
     this.count = 0
     this.lastNumber = lastNumber
     for (const line of lines) {
@@ -192,7 +222,6 @@ export class CapabilityRecords implements Records<unknown> {
   readonly #records = new Map<string, StoredRecord>()
   readonly #watchers = new Map<string, Set<() => void>>()
   #touched = new Set<string>()
-  #bytes = 0
 
   constructor(all: RecordStore, name: string, bytesMax: number) {
     this.#all = all
@@ -230,7 +259,6 @@ export class CapabilityRecords implements Records<unknown> {
   #add(record: StoredRecord): void {
     const { key, due } = record
     this.#records.set(key, record)
-    this.#count(1, record)
     this.#all.noteAdded(record)
     if (due !== undefined) this.#all.noteDue(this.#name, key, due)
   }
@@ -249,7 +277,6 @@ export class CapabilityRecords implements Records<unknown> {
     if (record === undefined) return
     this.#all.noteChange(() => this.#add(record))
     this.#records.delete(key)
-    this.#count(-1, record)
     this.#all.noteRemoved(record)
   }
 
@@ -259,11 +286,11 @@ export class CapabilityRecords implements Records<unknown> {
   }
 
   get bytes(): number {
-    return this.#bytes
+    return this.#all.bytesOf(this.#name)
   }
 
   hasRoom(bytes: number): boolean {
-    return this.#bytes + bytes <= this.bytesMax
+    return this.bytes + bytes <= this.bytesMax
   }
 
   nextNumber(): number {
@@ -298,12 +325,5 @@ export class CapabilityRecords implements Records<unknown> {
   clear(): void {
     for (const key of this.#watchers.keys()) this.#touched.add(key)
     this.#records.clear()
-    this.#bytes = 0
-  }
-
-  #count(sign: 1 | -1, { length }: StoredRecord): void {
-    this.#bytes += sign * length
-    this.#all.bytes += sign * length
-    this.#all.count += sign
   }
 }

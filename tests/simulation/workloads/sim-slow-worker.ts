@@ -67,7 +67,7 @@ export class SlowWorker {
 
     const texts = await messages.read(service, group, taken)
 
-    const positions = texts.map((text) => JSON.parse(Buffer.from(text).toString()).position)
+    const positions = texts.map((text) => JSON.parse(text).position)
     for (const position of forgotten) {
       if (positions.includes(position))
         broken('retention', `a worker gets the forgotten event at ${position}`)
