@@ -85,13 +85,15 @@ export interface Backend {
   /** Calls `listener` at this time, or earlier if the node stops. Returns what cancels it. */
   at(deadlineMs: number, listener: () => void): () => void
 
-  /** Calls `listener` every few milliseconds, and also after each change, such as a new event. */
+  /** Calls `listener` several times a second, and also after each change, such as a new event. */
   onMoved(listener: () => void): void
 
   /** Everything that this node stores now, for a backup. */
   snapshot(): Promise<Snapshot>
 
   process(): ProcessFacts
+  /** The same object as long as no membership changes. */
+  rollVersion(): object
   /** Voters and learners. */
   members(): readonly Member[]
   /** The names of the last config entry in this node's log. Leaving nodes may be among them. */

@@ -35,6 +35,7 @@ export interface ReplicaOptions<Result> {
   readonly onFatal: (error: unknown) => void
   readonly onTrace?: (event: TraceEvent) => void
   readonly onLogRepair?: (note: string) => void
+  readonly beforeMessage?: () => void
   /** Called at the start of each turn. What it proposes takes part in this turn. */
   readonly beforeTurn?: () => void
   readonly onTurn?: () => void

@@ -141,18 +141,20 @@ export class Replica<Result> {
     if (!this.#rebuilding) await stateMachine.redoFrom(null)
   }
 
-  tick(): void {
+  tick(ticks = 1): void {
     if (this.#stopped) return
-    this.#ticksWithoutWaiters = this.#options.clientsWait() ? 0 : this.#ticksWithoutWaiters + 1
+    this.#ticksWithoutWaiters = this.#options.clientsWait() ? 0 : this.#ticksWithoutWaiters + ticks
     this.#input({
       type: 'ClientsWait',
       clientsWait: this.#ticksWithoutWaiters < CLIENTS_GONE_TICKS,
     })
-    this.#guard(() => this.#raft.tick())
-    this.#download.tick()
-    if (this.#appendTicks !== null && ++this.#appendTicks > this.#options.diskHangTicks)
-      this.#fatal(new DiskHangError('a write to the log has not returned; the disk hangs'))
-    this.#mendAgain()
+    for (let tick = 0; tick < ticks && !this.#stopped; tick++) {
+      this.#guard(() => this.#raft.tick())
+      this.#download.tick()
+      if (this.#appendTicks !== null && ++this.#appendTicks > this.#options.diskHangTicks)
+        this.#fatal(new DiskHangError('a write to the log has not returned; the disk hangs'))
+      this.#mendAgain()
+    }
     this.#mendIfRejected(this.#applying.store())
     this.#maybeCheckpoint()
     this.#applying.goOn()
@@ -280,6 +282,7 @@ export class Replica<Result> {
   }
 
   #onMessage(message: WireMessage): void {
+    this.#options.beforeMessage?.()
     if (this.#stopped) return
     const send = (answer: BulkMessage) => this.#options.transport.send(answer)
     if (message.type === 'ChunkAsk') this.#mendIfRejected(this.#upload.asked(message, send))
@@ -414,7 +417,7 @@ export class Replica<Result> {
   }
 
   #mendAgain(): void {
-    if (this.#raft.glance().transferringTo === null) this.#handedOver?.()
+    if (this.#handedOver !== null && this.#raft.glance().transferringTo === null) this.#handedOver()
     const { electionTicks } = this.#options.config
     if (this.#unmended === null || ++this.#unmended.ticks < MEND_AGAIN_TIMEOUTS * electionTicks)
       return

@@ -19,7 +19,8 @@ import { addressWarning, foundersWarning, logNote, peersWarning } from './link-a
 type Formats = () => { readonly min: number; readonly max: number }
 
 const ANNEX = 'addresses'
-const FOLLOW_EVERY_MS = 100
+/** A new link, and a change of the members or of an address, is followed by the next tick. */
+const FOLLOW_EVERY_MS = 500
 
 export class Links {
   /** The incarnation of this process. */
@@ -32,7 +33,7 @@ export class Links {
   readonly #removed = Promise.withResolvers<string>()
   #transport: TcpTransport | null = null
   #group: Group | null = null
-  #followedMs = Number.NEGATIVE_INFINITY
+  #followed = { atMs: Number.NEGATIVE_INFINITY, version: {} }
   #hadLog = false
 
   constructor(assembly: Assembly) {
@@ -108,8 +109,11 @@ export class Links {
   }
 
   tick(nowMs: number): void {
-    if (this.#group === null || nowMs - this.#followedMs < FOLLOW_EVERY_MS) return
-    this.#followedMs = nowMs
+    if (this.#group === null) return
+    const { version } = this.#group.backend.roll
+    const isDue = !this.#hadLog || nowMs - this.#followed.atMs >= FOLLOW_EVERY_MS
+    if (!isDue && version === this.#followed.version) return
+    this.#followed = { atMs: nowMs, version }
     this.#follow()
     if (this.#hadLog || this.#isEmpty) return
     this.#hadLog = true
@@ -168,7 +172,9 @@ export class Links {
       onRemoved: this.#removed.resolve,
       onNote: (note: TransportNote) => {
         logNote(around.log, config, note, this.#isEmpty)
-        if (note.type === 'linkUp') this.view?.reportSoon()
+        if (note.type !== 'linkUp') return
+        this.view?.reportSoon()
+        this.#followed.atMs = Number.NEGATIVE_INFINITY
       },
     }
   }

@@ -8,6 +8,7 @@ import { CAPABILITIES } from '../capabilities.ts'
 import { type Group, type GroupOptions, openGroup } from '../group/group.ts'
 import { raftSettings } from '../group/raft-settings.ts'
 import { logStep } from '../group/raft-steps.ts'
+import { SleepPlan } from '../group/sleep-plan.ts'
 import { Ticker } from '../group/ticker.ts'
 import { fileWith } from '../leveldb/open-store.ts'
 import { quarantineOf } from '../leveldb/quarantine.ts'
@@ -44,10 +45,15 @@ export async function openMember(assembly: Assembly, parts: Around): Promise<Mem
   const transport = links.forRaft(() => group.backend.formats.own)
   const settings = raftSettings(config)
   const seed = Math.floor(around.random() * Number.MAX_SAFE_INTEGER)
+  const sleepPlan = new SleepPlan(settings.raft)
   let ticker: Ticker | undefined
   const group: Group = await openGroup({
     ...{ ...around, ...config.limits, ...settings },
     ...observers(assembly, parts, () => ticker?.look()),
+    beforeMessage: () => {
+      sleepPlan.heard()
+      ticker?.catchUp()
+    },
     nodeId: config.nodeId,
     peerUrls: new Map(config.peers.map((peer) => [peer.id, peer.url])),
     database: storage.database,
@@ -62,7 +68,7 @@ export async function openMember(assembly: Assembly, parts: Around): Promise<Mem
     isReady: (peer) => links.view?.isReady(peer) ?? false,
     newestFormatOf: (peer) => transport.newestFormatOf(peer),
     toldPeerUrlOf: (id) => links.addresses.urlOf(id),
-    hasStrangers: () => links.addresses.newcomers().length > 0,
+    hasStrangers: () => links.addresses.hasNewcomers,
     clientUrl: (id) => links.clientUrl(id),
     fsync: config.fsync,
     schedule: setImmediate,
@@ -87,7 +93,7 @@ export async function openMember(assembly: Assembly, parts: Around): Promise<Mem
   view.attach('clock', backend.quorumClock)
   links.serve(group, view)
   const member = { ...group, transport, view, delay: new EventLoopDelay(around.monotonicMs()) }
-  ticker = startTicker(assembly, member, links)
+  ticker = startTicker(assembly, member, links, sleepPlan)
   defer(() => ticker.stop())
   return member
 }
@@ -137,22 +143,17 @@ function startTicker(
   { config, around }: Assembly,
   { replica, backend, tick, view, delay }: Member,
   links: Links,
+  plan: SleepPlan,
 ): Ticker {
   const { tickMs, raft } = raftSettings(config)
-  let commitAtLastTick = 0
-  const isCalm = (): boolean => {
-    const { role, leader, commit } = replica.glance()
-    if (backend.pending > 0) return false
-    // A leader that has committed something tells it to its followers with one of the next ticks.
-    return role === 'leader' ? commit === commitAtLastTick : role === 'follower' && leader !== null
-  }
   return new Ticker({
-    ...{ tickMs, calmTicks: raft.heartbeatTicks, isCalm, monotonicMs: around.monotonicMs, tick },
+    ...{ tickMs, calmTicks: raft.heartbeatTicks, monotonicMs: around.monotonicMs, tick },
+    sleepTicks: () => plan.ticks(replica.glance(), backend.pending > 0),
     ticked: (lateMs, nowMs) => {
-      commitAtLastTick = replica.glance().commit
+      plan.ticked(replica.glance(), nowMs)
       links.tick(nowMs)
       view.tick()
-      delay.record(lateMs, nowMs)
+      if (lateMs !== null) delay.record(lateMs, nowMs)
     },
   })
 }

@@ -4,7 +4,7 @@ import type { DedupStateMachine } from '../machine/dedup-state-machine.ts'
 import { JobHealth, type JobSurroundings } from './job-health.ts'
 import { type Duty, type Load, pauseAfter } from './pace.ts'
 
-const LOOK_EVERY_MS = 200
+const LOOK_EVERY_MS = { busy: 200, idle: 1_000 }
 const RETRY_MS = 10_000
 const STALLED_AFTER_MS = 600_000
 /** A burst of publishes is summarized after it. */
@@ -50,7 +50,7 @@ export class Summarizing {
     const startMs = monotonicMs()
     const hasWorked = await machine.summarize({ mayWrite: !isDiskLow() })
     this.health.advanced()
-    if (!hasWorked) return LOOK_EVERY_MS
+    if (!hasWorked) return LOOK_EVERY_MS[load.isBusy ? 'busy' : 'idle']
     if (!load.isBusy) return 0
     const duty = machine.summaries().pending > BEHIND_BLOCKS ? BEHIND : GENTLE
     return pauseAfter(monotonicMs() - startMs, duty)

@@ -211,13 +211,13 @@ export class Backend implements Api {
   ): Promise<Done> {
     if (this.#options.isRescue) return Promise.reject(readOnly())
     if (this.#replica.rebuilding) return Promise.reject(rebuilding())
-    const { clusterFull } = this.#replica.glance()
+    const { diskLow, clusterFull } = this.#replica.glance()
     // If too many disks are nearly full, the nodes refuse new events. Locks, the queue and the
     // cache still work, because they need little space.
     const storesEvents = events !== null
-    if (this.#getsNoEntries || (clusterFull && storesEvents))
-      return Promise.reject(diskFull(clusterFull))
-    const refusal = this.formats.refusal(ops)
+    const getsNoEntries = diskLow && !clusterFull
+    if (getsNoEntries || (clusterFull && storesEvents)) return Promise.reject(diskFull(clusterFull))
+    const refusal = ops.length === 0 ? null : this.formats.refusal(ops)
     if (refusal !== null) return Promise.reject(refusal)
     return this.#requests.request(ops, events, deadlineMs)
   }
@@ -337,6 +337,10 @@ export class Backend implements Api {
     return membersOf(this.#replica.status(), this.#options, this.roll, this.formats)
   }
 
+  rollVersion(): object {
+    return this.roll.version
+  }
+
   voters(): readonly string[] {
     return this.roll.voters
   }
@@ -349,11 +353,6 @@ export class Backend implements Api {
   get isStalled(): boolean {
     const { diskLow, leader, role } = this.#replica.glance()
     return diskLow && leader !== null && role !== 'leader' && this.unready().includes('behind')
-  }
-
-  get #getsNoEntries(): boolean {
-    const { diskLow, clusterFull } = this.#replica.glance()
-    return diskLow && !clusterFull
   }
 }
 

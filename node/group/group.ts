@@ -29,7 +29,7 @@ export interface Group {
   readonly machine: DedupStateMachine
   readonly replica: Replica<EntryResult>
   readonly backend: Backend
-  tick(): void
+  tick(ticks?: number): void
 }
 
 export async function openGroup(options: GroupOptions): Promise<Group> {
@@ -62,8 +62,8 @@ export async function openGroup(options: GroupOptions): Promise<Group> {
     },
   })
   backend = new Backend({ ...options, replica, events: machine, records: machine.records })
-  const tick = () => {
-    replica.tick()
+  const tick = (ticks = 1) => {
+    replica.tick(ticks)
     backend!.tick()
   }
   return { machine, replica, backend, tick }

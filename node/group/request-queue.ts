@@ -111,7 +111,6 @@ export class RequestQueue {
   }
 
   get #mayPropose(): boolean {
-    if (!this.#options.clock.isKnown) return false
     if (this.#entriesInFlight === 0) return this.#queue.length > 0
     return (
       this.#entriesInFlight < ENTRIES_IN_FLIGHT_MAX &&
@@ -125,7 +124,7 @@ export class RequestQueue {
 
   /** Proposes what has arrived since the last turn of the replica. */
   gather(): void {
-    while (this.#mayPropose) {
+    while (this.#mayPropose && this.#options.clock.isKnown) {
       const requests = this.#takeTogether()
       this.#entriesInFlight++
       this.#requestsInFlight += requests.length

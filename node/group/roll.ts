@@ -22,6 +22,7 @@ export class Roll {
   readonly #options: RollOptions
   readonly #replica: Source
   readonly #wishes: Pick<MembersMachine, 'all'>
+  #version: { readonly voters: readonly string[]; readonly wishes: object } | null = null
   #passedOn: MembersMachine['all'] | null = null
 
   constructor(options: RollOptions, replica: Source, wishes: Pick<MembersMachine, 'all'>) {
@@ -38,6 +39,14 @@ export class Roll {
   /** Replaced at each change. */
   get wishes(): object {
     return this.#wishes.all
+  }
+
+  /** Replaced at each change of the wishes or the voters. */
+  get version(): object {
+    const { voters, wishes } = this
+    if (this.#version?.voters !== voters || this.#version.wishes !== wishes)
+      this.#version = { voters, wishes }
+    return this.#version
   }
 
   get voters(): readonly string[] {

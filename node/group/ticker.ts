@@ -1,15 +1,16 @@
 // Tells the parts of a node that time passes. To wake an idle processor costs far more than what is
-// then done, so a calm node is woken less often, for several ticks at once.
+// then done, so a node with little to do is woken less often, for several ticks at once.
 
 export interface TickerOptions {
   readonly tickMs: number
-  /** How many ticks a calm node gets at once. They may not be more than it can miss. */
+  /** So many ticks at once do no harm at any time. */
   readonly calmTicks: number
-  readonly isCalm: () => boolean
+  /** For how many ticks the node may sleep now. */
+  readonly sleepTicks: () => number
   readonly monotonicMs: () => number
-  readonly tick: () => void
-  /** Called after the ticks of one moment, with the time by which the timer was late. */
-  readonly ticked: (lateMs: number, nowMs: number) => void
+  readonly tick: (ticks: number) => void
+  /** Called after the ticks of one moment. `lateMs`: of the timer, or null if it has not fired. */
+  readonly ticked: (lateMs: number | null, nowMs: number) => void
 }
 
 export class Ticker {
@@ -17,7 +18,9 @@ export class Ticker {
   #timer: NodeJS.Timeout | undefined
   #lastTickMs: number
   #dueMs = 0
-  #isSlow = false
+  #plannedTicks = 1
+  /** The longest sleep that was planned since the last tick. */
+  #ticksMax = 0
 
   constructor(options: TickerOptions) {
     this.#options = options
@@ -25,11 +28,21 @@ export class Ticker {
     this.#plan()
   }
 
-  /** Call this when the node may no longer be calm. */
+  /** Call this when the node may have more to do. */
   look(): void {
-    if (!this.#isSlow || this.#options.isCalm()) return
-    clearTimeout(this.#timer)
-    this.#plan()
+    if (this.#plannedTicks === 1 || this.#timer === undefined) return
+    if (this.#options.sleepTicks() < this.#plannedTicks) this.#plan()
+  }
+
+  /**
+   * Call this before a message is handled. It ends a long sleep that is nearly over: the timer need
+   * not fire, and the time before a heartbeat does not count as silence after it.
+   */
+  catchUp(): void {
+    const { tickMs, calmTicks, monotonicMs } = this.#options
+    if (this.#plannedTicks <= calmTicks || this.#timer === undefined) return
+    const nowMs = monotonicMs()
+    if (nowMs - this.#lastTickMs >= calmTicks * tickMs) this.#wake(nowMs, null)
   }
 
   stop(): void {
@@ -38,23 +51,28 @@ export class Ticker {
   }
 
   #plan(): void {
-    const { tickMs, calmTicks, isCalm, monotonicMs } = this.#options
-    this.#isSlow = isCalm()
-    const waitMs = this.#isSlow ? calmTicks * tickMs : tickMs
+    const { tickMs, calmTicks, sleepTicks, monotonicMs } = this.#options
+    this.#plannedTicks = sleepTicks()
+    this.#ticksMax = Math.max(this.#ticksMax, this.#plannedTicks, calmTicks)
+    const waitMs = this.#plannedTicks * tickMs
     this.#dueMs = monotonicMs() + waitMs
-    this.#timer = setTimeout(() => this.#wake(), waitMs)
+    clearTimeout(this.#timer)
+    this.#timer = setTimeout(() => {
+      const nowMs = monotonicMs()
+      this.#wake(nowMs, nowMs - this.#dueMs)
+    }, waitMs)
   }
 
-  #wake(): void {
-    const { tickMs, calmTicks, monotonicMs, tick, ticked } = this.#options
-    const nowMs = monotonicMs()
+  #wake(nowMs: number, lateMs: number | null): void {
+    const { tickMs, tick, ticked } = this.#options
     const passed = Math.max(1, Math.floor((nowMs - this.#lastTickMs) / tickMs))
     // A process that stood still has not heard its peers. To make up for all of that time would
     // cause an election before it has read their messages.
-    const ticks = Math.min(passed, calmTicks)
-    this.#lastTickMs = passed > calmTicks ? nowMs : this.#lastTickMs + ticks * tickMs
-    for (let count = 0; count < ticks; count += 1) tick()
-    ticked(nowMs - this.#dueMs, nowMs)
+    const ticks = Math.min(passed, this.#ticksMax)
+    this.#lastTickMs = passed > ticks ? nowMs : this.#lastTickMs + ticks * tickMs
+    this.#ticksMax = 0
+    tick(ticks)
+    ticked(lateMs, nowMs)
     if (this.#timer !== undefined) this.#plan()
   }
 }

@@ -9,6 +9,8 @@ const LOOK_EVERY_MS = 20
 
 interface Source {
   members(): readonly Pick<Member, 'node_id' | 'url' | 'membership'>[]
+  /** The same object as long as no membership changes. */
+  rollVersion(): object
   onMoved(listener: () => void): void
 }
 
@@ -17,6 +19,7 @@ export class MemberNews {
   readonly #monotonicMs: () => number
   readonly #listeners = new Set<(text: string) => void>()
   #memberships: string
+  #version: object | null = null
   #lookedMs = Number.NEGATIVE_INFINITY
   #changedMs = Number.NEGATIVE_INFINITY
   #text: string | null = null
@@ -40,9 +43,12 @@ export class MemberNews {
   }
 
   #look(): void {
+    const version = this.#source.rollVersion()
+    if (this.#text === null && version === this.#version) return
     const nowMs = this.#monotonicMs()
     if (nowMs - this.#lookedMs < LOOK_EVERY_MS) return
     this.#lookedMs = nowMs
+    this.#version = version
     const members = this.#source.members()
     const memberships = membershipsOf(members)
     if (memberships !== this.#memberships) this.#changedMs = nowMs

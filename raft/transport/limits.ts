@@ -31,7 +31,7 @@ export const DEFAULT_LIMITS: TransportLimits = {
   frameBytesMax: 16 * 1024 * 1024,
   queueBytesMax: 32 * 1024 * 1024,
   queueMessagesMax: 16 * 1024,
-  keepaliveMs: 100,
+  keepaliveMs: 500,
   linkSilenceMs: 3_000,
   identityHoldMs: 1_000,
   handshakeTimeoutMs: 3_000,

@@ -76,6 +76,14 @@ export class PeerAddresses implements Annex {
     return [...byId.values()].sort((one, other) => (one.node_id < other.node_id ? -1 : 1))
   }
 
+  /** Cheaper than newcomers(). */
+  get hasNewcomers(): boolean {
+    for (const [peer, { newcomers }] of this.#ofPeers) {
+      if (newcomers.length > 0 && this.#options.callers().includes(peer)) return true
+    }
+    return this.#ofStrangers.size > 0 && this.#ownNewcomers().length > 0
+  }
+
   /**
    * A newcomer counts only while nobody has a link from the member of that name: it may be that
    * member on a new machine, or a mistyped NODE_ID.

@@ -6,21 +6,26 @@ import { Ticker } from '../../../node/group/ticker.ts'
 const TICK_MS = 10
 const CALM_TICKS = 5
 
+const IDLE_TICKS = 15
+
 let isCalm = false
+let isIdle = false
 let ticks = 0
-let wakes: number[] = []
+let wakes: (number | null)[] = []
 let ticker: Ticker
 
 beforeEach(() => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] })
   isCalm = false
+  isIdle = false
   ticks = 0
   wakes = []
   ticker = new Ticker({
-    ...{ tickMs: TICK_MS, calmTicks: CALM_TICKS, isCalm: () => isCalm },
+    ...{ tickMs: TICK_MS, calmTicks: CALM_TICKS },
+    sleepTicks: () => (isIdle ? IDLE_TICKS : isCalm ? CALM_TICKS : 1),
     monotonicMs: () => performance.now(),
-    tick: () => {
-      ticks += 1
+    tick: (count) => {
+      ticks += count
     },
     ticked: (lateMs) => wakes.push(lateMs),
   })
@@ -71,10 +76,42 @@ test('a process that stood still does not make up for all of that time', () => {
   now.mockRestore()
 })
 
+test('messages end the long sleeps of an idle node, so its timer never fires', () => {
+  isIdle = true
+  vi.advanceTimersByTime(TICK_MS)
+  wakes = []
+
+  for (let message = 0; message < 10; message++) {
+    vi.advanceTimersByTime(10 * TICK_MS)
+    ticker.catchUp()
+    ticker.catchUp()
+  }
+
+  expect([ticks, wakes]).toEqual([101, Array(10).fill(null)])
+})
+
+test('a long sleep that is cut short loses no time, and one that stood still gains none', () => {
+  isIdle = true
+  vi.advanceTimersByTime(13 * TICK_MS)
+  isIdle = false
+  ticker.look()
+  vi.advanceTimersByTime(TICK_MS)
+  expect(ticks).toBe(14)
+
+  isIdle = true
+  vi.advanceTimersByTime(TICK_MS)
+  const now = vi.spyOn(performance, 'now').mockReturnValue(10_000)
+  ticker.catchUp()
+  expect(ticks).toBe(15 + IDLE_TICKS)
+  now.mockRestore()
+})
+
 test('a stopped one is silent, also if it is stopped by a tick', () => {
   vi.advanceTimersByTime(TICK_MS)
   ticker.stop()
   vi.advanceTimersByTime(1_000)
+  ticker.look()
+  ticker.catchUp()
 
   expect(ticks).toBe(1)
 })

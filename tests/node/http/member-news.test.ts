@@ -17,6 +17,7 @@ function addSecond({ backend, clock }: TestNode, url: string | null = 'http://n2
     first!,
     { ...first!, node_id: 'n2', self: false, url },
   ])
+  vi.spyOn(backend, 'rollVersion').mockReturnValue({})
   clock.advance(100)
 }
 

@@ -32,12 +32,14 @@ test('every member knows an empty node that has dialled one of them, as long as 
     { node_id: 'n4', peer_url: 'http://n4:9001', newest_log_format: 4, shard: '1/2 abc' },
   ]
   expect([n1.addresses.newcomers(), n2.addresses.newcomers()]).toEqual([waiting, waiting])
+  expect([n1.addresses.hasNewcomers, n2.addresses.hasNewcomers]).toEqual([true, true])
 
   n1.strangers.clear()
   n1.hear(n2)
   n2.hear(n1)
 
   expect([n1.addresses.newcomers(), n2.addresses.newcomers()]).toEqual([[], []])
+  expect([n1.addresses.hasNewcomers, n2.addresses.hasNewcomers]).toEqual([false, false])
 })
 
 test('an empty node takes over the address of a member only when no peer hears that member', () => {

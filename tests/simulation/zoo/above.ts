@@ -6,8 +6,8 @@ export const ABOVE: readonly Plant[] = [
   {
     bug: 'publishes are taken although no disk has room',
     file: 'node/group/backend.ts',
-    find: 'if (this.#getsNoEntries || (clusterFull && storesEvents))',
-    put: 'if (this.#getsNoEntries)',
+    find: 'if (getsNoEntries || (clusterFull && storesEvents))',
+    put: 'if (getsNoEntries)',
     scenario: 'long-full-disk',
   },
   {
