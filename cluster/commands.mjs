@@ -334,7 +334,7 @@ export const COMMANDS = /** @type {const} */ ({
       repeats: ['N', 'new clusters for each mode (3)'],
       signal: ['NAME', 'failover: SIGKILL or SIGSTOP (SIGKILL)'],
       kills: ['N', 'failover: how often in each cluster (10)'],
-      events: ['N', 'how many, for find, restart, catch-up, learner, backup and size (see below)'],
+      events: ['N', 'how many, for the modes that first fill a store (see below)'],
       against: [
         'FILE|DIR',
         'another system by its driver (cluster/bench/driver.ts), or another checkout',
@@ -365,6 +365,7 @@ export const COMMANDS = /** @type {const} */ ({
   learner      the p99 of publishes while a new node copies 1 GB
   backup       a backup of 500,000 events, of 1,000 new ones, and publishes beside it
   size         memory and disk at 1, 2 and 5 million ids
+  idle         CPU and memory of nodes without clients
   subscribers  1,000 readers of /subscribe at one node, 1,000 events a second published
   records      300 batches a second, without records and beside 30 MiB of records`,
   },

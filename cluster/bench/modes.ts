@@ -6,6 +6,7 @@ import { cache } from './modes/cache.ts'
 import { catchUp } from './modes/catch-up.ts'
 import { failover } from './modes/failover.ts'
 import { find } from './modes/find.ts'
+import { idle } from './modes/idle.ts'
 import { learner } from './modes/learner.ts'
 import { otlp } from './modes/otlp.ts'
 import { batch, calls, concurrent, sdk, single } from './modes/publish.ts'
@@ -41,6 +42,7 @@ export const MODES: Readonly<Record<ModeName, Mode>> = {
   'catch-up': { run: catchUp },
   learner: { run: learner },
   size: { run: size },
+  idle: { run: idle },
   backup: { run: backup },
   subscribers: { run: subscribers },
   records: { run: records, env: SHORT_LOG },

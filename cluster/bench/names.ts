@@ -16,6 +16,7 @@ export const MODE_NAMES = [
   'catch-up',
   'learner',
   'size',
+  'idle',
   'backup',
   'subscribers',
   'records',

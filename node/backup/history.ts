@@ -106,7 +106,7 @@ export class HistoryMachine implements Machine<HistoryOp, null> {
 export function nameHistory({ backend, random, monotonicMs, publishDeadlineMs }: Node): void {
   const history = backend.machine(HistoryMachine)
   let isAsked = false
-  backend.onTick(() => {
+  backend.onMoved(() => {
     const key = history.keyWithoutName
     if (key === null || isAsked || backend.standing().role !== 'leader') return
     isAsked = true

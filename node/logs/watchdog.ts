@@ -20,7 +20,7 @@ export class Watchdog {
 
   constructor({ backend, monotonicMs }: Pick<Node, 'backend' | 'monotonicMs'>) {
     let nextMs = 0
-    backend.onTick(() => {
+    backend.onMoved(() => {
       if (this.#watches.size === 0) return
       const nowMs = monotonicMs()
       if (nowMs < nextMs) return

@@ -43,7 +43,7 @@ export const queue: Capability & Replicated = {
     const figures = () =>
       Promise.all(Array.from(machine.groups, (group) => figuresOf(group, backlog, wallMs())))
     const sweep = new Sweep(node, service, backlog)
-    backend.onTick(() => {
+    backend.onMoved(() => {
       sweep.tick().catch((error) => {
         log.error('forgotten messages cannot be dropped', { cause: stackOf(error) })
       })

@@ -37,7 +37,7 @@ export const retention: Capability & Replicated = {
     node.instruments.jobs.push(keeper.health)
     const loan = new Loan(node, machine)
     node.view.attach('loan', loan)
-    node.backend.onTick(() => void keeper.tick())
+    node.backend.onMoved(() => void keeper.tick())
     return {
       routes: retentionRoutes(node, service, loan),
       metrics: {
