@@ -8,7 +8,7 @@ import { spawn } from 'node:child_process'
 import module from 'node:module'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { COMMANDS, helpText } from './commands.mjs'
-import { NODE_FLAGS, restartWithNodeFlags } from './node-flags.mjs'
+import { NODE_ENVIRONMENT, NODE_FLAGS, restartWithNodeFlags } from './node-flags.mjs'
 import { IS_WINDOWS, notOnWindows } from './node-version.mjs'
 import { orExplain, programFile, setUp } from './setup.mjs'
 
@@ -48,7 +48,8 @@ if (name === undefined || name === '--help' || name === '-h' || name === 'help')
     }
   } else {
     const flags = runsNode ? NODE_FLAGS : []
-    handOver(node, [...flags, fileURLToPath(import.meta.url), name, ...parameters])
+    const command = [...flags, fileURLToPath(import.meta.url), name, ...parameters]
+    handOver(node, command, runsNode ? NODE_ENVIRONMENT : {})
   }
 }
 
@@ -65,8 +66,8 @@ function usage() {
 }
 
 /** Passes signals on to the command, and exits in the same way as the command. */
-function handOver(node, parameters) {
-  const env = { ...process.env, STARTER_PID: String(process.pid) }
+function handOver(node, parameters, defaults) {
+  const env = { ...defaults, ...process.env, STARTER_PID: String(process.pid) }
   const child = spawn(node, parameters, { stdio: 'inherit', env })
   // The terminal also sends Ctrl-C to the command. So this process must not end before it.
   process.on('SIGINT', () => {})

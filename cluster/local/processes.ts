@@ -14,7 +14,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Stats } from '../../client/contract/state.ts'
 import { CommandError } from '../cli/args.ts'
 import { NodeClient } from '../cli/node-client.ts'
-import { NODE_FLAGS } from '../node-flags.mjs'
+import { NODE_ENVIRONMENT, NODE_FLAGS } from '../node-flags.mjs'
 import type { DataDir } from './data-dir.ts'
 import { Guard } from './guard.ts'
 import { nodeProgram } from './node-program.ts'
@@ -244,7 +244,7 @@ export class ClusterProcesses extends EventEmitter<ClusterEvents> {
     // The node gets its own process group. Otherwise, Ctrl-C in the terminal would also reach the
     // node, but this program decides when a node stops.
     const child = spawn(process.execPath, [...NODE_FLAGS, this.#entry], {
-      env: { ...process.env, ...this.#environment(member), ...env },
+      env: { ...NODE_ENVIRONMENT, ...process.env, ...this.#environment(member), ...env },
       stdio: ['ignore', descriptor, descriptor],
       detached: true,
     })

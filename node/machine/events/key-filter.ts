@@ -6,8 +6,10 @@ import { CONTENT_RANGES } from './keys.ts'
 
 const FIRST_TABLE_KEYS = 4_096
 const TABLE_GROWTH = 4
+/** 21 MB. A new table is resident almost at once, because keys spread over all of it. */
+const TABLE_KEYS_MAX = 8 * 1024 * 1024
 /** Together 56 MB, for 22 million keys. Further keys fill the last table more, so that it errs more often. */
-const TABLES_MAX = 7
+const TABLES_MAX = 8
 /**
  * A wrong "perhaps" costs more than its read: LevelDB compacts each file in which it has searched in
  * vain about a hundred times. With 10 bits, it wrote twice as much, and batches were a fifth slower.
@@ -96,7 +98,8 @@ export class KeyFilter {
     const newest = this.#tables.at(-1)
     const isLast = this.#tables.length === TABLES_MAX
     if (newest !== undefined && (isLast || newest.keys < newest.keysMax)) return newest
-    const keysMax = newest === undefined ? FIRST_TABLE_KEYS : TABLE_GROWTH * newest.keysMax
+    const grown = newest === undefined ? FIRST_TABLE_KEYS : TABLE_GROWTH * newest.keysMax
+    const keysMax = Math.min(grown, TABLE_KEYS_MAX)
     const blocks = Math.ceil((keysMax * BITS_PER_KEY) / (32 * BLOCK_WORDS))
     const table = { words: new Int32Array(blocks * BLOCK_WORDS), blocks, keysMax, keys: 0 }
     this.#tables.push(table)
