@@ -14,7 +14,7 @@ export const NODE_FLAGS = [
 
 /**
  * glibc gives each thread a heap of its own, and a node's buffers pass from thread to thread. With one
- * heap, a leader under load needs 40 MB less, at the same speed.
+ * heap, a leader under load needs 20 to 40 MB less, at the same speed.
  */
 export const NODE_ENVIRONMENT = { MALLOC_ARENA_MAX: '1' }
 

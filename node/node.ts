@@ -100,7 +100,10 @@ async function startParts(assembly: Assembly, probe: StartingProbe) {
     void summarizing.run()
   }
   // Nothing can end process 1 of a container from inside while its main thread hangs.
-  if (process.pid !== 1) storage.quickWrites.start(watchWrites(NODE_ENDS_AFTER_STALL_MS))
+  if (process.pid !== 1) {
+    const isInBackground = () => replica.glance().role === 'follower' && backend.pending === 0
+    storage.quickWrites.start(watchWrites(NODE_ENDS_AFTER_STALL_MS), isInBackground)
+  }
   return { port, member, front, removed }
 }
 

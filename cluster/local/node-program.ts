@@ -5,35 +5,36 @@
 
 import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { existsSync, readdirSync, rmSync, statSync } from 'node:fs'
+import { existsSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { isAlive, markOf } from '../cli/running.ts'
 
 const THIS_FILE = fileURLToPath(import.meta.url)
 const ROOT = path.join(THIS_FILE, '..', '..', '..')
 const BUILDS = path.join(ROOT, 'node_modules', '.cache', 'sekali')
-/** A node that still runs may load files of an older build. */
+/** A node loads some files of its build only when it needs them. So each starter leaves its pid there. */
+const USED_BY = 'used-by-'
 const OLD_BUILD_MS = 24 * 60 * 60 * 1_000
 
 export function nodeProgram(): string {
   if (!THIS_FILE.endsWith('.ts')) return path.join(ROOT, 'node', 'main.js')
   const directory = path.join(BUILDS, digestOfSources())
   const program = path.join(directory, 'main.js')
-  if (existsSync(program)) return program
-  deleteOldBuilds()
   try {
-    execFileSync(
-      process.execPath,
-      [path.join(ROOT, 'cluster', 'packaging', 'bundle.ts'), directory],
-      {
-        stdio: 'ignore',
-      },
-    )
+    if (!existsSync(program)) build(directory)
+    writeFileSync(path.join(directory, `${USED_BY}${process.pid}`), '')
     return program
   } catch {
-    // For example a syntax error. The node itself says where.
-    return path.join(ROOT, 'node', 'main.ts')
+    // For example a syntax error. The node itself says where. A read-only build is still of use.
+    return existsSync(program) ? program : path.join(ROOT, 'node', 'main.ts')
   }
+}
+
+function build(directory: string): void {
+  deleteOldBuilds(BUILDS, Date.now())
+  const bundler = path.join(ROOT, 'cluster', 'packaging', 'bundle.ts')
+  execFileSync(process.execPath, [bundler, directory], { stdio: 'ignore' })
 }
 
 function digestOfSources(): string {
@@ -50,11 +51,13 @@ function digestOfSources(): string {
   return digest.digest('hex').slice(0, 16)
 }
 
-function deleteOldBuilds(): void {
-  if (!existsSync(BUILDS)) return
-  for (const name of readdirSync(BUILDS)) {
-    const build = path.join(BUILDS, name)
-    if (Date.now() - statSync(build).mtimeMs < OLD_BUILD_MS) continue
-    rmSync(build, { recursive: true, force: true })
+export function deleteOldBuilds(builds: string, nowMs: number): void {
+  if (!existsSync(builds)) return
+  for (const name of readdirSync(builds)) {
+    const directory = path.join(builds, name)
+    if (nowMs - statSync(directory).mtimeMs < OLD_BUILD_MS) continue
+    const users = readdirSync(directory).filter((file) => file.startsWith(USED_BY))
+    if (users.some((file) => isAlive(markOf(Number(file.slice(USED_BY.length)))))) continue
+    rmSync(directory, { recursive: true, force: true })
   }
 }

@@ -54,6 +54,7 @@ export async function openMember(assembly: Assembly, parts: Around): Promise<Mem
       sleepPlan.heard()
       ticker?.catchUp()
     },
+    beforeTurn: () => ticker?.settle(),
     nodeId: config.nodeId,
     peerUrls: new Map(config.peers.map((peer) => [peer.id, peer.url])),
     database: storage.database,
@@ -153,7 +154,7 @@ function startTicker(
       plan.ticked(replica.glance(), nowMs)
       links.tick(nowMs)
       view.tick()
-      if (lateMs !== null) delay.record(lateMs, nowMs)
+      delay.record(lateMs, nowMs)
     },
   })
 }

@@ -14,7 +14,7 @@ import { ChunkPace } from './chunk-pace.ts'
 
 type ForReplica = Omit<
   ReplicaOptions<EntryResult>,
-  'config' | 'stateMachine' | 'beforeChunk' | 'beforeOldEntries' | 'clientsWait' | 'beforeTurn'
+  'config' | 'stateMachine' | 'beforeChunk' | 'beforeOldEntries' | 'clientsWait'
 >
 type ForBackend = Omit<BackendOptions, 'replica' | 'events' | 'records'>
 
@@ -55,7 +55,10 @@ export async function openGroup(options: GroupOptions): Promise<Group> {
     stateMachine: watched(machine),
     ...(pace && { beforeChunk: () => pace.turn(), beforeOldEntries: (task) => pace.entries(task) }),
     clientsWait: () => backend === undefined || backend.waiting > 0,
-    beforeTurn: () => backend?.gather(),
+    beforeTurn: () => {
+      options.beforeTurn?.()
+      backend?.gather()
+    },
     onTurn: () => {
       backend?.moved()
       options.onTurn?.()

@@ -2,14 +2,16 @@
 //
 //   busy   one tick: it has requests, has just committed an entry as the leader, or knows no leader
 //   calm   one heartbeat interval
-//   idle   after a second without entries. A leader sleeps for two intervals, if five such sleeps fit
-//          into the election timeout. A follower lets the heartbeats wake it, and is calm when one is late.
+//   idle   after a second without entries. A leader sleeps for two intervals, if they are short.
+//          A follower lets the heartbeats wake it, and is calm when one is late.
 
 import type { RaftConfig } from '../../raft/core/config.ts'
 import type { Glance } from '../../raft/core/types.ts'
 
 const IDLE_AFTER_MS = 1_000
 const HEARTBEATS_PER_TIMEOUT_MIN = 5
+/** A longer sleep saves little, and readiness and the peers' reports expect a tick in each interval. */
+const IDLE_TICKS_MAX = 10
 
 type View = Pick<Glance, 'role' | 'leader' | 'commit' | 'last' | 'term' | 'transferringTo'>
 
@@ -26,8 +28,8 @@ export class SleepPlan {
     electionTicks,
   }: Pick<RaftConfig, 'heartbeatTicks' | 'electionTicks'>) {
     this.#calmTicks = heartbeatTicks
-    const fits = 2 * heartbeatTicks * HEARTBEATS_PER_TIMEOUT_MIN <= electionTicks
-    this.#idleTicks = fits ? 2 * heartbeatTicks : heartbeatTicks
+    const ticksMax = Math.min(IDLE_TICKS_MAX, electionTicks / HEARTBEATS_PER_TIMEOUT_MIN)
+    this.#idleTicks = 2 * heartbeatTicks <= ticksMax ? 2 * heartbeatTicks : heartbeatTicks
   }
 
   ticked(view: View, nowMs: number): void {

@@ -13,6 +13,9 @@ export interface TickerOptions {
   readonly ticked: (lateMs: number | null, nowMs: number) => void
 }
 
+/** The most ticks from before a write that may count as its duration. */
+const UNSETTLED_TICKS_MAX = 5
+
 export class Ticker {
   readonly #options: TickerOptions
   #timer: NodeJS.Timeout | undefined
@@ -45,6 +48,14 @@ export class Ticker {
     if (nowMs - this.#lastTickMs >= calmTicks * tickMs) this.#wake(nowMs, null)
   }
 
+  /** Call this before a write may begin. Ticks that were slept before it would make it seem stalled. */
+  settle(): void {
+    if (this.#ticksMax <= UNSETTLED_TICKS_MAX || this.#timer === undefined) return
+    const { tickMs, monotonicMs } = this.#options
+    const nowMs = monotonicMs()
+    if (nowMs - this.#lastTickMs > UNSETTLED_TICKS_MAX * tickMs) this.#tick(nowMs)
+  }
+
   stop(): void {
     clearTimeout(this.#timer)
     this.#timer = undefined
@@ -64,15 +75,19 @@ export class Ticker {
   }
 
   #wake(nowMs: number, lateMs: number | null): void {
-    const { tickMs, tick, ticked } = this.#options
+    this.#tick(nowMs)
+    this.#ticksMax = 0
+    this.#options.ticked(lateMs, nowMs)
+    if (this.#timer !== undefined) this.#plan()
+  }
+
+  #tick(nowMs: number): void {
+    const { tickMs, tick } = this.#options
     const passed = Math.max(1, Math.floor((nowMs - this.#lastTickMs) / tickMs))
     // A process that stood still has not heard its peers. To make up for all of that time would
     // cause an election before it has read their messages.
     const ticks = Math.min(passed, this.#ticksMax)
     this.#lastTickMs = passed > ticks ? nowMs : this.#lastTickMs + ticks * tickMs
-    this.#ticksMax = 0
     tick(ticks)
-    ticked(lateMs, nowMs)
-    if (this.#timer !== undefined) this.#plan()
   }
 }

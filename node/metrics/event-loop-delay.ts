@@ -21,11 +21,14 @@ export class EventLoopDelay {
     this.#nextSwapMs = nowMs + DELAY_PERIOD_MS / 2
   }
 
-  record(lateMs: number, nowMs: number): void {
-    // A histogram has only whole numbers from 1 on.
-    const lateUs = Math.max(1, Math.round(lateMs * 1_000))
-    this.#shown.record(lateUs)
-    this.#shownNext.record(lateUs)
+  /** `lateMs` is null if a message has come before the timer. Old delays must expire then, too. */
+  record(lateMs: number | null, nowMs: number): void {
+    if (lateMs !== null) {
+      // A histogram has only whole numbers from 1 on.
+      const lateUs = Math.max(1, Math.round(lateMs * 1_000))
+      this.#shown.record(lateUs)
+      this.#shownNext.record(lateUs)
+    }
     if (nowMs < this.#nextSwapMs) return
     this.#nextSwapMs = nowMs + DELAY_PERIOD_MS / 2
     const emptied = this.#shown

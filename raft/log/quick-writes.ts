@@ -5,7 +5,8 @@ import { writeSync } from 'node:fs'
 import type { FileHandle } from 'node:fs/promises'
 import type { LogFile } from './files.ts'
 
-const QUICK_BYTES_MAX = 64 * 1024
+/** `inBackground`: for a node that need not react if the write hangs, since it neither leads nor has clients. */
+const QUICK_BYTES_MAX = { always: 4 * 1024, inBackground: 64 * 1024 }
 /**
  * A busy machine delays some writes to a quick disk, and a slow disk delays all. So the main thread
  * leaves the writes to another one after several slow ones in a row, or after one that stalled.
@@ -30,6 +31,7 @@ export interface WriteWatch {
 export class QuickWrites {
   readonly #monotonicMs: () => number
   #watch: WriteWatch | null = null
+  #isInBackground = (): boolean => false
   #slowInRow = 0
   #writesElsewhere = 0
 
@@ -38,7 +40,8 @@ export class QuickWrites {
   }
 
   /** Before this call, another thread writes. */
-  start(watch: WriteWatch): void {
+  start(watch: WriteWatch, isInBackground: () => boolean): void {
+    this.#isInBackground = isInBackground
     this.#watch = watch
   }
 
@@ -47,7 +50,7 @@ export class QuickWrites {
       read: (...place) => file.read(...place),
       write: async (...place) => {
         const [, , length] = place
-        if (length > QUICK_BYTES_MAX) return file.write(...place)
+        if (!this.#isSmall(length)) return file.write(...place)
         // Messages to the other nodes leave in a microtask. They must not wait for this disk.
         await null
         const startMs = this.#monotonicMs()
@@ -63,6 +66,11 @@ export class QuickWrites {
       stat: () => file.stat(),
       close: () => file.close(),
     }
+  }
+
+  #isSmall(bytes: number): boolean {
+    if (bytes <= QUICK_BYTES_MAX.always) return true
+    return bytes <= QUICK_BYTES_MAX.inBackground && this.#isInBackground()
   }
 
   #took(ms: number, onMainThread: boolean): void {

@@ -1,10 +1,11 @@
 // The file that runs a node in a clone (cluster/local/node-program.ts).
 
-import { execFileSync } from 'node:child_process'
-import { existsSync, rmSync } from 'node:fs'
+import { execFileSync, spawnSync } from 'node:child_process'
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { deleteOldBuilds, nodeProgram } from '../../../cluster/local/node-program.ts'
 
 const ROOT = path.join(import.meta.dirname, '..', '..', '..')
 
@@ -20,4 +21,23 @@ test('a node that is built from another folder finds its native packages, and ha
   expect(run(path.join(directory, 'main.js'), '--help')).toContain('NODE_ID')
   for (const file of ['admission/reading-thread.js', 'events/edge/read-publish.js'])
     expect(existsSync(path.join(directory, 'node', file))).toBe(true)
+})
+
+test('an old build is deleted only when no program that has started nodes from it runs', () => {
+  const builds = mkdtempSync(path.join(tmpdir(), 'sekali-builds-'))
+  onTestFinished(() => rmSync(builds, { recursive: true }))
+  for (const [name, pid] of Object.entries({
+    running: process.pid,
+    ended: spawnSync('true').pid,
+  })) {
+    mkdirSync(path.join(builds, name))
+    writeFileSync(path.join(builds, name, `used-by-${pid}`), '')
+  }
+
+  deleteOldBuilds(builds, Date.now())
+  expect(readdirSync(builds)).toEqual(['ended', 'running'])
+  deleteOldBuilds(builds, Date.now() + 25 * 3_600_000)
+
+  expect(readdirSync(builds)).toEqual(['running'])
+  expect(readdirSync(path.dirname(nodeProgram()))).toContain(`used-by-${process.pid}`)
 })

@@ -47,12 +47,17 @@ test.each([
   expect(plan.ticks(viewOf(role, change), hasRequests)).toBe(ticks)
 })
 
-test.each(['leader', 'follower'])(
-  'a %s keeps the interval if the timeout has few heartbeats',
-  (role) => {
-    const plan = idle(viewOf(role), { heartbeatTicks: 10, electionTicks: 99 })
+test.each([
+  ['leader', 5, 49],
+  ['follower', 5, 49],
+  ['leader', 6, 1_000],
+  ['follower', 150, 1_500],
+])(
+  'an idle %s keeps an interval of %i with a timeout of %i',
+  (role, heartbeatTicks, electionTicks) => {
+    const plan = idle(viewOf(role), { heartbeatTicks, electionTicks })
 
-    expect(plan.ticks(viewOf(role), false)).toBe(10)
+    expect(plan.ticks(viewOf(role), false)).toBe(heartbeatTicks)
   },
 )
 

@@ -106,6 +106,17 @@ test('a long sleep that is cut short loses no time, and one that stood still gai
   now.mockRestore()
 })
 
+test('the ticks of a long sleep come before a write, and the timer keeps its time', () => {
+  isIdle = true
+  vi.advanceTimersByTime(13 * TICK_MS)
+
+  ticker.settle()
+  expect([ticks, wakes.length]).toEqual([13, 1])
+  vi.advanceTimersByTime(3 * TICK_MS)
+
+  expect([ticks, wakes.length]).toEqual([16, 2])
+})
+
 test('a stopped one is silent, also if it is stopped by a tick', () => {
   vi.advanceTimersByTime(TICK_MS)
   ticker.stop()

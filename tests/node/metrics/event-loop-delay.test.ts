@@ -40,3 +40,12 @@ test('a timer that was early is not late', () => {
 
   expect(delay.read().max).toBeLessThan(0.01)
 })
+
+test('a delay expires, too, while only messages wake the node', () => {
+  const delay = new EventLoopDelay(0)
+  delay.record(400, 1)
+
+  for (let nowMs = 100; nowMs <= DELAY_PERIOD_MS; nowMs += 100) delay.record(null, nowMs)
+
+  expect(delay.read().max).toBe(0)
+})

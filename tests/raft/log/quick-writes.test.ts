@@ -37,17 +37,29 @@ test('writes small records on the main thread, as soon as somebody watches', asy
   const { quick, watch, threads, handle, write } = await openLog()
 
   await write('one')
-  quick.start(watch)
+  quick.start(watch, () => false)
   expect(await write('two', 3)).toEqual({ bytesWritten: 3 })
-  await write('x'.repeat(70_000), 6)
+  await write('x'.repeat(40_000), 6)
 
   expect(threads).toEqual(['other', 'main', 'other'])
   expect((await handle.readFile('utf8')).slice(0, 7)).toBe('onetwox')
 })
 
+test('writes larger records on the main thread only while nobody needs the node', async () => {
+  const { quick, watch, threads, write } = await openLog()
+  let isInBackground = true
+  quick.start(watch, () => isInBackground)
+
+  for (const bytes of [65_536, 65_537]) await write('x'.repeat(bytes))
+  isInBackground = false
+  for (const bytes of [4_096, 4_097]) await write('x'.repeat(bytes))
+
+  expect(threads).toEqual(['main', 'other', 'main', 'other'])
+})
+
 test('leaves a slow disk to the other threads until it is quick again', async () => {
   const { quick, watch, disk, threads, write } = await openLog()
-  quick.start(watch)
+  quick.start(watch, () => false)
 
   await write('1')
   disk.takesMs = 50
@@ -62,7 +74,7 @@ test('leaves a slow disk to the other threads until it is quick again', async ()
 
 test('a few late writes change nothing; a disk that is always slow is tried only now and then', async () => {
   const { quick, watch, disk, threads, write } = await openLog()
-  quick.start(watch)
+  quick.start(watch, () => false)
 
   for (disk.takesMs of [9, 9, 9, 0.1, 9, 9, 9, 0.1]) await write('1')
   expect(threads.splice(0)).toEqual(Array(8).fill('main'))
@@ -75,7 +87,7 @@ test('a few late writes change nothing; a disk that is always slow is tried only
 
 test('a disk that stalls in the other thread is never tried', async () => {
   const { quick, watch, disk, threads, write } = await openLog()
-  quick.start(watch)
+  quick.start(watch, () => false)
   disk.takesMs = 500
 
   for (let count = 0; count < 100; count++) await write('1')
@@ -85,7 +97,7 @@ test('a disk that stalls in the other thread is never tried', async () => {
 
 test('lets messages leave before it blocks the thread', async () => {
   const { quick, watch, threads, write } = await openLog()
-  quick.start(watch)
+  quick.start(watch, () => false)
 
   queueMicrotask(() => threads.push('message'))
   await write('1')
