@@ -5,7 +5,7 @@ import { writeSync } from 'node:fs'
 import type { FileHandle } from 'node:fs/promises'
 import type { LogFile } from './files.ts'
 
-/** `inBackground`: for a node that need not react if the write hangs, since it neither leads nor has clients. */
+/** A node in the background neither leads nor has clients, so it need not react to a stall. */
 const QUICK_BYTES_MAX = { always: 4 * 1024, inBackground: 64 * 1024 }
 /**
  * A busy machine delays some writes to a quick disk, and a slow disk delays all. So the main thread
