@@ -13,9 +13,10 @@ import {
   KEY_SPACE_SOURCE,
 } from '../../machine/events/command.ts'
 import { showInput } from '../../util/show-input.ts'
-import { Encoder, Part, type PublishLimits } from './encoder.ts'
+import { Encoder, type PublishLimits } from './encoder.ts'
 import { invalidEvent } from './faults.ts'
 import { CANONICAL_AT } from './json-scanner.ts'
+import { Part } from './part.ts'
 
 const OPEN_BRACE = 0x7b
 

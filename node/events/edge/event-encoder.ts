@@ -11,8 +11,9 @@ import { FINGERPRINT_BYTES, KEY_SPACE_TOPIC } from '../../machine/events/command
 import { writeUint16 } from '../../util/numbers.ts'
 import { showInput } from '../../util/show-input.ts'
 import { instantOf } from '../../util/timestamp.ts'
-import { Encoder, Part, type Parts, type PublishLimits } from './encoder.ts'
+import { Encoder, type PublishLimits } from './encoder.ts'
 import { CANONICAL_AT, copy, type JsonScanner } from './json-scanner.ts'
+import { Part, type Parts } from './part.ts'
 import { topicFault } from './topic-rule.ts'
 
 const FIELDS = ['topic', 'event_id', 'source', 'timestamp', 'payload'] as const
