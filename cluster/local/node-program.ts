@@ -55,9 +55,18 @@ export function deleteOldBuilds(builds: string, nowMs: number): void {
   if (!existsSync(builds)) return
   for (const name of readdirSync(builds)) {
     const directory = path.join(builds, name)
-    if (nowMs - statSync(directory).mtimeMs < OLD_BUILD_MS) continue
-    const users = readdirSync(directory).filter((file) => file.startsWith(USED_BY))
-    if (users.some((file) => isAlive(markOf(Number(file.slice(USED_BY.length)))))) continue
-    rmSync(directory, { recursive: true, force: true })
+    try {
+      if (isUnused(directory, nowMs)) rmSync(directory, { recursive: true, force: true })
+    } catch (error) {
+      // Another starter deletes it at the same time.
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
+    }
   }
+}
+
+function isUnused(directory: string, nowMs: number): boolean {
+  const users = readdirSync(directory).filter((file) => file.startsWith(USED_BY))
+  if (users.some((file) => isAlive(markOf(Number(file.slice(USED_BY.length)))))) return false
+  // Last, because a starter that has just left its pid has also changed this time.
+  return nowMs - statSync(directory).mtimeMs >= OLD_BUILD_MS
 }

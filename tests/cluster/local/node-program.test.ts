@@ -1,7 +1,15 @@
 // The file that runs a node in a clone (cluster/local/node-program.ts).
 
 import { execFileSync, spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
@@ -40,4 +48,15 @@ test('an old build is deleted only when no program that has started nodes from i
 
   expect(readdirSync(builds)).toEqual(['running'])
   expect(readdirSync(path.dirname(nodeProgram()))).toContain(`used-by-${process.pid}`)
+})
+
+test('a build that vanishes meanwhile does not stop the deletion of the others', () => {
+  const builds = mkdtempSync(path.join(tmpdir(), 'sekali-builds-'))
+  onTestFinished(() => rmSync(builds, { recursive: true }))
+  symlinkSync(path.join(builds, 'deleted'), path.join(builds, 'listed'))
+  mkdirSync(path.join(builds, 'old'))
+
+  deleteOldBuilds(builds, Date.now() + 25 * 3_600_000)
+
+  expect(readdirSync(builds)).toEqual(['listed'])
 })
