@@ -8,8 +8,8 @@ import { CAPABILITIES } from '../capabilities.ts'
 import { type Group, type GroupOptions, openGroup } from '../group/group.ts'
 import { raftSettings } from '../group/raft-settings.ts'
 import { logStep } from '../group/raft-steps.ts'
-import { SleepPlan } from '../group/sleep-plan.ts'
-import { Ticker } from '../group/ticker.ts'
+import { Sleeps } from '../group/sleeps.ts'
+import { afterRealTime } from '../group/ticker.ts'
 import { fileWith } from '../leveldb/open-store.ts'
 import { quarantineOf } from '../leveldb/quarantine.ts'
 import { forgetStarts } from '../leveldb/starts.ts'
@@ -45,16 +45,12 @@ export async function openMember(assembly: Assembly, parts: Around): Promise<Mem
   const transport = links.forRaft(() => group.backend.formats.own)
   const settings = raftSettings(config)
   const seed = Math.floor(around.random() * Number.MAX_SAFE_INTEGER)
-  const sleepPlan = new SleepPlan(settings.raft)
-  let ticker: Ticker | undefined
+  const sleeps = new Sleeps({ ...settings, monotonicMs: around.monotonicMs, after: afterRealTime })
   const group: Group = await openGroup({
     ...{ ...around, ...config.limits, ...settings },
-    ...observers(assembly, parts, () => ticker?.look()),
-    beforeMessage: () => {
-      sleepPlan.heard()
-      ticker?.catchUp()
-    },
-    beforeTurn: () => ticker?.settle(),
+    ...observers(assembly, parts, () => sleeps.afterTurn()),
+    beforeMessage: () => sleeps.beforeMessage(),
+    beforeTurn: () => sleeps.beforeTurn(),
     nodeId: config.nodeId,
     peerUrls: new Map(config.peers.map((peer) => [peer.id, peer.url])),
     database: storage.database,
@@ -93,10 +89,14 @@ export async function openMember(assembly: Assembly, parts: Around): Promise<Mem
   })
   view.attach('clock', backend.quorumClock)
   links.serve(group, view)
-  const member = { ...group, transport, view, delay: new EventLoopDelay(around.monotonicMs()) }
-  ticker = startTicker(assembly, member, links, sleepPlan)
-  defer(() => ticker.stop())
-  return member
+  const delay = new EventLoopDelay(around.monotonicMs())
+  sleeps.start(group, (lateMs, nowMs) => {
+    links.tick(nowMs)
+    view.tick()
+    delay.record(lateMs, nowMs)
+  })
+  defer(() => sleeps.stop())
+  return { ...group, transport, view, delay }
 }
 
 function observers(
@@ -138,25 +138,6 @@ function observers(
       ),
     onLogRepair: (note) => log.info('log on disk', { note }),
   } satisfies Partial<GroupOptions>
-}
-
-function startTicker(
-  { config, around }: Assembly,
-  { replica, backend, tick, view, delay }: Member,
-  links: Links,
-  plan: SleepPlan,
-): Ticker {
-  const { tickMs, raft } = raftSettings(config)
-  return new Ticker({
-    ...{ tickMs, calmTicks: raft.heartbeatTicks, monotonicMs: around.monotonicMs, tick },
-    sleepTicks: () => plan.ticks(replica.glance(), backend.pending > 0),
-    ticked: (lateMs, nowMs) => {
-      plan.ticked(replica.glance(), nowMs)
-      links.tick(nowMs)
-      view.tick()
-      delay.record(lateMs, nowMs)
-    },
-  })
 }
 
 async function reportDamage(error: unknown, directory: string, log: Log): Promise<void> {

@@ -8,9 +8,16 @@ export interface TickerOptions {
   /** For how many ticks the node may sleep now. */
   readonly sleepTicks: () => number
   readonly monotonicMs: () => number
+  /** Calls `run` once, unless the returned function is called before. */
+  readonly after: (ms: number, run: () => void) => () => void
   readonly tick: (ticks: number) => void
   /** Called after the ticks of one moment. `lateMs`: of the timer, or null if it has not fired. */
   readonly ticked: (lateMs: number | null, nowMs: number) => void
+}
+
+export const afterRealTime: TickerOptions['after'] = (ms, run) => {
+  const timer = setTimeout(run, ms)
+  return () => clearTimeout(timer)
 }
 
 /** The most ticks from before a write that may count as its duration. */
@@ -18,7 +25,8 @@ const UNSETTLED_TICKS_MAX = 5
 
 export class Ticker {
   readonly #options: TickerOptions
-  #timer: NodeJS.Timeout | undefined
+  /** Null once stopped. */
+  #cancel: (() => void) | null = null
   #lastTickMs: number
   #dueMs = 0
   #plannedTicks = 1
@@ -33,7 +41,7 @@ export class Ticker {
 
   /** Call this when the node may have more to do. */
   look(): void {
-    if (this.#plannedTicks === 1 || this.#timer === undefined) return
+    if (this.#plannedTicks === 1 || this.#cancel === null) return
     if (this.#options.sleepTicks() < this.#plannedTicks) this.#plan()
   }
 
@@ -43,42 +51,42 @@ export class Ticker {
    */
   catchUp(): void {
     const { tickMs, calmTicks, monotonicMs } = this.#options
-    if (this.#plannedTicks <= calmTicks || this.#timer === undefined) return
+    if (this.#plannedTicks <= calmTicks || this.#cancel === null) return
     const nowMs = monotonicMs()
     if (nowMs - this.#lastTickMs >= calmTicks * tickMs) this.#wake(nowMs, null)
   }
 
   /** Call this before a write may begin. Ticks that were slept before it would make it seem stalled. */
   settle(): void {
-    if (this.#ticksMax <= UNSETTLED_TICKS_MAX || this.#timer === undefined) return
+    if (this.#ticksMax <= UNSETTLED_TICKS_MAX || this.#cancel === null) return
     const { tickMs, monotonicMs } = this.#options
     const nowMs = monotonicMs()
     if (nowMs - this.#lastTickMs > UNSETTLED_TICKS_MAX * tickMs) this.#tick(nowMs)
   }
 
   stop(): void {
-    clearTimeout(this.#timer)
-    this.#timer = undefined
+    this.#cancel?.()
+    this.#cancel = null
   }
 
   #plan(): void {
-    const { tickMs, calmTicks, sleepTicks, monotonicMs } = this.#options
+    const { tickMs, calmTicks, sleepTicks, monotonicMs, after } = this.#options
     this.#plannedTicks = sleepTicks()
     this.#ticksMax = Math.max(this.#ticksMax, this.#plannedTicks, calmTicks)
     const waitMs = this.#plannedTicks * tickMs
     this.#dueMs = monotonicMs() + waitMs
-    clearTimeout(this.#timer)
-    this.#timer = setTimeout(() => {
+    this.#cancel?.()
+    this.#cancel = after(waitMs, () => {
       const nowMs = monotonicMs()
       this.#wake(nowMs, nowMs - this.#dueMs)
-    }, waitMs)
+    })
   }
 
   #wake(nowMs: number, lateMs: number | null): void {
     this.#tick(nowMs)
     this.#ticksMax = 0
     this.#options.ticked(lateMs, nowMs)
-    if (this.#timer !== undefined) this.#plan()
+    if (this.#cancel !== null) this.#plan()
   }
 
   #tick(nowMs: number): void {

@@ -12,8 +12,8 @@ const SECONDS = 30
 const marks = new Map<Mark, number>()
 
 test.each(KEPT_SEEDS)('seed $seed: $story', async (kept) => {
-  const { seed, seconds = SECONDS, scenario, changesMembers = false } = kept
-  const overrides = scenario ? overridesOf(scenario) : { changesMembers }
+  const { seed, seconds = SECONDS, scenario, changesMembers = false, sleeps = false } = kept
+  const overrides = scenario ? overridesOf(scenario) : { changesMembers, sleeps }
   const result = await runSeed({ seed, seconds, overrides })
   addMarks(marks, result.marks)
 

@@ -9,6 +9,7 @@ export interface KeptSeed {
   readonly seconds?: number
   readonly scenario?: Scenario
   readonly changesMembers?: true
+  readonly sleeps?: true
   readonly story: string
 }
 

@@ -23,6 +23,7 @@ import { READS } from './zoo/reads.ts'
 import { RECORDS } from './zoo/records.ts'
 import { REPLICATION } from './zoo/replication.ts'
 import { RETENTION } from './zoo/retention.ts'
+import { SLEEPS } from './zoo/sleeps.ts'
 import { SNAPSHOTS } from './zoo/snapshots.ts'
 import { STORE_IDS } from './zoo/store-ids.ts'
 
@@ -49,4 +50,5 @@ export const ZOO: readonly Plant[] = [
   ...HANDOVERS,
   ...RETENTION,
   ...MEMBERS,
+  ...SLEEPS,
 ]

@@ -1,7 +1,7 @@
 // How often a node is woken to count time: rarely while it is calm, at once when it no longer is.
 
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { Ticker } from '../../../node/group/ticker.ts'
+import { afterRealTime, Ticker } from '../../../node/group/ticker.ts'
 
 const TICK_MS = 10
 const CALM_TICKS = 5
@@ -24,6 +24,7 @@ beforeEach(() => {
     ...{ tickMs: TICK_MS, calmTicks: CALM_TICKS },
     sleepTicks: () => (isIdle ? IDLE_TICKS : isCalm ? CALM_TICKS : 1),
     monotonicMs: () => performance.now(),
+    after: afterRealTime,
     tick: (count) => {
       ticks += count
     },

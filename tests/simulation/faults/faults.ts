@@ -44,6 +44,7 @@ export const SCENARIOS = {
   'partial-partition': ['cut one link', 'flap a link'],
   clog: ['clog a link', 'break a connection'],
   pause: ['pause a node', 'pause the leader', 'the leader sleeps through its successor'],
+  sleeps: ['kill the leader', 'pause a node', 'slow disk', 'isolate a node'],
   'slow-disk': ['slow disk', 'slow disk of the leader'],
   'broken-disk': ['failing disk', 'hanging disk'],
   wipe: ['lose the directory', 'lose the directory after a vote', 'lose the log alone'],

@@ -52,6 +52,8 @@ export interface Plan {
   readonly isUpgraded: boolean
   /** Its number says which node should lead. */
   readonly shard: number | null
+  /** Nodes have the production ticker, which sleeps for several ticks. Otherwise each tick is an event. */
+  readonly sleeps: boolean
   readonly faults: readonly FaultKind[]
   /** Mean time between two faults. */
   readonly faultEveryUs: number
@@ -111,6 +113,7 @@ export const CALM_PLAN: Omit<Plan, 'seed' | 'members' | 'tickRates'> = {
   forgets: false,
   isUpgraded: false,
   shard: null,
+  sleeps: false,
   faults: [],
   faultEveryUs: 1 * SECOND,
   safetyUs: 10 * SECOND,
@@ -132,6 +135,9 @@ export interface Overrides {
   readonly forgets?: boolean
   readonly isUpgraded?: boolean
   readonly shard?: number
+  readonly sleeps?: boolean
+  /** The mean pause of a client between two requests. */
+  readonly thinkUs?: number
 }
 
 /** Parts of the weather that can be switched off. */
@@ -144,6 +150,7 @@ export const CALMS = [
   'store',
   'skew',
   'clients',
+  'sleeps',
 ] as const
 export type Calm = (typeof CALMS)[number]
 
@@ -166,6 +173,7 @@ const SCENARIO_LIMITS: Partial<Record<Scenario, Overrides>> = {
   // A write that takes long would make it hard to say what a leader could know when it began.
   upgrade: { isUpgraded: true, calm: ['disk'] },
   shard: { shard: 1 },
+  sleeps: { sleeps: true, thinkUs: 10 * SECOND },
   members: { changesMembers: true },
   'early-voucher': { changesMembers: true },
   'eager-suspect': { changesMembers: true },
@@ -173,8 +181,8 @@ const SCENARIO_LIMITS: Partial<Record<Scenario, Overrides>> = {
   'lagging-heir': { shard: 1, calm: ['loss', 'disk', 'skew'] },
 }
 
-/** Planted bugs that name no scenario need no change of members, which costs time. */
-export const FIXED_MEMBERS: Overrides = { changesMembers: false }
+/** Planted bugs that name no scenario need no change of members, which costs time, and no sleeps. */
+export const FIXED_MEMBERS: Overrides = { changesMembers: false, sleeps: false }
 
 /** Nothing strikes but what the scenario names, and that often. */
 export const overridesOf = (scenario: Scenario): Overrides => ({
@@ -211,6 +219,8 @@ export function planOf(seed: number, safetySeconds = 60, overrides: Overrides = 
   if (forgets !== undefined) plan = { ...plan, forgets }
   if (isUpgraded !== undefined) plan = { ...plan, isUpgraded }
   if (shard !== undefined) plan = { ...plan, shard }
+  const { sleeps = plan.sleeps, thinkUs = plan.workload.thinkUs } = overrides
+  plan = { ...plan, sleeps, workload: { ...plan.workload, thinkUs } }
   return calm.reduce((calmer, what) => calmed(calmer, what), plan)
 }
 
@@ -230,6 +240,8 @@ function calmed(plan: Plan, what: Calm): Plan {
       return { ...plan, store: { ...plan.store, middle: 0, flush: 1 } }
     case 'skew':
       return { ...plan, tickRates: plan.tickRates.map(() => 1) }
+    case 'sleeps':
+      return { ...plan, sleeps: false }
     case 'clients':
       return {
         ...plan,
@@ -276,6 +288,7 @@ function drawPlan(seed: number, safetySeconds: number): Plan {
     forgets: false,
     isUpgraded: false,
     shard: null,
+    sleeps: streamsOf(seed).sleeps.chance(0.5),
     faults,
     faultEveryUs: Math.round(random.logarithmic(0.4 * SECOND, 10 * SECOND)),
     safetyUs: safetySeconds * SECOND,

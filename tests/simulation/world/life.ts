@@ -8,6 +8,8 @@ import type { World } from './world.ts'
 
 export class Life {
   readonly number: number
+  /** Those that have ended. */
+  pauses = 0
   readonly #world: World
   #alive = true
   #paused = false
@@ -50,6 +52,7 @@ export class Life {
   resume(arrange: (held: (() => void)[]) => (() => void)[] = (held) => held): void {
     if (!this.#paused) return
     this.#paused = false
+    this.pauses++
     const held = arrange(this.#held)
     this.#held = []
     for (const run of held) this.#world.after(0, 'resumed', () => this.enter(run))

@@ -110,6 +110,7 @@ export class SimCluster {
       storeFaults: plan.store,
       damagedChunks: plan.damagedChunks,
       shard: plan.shard,
+      sleeps: plan.sleeps,
       wallMsOf: (id: NodeId) => this.node(id).wallMs,
       isReady: (id: NodeId) => this.node(id).isReady,
     }

@@ -43,6 +43,7 @@ import { type DiskWeather, InjectedFault, LogProbe, logDelayUs } from './log-pro
 import { peerUrlOf, SimDialling } from './sim-dialling.ts'
 import { type SimLogCopy, SimLogDisk } from './sim-log.ts'
 import type { SimNetwork, SimTransport } from './sim-network.ts'
+import { SimSleeps } from './sim-sleeps.ts'
 import { SimStore, SimStoreDisk, type StoreFaults } from './sim-store.ts'
 import { MS, type World } from './world.ts'
 
@@ -84,6 +85,7 @@ export interface NodeSurroundings {
   readonly keepEntries: number
   readonly damagedChunks: number
   readonly shard: number | null
+  readonly sleeps: boolean
   readonly isReady: (id: NodeId) => boolean
   readonly wallMsOf: (id: NodeId) => number
 }
@@ -94,6 +96,8 @@ export class SimNode implements Observed {
   readonly storeDisk: SimStoreDisk
   /** Length of this node's tick, as a multiple of the nominal one. */
   tickRate = 1
+  /** The moments at which it got ticks. */
+  wakes = 0
   /** Of its wall clock, from the world's. */
   wallOffsetMs = 0
   diskWeather: DiskWeather
@@ -339,6 +343,7 @@ export class SimNode implements Observed {
     this.#transport = transport
     const dialling = changes && new SimDialling(this, members, this.#around, () => group)
     if (dialling !== null) transport.dialling = dialling
+    const sleeps = this.#around.sleeps ? new SimSleeps(this, life, world, settings) : null
     const group: Group = await openGroup({
       nodeId: this.id,
       peerUrls: new Map(members.map((member) => [member, peerUrlOf(member)])),
@@ -402,7 +407,10 @@ export class SimNode implements Observed {
         world.trace.note(this.id, event.type, { term: event.term, ...event.detail })
         observers.noted(this, event)
       },
+      beforeMessage: () => sleeps?.beforeMessage(),
+      beforeTurn: () => sleeps?.beforeTurn(),
       onTurn: () => {
+        sleeps?.afterTurn()
         if (this.#running === null) return
         const status = this.#running.replica.glance()
         this.#appliesAll = status.applied === status.commit
@@ -419,7 +427,7 @@ export class SimNode implements Observed {
     if (this.#lacksStore && !replica.rebuilding && replica.status().commit > 0)
       this.#reached('a store is redone from nothing after a loss')
     replica.setDiskLow(this.#diskLow)
-    this.#tickForEver(life, group)
+    this.#tickForEver(life, group, sleeps)
     await replica.join()
     if (!life.alive) return
     this.#running = group
@@ -453,14 +461,21 @@ export class SimNode implements Observed {
     }
   }
 
-  #tickForEver(life: Life, group: Group): void {
+  #tickForEver(life: Life, group: Group, sleeps: SimSleeps | null): void {
     const { world, network, settings, changes } = this.#around
     let ticks = 0
     let reviews = 0
+    const before = (count: number) => {
+      this.wakes++
+      for (let tick = 0; tick < count; tick++) {
+        if (!group.backend.quorumClock.isKnown || ++ticks % REPORT_TICKS === 0)
+          this.#hearClocks(group)
+        if (changes !== null && ++reviews % REVIEW_TICKS === 0) network.review(this.#transport!)
+      }
+    }
+    if (sleeps !== null) return sleeps.run(group, before)
     const tick = () => {
-      if (!group.backend.quorumClock.isKnown || ++ticks % REPORT_TICKS === 0)
-        this.#hearClocks(group)
-      if (changes !== null && ++reviews % REVIEW_TICKS === 0) network.review(this.#transport!)
+      before(1)
       group.tick()
       plan()
     }

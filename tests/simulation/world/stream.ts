@@ -61,6 +61,7 @@ const CONCERNS = [
   'cache',
   'forgetting',
   'members',
+  'sleeps',
 ] as const
 
 export type Streams = { readonly [Concern in (typeof CONCERNS)[number]]: Stream }
