@@ -1,5 +1,5 @@
 // Writes small records to the log on the main thread. To wake another thread, and to be woken by
-// it, takes longer than the write itself. With one client, publishes become a sixth faster.
+// it, takes longer than the write itself.
 
 import { writeSync } from 'node:fs'
 import type { FileHandle } from 'node:fs/promises'
