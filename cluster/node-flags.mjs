@@ -10,6 +10,8 @@ export const NODE_FLAGS = [
   '--initial-heap-size=64',
   // Half of the usual young generation saves memory.
   '--max-semi-space-size=8',
+  // Requests in flight survive a scavenge, and V8 would then allocate their successors as old objects.
+  '--no-allocation-site-pretenuring',
 ]
 
 /**

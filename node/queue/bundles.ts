@@ -2,12 +2,13 @@
 // called a bundle.
 
 import type { Due, Records } from '../machine/records/contract.ts'
+import { ChurnMap } from '../util/churn-map.ts'
 import { type BundleRecord, type QueueRecord, type Row, rowOf } from './bundle.ts'
 import type { Group, Message } from './group.ts'
 
 export class Bundles {
   readonly #records: Records<QueueRecord>
-  readonly #tokenByAttempt = new Map<string, number>()
+  readonly #tokenByAttempt = new ChurnMap<string, number>()
 
   constructor(records: Records<QueueRecord>) {
     this.#records = records

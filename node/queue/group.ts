@@ -2,6 +2,7 @@
 // gets. If the group works on events in their order, only `perKey` messages with the same key are
 // given out at a time. The key is the topic or the source of the event.
 
+import { ChurnMap } from '../util/churn-map.ts'
 import { Heap } from '../util/heap.ts'
 import { type GroupRecord, keyOf, type Row, type State } from './bundle.ts'
 import type { DeadLetters, SharedUsage } from './dead-letters.ts'
@@ -38,7 +39,7 @@ const isBefore = (one: number, other: number): boolean => one < other
 export class Group {
   readonly number: number
   record: GroupRecord
-  readonly messages = new Map<number, Message>()
+  readonly messages = new ChurnMap<number, Message>()
   /** Dead messages from before log format 2 are still among these. */
   readonly counts: Record<State, number> = { waiting: 0, held: 0, back: 0, later: 0, dead: 0 }
   readonly deadLetters: DeadLetters

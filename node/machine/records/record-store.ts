@@ -1,6 +1,7 @@
 // Keeps all records of a node in memory: locks, queue and cache. It also finds the records whose
 // time is over, such as a lock that nobody has renewed.
 
+import { ChurnMap } from '../../util/churn-map.ts'
 import { Heap } from '../../util/heap.ts'
 import { type DigestSum, differenceOf, EMPTY_SUM, hashOf, sumOf } from '../digest-sum.ts'
 import { FIRST_LOG_FORMAT } from '../log-format.ts'
@@ -57,8 +58,8 @@ export class RecordStore {
    * Not yet in the digest and the sizes. A record that a later request of the same entry replaces
    * needs no text, and each take from the queue replaces one with a hundred messages.
    */
-  readonly #unhashed = new Set<StoredRecord>()
-  readonly #unsaved = new Set<StoredRecord>()
+  #unhashed = new Set<StoredRecord>()
+  readonly #unsaved = new ChurnMap<StoredRecord, true>()
   readonly #deleted = new Set<string>()
   /** By capability. */
   readonly #bytes = new Map<string, number>()
@@ -98,7 +99,8 @@ export class RecordStore {
   #settle(): void {
     if (this.#unhashed.size === 0) return
     for (const record of this.#unhashed) this.#account(1, record)
-    this.#unhashed.clear()
+    // clear() would keep the table in the old generation (churn-map.ts).
+    this.#unhashed = new Set()
   }
 
   #account(sign: 1 | -1, { name, length, hash }: StoredRecord): void {
@@ -109,7 +111,7 @@ export class RecordStore {
   noteAdded(record: StoredRecord): void {
     this.count += 1
     this.#unhashed.add(record)
-    this.#unsaved.add(record)
+    this.#unsaved.set(record, true)
   }
 
   noteRemoved(record: StoredRecord): void {
@@ -120,7 +122,7 @@ export class RecordStore {
 
   takeChanges(): RecordLine[] {
     // A replaced record was deleted and added again, so the deletion must come first.
-    const changes = [...this.#deleted, ...this.#unsaved]
+    const changes = [...this.#deleted, ...this.#unsaved.keys()]
     this.#deleted.clear()
     this.#unsaved.clear()
     return changes
@@ -153,7 +155,7 @@ export class RecordStore {
     for (const records of this.#byCapability.values()) records.clear()
     for (const clock of ['run', 'wall'] as const) this.#due[clock] = new Heap(isDueBefore)
     this.#digest = EMPTY_SUM
-    this.#unhashed.clear()
+    this.#unhashed = new Set()
     this.#bytes.clear()
     this.count = 0
     this.lastNumber = lastNumber
@@ -219,7 +221,7 @@ export class CapabilityRecords implements Records<unknown> {
   readonly #all: RecordStore
   readonly #name: string
   readonly bytesMax: number
-  readonly #records = new Map<string, StoredRecord>()
+  readonly #records = new ChurnMap<string, StoredRecord>()
   readonly #watchers = new Map<string, Set<() => void>>()
   #touched = new Set<string>()
 
