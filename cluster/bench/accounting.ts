@@ -42,6 +42,11 @@ export function usageOf(pid: number): ProcessUsage {
   return usage
 }
 
+/** Of one process, and cheap enough to be sampled during a load. */
+export function anonymousBytesOf(pid: number): number {
+  return kibOf(textOf(`/proc/${pid}/status`), 'RssAnon') * KIB
+}
+
 /** The usage of the disk with this directory. Null if the system does not say it. */
 export function deviceUsageOf(directory: string): DeviceUsage | null {
   const { dev } = statSync(directory)

@@ -1,9 +1,9 @@
-// Measures how much memory and disk a node needs with one, two and five million ids. The memory is
-// read directly after the load. The disk is read when the files have not changed for a while. By
+// Measures how much memory and disk a node needs with one, two and five million ids. Anonymous
+// memory is sampled during the load. The disk is read when the files have not changed for a while. By
 // then, the node has deleted old parts of its log, and LevelDB has merged its tables.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { diskBytesOf, usageOf } from '../accounting.ts'
+import { anonymousBytesOf, diskBytesOf, usageOf } from '../accounting.ts'
 import { fillUpTo } from '../load.ts'
 import type { Line, Value } from '../results.ts'
 import type { Bench } from '../types.ts'
@@ -11,6 +11,7 @@ import type { Bench } from '../types.ts'
 const STORED = [1_000_000, 2_000_000, 5_000_000]
 const REST_MS = 5_000
 const REST_MS_MAX = 120_000
+const SAMPLE_MS = 1_000
 const MIB = 1024 * 1024
 
 export async function size(bench: Bench): Promise<Line[]> {
@@ -23,8 +24,12 @@ export async function size(bench: Bench): Promise<Line[]> {
   const anonymous = (): Value => largest(pids().map((pid) => usageOf(pid).anonymousBytes))
   const lines: Line[] = []
   for (const stored of options.events ? [options.events] : STORED) {
-    await fillUpTo(bench, stored)
-    const underLoad = { 'RSS under load': memory(), 'anonymous under load': anonymous() }
+    const samples = pids().map(anonymousBytesOf)
+    const sample = () => samples.push(Math.max(...pids().map(anonymousBytesOf)))
+    const sampling = setInterval(sample, SAMPLE_MS)
+    await fillUpTo(bench, stored).finally(() => clearInterval(sampling))
+    sample()
+    const underLoad = { 'RSS under load': memory(), 'peak anonymous': largest(samples) }
     tell(`waiting for the disk to rest at ${stored} ids`)
     const disk = await diskAtRest(cluster.ids.map((id) => cluster.dataDir.nodeDir(id)))
     lines.push({

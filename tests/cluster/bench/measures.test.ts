@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
-import { deviceUsageIn, usageOf } from '../../../cluster/bench/accounting.ts'
+import { anonymousBytesOf, deviceUsageIn, usageOf } from '../../../cluster/bench/accounting.ts'
 import { Load } from '../../../cluster/bench/load.ts'
 import { measure } from '../../../cluster/bench/measure.ts'
 import { NOT_DURABLE } from '../../../cluster/bench/names.ts'
@@ -39,6 +39,7 @@ test('the usage of this process is more after work than before', () => {
   expect(after.cpuSeconds).toBeGreaterThan(before.cpuSeconds)
   expect(after.rssBytes).toBeGreaterThan(10_000_000)
   expect(after.pssBytes).toBeLessThanOrEqual(after.rssBytes)
+  expect(anonymousBytesOf(process.pid)).toBeGreaterThan(10_000_000)
 })
 
 test('a process that has gone has used nothing', () => {
