@@ -153,6 +153,10 @@ export const FORGETFUL_FAULTS = {
     const { cluster, random, follower } = scene
     if (!cluster.mayForget(follower)) return
     let chunksLeft = random.between(1, 8)
+    const damage = (share: number) => {
+      for (const node of cluster.nodes) node.damagedChunks = share
+    }
+    damage(cluster.plan.damagedChunks)
     follower.crash('power')
     cluster.forget(follower, 'lost', () => follower.wipe())
     scene.start(follower)
@@ -160,6 +164,8 @@ export const FORGETFUL_FAULTS = {
       ({ type, to }) => type === 'Chunk' && to === follower.id && --chunksLeft === 0,
       () =>
         scene.at(0.1 * random.float(), () => {
+          // Another damaged chunk would empty the store, and hide what the first half has left.
+          damage(0)
           follower.crash('kill')
           scene.start(follower, random.float())
         }),
