@@ -22,7 +22,7 @@ export class Sleeps {
   start({ replica, backend, tick }: Group, ticked: TickerOptions['ticked']): void {
     this.#ticker = new Ticker({
       ...this.#options,
-      calmTicks: this.#options.raft.heartbeatTicks,
+      calmTicks: this.#plan.calmTicks,
       sleepTicks: () => this.#plan.ticks(replica.glance(), backend.pending > 0),
       tick,
       ticked: (lateMs, nowMs) => {

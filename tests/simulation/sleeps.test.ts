@@ -1,6 +1,7 @@
 // Idle nodes sleep for several ticks at once. That costs no election, and delays no failover.
 
 import { expect, test } from 'vitest'
+import { CALM_PLAN } from './faults/swarm.ts'
 import { simulated } from './index.ts'
 
 const IDLE_MS = 3_000
@@ -37,5 +38,19 @@ test.each([
     await cluster.run(ms)
 
     expect(cluster.leader()).not.toBe(leader)
+  }
+})
+
+test('the followers of an idle leader learn of a commit without waiting for a heartbeat', async () => {
+  const raft = { ...CALM_PLAN.settings.raft, heartbeatTicks: 20, electionTicks: 200 }
+  const cluster = await simulated({ plan: { ...plan, settings: { ...CALM_PLAN.settings, raft } } })
+
+  for (let round = 1; round <= 20; round++) {
+    await cluster.run(300 + 7 * round)
+    await cluster.publish(cluster.leader(), 'orders', `o-${round}`)
+    await cluster.run(50)
+
+    const positions = cluster.ids.map((id) => cluster.node(id).stats()!.lastPosition)
+    expect(positions).toEqual([round, round, round])
   }
 })

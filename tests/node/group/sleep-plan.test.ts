@@ -2,7 +2,7 @@
 
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { SleepPlan } from '../../../node/group/sleep-plan.ts'
-import { Ticker } from '../../../node/group/ticker.ts'
+import { afterRealTime, Ticker } from '../../../node/group/ticker.ts'
 
 const USUAL = { heartbeatTicks: 5, electionTicks: 50 }
 const viewOf = (role, more = {}) => ({
@@ -24,12 +24,12 @@ afterEach(() => vi.useRealTimers())
 test('a leader sleeps longer after a second without entries', () => {
   const [plan, view] = [new SleepPlan(USUAL), viewOf('leader')]
 
-  const ticks = [0, 999, 1_000].map((nowMs) => {
+  const ticks = [0, 10, 999, 1_000].map((nowMs) => {
     plan.ticked(view, nowMs)
     return plan.ticks(view, false)
   })
 
-  expect(ticks).toEqual([5, 5, 10])
+  expect(ticks).toEqual([1, 5, 5, 10])
 })
 
 test.each([
@@ -51,7 +51,7 @@ test.each([
   ['leader', 5, 49],
   ['follower', 5, 49],
   ['leader', 6, 1_000],
-  ['follower', 150, 1_500],
+  ['follower', 10, 1_500],
 ])(
   'an idle %s keeps an interval of %i with a timeout of %i',
   (role, heartbeatTicks, electionTicks) => {
@@ -61,6 +61,12 @@ test.each([
   },
 )
 
+test.each(['leader', 'follower'])('a %s with a long interval wakes in time for locks', (role) => {
+  const plan = idle(viewOf(role), { heartbeatTicks: 150, electionTicks: 1_500 })
+
+  expect(plan.ticks(viewOf(role), false)).toBe(10)
+})
+
 test.each([0, 17, 49, 50, 99])(
   'an idle follower counts the silence after a heartbeat truly, with a phase of %i ms',
   (phaseMs) => {
@@ -68,6 +74,7 @@ test.each([0, 17, 49, 50, 99])(
     let [silentTicks, wakes] = [0, 0]
     const ticker = new Ticker({
       ...{ tickMs: 10, calmTicks: 5, monotonicMs: () => performance.now() },
+      after: afterRealTime,
       sleepTicks: () => plan.ticks(view, false),
       tick: (ticks) => (silentTicks += ticks),
       ticked: (_, nowMs) => {
