@@ -351,9 +351,13 @@ export class Replication {
     return progress.ticksSinceHeard < this.#parts.config.electionTicks
   }
 
-  advancedWithin(ticks: number): boolean {
-    for (const [peer, progress] of this.#progress)
-      if (this.#parts.identities.counts(peer) && progress.ticksSinceAdvance < ticks) return true
+  /** A follower's disk has taken entries within `ticks`, or all that the leader's still lacks. */
+  othersStore(ticks: number): boolean {
+    const { identities, log } = this.#parts
+    for (const [peer, { match, ticksSinceAdvance }] of this.#progress) {
+      const isAhead = match === log.last.index && match > log.stable
+      if (identities.counts(peer) && (isAhead || ticksSinceAdvance < ticks)) return true
+    }
     return false
   }
 

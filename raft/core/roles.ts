@@ -333,7 +333,7 @@ export class Roles {
   #stopLeadingIfDiskHangs(leader: Leader): void {
     const { diskStallTicks, electionTicks } = this.#config
     const stalled = this.#persistence.unfinishedTicks
-    if (stalled < diskStallTicks || !leader.replication.advancedWithin(diskStallTicks)) return
+    if (stalled < diskStallTicks || !leader.replication.othersStore(diskStallTicks)) return
     if (stalled >= diskStallTicks + electionTicks) {
       this.#outgoing.note('disk stalled, silent')
       return this.becomeFollower(null)

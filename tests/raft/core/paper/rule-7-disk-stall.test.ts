@@ -33,6 +33,15 @@ test('a leader whose disk stalls hands over while its followers’ disks advance
   expect(network.get('n3').texts).toContain('goes on')
 })
 
+test('it also hands over if no other entry follows the one that stalls', () => {
+  const network = stalled()
+
+  network.tick(STALL + 4)
+
+  expect(network.leader).not.toBe('n1')
+  expect(network.get(network.leader!).status.term).toBe(2)
+})
+
 test('a stall shorter than the bound changes nothing', () => {
   const network = stalled()
   for (let i = 0; i < STALL - 2; i++) {
