@@ -57,9 +57,8 @@ export function deleteOldBuilds(builds: string, nowMs: number): void {
     const directory = path.join(builds, name)
     try {
       if (isUnused(directory, nowMs)) rmSync(directory, { recursive: true, force: true })
-    } catch (error) {
-      // Another starter deletes it at the same time.
-      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
+    } catch {
+      // It is no build, or another starter deletes it now. Neither may prevent the new build.
     }
   }
 }

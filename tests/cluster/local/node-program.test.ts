@@ -50,13 +50,14 @@ test('an old build is deleted only when no program that has started nodes from i
   expect(readdirSync(path.dirname(nodeProgram()))).toContain(`used-by-${process.pid}`)
 })
 
-test('a build that vanishes meanwhile does not stop the deletion of the others', () => {
+test('a build that vanishes meanwhile, or a plain file, does not stop the deletion of the others', () => {
   const builds = mkdtempSync(path.join(tmpdir(), 'sekali-builds-'))
   onTestFinished(() => rmSync(builds, { recursive: true }))
   symlinkSync(path.join(builds, 'deleted'), path.join(builds, 'listed'))
+  writeFileSync(path.join(builds, '.DS_Store'), '')
   mkdirSync(path.join(builds, 'old'))
 
   deleteOldBuilds(builds, Date.now() + 25 * 3_600_000)
 
-  expect(readdirSync(builds)).toEqual(['listed'])
+  expect(readdirSync(builds)).toEqual(['.DS_Store', 'listed'])
 })
