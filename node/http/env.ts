@@ -18,11 +18,14 @@ export interface Env {
 }
 
 export function onGone({ env: { outgoing } }: Context<Env>): OnGone {
+  // One listener on the response for all of them: Node.js warns from eleven on.
+  const listeners: (() => void)[] = []
+  const closed = (): void => {
+    if (!outgoing.writableFinished) for (const listener of listeners.splice(0)) listener()
+  }
   return (listener) => {
-    const closed = (): void => {
-      if (!outgoing.writableFinished) listener()
-    }
+    listeners.push(listener)
     if (outgoing.closed) closed()
-    else outgoing.once('close', closed)
+    else if (listeners.length === 1) outgoing.once('close', closed)
   }
 }
