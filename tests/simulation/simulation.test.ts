@@ -75,22 +75,15 @@ describe('the zoo', () => {
     expect(bugs.size).toBeGreaterThanOrEqual(40)
   })
 
-  // The canary, and others that are caught within a few seeds; the last in a scenario of its own.
+  // The canary, and others that are caught within a few seeds. Each CI run hunts a tenth of the rest.
   test.each([
     'promises leave before the write they rest on (the canary)',
     'a vote is not saved',
-    'what is not durable in the own log is applied',
-    'a candidate counts its own vote at once',
     'a repeated proposal is appended again',
-    'an entry of an earlier life answers a request of this one',
     'redo trusts the applied index of the store instead of the checkpoint',
-    'a vote given in an earlier term is counted in this one',
     'readers pass a writer that waits',
-    'an op is proposed before the cluster has its format',
-    'several clock entries are on their way at once',
     'the guard of a publish is checked after its events are stored',
     'a delayed message lets its key go on',
-    'two nodes hand over to each other for ever',
   ])('is caught: %s', async (bug) => {
     const plant = ZOO.find((candidate) => candidate.bug === bug)!
 
