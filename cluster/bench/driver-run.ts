@@ -5,6 +5,7 @@
 // check whether they are correct.
 
 import { mkdirSync, rmSync } from 'node:fs'
+import { CommandError } from '../cli/args.ts'
 import type { Driver, DriverCluster, DriverEvent } from './driver.ts'
 import { Load } from './load.ts'
 import { measure } from './measure.ts'
@@ -32,7 +33,7 @@ export async function runDriver(
   rmSync(directory, { recursive: true, force: true })
   mkdirSync(directory, { recursive: true })
   tell('starting')
-  const cluster = await driver.start(directory)
+  const cluster = await start(driver, directory)
   try {
     const bench = { ...common, pids: () => [...cluster.pids] }
     const lines = await (mode === 'calls'
@@ -44,6 +45,14 @@ export async function runDriver(
     }
   } finally {
     await cluster.stop()
+  }
+}
+
+async function start(driver: Driver, directory: string): Promise<DriverCluster> {
+  try {
+    return await driver.start(directory)
+  } catch (error) {
+    throw new CommandError(`${driver.name} did not start: ${(error as Error).message}`)
   }
 }
 

@@ -9,8 +9,10 @@ import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
-import { afterAll, expect, test, vi } from 'vitest'
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
+import { runDriver } from '../../../cluster/bench/driver-run.ts'
 import type { Report, Run } from '../../../cluster/bench/results.ts'
+import { driver as nats } from '../../tools/nats/driver.mjs'
 
 const BENCH = path.join(import.meta.dirname, '..', '..', '..', 'cluster', 'bench.ts')
 const STUB_DRIVER = path.join(import.meta.dirname, 'stub-driver.mjs')
@@ -93,6 +95,15 @@ test('if a node does not start, its log is kept', async () => {
   const [, ended = '', logs = ''] = /(n\d) ended .*the nodes' logs are in (.*)$/m.exec(text) ?? []
   expect(readFileSync(path.join(logs, `${ended}.log`), 'utf8')).toContain('PEERS')
   expect(code).toBe(1)
+})
+
+test('another system whose program is missing is named, with the cause', async () => {
+  vi.stubEnv('NATS_SERVER', path.join(directory, 'missing'))
+  onTestFinished(() => vi.unstubAllEnvs())
+
+  const running = runDriver(nats, 'single', { directory: path.join(directory, 'nats'), tell() {} })
+
+  await expect(running).rejects.toThrow(/^nats did not start: spawn .*missing ENOENT$/)
 })
 
 test('a port that is taken is said before anything starts', async () => {
