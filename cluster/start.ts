@@ -12,6 +12,7 @@ import { Screen } from './cli/screen.ts'
 import { listenForStop, type StopWish } from './cli/signals.ts'
 import { Control } from './local/control.ts'
 import { DataDir } from './local/data-dir.ts'
+import { exitText } from './local/exits.ts'
 import { nodeEnv } from './local/node-env.ts'
 import {
   basePortOf,
@@ -21,7 +22,7 @@ import {
   portsOfNode,
   refuseBusyNodes,
 } from './local/ports.ts'
-import { ClusterProcesses, exitText } from './local/processes.ts'
+import { ClusterProcesses } from './local/processes.ts'
 import { grow, planGrowth } from './local/resize.ts'
 import { comparisonText, type Look, summaryBlock, summaryLine } from './local/summary.ts'
 

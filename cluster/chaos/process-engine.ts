@@ -7,9 +7,10 @@
 import { rmSync } from 'node:fs'
 import { DataDir } from '../local/data-dir.ts'
 import { Engine, type FaultType, type LinkFault, type Order } from '../local/engine.ts'
+import { exitText } from '../local/exits.ts'
 import { Links } from '../local/links.ts'
 import { portsOf } from '../local/ports.ts'
-import { ClusterProcesses, exitText } from '../local/processes.ts'
+import { ClusterProcesses } from '../local/processes.ts'
 import { SlowDisk, slowDiskLacks } from './slow-disk.ts'
 
 export interface ProcessEngineOptions {

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Stats } from '../../client/contract/state.ts'
 import type { NodeClient } from '../cli/node-client.ts'
 import type { Engine, HarmedCondition } from '../local/engine.ts'
-import { agreedLeader, leaderOfAll } from '../local/processes.ts'
+import { agreedLeader, leaderOfAll } from '../local/leaders.ts'
 
 /** The role of a node, or the reason why it had none. */
 export type Phase = Stats['role'] | 'no answer' | HarmedCondition

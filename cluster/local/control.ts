@@ -13,8 +13,9 @@ import type { AddressInfo } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { CommandError } from '../cli/args.ts'
 import { detailOf, NodeClient } from '../cli/node-client.ts'
+import { agreedLeader } from './leaders.ts'
 import { LOOPBACK } from './ports.ts'
-import { agreedLeader, type ClusterProcesses } from './processes.ts'
+import type { ClusterProcesses } from './processes.ts'
 
 const READY_MS_MAX = 20_000
 const POLL_MS = 20

@@ -10,13 +10,23 @@ import { EventEmitter } from 'node:events'
 import { closeSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { Stats } from '../../client/contract/state.ts'
 import { CommandError } from '../cli/args.ts'
 import { NodeClient } from '../cli/node-client.ts'
 import { NODE_ENVIRONMENT, NODE_FLAGS } from '../node-flags.mjs'
 import type { DataDir } from './data-dir.ts'
+import { exitText, isRefusal, type NodeExit, wasRemoved } from './exits.ts'
 import { Guard } from './guard.ts'
+import {
+  agreedLeader,
+  foreignLeader,
+  type Look,
+  leaderOfAll,
+  type NodeStats,
+  poll,
+  statsOf,
+  throwIfRefused,
+} from './leaders.ts'
 import { nodeProgram } from './node-program.ts'
 import {
   LOOPBACK,
@@ -49,18 +59,6 @@ export interface ClusterOptions {
   readonly temporary?: string | undefined
 }
 
-/** How a process ended. */
-export interface NodeExit {
-  readonly id: string
-  readonly code: number | null
-  readonly signal: NodeJS.Signals | null
-  /** True if this program has ended the process. False after a crash. */
-  readonly wanted: boolean
-  readonly lifeMs: number
-  /** The last lines that the node has printed for people, for example why it refused to run. */
-  readonly lastWords: readonly string[]
-}
-
 export interface ClusterEvents {
   started: [id: string, pid: number]
   exited: [exit: NodeExit]
@@ -72,15 +70,6 @@ export interface ClusterEvents {
   /** The node is no longer among `ids`. Its directory stays. */
   removed: [id: string]
 }
-
-/**
- * A node exits with one of these codes if its settings or its data are wrong. Then another start
- * would not help. After any other end (a bug, a broken disk, kill -9), the node is started again.
- */
-const REFUSAL_CODE_MIN = 2
-const REFUSAL_CODE_MAX = 63
-/** Its exit code has other causes, too. */
-const REMOVED = { code: 4, words: 'was removed from its cluster' }
 
 /**
  * Before a node stops, it hands over the leadership and finishes its requests. This may take 10
@@ -100,7 +89,6 @@ const GOOD_LIFE_MS = 30_000
  * of the disk free. On a personal computer, there may be less than that.
  */
 const DISK_RESERVE_BYTES = 256 * 1024 * 1024
-const POLL_MS = 20
 const POLL_TIMEOUT_MS = 1_000
 const LOG_CHECK_MS = 5_000
 
@@ -432,7 +420,7 @@ export class ClusterProcesses extends EventEmitter<ClusterEvents> {
 
   #afterExit(member: Member, exit: NodeExit): void {
     this.emit('exited', exit)
-    if (exit.code === REMOVED.code && exit.lastWords.join().includes(REMOVED.words)) {
+    if (wasRemoved(exit)) {
       this.#forget(exit.id)
       return
     }
@@ -484,89 +472,4 @@ export class ClusterProcesses extends EventEmitter<ClusterEvents> {
     if (member === undefined) throw new Error(`there is no node ${id}`)
     return member
   }
-}
-
-export function isRefusal(code: number | null): boolean {
-  return code !== null && code >= REFUSAL_CODE_MIN && code <= REFUSAL_CODE_MAX
-}
-
-type NodeStats = ReadonlyMap<string, Stats | null>
-type Look = (stats: NodeStats) => string | null | Promise<string | null>
-
-/** The statistics of each node. Null for a node that does not answer in time. */
-export async function statsOf(
-  clients: Iterable<readonly [id: string, client: NodeClient | null]>,
-  onError: (error: Error) => null = () => null,
-): Promise<Map<string, Stats | null>> {
-  const answers = [...clients].map(async ([id, client]) => {
-    return [id, (await client?.stats().catch(onError)) ?? null] as const
-  })
-  return new Map(await Promise.all(answers))
-}
-
-/** To wait would not help. */
-function throwIfRefused({ message, cause: status }: Error): null {
-  if (status !== 401 && status !== 403) return null
-  throw new CommandError(`${message}; set SEKALI_TOKEN to the token of a client that may observe`)
-}
-
-/** Asks again and again until `look` finds a node. Rejects at the deadline. */
-export async function poll(
-  ask: () => Promise<NodeStats>,
-  timeoutMs: number,
-  look: Look,
-  complaint: string,
-  more = '',
-): Promise<string> {
-  for (const deadlineMs = performance.now() + timeoutMs; ; await sleep(POLL_MS)) {
-    const found = await look(await ask())
-    if (found !== null) return found
-    if (performance.now() > deadlineMs) {
-      throw new CommandError(`${complaint} after ${timeoutMs / 1000} s${more}`)
-    }
-  }
-}
-
-/**
- * The leader, if every node answers and follows it. A new node must also have met all others: until
- * then it does not vote, and the cluster would not survive the end of this leader.
- */
-export function leaderOfAll(stats: NodeStats, learners: readonly string[] = []): string | null {
-  const leader = agreedLeader(stats, stats.size)
-  const follows = (view: Stats | null) =>
-    view?.leader_id === leader &&
-    (view.node.standing !== 'forming' || learners.includes(view.node_id))
-  return [...stats.values()].every(follows) ? leader : null
-}
-
-/**
- * The node that a majority of `count` nodes name as leader in the same term. It must name itself,
- * too.
- */
-export function agreedLeader(
-  stats: ReadonlyMap<string, Pick<Stats, 'role' | 'term' | 'leader_id'> | null>,
-  count: number,
-): string | null {
-  for (const [id, view] of stats) {
-    if (view?.role !== 'leader') continue
-    const followers = [...stats.values()].filter(
-      (other) => other !== null && other.term === view.term && other.leader_id === id,
-    )
-    if (followers.length * 2 > count) return id
-  }
-  return null
-}
-
-/** A leader that is none of `ours`, such as a node that was added by hand, if most of `count` name it. */
-function foreignLeader(stats: NodeStats, count: number, ours: readonly string[]): string | null {
-  const named = [...stats.values()].flatMap((view) => view?.leader_id ?? [])
-  const isAgreed = (id: string) => named.filter((other) => other === id).length * 2 > count
-  return named.find((id) => !ours.includes(id) && isAgreed(id)) ?? null
-}
-
-/** One sentence that says how a process has ended. */
-export function exitText(exit: NodeExit): string {
-  const how = exit.signal === null ? `exit code ${exit.code}` : exit.signal
-  const words = exit.lastWords.length === 0 ? '' : `: ${exit.lastWords.join('; ')}`
-  return `${exit.id} ended (${how})${words}`
 }

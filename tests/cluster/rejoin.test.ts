@@ -9,7 +9,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { NodeClient } from '../../cluster/cli/node-client.ts'
 import { DataDir } from '../../cluster/local/data-dir.ts'
-import { ClusterProcesses, isRefusal, type NodeExit } from '../../cluster/local/processes.ts'
+import { isRefusal, type NodeExit } from '../../cluster/local/exits.ts'
+import { ClusterProcesses } from '../../cluster/local/processes.ts'
 import { compare, expectAllStored, Load } from './load.ts'
 
 const BASE_PORT = 15_600

@@ -10,7 +10,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import type { Stats } from '../../client/contract/state.ts'
 import { NodeClient } from '../../cluster/cli/node-client.ts'
-import { agreedLeader } from '../../cluster/local/processes.ts'
+import { agreedLeader } from '../../cluster/local/leaders.ts'
 
 export const ROOT = path.join(import.meta.dirname, '..', '..')
 export const SERVICES = ['n1', 'n2', 'n3'] as const

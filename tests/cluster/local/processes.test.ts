@@ -9,15 +9,11 @@ import path from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
 import type { Stats } from '../../../client/contract/state.ts'
 import { DataDir } from '../../../cluster/local/data-dir.ts'
+import { exitText } from '../../../cluster/local/exits.ts'
+import { agreedLeader, leaderOfAll } from '../../../cluster/local/leaders.ts'
 import { portsOf, refuseBusyPorts } from '../../../cluster/local/ports.ts'
 import { ProcessLog } from '../../../cluster/local/process-log.ts'
-import {
-  agreedLeader,
-  type ClusterOptions,
-  ClusterProcesses,
-  exitText,
-  leaderOfAll,
-} from '../../../cluster/local/processes.ts'
+import { type ClusterOptions, ClusterProcesses } from '../../../cluster/local/processes.ts'
 
 const STUB = path.join(import.meta.dirname, 'stub-node.mjs')
 const BASE_PORT = 18_140
