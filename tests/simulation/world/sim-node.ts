@@ -12,7 +12,7 @@ import { beginConversion } from '../../../node/leveldb/conversion.ts'
 import { APPLIED_MARK, decodeAppliedMark, FORMAT_MARK } from '../../../node/leveldb/marks.ts'
 import type { SortedStore } from '../../../node/leveldb/sorted-store.ts'
 import { locks } from '../../../node/locks/index.ts'
-import type { EntryResult, StoreStats } from '../../../node/machine/events/types.ts'
+import type { StoreStats } from '../../../node/machine/events/types.ts'
 import { NEWEST_LOG_FORMAT } from '../../../node/machine/log-format.ts'
 import type { Tenants } from '../../../node/machine/records/replicated-records.ts'
 import { members as wishes } from '../../../node/members/index.ts'
@@ -26,20 +26,15 @@ import {
   ORIGIN,
   type Status,
 } from '../../../raft/core/types.ts'
-import {
-  LogDamageError,
-  StateDamagedError,
-  type StateMachine,
-  StoreBehindError,
-} from '../../../raft/ports.ts'
+import { LogDamageError, StateDamagedError } from '../../../raft/ports.ts'
 import { DiskHangError } from '../../../raft/replica.ts'
-import { broken } from '../checks/broken.ts'
 import type { Mark } from '../checks/marks.ts'
 import type { Death, Observed, Observers } from '../checks/observer.ts'
 import type { Changes } from '../workloads/sim-operator.ts'
 import { LATER } from './later.ts'
 import { Life } from './life.ts'
 import { type DiskWeather, InjectedFault, LogProbe, logDelayUs } from './log-probe.ts'
+import { probed } from './machine-probe.ts'
 import { peerUrlOf, SimDialling } from './sim-dialling.ts'
 import { type SimLogCopy, SimLogDisk } from './sim-log.ts'
 import type { SimNetwork, SimTransport } from './sim-network.ts'
@@ -392,7 +387,7 @@ export class SimNode implements Observed {
         const us = world.streams.scheduler.chance(0.02) ? world.streams.scheduler.below(5 * MS) : 0
         world.after(us, 'turn', () => life.enter(turn, this.#isCalm))
       },
-      watched: (machine) => this.#watched(machine),
+      watched: (machine) => probed(machine, this, this.#around, () => this.#lacksStore),
       clientUrl: () => null,
       onFatal: (error) => {
         if (life === this.#life && life.alive) this.#endedBy(error)
@@ -499,51 +494,6 @@ export class SimNode implements Observed {
   /** Requests other than publishes that wait for something: a tick may end their wait. */
   waiting = 0
 
-  #watched(machine: StateMachine<EntryResult>): StateMachine<EntryResult> {
-    const { world, observers } = this.#around
-    return new Proxy(machine, {
-      get: (target, property) => {
-        const value = Reflect.get(target, property, target)
-        if (typeof value !== 'function') return value
-        if (property === 'apply')
-          return async (...[entries]: Parameters<typeof target.apply>) => {
-            const outcomes = await target.apply(entries)
-            observers.applied(this, entries, outcomes)
-            return outcomes
-          }
-        if (property === 'redoFrom')
-          return (...[checkpoint]: Parameters<typeof target.redoFrom>) =>
-            target.redoFrom(checkpoint).catch((error) => {
-              const mayLack = this.hasLost || this.#around.damagedChunks > 0
-              if (error instanceof StoreBehindError && !mayLack)
-                broken('I16', `${this.id} has lost nothing, and yet ${error.message}`)
-              throw error
-            })
-        if (property === 'restore')
-          return async (...[checkpoint]: Parameters<typeof target.restore>) => {
-            await target.restore(checkpoint)
-            if (this.#lacksStore) this.#reached('a store is refilled by a peer')
-            observers.restored(this, checkpoint.index)
-          }
-        if (property === 'readChunk')
-          return async (...given: Parameters<typeof target.readChunk>) => {
-            const chunk = await target.readChunk(...given)
-            return world.streams.disk.chance(this.damagedChunks)
-              ? { ...chunk, data: flipped(chunk.data, world.streams.disk.uint32()) }
-              : chunk
-          }
-        if (property === 'beginInstall' || property === 'verifyInstall' || property === 'empty')
-          return async (...given: unknown[]) => {
-            const answer = await value.apply(target, given)
-            if (answer === false) this.#reached('a snapshot does not verify')
-            world.trace.note(this.id, `store: ${property}`, { answer: String(answer) })
-            return answer
-          }
-        return value.bind(target)
-      },
-    })
-  }
-
   #endedBy(error: unknown): void {
     const { world } = this.#around
     // Such a leader cannot apply its log, and nobody has taken over. To end is all that it can do.
@@ -624,9 +574,3 @@ const DIGESTS_NOTED = 4_096
 
 /** What a damaged snapshot may end a process with; the next start asks for it again. */
 const REFUSES_A_SNAPSHOT = new Set(['UnknownVersionError'])
-
-function flipped(data: Uint8Array, at: number): Uint8Array {
-  const copy = Uint8Array.from(data)
-  if (copy.length > 0) copy[at % copy.length]! ^= 1 << (at % 8)
-  return copy
-}
