@@ -50,7 +50,10 @@ export interface Identity {
   readonly origin?: StoreId
   /** As of `configIndex`. Absent while they have always been the founders. */
   readonly voters?: readonly NodeId[]
-  /** This node has joined a running cluster, so it must not take part in founding it. */
+  /**
+   * The cluster runs already, so this node must not take part in founding it. Set by an `Invite`,
+   * and for a suspect whose compacted log would pass for a backup.
+   */
   readonly invited?: true
   /** The config entry of which an `Invite` has told, until this node applies one with its store. */
   readonly awaitedConfig?: Index
