@@ -1,4 +1,4 @@
-// What another part of the node tells its peers with each report, so at least once a second, as JSON.
+// What another part of the node tells its peers with each report, as JSON.
 
 export interface Annex {
   own(): unknown

@@ -52,7 +52,6 @@ export class ClusterView {
   readonly #annexes = new Map<string, Annex>()
   #reportedMs = Number.NEGATIVE_INFINITY
   #hasChanged = false
-  #justTold: string | null = null
   #outvotedMs = Number.NEGATIVE_INFINITY
 
   constructor(options: ClusterViewOptions) {
@@ -79,26 +78,16 @@ export class ClusterView {
       (this.#hasChanged && sinceReportMs >= REPORT_GAP_MS_MIN)
     ) {
       this.#reportedMs = nowMs
-      this.#report()
       this.#hasChanged = false
+      const annexes = Object.fromEntries(
+        Array.from(this.#annexes, ([name, annex]) => [name, annex.own()]),
+      )
+      this.#options.tell(encodeReport({ ...this.#ownReport(), lags: this.#ownLags(), annexes }))
       this.#reports.keep(backend.members().map(({ node_id }) => node_id))
       this.#countVotes(nowMs)
     }
     if (backend.standing().appliedIndex >= redoneAt)
       this.#rates.tick(nowMs, () => backend.events.stats())
-  }
-
-  /** Every other report without news is left out: to read reports is much of an idle node's work. */
-  #report(): void {
-    const report = { ...this.#ownReport(), lags: this.#ownLags() }
-    const news = JSON.stringify({ ...report, uptime_seconds: 0 })
-    const isLeftOut = news === this.#justTold && !this.#hasChanged
-    this.#justTold = isLeftOut ? null : news
-    if (isLeftOut) return
-    const annexes = Object.fromEntries(
-      Array.from(this.#annexes, ([name, annex]) => [name, annex.own()]),
-    )
-    this.#options.tell(encodeReport({ ...report, annexes }))
   }
 
   /**

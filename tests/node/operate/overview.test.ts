@@ -237,7 +237,7 @@ describe('reports', () => {
   test('are sent from time to time, and soon after a change of leader', async () => {
     const node = await startNode()
 
-    for (let ms = 0; ms < 2 * REPORT_EVERY_MS; ms += 10) node.clock.advance(10)
+    for (let ms = 0; ms < REPORT_EVERY_MS; ms += 10) node.clock.advance(10)
     expect(node.told).toHaveLength(1)
     node.clock.advance(10)
     expect(node.told).toHaveLength(2)
@@ -246,23 +246,6 @@ describe('reports', () => {
     node.sequencer.heal()
     for (let ms = 0; ms < REPORT_GAP_MS_MIN; ms += 10) node.clock.advance(10)
     expect(node.told).toHaveLength(3)
-  })
-
-  test('without news are sent half as often, and news is never held back', async () => {
-    const node = await startNode()
-    await node.publish(event('1'))
-    const sentInTurn = () => {
-      const before = node.told.length
-      node.clock.advance(REPORT_EVERY_MS)
-      return node.told.length - before
-    }
-    for (let turn = 0; turn < 10 && sentInTurn() === 1; turn++) await node.replica.settle()
-
-    expect([sentInTurn(), sentInTurn(), sentInTurn()]).toEqual([1, 0, 1])
-    await node.publish(event('2'))
-    expect(sentInTurn()).toBe(1)
-    node.view.reportSoon()
-    expect([sentInTurn(), sentInTurn()]).toEqual([1, 0])
   })
 
   test('fit the bound of the links by far, also with nine nodes of long names', async () => {
