@@ -12,7 +12,10 @@ import { keepDigits } from '../../node/util/exact-number.ts'
 import { plainEvent, plainMatch } from '../node/machine/search/plain-scan.ts'
 
 const RELEASED = path.join(import.meta.dirname, '..', '..', '..', 'shared', 'released')
+const RELEASES = ['f166053', '6b9bb8f', '2edddd3']
 const SAMPLES = 8
+/** One range for all: a port is still free between its choice and the start of its node. */
+const FIRST_PORT = await freeBasePort(3 * RELEASES.length)
 
 async function eventsOf(url: string, parameters: Record<string, string>, reviver?) {
   const events = []
@@ -41,13 +44,14 @@ function queriesFor({ topic, source, timestamp, texts, fields }) {
 }
 
 // Side by side: each cluster waits a minute before it raises the log format.
-test.skipIf(!existsSync(RELEASED)).concurrent.for(['f166053', '6b9bb8f', '2edddd3'])(
+test.skipIf(!existsSync(RELEASED)).concurrent.for(RELEASES)(
   '%s',
   async (release, { expect, onTestFinished }) => {
     const directory = mkdtempSync(path.join(tmpdir(), 'sekali-search-'))
     const dataDir = DataDir.open(directory)
     execFileSync('tar', ['-xf', path.join(RELEASED, release, 'data.tar.xz'), '-C', directory])
-    const cluster = new ClusterProcesses({ dataDir, count: 3, basePort: await freeBasePort(3) })
+    const basePort = FIRST_PORT + 3 * RELEASES.indexOf(release)
+    const cluster = new ClusterProcesses({ dataDir, count: 3, basePort })
     onTestFinished(() => cluster.stopAll().then(() => rmSync(directory, { recursive: true })))
     cluster.startAll()
     await cluster.waitForAll()
