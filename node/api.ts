@@ -21,16 +21,16 @@ import type { DiskUsage } from './metrics/disk-usage.ts'
 import type { EventLoopDelayMs } from './metrics/event-loop-delay.ts'
 import type { Meters } from './metrics/meters.ts'
 import type { RequestMeter } from './metrics/request-meter.ts'
-import type { Annex } from './util/annex.ts'
+import type { Gossip } from './peers/gossip.ts'
+import type { WaitingNode } from './peers/peer-addresses.ts'
 import type { Log } from './util/log.ts'
-import type { MemberNews } from './util/member-news.ts'
 
 export interface Node {
   readonly backend: Backend
   /** What this node knows of the others. */
   readonly view: {
     overview(): Omit<Overview, 'control_url'>
-    attach(name: string, annex: Annex): void
+    readonly gossip: Pick<Gossip, 'attach'>
     waiting(): readonly WaitingNode[]
   }
   readonly memberNews: MemberNews
@@ -59,13 +59,10 @@ export interface Node {
   readonly log: Pick<Log, 'error'>
 }
 
-/** A node without a log that is connected to some member, and is no member itself. */
-export interface WaitingNode {
-  readonly node_id: string
-  readonly peer_url: string
-  readonly newest_log_format: number
-  /** From shardMark(). */
-  readonly shard?: string | undefined
+/** The list of members that responses and streams carry after a change (http/member-news.ts). */
+interface MemberNews {
+  readonly text: string | null
+  listen(listener: (text: string) => void): () => void
 }
 
 /** The cluster, through this node. */

@@ -17,9 +17,9 @@ import { FileWatch } from './config/file-watch.ts'
 import type { Config } from './config/settings.ts'
 import type { Backend } from './group/backend.ts'
 import { openHttpApi } from './http/app.ts'
+import { MemberNews } from './http/member-news.ts'
 import { createApiServer, SERVER_TIMES } from './http/server.ts'
 import { RequestMeter } from './metrics/request-meter.ts'
-import { MemberNews } from './util/member-news.ts'
 
 const OPS_CONNECTIONS_MAX = 64
 

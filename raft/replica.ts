@@ -25,7 +25,8 @@ import type {
   WireMessage,
 } from './core/types.ts'
 import { clusterNameOf } from './core/voters.ts'
-import { LastCopyError, type LoadedLog, StateDamagedError } from './ports.ts'
+import { type LoadedLog, StateDamagedError } from './ports.ts'
+import { Rebuild, type Rebuilt } from './rebuild.ts'
 import { hasLostLog, type Redone, redo } from './redo.ts'
 import type { ReplicaOptions } from './replica-options.ts'
 import { SnapshotDownload, SnapshotUpload } from './snapshot-transfer.ts'
@@ -40,11 +41,6 @@ export class DiskHangError extends Error {
   override readonly name = 'DiskHangError'
 }
 
-const REDO_BYTES = 4 * 1024 * 1024
-
-/** If no other node can help now, the replica tries again after this many election timeouts. */
-const MEND_AGAIN_TIMEOUTS = 60
-
 const CLIENTS_GONE_TICKS = 5
 
 export class Replica<Result> {
@@ -55,20 +51,14 @@ export class Replica<Result> {
   readonly #checkpoints: Checkpoints
   readonly #calls: WaitingCalls<Result>
   readonly #applying: Applying
+  readonly #rebuild: Rebuild
   #ticksWithoutWaiters = 0
   #turnDue = false
   #appendTicks: number | null = null
   #stopped = false
   #joined = false
   readonly #lostEnd: boolean
-  #rebuilding: boolean
-  /** The state machine is empty, and waits for a snapshot. */
-  #lacksState: boolean
-  /** Checkpoints up to here describe files that were given up, so they free no log. */
-  #replayedTo = -1
-  #handedOver: (() => void) | null = null
   #removing: Promise<unknown> = Promise.resolve()
-  #unmended: { error: StateDamagedError; ticks: number } | null = null
   /** After a restart, the data are old until the entry with this index is applied. */
   readonly redoneAt: Index
   #applied: Index
@@ -87,8 +77,16 @@ export class Replica<Result> {
     const lostEnd = found.lostEnd || hasLostLog(loaded, options)
     this.#raft = new Raft(options.config, { ...loaded, ...found, lostEnd })
     this.#lostEnd = found.lostEnd
-    this.#rebuilding = found.rebuilding
-    this.#lacksState = found.rebuilding
+    const rebuilt: Rebuilt = {
+      glance: () => this.glance(),
+      isStopped: () => this.#stopped,
+      inApplyOrder: (work) => this.#fatalIfRejected(this.#applying.inOrder(work)),
+      logIsSteady: () => this.#removing,
+      giveUpDownload: () => this.#download.giveUp(),
+      transferLeadership: () => this.transferLeadership(),
+      stateLost: () => this.#input({ type: 'StateLost' }),
+    }
+    this.#rebuild = new Rebuild(options, rebuilt, found.rebuilding)
     this.redoneAt = found.rebuilding ? 0 : found.commit
     this.#applied = found.rebuilding ? 0 : (found.checkpoint?.index ?? 0)
     this.#announced = loaded.identity
@@ -104,7 +102,7 @@ export class Replica<Result> {
       send: (message) => options.transport.send(message),
       askAgainTicks: options.config.electionTicks,
       inApplyOrder: (work) => this.#applying.inOrder(work),
-      readable: () => !this.#rebuilding,
+      readable: () => !this.rebuilding,
       refused: (error) => options.onStateDamaged?.(error),
       ended: (checkpoint) => this.#input({ type: 'SnapshotVerified', checkpoint }),
     })
@@ -138,7 +136,7 @@ export class Replica<Result> {
   async #emptyStore(): Promise<void> {
     const { stateMachine } = this.#options
     await stateMachine.empty({ isAheadOfLog: true })
-    if (!this.#rebuilding) await stateMachine.redoFrom(null)
+    if (!this.rebuilding) await stateMachine.redoFrom(null)
   }
 
   tick(ticks = 1): void {
@@ -153,7 +151,7 @@ export class Replica<Result> {
       this.#download.tick()
       if (this.#appendTicks !== null && ++this.#appendTicks > this.#options.diskHangTicks)
         this.#fatal(new DiskHangError('a write to the log has not returned; the disk hangs'))
-      this.#mendAgain()
+      this.#rebuild.tick()
     }
     this.#mendIfRejected(this.#applying.store())
     this.#maybeCheckpoint()
@@ -220,7 +218,7 @@ export class Replica<Result> {
   }
 
   get rebuilding(): boolean {
-    return this.#rebuilding
+    return this.#rebuild.isUnderWay
   }
 
   get idle(): boolean {
@@ -255,26 +253,17 @@ export class Replica<Result> {
    * `rebuilding` is true.
    */
   stateDamaged(error: StateDamagedError): void {
-    // In a rescue, only the read that has met the damage fails.
-    if (this.#rebuilding || this.#stopped || this.#options.isRescue) return
-    this.#rebuilding = true
-    const mended = this.#applying.inOrder(async () => {
-      if (await this.#buildAgain(error)) return
-      // Nobody has a better copy. Everything that is whole can still be read here.
-      this.#rebuilding = false
-      this.#unmended = { error, ticks: 0 }
-    })
-    this.#fatalIfRejected(mended)
+    this.#rebuild.begin(error)
   }
 
   async checkpoint(): Promise<void> {
-    if (!this.#stopped && !this.#rebuilding) await this.#checkpoints.take()
+    if (!this.#stopped && !this.rebuilding) await this.#checkpoints.take()
   }
 
   async stop(): Promise<void> {
     if (this.#stopped) return
     this.#stopped = true
-    this.#handedOver?.()
+    this.#rebuild.stop()
     this.#calls.stop()
     await this.#options.transport.close()
     await this.#applying.whenIdle()
@@ -353,7 +342,7 @@ export class Replica<Result> {
         await this.#applyEntries(task.entries)
       } catch (error) {
         if (!(error instanceof StateDamagedError)) throw error
-        if (!(await this.#buildAgain(error))) throw error
+        if (!(await this.#rebuild.run(error))) throw error
         await this.#applyEntries(task.entries)
       }
       this.#applying.finished(task)
@@ -364,7 +353,7 @@ export class Replica<Result> {
 
   async #applyEntries(entries: readonly Entry[]): Promise<void> {
     const { stateMachine } = this.#options
-    if (this.#lacksState) {
+    if (this.#rebuild.awaitsSnapshot) {
       // The snapshot will contain these entries.
       for (const entry of entries) this.#calls.loseResult(entry)
       return
@@ -378,78 +367,18 @@ export class Replica<Result> {
     this.#appliedTo(entries.at(-1)!.index)
   }
 
-  /**
-   * If the log still has its first entry, everything is applied again. Otherwise, the state stays
-   * empty until a snapshot of the leader has arrived. So a leader first hands over. Returns false
-   * if no other node can lead. Then the state stays as it is.
-   */
-  async #buildAgain(error: StateDamagedError): Promise<boolean> {
-    const { stateMachine, log, onStateDamaged } = this.#options
-    this.#rebuilding = true
-    await this.#removing
-    const { id, voters, firstIndex } = this.#raft.glance()
-    const isAlone = voters.length === 1 && voters[0] === id
-    if (isAlone && firstIndex > 1) throw new LastCopyError(error)
-    onStateDamaged?.(error)
-    this.#download.giveUp()
-    await this.#handOver()
-    const isInLog = this.#raft.glance().firstIndex === 1
-    if (this.#raft.glance().role === 'leader' && !isInLog) return false
-    this.#unmended = null
-    if (!isInLog) {
-      this.#lacksState = true
-      this.#input({ type: 'StateLost' })
-      await stateMachine.empty()
-      return true
-    }
-    await stateMachine.empty()
-    await stateMachine.redoFrom(null)
-    for (let next = 1; next <= this.#applied && !this.#stopped; ) {
-      const entries = await log.read(next, this.#applied, REDO_BYTES)
-      if (entries === 'compacted') throw new Error('the log lost entries while it was read')
-      await stateMachine.apply(entries)
-      await stateMachine.stored()
-      next = entries.at(-1)!.index + 1
-    }
-    this.#replayedTo = this.#applied
-    this.#rebuilding = false
-    return true
-  }
-
-  #mendAgain(): void {
-    if (this.#handedOver !== null && this.#raft.glance().transferringTo === null) this.#handedOver()
-    const { electionTicks } = this.#options.config
-    if (this.#unmended === null || ++this.#unmended.ticks < MEND_AGAIN_TIMEOUTS * electionTicks)
-      return
-    const { error } = this.#unmended
-    this.#unmended = null
-    this.stateDamaged(error)
-  }
-
-  /** Resolves when another node leads, or when no other node can lead now. */
-  #handOver(): Promise<void> {
-    return new Promise((resolve) => {
-      if (!this.transferLeadership()) return resolve()
-      this.#handedOver = () => {
-        this.#handedOver = null
-        resolve()
-      }
-    })
-  }
-
   #restore(checkpoint: Checkpoint): void {
     const restored = this.#applying.inOrder(async () => {
       this.#checkpoints.snapshotRestored(checkpoint.index)
-      this.#lacksState = false
       try {
         await this.#options.stateMachine.restore(checkpoint)
       } catch (error) {
         if (!(error instanceof StateDamagedError)) throw error
         this.#applied = checkpoint.index // The core goes on from there.
-        if (!(await this.#buildAgain(error))) throw error
-        if (this.#lacksState) return
+        if (!(await this.#rebuild.run(error))) throw error
+        if (this.#rebuild.awaitsSnapshot) return
       }
-      this.#rebuilding = false
+      this.#rebuild.snapshotRestored()
       this.#appliedTo(checkpoint.index)
     })
     this.#fatalIfRejected(restored)
@@ -478,15 +407,14 @@ export class Replica<Result> {
   }
 
   async #removeBefore(index: Index): Promise<void> {
-    // The state is perhaps built from the log just now. The next checkpoint will do.
-    if (this.#rebuilding || index <= this.#replayedTo + 1) return
+    if (!this.#rebuild.allowsRemovingBefore(index)) return
     const removed = this.#options.log.removeBefore(index)
     this.#removing = removed.catch(() => undefined)
     this.#input({ type: 'LogTrimmed', first: await removed })
   }
 
   #maybeCheckpoint(): void {
-    if (this.#download.busy || this.#rebuilding) return
+    if (this.#download.busy || this.rebuilding) return
     const { log, checkpointBytes } = this.#options
     if (!this.#isCheckpointDue && log.bytesSinceCheckpoint() < checkpointBytes) return
     if (!this.#checkpoints.mayTake) return
@@ -512,7 +440,7 @@ export class Replica<Result> {
 
   #fatalIfRejected(work: Promise<void>): void {
     work.catch((error) => {
-      if (error instanceof StateDamagedError && !this.#rebuilding) this.stateDamaged(error)
+      if (error instanceof StateDamagedError && !this.rebuilding) this.stateDamaged(error)
       else this.#fatal(error)
     })
   }

@@ -24,7 +24,7 @@ export const ORDER: Readonly<Record<string, string>> = {
     'contract/ errors.ts sdk/platform/ sdk/base/ sdk/call/ publisher.ts sdk/publish/ sdk/outbox/ sdk/locks/ ' +
     'sdk/cache/ sdk/work/ sdk/push/ sdk/retention/ sdk/ sdk/read/ sdk/shards/ sdk/target/ ./',
   node:
-    'util/ leveldb/ machine/ config/ first-release/ background/ access/ admission/ metrics/ api.ts http/ ' +
+    'util/ leveldb/ machine/ config/ peers/ first-release/ background/ access/ admission/ metrics/ api.ts http/ ' +
     'backup/ locks/ events/ logs/ cache/ queue/ members/ operate/ retention/ hooks/ page/ capabilities.ts group/ restore/ assembly/ ./',
   cluster:
     'commands.mjs node-flags.mjs node-version.mjs setup.mjs packaging/ cli/ input/ compare/ backup/ local/ ledger/ publish/ chaos/ bench/ ./',

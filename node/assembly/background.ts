@@ -29,7 +29,13 @@ export async function openBackground(
 ): Promise<Background> {
   const { log, monotonicMs, wallMs } = around
   const load = new Load(machine, monotonicMs)
-  const shared = { log, monotonicMs, machine, load, sleep: (ms: number) => sleep(ms) }
+  const shared = {
+    log,
+    monotonicMs,
+    machine: machine.maintenance,
+    load,
+    sleep: (ms: number) => sleep(ms),
+  }
   const upkeep = new Upkeep({
     ...shared,
     wallMs,

@@ -10,8 +10,8 @@ import { shardMark } from '../config/shard.ts'
 import type { Group } from '../group/group.ts'
 import { FIRST_LOG_FORMAT, NEWEST_LOG_FORMAT } from '../machine/log-format.ts'
 import type { ClusterView } from '../operate/overview/cluster-view.ts'
-import { PeerAddresses } from '../operate/overview/peer-addresses.ts'
-import { decodeReport, encodeReport } from '../operate/overview/report.ts'
+import { PeerAddresses } from '../peers/peer-addresses.ts'
+import { decodeReport, encodeReport } from '../peers/report.ts'
 import type { Links as AgreementLinks, OnReport } from '../restore/agreement.ts'
 import type { Assembly } from './assembly.ts'
 import { addressWarning, foundersWarning, logNote, peersWarning } from './link-advice.ts'
@@ -88,7 +88,7 @@ export class Links {
       formats,
       isRemoved: (peer) => this.#group?.backend.roll.isRemoved(peer) ?? false,
       onAbout: (peer, about) => this.#clientUrls.set(peer, about),
-      onReport: (peer, report) => this.view?.hear(peer, report),
+      onReport: (peer, report) => this.view?.gossip.hear(peer, report),
       onStrangerReport: (peer, report) =>
         this.addresses.heard(peer, decodeReport(report)?.annexes?.[ANNEX], true),
     })
@@ -98,7 +98,7 @@ export class Links {
   serve(group: Group, view: ClusterView): void {
     this.#group = group
     this.view = view
-    view.attach(ANNEX, this.addresses)
+    view.gossip.attach(ANNEX, this.addresses)
     this.#follow()
   }
 
@@ -145,7 +145,7 @@ export class Links {
     const { config } = this.#assembly
     const isUsed = isStranger || config.peers.every(({ id }) => id !== peer)
     if (isUsed) this.#warn(addressWarning(config, peer, url))
-    this.view?.reportSoon()
+    this.view?.gossip.reportSoon()
     this.#follow()
   }
 
@@ -173,7 +173,7 @@ export class Links {
       onNote: (note: TransportNote) => {
         logNote(around.log, config, note, this.#isEmpty)
         if (note.type !== 'linkUp') return
-        this.view?.reportSoon()
+        this.view?.gossip.reportSoon()
         this.#followed.atMs = Number.NEGATIVE_INFINITY
       },
     }

@@ -62,7 +62,7 @@ export async function openMember(assembly: Assembly, parts: Around): Promise<Mem
     raft: { ...settings.raft, life: links.life, seed, spareStore: around.drawStoreId() },
     logFormatMax: config.logFormatMax,
     shard: config.shard?.number ?? null,
-    isReady: (peer) => links.view?.isReady(peer) ?? false,
+    isReady: (peer) => links.view?.gossip.isReady(peer) ?? false,
     newestFormatOf: (peer) => transport.newestFormatOf(peer),
     toldPeerUrlOf: (id) => links.addresses.urlOf(id),
     hasStrangers: () => links.addresses.hasNewcomers,
@@ -87,7 +87,7 @@ export async function openMember(assembly: Assembly, parts: Around): Promise<Mem
     onOutvoted: () =>
       replica.stateDamaged(new StoreDamagedError('most nodes store other events than this one')),
   })
-  view.attach('clock', backend.quorumClock)
+  view.gossip.attach('clock', backend.quorumClock)
   links.serve(group, view)
   const delay = new EventLoopDelay(around.monotonicMs())
   sleeps.start(group, (lateMs, nowMs) => {

@@ -1,6 +1,6 @@
 // Lets a node delete the content of forgotten events, again and again, slowly while clients publish.
 
-import type { DedupStateMachine } from '../machine/dedup-state-machine.ts'
+import type { Maintenance } from '../machine/maintenance.ts'
 import { JobHealth, type JobSurroundings } from './job-health.ts'
 import { type Duty, type Load, pauseAfter } from './pace.ts'
 
@@ -17,7 +17,7 @@ const SWEEP: Duty = { cycle: 0.2, pauseMsMax: LOOK_EVERY_MS }
 const SWEEP_READ: Duty = { cycle: 0.2, pauseMsMax: 25 }
 
 export interface PurgingOptions extends JobSurroundings {
-  readonly machine: Pick<DedupStateMachine, 'purge' | 'sweep' | 'expungeImages'>
+  readonly machine: Pick<Maintenance, 'purge' | 'sweep' | 'expungeImages'>
   readonly load: Pick<Load, 'isBusy'>
   readonly checkpoint: () => Promise<void>
   readonly sleep: (ms: number) => Promise<unknown>

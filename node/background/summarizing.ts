@@ -1,6 +1,6 @@
 // Builds the summaries that let a search skip blocks (machine/search/), off the write path.
 
-import type { DedupStateMachine } from '../machine/dedup-state-machine.ts'
+import type { Maintenance } from '../machine/maintenance.ts'
 import { JobHealth, type JobSurroundings } from './job-health.ts'
 import { type Duty, type Load, pauseAfter } from './pace.ts'
 
@@ -14,7 +14,7 @@ const BEHIND: Duty = { cycle: 0.8, pauseMsMax: 1_000 }
 const BEHIND_BLOCKS = 400
 
 export interface SummarizingOptions extends JobSurroundings {
-  readonly machine: Pick<DedupStateMachine, 'summarize' | 'summaries'>
+  readonly machine: Pick<Maintenance, 'summarize' | 'summaries'>
   readonly load: Pick<Load, 'isBusy'>
   readonly isDiskLow: () => boolean
   readonly sleep: (ms: number) => Promise<unknown>

@@ -2,14 +2,13 @@
 // that read stored events.
 
 import type { TopicsPage } from '../../client/contract/read.ts'
-import { type Checkpoint, type Index, ORIGIN } from '../../raft/core/types.ts'
+import { type Checkpoint, ORIGIN } from '../../raft/core/types.ts'
 import { StoreBehindError } from '../../raft/ports.ts'
 import { readMarks, type StoreMarks } from '../leveldb/marks.ts'
 import type { Database, MakeDurable, SortedStore } from '../leveldb/sorted-store.ts'
 import { digestText } from './digest-sum.ts'
 import { EventJournal } from './event-journal.ts'
 import { StoreQueries } from './events/queries.ts'
-import { Scrubber } from './events/scrubber.ts'
 import type { Chunk } from './events/snapshot-chunk.ts'
 import { Survey } from './events/survey.ts'
 import type { Totals } from './events/totals.ts'
@@ -22,29 +21,19 @@ import type {
   RenderEvent,
   StoreStats,
 } from './events/types.ts'
-import { IMAGE_KEYS } from './images.ts'
-import type { PurgeStep } from './purge/purge.ts'
+import { Maintenance } from './maintenance.ts'
 import type { Cuts } from './records/cuts.ts'
-import { Scope } from './records/scope.ts'
+import type { Scope } from './records/scope.ts'
 import { ReplicatedState } from './replicated-state.ts'
 import type { StateOptions } from './state-options.ts'
 
 const NOTHING = new Uint8Array(0)
-const ALL_TOPICS = new Scope('**')
-/** An older release can open a store below this log format, and its purge would leave summaries behind. */
-const FORMAT_OF_SUMMARIES = 3
 
 export class DedupStateMachine extends ReplicatedState implements EventReader {
+  readonly maintenance: Maintenance
   readonly #journal: EventJournal
   readonly #queries: StoreQueries
   readonly #store: SortedStore
-  readonly #scrubber: Scrubber
-  readonly #compact: StateOptions['compact']
-  readonly #purgeStepEvents: number | undefined
-  /** Since the purge has last looked. */
-  #oldestOfferRead: Index = Number.POSITIVE_INFINITY
-  /** `dueAt`: the images are compacted once the log has a checkpoint from there on. */
-  #images: { expunges: number; dueAt: Index | null } = { expunges: 0, dueAt: 0 }
   #stats: StoreStats | null = null
   #statsOf: Totals | null = null
 
@@ -72,9 +61,15 @@ export class DedupStateMachine extends ReplicatedState implements EventReader {
     const { cuts } = this.records
     this.#queries = new StoreQueries(store, cuts, journal.erasures, journal.summaries)
     this.#store = store
-    this.#scrubber = new Scrubber(store, cuts, journal.erasures.index)
-    this.#compact = options?.compact
-    this.#purgeStepEvents = options?.purgeStepEvents
+    this.maintenance = new Maintenance({
+      ...{ ...options, store, journal, records: this.records },
+      appliedIndex: () => this.appliedIndex,
+      recordedIndex: () => this.recordedIndex,
+      hasForgotten: () => this.hasForgotten,
+      read: (reading) => this.read(reading),
+      change: (work) => this.change(work),
+      betweenEntries: (work) => this.betweenEntries(work),
+    })
   }
 
   stats(): StoreStats {
@@ -119,91 +114,15 @@ export class DedupStateMachine extends ReplicatedState implements EventReader {
   }
 
   override empty(options?: { isAheadOfLog: boolean }): Promise<void> {
-    return super.empty(options).then(() => this.#scrubber.restart())
-  }
-
-  /** Checks the next part of the store. Returns true at the end of each round. */
-  async scrub(): Promise<boolean> {
-    const { totals } = this.#journal
-    try {
-      return await this.change(() => this.#scrubber.next(totals))
-    } catch (error) {
-      this.#scrubber.restart()
-      throw error
-    }
-  }
-
-  /** Loads or builds the next summaries of blocks. Returns false if there was nothing to do. */
-  async summarize({ mayWrite } = { mayWrite: true }): Promise<boolean> {
-    const { summaries } = this.#journal
-    if (this.records.format < FORMAT_OF_SUMMARIES) return false
-    if (summaries.isLoaded && (!mayWrite || this.summaries().pending === 0)) return false
-    return this.change((last) => summaries.next(this.cuts.upToFor(ALL_TOPICS), last))
+    return super.empty(options).then(() => this.maintenance.storeWasEmptied())
   }
 
   summaries(): { built: number; pending: number } {
-    const { summaries, position } = this.#journal
-    return { built: summaries.count, pending: summaries.pending(position) }
-  }
-
-  /** Takes the content out of some forgotten events. Call it until it returns `done`. */
-  async purge(): Promise<PurgeStep> {
-    const { purge } = this.#journal
-    const step = await this.change(() =>
-      purge.next({
-        cuts: this.records.cuts,
-        applied: this.appliedIndex,
-        recorded: this.recordedIndex,
-        offered: this.#oldestOfferRead,
-        stepEvents: this.#purgeStepEvents,
-        betweenEntries: (work) => this.betweenEntries(work),
-      }),
-    )
-    if (step === 'busy' || step === 'done') this.#oldestOfferRead = Number.POSITIVE_INFINITY
-    if (step === 'done') return this.#purgeImages()
-    if (step !== 'compact') return step
-    for (const range of await this.change(() => purge.toCompact()))
-      await this.read(async () => this.#compact?.(range))
-    await this.change(() => purge.compacted(this.cuts))
-    return 'more'
-  }
-
-  /**
-   * Older images of the records can quote forgotten events, as the reason of a dead letter does. The
-   * checkpoint after an expunge() replaces them all. A start compacts them, too: a crash may have come between.
-   */
-  async #purgeImages(): Promise<PurgeStep> {
-    const { expunges } = this.records.store
-    if (this.#images.expunges !== expunges) this.#images = { expunges, dueAt: this.appliedIndex }
-    const { dueAt } = this.#images
-    if (dueAt === null || !this.hasForgotten) return 'done'
-    if (this.recordedIndex < dueAt) return 'checkpoint'
-    await this.read(async () => this.#compact?.(IMAGE_KEYS))
-    this.#images.dueAt = null
-    return 'done'
-  }
-
-  /**
-   * A record that is long gone may have quoted an event that a rule forgets later, so no op knows that an
-   * image must go. Returns false if no checkpoint could replace the images now, or none needs to.
-   */
-  expungeImages(): boolean {
-    if (!this.hasForgotten || this.appliedIndex <= this.recordedIndex) return false
-    this.records.store.expunges += 1
-    return true
-  }
-
-  /** Frees the room of some deleted ids. Returns false if there was nothing to do. */
-  async sweep(pause?: () => Promise<unknown>): Promise<boolean> {
-    const { sweep } = this.#journal
-    if (!sweep.isUnderWay) return false
-    const part = await this.read(() => sweep.next(pause))
-    await this.read(async () => this.#compact?.(part))
-    return true
+    return this.maintenance.summaries()
   }
 
   override async readChunk(offer: Checkpoint, after: number, bytesMax: number): Promise<Chunk> {
-    this.#oldestOfferRead = Math.min(this.#oldestOfferRead, offer.index)
+    this.maintenance.offerIsRead(offer.index)
     const chunk = await super.readChunk(offer, after, bytesMax)
     // The records of the snapshot would not know why something is missing.
     const isOutdated = offer.index < this.#journal.purge.touchedIndex
@@ -223,7 +142,7 @@ export class DedupStateMachine extends ReplicatedState implements EventReader {
 
   override async restore(checkpoint: Checkpoint): Promise<void> {
     await super.restore(checkpoint)
-    this.#images.dueAt = checkpoint.index
+    this.maintenance.snapshotWasRestored(checkpoint.index)
     await this.#noteForgottenIds()
   }
 
@@ -269,11 +188,6 @@ export class DedupStateMachine extends ReplicatedState implements EventReader {
 
   purgedTo(pattern: string): number {
     return this.#journal.purge.placeOf(pattern)
-  }
-
-  /** The part of the store that the present round has checked, from 0 to 1. */
-  get scrubbed(): number {
-    return this.#scrubber.progress
   }
 
   topics(after: string | null, limit: number): Promise<TopicsPage> {

@@ -1,5 +1,5 @@
 // Which nodes the operator wants: one record for each, under its id. The leader makes the voters
-// follow (node/group/reconciler.ts). A wish only moves on, member → leaving → removed, and the last
+// follow (node/group/membership/reconciler.ts). A wish only moves on, member → leaving → removed, and the last
 // stays as a tombstone: the old process may still run, with votes that it gave under that id.
 
 import { MEMBERS_MAX } from '../../client/contract/members.ts'

@@ -3,10 +3,11 @@
 
 import type { MemberChange } from '../../client/contract/members.ts'
 import { SekaliError } from '../../client/errors.ts'
-import type { Node, WaitingNode } from '../api.ts'
+import type { Node } from '../api.ts'
 import { shardMark } from '../config/shard.ts'
 import { RecordsService } from '../http/records-service.ts'
 import { waitForEarlierWrites } from '../http/wait.ts'
+import type { WaitingNode } from '../peers/peer-addresses.ts'
 import { MembersMachine } from './members-machine.ts'
 import { type Known, MEMBERS, MEMBERS_LOG_FORMAT, type MembersOp } from './ops.ts'
 import { quorumOf } from './quorum.ts'

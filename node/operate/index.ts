@@ -4,8 +4,6 @@ import type { Capability } from '../http/capability.ts'
 import { metricsOfNode } from './metrics/families.ts'
 import { operateRoutes } from './routes.ts'
 
-export type { Annex } from '../util/annex.ts'
-
 export const operate: Capability = {
   tags: { operate: 'Information about this node and the cluster.' },
   open: (node) => ({ routes: operateRoutes(node), metrics: metricsOfNode(node) }),

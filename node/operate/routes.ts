@@ -19,13 +19,14 @@ import {
   type UnreadyReason,
 } from '../../client/contract/state.ts'
 import { SekaliError } from '../../client/errors.ts'
-import type { Backend, Node, WaitingNode } from '../api.ts'
+import type { Backend, Node } from '../api.ts'
 import type { Env } from '../http/env.ts'
 import { RETRY_AFTER } from '../http/openapi/document.ts'
 import { query, route } from '../http/route.ts'
 import { isRebuilding, waitUntilFresh } from '../http/wait.ts'
 import { quorumOf } from '../members/index.ts'
-import { figuresOf, roundSeconds } from './overview/report.ts'
+import type { WaitingNode } from '../peers/peer-addresses.ts'
+import { figuresOf, roundSeconds } from './figures.ts'
 
 const DIGEST_WAIT_MS_MAX = 2_000
 

@@ -6,7 +6,7 @@
 // not, even if it has the same events: it lacks the record of the restore.
 
 import type { TransportEvents } from '../../raft/ports.ts'
-import { decodeReport, encodeReport, type PeerReport } from '../operate/overview/report.ts'
+import { decodeReport, encodeReport, type PeerReport } from '../peers/report.ts'
 import type { Log } from '../util/log.ts'
 
 const REPORT_EVERY_MS = 500

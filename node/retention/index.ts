@@ -36,7 +36,7 @@ export const retention: Capability & Replicated = {
     const keeper = new Keeper({ ...node, machine, vote: (op) => service.vote(op) })
     node.instruments.jobs.push(keeper.health)
     const loan = new Loan(node, machine)
-    node.view.attach('loan', loan)
+    node.view.gossip.attach('loan', loan)
     node.backend.onMoved(() => void keeper.tick())
     return {
       routes: retentionRoutes(node, service, loan),

@@ -8,13 +8,15 @@
 import { z } from 'zod'
 import type { Node } from '../api.ts'
 import { erasureIn } from '../machine/erasures/erasure.ts'
-import type { Annex } from '../operate/index.ts'
+import type { Annex } from '../peers/annex.ts'
 import type { Terms } from './ops.ts'
 import type { RetentionMachine } from './retention-machine.ts'
 import { scopeOf, termsOf } from './rules.ts'
 
-/** A report has 4 KiB. What does not fit comes with the next ones. */
+/** What does not fit comes with the next reports. */
 const LOAN_BYTES_MAX = 2_048
+/** The message without its items. */
+const LOAN_HEAD_BYTES = 160
 const NEWEST_ERASURES = 20
 const WANTED_FOR_MS = 2_000
 
@@ -65,14 +67,18 @@ export class Loan implements Annex {
     return isAhead ? [...this.#borrowed.rules.values()] : []
   }
 
-  own(): unknown {
+  own(roomBytes: number): unknown {
     const { backend, monotonicMs } = this.#node
     const { role, appliedIndex: index } = backend.standing()
     const wants = backend.process().diskLow
     if (role !== 'leader' || monotonicMs() >= this.#wantedUntilMs) return { wants }
     this.#moved()
     const all = this.#items()
-    const items = this.#nextOf(all.filter((item) => bytesOf(item) <= LOAN_BYTES_MAX))
+    const bytesMax = Math.min(LOAN_BYTES_MAX, roomBytes - LOAN_HEAD_BYTES)
+    const items = this.#nextOf(
+      all.filter((item) => bytesOf(item) <= bytesMax),
+      bytesMax,
+    )
     const isAllLent = items.length === all.length && this.#machine.cuts.singles === 0
     const neededIndex = isAllLent ? 0 : this.#lastForgetting.index
     return { wants, loan: { index, erasures: backend.events.erasures, neededIndex, items } }
@@ -114,16 +120,17 @@ export class Loan implements Annex {
     return [...rules, ...left.map(([topic, to]) => ({ topic, to })), ...this.#erased]
   }
 
-  #nextOf(all: readonly Item[]): Item[] {
+  #nextOf(all: readonly Item[], bytesMax: number): Item[] {
     const items: Item[] = []
     for (let bytes = 0; items.length < all.length; this.#next += 1) {
       const item = all[this.#next % all.length]!
       bytes += bytesOf(item)
-      if (bytes > LOAN_BYTES_MAX) break
+      if (bytes > bytesMax) break
       items.push(item)
     }
     return items
   }
 }
 
-const bytesOf = (item: Item): number => Buffer.byteLength(JSON.stringify(item))
+/** With its comma. */
+const bytesOf = (item: Item): number => Buffer.byteLength(JSON.stringify(item)) + 1

@@ -2,6 +2,7 @@
 // twice in one term (raft/README.md, rule 4).
 
 import type { RaftConfig, RaftStart } from './config.ts'
+import { checkChange, type IdentityState, stateAtStart } from './identity-states.ts'
 import type { RaftLog } from './log.ts'
 import {
   type Glance,
@@ -27,6 +28,7 @@ import {
 
 export class Identities {
   #identity: Identity
+  #state: IdentityState
   readonly #self: NodeId
   readonly #spareStore: StoreId
   readonly #log: RaftLog
@@ -35,13 +37,13 @@ export class Identities {
   readonly #storesOfVoters = new Map<NodeId, StoreId>()
   readonly #seen = new Map<NodeId, Seen>()
   readonly #voters: Voters
-  #hasLostData = false
   /** Who pins another store for this node, and how much it has applied. No such entry clears it. */
   readonly #outdatedUpTo = new Map<NodeId, Index>()
 
   constructor({ id, spareStore }: RaftConfig, start: RaftStart, log: RaftLog) {
     this.#self = id
     this.#identity = start.identity
+    this.#state = stateAtStart(start.identity)
     this.#spareStore = spareStore
     this.#log = log
     this.#voters = new Voters(id, log)
@@ -84,7 +86,7 @@ export class Identities {
 
   get standing(): Glance['standing'] {
     if (this.#identity.member) return 'member'
-    return this.#hasLostData && this.voters.includes(this.#self) ? 'suspect' : 'forming'
+    return this.#state === 'suspect' && this.voters.includes(this.#self) ? 'suspect' : 'forming'
   }
 
   counts(node: NodeId): boolean {
@@ -186,7 +188,7 @@ export class Identities {
         return 'lost'
       }
       if (!this.#identity.member) {
-        this.#hasLostData = true
+        this.#change('suspect', this.#identity)
         this.#outdatedUpTo.set(peer, Math.max(this.#outdatedUpTo.get(peer) ?? 0, said.commit))
       }
       this.#appliedAtAnswer.set(peer, said.commit)
@@ -219,20 +221,21 @@ export class Identities {
     const { member, invited } = this.#identity
     if (member || invited || this.#log.last.index > 0) return false
     const cluster = { members: founders, ...(origin !== null && { origin }) }
-    this.#identity = { ...this.#identity, ...cluster, pins: [], invited: true }
+    const state = this.#state === 'suspect' ? 'suspect' : 'invited'
+    this.#change(state, { ...this.#identity, ...cluster, pins: [], invited: true })
     for (const known of [this.#shownStores, this.#appliedAtAnswer, this.#seen]) known.clear()
     return true
   }
 
   becomesMember(): boolean {
-    if (this.#identity.member || this.#hasLostData || this.#identity.invited) return false
+    if (this.#state !== 'founding') return false
     // A founder must first hear from all other nodes and catch up with them. Then it may vote.
     for (const node of this.#identity.members) {
       if (node === this.#self) continue
       const peerHadApplied = this.#appliedAtAnswer.get(node)
       if (peerHadApplied === undefined || peerHadApplied > this.#log.applied) return false
     }
-    this.#identity = { ...this.#identity, member: true }
+    this.#change('member', { ...this.#identity, member: true })
     return true
   }
 
@@ -245,14 +248,13 @@ export class Identities {
   }
 
   becomeSuspect(): void {
-    this.#hasLostData = true
     this.#appliedAtAnswer.clear()
     this.#outdatedUpTo.clear()
     const origin = originOf(this.#identity)
     const kept = { ...this.#identity, ...(origin !== null && { origin }) }
-    this.#identity = { ...kept, store: this.#spareStore, member: false }
     // With its compacted log, it would pass for a node that founds a cluster from a backup.
-    if (this.#log.base.index > 0) this.#identity = { ...this.#identity, invited: true }
+    const invited = this.#log.base.index > 0 && { invited: true as const }
+    this.#change('suspect', { ...kept, store: this.#spareStore, member: false, ...invited })
   }
 
   /** Takes over a committed config. Returns true if this node may vote because of it. */
@@ -262,17 +264,17 @@ export class Identities {
     const learners = Array.from(this.#shownStores, ([node, store]) => ({ node, store }))
     this.#pin([...learners, ...pins.filter((pin) => pin.node !== this.#self)])
     const hasChanged = !sameNames(voters, appliedVoters(this.#identity))
-    this.#identity = { ...this.#identity, configIndex, ...(hasChanged && { voters }) }
+    this.#change(this.#state, { ...this.#identity, configIndex, ...(hasChanged && { voters }) })
     const own = storeIn(pins, this.#self)
     const { awaitedConfig, ...confirmed } = this.#identity
-    if (awaitedConfig !== undefined && own === confirmed.store) this.#identity = confirmed
+    if (awaitedConfig !== undefined && own === confirmed.store) this.#change(this.#state, confirmed)
     return this.admit(own, configIndex)
   }
 
   /** Like admit(), for an entry that only a candidate has. */
   admitAhead(store: StoreId | null, index: Index): boolean {
     if (!this.admit(store, index)) return false
-    this.#identity = { ...this.#identity, awaitedConfig: index }
+    this.#change('member', { ...this.#identity, awaitedConfig: index })
     return true
   }
 
@@ -281,8 +283,7 @@ export class Identities {
     if (this.#identity.member || store !== this.#identity.store) return false
     // Any other node may count the entries of another cluster.
     if (this.peers.some((peer) => index <= (this.#outdatedUpTo.get(peer) ?? -1))) return false
-    this.#hasLostData = false
-    this.#identity = { ...this.#identity, member: true }
+    this.#change('member', { ...this.#identity, member: true })
     return true
   }
 
@@ -304,6 +305,12 @@ export class Identities {
     for (const [node, store] of merged) if (this.pinned(node) !== store) this.#seen.delete(node)
     const sorted = [...merged].map(([node, store]) => ({ node, store }))
     sorted.sort((a, b) => (a.node < b.node ? -1 : 1))
-    this.#identity = { ...this.#identity, pins: sorted }
+    this.#change(this.#state, { ...this.#identity, pins: sorted })
+  }
+
+  #change(state: IdentityState, identity: Identity): void {
+    checkChange(this.#self, { state: this.#state, identity: this.#identity }, { state, identity })
+    this.#state = state
+    this.#identity = identity
   }
 }

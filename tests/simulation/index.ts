@@ -124,7 +124,7 @@ export class SimulatedCluster {
   async scrub(id: NodeId): Promise<void> {
     const { machine, replica } = this.node(id).running!
     const round = async () => {
-      while (!replica.rebuilding && !(await machine.scrub()));
+      while (!replica.rebuilding && !(await machine.maintenance.scrub()));
     }
     await this.#do(round().catch(() => {}))
     await this.#cluster.world.until(() => !replica.rebuilding, PATIENCE_US, `${id} is whole again`)

@@ -13,7 +13,7 @@ import { Sekali } from '../../client/sekali.ts'
 import { shardMark } from '../../node/config/shard.ts'
 import { createApiServer } from '../../node/http/server.ts'
 import { MembersMachine } from '../../node/members/index.ts'
-import { REPORT_EVERY_MS } from '../../node/operate/overview/cluster-view.ts'
+import { REPORT_EVERY_MS } from '../../node/peers/gossip.ts'
 import { reachNewestFormat, startNodes, type TestNode } from '../node/harness.ts'
 
 const COMMAND = join(import.meta.dirname, '..', '..', 'cluster', 'sekali.mjs')
@@ -131,7 +131,7 @@ test('`add` at a follower waits until the learner reports that it has caught up'
 
   await learner.replica.settle()
   learner.clock.advance(REPORT_EVERY_MS)
-  follower.view.hear('n4', learner.told.at(-1)!)
+  follower.view.gossip.hear('n4', learner.told.at(-1)!)
   expect(await run(url, 'add n4', token)).toMatchObject({ code: 0 })
 })
 

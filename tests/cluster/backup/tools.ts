@@ -133,7 +133,11 @@ export async function expire(node: TestNode, topic: string, to: number): Promise
 }
 
 export async function purge({ machine }: TestNode): Promise<void> {
-  for (let step = await machine.purge(); step !== 'done'; step = await machine.purge()) {
+  for (
+    let step = await machine.maintenance.purge();
+    step !== 'done';
+    step = await machine.maintenance.purge()
+  ) {
     if (step === 'checkpoint') await machine.recorded((await machine.checkpoint())!.index)
   }
 }

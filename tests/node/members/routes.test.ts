@@ -8,7 +8,7 @@ import { type Cluster, clusterSchema } from '../../../client/contract/state.ts'
 import { hashToken } from '../../../node/access/access.ts'
 import { shardMark } from '../../../node/config/shard.ts'
 import { MembersMachine } from '../../../node/members/index.ts'
-import { REPORT_FRESH_MS } from '../../../node/operate/overview/cluster-view.ts'
+import { REPORT_FRESH_MS } from '../../../node/peers/gossip.ts'
 import {
   PUBLISH_DEADLINE_MS,
   type Reply,
@@ -178,13 +178,13 @@ describe('removing', () => {
   const ABSENCES: Record<string, (asked: TestNode, absent: TestNode) => void> = {
     'is not connected': (asked) => void asked.unlinked.add('n3'),
     hangs: (asked, absent) => {
-      asked.view.hear('n3', absent.told.at(-1)!)
+      asked.view.gossip.hear('n3', absent.told.at(-1)!)
       asked.clock.advance(REPORT_FRESH_MS + 1)
     },
     'has lost its data': (asked, absent) => {
       absent.replica.standing = 'suspect'
       asked.clock.advance(REPORT_FRESH_MS)
-      asked.view.hear('n3', absent.told.at(-1)!)
+      asked.view.gossip.hear('n3', absent.told.at(-1)!)
     },
   }
 

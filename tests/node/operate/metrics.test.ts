@@ -255,11 +255,11 @@ describe('what is counted', () => {
 
     expect(await differs()).toBe(undefined)
     n1!.clock.advance(1_000)
-    n2!.view.hear('n1', n1!.told.at(-1)!)
+    n2!.view.gossip.hear('n1', n1!.told.at(-1)!)
     expect(await differs()).toBe(0)
     other.clock.advance(1_000)
     n2!.clock.advance(1_000)
-    n2!.view.hear('n1', other.told.at(-1)!)
+    n2!.view.gossip.hear('n1', other.told.at(-1)!)
     expect(await differs()).toBe(1)
   })
 

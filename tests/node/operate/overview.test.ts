@@ -2,16 +2,12 @@
 
 import { describe, expect, test } from 'vitest'
 import { type Overview, overviewSchema } from '../../../client/contract/overview.ts'
-import {
-  PERIODS_MAX,
-  REPORT_EVERY_MS,
-  REPORT_FRESH_MS,
-  REPORT_GAP_MS_MIN,
-} from '../../../node/operate/overview/cluster-view.ts'
+import { PERIODS_MAX } from '../../../node/operate/overview/cluster-view.ts'
 import {
   RATE_INTERVAL_MS,
   RATE_INTERVALS_MAX,
 } from '../../../node/operate/overview/rate-history.ts'
+import { REPORT_EVERY_MS, REPORT_FRESH_MS, REPORT_GAP_MS_MIN } from '../../../node/peers/gossip.ts'
 import { REPORT_BYTES_MAX } from '../../../raft/transport/limits.ts'
 import { startNode, startNodes, type TestNode } from '../harness.ts'
 
@@ -34,7 +30,7 @@ async function pair(): Promise<[TestNode, TestNode]> {
 /** What `from` says now reaches `to`. */
 function report(from: TestNode, to: TestNode): void {
   from.clock.advance(REPORT_EVERY_MS)
-  to.view.hear(from.replica.id, from.told.at(-1)!)
+  to.view.gossip.hear(from.replica.id, from.told.at(-1)!)
 }
 
 describe('the nodes', () => {
@@ -66,7 +62,7 @@ describe('the nodes', () => {
 
   test('a peer is ready while it says so and is heard', async () => {
     const [n1, n2] = await pair()
-    const isReady = () => n1.view.isReady('n2')
+    const isReady = () => n1.view.gossip.isReady('n2')
     expect(isReady()).toBe(false)
     report(n2, n1)
     expect(isReady()).toBe(true)
@@ -87,11 +83,11 @@ describe('the nodes', () => {
     const said = JSON.parse(Buffer.from(n2.told.at(-1)!).toString())
 
     n1.clock.advance(1)
-    n1.view.hear('n2', Buffer.from(JSON.stringify({ ...said, digest: 'f'.repeat(32) })))
-    expect(n1.view.isReady('n2')).toBe(false)
+    n1.view.gossip.hear('n2', Buffer.from(JSON.stringify({ ...said, digest: 'f'.repeat(32) })))
+    expect(n1.view.gossip.isReady('n2')).toBe(false)
 
     report(n2, n1)
-    expect(n1.view.isReady('n2')).toBe(true)
+    expect(n1.view.gossip.isReady('n2')).toBe(true)
   })
 
   test('what a peer says of itself is shown as it said it, with its age', async () => {
@@ -196,7 +192,7 @@ describe('digests', () => {
     for (let time = 0; time < 2; time++) {
       n1.clock.advance(REPORT_EVERY_MS)
       const said = JSON.parse(Buffer.from(n1.told.at(-1)!).toString())
-      n2.view.hear('n1', Buffer.from(JSON.stringify({ ...said, digest: 'f'.repeat(32) })))
+      n2.view.gossip.hear('n1', Buffer.from(JSON.stringify({ ...said, digest: 'f'.repeat(32) })))
       expect((await rowOf(n2, 'n1')).digest_check).toMatchObject({
         verdict: 'differs',
         index: 1 + time,
@@ -214,10 +210,10 @@ describe('digests', () => {
     const said = JSON.parse(Buffer.from(n1!.told.at(-1)!).toString())
     const otherwise = Buffer.from(JSON.stringify({ ...said, digest: 'f'.repeat(32) }))
 
-    n2!.view.hear('n1', otherwise)
+    n2!.view.gossip.hear('n1', otherwise)
     n2!.clock.advance(REPORT_EVERY_MS)
     expect(n2!.warnings).not.toContain('outvoted')
-    n2!.view.hear('n3', otherwise)
+    n2!.view.gossip.hear('n3', otherwise)
     n2!.clock.advance(REPORT_EVERY_MS)
     n2!.clock.advance(REPORT_EVERY_MS)
     expect(n2!.warnings.filter((cause) => cause === 'outvoted')).toHaveLength(1)
@@ -291,8 +287,8 @@ describe('reports', () => {
       typeof garbage === 'function' ? JSON.stringify(garbage(said)) : garbage,
     )
 
-    n2.view.hear('n1', bytes)
-    n2.view.hear('n1', bytes)
+    n2.view.gossip.hear('n1', bytes)
+    n2.view.gossip.hear('n1', bytes)
 
     expect(await rowOf(n2, 'n1')).toEqual({ ...before, reports_ignored: 2 })
     expect(n2.warnings).toEqual(['this node cannot read a report of a peer'])
@@ -303,7 +299,7 @@ describe('reports', () => {
     n1.clock.advance(REPORT_EVERY_MS)
     const said = JSON.parse(Buffer.from(n1.told.at(-1)!).toString())
 
-    n2.view.hear('n1', Buffer.from(JSON.stringify({ ...said, mood: 'good' })))
+    n2.view.gossip.hear('n1', Buffer.from(JSON.stringify({ ...said, mood: 'good' })))
 
     const row = await rowOf(n2, 'n1')
     expect(row).toMatchObject({ reports_ignored: 0, report: { role: 'leader' } })

@@ -73,7 +73,11 @@ test('also when a rule has deleted the events with their ids', async () => {
     'PUT',
   )
   await until(async () => (await node.request('/events/jobs/3')).status === 404)
-  for (let step = await node.machine.purge(); step !== 'done'; step = await node.machine.purge()) {
+  for (
+    let step = await node.machine.maintenance.purge();
+    step !== 'done';
+    step = await node.machine.maintenance.purge()
+  ) {
     if (step === 'checkpoint') await node.machine.recorded((await node.machine.checkpoint())!.index)
   }
   await publish('jobs', '1')

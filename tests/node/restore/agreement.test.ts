@@ -1,8 +1,8 @@
 // What a node does before it restores a backup, depending on what the other nodes say.
 
 import { expect, test } from 'vitest'
-import type { PeerReport } from '../../../node/operate/overview/report.ts'
-import { encodeReport } from '../../../node/operate/overview/report.ts'
+import type { PeerReport } from '../../../node/peers/report.ts'
+import { encodeReport } from '../../../node/peers/report.ts'
 import { type Agreement, agreeWithPeers, type OnReport } from '../../../node/restore/agreement.ts'
 import type { TransportEvents } from '../../../raft/ports.ts'
 import { turnsUntil } from '../harness.ts'

@@ -59,6 +59,6 @@ export async function restored(
   const options = { ...into(newDirectory(), from), ...more }
   await restoreIfEmpty(options)
   const node = await started(options)
-  while (!(await node.machine.scrub()));
+  while (!(await node.machine.maintenance.scrub()));
   return node
 }

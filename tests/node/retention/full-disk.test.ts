@@ -37,8 +37,8 @@ beforeEach(() => start())
 async function exchangeReports(from = leader, name = 'n1') {
   for (let time = 0; time < 3; time += 1) {
     await pass([leader, other], 1_000)
-    from.view.hear('n3', full.told.at(-1)!)
-    full.view.hear(name, from.told.at(-1)!)
+    from.view.gossip.hear('n3', full.told.at(-1)!)
+    full.view.gossip.hear(name, from.told.at(-1)!)
   }
 }
 
@@ -56,7 +56,7 @@ test('a rule hides and purges there, and the node is equal to the others afterwa
   expect(await rulesOf(full)).toMatchObject([{ topic: 'logs', forgotten_to: 2 }])
   expect(await contentOf(full)).not.toContain('about old')
   full.machine.cuts.borrowed.clear() // as after a restart
-  expect([await full.machine.scrub(), await idsIn(full)]).toEqual([true, ['order']])
+  expect([await full.machine.maintenance.scrub(), await idsIn(full)]).toEqual([true, ['order']])
 
   full.replica.resumeApply()
   await full.replica.settle()

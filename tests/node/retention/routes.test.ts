@@ -70,7 +70,7 @@ describe('forgotten on request', () => {
     await forget(node, { topic: 'customers.2' })
     await purge(node)
 
-    expect(await node.machine.scrub()).toBe(true)
+    expect(await node.machine.maintenance.scrub()).toBe(true)
     expect(node.machine.stats().digest).toBe(digest)
     const { data } = await node.machine.readChunk(node.machine.offer(), 0, 1_000_000)
     expect(String(data)).toContain('about b')
@@ -248,7 +248,7 @@ test('the ordering key of a message that was done leaves the files after a rule 
   const { token } = (await send(node, 'POST', '/queue/consume', { topic: 'people' })).body
   await node.machine.recorded((await node.machine.checkpoint())!.index)
   await send(node, 'POST', '/queue/ack', { topic: 'people', token })
-  expect(node.machine.expungeImages()).toBe(false)
+  expect(node.machine.maintenance.expungeImages()).toBe(false)
   await changeRule(node, { topic: 'people', max_age_sec: 60 })
   const isForgotten = async () => {
     await pass([node], MINUTE_MS)
@@ -259,7 +259,7 @@ test('the ordering key of a message that was done leaves the files after a rule 
   expect(hasKey()).toBe(true)
   await publish(node, 'other', 'b')
 
-  expect(node.machine.expungeImages()).toBe(true)
+  expect(node.machine.maintenance.expungeImages()).toBe(true)
   await purge(node)
 
   expect(hasKey()).toBe(false)

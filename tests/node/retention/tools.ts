@@ -51,7 +51,11 @@ export async function useNewestFormat(nodes: readonly TestNode[]): Promise<void>
 
 /** What the job in the background does, until nothing is left. */
 export async function purge({ machine }: TestNode): Promise<void> {
-  for (let step = await machine.purge(); step !== 'done'; step = await machine.purge()) {
+  for (
+    let step = await machine.maintenance.purge();
+    step !== 'done';
+    step = await machine.maintenance.purge()
+  ) {
     if (step === 'checkpoint') await machine.recorded((await machine.checkpoint())!.index)
   }
 }

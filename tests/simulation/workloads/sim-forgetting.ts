@@ -318,8 +318,8 @@ export class Forgetting implements Observer {
       this.#hearLoans(node, running)
       if (this.#running) await this.#keeperOf(node, running).tick()
       const { version } = running.machine.cuts
-      await running.machine.summarize()
-      const step = await running.machine.purge()
+      await running.machine.maintenance.summarize()
+      const step = await running.machine.maintenance.purge()
       if (step === 'done' && !this.#running && this.#purged.get(running) !== version) {
         await this.#checkSummaries(node)
       }

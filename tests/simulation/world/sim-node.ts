@@ -437,7 +437,7 @@ export class SimNode implements Observed {
     const { machine, replica } = group
     const next = async () => {
       if (!this.storeDisk.isDamaged) return
-      if (!replica.rebuilding) await machine.scrub().catch(() => {})
+      if (!replica.rebuilding) await machine.maintenance.scrub().catch(() => {})
       this.#scrub(life, group)
     }
     life.after(50 * MS, 'scrub', () => void next())

@@ -63,14 +63,14 @@ const PLANTS: readonly Plant[] = [
     },
   ),
   node(
-    'group/reconciler.ts',
+    'group/membership/reconciler.ts',
     'a lagging node is promoted',
     'isSound: isCaughtUp === true && (',
     'isSound: (!isVoter && peer?.recentlyActive === true) || isCaughtUp === true && (',
   ),
   {
     ...node(
-      'group/next-step.ts',
+      'group/membership/next-step.ts',
       'a leader removes itself without handing over',
       "{ type: 'handOver', node: successor.id }",
       "{ type: 'remove', node: leader }",
@@ -99,8 +99,8 @@ const PLANTS: readonly Plant[] = [
   core(
     'identity.ts',
     'an invited node takes part in the founding',
-    ' || this.#hasLostData || this.#identity.invited) return false',
-    ' || this.#hasLostData) return false',
+    "if (this.#state !== 'founding') return false",
+    "if (this.#state !== 'founding' && this.#state !== 'invited') return false",
   ),
   core(
     'voters.ts',

@@ -69,8 +69,8 @@ export const STORE_IDS: readonly Plant[] = [
     ...core(
       'identity.ts',
       'a suspect is cleared by whom it meets',
-      'if (this.#identity.member || this.#hasLostData || ',
-      'if (this.#identity.member || ',
+      "if (this.#state !== 'founding') return false",
+      'if (this.#identity.member || this.#identity.invited) return false',
     ),
     scenario: 'forgotten-vote',
   },

@@ -38,7 +38,7 @@ async function expectOnlyLast(node: ForgettingNode, isPurged: boolean) {
       .toString()
       .match(/SECRET-\d+/g),
   ).toEqual(['SECRET-39', 'SECRET-39'])
-  while (!(await node.machine.scrub()));
+  while (!(await node.machine.maintenance.scrub()));
   if (!isPurged) return
   expect((await node.snapshot()).toString().match(/SECRET/g)).toHaveLength(2)
   expect([node.machine.cuts.isEmpty, node.machine.records.store.count]).toEqual([true, 1])
@@ -82,7 +82,7 @@ test('a tombstone that no erasure explains is damage', async () => {
   await node.purge()
   await node.store.clear({ gte: Buffer.from('xt'), lte: Buffer.from('xu') })
 
-  await expect(node.machine.scrub()).rejects.toMatchObject({ code: 'rebuilding' })
+  await expect(node.machine.maintenance.scrub()).rejects.toMatchObject({ code: 'rebuilding' })
 })
 
 test.each(['content', 'ids'])(
@@ -93,7 +93,7 @@ test.each(['content', 'ids'])(
     if (what === 'ids') await node.forgetIds('people.1.mail', 2)
     else await node.ask({ type: 'erase', erasure: { topic: 'people.1.mail', from: 0, to: 2 } })
     const checkpoint = await node.record()
-    while ((await node.snapshot()).includes('SECRET-1')) await node.machine.purge()
+    while ((await node.snapshot()).includes('SECRET-1')) await node.machine.maintenance.purge()
     expect(node.store.compacted).toEqual([])
 
     const after = await ForgettingNode.open(

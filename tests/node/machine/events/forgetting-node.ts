@@ -83,7 +83,11 @@ export class ForgettingNode {
 
   async purge(): Promise<void> {
     const { machine } = this
-    for (let step = await machine.purge(); step !== 'done'; step = await machine.purge())
+    for (
+      let step = await machine.maintenance.purge();
+      step !== 'done';
+      step = await machine.maintenance.purge()
+    )
       if (step === 'checkpoint') await this.record()
   }
 

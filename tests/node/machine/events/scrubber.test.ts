@@ -30,11 +30,11 @@ async function change(key: Uint8Array, value: Uint8Array | null): Promise<void> 
 }
 
 test('a whole store, also when it has grown since the last part', async () => {
-  expect(await machine.scrub()).toBe(true)
+  expect(await machine.maintenance.scrub()).toBe(true)
   await machine.apply(logOf([[{ topic: 'a', event_id: '3' }]], 3))
   await machine.stored()
 
-  expect(await machine.scrub()).toBe(true)
+  expect(await machine.maintenance.scrub()).toBe(true)
   expect(found).toEqual([])
 })
 
@@ -47,7 +47,7 @@ test.each([
 ])('%s is missing or wrong', async (_, key, value, fault) => {
   await change(key, value)
 
-  await expect(machine.scrub()).rejects.toMatchObject({ code: 'rebuilding' })
+  await expect(machine.maintenance.scrub()).rejects.toMatchObject({ code: 'rebuilding' })
   expect(found).toEqual([expect.stringContaining(fault)])
 })
 
@@ -57,7 +57,7 @@ test('an event with other content and a right checksum', async () => {
   other[other.length - 1]! ^= 1
   await change(entryKey(2), other)
 
-  await expect(machine.scrub()).rejects.toMatchObject({ code: 'rebuilding' })
+  await expect(machine.maintenance.scrub()).rejects.toMatchObject({ code: 'rebuilding' })
   expect(found).toEqual([expect.stringContaining('the events have the digest')])
 })
 
@@ -70,7 +70,7 @@ test('a round ends although events come faster than it reads them', async () => 
 
   const ends = []
   for (let part = 0; part < 3; part++) {
-    ends.push(await node.machine.scrub())
+    ends.push(await node.machine.maintenance.scrub())
     for (let time = 0; time < 2; time++) await node.publish(large())
   }
 
@@ -83,10 +83,13 @@ test('a round whose end the purge has joined into a gap finds no damage', async 
     { topic: 't', event_id: `${node.log.length}`, payload: { text: 'x'.repeat(300_000) } },
   ]
   for (let time = 0; time < 3; time++) await node.publish(large())
-  expect(await node.machine.scrub()).toBe(false)
+  expect(await node.machine.maintenance.scrub()).toBe(false)
   for (let time = 0; time < 3; time++) await node.publish(large())
   await node.forgetIds('t', 6)
   await node.purge()
 
-  expect([await node.machine.scrub(), await node.machine.scrub()]).toContain(true)
+  expect([
+    await node.machine.maintenance.scrub(),
+    await node.machine.maintenance.scrub(),
+  ]).toContain(true)
 })

@@ -57,7 +57,7 @@ test('a forgotten id is new again, whatever the node has deleted', async () => {
   await slow.purge()
   await node.purge()
   expect(await eventsIn(slow)).toEqual(await eventsIn(node))
-  for (const one of both()) expect(await one.machine.scrub()).toBe(true)
+  for (const one of both()) expect(await one.machine.maintenance.scrub()).toBe(true)
 })
 
 test('readers see no difference between a forgotten id and one that never was', async () => {
@@ -101,7 +101,7 @@ test('many deleted events take hardly any room', async () => {
 
   expect(node.machine.stats().unique).toBe(158)
   expect(await bytesOf()).toBeLessThan(before + 1_500)
-  expect(await node.machine.scrub()).toBe(true)
+  expect(await node.machine.maintenance.scrub()).toBe(true)
 })
 
 // On a busy node, each compaction takes seconds. With one for each step, the disk filled up.
@@ -135,7 +135,7 @@ test('another node gets a snapshot, from the start or from the middle of what is
     await other.publish([event('a', '1'), event('a', '4')])
     expect(other.machine.stats()).toMatchObject({ unique: 10, duplicates: 1 })
     await other.purge()
-    expect(await other.machine.scrub()).toBe(true)
+    expect(await other.machine.maintenance.scrub()).toBe(true)
   }
 })
 
@@ -166,7 +166,7 @@ test('after a power cut at any moment, the same events are deleted', async () =>
   for await (const left of store.cutAfterEach(durable)) {
     const after = await ForgettingNode.open(left, checkpoint, log)
     await after.purge()
-    expect(await after.machine.scrub()).toBe(true)
+    expect(await after.machine.maintenance.scrub()).toBe(true)
     expect(await eventsIn(after)).toEqual(expected)
   }
 })

@@ -40,7 +40,7 @@ test('strips only what is forgotten, and the ids stay with their fingerprints', 
   const { digest, unique } = node.machine.stats()
   expect({ digest, unique }).toEqual({ digest: before.digest, unique: before.unique })
   expect([whole, await textsIn()]).toEqual([5, 2])
-  expect(await node.machine.scrub()).toBe(true)
+  expect(await node.machine.maintenance.scrub()).toBe(true)
 
   const [same] = await node.publish([...EVENTS[0]!, event('a', '4')])
   expect(same).toMatchObject({ accepted: 0, positions: Float64Array.of(1, 2, 3, 4) })
@@ -53,11 +53,11 @@ test('waits for a checkpoint that knows what is forgotten', async () => {
   await node.record()
   await node.ask({ type: 'forgetEvents', positions: [2] })
 
-  expect(await node.machine.purge()).toBe('checkpoint')
-  expect(await node.machine.purge()).toBe('checkpoint')
+  expect(await node.machine.maintenance.purge()).toBe('checkpoint')
+  expect(await node.machine.maintenance.purge()).toBe('checkpoint')
   expect(await textsIn()).toBe(5)
   await node.record()
-  expect(await node.machine.purge()).toBe('more')
+  expect(await node.machine.maintenance.purge()).toBe('more')
 })
 
 test('waits while somebody reads an older snapshot, which would not know why something is missing', async () => {
@@ -67,10 +67,10 @@ test('waits while somebody reads an older snapshot, which would not know why som
   expect((await read()).next).toBe(3)
   await node.record()
 
-  expect(await node.machine.purge()).toBe('busy')
+  expect(await node.machine.maintenance.purge()).toBe('busy')
   await read()
-  expect(await node.machine.purge()).toBe('busy')
-  expect(await node.machine.purge()).toBe('more')
+  expect(await node.machine.maintenance.purge()).toBe('busy')
+  expect(await node.machine.maintenance.purge()).toBe('more')
   expect(await read()).toEqual({ next: 0, data: new Uint8Array(0) })
 })
 
@@ -84,7 +84,7 @@ test('another node gets what is left, and then knows as much', async () => {
   expect(await other.machine.topics(null, 10)).toEqual(await node.machine.topics(null, 10))
   const all = { limit: 10, order: 'asc' } as const
   expect(await other.machine.page(all)).toEqual(await node.machine.page(all))
-  expect(await other.machine.scrub()).toBe(true)
+  expect(await other.machine.maintenance.scrub()).toBe(true)
   await other.publish([event('a', '1'), event('a', '3', { cloudevent: true })])
   expect(other.machine.stats()).toMatchObject({ unique: 5, duplicates: 2, conflicts: 0 })
 })
@@ -114,7 +114,7 @@ test('after a power cut at any moment, the purge ends with the same values', asy
     const after = await ForgettingNode.open(left, checkpoint, node.log)
     await after.purge()
     expect(await after.snapshot()).toEqual(expected)
-    expect(await after.machine.scrub()).toBe(true)
+    expect(await after.machine.maintenance.scrub()).toBe(true)
   }
 })
 
@@ -136,7 +136,7 @@ test('a step that writes while the store is emptied leaves nothing in it', async
   await node.ask({ type: 'forgetTopic', topic: '**', to: 5 })
   await node.record()
   const slow = store.hold()
-  const step = machine.purge()
+  const step = machine.maintenance.purge()
   await vi.waitFor(() => expect(store.waiting).toBe(1), { interval: 1, timeout: 60_000 })
 
   store.hold().resolve()
@@ -156,7 +156,7 @@ test('an event that lost its content, although nobody wants that, is damage', as
 
   const damaged = { code: 'rebuilding' }
   await expect(machine.page({ limit: 10, order: 'asc' })).rejects.toMatchObject(damaged)
-  await expect(machine.scrub()).rejects.toMatchObject(damaged)
+  await expect(machine.maintenance.scrub()).rejects.toMatchObject(damaged)
 })
 
 test.each(['content', 'ids'])(

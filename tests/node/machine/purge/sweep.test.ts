@@ -83,7 +83,7 @@ test('a node sweeps what it has deleted, and its other ids are still duplicates'
   await node.publish(events('stays', 5), events('goes', 20))
   await node.forgetIds('goes', 25)
   await node.purge()
-  while (await node.machine.sweep());
+  while (await node.machine.maintenance.sweep());
 
   expect(node.store.compacted.some(covers(topicKey(Buffer.from('goes'), 6)))).toBe(true)
   expect(node.store.compacted.some(covers(idKey(0, 'goes', '0')))).toBe(true)

@@ -145,9 +145,10 @@ class History {
     const { machine } = node
     const to = step.pick % (machine.stats().lastPosition + 1)
     if (step.publish) await this.#publish(step.publish)
-    for (let i = 0; i < step.summarize; i++) await machine.summarize()
+    for (let i = 0; i < step.summarize; i++) await machine.maintenance.summarize()
     for (let i = 0; i < step.purge; i++) {
-      if ((await machine.purge()) === 'checkpoint') this.#checkpoint = await node.record()
+      if ((await machine.maintenance.purge()) === 'checkpoint')
+        this.#checkpoint = await node.record()
     }
     if (step.erase && to > 0)
       await node.ask({ type: 'erase', erasure: { topic: step.erase, from: 0, to } })
@@ -243,7 +244,7 @@ test('a search equals a plain scan, and a summary is that of what its block hold
     await check()
 
     await history.node.purge()
-    while (await history.node.machine.summarize());
+    while (await history.node.machine.maintenance.summarize());
 
     await check()
     expect(await wrongSummaries(history.node.store, OPTIONS.blockPositions)).toEqual([])

@@ -23,7 +23,7 @@ const event = (number: number) => ({
 })
 const numbers = (from: number, count: number) => Array.from({ length: count }, (_, i) => from + i)
 const summarize = async ({ machine }: ForgettingNode) => {
-  while (await machine.summarize());
+  while (await machine.maintenance.summarize());
 }
 const stored = (store) => firstOf(store, summaryKeys(0), 1_000)
 
@@ -63,12 +63,12 @@ test('a restart loads the summaries up to its checkpoint, and builds the others 
   await summarize(before)
 
   const node = await ForgettingNode.open(before.store, checkpoint, before.log.slice(0, -1), OPTIONS)
-  await node.machine.summarize({ mayWrite: false })
+  await node.machine.maintenance.summarize({ mayWrite: false })
 
   expect(await stored(node.store)).toHaveLength(10)
   expect(await find(node, BY_CARD)).toEqual(ONE_BLOCK)
   await node.apply(before.log.at(-1)!)
-  expect(await node.machine.summarize({ mayWrite: false })).toBe(false)
+  expect(await node.machine.maintenance.summarize({ mayWrite: false })).toBe(false)
   await summarize(node)
   expect(node.machine.summaries()).toEqual({ built: 12, pending: 0 })
 })

@@ -18,7 +18,7 @@ async function shownText(): Promise<string> {
   const headers = { 'content-type': 'application/json' }
   await leader!.request('/queue/groups', { method: 'PUT', headers, body: '{"topic":"a"}' })
   follower!.clock.advance(1_000)
-  leader!.view.hear('n2', follower!.told.at(-1)!)
+  leader!.view.gossip.hear('n2', follower!.told.at(-1)!)
   leader!.api.access.replace(
     readClients(
       JSON.stringify({ clients: [{ name: 'a', tokens: [{ sha256 }], may: ['observe'] }] }),

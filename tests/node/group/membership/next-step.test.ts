@@ -1,7 +1,7 @@
 // The steps by which the leader makes the voters follow the wishes.
 
 import { expect, test } from 'vitest'
-import { nextStep } from '../../../node/group/next-step.ts'
+import { nextStep } from '../../../../node/group/membership/next-step.ts'
 
 /** `1` a voter, `+4` a learner; then `<` it leaves, `~` it lags, `!` it has long been silent. */
 function seatsOf(text) {

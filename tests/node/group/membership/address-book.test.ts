@@ -1,10 +1,10 @@
 // The leader records the peer URLs that members tell.
 
 import { expect, test } from 'vitest'
-import { AddressBook } from '../../../node/group/address-book.ts'
-import { MembersMachine, type MembersOp } from '../../../node/members/index.ts'
-import type { Wish } from '../../../node/members/members-machine.ts'
-import { reachNewestFormat, startNodes, turnsUntil } from '../harness.ts'
+import { AddressBook } from '../../../../node/group/membership/address-book.ts'
+import { MembersMachine, type MembersOp } from '../../../../node/members/index.ts'
+import type { Wish } from '../../../../node/members/members-machine.ts'
+import { reachNewestFormat, startNodes, turnsUntil } from '../../harness.ts'
 
 /** n1 leads; the record of n2 says `old`. */
 function book(wish: Wish | null, isReady = true) {

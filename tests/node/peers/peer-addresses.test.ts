@@ -1,7 +1,7 @@
 // How nodes learn each other's peer URLs, and who waits to be added.
 
 import { expect, test } from 'vitest'
-import { PeerAddresses } from '../../../node/operate/overview/peer-addresses.ts'
+import { PeerAddresses } from '../../../node/peers/peer-addresses.ts'
 import { REPORT_BYTES_MAX } from '../../../raft/transport/limits.ts'
 
 function node(

@@ -1,8 +1,8 @@
 // When the leader takes a step: next-step.test.ts has which one.
 
 import { expect, test } from 'vitest'
-import { Reconciler } from '../../../node/group/reconciler.ts'
-import { Roll } from '../../../node/group/roll.ts'
+import { Reconciler } from '../../../../node/group/membership/reconciler.ts'
+import { Roll } from '../../../../node/group/membership/roll.ts'
 
 const IDS = ['n1', 'n2', 'n3']
 

@@ -1,8 +1,8 @@
 // Describes the members of the cluster, and how far each one is.
 
-import type { Member } from '../../client/contract/state.ts'
-import type { Status } from '../../raft/core/types.ts'
-import type { FormatUpgrade } from './format-upgrade.ts'
+import type { Member } from '../../../client/contract/state.ts'
+import type { Status } from '../../../raft/core/types.ts'
+import type { FormatUpgrade } from '../format-upgrade.ts'
 import type { Roll } from './roll.ts'
 
 interface Addresses {

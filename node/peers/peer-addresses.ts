@@ -3,9 +3,8 @@
 // node, so an entry disappears with its link.
 
 import { z } from 'zod'
-import type { WaitingNode } from '../../api.ts'
-import { isNodeId, isPeerUrl } from '../../config/peers.ts'
-import type { Annex } from '../../util/annex.ts'
+import { isNodeId, isPeerUrl } from '../config/peers.ts'
+import type { Annex } from './annex.ts'
 
 /** Half of a report. What does not fit is left out, members' URLs first. */
 const ANNEX_BYTES_MAX = 2_048
@@ -23,6 +22,15 @@ const schema = z.object({
   peers: z.array(z.tuple([nodeId, peerUrl])),
 })
 type Told = z.infer<typeof schema>
+
+/** A node without a log that is connected to some member, and is no member itself. */
+export interface WaitingNode {
+  readonly node_id: string
+  readonly peer_url: string
+  readonly newest_log_format: number
+  /** From shardMark(). */
+  readonly shard?: string | undefined
+}
 
 export interface PeerAddressesOptions {
   readonly ownUrl: string
@@ -47,14 +55,14 @@ export class PeerAddresses implements Annex {
     this.#options = options
   }
 
-  own(): Told {
+  own(roomBytes = ANNEX_BYTES_MAX): Told {
     const { ownUrl, shard, isEmpty, callers } = this.#options
     const peers = callers().flatMap((id): Told['peers'] => {
       const url = this.#ofPeers.get(id)?.url
       return url === undefined ? [] : [[id, url]]
     })
     const told = { url: ownUrl, isEmpty: isEmpty(), shard, newcomers: this.#ownNewcomers(), peers }
-    while (JSON.stringify(told).length > ANNEX_BYTES_MAX) {
+    while (Buffer.byteLength(JSON.stringify(told)) > Math.min(roomBytes, ANNEX_BYTES_MAX)) {
       if ((told.peers.pop() ?? told.newcomers.pop()) === undefined) break
     }
     return told

@@ -2,8 +2,7 @@
 // Otherwise nodes could not read the reports of an older release.
 
 import { z } from 'zod'
-import { type NodeReport, nodeReportSchema } from '../../../client/contract/overview.ts'
-import type { Backend } from '../../api.ts'
+import { type NodeReport, nodeReportSchema } from '../../client/contract/overview.ts'
 
 export interface PeerReport extends NodeReport {
   readonly lags: readonly { readonly node_id: string; readonly lag: number }[]
@@ -27,29 +26,4 @@ export function decodeReport(bytes: Uint8Array): PeerReport | null {
   } catch {
     return null
   }
-}
-
-export function figuresOf(backend: Pick<Backend, 'standing' | 'process' | 'events'>) {
-  const { role, term, leader, ...standing } = backend.standing()
-  const { uptimeSeconds, fsync } = backend.process()
-  const counts = backend.events.stats()
-  return {
-    role,
-    term,
-    leader_id: leader?.node_id ?? null,
-    commit_index: standing.commitIndex,
-    applied_index: standing.appliedIndex,
-    last_position: standing.lastPosition,
-    received: counts.received,
-    unique_processed: counts.unique,
-    duplicate_dropped: counts.duplicates,
-    conflicts: counts.conflicts,
-    digest: counts.digest,
-    uptime_seconds: roundSeconds(uptimeSeconds),
-    fsync,
-  }
-}
-
-export function roundSeconds(seconds: number): number {
-  return Math.round(seconds * 1_000) / 1_000
 }

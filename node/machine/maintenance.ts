@@ -1,0 +1,147 @@
+// The work on stored events that each node does by itself, beside the log: purge, sweep, scrub and block
+// summaries. None of it changes a result of apply. node/background/ decides when a step runs.
+
+import type { Index } from '../../raft/core/types.ts'
+import type { SortedStore } from '../leveldb/sorted-store.ts'
+import type { EventJournal } from './event-journal.ts'
+import { Scrubber } from './events/scrubber.ts'
+import { IMAGE_KEYS } from './images.ts'
+import type { PurgeStep } from './purge/purge.ts'
+import type { ReplicatedRecords } from './records/replicated-records.ts'
+import { Scope } from './records/scope.ts'
+import type { StateOptions } from './state-options.ts'
+
+const ALL_TOPICS = new Scope('**')
+/** An older release can open a store below this log format, and its purge would leave summaries behind. */
+const FORMAT_OF_SUMMARIES = 3
+
+/** What the state machine lends to its maintenance. The functions are those of ReplicatedState. */
+export interface Maintained extends Pick<StateOptions, 'compact' | 'purgeStepEvents'> {
+  readonly store: SortedStore
+  readonly journal: EventJournal
+  readonly records: ReplicatedRecords
+  readonly appliedIndex: () => Index
+  readonly recordedIndex: () => Index
+  readonly hasForgotten: () => boolean
+  readonly read: <T>(reading: (position: number) => Promise<T>) => Promise<T>
+  readonly change: <T>(work: (position: number) => Promise<T>) => Promise<T>
+  readonly betweenEntries: <T>(work: () => Promise<T>) => Promise<T>
+}
+
+export class Maintenance {
+  readonly #state: Maintained
+  readonly #scrubber: Scrubber
+  /** Since the purge has last looked. */
+  #oldestOfferRead: Index = Number.POSITIVE_INFINITY
+  /** `dueAt`: the images are compacted once the log has a checkpoint from there on. */
+  #images: { expunges: number; dueAt: Index | null } = { expunges: 0, dueAt: 0 }
+
+  constructor(state: Maintained) {
+    this.#state = state
+    this.#scrubber = new Scrubber(state.store, state.records.cuts, state.journal.erasures.index)
+  }
+
+  /** Checks the next part of the store. Returns true at the end of each round. */
+  async scrub(): Promise<boolean> {
+    const { journal, change } = this.#state
+    const { totals } = journal
+    try {
+      return await change(() => this.#scrubber.next(totals))
+    } catch (error) {
+      this.#scrubber.restart()
+      throw error
+    }
+  }
+
+  /** The part of the store that the present round has checked, from 0 to 1. */
+  get scrubbed(): number {
+    return this.#scrubber.progress
+  }
+
+  /** Loads or builds the next summaries of blocks. Returns false if there was nothing to do. */
+  async summarize({ mayWrite } = { mayWrite: true }): Promise<boolean> {
+    const { journal, records, change } = this.#state
+    const { summaries } = journal
+    if (records.format < FORMAT_OF_SUMMARIES) return false
+    if (summaries.isLoaded && (!mayWrite || this.summaries().pending === 0)) return false
+    return change((last) => summaries.next(records.cuts.upToFor(ALL_TOPICS), last))
+  }
+
+  summaries(): { built: number; pending: number } {
+    const { summaries, position } = this.#state.journal
+    return { built: summaries.count, pending: summaries.pending(position) }
+  }
+
+  /** Takes the content out of some forgotten events. Call it until it returns `done`. */
+  async purge(): Promise<PurgeStep> {
+    const { journal, records, read, change, compact, ...state } = this.#state
+    const { purge } = journal
+    const step = await change(() =>
+      purge.next({
+        cuts: records.cuts,
+        applied: state.appliedIndex(),
+        recorded: state.recordedIndex(),
+        offered: this.#oldestOfferRead,
+        stepEvents: state.purgeStepEvents,
+        betweenEntries: state.betweenEntries,
+      }),
+    )
+    if (step === 'busy' || step === 'done') this.#oldestOfferRead = Number.POSITIVE_INFINITY
+    if (step === 'done') return this.#purgeImages()
+    if (step !== 'compact') return step
+    for (const range of await change(() => purge.toCompact()))
+      await read(async () => compact?.(range))
+    await change(() => purge.compacted(records.cuts))
+    return 'more'
+  }
+
+  /**
+   * Older images of the records can quote forgotten events, as the reason of a dead letter does. The
+   * checkpoint after an expunge() replaces them all. A start compacts them, too: a crash may have come between.
+   */
+  async #purgeImages(): Promise<PurgeStep> {
+    const { records, appliedIndex, recordedIndex, hasForgotten, read, compact } = this.#state
+    const { expunges } = records.store
+    if (this.#images.expunges !== expunges) this.#images = { expunges, dueAt: appliedIndex() }
+    const { dueAt } = this.#images
+    if (dueAt === null || !hasForgotten()) return 'done'
+    if (recordedIndex() < dueAt) return 'checkpoint'
+    await read(async () => compact?.(IMAGE_KEYS))
+    this.#images.dueAt = null
+    return 'done'
+  }
+
+  /**
+   * A record that is long gone may have quoted an event that a rule forgets later, so no op knows that an
+   * image must go. Returns false if no checkpoint could replace the images now, or none needs to.
+   */
+  expungeImages(): boolean {
+    const { records, appliedIndex, recordedIndex, hasForgotten } = this.#state
+    if (!hasForgotten() || appliedIndex() <= recordedIndex()) return false
+    records.store.expunges += 1
+    return true
+  }
+
+  /** Frees the room of some deleted ids. Returns false if there was nothing to do. */
+  async sweep(pause?: () => Promise<unknown>): Promise<boolean> {
+    const { journal, read, compact } = this.#state
+    const { sweep } = journal
+    if (!sweep.isUnderWay) return false
+    const part = await read(() => sweep.next(pause))
+    await read(async () => compact?.(part))
+    return true
+  }
+
+  /** The purge must leave what this snapshot needs. */
+  offerIsRead(index: Index): void {
+    this.#oldestOfferRead = Math.min(this.#oldestOfferRead, index)
+  }
+
+  storeWasEmptied(): void {
+    this.#scrubber.restart()
+  }
+
+  snapshotWasRestored(index: Index): void {
+    this.#images.dueAt = index
+  }
+}

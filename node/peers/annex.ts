@@ -1,0 +1,8 @@
+// An extension of the gossip (gossip.ts): what one part of a node tells its peers with each report, as JSON.
+
+export interface Annex {
+  /** `roomBytes`: what the report has left for it. A larger report would not be sent. */
+  own(roomBytes: number): unknown
+  /** `message` is undefined if the peer runs a release without this annex. */
+  heard(peer: string, message: unknown): void
+}
