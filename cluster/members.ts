@@ -9,7 +9,14 @@ import { Tries } from '../client/sdk/call/caller.ts'
 import { Connection } from '../client/sdk/call/connection.ts'
 import { systemPorts } from '../client/sdk/call/ports.ts'
 import { CommandError, decimalNumber, runCommand, UsageError, type ValuesOf } from './cli/args.ts'
-import { hasCaughtUp, isAtRest, isRetired, membersLine, removalWarning } from './cli/member-text.ts'
+import {
+  hasCaughtUp,
+  isAtRest,
+  isRetired,
+  membersLine,
+  removalWarning,
+  successorNotice,
+} from './cli/member-text.ts'
 import { Complaints, tokenOf } from './cli/nodes.ts'
 import { inEachShard } from './cli/one-call.ts'
 
@@ -20,6 +27,8 @@ const POLL_MS = 200
 /** A cluster that uses this log format has no node with fixed members. */
 const MEMBERS_LOG_FORMAT = 4
 const LEADER_MS = 1_000
+/** A healthy successor is promoted sooner than this. */
+const NOTICE_MS = 2_000
 /** For finding another node when the one that responded last is about to exit. */
 const EXIT_MS = 3_000
 
@@ -66,6 +75,8 @@ class Members {
 
     const goesOn = `the change is stored, and the cluster goes on with it`
     const untilMs = performance.now() + (waitMs ?? REST_MS)
+    const noticeMs = performance.now() + NOTICE_MS
+    let isTold = false
     let willExit = action === 'remove' && before.node_id === id && !stored.voters.includes(id)
     for (;;) {
       const cluster = await this.#cluster(willExit ? EXIT_MS : undefined).catch((error: Error) => {
@@ -80,7 +91,13 @@ class Members {
       const isDone =
         isAtRest(cluster, action, id, before.commit_index) &&
         (action === 'remove' || (await this.#hasCaughtUp(cluster, id, before.commit_index)))
-      if (isDone || performance.now() >= untilMs) {
+      const isLate = performance.now() >= untilMs
+      const notice = isDone ? null : successorNotice(cluster, id)
+      if (notice !== null && !isTold && (isLate || performance.now() >= noticeMs)) {
+        this.#print(notice)
+        isTold = true
+      }
+      if (isDone || isLate) {
         this.#print(membersLine(cluster))
         if (isDone) return
         throw new CommandError(`not yet at rest; ${goesOn}. Repeat the command to wait again`)

@@ -5,6 +5,7 @@ import type { RequestLimits } from '../client/contract/limits.ts'
 import type { Overview } from '../client/contract/overview.ts'
 import type { Shard } from '../client/contract/shards.ts'
 import type { Member, Role, UnreadyReason } from '../client/contract/state.ts'
+import type { SekaliError } from '../client/errors.ts'
 import type { Checkpoint } from '../raft/core/types.ts'
 import type { TransportNoteType } from '../raft/transport/notes.ts'
 import type { Access } from './access/access.ts'
@@ -32,6 +33,8 @@ export interface Node {
     overview(): Omit<Overview, 'control_url'>
     readonly gossip: Pick<Gossip, 'attach'>
     waiting(): readonly WaitingNode[]
+    /** Empty nodes with the id of a member, but another address. */
+    duplicates(): readonly WaitingNode[]
   }
   readonly memberNews: MemberNews
   readonly limits: Omit<RequestLimits, 'jsonDepthMax'> & { readonly subscribersMax: number }
@@ -95,7 +98,11 @@ export interface Backend {
   members(): readonly Member[]
   /** The names of the last config entry in this node's log. Leaving nodes may be among them. */
   voters(): readonly string[]
+  /** `without`: a node that is to be removed, so that its links do not matter. */
+  quorum(without?: string): Quorum
   unready(): readonly UnreadyReason[]
+  /** Null if what this node has applied may be shown to clients. */
+  readRefusal(): SekaliError | null
   /** This node's disk is low, and the cluster has gone on without it. So nobody should wait here. */
   readonly isStalled: boolean
 
@@ -129,6 +136,18 @@ export interface Backend {
  * - late: neither was certain in time, because this node lags or there is no leader.
  */
 export type Reached = 'reached' | 'ahead' | 'late'
+
+export interface Quorum {
+  readonly voters: readonly string[]
+  /** See votersFor(). */
+  readonly votersMin: number
+  /** The disks that a commit needs. */
+  readonly copies: number
+  /** How many more voters may fail. */
+  readonly mayFail: number
+  /** The members that are not healthy. */
+  readonly away: readonly string[]
+}
 
 export interface Standing {
   readonly nodeId: string

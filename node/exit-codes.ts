@@ -2,8 +2,8 @@
 // next start. If it is 64 or higher, a restart may help.
 
 import { BrokenBackupError } from '../client/contract/backup.ts'
-import { FoundedAnewError } from '../raft/core/introductions.ts'
 import { InvariantError } from '../raft/core/invariant.ts'
+import { FoundedAnewError, OutdatedCopyError } from '../raft/core/sole-voter.ts'
 import { ForeignDirectoryError, NewerFormatError } from '../raft/log/errors.ts'
 import { LastCopyError, LogDamageError } from '../raft/ports.ts'
 import { RemovedError } from './assembly/removal.ts'
@@ -57,7 +57,8 @@ export function exitCodeOf(error: unknown): number {
   if (error instanceof LastCopyError) return EXIT.lastCopyDamaged
   if (error instanceof BrokenBackupError) return EXIT.damagedLog
   if (error instanceof ForeignDirectoryError) return EXIT.foreignDirectory
-  if (error instanceof FoundedAnewError) return EXIT.foreignDirectory
+  if (error instanceof FoundedAnewError || error instanceof OutdatedCopyError)
+    return EXIT.foreignDirectory
   if (error instanceof StoreLockedError) return EXIT.directoryInUse
   if (error instanceof NewerFormatError || error instanceof UnknownVersionError)
     return EXIT.newerFormat

@@ -38,6 +38,8 @@ interface Behind extends Pick<Node, 'view' | 'meters'> {
 export interface Front {
   /** Returns the port for clients. */
   listen(): Promise<number>
+  /** From now on each response ends its connection, so that clients with keep-alive move on. */
+  drain(): void
   /** Ends what waits, such as subscriptions, and lets clients read the answers for so long. */
   close(graceMs: number): Promise<void>
   stopWatchingFiles(): void
@@ -100,6 +102,9 @@ export function openFront(config: Config, around: Around, behind: Behind): Front
       if (ops !== null) await opsServer.listen(ops.host, ops.port)
       if (hooks !== null) await hooksServer.listen(hooks.host, hooks.port)
       return server.listen(config.host, config.port)
+    },
+    drain: () => {
+      for (const each of [server, hooksServer]) each.drain()
     },
     close: async (graceMs) => {
       httpApi.close()

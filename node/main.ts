@@ -127,7 +127,9 @@ function stopWhenAsked(node: RunningNode, log: Log): void {
     if (hadSignal) process.exit(EXIT.bug)
     hadSignal = true
     log.info('signal', { signal })
-    stop(() => process.exit(EXIT.ok))
+    // Ctrl-C comes from a person, who does not wait for load balancers.
+    const drained = signal === 'SIGTERM' ? node.drain() : Promise.resolve()
+    void drained.then(() => stop(() => process.exit(EXIT.ok)))
   }
   process.on('SIGTERM', onSignal)
   process.on('SIGINT', onSignal)

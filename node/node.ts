@@ -17,7 +17,7 @@ import { answerWhileStarting, type StartingProbe } from './http/starting-probe.t
 import { lockDirectory } from './leveldb/directory-lock.ts'
 import { diskUsageOf } from './metrics/disk-usage.ts'
 import { Meters } from './metrics/meters.ts'
-import { copyForRescue, dropRescueCopy, refuseRescueWithPeers } from './restore/rescue.ts'
+import { copyForRescue, dropRescueCopy } from './restore/rescue.ts'
 
 const HANDOVER_MS_MAX = 1_500
 const DRAIN_MS_MAX = 2_500
@@ -26,6 +26,8 @@ export interface RunningNode {
   readonly port: number
   /** Resolves when the cluster has removed this node. The caller must then stop it. */
   readonly removed: Promise<RemovedError>
+  /** Fails `/readyz`, and serves on for SHUTDOWN_DELAY_MS, so that load balancers turn away first. */
+  drain(): Promise<void>
   stop(): Promise<void>
 }
 
@@ -49,12 +51,20 @@ export async function startNode(given: Config, around: Surroundings): Promise<Ru
     const { port, member, front, removed } = await startParts(assembly, probe)
     const stop = async (): Promise<void> => {
       around.log.info('stopping')
-      await drain(member, front, around.monotonicMs)
+      await finish(member, front, around.monotonicMs)
       await closeAll()
       around.log.info('stopped')
       around.log.flush()
     }
-    return { port, removed, stop }
+    const drain = async (): Promise<void> => {
+      const { shutdownDelayMs } = given.limits
+      if (shutdownDelayMs === 0) return
+      around.log.info('draining', { shutdownDelayMs })
+      member.backend.drain()
+      front.drain()
+      await sleep(shutdownDelayMs)
+    }
+    return { port, removed, drain, stop }
   } catch (error) {
     await closeAll()
     throw error
@@ -64,13 +74,12 @@ export async function startNode(given: Config, around: Surroundings): Promise<Ru
 async function startParts(assembly: Assembly, probe: StartingProbe) {
   const { config, around, meters, defer } = assembly
   const links = new Links(assembly)
-  const removed = links.removed.then((by) => markRemoved(assembly, by))
+  const removed = links.removed.then((removal) => markRemoved(assembly, removal))
   // A restore waits for the peers, which a removed node never hears.
   const refused = removed.then((error) => Promise.reject(error))
   const storage = await Promise.race([openStorage(assembly, links), refused])
   const onDoubt = (): void => background.upkeep.hurry()
   const member = await openMember(assembly, { storage, links, onDoubt })
-  if (config.isRescue) refuseRescueWithPeers(config.nodeId, member.backend.voters())
   const background: Background = await openBackground(assembly, storage, member)
   const { replica, machine, backend, view } = member
   const { upkeep, purging, summarizing, diskReserveBytes } = background
@@ -108,7 +117,7 @@ async function startParts(assembly: Assembly, probe: StartingProbe) {
 }
 
 /** Hands over the leadership, finishes pending requests, and logs a checkpoint for a quick start. */
-async function drain(
+async function finish(
   { replica, backend }: Member,
   front: Front,
   monotonicMs: () => number,

@@ -159,7 +159,10 @@ export class StoreBehindError extends Error {
 export class LastCopyError extends Error {
   override name = 'LastCopyError'
 
-  constructor(cause: unknown) {
-    super('this node has no peer and no complete log to rebuild its store from', { cause })
+  /** `others`: nodes that have had this log. Only a leader sends snapshots, so they cannot help. */
+  constructor(cause: unknown, others: readonly NodeId[] = []) {
+    const what = 'this node has no other voter and no complete log to rebuild its store from'
+    const save = `if ${others.join(' or ')} is still its learner, it has a copy: save that with`
+    super(others.length === 0 ? what : `${what} (${save} \`sekali backup --local\`)`, { cause })
   }
 }

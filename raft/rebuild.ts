@@ -6,6 +6,7 @@
 //                        └─ unmended ◀─┘ it still leads, and only a leader sends snapshots
 
 import type { Glance, Index } from './core/types.ts'
+import { namesOf } from './core/voters.ts'
 import { LastCopyError, type StateDamagedError } from './ports.ts'
 import type { ReplicaOptions } from './replica-options.ts'
 
@@ -75,9 +76,9 @@ export class Rebuild {
     const replica = this.#replica
     this.#state = { name: 'damaged' }
     await replica.logIsSteady()
-    const { id, voters, firstIndex } = replica.glance()
+    const { id, voters, firstIndex, pins } = replica.glance()
     const isAlone = voters.length === 1 && voters[0] === id
-    if (isAlone && firstIndex > 1) throw new LastCopyError(error)
+    if (isAlone && firstIndex > 1) throw new LastCopyError(error, namesOf(pins))
     onStateDamaged?.(error)
     replica.giveUpDownload()
     await this.#handOver()

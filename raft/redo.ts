@@ -4,7 +4,7 @@
 
 import { termAt } from './core/log.ts'
 import type { Checkpoint, Entry, Index, Term } from './core/types.ts'
-import { configOf, storeIn } from './core/voters.ts'
+import { configOf, namesOf, storeIn } from './core/voters.ts'
 import { readAll } from './log/read-run.ts'
 import {
   LastCopyError,
@@ -37,31 +37,32 @@ export async function redo(
   const term = termIn(loaded, shown.index)
   const lostEnd = shown.index > lastIndex || (term !== null && term !== shown.term)
   const { checkpoint, entries } = loaded
-  const isAlone = isOnlyVoter(loaded)
+  const isAlone = isRescue || isOnlyVoter(loaded)
+  const lastCopy = (cause: unknown) => new LastCopyError(cause, namesOf(loaded.identity.pins))
   if (lostEnd && isRescue && lastIndex > 0) {
     await stateMachine.redoFrom(checkpoint).catch((error) => {
-      throw new LastCopyError(error)
+      throw lastCopy(error)
     })
     onLostEnd?.(lastIndex, shown.index)
     return { checkpoint, entries, commit: lastIndex, lostEnd: false, rebuilding: false }
   }
   if (lostEnd && isAlone)
-    throw new LastCopyError(
-      new Error(`the store has applied entry ${shown.index}; the log lacks it`),
-    )
+    throw lastCopy(new Error(`the store has applied entry ${shown.index}; the log lacks it`))
   if (!lostEnd) {
     try {
       await stateMachine.redoFrom(checkpoint)
-      return { checkpoint, entries, commit: shown.index, lostEnd, rebuilding: false }
+      // The tail of the log may have been acknowledged, and no leader is left to say so.
+      const commit = isRescue ? lastIndex : shown.index
+      return { checkpoint, entries, commit, lostEnd, rebuilding: false }
     } catch (error) {
       if (!(error instanceof StateDamagedError || error instanceof StoreBehindError)) throw error
       // An empty log beside a used store has been lost.
-      if (isAlone && (loaded.base.index > 0 || lastIndex === 0)) throw new LastCopyError(error)
+      if (isAlone && (loaded.base.index > 0 || lastIndex === 0)) throw lastCopy(error)
       if (error instanceof StateDamagedError) onStateDamaged?.(error)
     }
     await stateMachine.empty()
   }
-  const commit = checkpoint?.index ?? 0
+  const commit = isRescue ? lastIndex : (checkpoint?.index ?? 0)
   if (loaded.base.index > 0) return { checkpoint, entries, commit, lostEnd, rebuilding: true }
   if (!lostEnd) await stateMachine.redoFrom(null)
   const all = await readAll(log, 1, lastIndex)

@@ -6,6 +6,14 @@ import { type Member, mayFailSchema, membershipSchema } from './state.ts'
 /** Voters and learners together. */
 export const MEMBERS_MAX = 9
 
+/**
+ * How many of these members vote. An even number of voters survives no more failures than the odd
+ * number below it. But one voter acknowledges on one disk, so only a growing cluster has `votersMin` 1.
+ */
+export function votersFor(members: number, votersMin: number): number {
+  return Math.max(members - 1 + (members % 2), Math.min(members, votersMin))
+}
+
 /** The state when the change was stored. The leader then carries it out, one step at a time. */
 export const memberChangeSchema = z
   .object({

@@ -8,6 +8,8 @@ import { z } from 'zod'
 import {
   countFields,
   digestSchema,
+  healthFields,
+  mayFailSchema,
   membershipSchema,
   progressFields,
   roleSchema,
@@ -59,6 +61,7 @@ export const overviewNodeSchema = z
     }),
     counts: z.boolean().meta({ description: 'True if it votes and counts towards a majority.' }),
     membership: membershipSchema.optional(),
+    ...healthFields,
     digest_check: z
       .object({
         verdict: z.enum(['equal', 'differs']),
@@ -108,6 +111,7 @@ export const overviewSchema = z
     voters: z.array(z.string()).optional().meta({
       description: 'Those of a majority, also if they are leaving. In older versions, all nodes.',
     }),
+    may_fail: mayFailSchema.optional(),
     waiting: z.array(z.string()).optional().meta({
       description: 'Nodes that are connected, but not added.',
     }),

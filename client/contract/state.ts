@@ -132,6 +132,26 @@ export const mayFailSchema = count.meta({
   description: 'How many more voters may fail now before the cluster loses its majority.',
 })
 
+export const copiesSchema = count.meta({
+  description: 'On how many disks a write is, at least, when it is acknowledged.',
+})
+
+export const memberHealthSchema = z
+  .enum(['healthy', 'away', 'unreachable', 'suspect', 'behind', 'stopping', 'no_leader'])
+  .meta({
+    description:
+      'A member is healthy if the leader replicates to it and it stores. away: it does not respond. ' +
+      'unreachable: the voter in `unreachable_from` cannot connect to it. suspect: it has lost data. ' +
+      'behind: it catches up, or its disk is slow or full. no_leader: no leader is there to tell.',
+  })
+export type MemberHealth = z.infer<typeof memberHealthSchema>
+
+/** Nodes of older versions do not have these fields. */
+export const healthFields = {
+  health: memberHealthSchema.optional(),
+  unreachable_from: z.string().optional(),
+}
+
 export const memberSchema = z
   .object({
     node_id: z.string(),
@@ -155,6 +175,7 @@ export const memberSchema = z
     recently_active: z.boolean(),
     /** Nodes of older versions do not have this field. All their members are voters. */
     membership: membershipSchema.optional(),
+    ...healthFields,
   })
   .meta({ id: 'Member' })
 
@@ -172,6 +193,18 @@ export const clusterSchema = z
     }),
     members: z.array(memberSchema),
     may_fail: mayFailSchema.optional(),
+    copies: copiesSchema.optional(),
+    voters_min: count.optional().meta({
+      description:
+        'Two members are one voter and a learner if this is 1, and two voters if it is 2.',
+    }),
+    duplicate_ids: z
+      .array(z.object({ node_id: z.string(), peer_url: z.string() }))
+      .optional()
+      .meta({
+        description:
+          'Empty nodes that are connected under the id of a member, but from another address. They get no data.',
+      }),
     shard: shardSchema.optional().meta({
       description: 'Which topics this cluster stores. Without this field, it stores all.',
     }),

@@ -1,6 +1,7 @@
 // Adds and removes the nodes of a running local cluster, by the routes that an operator uses.
 
 import { setTimeout as sleep } from 'node:timers/promises'
+import { votersFor } from '../../client/contract/members.ts'
 import type { Member } from '../../client/contract/state.ts'
 import { CommandError } from '../cli/args.ts'
 import { detailOf, NodeClient } from '../cli/node-client.ts'
@@ -26,8 +27,10 @@ export function removeMember(cluster: ClusterProcesses, id: string): Promise<voi
 /** The voters and learners, as the leader sees them. */
 export async function membersOf(cluster: ClusterProcesses): Promise<Member[]> {
   const { members } = await askLeader(cluster, (client) => client.cluster())
-  return members.filter(({ membership }) => membership !== 'waiting')
+  return members.filter(isAdded)
 }
+
+const isAdded = ({ membership }: Member): boolean => membership !== 'waiting'
 
 /** Resolves with the voters when no change is under way: nobody leaves, and no learner is due. */
 export async function untilSettled(
@@ -35,10 +38,12 @@ export async function untilSettled(
   timeoutMs = CHANGE_MS_MAX,
 ): Promise<string[]> {
   for (const deadlineMs = performance.now() + timeoutMs; ; await sleep(POLL_MS)) {
-    const members = await membersOf(cluster).catch(() => [])
+    const state = await askLeader(cluster, (client) => client.cluster()).catch(() => null)
+    const members = state?.members.filter(isAdded) ?? []
     const voters = members.filter(({ membership = 'voter' }) => membership === 'voter')
     const isSettled =
-      voters.length === members.length - 1 + (members.length % 2) &&
+      voters.length > 0 &&
+      voters.length === votersFor(members.length, state?.voters_min ?? 1) &&
       voters.every(({ counts }) => counts) &&
       members.every(({ membership }) => membership !== 'leaving')
     if (isSettled) return voters.map(({ node_id }) => node_id)

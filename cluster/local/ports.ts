@@ -1,6 +1,7 @@
 // The ports of a local cluster, and whether they are free.
 
 import { randomInt } from 'node:crypto'
+import { once } from 'node:events'
 import { createServer } from 'node:net'
 import { CommandError, wholeNumber } from '../cli/args.ts'
 
@@ -71,6 +72,56 @@ export async function freeBasePort(count: number): Promise<number> {
     () => basePort,
     () => freeBasePort(count),
   )
+}
+
+/** Enough for the nodes of four shards, and for 18 more ports. */
+const PORTS_PER_LEASE = 50
+
+export interface PortLease {
+  /** The ports from here on are leased, and so are the peer ports that belong to them. */
+  readonly basePort: number
+  /** A leased port that no node of up to four shards uses, such as one for a proxy. */
+  spare(): number
+  release(): void
+}
+
+/**
+ * Leases a block of ports, also against other processes: whoever listens on its last port owns it. A port
+ * that was only found free would be free for others, too, whenever its node is down.
+ */
+export async function leasePorts(): Promise<PortLease> {
+  const perRange = PEER_PORT_DISTANCE / PORTS_PER_LEASE
+  const blocks = ((FREE_PORT_MAX - FREE_PORT_MIN) / (2 * PEER_PORT_DISTANCE)) * perRange
+  for (
+    let tries = 0, block = randomInt(blocks);
+    tries < blocks;
+    tries++, block = (block + 1) % blocks
+  ) {
+    const range = FREE_PORT_MIN + Math.floor(block / perRange) * 2 * PEER_PORT_DISTANCE
+    const lease = await leaseBlock(range + (block % perRange) * PORTS_PER_LEASE)
+    if (lease !== null) return lease
+  }
+  throw new CommandError(`no block of ports from ${FREE_PORT_MIN} to ${FREE_PORT_MAX} is free`)
+}
+
+async function leaseBlock(basePort: number): Promise<PortLease | null> {
+  const lastPort = basePort + PORTS_PER_LEASE - 1
+  const lock = createServer((socket) => socket.destroy()).unref()
+  lock.listen({ port: lastPort, host: LOOPBACK, exclusive: true })
+  if (!(await once(lock, 'listening').catch(() => false))) return null
+  const ports = Array.from({ length: PORTS_PER_LEASE - 1 }, (_, place) => basePort + place)
+  const all = ports.flatMap((port) => [port, port + PEER_PORT_DISTANCE])
+  const release = (): void => void lock.close()
+  if ((await Promise.all(all.map(listenFault))).some((fault) => fault !== null)) {
+    release()
+    return null
+  }
+  const spares = all.slice(2 * 4 * PORTS_PER_CLUSTER)
+  const spare = (): number => {
+    if (spares.length === 0) throw new RangeError('this lease has no more spare ports')
+    return spares.shift()!
+  }
+  return { basePort, spare, release }
 }
 
 /** Tries to use the port. Returns the error code of the system, or null if the port is free. */

@@ -55,8 +55,9 @@ spec:
   replicas: 3
   # The first node is ready when it has found a second one.
   podManagementPolicy: Parallel
-  # An update goes on only when the new pod has stayed ready for this long.
-  minReadySeconds: 10
+  # A rolling update ignores the disruption budget, and would delete a pod while another is not ready.
+  # So a change takes effect when you evict the pods: docs/operations.md, "With Kubernetes".
+  updateStrategy: { type: OnDelete }
   selector:
     matchLabels: { app: sekali }
   template:
@@ -65,8 +66,8 @@ spec:
     spec:
       enableServiceLinks: false
       automountServiceAccountToken: false
-      # A node hands over the leadership and finishes its requests, which may take 10 seconds.
-      terminationGracePeriodSeconds: 20
+      # SHUTDOWN_DELAY_MS, and up to 10 seconds to hand over the leadership and finish requests.
+      terminationGracePeriodSeconds: 30
       securityContext:
         runAsNonRoot: true
         runAsUser: 1000
@@ -91,6 +92,8 @@ spec:
             - name: PEERS
               value: sekali-0=http://sekali-0.sekali-nodes:9001,sekali-1=http://sekali-1.sekali-nodes:9001,sekali-2=http://sekali-2.sekali-nodes:9001
             - { name: ADVERTISE_URL, value: 'http://$(NODE_ID).sekali-nodes:8001' }
+            # Endpoints are withdrawn while SIGTERM is sent, not before, so the node serves on.
+            - { name: SHUTDOWN_DELAY_MS, value: '10000' }
             - { name: OPS_HOST, value: 0.0.0.0 }
             - { name: OPS_PORT, value: '9000' }
             - { name: CLUSTER_SECRET_FILE, value: /secret/cluster }

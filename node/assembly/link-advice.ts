@@ -5,6 +5,7 @@ import type { TransportNote } from '../../raft/transport/notes.ts'
 import { isLocalUrl } from '../config/peers.ts'
 import { admitsPeers, SECRET_CHARACTERS_MIN } from '../config/relations.ts'
 import type { Config } from '../config/settings.ts'
+import type { Roll } from '../group/membership/roll.ts'
 import type { Log } from '../util/log.ts'
 
 const SECRET = `CLUSTER_SECRET of at least ${SECRET_CHARACTERS_MIN} characters`
@@ -23,6 +24,10 @@ export function logNote(log: Log, config: Config, note: TransportNote, isEmpty: 
 
 function hintFor(config: Config, { type, reason }: TransportNote, isEmpty: boolean): string | null {
   if (!admitsPeers(config)) return `this node admits no other node without a ${SECRET}`
+  if (reason === 'conflict') return 'no log is shared with it: correct SHARD, SHARD_PLACES or PEERS'
+  if (type === 'refusedByPeer' && reason === 'removed') {
+    return 'if this node goes on running, that peer may be left from a cluster that was replaced: stop it'
+  }
   if (!isEmpty) return null
   if (type === 'dialFailed') {
     return 'the peer must run, listen on this address (PEER_HOST), and have the same CLUSTER_SECRET'
@@ -49,6 +54,13 @@ export function peersWarning({ peers }: Config, members: readonly string[]): str
     return `PEERS names no other node, but ${cluster}. Name them, or with an empty DATA_DIR this node would found a cluster of its own`
   }
   return null
+}
+
+/** For a node that starts with a log. */
+export function movedWarning(roll: Roll): string | null {
+  const unknown = roll.members.filter((id) => roll.peerUrlOf(id) === null)
+  if (!roll.hasMoved || unknown.length === 0) return null
+  return `this DATA_DIR was written at another peer address, and may be a copy. So this node does not dial the stored addresses of ${unknown.join(', ')}. If it has moved, name a member in PEERS`
 }
 
 /** A cluster whose members change comes to an odd number of voters by itself. A founded one does not. */

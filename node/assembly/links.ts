@@ -6,7 +6,13 @@
 import type { TransportNote } from '../../raft/transport/notes.ts'
 import { TcpTransport } from '../../raft/transport/tcp-transport.ts'
 import { admitsPeers } from '../config/relations.ts'
-import { shardMark } from '../config/shard.ts'
+import {
+  decodeClaim,
+  encodeClaim,
+  type ShardClaim,
+  shardConflict,
+  shardMark,
+} from '../config/shard.ts'
 import type { Group } from '../group/group.ts'
 import { FIRST_LOG_FORMAT, NEWEST_LOG_FORMAT } from '../machine/log-format.ts'
 import type { ClusterView } from '../operate/overview/cluster-view.ts'
@@ -14,7 +20,14 @@ import { PeerAddresses } from '../peers/peer-addresses.ts'
 import { decodeReport, encodeReport } from '../peers/report.ts'
 import type { Links as AgreementLinks, OnReport } from '../restore/agreement.ts'
 import type { Assembly } from './assembly.ts'
-import { addressWarning, foundersWarning, logNote, peersWarning } from './link-advice.ts'
+import {
+  addressWarning,
+  foundersWarning,
+  logNote,
+  movedWarning,
+  peersWarning,
+} from './link-advice.ts'
+import { type Removal, removalBy } from './removal.ts'
 
 type Formats = () => { readonly min: number; readonly max: number }
 
@@ -30,7 +43,7 @@ export class Links {
   view: ClusterView | null = null
   readonly #assembly: Assembly
   readonly #clientUrls = new Map<string, string>()
-  readonly #removed = Promise.withResolvers<string>()
+  readonly #removed = Promise.withResolvers<Removal>()
   #transport: TcpTransport | null = null
   #group: Group | null = null
   #followed = { atMs: Number.NEGATIVE_INFINITY, version: {} }
@@ -52,8 +65,8 @@ export class Links {
     })
   }
 
-  /** Resolves with the peer that has refused this node because it was removed. */
-  get removed(): Promise<string> {
+  /** Resolves when a peer has refused this node because it was removed. */
+  get removed(): Promise<Removal> {
     return this.#removed.promise
   }
 
@@ -105,7 +118,9 @@ export class Links {
   /** Call this when the log is applied again, as far as before the start. */
   checkPeers(): void {
     if (this.#isEmpty) return
-    this.#warn(peersWarning(this.#assembly.config, this.#group!.backend.roll.members))
+    const { roll } = this.#group!.backend
+    this.#warn(peersWarning(this.#assembly.config, roll.members))
+    this.#warn(movedWarning(roll))
   }
 
   tick(nowMs: number): void {
@@ -117,12 +132,17 @@ export class Links {
     this.#follow()
     if (this.#hadLog || this.#isEmpty) return
     this.#hadLog = true
+    this.#transport?.meetStrangersAgain()
     this.#warn(foundersWarning(this.#group.replica.glance()))
   }
 
   get #isEmpty(): boolean {
     const glance = this.#group?.replica.glance()
     return glance === undefined || glance.last.index === 0
+  }
+
+  get #claim(): ShardClaim {
+    return { mark: shardMark(this.#assembly.config.shard), isEmpty: this.#isEmpty }
   }
 
   #follow(): void {
@@ -169,7 +189,13 @@ export class Links {
       random: around.random,
       about: this.clientUrl(config.nodeId)!,
       limits: { frameBytesMax: config.limits.frameBytesMax },
-      onRemoved: this.#removed.resolve,
+      claim: () => encodeClaim(this.#claim),
+      conflictWith: (claim: Uint8Array) =>
+        shardConflict(this.#claim, decodeClaim(claim))?.text ?? null,
+      onRemoved: (by: string, store: string | null) => {
+        const removal = removalBy(by, store, this.#group)
+        if (removal !== null) this.#removed.resolve(removal)
+      },
       onNote: (note: TransportNote) => {
         logNote(around.log, config, note, this.#isEmpty)
         if (note.type !== 'linkUp') return

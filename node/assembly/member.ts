@@ -20,6 +20,7 @@ import { observedLog, observedStateMachine } from '../operate/metrics/observed.t
 import { ClusterView } from '../operate/overview/cluster-view.ts'
 import type { Log } from '../util/log.ts'
 import type { Assembly } from './assembly.ts'
+import { removeMark } from './catch-up-mark.ts'
 import type { Links } from './links.ts'
 import type { Storage } from './storage.ts'
 
@@ -44,6 +45,10 @@ export async function openMember(assembly: Assembly, parts: Around): Promise<Mem
   const { storage, links } = parts
   const transport = links.forRaft(() => group.backend.formats.own)
   const settings = raftSettings(config)
+  const onFirstCatchUp = (): void =>
+    void removeMark(config.dataDir, group).catch((error) =>
+      around.log.error('DATA_DIR still has the mark of a new node', { error: String(error) }),
+    )
   const seed = Math.floor(around.random() * Number.MAX_SAFE_INTEGER)
   const sleeps = new Sleeps({ ...settings, monotonicMs: around.monotonicMs, after: afterRealTime })
   const group: Group = await openGroup({
@@ -56,17 +61,14 @@ export async function openMember(assembly: Assembly, parts: Around): Promise<Mem
     database: storage.database,
     hadData: existsSync(quarantineOf(storage.directories.store)),
     isRescue: config.isRescue,
+    onFirstCatchUp: storage.isCatchingUp ? onFirstCatchUp : undefined,
     tenants: tenantsOf(CAPABILITIES),
     log: observedLog(storage.log, meters, around.monotonicMs),
     transport,
     raft: { ...settings.raft, life: links.life, seed, spareStore: around.drawStoreId() },
     logFormatMax: config.logFormatMax,
     shard: config.shard?.number ?? null,
-    isReady: (peer) => links.view?.gossip.isReady(peer) ?? false,
-    newestFormatOf: (peer) => transport.newestFormatOf(peer),
-    toldPeerUrlOf: (id) => links.addresses.urlOf(id),
-    hasStrangers: () => links.addresses.hasNewcomers,
-    clientUrl: (id) => links.clientUrl(id),
+    ...fromLinks(links, transport),
     fsync: config.fsync,
     schedule: setImmediate,
     sleep,
@@ -81,13 +83,14 @@ export async function openMember(assembly: Assembly, parts: Around): Promise<Mem
 
   const view = new ClusterView({
     ...{ backend, monotonicMs: around.monotonicMs, log: around.log, redoneAt: replica.redoneAt },
-    linked: (peer) => transport.stats().peers[peer]?.in ?? false,
+    linked: (peer) => transport.isCalledBy(peer),
     newcomers: () => links.addresses.newcomers(),
     tell: (report) => transport.tell(report),
     onOutvoted: () =>
       replica.stateDamaged(new StoreDamagedError('most nodes store other events than this one')),
   })
   view.gossip.attach('clock', backend.quorumClock)
+  view.gossip.attach('health', backend.health)
   links.serve(group, view)
   const delay = new EventLoopDelay(around.monotonicMs())
   sleeps.start(group, (lateMs, nowMs) => {
@@ -97,6 +100,21 @@ export async function openMember(assembly: Assembly, parts: Around): Promise<Mem
   })
   defer(() => sleeps.stop())
   return { ...group, transport, view, delay }
+}
+
+function fromLinks(links: Links, transport: TcpTransport) {
+  const { addresses } = links
+  return {
+    reaches: (peer) => transport.reaches(peer),
+    linked: (peer) => transport.isCalledBy(peer),
+    newestFormatOf: (peer) => transport.newestFormatOf(peer),
+    isReady: (peer) => links.view?.gossip.isReady(peer) ?? false,
+    toldPeerUrlOf: (id) => addresses.urlOf(id),
+    isWaitingAt: (id, url) =>
+      addresses.newcomers().some((one) => one.node_id === id && one.peer_url === url),
+    hasStrangers: () => addresses.hasNewcomers,
+    clientUrl: (id) => links.clientUrl(id),
+  } satisfies Partial<GroupOptions>
 }
 
 function observers(

@@ -4,7 +4,9 @@
 import { existsSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { storeIn } from '../../raft/core/voters.ts'
 import { realFiles, syncDirectory } from '../../raft/log/files.ts'
+import type { Group } from '../group/group.ts'
 import type { Assembly } from './assembly.ts'
 
 const MARK = 'removed'
@@ -12,11 +14,32 @@ const MARK = 'removed'
 export class RemovedError extends Error {
   override readonly name = 'RemovedError'
 
-  constructor(dataDir: string) {
+  /** `doubtedPeer`: it has said so, but may belong to another cluster. */
+  constructor(dataDir: string, doubtedPeer?: string) {
+    const unless = `, unless ${doubtedPeer} is left from a cluster that was replaced: then stop ${doubtedPeer}, and start this node again`
     super(
-      `the node of ${dataDir} was removed from its cluster. To add this machine again, give it an empty DATA_DIR and a new NODE_ID`,
+      `the node of ${dataDir} was removed from its cluster${doubtedPeer === undefined ? '' : unless}. To add this machine again, give it an empty DATA_DIR and a new NODE_ID`,
     )
   }
+}
+
+export interface Removal {
+  readonly by: string
+  /** Only a certain removal is marked. */
+  readonly isCertain: boolean
+}
+
+/**
+ * What to make of a peer's word that this node was removed. Null: it is ignored. A restored cluster may
+ * reuse an id that the old one had removed, and a survivor of the old one may still respond at an address.
+ */
+export function removalBy(by: string, store: string | null, group: Group | null): Removal | null {
+  if (group === null) return { by, isCertain: false }
+  const { id, pins, last, leader } = group.replica.glance()
+  if (last.index === 0) return { by, isCertain: false }
+  const isKnownPeer = store === null ? leader === null : storeIn(pins, by) === store
+  const isExpected = group.backend.roll.membershipOf(id) === 'leaving'
+  return isKnownPeer || isExpected ? { by, isCertain: true } : null
 }
 
 export function refuseIfRemoved(dataDir: string): void {
@@ -24,9 +47,13 @@ export function refuseIfRemoved(dataDir: string): void {
 }
 
 /** The node ends even if the mark cannot be written: its peers refuse the next start, too. */
-export async function markRemoved({ config, around }: Assembly, by: string): Promise<RemovedError> {
+export async function markRemoved(
+  { config, around }: Assembly,
+  { by, isCertain }: Removal,
+): Promise<RemovedError> {
   const { dataDir } = config
   around.log.warn('this node was removed from its cluster, and stops', { by })
+  if (!isCertain) return new RemovedError(dataDir, by)
   try {
     await writeFile(join(dataDir, MARK), '', { flush: true })
     await syncDirectory(realFiles, dataDir)

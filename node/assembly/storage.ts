@@ -9,6 +9,7 @@ import { type FoundStore, openStore } from '../leveldb/open-store.ts'
 import { observedFiles } from '../operate/metrics/observed.ts'
 import { restoreIfEmpty } from '../restore/restore.ts'
 import type { Assembly } from './assembly.ts'
+import { markIfEmpty } from './catch-up-mark.ts'
 import type { Links } from './links.ts'
 
 export interface Storage {
@@ -16,6 +17,8 @@ export interface Storage {
   readonly log: LogOnDisk
   readonly database: FoundStore
   readonly quickWrites: QuickWrites
+  /** It began with an empty disk, and has not caught up since. */
+  readonly isCatchingUp: boolean
 }
 
 export async function openStorage(
@@ -37,10 +40,11 @@ export async function openStorage(
     keepBytes: limits.logKeepBytes,
     files: observedFiles(filesOf(process.platform, quickWrites), meters, monotonicMs),
   }
+  const isCatchingUp = await markIfEmpty(dataDir, directories.log)
   await restoreIfEmpty({
     ...{ dataDir, stateDirectory: directories.store, logOptions, log, ...config.restore },
     openLinks: (store, onReport) => links.forRestore(store, onReport),
   })
   const database = await openStore(directories.store, directories.log, around.wallMs())
-  return { directories, log: new LogOnDisk(logOptions), database, quickWrites }
+  return { directories, log: new LogOnDisk(logOptions), database, quickWrites, isCatchingUp }
 }

@@ -3,7 +3,7 @@
 import { SekaliError } from '../../client/errors.ts'
 import type { OnGone } from '../api.ts'
 import { RecordsService, type ServiceNode } from '../http/records-service.ts'
-import { waitForEarlierWrites } from '../http/wait.ts'
+import { refuseIfUnreadable, waitForEarlierWrites } from '../http/wait.ts'
 import type { AddressedOp } from '../machine/records/contract.ts'
 import { CacheMachine, watchName } from './cache-machine.ts'
 import { LEASE_MS } from './limits.ts'
@@ -29,7 +29,8 @@ export class CacheService extends RecordsService<CacheOp, CacheMachine> {
   }
 
   /** The value may be old. The state `I` tells the client not to keep a copy. */
-  readLocal(key: string, client: string | undefined): Found {
+  async readLocal(key: string, client: string | undefined): Promise<Found> {
+    await refuseIfUnreadable(this.node)
     const found = this.#find(key, this.#holder(client))
     return client === undefined ? found : { ...found, state: 'I' }
   }

@@ -85,7 +85,7 @@ export function cacheRoutes(service: CacheService) {
         if (fillMs !== undefined && isLocal) {
           throw badParameter('fill_ms', 'cannot be used with consistency=local')
         }
-        if (isLocal) return answerFound(key, service.readLocal(key, client), service.nowMs)
+        if (isLocal) return answerFound(key, await service.readLocal(key, client), service.nowMs)
         if (fillMs === undefined)
           return answerFound(key, await service.read(key, client), service.nowMs)
         if (client === undefined) {

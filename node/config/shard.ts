@@ -49,6 +49,50 @@ export function shardMark(shard: Shard | null): string | undefined {
   return `${shard.number}/${shard.of} ${digest.slice(0, 8)}`
 }
 
+export interface ShardClaim {
+  /** From shardMark(). */
+  readonly mark: string | undefined
+  /** The node has no log. */
+  readonly isEmpty: boolean
+}
+
+/**
+ * The one check of whether a node may share a log with this one. Null if it may. An empty node needs the same
+ * settings. Members may differ while a rolling restart adds shards or places, but never in their shard's number.
+ */
+export function shardConflict(
+  own: ShardClaim,
+  its: ShardClaim,
+): { field: string; text: string } | null {
+  if (own.mark === its.mark) return null
+  const [ownShard, itsShard] = [own, its].map(({ mark }) => mark?.split(' ')[0])
+  const [ownNumber, itsNumber] = [ownShard, itsShard].map((shard) => shard?.split('/')[0])
+  const isSameNumber = ownNumber === undefined || itsNumber === undefined || ownNumber === itsNumber
+  if (isSameNumber && !own.isEmpty && !its.isEmpty) return null
+  if (ownShard === itsShard)
+    return { field: 'SHARD_PLACES', text: 'has other SHARD_PLACES than this cluster' }
+  const named = (shard?: string): string => (shard === undefined ? 'no SHARD' : `SHARD=${shard}`)
+  return { field: 'SHARD', text: `has ${named(itsShard)}, but this cluster has ${named(ownShard)}` }
+}
+
+/** The 8 bytes that a handshake carries: flags, the shard's number, the count of shards, 0, and the digest. */
+export function encodeClaim({ mark, isEmpty }: ShardClaim): Uint8Array {
+  const [number = 0, of = 0, digest = '00000000'] = mark?.split(/[/ ]/) ?? []
+  return Buffer.from([
+    Number(isEmpty),
+    Number(number),
+    Number(of),
+    0,
+    ...Buffer.from(digest, 'hex'),
+  ])
+}
+
+export function decodeClaim(bytes: Uint8Array): ShardClaim {
+  const [flags, number, of] = bytes
+  const digest = Buffer.from(bytes.subarray(4)).toString('hex')
+  return { mark: of === 0 ? undefined : `${number}/${of} ${digest}`, isEmpty: flags! % 2 === 1 }
+}
+
 function decoded(text: string): string | null {
   try {
     return decodeURIComponent(text)

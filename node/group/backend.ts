@@ -2,9 +2,9 @@
 
 import { FIRST_HISTORY } from '../../client/contract/headers.ts'
 import type { Member, UnreadyReason } from '../../client/contract/state.ts'
-import { SekaliError } from '../../client/errors.ts'
+import type { SekaliError } from '../../client/errors.ts'
 import type { Replica } from '../../raft/replica.ts'
-import type { Backend as Api, ProcessFacts, Reached, Snapshot, Standing } from '../api.ts'
+import type { Backend as Api, ProcessFacts, Quorum, Reached, Snapshot, Standing } from '../api.ts'
 import { HistoryMachine } from '../backup/index.ts'
 import { withFirstFingerprints } from '../events/first-fingerprints.ts'
 import type { EncodedEvents } from '../machine/events/command.ts'
@@ -15,6 +15,7 @@ import { MEMBERS, MEMBERS_LOG_FORMAT, MembersMachine, type MembersOp } from '../
 import { ClusterClock } from './cluster-clock.ts'
 import { FormatUpgrade, type FormatUpgradeOptions } from './format-upgrade.ts'
 import { AddressBook } from './membership/address-book.ts'
+import { Health, type HealthOptions } from './membership/health.ts'
 import { membersOf } from './membership/members.ts'
 import { Reconciler, type ReconcilerOptions } from './membership/reconciler.ts'
 import { Roll, type RollOptions } from './membership/roll.ts'
@@ -51,6 +52,7 @@ export interface BackendOptions
     Omit<FormatUpgradeOptions, 'propose' | 'members'>,
     Omit<PreferredLeaderOptions, 'staying'>,
     RollOptions,
+    HealthOptions,
     ReconcilerOptions,
     ReadinessOptions {
   readonly replica: Consensus
@@ -58,7 +60,6 @@ export interface BackendOptions
   readonly records: ReplicatedRecords
   readonly clientUrl: (nodeId: string) => string | null
   readonly fsync: boolean
-  readonly isRescue?: boolean
   readonly onLeader?: () => void
 }
 
@@ -67,6 +68,7 @@ export class Backend implements Api {
   readonly formats: FormatUpgrade
   readonly quorumClock: QuorumClock
   readonly roll: Roll
+  readonly health: Health
   readonly #options: BackendOptions
   readonly #replica: Consensus
   readonly #waiters = new Waiters()
@@ -81,7 +83,6 @@ export class Backend implements Api {
   readonly #listeners: (() => void)[] = []
   #newestLeaderTerm = 0
   #forwarded = 0
-  #stopping: boolean
   #cachedStanding: Standing | null = null
   #cachedFor: StoreStats | null = null
 
@@ -91,7 +92,6 @@ export class Backend implements Api {
     this.events = options.events
     this.#history = options.records.machine(HistoryMachine)
     this.#startedMs = options.monotonicMs()
-    this.#stopping = options.isRescue === true
     const { replica } = options
     const proposer = {
       propose: (data: Uint8Array) => {
@@ -115,8 +115,14 @@ export class Backend implements Api {
     this.#preferredLeader = new PreferredLeader({ ...options, staying }, replica)
     const wish = (op: MembersOp) =>
       this.request([[MEMBERS, op]], options.monotonicMs() + OWN_REQUEST_MS)
-    this.#reconciler = new Reconciler(options, { replica, roll, propose: wish })
-    this.#addressBook = new AddressBook(options, { wishes, propose: wish })
+    const health = new Health(options, {
+      replica,
+      roll,
+      isStopping: () => this.#readiness.phase !== 'serving',
+    })
+    this.health = health
+    this.#reconciler = new Reconciler(options, { replica, roll, health, propose: wish })
+    this.#addressBook = new AddressBook(options, { wishes, roll, propose: wish })
   }
 
   tick(): void {
@@ -134,12 +140,13 @@ export class Backend implements Api {
       if (isNewLeader) this.#options.onLeader?.()
       this.#newestLeaderTerm = term
     }
-    const { diskStalls, voters, id } = this.#replica.glance()
-    const othersCanHelp = voters.some((voter) => voter !== id)
-    if (othersCanHelp && diskStalls) this.#requests.giveUp()
-    this.#requests.expire(nowMs)
+    this.#requests.tick(nowMs)
     this.#waiters.expire(nowMs)
     for (const listener of this.#listeners) listener()
+  }
+
+  get #stopping(): boolean {
+    return this.#readiness.phase === 'stopping' || this.#options.isRescue === true
   }
 
   #followWishes(leads: boolean): void {
@@ -209,15 +216,9 @@ export class Backend implements Api {
     events: EncodedEvents | null,
     deadlineMs: number,
   ): Promise<Done> {
-    if (this.#options.isRescue) return Promise.reject(readOnly())
-    if (this.#replica.rebuilding) return Promise.reject(rebuilding())
-    const { diskLow, clusterFull } = this.#replica.glance()
-    // If too many disks are nearly full, the nodes refuse new events. Locks, the queue and the
-    // cache still work, because they need little space.
-    const storesEvents = events !== null
-    const getsNoEntries = diskLow && !clusterFull
-    if (getsNoEntries || (clusterFull && storesEvents)) return Promise.reject(diskFull(clusterFull))
-    const refusal = ops.length === 0 ? null : this.formats.refusal(ops)
+    const refusal =
+      this.#readiness.writeRefusal(events !== null) ??
+      (ops.length === 0 ? null : this.formats.refusal(ops))
     if (refusal !== null) return Promise.reject(refusal)
     return this.#requests.request(ops, events, deadlineMs)
   }
@@ -256,9 +257,13 @@ export class Backend implements Api {
     return this.#requests.pending
   }
 
+  /** From now on it is not ready, but still takes requests. */
+  drain(): void {
+    if (this.#readiness.phase === 'serving') this.#readiness.phase = 'draining'
+  }
+
   stopTaking(): void {
-    this.#stopping = true
-    this.#requests.stop()
+    this.#readiness.phase = 'stopping'
   }
 
   get waiting(): number {
@@ -309,12 +314,21 @@ export class Backend implements Api {
   }
 
   async snapshot(): Promise<Snapshot> {
-    if (this.#replica.rebuilding) throw rebuilding()
+    this.#refuseIfUnreadable()
     const { current, clusterId } = this.#history
     const snapshot = await snapshotOf(this.#replica, this.events)
     // The store may have been emptied while the offer waited for its turn.
-    if (this.#replica.rebuilding) throw rebuilding()
+    this.#refuseIfUnreadable()
     return { ...snapshot, history: current ?? FIRST_HISTORY, cluster: clusterId }
+  }
+
+  #refuseIfUnreadable(): void {
+    const refusal = this.readRefusal()
+    if (refusal !== null) throw refusal
+  }
+
+  readRefusal(): SekaliError | null {
+    return this.#readiness.readRefusal()
   }
 
   process(): ProcessFacts {
@@ -334,7 +348,17 @@ export class Backend implements Api {
   }
 
   members(): readonly Member[] {
-    return membersOf(this.#replica.status(), this.#options, this.roll, this.formats)
+    return membersOf(
+      this.#replica.status(),
+      this.#options,
+      this.roll,
+      this.formats,
+      this.health.troubles(),
+    )
+  }
+
+  quorum(without?: string): Quorum {
+    return this.health.quorum(without)
   }
 
   rollVersion(): object {
@@ -346,8 +370,7 @@ export class Backend implements Api {
   }
 
   unready(): readonly UnreadyReason[] {
-    const reasons = this.#readiness.reasons(this.standing().appliedIndex)
-    return this.#stopping ? ['stopping', ...reasons] : reasons
+    return this.#readiness.reasons(this.standing().appliedIndex)
   }
 
   get isStalled(): boolean {
@@ -355,14 +378,3 @@ export class Backend implements Api {
     return diskLow && leader !== null && role !== 'leader' && this.unready().includes('behind')
   }
 }
-
-const diskFull = (everywhere: boolean) =>
-  new SekaliError(
-    'disk_full',
-    everywhere
-      ? 'too many nodes have too little room on their disks; reading still works'
-      : 'the disk of this node has too little room; ask another node',
-  )
-const readOnly = () => new SekaliError('stopping', 'this node runs with RESCUE=on, and only reads')
-const rebuilding = () =>
-  new SekaliError('rebuilding', 'this node is building its store again from a peer; ask another')

@@ -6,7 +6,8 @@ import type { ReplicaOptions } from '../../raft/replica-options.ts'
 import type { Config } from '../config/settings.ts'
 
 const TICK_MS_MAX = 10
-const LEADER_RESIGNS_AFTER_STALL_MS = 500
+/** A disk that takes less for a write is never called slow. */
+const DISK_STALL_MS = 500
 export const NODE_ENDS_AFTER_STALL_MS = 20_000
 const USUAL_NODES = 3
 const MIB = 1024 * 1024
@@ -26,7 +27,7 @@ export interface RaftSettings
   readonly raft: Omit<RaftConfig, 'id' | 'life' | 'seed' | 'spareStore'>
 }
 
-export function raftSettings({ limits, peers }: Config): RaftSettings {
+export function raftSettings({ limits, peers, clusterSecret, isRescue }: Config): RaftSettings {
   const tickMs = Math.min(TICK_MS_MAX, limits.heartbeatMs)
   const ticks = (ms: number) => Math.max(1, Math.round(ms / tickMs))
   return {
@@ -35,7 +36,8 @@ export function raftSettings({ limits, peers }: Config): RaftSettings {
       heartbeatTicks: ticks(limits.heartbeatMs),
       startTicks: 2 * ticks(limits.heartbeatMs),
       electionTicks: ticks(limits.electionTimeoutMs),
-      diskStallTicks: ticks(LEADER_RESIGNS_AFTER_STALL_MS),
+      listenTicks: clusterSecret === null || isRescue ? 0 : Math.round(limits.peerWaitMs / tickMs),
+      diskStallTicks: ticks(DISK_STALL_MS),
       messageBytesMax: Math.min(
         MESSAGE_BYTES_MAX,
         Math.floor(limits.frameBytesMax / FRAME_PER_DATA),

@@ -3,6 +3,7 @@
 
 import type { TraceEvent } from '../../raft/core/types.ts'
 import type { Log } from '../util/log.ts'
+import { contestedText } from './readiness.ts'
 
 const LOGGED_STEPS = new Set([
   'leader',
@@ -30,7 +31,12 @@ const LOGGED_STEPS = new Set([
 const OTHER_CLUSTER =
   'a node of another cluster takes this one for its member, and is ignored. Stop it if its cluster was replaced; if this DATA_DIR is the old one, move it aside'
 
+const FORKED_LEADER =
+  'the log of the leader contradicts what this node has committed, so its DATA_DIR is an old copy, and it is ignored. Keep the DATA_DIR of this node, and save it with `sekali backup --local`'
+
 export function logStep(log: Log, { type, term, detail }: TraceEvent): void {
   if (type === 'other cluster') log.error(OTHER_CLUSTER, { peer: detail.told })
+  if (type === 'forked leader') log.error(FORKED_LEADER, { peer: detail.by })
+  if (type === 'contested') log.error(contestedText(String(detail.by)))
   if (LOGGED_STEPS.has(type)) log.info(`raft: ${type}`, { term, ...detail })
 }

@@ -1,10 +1,13 @@
-// Decides whether this node should get requests, and whether a supervisor may stop the next one.
+// Decides whether this node takes a write, serves a read, and is ready. The three follow from one
+// state, so a node that refuses a write which others can take is never ready.
 //
 // A follower's commit index never passes the end of its own log, so it does not show how far behind
 // the follower is. A ReadIndex does, and proves that a majority follows that leader. A node needs
 // one after a start, a rebuild, and any span in which it has not followed a leader.
 
 import type { UnreadyReason } from '../../client/contract/state.ts'
+import { SekaliError } from '../../client/errors.ts'
+import type { Glance } from '../../raft/core/types.ts'
 import type { Replica } from '../../raft/replica.ts'
 
 type Source = Pick<Replica<unknown>, 'readIndex' | 'whenApplied' | 'glance' | 'rebuilding'>
@@ -14,55 +17,113 @@ export interface ReadinessOptions {
   readonly heartbeatMs?: number
   readonly readyGraceMs: number
   readonly readyLagEntriesMax: number
+  /** This node has an outbound link to the peer. */
+  readonly reaches: (peer: string) => boolean
+  readonly isRescue?: boolean
+  /** Given if the node began with an empty disk and has never caught up. Called when it has. */
+  readonly onFirstCatchUp?: (() => void) | undefined
 }
 
 const OUTAGE_MS_MIN = 2_000
+/** Short, because each request that a slow node gets may miss its deadline. One slow write is no outage. */
+const OUTPACED_MS_MAX = 1_000
 const NEVER = new AbortController().signal
 
+interface Obstacle {
+  readonly reason: UnreadyReason
+  readonly error: () => SekaliError
+}
+
 export class Readiness {
+  /** `draining`: not ready, so that load balancers turn away, but it still takes requests. */
+  phase: 'serving' | 'draining' | 'stopping' = 'serving'
   readonly #replica: Source
   readonly #options: ReadinessOptions
   #catchUp: 'due' | 'running' | 'done' = 'due'
+  #hasEverCaughtUp: boolean
   /** The last tick with a leader. There are no ticks while the process is suspended. */
   #ledMs: number
-  /** Since when this node has led with uncommitted entries behind this commit index. */
-  #stuck: { readonly commit: number; readonly sinceMs: number } | null = null
+  /** Since when entries have waited behind this index: for their commit at a leader, or for apply. */
+  #stuck: { readonly index: number; readonly sinceMs: number } | null = null
+  #keptPaceMs: number
+  #slowMs = Number.NEGATIVE_INFINITY
 
   constructor(replica: Source, options: ReadinessOptions) {
     this.#replica = replica
     this.#options = options
-    this.#ledMs = options.monotonicMs()
+    this.#ledMs = this.#keptPaceMs = options.monotonicMs()
+    this.#hasEverCaughtUp = options.onFirstCatchUp === undefined
   }
 
   tick(nowMs: number): void {
-    const { leader, role, commit, last } = this.#replica.glance()
+    const glance = this.#replica.glance()
+    const { role, commit, last, applied, isOutpaced } = glance
     if (this.#wasCutOff(nowMs)) this.#fallBehind()
-    if (leader !== null) this.#ledMs = nowMs
-    if (role !== 'leader' || last.index === commit) this.#stuck = null
-    else if (this.#stuck?.commit !== commit) this.#stuck = { commit, sinceMs: nowMs }
+    if (this.#isLed(glance)) this.#ledMs = nowMs
+    if (applied >= (role === 'leader' ? last.index : commit)) this.#stuck = null
+    else if (this.#stuck?.index !== applied) this.#stuck = { index: applied, sinceMs: nowMs }
+    if (!isOutpaced) this.#keptPaceMs = nowMs
+    else if (nowMs - this.#keptPaceMs >= OUTPACED_MS_MAX) this.#slowMs = nowMs
+    if (!this.#hasEverCaughtUp) this.#catchUpIfDue()
+  }
+
+  /** Null if a write may be proposed. A slow node still takes it: it may commit in time. */
+  writeRefusal(storesEvents: boolean): SekaliError | null {
+    const glance = this.#replica.glance()
+    const [obstacle] = this.#obstacles(glance)
+    if (obstacle !== undefined) return obstacle.error()
+    // No node takes these. Locks, the queue and the cache need little space, and go on.
+    return storesEvents && glance.clusterFull ? new SekaliError('disk_full', CLUSTER_FULL) : null
+  }
+
+  /** Null if what this node has applied may be shown. A first replay passes erased content. */
+  readRefusal(): SekaliError | null {
+    if (this.#replica.rebuilding) return REBUILDING.error()
+    const { contestedBy } = this.#replica.glance()
+    if (contestedBy !== null) return contested(contestedBy).error()
+    return this.#hasEverCaughtUp ? null : new SekaliError('rebuilding', NEW_NODE)
   }
 
   /** The first call begins the catch-up. A node's own reports call it twice a second. */
   reasons(appliedIndex: number): UnreadyReason[] {
     const { monotonicMs, readyGraceMs, readyLagEntriesMax } = this.#options
     const nowMs = monotonicMs()
-    const { leader, standing, commit, leaderCommit, diskLow, clusterFull, id, voters } =
-      this.#replica.glance()
-    const { rebuilding } = this.#replica
-    const lags = Math.max(commit, leaderCommit) - appliedIndex > readyLagEntriesMax
-    const isLeaderless = leader === null && nowMs - this.#ledMs >= readyGraceMs
-    if (rebuilding || isLeaderless || this.#wasCutOff(nowMs)) this.#fallBehind()
-    if (!rebuilding && this.#catchUp === 'due') this.#run().catch(() => {}) // fails only at a stop
+    const glance = this.#replica.glance()
+    const { standing, commit, leaderCommit, id, voters, role, applied } = glance
+    const isLed = this.#isLed(glance)
+    const isLeaderless = !isLed && nowMs - this.#ledMs >= readyGraceMs
+    if (this.#replica.rebuilding || isLeaderless || this.#wasCutOff(nowMs)) this.#fallBehind()
+    this.#catchUpIfDue()
 
+    const reasons = new Set(this.#obstacles(glance).map(({ reason }) => reason))
     const isDone = this.#catchUp === 'done'
     const isStuck = this.#stuck !== null && this.#isLongAgo(this.#stuck.sinceMs, nowMs)
-    const reasons: UnreadyReason[] = rebuilding ? ['rebuilding'] : []
-    if (isStuck || (leader === null && !isDone)) reasons.push('no_leader')
+    const cannotCommit = isStuck && role === 'leader' && applied === commit
+    if (cannotCommit || (!isLed && !isDone)) reasons.add('no_leader')
+    const lags = Math.max(commit, leaderCommit) - appliedIndex > readyLagEntriesMax
+    const isSlow = (isStuck && !cannotCommit) || !this.#isLongAgo(this.#slowMs, nowMs)
     // A voter that does not count for the majority must not let a supervisor take the next one down.
     const hasJoined = isDone && (standing === 'member' || !voters.includes(id))
-    const getsNoEntries = diskLow && !clusterFull
-    if (lags || getsNoEntries || (!hasJoined && reasons.length === 0)) reasons.push('behind')
-    return reasons
+    const isExplained = reasons.has('rebuilding') || reasons.has('no_leader')
+    if (lags || isSlow || (!hasJoined && !isExplained)) reasons.add('behind')
+    if (this.phase === 'draining') reasons.add('stopping')
+    return BY_WEIGHT.filter((reason) => reasons.has(reason))
+  }
+
+  /** Why this node refuses writes that other nodes could take. */
+  #obstacles({ diskLow, clusterFull, contestedBy }: Glance): Obstacle[] {
+    const obstacles: Obstacle[] = []
+    if (this.#options.isRescue) obstacles.push(RESCUE)
+    if (this.#replica.rebuilding) obstacles.push(REBUILDING)
+    if (contestedBy !== null) obstacles.push(contested(contestedBy))
+    if (diskLow && !clusterFull) obstacles.push(DISK_LOW)
+    if (this.phase === 'stopping') obstacles.push(STOPPING)
+    return obstacles
+  }
+
+  /** A leader that this node hears, but cannot reach, gets none of its proposals. */
+  #isLed({ id, leader }: Glance): boolean {
+    return leader !== null && (leader === id || this.#options.reaches(leader))
   }
 
   #wasCutOff(nowMs: number): boolean {
@@ -79,6 +140,11 @@ export class Readiness {
     if (this.#catchUp === 'done') this.#catchUp = 'due'
   }
 
+  #catchUpIfDue(): void {
+    if (this.#replica.rebuilding || this.#catchUp !== 'due') return
+    this.#run().catch(() => {}) // It fails only at a stop.
+  }
+
   async #run(): Promise<void> {
     this.#catchUp = 'running'
     const index = await this.#replica.readIndex(NEVER)
@@ -86,6 +152,37 @@ export class Readiness {
     await this.#replica.whenApplied(index, NEVER)
     // After a long way, the leader has moved on.
     this.#catchUp = lag > this.#options.readyLagEntriesMax ? 'due' : 'done'
-    if (this.#replica.glance().leader !== null) this.#ledMs = this.#options.monotonicMs()
+    if (this.#isLed(this.#replica.glance())) this.#ledMs = this.#options.monotonicMs()
+    if (this.#catchUp !== 'done' || this.#hasEverCaughtUp) return
+    this.#hasEverCaughtUp = true
+    this.#options.onFirstCatchUp?.()
   }
 }
+
+/** `/readyz` gives the first one. */
+const BY_WEIGHT: readonly UnreadyReason[] = ['stopping', 'rebuilding', 'no_leader', 'behind']
+
+const CLUSTER_FULL = 'too many nodes have too little room on their disks; reading still works'
+const NEW_NODE = 'this node began with an empty disk, and has not caught up yet; ask another'
+
+function obstacle(
+  reason: UnreadyReason,
+  detail: string,
+  code: SekaliError['code'] = reason,
+): Obstacle {
+  return { reason, error: () => new SekaliError(code, detail) }
+}
+
+const RESCUE = obstacle('stopping', 'this node runs with RESCUE=on, and only reads')
+const STOPPING = obstacle('stopping', 'this node is stopping')
+const REBUILDING = obstacle('rebuilding', 'this node is building its store again; ask another')
+const DISK_LOW = obstacle(
+  'behind',
+  'the disk of this node has too little room; ask another node',
+  'disk_full',
+)
+const contested = (by: string): Obstacle => obstacle('no_leader', contestedText(by))
+
+export const contestedText = (by: string): string =>
+  `${by} has this node as a member of a cluster that this DATA_DIR does not belong to, so this node serves nothing. ` +
+  `To rejoin, move DATA_DIR aside, name ${by} in PEERS, and restart. If that cluster was replaced, stop ${by}, and restart this node`

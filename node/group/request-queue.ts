@@ -20,6 +20,11 @@ import type { Waiters } from './waiters.ts'
  */
 const ENTRY_BYTES_WORTH_SENDING = 64 * 1024
 const ENTRIES_IN_FLIGHT_MAX = 4
+/**
+ * While disks need seconds for a write, waiting for the last entry would double the time of a
+ * request. So after this long, the next entry follows anyway.
+ */
+const SLOW = { entryMs: 250, entriesInFlightMax: 32 }
 /** What an entry adds to each request at most: two lengths, and the head of its events. */
 const REQUEST_OVERHEAD_BYTES = 8 + COMMAND_HEAD_BYTES
 /** What a frame adds to its only entry at most, with the names of the nodes. */
@@ -63,9 +68,9 @@ export class RequestQueue {
   #queuedBytes = 0
   #entriesInFlight = 0
   #requestsInFlight = 0
-  /** For each entry in flight. */
-  readonly #giveUps = new Set<() => void>()
-  #stopping = false
+  /** By the last tick. */
+  #nowMs = 0
+  #proposedMs = 0
 
   constructor(options: RequestQueueOptions) {
     this.#options = options
@@ -80,7 +85,6 @@ export class RequestQueue {
     events: EncodedEvents | null,
     deadlineMs: number,
   ): Promise<Done> {
-    if (this.#stopping) return Promise.reject(stopping())
     return new Promise((resolve, reject) => {
       const ops = addressed.length === 0 ? NO_OPS : JSON.stringify(addressed)
       const bytes = Buffer.byteLength(ops) + (events?.bytes.length ?? 0)
@@ -91,12 +95,9 @@ export class RequestQueue {
     })
   }
 
-  stop(): void {
-    this.#stopping = true
-  }
-
   /** Rejects requests that have waited too long. They are not in the log, so they had no effect. */
-  expire(nowMs: number): void {
+  tick(nowMs: number): void {
+    this.#nowMs = nowMs
     while (this.#queue.length > 0 && nowMs >= this.#queue[0]!.deadlineMs) {
       const request = this.#queue.shift()!
       this.#queuedBytes -= request.bytes
@@ -104,18 +105,12 @@ export class RequestQueue {
     }
   }
 
-  /** Ends all requests now, so that clients ask another node at once. */
-  giveUp(): void {
-    this.expire(Number.POSITIVE_INFINITY)
-    for (const giveUp of this.#giveUps) giveUp()
-  }
-
   get #mayPropose(): boolean {
-    if (this.#entriesInFlight === 0) return this.#queue.length > 0
-    return (
-      this.#entriesInFlight < ENTRIES_IN_FLIGHT_MAX &&
-      this.#queuedBytes >= ENTRY_BYTES_WORTH_SENDING
-    )
+    const inFlight = this.#entriesInFlight
+    if (this.#queue.length === 0) return false
+    if (inFlight === 0) return true
+    if (this.#nowMs - this.#proposedMs >= SLOW.entryMs) return inFlight < SLOW.entriesInFlightMax
+    return inFlight < ENTRIES_IN_FLIGHT_MAX && this.#queuedBytes >= ENTRY_BYTES_WORTH_SENDING
   }
 
   #gatherSoon(): void {
@@ -126,6 +121,7 @@ export class RequestQueue {
   gather(): void {
     while (this.#mayPropose && this.#options.clock.isKnown) {
       const requests = this.#takeTogether()
+      this.#proposedMs = this.#nowMs
       this.#entriesInFlight++
       this.#requestsInFlight += requests.length
       this.#propose(requests).finally(() => {
@@ -159,9 +155,7 @@ export class RequestQueue {
     // The deadlines of these requests are almost the same, so one timer is enough.
     const deadlineMs = Math.max(...requests.map((request) => request.deadlineMs))
     const { promise: expired, resolve } = Promise.withResolvers<null>()
-    const giveUp = () => resolve(null)
-    const cancel = waiters.at(deadlineMs, giveUp)
-    this.#giveUps.add(giveUp)
+    const cancel = waiters.at(deadlineMs, () => resolve(null))
     try {
       const proposal = proposer.propose(entryOf(requests, clock.nowMs, drawSalt))
       const ended = await Promise.race([proposal.done, expired])
@@ -174,7 +168,6 @@ export class RequestQueue {
         request.reject(isUnknown ? unknown(request) : (error as Error))
     } finally {
       cancel()
-      this.#giveUps.delete(giveUp)
     }
   }
 }
@@ -221,8 +214,6 @@ function answer(requests: readonly Request[], result: EntryResult): void {
 
 const isByRequest = (result: EntryResult): result is readonly Answered<EntryOutcome>[] =>
   Array.isArray(result)
-
-const stopping = () => new SekaliError('stopping', 'this node is stopping')
 
 const tooLarge = (bytes: number, value: number) =>
   new SekaliError(

@@ -35,6 +35,7 @@ type Certificates = Pick<SecureContextOptions, 'cert' | 'key' | 'ca'>
 export interface ApiServer {
   renew(certificates: Certificates): void
   listen(host: string, port: number): Promise<number>
+  drain(): void
   close(graceMs: number): Promise<void>
 }
 
@@ -103,12 +104,17 @@ export function createApiServer(
     if (socket.writable && unanswered.mayAnswer(socket)) socket.write(rawRefusal(api, error))
     socket.destroySoon()
   })
+  const drain = (): void => {
+    closing = true
+    unanswered.forEach(endConnectionWith)
+    void repeated.close()
+  }
   return {
     renew: (renewed) => secure?.setSecureContext(renewed),
     listen: (host, port) => listen(server, host, port),
+    drain,
     close: (graceMs) => {
-      closing = true
-      unanswered.forEach(endConnectionWith)
+      drain()
       return close(server, repeated, graceMs)
     },
   }

@@ -5,8 +5,23 @@ import type { freshnessQuerySchema } from '../../client/contract/read.ts'
 import { SekaliError } from '../../client/errors.ts'
 import type { Node } from '../api.ts'
 
-export function isRebuilding({ backend }: Node): boolean {
-  return backend.unready().includes('rebuilding')
+export function isUnreadable({ backend }: Node): boolean {
+  return backend.readRefusal() !== null
+}
+
+/** Every route that shows local state calls this, or waits for a leader. */
+export async function refuseIfUnreadable({
+  backend,
+  monotonicMs,
+  publishDeadlineMs,
+}: Pick<Node, 'backend' | 'monotonicMs' | 'publishDeadlineMs'>): Promise<void> {
+  if (backend.readRefusal() === null) return
+  if (backend.members().length === 1 && backend.unready().join() === 'no_leader') {
+    // There is no other node to ask, and a new single node is about to elect itself.
+    await backend.linearize(monotonicMs() + publishDeadlineMs)
+  }
+  const refusal = backend.readRefusal()
+  if (refusal !== null) throw refusal
 }
 
 export type Freshness = z.infer<typeof freshnessQuerySchema>
@@ -17,11 +32,11 @@ export async function waitUntilFresh(
   { consistency, min_position = 0 }: Freshness,
   after = 0,
 ): Promise<void> {
-  if (isRebuilding(api)) {
-    throw new SekaliError('rebuilding', 'this node is building its store again; ask another')
-  }
   const deadlineMs = api.monotonicMs() + api.publishDeadlineMs
-  if (consistency === 'linearizable') await waitForEarlierWrites(api.backend, deadlineMs)
+  if (consistency === 'linearizable' && !api.backend.unready().includes('rebuilding')) {
+    await waitForEarlierWrites(api.backend, deadlineMs)
+  }
+  await refuseIfUnreadable(api)
   await waitForPosition(api, 'min_position', min_position, deadlineMs)
   await waitForPosition(api, 'after', after, deadlineMs)
 }
@@ -63,7 +78,7 @@ const AHEAD_CHECK_MS_MAX = 1_000
  */
 export async function refuseIfAhead(api: Node, field: string, position: number): Promise<void> {
   const { leader, lastPosition } = api.backend.standing()
-  if (position <= lastPosition || leader === null || isRebuilding(api)) return
+  if (position <= lastPosition || leader === null || isUnreadable(api)) return
   const deadlineMs = api.monotonicMs() + AHEAD_CHECK_MS_MAX
   if ((await api.backend.waitForPosition(position, deadlineMs)) === 'ahead') {
     throw positionAhead(field, position, api.backend.standing().lastPosition)

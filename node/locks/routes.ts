@@ -19,7 +19,7 @@ import type { Node } from '../api.ts'
 import { type Env, onGone } from '../http/env.ts'
 import { WRITES } from '../http/openapi/operation.ts'
 import { json, query, route } from '../http/route.ts'
-import { waitForEarlierWrites } from '../http/wait.ts'
+import { refuseIfUnreadable, waitForEarlierWrites } from '../http/wait.ts'
 import type { LockService } from './lock-service.ts'
 import { lockPage, locksPage } from './page.ts'
 
@@ -84,7 +84,7 @@ export function locksRoutes(node: Node, service: LockService) {
         summary: 'Who holds which lock, and who waits for whom',
         description: 'By the names of the resources; the same on every node.',
         answer: locksAnswerSchema,
-        problems: ['no_leader', 'behind'],
+        problems: ['no_leader', 'behind', 'rebuilding'],
       }),
       query(locksQuerySchema, { limit: 10 }),
       async (c) => {
@@ -92,7 +92,7 @@ export function locksRoutes(node: Node, service: LockService) {
         c.get('caller').need('lock', resource ?? '**', 'resource')
         if (consistency === 'linearizable') {
           await waitForEarlierWrites(node.backend, node.monotonicMs() + node.publishDeadlineMs)
-        }
+        } else await refuseIfUnreadable(node)
         return c.json<LocksAnswer>(
           resource === undefined ? locksPage(machine, after, limit) : lockPage(machine, resource),
         )

@@ -10,7 +10,6 @@ import { membersRoutes } from './routes.ts'
 
 export { MembersMachine } from './members-machine.ts'
 export { MEMBERS, MEMBERS_LOG_FORMAT, type MembersOp } from './ops.ts'
-export { quorumOf } from './quorum.ts'
 
 /** Room for NODE_IDS_MAX ids of the greatest length. */
 const BYTES_MAX = 256 * 1024

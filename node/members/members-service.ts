@@ -3,14 +3,17 @@
 
 import type { MemberChange } from '../../client/contract/members.ts'
 import { SekaliError } from '../../client/errors.ts'
-import type { Node } from '../api.ts'
-import { shardMark } from '../config/shard.ts'
+import type { Node, Quorum } from '../api.ts'
+import { shardConflict, shardMark } from '../config/shard.ts'
 import { RecordsService } from '../http/records-service.ts'
 import { waitForEarlierWrites } from '../http/wait.ts'
 import type { WaitingNode } from '../peers/peer-addresses.ts'
 import { MembersMachine } from './members-machine.ts'
 import { type Known, MEMBERS, MEMBERS_LOG_FORMAT, type MembersOp } from './ops.ts'
-import { quorumOf } from './quorum.ts'
+
+/** The leader's verdict on a node that has just become ready reaches a follower within this time. */
+const VERDICT_MS = 1_000
+const VERDICT_LOOK_MS = 50
 
 export class MembersService extends RecordsService<MembersOp, MembersMachine, Node> {
   constructor(node: Node) {
@@ -22,8 +25,7 @@ export class MembersService extends RecordsService<MembersOp, MembersMachine, No
     await waitForEarlierWrites(backend, this.deadline())
     const known = this.#known()
     const wish = this.machine.all.get(id)?.wish ?? (Object.hasOwn(known, id) ? 'member' : null)
-    // No record for this: the first one would make a cluster of two or four founders demote a voter.
-    if (wish === 'member') return this.#stateOf(id)
+    if (wish === 'member') return this.#addAgain(id)
     const waiting = view.waiting()
     const newcomer = waiting.find(({ node_id }) => node_id === id)
     if (wish === null && newcomer !== undefined) this.#refuseOtherShard(newcomer)
@@ -40,23 +42,44 @@ export class MembersService extends RecordsService<MembersOp, MembersMachine, No
 
   async remove(id: string): Promise<MemberChange> {
     await waitForEarlierWrites(this.node.backend, this.deadline())
-    const { voters, away } = quorumOf(this.node)
+    const { voters, away } = await this.#quorumWithout(id)
     await this.ask({ type: 'remove', node: id, known: this.#known(), voters, away })
     return this.#stateOf(id)
   }
 
-  /** It would commit events of another shard to this log. */
-  #refuseOtherShard({ node_id: id, shard: its }: WaitingNode): void {
-    const own = shardMark(this.node.shard)
-    if (its === own) return
-    const [itsShard, ownShard] = [its, own].map((mark) =>
-      mark === undefined ? 'no SHARD' : `SHARD=${mark.split(' ')[0]}`,
-    )
-    const [field, detail] =
-      itsShard === ownShard
-        ? ['SHARD_PLACES', `${id} has other SHARD_PLACES than this cluster`]
-        : ['SHARD', `${id} has ${itsShard}, but this cluster has ${ownShard}`]
-    throw new SekaliError('not_connected', `${detail}; correct it, and restart ${id}`, { field })
+  /** A member that is away and has lost its disk may come back from another address. */
+  async #addAgain(id: string): Promise<MemberChange> {
+    const { backend, view } = this.node
+    const returning = view.duplicates().find(({ node_id }) => node_id === id)
+    const isAway = backend.members().some((one) => one.node_id === id && one.health === 'away')
+    // Otherwise no record is written: the first one would make four founders demote a voter.
+    if (returning !== undefined && isAway) {
+      this.#refuseOtherShard(returning)
+      await this.ask({ type: 'add', node: id, peerUrl: returning.peer_url, known: this.#known() })
+    }
+    return this.#stateOf(id)
+  }
+
+  async #quorumWithout(id: string): Promise<Quorum> {
+    const { backend, monotonicMs } = this.node
+    for (const endMs = monotonicMs() + VERDICT_MS; ; ) {
+      const quorum = backend.quorum(id)
+      const members = backend.members().filter((one) => one.node_id !== id)
+      const mayBeStale = members.some(({ health }) => health !== 'healthy' && health !== 'away')
+      if (!mayBeStale || monotonicMs() >= endMs || backend.unready().length > 0) return quorum
+      await new Promise<void>((next) => backend.at(monotonicMs() + VERDICT_LOOK_MS, next))
+    }
+  }
+
+  /** Its links would carry no `Invite`, so it would be a learner for ever. */
+  #refuseOtherShard({ node_id: id, shard: mark }: WaitingNode): void {
+    const own = { mark: shardMark(this.node.shard), isEmpty: false }
+    const conflict = shardConflict(own, { mark, isEmpty: true })
+    if (conflict === null) return
+    const { field, text } = conflict
+    throw new SekaliError('not_connected', `${id} ${text}; correct it, and restart ${id}`, {
+      field,
+    })
   }
 
   #known(): Known {
@@ -65,7 +88,7 @@ export class MembersService extends RecordsService<MembersOp, MembersMachine, No
   }
 
   #stateOf(id: string): MemberChange {
-    const { voters, mayFail } = quorumOf(this.node)
+    const { voters, mayFail } = this.node.backend.quorum()
     const wish = this.machine.all.get(id)?.wish ?? 'member'
     const membership = wish !== 'member' ? wish : voters.includes(id) ? 'voter' : 'learner'
     return { node_id: id, membership, voters: [...voters], may_fail: mayFail }

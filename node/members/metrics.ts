@@ -3,15 +3,14 @@
 import { membershipSchema } from '../../client/contract/state.ts'
 import type { Node } from '../api.ts'
 import { by, gauge, type Metrics } from '../metrics/family.ts'
-import { quorumOf } from './quorum.ts'
 
 export function metricsOfMembers(node: Node): Metrics {
   const { backend, view } = node
   return {
     sekali_raft_voters: gauge('Voters, as this node knows them.', () => backend.voters().length),
     sekali_raft_may_fail: gauge(
-      'How many more voters may fail now, by what this node hears of them.',
-      () => quorumOf(node).mayFail,
+      'How many more voters may fail now: the healthy ones beyond a majority.',
+      () => backend.quorum().mayFail,
     ),
     sekali_members: gauge('Nodes by membership, as in GET /cluster.', () => {
       const waiting = view.waiting().map(() => 'waiting')

@@ -22,7 +22,7 @@ export interface Remove {
   readonly node: string
   readonly known: Known
   readonly voters: readonly string[]
-  /** The members that the proposer does not hear, and the voters that do not count. */
+  /** The members that are not healthy. */
   readonly away: readonly string[]
 }
 

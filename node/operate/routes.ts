@@ -23,8 +23,7 @@ import type { Backend, Node } from '../api.ts'
 import type { Env } from '../http/env.ts'
 import { RETRY_AFTER } from '../http/openapi/document.ts'
 import { query, route } from '../http/route.ts'
-import { isRebuilding, waitUntilFresh } from '../http/wait.ts'
-import { quorumOf } from '../members/index.ts'
+import { isUnreadable, waitUntilFresh } from '../http/wait.ts'
 import type { WaitingNode } from '../peers/peer-addresses.ts'
 import { figuresOf, roundSeconds } from './figures.ts'
 
@@ -34,7 +33,7 @@ const WHY: Readonly<Record<UnreadyReason, string>> = {
   no_leader: 'this node has not heard a leader yet, or for longer than the grace time',
   rebuilding: 'the state is being rebuilt',
   behind:
-    'this node has not caught up: it has just started, may not vote yet, is slow, or has a full disk',
+    'this node has not caught up: it has just started, may not vote yet, or has a slow or full disk',
   stopping: 'this node is stopping',
 }
 
@@ -54,7 +53,7 @@ export function operateRoutes(node: Node) {
       }),
       query(freshnessQuerySchema),
       async (c) => {
-        if (!isRebuilding(node)) await waitUntilFresh(node, c.req.valid('query'))
+        if (!isUnreadable(node)) await waitUntilFresh(node, c.req.valid('query'))
         return c.json(statsOf(node))
       },
     )
@@ -87,6 +86,7 @@ export function operateRoutes(node: Node) {
       (c) => {
         const { nodeId, role, term, leader, commitIndex, appliedIndex } = backend.standing()
         const { standing, log_format } = backend.process()
+        const { mayFail, copies, votersMin } = backend.quorum()
         return c.json<Cluster>({
           node_id: nodeId,
           role,
@@ -97,7 +97,12 @@ export function operateRoutes(node: Node) {
           applied_index: appliedIndex,
           log_format,
           members: [...backend.members(), ...node.view.waiting().map(waitingMember)],
-          may_fail: quorumOf(node).mayFail,
+          may_fail: mayFail,
+          copies,
+          voters_min: votersMin,
+          duplicate_ids: node.view
+            .duplicates()
+            .map(({ node_id, peer_url }) => ({ node_id, peer_url })),
           ...(node.shard !== null && { shard: node.shard }),
         })
       },
@@ -160,7 +165,10 @@ export function operateRoutes(node: Node) {
       query(readinessQuerySchema, { leader: '1' }),
       (c) => {
         const [reason] = backend.unready()
-        if (reason !== undefined) throw new SekaliError(reason, WHY[reason])
+        const refusal = backend.readRefusal()
+        if (reason !== undefined) {
+          throw refusal?.code === 'no_leader' ? refusal : new SekaliError(reason, WHY[reason])
+        }
         const { leader } = c.req.valid('query')
         if ((leader === '1' || leader === 'true') && backend.standing().role !== 'leader') {
           throw new SekaliError('not_leader', 'this node is not the leader')
@@ -207,7 +215,7 @@ function statsOf({ backend, admission, instruments, meters, shard }: Node): Stat
     ...(shard !== null && { shard }),
     ...figures,
     dedup_rate_percent: received === 0 ? 0 : Math.round((duplicates / received) * 100_000) / 1_000,
-    topics: [...topics],
+    topics: backend.readRefusal() === null ? [...topics] : [],
     topics_total: topicsTotal,
     state_digest: stateDigest,
     node: {

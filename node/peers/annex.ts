@@ -3,6 +3,8 @@
 export interface Annex {
   /** `roomBytes`: what the report has left for it. A larger report would not be sent. */
   own(roomBytes: number): unknown
+  /** True if the next report should not wait for its turn. */
+  hasNews?(): boolean
   /** `message` is undefined if the peer runs a release without this annex. */
   heard(peer: string, message: unknown): void
 }

@@ -41,6 +41,7 @@ export class Gossip {
   readonly #reports: PeerReports
   readonly #annexes = new Map<string, Annex>()
   #reportedMs = Number.NEGATIVE_INFINITY
+  #askedMs = Number.NEGATIVE_INFINITY
   #hasNews = false
   #outvotedMs = Number.NEGATIVE_INFINITY
 
@@ -68,7 +69,7 @@ export class Gossip {
   }
 
   tick(nowMs: number): void {
-    if (nowMs - this.#reportedMs < (this.#hasNews ? REPORT_GAP_MS_MIN : REPORT_EVERY_MS)) return
+    if (!this.#isDue(nowMs)) return
     this.#reportedMs = nowMs
     this.#options.tell(this.#report())
     this.#hasNews = false
@@ -107,6 +108,15 @@ export class Gossip {
 
   lagsToldBy(leader: string): PeerReport['lags'] {
     return this.factsOf(leader).fresh ? this.#reports.of(leader).lags : []
+  }
+
+  #isDue(nowMs: number): boolean {
+    const sinceMs = nowMs - this.#reportedMs
+    if (sinceMs < REPORT_GAP_MS_MIN) return false
+    if (sinceMs >= REPORT_EVERY_MS || this.#hasNews) return true
+    if (nowMs - this.#askedMs < REPORT_GAP_MS_MIN) return false
+    this.#askedMs = nowMs
+    return [...this.#annexes.values()].some((annex) => annex.hasNews?.())
   }
 
   #report(): Uint8Array {

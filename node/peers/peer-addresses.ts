@@ -92,20 +92,11 @@ export class PeerAddresses implements Annex {
     return this.#ofStrangers.size > 0 && this.#ownNewcomers().length > 0
   }
 
-  /**
-   * A newcomer counts only while nobody has a link from the member of that name: it may be that
-   * member on a new machine, or a mistyped NODE_ID.
-   */
+  /** Never that of a newcomer: it may have a member's id by mistake, and an `Invite` would admit it. */
   urlOf(id: string): string | null {
-    const last = this.#ofPeers.get(id)?.url
-    if (last !== undefined && this.#options.callers().includes(id)) return last
-    const passedOn = this.#ofCallers().flatMap((told) => told.peers)
-    return (
-      passedOn.find(([peer]) => peer === id)?.[1] ??
-      this.newcomers().find(({ node_id }) => node_id === id)?.peer_url ??
-      last ??
-      null
-    )
+    const own = this.#options.callers().includes(id) ? this.#ofPeers.get(id)?.url : undefined
+    const passedOn = () => this.#ofCallers().flatMap((told) => told.peers)
+    return own ?? passedOn().find(([peer]) => peer === id)?.[1] ?? null
   }
 
   /** Forgets every node that is neither a member nor connected. */

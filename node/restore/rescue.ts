@@ -1,4 +1,4 @@
-// RESCUE=on: a node whose store is the last copy, and does not start, serves what can still be read.
+// RESCUE=on: a node that has the last copy serves what can still be read, with its whole log applied.
 // Opening LevelDB and replaying the log both write, so it runs on a disposable copy (raft/README.md, rule 9).
 
 import { cp, link, mkdir, readdir, rm } from 'node:fs/promises'
@@ -28,14 +28,6 @@ export async function copyForRescue(dataDir: string): Promise<string> {
     else await cp(from, to, CONTENT)
   }
   return copy
-}
-
-export function refuseRescueWithPeers(nodeId: string, voters: readonly string[]): void {
-  const others = voters.filter((id) => id !== nodeId)
-  if (others.length === 0) return
-  throw new ConfigError([
-    `RESCUE=on is for a cluster of one voter; this node is rebuilt from ${others.join(', ')}`,
-  ])
 }
 
 /** Also for a normal start: a killed rescue leaves its copy, which no purge would reach. */

@@ -21,6 +21,8 @@ import type { Wanted } from './choice.ts'
 
 /** While DATA_DIR has this file, its data are incomplete. The file contains the store id. */
 const MARK = 'restoring'
+/** See assembly/catch-up-mark.ts. */
+export const CATCH_UP_MARK = 'catching-up'
 
 export interface RestoreOptions extends Omit<Wanted, 'from'> {
   readonly dataDir: string
@@ -36,7 +38,7 @@ export async function restoreIfEmpty(options: RestoreOptions): Promise<void> {
   const { dataDir, stateDirectory, logOptions, from, openLinks, log } = options
   const mark = join(dataDir, MARK)
   const names = (await readdir(dataDir)).filter(
-    (name) => !isOfTheSystem(name) && !join(dataDir, name).startsWith(quarantineOf(stateDirectory)),
+    (name) => !isNoData(name) && !join(dataDir, name).startsWith(quarantineOf(stateDirectory)),
   )
   const wasInterrupted = names.includes(MARK)
   if (!wasInterrupted && from === null) return
@@ -110,6 +112,6 @@ async function beginLog({ checkpoint }: Backup, options: LogOnDiskOptions): Prom
   await log.close()
 }
 
-function isOfTheSystem(name: string): boolean {
-  return name === 'lost+found' || name.startsWith('.')
+function isNoData(name: string): boolean {
+  return name === 'lost+found' || name === CATCH_UP_MARK || name.startsWith('.')
 }

@@ -29,6 +29,8 @@ export interface RaftConfig {
    */
   readonly heldBackBytesMax: number
   readonly startTicks: number
+  /** How long the only voter waits for other nodes after its start, before it elects itself. */
+  readonly listenTicks?: number
   readonly diskStallTicks: number
   readonly applyBytesMax: number
   readonly memoryBytesMax: number

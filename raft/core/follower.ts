@@ -16,6 +16,8 @@ export class Follower {
   clusterFull = false
   clientsWait = true
   leaderCommit: Index = 0
+  /** What a quorum has stored, by the last heartbeat. A heartbeat's `commit` ends at this log. */
+  quorumMatch: Index = 0
   /**
    * Up to here, this log is known to equal that of the present leader. Nothing behind it may be
    * committed, because it may come from an old leader.
@@ -60,6 +62,13 @@ export class Follower {
   newTerm(): void {
     this.#matchesLeaderTo = this.#log.commit
     this.#offerIsFromOldLeader = true
+  }
+
+  /** No leader has another entry at a committed index, unless its disk is an old copy. */
+  contradicts({ prev, entries }: PeerMessage & { type: 'Append' }): boolean {
+    const shared = Math.min(prev.index + entries.length, this.#log.commit)
+    const theirs = shared === prev.index ? prev : entries[shared - prev.index - 1]
+    return theirs !== undefined && (this.#log.term(shared) ?? theirs.term) !== theirs.term
   }
 
   append(message: PeerMessage & { type: 'Append' }): void {

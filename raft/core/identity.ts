@@ -26,6 +26,13 @@ import {
   Voters,
 } from './voters.ts'
 
+/** What a peer remembers of this node. `commit`: how much that peer has applied. */
+interface Remembered {
+  readonly pinned: StoreId | null
+  readonly seen: Seen | null
+  readonly commit: Index
+}
+
 export class Identities {
   #identity: Identity
   #state: IdentityState
@@ -161,6 +168,7 @@ export class Identities {
       match: this.#seen.get(node)?.match.index ?? 0,
       counts: this.counts(node),
       recentlyActive: this.#shownStores.has(node),
+      stores: false,
       seen: this.seen(node),
     }
   }
@@ -169,14 +177,14 @@ export class Identities {
     return this.#seen.get(node) ?? null
   }
 
-  remembered(peer: NodeId): { pinned: StoreId | null; seen: Seen | null; commit: Index } {
+  remembered(peer: NodeId): Remembered {
     const commit = Math.max(this.#log.applied, this.#identity.configIndex)
     return { pinned: this.pinned(peer), seen: this.seen(peer), commit }
   }
 
   onRemembered(
     peer: NodeId,
-    said: { pinned: StoreId | null; seen: Seen | null; commit: Index },
+    said: Remembered,
     term: Term,
   ): 'nothing' | 'became member' | 'lost' | 'other cluster' {
     if (said.pinned === null) return 'nothing'
@@ -201,6 +209,12 @@ export class Identities {
     }
     this.#appliedAtAnswer.set(peer, said.commit)
     return this.becomesMember() ? 'became member' : 'nothing'
+  }
+
+  /** For the only voter, whose disk takes part in every commit. */
+  isBehind({ pinned, seen, commit }: Remembered, term: Term): boolean {
+    if (pinned !== this.#identity.store) return false
+    return commit > this.#log.last.index || (seen !== null && this.#lacks(seen, term))
   }
 
   /**

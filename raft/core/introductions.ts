@@ -6,21 +6,9 @@
 // So A notices if it has lost data. Then it may also have forgotten a vote, and must not vote.
 
 import type { Parts } from './parts.ts'
+import { OutdatedCopyError, type SoleVoter } from './sole-voter.ts'
 import type { Identity, Index, NodeId, PeerMessage, Pin } from './types.ts'
 import { clusterName, clusterNameOf, originOf, sameNames, storeIn } from './voters.ts'
-
-/** A member has lost its data and founded a cluster of one, while its own cluster went on. */
-export class FoundedAnewError extends Error {
-  override name = 'FoundedAnewError'
-
-  constructor(self: NodeId, peer: NodeId) {
-    super(
-      `${peer} leads a cluster that has ${self} as a member, but this DATA_DIR belongs to ` +
-        `another one. To rejoin, move DATA_DIR aside and name ${peer} in PEERS. ` +
-        'Otherwise, stop that cluster',
-    )
-  }
-}
 
 type Invite = PeerMessage & { type: 'Invite' }
 
@@ -31,10 +19,14 @@ export function invitation(identity: Identity): Pick<Invite, 'type' | 'founders'
 
 export class Introductions {
   readonly #parts: Parts
+  readonly #soleVoter: SoleVoter
+  /** The nodes of this cluster that have a link to this one. */
+  readonly linked = new Set<NodeId>()
   readonly #ofOtherCluster = new Set<NodeId>()
   ignoresMessages: boolean
 
-  constructor(parts: Parts, ignoresMessages: boolean) {
+  constructor(parts: Parts, soleVoter: SoleVoter, ignoresMessages: boolean) {
+    this.#soleVoter = soleVoter
     this.#parts = parts
     this.ignoresMessages = ignoresMessages
   }
@@ -45,9 +37,15 @@ export class Introductions {
   }
 
   askPeers(): void {
-    const { identities, outgoing } = this.#parts
-    for (const peer of identities.peers)
+    const { identities, log, outgoing } = this.#parts
+    for (const peer of identities.peers) {
       if (!identities.isIntroducedTo(peer)) outgoing.send(peer, { type: 'Introduce' })
+      // It may have lost its disk, and be about to found a cluster of its own.
+      if (!this.linked.has(peer) && identities.mayInvite && log.last.index > 0) {
+        const claim = { leads: false, store: null, configIndex: 0 }
+        outgoing.send(peer, { ...invitation(identities.current), ...claim })
+      }
+    }
   }
 
   onInvite(invite: Invite, leaderId: NodeId | null): void {
@@ -61,8 +59,8 @@ export class Introductions {
 
   /** Only a leader proves that its cluster lives. Anybody else may be a survivor of an old one. */
   #onStrangersInvite({ from, founders, origin, leads }: Invite): void {
-    const { config, identities, outgoing, persistence } = this.#parts
-    if (!leads) return
+    const { identities, outgoing, persistence } = this.#parts
+    if (this.#soleVoter.contest(from, leads) || !leads) return
     if (identities.join(founders, origin)) {
       outgoing.note('invited', { by: from, founders: founders.join(' ') })
       // What it has said to the nodes with which it tried to found a cluster is void.
@@ -71,8 +69,6 @@ export class Introductions {
       this.ignoresMessages = true
       return
     }
-    const isAlone = identities.peers.length === 0 && identities.current.configIndex === 0
-    if (isAlone) throw new FoundedAnewError(config.id, from)
     this.#noteOtherCluster(from)
   }
 
@@ -96,6 +92,9 @@ export class Introductions {
 
   onRemembered(message: PeerMessage & { type: 'Remembered' }): boolean {
     const { identities, outgoing, persistence } = this.#parts
+    // No quorum could clear a suspect that is the only voter.
+    if (this.#soleVoter.isThisNode && identities.isBehind(message, persistence.term))
+      throw new OutdatedCopyError(message.from)
     const outcome = identities.onRemembered(message.from, message, persistence.term)
     if (outcome === 'other cluster') this.#noteOtherCluster(message.from)
     if (outcome === 'nothing' || outcome === 'other cluster') return false

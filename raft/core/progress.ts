@@ -8,6 +8,7 @@
 //               entries until the follower has installed a snapshot.
 
 import { invariant } from './invariant.ts'
+import { Lag } from './lag.ts'
 import type { Checkpoint, EntryId, Index, Session } from './types.ts'
 
 interface InFlight {
@@ -23,6 +24,8 @@ export interface Window {
 export class Progress {
   state: 'probe' | 'replicate' | 'snapshot' = 'probe'
   readonly session: Session
+  /** Behind the commit index. */
+  readonly lag: Lag
   match: Index = 0
   next: Index
   offeredSnapshot: Checkpoint | null = null
@@ -42,7 +45,8 @@ export class Progress {
   #inFlight: InFlight[] = []
   #inFlightBytes = 0
 
-  constructor(session: Session, next: Index, window: Window) {
+  constructor(session: Session, next: Index, window: Window, commit: Index = 0) {
+    this.lag = new Lag(commit)
     this.session = session
     this.next = next
     this.#window = window

@@ -7,12 +7,15 @@ import { Follower } from './follower.ts'
 import { Identities } from './identity.ts'
 import { Introductions } from './introductions.ts'
 import { invariant } from './invariant.ts'
+import { Lags } from './lag.ts'
 import type { Leader } from './leader.ts'
 import { RaftLog } from './log.ts'
 import { Outgoing } from './outgoing.ts'
 import { Persistence } from './persistence.ts'
+import { reachedByMajority } from './quorum.ts'
 import { OwnRequests } from './requests.ts'
 import { Roles } from './roles.ts'
+import { SoleVoter } from './sole-voter.ts'
 import {
   type ApplyTask,
   type Bytes,
@@ -55,6 +58,10 @@ export class Raft {
 
   readonly #introductions: Introductions
   readonly #roles: Roles
+  readonly #soleVoter: SoleVoter
+  readonly #lags: Lags
+  /** Leaders whose log contradicts committed entries. Each is ignored until it connects again. */
+  readonly #forked = new Set<NodeId>()
 
   #ticks = 0
   #applying: { seq: number; upTo: Index } | null = null
@@ -73,22 +80,29 @@ export class Raft {
     const persistence = new Persistence(start.hardState, start.identity)
     const outgoing = new Outgoing(id, () => persistence.term)
     const identities = new Identities(config, start, log)
-    const parts = { config, log, identities, outgoing, persistence }
+    this.#lags = new Lags(config.diskStallTicks)
+    const parts = { config, log, identities, lags: this.#lags, outgoing, persistence }
+    this.#soleVoter = new SoleVoter(parts)
     this.#config = config
     this.#log = log
     this.#persistence = persistence
     this.#outgoing = outgoing
     this.#identities = identities
-    this.#introductions = new Introductions(parts, start.lostEnd)
+    this.#introductions = new Introductions(parts, this.#soleVoter, start.lostEnd)
     this.#follower = new Follower(parts, start.rebuilding)
     this.#requests = new OwnRequests(config, outgoing, log.term(applied) ?? 0)
-    this.#roles = new Roles(parts, this.#follower, this.#requests)
+    this.#roles = new Roles(parts, this.#follower, this.#requests, this.#soleVoter)
   }
 
   tick(): void {
     this.#ticks++
     this.#persistence.tick()
     this.#requests.tick()
+    this.#soleVoter.tick()
+    const { stable, commit, last } = this.#log
+    const { leaderCommit, quorumMatch } = this.#follower
+    this.#lags.own.tick(stable, last.index)
+    this.#lags.quorum.tick(Math.max(commit, leaderCommit, quorumMatch), last.index)
     const { heartbeatTicks, electionTicks } = this.#config
     if (this.#ticks % (2 * heartbeatTicks) === 0) this.#introductions.askPeers()
     if (this.#ticks % electionTicks === 0) this.#askForSnapshot()
@@ -183,10 +197,13 @@ export class Raft {
       pendingProposals: this.#requests.proposals.size,
       transferringTo: this.#leader?.transferringTo ?? null,
       founders: this.#identities.current.members,
+      pins: this.#identities.current.pins,
+      configIndex: this.#identities.current.configIndex,
       voters: this.#identities.voters,
       mayChangeVoters: this.#leader?.mayChangeVoters ?? false,
       diskLow: this.#persistence.diskLow,
-      diskStalls: this.#persistence.unfinishedTicks > this.#config.diskStallTicks,
+      isOutpaced: this.#lags.isOutpaced,
+      contestedBy: this.#soleVoter.contestedBy,
       clusterFull: this.#leader?.replication.clusterFull ?? this.#follower.clusterFull,
     }
   }
@@ -238,6 +255,7 @@ export class Raft {
       case 'PeerMet':
         return this.#peerMet(message.peer, message.store)
       case 'PeerLost':
+        this.#introductions.linked.delete(message.peer)
         return this.#roles.lost(message.peer)
       case 'Learners':
         this.#identities.learners = message.nodes
@@ -286,6 +304,8 @@ export class Raft {
 
   #peerMet(peer: NodeId, store: StoreId): void {
     this.#identities.meet(peer, store)
+    this.#introductions.linked.add(peer)
+    this.#forked.delete(peer)
     if (this.#identities.voters.includes(peer) && !this.#identities.counts(peer))
       this.#outgoing.note('peer is suspect', { peer, store })
     this.#introductions.sendRemembered(peer)
@@ -308,6 +328,7 @@ export class Raft {
     }
     if (!this.#identities.isIntroducedTo(message.from))
       return this.#outgoing.send(message.from, { type: 'Introduce' })
+    if (this.#forked.has(message.from)) return
     if (message.type === 'PreVote') return this.#roles.onPreVote(message)
     if (message.type === 'PreVoteResp' && message.granted)
       return this.#roles.onPreVoteGranted(message)
@@ -329,9 +350,7 @@ export class Raft {
       case 'VoteResp':
         return this.#roles.onVoteResp(message)
       case 'Append':
-        this.#roles.followLeader(from)
-        this.#follower.append(message)
-        return this.#introductions.appended(from)
+        return this.#onAppend(message)
       case 'Commit':
         this.#roles.followLeader(from)
         return this.#follower.commitUpTo(message.commit)
@@ -406,11 +425,24 @@ export class Raft {
     if (reason !== null) this.#outgoing.send(from, { type: 'ProposeRefused', id, reason })
   }
 
+  #onAppend(message: PeerMessage & { type: 'Append' }): void {
+    const { from } = message
+    if (this.#follower.contradicts(message)) {
+      this.#forked.add(from)
+      return this.#outgoing.note('forked leader', { by: from })
+    }
+    this.#roles.followLeader(from)
+    this.#follower.append(message)
+    this.#introductions.appended(from)
+  }
+
   #onHeartbeat(message: PeerMessage & { type: 'Heartbeat' }): void {
     const { from, session, readSequence } = message
     this.#roles.followLeader(from)
     this.#follower.commitUpTo(message.commit)
     this.#follower.clusterFull = message.clusterFull
+    const matches = message.matches.map(({ index }) => index)
+    this.#follower.quorumMatch = reachedByMajority(matches, this.#identities.voters.length)
     // A late heartbeat may speak of a store that a config entry has replaced since.
     const isCurrent = message.commit >= this.#identities.current.configIndex
     for (const { node, index, term } of message.matches)

@@ -259,7 +259,10 @@ export class Replication {
     if (!this.#peers.includes(peer)) return
     const { log, config } = this.#parts
     const window = { messagesMax: config.inflightMessagesMax, bytesMax: config.inflightBytesMax }
-    this.#progress.set(peer, new Progress(++this.#newestSession, log.last.index + 1, window))
+    this.#progress.set(
+      peer,
+      new Progress(++this.#newestSession, log.last.index + 1, window, log.commit),
+    )
   }
 
   #needsSnapshot(peer: NodeId, progress: Progress): void {
@@ -304,6 +307,7 @@ export class Replication {
     this.#ticks++
     for (const [peer, progress] of this.#progress) {
       progress.tick()
+      progress.lag.tick(progress.match, this.#parts.log.commit)
       if (progress.state !== 'snapshot') continue
       // The log must not grow for a follower that does not answer. For others, an offer may be
       // lost.
@@ -351,14 +355,9 @@ export class Replication {
     return progress.ticksSinceHeard < this.#parts.config.electionTicks
   }
 
-  /** A follower's disk has taken entries within `ticks`, or all that the leader's still lacks. */
-  othersStore(ticks: number): boolean {
-    const { identities, log } = this.#parts
-    for (const [peer, { match, ticksSinceAdvance }] of this.#progress) {
-      const isAhead = match === log.last.index && match > log.stable
-      if (identities.counts(peer) && (isAhead || ticksSinceAdvance < ticks)) return true
-    }
-    return false
+  #stores(progress: Progress): boolean {
+    const takesEntries = progress.state === 'replicate' && !this.#getsNoEntries(progress)
+    return takesEntries && this.#isActive(progress) && !this.#parts.lags.isSlow(progress.lag)
   }
 
   bestSuccessor(): NodeId | null {
@@ -394,6 +393,7 @@ export class Replication {
       match: progress.match,
       counts: this.#parts.identities.counts(node),
       recentlyActive: this.#isActive(progress),
+      stores: this.#stores(progress),
       seen: this.#parts.identities.seen(node),
     }))
   }

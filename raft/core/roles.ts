@@ -23,6 +23,7 @@ import type { Persistence } from './persistence.ts'
 import { majority } from './quorum.ts'
 import { Random } from './random.ts'
 import type { OwnRequests } from './requests.ts'
+import type { SoleVoter } from './sole-voter.ts'
 import type { NodeId, PeerMessage, Role, Term } from './types.ts'
 
 export class Roles {
@@ -35,6 +36,7 @@ export class Roles {
   readonly #identities: Identities
   readonly #follower: Follower
   readonly #requests: OwnRequests
+  readonly #soleVoter: SoleVoter
 
   leaderId: NodeId | null = null
   leader: Leader | null = null
@@ -54,13 +56,15 @@ export class Roles {
    */
   #metAtStart: Set<NodeId> | null = new Set()
   #ticksSinceHeartbeat = 0
+  #outpacedTicks = 0
   /**
    * The rival for which this node gave up its own pre-vote, so that they do not split the votes. It
    * does so once in a term: a rival that asks again has not won.
    */
   #steppedBackFor: { rival: NodeId; term: Term } | null = null
 
-  constructor(parts: Parts, follower: Follower, requests: OwnRequests) {
+  constructor(parts: Parts, follower: Follower, requests: OwnRequests, soleVoter: SoleVoter) {
+    this.#soleVoter = soleVoter
     this.#parts = parts
     this.#config = parts.config
     this.#random = new Random(parts.config.seed)
@@ -81,7 +85,8 @@ export class Roles {
     this.#electionTimer++
     if (this.leader !== null) this.#leaderTick(this.leader)
     else if (this.#candidacy !== null) this.#candidacyTick(this.#candidacy)
-    else if (this.#electionTimer >= this.#electionTimeout) this.#becomePreCandidate('timeout')
+    else if (this.#electionTimer >= this.#electionTimeout && this.#soleVoter.mayStand)
+      this.#becomePreCandidate('timeout')
   }
 
   adoptTerm(message: PeerMessage): boolean {
@@ -306,6 +311,7 @@ export class Roles {
     this.#metAtStart = null
     this.leaderId = id
     this.#ticksSinceHeartbeat = 0
+    this.#outpacedTicks = 0
     this.#outgoing.note('leader', { last: this.#log.last.index })
     this.leader = new Leader(this.#parts)
     this.#requests.reads.askAgain()
@@ -326,15 +332,13 @@ export class Roles {
   }
 
   /**
-   * A leader whose disk hangs hands over. If nobody takes over in time, it falls silent, so that
-   * the others elect a leader. If their disks hang, too, a new leader would be no better
-   * (raft/README.md, rule 7).
+   * A leader that its followers outpace hands over. If nobody takes over in time, it falls silent,
+   * so that the others elect a leader (raft/README.md, rule 7).
    */
   #stopLeadingIfDiskHangs(leader: Leader): void {
-    const { diskStallTicks, electionTicks } = this.#config
-    const stalled = this.#persistence.unfinishedTicks
-    if (stalled < diskStallTicks || !leader.replication.othersStore(diskStallTicks)) return
-    if (stalled >= diskStallTicks + electionTicks) {
+    this.#outpacedTicks = this.#parts.lags.isOutpaced ? this.#outpacedTicks + 1 : 0
+    if (this.#outpacedTicks === 0) return
+    if (this.#outpacedTicks > this.#config.electionTicks) {
       this.#outgoing.note('disk stalled, silent')
       return this.becomeFollower(null)
     }

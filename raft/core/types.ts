@@ -273,6 +273,8 @@ export interface PeerStatus {
   readonly match: Index
   readonly counts: boolean
   readonly recentlyActive: boolean
+  /** Known only to the leader: it takes entries, and keeps up with the quorum. */
+  readonly stores: boolean
   readonly seen: Seen | null
 }
 
@@ -293,13 +295,18 @@ export interface Glance {
   readonly pendingProposals: number
   readonly transferringTo: NodeId | null
   readonly founders: readonly NodeId[]
+  readonly pins: readonly Pin[]
+  /** Of the last config entry that is applied. */
+  readonly configIndex: Index
   /** The names of the last config entry in the log, committed or not. */
   readonly voters: readonly NodeId[]
   /** This node leads, and has applied an entry of its term and all config entries. */
   readonly mayChangeVoters: boolean
   readonly diskLow: boolean
-  /** Its disk takes so long that it can finish nothing, although others can. */
-  readonly diskStalls: boolean
+  /** Its disk is slow, and a quorum of the others is measurably faster. */
+  readonly isOutpaced: boolean
+  /** This node has founded a cluster alone, but that peer has it as a member of another one. */
+  readonly contestedBy: NodeId | null
   readonly clusterFull: boolean
 }
 

@@ -110,6 +110,7 @@ export class SpareSegment {
   #filledBytes = 0
   #bytesToFill = 0
   #filling: Promise<void> | null = null
+  #isAwaited = false
 
   constructor(name: SegmentName, options: SegmentOptions) {
     this.name = name
@@ -123,6 +124,7 @@ export class SpareSegment {
   }
 
   async take(): Promise<LogFile> {
+    this.#isAwaited = true
     this.startFillingTo(this.#options.segmentBytes)
     await this.#filling
     if (this.failure !== null) throw this.failure
@@ -140,7 +142,11 @@ export class SpareSegment {
     try {
       this.#file ??= await files.create(join(directory, this.name.name), fsync)
       while (this.#filledBytes < this.#bytesToFill) {
-        const zeros = ZEROS.subarray(0, segmentBytes - this.#filledBytes)
+        const left = segmentBytes - this.#filledBytes
+        // Small writes let appends pass. Once one waits, few writes end sooner on a slow disk.
+        const zeros = this.#isAwaited
+          ? Buffer.alloc(Math.min(left, AWAITED_FILL_BYTES_MAX))
+          : ZEROS.subarray(0, left)
         await writeAll(this.#file, zeros, this.#filledBytes)
         this.#filledBytes += zeros.length
       }
@@ -157,3 +163,4 @@ export class SpareSegment {
 }
 
 const ZEROS = Buffer.alloc(1024 * 1024)
+const AWAITED_FILL_BYTES_MAX = 16 * ZEROS.length

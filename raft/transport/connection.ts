@@ -15,7 +15,7 @@ export interface LinkSettings {
   readonly limits: TransportLimits
   readonly notes: Notes
   /** A proven peer has refused this node, because it was removed from the cluster. */
-  readonly onRemoved: (by: NodeId) => void
+  readonly onRemoved: (by: NodeId, store: string | null) => void
 }
 
 export interface ConnectionHandler {

@@ -16,6 +16,9 @@
 //   id        the id of the acceptor, which must be the same as `to`
 //   nonce1/2  random numbers, so that nobody can record a proof and use it again
 //
+// Half of nonce1 carries a marker and the dialler's *claim*: settings that the acceptor compares
+// with its own. Older releases refuse a hello with more fields, but they take any nonce.
+//
 // A *stranger* proves the secret, but has other founders: a new node, before it is invited. It is
 // admitted only if one side uses OPEN_FORMAT. Then the other side knows that format too, so an
 // older release never meets one. An invited node has the founders' checksum, and may have any id.
@@ -44,6 +47,8 @@ export interface Formats {
 const OPEN_FORMAT = 4
 
 export const NONCE_BYTES = 32
+const CLAIM_MARKER = Buffer.from('sekali c')
+const CLAIM_BYTES = 8
 
 export interface Self {
   readonly id: NodeId
@@ -56,6 +61,8 @@ export interface Self {
   readonly secret: string
   readonly about: string
   readonly formats: Formats
+  /** CLAIM_BYTES long. */
+  readonly claim?: Bytes | undefined
 }
 
 export interface PeerIdentity {
@@ -66,6 +73,8 @@ export interface PeerIdentity {
   readonly newestFormat: number
   /** See clusterOf(). */
   readonly cluster: string
+  /** Absent if its release sends none. */
+  readonly claim?: Bytes
 }
 
 export const ABOUT_LENGTH_MAX = 512
@@ -136,7 +145,7 @@ export class Dialler {
       self.store,
       self.life,
       self.about === '' ? null : self.about,
-      nonce,
+      self.claim ? Buffer.concat([CLAIM_MARKER, self.claim, nonce], NONCE_BYTES) : nonce,
     ])
   }
 
@@ -220,7 +229,7 @@ export class Acceptor {
     const store = fields.matching(STORE_ID_PATTERN)
     const life = fields.count()
     const about = fields.none() ? '' : fields.text(ABOUT_LENGTH_MAX)
-    fields.bytes(NONCE_BYTES)
+    const claim = claimIn(fields.bytes(NONCE_BYTES))
     fields.end()
 
     const { id, members, secret, isClosed } = this.#self
@@ -232,7 +241,7 @@ export class Acceptor {
     }
 
     const challenge = packTuple([id, this.#nonce])
-    this.#identity = { peer: from, store, life, about, newestFormat: theirs.max, cluster }
+    this.#identity = { peer: from, store, life, about, newestFormat: theirs.max, cluster, ...claim }
     this.#expected = proof(secret, 'dialler', hello, challenge)
     const mac = proof(secret, 'acceptor', hello, challenge)
     return { type: 'send', frame: packFrame(FRAME.challenge, [challenge, mac]) }
@@ -259,6 +268,12 @@ export function refuse(reason: RefusalReason, detail: string, peer: NodeId | nul
 /** The identity of a cluster on its links. */
 export function clusterOf(founders: readonly NodeId[]): string {
   return hash('sha256', JSON.stringify([...founders].sort()), 'hex')
+}
+
+function claimIn(nonce: Bytes): Pick<PeerIdentity, 'claim'> {
+  const { length } = CLAIM_MARKER
+  if (!CLAIM_MARKER.equals(nonce.subarray(0, length))) return {}
+  return { claim: Uint8Array.from(nonce.subarray(length, length + CLAIM_BYTES)) }
 }
 
 function proof(

@@ -4,7 +4,7 @@
 import { randomBytes } from 'node:crypto'
 import type { Duplex } from 'node:stream'
 
-import type { Bytes, NodeId, WireMessage } from '../core/types.ts'
+import type { Bytes, NodeId, StoreId, WireMessage } from '../core/types.ts'
 import { decodeMessage } from './codec.ts'
 import { Connection, type LinkSettings } from './connection.ts'
 import {
@@ -28,6 +28,8 @@ import type { NoteDraft } from './notes.ts'
 
 export interface InboundEvents {
   isStranger(identity: PeerIdentity): boolean
+  /** Why this node must share no log with that one. Null if it may. */
+  conflictWith(identity: PeerIdentity): string | null
   met(identity: PeerIdentity, isStranger: boolean): void
   message(message: WireMessage): void
   report(peer: NodeId, report: Bytes, isStranger: boolean): void
@@ -43,10 +45,13 @@ export class InboundLink {
   readonly connection: Connection
   identity: PeerIdentity | null = null
   isStranger = false
+  /** A stranger whose `Invite` does not arrive either. */
+  conflict: string | null = null
   readonly #settings: LinkSettings
   readonly #host: InboundHost
   readonly #acceptor: Acceptor
   readonly #id: NodeId
+  readonly #store: StoreId
 
   constructor(socket: Duplex, settings: LinkSettings, host: InboundHost) {
     const self = settings.self(socket)
@@ -54,6 +59,7 @@ export class InboundLink {
     this.#host = host
     this.#acceptor = new Acceptor(self, randomBytes(NONCE_BYTES))
     this.#id = self.id
+    this.#store = self.store
     this.connection = new Connection(socket, ACCEPTOR_BOUNDS, {
       onFrame: (kind, payload) => this.#onFrame(kind, payload),
       onClosed: (reason, detail) => this.#onClosed(reason, detail),
@@ -74,6 +80,7 @@ export class InboundLink {
   #onMessage(message: WireMessage): void {
     const { type, from, to } = message
     const { peer } = this.identity!
+    if (this.conflict !== null) return
     if (this.isStranger && type !== 'Invite') this.#note('dropped', peer, 'stranger', type)
     else if (from === peer && to === this.#id) this.#host.message(message)
     else this.#note('dropped', peer, 'wrongAddress', `${type} from ${from} to ${to}`)
@@ -86,10 +93,12 @@ export class InboundLink {
       this.#note(step.type, step.peer, step.reason, step.detail)
       this.connection.close('refused', '', step.frame)
     } else {
-      this.isStranger = this.#host.isStranger(step.identity)
+      this.conflict = this.#host.conflictWith(step.identity)
+      this.isStranger = this.conflict !== null || this.#host.isStranger(step.identity)
       const refusal = this.#host.claim(this, step.identity)
       if (refusal === null) this.#admit(step.identity)
-      else this.#onStep(refuse(refusal, '', step.identity.peer))
+      else
+        this.#onStep(refuse(refusal, refusal === 'removed' ? this.#store : '', step.identity.peer))
     }
   }
 
@@ -102,7 +111,8 @@ export class InboundLink {
       [FRAME.report]: REPORT_BYTES_MAX,
     })
     this.connection.write(this.isStranger ? STRANGER_WELCOME_FRAME : WELCOME_FRAME)
-    this.#note('linkUp', identity.peer, this.isStranger ? 'stranger' : 'up')
+    if (this.conflict !== null) this.#note('refused', identity.peer, 'conflict', this.conflict)
+    else this.#note('linkUp', identity.peer, this.isStranger ? 'stranger' : 'up')
     this.#host.met(identity, this.isStranger)
   }
 

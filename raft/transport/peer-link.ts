@@ -66,6 +66,10 @@ export class PeerLink {
     return this.#attempt?.live === true
   }
 
+  get isStranger(): boolean {
+    return this.#attempt?.isStranger === true
+  }
+
   get queuedBytes(): number {
     return this.#queue.bytes
   }
@@ -184,7 +188,7 @@ export class PeerLink {
     } else if ('reason' in step) {
       this.#note(step.type, step.reason, step.detail)
       connection.close('refused', '', step.frame)
-      if (step.reason === 'removed') this.#settings.onRemoved(this.#peer)
+      if (step.reason === 'removed') this.#settings.onRemoved(this.#peer, step.detail || null)
     } else {
       clearTimeout(attempt.deadline)
       connection.expect(ONLY_KEEPALIVES)

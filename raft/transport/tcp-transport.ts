@@ -34,8 +34,12 @@ export interface TcpTransportOptions {
   readonly onReport?: (peer: NodeId, report: Bytes) => void
   readonly onStrangerReport?: (peer: NodeId, report: Bytes) => void
   readonly isRemoved?: (peer: NodeId) => boolean
-  /** This node was removed, says the peer `by`. Is called at each refusal. */
-  readonly onRemoved?: (by: NodeId) => void
+  /** This node was removed, says a peer at each refusal. Older releases do not name their store. */
+  readonly onRemoved?: (by: NodeId, store: StoreId | null) => void
+  /** Settings that peers compare in the handshake. They may change while the node runs. */
+  readonly claim?: () => Bytes
+  /** Why a node with this claim must share no log with this one. Null if it may. */
+  readonly conflictWith?: (claim: Bytes) => string | null
   readonly formats?: () => Formats
   readonly limits?: Partial<TransportLimits>
   readonly onNote?: (note: TransportNote) => void
@@ -91,10 +95,11 @@ export class TcpTransport implements Transport {
         secret: secretOn(socket, key),
         about,
         formats: options.formats?.() ?? { min: 1, max: 1 },
+        claim: options.claim?.(),
       }),
       limits,
       notes: new Notes(options.onNote ?? (() => {}), sweepsPerPeriod),
-      onRemoved: (by) => options.onRemoved?.(by),
+      onRemoved: (by, store) => options.onRemoved?.(by, store),
     }
     this.dial(new Map(Object.entries(peers)))
   }
@@ -102,9 +107,10 @@ export class TcpTransport implements Transport {
   async start(events: TransportEvents): Promise<void> {
     if (this.#server !== null) throw new Error('the transport was started before')
     const { id, peers, listenHost, listenPort, tls, onAbout, isRemoved } = this.#options
-    const { onReport, onStrangerReport } = this.#options
+    const { onReport, onStrangerReport, conflictWith } = this.#options
     this.#server = new PeerServer(this.#keys, tls === 'require', this.#settings, {
       isStranger: ({ cluster }) => cluster !== clusterOf(this.#founders),
+      conflictWith: ({ claim }) => (claim && conflictWith?.(claim)) ?? null,
       isRemoved: (peer) => isRemoved?.(peer) ?? false,
       message: (message) => events.message(message),
       report: (peer, report, isStranger) =>
@@ -152,6 +158,23 @@ export class TcpTransport implements Transport {
   strangers(): Map<NodeId, number> {
     const links = [...(this.#server?.strangers ?? [])]
     return new Map(links.map(([peer, link]) => [peer, link.identity!.newestFormat]))
+  }
+
+  /** The peer takes this node's messages. */
+  reaches(peer: NodeId): boolean {
+    const link = this.#links.get(peer)
+    return link?.live === true && !link.isStranger
+  }
+
+  isCalledBy(peer: NodeId): boolean {
+    return this.#server?.links.has(peer) ?? false
+  }
+
+  /** Call this when the claim has changed: a stranger may then be of this cluster. */
+  meetStrangersAgain(): void {
+    for (const link of [...(this.#server?.strangers.values() ?? [])])
+      if (link.conflict !== null) link.connection.close('renewed')
+    for (const link of this.#links.values()) if (link.isStranger) link.reconnect()
   }
 
   newestFormatOf(peer: NodeId): number | null {

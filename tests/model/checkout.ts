@@ -41,7 +41,7 @@ export const SMALL: Readonly<Record<string, Readonly<Record<string, string | num
   'node/queue/sweep.ts': { PAUSE_MS: 200 },
   // Larger, too: ticks are most of what an idle node costs.
   'node/group/raft-settings.ts': { TICK_MS_MAX: 50 },
-  'node/group/membership/reconciler.ts': { PATIENCE_MS: 1_500, ROUND_MS: 100 },
+  'node/group/membership/reconciler.ts': { ROUND_MS: 100 },
   'node/restore/agreement.ts': { REPORT_EVERY_MS: 50 },
   'node/retention/index.ts': { '(?:RETENTION_)?BYTES_MAX': 16_384 },
   'node/retention/keeper.ts': { LOOK_EVERY_MS: 200 },

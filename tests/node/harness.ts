@@ -56,6 +56,8 @@ export interface NodeOptions {
   readonly newestFormat?: number
   readonly logFormatMax?: number
   readonly shard?: Shard
+  /** Given: it began with an empty disk, and has no leader until the test heals the sequencer. */
+  readonly onFirstCatchUp?: () => void
   /** By node id, how many ms the time of day of its capabilities is ahead. */
   readonly skews?: ReadonlyMap<string, number>
   /** Keeps the store there; absent: in memory. */
@@ -91,6 +93,8 @@ export interface TestNode {
   readonly told: readonly Uint8Array[]
   /** Peers whose link to it is down. */
   readonly unlinked: Set<string>
+  /** Peers to which its own link is down. */
+  readonly unreached: Set<string>
   /** Empty nodes that are connected; a test pushes them here, and `view.waiting()` has them. */
   readonly newcomers: WaitingNode[]
   /** What its view of the cluster logged. */
@@ -156,8 +160,13 @@ async function startNodeIn(
   await redo(machine, options.log?.checkpoint ?? null, sequencer.entries)
   const replica = new SequencedReplica(id, sequencer, machine)
   replica.voters = members
+  const unlinked = new Set<string>()
+  const unreached = new Set<string>()
   const backend = new Backend({
     nodeId: id,
+    linked: (peer) => !unlinked.has(peer),
+    reaches: (peer) => !unreached.has(peer),
+    onFirstCatchUp: options.onFirstCatchUp,
     replica,
     events: machine,
     records: machine.records,
@@ -179,10 +188,10 @@ async function startNodeIn(
   replica.onTurn = () => backend.moved()
   replica.beforeTurn = () => backend.gather()
   clock.onAdvance(() => backend.tick())
+  if (options.onFirstCatchUp) sequencer.loseLeader()
   await turnsUntil(() => sequencer.leader === null || backend.unready().length === 0)
   const faults: string[] = []
   const told: Uint8Array[] = []
-  const unlinked = new Set<string>()
   const newcomers: WaitingNode[] = []
   const warnings: string[] = []
   const view = new ClusterView({
@@ -198,6 +207,7 @@ async function startNodeIn(
     },
     onOutvoted: () => void warnings.push('outvoted'),
   })
+  view.gossip.attach('health', backend.health)
   clock.onAdvance(() => view.tick())
   const log: Node['log'] = {
     error: (cause, facts) => void faults.push(`${cause}: ${JSON.stringify(facts)}`),
@@ -276,6 +286,7 @@ async function startNodeIn(
     view,
     told,
     unlinked,
+    unreached,
     newcomers,
     warnings,
     sequencer,

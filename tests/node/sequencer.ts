@@ -137,8 +137,9 @@ export class SequencedReplica implements Consensus {
   /** The store was lost and is being filled by a peer. */
   rebuilding = false
   standing: Glance['standing'] = 'member'
-  /** A write to its log does not return. */
-  diskStalls = false
+  /** Its disk is slower than those of the others. */
+  isOutpaced = false
+  contestedBy: string | null = null
   leaderCommit = 0
   /** After each change, as a replica calls it after each turn. */
   onTurn: () => void = () => {}
@@ -259,10 +260,13 @@ export class SequencedReplica implements Consensus {
       pendingProposals: this.#answers.size,
       transferringTo: null,
       founders: this.voters,
+      pins: [],
+      configIndex: 0,
       voters: this.voters,
       mayChangeVoters: false,
       diskLow: this.diskLow,
-      diskStalls: this.diskStalls,
+      isOutpaced: this.isOutpaced,
+      contestedBy: this.contestedBy,
       clusterFull: this.clusterFull,
     }
   }
@@ -272,12 +276,13 @@ export class SequencedReplica implements Consensus {
     const peers = replicas.filter((replica) => replica !== this)
     return {
       ...this.glance(),
-      peers: peers.map(({ id }) => ({
+      peers: peers.map(({ id, isOutpaced, standing }) => ({
         node: id,
         state: 'replicate',
         match: entries.length,
-        counts: true,
+        counts: standing === 'member',
         recentlyActive: true,
+        stores: !isOutpaced,
         seen: null,
       })),
     }

@@ -37,7 +37,7 @@ const IDLES_A_TURN = 256
 export interface SubscribersOptions {
   readonly backend: Pick<
     Backend,
-    'events' | 'unready' | 'isStalled' | 'onMoved' | 'waitForPosition'
+    'events' | 'readRefusal' | 'isStalled' | 'onMoved' | 'waitForPosition'
   >
   readonly lane: Pick<SearchLane, 'run' | 'later'>
   readonly monotonicMs: () => number
@@ -149,7 +149,7 @@ export class Subscribers {
 
   #newestReadable(): number | null {
     const { backend } = this.#options
-    return backend.unready().includes('rebuilding') ? null : backend.events.stats().lastPosition
+    return backend.readRefusal() === null ? backend.events.stats().lastPosition : null
   }
 
   #moved(): void {

@@ -17,7 +17,7 @@ import { refuseOtherHistory } from '../../backup/index.ts'
 import { RESPONSE_ALREADY_SENT, standingHeaders } from '../../http/answer.ts'
 import type { Env } from '../../http/env.ts'
 import { badParameter, readDecimal } from '../../http/query.ts'
-import { refuseIfAhead } from '../../http/wait.ts'
+import { refuseIfAhead, refuseIfUnreadable } from '../../http/wait.ts'
 import { parseTopicPattern } from '../../util/topic-pattern.ts'
 import type { Sink, Subscription } from '../follow/sink.ts'
 import { CLOUD_EVENT_STREAM, EVENT_STREAM } from '../follow/stream-text.ts'
@@ -46,6 +46,8 @@ export async function subscribe(
   const topic = query.topic ?? null
   if (topic !== null) parseTopicPattern(topic) // throws if the topic is wrong
   caller.need('read', topic ?? '**', 'topic')
+  // A stream waits for the end of a rebuild, because a browser does not reconnect after a 503.
+  if (!api.backend.unready().includes('rebuilding')) await refuseIfUnreadable(api)
   refuseOtherHistory(api, query.history, after ?? 0)
   await refuseIfAhead(api, lastEventId === undefined ? 'after' : 'Last-Event-ID', after ?? 0)
   // Hono also calls this for HEAD, and would wait for the end of the stream.

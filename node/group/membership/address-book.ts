@@ -2,7 +2,7 @@
 // a node has only those to find the members that its PEERS does not name.
 
 import type { MembersMachine, MembersOp } from '../../members/index.ts'
-import type { RollOptions } from './roll.ts'
+import type { Roll, RollOptions } from './roll.ts'
 
 const LOOK_EVERY_MS = 500
 /** For each node: two processes that share an id must not fill the log. */
@@ -15,6 +15,7 @@ export interface AddressBookOptions extends RollOptions {
 
 interface Parts {
   readonly wishes: Pick<MembersMachine, 'all'>
+  readonly roll: Pick<Roll, 'hasMoved' | 'members' | 'peerUrlOf'>
   readonly propose: (op: MembersOp) => Promise<unknown>
 }
 
@@ -31,10 +32,12 @@ export class AddressBook {
 
   /** Call this regularly while this node leads. */
   tick(): void {
-    const { wishes, propose } = this.#parts
+    const { wishes, roll, propose } = this.#parts
     const nowMs = this.#options.monotonicMs()
     if (nowMs - this.#lookedMs < LOOK_EVERY_MS) return
     this.#lookedMs = nowMs
+    // The copy of a cluster must go on knowing that it is one, while a record names an original.
+    if (roll.hasMoved && roll.members.some((id) => roll.peerUrlOf(id) === null)) return
     for (const [node, record] of wishes.all) {
       const peerUrl = record.wish === 'member' ? this.#ownWordOf(node) : null
       if (peerUrl === null || peerUrl === record.peerUrl) continue

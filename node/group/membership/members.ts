@@ -3,6 +3,7 @@
 import type { Member } from '../../../client/contract/state.ts'
 import type { Status } from '../../../raft/core/types.ts'
 import type { FormatUpgrade } from '../format-upgrade.ts'
+import type { Trouble } from './health.ts'
 import type { Roll } from './roll.ts'
 
 interface Addresses {
@@ -15,6 +16,7 @@ export function membersOf(
   { nodeId, clientUrl }: Addresses,
   roll: Roll,
   formats: Pick<FormatUpgrade, 'newestOf'>,
+  troubles: ReadonlyMap<string, Trouble>,
 ): Member[] {
   return roll.members.map((id) => ({
     node_id: id,
@@ -25,7 +27,13 @@ export function membersOf(
     leader: id === status.leader,
     newest_log_format: formats.newestOf(id),
     ...(id === nodeId ? ownProgress(status) : peerProgress(status, id)),
+    ...healthOf(troubles.get(id)),
   }))
+}
+
+function healthOf(trouble?: Trouble): Pick<Member, 'health' | 'unreachable_from'> {
+  if (trouble === undefined) return { health: 'healthy' }
+  return { health: trouble.health, ...(trouble.from && { unreachable_from: trouble.from }) }
 }
 
 type Progress = Pick<Member, 'state' | 'match_index' | 'lag' | 'counts' | 'recently_active'>

@@ -1,13 +1,16 @@
 // The policy of the reconciler: which single change brings the voters nearer to the wishes.
+//
+// A leaving voter keeps its place until a successor has it, however long that takes. While two
+// members stay, the voters never fall below two, so that each commit is on two disks.
+
+import { votersFor } from '../../../client/contract/members.ts'
 
 export interface Seat {
   readonly id: string
   readonly isVoter: boolean
   readonly isLeaving: boolean
-  /** It has all that was committed a moment ago; a voter also counts, a learner is also ready. */
+  /** It is healthy, and has all that was committed a moment ago. A learner is also ready. */
   readonly isSound: boolean
-  /** It has answered lately, so it is worth waiting for. */
-  readonly isAwaited: boolean
 }
 
 export interface Step {
@@ -18,29 +21,28 @@ export interface Step {
 /** With fewer voters, no node may fail. */
 const TOLERANT_VOTERS_MIN = 3
 
-/** An even number of voters survives no more failures than the odd number below it. */
-const oddUpTo = (count: number): number => (count % 2 === 0 ? count - 1 : count)
-
-export function nextStep(seats: readonly Seat[], leader: string): Step | null {
+export function nextStep(seats: readonly Seat[], leader: string, votersMin: number): Step | null {
   const voters = seats.filter(({ isVoter }) => isVoter)
   const staying = voters.filter(({ isLeaving }) => !isLeaving)
   const learners = seats.filter(({ isVoter, isLeaving }) => !isVoter && !isLeaving)
-  const wouldGrowWith = (more: readonly Seat[]) =>
-    staying.length < oddUpTo(staying.length + more.length)
+  const votersWith = (more: readonly Seat[]) => votersFor(staying.length + more.length, votersMin)
 
   const sound = learners.filter(({ isSound }) => isSound)
   const leaving = voters.filter(({ isLeaving }) => isLeaving)
   const dead = leaving.filter(({ isSound }) => !isSound)
-  // Beside a dead voter, the majority would need the new one.
-  if (wouldGrowWith(sound))
-    return removal(dead, voters, leader) ?? { type: 'add', node: sound[0]!.id }
-  if (staying.length === 0) return null
-
-  if (wouldGrowWith(learners.filter(({ isAwaited }) => isAwaited))) {
-    // Leaving voters hold their place for the learners, unless they only raise the majority.
+  if (staying.length < votersWith(sound)) {
+    // Beside a dead voter, the majority would need the new one.
+    const first = voters.length >= TOLERANT_VOTERS_MIN ? removal(dead, voters, leader) : null
+    return first ?? { type: 'add', node: sound[0]!.id }
+  }
+  if (leaving.length === 0) {
+    return staying.length > votersWith(learners) ? removal(voters, voters, leader) : null
+  }
+  const isPlaceHeld = staying.length < Math.min(votersWith(learners), votersWith(leaving))
+  if (isPlaceHeld || staying.length === 0) {
+    // A dead voter holds no place where it only raises the majority.
     return voters.length > TOLERANT_VOTERS_MIN ? removal(dead, voters, leader) : null
   }
-  if (leaving.length === 0) return staying.length % 2 === 0 ? removal(voters, voters, leader) : null
   if (leaving.some(({ id }) => id !== leader)) return removal(leaving, voters, leader)
   const successor = staying.find(({ isSound }) => isSound)
   return successor === undefined ? null : { type: 'handOver', node: successor.id }

@@ -4,13 +4,12 @@
 import type { Index, Status } from '../../../raft/core/types.ts'
 import type { Replica } from '../../../raft/replica.ts'
 import type { MembersOp } from '../../members/index.ts'
+import type { Health } from './health.ts'
 import { nextStep, type Seat } from './next-step.ts'
 import type { Roll } from './roll.ts'
 
 /** A node is caught up if it has what was committed a round ago (thesis §4.2.1). */
 const ROUND_MS = 200
-/** A silent learner is waited for so long, which is enough for a restart. */
-const PATIENCE_MS = 10_000
 /** A retired node gets the log so much longer, to respond to the requests that it has taken. */
 const RETIRED_MS = 1_000
 /** Nobody can publish during a handover, so one that has failed is not repeated at once. */
@@ -19,7 +18,6 @@ const HAND_OVER_AGAIN_MS = 3_000
 export interface ReconcilerOptions {
   readonly monotonicMs: () => number
   readonly isReady?: (peer: string) => boolean
-  readonly patienceMs?: number
 }
 
 type Leading = Pick<Replica<unknown>, 'status' | 'changeVoters' | 'transferLeadership'>
@@ -27,13 +25,13 @@ type Leading = Pick<Replica<unknown>, 'status' | 'changeVoters' | 'transferLeade
 interface Parts {
   readonly replica: Leading
   readonly roll: Roll
+  readonly health: Pick<Health, 'troubles'>
   readonly propose: (op: MembersOp) => Promise<unknown>
 }
 
 export class Reconciler {
   readonly #options: ReconcilerOptions
   readonly #parts: Parts
-  readonly #heardMs = new Map<string, number>()
   readonly #retiredMs = new Map<string, number>()
   #round = { term: 0, commit: 0, wishes: {}, endsMs: 0 }
   #isProposing = false
@@ -53,35 +51,29 @@ export class Reconciler {
     // A new leader's commit index may be old, so a round begins only after its first commit.
     const term = status.mayChangeVoters ? status.term : 0
     this.#round = { term, commit: status.commit, wishes: roll.wishes, endsMs: nowMs + ROUND_MS }
-    if (last.term !== status.term) this.#heardMs.clear()
     // From here on, the records have every wish that an earlier leader has acted on.
     if (!status.mayChangeVoters || last.term !== status.term) return
 
     this.#dismissRetired(nowMs)
     // A node is sound only if it has the newest wish: one that died before still seems active.
     if (last.wishes !== roll.wishes) return
-    const seats = roll.members.map((id) => this.#seatOf(id, status, last.commit, nowMs))
-    const step = nextStep(seats, status.id)
+    const step = nextStep(this.#seats(status, last.commit), status.id, roll.votersMin)
     if (step === null) return
     if (step.type !== 'handOver') replica.changeVoters(step.type, step.node)
     else if (replica.transferLeadership(step.node)) this.#round.endsMs += HAND_OVER_AGAIN_MS
   }
 
-  #seatOf(id: string, status: Status, commit: Index, nowMs: number): Seat {
-    const { isReady, patienceMs = PATIENCE_MS } = this.#options
-    const isVoter = status.voters.includes(id)
-    const isLeaving = this.#parts.roll.membershipOf(id) === 'leaving'
-    if (id === status.id) return { id, isVoter, isLeaving, isSound: true, isAwaited: true }
-    const peer = status.peers.find(({ node }) => node === id)
-    if (peer?.recentlyActive || !this.#heardMs.has(id)) this.#heardMs.set(id, nowMs)
-    const isCaughtUp = peer?.recentlyActive && peer.state === 'replicate' && peer.match >= commit
-    return {
-      id,
-      isVoter,
-      isLeaving,
-      isSound: isCaughtUp === true && (isVoter ? peer.counts : isReady?.(id) === true),
-      isAwaited: nowMs - this.#heardMs.get(id)! < patienceMs,
-    }
+  #seats({ id: leader, voters, peers }: Status, commit: Index): Seat[] {
+    const { roll, health } = this.#parts
+    const troubles = health.troubles()
+    return roll.members.map((id) => {
+      const isVoter = voters.includes(id)
+      const isCaughtUp =
+        id === leader || peers.some(({ node, match }) => node === id && match >= commit)
+      const isReady = isVoter || this.#options.isReady?.(id) === true
+      const isSound = !troubles.has(id) && isCaughtUp && isReady
+      return { id, isVoter, isLeaving: roll.membershipOf(id) === 'leaving', isSound }
+    })
   }
 
   #dismissRetired(nowMs: number): void {

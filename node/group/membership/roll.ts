@@ -8,8 +8,10 @@ export interface RollOptions {
   readonly nodeId: string
   /** PEERS. */
   readonly peerUrls: ReadonlyMap<string, string>
-  /** What a node has said about itself since this one started. */
+  /** What a connected node says about itself. */
   readonly toldPeerUrlOf?: (id: string) => string | null
+  /** An empty node with this id and peer URL has dialled this cluster. */
+  readonly isWaitingAt?: (id: string, url: string) => boolean
   /** A node with other founders is connected: it may be a member that has lost its data. */
   readonly hasStrangers?: () => boolean
 }
@@ -62,6 +64,12 @@ export class Roll {
     return [...new Set([...peerUrls.keys(), ...members])].filter((id) => members.has(id))
   }
 
+  /** See votersFor(). Only a cluster that has had a second voter has a config entry. */
+  get votersMin(): number {
+    const { founders, configIndex } = this.#replica.glance()
+    return founders.length > 1 || configIndex > 0 ? 2 : 1
+  }
+
   /** The voters that are not leaving. */
   get staying(): readonly string[] {
     return this.voters.filter((id) => !this.#leaves(id))
@@ -83,7 +91,17 @@ export class Roll {
 
   peerUrlOf(id: string): string | null {
     const { peerUrls, toldPeerUrlOf } = this.#options
-    return peerUrls.get(id) ?? toldPeerUrlOf?.(id) ?? this.#wishes.all.get(id)?.peerUrl ?? null
+    return peerUrls.get(id) ?? toldPeerUrlOf?.(id) ?? this.#recordedUrlOf(id)
+  }
+
+  /**
+   * The records have another address for this node. Its DATA_DIR may be a copy, such as one for
+   * staging, and the recorded addresses then lead to the cluster of the original.
+   */
+  get hasMoved(): boolean {
+    const { nodeId, peerUrls } = this.#options
+    const recorded = this.#wishes.all.get(nodeId)?.peerUrl ?? null
+    return recorded !== null && recorded !== peerUrls.get(nodeId)
   }
 
   peerUrls(): Record<string, string | null> {
@@ -100,6 +118,11 @@ export class Roll {
     // After a power cut, a node applies what follows its checkpoint only when it has a leader, and
     // it needs these addresses to find one.
     this.#replica.checkpointSoon()
+  }
+
+  #recordedUrlOf(id: string): string | null {
+    const url = this.#wishes.all.get(id)?.peerUrl ?? null
+    return url === null || !this.hasMoved || this.#options.isWaitingAt?.(id, url) ? url : null
   }
 
   get #wished(): string[] {

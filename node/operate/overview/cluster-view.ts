@@ -20,7 +20,7 @@ export interface ClusterViewOptions
   extends Omit<GossipOptions, 'ownReport' | 'members' | 'voters' | 'digestAt'> {
   readonly backend: Pick<
     Backend,
-    'standing' | 'events' | 'process' | 'members' | 'voters' | 'unready'
+    'standing' | 'events' | 'process' | 'members' | 'voters' | 'quorum' | 'unready'
   > & { readonly roll: { readonly members: readonly string[]; isRemoved(id: string): boolean } }
   /** The nodes without a log that are connected to this node or to a peer. */
   readonly newcomers: () => readonly WaitingNode[]
@@ -76,6 +76,15 @@ export class ClusterView {
     )
   }
 
+  duplicates(): readonly WaitingNode[] {
+    const members = this.#options.backend.members()
+    return this.#options
+      .newcomers()
+      .filter(({ node_id, peer_url }) =>
+        members.some((member) => member.node_id === node_id && member.peer_url !== peer_url),
+      )
+  }
+
   overview(): Omit<Overview, 'control_url'> {
     const { backend, monotonicMs } = this.#options
     this.look()
@@ -88,6 +97,7 @@ export class ClusterView {
       topics_total: backend.events.stats().topicsTotal,
       nodes: this.#nodes(),
       voters: [...backend.voters()],
+      may_fail: backend.quorum().mayFail,
       waiting: this.waiting().map(({ node_id }) => node_id),
       leadership: this.#periods.map(({ sinceMs, ...period }) => ({
         ...period,
@@ -104,10 +114,11 @@ export class ClusterView {
 
   #nodes(): OverviewNode[] {
     const lags = this.#lags()
-    return this.#options.backend.members().map(({ node_id, url, self, counts, membership }) => {
+    return this.#options.backend.members().map((member) => {
+      const { node_id, url, self, counts, membership, health, unreachable_from } = member
       const lag = lags.find((one) => one.node_id === node_id)?.lag ?? null
       const facts = self ? this.#ownFacts() : this.gossip.factsOf(node_id)
-      return { node_id, url, self, counts, membership, lag, ...facts }
+      return { node_id, url, self, counts, membership, health, unreachable_from, lag, ...facts }
     })
   }
 

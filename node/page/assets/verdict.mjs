@@ -25,6 +25,8 @@ import { leaderlessMs, periodsOf } from './periods.mjs'
 /** An answer that is older than this says nothing about the present state of the cluster. */
 export const LIVE_MS = 2_000
 
+const NO_SPARE = 'If one more node fails, they must wait.'
+
 /**
  * @param {Situation} situation
  * @returns {Verdict}
@@ -124,12 +126,9 @@ function led(overview, leader, elapsedMs) {
   if (silent.length > 0) {
     const names = list(silent.map((node) => node.node_id))
     const voters = votersOf(overview)
-    const spare = voters.filter(isHeard).length - majorityOf(voters)
-    const onlyJust = voters.every(isHeard)
-      ? ' All voters answer.'
-      : spare > 0
-        ? ''
-        : ' If one more node fails, they must wait.'
+    const spare = overview.may_fail ?? voters.filter(isHeard).length - majorityOf(voters)
+    const isSound = (/** @type {OverviewNode} */ node) => isHeard(node) && isHealthy(node)
+    const onlyJust = voters.every(isSound) ? ' All voters answer.' : spare > 0 ? '' : ` ${NO_SPARE}`
     const detail = `New events are still stored.${onlyJust}${silentPhrase(node_id, nodes, elapsedMs)}`
     const headline = `${leads}; ${names} ${silent.length === 1 ? 'does' : 'do'} not answer`
     return say('warn', `${headline}.`, detail, headline)
@@ -137,7 +136,9 @@ function led(overview, leader, elapsedMs) {
   const notReady = nodes.flatMap((node) => whyNotReady(node) ?? [])
   if (notReady.length > 0) {
     const headline = `${leads}; ${notReady.join(', ')}`
-    return say('warn', `${headline}.`, agreement(overview), headline)
+    const isAtRisk = overview.may_fail === 0 && !votersOf(overview).every(isHealthy)
+    const risk = isAtRisk ? ` New events are still stored. ${NO_SPARE}` : ''
+    return say('warn', `${headline}.`, `${agreement(overview)}${risk}`, headline)
   }
   const unsafe = nodes.filter(({ report }) => report?.fsync === false)
   if (unsafe.length > 0) {
@@ -149,14 +150,16 @@ function led(overview, leader, elapsedMs) {
 }
 
 /** @param {OverviewNode} node */
-function whyNotReady({ node_id, report, membership }) {
+function whyNotReady({ node_id, report, membership, health, unreachable_from }) {
+  if (health === 'unreachable') return `${unreachable_from} cannot reach ${node_id}`
   if (membership === 'leaving') return `${node_id} is leaving`
   if (report === null) return `${node_id} sends no reports`
   if (report.rebuilding) return `${node_id} is loading its data again`
   if (membership === 'learner') return report.ready ? null : `${node_id} is catching up`
   if (report.standing === 'suspect') return `${node_id} has lost data and may not vote yet`
   if (report.standing === 'forming') return `${node_id} is new and may not vote yet`
-  return null
+  if (health === 'stopping') return `${node_id} is stopping`
+  return isHealthy({ health }) ? null : `${node_id} does not keep up with the leader`
 }
 
 /** @param {Overview} overview */
@@ -194,6 +197,9 @@ function silentPhrase(own, nodes, elapsedMs) {
  * @param {OverviewNode} node
  */
 const isHeard = ({ fresh, linked, report }) => fresh || (linked && report === null)
+
+/** @param {Pick<OverviewNode, 'health'>} node */
+const isHealthy = ({ health = 'healthy' }) => health === 'healthy'
 
 /** @param {Overview} overview */
 const votersOf = ({ nodes, voters }) =>

@@ -2,7 +2,13 @@
 
 import { expect, test } from 'vitest'
 import { ConfigError, readConfig } from '../../../node/config/config.ts'
-import { placesText } from '../../../node/config/shard.ts'
+import {
+  decodeClaim,
+  encodeClaim,
+  placesText,
+  shardConflict,
+  shardMark,
+} from '../../../node/config/shard.ts'
 
 function shardIn(env: Readonly<Record<string, string>>) {
   const node = { NODE_ID: 'n1', PEERS: 'n1=http://127.0.0.1:9001' }
@@ -49,4 +55,28 @@ test.each([
 
 test('SHARD_PLACES alone is refused, because it has no effect', () => {
   expect(shardIn({ SHARD_PLACES: 'orders:0' })).toEqual([expect.stringContaining('needs SHARD')])
+})
+
+const claim = (text: string) => {
+  const [, number, of, level, isEmpty] = /^(?:(\d)\/(\d)(?::(\w))?|none)( empty)?$/.exec(text)!
+  const places = level ? { [level]: 0 } : {}
+  const mark = shardMark(of ? { number: Number(number), of: Number(of), places } : null)
+  return decodeClaim(encodeClaim({ mark, isEmpty: isEmpty !== undefined }))
+}
+
+test.each([
+  ['0/2', '0/2 empty', null],
+  ['none', 'none empty', null],
+  ['0/2', '1/2 empty', 'SHARD'],
+  ['0/2', '0/3 empty', 'SHARD'],
+  ['0/2', 'none empty', 'SHARD'],
+  ['0/2:a', '0/2:b empty', 'SHARD_PLACES'],
+  ['0/2 empty', '1/2 empty', 'SHARD'],
+  ['0/2', '1/2', 'SHARD'],
+  // A rolling restart makes a cluster a shard, or adds shards and places.
+  ['none', '0/3:a', null],
+  ['0/2:a', '0/3:b', null],
+])('a node of %s and one of %s differ too much in: %s', (one, other, field) => {
+  expect(shardConflict(claim(one), claim(other))?.field ?? null).toBe(field)
+  expect(shardConflict(claim(other), claim(one))?.field ?? null).toBe(field)
 })

@@ -8,7 +8,7 @@ import { type Cluster, clusterSchema } from '../../../client/contract/state.ts'
 import { hashToken } from '../../../node/access/access.ts'
 import { shardMark } from '../../../node/config/shard.ts'
 import { MembersMachine } from '../../../node/members/index.ts'
-import { REPORT_FRESH_MS } from '../../../node/peers/gossip.ts'
+import { REPORT_EVERY_MS } from '../../../node/peers/gossip.ts'
 import {
   PUBLISH_DEADLINE_MS,
   type Reply,
@@ -37,6 +37,23 @@ const clusterOf = async (node: TestNode): Promise<Cluster> =>
   clusterSchema.parse((await node.request('/cluster')).body)
 const membershipsOf = async (node: TestNode) =>
   (await clusterOf(node)).members.map((one) => `${one.node_id} ${one.membership}`).join(', ')
+
+function tell(from: TestNode, to: TestNode): void {
+  from.clock.advance(REPORT_EVERY_MS)
+  to.view.gossip.hear(from.replica.id, from.told.at(-1)!)
+}
+
+async function whileTimePasses({ clock }: TestNode, call: Promise<Reply>): Promise<Reply> {
+  let hasEnded = false
+  const ended = call.finally(() => {
+    hasEnded = true
+  })
+  await turnsUntil(() => {
+    clock.advance(10)
+    return hasEnded
+  })
+  return ended
+}
 
 /** Returns the problem, after it has checked that no wish has changed. */
 async function refusal(node: TestNode, call: () => Promise<Reply>) {
@@ -177,14 +194,16 @@ describe('removing', () => {
 
   const ABSENCES: Record<string, (asked: TestNode, absent: TestNode) => void> = {
     'is not connected': (asked) => void asked.unlinked.add('n3'),
-    hangs: (asked, absent) => {
-      asked.view.gossip.hear('n3', absent.told.at(-1)!)
-      asked.clock.advance(REPORT_FRESH_MS + 1)
+    'cannot be dialled': (asked) => void asked.unreached.add('n3'),
+    'has a slow disk': (_, absent) => {
+      absent.replica.isOutpaced = true
     },
-    'has lost its data': (asked, absent) => {
+    'has lost its data': (_, absent) => {
       absent.replica.standing = 'suspect'
-      asked.clock.advance(REPORT_FRESH_MS)
-      asked.view.gossip.hear('n3', absent.told.at(-1)!)
+    },
+    'is stopping': (asked, absent) => {
+      absent.backend.drain()
+      tell(absent, asked)
     },
   }
 
@@ -195,7 +214,7 @@ describe('removing', () => {
     ABSENCES[absence]!(node, third)
 
     expect((await clusterOf(node)).may_fail).toBe(0)
-    const problem = await refusal(node, () => remove(node, 'n2'))
+    const problem = await refusal(node, () => whileTimePasses(node, remove(node, 'n2')))
     expect(problem).toMatchObject({ status: 409, code: 'would_lose_majority', away: ['n3'] })
     expect((await remove(node, 'n3')).status).toBe(200)
   })
@@ -283,5 +302,101 @@ describe.each([add, remove])('%o', (call) => {
     })
 
     expect(problem).toMatchObject({ status: 503, code: 'no_leader' })
+  })
+})
+
+describe('health', () => {
+  const healthAt = async (node: TestNode) => {
+    const { members, may_fail } = await clusterOf(node)
+    const overview = (await node.request('/overview')).body
+    expect(overview.may_fail).toBe(may_fail)
+    expect((await node.request('/metrics')).text).toContain(`sekali_raft_may_fail ${may_fail}\n`)
+    return [may_fail, ...members.map((one) => `${one.health} ${one.unreachable_from ?? ''}`.trim())]
+  }
+
+  test('a voter that the leader cannot dial is not healthy at any node, although all hear it', async () => {
+    const [leader, follower] = await start()
+
+    leader.unreached.add('n3')
+    tell(leader, follower)
+
+    for (const node of [leader, follower])
+      expect(await healthAt(node)).toEqual([0, 'healthy', 'healthy', 'unreachable n1'])
+  })
+
+  test('two followers without a link elect nobody, so no node may fail; either can be removed', async () => {
+    const [leader, n2, n3] = await start()
+
+    n2.unreached.add('n3')
+    n3.unreached.add('n2')
+    for (const follower of [n2, n3]) tell(follower, leader)
+
+    expect(await healthAt(leader)).toEqual([0, 'healthy', 'unreachable n3', 'unreachable n2'])
+    expect((await whileTimePasses(leader, remove(leader, 'n1'))).status).toBe(409)
+    expect((await whileTimePasses(leader, remove(leader, 'n3'))).status).toBe(200)
+  })
+
+  test('without a leader, no node may fail', async () => {
+    const [node] = await start()
+
+    node.sequencer.loseLeader()
+
+    expect(await healthAt(node)).toEqual([0, 'no_leader', 'no_leader', 'no_leader'])
+  })
+
+  test('a change of health is told without waiting for the next report', async () => {
+    const [leader, , n3] = await start()
+    leader.clock.advance(REPORT_EVERY_MS)
+    const reports = leader.told.length
+    leader.clock.advance(100)
+    expect(leader.told).toHaveLength(reports)
+
+    n3.replica.isOutpaced = true
+    leader.clock.advance(100)
+
+    expect(leader.told).toHaveLength(reports + 1)
+  })
+
+  test.each([
+    [1, 1],
+    [2, 2],
+    [3, 2],
+    [5, 3],
+  ])('%i voters acknowledge on %i disks', async (count, copies) => {
+    expect(await clusterOf((await start(count))[0])).toMatchObject({ copies })
+  })
+})
+
+describe('an empty node with the id of a member', () => {
+  const ELSEWHERE = { node_id: 'n3', peer_url: 'http://elsewhere.test:9001' }
+
+  test('is shown, and takes the place only if that member is away and the operator adds it', async () => {
+    const [node] = await start()
+    node.newcomers.push({ ...ELSEWHERE, newest_log_format: 4 })
+
+    expect(await clusterOf(node)).toMatchObject({ duplicate_ids: [ELSEWHERE] })
+    await add(node, 'n3')
+    expect(wishesOf(node).size).toBe(0)
+    node.unlinked.add('n3')
+    await add(node, 'n3')
+
+    expect(wishesOf(node).get('n3')).toEqual({ wish: 'member', peerUrl: ELSEWHERE.peer_url })
+  })
+
+  test('is refused if it belongs to another shard', async () => {
+    const [node] = await start()
+    const shard = shardMark({ number: 1, of: 2, places: {} })
+    node.newcomers.push({ ...ELSEWHERE, newest_log_format: 4, shard })
+    node.unlinked.add('n3')
+
+    expect(await refusal(node, () => add(node, 'n3'))).toMatchObject({ field: 'SHARD' })
+  })
+
+  test('is not shown if it is that member, at its own address', async () => {
+    const [node] = await start()
+
+    connect(node, 'n3')
+
+    expect(await clusterOf(node)).toMatchObject({ duplicate_ids: [] })
   })
 })

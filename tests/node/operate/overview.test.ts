@@ -129,6 +129,7 @@ describe('the nodes', () => {
     expect(before).toMatchObject({ linked: true, fresh: true })
     expect(await rowOf(n2, 'n1')).toEqual({
       ...before,
+      health: 'away',
       linked: false,
       fresh: false,
       lag: null, // nor does anybody know any more how far it is

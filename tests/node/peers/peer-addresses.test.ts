@@ -42,7 +42,7 @@ test('every member knows an empty node that has dialled one of them, as long as 
   expect([n1.addresses.hasNewcomers, n2.addresses.hasNewcomers]).toEqual([false, false])
 })
 
-test('an empty node takes over the address of a member only when no peer hears that member', () => {
+test('an empty node never takes over the address of a member', () => {
   const [n1, n2, n3] = [node('n1'), node('n2'), node('n3')]
   n2.hear(n3)
   for (const peer of [n2, n3]) n1.hear(peer)
@@ -54,18 +54,7 @@ test('an empty node takes over the address of a member only when no peer hears t
   n2.callers.delete('n3')
   n1.hear(n2)
 
-  expect(n1.addresses.urlOf('n3')).toBe('http://new:9001')
-})
-
-test('the address of a member outlives its link, but not its membership', () => {
-  const n1 = node('n1')
-  n1.hear(node('n2'))
-  n1.callers.clear()
-
-  n1.addresses.keep(['n1', 'n2'])
-  expect(n1.addresses.urlOf('n2')).toBe('http://n2:9001')
-  n1.addresses.keep(['n1'])
-  expect(n1.addresses.urlOf('n2')).toBeNull()
+  expect(n1.addresses.urlOf('n3')).toBeNull()
 })
 
 test.each([undefined, 7, { url: 'file:///x', isEmpty: true, newcomers: [], peers: [] }])(

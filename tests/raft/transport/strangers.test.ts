@@ -155,3 +155,57 @@ test('a closed node dials nobody and admits nobody', async () => {
   expect(closed.transport.stats().peers).toEqual({})
   expect([closed.heard, other.heard]).toEqual([[], []])
 })
+
+test('of a node whose claim conflicts, Raft hears nothing, not even an Invite, until the claim fits', async () => {
+  let ownClaim = 1
+  const claiming = (claim: () => number) => ({
+    claim: () => new Uint8Array(8).fill(claim()),
+    conflictWith: (its: Uint8Array) => (its[7] === claim() ? null : 'is of another shard'),
+  })
+  const n1 = await open(
+    'n1',
+    FOUNDERS,
+    claiming(() => ownClaim),
+  )
+  const n2 = await open(
+    'n2',
+    FOUNDERS,
+    claiming(() => 2),
+  )
+  n2.dial(n1)
+  await until(() => n2.isUp('n1'))
+
+  n2.send('n1', {
+    type: 'Invite',
+    founders: FOUNDERS,
+    origin: null,
+    leads: true,
+    store: null,
+    configIndex: 0,
+  })
+  n2.transport.tell(new Uint8Array(1))
+  await until(() => n1.heard.length > 0)
+  expect([n1.heard, n1.notes, n2.transport.reaches('n1')]).toEqual([
+    ["stranger's report n2"],
+    ['refused in conflict'],
+    false,
+  ])
+
+  ownClaim = 2
+  n1.transport.meetStrangersAgain()
+  await until(() => n1.heard.includes('met n2'))
+})
+
+test('a release that sends no claim is admitted, and ignores ours', async () => {
+  const n1 = await open('n1', FOUNDERS, {
+    claim: () => new Uint8Array(8),
+    conflictWith: () => 'no',
+  })
+  const n2 = await open('n2', FOUNDERS)
+
+  n1.dial(n2)
+  n2.dial(n1)
+
+  await until(() => n1.heard.includes('met n2') && n2.heard.includes('met n1'))
+  expect(n1.notes).not.toContain('refused in conflict')
+})

@@ -324,7 +324,6 @@ function withChanges(plan: Plan, changesMembers?: boolean): Plan {
     changes: {
       spares: ids.slice(founders),
       thinkUs: Math.round(random.logarithmic(plan.safetyUs / 100, plan.safetyUs / 10)),
-      patienceMs: Math.round(random.logarithmic(100, 3_000)),
       refusesRemoved: random.chance(0.5),
     },
     tickRates: ids.map(() => (random.chance(0.5) ? 1 : random.logarithmic(0.7, 1.5))),

@@ -22,7 +22,6 @@ export interface Changes {
   readonly spares: readonly NodeId[]
   /** Mean pause between two wishes. */
   readonly thinkUs: number
-  readonly patienceMs: number
   /** Links refuse a removed node, and it ends. Otherwise it runs on, and Raft alone must bear it. */
   readonly refusesRemoved: boolean
 }

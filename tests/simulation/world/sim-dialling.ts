@@ -29,12 +29,11 @@ export class SimDialling implements Dialling {
   }
 
   get groupOptions() {
-    const { network, machines, changes } = this.#around
+    const { network, machines } = this.#around
     const { id } = this.#node
     return {
       toldPeerUrlOf: (peer: NodeId) => (this.#hasTold(peer) ? peerUrlOf(peer) : null),
       hasStrangers: () => machines.some((peer) => peer !== id && network.isStrange(peer, id)),
-      patienceMs: changes!.patienceMs,
     }
   }
 

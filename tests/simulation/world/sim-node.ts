@@ -367,6 +367,8 @@ export class SimNode implements Observed {
       // No member changes before the format is raised.
       formatKnownForMs: changes === null ? LEVEL_KNOWN_FOR_MS : LEVEL_KNOWN_FOR_MS / 8,
       shard: this.#around.shard,
+      linked: (peer) => network.linked(peer, this.id),
+      reaches: (peer) => network.linked(this.id, peer),
       isReady: (peer) => network.linked(peer, this.id) && this.#around.isReady(peer),
       readyForMs: READY_FOR_MS,
       onHandOver: (to) => {

@@ -362,15 +362,21 @@ describe('when the cluster cannot answer', () => {
     expect((await node.publish(event('2'))).body).toMatchObject({ accepted: 1 })
   })
 
-  test('on a node whose disk hangs: an answer at once, so that the client asks another node', async () => {
+  test('on a node with a slow disk: the write is not given up, and later ones do not wait for it', async () => {
     const node = (await startNodes(3))[0]!
     node.sequencer.stall()
-    const waiting = node.publish(event('1'))
-    await turnsUntil(() => node.sequencer.pending === 1)
+    node.replica.isOutpaced = true
+    const first = node.publish(event('1'))
+    await turnsUntil(() => node.sequencer.entries.length === 1)
+    const second = node.publish(event('2'))
+    await turnsUntil(() => node.sequencer.pending === 2)
 
-    node.replica.diskStalls = true
-    node.backend.tick()
-    expect(await waiting).toMatchObject({ status: 503, body: { code: 'outcome_unknown' } })
+    node.clock.advance(2_000)
+    node.replica.wake()
+    await turnsUntil(() => node.sequencer.entries.length >= 2)
+    node.sequencer.heal()
+
+    expect([(await first).status, (await second).status]).toEqual([200, 200])
   })
 
   test('proposed and not committed before the deadline: outcome_unknown, and the retry is safe', async () => {

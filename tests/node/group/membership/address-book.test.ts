@@ -2,6 +2,7 @@
 
 import { expect, test } from 'vitest'
 import { AddressBook } from '../../../../node/group/membership/address-book.ts'
+import { Roll } from '../../../../node/group/membership/roll.ts'
 import { MembersMachine, type MembersOp } from '../../../../node/members/index.ts'
 import type { Wish } from '../../../../node/members/members-machine.ts'
 import { reachNewestFormat, startNodes, turnsUntil } from '../../harness.ts'
@@ -17,7 +18,7 @@ function book(wish: Wish | null, isReady = true) {
       ...{ nodeId: 'n1', peerUrls: new Map([['n2', 'stale']]), monotonicMs: () => nowMs },
       ...{ isReady: () => isReady, toldPeerUrlOf: () => told },
     },
-    { wishes: { all }, propose: async (op) => proposed.push(op) },
+    { wishes: { all }, roll: { hasMoved: false }, propose: async (op) => proposed.push(op) },
   )
   return (url: string, afterMs = 1_000) => {
     told = url
@@ -58,4 +59,29 @@ test('a leader that has moved records its own URL', async () => {
   })
 
   expect(recorded()).toBe('http://n1.test:9001')
+})
+
+/** n1 leads at `ownUrl`, and its PEERS names nobody else. The records were written at `http://n1`. */
+function recorded(ownUrl, waitingAt = null) {
+  const ids = ['n1', 'n2']
+  const wishes = {
+    all: new Map(ids.map((id) => [id, { wish: 'member', peerUrl: `http://${id}` }])),
+  }
+  const options = {
+    ...{ nodeId: 'n1', peerUrls: new Map([['n1', ownUrl]]), monotonicMs: () => 0 },
+    isWaitingAt: (_, url) => url === waitingAt,
+  }
+  const roll = new Roll(options, { glance: () => ({ voters: ids }) }, wishes)
+  const proposed = []
+  new AddressBook(options, { wishes, roll, propose: async (op) => proposed.push(op) }).tick()
+  return [roll.peerUrlOf('n2'), proposed.map(({ peerUrl }) => peerUrl)]
+}
+
+test('a copy of a DATA_DIR dials no recorded address, and leaves the record that shows it to be a copy', () => {
+  expect(recorded('http://n1')).toEqual(['http://n2', []])
+  expect(recorded('http://staging')).toEqual([null, []])
+})
+
+test('a leader that has moved still dials a node that it has just added', () => {
+  expect(recorded('http://moved', 'http://n2')).toEqual(['http://n2', ['http://moved']])
 })

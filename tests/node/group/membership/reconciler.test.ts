@@ -8,7 +8,15 @@ const IDS = ['n1', 'n2', 'n3']
 
 /** n1 leads an idle cluster, and has committed the wish that n2 leaves. Returns its steps. */
 function stepsIfTheWishReached(acknowledged) {
-  const status = { id: 'n1', term: 1, commit: 5, voters: IDS, mayChangeVoters: true, peers: [] }
+  const status = {
+    id: 'n1',
+    term: 1,
+    commit: 5,
+    founders: IDS,
+    voters: IDS,
+    mayChangeVoters: true,
+    peers: [],
+  }
   const wishes = { all: new Map(IDS.map((id) => [id, { wish: 'member' }])) }
   const steps = []
   let nowMs = 0
@@ -18,7 +26,8 @@ function stepsIfTheWishReached(acknowledged) {
     changeVoters: (change, node) => steps.push(`${change} ${node}`),
   }
   const roll = new Roll({ nodeId: 'n1', peerUrls: new Map() }, replica, wishes)
-  const reconciler = new Reconciler({ monotonicMs: () => nowMs }, { replica, roll })
+  const health = { troubles: () => new Map() }
+  const reconciler = new Reconciler({ monotonicMs: () => nowMs }, { replica, roll, health })
   const rounds = (matchOf) => {
     const peer = { state: 'replicate', counts: true, recentlyActive: true }
     status.peers = ['n2', 'n3'].map((node) => ({ ...peer, node, match: matchOf(node) }))

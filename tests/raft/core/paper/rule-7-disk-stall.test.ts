@@ -152,3 +152,58 @@ test('what waits for a disk that stands still stays bounded, whatever is asked m
 
   expect(said.map((m) => m.type).toSorted()).toEqual(KINDS)
 })
+
+/** Each of these disks finishes a write every so many ticks, while each tick brings an entry. */
+function runWith(network: Network, writeTicks: Record<string, number>, ticks: number): void {
+  for (const id in writeTicks) network.get(id).slowDisk = true
+  for (let tick = 0; tick < ticks; tick++) {
+    network.propose('n2', `${tick}`)
+    for (const [place, [id, every]] of Object.entries(writeTicks).entries())
+      if ((tick + 1 + 7 * place) % every === 0 && network.get(id).unfinished)
+        network.get(id).finishAppend()
+    network.tick()
+  }
+}
+
+const led = (): Network => {
+  const network = new Network(IDS, {}, { inflightMessagesMax: 1_000 })
+  network.elect('n1')
+  network.tick(3)
+  return network
+}
+const storing = (network: Network) => network.get('n1').status.peers.map(({ stores }) => stores)
+
+test.each([
+  [3 * STALL, 3 * STALL, 3 * STALL],
+  [4 * STALL, 3 * STALL, 3 * STALL],
+  [3 * STALL, 1, 3 * STALL],
+])('with %i, %i and %i ticks for a write, the leader stays: no quorum is faster', (n1, n2, n3) => {
+  const network = led()
+
+  runWith(network, { n1, n2, n3 }, 20 * STALL)
+
+  expect(network.get('n1').trace).not.toContain('transfer')
+  expect(network.get('n1').status).toMatchObject({ role: 'leader', term: 1 })
+  expect(network.get('n2').texts.length).toBeGreaterThan(10 * STALL)
+  expect(IDS.map((id) => network.get(id).status.isOutpaced)).toEqual([false, false, false])
+  expect(storing(network)).toEqual([true, true])
+})
+
+test('a follower that is slower than the quorum knows it, and the leader knows it, too', () => {
+  const network = led()
+
+  runWith(network, { n3: 3 * STALL }, 10 * STALL)
+
+  expect(IDS.map((id) => network.get(id).status.isOutpaced)).toEqual([false, false, true])
+  expect(storing(network)).toEqual([true, false])
+})
+
+test('a follower whose only write hangs learns from heartbeats that the others are done', () => {
+  const network = led()
+  network.get('n3').slowDisk = true
+  network.propose('n1', 'the only one')
+
+  network.tick(STALL + 2)
+
+  expect(network.get('n3').status.isOutpaced).toBe(true)
+})

@@ -1,7 +1,7 @@
 // Thesis chapter 4: the voters change by one name at a time, while the cluster runs.
 
 import { describe, expect, test } from 'vitest'
-import { FoundedAnewError } from '../../../../raft/core/introductions.ts'
+import { FoundedAnewError } from '../../../../raft/core/sole-voter.ts'
 import { Disk } from '../disk.ts'
 import { freshOf, IDS, Network, storeOf } from '../network.ts'
 

@@ -1,0 +1,123 @@
+// A node that refuses what others can serve is not ready, and a new node shows nothing of the past.
+
+import { describe, expect, test } from 'vitest'
+import { READY_GRACE_MS, startNode, startNodes, turnsUntil } from '../harness.ts'
+import { CASES, send } from '../http/openapi/world.ts'
+
+const EVENT = { topic: 't', event_id: '1' }
+
+function pass({ clock }, ms) {
+  for (let passed = 0; passed < ms; passed += 100) clock.advance(100)
+}
+
+const OBSTACLES = {
+  rebuilds: ({ replica }) => Object.assign(replica, { rebuilding: true }),
+  'has a full disk': ({ replica }) => Object.assign(replica, { diskLow: true }),
+  'is claimed by another cluster': ({ replica }) => Object.assign(replica, { contestedBy: 'n7' }),
+  stops: ({ backend }) => backend.stopTaking(),
+}
+
+describe.each([
+  ['leader', 0],
+  ['follower', 1],
+])('a %s', (_, place) => {
+  const start = async () => (await startNodes(3))[place]
+
+  test.each(Object.keys(OBSTACLES))('that %s refuses writes, and is not ready', async (what) => {
+    const node = await start()
+
+    OBSTACLES[what](node)
+
+    expect((await node.publish(EVENT)).status).toBeGreaterThanOrEqual(429)
+    expect((await node.request('/readyz')).status).toBe(503)
+  })
+
+  test('that others outpace stays ready for one slow write, and then not until it has kept pace', async () => {
+    const node = await start()
+
+    node.replica.isOutpaced = true
+    pass(node, 800)
+    expect(node.backend.unready()).toEqual([])
+    pass(node, 400)
+    expect(node.backend.unready()).toEqual(['behind'])
+    node.replica.isOutpaced = false
+    pass(node, READY_GRACE_MS - 200)
+    expect(node.backend.unready()).toEqual(['behind'])
+    pass(node, 200)
+
+    expect(node.backend.unready()).toEqual([])
+  })
+
+  test('that drains is not ready, but takes writes', async () => {
+    const node = await start()
+
+    node.backend.drain()
+
+    expect((await node.request('/readyz')).body).toMatchObject({ status: 503, code: 'stopping' })
+    expect((await node.publish(EVENT)).status).toBe(200)
+  })
+})
+
+test('a follower that hears its leader, but cannot reach it, is not ready after the grace time', async () => {
+  const [, node] = await startNodes(3)
+
+  node.unreached.add('n1')
+  pass(node, READY_GRACE_MS - 100)
+  expect(node.backend.unready()).toEqual([])
+  pass(node, 200)
+
+  expect(node.backend.unready()).toEqual(['no_leader'])
+})
+
+test('while the whole cluster is full, each node is ready: no other could take the write', async () => {
+  const node = await startNode()
+
+  Object.assign(node.replica, { diskLow: true, clusterFull: true })
+
+  expect((await node.publish(EVENT)).body.code).toBe('disk_full')
+  expect(node.backend.unready()).toEqual([])
+})
+
+describe('a node that began with an empty disk', () => {
+  /** These show the node and the cluster, and nothing that clients have stored. */
+  const OF_THE_NODE =
+    /^GET \/($|stats|cluster|overview|health|livez|readyz|metrics|openapi|explore|assets|docs|problems)/
+
+  test('responds with 200 to no read until it has caught up once', async () => {
+    let caughtUp = 0
+    const [node] = await startNodes(3, { onFirstCatchUp: () => caughtUp++ })
+    const reads = CASES.filter(({ route }) => /^GET |^POST \/seen/.test(route))
+    const served = []
+
+    for (const read of reads.filter(({ route }) => !OF_THE_NODE.test(route))) {
+      let reply = null
+      void send(node, read).then((ended) => (reply = ended))
+      await turnsUntil(() => {
+        node.clock.advance(1_000)
+        return reply !== null
+      })
+      if (reply.status !== 503) served.push(`${read.route}: ${reply.status}`)
+    }
+    for (const path of ['/cache/get?key=k', '/locks/status?limit=1']) {
+      const { status } = await node.request(`${path}&consistency=local`)
+      if (status !== 503) served.push(`${path}: ${status}`)
+    }
+
+    expect(served).toEqual([])
+    expect([reads.length > 15, caughtUp]).toEqual([true, 0])
+    node.sequencer.heal()
+    await turnsUntil(() => caughtUp === 3)
+    node.sequencer.loseLeader()
+    expect((await node.request('/events')).status).toBe(200)
+  })
+
+  test('waits for its own election if it is the only node', async () => {
+    const node = await startNode({ onFirstCatchUp: () => {} })
+
+    const read = node.request('/events')
+    await turnsUntil(() => node.backend.waiting > 0)
+    node.sequencer.heal()
+
+    expect((await read).status).toBe(200)
+  })
+})
