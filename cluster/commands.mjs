@@ -323,7 +323,7 @@ export const COMMANDS = /** @type {const} */ ({
     },
     notes:
       'Scenarios: kill-leader, kill-random, kill-all, pause-leader, partition-leader, one-way, flap, slow-disk,\n' +
-      'rolling-restart, mixed. From a container of their project, --attach with --engine compose harms running nodes, too.',
+      'rolling-restart, members, mixed. From a container of their project, --attach with --engine compose harms running nodes, too.',
   },
   bench: {
     summary: 'measures new clusters of three nodes, and checks every acknowledged event',

@@ -12,8 +12,8 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { DataDir } from './local/data-dir.ts'
 import { Links } from './local/links.ts'
-import { addMember, removeMember, untilSettled } from './local/membership.ts'
-import { freeBasePort, PORTS_PER_CLUSTER, portsOf, refuseBusyNodes } from './local/ports.ts'
+import { removeMember, startMember, untilSettled } from './local/membership.ts'
+import { freeBasePort, portsOf } from './local/ports.ts'
 import { ClusterProcesses, type NodeEnv } from './local/processes.ts'
 import { IS_WINDOWS, isNewEnough, notOnWindows, TOO_OLD } from './node-version.mjs'
 
@@ -123,24 +123,9 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
 }
 
 async function addNode(cluster: ClusterProcesses, links: Links): Promise<string> {
-  let ports = cluster.nextPorts()
-  // Another test may have taken these ports since the start.
-  for (let tries = 1; tries < PORTS_PER_CLUSTER; tries++) {
-    if (
-      await refuseBusyNodes([ports]).then(
-        () => true,
-        () => false,
-      )
-    )
-      break
-    ports = cluster.nextPorts([ports.id])
-  }
-  cluster.add(ports.id)
-  await links.add(ports)
-  cluster.start(ports.id)
-  await addMember(cluster, ports.id)
+  const id = await startMember(cluster, links)
   await untilSettled(cluster)
-  return ports.id
+  return id
 }
 
 async function removeNode(cluster: ClusterProcesses, id: string): Promise<void> {

@@ -49,7 +49,6 @@ export interface ClientPorts {
 
 export class Clients {
   readonly #ports: ClientPorts
-  readonly #nodes: readonly (readonly [id: string, client: NodeClient])[]
   readonly #sdks: readonly SdkPublisher[]
   readonly #loops: Promise<void>[] = []
   #stopped = false
@@ -59,12 +58,11 @@ export class Clients {
   constructor(ports: ClientPorts) {
     const { engine, nodes, recorder, rate } = ports
     this.#ports = ports
-    this.#nodes = [...nodes]
     const urls = [...engine.urls.values()]
     this.#sdks = Array.from({ length: SDK_PUBLISHERS }, () => new SdkPublisher(urls, recorder))
     const publishers = nodes.size * PUBLISHERS_PER_NODE + SDK_PUBLISHERS
     const publishEveryMs = (1_000 * BATCH_MEAN * publishers) / rate
-    for (const place of this.#nodes.keys()) {
+    for (let place = 0; place < nodes.size; place += 1) {
       for (let number = 0; number < PUBLISHERS_PER_NODE; number += 1) {
         this.#loop(publishEveryMs, () => this.#publish(place))
       }
@@ -82,6 +80,12 @@ export class Clients {
     this.#stopped = true
     await Promise.all(this.#loops)
     await Promise.all(this.#sdks.map((sdk) => sdk.close()))
+  }
+
+  /** Members change, so a place is not always the same node. */
+  #nodeAt(place: number): [id: string, client: NodeClient] {
+    const nodes = [...this.#ports.nodes]
+    return nodes[place % nodes.length]!
   }
 
   #loop(everyMs: number, act: () => Promise<unknown>): void {
@@ -115,7 +119,7 @@ export class Clients {
   /** True if the node has answered for every event whether it was new. */
   async #publishThrough(place: number, events: readonly ChaosEvent[]): Promise<boolean> {
     const { recorder } = this.#ports
-    const [id, node] = this.#nodes[place % this.#nodes.length]!
+    const [id, node] = this.#nodeAt(place)
     const call = recorder.call('http', { type: 'publish', events: events.map(sentEvent) })
     const returned = await learned(node.publish(JSON.stringify({ events })), events, id)
     recorder.return(call, returned)
@@ -125,7 +129,7 @@ export class Clients {
 
   async #read(place: number): Promise<void> {
     const { recorder, workload } = this.#ports
-    const [sentTo, node] = this.#nodes[place]!
+    const [sentTo, node] = this.#nodeAt(place)
     const reading = this.#reading()
     const draw = workload.below(10)
     const known = workload.known()

@@ -14,7 +14,14 @@ import path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { CommandError } from '../cli/args.ts'
-import { Engine, type FaultType, type LinkFault, type Order, urlsById } from '../local/engine.ts'
+import {
+  Engine,
+  type FaultType,
+  type LinkFault,
+  MEMBER_FAULTS,
+  type Order,
+  urlsById,
+} from '../local/engine.ts'
 import { LOOPBACK } from '../local/ports.ts'
 import { DockerApi } from './docker-api.ts'
 
@@ -52,6 +59,7 @@ export class ComposeEngine extends Engine {
     ['one-way', 'a container can only be cut off in both directions'],
     ['slow-link', 'the links between containers cannot be made slower'],
     ['slow-disk', 'the disks of containers cannot be made slower'],
+    ...MEMBER_FAULTS.map((fault) => [fault, 'the project has fixed containers'] as const),
   ])
   readonly #ports: ComposePorts
   readonly #containers = new Map<string, string>()

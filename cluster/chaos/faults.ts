@@ -27,10 +27,10 @@ export interface Fault {
 
 export class Faults {
   readonly all: Fault[] = []
-  readonly #ids: readonly string[]
+  readonly #count: number
 
   constructor(ids: readonly string[]) {
-    this.#ids = ids
+    this.#count = ids.length
   }
 
   /**
@@ -54,7 +54,6 @@ export class Faults {
   survivedSince(id: string, sinceMs: number): boolean {
     const recent = this.all.filter(({ wholeMs }) => wholeMs === null || wholeMs >= sinceMs)
     const hit = new Set(recent.flatMap(({ nodes }) => nodes))
-    const free = this.#ids.filter((other) => !hit.has(other))
-    return free.includes(id) && 2 * free.length > this.#ids.length
+    return !hit.has(id) && 2 * hit.size < this.#count
   }
 }

@@ -1,7 +1,7 @@
 // Causes the planned faults, one step after the other. It breaks nodes, repairs them after a while,
 // and waits until all nodes follow one leader again. Then the next step can begin.
 
-import { type Engine, FAULTS, type LinkFault } from '../local/engine.ts'
+import { type Engine, FAULTS, isMemberFault, type LinkFault } from '../local/engine.ts'
 import type { Fault, Faults } from './faults.ts'
 import type { PlannedFault, Step, Target } from './scenarios.ts'
 import type { Watcher } from './watcher.ts'
@@ -51,11 +51,13 @@ export class Injector {
     )
     const begun: Fault[] = []
     for (const fault of aimed) begun.push(await this.#begin(fault, leader))
+    const changes = aimed.map((fault) => this.#change(fault, step.holdMs))
     const flapping = aimed.map((fault) => this.#flap(fault, step.holdMs))
     await sleep(step.holdMs)
     await Promise.all(flapping)
-    const hit = new Set(aimed.flatMap(({ nodes }) => nodes))
+    const hit = new Set(aimed.flatMap(({ type, nodes }) => (isMemberFault(type) ? [] : nodes)))
     await Promise.all([...hit].map((id) => engine.mend(id)))
+    await Promise.all(changes)
     for (const fault of begun) fault.toMs = now()
     if (!(await watcher.whole(WHOLE_MS_MAX))) {
       this.complaints.push(
@@ -69,7 +71,7 @@ export class Injector {
   #nodesOf(target: Target, leader: string | null): readonly string[] {
     const { ids } = this.#ports.engine
     if (target === 'all') return ids
-    return [target === 'leader' ? (leader ?? ids[0]!) : ids[target]!]
+    return [target === 'leader' ? (leader ?? ids[0]!) : ids[target % ids.length]!]
   }
 
   async #begin(planned: AimedFault, leader: string | null): Promise<Fault> {
@@ -90,6 +92,7 @@ export class Injector {
     // From now on, clients may get errors from these nodes.
     faults.all.push(fault)
     const begin = (id: string): Promise<void> => {
+      if (isMemberFault(type)) return Promise.resolve()
       if (type === 'slow-disk') return engine.slowDisk(id, diskDelayMs)
       if (type === 'kill' || type === 'pause') return engine.harm(id, type)
       return type === 'restart' ? engine.harm(id, 'stop') : engine.setLinks(id, links)
@@ -97,6 +100,14 @@ export class Injector {
     await Promise.all(nodes.map(begin))
     fault.inForceMs = now()
     return fault
+  }
+
+  /** It goes on beside the other faults of its step, and after them. */
+  async #change({ type, nodes: [id] }: AimedFault, holdMs: number): Promise<void> {
+    if (!isMemberFault(type)) return
+    await this.#ports.engine.changeMembers(type, id!, holdMs).catch((error: Error) => {
+      this.complaints.push(`"${type} ${id}" did not end: ${error.message}`)
+    })
   }
 
   /** Cuts and opens flapping links in turn until the fault ends. */
@@ -113,13 +124,19 @@ export class Injector {
   }
 }
 
-/** For example, a node cannot be killed and paused at the same time. Then only the first counts. */
+/**
+ * For example, a node cannot be killed and paused at the same time. Then only the first counts. A step
+ * has one change of members, and the node that it removes has no other fault.
+ */
 export function withoutRepeats<Aimed extends Pick<AimedFault, 'type' | 'nodes'>>(
   faults: readonly Aimed[],
 ): readonly Aimed[] {
   return faults.filter(({ type, nodes }, place) => {
-    const earlier = faults.slice(0, place).filter((other) => FAULTS[other.type] === FAULTS[type])
-    return !earlier.some((other) => other.nodes.some((id) => nodes.includes(id)))
+    return !faults.slice(0, place).some((other) => {
+      const changes = [type, other.type].filter(isMemberFault).length
+      const sharesNode = other.nodes.some((id) => nodes.includes(id))
+      return changes === 2 || (sharesNode && (changes === 1 || FAULTS[other.type] === FAULTS[type]))
+    })
   })
 }
 
@@ -127,7 +144,8 @@ export function withoutRepeats<Aimed extends Pick<AimedFault, 'type' | 'nodes'>>
 function textOf({ type, nodes, links, diskDelayMs }: AimedFault, leader: string | null): string {
   const [first] = nodes
   const whom = nodes.length > 1 ? 'all nodes' : first === leader ? `${first}, the leader` : first
-  if (FAULTS[type] === 'process') return `${type} ${whom}`
+  if (type === 'add') return `add two nodes, then remove one of them and ${whom}`
+  if (FAULTS[type] === 'process' || isMemberFault(type)) return `${type} ${whom}`
   const delayMs = type === 'slow-disk' ? diskDelayMs : links.delayMs
   const details = delayMs === undefined ? Object.values(links).join(', ') : `${delayMs} ms`
   return `${type} ${whom} (${details})`

@@ -5,13 +5,25 @@
 // There are proxies only if the scenario needs them, because they make the cluster slower.
 
 import { rmSync } from 'node:fs'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { DataDir } from '../local/data-dir.ts'
-import { Engine, type FaultType, type LinkFault, type Order } from '../local/engine.ts'
-import { exitText } from '../local/exits.ts'
+import {
+  Engine,
+  type FaultType,
+  type LinkFault,
+  MEMBER_FAULTS,
+  type MemberFault,
+  type Order,
+} from '../local/engine.ts'
+import { exitText, wasRemoved } from '../local/exits.ts'
 import { Links } from '../local/links.ts'
-import { portsOf } from '../local/ports.ts'
+import { removeMember, startMember, untilSettled } from '../local/membership.ts'
+import { NODES_MAX, portsOf } from '../local/ports.ts'
 import { ClusterProcesses } from '../local/processes.ts'
 import { SlowDisk, slowDiskLacks } from './slow-disk.ts'
+
+/** For a new node, which copies all events of the run. */
+const CATCH_UP_MS_MAX = 120_000
 
 export interface ProcessEngineOptions {
   readonly directory: string
@@ -30,16 +42,32 @@ export class ProcessEngine extends Engine {
   readonly #crashes: string[] = []
   /** Null if the nodes are connected directly. */
   readonly #links: Links | null
+  readonly #leaving = new Set<string>()
   readonly #slowDisks = new Map<string, SlowDisk>()
 
   private constructor(cluster: ClusterProcesses, links: Links | null, noSlowDisk: string | null) {
     super(new Map(cluster.ids.map((id) => [id, cluster.url(id)])))
-    this.lacking = new Map(noSlowDisk === null ? [] : [['slow-disk', noSlowDisk]])
+    const lacking = new Map<FaultType, string>(
+      noSlowDisk === null ? [] : [['slow-disk', noSlowDisk]],
+    )
+    for (const [fault, added] of [
+      ['add', 2],
+      ['replace', 1],
+    ] as const) {
+      if (cluster.ids.length + added > NODES_MAX)
+        lacking.set(fault, `a cluster has at most ${NODES_MAX} members`)
+    }
+    // The first change would make one of them a learner.
+    if (cluster.ids.length % 2 === 0) {
+      for (const fault of MEMBER_FAULTS) lacking.set(fault, 'it needs an odd number of nodes')
+    }
+    this.lacking = lacking
     this.#cluster = cluster
     this.#links = links
     cluster.on('started', (id) => this.countLife(id))
     cluster.on('exited', (exit) => {
-      if (!exit.wanted) this.#crashes.push(exitText(exit))
+      if (!exit.wanted && !(wasRemoved(exit) && this.#leaving.has(exit.id)))
+        this.#crashes.push(exitText(exit))
     })
   }
 
@@ -82,6 +110,43 @@ export class ProcessEngine extends Engine {
     this.#slowDisks.delete(id)
     const pid = this.#cluster.pid(id)
     if (delayMs > 0 && pid !== null) this.#slowDisks.set(id, new SlowDisk(pid, delayMs))
+  }
+
+  override async changeMembers(fault: MemberFault, id: string, holdMs: number): Promise<void> {
+    const cluster = this.#cluster
+    const added: string[] = []
+    const add = async () => void added.push(await startMember(cluster, this.#links))
+    const serve = async (): Promise<void> => {
+      await untilSettled(cluster)
+      await cluster.waitForAll(CATCH_UP_MS_MAX)
+      for (const one of added.splice(0)) this.setUrl(one, cluster.url(one))
+    }
+    if (fault === 'remove') {
+      await this.#remove(id)
+      await sleep(holdMs)
+    }
+    await add()
+    if (fault === 'add') {
+      await add()
+      const [extra] = added
+      await serve()
+      await sleep(holdMs)
+      await this.#remove(extra!)
+    }
+    if (fault !== 'remove') await this.#remove(id)
+    await serve()
+  }
+
+  /** Clients stop using the node first, as they would behind a load balancer. */
+  async #remove(id: string): Promise<void> {
+    const cluster = this.#cluster
+    this.#leaving.add(id)
+    this.setUrl(id, null)
+    await removeMember(cluster, id, { waitsForHealth: true })
+    await untilSettled(cluster)
+    await cluster.retire(id)
+    this.#links?.remove(id)
+    rmSync(cluster.dataDir.nodeDir(id), { recursive: true, force: true })
   }
 
   override async close(keepData: boolean): Promise<string | null> {

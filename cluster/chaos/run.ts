@@ -29,10 +29,10 @@ export interface RunPorts {
 }
 
 const WORKERS = 3
-const CONNECTIONS_PER_NODE = 32
+const FOR_LOAD = { connections: 32 }
 const READY_MS_MAX = 180_000
 /** A node that takes longer to show its state counts as silent. */
-const LOOK_MS_MAX = 400
+const FOR_DISPLAY = { connections: 1, timeoutMs: 400 }
 /**
  * The time without faults at the beginning and at the end. So the charts also show normal speed.
  */
@@ -43,9 +43,9 @@ const READ_BACK_MS_MAX = 30_000
 export async function runChaos(ports: RunPorts, options: RunOptions): Promise<Report> {
   const { engine, stop } = ports
   const { scenario, seed, cycles, durationMs, exclusive } = options
-  const nodes = clientsOf(engine, { connections: CONNECTIONS_PER_NODE })
+  const nodes = clientsOf(engine, FOR_LOAD)
   // The display uses its own connections, so it never waits for the load.
-  const eyes = clientsOf(engine, { connections: 1, timeoutMs: LOOK_MS_MAX })
+  const eyes = clientsOf(engine, FOR_DISPLAY)
   await poll(() => statsOf(eyes), READY_MS_MAX, leaderOfAll, 'the nodes do not follow one leader')
 
   const startedAt = new Date().toISOString()
@@ -54,6 +54,7 @@ export async function runChaos(ports: RunPorts, options: RunOptions): Promise<Re
   const faults = new Faults(engine.ids)
   const recorder = new Recorder({ engine, faults, file: ports.ledgerFile, exclusive, now })
   const watcher = new Watcher(engine, eyes, now)
+  const opened = followMembers(engine, nodes, eyes, watcher)
   const injector = new Injector({ engine, watcher, faults, now, sleep: stop.sleep })
   const progress = (): Progress => ({
     scenario: scenario ?? 'none',
@@ -125,7 +126,7 @@ export async function runChaos(ports: RunPorts, options: RunOptions): Promise<Re
     if (!(error instanceof CommandError)) throw error
     complaints.push(error.message)
   }
-  for (const client of [...clientOfEach, ...eyes.values()]) await client.close()
+  for (const client of opened) await client.close()
   return {
     version: 2,
     ...progress(),
@@ -141,6 +142,31 @@ export async function runChaos(ports: RunPorts, options: RunOptions): Promise<Re
   }
 }
 
-function clientsOf(engine: Engine, options: NodeClientOptions): ReadonlyMap<string, NodeClient> {
+/** Keeps both maps equal to the members. Returns all their clients, also those of later nodes. */
+function followMembers(
+  engine: Engine,
+  nodes: ByNode,
+  eyes: ByNode,
+  watcher: Watcher,
+): NodeClient[] {
+  const opened = [...nodes.values(), ...eyes.values()]
+  engine.onNodes = (id) => {
+    const url = engine.urls.get(id)
+    if (url === undefined) {
+      for (const clients of [nodes, eyes]) clients.delete(id)
+      return
+    }
+    const [node, eye] = [new NodeClient(url, FOR_LOAD), new NodeClient(url, FOR_DISPLAY)]
+    nodes.set(id, node)
+    eyes.set(id, eye)
+    watcher.watch(id, eye)
+    opened.push(node, eye)
+  }
+  return opened
+}
+
+type ByNode = Map<string, NodeClient>
+
+function clientsOf(engine: Engine, options: NodeClientOptions): ByNode {
   return new Map([...engine.urls].map(([id, url]) => [id, new NodeClient(url, options)]))
 }

@@ -4,7 +4,14 @@
 // Nobody knows in advance which node will lead. So a plan can say "the leader" instead of the name
 // of a node.
 
-import { type CutMode, FAULTS, type FaultType, type LinkFault } from '../local/engine.ts'
+import {
+  type CutMode,
+  FAULTS,
+  type FaultType,
+  isMemberFault,
+  type LinkFault,
+  MEMBER_FAULTS,
+} from '../local/engine.ts'
 import { seededRandom } from '../publish/synthetic.ts'
 
 /** The nodes that a fault hits. A number means one node: 0 is the first. */
@@ -44,10 +51,12 @@ const HOLD_MS: Span = { min: 1_500, max: 4_000 }
 const DOWN_MS: Span = { min: 200, max: 2_500 }
 const FLAP_MS: Span = { min: 20, max: 600 }
 const LINK_DELAY_MS: Span = { min: 5, max: 150 }
-/** A leader gives up its role if its disk needs more than 1 s. So one value is above that. */
+/** A leader gives up its role if only its disk needs more than 0.5 s. So one value is above that. */
 const DISK_DELAYS_MS = [20, 100, 1_500] as const
 /** In the scenario `mixed`: how many steps have two faults. */
 const SECOND_FAULT_SHARE = 0.15
+
+const BESIDE_CHANGES = ['kill', 'pause', 'partition', 'one-way'] as const
 
 const MODES: readonly CutMode[] = ['drop', 'hold', 'refuse']
 const DIRECTIONS = ['in', 'out'] as const
@@ -79,6 +88,7 @@ const PLANS = {
   flap: only('flap', HOLD_MS),
   'slow-disk': only('slow-disk', HOLD_MS),
   'rolling-restart': only('restart', DOWN_MS, (draw, number) => number % draw.nodeCount),
+  members: { faults: [...MEMBER_FAULTS, ...BESIDE_CHANGES], step: membersStep },
   mixed: { faults: Object.keys(FAULTS) as FaultType[], step: mixedStep },
 } satisfies Record<string, Plan>
 
@@ -110,6 +120,18 @@ function mixedStep(draw: Draw, _number: number, possible: readonly FaultType[]):
   const faults = [draw.fault(type, draw.leaderOrAny())]
   if (draw.chance(SECOND_FAULT_SHARE)) faults.push(draw.fault(draw.one(possible), draw.anyNode()))
   return draw.step(faults, HOLD_MS)
+}
+
+/** A change of members, mostly with another fault at the same time. */
+function membersStep(draw: Draw, _number: number, possible: readonly FaultType[]): Step {
+  const changes = possible.filter(isMemberFault)
+  const beside = draw.fault(
+    draw.one(possible.filter((type) => !isMemberFault(type))),
+    draw.leaderOrAny(),
+  )
+  if (changes.length === 0) return draw.step([beside], HOLD_MS)
+  const change = draw.fault(draw.one(changes), draw.anyNode())
+  return draw.step(draw.chance(0.7) ? [change, beside] : [change], HOLD_MS)
 }
 
 class Draw {

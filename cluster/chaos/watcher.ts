@@ -27,18 +27,22 @@ export class Watcher {
   readonly #stats = new Map<string, Stats | null>()
   /** When each node was asked for its last answer. */
   readonly #askedMs = new Map<string, number>()
-  readonly #loops: readonly Promise<void>[]
-  readonly timelines: readonly { readonly node: string; readonly spans: PhaseSpan[] }[]
+  readonly #loops: Promise<void>[] = []
+  readonly timelines: { readonly node: string; readonly spans: PhaseSpan[] }[] = []
   #stopped = false
 
   /** Asks each node in a loop of its own. So a node that hangs does not delay the others. */
   constructor(engine: Engine, nodes: ReadonlyMap<string, NodeClient>, now: () => number) {
     this.#engine = engine
     this.#now = now
-    this.timelines = engine.ids.map((node) => ({ node, spans: [] }))
-    this.#loops = this.timelines.map(({ node, spans }) => {
-      return this.#watch(node, nodes.get(node)!, spans)
-    })
+    for (const [id, node] of nodes) this.watch(id, node)
+  }
+
+  /** Until the engine no longer has this node. */
+  watch(id: string, node: NodeClient): void {
+    const spans: PhaseSpan[] = []
+    this.timelines.push({ node: id, spans })
+    this.#loops.push(this.#watch(id, node, spans))
   }
 
   async stop(): Promise<void> {
@@ -78,13 +82,14 @@ export class Watcher {
   }
 
   async #watch(id: string, node: NodeClient, spans: PhaseSpan[]): Promise<void> {
-    while (!this.#stopped) {
+    while (!this.#stopped && this.#engine.urls.has(id)) {
       const askedMs = this.#now()
       this.#stats.set(id, await node.stats().catch(() => null))
       this.#askedMs.set(id, askedMs)
       this.#note(this.phase(id), this.stats(id)?.term, spans)
       await sleep(Math.max(0, askedMs + LOOK_EVERY_MS - this.#now()))
     }
+    if (!this.#engine.urls.has(id)) this.#stats.delete(id)
   }
 
   #note(phase: Phase, knownTerm: number | undefined, spans: PhaseSpan[]): void {

@@ -18,8 +18,19 @@ export const FAULTS = {
   flap: 'links',
   'slow-link': 'links',
   'slow-disk': 'disk',
+  add: 'members',
+  remove: 'members',
+  replace: 'members',
 } as const
 export type FaultType = keyof typeof FAULTS
+
+/**
+ * Each ends with as many members as before, and without the node that it is aimed at. `add` first grows
+ * the cluster by two nodes, `remove` first shrinks it by one, and `replace` adds one and removes one.
+ */
+export const MEMBER_FAULTS = ['add', 'remove', 'replace'] as const
+export type MemberFault = (typeof MEMBER_FAULTS)[number]
+export const isMemberFault = (type: FaultType): type is MemberFault => FAULTS[type] === 'members'
 
 /**
  * What happens to data on a cut link. `drop`: they disappear without a sign. `hold`: they are kept
@@ -47,15 +58,21 @@ export type Order = Harm | 'start' | 'unpause'
 
 export class Engine {
   readonly name: string = 'attach'
-  /** Node → its URL for clients. */
-  readonly urls: ReadonlyMap<string, string>
+  /** Called when a node has joined `urls`, or has left it. */
+  onNodes: (id: string) => void = () => {}
+  readonly #urls: Map<string, string>
   /** The faults that are not possible here, and why. */
   readonly lacking: ReadonlyMap<FaultType, string> = new Map()
   readonly #lives = new Map<string, number>()
   readonly #harmed = new Map<string, Harm>()
 
   constructor(urls: ReadonlyMap<string, string>) {
-    this.urls = urls
+    this.#urls = new Map(urls)
+  }
+
+  /** Node → its URL for clients. It follows the members. */
+  get urls(): ReadonlyMap<string, string> {
+    return this.#urls
   }
 
   get ids(): readonly string[] {
@@ -97,6 +114,9 @@ export class Engine {
    */
   async slowDisk(_id: string, _delayMs: number): Promise<void> {}
 
+  /** Resolves when the cluster is at rest again. It is at its other size for `holdMs`. */
+  async changeMembers(_fault: MemberFault, _id: string, _holdMs: number): Promise<void> {}
+
   /** Ends every fault of this node. */
   async mend(id: string): Promise<void> {
     const harm = this.#harmed.get(id)
@@ -112,6 +132,13 @@ export class Engine {
   }
 
   protected async carryOut(_id: string, _order: Order): Promise<void> {}
+
+  /** Null: the node is gone. */
+  protected setUrl(id: string, url: string | null): void {
+    if (url === null) this.#urls.delete(id)
+    else this.#urls.set(id, url)
+    this.onNodes(id)
+  }
 
   protected countLife(id: string): void {
     this.#lives.set(id, (this.#lives.get(id) ?? 0) + 1)

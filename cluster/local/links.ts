@@ -20,8 +20,7 @@ interface Link {
 
 export class Links {
   readonly #nodes = new Map<string, NodePorts>()
-  readonly #removed = new Set<string>()
-  readonly #links: Link[] = []
+  #links: Link[] = []
   readonly #doors = new Map<string, Server>()
   readonly #faults = new Map<string, LinkFault>()
 
@@ -40,9 +39,13 @@ export class Links {
     this.set(node.id, {})
   }
 
-  /** The node is no longer in the PEERS of others. */
+  /** Call this when the node has ended for good. */
   remove(id: string): void {
-    this.#removed.add(id)
+    this.#nodes.delete(id)
+    this.#doors.get(id)?.close()
+    const isOwn = ({ from, to }: Link): boolean => from === id || to === id
+    for (const { proxy } of this.#links.filter(isOwn)) void proxy.close()
+    this.#links = this.#links.filter((link) => !isOwn(link))
   }
 
   envOf(id: string): NodeEnv {
@@ -56,7 +59,6 @@ export class Links {
     const portTo = (to: NodePorts): number =>
       this.#proxy(id, to.id)?.port ?? door?.port ?? to.peerPort
     return [...this.#nodes.values()]
-      .filter((to) => to.id === id || !this.#removed.has(to.id))
       .map((to) => `${to.id}=http://${LOOPBACK}:${portTo(to)}`)
       .join(',')
   }

@@ -5,6 +5,8 @@ import { votersFor } from '../../client/contract/members.ts'
 import type { Member } from '../../client/contract/state.ts'
 import { CommandError } from '../cli/args.ts'
 import { detailOf, NodeClient } from '../cli/node-client.ts'
+import type { Links } from './links.ts'
+import { PORTS_PER_CLUSTER, refuseBusyNodes } from './ports.ts'
 import type { ClusterProcesses } from './processes.ts'
 
 /** After an upgrade, a cluster admits new nodes only when it has switched its log format, in a minute. */
@@ -16,12 +18,35 @@ const POLL_MS = 100
  * is a CommandError whose `cause` is the error code.
  */
 export function addMember(cluster: ClusterProcesses, id: string): Promise<void> {
-  return change(cluster, 'PUT', id)
+  return change(cluster, 'PUT', id, 'not_connected')
+}
+
+/** Starts a new node on free ports, and stores the wish that it be a member. Resolves with its id. */
+export async function startMember(cluster: ClusterProcesses, links: Links | null): Promise<string> {
+  let ports = cluster.nextPorts()
+  const isFree = (): Promise<boolean> =>
+    refuseBusyNodes([ports]).then(
+      () => true,
+      () => false,
+    )
+  // Another program may have taken these ports since the start.
+  for (let tries = 1; tries < PORTS_PER_CLUSTER && !(await isFree()); tries++) {
+    ports = cluster.nextPorts([ports.id])
+  }
+  cluster.add(ports.id)
+  await links?.add(ports)
+  cluster.start(ports.id)
+  await addMember(cluster, ports.id)
+  return ports.id
 }
 
 /** Resolves when the wish is stored. The process ends later, and then `cluster` emits `removed`. */
-export function removeMember(cluster: ClusterProcesses, id: string): Promise<void> {
-  return change(cluster, 'DELETE', id)
+export function removeMember(
+  cluster: ClusterProcesses,
+  id: string,
+  { waitsForHealth = false } = {},
+): Promise<void> {
+  return change(cluster, 'DELETE', id, waitsForHealth ? 'would_lose_majority' : null)
 }
 
 /** The voters and learners, as the leader sees them. */
@@ -53,14 +78,20 @@ export async function untilSettled(
   }
 }
 
-async function change(cluster: ClusterProcesses, method: 'PUT' | 'DELETE', id: string) {
+/** `passing`: a refusal that is waited out. */
+async function change(
+  cluster: ClusterProcesses,
+  method: 'PUT' | 'DELETE',
+  id: string,
+  passing: string | null,
+) {
   for (const deadlineMs = performance.now() + CHANGE_MS_MAX; ; await sleep(POLL_MS)) {
     const response = await askLeader(cluster, (client) =>
       client.request(method, `/members/${id}`),
     ).catch((error: Error) => ({ status: 503, body: { detail: error.message } }))
     if (response.status === 200) return
     const { code } = response.body as { code?: string }
-    const mayPass = response.status === 503 || code === 'not_connected'
+    const mayPass = response.status === 503 || code === passing
     const isGone = cluster.isOver || (method === 'PUT' && !cluster.ids.includes(id))
     if (mayPass && !isGone && performance.now() < deadlineMs) continue
     const verb = method === 'PUT' ? 'added' : 'removed'

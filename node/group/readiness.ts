@@ -45,25 +45,27 @@ export class Readiness {
   #ledMs: number
   /** Since when entries have waited behind this index: for their commit at a leader, or for apply. */
   #stuck: { readonly index: number; readonly sinceMs: number } | null = null
-  #keptPaceMs: number
+  #tickMs: number
+  /** From this time on, being outpaced counts. */
+  #patientUntilMs = 0
+  #stoodStillMs = Number.NEGATIVE_INFINITY
   #slowMs = Number.NEGATIVE_INFINITY
 
   constructor(replica: Source, options: ReadinessOptions) {
     this.#replica = replica
     this.#options = options
-    this.#ledMs = this.#keptPaceMs = options.monotonicMs()
+    this.#ledMs = this.#tickMs = options.monotonicMs()
     this.#hasEverCaughtUp = options.onFirstCatchUp === undefined
   }
 
   tick(nowMs: number): void {
     const glance = this.#replica.glance()
-    const { role, commit, last, applied, isOutpaced } = glance
+    const { role, commit, last, applied } = glance
     if (this.#wasCutOff(nowMs)) this.#fallBehind()
     if (this.#isLed(glance)) this.#ledMs = nowMs
     if (applied >= (role === 'leader' ? last.index : commit)) this.#stuck = null
     else if (this.#stuck?.index !== applied) this.#stuck = { index: applied, sinceMs: nowMs }
-    if (!isOutpaced) this.#keptPaceMs = nowMs
-    else if (nowMs - this.#keptPaceMs >= OUTPACED_MS_MAX) this.#slowMs = nowMs
+    this.#comparePace(glance, nowMs)
     if (!this.#hasEverCaughtUp) this.#catchUpIfDue()
   }
 
@@ -108,6 +110,21 @@ export class Readiness {
     if (lags || isSlow || (!hasJoined && !isExplained)) reasons.add('behind')
     if (this.phase === 'draining') reasons.add('stopping')
     return BY_WEIGHT.filter((reason) => reasons.has(reason))
+  }
+
+  /** A small write that is slow blocks the process, so a gap between two ticks uses up the patience. */
+  #comparePace({ isOutpaced, role }: Glance, nowMs: number): void {
+    if (nowMs - this.#tickMs >= OUTPACED_MS_MAX) this.#stoodStillMs = nowMs
+    this.#tickMs = nowMs
+    // A node that catches up is behind by design, and is ready as soon as it is done.
+    if (isOutpaced && this.#catchUp === 'done') {
+      if (nowMs >= this.#patientUntilMs) this.#slowMs = nowMs
+      return
+    }
+    const hasJustStoodStill = nowMs - this.#stoodStillMs < OUTPACED_MS_MAX
+    this.#patientUntilMs = hasJustStoodStill ? nowMs : nowMs + OUTPACED_MS_MAX
+    // If all disks stall in turn, one node is still ready.
+    if (role === 'leader') this.#slowMs = Number.NEGATIVE_INFINITY
   }
 
   /** Why this node refuses writes that other nodes could take. */

@@ -32,7 +32,7 @@ export class Follower {
    * cannot notice this, because the log is complete.
    */
   #rebuilding: boolean
-  #restoring = false
+  restoring = false
 
   readonly #waitingBytesMax: number
 
@@ -62,6 +62,7 @@ export class Follower {
   newTerm(): void {
     this.#matchesLeaderTo = this.#log.commit
     this.#offerIsFromOldLeader = true
+    this.quorumMatch = 0
   }
 
   /** No leader has another entry at a committed index, unless its disk is an old copy. */
@@ -112,7 +113,7 @@ export class Follower {
   offered(message: Offer): void {
     this.leaderCommit = Math.max(this.leaderCommit, message.checkpoint.index)
     // One snapshot must be in force before the next one may come. The leader repeats its offer.
-    if (this.#restoring) return
+    if (this.restoring) return
     if (this.#persistence.diskLow) return
     const { from, session, checkpoint } = message
     if (!this.#isOfUse(checkpoint)) return this.acknowledge(from, session, this.#log.commit)
@@ -149,7 +150,7 @@ export class Follower {
     if (mustWaitForDisk) return null
     this.#outgoing.note('snapshot in force', { index: checkpoint.index })
     this.#rebuilding = false
-    this.#restoring = true
+    this.restoring = true
     if (keepsLog) this.#log.skipTo(checkpoint.index)
     else {
       this.#log.restore(checkpoint)
@@ -161,7 +162,7 @@ export class Follower {
   }
 
   restored(): void {
-    this.#restoring = false
+    this.restoring = false
   }
 
   installFailed(): void {

@@ -190,7 +190,7 @@ export class Identities {
     if (said.pinned === null) return 'nothing'
     if (said.pinned !== this.#identity.store) {
       const peerIsBehind = said.commit <= this.#knownConfigIndex
-      if (!peerIsBehind && !this.peers.includes(peer) && this.#hasOwnHistory) return 'other cluster'
+      if (!peerIsBehind && !this.#knows(peer) && this.#hasOwnHistory) return 'other cluster'
       if (this.#identity.member && !peerIsBehind) {
         this.becomeSuspect()
         return 'lost'
@@ -209,6 +209,11 @@ export class Identities {
     }
     this.#appliedAtAnswer.set(peer, said.commit)
     return this.becomesMember() ? 'became member' : 'nothing'
+  }
+
+  /** A survivor of an old cluster has another name than any peer, or another store. */
+  #knows(peer: NodeId): boolean {
+    return this.peers.includes(peer) && this.unpinned(peer) === null
   }
 
   /** For the only voter, whose disk takes part in every commit. */

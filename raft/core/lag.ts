@@ -44,22 +44,29 @@ export class Lag {
   }
 }
 
-/** How long the entries of this node's log take to reach its own disk, and those of a quorum. */
+/** How long entries take to reach this node's disk, and those of a quorum. */
 export class Lags {
-  readonly own = new Lag()
-  readonly quorum = new Lag()
+  readonly #own = new Lag()
+  readonly #quorum = new Lag()
   readonly #stallTicks: number
 
   constructor(stallTicks: number) {
     this.#stallTicks = stallTicks
   }
 
+  /** A follower that lags far may not even have got what the quorum has stored. */
+  tick(stable: Index, storedByQuorum: Index, last: Index): void {
+    const due = Math.max(last, storedByQuorum)
+    this.#own.tick(stable, due)
+    this.#quorum.tick(storedByQuorum, due)
+  }
+
   /** A quorum without this node is measurably faster than it. */
   get isOutpaced(): boolean {
-    return this.isSlow(this.own)
+    return this.isSlow(this.#own)
   }
 
   isSlow(lag: Lag): boolean {
-    return lag.exceeds(this.quorum, this.#stallTicks)
+    return lag.exceeds(this.#quorum, this.#stallTicks)
   }
 }

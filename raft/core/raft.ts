@@ -99,10 +99,11 @@ export class Raft {
     this.#persistence.tick()
     this.#requests.tick()
     this.#soleVoter.tick()
-    const { stable, commit, last } = this.#log
+    const { commit, last } = this.#log
+    // The log counts a snapshot as stable before its write has ended.
+    const stable = this.#follower.restoring ? 0 : this.#log.stable
     const { leaderCommit, quorumMatch } = this.#follower
-    this.#lags.own.tick(stable, last.index)
-    this.#lags.quorum.tick(Math.max(commit, leaderCommit, quorumMatch), last.index)
+    this.#lags.tick(stable, Math.max(commit, leaderCommit, quorumMatch), last.index)
     const { heartbeatTicks, electionTicks } = this.#config
     if (this.#ticks % (2 * heartbeatTicks) === 0) this.#introductions.askPeers()
     if (this.#ticks % electionTicks === 0) this.#askForSnapshot()

@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { isDeepStrictEqual } from 'node:util'
 import { describe, expect, test } from 'vitest'
-import { DRAWN_FAULT_KINDS, MEMBER_FAULT_KINDS } from './faults/faults.ts'
+import { COPY_FAULT_KINDS, DRAWN_FAULT_KINDS, MEMBER_FAULT_KINDS } from './faults/faults.ts'
 import { overridesOf, planOf } from './faults/swarm.ts'
 import { runSeeds, type SeedResult, type SeedRun } from './run/run-seed.ts'
 import { hunt } from './run/run-zoo.ts'
@@ -57,7 +57,9 @@ test(`${SCENARIO_SEEDS} seeds of ${SCENARIO_SECONDS} virtual seconds for each of
 test('no seed draws a fault that only scenarios name: it would give every seed another run', () => {
   const drawn = Array.from({ length: 500 }, (_, seed) => planOf(seed).faults).flat()
 
-  expect(new Set(drawn)).toEqual(new Set([...DRAWN_FAULT_KINDS, ...MEMBER_FAULT_KINDS]))
+  expect(new Set(drawn)).toEqual(
+    new Set([...DRAWN_FAULT_KINDS, ...MEMBER_FAULT_KINDS, ...COPY_FAULT_KINDS]),
+  )
 })
 
 describe('the zoo', () => {

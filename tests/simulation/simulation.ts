@@ -101,6 +101,7 @@ export class Simulation {
     this.lockClients.stop()
     this.queueWorkers.stop()
     this.clients.forgetting?.stop()
+    if (cluster.needsRestore) return this.#report(this.ledger.verdict())
     if (plan.isUpgraded) this.upgrades.finish()
     if (this.operator === null) await this.#healed()
     else await this.#healedAmidChanges(this.operator)

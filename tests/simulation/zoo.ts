@@ -8,6 +8,7 @@
 
 import { ABOVE } from './zoo/above.ts'
 import { CACHE } from './zoo/cache.ts'
+import { COPIES } from './zoo/copies.ts'
 import { DAMAGE } from './zoo/damage.ts'
 import { DECIDING } from './zoo/deciding.ts'
 import { DURABILITY } from './zoo/durability.ts'
@@ -51,4 +52,5 @@ export const ZOO: readonly Plant[] = [
   ...RETENTION,
   ...MEMBERS,
   ...SLEEPS,
+  ...COPIES,
 ]

@@ -159,7 +159,15 @@ test.each([
 
   await slowDown([nodes[slow].pid], delayMs)
   const dueMs = performance.now() + READY_GRACE_MS + NOTICED_MS
-  await sleep(SLOW_MS)
+  await sleep(READY_GRACE_MS)
+  const check = fetch(`${m.url(slow)}/readyz`, { signal: AbortSignal.timeout(2_000) })
+  expect(
+    await check.then(
+      ({ ok }) => ok,
+      () => false,
+    ),
+  ).toBe(false)
+  await sleep(SLOW_MS - READY_GRACE_MS)
   const { may_fail } = await m.cluster((slow % 3) + 1)
   const { failed } = await end()
 

@@ -32,22 +32,6 @@ describe.each([
     expect((await node.request('/readyz')).status).toBe(503)
   })
 
-  test('that others outpace stays ready for one slow write, and then not until it has kept pace', async () => {
-    const node = await start()
-
-    node.replica.isOutpaced = true
-    pass(node, 800)
-    expect(node.backend.unready()).toEqual([])
-    pass(node, 400)
-    expect(node.backend.unready()).toEqual(['behind'])
-    node.replica.isOutpaced = false
-    pass(node, READY_GRACE_MS - 200)
-    expect(node.backend.unready()).toEqual(['behind'])
-    pass(node, 200)
-
-    expect(node.backend.unready()).toEqual([])
-  })
-
   test('that drains is not ready, but takes writes', async () => {
     const node = await start()
 
@@ -56,6 +40,34 @@ describe.each([
     expect((await node.request('/readyz')).body).toMatchObject({ status: 503, code: 'stopping' })
     expect((await node.publish(EVENT)).status).toBe(200)
   })
+})
+
+test('a follower that others outpace stays ready for one slow write, and then not until it has kept pace', async () => {
+  const [, node] = await startNodes(3)
+
+  pass(node, 100)
+  node.replica.isOutpaced = true
+  pass(node, 800)
+  expect(node.backend.unready()).toEqual([])
+  pass(node, 400)
+  expect(node.backend.unready()).toEqual(['behind'])
+  node.replica.isOutpaced = false
+  pass(node, READY_GRACE_MS - 200)
+  expect(node.backend.unready()).toEqual(['behind'])
+  pass(node, 200)
+
+  expect(node.backend.unready()).toEqual([])
+})
+
+test('a write that has blocked the process counts as that one slow write', async () => {
+  const [, node] = await startNodes(3)
+
+  node.clock.advance(4_000)
+  pass(node, 500)
+  node.replica.isOutpaced = true
+  pass(node, 100)
+
+  expect(node.backend.unready()).toEqual(['behind'])
 })
 
 test('a follower that hears its leader, but cannot reach it, is not ready after the grace time', async () => {
@@ -98,7 +110,7 @@ describe('a node that began with an empty disk', () => {
       })
       if (reply.status !== 503) served.push(`${read.route}: ${reply.status}`)
     }
-    for (const path of ['/cache/get?key=k', '/locks/status?limit=1']) {
+    for (const path of ['/cache/get?key=k', '/locks/state?limit=1']) {
       const { status } = await node.request(`${path}&consistency=local`)
       if (status !== 503) served.push(`${path}: ${status}`)
     }

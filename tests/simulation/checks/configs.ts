@@ -41,7 +41,7 @@ export class Configs implements Observer {
   committed: Config
   readonly #memories: Memories
   readonly #inForce = new Map<number, Config>()
-  #lastApplied: EntryId = ORIGIN
+  lastApplied: EntryId = ORIGIN
 
   constructor(founders: readonly NodeId[], memories: Memories) {
     this.#memories = memories
@@ -59,7 +59,7 @@ export class Configs implements Observer {
 
   /** The committed config, and those that may still be committed. */
   get live(): readonly Config[] {
-    const { index, term } = this.#lastApplied
+    const { index, term } = this.lastApplied
     const open = this.all.filter((config) => config.index > index && config.term >= term)
     return [this.committed, ...open]
   }
@@ -81,8 +81,8 @@ export class Configs implements Observer {
 
   applied(_: Observed, entries: readonly Entry[]): void {
     const last = entries.at(-1)!
-    if (last.index <= this.#lastApplied.index) return
-    this.#lastApplied = last
+    if (last.index <= this.lastApplied.index) return
+    this.lastApplied = last
     this.committed = this.at(last) ?? this.committed
   }
 

@@ -91,6 +91,7 @@ export const MARKS = [
   'a voter is removed',
   'one voter becomes two',
   'two voters become one',
+  'one of two voters loses its disk',
   'the last founder is removed',
   'a leader is asked to leave',
   'a change of members is refused',

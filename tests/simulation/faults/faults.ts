@@ -10,6 +10,7 @@ import type { SimCluster } from '../world/sim-cluster.ts'
 import type { SimNode } from '../world/sim-node.ts'
 import type { Stream } from '../world/stream.ts'
 import { MS, SECOND } from '../world/world.ts'
+import { COPY_FAULTS, TIMED_FAULTS } from './copy-faults.ts'
 import { DIRECTED_FAULTS } from './directed-faults.ts'
 import { MEMBER_FAULTS } from './member-faults.ts'
 
@@ -122,6 +123,12 @@ export const SCENARIOS = {
     'lose the directory',
     'kill the leader',
   ],
+  'two-voters': ['one of two voters loses its disk', 'learners get no entries', 'kill a node'],
+  'deaf-node': ['a link stays cut one way'],
+  'wrong-shard': ['a member returns empty, with another shard'],
+  'slow-disks': ['all disks are slow'],
+  'stalled-disk': ['one disk stalls while the others commit'],
+  'lost-founder': ['the founder loses its disk while no leader runs'],
   'early-voucher': ['a voter is vouched for before it has the log'],
   'eager-suspect': ['only a suspect acknowledges'],
   'rival-changes': ['two leaders change the voters'],
@@ -417,22 +424,32 @@ const FAULTS = {
 } satisfies Record<string, Fault>
 
 type DrawnFaultKind = keyof typeof FAULTS
-type DirectedFaultKind = keyof typeof DIRECTED_FAULTS
+type DirectedFaultKind = keyof typeof DIRECTED_FAULTS | keyof typeof TIMED_FAULTS
 type MemberFaultKind = keyof typeof MEMBER_FAULTS
-export type FaultKind = DrawnFaultKind | DirectedFaultKind | MemberFaultKind
+type CopyFaultKind = keyof typeof COPY_FAULTS
+export type FaultKind = DrawnFaultKind | DirectedFaultKind | MemberFaultKind | CopyFaultKind
 
 /** What a seed draws from. Directed faults are left out: they strike where a scenario names them, and change no seed. */
 export const DRAWN_FAULT_KINDS = Object.keys(FAULTS) as readonly DrawnFaultKind[]
 
 export const MEMBER_FAULT_KINDS = Object.keys(MEMBER_FAULTS) as readonly MemberFaultKind[]
 
+export const COPY_FAULT_KINDS = Object.keys(COPY_FAULTS) as readonly CopyFaultKind[]
+
 export const FAULT_KINDS: readonly FaultKind[] = [
   ...DRAWN_FAULT_KINDS,
   ...MEMBER_FAULT_KINDS,
-  ...(Object.keys(DIRECTED_FAULTS) as DirectedFaultKind[]),
+  ...COPY_FAULT_KINDS,
+  ...(Object.keys({ ...DIRECTED_FAULTS, ...TIMED_FAULTS }) as DirectedFaultKind[]),
 ]
 
-const ALL_FAULTS: Record<FaultKind, Fault> = { ...FAULTS, ...DIRECTED_FAULTS, ...MEMBER_FAULTS }
+const ALL_FAULTS: Record<FaultKind, Fault> = {
+  ...FAULTS,
+  ...DIRECTED_FAULTS,
+  ...MEMBER_FAULTS,
+  ...COPY_FAULTS,
+  ...TIMED_FAULTS,
+}
 
 /** Drawn after everything else of a plan, so that earlier seeds keep the rest of what they had. */
 export const LATER_FAULT_KINDS: readonly FaultKind[] = [
@@ -448,7 +465,7 @@ export const LATER_FAULT_KINDS: readonly FaultKind[] = [
 ]
 
 export function strike(kind: FaultKind, cluster: SimCluster): void {
-  if (cluster.isSettingBack) return
+  if (cluster.isSettingBack || cluster.needsRestore) return
   cluster.world.trace.note('', kind)
   ALL_FAULTS[kind](cluster, cluster.world.streams.faults)
 }

@@ -14,6 +14,7 @@ import { STORE_FAULTS, type StoreFaults } from '../world/sim-store.ts'
 import { type Stream, streamsOf } from '../world/stream.ts'
 import { MS, SECOND } from '../world/world.ts'
 import {
+  COPY_FAULT_KINDS,
   DRAWN_FAULT_KINDS,
   type FaultKind,
   LATER_FAULT_KINDS,
@@ -175,6 +176,10 @@ const SCENARIO_LIMITS: Partial<Record<Scenario, Overrides>> = {
   shard: { shard: 1 },
   sleeps: { sleeps: true, thinkUs: 10 * SECOND },
   members: { changesMembers: true },
+  'two-voters': { changesMembers: true },
+  'slow-disks': { calm: ['disk', 'loss', 'reorder'] },
+  'stalled-disk': { calm: ['disk', 'loss', 'reorder', 'skew'] },
+  'lost-founder': { changesMembers: true, calm: ['disk', 'loss', 'reorder'] },
   'early-voucher': { changesMembers: true },
   'eager-suspect': { changesMembers: true },
   'rival-changes': { changesMembers: true },
@@ -302,7 +307,7 @@ function drawPlan(seed: number, safetySeconds: number): Plan {
     // Mostly few, so that duplicates are also found in the store.
     recentIdsBytes: random.pick([0, 0, 1_000, 1024 * 1024]),
   }
-  return { ...plan, settings, faults: [...faults, ...later], workload }
+  return { ...plan, settings, faults: [...faults, ...later, ...drawn(COPY_FAULT_KINDS)], workload }
 }
 
 /** The share of seeds in which members change. */
@@ -346,6 +351,7 @@ function drawSettings(random: Stream): NodeSettings {
       heartbeatTicks,
       startTicks: 2 * heartbeatTicks,
       electionTicks,
+      listenTicks: ticks(SECOND),
       diskStallTicks: tiny(10, ticks(1 * SECOND), ticks(2 * SECOND)),
       messageBytesMax: tiny(100, 256 * 1024, 10_000),
       inflightMessagesMax: tiny(1, 64, 8),

@@ -2,7 +2,7 @@
 // that node believes about the others. They steer towards a size, and then towards another one.
 //
 // They keep to the world's rules (faults.ts): while a node lacks data, they leave a majority without
-// it. Of two voters, neither may lose anything.
+// it. When one of two voters loses its disk (copy-faults.ts), the run ends without the liveness phase.
 
 import { SekaliError } from '../../../client/errors.ts'
 import { MEMBERS, MembersMachine, type MembersOp } from '../../../node/members/index.ts'
@@ -84,8 +84,9 @@ export class Operator implements Observer {
       if (roll === undefined || network.strays > 0) return false
       const ids = roll.members
       if (ids.some((id) => roll.membershipOf(id) === 'leaving')) return false
-      const odd = ids.length - 1 + (ids.length % 2)
-      if (roll.hasWishes && configs.committed.voters.length !== odd) return false
+      const hadPeers = configs.committed.index > 0 || cluster.plan.members.length > 1
+      const due = ids.length === 2 && hadPeers ? 2 : ids.length - 1 + (ids.length % 2)
+      if (roll.hasWishes && configs.committed.voters.length !== due) return false
       return converged(ids.map((id) => cluster.node(id)))
     }
     const settle = async () => {
@@ -189,7 +190,12 @@ export class Operator implements Observer {
 
   #wish(type: 'add' | 'remove', node: SimNode, tries = 1): void {
     const cluster = this.#cluster
-    if (cluster.isSettingBack || (type === 'remove' && !this.#mayRemove(node))) return
+    if (
+      cluster.isSettingBack ||
+      cluster.needsRestore ||
+      (type === 'remove' && !this.#mayRemove(node))
+    )
+      return
     const again = () => {
       if (tries < TRIES_MAX)
         cluster.later(this.#random.exponential(300 * MS), type, () =>
@@ -296,11 +302,6 @@ function opAt({ running }: SimNode, type: 'add' | 'remove', node: NodeId): Membe
   const { backend } = running
   const known = backend.roll.peerUrls()
   if (type === 'add') return { type, node, peerUrl: peerUrlOf(node), known }
-  const away = backend
-    .members()
-    .filter(
-      (member) => !member.recently_active || (member.membership === 'voter' && !member.counts),
-    )
-    .map(({ node_id }) => node_id)
-  return { type, node, known, voters: backend.roll.voters, away }
+  const { voters, away } = backend.quorum(node)
+  return { type, node, known, voters, away }
 }

@@ -5,6 +5,12 @@
 
 import type { NodeId, StoreId, WireMessage } from '../../../raft/core/types.ts'
 import { Configs } from '../checks/configs.ts'
+import {
+  HealthNeedsBothLinks,
+  KeepsTwoCopies,
+  ShardsStayApart,
+  ShowsNoPast,
+} from '../checks/copy-checks.ts'
 import { ClearedHasVoted, OnlyTheForgetfulAreSuspected } from '../checks/identity-checks.ts'
 import { allInvariants, LeadsOnlyWhoIsHeard } from '../checks/invariants.ts'
 import { Marks } from '../checks/marks.ts'
@@ -82,6 +88,10 @@ export class SimCluster {
       new HandsOverWell(this),
       new OnlyTheForgetfulAreSuspected(this.memories),
       new ClearedHasVoted(this.memories),
+      new KeepsTwoCopies(this),
+      new ShardsStayApart(),
+      new ShowsNoPast(),
+      new HealthNeedsBothLinks(this),
       this.#watchSuspects(),
       this.#watchWrites(),
     )
@@ -112,6 +122,7 @@ export class SimCluster {
       shard: plan.shard,
       sleeps: plan.sleeps,
       wallMsOf: (id: NodeId) => this.node(id).wallMs,
+      lastApplied: () => this.configs.lastApplied.index,
       isReady: (id: NodeId) => this.node(id).isReady,
     }
     for (const [i, id] of ids.entries()) {
@@ -184,6 +195,9 @@ export class SimCluster {
     this.#amnesiacs.delete(node)
   }
   readonly #excused = new Set<SimNode>()
+
+  /** One of two voters has lost its disk. No entry may be lost, but only a restore would go on. */
+  needsRestore = false
 
   /** Whatever changes of members are under way, a majority without this node remains. */
   isDispensable: (node: SimNode) => boolean = () => this.nodes.length > 1
@@ -324,6 +338,7 @@ export class SimCluster {
     this.#keptDown.clear()
     for (const node of this.nodes) {
       node.setDiskLow(false)
+      node.correctShard()
       if (!core.includes(node)) this.#leaveBroken(node)
       else {
         node.diskWeather = GOOD_DISK

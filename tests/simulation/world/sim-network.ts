@@ -11,6 +11,7 @@
 //
 // Messages are handed over as they are: they are immutable, and the codec has tests of its own.
 
+import { type ShardClaim, shardConflict } from '../../../node/config/shard.ts'
 import { MEMBERS_LOG_FORMAT } from '../../../node/members/index.ts'
 import type { NodeId, StoreId, WireMessage } from '../../../raft/core/types.ts'
 import type { Transport, TransportEvents } from '../../../raft/ports.ts'
@@ -368,6 +369,8 @@ export class SimNetwork {
     const to = this.#present.get(link.to)
     if (link.cut || from === undefined || to === undefined) return false
     if (!from.dialling.dials(link.to)) return false
+    // Such a link carries no message of Raft.
+    if (shardConflict(to.claim(), from.claim()) !== null) return false
     // As in the handshake.
     const [sender, receiver] = [from.formats(), to.formats()]
     const knowsStrangers = Math.max(sender.min, receiver.min) >= MEMBERS_LOG_FORMAT
@@ -449,6 +452,7 @@ export class SimTransport implements Transport {
   store: StoreId
   founders = ''
   dialling = DIALS_ALL
+  claim = (): ShardClaim => ({ mark: undefined, isEmpty: false })
   readonly enter: Enter
   readonly formats: () => Formats
   readonly #network: SimNetwork

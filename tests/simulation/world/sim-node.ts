@@ -19,6 +19,7 @@ import { members as wishes } from '../../../node/members/index.ts'
 import { queue } from '../../../node/queue/index.ts'
 import { retention } from '../../../node/retention/index.ts'
 import type { RaftConfig } from '../../../raft/core/config.ts'
+import { FoundedAnewError } from '../../../raft/core/sole-voter.ts'
 import {
   type EntryId,
   type Index,
@@ -82,6 +83,8 @@ export interface NodeSurroundings {
   readonly shard: number | null
   readonly sleeps: boolean
   readonly isReady: (id: NodeId) => boolean
+  /** The highest index that any node has applied. */
+  readonly lastApplied: () => Index
   readonly wallMsOf: (id: NodeId) => number
 }
 
@@ -119,6 +122,10 @@ export class SimNode implements Observed {
   #lacksStore = false
   /** Something of its directory was lost at some time, or damaged. */
   hasLost = false
+  /** Its SHARD setting, if that is wrong. */
+  shardMark: string | undefined
+  /** Until it has caught up once: how far the cluster was when this node began with an empty disk. */
+  emptySince: Index | null = null
   readonly #around: NodeSurroundings
 
   constructor(id: NodeId, around: NodeSurroundings, diskWeather: DiskWeather) {
@@ -303,11 +310,20 @@ export class SimNode implements Observed {
     this.#lacksStore = true
   }
 
+  correctShard(): void {
+    if (this.shardMark === undefined) return
+    this.shardMark = undefined
+    this.crash('kill')
+  }
+
   // ---- Inside ----
 
   async #boot(life: Life): Promise<void> {
     const { world, network, changes, settings, observers } = this.#around
-    if (this.logDisk.durable === null) this.#peers = this.peersWhenEmpty()
+    if (this.logDisk.durable === null) {
+      this.#peers = this.peersWhenEmpty()
+      this.emptySince = this.#around.lastApplied()
+    }
     const members = this.#peers
     const { identity, disk } = world.streams
     const carry = life.carry(
@@ -335,6 +351,8 @@ export class SimNode implements Observed {
       (run, quiet) => life.enter(run, quiet),
       () => group.backend.formats.own,
     )
+    const mark = this.shardMark
+    transport.claim = () => ({ mark, isEmpty: group.replica.glance().last.index === 0 })
     this.#transport = transport
     const dialling = changes && new SimDialling(this, members, this.#around, () => group)
     if (dialling !== null) transport.dialling = dialling
@@ -371,6 +389,7 @@ export class SimNode implements Observed {
       reaches: (peer) => network.linked(this.id, peer),
       isReady: (peer) => network.linked(peer, this.id) && this.#around.isReady(peer),
       readyForMs: READY_FOR_MS,
+      onFirstCatchUp: this.emptySince === null ? undefined : () => (this.emptySince = null),
       onHandOver: (to) => {
         const { term } = group.replica.glance()
         observers.noted(this, { type: HANDS_OVER, term, detail: { to } })
@@ -421,6 +440,13 @@ export class SimNode implements Observed {
     })
     const { replica } = group
     if (!life.alive) return
+    const changeVoters = replica.changeVoters.bind(replica)
+    replica.changeVoters = (change, peer) => {
+      const { term } = replica.glance()
+      if (change === 'remove')
+        observers.noted(this, { type: REMOVES_VOTER, term, detail: { peer } })
+      return changeVoters(change, peer)
+    }
     if (this.#lacksStore && !replica.rebuilding && replica.status().commit > 0)
       this.#reached('a store is redone from nothing after a loss')
     replica.setDiskLow(this.#diskLow)
@@ -509,6 +535,13 @@ export class SimNode implements Observed {
       error instanceof DiskHangError ||
       (this.#around.damagedChunks > 0 && REFUSES_A_SNAPSHOT.has((error as Error).name))
     const damaged = error instanceof LogDamageError
+    if (error instanceof FoundedAnewError) {
+      // The operator does what the message says.
+      this.#die('kill', 'crashed')
+      this.wipe()
+      this.#around.observers.forgot(this)
+      return this.onEnd(error)
+    }
     world.trace.note(this.id, 'process ends', { because: String(error) })
     if (damaged) this.#reached('a damaged log is refused')
     if (error instanceof InjectedFault) this.#reached('a disk refuses a write')
@@ -565,6 +598,9 @@ const REVIEW_TICKS = 4
 const LEVEL_KNOWN_FOR_MS = 8_000
 /** In production a minute, too. */
 export const READY_FOR_MS = 3_000
+
+/** What is noted just before a leader removes a voter. */
+export const REMOVES_VOTER = 'removes a voter'
 
 /** What is noted when a leader has begun to hand over to the preferred node. */
 export const HANDS_OVER = 'hands over to the preferred leader'

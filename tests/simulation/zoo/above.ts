@@ -5,9 +5,9 @@ import type { Plant } from './plant.ts'
 export const ABOVE: readonly Plant[] = [
   {
     bug: 'publishes are taken although no disk has room',
-    file: 'node/group/backend.ts',
-    find: 'if (getsNoEntries || (clusterFull && storesEvents))',
-    put: 'if (getsNoEntries)',
+    file: 'node/group/readiness.ts',
+    find: 'storesEvents && glance.clusterFull',
+    put: 'false',
     scenario: 'long-full-disk',
   },
   {

@@ -65,8 +65,8 @@ const PLANTS: readonly Plant[] = [
   node(
     'group/membership/reconciler.ts',
     'a lagging node is promoted',
-    'isSound: isCaughtUp === true && (',
-    'isSound: (!isVoter && peer?.recentlyActive === true) || isCaughtUp === true && (',
+    'const isSound = !troubles.has(id) && isCaughtUp && isReady',
+    'const isSound = isVoter ? !troubles.has(id) && isCaughtUp : troubles.get(id)?.health !== "away"',
   ),
   {
     ...node(

@@ -15,7 +15,7 @@ export const SNAPSHOTS: readonly Plant[] = [
   raft(
     'redo.ts',
     'redo trusts the applied index of the store instead of the checkpoint',
-    'return { checkpoint, entries, commit: shown.index, lostEnd, rebuilding: false }',
+    'return { checkpoint, entries, commit, lostEnd, rebuilding: false }',
     'return { checkpoint, entries: entries.filter(({ index }) => index > shown.index), commit: shown.index, lostEnd, rebuilding: false }',
   ),
   raft(

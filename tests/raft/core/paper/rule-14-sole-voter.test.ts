@@ -111,6 +111,7 @@ test('a learner that was away ignores an old copy that has gone on', () => {
   for (const text of ['other', 'more', 'still more']) net.propose('n1', text)
   const held = [...net.disks.get('n2').entries]
 
+  net.history.clear()
   net.restart('n2')
   wish(net)
   net.tick(LISTEN)
