@@ -165,6 +165,27 @@ tests:
         eval_time: 7m
         exp_samples: []
 
+  # SekaliOneDiskAcknowledges: one voter has had a learner for 15 minutes; a single node is none
+  - interval: 15s
+    input_series:
+      - { series: 'sekali_raft_role{job="sekali", instance="n1", role="leader"}', values: '1x80' }
+      - { series: 'sekali_raft_voters{job="sekali", instance="n1"}', values: '1x70 3x9' }
+      - { series: 'sekali_members{job="sekali", instance="n1", membership="learner"}', values: '1x80' }
+      - { series: 'sekali_raft_role{job="sekali", instance="m1", role="leader", shard="1"}', values: '1x80' }
+      - { series: 'sekali_raft_voters{job="sekali", instance="m1", shard="1"}', values: '1x80' }
+      - { series: 'sekali_members{job="sekali", instance="m1", membership="learner", shard="1"}', values: '0x80' }
+    promql_expr_test:
+      - expr: ALERTS{alertname="SekaliOneDiskAcknowledges", alertstate="firing"}
+        eval_time: 14m
+        exp_samples: []
+      - expr: ALERTS{alertname="SekaliOneDiskAcknowledges", alertstate="firing"}
+        eval_time: 15m
+        exp_samples:
+          - { labels: 'ALERTS{alertname="SekaliOneDiskAcknowledges", alertstate="firing", job="sekali", severity="warning"}', value: 1 }
+      - expr: ALERTS{alertname="SekaliOneDiskAcknowledges", alertstate="firing"}
+        eval_time: 19m
+        exp_samples: []
+
   # SekaliMembersUnsettled: a node waits for an hour; a short removal and a learner are none
   - interval: 15s
     input_series:

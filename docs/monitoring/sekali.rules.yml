@@ -82,10 +82,25 @@ groups:
           severity: warning
         annotations:
           summary: 'If one more voter of {{ $labels.job }} fails, nothing can be published.'
-          description: 'The voters that are up and may vote are a bare majority.'
+          description: 'The voters that the leader replicates to, and that keep up, are a bare majority.'
           runbook: >-
-            `sekali members` shows which voters are away. Start them. If a machine is lost, add a
-            new node, and remove the lost one.
+            `sekali members` shows which voters are not healthy, and why. Start those that are away.
+            If a machine is lost, add a new node, and remove the lost one. Two voters need a third.
+
+      - alert: SekaliOneDiskAcknowledges
+        expr: >-
+          max by (job, shard) (sekali_raft_voters == 1
+          and ignoring (role) sekali_raft_role{role="leader"} == 1
+          and ignoring (membership) sekali_members{membership="learner"} > 0)
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.job }} has a learner, but acknowledges each event on one disk.'
+          description: 'A learner is no part of the quorum, so it may lack the newest events.'
+          runbook: >-
+            Add a third node: when both learners have caught up, they become voters.
+            `sekali members` shows a learner that is not healthy.
 
       - alert: SekaliMembersUnsettled
         expr: max by (job, shard, membership) (sekali_members{membership=~"waiting|leaving"}) > 0
@@ -97,7 +112,7 @@ groups:
           description: 'waiting: it is connected, but stores nothing. leaving: it cannot be spared yet.'
           runbook: >-
             `sekali members` names the node. Add a waiting node, or stop it. A leaving node goes when
-            the others are up and have caught up (SekaliNodeDown, SekaliNodeLags).
+            its successor is promoted: repair that learner, add another, or remove it.
 
       # The leader has a series for each other member, whether Prometheus knows that member or not.
       - alert: SekaliNodeMissing
@@ -160,7 +175,7 @@ groups:
           severity: warning
         annotations:
           summary: 'Node {{ $labels.instance }} is not ready: {{ $labels.reason }}.'
-          description: 'The node copies data from others, or it cannot keep up with them.'
+          description: 'The node copies data from others, or its disk cannot keep up with theirs.'
           runbook: >-
             Look at sekali_raft_applied_index and sekali_snapshot_received_bytes_total. If one of
             them grows, wait. If not, check the CPU and the disk of the node, and then its log.

@@ -80,35 +80,46 @@ export async function checkMembers(
 ): Promise<void> {
   if (!shard.hasChangedMembers) return
   const { members, size, hasAbsentee, trouble } = shard
-  await world.eventually('the members are as wished, with an odd number of voters', async () => {
-    const views = await Promise.all(
-      healthy(shard, all).map((node) => node.json<Cluster>('/cluster')),
-    )
-    const idsOf = (view: Cluster, ...kinds: string[]) =>
-      view.members
-        .flatMap(({ node_id, membership }) => (kinds.includes(membership!) ? [node_id] : []))
-        .sort()
-    const voters = idsOf(views[0]!, 'voter')
-    for (const view of views) {
-      const detail = {
-        at: view.node_id,
-        wished: members,
-        may_fail: view.may_fail,
-        members: view.members.map(
-          ({ node_id, membership, counts }) => `${node_id} ${membership} ${counts}`,
-        ),
-      }
-      soon(idsOf(view, 'voter', 'learner').join() === members.toSorted().join(), detail)
-      soon(
-        idsOf(view, 'leaving').length === 0 && idsOf(view, 'voter').join() === voters.join(),
-        detail,
+  await world.eventually(
+    'the members are as wished, with two or an odd number of voters',
+    async () => {
+      const views = await Promise.all(
+        healthy(shard, all).map((node) => node.json<Cluster>('/cluster')),
       )
-      soon(voters.length % 2 === 1 && (hasAbsentee || voters.length >= size - 1), detail)
-      const down = trouble?.kind === 'down' && voters.includes(members[trouble.node]!) ? 1 : 0
-      soon(trouble?.kind === 'low disk' || view.may_fail === (voters.length - 1) / 2 - down, detail)
-    }
-    shard.voters = voters
-  })
+      const idsOf = (view: Cluster, ...kinds: string[]) =>
+        view.members
+          .flatMap(({ node_id, membership }) => (kinds.includes(membership!) ? [node_id] : []))
+          .sort()
+      const voters = idsOf(views[0]!, 'voter')
+      for (const view of views) {
+        const detail = {
+          at: view.node_id,
+          wished: members,
+          may_fail: view.may_fail,
+          members: view.members.map(
+            ({ node_id, membership, counts }) => `${node_id} ${membership} ${counts}`,
+          ),
+        }
+        soon(idsOf(view, 'voter', 'learner').join() === members.toSorted().join(), detail)
+        soon(
+          idsOf(view, 'leaving').length === 0 && idsOf(view, 'voter').join() === voters.join(),
+          detail,
+        )
+        // Four voters stay four while a fifth member is away.
+        const due = size === 2 && shard.hadTwoVoters ? 2 : size - 1 + (size % 2)
+        soon(voters.length === due || (hasAbsentee && voters.length < due), detail)
+        soon(view.copies === Math.floor(voters.length / 2) + 1, detail)
+        const down = trouble?.kind === 'down' && voters.includes(members[trouble.node]!) ? 1 : 0
+        soon(
+          trouble?.kind === 'low disk' ||
+            view.may_fail === Math.floor((voters.length - 1) / 2) - down,
+          detail,
+        )
+      }
+      shard.voters = voters
+      shard.hadTwoVoters ||= voters.length > 1
+    },
+  )
 }
 
 async function checkEvents(shard: Shard, node: Node): Promise<void> {

@@ -119,6 +119,8 @@ export class Shard {
   members: string[] = []
   /** As last seen: the docs say how many vote, but not which. */
   voters: string[] = []
+  /** Then two members are two voters. */
+  hadTwoVoters = false
   removed: string[] = []
   /** Only this node's clock is ever wrong. Two nodes in turn could be a majority of wrong votes. */
   oddNode: string | null = null
@@ -167,6 +169,7 @@ export class Shard {
     this.members = Array.from({ length: size }, (_, place) => `n${place}`)
     this.#founders = size
     Object.assign(this, { voters: [...this.members], removed: [], oddNode: null })
+    this.hadTwoVoters = this.members.length > 1
   }
 
   get isFull(): boolean {

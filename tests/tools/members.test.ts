@@ -204,10 +204,10 @@ test.concurrent('members that lose their disks come back, but never as a cluster
   await comeBack('n1', { PEERS: peers('n1', 'n2') })
   await comeBack('n3', { PEERS: peers('n3', 'n1'), RESTORE_FROM: backup })
   await cluster.stop('n2')
-  const rescue = exitOf(cluster, 'n2')
   cluster.start('n2', { PEERS: peers('n2'), RESCUE: 'on' })
 
-  expect(await rescue).toMatchObject({ code: 2, lastWords: [expect.stringContaining('one voter')] })
+  const rescued = async () => (await cluster.stats()).get('n2')
+  await expect.poll(rescued).toMatchObject({ last_position: 2, leader_id: null })
   const log = readFileSync(cluster.logPath('n2'), 'utf8')
   expect(log).toContain('sekali members add n2')
 })

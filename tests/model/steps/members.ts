@@ -142,6 +142,8 @@ async function remove(site: Site, place: number, { pick, meanwhile }: Drawn): Pr
   const node = nodes.splice(place, 1)[0]!
   const { run } = node
   node.run = null
+  // The successor of the only voter is promoted before that one goes.
+  shard.hadTwoVoters ||= shard.voters.includes(node.id)
   shard.remove(place)
   world.disruptions += 1
   const removal = call(site, nodeOf(site, pick >> 1), 'DELETE', node.id)
