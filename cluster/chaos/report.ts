@@ -46,7 +46,9 @@ export interface Report extends Progress {
   readonly options: RunOptions
   /** The faults of the scenario that were not possible here, and why. */
   readonly lacking: readonly string[]
+  /** One for each node that was ever a member. */
   readonly timelines: Watcher['timelines']
+  readonly nodesAtEnd: number
   /** The nodes that ended although chaos had not killed them. One sentence each. */
   readonly crashes: readonly string[]
   /** Other things that went wrong, such as nodes that did not find a leader. One sentence each. */
@@ -80,7 +82,7 @@ export function reportLines(report: Report): string[] {
     ...lacking.map((sentence) => `skipped        ${sentence}`),
     ...(verdict === null
       ? ['NOT VERIFIED: the nodes could not be read back']
-      : verdictLines(verdict, report.timelines.length)),
+      : verdictLines(verdict, report.nodesAtEnd)),
     `throughput     ${grouped(eventsPerSecond(report))} events/s acknowledged, longest gap ${milliseconds(longestGapMs(report.seconds))}`,
     ...recoveryLines(report),
     `errors, SDK    ${errorText(errors.sdk.all)} (${grouped(counts.sdkCalls)} calls, ${grouped(counts.sdkRetries)} retries that may have been stored)`,

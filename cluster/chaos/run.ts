@@ -136,6 +136,7 @@ export async function runChaos(ports: RunPorts, options: RunOptions): Promise<Re
     options,
     lacking: [...lacking].map(([type, why]) => `${type}: ${why}`),
     timelines: watcher.timelines,
+    nodesAtEnd: nodes.size,
     crashes: await engine.crashes(),
     complaints,
     verdict,

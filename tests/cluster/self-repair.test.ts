@@ -147,7 +147,7 @@ test.each(Object.keys(HARM))('%s: the node ends with 10, and keeps its files', (
 
   expect(status).toBe(10)
   expect(stderr).toContain('restore a backup')
-  expect(readdirSync(folder)).toEqual(['.lock', 'log', 'state'])
+  expect(readdirSync(folder)).toEqual(['.lock', 'catching-up', 'log', 'state'])
   expect(payloads()).toHaveLength(EVENTS)
 })
 
@@ -282,7 +282,7 @@ test('nodes that all lost their logs found no empty cluster, also after a restar
     expect(await standings()).toEqual(['suspect', 'suspect', 'suspect'])
     await again.stopAll()
   }
-  expect(readdirSync(folder)).toEqual(['.lock', 'log', 'state', 'state.damaged'])
+  expect(readdirSync(folder)).toEqual(['.lock', 'catching-up', 'log', 'state', 'state.damaged'])
 })
 
 test('a member that reaches nobody is live and not ready, also while it waits to restore', async () => {

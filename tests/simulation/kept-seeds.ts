@@ -15,6 +15,26 @@ export interface KeptSeed {
 
 export const KEPT_SEEDS: readonly KeptSeed[] = [
   {
+    seed: 2,
+    seconds: 10,
+    scenario: 'two-voters',
+    story: 'One of two voters loses its disk, and the other has every entry.',
+  },
+  { seed: 12, seconds: 10, scenario: 'members', story: 'A removed node stands for election.' },
+  {
+    seed: 26,
+    seconds: 10,
+    scenario: 'slow-disk',
+    story: 'Nobody takes over from an outpaced leader, which falls silent.',
+  },
+  {
+    seed: 22,
+    seconds: 15,
+    scenario: 'stalled-disk',
+    story:
+      'A follower whose disk stalled in the write of a snapshot counted that as stored, and stayed ready.',
+  },
+  {
     seed: 402332,
     seconds: 10,
     changesMembers: true,

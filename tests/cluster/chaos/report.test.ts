@@ -56,6 +56,7 @@ function report(over: Partial<Report> = {}): Report {
     steps: 1,
     faults: [fault()],
     lacking: [],
+    nodesAtEnd: 3,
     timelines: [
       { node: 'n1', spans: [{ phase: 'leader', term: 1, fromMs: 0, toMs: 1_000 }] },
       { node: 'n2', spans: [{ phase: 'follower', term: 1, fromMs: 0, toMs: 3_000 }] },

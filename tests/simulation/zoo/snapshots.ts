@@ -52,7 +52,7 @@ export const SNAPSHOTS: readonly Plant[] = [
     ...core(
       'follower.ts',
       'the next snapshot begins while the record of the last one is on its way',
-      'if (this.#restoring) return',
+      'if (this.restoring) return',
       '',
     ),
     scenario: 'next-snapshot',
