@@ -4,7 +4,7 @@
 //   await using cluster = await startCluster()
 //   const sekali = new Sekali({ nodes: cluster.nodes })
 //
-// The nodes are processes on free ports. Their data is in a temporary directory, which is deleted
+// The nodes are processes on leased ports. Their data is in a temporary directory, which is deleted
 // at the end.
 
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -13,7 +13,7 @@ import path from 'node:path'
 import { DataDir } from './local/data-dir.ts'
 import { Links } from './local/links.ts'
 import { removeMember, startMember, untilSettled } from './local/membership.ts'
-import { freeBasePort, portsOf } from './local/ports.ts'
+import { leasePorts, portsOf } from './local/ports.ts'
 import { ClusterProcesses, type NodeEnv } from './local/processes.ts'
 import { IS_WINDOWS, isNewEnough, notOnWindows, TOO_OLD } from './node-version.mjs'
 
@@ -58,7 +58,7 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
   if (!isNewEnough(process.version)) throw new Error(TOO_OLD)
   const { nodes: count = 1, env = {} } = options
   const directory = mkdtempSync(path.join(tmpdir(), 'sekali-test-'))
-  const basePort = await freeBasePort(count)
+  const { basePort, release } = await leasePorts()
   const links = await Links.open(portsOf(count, basePort))
   const cluster = new ClusterProcesses({
     ...{ dataDir: DataDir.open(directory), count, basePort, temporary: directory },
@@ -89,6 +89,7 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
     cluster.killAllNow()
     await cluster.stopAll()
     await links.close()
+    release()
     rmSync(directory, { recursive: true, force: true })
   }
   const testCluster: TestCluster = {

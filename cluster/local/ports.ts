@@ -62,18 +62,6 @@ export async function refuseBusyNodes(nodes: readonly NodePorts[]): Promise<void
 const FREE_PORT_MIN = 10_000
 const FREE_PORT_MAX = 30_000
 
-/**
- * The first client port for this many nodes, if all their ports are free now. It is chosen by
- * chance, so that tests do not disturb each other.
- */
-export async function freeBasePort(count: number): Promise<number> {
-  const basePort = randomInt(FREE_PORT_MIN, FREE_PORT_MAX)
-  return refuseBusyPorts(count, basePort).then(
-    () => basePort,
-    () => freeBasePort(count),
-  )
-}
-
 /** Enough for the nodes of four shards, and for 18 more ports. */
 const PORTS_PER_LEASE = 50
 

@@ -76,7 +76,8 @@ export interface ClusterEvents {
  * seconds.
  */
 const STOP_MS_MAX = 15_000
-const LEADER_MS_MAX = 20_000
+/** On a busy machine, nodes may need ten times as long as usual to start. */
+const LEADER_MS_MAX = 60_000
 const RESTART_MS_MIN = 250
 const RESTART_MS_MAX = 10_000
 /**

@@ -9,10 +9,11 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import type { PublishAnswer } from '../../client/contract/publish.ts'
 import { NodeClient } from '../../cluster/cli/node-client.ts'
 import { DataDir } from '../../cluster/local/data-dir.ts'
+import { leasePorts } from '../../cluster/local/ports.ts'
 import { ClusterProcesses } from '../../cluster/local/processes.ts'
 import { committed, compare, expectAllStored, Load, newId, run } from './load.ts'
 
-const BASE_PORT = 18_110
+const { basePort: BASE_PORT } = await leasePorts()
 const COMMANDS = path.join(import.meta.dirname, '..', '..', 'cluster')
 
 let directory: string

@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { DataDir } from '../../cluster/local/data-dir.ts'
+import { leasePorts } from '../../cluster/local/ports.ts'
 import { ClusterProcesses } from '../../cluster/local/processes.ts'
 import {
   type Consumer,
@@ -17,7 +18,7 @@ import {
   until,
 } from './follow-world.ts'
 
-const BASE_PORT = 18_360
+const { basePort: BASE_PORT } = await leasePorts()
 const EVENTS = 3_000
 const TAIL = path.join(import.meta.dirname, '..', '..', 'cluster', 'tail.ts')
 

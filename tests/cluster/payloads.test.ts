@@ -7,9 +7,10 @@ import path from 'node:path'
 import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { DataDir } from '../../cluster/local/data-dir.ts'
+import { leasePorts } from '../../cluster/local/ports.ts'
 import { ClusterProcesses } from '../../cluster/local/processes.ts'
 
-const BASE_PORT = 18_390
+const { basePort: BASE_PORT } = await leasePorts()
 const COMMANDS = path.join(import.meta.dirname, '..', '..', 'cluster')
 
 /** JSON.parse would round the numbers, and change or drop some of the keys. */

@@ -8,8 +8,9 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { nodeProgram } from '../../cluster/local/node-program.ts'
+import { leasePorts } from '../../cluster/local/ports.ts'
 
-const PORT = 18_420
+const { basePort: PORT } = await leasePorts()
 
 function startedIn(dataDir: string) {
   const env = { NODE_ID: 'n1', PEERS: `n1=http://127.0.0.1:${PORT + 1}`, LOG_LEVEL: 'error' }

@@ -10,10 +10,11 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { NodeClient } from '../../cluster/cli/node-client.ts'
 import { DataDir } from '../../cluster/local/data-dir.ts'
 import { isRefusal, type NodeExit } from '../../cluster/local/exits.ts'
+import { leasePorts } from '../../cluster/local/ports.ts'
 import { ClusterProcesses } from '../../cluster/local/processes.ts'
 import { compare, expectAllStored, Load } from './load.ts'
 
-const BASE_PORT = 15_600
+const { basePort: BASE_PORT } = await leasePorts()
 const BATCHES = 15
 const POLL_MS = 20
 const LOG_WRITTEN_MS_MAX = 20_000

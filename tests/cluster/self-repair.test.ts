@@ -18,11 +18,12 @@ import path from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { DataDir } from '../../cluster/local/data-dir.ts'
 import { nodeProgram } from '../../cluster/local/node-program.ts'
+import { leasePorts } from '../../cluster/local/ports.ts'
 import { ClusterProcesses } from '../../cluster/local/processes.ts'
 import { backup as saveBackup } from './backup/tools.ts'
 import { until } from './follow-world.ts'
 
-const PORT = 18_610
+const { basePort: PORT } = await leasePorts()
 const EVENTS = 30
 const SHORT_LOG = {
   ...{ LOG_KEEP_BYTES: '0', SEGMENT_BYTES: '1048576', CHECKPOINT_BYTES: '1048576' },

@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest'
 import { NodeClient } from '../../cluster/cli/node-client.ts'
-import { freeBasePort } from '../../cluster/local/ports.ts'
+import { leasePorts } from '../../cluster/local/ports.ts'
 import { docker, missingEngine, ROOT, until } from './project.ts'
 
 const BYTES_MAX = 200 * 1024 * 1024
@@ -15,7 +15,7 @@ test.skipIf(missing !== null)(
   async ({ onTestFinished }) => {
     await docker('build', '--tag', IMAGE, ROOT)
     onTestFinished(async () => void (await docker('rmi', IMAGE)))
-    const port = await freeBasePort(1)
+    const { basePort: port } = await leasePorts()
     const publish = ['--publish', `127.0.0.1:${port}:8001`]
     const container = await docker('run', '--detach', '--read-only', ...publish, IMAGE)
     onTestFinished(async () => void (await docker('rm', '--force', '--volumes', container)))

@@ -4,13 +4,13 @@
 
 import { execFile } from 'node:child_process'
 import { hash } from 'node:crypto'
-import { createServer } from 'node:net'
 import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import type { Stats } from '../../client/contract/state.ts'
 import { NodeClient } from '../../cluster/cli/node-client.ts'
 import { agreedLeader } from '../../cluster/local/leaders.ts'
+import { leasePorts } from '../../cluster/local/ports.ts'
 
 export const ROOT = path.join(import.meta.dirname, '..', '..')
 export const SERVICES = ['n1', 'n2', 'n3'] as const
@@ -22,8 +22,6 @@ const WAIT_MS_MAX = 60_000
 const POLL_MS = 100
 const COMMAND_MS_MAX = 540_000
 /** Below the ports that systems hand out by themselves; the last digit is the node's. */
-const PORT_PREFIX_MIN = 2_900
-const PORT_PREFIX_COUNT = 100
 
 const execute = promisify(execFile)
 
@@ -64,14 +62,8 @@ export class ComposeProject {
 
   static async open(): Promise<ComposeProject> {
     const place = hash('sha256', ROOT).slice(0, 8)
-    const start = Number.parseInt(place, 16) % PORT_PREFIX_COUNT
-    for (let step = 0; step < PORT_PREFIX_COUNT; step += 1) {
-      const prefix = PORT_PREFIX_MIN + ((start + step) % PORT_PREFIX_COUNT)
-      const ports = SERVICES.map((_, node) => 10 * prefix + node + 1)
-      const free = await Promise.all(ports.map(isFree))
-      if (free.every(Boolean)) return new ComposeProject(`sekali-test-${place}`, prefix)
-    }
-    throw new Error('no three ports in a row are free')
+    // A lease begins with a multiple of ten.
+    return new ComposeProject(`sekali-test-${place}`, (await leasePorts()).basePort / 10)
   }
 
   private constructor(name: string, portPrefix: number) {
@@ -203,12 +195,4 @@ export class ComposeProject {
   async close(): Promise<void> {
     await Promise.all([...this.clients.values()].map((client) => client.close()))
   }
-}
-
-function isFree(port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const server = createServer()
-    server.once('error', () => resolve(false))
-    server.listen(port, () => server.close(() => resolve(true)))
-  })
 }

@@ -3,18 +3,17 @@
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdirSync, mkdtempSync, rmSync, watch, writeFileSync } from 'node:fs'
-import { createServer, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type * as Client from '../../client/index.ts'
+import { leasePorts, type PortLease } from '../../cluster/local/ports.ts'
 import type { Checkout, Program } from './checkout.ts'
 import { must, PLACES, Violation } from './model.ts'
 import type { Machine } from './preload.ts'
 import type { Ran } from './shell.ts'
 
 export const DAY_MS = 86_400_000
-const PORTS = { first: 21_000, perWorld: 40, worlds: 25 }
 /** A shard has this many client ports, and then as many peer ports. */
 const SLOTS = 8
 const LOOK_AGAIN_MS = { first: 20, max: 400 }
@@ -174,7 +173,7 @@ export class World {
   /** Those under way, each with what kills it. */
   readonly #commands = new Map<Promise<Ran>, () => void>()
   readonly #closing = new AbortController()
-  #reservation!: Server
+  #lease!: PortLease
   #shards = 1
 
   constructor({ checkout, patienceMs }: Setting) {
@@ -187,7 +186,7 @@ export class World {
   }
 
   async open(shards: number, size: number): Promise<void> {
-    this.#reservation = await reservePorts()
+    this.#lease = await leasePorts()
     this.#shards = shards
     mkdirSync(this.backups)
     const secrets = [`whsec_${HOOK_KEY.toString('base64')}`]
@@ -207,7 +206,7 @@ export class World {
 
   /** A port of this world. Nodes have those below 32. */
   port(offset: number): number {
-    return (this.#reservation.address() as { port: number }).port + 1 + offset
+    return this.#lease.basePort + offset
   }
 
   /** Starts a new cluster as this shard. */
@@ -337,7 +336,7 @@ export class World {
     await Promise.all([...this.#commands.keys(), ...[...this.#runs].map(({ ended }) => ended)])
     // After a failure, a call may still be repeating itself. It must not reach the next world.
     await this.sekali?.close()
-    this.#reservation?.close()
+    this.#lease?.release()
     if (!keeps) return rmSync(this.directory, { recursive: true, force: true })
     for (const [place, { output }] of [...this.#runs].entries())
       writeFileSync(
@@ -345,13 +344,4 @@ export class World {
         output.stdout + output.stderr,
       )
   }
-}
-
-/** Whoever listens on the first port of a block owns the block, also against other processes. */
-async function reservePorts(): Promise<Server> {
-  for (let block = 0; block < PORTS.worlds; block += 1) {
-    const server = createServer().listen(PORTS.first + block * PORTS.perWorld, '127.0.0.1')
-    if (await once(server, 'listening').catch(() => false)) return server
-  }
-  throw new Error(`no block of ports from ${PORTS.first} on is free`)
 }

@@ -4,10 +4,11 @@ import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { DataDir } from '../../cluster/local/data-dir.ts'
+import { leasePorts } from '../../cluster/local/ports.ts'
 import { ClusterProcesses } from '../../cluster/local/processes.ts'
 import { Project, ROOT, tarball } from './project.ts'
 
-const BASE_PORT = 18_720
+const { basePort: BASE_PORT } = await leasePorts()
 const NODE_VERSIONS = [20, 22, 24]
 
 const project = new Project()

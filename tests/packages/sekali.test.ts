@@ -7,7 +7,7 @@ import { existsSync, globSync, readFileSync, statSync } from 'node:fs'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { DataDir } from '../../cluster/local/data-dir.ts'
-import { freeBasePort } from '../../cluster/local/ports.ts'
+import { leasePorts } from '../../cluster/local/ports.ts'
 import { ClusterProcesses } from '../../cluster/local/processes.ts'
 import { NODE_FLAGS } from '../../cluster/node-flags.mjs'
 import { until } from '../cluster/follow-world.ts'
@@ -104,7 +104,11 @@ test('npm 12 installs the tarball without a flag, and a node needs no install sc
 
 test('in Node.js 20, the client works, and all else says which version it needs', async () => {
   const dataDir = DataDir.open(path.join(project.directory, 'data20'))
-  const cluster = new ClusterProcesses({ dataDir, count: 1, basePort: await freeBasePort(1) })
+  const cluster = new ClusterProcesses({
+    dataDir,
+    count: 1,
+    basePort: (await leasePorts()).basePort,
+  })
   onTestFinished(() => cluster.stopAll())
   cluster.startAll()
   await cluster.waitForAll()
@@ -152,7 +156,7 @@ describe.each([22, 24])('in Node.js %i', (version) => {
     )
 
   test('`sekali start` runs three nodes, which the other commands find', async () => {
-    const port = String(await freeBasePort(3))
+    const port = String((await leasePorts()).basePort)
     const started = spawn(nodeOf(version), [sekali, 'start', '--base-port', port, '--fresh'], {
       cwd: project.directory,
       stdio: 'ignore',
@@ -173,7 +177,7 @@ describe.each([22, 24])('in Node.js %i', (version) => {
   })
 
   test('`sekali node` runs one node with the settings of its environment', async () => {
-    const port = await freeBasePort(1)
+    const { basePort: port } = await leasePorts()
     const env = {
       NODE_ID: 'n1',
       PEERS: `n1=http://127.0.0.1:${port + 1_000}`,

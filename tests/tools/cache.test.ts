@@ -11,7 +11,7 @@ import { SekaliError } from '../../client/errors.ts'
 import { Sekali } from '../../client/sekali.ts'
 import { DataDir } from '../../cluster/local/data-dir.ts'
 import { Links } from '../../cluster/local/links.ts'
-import { freeBasePort, portsOf } from '../../cluster/local/ports.ts'
+import { leasePorts, portsOf } from '../../cluster/local/ports.ts'
 import { ClusterProcesses } from '../../cluster/local/processes.ts'
 
 const PROGRAMS = 30
@@ -25,7 +25,7 @@ async function withCluster(
   work: (cluster: ClusterProcesses, links: Links) => Promise<void>,
 ): Promise<void> {
   const directory = mkdtempSync(path.join(tmpdir(), 'sekali-cache-'))
-  const basePort = await freeBasePort(3)
+  const { basePort } = await leasePorts()
   const links = await Links.open(portsOf(3, basePort))
   const cluster = new ClusterProcesses({
     ...{ dataDir: DataDir.open(directory), count: 3, basePort },

@@ -5,11 +5,12 @@ import path from 'node:path'
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { DataDir } from '../../cluster/local/data-dir.ts'
+import { leasePorts } from '../../cluster/local/ports.ts'
 import { ClusterProcesses } from '../../cluster/local/processes.ts'
 import { Project, ROOT, tarball } from '../packages/project.ts'
 import { launchBrowser, openTab } from './browser.ts'
 
-const BASE_PORT = 18_760
+const { basePort: BASE_PORT } = await leasePorts()
 const project = new Project()
 let browser: Browser
 let cluster: ClusterProcesses

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, test } from 'vitest'
-import { freeBasePort } from '../../cluster/local/ports.ts'
+import { leasePorts } from '../../cluster/local/ports.ts'
 import { until } from '../cluster/follow-world.ts'
 import { launchBrowser, openTab } from './browser.ts'
 
@@ -13,7 +13,7 @@ const START = path.join(import.meta.dirname, '..', '..', 'cluster', 'start.ts')
 
 test('a button kills the leader, and another one brings it back', async ({ onTestFinished }) => {
   const directory = mkdtempSync(path.join(tmpdir(), 'sekali-control-'))
-  const basePort = await freeBasePort(3)
+  const { basePort } = await leasePorts()
   const options = ['--data', path.join(directory, 'data'), '--base-port', String(basePort)]
   const started = spawn(process.execPath, [START, ...options], { stdio: 'ignore' })
   const ended = new Promise((resolve) => started.once('exit', resolve))

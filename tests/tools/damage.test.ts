@@ -14,10 +14,11 @@ import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { NodeClient } from '../../cluster/cli/node-client.ts'
 import { DataDir } from '../../cluster/local/data-dir.ts'
+import { leasePorts } from '../../cluster/local/ports.ts'
 import { ClusterProcesses } from '../../cluster/local/processes.ts'
 import { committed, compare, expectAllStored, Load } from '../cluster/load.ts'
 
-const BASE_PORT = 18_480
+const { basePort: BASE_PORT } = await leasePorts()
 const EVENTS = 3_000
 const TOPIC = 'amounts'
 const MENDED_MS_MAX = 60_000

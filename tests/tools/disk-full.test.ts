@@ -9,11 +9,12 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { NodeClient } from '../../cluster/cli/node-client.ts'
 import { DataDir } from '../../cluster/local/data-dir.ts'
 import { exitText } from '../../cluster/local/exits.ts'
+import { leasePorts } from '../../cluster/local/ports.ts'
 import { ClusterProcesses } from '../../cluster/local/processes.ts'
 import { compare, expectAllStored, Load, newId } from '../cluster/load.ts'
 import { program } from './programs.ts'
 
-const BASE_PORT = 18_760
+const { basePort: BASE_PORT } = await leasePorts()
 const MIB = 1024 * 1024
 const DISK_BYTES = 512 * MIB
 const RESERVE_BYTES = 64 * MIB

@@ -8,12 +8,13 @@ import axe from 'axe-core'
 import type { Browser, BrowserContextOptions, Page, Route } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFailed, test, vi } from 'vitest'
 import { DataDir } from '../../cluster/local/data-dir.ts'
+import { leasePorts } from '../../cluster/local/ports.ts'
 import { ClusterProcesses } from '../../cluster/local/processes.ts'
 import { hashToken } from '../../node/access/access.ts'
 import { launchBrowser, openTab, type Tab } from './browser.ts'
 import { type LogEvent, shopLogs } from './shop-logs.ts'
 
-const BASE_PORT = 23_010
+const { basePort: BASE_PORT } = await leasePorts()
 const WIDE = { width: 1_280, height: 800 }
 const NARROW = { width: 360, height: 780 }
 const WAIT_MS = 60_000

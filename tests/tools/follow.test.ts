@@ -10,6 +10,7 @@ import path from 'node:path'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { DataDir } from '../../cluster/local/data-dir.ts'
+import { leasePorts } from '../../cluster/local/ports.ts'
 import { ClusterProcesses } from '../../cluster/local/processes.ts'
 import {
   type Consumer,
@@ -19,7 +20,7 @@ import {
 } from '../cluster/follow-world.ts'
 import { launchBrowser, openTab } from './browser.ts'
 
-const BASE_PORT = 18_680
+const { basePort: BASE_PORT } = await leasePorts()
 const EVENTS = 20_000
 const ROOT = path.join(import.meta.dirname, '..', '..')
 const EXAMPLE = readFileSync(path.join(ROOT, 'docs', 'examples', 'follow-in-browser.html'))

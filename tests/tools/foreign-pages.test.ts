@@ -9,14 +9,13 @@ import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { NodeClient } from '../../cluster/cli/node-client.ts'
 import { DataDir } from '../../cluster/local/data-dir.ts'
-import { LOOPBACK } from '../../cluster/local/ports.ts'
+import { LOOPBACK, leasePorts } from '../../cluster/local/ports.ts'
 import { ClusterProcesses } from '../../cluster/local/processes.ts'
 import { launchBrowser, openTab } from './browser.ts'
 import { program, run } from './programs.ts'
 
-const NODE_PORT = 18_790
-const PROXY_PORT = 18_791
-const SITE_PORT = 18_792
+const { basePort: NODE_PORT, spare } = await leasePorts()
+const [PROXY_PORT, SITE_PORT] = [spare(), spare()]
 const NODE = `http://${LOOPBACK}:${NODE_PORT}`
 const SECRET = 'only for those who may read here'
 const WAIT = { timeout: 20_000, interval: 50 }

@@ -9,7 +9,7 @@ import path from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { DataDir } from '../../cluster/local/data-dir.ts'
-import { freeBasePort } from '../../cluster/local/ports.ts'
+import { leasePorts } from '../../cluster/local/ports.ts'
 import { ClusterProcesses } from '../../cluster/local/processes.ts'
 import { rewritten } from '../cluster/docs/doc-shell.ts'
 import { pages, ROOT } from '../cluster/docs/pages.ts'
@@ -58,7 +58,7 @@ describe('three nodes', () => {
     const makers = Object.entries(SENDERS).map(([name, { hook }]) => ({ name, ...hook }))
     const hooks = [...makers, ...names].map((hook) => ({ ...hook, secrets: [SECRET] }))
     writeFileSync(file, JSON.stringify({ hooks }), { mode: 0o600 })
-    const basePort = await freeBasePort(6)
+    const { basePort } = await leasePorts()
     const portOf = (id: string) => basePort + 2 + Number(id.slice(1))
     cluster = new ClusterProcesses({
       ...{ dataDir: DataDir.open(path.join(directory, 'data')), count: 3, basePort },
@@ -206,7 +206,7 @@ describe('three nodes', () => {
 
 test("the guide's three lines show an event from Stripe", async () => {
   const cwd = mkdtempSync(path.join(tmpdir(), 'sekali-guide-'))
-  const basePort = await freeBasePort(3)
+  const { basePort } = await leasePorts()
   const guide = pages().find(({ file }) => file === 'docs/guide.md')!
   const lines = guide.blocks.find(({ reason }) => reason === 'asks')!.commands
   const children: ReturnType<typeof spawn>[] = []

@@ -9,14 +9,14 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { DataDir } from '../../cluster/local/data-dir.ts'
-import { LOOPBACK } from '../../cluster/local/ports.ts'
+import { LOOPBACK, leasePorts } from '../../cluster/local/ports.ts'
 import { ClusterProcesses } from '../../cluster/local/processes.ts'
 import { encode, line, MEDIA_TYPES, requestOf } from '../node/logs/otlp.ts'
 import { HOSTILE_LOGS } from './hostile-logs.ts'
 import { HOSTILE_REQUESTS, type HostileRequest } from './hostile-requests.ts'
 import { slowness } from './slowness.ts'
 
-const BASE_PORT = 15_700
+const { basePort: BASE_PORT } = await leasePorts()
 /** The interval of heartbeats. */
 const TURN_MS_MAX = 50
 /** The machine may do something else in between, and code that runs for the first time is slow: the best try counts. */

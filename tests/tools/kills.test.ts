@@ -10,12 +10,13 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { NodeClient } from '../../cluster/cli/node-client.ts'
 import { DataDir } from '../../cluster/local/data-dir.ts'
+import { leasePorts } from '../../cluster/local/ports.ts'
 import { ClusterProcesses } from '../../cluster/local/processes.ts'
 import { until } from '../cluster/follow-world.ts'
 import { compare } from '../cluster/load.ts'
 
 const KILLS = Number(process.env.KILLS ?? 15)
-const BASE_PORT = 18_620
+const { basePort: BASE_PORT } = await leasePorts()
 const MOMENT_MS_MAX = 15_000
 const PADDING = 'x'.repeat(8_000)
 /** The log soon loses its first entry, so that the store is the only copy. */

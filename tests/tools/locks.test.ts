@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { Sekali } from '../../client/sekali.ts'
 import { DataDir } from '../../cluster/local/data-dir.ts'
-import { freeBasePort } from '../../cluster/local/ports.ts'
+import { leasePorts } from '../../cluster/local/ports.ts'
 import { ClusterProcesses } from '../../cluster/local/processes.ts'
 
 const CLIENTS = 200
@@ -22,7 +22,7 @@ async function withCluster(
   work: (cluster: ClusterProcesses, sekali: Sekali) => Promise<void>,
 ): Promise<void> {
   const directory = mkdtempSync(path.join(tmpdir(), 'sekali-locks-'))
-  const basePort = await freeBasePort(3)
+  const { basePort } = await leasePorts()
   const cluster = new ClusterProcesses({ dataDir: DataDir.open(directory), count: 3, basePort })
   const sekali = new Sekali({ nodes: cluster.urls })
   try {

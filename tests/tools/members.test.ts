@@ -11,19 +11,18 @@ import { Sekali } from '../../client/index.ts'
 import { DataDir } from '../../cluster/local/data-dir.ts'
 import type { NodeExit } from '../../cluster/local/exits.ts'
 import { addMember, membersOf, removeMember, untilSettled } from '../../cluster/local/membership.ts'
-import { PORTS_PER_CLUSTER } from '../../cluster/local/ports.ts'
+import { leasePorts, PORTS_PER_CLUSTER } from '../../cluster/local/ports.ts'
 import { ClusterProcesses, type NodeEnv } from '../../cluster/local/processes.ts'
 import { startCluster } from '../../cluster/testing.ts'
 import { SteadyLoad } from './steady-load.ts'
 
 const ROOT = path.join(import.meta.dirname, '..', '..')
 const RELEASED = path.join(ROOT, '..', 'shared', 'released', '2edddd3', 'shards.tar.xz')
-const BASE_PORT = 18_900
+const { basePort: BASE_PORT } = await leasePorts()
 const PER_SECOND = 200
 const PATIENTLY = { timeout: 150_000, interval: 100 }
 
 let clusters = 0
-/** Not by chance: these clusters run at once, and take most of their ports late. */
 const nextBasePort = (): number => BASE_PORT + PORTS_PER_CLUSTER * clusters++
 
 function newDirectory({ onTestFinished }: TestContext, { isReleased = false } = {}): string {

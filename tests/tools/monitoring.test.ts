@@ -9,12 +9,13 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { SlowDisk, slowDiskLacks } from '../../cluster/chaos/slow-disk.ts'
 import { DataDir } from '../../cluster/local/data-dir.ts'
+import { leasePorts } from '../../cluster/local/ports.ts'
 import { ClusterProcesses } from '../../cluster/local/processes.ts'
 import { dashboardQueries, MONITORING, metricsIn } from '../node/operate/metrics/dashboard.ts'
 import { type Alert, Prometheus } from './prometheus.ts'
 
-const BASE_PORT = 18_570
-const PROMETHEUS_PORT = 18_579
+const { basePort: BASE_PORT, spare } = await leasePorts()
+const PROMETHEUS_PORT = spare()
 const SCRAPE_SECONDS = 1
 /** More publishes at once than this node takes. */
 const CROWDED_NODE = 'n1'

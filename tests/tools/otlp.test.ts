@@ -13,11 +13,11 @@ import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { Sekali } from '../../client/index.ts'
 import { DataDir } from '../../cluster/local/data-dir.ts'
-import { LOOPBACK } from '../../cluster/local/ports.ts'
+import { LOOPBACK, leasePorts } from '../../cluster/local/ports.ts'
 import { ClusterProcesses } from '../../cluster/local/processes.ts'
 import { program } from './programs.ts'
 
-const BASE_PORT = 23_310
+const { basePort: BASE_PORT } = await leasePorts()
 const LINES = 20_000
 /** Of about 40 batches, these lose their first response, and the leader is killed while this one is on its way. */
 const LOST_BATCHES = [3, 12, 30]

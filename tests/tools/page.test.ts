@@ -9,10 +9,11 @@ import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { Sekali } from '../../client/index.ts'
 import { DataDir } from '../../cluster/local/data-dir.ts'
+import { leasePorts } from '../../cluster/local/ports.ts'
 import { ClusterProcesses } from '../../cluster/local/processes.ts'
 import { launchBrowser, openTab, type Tab } from './browser.ts'
 
-const BASE_PORT = 18_640
+const { basePort: BASE_PORT } = await leasePorts()
 const WIDE = { width: 1_280, height: 900 }
 const NARROW = { width: 360, height: 780 }
 const WAIT_MS = 60_000

@@ -11,7 +11,7 @@ import postgres from 'postgres'
 import { expect, test } from 'vitest'
 import { groupsAnswerSchema } from '../../client/contract/queue.ts'
 import { Sekali } from '../../client/sekali.ts'
-import { freeBasePort } from '../../cluster/local/ports.ts'
+import { leasePorts } from '../../cluster/local/ports.ts'
 import { startCluster } from '../../cluster/testing.ts'
 import { ROOT, program as shown } from '../cluster/docs/pages.ts'
 import { program } from './programs.ts'
@@ -35,7 +35,7 @@ async function startDatabase(directory: string): Promise<{ url: string; process:
   const options = { ...user, cwd: data, stdio: 'ignore' } as const
   const initialize = ['-D', data, '-A', 'trust', '-U', 'test', '--no-sync']
   execFileSync(program('initdb', 'postgresql'), initialize, options)
-  const port = await freeBasePort(1)
+  const { basePort: port } = await leasePorts()
   const serve = ['-D', data, '-k', data, '-h', '127.0.0.1', '-p', String(port)]
   const server = spawn(program('postgres', 'postgresql'), serve, options)
   return { url: `postgres://test@127.0.0.1:${port}/postgres`, process: server }

@@ -11,6 +11,7 @@ import { CloudEvent, HTTP } from 'cloudevents'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { Sekali } from '../../client/index.ts'
 import { Guard } from '../../cluster/local/guard.ts'
+import { leasePorts } from '../../cluster/local/ports.ts'
 import { isShown } from '../cluster/docs/doc-shell.ts'
 import { commandsOf, ROOT } from '../cluster/docs/pages.ts'
 import { launchBrowser } from './browser.ts'
@@ -19,8 +20,14 @@ import { Prometheus } from './prometheus.ts'
 const BIN = path.join(ROOT, 'node_modules', '.bin')
 const MARK = '--- next command ---'
 /** The page has the usual ports, which others on this machine may use. */
-const otherPorts = (text: string) => text.replaceAll('800', '1850').replaceAll('900', '1950')
-const PORTS = [18_501, 18_502, 18_503]
+const { basePort } = await leasePorts()
+/** 8000 and 9000 stand for the ports before those of n1. The shell of the guide computes `800$n`. */
+const otherPorts = (text: string) =>
+  text.replaceAll(/\b([89])00(\d|\$n)/g, (_, range, place) => {
+    const before = basePort - 1 + (range === '9' ? 1_000 : 0)
+    return place === '$n' ? `$((${before} + n))` : String(before + Number(place))
+  })
+const PORTS = [0, 1, 2].map((place) => basePort + place)
 const NODES = PORTS.map((port) => `https://localhost:${port}`)
 
 const page = readFileSync(path.join(ROOT, 'docs/operations.md'), 'utf8')

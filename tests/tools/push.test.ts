@@ -16,10 +16,11 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { type Group, groupsAnswerSchema } from '../../client/contract/queue.ts'
 import { Sekali } from '../../client/sekali.ts'
 import { DataDir } from '../../cluster/local/data-dir.ts'
+import { leasePorts } from '../../cluster/local/ports.ts'
 import { ClusterProcesses } from '../../cluster/local/processes.ts'
 
-const BASE_PORT = 23_410
-const RECEIVER_PORT = 23_419
+const { basePort: BASE_PORT, spare } = await leasePorts()
+const RECEIVER_PORT = spare()
 const RECEIVER = `http://127.0.0.1:${RECEIVER_PORT}`
 const COMMAND = path.join(import.meta.dirname, '..', '..', 'cluster', 'push.ts')
 const OLD_SECRET = `whsec_${btoa('0123456789abcdef0123456789abcdef')}`

@@ -9,10 +9,11 @@ import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { Sekali } from '../../client/index.ts'
 import { DataDir } from '../../cluster/local/data-dir.ts'
+import { leasePorts } from '../../cluster/local/ports.ts'
 import { ClusterProcesses, type NodeEnv } from '../../cluster/local/processes.ts'
 import { SteadyLoad } from './steady-load.ts'
 
-const BASE_PORT = 18_410
+const { basePort: BASE_PORT } = await leasePorts()
 const CLIENT = path.join(import.meta.dirname, '..', '..', 'cluster', 'client.ts')
 const PER_SECOND = 1_000
 const OPERATOR = 'token-of-the-operator'

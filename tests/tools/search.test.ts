@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { test } from 'vitest'
 import { DataDir } from '../../cluster/local/data-dir.ts'
-import { freeBasePort } from '../../cluster/local/ports.ts'
+import { leasePorts } from '../../cluster/local/ports.ts'
 import { ClusterProcesses } from '../../cluster/local/processes.ts'
 import { keepDigits } from '../../node/util/exact-number.ts'
 import { plainEvent, plainMatch } from '../node/machine/search/plain-scan.ts'
@@ -14,8 +14,7 @@ import { plainEvent, plainMatch } from '../node/machine/search/plain-scan.ts'
 const RELEASED = path.join(import.meta.dirname, '..', '..', '..', 'shared', 'released')
 const RELEASES = ['f166053', '6b9bb8f', '2edddd3']
 const SAMPLES = 8
-/** One range for all: a port is still free between its choice and the start of its node. */
-const FIRST_PORT = await freeBasePort(3 * RELEASES.length)
+const { basePort: FIRST_PORT } = await leasePorts()
 
 async function eventsOf(url: string, parameters: Record<string, string>, reviver?) {
   const events = []

@@ -15,11 +15,12 @@ import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Sekali } from '../../client/sekali.ts'
 import { DataDir } from '../../cluster/local/data-dir.ts'
+import { leasePorts } from '../../cluster/local/ports.ts'
 import { ClusterProcesses } from '../../cluster/local/processes.ts'
 import { until } from '../cluster/follow-world.ts'
 import { program, run } from './programs.ts'
 
-const BASE_PORT = 18_720
+const { basePort: BASE_PORT } = await leasePorts()
 const LINES = 6_000
 const LINES_AT_ONCE = 200
 const EXAMPLE = path.join(import.meta.dirname, '..', '..', 'docs', 'examples', 'syslog-ng.conf')

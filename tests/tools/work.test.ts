@@ -10,7 +10,7 @@ import { expect, test } from 'vitest'
 import { type GroupsAnswer, groupsAnswerSchema } from '../../client/contract/queue.ts'
 import { Sekali } from '../../client/sekali.ts'
 import { DataDir } from '../../cluster/local/data-dir.ts'
-import { freeBasePort } from '../../cluster/local/ports.ts'
+import { leasePorts } from '../../cluster/local/ports.ts'
 import { ClusterProcesses } from '../../cluster/local/processes.ts'
 
 const EVENTS = 100_000
@@ -29,7 +29,7 @@ interface Scene {
 
 async function withCluster(work: (scene: Scene) => Promise<void>): Promise<void> {
   const directory = mkdtempSync(path.join(tmpdir(), 'sekali-work-'))
-  const basePort = await freeBasePort(3)
+  const { basePort } = await leasePorts()
   const cluster = new ClusterProcesses({ dataDir: DataDir.open(directory), count: 3, basePort })
   const sekali = new Sekali({ nodes: cluster.urls })
   const workers: ChildProcess[] = []

@@ -12,12 +12,13 @@ import { promisify } from 'node:util'
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
 import { runDriver } from '../../../cluster/bench/driver-run.ts'
 import type { Report, Run } from '../../../cluster/bench/results.ts'
+import { leasePorts } from '../../../cluster/local/ports.ts'
 import { driver as nats } from '../../tools/nats/driver.mjs'
 
 const BENCH = path.join(import.meta.dirname, '..', '..', '..', 'cluster', 'bench.ts')
 const STUB_DRIVER = path.join(import.meta.dirname, 'stub-driver.mjs')
 const FORGETFUL_NODE = path.join(import.meta.dirname, 'forgetful-node.ts')
-const BASE_PORT = 18_320
+const { basePort: BASE_PORT } = await leasePorts()
 const run = promisify(execFile)
 
 // Each test starts several clusters, and the machine may be busy.

@@ -14,9 +14,10 @@ import { runChaos } from '../../../cluster/chaos/run.ts'
 import { liveLine } from '../../../cluster/chaos/view.ts'
 import type { StopWish } from '../../../cluster/cli/signals.ts'
 import { LedgerFile } from '../../../cluster/ledger/ledger-file.ts'
+import { leasePorts } from '../../../cluster/local/ports.ts'
 import { Liar } from './liar.ts'
 
-const BASE_PORT = 18_240
+const { basePort: BASE_PORT } = await leasePorts()
 const COMMANDS = path.join(import.meta.dirname, '..', '..', '..', 'cluster')
 const CYCLES = 2
 const run = promisify(execFile)

@@ -8,11 +8,12 @@ import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { Sekali } from '../../../client/sekali.ts'
 import { COMMANDS, helpText } from '../../../cluster/commands.mjs'
+import { leasePorts } from '../../../cluster/local/ports.ts'
 import { until } from '../follow-world.ts'
 import { isEndless, isShown, isStart, rewritten, run, SCRIPTS, scriptOf } from './doc-shell.ts'
 import { commandsOf, inlineCode, type Page, pages, parts, REASONS, ROOT } from './pages.ts'
 
-const BASE_PORT = 18_430
+const { basePort: BASE_PORT } = await leasePorts()
 const PAGES = pages()
 const runnable = ({ blocks }: Page) =>
   blocks.filter(

@@ -8,10 +8,11 @@ import path from 'node:path'
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
 import { Control } from '../../../cluster/local/control.ts'
 import { DataDir } from '../../../cluster/local/data-dir.ts'
+import { leasePorts } from '../../../cluster/local/ports.ts'
 import { ClusterProcesses } from '../../../cluster/local/processes.ts'
 
 const STUB = path.join(import.meta.dirname, 'stub-node.mjs')
-const BASE_PORT = 18_170
+const { basePort: BASE_PORT } = await leasePorts()
 const NEVER = 3_600
 
 let directory: string

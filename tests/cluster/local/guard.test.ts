@@ -7,6 +7,7 @@ import path from 'node:path'
 import { createInterface } from 'node:readline'
 import { expect, onTestFinished, test } from 'vitest'
 import { isAlive, markOf } from '../../../cluster/cli/running.ts'
+import { leasePorts } from '../../../cluster/local/ports.ts'
 import { until } from '../follow-world.ts'
 
 const ROOT = path.join(import.meta.dirname, '..', '..', '..')
@@ -30,7 +31,7 @@ const CLUSTER = `
   import { ClusterProcesses } from './cluster/local/processes.ts'
   const temporary = mkdtempSync(tmpdir() + '/sekali-guard-')
   const entry = './tests/cluster/local/stub-node.mjs'
-  const cluster = new ClusterProcesses({ dataDir: DataDir.open(temporary), count: 3, basePort: 18_340, entry, temporary })
+  const cluster = new ClusterProcesses({ dataDir: DataDir.open(temporary), count: 3, basePort: ${(await leasePorts()).basePort}, entry, temporary })
   cluster.startAll()
   await cluster.waitForAll()
   await cluster.kill('n3')

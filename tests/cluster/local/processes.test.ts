@@ -11,12 +11,12 @@ import type { Stats } from '../../../client/contract/state.ts'
 import { DataDir } from '../../../cluster/local/data-dir.ts'
 import { exitText } from '../../../cluster/local/exits.ts'
 import { agreedLeader, leaderOfAll } from '../../../cluster/local/leaders.ts'
-import { portsOf, refuseBusyPorts } from '../../../cluster/local/ports.ts'
+import { leasePorts, portsOf, refuseBusyPorts } from '../../../cluster/local/ports.ts'
 import { ProcessLog } from '../../../cluster/local/process-log.ts'
 import { type ClusterOptions, ClusterProcesses } from '../../../cluster/local/processes.ts'
 
 const STUB = path.join(import.meta.dirname, 'stub-node.mjs')
-const BASE_PORT = 18_140
+const { basePort: BASE_PORT } = await leasePorts()
 const cleanUps: (() => unknown)[] = []
 
 afterEach(async () => {
@@ -248,7 +248,7 @@ describe('ports', () => {
     const { port } = server.address() as { port: number }
 
     await expect(refuseBusyPorts(1, port)).rejects.toThrow(`port ${port} on 127.0.0.1 is in use`)
-    await refuseBusyPorts(1, BASE_PORT + 50)
+    await refuseBusyPorts(1, BASE_PORT + 30)
   })
 })
 

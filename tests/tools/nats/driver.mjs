@@ -10,6 +10,7 @@ import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { AckPolicy, jetstream, jetstreamManager } from '@nats-io/jetstream'
 import { connect } from '@nats-io/transport-node'
+import { leasePorts } from '../../../cluster/local/ports.ts'
 import { Link } from './link.mjs'
 
 const NODES = [0, 1, 2]
@@ -18,8 +19,9 @@ const BATCH_EVENTS = 100
 const START_MS_MAX = 30_000
 /** The error for a copy whose first one is not committed yet. A sender then tries again. */
 const FIRST_COPY_IN_FLIGHT = 10158
-const portOf = (node) => 14_221 + node
-const routeOf = (node) => `127.0.0.1:${14_231 + node}`
+const { basePort } = await leasePorts()
+const portOf = (node) => basePort + node
+const routeOf = (node) => `127.0.0.1:${basePort + NODES.length + node}`
 
 export const driver = {
   name: 'nats',
