@@ -1,7 +1,9 @@
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { defineConfig, type TestUserConfig } from 'vitest/config'
+import { cpuReporter } from './tests/cpu-reporter.ts'
 import { retryReporter } from './tests/retry-reporter.ts'
+import { LONG, PROCESSES } from './tests/suites.ts'
 
 /** All files of a project run in the same few processes, which load our modules once: a third less CPU time. */
 const shared = { isolate: false }
@@ -28,22 +30,28 @@ const patience = {
   expect: { poll: { timeout: 60_000 } },
 }
 
-// One project a folder, so that `vitest run --project raft` tests one layer alone.
-const project = (name: string, include: string[], extra: object = {}) => ({
-  test: { name, include, environment: 'node' as const, env, experimental, ...patience, ...extra },
+const project = (name: string, include: string[], extra: object) => ({
+  test: { name, include, env, experimental, ...patience, ...extra },
 })
 
-/** `npm test`: it needs nothing but npm. */
+/** `npm test`: every file that no other suite claims. It needs nothing but npm. */
 const test: TestUserConfig = {
   maxWorkers: 2,
+  reporters: ['default', retryReporter, cpuReporter],
   projects: [
-    project('raft', ['tests/raft/**/*.test.ts'], shared),
-    project('node', ['tests/node/**/*.test.ts'], shared),
-    project('client', ['tests/client/**/*.test.ts'], shared),
-    project('repository', ['tests/*.test.ts']),
-    project('simulation', ['tests/simulation/**/*.test.ts']),
-    project('cluster', ['tests/cluster/**/*.test.ts'], shared),
-    project('model', ['tests/model/*.test.ts']),
+    project('quick', ['tests/**/*.test.ts'], {
+      exclude: [...PROCESSES, ...LONG, 'tests/{tools,packages,compose}/**'],
+      setupFiles: ['tests/cpu-time.ts'],
+      ...shared,
+    }),
+  ],
+}
+
+const processes: TestUserConfig = {
+  maxWorkers: 2,
+  projects: [
+    project('processes', PROCESSES, shared),
+    project('long', LONG, { sequence: { groupOrder: 1 } }),
   ],
 }
 
@@ -56,6 +64,7 @@ const suite = (name: string, extra: object): TestUserConfig => ({
 /** Chosen by `--mode`. */
 const MODES: Record<string, TestUserConfig> = {
   test,
+  processes,
   // Other people's programs (Chromium, Prometheus, syslog-ng …), as Debian packages them.
   tools: suite('tools', {}),
   // Installs what `npm run build` has made into new projects.
@@ -68,7 +77,7 @@ const MODES: Record<string, TestUserConfig> = {
     ...patience,
     include: [
       'tests/raft/**/*.test.ts',
-      'tests/simulation/{example,crash-points,kept-seeds}.test.ts',
+      'tests/simulation/{example,crash-points,all-kept-seeds}.test.ts',
     ],
     coverage: {
       enabled: true,

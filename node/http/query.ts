@@ -49,12 +49,24 @@ function decode(text: string, name: string): string {
   }
 }
 
+/** The conversion takes half of the time in which a node builds its routes. Shards and tests build them often. */
+const parametersBySchema = new WeakMap<z.ZodObject, ReadonlyMap<string, Parameter>>()
+
+function parametersOf(schema: z.ZodObject): ReadonlyMap<string, Parameter> {
+  let parameters = parametersBySchema.get(schema)
+  if (parameters === undefined) {
+    const { properties = {} } = z.toJSONSchema(schema, { io: 'input' })
+    parameters = new Map(Object.entries(properties as Record<string, Parameter>))
+    parametersBySchema.set(schema, parameters)
+  }
+  return parameters
+}
+
 /** Reads the query of a URL. Numbers must be decimal: `1e3` and `0x10` are refused. */
 export function queryReader<Schema extends z.ZodObject>(
   schema: Schema,
 ): (url: string) => z.output<Schema> {
-  const { properties = {} } = z.toJSONSchema(schema, { io: 'input' })
-  const known = new Map(Object.entries(properties as Record<string, Parameter>))
+  const known = parametersOf(schema)
   return (url) => {
     const mark = url.indexOf('?')
     const given: Record<string, unknown> = {}

@@ -2,6 +2,8 @@
 // longer the very run of its story; it stays because the neighbourhood of a bug is worth another look.
 
 import type { Scenario } from './faults/faults.ts'
+import { overridesOf } from './faults/swarm.ts'
+import { runSeed, type SeedResult } from './run/run-seed.ts'
 
 export interface KeptSeed {
   readonly seed: number
@@ -11,6 +13,12 @@ export interface KeptSeed {
   readonly changesMembers?: true
   readonly sleeps?: true
   readonly story: string
+}
+
+export function runKept(kept: KeptSeed): Promise<SeedResult> {
+  const { seed, seconds = 30, scenario, changesMembers = false, sleeps = false } = kept
+  const overrides = scenario ? overridesOf(scenario) : { changesMembers, sleeps }
+  return runSeed({ seed, seconds, overrides })
 }
 
 export const KEPT_SEEDS: readonly KeptSeed[] = [

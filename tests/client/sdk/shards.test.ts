@@ -306,11 +306,16 @@ test('a lock protects the names with its first level, and no others', async () =
 })
 
 test('if one shard refuses, the error has the outcome of every event', async () => {
-  const { sekali, nodes } = await startShards()
+  const nodes = await nodesWith({})
   nodes[1]!.replica.clusterFull = true
   const events = [event('orders'), event('payments'), event('users')]
+  const world = new World()
+  let answered = 0
+  const count = (what) => (answered += what === '/publish answered' ? 1 : 0)
 
-  const error = await sekali.publish(events, { deadlineMs: 1_500 }).catch((reason) => reason)
+  const published = clientWithin(() => nodes, count, world).publish(events, { deadlineMs: 1_500 })
+  await expect.poll(() => answered).toBe(3)
+  const error = await world.failure(published)
 
   expect(error).toMatchObject({ code: 'disk_full', retryable: true })
   expect(error.events).toEqual(events)
@@ -334,7 +339,11 @@ const nodesWith = (places: Record<string, number>) =>
   Promise.all([0, 1, 2].map((number) => startNode({ shard: { number, of: 3, places } })))
 
 /** A client without a network. The nodes may be replaced, and `asked` sees each request and answer. */
-function clientWithin(nodes: () => readonly TestNode[], asked: (what: string) => void = () => {}) {
+function clientWithin(
+  nodes: () => readonly TestNode[],
+  asked: (what: string) => void = () => {},
+  world = new World(),
+) {
   const request = async (url: string, { method, path, body }: HttpRequest): Promise<HttpAnswer> => {
     const shard = Number(new URL(url).port) - 8000
     const headers = { 'content-type': 'application/json' }
@@ -346,7 +355,7 @@ function clientWithin(nodes: () => readonly TestNode[], asked: (what: string) =>
   }
   const transport = { request, close: () => {} }
   const shards = [0, 1, 2].map((shard) => `http://127.0.0.1:${8000 + shard}`)
-  return new Sekali({ shards }, { ...new World().ports(), transport })
+  return new Sekali({ shards }, { ...world.ports(), transport })
 }
 
 test('a message is done only after its result is stored in the other shard', async () => {

@@ -141,6 +141,8 @@ describe('cut', () => {
   })
 
   test('refuse closes both sockets, also while one of them is ending', async () => {
+    const sockets = () => process.getActiveResourcesInfo().filter((it) => it === 'TCPSocketWrap')
+    const ofOtherFiles = sockets().length
     const direct = dial((server.address() as AddressInfo).port, '127.0.0.1')
     while (far.length === 0) await turn()
     far[0]!.socket.once('data', () => proxy.set({ cut: 'refuse' }))
@@ -152,9 +154,7 @@ describe('cut', () => {
     await b.closes()
     direct.destroy()
 
-    const sockets = () => process.getActiveResourcesInfo().filter((it) => it === 'TCPSocketWrap')
-    for (let turns = 0; turns < 20; turns += 1) await turn()
-    expect(sockets()).toEqual([])
+    await expect.poll(() => sockets().length).toBeLessThanOrEqual(ofOtherFiles)
   })
 
   test.each(['drop', 'hold'] as const)(

@@ -173,7 +173,8 @@ describe('before the handshake', () => {
     expect(answer.headers.get('upgrade')).toBe(PEER_PROTOCOL)
     expect(answer.headers.get('content-type')).toBe('application/problem+json')
     expect(await answer.json()).toMatchObject({ code: 'upgrade_required', status: 426 })
-    expect(notesOf('strayConnection')).toEqual(['http'])
+    // `fetch` may open a second connection, which sends nothing.
+    expect(notesOf('strayConnection')).toContain('http')
   })
 
   test("B51 a client's valid publish is refused", async () => {

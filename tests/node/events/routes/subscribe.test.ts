@@ -397,7 +397,7 @@ test('who does not read is not sent to: it costs little, and has all of it when 
   expect(sent).toBeLessThan(40_000_000) // what the system's buffers take, of 80 MB
 
   stream.answer.resume()
-  await stream.until(({ chunks }) => chunks.slice(-20).join('').includes('"19-15"'))
+  await stream.until(({ chunks }) => chunks.slice(-2).join('').includes('"19-15"'))
   expect(stream.ids).toEqual(Array.from({ length: 320 }, (_, place) => place + 1))
 })
 

@@ -1,0 +1,19 @@
+// The test files that are too slow for `npm test`.
+
+/** `npm run test:processes`: these start processes or threads, or take long. They need nothing but npm. */
+export const PROCESSES = [
+  'tests/cluster/{client,follow,hook,payloads,refusals,rejoin,retention,self-repair,setup,shards,testing,windows}.test.ts',
+  'tests/cluster/backup/{restore,shards}.test.ts',
+  'tests/cluster/{bench/bench,chaos/chaos,cli/run-message}.test.ts',
+  'tests/cluster/docs/*.test.ts',
+  'tests/cluster/local/{control,guard,node-program,processes}.test.ts',
+  'tests/node/http/openapi/tools.test.ts',
+  'tests/unused.test.ts',
+]
+
+/** The same command runs these afterwards. They keep both cores busy, and would starve real nodes. */
+export const LONG = [
+  'tests/model/*.test.ts',
+  'tests/simulation/{all-kept-seeds,crash-points,scenarios}.test.ts',
+  'tests/node/machine/events/histories.test.ts',
+]
