@@ -33,6 +33,6 @@ export function memberListText(members: readonly Address[]): string {
 }
 
 export function parseMemberList(text: string): Address[] {
-  const pairs = [...text.matchAll(/([^\s=]+)=(\S*)/g)]
+  const pairs = [...text.matchAll(/(?:^|\s)([^\s=]+)=(\S*)/g)]
   return pairs.map(([, id, url]) => ({ node_id: id!, url: url || null }))
 }

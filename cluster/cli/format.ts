@@ -2,9 +2,7 @@
 
 /** 1234567 → 1,234,567 */
 export function grouped(value: number): string {
-  return Math.round(value)
-    .toString()
-    .replace(/\B(?=(\d{3})+$)/g, ',')
+  return String(Math.round(value)).replace(/\B(?=(\d{3}){1,6}$)/g, ',')
 }
 
 /** 0.4 → 0.4 ms, 12.34 → 12.3 ms, 1234 → 1,234 ms */

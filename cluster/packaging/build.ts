@@ -66,7 +66,7 @@ async function buildProgram(): Promise<void> {
 /** The package has no other pages. So a link to one becomes its place in the repository. */
 function withoutLinksOutside(page: string): string {
   const text = readFileSync(path.join(ROOT, page), 'utf8')
-  return text.replaceAll(/\[([^\]]+)\]\(\.\.\/([^)#]+)[^)]*\)/g, '$1 (`$2`)')
+  return text.replaceAll(/\[([^[\]]+)\]\(\.\.\/([^[)#]+)(?:#[^[)]*)?\)/g, '$1 (`$2`)')
 }
 
 /** The types of a file that takes none from other files. */

@@ -19,9 +19,13 @@ export const shardPlaces = z.string().transform((text, context) => {
   const places = new Map<string, number>()
   const refuse = (message: string) => context.addIssue({ code: 'custom', message })
   for (const item of text.split(',')) {
-    const [, written = '', shard] = /^\s*(.+?)\s*:\s*(\d{1,2})\s*$/.exec(item) ?? []
+    const colon = item.lastIndexOf(':')
+    const [written, shard] = [
+      item.slice(0, Math.max(0, colon)).trim(),
+      item.slice(colon + 1).trim(),
+    ]
     const name = decoded(written)
-    if (shard === undefined || name === null) {
+    if (!/^\d{1,2}$/.test(shard) || !name) {
       refuse('must be written as orders:0,logs:2; in a name, write a comma as %2C and % as %25')
       continue
     }

@@ -41,7 +41,7 @@ const peers = z
 const plainUrl = z
   .string()
   .refine(isPlainUrl, 'must be an http: or https: URL without credentials, query or fragment')
-  .transform((text) => text.replace(/\/+$/, ''))
+  .transform((text) => text.replace(/(?<!\/)\/+$/, ''))
 
 const allowedHosts = z
   .string()

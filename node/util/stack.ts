@@ -5,7 +5,7 @@
 
 import { findSourceMap } from 'node:module'
 
-const PLACE = /(file:\/\/\S+?):(\d+):(\d+)/g
+const PLACE = /(?<=\s\(?)(file:\/\/\S+):(\d+):(\d+)/g
 
 /** Call this when the program is loaded. */
 export function mapStacksOnlyWhenAsked(): void {

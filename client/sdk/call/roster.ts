@@ -198,7 +198,7 @@ function nodeUrl(text: string): string {
   if (!URL.canParse(text) || !isHttp(text))
     throw new TypeError(`nodes: ${text} is not an http(s) URL`)
   const { origin, pathname } = new URL(text)
-  return origin + pathname.replace(/\/+$/, '')
+  return origin + pathname.replace(/(?<!\/)\/+$/, '')
 }
 
 function isHttp(url: string): boolean {

@@ -84,7 +84,7 @@ export class HttpTransport implements Transport {
       pool: dispatcher ?? this.#newPool(origin, connectionsPerNode),
       waiting: dispatcher ?? this.#newPool(origin, null),
       origin,
-      prefix: pathname.replace(/\/+$/, ''),
+      prefix: pathname.replace(/(?<!\/)\/+$/, ''),
       lookup: null,
     }
     // An IPv6 address stands in brackets, and is no name.

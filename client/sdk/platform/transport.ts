@@ -69,7 +69,7 @@ export function headersOf(body: string | null, token: string | undefined): Recor
 
 /** `url`: that of a node. If it has a path, the path of the API is added to it. */
 export function addressOf(url: string, path: string): string {
-  return url.replace(/\/+$/, '') + path
+  return url.replace(/(?<!\/)\/+$/, '') + path
 }
 
 /** Errors with these codes come before any byte of the request is sent. */

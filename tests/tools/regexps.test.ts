@@ -1,0 +1,71 @@
+// No regular expression of the product needs more than linear time. recheck decides most of them by
+// their automaton, and tries the others with a seeded search for slow inputs.
+
+import { globSync, readFileSync } from 'node:fs'
+import path from 'node:path'
+import { runInNewContext } from 'node:vm'
+import { check } from 'recheck'
+import ts from 'typescript'
+import { expect, test } from 'vitest'
+
+const ROOT = path.join(import.meta.dirname, '../..')
+/** Its expression is made of a query: at most 48 literal bytes, without a quantifier. */
+const BUILT_FROM_INPUT = 'node/machine/search/text-filter.ts'
+
+/** Each literal, and each `new RegExp` with the constants of its file filled in. */
+function expressionsIn(file) {
+  const text = readFileSync(path.join(ROOT, file), 'utf8')
+  const source = ts.createSourceFile(file, text, ts.ScriptTarget.Latest, true)
+  const constants = new Map(
+    source.statements
+      .filter(ts.isVariableStatement)
+      .flatMap(({ declarationList }) => declarationList.declarations)
+      .map(({ name, initializer }) => [name.getText(), initializer]),
+  )
+  const evaluate = (node) => runInNewContext(node.getText(), scope)
+  // A parameter stands for a name that the program itself gives.
+  const scope = new Proxy(
+    {},
+    {
+      has: () => true,
+      get: (_, name) =>
+        constants.has(name) ? evaluate(constants.get(name)) : (globalThis[name] ?? 'name'),
+    },
+  )
+  const found = []
+  const visit = (node) => {
+    const isCall = ts.isNewExpression(node) || ts.isCallExpression(node)
+    const isBuilt = isCall && node.expression.getText() === 'RegExp' && file !== BUILT_FROM_INPUT
+    if (isBuilt || ts.isRegularExpressionLiteral(node)) {
+      const { line } = source.getLineAndCharacterOfPosition(node.getStart())
+      found.push({ place: `${file}:${line + 1}`, expression: evaluate(node) })
+    }
+    ts.forEachChild(node, visit)
+  }
+  visit(source)
+  return found
+}
+
+/** Null for an expression that is linear. */
+async function faultOf({ source, flags }) {
+  const { status, complexity, error } = await check(source, flags, { timeout: 60_000 })
+  return status === 'safe' ? null : (complexity?.summary ?? error.kind)
+}
+
+test('the check tells a quadratic expression from a linear one', async () => {
+  expect([await faultOf(/0+$/), await faultOf(/^0+/)]).toEqual(['2nd degree polynomial', null])
+})
+
+test('every regular expression of the product is linear', async () => {
+  const files = globSync('{raft,node,client,cluster}/**/*.{ts,mjs}', { cwd: ROOT })
+  const expressions = files.flatMap(expressionsIn)
+
+  const slow = []
+  for (const { place, expression } of expressions) {
+    const fault = await faultOf(expression)
+    if (fault !== null) slow.push(`${place} ${expression}: ${fault}`)
+  }
+
+  expect(expressions.length).toBeGreaterThan(150)
+  expect(slow).toEqual([])
+})
