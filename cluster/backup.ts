@@ -8,6 +8,7 @@ import { explained, type Saved, saveInto } from './backup/save.ts'
 import { CommandError, runCommand, UsageError, type ValuesOf } from './cli/args.ts'
 import { grouped, table } from './cli/format.ts'
 import { prefixOf, scopeOf } from './cli/shards.ts'
+import { linesOf, print, say } from './cli/terminal.ts'
 
 type Values = ValuesOf<'backup'>
 
@@ -65,7 +66,7 @@ async function save(dir: string, target: Target, { local, check }: Values): Prom
         warn(`${prefix}${folder}: ${damage}. ${good}. Saving the rest again now`)
       },
     })
-    process.stdout.write(`${prefix}${folder}: ${described(saved, local)}\n`)
+    print(`${prefix}${folder}: ${described(saved, local)}`)
     if (wasDamaged)
       warn(`${prefix}the new backup needs no damaged file, and the next one builds on it`)
     if (saved.isOlder) {
@@ -98,7 +99,7 @@ async function list(dir: string, { check }: Values): Promise<number> {
     if (backups.length === 0) continue
     count += backups.length
     isDamaged ||= backups.some(({ damage }) => damage !== null)
-    process.stdout.write(`${folder}:\n${tableOf(backups)}`)
+    print(`${folder}:`, ...linesOf(tableOf(backups)))
   }
   if (count === 0) throw new CommandError(`${dir} has no backup`)
   return isDamaged ? 1 : 0
@@ -116,5 +117,5 @@ function tableOf(backups: readonly Listed[]): string {
 }
 
 function warn(text: string): void {
-  process.stderr.write(`sekali backup: ${text}\n`)
+  say(`sekali backup: ${text}`)
 }

@@ -55,7 +55,7 @@ async function main(values: ValuesOf<'bench'>): Promise<number> {
   })
   clearInterval(drawing)
   screen.clear()
-  screen.print(`\n${reportLines(report).join('\n')}`)
+  screen.print('', ...reportLines(report).join('\n').split('\n'))
   if (values.json !== undefined) {
     writeFileSync(values.json, `${JSON.stringify(report, null, 1)}\n`)
     screen.print(`written to ${values.json}`)

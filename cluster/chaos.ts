@@ -7,6 +7,7 @@ import { randomInt } from 'node:crypto'
 import { mkdtempSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
+import { stripVTControlCharacters } from 'node:util'
 import { ComposeEngine } from './chaos/compose-engine.ts'
 import { htmlReport } from './chaos/html.ts'
 import { ProcessEngine } from './chaos/process-engine.ts'
@@ -67,13 +68,13 @@ async function main(values: Options): Promise<number> {
         showEveryMs: screen.redraws ? TERMINAL_REFRESH_MS : LINE_EVERY_MS,
         show: (moment) => {
           if (screen.redraws) screen.draw(liveBlock(moment))
-          else screen.print(liveLine(moment))
+          else screen.print(stripVTControlCharacters(liveLine(moment)))
         },
       },
       { scenario, seed, ...limits, rate, duplicateShare, exclusive },
     )
     screen.clear()
-    screen.print(reportLines(report).join('\n'))
+    screen.print(...reportLines(report))
     for (const file of writeReport(report, values)) screen.print(`written: ${path.resolve(file)}`)
     return faultsFound(report).length === 0 ? 0 : 1
   } finally {

@@ -7,6 +7,7 @@ import { existsSync } from 'node:fs'
 import { CommandError, decimalNumber, runCommand, UsageError, type ValuesOf } from './cli/args.ts'
 import { NodeClient } from './cli/node-client.ts'
 import { type Scope, scopeOf } from './cli/shards.ts'
+import { print, say } from './cli/terminal.ts'
 import { presentMembers } from './compare/members.ts'
 import { openInput } from './input/file.ts'
 import type { RawLine } from './input/lines.ts'
@@ -33,11 +34,11 @@ async function main(values: ValuesOf<'check'>): Promise<number> {
 
   let isClean = true
   for (const [place, { urls, name }] of scope.shards.entries()) {
-    if (name !== null) process.stdout.write(`${name}\n`)
+    if (name !== null) print(name)
     const members = await presentMembers(urls, values.nodes !== undefined)
     if (!(await checkNodes(readers[place]!.ledger, members, 1_000 * waitS))) isClean = false
   }
-  process.stdout.write(isClean ? 'PROVED\n' : 'DISPROVED\n')
+  print(isClean ? 'PROVED' : 'DISPROVED')
   return isClean ? 0 : 1
 }
 
@@ -61,7 +62,7 @@ async function checkNodes(
     await Promise.all(nodes.map((node) => node.close()))
   }
   const verdict = ledger.verdict()
-  process.stdout.write(`${verdictLines(verdict, nodes.length).join('\n')}\n`)
+  print(...verdictLines(verdict, nodes.length))
   return verdict.clean
 }
 
@@ -79,7 +80,7 @@ async function readLedger(path: string, readers: readonly LedgerReader[]): Promi
     }
     const end = last === null ? '' : jsonOf(last)
     if (isJson(end)) read(end)
-    else if (end !== '') process.stderr.write(`${CUT}\n`)
+    else if (end !== '') say(CUT)
   } catch (error) {
     if (!(error instanceof LedgerLineError || error instanceof CommandError)) throw error
     const place = error instanceof LedgerLineError ? `${path}, ` : ''

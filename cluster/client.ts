@@ -16,6 +16,7 @@ import {
 } from '../client/contract/clients-file.ts'
 import { CommandError, runCommand, UsageError, type ValuesOf, wholeNumber } from './cli/args.ts'
 import { changeSettingsFile } from './cli/settings-file.ts'
+import { print, say } from './cli/terminal.ts'
 
 type Values = ValuesOf<'client'>
 type Client = ClientsFile['clients'][number]
@@ -40,10 +41,10 @@ await runCommand('client', async (values) => {
       return rotate(path, values)
     case 'remove':
       change(path, false, (clients) => clients.toSpliced(placeOf(clients, values.name), 1))
-      process.stdout.write(`${values.name} is removed from ${path}\n`)
+      print(`${values.name} is removed from ${path}`)
       return 0
     case 'list':
-      for (const client of read(path, false)) process.stdout.write(`${described(client)}\n`)
+      for (const client of read(path, false)) print(described(client))
       return 0
     default:
       throw new UsageError('ACTION must be add, rotate, remove or list')
@@ -87,7 +88,7 @@ function rotate(path: string, values: Values): number {
     return clients.with(place, { ...client, tokens: [...old, entry] })
   })
   show(token)
-  if (old.length > 0) process.stderr.write(`Its other tokens end at ${endsAt} or earlier.\n`)
+  if (old.length > 0) say(`Its other tokens end at ${endsAt} or earlier.`)
   return 0
 }
 
@@ -102,8 +103,8 @@ function endingBy(endsAt: string, tokens: readonly Token[]): Token[] {
 
 /** Only the token is written to standard output, so that a script can read it. */
 function show(token: string): void {
-  process.stderr.write('The token, which is shown only now:\n')
-  process.stdout.write(`${token}\n`)
+  say('The token, which is shown only now:')
+  print(token)
 }
 
 function drawToken(until?: string): { token: string; entry: Token } {

@@ -9,6 +9,7 @@ import { decimalNumber, runCommand, UsageError, type ValuesOf } from './cli/args
 import { NodeClient } from './cli/node-client.ts'
 import { IS_IT_RUNNING } from './cli/nodes.ts'
 import { scopeOf } from './cli/shards.ts'
+import { linesOf, print } from './cli/terminal.ts'
 import { meet, type WatchedNode } from './compare/meeting.ts'
 import { presentMembers } from './compare/members.ts'
 import { type DigestLook, judge, NodeHistory, sideBySide } from './compare/verdict.ts'
@@ -22,7 +23,7 @@ async function main(values: ValuesOf<'compare'>): Promise<number> {
   const { shards } = await scopeOf(values, { waitMs: 1_000 * waitS })
   let code = 0
   for (const { urls, name } of shards) {
-    if (name !== null) process.stdout.write(`${name}\n`)
+    if (name !== null) print(name)
     const members = await presentMembers(urls, values.nodes !== undefined)
     code = Math.max(code, await compareNodes(members, waitS, values['allow-missing']))
   }
@@ -44,10 +45,9 @@ async function compareNodes(
     const digests = meeting.index === null ? await latestDigests(nodes) : null
     const histories = nodes.map((node) => node.history)
     const verdict = judge(histories, meeting, digests, allowMissing)
-    process.stdout.write(sideBySide(histories, meeting.index))
-    for (const finding of verdict.findings) process.stdout.write(`${finding}\n`)
+    print(...linesOf(sideBySide(histories, meeting.index)), ...verdict.findings)
     const isAnyThere = histories.some(({ latest }) => latest !== null)
-    if (!isAnyThere) process.stdout.write(`${IS_IT_RUNNING}\n`)
+    if (!isAnyThere) print(IS_IT_RUNNING)
     return verdict.equal ? 0 : 1
   } finally {
     await Promise.all(nodes.map((node) => node.client.close()))

@@ -16,6 +16,7 @@ import {
 } from '../client/contract/hooks-file.ts'
 import { CommandError, runCommand, UsageError, type ValuesOf } from './cli/args.ts'
 import { changeSettingsFile } from './cli/settings-file.ts'
+import { print, prompt, say } from './cli/terminal.ts'
 import { encodingOf } from './input/encoding.ts'
 
 type Values = ValuesOf<'hook'>
@@ -33,7 +34,7 @@ await runCommand('hook', async (values) => {
       remove(path, values)
       return 0
     case 'list':
-      for (const hook of read(path, false)) process.stdout.write(`${described(hook)}\n`)
+      for (const hook of read(path, false)) print(described(hook))
       return 0
     default:
       throw new UsageError('ACTION must be add, remove or list')
@@ -54,7 +55,7 @@ async function add(path: string, values: Values): Promise<void> {
     if (hooks.every((other) => other.name !== name)) return [...hooks, hook]
     throw new CommandError(`${path} has a hook ${name} already; --rotate gives it a new secret`)
   })
-  process.stdout.write(`${described(hook)}\n`)
+  print(described(hook))
 }
 
 async function addSecret(path: string, values: Values): Promise<void> {
@@ -70,7 +71,7 @@ async function addSecret(path: string, values: Values): Promise<void> {
     if (secrets.length > 2) throw new CommandError(`${name} can have two secrets; see: ${retire}`)
     return [{ ...hook, secrets }]
   })
-  process.stdout.write(`${name} accepts both secrets. When the sender has switched: ${retire}\n`)
+  print(`${name} accepts both secrets. When the sender has switched: ${retire}`)
 }
 
 function remove(path: string, values: Values): void {
@@ -85,7 +86,7 @@ function remove(path: string, values: Values): void {
     return [{ ...hook, secrets: hook.secrets.slice(1) }]
   })
   const what = values['old-secret'] ? `the old secret of ${name}` : name
-  process.stdout.write(`${what} is removed from ${path}\n`)
+  print(`${what} is removed from ${path}`)
 }
 
 function nameIn({ name }: Values): string {
@@ -130,10 +131,10 @@ function decoded(bytes: Buffer, where: string): string {
 /** Without an output stream, readline does not echo. */
 async function ask(): Promise<string> {
   const lines = createInterface({ input: process.stdin, terminal: true })
-  process.stderr.write('Signing secret (not shown): ')
+  prompt('Signing secret (not shown): ')
   const { value = '' } = await lines[Symbol.asyncIterator]().next()
   lines.close()
-  process.stderr.write('\n')
+  say('')
   return value
 }
 

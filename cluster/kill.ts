@@ -3,11 +3,12 @@
 
 import { decimalNumber, runCommand } from './cli/args.ts'
 import { seconds } from './cli/format.ts'
+import { print } from './cli/terminal.ts'
 import { giveOrder } from './local/orders.ts'
 
 await runCommand('kill', async ({ node, data, for: away }) => {
   const query = away && `?for=${decimalNumber('--for', away, { min: 0, max: 3_600 })}`
   const killed = await giveOrder({ action: 'kill', node, data, ...(query && { query }) })
-  process.stdout.write(`${killed.node} is killed; it starts again in ${seconds(killed.for!)}\n`)
+  print(`${killed.node} is killed; it starts again in ${seconds(killed.for!)}`)
   return 0
 })

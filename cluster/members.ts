@@ -12,6 +12,7 @@ import { CommandError, decimalNumber, runCommand, UsageError, type ValuesOf } fr
 import { hasCaughtUp, isAtRest, isRetired, membersLine, removalWarning } from './cli/member-text.ts'
 import { Complaints, tokenOf } from './cli/nodes.ts'
 import { inEachShard } from './cli/one-call.ts'
+import { say } from './cli/terminal.ts'
 
 /** Short, because a mistyped id waits for all of it. */
 const CONNECT_MS = 15_000
@@ -40,7 +41,7 @@ class Members {
 
   constructor(nodes: readonly string[], print: Print) {
     const token = tokenOf()
-    const complaints = new Complaints(nodes, (text) => process.stderr.write(`${text}\n`))
+    const complaints = new Complaints(nodes, say)
     const onRetry: Complaints['retrying'] = (retry) => {
       if (this.#tries === null) return
       const cause = this.#tries.last?.cause
@@ -113,7 +114,7 @@ class Members {
         const untilMs = change.waitMs === null ? upgradedMs + CONNECT_MS : startMs + change.waitMs
         if (nowMs >= untilMs) throw error
         const reason = isUpgrading ? `the upgrade: ${error.message}` : `${change.id} to connect`
-        if (!told.has(reason)) process.stderr.write(`waiting for ${reason}\n`)
+        if (!told.has(reason)) say(`waiting for ${reason}`)
         told.add(reason)
       }
       await sleep(POLL_MS)

@@ -13,6 +13,7 @@ import { decimalNumber, runCommand, UsageError, type ValuesOf, wholeNumber } fro
 import { addressOf, Complaints, shardsOf, tokenOf } from './cli/nodes.ts'
 import { PAYLOADS_AS_TEXT } from './cli/payload-text.ts'
 import { listenForStop, type StopWish } from './cli/signals.ts'
+import { linesOf, print, say } from './cli/terminal.ts'
 import { Display } from './publish/display.ts'
 import { type Input, lineInput, ndjsonInput, untilStopped } from './publish/input.ts'
 import { PublishLedger } from './publish/ledger.ts'
@@ -65,11 +66,11 @@ async function main(values: Options): Promise<number> {
     stop.release()
   }
   const { errors, failures } = tally
-  for (const { place, reason } of failures) process.stderr.write(`${place}: ${reason}\n`)
-  if (errors > failures.length) process.stderr.write(`and ${errors - failures.length} more\n`)
+  for (const { place, reason } of failures) say(`${place}: ${reason}`)
+  if (errors > failures.length) say(`and ${errors - failures.length} more`)
   const note = input.note?.() ?? null
-  if (note !== null) process.stderr.write(`${note}\n`)
-  process.stdout.write(finalTable({ tally, elapsedMs: display.elapsedMs() }))
+  if (note !== null) say(note)
+  print(...linesOf(finalTable({ tally, elapsedMs: display.elapsedMs() })))
   if (errors > 0) return 1
   return stop.isAsked() && !values.follow ? INTERRUPTED : 0
 }
@@ -106,7 +107,7 @@ function syntheticInput(values: Options, env: NodeJS.ProcessEnv, stop: StopWish)
     values.seed === undefined
       ? randomBytes(6).readUIntBE(0, 6)
       : wholeNumber('--seed', values.seed, { min: 0, max: Number.MAX_SAFE_INTEGER })
-  if (values.seed === undefined) process.stderr.write(`seed ${seed}\n`)
+  if (values.seed === undefined) say(`seed ${seed}`)
   const source = syntheticEvents({
     events,
     duplicateShare: decimalNumber(shareName, share, { min: 0, max: 1 }),

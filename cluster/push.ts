@@ -18,6 +18,7 @@ import { CommandError, runCommand, UsageError, type ValuesOf, wholeNumber } from
 import { Complaints, tokenOf } from './cli/nodes.ts'
 import { scopeOf } from './cli/shards.ts'
 import { listenForStop } from './cli/signals.ts'
+import { say } from './cli/terminal.ts'
 import { encodingOf } from './input/encoding.ts'
 
 const SECONDS = { min: 1, max: VISIBILITY_SECONDS_MAX }
@@ -150,8 +151,4 @@ async function linesOf(option: string, file: string): Promise<string[]> {
 
 function reasonOf(error: unknown): string {
   return (error as Error).message.slice(0, REASON_LENGTH_MAX)
-}
-
-function say(text: string): void {
-  process.stderr.write(`${text}\n`)
 }

@@ -9,13 +9,13 @@ import { PAGE_LIMIT_MAX } from '../client/contract/limits.ts'
 import { SekaliError } from '../client/errors.ts'
 import { type EventsQuery, Sekali } from '../client/sekali.ts'
 import { CommandError, runCommand, type ValuesOf, wholeNumber } from './cli/args.ts'
-import { endWithReader, jsonLine, printable, printLine } from './cli/event-output.ts'
 import { filtersOf } from './cli/filters.ts'
 import { Complaints, tokenOf } from './cli/nodes.ts'
-import { PAYLOADS_AS_TEXT, type PayloadText } from './cli/payload-text.ts'
+import { PAYLOADS_AS_TEXT, type PayloadText, payloads } from './cli/payload-text.ts'
 import { Screen } from './cli/screen.ts'
 import { SearchProgress } from './cli/search-progress.ts'
 import { scopeOf } from './cli/shards.ts'
+import { endWithReader, printEvents } from './cli/terminal.ts'
 
 const LIMIT_DEFAULT = 100
 const EXIT = { found: 0, nothing: 1, failed: 2 }
@@ -25,7 +25,7 @@ const LOG_LINE = /^\{"line(_base64)?":("[^"\\]*(?:\\.[^"\\]*)*")\}$/
 const screen = new Screen(process.stderr)
 const output = fstatSync(process.stdout.fd)
 const isPiped = output.isFIFO() || output.isSocket()
-const say = (text: string): void => screen.print(printable(text))
+const say = (text: string): void => screen.print(text)
 
 await runCommand('search', (values) =>
   main(values).catch((error) => {
@@ -48,8 +48,8 @@ async function main(values: ValuesOf<'search'>): Promise<number> {
   const sekali = new Sekali({ ...address, token: tokenOf(), onRetry, ...PAYLOADS_AS_TEXT })
   endWithReader()
 
-  const show = values.json ? (event: StoredEvent) => jsonLine(event) : line
-  const { found, isComplete } = await print(sekali, filters, limit, show).finally(() =>
+  const format = values.json ? 'json' : 'text'
+  const { found, isComplete } = await print(sekali, filters, limit, format).finally(() =>
     sekali.close(),
   )
   if (found === 0) for (const hint of hintsFor(filters)) say(hint)
@@ -68,11 +68,12 @@ async function print(
   sekali: Sekali,
   filters: EventsQuery,
   limit: number,
-  show: (event: StoredEvent) => string,
+  format: 'json' | 'text',
 ): Promise<{ readonly found: number; readonly isComplete: boolean }> {
   const progress = new SearchProgress(screen)
   const pageSize = Math.min(limit, PAGE_LIMIT_MAX)
   const query = { ...filters, order: 'desc', pageSize, consistency: 'linearizable' } as const
+  const show = format === 'json' ? (event: StoredEvent) => payloads.stringifyEvent(event) : line
   let found = 0
   try {
     for await (const { events, next } of sekali.eventsPages(query)) {
@@ -83,7 +84,7 @@ async function print(
       // The next program of a pipe writes to the terminal when it likes; a redraw could erase that.
       if (isPiped) progress.end()
       else screen.clear()
-      await printLine(shown.map(show).join('\n'))
+      await printEvents(shown.map(show), format)
       if (found === limit)
         return { found, isComplete: next === null && shown.length === events.length }
     }
@@ -95,7 +96,7 @@ async function print(
 
 function line({ timestamp, topic, source, payload }: StoredEvent): string {
   const columns = [timestamp, topic, source, textOf(payload as unknown as PayloadText)]
-  return printable(columns.filter((column) => column !== '').join('  '))
+  return columns.filter((column) => column !== '').join('  ')
 }
 
 /** A line of a log file reads as it did there. Any other payload keeps its JSON text. */

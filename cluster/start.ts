@@ -169,14 +169,12 @@ function introduce(shards: readonly RunningShard[], screen: Screen): void {
       ? ['Try it, twice, on any of them:', `  ${publish}`]
       : ['Each shard stores a part of the topics, and refuses the others with 421.']
   screen.print(
-    [
-      ...shards.map(
-        ({ cluster: { ids, urls }, label }) => `${label}${ids.length} nodes: ${urls.join('  ')}`,
-      ),
-      `data and logs in ${cluster.dataDir.path}`,
-      ...hint,
-      '',
-    ].join('\n'),
+    ...shards.map(
+      ({ cluster: { ids, urls }, label }) => `${label}${ids.length} nodes: ${urls.join('  ')}`,
+    ),
+    `data and logs in ${cluster.dataDir.path}`,
+    ...hint,
+    '',
   )
 }
 
@@ -198,7 +196,8 @@ function tell({ cluster, states, label }: RunningShard, screen: Screen): void {
   cluster.on('refused', (exit) => {
     states.set(exit.id, 'refused')
     screen.print(
-      `${label}${exitText(exit)}\nIt is not started again; its log is ${cluster.logPath(exit.id)}`,
+      `${label}${exitText(exit)}`,
+      `It is not started again; its log is ${cluster.logPath(exit.id)}`,
     )
   })
 }
@@ -226,7 +225,7 @@ async function showUntil(
     }
     const text = texts.join('\n')
     if (screen.redraws) screen.draw(text)
-    else screen.print(text)
+    else screen.print(...texts)
     await stop.sleep(everyMs)
   }
 }

@@ -10,12 +10,12 @@ import { SekaliError } from '../client/errors.ts'
 import { lossText } from '../client/sdk/base/forgotten.ts'
 import { Sekali } from '../client/sekali.ts'
 import { CommandError, runCommand, UsageError, type ValuesOf, wholeNumber } from './cli/args.ts'
-import { endWithReader, jsonLine, printable, printLine } from './cli/event-output.ts'
 import { filtersOf } from './cli/filters.ts'
 import { Complaints, tokenOf } from './cli/nodes.ts'
-import { PAYLOADS_AS_TEXT, type PayloadText } from './cli/payload-text.ts'
+import { PAYLOADS_AS_TEXT, type PayloadText, payloads } from './cli/payload-text.ts'
 import { scopeOf } from './cli/shards.ts'
 import { listenForStop } from './cli/signals.ts'
+import { endWithReader, printEvents, say } from './cli/terminal.ts'
 
 const NUMBERS = { min: 0, max: Number.MAX_SAFE_INTEGER }
 
@@ -50,7 +50,7 @@ async function main(values: ValuesOf<'tail'>): Promise<number> {
   void stop.asked.then(() => sekali.close())
   endWithReader()
 
-  const show = values.json ? (event: StoredEvent) => jsonLine(event) : line
+  const show = values.json ? (event: StoredEvent) => payloads.stringifyEvent(event) : line
   const wanted = {
     ...filters,
     ...(after !== undefined && { after }),
@@ -61,7 +61,7 @@ async function main(values: ValuesOf<'tail'>): Promise<number> {
     const existing = { ...wanted, consistency: 'linearizable' } as const
     for await (const event of values.existing ? sekali.events(existing) : sekali.follow(wanted)) {
       complaints.answered()
-      await printLine(show(event))
+      await printEvents([show(event)], values.json ? 'json' : 'text')
       shown += 1
       if (shown === count) break
     }
@@ -85,12 +85,6 @@ function startOf(values: ValuesOf<'tail'>): number | string | undefined {
   return after === undefined || after.includes(':') ? after : wholeNumber('--after', after, NUMBERS)
 }
 
-function say(text: string): void {
-  process.stderr.write(`${text}\n`)
-}
-
 function line({ position, topic, event_id, payload }: StoredEvent): string {
-  return printable(
-    `${position}  ${topic}  ${event_id}  ${(payload as unknown as PayloadText).json}`,
-  )
+  return `${position}  ${topic}  ${event_id}  ${(payload as unknown as PayloadText).json}`
 }

@@ -13,6 +13,7 @@ import { PAYLOADS_AS_TEXT, payloads } from './cli/payload-text.ts'
 import { runMessage } from './cli/run-message.ts'
 import { scopeOf } from './cli/shards.ts'
 import { listenForStop } from './cli/signals.ts'
+import { say } from './cli/terminal.ts'
 
 await runCommand('work', main)
 
@@ -79,8 +80,4 @@ function numberOf(
 ): number | undefined {
   const value = values[name]
   return value === undefined ? undefined : wholeNumber(`--${name}`, value, { min: 1, max: 43_200 })
-}
-
-function say(text: string): void {
-  process.stderr.write(`${text}\n`)
 }

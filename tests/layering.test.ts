@@ -36,6 +36,15 @@ test('the house is in order', () => {
   expect(brokenRules(sources, dependenciesOfRepository())).toEqual([])
 })
 
+test('commands write to the terminal only through cli/terminal.ts', () => {
+  const writes = /\bconsole\.\w+\(|\bprocess\.std(?:out|err)\b(?!\.(?:fd|isTTY)\b)/
+  const writers = [...sourcesOfRepository()]
+    .filter(([file]) => file.startsWith('cluster/') && file.endsWith('.ts'))
+    .filter(([, text]) => writes.test(text.replaceAll(/new Screen\(process\.\w+\)/g, '')))
+
+  expect(writers.map(([file]) => file)).toEqual(['cluster/cli/terminal.ts'])
+})
+
 /** A ratchet: lower these figures when you shorten a function, and never raise them. */
 const LONG = { functions: 13, longest: 238 }
 

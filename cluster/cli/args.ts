@@ -7,6 +7,7 @@
 import { parseArgs } from 'node:util'
 import { COMMANDS, type Command, helpText, type Option } from '../commands.mjs'
 import { endWithStarter } from './starter.ts'
+import { linesOf, print, say } from './terminal.ts'
 
 export type Values<Options extends Command['options']> = {
   readonly [Name in keyof Options]: Options[Name] extends string
@@ -91,14 +92,14 @@ export async function runCommand<Name extends CommandName>(
   endWithStarter()
   try {
     const values = parseCommand<(typeof COMMANDS)[Name]['options']>(command, process.argv.slice(2))
-    if (values === null) process.stdout.write(helpText(name, command))
+    if (values === null) print(...linesOf(helpText(name, command)))
     else process.exitCode = await main(values)
   } catch (error) {
     if (error instanceof UsageError) {
-      process.stderr.write(`sekali ${name}: ${error.message} (--help lists the options)\n`)
+      say(`sekali ${name}: ${error.message} (--help lists the options)`)
       process.exitCode = 2
     } else if (error instanceof CommandError) {
-      process.stderr.write(`sekali ${name}: ${error.message}\n`)
+      say(`sekali ${name}: ${error.message}`)
       process.exitCode = 1
     } else {
       throw error

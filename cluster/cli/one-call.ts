@@ -5,6 +5,7 @@ import { Sekali } from '../../client/sekali.ts'
 import { CommandError } from './args.ts'
 import { Complaints, tokenOf } from './nodes.ts'
 import { type ChosenShard, prefixOf, type Scope, scopeOf } from './shards.ts'
+import { print, say } from './terminal.ts'
 
 const WAIT_MS = 30_000
 
@@ -46,13 +47,13 @@ async function inShard(
   work: (call: ShardCall) => Promise<number>,
 ): Promise<number> {
   const { urls: nodes, number } = shard
-  const complaints = new Complaints(nodes, (text) => process.stderr.write(`${text}\n`))
+  const complaints = new Complaints(nodes, say)
   const onRetry = complaints.retrying
   const sekali = new Sekali({ nodes, shard: number, token: tokenOf(), onRetry })
   try {
     return await work({
       sekali,
-      print: (line) => void process.stdout.write(`${prefixOf(shard)}${line}\n`),
+      print: (line) => print(`${prefixOf(shard)}${line}`),
       elsewhere: (topic) => (map.of(topic) === number ? null : map.of(topic)),
     })
   } finally {

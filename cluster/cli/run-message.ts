@@ -3,6 +3,7 @@
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import type { Socket } from 'node:net'
+import { relay } from './terminal.ts'
 
 /** If a command fails, the reason is the end of its standard error: so many characters. */
 const REASON_LENGTH = 200
@@ -32,7 +33,7 @@ export function runMessage(command: string, input: string, signal: AbortSignal):
     // Such a program does not keep this one alive.
     ;(child.stderr as Socket).unref()
     child.stderr!.setEncoding('utf8').on('data', (text: string) => {
-      process.stderr.write(text)
+      relay(text)
       errors = (errors + text).slice(-REASON_LENGTH)
     })
     child.stdin!.on('error', () => {}) // the command may ignore its input

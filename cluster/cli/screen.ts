@@ -1,6 +1,8 @@
 // Prints lines that stay, and below them one block that is drawn again and again. In a pipe, it
 // prints only lines.
 
+import { printable, printableLines } from './terminal.ts'
+
 /** The codes for colours. If a text is split at them, every second part is a code. */
 const ESCAPE = new RegExp(`(${String.fromCharCode(0x1b)}\\[\\d*m)`)
 
@@ -16,8 +18,8 @@ export class Screen {
     output.on('error', () => {})
   }
 
-  print(text: string): void {
-    this.#output.write(`${this.#erase()}${text}\n${this.#block}`)
+  print(...lines: readonly string[]): void {
+    this.#output.write(this.#erase() + printableLines(lines) + this.#block)
   }
 
   /** Removes the block. */
@@ -51,7 +53,7 @@ export function clipped(line: string, width: number): string {
     .split(ESCAPE)
     .map((part, place) => {
       if (place % 2 === 1) return part
-      const shown = [...part].slice(0, width - seen).join('')
+      const shown = [...printable(part)].slice(0, width - seen).join('')
       seen += [...shown].length
       return shown
     })

@@ -15,6 +15,7 @@ import type { SekaliOptions } from '../../client/sekali.ts'
 import { CommandError, UsageError, wholeNumber } from './args.ts'
 import { detailOf, NodeClient } from './node-client.ts'
 import { addressOf, Complaints, IS_IT_RUNNING, shardsOf } from './nodes.ts'
+import { say } from './terminal.ts'
 
 const ANSWER_MS_MAX = 5_000
 /** After the first response of its shard, a node that hangs delays the command no longer than this. */
@@ -141,7 +142,7 @@ function refusePart(topic: string, home: number | null, own: Shard, asked: numbe
 
 /** Of all nodes that respond; never empty. The first has the highest count of shards. */
 async function reportsOf(lists: readonly (readonly string[])[], waitMs: number): Promise<Report[]> {
-  const complaints = new Complaints(lists.flat(), (text) => process.stderr.write(`${text}\n`))
+  const complaints = new Complaints(lists.flat(), say)
   const untilMs = performance.now() + waitMs
   for (;;) {
     const results = (await Promise.all(lists.map(askAll))).flat()

@@ -5,6 +5,7 @@
 
 import type { Cluster } from '../../client/contract/state.ts'
 import { NodeClient } from '../cli/node-client.ts'
+import { say } from '../cli/terminal.ts'
 
 const RESPONSE_MS_MAX = 3_000
 
@@ -16,7 +17,7 @@ export async function presentMembers(
   given: readonly string[],
   isSelection: boolean,
   ask: Ask = clusterAt,
-  tell: (text: string) => void = (text) => process.stderr.write(`${text}\n`),
+  tell: (text: string) => void = say,
 ): Promise<readonly string[]> {
   const reports = await Promise.all(given.map(ask))
   const [newest] = reports

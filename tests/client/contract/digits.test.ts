@@ -1,3 +1,5 @@
+// The exact value of a JSON number, against BigInt.
+
 import { expect, test } from 'vitest'
 import { digitsOf } from '../../../client/contract/digits.ts'
 import fc from '../../properties.ts'

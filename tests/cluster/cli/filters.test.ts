@@ -1,11 +1,8 @@
-// The options of a search, and what a terminal gets of its progress and its events.
+// The options of a search, and what a terminal gets of its progress.
 
 import { expect, test } from 'vitest'
-import type { StoredEvent } from '../../../client/contract/event.ts'
 import { parseCommand, UsageError } from '../../../cluster/cli/args.ts'
-import { jsonLine } from '../../../cluster/cli/event-output.ts'
 import { filtersOf } from '../../../cluster/cli/filters.ts'
-import { PayloadText } from '../../../cluster/cli/payload-text.ts'
 import type { Screen } from '../../../cluster/cli/screen.ts'
 import { SearchProgress } from '../../../cluster/cli/search-progress.ts'
 import { COMMANDS } from '../../../cluster/commands.mjs'
@@ -40,14 +37,6 @@ test.each([
 ])('%j is refused', (words, message) => {
   expect(() => filters(...words)).toThrow(UsageError)
   expect(() => filters(...words)).toThrow(message)
-})
-
-test('JSON for a terminal has the same value, without control characters', () => {
-  const json = '{"a":"\u009b2J\u202e\u{e0041}é"}'
-  const event = { position: 1, payload: new PayloadText(json) } as unknown as StoredEvent
-
-  expect(jsonLine(event, true)).toContain('"\\u009b2J\\u202e\\udb40\\udc41é"')
-  expect(jsonLine(event, false)).toContain(json)
 })
 
 test('progress is the share of the positions of all shards', () => {
