@@ -51,32 +51,50 @@ function refuseUnclear({ topic, id, key, positions, token }: Named): void {
 }
 
 /** A message of the token comes before the event that has the id now. */
-async function positionOfId(
-  { backend: { events }, service }: QueueApi,
-  { topic, key, token = 0 }: Named,
-  id: string,
-): Promise<number> {
-  const [indexed = null] = await events.positionsOf([{ topic, event_id: id }])
-  const held = service.machine.bundles.get(token)?.messages.map(positionOf) ?? []
-  if (indexed !== null && key === undefined && (held.length === 0 || held.includes(indexed))) {
-    return indexed
+async function positionOfId(api: QueueApi, named: Named, id: string): Promise<number> {
+  const { topic, key, token = 0 } = named
+  const { events } = api.backend
+  const [newest = null] = await events.positionsOf([{ topic, event_id: id }])
+  const held = api.service.machine.bundles.get(token)?.messages.map(positionOf) ?? []
+  if (newest !== null && key === undefined) {
+    if (held.length === 0 ? !mayHaveComeAgain(api, named, newest) : held.includes(newest)) {
+      return newest
+    }
   }
   const fits: RenderEvent = (cursor) => {
     const hasId = cursor.text(cursor.eventIdAt, cursor.sourceAt) === id
     return hasId && (key === undefined || key === eventKey(cursor)) ? YES : NO
   }
-  for (const candidates of [held.toSorted((a, b) => a - b), indexed === null ? [] : [indexed]]) {
-    const verdicts = await events.at(candidates, fits)
-    const found = candidates.filter((_, place) => verdicts[place] === YES)
-    if (found.length === 1) return found[0]!
+  held.sort((a, b) => a - b)
+  const verdicts = await events.at(held, fits)
+  const found = held.filter((_, place) => verdicts[place] === YES)
+  if (found.length === 1) return found[0]!
+  // An expired id cannot be compared. The worker still has the message, which nobody else can get.
+  const expired = held.find((position) => position <= events.cuts.ids.upTo(topic))
+  if (expired !== undefined && !held.includes(newest ?? 0)) return expired
+  if (newest !== null && (key !== undefined || held.length > 0)) {
+    const [verdict] = await events.at([newest], fits)
     // The id of a forgotten event is still known, but its key is not.
-    if (candidates[0] === indexed && verdicts[0]?.length === 0) return indexed!
+    if (verdict === YES || verdict?.length === 0) return newest
   }
   throw new SekaliError(
     'not_held',
     key === undefined
-      ? 'nobody has got a message with this id; for a CloudEvent, add the token or use positions'
+      ? 'no message with this id is yours; for a CloudEvent, add the token or use positions'
       : 'no message has this id and this key',
+  )
+}
+
+/** True if a later worker has had this message, and the token may have had another one with its id. */
+function mayHaveComeAgain(
+  { backend, service: { machine } }: QueueApi,
+  { topic, group, token }: Named,
+  position: number,
+): boolean {
+  const message = machine.group(topic, group)?.messages.get(position)
+  if (token === undefined || message === undefined) return false
+  return (
+    backend.events.cuts.ids.upTo(topic) > 0 && machine.bundles.get(message.bundle)!.token > token
   )
 }
 

@@ -2,6 +2,7 @@
 
 import { expect, test } from 'vitest'
 import { startNode, type TestNode } from '../harness.ts'
+import { setRules, untilIdsExpired, useNewestFormat } from '../retention/tools.ts'
 
 function post(node: TestNode, path: string, body: object) {
   const headers = { 'content-type': 'application/json' }
@@ -78,3 +79,30 @@ test('an ack by id ends the message of its token or its key, if two events have 
   expect((await post(node, 'ack', { id: 'o-1', key: plain.key })).body.acked).toEqual([2])
   expect((await post(node, 'ack', { key: plain.key })).body.code).toBe('invalid_request')
 })
+
+test.each([
+  ['ack', { acked: [1] }],
+  ['nack', { returned: [1] }],
+])(
+  'an %s by id and token means its own message after the id has come again',
+  async (verb, done) => {
+    const node = await startNode()
+    const take = async () => (await post(node, 'consume', { visibility_timeout_sec: 3_600 })).body
+    await useNewestFormat([node])
+    await node.publish(order)
+    const first = await take()
+    await setRules(node, { topic: 'orders', max_age_sec: 60, max_id_age_sec: 60 })
+    await untilIdsExpired(node, 1)
+    await node.publish(order)
+    const second = await take()
+    expect(second.position).toBe(2)
+    const report = () => post(node, verb, { id: 'o-1', token: first.token })
+
+    expect((await report()).body).toMatchObject(done)
+
+    // The report is repeated while the new message waits for another try.
+    await post(node, 'nack', { token: second.token, mode: 'release' })
+    expect((await report()).body.code).toBe('not_held')
+    expect((await take()).position).toBe(2)
+  },
+)

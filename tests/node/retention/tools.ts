@@ -44,6 +44,14 @@ export async function pass(nodes: readonly TestNode[], ms: number): Promise<void
   }
 }
 
+/** Minutes pass until the first rule has expired the ids up to this position. */
+export async function untilIdsExpired(node: TestNode, position: number): Promise<void> {
+  for (let minutes = 0; (await rulesOf(node))[0].ids_forgotten_to < position; minutes += 1) {
+    expect(minutes).toBeLessThan(30)
+    await pass([node], MINUTE_MS)
+  }
+}
+
 export async function useNewestFormat(nodes: readonly TestNode[]): Promise<void> {
   await pass(nodes, 1)
   await pass(nodes, MINUTE_MS)
