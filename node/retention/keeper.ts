@@ -28,6 +28,8 @@ export class Keeper {
   readonly #around: Surroundings
   #nextMs = 0
   #isLooking = false
+  /** A watermark stays at the last event of its scope. This spares the next look the other topics behind it. */
+  #searched = new Map<string, number>()
   /**
    * True if most voters do not want to forget what this node wanted to forget at its last look. Its
    * clock may be ahead of theirs.
@@ -78,19 +80,26 @@ export class Keeper {
     const votes: [rule: number, to: number, idsTo: number][] = []
     let isAll = true
     this.isAlone = rules.some(({ cut, votes: { [nodeId]: own = 0 } }) => own > cut)
-    const verdicts = await verdictsOf(this.#around, rules, SEARCH_MS)
+    const verdicts = await verdictsOf(this.#around, rules, SEARCH_MS, this.#searched)
+    this.#searched = new Map(
+      verdicts.flatMap(({ from, to, reached }, place) =>
+        to === from ? [[rules[place]!.scope.text, reached]] : [],
+      ),
+    )
     const survey = backend.events.survey()
     for (const [place, rule] of rules.entries()) {
       const { number, scope, cut, idsCut, maxIdAgeSec } = rule
       const own = Math.max(cut, rule.votes[nodeId] ?? 0)
       const found = await this.#beyond(own, ownPart(rule, verdicts[place]!), survey, rule)
       const ownIds = Math.max(idsCut, rule.idVotes?.[nodeId] ?? 0)
-      const idAge = { scope, maxAgeSec: maxIdAgeSec }
-      const oldIds = await byAge(this.#around, survey, idAge, idsCut, SEARCH_MS)
+      // Ids never go before their events, so there is nothing to look for behind the last of these.
+      const idAge = { scope, maxAgeSec: found.to > idsCut ? maxIdAgeSec : undefined }
+      const oldIds = await byAge(this.#around, survey, idAge, at(idsCut), SEARCH_MS)
       const ids = await this.#beyond(ownIds, oldIds, survey, idAge)
-      const isNew = found.to !== own || ids.to !== ownIds
+      // No reader is told of the watermark of ids, so it may pass the events of other topics.
+      const isNew = found.to !== own || ids.reached !== ownIds
       if (isNew || needsRecount(rule, backend.voters().length))
-        votes.push([number, found.to, ids.to])
+        votes.push([number, found.to, ids.reached])
       isAll &&= found.isAll && ids.isAll
     }
     return { votes, isAll }
@@ -101,10 +110,12 @@ export class Keeper {
    * before it stands: the clock of this node was wrong, and is right now.
    */
   async #beyond(own: number, found: Expired, survey: Survey, rule: Parameters<typeof byAge>[2]) {
-    if (found.isAll || found.to >= own || rule.maxAgeSec === undefined) return found
-    return byAge(this.#around, survey, rule, own, SEARCH_MS)
+    if (found.isAll || found.reached >= own || rule.maxAgeSec === undefined) return found
+    return byAge(this.#around, survey, rule, at(own), SEARCH_MS)
   }
 }
+
+const at = (position: number) => ({ to: position, reached: position })
 
 /** What others have forgotten moves this rule's cut only for the sake of its ids: each cut is purged. */
 function ownPart({ cut, maxIdAgeSec }: StandingRule, verdict: Verdict): Expired {

@@ -16,18 +16,22 @@ export interface Verdict extends Expired {
  *
  * All ages come first, then the sizes from small to large. So a size limit does not count the bytes that
  * a stricter rule is about to forget.
+ *
+ * `searched`, by scope: it has no event between its watermark and this position.
  */
 export async function verdictsOf(
   around: Surveyor,
   rules: readonly ScopedRule[],
   searchMs: number,
+  searched: ReadonlyMap<string, number> = new Map(),
 ): Promise<Verdict[]> {
   const { events } = around.backend
   const survey = events.survey()
   const verdicts = new Map<ScopedRule, Verdict>()
   for (const rule of rules) {
     const from = await events.forgottenTo(rule.scope)
-    verdicts.set(rule, { ...(await byAge(around, survey, rule, from, searchMs)), from })
+    const start = { to: from, reached: Math.max(from, searched.get(rule.scope.text) ?? 0) }
+    verdicts.set(rule, { ...(await byAge(around, survey, rule, start, searchMs)), from })
   }
   for (const [{ scope }, { to }] of verdicts) survey.assume(scope.text, to)
   const sized = rules.filter(({ maxBytes }) => maxBytes !== undefined)
@@ -49,12 +53,13 @@ export function byAge(
   around: Surveyor,
   survey: Survey,
   { scope, maxAgeSec }: Pick<ScopedRule, 'scope' | 'maxAgeSec'>,
-  from: number,
+  { to, reached }: Pick<Expired, 'to' | 'reached'>,
   searchMs: number,
 ): Promise<Expired> {
-  const nothing = { to: from, events: 0, bytes: 0, isAll: true }
+  const nothing = { to, reached, events: 0, bytes: 0, isAll: true }
   if (maxAgeSec === undefined) return Promise.resolve(nothing)
-  const step = ({ to }: Expired) => survey.tooOld(scope, to, 1_000 * maxAgeSec, around.wallMs())
+  const step = ({ reached }: Expired) =>
+    survey.tooOld(scope, reached, 1_000 * maxAgeSec, around.wallMs())
   return inSteps(around, nothing, step, searchMs)
 }
 
@@ -68,7 +73,8 @@ async function bySize(
   const startMs = around.monotonicMs()
   const excess = (await survey.keptBytes(scope, aged.to, maxBytes)) - maxBytes!
   if (excess <= 0) return aged
-  const step = ({ to, bytes }: Expired) => survey.oldest(scope, to, excess - (bytes - aged.bytes))
+  const step = ({ reached, bytes }: Expired) =>
+    survey.oldest(scope, reached, excess - (bytes - aged.bytes))
   return inSteps(around, aged, step, Math.max(searchMs, around.monotonicMs() - startMs))
 }
 
@@ -82,7 +88,12 @@ async function inSteps(
   let soFar = start
   do {
     const found = await step(soFar)
-    soFar = { ...found, events: soFar.events + found.events, bytes: soFar.bytes + found.bytes }
+    soFar = {
+      ...found,
+      to: Math.max(soFar.to, found.to),
+      events: soFar.events + found.events,
+      bytes: soFar.bytes + found.bytes,
+    }
   } while (!soFar.isAll && monotonicMs() < untilMs)
   return soFar
 }

@@ -21,11 +21,16 @@ const STEP_BYTES = 16 * 1024 * 1024
 const CLOCKS_DIFFER_MS_MAX = 300_000
 
 export interface Expired {
-  /** The last event that is too old or too much, or `after`. */
+  /**
+   * The last event of the scope that is too old or too much, or 0. Never one of another topic: a
+   * reader that has all events of the scope would be warned of a loss.
+   */
   readonly to: number
+  /** The search has covered everything up to here. */
+  readonly reached: number
   readonly events: number
   readonly bytes: number
-  /** False if the search has not come to the end yet. Ask again after `to`. */
+  /** False if the search has not come to the end yet. Ask again after `reached`. */
   readonly isAll: boolean
 }
 
@@ -92,7 +97,8 @@ export class Survey {
     return this.#source.read(async (last) => {
       let read = 0
       let passed: TopicCount = { events: 0, bytes: 0 }
-      let expired = { to: after, ...passed }
+      let lastMatch = 0
+      let expired = { to: 0, reached: after, ...passed }
       const isMatching = new Map<string, boolean>()
       const span = { from: after + 1, to: last, descending: false }
       for await (const group of new EventGroups(this.#source.store).for(scope, span)) {
@@ -100,29 +106,41 @@ export class Survey {
         if (verdict === 'stays') break
         const kept = this.#keptIn(group, scope, isMatching)
         passed = { events: passed.events + kept.events, bytes: passed.bytes + kept.bytes }
+        if (kept.lastMatch > after) lastMatch = kept.lastMatch
         const { firstPosition, cursor } = group
-        if (verdict === 'goes') expired = { to: firstPosition + cursor.count - 1, ...passed }
+        const reached = firstPosition + cursor.count - 1
+        if (verdict === 'goes') expired = { to: lastMatch, reached, ...passed }
         read += cursor.bytes.length
-        if (read >= STEP_BYTES && expired.to > after) return { ...expired, isAll: false }
+        if (read >= STEP_BYTES && expired.reached > after) return { ...expired, isAll: false }
       }
       return { ...expired, isAll: true }
     })
   }
 
-  /** `isMatching`: the topics that the search has met until now. */
-  #keptIn(group: EventGroup, scope: Scope, isMatching: Map<string, boolean>): TopicCount {
+  /**
+   * `isMatching`: the topics that the search has met until now. `lastMatch` may be a forgotten event,
+   * whose id has yet to expire.
+   */
+  #keptIn(
+    group: EventGroup,
+    scope: Scope,
+    isMatching: Map<string, boolean>,
+  ): TopicCount & { readonly lastMatch: number } {
     const { firstPosition, cursor } = group
     const hasErasures = this.#singles.size + this.#unpurged.size > 0
     const isUntouched = !hasErasures && firstPosition > this.#watermarks.highest
-    if (scope.matchesAll && isUntouched && cursor.bytes[0] === FORM_OF_EVENTS)
-      return { events: cursor.count, bytes: cursor.bytes.length - COMMAND_HEAD_BYTES }
-    const kept = { events: 0, bytes: 0 }
+    if (scope.matchesAll && isUntouched && cursor.bytes[0] === FORM_OF_EVENTS) {
+      const bytes = cursor.bytes.length - COMMAND_HEAD_BYTES
+      return { events: cursor.count, bytes, lastMatch: firstPosition + cursor.count - 1 }
+    }
+    const kept = { events: 0, bytes: 0, lastMatch: 0 }
     while (cursor.next()) {
       const topic = cursor.text(cursor.topicAt, cursor.eventIdAt)
       const matches = isMatching.get(topic) ?? scope.matches(topic)
       isMatching.set(topic, matches)
-      if (!matches || this.#wasForgotten(topic, firstPosition + cursor.seen - 1, cursor.isStripped))
-        continue
+      if (!matches) continue
+      kept.lastMatch = firstPosition + cursor.seen - 1
+      if (this.#wasForgotten(topic, kept.lastMatch, cursor.isStripped)) continue
       kept.events += 1
       kept.bytes += cursor.size
     }

@@ -101,7 +101,7 @@ export interface EventReader {
   positionsOf(ids: readonly EventId[]): Promise<readonly (number | null)[]>
   topics(after: string | null, limit: number): Promise<TopicsPage>
   /** Reads leave out what the cluster has forgotten. `version` changes whenever that grows. */
-  readonly cuts: Pick<Cuts, 'version' | 'logged' | 'borrow' | 'unpurged' | 'isIncomplete'>
+  readonly cuts: Pick<Cuts, 'version' | 'ids' | 'logged' | 'borrow' | 'unpurged' | 'isIncomplete'>
   readonly hasForgotten: boolean
   /** The number of the last erasure. */
   readonly erasures: number

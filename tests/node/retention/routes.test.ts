@@ -13,8 +13,10 @@ import {
   pass,
   publish,
   purge,
+  rulesOf,
   send,
   setRules,
+  untilIdsExpired,
   useNewestFormat,
 } from './tools.ts'
 
@@ -293,3 +295,23 @@ test('the reason of a dead letter leaves the files with its event', async () => 
   }
   await expect.poll(isPurged, { timeout: 30_000 }).toBe(true)
 })
+
+test.each(['logs.web', 'logs.*'])(
+  'the watermark of a rule for %s stays at its last event, so a reader that has it is not warned',
+  async (topic) => {
+    const node = await startNode()
+    await useNewestFormat([node])
+    await node.publish(['logs.web', 'orders'].map((topic) => ({ topic, event_id: '1' })))
+    await publish(node, 'orders', '2', '3')
+    await setRules(node, { topic, max_age_sec: 60, max_id_age_sec: 60 })
+
+    await untilIdsExpired(node, 1)
+
+    expect(await rulesOf(node)).toMatchObject([{ forgotten_to: 1, ids_forgotten_to: 1 }])
+    const { body } = await node.request(`/events?topic=${topic}&after=1`)
+    expect(body).toEqual({ events: [], next: null })
+    await publish(node, 'logs.web', '2')
+    await untilIdsExpired(node, 5)
+    expect(await rulesOf(node)).toMatchObject([{ forgotten_to: 5, ids_forgotten_to: 5 }])
+  },
+)
