@@ -1,18 +1,15 @@
 // Which Node.js, and which system, runs the nodes and the commands. The client library needs less.
 
 /**
- * The first version of Node.js that runs TypeScript without an option and has everything we use.
+ * These run TypeScript without an option and have everything we use. Node.js 23 lacks parts of it.
+ * @param {string} version
  */
-const NODE_VERSION_MIN = [22, 19]
-
-/** @param {string} version */
 export function isNewEnough(version) {
   const [major, minor] = version.replace(/^v/, '').split('.').map(Number)
-  const [majorMin, minorMin] = NODE_VERSION_MIN
-  return major > majorMin || (major === majorMin && minor >= minorMin)
+  return major >= 24 || (major === 22 && minor >= 19)
 }
 
-export const TOO_OLD = `sekali needs Node.js ${NODE_VERSION_MIN.join('.')} or later, and this is ${process.version}.`
+export const TOO_OLD = `sekali needs Node.js 22.19 or later, but not 23, and this is ${process.version}.`
 
 /** Windows cannot fsync a directory, so neither a node's log nor a backup would be durable. */
 export const IS_WINDOWS = process.platform === 'win32'

@@ -21,6 +21,8 @@ const options = {
   port,
   path: '/readyz',
   timeout: TIMEOUT_MS,
+  // The global agent would ask the proxy of NODE_USE_ENV_PROXY.
+  agent: false,
   // The certificate is for the name that clients use, so a check would fail for this local address.
   rejectUnauthorized: false,
 }

@@ -134,7 +134,8 @@ function originIn(headers: IncomingHttpHeaders): Origin {
 async function get(url: string): Promise<IncomingMessage> {
   const token = tokenOf()
   const headers = token === undefined ? {} : { authorization: `Bearer ${token}` }
-  const options = { headers, timeout: SILENCE_MS_MAX }
+  // The global agent would ask the proxy of NODE_USE_ENV_PROXY.
+  const options = { headers, timeout: SILENCE_MS_MAX, agent: false }
   const request = (url.startsWith('https:') ? https : http).get(url, options)
   request.on('timeout', () => request.destroy(new Error('it does not answer')))
   const [answer] = await once(request, 'response')

@@ -87,6 +87,7 @@ function compile(entries: readonly string[], from: string, target: string): void
     compilerOptions: {
       ...{ noEmit: false, declaration: true, rewriteRelativeImportExtensions: true },
       ...{ rootDir: path.join(ROOT, from), outDir: target, incremental: false },
+      stripInternal: true,
     },
     include: [],
     files: entries.map((file) => path.join(ROOT, file)),

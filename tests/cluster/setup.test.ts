@@ -33,6 +33,7 @@ test.each([
   ['v22.19.0', true],
   ['v24.0.1', true],
   ['v22.18.9', false],
+  ['v23.5.0', false],
   ['v20.20.2', false],
 ])('Node.js %s is new enough: %s', (version, expected) => {
   expect(isNewEnough(version)).toBe(expected)

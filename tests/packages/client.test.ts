@@ -92,6 +92,15 @@ test('TypeScript, strict, checks the types of the package and finds a mistake in
   expect(await project.run(process.execPath, [tsc, '-p', '.'])).toBe('')
 })
 
+test('its types show neither the quarantine nor what only the SDK gives to a worker', () => {
+  const sdk = path.join(project.directory, 'node_modules', 'sekali-client', 'sdk')
+  const types = ['call/ports.d.ts', 'work/work.d.ts'].map((file) =>
+    readFileSync(path.join(sdk, file), 'utf8'),
+  )
+
+  expect(types.join()).not.toMatch(/Quarantine|OtherShards/)
+})
+
 test('the first example of its page runs as it stands', async () => {
   const [, example] = /```ts\n(.*?)```/s.exec(
     readFileSync(path.join(ROOT, 'client/README.md'), 'utf8'),

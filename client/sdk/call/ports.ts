@@ -16,7 +16,7 @@ export interface Clock {
 
 export interface Ports extends Clock, EventIdPorts {
   readonly transport: Transport
-  /** Shared by all clients that die together. By default, each worker has its own. */
+  /** @internal Shared by all clients that die together. By default, each worker has its own. */
   readonly quarantine?: Quarantine
   /** Like `after`, but never keeps the program alive. Where no timer can do that, it does nothing. */
   whenIdle?(ms: number, callback: () => void): () => void

@@ -98,6 +98,23 @@ export class Worker {
     topic: string,
     given: WorkOptions,
     handler: KeyedHandler,
+  )
+  /** @internal */
+  constructor(
+    connection: Connection,
+    makeId: () => string,
+    topic: string,
+    given: WorkOptions,
+    handler: KeyedHandler,
+    shards: OtherShards | null,
+    payloads?: PayloadJson,
+  )
+  constructor(
+    connection: Connection,
+    makeId: () => string,
+    topic: string,
+    given: WorkOptions,
+    handler: KeyedHandler,
     shards: OtherShards | null = null,
     payloads?: PayloadJson,
   ) {

@@ -182,13 +182,9 @@ function group(
   }
   // A group that stays would go on searching during the next measurement.
   const cleanUp = async () => {
-    const token = tokenOf()
-    const response = await fetch(`${node.url}/queue/groups?${new URLSearchParams(names)}`, {
-      method: 'DELETE',
-      headers: token ? { authorization: `Bearer ${token}` } : {},
-    })
-    const text = await response.text()
-    if (!response.ok) throw new CommandError(`the group cannot be removed: ${text}`)
+    const path = `/queue/groups?${new URLSearchParams(names)}`
+    const { status, body } = await node.request('DELETE', path)
+    if (status !== 200) throw new CommandError(`the group cannot be removed${detailOf(body)}`)
   }
   return { run, expected, cleanUp }
 }
