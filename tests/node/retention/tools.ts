@@ -49,6 +49,8 @@ export async function untilIdsExpired(node: TestNode, position: number): Promise
   for (let minutes = 0; (await rulesOf(node))[0].ids_forgotten_to < position; minutes += 1) {
     expect(minutes).toBeLessThan(30)
     await pass([node], MINUTE_MS)
+    // While a worker holds a message, a node is not ready right after a jump of time.
+    await pass([node], 400)
   }
 }
 
