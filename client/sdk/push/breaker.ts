@@ -2,6 +2,9 @@
 //
 // Each failed request uses up a try of its message. So after FAILURES_TO_OPEN failures in a row, only
 // one request is in flight, with a pause before it, until one succeeds. Messages wait in FIFO order.
+//
+// An endpoint that is busy gets fewer requests at once: half as many, and then one more for each round
+// of successes, as TCP does it.
 
 import type { Clock } from '../call/ports.ts'
 import type { Span } from '../call/span.ts'
@@ -9,17 +12,20 @@ import type { Span } from '../call/span.ts'
 const FAILURES_TO_OPEN = 10
 /** Doubles after each failed probe. Without it, refused connections would cost thousands of tries a second. */
 const FIRST_PAUSE_MS = 1_000
-/** Short, because a run of messages that the endpoint rejects looks like an outage, too. */
+/** Short, because a run of messages that crash the endpoint looks like an outage, too. */
 const PAUSE_MS_MAX = 10_000
 
-/** `abandoned` says nothing about the endpoint. */
-export type Outcome = 'succeeded' | 'failed' | 'abandoned'
+/** `answered`: a success, or a verdict on that one message. `abandoned` says nothing about the endpoint. */
+export type Outcome = 'answered' | 'busy' | 'failed' | 'abandoned'
 
 export class Breaker {
   readonly #clock: Clock
   readonly #onProbing: (isProbing: boolean) => void
   readonly #waiting = new Set<() => void>()
   #inFlight = 0
+  #inFlightMax = Number.POSITIVE_INFINITY
+  /** Requests that began before the last halving cause no further one. */
+  #halvings = 0
   #failures = 0
   /** Null while the breaker is closed. */
   #probe: { readonly atMs: number; readonly pauseMs: number; isSent: boolean } | null = null
@@ -31,13 +37,14 @@ export class Breaker {
     this.#onProbing = onProbing
   }
 
-  /** Resolves when a request may begin, which must end with leave(). Rejects if the span ends first. */
-  async enter(span: Span): Promise<void> {
+  /** Resolves when a request may begin, with the function to call at its end. Rejects if the span ends first. */
+  async enter(span: Span): Promise<(outcome: Outcome) => void> {
     span.throwIfAborted()
-    await new Promise<void>((resolve, reject) => {
+    return new Promise((resolve, reject) => {
       const admit = (): void => {
         unlisten()
-        resolve()
+        const halvings = this.#halvings
+        resolve((outcome) => this.#leave(outcome, halvings))
       }
       const abort = (reason?: unknown): void => {
         unlisten()
@@ -52,13 +59,18 @@ export class Breaker {
     })
   }
 
-  leave(outcome: Outcome): void {
+  #leave(outcome: Outcome, halvings: number): void {
     const wasProbing = this.#probe !== null
+    if (outcome === 'busy' && halvings === this.#halvings) {
+      this.#halvings += 1
+      this.#inFlightMax = Math.max(1, Math.min(this.#inFlightMax, this.#inFlight) / 2)
+    }
     this.#inFlight -= 1
-    if (outcome === 'succeeded') {
+    if (outcome === 'answered') {
+      this.#inFlightMax += wasProbing ? Number.POSITIVE_INFINITY : 1 / this.#inFlightMax
       this.#failures = 0
       this.#probe = null
-    } else if (outcome === 'failed') {
+    } else if (outcome !== 'abandoned') {
       this.#failures += 1
       if (this.#probe?.isSent) this.#planProbe(Math.min(this.#probe.pauseMs * 2, PAUSE_MS_MAX))
       else if (this.#failures === FAILURES_TO_OPEN) this.#planProbe(FIRST_PAUSE_MS)
@@ -80,7 +92,7 @@ export class Breaker {
     this.#cancelTimer?.()
     this.#cancelTimer = null
     for (const admit of this.#waiting) {
-      if (this.#probe !== null && this.#inFlight > 0) return
+      if (this.#inFlight >= (this.#probe === null ? this.#inFlightMax : 1)) return
       const dueMs = Math.max(this.#heldUntilMs, this.#probe?.atMs ?? Number.NEGATIVE_INFINITY)
       const leftMs = dueMs - this.#clock.monotonicMs()
       if (leftMs > 0) {

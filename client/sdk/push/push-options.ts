@@ -15,13 +15,13 @@ export interface PushOptions extends Omit<WorkOptions, 'onError' | 'retrySeconds
   /** The body is the payload's own text, instead of `{type, timestamp, data}`. */
   readonly raw?: boolean
   readonly headers?: Readonly<Record<string, string>>
-  /** The wait after each failure of a message. By default 5 s, 5 min, 30 min, 2 h, 5 h, 10 h, then 12 h. */
+  /** The wait after each failure of a message, plus up to a fifth. By default 5 s, 5 min, 30 min, 2 h, 5 h, 10 h, then 12 h. */
   readonly retrySeconds?: readonly number[]
   /** Sends the requests, for a proxy or a client certificate. By default the global `fetch`. */
   readonly fetch?: (url: string, request: RequestInit) => Promise<Response>
   /** Called after a 2xx, before the ack. */
   readonly onDelivered?: (message: PushedMessage) => void
-  /** Called with true after ten failures in a row, and with false at the next success. */
+  /** Called with true after ten failures of the endpoint in a row, and with false when it works again. */
   readonly onProbing?: (isProbing: boolean) => void
   /**
    * Called when a try has failed, or when the worker has ended (then without a message). By default,

@@ -12,7 +12,7 @@ import {
 import { type Message, VISIBILITY_SECONDS_MAX } from '../../contract/queue.ts'
 import { checked } from '../base/options.ts'
 import { PayloadJson } from '../base/payload.ts'
-import type { Clock } from '../call/ports.ts'
+import type { Ports } from '../call/ports.ts'
 import { parseRetryAfter } from '../call/retry.ts'
 import { Span } from '../call/span.ts'
 import { Nack, type WorkerCalls } from '../work/work.ts'
@@ -47,13 +47,21 @@ type StartWorker = (
 /** Whatever parser the client has, the endpoint gets the text that was published. */
 const AS_TEXT = new PayloadJson({ parsePayload: (json) => ({ json }) })
 /** With these, Retry-After is about the endpoint, and not only about one message. */
-const BUSY_STATUSES: ReadonlySet<number> = new Set([429, 503])
+const HOLDS: ReadonlySet<number> = new Set([429, 503])
+const BUSY: ReadonlySet<number> = new Set([429, 502, 503, 504])
+/** The endpoint works, and objects to this one message. Other 4xx are about the URL or the credentials. */
+const VERDICTS: ReadonlySet<number> = new Set([400, 409, 412, 413, 422])
+const TOO_MANY_REQUESTS = 429
+/** After a 429 without Retry-After. Most rate limits are per second. */
+const RATE_PAUSE_MS = 1_000
+/** A wait grows by up to this share, so that messages that failed together do not return together. */
+const JITTER = 0.2
 const GONE = 410
 
 export class Pusher implements WorkerCalls {
   /** Resolves after stop(). Rejects after a 410, or if the cluster does not allow the work. */
   readonly ended: Promise<void>
-  readonly #clock: Clock
+  readonly #ports: Ports
   readonly #options: PushOptions
   readonly #retrySeconds: readonly number[]
   readonly #endpoint: Endpoint
@@ -62,14 +70,14 @@ export class Pusher implements WorkerCalls {
   readonly #stopping = new AbortController()
   #failure: Error | null = null
 
-  constructor(clock: Clock, given: PushOptions, start: StartWorker) {
+  constructor(ports: Ports, given: PushOptions, start: StartWorker) {
     const options = checked('push()', given, PUSH_OPTIONS)
     const { url, secret, raw, headers, fetch, onDelivered, onProbing, ...ofWorker } = options
-    this.#clock = clock
+    this.#ports = ports
     this.#options = options
     this.#retrySeconds = options.retrySeconds ?? PUSH_RETRY_SECONDS_DEFAULT
     this.#endpoint = new Endpoint(options)
-    this.#breaker = new Breaker(clock, onProbing ?? (() => {}))
+    this.#breaker = new Breaker(ports, onProbing ?? (() => {}))
     const onError = (error: unknown, message?: Message): void => {
       if (message === undefined) this.#stopping.abort()
       this.#tell(error, message && withoutPayload(message))
@@ -99,23 +107,33 @@ export class Pusher implements WorkerCalls {
   /** `lost` aborts when another worker may have the message. */
   async #deliver(message: KeyedMessage, lost: AbortSignal): Promise<void> {
     const id = this.#idOf(message)
-    try {
-      await this.#breaker.enter(
-        new Span(this.#clock, PUSH_HOLD_MS_MAX, [lost, this.#stopping.signal]),
-      )
-    } catch {
+    let reply = await this.#send(id, message, lost)
+    // Only a refusal can tell us the endpoint's rate, so the first one costs the message no try.
+    if (isRateLimit(reply)) reply = await this.#send(id, message, lost)
+    if (!isSuccess(reply)) throw this.#retry(errorOf(reply), message, this.#askedSeconds(reply))
+    this.#options.onDelivered?.(withoutPayload(message))
+  }
+
+  /** One request, when the breaker admits it. */
+  async #send(id: string, message: Message, lost: AbortSignal): Promise<Reply> {
+    const span = new Span(this.#ports, PUSH_HOLD_MS_MAX, [lost, this.#stopping.signal])
+    const leave = await this.#breaker.enter(span).catch(() => {
       lost.throwIfAborted()
       throw new Nack({ mode: 'release' })
-    }
+    })
     let outcome: Outcome = 'failed'
     try {
       const reply = await this.#post(id, message, lost)
-      if (reply.status < 200 || reply.status > 299) throw this.#refusal(reply, message)
-      outcome = 'succeeded'
+      if (reply.status === GONE) throw this.#end(errorOf(reply))
+      if (HOLDS.has(reply.status)) {
+        this.#breaker.hold(isRateLimit(reply) ? RATE_PAUSE_MS : 1_000 * this.#askedSeconds(reply))
+      }
+      if (isSuccess(reply) || VERDICTS.has(reply.status)) outcome = 'answered'
+      else if (BUSY.has(reply.status)) outcome = 'busy'
+      return reply
     } finally {
-      this.#breaker.leave(outcome === 'failed' && lost.aborted ? 'abandoned' : outcome)
+      leave(outcome === 'failed' && lost.aborted ? 'abandoned' : outcome)
     }
-    this.#options.onDelivered?.(withoutPayload(message))
   }
 
   #idOf(message: KeyedMessage): string {
@@ -130,10 +148,10 @@ export class Pusher implements WorkerCalls {
     const data = message.payload.json as string
     const head = JSON.stringify({ type: message.topic, timestamp: message.timestamp })
     const body = this.#options.raw ? data : `${head.slice(0, -1)},"data":${data}}`
-    const span = new Span(this.#clock, undefined, [lost])
+    const span = new Span(this.#ports, undefined, [lost])
     try {
       return await span.within(PUSH_RESPONSE_MS_MAX, (signal) =>
-        this.#endpoint.post({ id, body, wallMs: this.#clock.wallMs() }, signal, this.#clock),
+        this.#endpoint.post({ id, body, wallMs: this.#ports.wallMs() }, signal, this.#ports),
       )
     } catch (cause) {
       lost.throwIfAborted()
@@ -141,20 +159,21 @@ export class Pusher implements WorkerCalls {
       const why = isLate
         ? `no response in ${PUSH_RESPONSE_MS_MAX / 1_000} s`
         : networkFailure(cause)
-      throw new PushError(null, why, { cause })
+      throw this.#retry(new PushError(null, why, { cause }), message)
     }
   }
 
-  #refusal({ status, retryAfter, text }: Reply, { deliveries }: Message): Error {
-    const hint = status >= 300 && status < 400 ? ' (redirects are not followed)' : ''
-    const error = new PushError(status, `HTTP ${status}${hint}${text === '' ? '' : `: ${text}`}`)
-    if (status === GONE) return this.#end(error)
-    const askedMs = parseRetryAfter(retryAfter, this.#clock.wallMs())
-    const asked = Math.min(Math.ceil(askedMs / 1_000), VISIBILITY_SECONDS_MAX)
-    if (BUSY_STATUSES.has(status)) this.#breaker.hold(asked * 1_000)
-    // It never shortens the wait: `Retry-After: 1` would use up ten tries in ten seconds.
+  #askedSeconds({ retryAfter }: Reply): number {
+    const askedMs = parseRetryAfter(retryAfter, this.#ports.wallMs())
+    return Math.min(Math.ceil(askedMs / 1_000), VISIBILITY_SECONDS_MAX)
+  }
+
+  #retry(error: PushError, { deliveries }: Message, askedSeconds = 0): Error {
     const planned = this.#retrySeconds[deliveries - 1] ?? this.#retrySeconds.at(-1)!
-    return asked > planned ? new Nack({ mode: 'retry', delay_sec: asked }, error) : error
+    // Retry-After never shortens the wait: `Retry-After: 1` would use up ten tries in ten seconds.
+    const wait = Math.max(planned, askedSeconds) * (1 + JITTER * this.#ports.random())
+    const delay_sec = Math.min(Math.round(wait), VISIBILITY_SECONDS_MAX)
+    return delay_sec > planned ? new Nack({ mode: 'retry', delay_sec }, error) : error
   }
 
   /** Ends the worker for a reason that is not the fault of the message. */
@@ -171,6 +190,16 @@ export class Pusher implements WorkerCalls {
     const { onError = warn } = this.#options
     onError(error, message)
   }
+}
+
+const isSuccess = ({ status }: Reply): boolean => status >= 200 && status <= 299
+
+const isRateLimit = ({ status, retryAfter }: Reply): boolean =>
+  status === TOO_MANY_REQUESTS && retryAfter === null
+
+function errorOf({ status, text }: Reply): PushError {
+  const hint = status >= 300 && status < 400 ? ' (redirects are not followed)' : ''
+  return new PushError(status, `HTTP ${status}${hint}${text === '' ? '' : `: ${text}`}`)
 }
 
 function withoutPayload({ payload, ...rest }: Message): PushedMessage {

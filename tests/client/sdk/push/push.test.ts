@@ -293,6 +293,90 @@ describe('Retry-After', () => {
   })
 })
 
+describe('an endpoint that works', () => {
+  const slowly =
+    ({ world }: Scene, respond: Respond): Respond =>
+    async (sent, count) => {
+      await new Promise<void>((resolve) => world.ports().after(20, resolve))
+      return respond(sent, count)
+    }
+
+  test.each([400, 409, 413, 422])('gets the message behind forty with %i at once', async (code) => {
+    const scene = await openScene()
+    await publish(scene, 41)
+    const { delivered, probing, stop } = push(scene, (_, count) => status(count > 40 ? 200 : code))
+    await until(scene, () => delivered() === 1, 1)
+    await stop()
+
+    expect(scene.world.nowMs).toBeLessThan(1_000)
+    expect(probing).toEqual([])
+  })
+
+  test('and limits its rate refuses few requests, and no message loses a try', async () => {
+    const scene = await openScene()
+    await publish(scene, 200)
+    const perSecond = new Map<number, number>()
+    const limited: Respond = ({ atMs }) => {
+      const second = Math.floor(atMs / 1_000)
+      perSecond.set(second, (perSecond.get(second) ?? 0) + 1)
+      return status(perSecond.get(second)! > 40 ? 429 : 200)
+    }
+    const { sent, errors, delivered, stop } = push(scene, slowly(scene, limited), {
+      concurrency: 16,
+    })
+    await until(scene, () => delivered() === 200, 20)
+    await stop()
+
+    expect(errors).toEqual([])
+    expect(sent.length).toBeLessThan(240)
+    expect(scene.world.nowMs).toBeLessThan(8_000)
+  })
+
+  test('but always says 429 costs a message its try with every second request', async () => {
+    const scene = await openScene()
+    await publish(scene, 1)
+    const { sent, errors, stop } = push(scene, () => status(429), { maxDeliveries: 1 })
+    await until(scene, () => errors.length === 1)
+    await stop()
+
+    expect(gapsSeconds(sent)).toEqual([1])
+    expect(await deadOf(scene)).toMatchObject([{ reason: 'HTTP 429' }])
+  })
+
+  test.each([502, 503, 504])('gets fewer requests at once after %i', async (code) => {
+    const scene = await openScene()
+    await publish(scene, 200)
+    let inFlight = 0
+    const fourAtOnce: Respond = async (...request) => {
+      const isTooMany = ++inFlight > 4
+      await slowly(scene, () => status(200))(...request)
+      inFlight -= 1
+      return status(isTooMany ? code : 200)
+    }
+    const { errors, delivered, stop } = push(scene, fourAtOnce, { concurrency: 8 })
+    await until(scene, () => delivered() + errors.length >= 200, 20)
+    await stop()
+
+    expect(errors.length).toBeLessThan(40)
+  })
+})
+
+test('messages that fail together come back at different times', async () => {
+  const scene = await openScene()
+  await publish(scene, 3)
+  let draws = 0
+  const sekali = scene.world.client({}, () => (draws++ % 7) / 7)
+  const options = { retrySeconds: [100], concurrency: 3 }
+  const { errors, stop } = push({ ...scene, sekali }, refuse, options)
+  await until(scene, () => errors.length === 3)
+  await stop()
+
+  const nacks = scene.world.asked.filter(({ path }) => path === '/queue/nack')
+  const delays = new Set(nacks.map(({ body }) => JSON.parse(body!).delay_sec ?? 100))
+  expect([...delays].filter((delay) => delay >= 100 && delay <= 120)).toHaveLength(3)
+  expect(errors[0]).toBeInstanceOf(PushError)
+})
+
 describe('in an outage', () => {
   test('one message at a time probes, and the first success brings back the full speed', async () => {
     const scene = await openScene()
@@ -302,7 +386,7 @@ describe('in an outage', () => {
     const respond: Respond = async ({ atMs }, count) => {
       inFlight += 1
       const phase = atMs < 60_000 ? 'probing' : 'after'
-      if (count > 16) peaks[phase] = Math.max(peaks[phase], inFlight)
+      if (count > 12) peaks[phase] = Math.max(peaks[phase], inFlight)
       await new Promise<void>((resolve) => scene.world.ports().after(250, resolve))
       inFlight -= 1
       return status(phase === 'probing' ? 502 : 200)
@@ -312,7 +396,7 @@ describe('in an outage', () => {
     await until(scene, () => delivered() === 100)
     await stop()
 
-    expect(gapsSeconds(sent.slice(15, 25))).toEqual([1, 2, 4, 8, 10, 10, 10, 10, 10])
+    expect(gapsSeconds(sent.slice(11, 21))).toEqual([1, 2, 4, 8, 10, 10, 10, 10, 10])
     expect(peaks).toEqual({ probing: 1, after: 8 })
     expect(probing).toEqual([true, false])
     expect(await groupOf(scene)).toMatchObject({ waiting: 0, held: 0, retrying: 0, dead: 0 })
@@ -321,7 +405,7 @@ describe('in an outage', () => {
   test('failures between successes start no probing', async () => {
     const scene = await openScene()
     await publish(scene, 30)
-    const { sent, probing, stop } = push(scene, (_, count) => status(count % 10 === 0 ? 200 : 400))
+    const { sent, probing, stop } = push(scene, (_, count) => status(count % 10 === 0 ? 200 : 500))
     await until(scene, () => sent.length >= 30)
     await stop()
 
