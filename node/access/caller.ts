@@ -48,6 +48,12 @@ export class Caller {
     throw this.#forbidden(`${ACTIONS[right]} ${showInput(nameOrPattern)}`, field, index)
   }
 
+  /** For a name that the request gives only by a token. Tokens can be guessed, so no refusal shows it. */
+  needByToken(right: PatternRight, name: string, field: string, index?: number): void {
+    if (this.#client.may(right, name)) return
+    throw this.#forbidden(`${ACTIONS[right]} what this token stands for`, field, index)
+  }
+
   /** For routes whose right is a role, and so holds for all names. */
   needShard(nameOrPattern: string, field: string, index?: number): void {
     this.#shard?.need(nameOrPattern, field, index)

@@ -72,7 +72,8 @@ export function locksRoutes(node: Node, service: LockService) {
         const { tokens } = c.req.valid('json')
         for (const [index, token] of tokens.entries()) {
           const place = machine.lines.get(token)
-          if (place !== undefined) c.get('caller').need('lock', place.resource, 'tokens', index)
+          if (place !== undefined)
+            c.get('caller').needByToken('lock', place.resource, 'tokens', index)
         }
         return c.json<RenewAnswer>(await service.renew(tokens))
       },

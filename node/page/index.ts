@@ -1,5 +1,6 @@
 // Serves the web pages: the cluster at GET /, the event explorer at GET /explore, and the files in
-// assets/. Their headers forbid the browser to run other scripts.
+// assets/. Their headers forbid the browser to run other scripts. The explorer and the files are the same for
+// everybody, so any token opens them: the searches check the right `read` themselves.
 
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -66,7 +67,7 @@ function pageRoutes({ controlUrl }: Pick<Node, 'controlUrl'>) {
     )
     .get(
       '/explore',
-      route('observe', {
+      route('token', {
         id: 'getExplorer',
         summary: 'A page that searches the events',
         answers: HTML,
@@ -80,7 +81,7 @@ function pageRoutes({ controlUrl }: Pick<Node, 'controlUrl'>) {
     .get('/assets/explore.html', (c) => c.notFound())
     .get(
       '/assets/:file',
-      route('observe', {
+      route('token', {
         id: 'getPageFile',
         summary: 'The files of these pages',
         path: { schema: z.object({ file: z.string() }), example: { file: 'page.css' } },

@@ -90,7 +90,7 @@ export function workerRoutes(api: QueueApi) {
         const { token, visibility_timeout_sec: seconds } = c.req.valid('json')
         const bundle = service.machine.bundles.get(token)
         const group = bundle && service.machine.groupAt(bundle.group)
-        if (group !== undefined) c.get('caller').need('work', group.record.topic, 'token')
+        if (group !== undefined) c.get('caller').needByToken('work', group.record.topic, 'token')
         return c.json({ status: 'ok', ...(await service.extend(token, seconds * 1_000)) })
       },
     )

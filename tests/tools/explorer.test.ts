@@ -83,7 +83,6 @@ function writeClients(names: readonly string[]): void {
   const clients = names.map((name) => ({
     name,
     tokens: [{ sha256: hashToken(name) }],
-    may: ['observe'],
     read: name === 'auditor' ? ['audit'] : ['**'],
     publish: ['**'],
   }))

@@ -36,7 +36,8 @@ export async function answerEvents(
   caller.need('read', wanted.topic ?? '**', 'topic')
   refuseOtherHistory(api, query.history, wanted.after ?? 0)
   const asCloudEvents = wantsCloudEvents(c)
-  const rendered = { ...wanted, render: asCloudEvents ? cloudEventJson : eventJson }
+  const render = asCloudEvents ? cloudEventJson : eventJson
+  const rendered = { ...wanted, render, endsWhenFull: !caller.may('read', '**') }
   const page = async (events: readonly Uint8Array[], next: number | null) => {
     const { topic = null, after = 0, order } = wanted
     const forgottenTo = order === 'asc' ? await api.losses.forgottenAfter(topic, after) : null

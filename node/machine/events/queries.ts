@@ -86,8 +86,9 @@ export class StoreQueries {
       if (isFull) return false
       events.push(event!)
       lastTaken = position
-      if (events.length === limit) scan.endSoon()
-      return true
+      if (query.endsWhenFull) isFull = events.length === limit || bytes >= bytesMax
+      else if (events.length === limit) scan.endSoon()
+      return !isFull
     }
     const scan = new Scan(this.#groups, this.#summaries, query, take)
     const reached = await scan.run(span)

@@ -50,6 +50,11 @@ export interface PageQuery extends Filters {
   readonly scanMax?: number
   readonly upTo?: number
   readonly bytesMax?: number
+  /**
+   * A full page ends without a look ahead. How far that look gets depends on the summaries and sizes of
+   * all topics, so `next` would tell about those that the reader may not read.
+   */
+  readonly endsWhenFull?: boolean
   /** With null, the event takes no place in the page. */
   readonly render?: (...found: Parameters<RenderEvent>) => Uint8Array | null
   /** Delays long work while this turn of the event loop is used up. */
