@@ -34,7 +34,10 @@ export interface Node {
     waiting(): readonly WaitingNode[]
   }
   readonly memberNews: MemberNews
-  readonly limits: Omit<RequestLimits, 'jsonDepthMax'> & { readonly subscribersMax: number }
+  readonly limits: Omit<RequestLimits, 'jsonDepthMax'> & {
+    readonly subscribersMax: number
+    readonly logsBodyBytesMax: number
+  }
   readonly access: Access
   /** Set for HOOKS_PORT, whose responses reach strangers: they omit the state of the cluster. */
   readonly isPublic?: true
@@ -56,7 +59,7 @@ export interface Node {
   readonly wallMs: () => number
   readonly monotonicMs: () => number
   readonly random: () => number
-  readonly log: Pick<Log, 'error'>
+  readonly log: Pick<Log, 'warn' | 'error'>
 }
 
 /** A node without a log that is connected to some member, and is no member itself. */

@@ -24,7 +24,7 @@ import { MemberNews } from './util/member-news.ts'
 const OPS_CONNECTIONS_MAX = 64
 
 type Around = Pick<Node, 'wallMs' | 'monotonicMs' | 'random'> & {
-  readonly log: ConstructorParameters<typeof FileWatch>[0]
+  readonly log: ConstructorParameters<typeof FileWatch>[0] & Node['log']
   readonly version: string
 }
 

@@ -24,7 +24,6 @@ const FIXED: Readonly<Record<string, string>> = {
   'pages that wait to be read': 'PAGES_WAITING_MAX',
   'long searches at once': 'SEARCHES_MAX',
   '`wait`, `wait_ms`, `wait_sec`': 'WAIT_MS_MAX',
-  'the body of `/v1/logs`, unpacked': 'LOGS_BODY_BYTES_MAX',
   'its events together, each with its resource': 'LOGS_UNFOLDED_BYTES_MAX',
   'a pause in its body, or the commit of 256 KiB of its events': 'LOGS_STALL_MS_MAX',
   'time for its whole body': 'LOGS_BODY_MS_MAX',
@@ -62,6 +61,7 @@ const FIXED: Readonly<Record<string, string>> = {
   'secrets of a hook': 'HOOK_SECRETS_MAX',
   'the signed time of a webhook': 'HOOK_SKEW_SECONDS_MAX',
   'the upload of a webhook, while their share of the memory is full': 'HOOK_STALL_MS_MAX',
+  'compressed webhooks of more than 64 KiB that wait to be unpacked': 'HOOK_UNPACKING_MAX',
   'signatures in one header': 'HOOK_SIGNATURES_MAX',
 }
 

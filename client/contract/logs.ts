@@ -4,9 +4,9 @@
 import { z } from 'zod'
 import { topicSchema } from './event.ts'
 
-/** The body of a request, unpacked. It is the default of the Collector's receiver, too. */
-export const LOGS_BODY_BYTES_MAX = 20 * 1024 * 1024
-/** All events of a request, each with its copy of the resource. */
+/** The default for the body of a request, unpacked. It is that of the Collector's receiver, too. */
+export const LOGS_BODY_BYTES_DEFAULT = 20 * 1024 * 1024
+/** All events of a request, each with its copy of the resource. It grows with the limit of a body. */
 export const LOGS_UNFOLDED_BYTES_MAX = 64 * 1024 * 1024
 
 export const logsQuerySchema = z.object({

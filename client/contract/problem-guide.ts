@@ -30,7 +30,7 @@ export const PROBLEM_GUIDE: Readonly<Record<ErrorCode, ProblemGuide>> = {
   ),
   malformed_body: refused(
     'The body cannot be decompressed, although its headers say that it is compressed.',
-    'Send gzip, or leave out Content-Encoding.',
+    'Send whole gzip, deflate or zstd, or leave out Content-Encoding.',
   ),
   malformed_json: refused(
     'The body is not well-formed JSON in UTF-8. `offset` is the first wrong byte. With one event per line, `index` is the event.',
@@ -41,7 +41,7 @@ export const PROBLEM_GUIDE: Readonly<Record<ErrorCode, ProblemGuide>> = {
     'Correct the request. A misspelt filter is refused, so that it is not ignored by mistake.',
   ),
   no_event_id: refused(
-    'A webhook is authentic, but lacks the id by which it would be deduplicated. `field` names the header or field.',
+    'Only from nodes of older releases: a webhook is authentic, but lacks the id by which it would be deduplicated. `field` names the header or field.',
     'Check the `kind` of the hook in `HOOKS_FILE`, and for a custom one its `id_header` or `id_field`.',
   ),
   bad_signature: refused(

@@ -465,13 +465,13 @@ tests:
         exp_samples:
           - { labels: 'ALERTS{alertname="SekaliClientsRefused", alertstate="firing", code="forbidden", job="sekali", severity="warning"}', value: 1 }
 
-  # SekaliHookRefusals: a single one, for 15 minutes; not what was stored, nor unknown names
+  # SekaliHookRefusals: a single one, for 15 minutes; also a conflict and an unknown name; not what was stored
   - interval: 15s
     input_series:
       - { series: 'sekali_hook_deliveries_total{job="sekali", instance="n1", hook="code", outcome="too_large"}', values: '0 0 0 0 1x80' }
       - { series: 'sekali_hook_deliveries_total{job="sekali", instance="n1", hook="code", outcome="accepted"}', values: '0+1x84' }
-      - { series: 'sekali_hook_deliveries_total{job="sekali", instance="n1", hook="code", outcome="conflict"}', values: '0+1x84' }
-      - { series: 'sekali_hook_deliveries_total{job="sekali", instance="n1", outcome="unknown_hook"}', values: '0+1x84' }
+      - { series: 'sekali_hook_deliveries_total{job="sekali", instance="n1", hook="code", outcome="conflict"}', values: '0 0 0 0 1x80' }
+      - { series: 'sekali_hook_deliveries_total{job="sekali", instance="n1", outcome="unknown_hook"}', values: '0 0 0 0 1x80' }
     promql_expr_test:
       - expr: ALERTS{alertname="SekaliHookRefusals", alertstate="firing"}
         eval_time: 45s
@@ -480,7 +480,31 @@ tests:
         eval_time: 1m
         exp_samples:
           - { labels: 'ALERTS{alertname="SekaliHookRefusals", alertstate="firing", hook="code", job="sekali", outcome="too_large", severity="warning"}', value: 1 }
+          - { labels: 'ALERTS{alertname="SekaliHookRefusals", alertstate="firing", hook="code", job="sekali", outcome="conflict", severity="warning"}', value: 1 }
+          - { labels: 'ALERTS{alertname="SekaliHookRefusals", alertstate="firing", job="sekali", outcome="unknown_hook", severity="warning"}', value: 1 }
       - expr: ALERTS{alertname="SekaliHookRefusals", alertstate="firing"}
+        eval_time: 20m
+        exp_samples: []
+
+  # SekaliLogsDropped: a single request or record, for 15 minutes; not what was stored
+  - interval: 15s
+    input_series:
+      - { series: 'sekali_logs_refusals_total{job="sekali", instance="n1", reason="batch_too_large"}', values: '0 0 0 0 1x80' }
+      - { series: 'sekali_logs_refusals_total{job="sekali", instance="n1", reason="forbidden"}', values: '0x84' }
+      - { series: 'sekali_logs_records_total{job="sekali", instance="n1", outcome="rejected"}', values: '0 0 0 0 1x80' }
+      - { series: 'sekali_logs_records_total{job="sekali", instance="n1", outcome="conflict"}', values: '0 0 0 0 1x80' }
+      - { series: 'sekali_logs_records_total{job="sekali", instance="n1", outcome="duplicate"}', values: '0+1x84' }
+    promql_expr_test:
+      - expr: ALERTS{alertname="SekaliLogsDropped", alertstate="firing"}
+        eval_time: 45s
+        exp_samples: []
+      - expr: ALERTS{alertname="SekaliLogsDropped", alertstate="firing"}
+        eval_time: 1m
+        exp_samples:
+          - { labels: 'ALERTS{alertname="SekaliLogsDropped", alertstate="firing", job="sekali", reason="batch_too_large", severity="warning"}', value: 1 }
+          - { labels: 'ALERTS{alertname="SekaliLogsDropped", alertstate="firing", job="sekali", outcome="rejected", severity="warning"}', value: 1 }
+          - { labels: 'ALERTS{alertname="SekaliLogsDropped", alertstate="firing", job="sekali", outcome="conflict", severity="warning"}', value: 1 }
+      - expr: ALERTS{alertname="SekaliLogsDropped", alertstate="firing"}
         eval_time: 20m
         exp_samples: []
 

@@ -341,16 +341,35 @@ groups:
       - alert: SekaliHookRefusals
         expr: >-
           sum by (job, shard, hook, outcome)
-          (increase(sekali_hook_deliveries_total{outcome!~"accepted|duplicate|conflict|handshake|unknown_hook"}[15m])) > 0
+          (increase(sekali_hook_deliveries_total{outcome!~"accepted|duplicate|handshake"}[15m])) > 0
         labels:
           severity: warning
         annotations:
-          summary: 'Deliveries to the hook {{ $labels.hook }} were refused as {{ $labels.outcome }}.'
-          description: 'They are lost unless the sender retries. GitHub never does.'
+          summary: 'Deliveries to the hook {{ or $labels.hook "that is not known" }} had the outcome {{ $labels.outcome }}.'
+          description: >-
+            A refused delivery is lost unless its sender retries. GitHub never does, and can redeliver for three days.
+            Shopify gives up after four hours, and may then delete the subscription. Svix gives up after about a day.
           runbook: >-
-            bad_signature: compare the secret in HOOKS_FILE on every node with that of the sender. stale: check the
-            clocks. no_id: check the kind of the hook. too_large: raise EVENT_BYTES_MAX. other_shard: point the sender
-            at the right shard. unavailable: see the other alerts. Then have the sender redeliver; duplicates are harmless.
+            The node's log has each cause. bad_signature: compare the secret in HOOKS_FILE on every node with that of
+            the sender. stale: check the clocks. unknown_hook, failed: check the sender's URL, and HOOKS_FILE on every
+            node. too_large: raise EVENT_BYTES_MAX. other_shard: point the sender at the right shard. unavailable: see
+            the other alerts. Then have the sender redeliver, and check that Shopify still has the subscription.
+            conflict: a body was dropped, because another one has its id; compare the logged event with what the sender
+            shows. no_id: the delivery is stored under the hash of its body; check the kind of the hook, or its id_field.
+
+      - alert: SekaliLogsDropped
+        expr: >-
+          sum by (job, shard, reason) (increase(sekali_logs_refusals_total[15m])) > 0
+          or sum by (job, shard, outcome) (increase(sekali_logs_records_total{outcome=~"rejected|conflict"}[15m])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Log records were dropped as {{ or $labels.reason $labels.outcome }}.'
+          description: 'They are lost: an exporter does not send them again.'
+          runbook: >-
+            The node's log has each cause. body_too_large, batch_too_large: limit the exporter's batches in bytes, or
+            raise LOGS_BODY_BYTES_MAX. rejected: raise EVENT_BYTES_MAX. conflict: make log.record.uid unique. wrong_host:
+            add the name to ALLOWED_HOSTS. Otherwise, check the exporter's URL, token, protocol and compression.
 
       - alert: SekaliCertificateEnds
         expr: sekali_certificate_expiry_timestamp_seconds - time() < 7 * 24 * 3600

@@ -25,13 +25,13 @@ export class Memory {
     return this.#bytes >= this.bytesMax
   }
 
-  /** What this request holds is given back when its answer is sent, or the connection ends. */
+  /** What this request holds is given back when its answer is sent or the connection ends, unless it is in work. */
   of(outgoing: ServerResponse): RequestMemory {
     const known = this.#requests.get(outgoing)
     if (known !== undefined) return known
     const held = new RequestMemory(this)
     this.#requests.set(outgoing, held)
-    outgoing.once('close', () => held.giveBack())
+    outgoing.once('close', () => held.isInWork || held.giveBack())
     return held
   }
 
@@ -63,6 +63,8 @@ export class Memory {
 }
 
 export class RequestMemory {
+  /** A body stays in memory while it is decoded or proposed, also if its client has left. */
+  isInWork = false
   readonly #memory: Memory
   #bytes = 0
 

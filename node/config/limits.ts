@@ -2,6 +2,7 @@
 // `bodyBytesMax`. Each has a default, a smallest and a largest value.
 
 import { REQUEST_LIMITS } from '../../client/contract/limits.ts'
+import { LOGS_BODY_BYTES_DEFAULT } from '../../client/contract/logs.ts'
 
 const KIB = 1024
 const MIB = 1024 * KIB
@@ -10,6 +11,7 @@ export const LIMITS = {
   bodyBytesMax: [REQUEST_LIMITS.bodyBytesMax, KIB, 32 * MIB],
   batchEventsMax: [REQUEST_LIMITS.batchEventsMax, 1, 100_000],
   eventBytesMax: [REQUEST_LIMITS.eventBytesMax, 256, 32 * MIB],
+  logsBodyBytesMax: [LOGS_BODY_BYTES_DEFAULT, KIB, 64 * MIB],
   pendingRequestsMax: [4_096, 1, 1_000_000],
   pendingBytesMax: [64 * MIB, MIB, 4_096 * MIB],
   connectionsMax: [4_096, 8, 1_000_000],

@@ -1,6 +1,7 @@
 // Checks settings that depend on each other, when the node starts. Without these checks, a wrong
 // combination might cause trouble only months later, when a node fails.
 
+import { LOGS_BODY_BYTES_DEFAULT } from '../../client/contract/logs.ts'
 import {
   ENTRY_OVERHEAD_BYTES_MAX,
   EVENT_OVERHEAD_BYTES_MAX,
@@ -84,7 +85,15 @@ export function brokenRelations(config: Config): string[] {
     config.ops === null || (config.ops.port !== config.port && config.ops.port !== config.peerPort),
     'OPS_PORT must be another port than those for clients and for peers',
   )
-  return [...broken, ...brokenHooksPort(config)]
+  return [...broken, ...brokenLogsBody(config), ...brokenHooksPort(config)]
+}
+
+/** The default shrinks with the memory instead. */
+function brokenLogsBody({ limits: { logsBodyBytesMax, pendingBytesMax } }: Config): string[] {
+  if (logsBodyBytesMax <= Math.max(LOGS_BODY_BYTES_DEFAULT, pendingBytesMax / 2)) return []
+  return [
+    'PENDING_BYTES_MAX must be at least 2 × LOGS_BODY_BYTES_MAX: a body is held packed and unpacked',
+  ]
 }
 
 function brokenHooksPort({ hooksAddress, hooks, port, peerPort, ops }: Config): string[] {

@@ -32,6 +32,7 @@ import {
   subscribeHeadersSchema,
   subscribeQuerySchema,
 } from '../../client/contract/subscribe.ts'
+import { CODINGS } from '../http/codings.ts'
 import type { Env } from '../http/env.ts'
 import { hot } from '../http/hot.ts'
 import { jsonOf, type Operation, READS_JSON, WRITES } from '../http/openapi/operation.ts'
@@ -58,7 +59,7 @@ const placed = {
   ...{ time: '2026-01-01T00:00:00Z', data: { total: 42 } },
 }
 
-const encodingHeader = { 'content-encoding': z.enum(['gzip', 'identity']).optional() }
+const encodingHeader = { 'content-encoding': z.enum([...CODINGS, 'identity']).optional() }
 
 /** What POST /publish also takes. */
 const formats: Partial<Operation> = {

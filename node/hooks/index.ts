@@ -7,7 +7,7 @@ import type { Env } from '../http/env.ts'
 import { jsonOf, WRITES } from '../http/openapi/operation.ts'
 import { route } from '../http/route.ts'
 import { Deliveries } from './deliveries.ts'
-import { receive } from './receive.ts'
+import { Receiver } from './receive.ts'
 
 const responseSchema = z.union([
   z.object({
@@ -65,10 +65,11 @@ const described = route('nothing', {
 export const hooks: Capability = {
   tags: { hooks: 'Webhooks of other services.' },
   open(node) {
-    const deliveries = new Deliveries()
+    const deliveries = new Deliveries(node)
+    const receiver = new Receiver(node, deliveries)
     return {
-      routes: new Hono<Env>().post('/hooks/:name', described, receive(node, deliveries)),
-      metrics: deliveries.metrics(node),
+      routes: new Hono<Env>().post('/hooks/:name', described, (c) => receiver.receive(c)),
+      metrics: deliveries.metrics(),
     }
   },
 }

@@ -1,15 +1,18 @@
 // POST /hooks/NAME: takes one delivery through the write path, and responds before the sender gives up.
 
-import type { Context, Handler } from 'hono'
+import type { Context } from 'hono'
 import type { Hook } from '../../client/contract/hooks-file.ts'
 import { SekaliError } from '../../client/errors.ts'
+import { RequestMemory } from '../admission/memory.ts'
 import type { Node } from '../api.ts'
-import { ingest } from '../events/index.ts'
+import { type Intake, ingest, renamed } from '../events/index.ts'
+import { codingOf } from '../http/codings.ts'
 import type { Env } from '../http/env.ts'
 import { ACCEPTED, CONFLICT } from '../machine/events/types.ts'
-import { type Deliveries, type Outcome, outcomeOfRefusal } from './deliveries.ts'
-import { DELIVERY_READER } from './read-delivery.ts'
+import type { Deliveries } from './deliveries.ts'
+import { DELIVERY_READER, type Delivery, fitting, type Handshake } from './read-delivery.ts'
 import { senderOf } from './senders.ts'
+import { Unpacking } from './unpacking.ts'
 import { Uploads } from './uploads.ts'
 
 /** The rest of a sender's patience is for the network. */
@@ -17,64 +20,87 @@ const SHARE_OF_PATIENCE = 0.8
 /** After a slow upload, the sender may be gone, but its delivery is still worth storing. */
 const COMMIT_MS_MIN = 500
 
-interface Received {
-  readonly outcome: Outcome
-  readonly response: object
-}
+export class Receiver {
+  readonly #node: Node
+  readonly #deliveries: Deliveries
+  readonly #uploads: Uploads
+  readonly #unpacking: Unpacking
 
-export function receive(node: Node, deliveries: Deliveries): Handler<Env> {
-  const uploads = new Uploads(node)
-  return async (c) => {
-    const hook = node.hooks().get(c.req.param('name')!)
-    if (hook === undefined) {
-      deliveries.unknown += 1
+  constructor(node: Node, deliveries: Deliveries) {
+    this.#node = node
+    this.#deliveries = deliveries
+    this.#uploads = new Uploads(node)
+    this.#unpacking = new Unpacking(node.reading)
+  }
+
+  async receive(c: Context<Env>): Promise<Response> {
+    const hook = this.#node.hooks().get(c.req.param('name')!)
+    if (hook === undefined)
       throw new SekaliError('not_found', 'HOOKS_FILE has no hook of this name')
-    }
+    const held = new RequestMemory(this.#uploads)
     try {
-      const { outcome, response } = await store(node, hook, c, uploads)
-      deliveries.count(hook.name, outcome)
-      return c.json(response)
+      return c.json(await this.#store(hook, c.env, held))
     } catch (error) {
-      deliveries.count(hook.name, outcomeOfRefusal(error))
       if (!(error instanceof SekaliError) || error.status !== 429) throw error
       // Senders take a 4xx for the receiver's verdict. The alerts on the cause must still see it.
-      node.requests.problem(error.code)
+      this.#node.requests.problem(error.code)
       throw new SekaliError('unavailable', error.message, error.facts)
+    } finally {
+      held.giveBack()
     }
   }
-}
 
-async function store(
-  node: Node,
-  hook: Hook,
-  { env }: Context<Env>,
-  uploads: Uploads,
-): Promise<Received> {
-  const { access, limits, reading } = node
-  const waitMs = Math.min(SHARE_OF_PATIENCE * senderOf(hook).patienceMs, node.publishDeadlineMs)
-  const impatientMs = node.monotonicMs() + waitMs
-  const options = { hook, headers: env.incoming.headers, limits, receivedAtMs: node.wallMs() }
-  let challenge = ''
-  // The signature stands for the right to publish: only the hook's own topics can result.
-  const [ingested] = await ingest(node, access.everybody, {
-    get deadlineMs() {
-      return Math.max(impatientMs, node.monotonicMs() + COMMIT_MS_MIN)
-    },
-    read: async () => {
-      const read = await reading.read(DELIVERY_READER, await uploads.read(env), options)
-      if (!('challenge' in read)) return [read]
-      challenge = read.challenge
-      return []
-    },
-  })
-  if (ingested === undefined) return { outcome: 'handshake', response: { challenge } }
+  /** Returns the response. */
+  async #store(hook: Hook, env: Env['Bindings'], held: RequestMemory): Promise<object> {
+    const node = this.#node
+    const { patienceMs, sharesIds } = senderOf(hook)
+    const waitMs = Math.min(SHARE_OF_PATIENCE * patienceMs, node.publishDeadlineMs)
+    const impatientMs = node.monotonicMs() + waitMs
+    // The signature stands for the right to publish: only the hook's own topics can result.
+    const commit = (read: Intake['read']) =>
+      ingest(node, node.access.everybody, {
+        get deadlineMs() {
+          return Math.max(impatientMs, node.monotonicMs() + COMMIT_MS_MIN)
+        },
+        read,
+      })
+    let read!: Delivery | Handshake
+    let [ingested] = await commit(async () => {
+      read = await this.#read(hook, env, held)
+      return 'challenge' in read ? [] : [read]
+    })
+    if ('challenge' in read) {
+      this.#deliveries.count(hook.name, 'handshake')
+      return read
+    }
+    if (sharesIds && ingested!.outcome.flags[0] === CONFLICT) {
+      const own = renamed(read, (id, fingerprint) => fitting(`${id}~${fingerprint}`))
+      ;[ingested] = await commit(async () => [own])
+    }
 
-  const { topic, event_id } = ingested.ids[0]!
-  const flag = ingested.outcome.flags[0]
-  const outcome = flag === ACCEPTED ? 'accepted' : 'duplicate'
-  // Without `position` and `conflict`, as for any client that may not read the topic.
-  return {
-    outcome: flag === CONFLICT ? 'conflict' : outcome,
-    response: { topic, event_id, outcome },
+    const { topic, event_id } = ingested!.ids[0]!
+    const flag = ingested!.outcome.flags[0]
+    const outcome = flag === ACCEPTED ? 'accepted' : 'duplicate'
+    if (flag === CONFLICT) this.#deliveries.warn(hook.name, 'conflict', { topic, event_id })
+    else if (read.lacksId) this.#deliveries.warn(hook.name, 'no_id', { topic, event_id })
+    else this.#deliveries.count(hook.name, outcome)
+    // Without `position` and `conflict`, as for any client that may not read the topic.
+    return { topic, event_id, outcome }
+  }
+
+  async #read(
+    hook: Hook,
+    env: Env['Bindings'],
+    held: RequestMemory,
+  ): Promise<Delivery | Handshake> {
+    const { limits, reading, wallMs } = this.#node
+    const { headers } = env.incoming
+    const unpackedBytesMax = this.#uploads.bodyBytesMax
+    const options = { hook, headers, limits, receivedAtMs: wallMs(), unpackedBytesMax }
+    const sent = await this.#uploads.read(env, held)
+    if (!codingOf(headers['content-encoding'])) return reading.read(DELIVERY_READER, sent, options)
+    const read = await this.#unpacking.read(sent, options)
+    if ('bytes' in read) held.take(read.bytes.length)
+    return read
   }
 }

@@ -32,7 +32,19 @@ interface Sender {
   /** Each adds levels to the topic, if those before it did. */
   readonly types: readonly Place[]
   readonly source?: Place
+  /** Several deliveries can have one id, but a retry has the same body. So another body is another delivery. */
+  readonly sharesIds?: true
+  /** Its JSON can come as the field `payload` of a form. */
+  readonly wrapsInForm?: true
+  /** Some of its requests have no id by design. Their type is here. */
+  readonly typesWithoutId?: readonly Place[]
 }
+
+/** A request with one of these was meant for a hook, whatever its path. */
+export const SIGNATURE_HEADERS = [
+  ...['webhook-signature', 'svix-signature', 'x-hub-signature-256', 'stripe-signature'],
+  ...['x-shopify-hmac-sha256', 'shopify-hmac-sha256', 'x-slack-signature'],
+]
 
 const SENDERS: Readonly<Record<Exclude<HookKind, 'custom'>, Sender>> = {
   standard: {
@@ -61,6 +73,8 @@ const SENDERS: Readonly<Record<Exclude<HookKind, 'custom'>, Sender>> = {
     }),
     ids: [{ header: 'x-github-delivery' }],
     types: [{ header: 'x-github-event' }, { field: 'action' }],
+    sharesIds: true,
+    wrapsInForm: true,
   },
   stripe: {
     patienceMs: 10_000,
@@ -86,6 +100,7 @@ const SENDERS: Readonly<Record<Exclude<HookKind, 'custom'>, Sender>> = {
     types: [{ header: 'x-shopify-topic' }],
     // An app has one secret for all shops, and most bodies do not name theirs.
     source: { header: 'x-shopify-shop-domain' },
+    sharesIds: true,
   },
   slack: {
     patienceMs: 3_000,
@@ -101,6 +116,9 @@ const SENDERS: Readonly<Record<Exclude<HookKind, 'custom'>, Sender>> = {
     },
     ids: [{ field: 'event_id' }],
     types: [{ field: 'event.type' }],
+    // `app_rate_limited`, slash commands and interactions.
+    typesWithoutId: [{ field: 'type' }],
+    wrapsInForm: true,
   },
 }
 
@@ -111,6 +129,7 @@ const SHOPIFY_EVENTS: Sender = {
   ids: [{ header: 'shopify-webhook-id' }],
   types: [{ header: 'shopify-topic' }, { header: 'shopify-action' }],
   source: { header: 'shopify-shop-domain' },
+  sharesIds: true,
 }
 
 function shopifyProof(name: string): Sender['proof'] {

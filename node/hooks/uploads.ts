@@ -2,9 +2,9 @@
 // checked, so stalled uploads give way when the share is full. Otherwise a few of them would make the
 // node refuse every authentic delivery until their requests time out.
 
-import { Memory } from '../admission/memory.ts'
+import { Memory, type RequestMemory } from '../admission/memory.ts'
 import type { Node } from '../api.ts'
-import { readBody } from '../http/body.ts'
+import { readSentBytes } from '../http/body.ts'
 import type { Env } from '../http/env.ts'
 
 /** Strangers must not starve /publish. */
@@ -15,10 +15,10 @@ const BODY_BYTES_PER_EVENT_BYTE_MAX = 3
 const HOOK_STALL_MS_MAX = 1_000
 
 export class Uploads extends Memory {
-  readonly #limits: Node['limits']
+  readonly bodyBytesMax: number
   readonly #monotonicMs: Node['monotonicMs']
-  /** When each began, the oldest first. */
-  readonly #startsMs = new Map<Env['Bindings'], number>()
+  /** The oldest first. */
+  readonly #unfinished = new Map<Env['Bindings'], { startMs: number; held: RequestMemory }>()
 
   constructor({ limits, memory, monotonicMs }: Pick<Node, 'limits' | 'memory' | 'monotonicMs'>) {
     const bodyBytesMax = Math.min(
@@ -26,27 +26,28 @@ export class Uploads extends Memory {
       BODY_BYTES_PER_EVENT_BYTE_MAX * limits.eventBytesMax,
     )
     super(Math.max(bodyBytesMax, Math.floor(SHARE_OF_MEMORY * memory.bytesMax)), memory)
-    this.#limits = { ...limits, bodyBytesMax }
+    this.bodyBytesMax = bodyBytesMax
     this.#monotonicMs = monotonicMs
   }
 
-  async read(env: Env['Bindings']): Promise<Uint8Array> {
-    this.#startsMs.set(env, this.#monotonicMs())
+  /** The body as it was sent: it holds no more than it has cost its sender. `held` is part of this share. */
+  async read(env: Env['Bindings'], held: RequestMemory): Promise<Uint8Array> {
+    this.#unfinished.set(env, { startMs: this.#monotonicMs(), held })
     try {
-      return await readBody({ memory: this, limits: this.#limits }, env)
+      return await readSentBytes(env, held, this.bodyBytesMax)
     } finally {
-      this.#startsMs.delete(env)
+      this.#unfinished.delete(env)
     }
   }
 
   override take(bytes: number): void {
-    for (const [env, startMs] of this.#startsMs) {
+    for (const [env, { startMs, held }] of this.#unfinished) {
       if (this.bytes + bytes <= this.bytesMax) break
       if (this.#monotonicMs() - startMs < HOOK_STALL_MS_MAX) break
       if (env.incoming.complete) continue
-      this.#startsMs.delete(env)
+      this.#unfinished.delete(env)
       env.incoming.destroy()
-      this.of(env.outgoing).giveBack()
+      held.giveBack()
     }
     super.take(bytes)
   }

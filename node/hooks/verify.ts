@@ -9,18 +9,23 @@ const HOOK_SKEW_SECONDS_MAX = 300
 /** Each costs a hash, and an anonymous sender chooses their number. */
 const HOOK_SIGNATURES_MAX = 16
 
-/** Throws `bad_signature`. It has a `limit` if the signature is valid and only its time is not. */
+/**
+ * Throws `bad_signature`. It has a `limit` if the signature is valid and only its time is not.
+ * `bodies`: what the sender may have signed.
+ */
 export function verify(
   proof: Proof,
   secrets: readonly string[],
-  body: Uint8Array,
+  bodies: readonly Uint8Array[],
   nowMs: number,
 ): void {
   const { header: field, candidates, time } = proof
   if (candidates.length === 0) {
     throw new SekaliError('bad_signature', `the header ${field} is missing or malformed`, { field })
   }
-  const expected = secrets.flatMap((secret) => validValues(proof, secret, body)).map(digestOf)
+  const expected = secrets
+    .flatMap((secret) => bodies.flatMap((body) => validValues(proof, secret, body)))
+    .map(digestOf)
   const offered = candidates.slice(0, HOOK_SIGNATURES_MAX).map(digestOf)
   if (!offered.some((one) => expected.some((other) => timingSafeEqual(one, other)))) {
     throw new SekaliError('bad_signature', `${field} matches no secret of this hook`, { field })

@@ -100,7 +100,11 @@ const measured: MiddlewareHandler<Env> = async (c, next) => {
   const startMs = monotonicMs()
   await next()
   const problem = c.get('problem')
-  if (problem !== undefined) requests.problem(problem)
+  if (problem !== undefined) {
+    const { method, path } = c.req
+    const { headers } = c.env.incoming
+    requests.refused({ method, path, headers, status: c.res.status, error: problem.error })
+  }
   const ms = monotonicMs() - startMs
   const path = routePath(c, -1)
   if (path === '/*') requests.of('none', 'other').observe(c.res.status, ms)

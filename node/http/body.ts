@@ -5,13 +5,16 @@
 
 import type { IncomingHttpHeaders } from 'node:http'
 import type { Readable } from 'node:stream'
-import { createGunzip } from 'node:zlib'
 import { SekaliError } from '../../client/errors.ts'
 import type { RequestMemory } from '../admission/memory.ts'
 import type { Reader } from '../admission/reading.ts'
 import type { Node } from '../api.ts'
 import { JSON_MEDIA_TYPE } from './answer.ts'
+import { CODINGS, type Coding, checkEnd, codingOf, undecodable, unpacking } from './codings.ts'
 import type { Env } from './env.ts'
+
+/** Each chunk is an object of some hundred bytes, and a sender can make one of every byte. */
+const CHUNKS_BEFORE_JOIN = 512
 
 interface Unread {
   readonly headers: IncomingHttpHeaders
@@ -35,16 +38,25 @@ export async function readJsonBody<Result, Options>(
 
 export async function readBody(
   { memory, limits: { bodyBytesMax } }: Pick<Node, 'memory' | 'limits'>,
+  env: Env['Bindings'],
+): Promise<Uint8Array> {
+  const coding = knownCoding(env.incoming.headers)
+  const held = memory.of(env.outgoing)
+  const bytes = await readSentBytes(env, held, bodyBytesMax)
+  return coding === null ? bytes : unpack(bytes, coding, held, bodyBytesMax)
+}
+
+/** The body as it was sent, compressed or not. */
+export async function readSentBytes(
   { incoming, outgoing }: Env['Bindings'],
+  held: RequestMemory,
+  bytesMax: number,
 ): Promise<Uint8Array> {
   const { headers } = incoming
-  const isZipped = isGzip(headers['content-encoding'])
-  if (Number(headers['content-length'] ?? 0) > bodyBytesMax) throw bodyTooLarge(bodyBytesMax)
+  if (Number(headers['content-length'] ?? 0) > bytesMax) throw bodyTooLarge(bytesMax)
   // A client with HTTP/1.0 would take it for the answer.
   if (headers.expect !== undefined && incoming.httpVersion !== '1.0') outgoing.writeContinue()
-  const held = memory.of(outgoing)
-  const bytes = await collect(incoming, held, bodyBytesMax, bodyCut)
-  return isZipped ? unzip(bytes, held, bodyBytesMax) : bytes
+  return collect(incoming, held, bytesMax, bodyCut)
 }
 
 /** For a body that has already arrived. */
@@ -56,23 +68,23 @@ export async function takeBody(
 ): Promise<Uint8Array> {
   if (bytes.length > bodyBytesMax) throw bodyTooLarge(bodyBytesMax)
   held.take(bytes.length)
-  return isGzip(headers['content-encoding']) ? unzip(bytes, held, bodyBytesMax) : bytes
+  const coding = knownCoding(headers)
+  return coding === null ? bytes : unpack(bytes, coding, held, bodyBytesMax)
 }
 
-async function unzip(
+async function unpack(
   bytes: Uint8Array,
+  coding: Coding,
   held: RequestMemory,
   bytesMax: number,
 ): Promise<Uint8Array> {
-  const whole = createGunzip()
-  whole.end(bytes)
+  const stream = unpacking(bytes, coding)
   try {
-    const unpacked = await collect(whole, held, bytesMax, notGzip)
-    // zlib stops at a zero byte behind a member. Events after it would be dropped without a word.
-    if (bytes.subarray(whole.bytesWritten).some((byte) => byte !== 0)) throw notGzip()
-    return unpacked
+    const whole = await collect(stream, held, bytesMax, () => undecodable(coding))
+    checkEnd(bytes, coding, stream.bytesWritten)
+    return whole
   } finally {
-    whole.destroy()
+    stream.destroy()
   }
 }
 
@@ -84,7 +96,7 @@ function collect(
 ): Promise<Uint8Array> {
   return new Promise((resolve, reject) => {
     const chunks: Uint8Array[] = []
-    let length = 0
+    let [length, joined] = [0, 0]
     const fail = (error: unknown): void => {
       source.off('data', onData)
       reject(error)
@@ -101,7 +113,8 @@ function collect(
         fail(error)
         return
       }
-      chunks.push(chunk)
+      if (chunks.push(chunk) < joined + CHUNKS_BEFORE_JOIN) return
+      joined = chunks.push(Buffer.concat(chunks.splice(joined)))
     }
     if (source.destroyed) cut()
     source.on('data', onData)
@@ -111,14 +124,11 @@ function collect(
   })
 }
 
-function isGzip(encoding: string | undefined): boolean {
-  if (encoding === undefined) return false
-  const name = encoding.trim().toLowerCase()
-  if (name === 'identity' || name === '') return false
-  if (name === 'gzip' || name === 'x-gzip') return true
-  throw new SekaliError('unsupported_media_type', 'the only content-encoding taken is gzip', {
-    field: 'content-encoding',
-  })
+function knownCoding({ 'content-encoding': header }: IncomingHttpHeaders): Coding | null {
+  const coding = header === undefined ? null : codingOf(header)
+  if (coding !== undefined) return coding
+  const detail = `the content-encoding must be one of ${CODINGS.join(', ')}`
+  throw new SekaliError('unsupported_media_type', detail, { field: 'content-encoding' })
 }
 
 export function mediaType(header: string | undefined): string {
@@ -136,7 +146,7 @@ export function mediaType(header: string | undefined): string {
   return type!.trim()
 }
 
-function bodyTooLarge(bytesMax: number): SekaliError {
+export function bodyTooLarge(bytesMax: number): SekaliError {
   return new SekaliError('body_too_large', `the body is larger than ${bytesMax} bytes`, {
     limit: { name: 'bodyBytesMax', value: bytesMax },
   })
@@ -144,10 +154,4 @@ function bodyTooLarge(bytesMax: number): SekaliError {
 
 function bodyCut(): SekaliError {
   return new SekaliError('request_timeout', 'the connection ended before the body did')
-}
-
-function notGzip(): SekaliError {
-  return new SekaliError('malformed_body', 'the body is not valid gzip', {
-    field: 'content-encoding',
-  })
 }

@@ -2,7 +2,6 @@
 
 import type { HttpBindings } from '@hono/node-server'
 import type { Context } from 'hono'
-import type { ErrorCode } from '../../client/contract/error-codes.ts'
 import type { Caller, Need } from '../access/caller.ts'
 import type { Node, OnGone } from '../api.ts'
 
@@ -13,7 +12,7 @@ export interface Env {
     readonly caller: Caller
     readonly need: Need
     /** The error that the answer describes. */
-    readonly problem: ErrorCode | undefined
+    readonly problem: { readonly error: unknown } | undefined
   }
 }
 

@@ -10,11 +10,23 @@ const GET_BODY_BYTES_MAX = 64 * 1024
 
 /** Not decoded: a space is still `%20`, and `..` can be the id of an event. */
 export function rawPath(_: Request, context?: { env?: unknown }): string {
-  const { incoming } = context!.env as Env['Bindings']
-  const target = pathAndQuery(incoming.url!)
-  const mark = target.indexOf('?')
-  return mark === -1 ? target : target.slice(0, mark)
+  return pathOf((context!.env as Env['Bindings']).incoming.url!)
 }
+
+export function pathOf(url: string): string {
+  const target = pathAndQuery(url)
+  const mark = target.indexOf('?')
+  const path = mark === -1 ? target : target.slice(0, mark)
+  if (!OF_SENDERS.test(path)) return path
+  const levels = path.split('/').filter((level) => level !== '')
+  return `/${levels.join('/')}`.replace('/v1/logs/v1/logs', '/v1/logs')
+}
+
+/**
+ * Senders of logs and webhooks lose their data at a 404. People type their URLs with a slash at the
+ * end, and exporters and proxies append `/v1/logs` to that.
+ */
+const OF_SENDERS = /^\/+(?:hooks\/|v1\/logs)/
 
 /** Some proxies send a whole URL instead of a path. */
 function pathAndQuery(target: string): string {

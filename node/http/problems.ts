@@ -8,6 +8,7 @@ import type { Node, Standing } from '../api.ts'
 import { showInput } from '../util/show-input.ts'
 import { stackOf } from '../util/stack.ts'
 import { type Answer, responseOf } from './answer.ts'
+import { CODINGS } from './codings.ts'
 import type { Env } from './env.ts'
 
 type Headers = Readonly<Record<string, string>>
@@ -15,12 +16,9 @@ type Headers = Readonly<Record<string, string>>
 const CLOSES_CONNECTION: ReadonlySet<ErrorCode> = new Set(['malformed_request', 'stopping'])
 
 export function problem(c: Context<Env>, error: unknown, more?: Headers): Response {
-  c.set('problem', codeOf(error))
+  c.set('problem', { error })
   return responseOf(refusal(c.get('node'), error, c.req.path, more))
 }
-
-export const codeOf = (error: unknown): ErrorCode =>
-  error instanceof SekaliError ? error.code : 'internal'
 
 export function refusal(
   { log, backend, random, isPublic }: Pick<Node, 'backend' | 'log' | 'random' | 'isPublic'>,
@@ -40,7 +38,7 @@ export function refusal(
   if (CLOSES_CONNECTION.has(problem.code)) headers.connection = 'close'
   // This header makes a browser ask for a password. The user can enter the token there.
   if (problem.status === 401) headers['www-authenticate'] = 'Basic realm="sekali", charset="UTF-8"'
-  if (problem.field === 'content-encoding') headers['accept-encoding'] = 'gzip'
+  if (problem.field === 'content-encoding') headers['accept-encoding'] = CODINGS.join(', ')
   const shown = isPublic ? { ...problem, leader: undefined } : problem
   return { status: problem.status, headers, body: JSON.stringify(shown) }
 }

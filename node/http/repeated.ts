@@ -12,6 +12,7 @@ import { AnswerHeads } from './answer-heads.ts'
 import { takeBody } from './body.ts'
 
 const HEAD_BYTES_MAX = 2_048
+const POST = Buffer.from('POST ')
 const HEAD_END = '\r\n\r\n'
 const CONTENT_LENGTH = /\r\ncontent-length: *(\d+)\r\n/i
 const BODY_BYTES_MAX = 1024 * 1024
@@ -74,6 +75,11 @@ export class RepeatedRequests {
     return connection !== undefined && this.#unanswered.has(connection)
   }
 
+  /** How the request begins whose head is still arriving, or ''. node:http does not tell. */
+  unfinishedHead(socket: Socket): string {
+    return this.#connections.get(socket)?.unfinishedHead ?? ''
+  }
+
   close(): Promise<void> {
     return new Promise((resolve) => {
       this.#closed = resolve
@@ -113,6 +119,7 @@ export class RepeatedRequests {
 
 class Connection {
   readonly socket: Socket
+  unfinishedHead = ''
   readonly #all: RepeatedRequests
   readonly #toNodeHttp: (chunk: Buffer) => void
   #known: Known | null = null
@@ -131,6 +138,7 @@ class Connection {
 
   began(incoming: IncomingMessage): void {
     this.#firstInChunk ??= incoming
+    this.unfinishedHead = ''
   }
 
   send(head: string, body: string | Uint8Array, isLast: boolean): void {
@@ -200,6 +208,9 @@ class Connection {
     const before = this.#bytesToNextRequest
     this.#firstInChunk = null
     this.#toNodeHttp(chunk)
+    if (this.#firstInChunk === null && holds(chunk, POST, 0)) {
+      this.unfinishedHead ||= chunk.toString('latin1', 0, HEAD_BYTES_MAX)
+    }
     if (before === null) return
     const missing = before === 0 ? this.#begin(chunk) : before - chunk.length
     this.#bytesToNextRequest = missing === null || missing < 0 ? null : missing

@@ -7,13 +7,16 @@ import { type AddressInfo, Server as NetServer, type Socket } from 'node:net'
 import type { SecureContextOptions } from 'node:tls'
 import { getRequestListener, type HttpBindings } from '@hono/node-server'
 import type { Hono } from 'hono'
-import { PROBLEM_MEDIA_TYPE } from '../../client/contract/problem.ts'
-import { SekaliError } from '../../client/errors.ts'
 import { http } from '../../raft/transport/node-http.ts'
 import type { Node } from '../api.ts'
-import { headerLines, responseOf, standingHeaders, statusLine } from './answer.ts'
+import {
+  HEADER_BYTES_MAX,
+  HEADERS_COUNT_MAX,
+  type ParserFault,
+  rawRefusal,
+  refusedByAdapter,
+} from './before-routes.ts'
 import type { Env } from './env.ts'
-import { problemOf, refusal } from './problems.ts'
 import { RepeatedRequests } from './repeated.ts'
 
 export const SERVER_TIMES = {
@@ -26,8 +29,6 @@ export const SERVER_TIMES = {
 }
 export type ServerTimes = typeof SERVER_TIMES
 
-const HEADER_BYTES_MAX = 16 * 1024
-const HEADERS_COUNT_MAX = 100
 const SHARE_OF_ONE_CLIENT_OR_PROXY = 7 / 8
 
 type Certificates = Pick<SecureContextOptions, 'cert' | 'key' | 'ca'>
@@ -51,10 +52,7 @@ export function createApiServer(
     ...{ api, ...times },
     isNodeHttpAnswering: (socket) => unanswered.hasUnanswered(socket),
   })
-  const respond = getRequestListener((request, env) => app.fetch(request, env as HttpBindings), {
-    hostname: 'localhost', // HTTP/1.0 needs no Host
-    errorHandler: (error) => refusedByAdapter(api, error),
-  })
+  const respond = responder(api, app)
   const listener = (incoming: IncomingMessage, outgoing: ServerResponse): void => {
     unanswered.add(incoming, outgoing)
     outgoing.once('close', () => unanswered.delete(incoming, outgoing))
@@ -63,8 +61,10 @@ export function createApiServer(
     if (incoming.url === '*' && incoming.method === 'OPTIONS') incoming.url = '/'
     repeated.began(incoming)
     api.turns.do(async () => {
-      await respond(incoming, outgoing)
       const held = api.memory.of(outgoing)
+      held.isInWork = true
+      await respond(incoming, outgoing)
+      held.isInWork = false
       held.owe(outgoing.writableLength)
       if (outgoing.closed) held.giveBack()
     })
@@ -94,13 +94,13 @@ export function createApiServer(
     const clientReadsNothing = socket.writableLength > 0
     if (isIdle || clientReadsNothing) socket.destroy()
   })
-  server.maxConnections = connectionsMax
-  limitPerAddress(server, Math.ceil(connectionsMax * SHARE_OF_ONE_CLIENT_OR_PROXY))
+  limitConnections(api, server, connectionsMax)
   server.maxHeadersCount = HEADERS_COUNT_MAX
   server.on('checkContinue', listener)
   server.on('checkExpectation', listener)
   server.on('clientError', (error: ParserFault, socket: Socket) => {
-    if (socket.writable && unanswered.mayAnswer(socket)) socket.write(rawRefusal(api, error))
+    const begun = unanswered.unfinished(socket) ?? repeated.unfinishedHead(socket)
+    if (socket.writable && unanswered.mayAnswer(socket)) socket.write(rawRefusal(api, error, begun))
     socket.destroySoon()
   })
   return {
@@ -114,7 +114,27 @@ export function createApiServer(
   }
 }
 
-function limitPerAddress(server: Server | SecureServer, connectionsMax: number): void {
+function responder(api: Node, app: Hono<Env>) {
+  // The adapter does not tell its error handler the request, but it refuses one before it awaits anything.
+  let current: IncomingMessage | undefined
+  const respond = getRequestListener((request, env) => app.fetch(request, env as HttpBindings), {
+    hostname: 'localhost', // HTTP/1.0 needs no Host
+    errorHandler: (error) => refusedByAdapter(api, error, current!),
+  })
+  return (incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> => {
+    current = incoming
+    return respond(incoming, outgoing)
+  }
+}
+
+function limitConnections(api: Node, server: Server | SecureServer, connectionsMax: number): void {
+  const perAddressMax = Math.ceil(connectionsMax * SHARE_OF_ONE_CLIENT_OR_PROXY)
+  const dropped = (): void => {
+    api.requests.problem('overloaded')
+    api.log.warn('a connection was refused, because there are too many', { connectionsMax })
+  }
+  server.maxConnections = connectionsMax
+  server.on('drop', dropped)
   const counts = new Map<string, number>()
   server.on('connection', (socket: Socket) => {
     const address = socket.remoteAddress ?? ''
@@ -125,7 +145,9 @@ function limitPerAddress(server: Server | SecureServer, connectionsMax: number):
       if (left === 0) counts.delete(address)
       else counts.set(address, left)
     })
-    if (count > connectionsMax) socket.destroy()
+    if (count <= perAddressMax) return
+    socket.destroy()
+    dropped()
   })
 }
 
@@ -152,17 +174,6 @@ function close(
       resolve()
     })
     void repeated.close().then(() => server.close())
-  })
-}
-
-/** The adapter refuses some requests, such as those with `/%2e%2e/`, before the app gets them. */
-function refusedByAdapter(api: Node, cause: unknown): Response {
-  const error = new SekaliError('malformed_request', (cause as Error).message)
-  api.requests.problem(error.code)
-  const { headers, ...answer } = refusal(api, error, '')
-  return responseOf({
-    ...answer,
-    headers: { ...standingHeaders(api), ...headers },
   })
 }
 
@@ -194,6 +205,12 @@ class Unanswered {
     return (this.#bySocket.get(socket)?.count ?? 0) > 0
   }
 
+  /** The request whose body is still arriving. */
+  unfinished(socket: Socket): IncomingMessage | null {
+    const last = this.#bySocket.get(socket)?.last
+    return last?.complete === false ? last : null
+  }
+
   /**
    * Clients expect the answers in the order of their requests. So the server may answer an invalid
    * request only after it has answered all earlier ones.
@@ -208,47 +225,4 @@ class Unanswered {
 
 function endConnectionWith(outgoing: ServerResponse): void {
   if (!outgoing.headersSent) outgoing.setHeader('connection', 'close')
-}
-
-function rawRefusal(api: Node, fault: ParserFault): string {
-  const error = parserError(fault)
-  api.requests.problem(error.code)
-  const standing = api.backend.standing()
-  const body = JSON.stringify(problemOf(error, '', standing))
-  const headers: Record<string, string> = {
-    ...standingHeaders(api),
-    'content-type': PROBLEM_MEDIA_TYPE,
-    'content-length': String(Buffer.byteLength(body)),
-    connection: 'close',
-  }
-  if (error.code === 'method_not_allowed') headers.allow = METHODS_OF_ALL_PATHS
-  return `${statusLine(error.status)}${headerLines(headers)}\r\n${body}`
-}
-
-function parserError({ code, rawPacket, bytesParsed }: ParserFault): SekaliError {
-  switch (code) {
-    case 'ERR_HTTP_REQUEST_TIMEOUT':
-      return new SekaliError('request_timeout', 'the request did not arrive in time')
-    case 'HPE_HEADER_OVERFLOW': {
-      const lines = rawPacket?.toString('latin1', 0, bytesParsed).split('\n').length ?? 0
-      const limit =
-        lines > HEADERS_COUNT_MAX
-          ? { name: 'headersCountMax', value: HEADERS_COUNT_MAX }
-          : { name: 'headerBytesMax', value: HEADER_BYTES_MAX }
-      return new SekaliError('headers_too_large', 'the headers are too large', { limit })
-    }
-    case 'HPE_INVALID_METHOD':
-      if (rawPacket !== undefined && LOOKS_LIKE_HTTP.test(rawPacket.toString('latin1', 0, 64))) {
-        return new SekaliError('method_not_allowed', 'this method is not known')
-      }
-  }
-  return new SekaliError('malformed_request', 'the bytes received are not HTTP/1.1')
-}
-
-const METHODS_OF_ALL_PATHS = 'GET, HEAD, POST, PUT, DELETE, OPTIONS'
-const LOOKS_LIKE_HTTP = /^[A-Z-]{1,32} \//
-
-type ParserFault = NodeJS.ErrnoException & {
-  readonly rawPacket?: Buffer
-  readonly bytesParsed?: number
 }

@@ -7,7 +7,9 @@ import {
   type Decoding,
   emptyScope,
   LogRecord,
+  NO_RESOURCE,
   type ResourceLogs,
+  resourceOf,
   type Scope,
   type ScopeLogs,
 } from './decoded.ts'
@@ -17,6 +19,7 @@ import {
   Attributes,
   doubleJson,
   FIELD_LEVEL,
+  Items,
   NO_ATTRIBUTES,
   quoted,
   Unfit,
@@ -66,7 +69,9 @@ class JsonDecoder {
       }
       for (let more = json.firstItem(); more; more = json.nextItem()) {
         const logs = this.#resourceLogs()
-        if (logs.scopes.length > 0) all.push(logs)
+        if (logs.scopes.length === 0) continue
+        this.#count(logs.resource)
+        all.push(logs)
       }
     }
     if (!Number.isNaN(json.peek())) json.fail('nothing more')
@@ -78,14 +83,18 @@ class JsonDecoder {
   }
 
   #resourceLogs(): ResourceLogs {
-    const logs: ResourceLogs = { resource: NO_ATTRIBUTES, scopes: [] }
+    const logs: ResourceLogs = { resource: NO_RESOURCE, scopes: [] }
     for (let field = this.#first(); field !== null; field = this.#next()) {
       if (field === 'resource') {
-        logs.resource = this.#orUnfit(() => this.#wrappedKeyValues('attributes', FIELD_LEVEL))
+        logs.resource = this.#orUnfit(() =>
+          resourceOf(this.#wrappedKeyValues('attributes', FIELD_LEVEL)),
+        )
       } else if (field === 'scopeLogs') {
         for (let more = this.#json.firstItem(); more; more = this.#json.nextItem()) {
           const scoped = this.#scopeLogs()
-          if (scoped.records.length > 0) logs.scopes.push(scoped)
+          if (scoped.records.length === 0) continue
+          this.#count(scoped.scope)
+          logs.scopes.push(scoped)
         }
       } else this.#json.skip()
     }
@@ -111,7 +120,7 @@ class JsonDecoder {
     const scope = emptyScope()
     for (let field = this.#first(); field !== null; field = this.#next()) {
       if (field === 'name' || field === 'version') scope[field] = this.#text()
-      else if (field === 'attributes') scope.attributes = this.#keyValues(FIELD_LEVEL + 1)
+      else if (field === 'attributes') scope.attributes = this.#keyValues(FIELD_LEVEL + 1).json
       else this.#json.skip()
     }
     return scope
@@ -148,17 +157,17 @@ class JsonDecoder {
 
   #array(level: number): string {
     this.#limits.enter(level)
-    let items = ''
+    const items = new Items()
     for (let field = this.#first(); field !== null; field = this.#next()) {
       if (field !== 'values') {
         this.#json.skip()
         continue
       }
       for (let more = this.#json.firstItem(); more; more = this.#json.nextItem()) {
-        items = this.#limits.append(items, this.#value(level + 1))
+        this.#limits.append(items, this.#value(level + 1))
       }
     }
-    return `[${items}]`
+    return items.json
   }
 
   #wrappedKeyValues(name: string, level: number): Attributes {

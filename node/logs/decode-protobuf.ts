@@ -10,7 +10,9 @@ import {
   type Decoding,
   emptyScope,
   LogRecord,
+  NO_RESOURCE,
   type ResourceLogs,
+  resourceOf,
   type Scope,
   type ScopeLogs,
 } from './decoded.ts'
@@ -18,6 +20,7 @@ import {
   Attributes,
   doubleJson,
   FIELD_LEVEL,
+  Items,
   NO_ATTRIBUTES,
   quoted,
   Unfit,
@@ -68,7 +71,9 @@ class ProtobufDecoder {
     try {
       while (this.#next(LIST, this.#bytes.length) !== END) {
         const logs = this.#resourceLogs(this.#end())
-        if (logs.scopes.length > 0) all.push(logs)
+        if (logs.scopes.length === 0) continue
+        this.#count(logs.resource)
+        all.push(logs)
       }
     } catch (error) {
       // BinaryReader reports bad input with these two classes, and no subclass.
@@ -84,14 +89,16 @@ class ProtobufDecoder {
   }
 
   #resourceLogs(end: number): ResourceLogs {
-    const logs: ResourceLogs = { resource: NO_ATTRIBUTES, scopes: [] }
+    const logs: ResourceLogs = { resource: NO_RESOURCE, scopes: [] }
     for (let field = this.#next(PAIR, end); field !== END; field = this.#next(PAIR, end)) {
       if (field === 1) {
-        logs.resource = this.#orUnfit((end) => this.#keyValues(end, FIELD_LEVEL))
+        logs.resource = this.#orUnfit((end) => resourceOf(this.#keyValues(end, FIELD_LEVEL)))
         continue
       }
       const scoped = this.#scopeLogs(this.#end())
-      if (scoped.records.length > 0) logs.scopes.push(scoped)
+      if (scoped.records.length === 0) continue
+      this.#count(scoped.scope)
+      logs.scopes.push(scoped)
     }
     return logs
   }
@@ -112,14 +119,16 @@ class ProtobufDecoder {
 
   #scope(end: number): Scope {
     const scope = emptyScope()
+    let attributes: Attributes | undefined
     for (let field = this.#next(SCOPE, end); field !== END; field = this.#next(SCOPE, end)) {
       if (field === 1) scope.name = this.#text()
       else if (field === 2) scope.version = this.#text()
       else {
-        scope.attributes ??= new Attributes()
-        this.#keyValue(scope.attributes, FIELD_LEVEL + 1)
+        attributes ??= new Attributes()
+        this.#keyValue(attributes, FIELD_LEVEL + 1)
       }
     }
+    if (attributes !== undefined) scope.attributes = attributes.json
     return scope
   }
 
@@ -161,11 +170,11 @@ class ProtobufDecoder {
 
   #array(end: number, level: number): string {
     this.#limits.enter(level)
-    let items = ''
+    const items = new Items()
     while (this.#next(LIST, end) !== END) {
-      items = this.#limits.append(items, this.#value(this.#end(), level + 1))
+      this.#limits.append(items, this.#value(this.#end(), level + 1))
     }
-    return `[${items}]`
+    return items.json
   }
 
   #keyValues(end: number, level: number): Attributes {

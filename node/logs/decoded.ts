@@ -1,11 +1,28 @@
 // An ExportLogsServiceRequest after decoding, the same for protobuf and JSON.
+//
+// It stays in memory as a whole, so attributes are kept as JSON text: a Map takes many times as much.
 
-import type { Attributes, Unfit, ValueLimits } from './values.ts'
+import { type Attributes, NO_ATTRIBUTES, type Unfit, type ValueLimits } from './values.ts'
 
 export interface ResourceLogs {
-  resource: Attributes | Unfit
+  resource: Resource | Unfit
   readonly scopes: ScopeLogs[]
 }
+
+export interface Resource {
+  /** JSON. */
+  readonly attributes: string
+  readonly service: string
+  readonly source: string
+}
+
+export const resourceOf = (attributes: Attributes): Resource => ({
+  attributes: attributes.json,
+  service: attributes.name('service.name'),
+  source: attributes.name('service.instance.id') || attributes.name('host.name'),
+})
+
+export const NO_RESOURCE = resourceOf(NO_ATTRIBUTES)
 
 export interface ScopeLogs {
   scope: Scope | Unfit
@@ -15,7 +32,8 @@ export interface ScopeLogs {
 export interface Scope {
   name: string
   version: string
-  attributes: Attributes | null
+  /** JSON. */
+  attributes: string
 }
 
 /** As in protobuf, 0 and '' mean that a field is not set. */
@@ -34,20 +52,21 @@ export class LogRecord {
   traceId = ''
   spanId = ''
 
-  /** Keeps only the text: a Map for each record would take several times the memory. */
   setAttributes(attributes: Attributes): void {
     this.attributes = attributes.json
-    this.uid = attributes.name('log.record.uid')
+    const uid = attributes.name('log.record.uid')
+    // Every byte that is not UTF-8 has become this character, so two such uids could be one.
+    this.uid = uid.includes('\ufffd') ? '' : uid
   }
 }
 
 export interface Decoding {
   readonly limits: ValueLimits
-  /** Called for each record as it is decoded. It throws to end a request that unfolds too far. */
-  readonly count: (record: LogRecord | Unfit) => void
+  /** Called for each part that is kept, as it is decoded. It throws to end a request that unfolds too far. */
+  readonly count: (part: LogRecord | Scope | Resource | Unfit) => void
 }
 
 /** Resources and scopes without records are left out. Throws `malformed_body` or `malformed_json`. */
 export type Decode = (body: Uint8Array, decoding: Decoding) => ResourceLogs[]
 
-export const emptyScope = (): Scope => ({ name: '', version: '', attributes: null })
+export const emptyScope = (): Scope => ({ name: '', version: '', attributes: '{}' })

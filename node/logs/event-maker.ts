@@ -4,9 +4,9 @@ import { hash } from 'node:crypto'
 import { NAME_CODE_POINTS_MAX } from '../../client/contract/limits.ts'
 import { textFault } from '../../client/contract/topic.ts'
 import type { MadeEvent } from '../events/index.ts'
-import type { LogRecord, Scope } from './decoded.ts'
+import type { LogRecord, Resource, Scope } from './decoded.ts'
 import { SEVERITY_NAMES } from './severity.ts'
-import { type Attributes, quoted } from './values.ts'
+import { quoted } from './values.ts'
 
 const TOPIC_PREFIX = 'logs.'
 const NS_PER_SECOND = 1_000_000_000n
@@ -20,18 +20,17 @@ export class EventMaker {
   /** The members `resource` and `scope`. */
   #origin = ''
 
-  constructor(resource: Attributes, topic: string | null, arrival: string) {
-    const source = resource.name('service.instance.id') || resource.name('host.name')
-    this.#topic = Buffer.from(topic ?? topicOf(resource))
+  constructor({ attributes, service, source }: Resource, topic: string | null, arrival: string) {
+    this.#topic = Buffer.from(topic ?? topicOf(service))
     this.#source = Buffer.from(cut(source))
     this.#arrival = arrival
-    this.#resource = `,"resource":${resource.json}`
+    this.#resource = `,"resource":${attributes}`
   }
 
   /** For the records that follow. */
   setScope({ name, version, attributes }: Scope): void {
     const members =
-      (attributes?.size ? `,"attributes":${attributes.json}` : '') +
+      (attributes === '{}' ? '' : `,"attributes":${attributes}`) +
       optional('name', name) +
       optional('version', version)
     this.#origin = this.#resource + (members === '' ? '' : `,"scope":{${members.slice(1)}}`)
@@ -64,8 +63,8 @@ export const idOfUid = (uid: string): string =>
   textFault(uid) === null ? uid : hash('sha256', uid)
 
 /** One level for each service, so that `logs.*` matches them all, and no name is a pattern. */
-function topicOf(resource: Attributes): string {
-  const name = cut(resource.name('service.name').trim()).replace(/[^\p{L}\p{M}\p{N}_-]/gu, '_')
+function topicOf(service: string): string {
+  const name = cut(service.trim()).replace(/[^\p{L}\p{M}\p{N}_-]/gu, '_')
   return cut(TOPIC_PREFIX + (name || 'unknown'))
 }
 

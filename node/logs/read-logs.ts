@@ -10,7 +10,7 @@ import type { Reader } from '../admission/reading.ts'
 import { BatchWriter } from '../events/index.ts'
 import { decodeJson } from './decode-json.ts'
 import { decodeProtobuf } from './decode-protobuf.ts'
-import type { Decoding, LogRecord, ResourceLogs } from './decoded.ts'
+import { type Decoding, LogRecord, type ResourceLogs } from './decoded.ts'
 import { EventMaker, idOfUid } from './event-maker.ts'
 import { Unfit, ValueLimits } from './values.ts'
 
@@ -66,8 +66,8 @@ function readLogs(body: Uint8Array, options: LogsOptions): ReadLogs {
 /** A lower bound, which ends the decoding of millions of empty records early. */
 function counter(bytesMax: number): Decoding['count'] {
   let bytes = 0
-  return (record) => {
-    bytes += leastBytesOf(record)
+  return (part) => {
+    bytes += leastBytesOf(part)
     if (bytes > bytesMax) throw unfoldsTooFar(bytesMax)
   }
 }
@@ -123,9 +123,7 @@ class Batcher {
     for (const { resource, scopes } of decoded) {
       for (const { scope, records } of scopes) {
         if (resource instanceof Unfit || scope instanceof Unfit) continue
-        const { name, version, attributes } = scope
-        const shared =
-          resource.characters + name.length + version.length + (attributes?.characters ?? 0)
+        const shared = leastBytesOf(resource) + leastBytesOf(scope)
         for (const record of records) bytes += leastBytesOf(record) + shared
         count += records.length
       }
@@ -174,8 +172,11 @@ class Batcher {
   }
 }
 
-const leastBytesOf = (record: LogRecord | Unfit): number =>
-  EVENT_BYTES_MIN + (record instanceof Unfit ? 0 : record.body.length + record.attributes.length)
+function leastBytesOf(part: Parameters<Decoding['count']>[0]): number {
+  if (part instanceof Unfit) return EVENT_BYTES_MIN
+  if (part instanceof LogRecord) return EVENT_BYTES_MIN + part.body.length + part.attributes.length
+  return part.attributes.length + ('name' in part ? part.name.length + part.version.length : 0)
+}
 
 const unfoldsTooFar = (value: number): SekaliError =>
   new SekaliError(

@@ -1,7 +1,7 @@
 // Handles POST /v1/logs: reads the body, decodes it, and stores its batches one after the other.
 
 import type { Context } from 'hono'
-import { LOGS_BODY_BYTES_MAX, LOGS_UNFOLDED_BYTES_MAX } from '../../client/contract/logs.ts'
+import { LOGS_BODY_BYTES_DEFAULT, LOGS_UNFOLDED_BYTES_MAX } from '../../client/contract/logs.ts'
 import { SekaliError } from '../../client/errors.ts'
 import { RequestMemory } from '../admission/memory.ts'
 import { READ_HERE_BYTES_MAX } from '../admission/reading.ts'
@@ -18,6 +18,7 @@ import {
   type Rejected,
 } from './read-logs.ts'
 import { exported, PROTOBUF_MEDIA_TYPE } from './responses.ts'
+import type { Tally } from './tally.ts'
 import { type Watch, Watchdog } from './watchdog.ts'
 
 /** How long a request may wait for the next bytes of its body, or for the commit of a batch. */
@@ -32,12 +33,12 @@ const UNFOLD_HERE_BYTES_MAX = 512 * 1024
 type Settings = Pick<LogsOptions, 'encoding' | 'topic' | 'deduplicates'>
 
 export class Receiver {
-  /** Records of the requests that got a 200. */
-  readonly records = { accepted: 0, duplicate: 0, rejected: 0 }
   readonly #node: Node
+  readonly #tally: Tally
   readonly #watchdog: Watchdog
 
-  constructor(node: Node) {
+  constructor(node: Node, tally: Tally) {
+    this.#tally = tally
     this.#node = node
     this.#watchdog = new Watchdog(node)
   }
@@ -67,11 +68,8 @@ export class Receiver {
       },
     }).finally(() => held.giveBack())
 
-    for (const { outcome } of await this.#watchdog.guard(watch, storing)) {
-      this.records.accepted += outcome.accepted
-      this.records.duplicate += outcome.count - outcome.accepted
-    }
-    this.records.rejected += rejected.count
+    const batches = await this.#watchdog.guard(watch, storing)
+    this.#tally.acknowledged(batches, rejected)
     return exported(encoding, rejected)
   }
 
@@ -85,8 +83,8 @@ export class Receiver {
     env.incoming.on('data', advanced).once('end', () => {
       watch.deadlineMs = Number.POSITIVE_INFINITY
     })
-    // A gzip body is held packed and unpacked. One that can never fit would get 429s for ever.
-    const bodyBytesMax = Math.min(LOGS_BODY_BYTES_MAX, Math.floor(memory.bytesMax / 2))
+    // A body is held packed and unpacked. One that can never fit would be retried for ever.
+    const bodyBytesMax = Math.min(limits.logsBodyBytesMax, Math.floor(memory.bytesMax / 2))
     return readBody({ memory, limits: { ...limits, bodyBytesMax } }, env)
   }
 
@@ -101,16 +99,17 @@ export class Receiver {
         if (!(error instanceof SekaliError && error.code === 'batch_too_large')) throw error
       }
     }
-    // What can never fit into the memory must not get a 429, after which it would come again.
-    const unfoldedBytesMax = Math.min(LOGS_UNFOLDED_BYTES_MAX, memory.bytesMax)
+    // What can never fit into the memory must not get a 503, after which it would come again.
+    const scale = Math.max(1, limits.logsBodyBytesMax / LOGS_BODY_BYTES_DEFAULT)
+    const unfoldedBytesMax = Math.min(Math.floor(scale * LOGS_UNFOLDED_BYTES_MAX), memory.bytesMax)
     return reading.readElsewhere(LOGS_READER, body, { ...options, unfoldedBytesMax })
   }
 }
 
 function encodingOf(contentType: string | undefined): Encoding {
-  const type = mediaType(contentType)
-  if (type === JSON_MEDIA_TYPE) return 'json'
-  if (type === PROTOBUF_MEDIA_TYPE || type === 'application/protobuf') return 'protobuf'
+  // Protobuf has no charset, but some HTTP libraries add their default to every type.
+  if (/^application\/(?:x-)?protobuf *(?:;|$)/i.test(contentType ?? '')) return 'protobuf'
+  if (mediaType(contentType) === JSON_MEDIA_TYPE) return 'json'
   throw new SekaliError(
     'unsupported_media_type',
     `/v1/logs takes OTLP/HTTP with the content-type ${PROTOBUF_MEDIA_TYPE} or ${JSON_MEDIA_TYPE}`,

@@ -13,9 +13,9 @@ export const PROTOBUF_MEDIA_TYPE = 'application/x-protobuf'
 const { Varint, LengthDelimited } = WireType
 const INVALID_ARGUMENT = 3
 /** google.rpc.Code, by HTTP status. */
-const RPC_CODES: Readonly<Record<number, number>> = { 401: 16, 403: 7, 421: 9, 429: 8, 503: 14 }
-/** Senders drop their batch after these, though a retry could succeed. */
-const PASSING_STATUSES: readonly number[] = [408, 500]
+const RPC_CODES: Readonly<Record<number, number>> = { 401: 16, 403: 7, 421: 9, 503: 14 }
+/** Some exporters drop their batch after these, though a retry could succeed. */
+const PASSING_STATUSES: readonly number[] = [408, 429, 500]
 
 /** An ExportLogsServiceResponse. */
 export function exported(encoding: Encoding, { count, reason }: Rejected): Response {
@@ -42,7 +42,7 @@ export const errorsAsStatus: MiddlewareHandler<Env> = async (c, next) => {
   const headers = Object.fromEntries(c.res.headers)
   headers['content-type'] = isProtobuf ? PROTOBUF_MEDIA_TYPE : JSON_MEDIA_TYPE
   const hasOwnWait = c.error instanceof SekaliError && c.error.facts.retryAfterMs !== undefined
-  if ((status === 429 || status === 503) && !hasOwnWait) headers['retry-after'] = '1'
+  if (status === 503 && !hasOwnWait) headers['retry-after'] = '1'
   // The rest of the body may never come.
   if (problem.code === 'request_timeout') headers.connection = 'close'
   const body = isProtobuf ? numberAndText(code, message) : JSON.stringify({ code, message })

@@ -8,6 +8,7 @@ import {
   logsResponseSchema,
   rpcStatusSchema,
 } from '../../client/contract/logs.ts'
+import { CODINGS } from '../http/codings.ts'
 import type { Env } from '../http/env.ts'
 import { RETRY_AFTER } from '../http/openapi/document.ts'
 import { type Answer, type Content, jsonOf } from '../http/openapi/operation.ts'
@@ -49,7 +50,7 @@ export function logsRoutes(receiver: Receiver): Hono<Env> {
         'OTLP/HTTP in protobuf or JSON. Each record becomes an event, and a repeated request is stored once. ' +
         'Errors are a `google.rpc.Status` in the content type of the request.',
       headers: {
-        schema: z.object({ 'content-encoding': z.enum(['gzip', 'identity']).optional() }),
+        schema: z.object({ 'content-encoding': z.enum([...CODINGS, 'identity']).optional() }),
       },
       // In protobuf: one record, whose body is "hello".
       body: inBoth(jsonOf(logsRequestSchema, example), '\n\r\x12\v\x12\t*\x07\n\x05hello'),
@@ -64,8 +65,10 @@ export function logsRoutes(receiver: Receiver): Hono<Env> {
         413: final('The body, or all its events together, exceed a limit. Nothing is stored.'),
         415: final('The content type or encoding is not taken.'),
         421: final('A topic belongs to another shard. Nothing is stored.'),
-        429: passing('The node is overloaded, the disks are full, or the client is over its rate.'),
-        503: passing('There is no leader, the outcome is unknown, or the body was too slow.'),
+        429: passing('Only from nodes of older releases, in place of 503.'),
+        503: passing(
+          'There is no leader or no room, the client is over its rate, the outcome is unknown, or the body was too slow.',
+        ),
       },
       hasOwnErrors: true,
     }),

@@ -1,5 +1,8 @@
 // Renders OTLP's AnyValue as plain JSON text, for both decoders. It is text from the start, so a
 // 64-bit integer keeps its digits and `__proto__` is a key like any other.
+//
+// Lists are joined at their end. V8 keeps a string that grows piece by piece as a tree of the pieces,
+// which takes ten times its length.
 
 import { REQUEST_LIMITS } from '../../client/contract/limits.ts'
 
@@ -21,10 +24,9 @@ export class Attributes extends Map<string, string> {
 
   /** With sorted keys, which the fingerprint of an event needs. */
   get json(): string {
-    let text = ''
-    for (const key of sorted([...this.keys()]))
-      text += `${text === '' ? '' : ','}${key}:${this.get(key)}`
-    return `{${text}}`
+    const members = sorted([...this.keys()])
+    for (let at = 0; at < members.length; at++) members[at] += `:${this.get(members[at]!)}`
+    return `{${members.join()}}`
   }
 
   /** A string or a number, as a name. Anything else is ''. */
@@ -32,6 +34,16 @@ export class Attributes extends Map<string, string> {
     const value = this.get(`"${key}"`) ?? ''
     if (value.startsWith('"')) return JSON.parse(value)
     return /^-?\d/.test(value) ? value : ''
+  }
+}
+
+/** Of an array, each as JSON text. */
+export class Items {
+  readonly values: string[] = []
+  characters = 0
+
+  get json(): string {
+    return `[${this.values.join()}]`
   }
 }
 
@@ -93,9 +105,10 @@ export class ValueLimits {
     return digits
   }
 
-  /** `items`: the JSON of an array so far, without brackets. */
-  append(items: string, value: string): string {
-    return this.fitting(items === '' ? value : `${items},${value}`)
+  append(items: Items, value: string): void {
+    items.characters += value.length + 1
+    if (items.characters > this.#bytesMax) throw this.tooLarge
+    items.values.push(value)
   }
 
   /** `key` is JSON, too. */

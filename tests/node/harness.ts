@@ -92,7 +92,7 @@ export interface TestNode {
   readonly unlinked: Set<string>
   /** Empty nodes that are connected; a test pushes them here, and `view.waiting()` has them. */
   readonly newcomers: WaitingNode[]
-  /** What its view of the cluster logged. */
+  /** What its view of the cluster logged, and the warnings of the app. */
   readonly warnings: readonly string[]
   readonly sequencer: Sequencer
   readonly clock: ManualClock
@@ -199,6 +199,7 @@ async function startNodeIn(
   })
   clock.onAdvance(() => view.tick())
   const log: Node['log'] = {
+    warn: (cause, facts) => void warnings.push(`${cause}: ${JSON.stringify(facts)}`),
     error: (cause, facts) => void faults.push(`${cause}: ${JSON.stringify(facts)}`),
   }
   const memory = new Memory(options.pendingBytesMax ?? 64 * 1024 * 1024)
@@ -208,7 +209,12 @@ async function startNodeIn(
     backend,
     view,
     memberNews: new MemberNews(backend, clock.monotonicMs),
-    limits: { ...REQUEST_LIMITS, subscribersMax: 100, ...options.limits },
+    limits: {
+      ...REQUEST_LIMITS,
+      subscribersMax: 100,
+      logsBodyBytesMax: LIMITS.logsBodyBytesMax[0],
+      ...options.limits,
+    },
     access: new Access(clock, options.shard),
     hooks: () => hooks,
     admission: new Admission(options.pendingRequestsMax ?? 1_000, memory),

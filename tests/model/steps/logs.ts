@@ -33,7 +33,7 @@ async function send(
     const request = { method: 'POST', headers: { 'content-type': type }, body }
     const response = await node.fetch(`/v1/logs?topic=${topic}`, request)
     const text = await response.text()
-    must([200, 429, 503].includes(response.status), 'an exporter drops no batch', text)
+    must([200, 503].includes(response.status), 'an exporter drops no batch', text)
     soon(response.ok, text)
   })
   const { results } = await world.eventually('a node responds to reads', () =>

@@ -234,6 +234,7 @@ describe('wrong values are named', () => {
     [{ PENDING_BYTES_MAX: '20000000' }, ['PENDING_BYTES_MAX', 'full load']],
     [{ BODY_BYTES_MAX: '16777216' }, ['FRAME_BYTES_MAX', 'BODY_BYTES_MAX']],
     [{ SEGMENT_BYTES: '8388608' }, ['SEGMENT_BYTES', 'FRAME_BYTES_MAX']],
+    [{ LOGS_BODY_BYTES_MAX: '67108864' }, ['PENDING_BYTES_MAX', 'LOGS_BODY_BYTES_MAX']],
     [{ SUBSCRIBERS_MAX: '4096' }, ['SUBSCRIBERS_MAX', 'CONNECTIONS_MAX']],
     [{ DISK_RESERVE_BYTES: '60000000' }, ['DISK_RESERVE_BYTES', 'SEGMENT_BYTES']],
   ])('%o breaks a relation, and both names are told', (env, names) => {

@@ -1,11 +1,14 @@
 // POST /hooks/NAME without a socket: what is stored, what is refused, and when. The makers' own
 // libraries sign in tests/tools/hooks.test.ts.
 
-import { createHmac } from 'node:crypto'
-import { describe, expect, test } from 'vitest'
+import { createHmac, hash } from 'node:crypto'
+import { gzipSync, zstdCompressSync } from 'node:zlib'
+import { describe, expect, test, vi } from 'vitest'
 import { readClients } from '../../../client/contract/clients-file.ts'
 import { readHooks } from '../../../client/contract/hooks-file.ts'
-import { type NodeOptions, startNode, turnsUntil } from '../harness.ts'
+import { SekaliError } from '../../../client/errors.ts'
+import { type NodeOptions, reachNewestFormat, startNode, turnsUntil } from '../harness.ts'
+import { forget } from '../retention/tools.ts'
 
 type Body = string | Buffer
 type Headers = Record<string, string>
@@ -216,15 +219,93 @@ describe('the event', () => {
     expect(await events()).toMatchObject(ids.map((event_id) => ({ event_id })))
   })
 
-  test('a conflict gets 200, and the first body stays', async () => {
-    const { deliver, events, counted } = await start()
-    await deliver('github', '{"a":1}')
+  test.each(['github', 'shopify'] as const)(
+    'of %s, another body with the same id is another event',
+    async (name) => {
+      const { deliver, events, counted } = await start()
 
-    const { status, body } = await deliver('github', '{"a":2}')
+      const replies = []
+      for (const a of [1, 2, 3, 2, 1]) replies.push((await deliver(name, `{"a":${a}}`)).body)
+
+      const ids = replies.map(({ event_id }) => event_id)
+      expect(ids).toEqual(['e1', expect.stringMatching(/^e1~[0-9a-f]{32}$/), ids[2], ids[1], 'e1'])
+      expect(await events()).toMatchObject(
+        [1, 2, 3].map((a) => ({ event_id: ids[a - 1], payload: { a } })),
+      )
+      expect(await counted()).toEqual([`${name} accepted 3`, `${name} duplicate 2`])
+    },
+  )
+
+  test('two such bodies are both stored if they come at once, after the first is forgotten, with the longest id', async () => {
+    const { node, deliver, events } = await start()
+    const id = { 'x-github-delivery': 'x'.repeat(255) }
+    await deliver('github', '{"a":1}', id)
+    await reachNewestFormat(node)
+    await forget(node, { topic: 'hooks.**' })
+
+    await Promise.all([1, 2, 3, 2].map((a) => deliver('github', `{"a":${a}}`, id)))
+
+    expect(await events()).toMatchObject([{ payload: { a: 2 } }, { payload: { a: 3 } }])
+  })
+
+  test('of other senders, the first body stays, and the conflict is counted and logged', async () => {
+    const { node, deliver, events, counted } = await start()
+    await deliver('standard', '{"a":1}')
+
+    const { status, body } = await deliver('standard', '{"a":2}')
 
     expect([status, body.outcome]).toEqual([200, 'duplicate'])
     expect(await events()).toMatchObject([{ payload: { a: 1 } }])
-    expect(await counted()).toContain('github conflict 1')
+    expect(await counted()).toContain('standard conflict 1')
+    expect(node.warnings).toEqual([expect.stringContaining('"hooks.standard","event_id":"e1"')])
+  })
+
+  test.each([
+    ['Latin-1 JSON', (id) => Buffer.from(`{"data":{"id":"M${id}ller"}}`, 'latin1')],
+    ['a Latin-1 form', (id) => `data.id=M${escape(id)}ller`],
+    ['half a surrogate pair', (id) => `{"data":{"id":"\\ud8${id.charCodeAt(0).toString(16)}"}}`],
+    ['300 characters', (id) => `{"data":{"id":"${'x'.repeat(300)}${id}"}}`],
+  ])('different ids in %s stay different', async (_, bodyOf) => {
+    const { deliver, counted } = await start()
+
+    for (const id of 'üöü') await deliver('custom', bodyOf(id))
+
+    expect(await counted()).toEqual(['custom accepted 2', 'custom duplicate 1'])
+  })
+
+  test('an id in UTF-8 keeps its text in a body that is not', async () => {
+    const { deliver } = await start()
+    const body = Buffer.concat([
+      Buffer.from('{"data":{"id":"ü\ufffd"},"a":"'),
+      Buffer.from('ü"}', 'latin1'),
+    ])
+
+    expect((await deliver('custom', body)).body.event_id).toBe('ü\ufffd')
+  })
+
+  test('a delivery without its id is stored under the hash of its body, and reported', async () => {
+    const { node, deliver, events, counted } = await start()
+    const multipart = '--b\r\ncontent-disposition: form-data; name="data.id"\r\n\r\n7\r\n--b--\r\n'
+
+    for (const _ of [1, 2]) expect((await deliver('custom', multipart)).status).toBe(200)
+
+    expect(await events()).toMatchObject([
+      { event_id: hash('sha256', multipart), payload: { body: multipart } },
+    ])
+    expect([await counted(), node.warnings.length]).toEqual([['custom no_id 2'], 2])
+  })
+
+  test.each([
+    ['{"type":"app_rate_limited","minute_rate_limited":1}', 'hooks.slack.app_rate_limited'],
+    [`payload=${encodeURIComponent('{"type":"block_actions"}')}`, 'hooks.slack.block_actions'],
+    ['command=%2Fdeploy&trigger_id=1.2', 'hooks.slack'],
+  ])("Slack's %s has no id by design, and is stored once", async (body, topic) => {
+    const { deliver, events, counted } = await start()
+
+    for (const _ of [1, 2]) await deliver('slack', body)
+
+    expect(await events()).toMatchObject([{ topic }])
+    expect(await counted()).toEqual(['slack accepted 1', 'slack duplicate 1'])
   })
 
   test("Slack's url_verification gets its challenge if it is signed, and is not stored", async () => {
@@ -237,6 +318,54 @@ describe('the event', () => {
   })
 })
 
+describe('a compressed delivery', () => {
+  const GZIP = { 'content-encoding': 'gzip' }
+
+  test.each([10, 100_000])(
+    'of %i bytes may be signed before or after its compression',
+    async (bytes) => {
+      const { node, post, sign, events, counted } = await start()
+      const text = JSON.stringify({ a: 'x'.repeat(bytes) })
+
+      await post('github', gzipSync(text), { ...sign('github', text), ...GZIP })
+      await post('github', gzipSync(text), { ...sign('github', gzipSync(text)), ...GZIP })
+      await post('github', zstdCompressSync(text), {
+        ...sign('github', text),
+        'content-encoding': 'zstd',
+      })
+      // A proxy has unpacked it, and left the header.
+      await post('github', text, { ...sign('github', text), ...GZIP })
+      await post('github', gzipSync(text), { ...sign('github', `${text} `), ...GZIP })
+
+      expect(await events()).toMatchObject([{ payload: JSON.parse(text) }])
+      expect(await counted()).toEqual(
+        ['accepted 1', 'duplicate 3', 'bad_signature 1'].map((count) => `github ${count}`),
+      )
+      expect(node.api.memory.bytes).toBe(0)
+    },
+  )
+
+  test('without a signature holds what it has sent, and crowds out no other', async () => {
+    const { node, post, sign, deliver } = await start()
+    const packed = gzipSync(Buffer.alloc(3_000_000))
+    const thread = Promise.withResolvers()
+    const elsewhere = vi.spyOn(node.api.reading, 'readElsewhere').mockReturnValue(thread.promise)
+    const unsigned = Array.from({ length: 129 }, () => post('github', packed, GZIP))
+
+    expect((await Promise.race(unsigned)).status).toBe(503)
+
+    expect(node.api.memory.bytes).toBe(128 * packed.length)
+    expect(elsewhere).toHaveBeenCalledOnce()
+    expect((await deliver('github', `"${'x'.repeat(25_000)}"`)).status).toBe(200)
+    expect(
+      (await post('stripe', gzipSync(BODY), { ...sign('stripe', BODY), ...GZIP })).status,
+    ).toBe(200)
+    thread.reject(new SekaliError('bad_signature', 'no'))
+    await Promise.all(unsigned)
+    expect(node.api.memory.bytes).toBe(0)
+  })
+})
+
 describe('refusals', () => {
   test('each has its status and is counted, and nothing is stored', async () => {
     const limits = { eventBytesMax: 1_000 }
@@ -244,17 +373,12 @@ describe('refusals', () => {
 
     const replies = [
       await post('constructor', BODY, {}),
-      await deliver('stripe', '{}'),
-      await deliver('github', BODY, { 'x-github-delivery': 'x'.repeat(256) }),
       await deliver('github', 'x'.repeat(1_000)),
       await post('github', 'x'.repeat(3_001), {}),
     ]
 
-    expect(replies.map(({ status }) => status)).toEqual([404, 400, 400, 413, 413])
-    expect(replies[1]!.body).toMatchObject({ code: 'no_event_id', field: 'id' })
-    expect(await counted()).toEqual([
-      ...['github no_id 1', 'github too_large 2', 'stripe no_id 1', ' unknown_hook 1'],
-    ])
+    expect(replies.map(({ status }) => status)).toEqual([404, 413, 413])
+    expect(await counted()).toEqual(['github too_large 2', ' unknown_hook 1'])
     expect([await events(), node.api.memory.bytes, node.faults]).toEqual([[], 0, []])
   })
 

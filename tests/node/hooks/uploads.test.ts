@@ -3,7 +3,7 @@
 import { EventEmitter } from 'node:events'
 import { PassThrough } from 'node:stream'
 import { expect, test } from 'vitest'
-import { Memory } from '../../../node/admission/memory.ts'
+import { Memory, RequestMemory } from '../../../node/admission/memory.ts'
 import type { Node } from '../../../node/api.ts'
 import { Uploads } from '../../../node/hooks/uploads.ts'
 import type { Env } from '../../../node/http/env.ts'
@@ -18,7 +18,7 @@ test('when the share is full, the oldest stalled upload gives way after a second
     const incoming = Object.assign(new PassThrough(), { headers: {} })
     const env = { incoming, outgoing: new EventEmitter() } as unknown as Env['Bindings']
     incoming.write(Buffer.alloc(bytes))
-    const result = uploads.read(env).then(
+    const result = uploads.read(env, new RequestMemory(uploads)).then(
       ({ length }) => length,
       ({ code }) => code,
     )

@@ -109,7 +109,7 @@ test('an error names the whole path, as a URI reference', async () => {
 
 test.each([
   [{ 'content-type': 'text/html' }, null],
-  [{ 'content-type': 'application/json', 'content-encoding': 'br' }, 'gzip'],
+  [{ 'content-type': 'application/json', 'content-encoding': 'br' }, 'gzip, deflate, zstd'],
 ])('only who compressed the body is told which coding to use: %o', async (headers, coding) => {
   const node = await startNode()
 

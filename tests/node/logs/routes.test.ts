@@ -17,6 +17,7 @@ import {
   nested,
   type OtlpRequest,
   requestOf,
+  strings,
 } from './otlp.ts'
 
 const MIB = 1024 * 1024
@@ -99,6 +100,52 @@ describe.each(ENCODINGS)('in %s', (encoding) => {
   })
 })
 
+test.each([
+  ['/v1/logs/', 'application/x-protobuf'],
+  ['//v1/logs', 'Application/X-Protobuf; charset=ISO-8859-1'],
+  ['/v1/logs/v1/logs', 'application/protobuf'],
+])('%s with %s is taken', async (path, type) => {
+  const node = await startNode()
+  const headers = { 'content-type': type, 'content-encoding': 'none' }
+
+  const { status } = await node.request(path, {
+    method: 'POST',
+    headers,
+    body: encode(ONE, 'protobuf'),
+  })
+
+  expect([status, stored(node)]).toEqual([200, 1])
+})
+
+describe('log.record.uid', () => {
+  const withUid = (uid: string, service: string) =>
+    requestOf([{ ...line('a'), attributes: strings({ 'log.record.uid': uid }) }], {
+      'service.name': service,
+    })
+
+  test('of another record is counted and logged as a conflict', async () => {
+    const node = await startNode()
+
+    for (const service of ['pay.api', 'pay.api', 'pay/api']) await send(node, withUid('7', service))
+
+    const { text } = await node.request('/metrics')
+    for (const outcome of ['accepted', 'duplicate', 'conflict']) {
+      expect(text).toContain(`sekali_logs_records_total{outcome="${outcome}"} 1`)
+    }
+    expect(node.warnings).toEqual([expect.stringContaining('"logs.pay_api","event_id":"7"')])
+  })
+
+  test('keeps two records apart that differ only in bytes that are not UTF-8', async () => {
+    const node = await startNode()
+
+    for (const uid of ['Müller', 'Möller', 'Müller']) {
+      await send(node, Buffer.from(JSON.stringify(withUid(uid, 'a')), 'latin1'))
+    }
+
+    expect(stored(node)).toBe(2)
+  })
+})
+
 test('the query names the topic, and turns deduplication off', async () => {
   const node = await startNode()
 
@@ -155,7 +202,14 @@ test('a body may be larger than one of /publish, up to 20 MiB unpacked', async (
   expect(node.api.memory.bytes).toBe(0)
 })
 
-test('a body that can never fit into the memory gets 413, and no 429 that invites a retry', async () => {
+test('LOGS_BODY_BYTES_MAX raises that limit', async () => {
+  const node = await startNode({ limits: { logsBodyBytesMax: 21 * MIB } })
+  const padded = Buffer.concat([encode(ONE, 'json'), Buffer.alloc(20 * MIB, ' ')])
+
+  expect([(await send(node, padded)).status, stored(node)]).toEqual([200, 1])
+})
+
+test('a body that can never fit into the memory gets 413, and no 503 that invites a retry', async () => {
   const node = await startNode({ pendingBytesMax: 2 * MIB })
   const headers = { 'content-encoding': 'gzip' }
 
@@ -176,7 +230,7 @@ test('a small body that unfolds far is decoded in the other thread, within the m
   expect(elsewhere).toHaveBeenCalledOnce()
   expect((await send(node, unfolding(110))).status).toBe(413)
   node.api.memory.take(MIB)
-  expectRetry(await send(node, unfolding(70)), 429, 'overloaded')
+  expectRetry(await send(node, unfolding(70)), 503, 'overloaded')
 
   expect([stored(node), node.api.memory.bytes]).toEqual([70, MIB])
 })
@@ -186,7 +240,7 @@ describe('the exporter is told to retry', () => {
     const node = await startNode()
     node.replica.clusterFull = true
 
-    expectRetry(await send(node, ONE), 429, 'disk_full')
+    expectRetry(await send(node, ONE), 503, 'disk_full')
   })
 
   test('after an internal error, which the node logs', async () => {
@@ -237,7 +291,7 @@ describe('the exporter is told to retry', () => {
       }),
     )
 
-    expectRetry(await send(node, THREE), 429, 'disk_full')
+    expectRetry(await send(node, THREE), 503, 'disk_full')
     expect(stored(node)).toBe(1)
     node.replica.clusterFull = false
 

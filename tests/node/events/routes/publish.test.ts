@@ -229,7 +229,7 @@ describe('what is refused, and stored no part of', () => {
     expectRefused(node, await post('gzip'), 400, 'malformed_body')
     const unknown = await post('br')
     expectRefused(node, unknown, 415, 'unsupported_media_type')
-    expect(unknown.headers.get('accept-encoding')).toBe('gzip')
+    expect(unknown.headers.get('accept-encoding')).toBe('gzip, deflate, zstd')
   })
 
   test.each(['{', '[1,]', '{"a":1} // comment', "{'a':1}", '{"topic":NaN}', '{} {}'])(

@@ -1,0 +1,84 @@
+// Counts log records and requests, and warns of those that are lost: an exporter drops its batch after
+// a 4xx, and never sends a record again after a 200.
+
+import type { ErrorCode } from '../../client/contract/error-codes.ts'
+import type { Node } from '../api.ts'
+import type { Ingested } from '../events/index.ts'
+import { CONFLICT } from '../machine/events/types.ts'
+import { by, counter, type Metrics } from '../metrics/family.ts'
+import type { Refused } from '../metrics/request-meter.ts'
+import { showInput } from '../util/show-input.ts'
+import type { Rejected } from './read-logs.ts'
+
+/** They start at 0, because Prometheus does not see the first sample of a series as an increase. */
+const REASONS: readonly ErrorCode[] = [
+  ...(['malformed_request', 'malformed_body', 'malformed_json', 'bad_parameter'] as const),
+  ...(['unauthenticated', 'forbidden', 'foreign_origin', 'wrong_host', 'other_shard'] as const),
+  ...(['not_found', 'method_not_allowed', 'request_timeout', 'unsupported_media_type'] as const),
+  ...(['body_too_large', 'batch_too_large', 'headers_too_large'] as const),
+]
+
+export class Tally {
+  readonly #log: Node['log']
+  /** Of the requests that got a 200. */
+  readonly #records = { accepted: 0, duplicate: 0, conflict: 0, rejected: 0 }
+  readonly #refusals = new Map(REASONS.map((reason) => [reason, 0]))
+
+  constructor({ log, requests }: Pick<Node, 'log' | 'requests'>) {
+    this.#log = log
+    requests.onRefused((refused) => this.#refused(refused))
+  }
+
+  acknowledged(batches: readonly Ingested[], { count, reason }: Rejected): void {
+    for (const { ids, outcome } of batches) {
+      const first = outcome.flags.indexOf(CONFLICT)
+      const conflicts = first === -1 ? 0 : outcome.flags.filter((flag) => flag === CONFLICT).length
+      this.#records.accepted += outcome.accepted
+      this.#records.duplicate += outcome.count - outcome.accepted - conflicts
+      this.#records.conflict += conflicts
+      if (first === -1) continue
+      const { topic, event_id } = ids[first]!
+      const facts = { records: conflicts, topic, event_id }
+      this.#log.warn('log records were dropped, because others have their log.record.uid', facts)
+    }
+    this.#records.rejected += count
+    if (count > 0) this.#log.warn('log records were rejected', { records: count, detail: reason })
+  }
+
+  #refused(refused: Refused): void {
+    const { method, path, status, code, error } = refused
+    if (status >= 500 || !isForLogs(refused)) return
+    this.#refusals.set(code, (this.#refusals.get(code) ?? 0) + 1)
+    const facts = {
+      method: showInput(method),
+      path: showInput(path),
+      detail: (error as Error).message,
+    }
+    this.#log.warn(`a request with logs was refused as ${code}`, facts)
+  }
+
+  metrics(): Metrics {
+    return {
+      sekali_logs_records_total: counter(
+        'Records that this node acknowledged at POST /v1/logs. Rejected ones were too large or deep, and conflicts had the uid of another record: both are lost.',
+        () => by('outcome', Object.entries(this.#records), (entry) => entry),
+      ),
+      sekali_logs_refusals_total: counter(
+        'Requests with logs that this node refused for good. Their exporters drop them.',
+        () => by('reason', this.#refusals, (entry) => entry),
+      ),
+    }
+  }
+}
+
+function isForLogs({ method, path, headers, code }: Refused): boolean {
+  // An exporter that defaults to gRPC opens HTTP/2 with this method.
+  if (method === 'PRI') return true
+  if (/\/v1\/logs\/?$/i.test(path)) return !path.startsWith('/events/')
+  // An exporter whose URL lacks the path.
+  const isAstray = code === 'not_found' || code === 'method_not_allowed' || code === 'wrong_host'
+  const isExporter = /protobuf|otlp|opentelemetry/i.test(
+    `${headers['content-type']} ${headers['user-agent']}`,
+  )
+  return method === 'POST' && isAstray && isExporter && !/\/v1\/(?:traces|metrics)$/.test(path)
+}
