@@ -14,6 +14,7 @@ const HOUR_MS = 3_600_000
 const FIXED: Readonly<Record<string, string>> = {
   '`topic`, `event_id`, `source`': 'NAME_CODE_POINTS_MAX',
   'levels of a payload': 'jsonDepthMax',
+  'values in a JSON body, outside its events': 'JSON_VALUES_MAX',
   headers: 'HEADER_BYTES_MAX',
   'ids for `/seen`': 'SEEN_IDS_MAX',
   'ids for `/forget`': 'FORGET_IDS_MAX',

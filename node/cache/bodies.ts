@@ -14,7 +14,9 @@ export const SET_READER: Reader<undefined, SetRequest> = {
   name: 'SET_READER',
   read: (body) => {
     try {
-      const { value: _, ...asked } = readJson(body, cacheSetRequestSchema)
+      const { value: _, ...asked } = readJson(body, cacheSetRequestSchema, ({ code, path }) =>
+        code === 'too_big' && path.length === 0 ? tooLarge(body.length) : null,
+      )
       // Only the numbers of the value stay text; `"ttl_ms": 5000.0` is a number.
       const { value } = JSON.parse(new TextDecoder().decode(body), keepDigits)
       return { ...asked, text: textOf(value) }
@@ -28,7 +30,10 @@ export const SET_READER: Reader<undefined, SetRequest> = {
 function textOf(value: unknown): string {
   const text = JSON.stringify(value)
   if (Buffer.byteLength(text) <= CACHE_VALUE_BYTES_MAX) return text
-  throw new SekaliError('value_too_large', `the value has ${Buffer.byteLength(text)} bytes`, {
+  throw tooLarge(Buffer.byteLength(text))
+}
+
+const tooLarge = (bytes: number): SekaliError =>
+  new SekaliError('value_too_large', `the value has ${bytes} bytes`, {
     limit: { name: 'cacheValueBytesMax', value: CACHE_VALUE_BYTES_MAX },
   })
-}

@@ -8,10 +8,20 @@ import * as queue from '../../client/contract/queue.ts'
 import * as retention from '../../client/contract/retention.ts'
 import { SekaliError } from '../../client/errors.ts'
 import type { Reader } from '../admission/reading.ts'
+import {
+  COMMA,
+  endOfString,
+  OPEN_BRACE,
+  OPEN_BRACKET,
+  QUOTE,
+} from '../machine/search/json-bytes.ts'
 
 /** The check of a body with a million fields would block this node for seconds. */
 const FIELDS_MAX = 1_000
 const ITEMS_MAX = 32_768
+
+/** JSON.parse takes about 60 bytes for each value, and a value can be 3 bytes long. */
+const JSON_VALUES_MAX = 100_000
 
 const UTF8 = new TextDecoder('utf-8', { fatal: true })
 
@@ -42,6 +52,10 @@ export function readJson<Result>(
   schema: z.ZodType<Result>,
   errorFor: (fault: Fault) => SekaliError | null = () => null,
 ): Result {
+  if (hasTooManyValues(body)) {
+    const fault = { code: 'too_big', path: [], message: `has more than ${JSON_VALUES_MAX} values` }
+    throw errorFor(fault) ?? refusal(fault)
+  }
   let value: unknown
   try {
     value = JSON.parse(UTF8.decode(body))
@@ -56,6 +70,18 @@ export function readJson<Result>(
   const unknown = issue.code === 'unrecognized_keys' ? issue.keys.slice(0, 1) : []
   const fault = { ...issue, path: [...issue.path, ...unknown] }
   throw errorFor(fault) ?? refusal(fault)
+}
+
+/** Each value but the first follows a comma or an opening bracket. An empty list counts twice. */
+function hasTooManyValues(body: Uint8Array): boolean {
+  if (body.length <= JSON_VALUES_MAX) return false
+  let values = 0
+  for (let at = 0; at < body.length; at++) {
+    const byte = body[at]
+    if (byte === QUOTE) at = endOfString(body, at + 1, body.length)
+    else if (byte === COMMA || byte === OPEN_BRACE || byte === OPEN_BRACKET) values++
+  }
+  return values > JSON_VALUES_MAX
 }
 
 function tooManyParts(value: unknown): Fault | null {

@@ -106,15 +106,19 @@ export class Fields {
 }
 
 const DEPTH_MAX = 3
+/** A value of two bytes can take a hundred in memory. The largest Append has 8 for each of 65,536 entries. */
+const VALUES_MAX = 9 * 65_536
 
 function checkPlain(bytes: Buffer): void {
   const end = bytes.length
   const valuesLeftAtDepth = [1]
-  let at = 0
+  let [at, values] = [0, 0]
 
   const open = (count: number): void => {
     if (valuesLeftAtDepth.length > DEPTH_MAX) throw new BadFrameError('encoding', 'nested too deep')
     if (count > end - at) throw new BadFrameError('encoding', 'more values than bytes')
+    values += count
+    if (values > VALUES_MAX) throw new BadFrameError('encoding', 'too many values')
     valuesLeftAtDepth.push(count)
   }
 

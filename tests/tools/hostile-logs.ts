@@ -21,10 +21,10 @@ const logs =
   })
 const [protobuf, json] = [logs('protobuf'), logs('json')]
 
-const repeated = (bytes: Uint8Array): Buffer =>
+export const repeated = (bytes: Uint8Array): Buffer =>
   Buffer.alloc(BODY_BYTES - (BODY_BYTES % bytes.length), bytes)
-const withRecords = (records: Uint8Array): Buffer => field(1, field(2, records))
-const inJson = (records: string): string =>
+export const withRecords = (records: Uint8Array): Buffer => field(1, field(2, records))
+export const inJson = (records: string): string =>
   `{"resourceLogs":[{"scopeLogs":[{"logRecords":[${records}]}]}]}`
 const withResource = (bytes: number, records: number): Buffer =>
   encode(requestOf(Array(records).fill({}), { pad: 'x'.repeat(bytes) }), 'protobuf')

@@ -5,8 +5,8 @@ import { gzipSync } from 'node:zlib'
 
 const MIB = 1024 * 1024
 /** The largest body, and the largest event, that a node takes by default; a little room is left for what stands around. */
-const BODY_BYTES = 8 * MIB - 100
-const EVENT_BYTES = MIB - 200
+export const BODY_BYTES = 8 * MIB - 100
+export const EVENT_BYTES = MIB - 200
 
 export interface HostileRequest {
   readonly path: string
@@ -15,7 +15,7 @@ export interface HostileRequest {
 }
 
 /** Repeats what `part` makes, with commas between, up to so many bytes. */
-function filled(bytes: number, part: (place: number) => string): string {
+export function filled(bytes: number, part: (place: number) => string): string {
   const parts: string[] = []
   for (let length = 0, place = 0; ; place += 1) {
     const next = part(place)
@@ -37,11 +37,13 @@ function deep(bytes: number): string {
 }
 
 /** Objects, as large as asked. */
-const PAYLOADS: Readonly<Record<string, (bytes: number) => string>> = {
+export const PAYLOADS: Readonly<Record<string, (bytes: number) => string>> = {
   'small numbers': (bytes) => `{"a":[${filled(bytes, () => '0')}]}`,
   'numbers that are stored in another form': (bytes) => `{"a":[${filled(bytes, () => '1e9')}]}`,
   'a number with a million digits': (bytes) => `{"a":${'9'.repeat(bytes)}}`,
   'strings that are stored in another form': (bytes) => `{"a":[${filled(bytes, () => '"\\/"')}]}`,
+  'a number with a million zeros': (bytes) => `{"a":1${'0'.repeat(bytes)}1}`,
+  'an exponent with a million digits': (bytes) => `{"a":0.1e1${'0'.repeat(bytes)}}`,
   'a string of escapes': (bytes) => `{"a":"${'\\u0041'.repeat(bytes / 6)}"}`,
   'keys in reverse order': (bytes) => `{${filled(bytes, (place) => `"${9_999_999 - place}":0`)}}`,
   'one key again and again': (bytes) => `{${filled(bytes, () => '"a":0')}}`,

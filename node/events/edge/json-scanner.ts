@@ -376,9 +376,10 @@ export class JsonScanner {
     return Number.isFinite(value) ? String(value) : 'null'
   }
 
-  /** Call this before `out.write()` and `copy()`, because they fail if `out` is full. */
+  /** Call this before `out.write()` and `copy()`, because they fail if `out` is full. Its second half is for sorting. */
   #refuseIfTooLarge(): void {
-    if (this.outEnd > this.out.length) throw eventTooLarge(this.eventIndex, this.#valueBytesMax)
+    if (2 * this.outEnd - CANONICAL_AT <= this.out.length) return
+    throw eventTooLarge(this.eventIndex, this.#valueBytesMax)
   }
 
   #digits(from: number): number {

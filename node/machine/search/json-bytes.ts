@@ -6,10 +6,10 @@ export const BACKSLASH = 0x5c
 export const DOT = 0x2e
 export const COLON = 0x3a
 export const OPEN_BRACE = 0x7b
-const OPEN_BRACKET = 0x5b
+export const OPEN_BRACKET = 0x5b
 export const CLOSE_BRACE = 0x7d
 const CLOSE_BRACKET = 0x5d
-const COMMA = 0x2c
+export const COMMA = 0x2c
 const SPACE = 0x20
 const LOWER_U = 0x75
 

@@ -206,3 +206,12 @@ test.each([
 
   expect([reply.status, reply.body.field]).toEqual([400, field])
 })
+
+test('a body with more than 100,000 values is refused before it is parsed; commas in a text are none', async () => {
+  const node = await startNode()
+  const many = Array(100_000).fill(0)
+
+  expect((await set(node, 'a', { many })).body.code).toBe('value_too_large')
+  expect((await post(node, '/cache/invalidate', { many })).body.detail).toContain('100000 values')
+  expect((await post(node, '/cache/invalidate', { key: `"${many}` })).body.field).toBe('key')
+})

@@ -187,6 +187,7 @@ describe('the corner of MessagePack we read', () => {
     ['a regular expression', Buffer.from('91d4780092a12ea0', 'hex')],
     ['an error', Buffer.from('91d4650093a54572726f72a161c0', 'hex')],
     ['a reference to itself', Buffer.from('d6690000000091d67000000000', 'hex')],
+    ['a million values', new Packr().pack(Array(1_000_000).fill(0))],
     ['a 64-bit integer', Buffer.from('91cf0000000000000001', 'hex')],
     ['a single-precision float', Buffer.from('91ca3f800000', 'hex')],
   ])('%s is refused before it is built', (_, bytes) => {

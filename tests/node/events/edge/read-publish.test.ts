@@ -382,3 +382,11 @@ test('whatever bytes come, the answer is a batch or a SekaliError', () => {
     { numRuns: 2_000 },
   )
 })
+
+test('an object with unsorted keys that fills the scanner by more than half is too large, and no bug', () => {
+  const body = `{"topic":"a","event_id":"1","payload":{${'"status":504,'.repeat(600_000)}"a":1}}`
+
+  expect(refusal(body, 'json', { ...LIMITS, eventBytesMax: 1024 * 1024 }).code).toBe(
+    'event_too_large',
+  )
+})

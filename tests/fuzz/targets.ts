@@ -1,0 +1,288 @@
+// Every parser that we have written. A new one joins with an entry here: its function, and valid samples
+// that have each of its constructs.
+
+import { createHmac } from 'node:crypto'
+import { deflateSync, gzipSync, zstdCompressSync } from 'node:zlib'
+import { ClientsFileError, readClients } from '../../client/contract/clients-file.ts'
+import { HooksFileError, readHooks } from '../../client/contract/hooks-file.ts'
+import { REQUEST_LIMITS as limits } from '../../client/contract/limits.ts'
+import { eventsQuerySchema } from '../../client/contract/read.ts'
+import { jsonRecords } from '../../cluster/input/records.ts'
+import { SET_READER } from '../../node/cache/bodies.ts'
+import { readCloudEventData, readCloudEvents } from '../../node/events/edge/read-cloud-events.ts'
+import { readPublish } from '../../node/events/edge/read-publish.ts'
+import { SEEN_READER } from '../../node/events/edge/read-seen.ts'
+import { filtersOf } from '../../node/events/handlers/filters.ts'
+import { DELIVERY_READER } from '../../node/hooks/read-delivery.ts'
+import { SCHEMA_READER } from '../../node/http/json.ts'
+import { queryReader } from '../../node/http/query.ts'
+import { LOGS_READER } from '../../node/logs/read-logs.ts'
+import { EventCursor } from '../../node/machine/events/command.ts'
+import { EventFilter } from '../../node/machine/search/event-filter.ts'
+import { SummaryBuilder } from '../../node/machine/search/summary.ts'
+import { parseTerms } from '../../node/page/assets/terms.mjs'
+import { ACK_READER, PUBLISH_READER } from '../../node/queue/bodies.ts'
+import { parseTopicPattern } from '../../node/util/topic-pattern.ts'
+import { decodeMessage } from '../../raft/transport/codec.ts'
+import {
+  BadFrameError,
+  FRAME,
+  FrameDecoder,
+  KEEPALIVE_FRAME,
+  sealFrame,
+  WELCOME_FRAME,
+} from '../../raft/transport/frame.ts'
+import { PUBLISH, serve } from './http.ts'
+import { httpRequest, messagePack, protobuf } from './notations.ts'
+
+export interface Target {
+  readonly samples: readonly string[]
+  /** What the product lets through to this parser. By default, the body of a request. */
+  readonly bytesMax?: number
+  /** Turns a text into what the parser reads; by default, UTF-8. It may throw for a text that is none. */
+  readonly encode?: (text: string) => Buffer
+  /** Compression. Time is measured against the bytes before it. */
+  readonly pack?: (bytes: Buffer) => Buffer
+  readonly parse: (bytes: Buffer) => unknown
+  /** How it refuses an input, beside SekaliError. Any other error is a crash. */
+  readonly refusal?: new (
+    ...parameters: never[]
+  ) => Error
+}
+
+const MIB = 1024 * 1024
+const HEAD_BYTES = 16 * 1024
+const options = { limits, receivedAtMs: 0 }
+
+const PAYLOAD = String.raw`{"status":504,"b":[1.50,-2e10,{},[],true,null,"é\n\u0041\/"],"a":{"id":12345678901234567801}}`
+const EVENT = `{"topic":"a.b","event_id":"1","source":"s","timestamp":"2026-01-01T00:00:00.5+07:00","payload":${PAYLOAD}}`
+const CLOUD_EVENT = `{"specversion":"1.0","id":"1","source":"/s","type":"a.b","datacontenttype":"text/json; charset=utf-8","x":1,"data":${PAYLOAD}}`
+const FORM = 'kind=a.b&id=K%F6hler+1&x=%C3%A9'
+
+const VALUES =
+  '{"stringValue":"a\\n"},{"intValue":"504"},{"doubleValue":1.5},{"bytesValue":"AP8="},{}'
+const PAIRS = '[{"key":"service.name","value":{"stringValue":"a"}},{"key":"b"},{}]'
+const OTLP_JSON = `{"resourceLogs":[{"resource":{"attributes":${PAIRS}},"scopeLogs":[{"scope":{"name":"s","attributes":${PAIRS}},"log_records":[{"timeUnixNano":"1767225600000000001","severityNumber":17,"traceId":"0a01","other":[1],"attributes":${PAIRS},"body":{"arrayValue":{"values":[${VALUES},{"kvlistValue":{"values":${PAIRS}}}]}}},{}]}]}]}`
+const pairs = (field: number) => `${field}{1{service.name},2{1{a}}},${field}{1{b}},${field}{}`
+const OTLP_PROTOBUF = `1{1{${pairs(1)}},2{1{1{s},${pairs(3)}},2{\x09\x01\0\0\0\0\0\0\x18,\x10\x11,3{warn},9{id},f{other},${pairs(6)},5{5{1{1{a\x01\xff}},1{\x18\x07},1{7{b}},1{},1{6{${pairs(1)}}}}}},2{}}}`
+
+const logs = (encoding) => (bytes) =>
+  LOGS_READER.read(bytes, {
+    ...options,
+    encoding,
+    topic: null,
+    deduplicates: true,
+    unfoldedBytesMax: 64 * MIB,
+  })
+
+const hook = {
+  name: 'a',
+  kind: 'custom',
+  secrets: ['s'],
+  token_header: 't',
+  id_field: 'id',
+  type_field: 'kind',
+}
+const webhook = (coding?: string, pack?: Target['pack']): Target => ({
+  samples: [`{"id":504,"kind":"a.b","data":${PAYLOAD}}`, FORM, `{"id":"\xfc","a":[1]}`],
+  bytesMax: 3 * MIB,
+  encode: (text) => Buffer.from(text, 'latin1'),
+  ...(pack && { pack }),
+  parse: (bytes) => {
+    const headers = { t: 's', 'content-encoding': coding }
+    return DELIVERY_READER.read(bytes, { ...options, hook, headers, unpackedBytesMax: 3 * MIB })
+  },
+})
+
+const readQuery = queryReader(eventsQuerySchema)
+const QUERY =
+  '?topic=a.*&where=status:504&where=a.id:1.0e1&contains=%C3%A9/a&since=2025-01-01T00:00:00.5Z&limit=10'
+
+/** Stores an event, summarizes it, and tries each filter of the query by itself. */
+function search(event: Buffer, query: string): void {
+  const { bytes, count } = readPublish(event, { ...options, format: 'json' })
+  const cursor = new EventCursor(bytes, 0, count)
+  cursor.next()
+  summary.begin()
+  summary.add(cursor)
+  summary.finish()
+  const { where = [], contains = [], ...others } = filtersOf(readQuery(query))
+  const each = [
+    ...where.map((one) => ({ where: [one] })),
+    ...contains.map((one) => ({ contains: [one] })),
+  ]
+  for (const filters of [others, ...each]) {
+    const filter = new EventFilter(filters)
+    if (filter.begin(bytes)) filter.matches(cursor)
+  }
+}
+const summary = new SummaryBuilder()
+
+/** From, to and term. */
+const ENVELOPE = '\xa2n1,\xa2n2,\x03'
+
+function readFrame(kind: 'message' | 'entries', payload: Buffer): void {
+  const decoder = new FrameDecoder({ [FRAME[kind]]: 16 * MIB })
+  const onFrame = (_, whole: Buffer) => decodeMessage(kind, whole) !== null
+  const frame = sealFrame(FRAME[kind], Buffer.concat([Buffer.alloc(9), payload]))
+  for (let at = 0; at < frame.length; at += 65_536)
+    decoder.push(frame.subarray(at, at + 65_536), onFrame)
+}
+
+const request = (start: string, ...headers: string[]) =>
+  `${start} HTTP/1.1\r\n${['host: node', ...headers].join('\r\n')}\r\n\r\n`
+
+export const TARGETS: Readonly<Record<string, Target>> = {
+  json: {
+    samples: [EVENT, `{"events":[${EVENT},{"topic":"a","event_id":"2"}]}`],
+    parse: (bytes) => readPublish(bytes, { ...options, format: 'json' }),
+  },
+  ndjson: {
+    samples: [`${EVENT}\r\n\n{"topic":"a","event_id":"2"}\n`],
+    parse: (bytes) => readPublish(bytes, { ...options, format: 'ndjson' }),
+  },
+  'cloud-events': {
+    samples: [`[${CLOUD_EVENT}]`],
+    parse: (bytes) => readCloudEvents(bytes, { ...options, topic: null, mode: 'batched' }),
+  },
+  'cloud-event-data': {
+    samples: [PAYLOAD],
+    parse: (bytes) => {
+      const attributes = Object.entries({ specversion: '1.0', id: '1', source: '/s', type: 'a' })
+      for (const contentType of ['text/plain', 'image/png', undefined]) {
+        readCloudEventData(bytes, { ...options, topic: null, attributes, contentType })
+      }
+    },
+  },
+  'otlp-json': { samples: [OTLP_JSON], bytesMax: 20 * MIB, parse: logs('json') },
+  'otlp-protobuf': {
+    samples: [OTLP_PROTOBUF],
+    bytesMax: 20 * MIB,
+    encode: protobuf,
+    parse: logs('protobuf'),
+  },
+  webhook: webhook(),
+  gzip: webhook('gzip', gzipSync),
+  deflate: webhook('deflate', deflateSync),
+  zstd: webhook('zstd', zstdCompressSync),
+  'github-form': {
+    samples: [`payload=${encodeURIComponent(PAYLOAD)}&a=b`],
+    bytesMax: 3 * MIB,
+    parse: (bytes) => {
+      const signature = `sha256=${createHmac('sha256', 's').update(bytes).digest('hex')}`
+      const headers = { 'x-hub-signature-256': signature, 'x-github-delivery': '1' }
+      const github = { name: 'a', kind: 'github', secrets: ['s'] }
+      return DELIVERY_READER.read(bytes, {
+        ...options,
+        hook: github,
+        headers,
+        unpackedBytesMax: 3 * MIB,
+      })
+    },
+  },
+  ack: {
+    samples: [
+      `{"topic":"a","token":504,"positions":[1,2],"consume":{"max":1},"publish":[${EVENT}]}`,
+    ],
+    parse: (bytes) => ACK_READER.read(bytes, options),
+  },
+  'queue-publish': {
+    samples: [`{"topic":"a","id":"1","payload":${PAYLOAD}}`],
+    parse: (bytes) => PUBLISH_READER.read(bytes, { ...options, defaultId: '1' }),
+  },
+  'cache-set': {
+    samples: [`{"key":"a","ttl_ms":5000.0,"value":${PAYLOAD}}`],
+    parse: (bytes) => SET_READER.read(bytes, undefined),
+  },
+  seen: {
+    samples: ['{"ids":[{"topic":"a","event_id":"1"},{"source":"/s","id":"1"}]}'],
+    parse: (bytes) => SEEN_READER.read(bytes, undefined),
+  },
+  rules: {
+    samples: ['{"rules":[{"topic":"a.**","max_age_sec":504,"except":["a.b","a.*.c"]}]}'],
+    parse: (bytes) => SCHEMA_READER.read(bytes, 'setRetentionRequestSchema'),
+  },
+  'searched-payload': { samples: [EVENT], bytesMax: MIB, parse: (bytes) => search(bytes, QUERY) },
+  filters: {
+    samples: [QUERY],
+    bytesMax: HEAD_BYTES,
+    parse: (bytes) => search(Buffer.from(EVENT), String(bytes)),
+  },
+  patterns: {
+    samples: ['/a.*.b/c.**', 'a.b.>'],
+    bytesMax: HEAD_BYTES,
+    parse: (bytes) => {
+      const pattern = parseTopicPattern(String(bytes))
+      return [pattern.matches(String(bytes)), pattern.covers(pattern), pattern.overlaps(pattern)]
+    },
+  },
+  'search-field': {
+    samples: [String.raw`time "a \"b\"" http.status:504 "a b": "c" url:https://a/b`],
+    bytesMax: HEAD_BYTES,
+    parse: (bytes) => parseTerms(String(bytes)),
+  },
+  http: {
+    samples: [
+      PUBLISH,
+      `${request('POST /publish?access_token=a', 'ce-specversion: 1.0', 'ce-id: "a\\b%C3%A9"', 'ce-source: /s', 'ce-type: a', 'content-type: text/a+xml; charset=utf-8', 'transfer-encoding: chunked')}1\r\na\r\n0\r\n\r\n`,
+      request(
+        `GET http://node:80/events${QUERY}`,
+        'accept: application/cloudevents+json;q=0.5, */*',
+        'authorization: Basic YTpi',
+      ),
+      request('GET /events/a%2Fb/1', 'origin: http://a.b', 'if-none-match: "a"'),
+      `${request('POST //hooks/code/', 'x-hub-signature-256: sha256=00', 'content-encoding: gzip', 'content-length: LENGTH')}{}`,
+    ],
+    bytesMax: 60_000,
+    encode: httpRequest,
+    parse: serve,
+  },
+  'peer-entries': {
+    samples: [
+      `{\x05,${ENVELOPE},\x04,\x07,\x02,\x06,{{\x08,\x03,\x01,\xc0,\xc4\0},{\x09,\x03,\0,\xa2n2,\x01,\x09,\xc4\x01a}}}`,
+      `{\x10,${ENVELOPE},\xa2n2,\x01,\x09,\x03,\xc4\x01a}`,
+    ],
+    bytesMax: 16 * MIB,
+    encode: messagePack,
+    parse: (bytes) => readFrame('entries', bytes),
+    refusal: BadFrameError,
+  },
+  'peer-messages': {
+    samples: [
+      `{\x09,${ENVELOPE},\x04,\x06,\xcd\x01\x01,{{\xa2n2,\x07,\x02}},\xc3}`,
+      `{\x17,${ENVELOPE},{{\xa2n1}},\xc0,\xc3,\xc0,\x02}`,
+    ],
+    bytesMax: 64 * 1024,
+    encode: messagePack,
+    parse: (bytes) => readFrame('message', bytes),
+    refusal: BadFrameError,
+  },
+  'peer-frames': {
+    samples: [Buffer.concat([KEEPALIVE_FRAME, WELCOME_FRAME]).toString('latin1')],
+    encode: (text) => Buffer.from(text, 'latin1'),
+    parse: (bytes) =>
+      new FrameDecoder({ [FRAME.keepalive]: 0, [FRAME.welcome]: 1 }).push(bytes, () => true),
+    refusal: BadFrameError,
+  },
+  'event-files': {
+    samples: [`${EVENT}\n{}\n`, `[\n ${EVENT},\n {}\n]`],
+    parse: async (bytes) => {
+      const chunks = Array.from({ length: Math.ceil(bytes.length / 65_536) }, (_, place) =>
+        bytes.subarray(place * 65_536, (place + 1) * 65_536),
+      )
+      for await (const _ of jsonRecords(chunks, MIB));
+    },
+  },
+  'hooks-file': {
+    samples: [JSON.stringify({ hooks: [hook] })],
+    bytesMax: 256 * 1024,
+    parse: (bytes) => readHooks(String(bytes)),
+    refusal: HooksFileError,
+  },
+  'clients-file': {
+    samples: ['{"clients":[{"name":"a","read":["a.**"],"sources":["/a"],"may":["observe"]}]}'],
+    bytesMax: 256 * 1024,
+    parse: (bytes) => readClients(String(bytes)),
+    refusal: ClientsFileError,
+  },
+}

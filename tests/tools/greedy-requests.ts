@@ -1,0 +1,212 @@
+// For every route, the requests that take the most memory that we know how to make them take. A body
+// that takes a parameter is made for each client, so that what is stored differs.
+
+import { constants, gzipSync, zstdCompressSync } from 'node:zlib'
+import { OPERATIONS } from '../node/http/openapi/world.ts'
+import { field, MEDIA_TYPES } from '../node/logs/otlp.ts'
+import { HOSTILE_LOGS, inJson, repeated, withRecords } from './hostile-logs.ts'
+import { BODY_BYTES, EVENT_BYTES, filled, HOSTILE_REQUESTS, PAYLOADS } from './hostile-requests.ts'
+
+export interface GreedyRequest {
+  readonly method?: string
+  readonly path: string
+  readonly headers?: Readonly<Record<string, string>>
+  readonly body?: (client: number) => string | Uint8Array
+  /** Sent as chunks of one byte. */
+  readonly isTrickled?: true
+}
+
+export const HOOK = {
+  name: 'code',
+  kind: 'custom',
+  secrets: ['s'],
+  token_header: 'x-token',
+  id_field: 'id',
+}
+
+const JSON_TYPE = { 'content-type': 'application/json' }
+const GZIP = { 'content-encoding': 'gzip' }
+const list = (length: number, item: (place: number) => unknown) =>
+  Array.from({ length }, (_, place) => item(place))
+const post = (path: string, body: GreedyRequest['body'], headers = {}): GreedyRequest => ({
+  ...{ method: 'POST', path, body },
+  headers: { ...JSON_TYPE, ...headers },
+})
+const gzip = (body) => gzipSync(body, { level: 1 })
+const gzipped = (request: GreedyRequest): GreedyRequest => ({
+  ...request,
+  headers: { ...request.headers, ...GZIP },
+  body:
+    request.body.length === 0 ? () => gzip(request.body()) : (client) => gzip(request.body(client)),
+})
+const logs = (bytes: () => Buffer) =>
+  gzipped(post('/v1/logs?dedup=off', bytes, { 'content-type': MEDIA_TYPES.protobuf }))
+const jsonLogs = (record: string) =>
+  gzipped(post('/v1/logs?dedup=off', () => inJson(filled(20_000_000, () => record))))
+
+const pairs = (number: number, count: number) =>
+  Buffer.concat(list(count, (place) => field(number, field(1, Buffer.from(place.toString(36))))))
+const arrayOf = (count: number) => field(5, field(5, Buffer.alloc(2 * count, field(1))))
+const times = (count: number, bytes: Buffer) => Buffer.alloc(count * bytes.length, bytes)
+
+/** Whatever the schema of a route is. */
+const SHAPES = {
+  'millions of objects': () => `{"a":[${filled(BODY_BYTES - 10, () => '{}')}]}`,
+  'a million fields': () =>
+    `{"payload":{},"publish":[],${filled(BODY_BYTES - 40, (place) => `"${place.toString(36)}":0`)}}`,
+  'lists of wrong items': (example) => {
+    const wrong = `[${filled(96_000, () => '{}')}]`
+    return `{${Object.keys(example)
+      .slice(0, 3)
+      .map((name) => `"${name}":${wrong}`)}}`
+  },
+  'long texts': (example) => {
+    const names = Object.keys(example)
+    const text = 'é\\n€'.repeat(BODY_BYTES / 7 / names.length - 10)
+    return `{${names.map((name) => `"${name}":"${text}"`)}}`
+  },
+}
+
+const FILTERS = list(16, (place) => `contains=${'x'.repeat(200 + place)}&where=text:${place}`).join(
+  '&',
+)
+const ALL_TIME = 'since=2000-01-01T00:00:00Z&until=2100-01-01T00:00:00Z'
+
+/** The examples of the API description, so that a new route is tried without a line here. */
+const examples = Object.entries(OPERATIONS).flatMap(([route, operation]) => {
+  const [method, template] = route.split(' ')
+  const filledIn = template.replaceAll(/:(\w+)/g, (_, name) => operation.path.example[name])
+  const path = `${filledIn}?${new URLSearchParams(operation.query?.example)}`
+  const example = operation.body?.['application/json']?.example
+  // It would remove a node.
+  if (route.startsWith('DELETE /members')) return [[route, { method, path: '/members/n9' }]]
+  if (example === undefined) return [[route, { method, path }]]
+  return Object.entries(SHAPES).map(([shape, text]) => [
+    `${route} with ${shape}`,
+    { ...gzipped(post(path, () => text(example))), method },
+  ])
+})
+
+const large = (client: number, payload: string, topic = 'large') =>
+  list(7, (id) => `{"topic":"${topic}","event_id":"${client}-${id}","payload":${payload}}`)
+const TEXT = `{"text":"${'x'.repeat(EVENT_BYTES - 100)}"}`
+
+export const GREEDY_REQUESTS: Readonly<Record<string, GreedyRequest>> = {
+  'events of a megabyte': gzipped(post('/publish', (client) => `[${large(client, TEXT)}]`)),
+  'ten thousand events with long names': gzipped(
+    post('/publish', (client) =>
+      JSON.stringify(
+        list(10_000, (id) => ({
+          topic: `${'€'.repeat(120)}${client}-${id}`,
+          event_id: '€'.repeat(120),
+        })),
+      ),
+    ),
+  ),
+  ...Object.fromEntries(
+    Object.entries({ ...HOSTILE_REQUESTS, ...HOSTILE_LOGS }).map(([name, request]) => [
+      name,
+      { ...request, method: 'POST' },
+    ]),
+  ),
+  'a zstd frame with a window of 128 MiB': post(
+    '/publish',
+    () =>
+      zstdCompressSync(Buffer.alloc(130_000_000), { params: { [constants.ZSTD_c_windowLog]: 27 } }),
+    { 'content-encoding': 'zstd' },
+  ),
+  'a body in chunks of one byte': {
+    ...post('/publish', () => ' '.repeat(3_000_000)),
+    isTrickled: true,
+  },
+
+  'logs: arrays of 200,000 empty values': logs(() =>
+    withRecords(times(51, field(2, arrayOf(200_000)))),
+  ),
+  'logs: records with many attributes': logs(() =>
+    withRecords(repeated(field(2, pairs(6, 1_000)))),
+  ),
+  'logs: resources with many attributes': logs(() =>
+    repeated(field(1, field(1, pairs(1, 1_000)), field(2, field(2)))),
+  ),
+  'logs: scopes with many attributes': logs(() =>
+    field(1, repeated(field(2, field(1, pairs(3, 1_000)), field(2)))),
+  ),
+  'logs: a resource for each record': logs(() =>
+    times(790_000, field(1, field(1), field(2, field(2)))),
+  ),
+  'logs: control characters': logs(() =>
+    withRecords(repeated(field(2, field(5, field(1, Buffer.from(`€${'\x01'.repeat(100_000)}`)))))),
+  ),
+  'logs: as many records as fit': logs(() => withRecords(times(400_000, field(2)))),
+  'logs: one large resource for many records': logs(() =>
+    field(
+      1,
+      field(1, field(1, field(1, Buffer.alloc(100_000, 'x')))),
+      field(2, times(640, field(2))),
+    ),
+  ),
+  'logs in JSON: arrays of empty values': jsonLogs(
+    `{"body":{"arrayValue":{"values":[${list(200_000, () => '{}')}]}}}`,
+  ),
+  'logs in JSON: short records': jsonLogs('{"body":{"stringValue":"€"},"eventName":"a"}'),
+
+  'webhook: unsigned gzip': gzipped(post('/hooks/code', () => Buffer.alloc(3_000_000))),
+  'webhook: unsigned chunks of one byte': {
+    ...post('/hooks/code', () => ' '.repeat(3_000_000)),
+    isTrickled: true,
+  },
+  'webhook: a third of a million objects': post(
+    '/hooks/code',
+    (client) => `{"id":${client},"a":[${filled(EVENT_BYTES - 100, () => '{}')}]}`,
+    { 'x-token': 's' },
+  ),
+  'webhook: control characters': post('/hooks/code', () => '\x01'.repeat(EVENT_BYTES), {
+    'x-token': 's',
+  }),
+
+  'an ack with results that grow in their canonical form': gzipped(
+    post('/queue/ack', (client) => {
+      const payload = `{"b":[${filled(EVENT_BYTES - 100, () => '1e20')}],"a":0}`
+      return `{"topic":"large","token":1,"publish":[${large(client, payload)}]}`
+    }),
+  ),
+  'one queue event that grows in its canonical form': gzipped(
+    post(
+      '/queue/publish',
+      () => `{"topic":"a","payload":{"b":[${filled(BODY_BYTES - 100, () => '1e20')}],"a":0}}`,
+    ),
+  ),
+  'a cache value of numbers': gzipped(
+    post('/cache/set', () => `{"key":"a","value":{"a":[${list(99_000, () => '1.0')}]}}`),
+  ),
+  'the largest cache values': post(
+    '/cache/set',
+    (client) => `{"key":"${client}","value":${PAYLOADS['small numbers'](65_000)}}`,
+  ),
+  'a preview of a thousand rules with exceptions': {
+    ...post('/retention?dry_run=1', () =>
+      JSON.stringify({
+        rules: list(1_000, (rule) => ({
+          topic: `r${rule}.**`,
+          max_age_sec: 60,
+          except: list(32, (one) => `r${rule}.${'x'.repeat(200)}${one}`),
+        })),
+      }),
+    ),
+    method: 'PUT',
+  },
+  'the largest messages': post('/queue/consume', (client) =>
+    JSON.stringify({ topic: 'large', group: `g${client}`, max: 1_000 }),
+  ),
+  'the largest page': { path: '/events?topic=large&limit=1000' },
+  'the largest page as CloudEvents': {
+    path: '/events?topic=large',
+    headers: { accept: 'application/cloudevents-batch+json' },
+  },
+  'a search with all filters': { path: `/events?${FILTERS}` },
+  'a histogram with all filters': { path: `/histogram?${ALL_TIME}&${FILTERS}` },
+  'a stream of everything': { path: '/subscribe?after=0' },
+  'a thousand long topics': { path: '/topics?after=z&limit=1000' },
+  ...Object.fromEntries(examples),
+}

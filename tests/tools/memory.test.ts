@@ -1,0 +1,91 @@
+// Three nodes stay within 512 MiB each while eight clients at once send the worst request for each route.
+// Every request is served or refused, no node dies, and no election happens. Linux only: it reads /proc.
+
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { request } from 'node:http'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { DataDir } from '../../cluster/local/data-dir.ts'
+import { freeBasePort } from '../../cluster/local/ports.ts'
+import { ClusterProcesses } from '../../cluster/local/processes.ts'
+import { GREEDY_REQUESTS, type GreedyRequest, HOOK } from './greedy-requests.ts'
+
+const CLIENTS = 8
+/** Mapped files are not counted, since the kernel evicts them under a cap. This leaves 64 MiB for the program. */
+const ANONYMOUS_MIB_MAX = 512 - 64
+/** The heap that V8 chooses in a container of 512 MiB. */
+const NODE_OPTIONS = '--max-old-space-size=256'
+/** A stream is left after so much, or when it falls silent. */
+const STREAM = { bytes: 64 * 1024 * 1024, silenceMs: 1_000 }
+
+const directory = mkdtempSync(path.join(tmpdir(), 'sekali-memory-'))
+let cluster: ClusterProcesses
+
+beforeAll(async () => {
+  const HOOKS_FILE = path.join(directory, 'hooks.json')
+  writeFileSync(HOOKS_FILE, JSON.stringify({ hooks: [HOOK] }), { mode: 0o600 })
+  cluster = new ClusterProcesses({
+    ...{ dataDir: DataDir.open(path.join(directory, 'data')), count: 3 },
+    ...{ basePort: await freeBasePort(3), env: { HOOKS_FILE, NODE_OPTIONS } },
+  })
+  cluster.startAll()
+  await cluster.waitForAll()
+})
+
+afterAll(async () => {
+  await cluster.stopAll()
+  rmSync(directory, { recursive: true, force: true })
+})
+
+const anonymousMib = (id: string): number =>
+  Number(/^RssAnon:\s+(\d+)/m.exec(readFileSync(`/proc/${cluster.pid(id)}/status`, 'utf8'))[1]) /
+  1024
+
+const terms = async () => [...(await cluster.stats()).values()].map((stats) => stats?.term)
+
+/** Resolves with the status. */
+function send(url: string, { method, path, headers, isTrickled }: GreedyRequest, body) {
+  return new Promise<number>((resolve, reject) => {
+    const framing = isTrickled && { 'transfer-encoding': 'chunked' }
+    const sent = request(url + path, { method, headers: { ...headers, ...framing }, agent: false })
+    sent.on('error', reject).on('response', (response) => {
+      let bytes = 0
+      response.on('close', () => resolve(response.statusCode))
+      response.on('data', ({ length }) => {
+        bytes += length
+        if (bytes > STREAM.bytes) response.destroy()
+      })
+      if (path.startsWith('/subscribe'))
+        response.setTimeout(STREAM.silenceMs, () => response.destroy())
+    })
+    if (!isTrickled) return void sent.end(body)
+    sent.flushHeaders()
+    sent.on('socket', (socket) =>
+      socket.once('connect', () => socket.write(`${'1\r\n \r\n'.repeat(body.length)}0\r\n\r\n`)),
+    )
+  })
+}
+
+test.each(Object.entries(GREEDY_REQUESTS))('%s', async (name, greedy) => {
+  const { body = () => undefined } = greedy
+  const bodies =
+    body.length === 0
+      ? Array(CLIENTS).fill(body())
+      : Array.from({ length: CLIENTS }, (_, client) => body(client))
+  const leader = cluster.url(await cluster.waitForAll())
+  const termsBefore = await terms()
+  let peakMib = 0
+  const meter = setInterval(() => {
+    peakMib = Math.max(peakMib, ...cluster.ids.map(anonymousMib))
+  }, 5)
+
+  const statuses = await Promise.all(bodies.map((one) => send(leader, greedy, one))).finally(() =>
+    clearInterval(meter),
+  )
+
+  console.log(`${name}: ${statuses.sort()}; ${Math.round(peakMib)} MiB`)
+  expect(statuses.filter((status) => status >= 500 && status !== 503)).toEqual([])
+  expect(await terms()).toEqual(termsBefore)
+  expect(peakMib).toBeLessThan(ANONYMOUS_MIB_MAX)
+})
