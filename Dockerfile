@@ -20,7 +20,7 @@ RUN npm install --ignore-scripts --no-audit --no-fund --loglevel=error /build/se
 # user and the same flags as in CMD.
 RUN install -d -o node compiled \
  && NODE_COMPILE_CACHE=/app/compiled setpriv --reuid=node --regid=node --clear-groups \
-      node --enable-source-maps --disable-warning=ExperimentalWarning --v8-pool-size=1 --initial-heap-size=64 --max-semi-space-size=8 --no-allocation-site-pretenuring \
+      node --enable-source-maps --disable-warning=ExperimentalWarning --v8-pool-size=1 --initial-heap-size=64 --max-semi-space-size=8 --no-allocation-site-pretenuring --expose-gc \
         node_modules/sekali/dist/sekali/node/main.js --help \
  && chown -R root:root compiled && chmod -R a+rX compiled
 
@@ -38,7 +38,8 @@ RUN mkdir -p /image/bin /image/usr/local/bin /image/etc && ln -s ../bin /image/u
 FROM scratch
 COPY --from=build /image /
 WORKDIR /app
-ENV PATH=/app/node_modules/.bin:/usr/local/bin:/bin NODE_ENV=production NODE_COMPILE_CACHE=/app/compiled MALLOC_ARENA_MAX=1 \
+ENV PATH=/app/node_modules/.bin:/usr/local/bin:/bin NODE_ENV=production NODE_COMPILE_CACHE=/app/compiled \
+    MALLOC_ARENA_MAX=1 MALLOC_MMAP_THRESHOLD_=2097152 MALLOC_TRIM_THRESHOLD_=16777216 \
     NODE_ID=n1 PEERS=n1=http://127.0.0.1:9001 HOST=0.0.0.0 PEER_HOST=0.0.0.0 OPS_PORT=9000 DATA_DIR=/data
 # Owns nothing but /data: the process cannot change its own code.
 USER node
@@ -46,5 +47,5 @@ VOLUME /data
 EXPOSE 8001 9001
 STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=5s --timeout=3s --retries=3 --start-period=10s CMD ["node", "node_modules/sekali/dist/sekali/node/healthcheck.js"]
-# Why these flags, and MALLOC_ARENA_MAX: cluster/node-flags.mjs.
-CMD ["node", "--enable-source-maps", "--disable-warning=ExperimentalWarning", "--v8-pool-size=1", "--initial-heap-size=64", "--max-semi-space-size=8", "--no-allocation-site-pretenuring", "node_modules/sekali/dist/sekali/node/main.js"]
+# Why these flags, and the MALLOC_ settings: cluster/node-flags.mjs.
+CMD ["node", "--enable-source-maps", "--disable-warning=ExperimentalWarning", "--v8-pool-size=1", "--initial-heap-size=64", "--max-semi-space-size=8", "--no-allocation-site-pretenuring", "--expose-gc", "node_modules/sekali/dist/sekali/node/main.js"]

@@ -12,13 +12,22 @@ export const NODE_FLAGS = [
   '--max-semi-space-size=8',
   // Requests in flight survive a scavenge, and V8 would then allocate their successors as old objects.
   '--no-allocation-site-pretenuring',
+  // For the thread that reads large bodies.
+  '--expose-gc',
 ]
 
 /**
  * glibc gives each thread a heap of its own, and a node's buffers pass from thread to thread. With one
  * heap, a leader under load needs 20 to 40 MB less, at the same speed.
+ *
+ * By default, glibc also learns to keep buffers of up to 32 MiB in that heap, which then never shrinks:
+ * a few large requests would leave a node 200 MB larger for good.
  */
-export const NODE_ENVIRONMENT = { MALLOC_ARENA_MAX: '1' }
+export const NODE_ENVIRONMENT = {
+  MALLOC_ARENA_MAX: '1',
+  MALLOC_MMAP_THRESHOLD_: '2097152',
+  MALLOC_TRIM_THRESHOLD_: '16777216',
+}
 
 /**
  * Replaces this process by itself with these flags. The pid stays, so a supervisor's signals and

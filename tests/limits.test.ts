@@ -26,6 +26,7 @@ const FIXED: Readonly<Record<string, string>> = {
   'long searches at once': 'SEARCHES_MAX',
   '`wait`, `wait_ms`, `wait_sec`': 'WAIT_MS_MAX',
   'its events together, each with its resource': 'LOGS_UNFOLDED_BYTES_MAX',
+  'its scopes that have records': 'LOGS_SCOPES_MAX',
   'a pause in its body, or the commit of 256 KiB of its events': 'LOGS_STALL_MS_MAX',
   'time for its whole body': 'LOGS_BODY_MS_MAX',
   'messages in one response': 'TAKE_MAX',

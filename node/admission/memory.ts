@@ -87,3 +87,14 @@ export class RequestMemory {
     this.#bytes = 0
   }
 }
+
+/** Smaller buffers may be slices of a pool, and are collected soon enough. */
+const FREED_BYTES_MIN = 1024 * 1024
+
+/**
+ * Frees a large buffer now. The collector hardly notices memory outside its heap, and would let
+ * several of them pile up. Nobody may use the buffer afterwards, through whatever view.
+ */
+export function free({ buffer }: Uint8Array): void {
+  if (buffer.byteLength >= FREED_BYTES_MIN) (buffer as ArrayBuffer).transfer(0)
+}

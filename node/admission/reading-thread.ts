@@ -1,8 +1,13 @@
 // Reads large JSON bodies in a thread of its own, so that they do not block the main thread.
 
+import { getHeapStatistics } from 'node:v8'
 import { isMarkedAsUntransferable, parentPort } from 'node:worker_threads'
 import { SekaliError } from '../../client/errors.ts'
+import { free } from './memory.ts'
 import type { Done, Reader, Task } from './reading.ts'
+
+/** One body can leave 200 MB behind, on which V8 would let the next one pile its own. */
+const GARBAGE_BYTES_MAX = 64 * 1024 * 1024
 
 const port = parentPort!
 
@@ -18,6 +23,9 @@ port.on('message', async ({ id, module, name, body, options }: Task) => {
         : { id, fault: error }
   }
   port.postMessage(done, 'result' in done ? movableBuffersIn(done.result) : [])
+  free(body)
+  const { used_heap_size, external_memory } = getHeapStatistics()
+  if (used_heap_size + external_memory > GARBAGE_BYTES_MAX) globalThis.gc?.()
 })
 
 function movableBuffersIn(result: unknown): ArrayBuffer[] {

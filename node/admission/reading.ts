@@ -69,7 +69,8 @@ export class Reading {
   ): Promise<Result> {
     this.#thread ??= this.#start()
     const id = ++this.#lastId
-    const sharesItsBuffer = bytes.length < bytes.buffer.byteLength
+    // A body that has grown fills more than half of its buffer. Others may be slices of a pool.
+    const sharesItsBuffer = 2 * bytes.length <= bytes.buffer.byteLength
     const body = sharesItsBuffer ? new Uint8Array(bytes) : bytes
     const task: Task = { id, module, name, body, options }
     return new Promise((resolve, reject) => {

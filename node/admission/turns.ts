@@ -17,8 +17,13 @@ export class Turns {
     this.#monotonicMs = monotonicMs
   }
 
+  /** True if work would have to wait now. */
+  get isBusy(): boolean {
+    return this.#waiting.length > 0 || this.#isOver()
+  }
+
   do(work: () => void): void {
-    if (this.#waiting.length > 0 || this.#isOver()) this.#waiting.push(work)
+    if (this.isBusy) this.#waiting.push(work)
     else work()
   }
 

@@ -6,7 +6,7 @@ import type { Caller } from '../access/caller.ts'
 import { nextTurn } from '../admission/turns.ts'
 import type { Node } from '../api.ts'
 import type { EncodedEvents } from '../machine/events/command.ts'
-import type { EntryOutcome } from '../machine/events/types.ts'
+import { CONFLICT, type EntryOutcome } from '../machine/events/types.ts'
 import type { AddressedOp } from '../machine/records/contract.ts'
 import { idsOf, needRights, type PublishedId } from './published.ts'
 
@@ -25,7 +25,9 @@ export interface Intake {
 }
 
 export interface Ingested {
+  /** Empty if the request has several batches: all their ids can take more memory than the events. */
   readonly ids: readonly PublishedId[]
+  readonly firstConflict: PublishedId | undefined
   readonly outcome: EntryOutcome
 }
 
@@ -51,12 +53,12 @@ export async function ingest(node: Node, caller: Caller, intake: Intake): Promis
     // Throws if the client has already reached its limit.
     caller.countEvents(0)
     const batches = await intake.read()
-    const idsByBatch: PublishedId[][] = []
+    let ids: readonly PublishedId[] = []
     for (const batch of batches) {
-      if (idsByBatch.length > 0) await nextTurn()
-      const ids = await idsOf(batch)
-      needRights(caller, ids)
-      idsByBatch.push(ids)
+      if (batch !== batches[0]) await nextTurn()
+      const own = await idsOf(batch)
+      needRights(caller, own)
+      if (batches.length === 1) ids = own
     }
     caller.countEvents(batches.reduce((sum, { count }) => sum + count, 0))
 
@@ -64,7 +66,9 @@ export async function ingest(node: Node, caller: Caller, intake: Intake): Promis
     for (const batch of batches) {
       const { outcome } =
         batch.count === 0 ? { outcome: NOTHING } : await propose(node, batch, intake)
-      ingested.push({ ids: idsByBatch[ingested.length]!, outcome })
+      const place = outcome.flags.indexOf(CONFLICT)
+      const firstConflict = place === -1 ? undefined : (ids[place] ?? (await idsOf(batch))[place])
+      ingested.push({ ids, firstConflict, outcome })
     }
     return ingested
   } catch (error) {

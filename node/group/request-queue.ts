@@ -20,6 +20,8 @@ import type { Waiters } from './waiters.ts'
  */
 const ENTRY_BYTES_WORTH_SENDING = 64 * 1024
 const ENTRIES_IN_FLIGHT_MAX = 4
+/** Large entries go one at a time: each is copied for the log, the store and every follower. */
+const BYTES_IN_FLIGHT_MAX = 4 * 1024 * 1024
 /** What an entry adds to each request at most: two lengths, and the head of its events. */
 const REQUEST_OVERHEAD_BYTES = 8 + COMMAND_HEAD_BYTES
 /** What a frame adds to its only entry at most, with the names of the nodes. */
@@ -62,6 +64,7 @@ export class RequestQueue {
   readonly #queue: Request[] = []
   #queuedBytes = 0
   #entriesInFlight = 0
+  #bytesInFlight = 0
   #requestsInFlight = 0
   /** For each entry in flight. */
   readonly #giveUps = new Set<() => void>()
@@ -114,6 +117,7 @@ export class RequestQueue {
     if (this.#entriesInFlight === 0) return this.#queue.length > 0
     return (
       this.#entriesInFlight < ENTRIES_IN_FLIGHT_MAX &&
+      this.#bytesInFlight < BYTES_IN_FLIGHT_MAX &&
       this.#queuedBytes >= ENTRY_BYTES_WORTH_SENDING
     )
   }
@@ -126,10 +130,13 @@ export class RequestQueue {
   gather(): void {
     while (this.#mayPropose && this.#options.clock.isKnown) {
       const requests = this.#takeTogether()
+      const bytes = requests.reduce((sum, request) => sum + request.bytes, 0)
       this.#entriesInFlight++
+      this.#bytesInFlight += bytes
       this.#requestsInFlight += requests.length
       this.#propose(requests).finally(() => {
         this.#entriesInFlight--
+        this.#bytesInFlight -= bytes
         this.#requestsInFlight -= requests.length
         this.#gatherSoon()
       })

@@ -6,15 +6,14 @@
 import type { IncomingHttpHeaders } from 'node:http'
 import type { Readable } from 'node:stream'
 import { SekaliError } from '../../client/errors.ts'
-import type { RequestMemory } from '../admission/memory.ts'
+import { free, type RequestMemory } from '../admission/memory.ts'
 import type { Reader } from '../admission/reading.ts'
 import type { Node } from '../api.ts'
 import { JSON_MEDIA_TYPE } from './answer.ts'
 import { CODINGS, type Coding, checkEnd, codingOf, undecodable, unpacking } from './codings.ts'
 import type { Env } from './env.ts'
 
-/** Each chunk is an object of some hundred bytes, and a sender can make one of every byte. */
-const CHUNKS_BEFORE_JOIN = 512
+const EMPTY: Uint8Array = Buffer.alloc(0)
 
 interface Unread {
   readonly headers: IncomingHttpHeaders
@@ -88,6 +87,10 @@ async function unpack(
   }
 }
 
+/**
+ * Copies each chunk at once into a buffer that doubles. A list of the chunks would outlive them as
+ * garbage of the body's size, or of a hundred times that if each has one byte.
+ */
 function collect(
   source: Readable,
   held: RequestMemory,
@@ -95,30 +98,37 @@ function collect(
   earlyEnd: () => SekaliError,
 ): Promise<Uint8Array> {
   return new Promise((resolve, reject) => {
-    const chunks: Uint8Array[] = []
-    let [length, joined] = [0, 0]
+    let [body, length, isOwn] = [EMPTY, 0, false]
     const fail = (error: unknown): void => {
       source.off('data', onData)
+      if (isOwn) free(body)
+      ;[body, length, isOwn] = [EMPTY, 0, false]
       reject(error)
     }
     const cut = (): void => {
       if (!source.readableEnded) fail(earlyEnd())
     }
     const onData = (chunk: Uint8Array): void => {
-      length += chunk.length
+      const needed = length + chunk.length
       try {
-        if (length > bytesMax) throw bodyTooLarge(bytesMax)
+        if (needed > bytesMax) throw bodyTooLarge(bytesMax)
         held.take(chunk.length)
       } catch (error) {
-        fail(error)
-        return
+        return fail(error)
       }
-      if (chunks.push(chunk) < joined + CHUNKS_BEFORE_JOIN) return
-      joined = chunks.push(Buffer.concat(chunks.splice(joined)))
+      if (length > 0 && needed > body.length) {
+        const larger = Buffer.allocUnsafeSlow(Math.min(bytesMax, Math.max(needed, 2 * length)))
+        larger.set(body.subarray(0, length))
+        if (isOwn) free(body)
+        ;[body, isOwn] = [larger, true]
+      }
+      if (length === 0) body = chunk
+      else body.set(chunk, length)
+      length = needed
     }
     if (source.destroyed) cut()
     source.on('data', onData)
-    source.once('end', () => resolve(chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks)))
+    source.once('end', () => resolve(isOwn ? body.subarray(0, length) : body))
     source.once('error', cut)
     source.once('close', cut)
   })

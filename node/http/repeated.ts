@@ -16,6 +16,8 @@ const POST = Buffer.from('POST ')
 const HEAD_END = '\r\n\r\n'
 const CONTENT_LENGTH = /\r\ncontent-length: *(\d+)\r\n/i
 const BODY_BYTES_MAX = 1024 * 1024
+/** node:http parses this much in a millisecond, whatever it is. */
+const PARSED_AT_ONCE_BYTES_MAX = 2_048
 
 interface Known {
   readonly beforeLength: Buffer
@@ -46,6 +48,7 @@ interface Server {
 
 export class RepeatedRequests {
   readonly stallTimeoutMs: number
+  readonly turns: Node['turns']
   readonly #server: Server
   readonly #heads: AnswerHeads
   readonly #connections = new WeakMap<Socket, Connection>()
@@ -54,6 +57,7 @@ export class RepeatedRequests {
 
   constructor(server: Server) {
     this.stallTimeoutMs = server.stallTimeoutMs
+    this.turns = server.api.turns
     this.#server = server
     this.#heads = new AnswerHeads(server.api, server.keepAliveTimeoutMs)
   }
@@ -99,7 +103,7 @@ export class RepeatedRequests {
 
   answer(connection: Connection, call: RepeatedCall, answer: AnswerRepeated): void {
     this.#unanswered.add(connection)
-    this.#server.api.turns.do(
+    this.turns.do(
       () => void answer(call).then((answered) => this.#send(connection, call, answered)),
     )
   }
@@ -127,6 +131,7 @@ class Connection {
   #bytesToNextRequest: number | null = 0
   #call: RepeatedCall | null = null
   #waitingBytes: Buffer | null = null
+  #turn: 'none' | 'asked' | 'given' = 'none'
 
   constructor(socket: Socket, toNodeHttp: (chunk: Buffer) => void, all: RepeatedRequests) {
     this.socket = socket
@@ -181,7 +186,7 @@ class Connection {
     }
     const body = this.#repeatedBody(chunk)
     const answer = body && answers.get(this.#known!.incoming)
-    if (!answer) this.#pass(chunk)
+    if (!answer) this.#passInTurn(chunk)
     else {
       this.#call = this.#all.callWith(body, this.#known!.incoming)
       this.#all.answer(this, this.#call, answer)
@@ -202,6 +207,25 @@ class Connection {
     if (at === beforeLength.length || !holds(chunk, afterLength, at)) return null
     const body = chunk.subarray(at + afterLength.length)
     return body.length === length ? body : null
+  }
+
+  /** One poll of a socket can bring 300,000 chunks of one byte, which would keep node:http busy for seconds. */
+  #passInTurn(chunk: Buffer): void {
+    const { socket } = this
+    const { turns } = this.#all
+    const mayWait = chunk.length > PARSED_AT_ONCE_BYTES_MAX && !socket.readableEnded
+    if (this.#turn === 'given') this.#turn = 'none'
+    else if (mayWait && turns.isBusy) {
+      socket.pause().unshift(chunk)
+      if (this.#turn === 'asked') return
+      this.#turn = 'asked'
+      turns.do(() => {
+        this.#turn = 'given'
+        socket.resume()
+      })
+      return
+    }
+    this.#pass(chunk)
   }
 
   #pass(chunk: Buffer): void {

@@ -22,6 +22,10 @@ const EVENT_BYTES_MIN = 80
 const USUAL_REST_BYTES = 256
 /** An event takes this much more as JSON than in the log. With it, POST /publish takes it, too. */
 const JSON_OVERHEAD_BYTES = 36
+/** Each takes about 500 bytes while the request is decoded, and can be sent in ten. */
+const LOGS_SCOPES_MAX = 100_000
+/** From protobuf to JSON, as with bytes in base64. */
+const USUAL_GROWTH_MAX = 1.5
 const ID_BYTES = 16
 
 export type Encoding = 'protobuf' | 'json'
@@ -59,16 +63,27 @@ export const LOGS_READER: Reader<LogsOptions, ReadLogs> = {
 function readLogs(body: Uint8Array, options: LogsOptions): ReadLogs {
   const limits = new ValueLimits(options.limits.eventBytesMax)
   const decode = options.encoding === 'json' ? decodeJson : decodeProtobuf
-  const decoded = decode(body, { limits, count: counter(options.unfoldedBytesMax) })
+  const decoded = decode(body, { limits, count: counter(options.unfoldedBytesMax, body.length) })
   return new Batcher(body, options, limits).batch(decoded)
 }
 
-/** A lower bound, which ends the decoding of millions of empty records early. */
-function counter(bytesMax: number): Decoding['count'] {
-  let bytes = 0
+/**
+ * A lower bound, which ends the decoding of millions of empty records early. Text that has grown by
+ * escapes or empty values counts twice: until the last event is written, it is held in UTF-16, too.
+ */
+function counter(bytesMax: number, bodyBytes: number): Decoding['count'] {
+  let [bytes, text, scopes] = [0, 0, 0]
   return (part) => {
-    bytes += leastBytesOf(part)
-    if (bytes > bytesMax) throw unfoldsTooFar(bytesMax)
+    const least = leastBytesOf(part)
+    bytes += least
+    text += Math.max(0, least - EVENT_BYTES_MIN)
+    if (bytes > bytesMax || (text > USUAL_GROWTH_MAX * bodyBytes && 2 * text > bytesMax))
+      throw unfoldsTooFar(bytesMax)
+    if ('name' in part && ++scopes > LOGS_SCOPES_MAX) {
+      const detail = `these records have more than ${LOGS_SCOPES_MAX} scopes; send smaller batches`
+      const limit = { name: 'logsScopesMax', value: LOGS_SCOPES_MAX }
+      throw new SekaliError('batch_too_large', detail, { limit })
+    }
   }
 }
 
@@ -129,7 +144,12 @@ class Batcher {
       }
     }
     if (bytes > unfoldedBytesMax) throw unfoldsTooFar(unfoldedBytesMax)
-    return Math.min(unfoldedBytesMax, bytes + count * USUAL_REST_BYTES)
+    // The writer wants room for three times the next event. Pages that stay empty take no memory.
+    const spare = Math.min(bytes, 3 * this.#options.limits.eventBytesMax)
+    return (
+      Math.min(unfoldedBytesMax, bytes + count * USUAL_REST_BYTES) +
+      (bytes > BATCH_BYTES_TARGET ? spare : 0)
+    )
   }
 
   /**

@@ -3,20 +3,14 @@
 import type { Context } from 'hono'
 import { LOGS_BODY_BYTES_DEFAULT, LOGS_UNFOLDED_BYTES_MAX } from '../../client/contract/logs.ts'
 import { SekaliError } from '../../client/errors.ts'
-import { RequestMemory } from '../admission/memory.ts'
+import { free, RequestMemory } from '../admission/memory.ts'
 import { READ_HERE_BYTES_MAX } from '../admission/reading.ts'
 import type { Node } from '../api.ts'
 import { type EncodedEvents, ingest } from '../events/index.ts'
 import { JSON_MEDIA_TYPE } from '../http/answer.ts'
 import { mediaType, readBody } from '../http/body.ts'
 import type { Env } from '../http/env.ts'
-import {
-  type Encoding,
-  LOGS_READER,
-  type LogsOptions,
-  type ReadLogs,
-  type Rejected,
-} from './read-logs.ts'
+import { type Encoding, LOGS_READER, type LogsOptions, type ReadLogs } from './read-logs.ts'
 import { exported, PROTOBUF_MEDIA_TYPE } from './responses.ts'
 import type { Tally } from './tally.ts'
 import { type Watch, Watchdog } from './watchdog.ts'
@@ -49,15 +43,14 @@ export class Receiver {
     const watch: Watch = { deadlineMs: Number.POSITIVE_INFINITY, fault: slowBody }
     // The events count until their proposals have ended, also if the response has left before.
     const held = new RequestMemory(node.memory)
-    let rejected: Rejected = { count: 0, reason: '' }
+    let logs: ReadLogs | undefined
 
     const storing = ingest(node, c.get('caller'), {
       read: async () => {
         const body = await this.#body(c.env, watch)
-        const logs = await this.#decode(body, { ...settings, encoding })
+        logs = await this.#decode(body, { ...settings, encoding })
         node.memory.of(c.env.outgoing).giveBack()
         held.take(logs.bytes.length)
-        rejected = logs.rejected
         return batchesOf(logs)
       },
       nextDeadlineMs: () => {
@@ -66,11 +59,14 @@ export class Receiver {
         watch.fault = slowCommit
         return deadlineMs
       },
-    }).finally(() => held.giveBack())
+    }).finally(() => {
+      held.giveBack()
+      if (logs !== undefined) free(logs.bytes)
+    })
 
     const batches = await this.#watchdog.guard(watch, storing)
-    this.#tally.acknowledged(batches, rejected)
-    return exported(encoding, rejected)
+    this.#tally.acknowledged(batches, logs!.rejected)
+    return exported(encoding, logs!.rejected)
   }
 
   #body(env: Env['Bindings'], watch: Watch): Promise<Uint8Array> {

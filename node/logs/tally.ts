@@ -30,14 +30,13 @@ export class Tally {
   }
 
   acknowledged(batches: readonly Ingested[], { count, reason }: Rejected): void {
-    for (const { ids, outcome } of batches) {
-      const first = outcome.flags.indexOf(CONFLICT)
-      const conflicts = first === -1 ? 0 : outcome.flags.filter((flag) => flag === CONFLICT).length
+    for (const { firstConflict, outcome } of batches) {
+      const conflicts = firstConflict ? outcome.flags.filter((flag) => flag === CONFLICT).length : 0
       this.#records.accepted += outcome.accepted
       this.#records.duplicate += outcome.count - outcome.accepted - conflicts
       this.#records.conflict += conflicts
-      if (first === -1) continue
-      const { topic, event_id } = ids[first]!
+      if (firstConflict === undefined) continue
+      const { topic, event_id } = firstConflict
       const facts = { records: conflicts, topic, event_id }
       this.#log.warn('log records were dropped, because others have their log.record.uid', facts)
     }

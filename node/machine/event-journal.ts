@@ -23,7 +23,7 @@ import type { StateOptions } from './state-options.ts'
 export class EventJournal {
   readonly emptyState = encodeTotals(EMPTY_TOTALS)
   readonly #store: SortedStore
-  readonly #recentIdsBytes: number | undefined
+  readonly #options: StateOptions
   readonly #sweptKeys: number | undefined
   readonly #compact: StateOptions['compact']
   readonly #firstTopics = new FirstTopics()
@@ -39,10 +39,10 @@ export class EventJournal {
   cuts = new Cuts()
 
   constructor({ store, makeDurable }: Database, options: StateOptions = {}) {
-    const { recentIdsBytes, sweptKeys, compact } = options
+    const { sweptKeys, compact } = options
     this.#compact = compact
     this.#sweptKeys = sweptKeys
-    this.#recentIdsBytes = recentIdsBytes
+    this.#options = options
     this.#store = store
     this.erasures = new ErasureLog(store)
     this.summaries = new Summaries(store, options.blockPositions)
@@ -51,7 +51,7 @@ export class EventJournal {
       this.#writer.forgetRecentIds()
     })
     this.sweep = new Sweep(store, this.#filter, sweptKeys)
-    this.#writer = new EventWriter(store, this.#filter, EMPTY_TOTALS, recentIdsBytes)
+    this.#writer = new EventWriter(store, this.#filter, EMPTY_TOTALS, options)
   }
 
   get totals(): Totals {
@@ -115,7 +115,7 @@ export class EventJournal {
     await this.#firstTopics.load(this.#store, totals.position)
     await this.purge.begin(totals.position, erasures)
     await this.erasures.load(this.cuts, erasures, this.purge.erased)
-    this.#writer = new EventWriter(this.#store, this.#filter, totals, this.#recentIdsBytes)
+    this.#writer = new EventWriter(this.#store, this.#filter, totals, this.#options)
   }
 
   /** If a crash interrupts this or clear(), the caller must call the same method at the next start. */

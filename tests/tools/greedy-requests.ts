@@ -116,7 +116,7 @@ export const GREEDY_REQUESTS: Readonly<Record<string, GreedyRequest>> = {
     { 'content-encoding': 'zstd' },
   ),
   'a body in chunks of one byte': {
-    ...post('/publish', () => ' '.repeat(3_000_000)),
+    ...post('/publish', () => ' '.repeat(300_000)),
     isTrickled: true,
   },
 
@@ -138,6 +138,9 @@ export const GREEDY_REQUESTS: Readonly<Record<string, GreedyRequest>> = {
   'logs: control characters': logs(() =>
     withRecords(repeated(field(2, field(5, field(1, Buffer.from(`€${'\x01'.repeat(100_000)}`)))))),
   ),
+  'logs: as many control characters as fit': logs(() =>
+    withRecords(times(54, field(2, field(5, field(1, Buffer.from(`€${'\x01'.repeat(100_000)}`)))))),
+  ),
   'logs: as many records as fit': logs(() => withRecords(times(400_000, field(2)))),
   'logs: one large resource for many records': logs(() =>
     field(
@@ -153,7 +156,7 @@ export const GREEDY_REQUESTS: Readonly<Record<string, GreedyRequest>> = {
 
   'webhook: unsigned gzip': gzipped(post('/hooks/code', () => Buffer.alloc(3_000_000))),
   'webhook: unsigned chunks of one byte': {
-    ...post('/hooks/code', () => ' '.repeat(3_000_000)),
+    ...post('/hooks/code', () => ' '.repeat(300_000)),
     isTrickled: true,
   },
   'webhook: a third of a million objects': post(

@@ -3,6 +3,7 @@
 // The fingerprints are those that event-encoder.ts gives to the same events.
 
 import { hash } from 'node:crypto'
+import { free } from '../../admission/memory.ts'
 import {
   EVENT_HEAD_BYTES,
   FINGERPRINT_AT,
@@ -105,6 +106,7 @@ export class BatchWriter {
     if (this.#end + bytes > this.#out.length) {
       const larger = Buffer.allocUnsafe(Math.ceil(1.5 * this.#end) + bytes)
       larger.set(this.bytes)
+      free(this.#out)
       this.#out = larger
     }
     return this.#out

@@ -14,8 +14,11 @@ const SOURCE_AND_TOPIC_BYTES_MAX = 2 * (LENGTH_BYTES + UTF8_BYTES_MAX * NAME_COD
 export const CANONICAL_AT = SOURCE_AND_TOPIC_BYTES_MAX
 const CANONICAL_GROWTH_MAX = Math.ceil(String(1e20).length / '1e20'.length)
 
-/** Requests share this buffer, so never `await` while a scanner is in use. */
-const SHARED_OUT = Buffer.allocUnsafeSlow(4 * 1024 * 1024)
+/**
+ * Requests share this buffer, so never `await` while a scanner is in use. It is enough for events of
+ * 1 MiB, and takes memory only as far as it has been written.
+ */
+const SHARED_OUT = Buffer.allocUnsafeSlow(13 * 1024 * 1024)
 
 const QUOTE = 0x22
 const BACKSLASH = 0x5c

@@ -6,6 +6,7 @@
 
 import type { SortedStore, StoreBatch } from '../../leveldb/sorted-store.ts'
 import { Cuts } from '../records/cuts.ts'
+import type { StateOptions } from '../state-options.ts'
 import { type EventCursor, KEY_SPACE_SOURCE } from './command.ts'
 import { Decision } from './decide.ts'
 import { EventGroups } from './event-groups.ts'
@@ -18,11 +19,19 @@ import { TopicCounts } from './topic-counts.ts'
 import type { Totals } from './totals.ts'
 
 const NOTHING_FORGOTTEN = new Cuts().ids
+/** About 20 ms with the longest names. An entry can have 30,000 keys. */
+const PUTS_A_TURN = 4_096
 
 /** A metadata key that is written in the same batch as the events. */
 export interface Mark {
   readonly key: Uint8Array
   readonly value: Uint8Array
+}
+
+interface Unwritten {
+  readonly batch: StoreBatch
+  readonly decisions: Decision[]
+  readonly mark: Mark
 }
 
 export class EventWriter {
@@ -31,11 +40,18 @@ export class EventWriter {
   readonly #counts: TopicCounts
   readonly #groups: EventGroups
   readonly #recent: RecentIds
-  #unwritten: { readonly batch: StoreBatch; readonly mark: Mark } | null = null
+  readonly #nextTurn: StateOptions['nextTurn']
+  #unwritten: Unwritten | null = null
   #written: Promise<void> = Promise.resolve()
   #totals: Totals
 
-  constructor(store: SortedStore, filter: KeyFilter, totals: Totals, recentIdsBytes?: number) {
+  constructor(
+    store: SortedStore,
+    filter: KeyFilter,
+    totals: Totals,
+    { recentIdsBytes, nextTurn }: Pick<StateOptions, 'recentIdsBytes' | 'nextTurn'>,
+  ) {
+    this.#nextTurn = nextTurn
     this.#recent = new RecentIds(recentIdsBytes)
     this.#store = store
     this.#filter = filter
@@ -105,9 +121,9 @@ export class EventWriter {
       this.#recent.set(id, value)
     }
     const batch = this.#unwritten?.batch ?? this.#store.batch()
-    const { keys, values } = decision
-    for (let i = 0; i < keys.length; i++) batch.put(keys[i]!, values[i]!)
-    this.#unwritten = { batch, mark }
+    const decisions = this.#unwritten?.decisions ?? []
+    decisions.push(decision)
+    this.#unwritten = { batch, decisions, mark }
 
     this.#counts.advance(decision.topics, decision.topicCounts)
     this.#totals = decision.totals
@@ -116,10 +132,16 @@ export class EventWriter {
   /** Writes all decisions so far. After a write has failed, this always rejects. */
   stored(): Promise<void> {
     if (this.#unwritten === null) return this.#written
-    const { batch, mark } = this.#unwritten
+    const { batch, decisions, mark } = this.#unwritten
     this.#unwritten = null
-    batch.put(mark.key, mark.value)
     const written = this.#written.then(async () => {
+      for (const { keys, values } of decisions.splice(0)) {
+        for (let i = 0; i < keys.length; i++) {
+          if (i % PUTS_A_TURN === PUTS_A_TURN - 1) await this.#nextTurn?.()
+          batch.put(keys[i]!, values[i]!)
+        }
+      }
+      batch.put(mark.key, mark.value)
       await batch.write()
       if (this.#written === written && this.#unwritten === null) this.#recent.trim()
     })

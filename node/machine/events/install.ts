@@ -23,7 +23,7 @@ export class Install {
   readonly #groups: EventGroups
 
   constructor(store: SortedStore, filter: KeyFilter, from: Totals, state: Uint8Array) {
-    this.#writer = new EventWriter(store, filter, from, 0)
+    this.#writer = new EventWriter(store, filter, from, { recentIdsBytes: 0 })
     this.#target = decodeTotals(state)
     this.#start = from.position
     this.#groups = new EventGroups(store)

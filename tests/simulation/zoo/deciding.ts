@@ -54,8 +54,8 @@ export const DECIDING: readonly Plant[] = [
   node(
     'machine/events/event-writer.ts',
     'recent ids are dropped before they are in the store',
-    'this.#unwritten = { batch, mark }',
-    'this.#unwritten = { batch, mark }\n    this.#recent.trim()',
+    'this.#unwritten = { batch, decisions, mark }',
+    'this.#unwritten = { batch, decisions, mark }\n    this.#recent.trim()',
   ),
   node(
     'machine/replicated-state.ts',
