@@ -5,6 +5,7 @@ import type { RequestLimits } from '../client/contract/limits.ts'
 import type { Overview } from '../client/contract/overview.ts'
 import type { Shard } from '../client/contract/shards.ts'
 import type { Member, Role, UnreadyReason } from '../client/contract/state.ts'
+import type { SekaliError } from '../client/errors.ts'
 import type { Checkpoint } from '../raft/core/types.ts'
 import type { TransportNoteType } from '../raft/transport/notes.ts'
 import type { Access } from './access/access.ts'
@@ -21,17 +22,19 @@ import type { DiskUsage } from './metrics/disk-usage.ts'
 import type { EventLoopDelayMs } from './metrics/event-loop-delay.ts'
 import type { Meters } from './metrics/meters.ts'
 import type { RequestMeter } from './metrics/request-meter.ts'
-import type { Annex } from './util/annex.ts'
+import type { Gossip } from './peers/gossip.ts'
+import type { WaitingNode } from './peers/peer-addresses.ts'
 import type { Log } from './util/log.ts'
-import type { MemberNews } from './util/member-news.ts'
 
 export interface Node {
   readonly backend: Backend
   /** What this node knows of the others. */
   readonly view: {
     overview(): Omit<Overview, 'control_url'>
-    attach(name: string, annex: Annex): void
+    readonly gossip: Pick<Gossip, 'attach'>
     waiting(): readonly WaitingNode[]
+    /** Empty nodes with the id of a member, but another address. */
+    duplicates(): readonly WaitingNode[]
   }
   readonly memberNews: MemberNews
   readonly limits: Omit<RequestLimits, 'jsonDepthMax'> & {
@@ -62,13 +65,10 @@ export interface Node {
   readonly log: Pick<Log, 'warn' | 'error'>
 }
 
-/** A node without a log that is connected to some member, and is no member itself. */
-export interface WaitingNode {
-  readonly node_id: string
-  readonly peer_url: string
-  readonly newest_log_format: number
-  /** From shardMark(). */
-  readonly shard?: string | undefined
+/** The list of members that responses and streams carry after a change (http/member-news.ts). */
+interface MemberNews {
+  readonly text: string | null
+  listen(listener: (text: string) => void): () => void
 }
 
 /** The cluster, through this node. */
@@ -101,7 +101,11 @@ export interface Backend {
   members(): readonly Member[]
   /** The names of the last config entry in this node's log. Leaving nodes may be among them. */
   voters(): readonly string[]
+  /** `without`: a node that is to be removed, so that its links do not matter. */
+  quorum(without?: string): Quorum
   unready(): readonly UnreadyReason[]
+  /** Null if what this node has applied may be shown to clients. */
+  readRefusal(): SekaliError | null
   /** This node's disk is low, and the cluster has gone on without it. So nobody should wait here. */
   readonly isStalled: boolean
 
@@ -135,6 +139,18 @@ export interface Backend {
  * - late: neither was certain in time, because this node lags or there is no leader.
  */
 export type Reached = 'reached' | 'ahead' | 'late'
+
+export interface Quorum {
+  readonly voters: readonly string[]
+  /** See votersFor(). */
+  readonly votersMin: number
+  /** The disks that a commit needs. */
+  readonly copies: number
+  /** How many more voters may fail. */
+  readonly mayFail: number
+  /** The members that are not healthy. */
+  readonly away: readonly string[]
+}
 
 export interface Standing {
   readonly nodeId: string

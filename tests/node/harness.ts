@@ -13,20 +13,21 @@ import { Admission } from '../../node/admission/admission.ts'
 import { Memory } from '../../node/admission/memory.ts'
 import { Reading } from '../../node/admission/reading.ts'
 import { Turns } from '../../node/admission/turns.ts'
-import type { Node, WaitingNode } from '../../node/api.ts'
+import type { Node } from '../../node/api.ts'
 import { CAPABILITIES } from '../../node/capabilities.ts'
 import { LIMITS } from '../../node/config/limits.ts'
 import type { Subscribers } from '../../node/events/follow/subscribers.ts'
 import { Backend } from '../../node/group/backend.ts'
 import { type HttpApi, openHttpApi } from '../../node/http/app.ts'
 import type { Env } from '../../node/http/env.ts'
+import { MemberNews } from '../../node/http/member-news.ts'
 import type { DedupStateMachine } from '../../node/machine/dedup-state-machine.ts'
 import { NEWEST_LOG_FORMAT } from '../../node/machine/log-format.ts'
 import { type Tenants, tenantsOf } from '../../node/machine/records/replicated-records.ts'
 import { Meters } from '../../node/metrics/meters.ts'
 import { RequestMeter } from '../../node/metrics/request-meter.ts'
 import { ClusterView } from '../../node/operate/overview/cluster-view.ts'
-import { MemberNews } from '../../node/util/member-news.ts'
+import type { WaitingNode } from '../../node/peers/peer-addresses.ts'
 import type { Checkpoint, Entry } from '../../raft/core/types.ts'
 import { openMachine } from './machine/events/open-machine.ts'
 import { ManualClock } from './manual-clock.ts'
@@ -55,6 +56,8 @@ export interface NodeOptions {
   readonly newestFormat?: number
   readonly logFormatMax?: number
   readonly shard?: Shard
+  /** Given: it began with an empty disk, and has no leader until the test heals the sequencer. */
+  readonly onFirstCatchUp?: () => void
   /** By node id, how many ms the time of day of its capabilities is ahead. */
   readonly skews?: ReadonlyMap<string, number>
   /** Keeps the store there; absent: in memory. */
@@ -90,6 +93,8 @@ export interface TestNode {
   readonly told: readonly Uint8Array[]
   /** Peers whose link to it is down. */
   readonly unlinked: Set<string>
+  /** Peers to which its own link is down. */
+  readonly unreached: Set<string>
   /** Empty nodes that are connected; a test pushes them here, and `view.waiting()` has them. */
   readonly newcomers: WaitingNode[]
   /** What its view of the cluster logged, and the warnings of the app. */
@@ -155,8 +160,13 @@ async function startNodeIn(
   await redo(machine, options.log?.checkpoint ?? null, sequencer.entries)
   const replica = new SequencedReplica(id, sequencer, machine)
   replica.voters = members
+  const unlinked = new Set<string>()
+  const unreached = new Set<string>()
   const backend = new Backend({
     nodeId: id,
+    linked: (peer) => !unlinked.has(peer),
+    reaches: (peer) => !unreached.has(peer),
+    onFirstCatchUp: options.onFirstCatchUp,
     replica,
     events: machine,
     records: machine.records,
@@ -178,10 +188,10 @@ async function startNodeIn(
   replica.onTurn = () => backend.moved()
   replica.beforeTurn = () => backend.gather()
   clock.onAdvance(() => backend.tick())
+  if (options.onFirstCatchUp) sequencer.loseLeader()
   await turnsUntil(() => sequencer.leader === null || backend.unready().length === 0)
   const faults: string[] = []
   const told: Uint8Array[] = []
-  const unlinked = new Set<string>()
   const newcomers: WaitingNode[] = []
   const warnings: string[] = []
   const view = new ClusterView({
@@ -197,6 +207,7 @@ async function startNodeIn(
     },
     onOutvoted: () => void warnings.push('outvoted'),
   })
+  view.gossip.attach('health', backend.health)
   clock.onAdvance(() => view.tick())
   const log: Node['log'] = {
     warn: (cause, facts) => void warnings.push(`${cause}: ${JSON.stringify(facts)}`),
@@ -281,6 +292,7 @@ async function startNodeIn(
     view,
     told,
     unlinked,
+    unreached,
     newcomers,
     warnings,
     sequencer,
