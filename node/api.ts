@@ -37,7 +37,10 @@ export interface Node {
     duplicates(): readonly WaitingNode[]
   }
   readonly memberNews: MemberNews
-  readonly limits: Omit<RequestLimits, 'jsonDepthMax'> & { readonly subscribersMax: number }
+  readonly limits: Omit<RequestLimits, 'jsonDepthMax'> & {
+    readonly subscribersMax: number
+    readonly logsBodyBytesMax: number
+  }
   readonly access: Access
   /** Set for HOOKS_PORT, whose responses reach strangers: they omit the state of the cluster. */
   readonly isPublic?: true
@@ -59,7 +62,7 @@ export interface Node {
   readonly wallMs: () => number
   readonly monotonicMs: () => number
   readonly random: () => number
-  readonly log: Pick<Log, 'error'>
+  readonly log: Pick<Log, 'warn' | 'error'>
 }
 
 /** The list of members that responses and streams carry after a change (http/member-news.ts). */

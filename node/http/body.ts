@@ -5,13 +5,15 @@
 
 import type { IncomingHttpHeaders } from 'node:http'
 import type { Readable } from 'node:stream'
-import { createGunzip } from 'node:zlib'
 import { SekaliError } from '../../client/errors.ts'
-import type { RequestMemory } from '../admission/memory.ts'
+import { free, type RequestMemory } from '../admission/memory.ts'
 import type { Reader } from '../admission/reading.ts'
 import type { Node } from '../api.ts'
 import { JSON_MEDIA_TYPE } from './answer.ts'
+import { CODINGS, type Coding, checkEnd, codingOf, undecodable, unpacking } from './codings.ts'
 import type { Env } from './env.ts'
+
+const EMPTY: Uint8Array = Buffer.alloc(0)
 
 interface Unread {
   readonly headers: IncomingHttpHeaders
@@ -35,16 +37,25 @@ export async function readJsonBody<Result, Options>(
 
 export async function readBody(
   { memory, limits: { bodyBytesMax } }: Pick<Node, 'memory' | 'limits'>,
+  env: Env['Bindings'],
+): Promise<Uint8Array> {
+  const coding = knownCoding(env.incoming.headers)
+  const held = memory.of(env.outgoing)
+  const bytes = await readSentBytes(env, held, bodyBytesMax)
+  return coding === null ? bytes : unpack(bytes, coding, held, bodyBytesMax)
+}
+
+/** The body as it was sent, compressed or not. */
+export async function readSentBytes(
   { incoming, outgoing }: Env['Bindings'],
+  held: RequestMemory,
+  bytesMax: number,
 ): Promise<Uint8Array> {
   const { headers } = incoming
-  const isZipped = isGzip(headers['content-encoding'])
-  if (Number(headers['content-length'] ?? 0) > bodyBytesMax) throw bodyTooLarge(bodyBytesMax)
+  if (Number(headers['content-length'] ?? 0) > bytesMax) throw bodyTooLarge(bytesMax)
   // A client with HTTP/1.0 would take it for the answer.
   if (headers.expect !== undefined && incoming.httpVersion !== '1.0') outgoing.writeContinue()
-  const held = memory.of(outgoing)
-  const bytes = await collect(incoming, held, bodyBytesMax, bodyCut)
-  return isZipped ? unzip(bytes, held, bodyBytesMax) : bytes
+  return collect(incoming, held, bytesMax, bodyCut)
 }
 
 /** For a body that has already arrived. */
@@ -56,26 +67,30 @@ export async function takeBody(
 ): Promise<Uint8Array> {
   if (bytes.length > bodyBytesMax) throw bodyTooLarge(bodyBytesMax)
   held.take(bytes.length)
-  return isGzip(headers['content-encoding']) ? unzip(bytes, held, bodyBytesMax) : bytes
+  const coding = knownCoding(headers)
+  return coding === null ? bytes : unpack(bytes, coding, held, bodyBytesMax)
 }
 
-async function unzip(
+async function unpack(
   bytes: Uint8Array,
+  coding: Coding,
   held: RequestMemory,
   bytesMax: number,
 ): Promise<Uint8Array> {
-  const whole = createGunzip()
-  whole.end(bytes)
+  const stream = unpacking(bytes, coding)
   try {
-    const unpacked = await collect(whole, held, bytesMax, notGzip)
-    // zlib stops at a zero byte behind a member. Events after it would be dropped without a word.
-    if (bytes.subarray(whole.bytesWritten).some((byte) => byte !== 0)) throw notGzip()
-    return unpacked
+    const whole = await collect(stream, held, bytesMax, () => undecodable(coding))
+    checkEnd(bytes, coding, stream.bytesWritten)
+    return whole
   } finally {
-    whole.destroy()
+    stream.destroy()
   }
 }
 
+/**
+ * Copies each chunk at once into a buffer that doubles. A list of the chunks would outlive them as
+ * garbage of the body's size, or of a hundred times that if each has one byte.
+ */
 function collect(
   source: Readable,
   held: RequestMemory,
@@ -83,42 +98,47 @@ function collect(
   earlyEnd: () => SekaliError,
 ): Promise<Uint8Array> {
   return new Promise((resolve, reject) => {
-    const chunks: Uint8Array[] = []
-    let length = 0
+    let [body, length, isOwn] = [EMPTY, 0, false]
     const fail = (error: unknown): void => {
       source.off('data', onData)
+      if (isOwn) free(body)
+      ;[body, length, isOwn] = [EMPTY, 0, false]
       reject(error)
     }
     const cut = (): void => {
       if (!source.readableEnded) fail(earlyEnd())
     }
     const onData = (chunk: Uint8Array): void => {
-      length += chunk.length
+      const needed = length + chunk.length
       try {
-        if (length > bytesMax) throw bodyTooLarge(bytesMax)
+        if (needed > bytesMax) throw bodyTooLarge(bytesMax)
         held.take(chunk.length)
       } catch (error) {
-        fail(error)
-        return
+        return fail(error)
       }
-      chunks.push(chunk)
+      if (length > 0 && needed > body.length) {
+        const larger = Buffer.allocUnsafeSlow(Math.min(bytesMax, Math.max(needed, 2 * length)))
+        larger.set(body.subarray(0, length))
+        if (isOwn) free(body)
+        ;[body, isOwn] = [larger, true]
+      }
+      if (length === 0) body = chunk
+      else body.set(chunk, length)
+      length = needed
     }
     if (source.destroyed) cut()
     source.on('data', onData)
-    source.once('end', () => resolve(chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks)))
+    source.once('end', () => resolve(isOwn ? body.subarray(0, length) : body))
     source.once('error', cut)
     source.once('close', cut)
   })
 }
 
-function isGzip(encoding: string | undefined): boolean {
-  if (encoding === undefined) return false
-  const name = encoding.trim().toLowerCase()
-  if (name === 'identity' || name === '') return false
-  if (name === 'gzip' || name === 'x-gzip') return true
-  throw new SekaliError('unsupported_media_type', 'the only content-encoding taken is gzip', {
-    field: 'content-encoding',
-  })
+function knownCoding({ 'content-encoding': header }: IncomingHttpHeaders): Coding | null {
+  const coding = header === undefined ? null : codingOf(header)
+  if (coding !== undefined) return coding
+  const detail = `the content-encoding must be one of ${CODINGS.join(', ')}`
+  throw new SekaliError('unsupported_media_type', detail, { field: 'content-encoding' })
 }
 
 export function mediaType(header: string | undefined): string {
@@ -136,7 +156,7 @@ export function mediaType(header: string | undefined): string {
   return type!.trim()
 }
 
-function bodyTooLarge(bytesMax: number): SekaliError {
+export function bodyTooLarge(bytesMax: number): SekaliError {
   return new SekaliError('body_too_large', `the body is larger than ${bytesMax} bytes`, {
     limit: { name: 'bodyBytesMax', value: bytesMax },
   })
@@ -144,10 +164,4 @@ function bodyTooLarge(bytesMax: number): SekaliError {
 
 function bodyCut(): SekaliError {
   return new SekaliError('request_timeout', 'the connection ended before the body did')
-}
-
-function notGzip(): SekaliError {
-  return new SekaliError('malformed_body', 'the body is not valid gzip', {
-    field: 'content-encoding',
-  })
 }

@@ -12,9 +12,12 @@ import { AnswerHeads } from './answer-heads.ts'
 import { takeBody } from './body.ts'
 
 const HEAD_BYTES_MAX = 2_048
+const POST = Buffer.from('POST ')
 const HEAD_END = '\r\n\r\n'
 const CONTENT_LENGTH = /\r\ncontent-length: *(\d+)\r\n/i
 const BODY_BYTES_MAX = 1024 * 1024
+/** node:http parses this much in a millisecond, whatever it is. */
+const PARSED_AT_ONCE_BYTES_MAX = 2_048
 
 interface Known {
   readonly beforeLength: Buffer
@@ -45,6 +48,7 @@ interface Server {
 
 export class RepeatedRequests {
   readonly stallTimeoutMs: number
+  readonly turns: Node['turns']
   readonly #server: Server
   readonly #heads: AnswerHeads
   readonly #connections = new WeakMap<Socket, Connection>()
@@ -53,6 +57,7 @@ export class RepeatedRequests {
 
   constructor(server: Server) {
     this.stallTimeoutMs = server.stallTimeoutMs
+    this.turns = server.api.turns
     this.#server = server
     this.#heads = new AnswerHeads(server.api, server.keepAliveTimeoutMs)
   }
@@ -74,6 +79,11 @@ export class RepeatedRequests {
     return connection !== undefined && this.#unanswered.has(connection)
   }
 
+  /** How the request begins whose head is still arriving, or ''. node:http does not tell. */
+  unfinishedHead(socket: Socket): string {
+    return this.#connections.get(socket)?.unfinishedHead ?? ''
+  }
+
   close(): Promise<void> {
     return new Promise((resolve) => {
       this.#closed = resolve
@@ -93,7 +103,7 @@ export class RepeatedRequests {
 
   answer(connection: Connection, call: RepeatedCall, answer: AnswerRepeated): void {
     this.#unanswered.add(connection)
-    this.#server.api.turns.do(
+    this.turns.do(
       () => void answer(call).then((answered) => this.#send(connection, call, answered)),
     )
   }
@@ -113,6 +123,7 @@ export class RepeatedRequests {
 
 class Connection {
   readonly socket: Socket
+  unfinishedHead = ''
   readonly #all: RepeatedRequests
   readonly #toNodeHttp: (chunk: Buffer) => void
   #known: Known | null = null
@@ -120,6 +131,7 @@ class Connection {
   #bytesToNextRequest: number | null = 0
   #call: RepeatedCall | null = null
   #waitingBytes: Buffer | null = null
+  #turn: 'none' | 'asked' | 'given' = 'none'
 
   constructor(socket: Socket, toNodeHttp: (chunk: Buffer) => void, all: RepeatedRequests) {
     this.socket = socket
@@ -131,6 +143,7 @@ class Connection {
 
   began(incoming: IncomingMessage): void {
     this.#firstInChunk ??= incoming
+    this.unfinishedHead = ''
   }
 
   send(head: string, body: string | Uint8Array, isLast: boolean): void {
@@ -173,7 +186,7 @@ class Connection {
     }
     const body = this.#repeatedBody(chunk)
     const answer = body && answers.get(this.#known!.incoming)
-    if (!answer) this.#pass(chunk)
+    if (!answer) this.#passInTurn(chunk)
     else {
       this.#call = this.#all.callWith(body, this.#known!.incoming)
       this.#all.answer(this, this.#call, answer)
@@ -196,10 +209,32 @@ class Connection {
     return body.length === length ? body : null
   }
 
+  /** One poll of a socket can bring 300,000 chunks of one byte, which would keep node:http busy for seconds. */
+  #passInTurn(chunk: Buffer): void {
+    const { socket } = this
+    const { turns } = this.#all
+    const mayWait = chunk.length > PARSED_AT_ONCE_BYTES_MAX && !socket.readableEnded
+    if (this.#turn === 'given') this.#turn = 'none'
+    else if (mayWait && turns.isBusy) {
+      socket.pause().unshift(chunk)
+      if (this.#turn === 'asked') return
+      this.#turn = 'asked'
+      turns.do(() => {
+        this.#turn = 'given'
+        socket.resume()
+      })
+      return
+    }
+    this.#pass(chunk)
+  }
+
   #pass(chunk: Buffer): void {
     const before = this.#bytesToNextRequest
     this.#firstInChunk = null
     this.#toNodeHttp(chunk)
+    if (this.#firstInChunk === null && holds(chunk, POST, 0)) {
+      this.unfinishedHead ||= chunk.toString('latin1', 0, HEAD_BYTES_MAX)
+    }
     if (before === null) return
     const missing = before === 0 ? this.#begin(chunk) : before - chunk.length
     this.#bytesToNextRequest = missing === null || missing < 0 ? null : missing
