@@ -200,6 +200,7 @@ export interface ProcessFacts {
   readonly clockOffsetMs: number
   readonly firstIndex: number
   readonly lastIndex: number
+  readonly lastTerm: number
 }
 
 interface Instruments {

@@ -67,6 +67,10 @@ export const statsSchema = z
         }),
         pending: count.meta({ description: 'Publishes that wait for their outcome now.' }),
         standing: standingSchema,
+        last_entry: z.object({ term: count, index: count }).optional().meta({
+          description:
+            'The end of the Raft log. Of two logs, the newer has the higher term, or else the higher index.',
+        }),
         disk_low: z.boolean().optional().meta({
           description:
             'The disk has less room than DISK_RESERVE_BYTES, so this node gets no new events.',

@@ -26,7 +26,7 @@ function hintFor(config: Config, { type, reason }: TransportNote, isEmpty: boole
   if (!admitsPeers(config)) return `this node admits no other node without a ${SECRET}`
   if (reason === 'conflict') return 'no log is shared with it: correct SHARD, SHARD_PLACES or PEERS'
   if (type === 'refusedByPeer' && reason === 'removed') {
-    return 'if this node goes on running, that peer may be left from a cluster that was replaced: stop it'
+    return 'ask `sekali members` at the cluster. If this node is no member, stop it and delete its data. If it is one, that peer is left from a cluster that was replaced: stop the peer'
   }
   if (!isEmpty) return null
   if (type === 'dialFailed') {

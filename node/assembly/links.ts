@@ -194,7 +194,8 @@ export class Links {
         shardConflict(this.#claim, decodeClaim(claim))?.text ?? null,
       onRemoved: (by: string, store: string | null) => {
         const removal = removalBy(by, store, this.#group)
-        if (removal !== null) this.#removed.resolve(removal)
+        if (removal === null) this.#group?.backend.doubtMembership(by)
+        else this.#removed.resolve(removal)
       },
       onNote: (note: TransportNote) => {
         logNote(around.log, config, note, this.#isEmpty)

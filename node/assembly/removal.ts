@@ -30,7 +30,7 @@ export interface Removal {
 }
 
 /**
- * What to make of a peer's word that this node was removed. Null: it is ignored. A restored cluster may
+ * What to make of a peer's word that this node was removed. Null: it proves nothing. A restored cluster may
  * reuse an id that the old one had removed, and a survivor of the old one may still respond at an address.
  */
 export function removalBy(by: string, store: string | null, group: Group | null): Removal | null {

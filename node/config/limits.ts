@@ -34,8 +34,11 @@ export const LIMITS = {
    */
   idleConnectionMs: [65_000, 1_000, 3_600_000],
   readyGraceMs: [5_000, 0, 600_000],
-  /** The only voter of a cluster with a secret waits so long for peers before it elects itself. */
-  peerWaitMs: [2_000, 0, 600_000],
+  /**
+   * The only voter of a cluster with a secret waits so long for peers before it elects itself.
+   * A peer whose dial hangs needs 3.5 s for the next: the handshake's timeout and the longest pause.
+   */
+  peerWaitMs: [4_000, 0, 600_000],
   /** After SIGTERM, a node is not ready, but serves on for so long. */
   shutdownDelayMs: [0, 0, 600_000],
   publishDeadlineMs: [10_000, 1, 600_000],

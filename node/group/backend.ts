@@ -257,9 +257,14 @@ export class Backend implements Api {
     return this.#requests.pending
   }
 
-  /** From now on it is not ready, but still takes requests. */
+  /** From now on it is not ready, but still takes requests. Another node must pass `/readyz?leader=1`. */
   drain(): void {
     if (this.#readiness.phase === 'serving') this.#readiness.phase = 'draining'
+    this.#replica.transferLeadership()
+  }
+
+  doubtMembership(by: string): void {
+    this.#readiness.doubtMembership(by)
   }
 
   stopTaking(): void {
@@ -342,6 +347,7 @@ export class Backend implements Api {
       diskLow,
       firstIndex,
       lastIndex: last.index,
+      lastTerm: last.term,
       log_format: this.formats.own.min,
       clockOffsetMs: this.quorumClock.offsetMs,
     }

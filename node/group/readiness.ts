@@ -50,6 +50,8 @@ export class Readiness {
   #patientUntilMs = 0
   #stoodStillMs = Number.NEGATIVE_INFINITY
   #slowMs = Number.NEGATIVE_INFINITY
+  /** The peer that has called this node removed, until a leader shows otherwise. */
+  #removedBy: string | null = null
 
   constructor(replica: Source, options: ReadinessOptions) {
     this.#replica = replica
@@ -62,11 +64,16 @@ export class Readiness {
     const glance = this.#replica.glance()
     const { role, commit, last, applied } = glance
     if (this.#wasCutOff(nowMs)) this.#fallBehind()
-    if (this.#isLed(glance)) this.#ledMs = nowMs
+    if (this.#isLed(glance)) [this.#ledMs, this.#removedBy] = [nowMs, null]
     if (applied >= (role === 'leader' ? last.index : commit)) this.#stuck = null
     else if (this.#stuck?.index !== applied) this.#stuck = { index: applied, sinceMs: nowMs }
     this.#comparePace(glance, nowMs)
     if (!this.#hasEverCaughtUp) this.#catchUpIfDue()
+  }
+
+  /** A peer that may belong to another cluster says that this node was removed. */
+  doubtMembership(by: string): void {
+    if (!this.#isLed(this.#replica.glance())) this.#removedBy = by
   }
 
   /** Null if a write may be proposed. A slow node still takes it: it may commit in time. */
@@ -83,6 +90,7 @@ export class Readiness {
     if (this.#replica.rebuilding) return REBUILDING.error()
     const { contestedBy } = this.#replica.glance()
     if (contestedBy !== null) return contested(contestedBy).error()
+    if (this.#removedBy !== null) return new SekaliError('no_leader', removedText(this.#removedBy))
     return this.#hasEverCaughtUp ? null : new SekaliError('rebuilding', NEW_NODE)
   }
 
@@ -199,6 +207,9 @@ const DISK_LOW = obstacle(
   'disk_full',
 )
 const contested = (by: string): Obstacle => obstacle('no_leader', contestedText(by))
+
+const removedText = (by: string): string =>
+  `${by} says that this node was removed from the cluster, and it has no leader, so it serves nothing`
 
 export const contestedText = (by: string): string =>
   `${by} has this node as a member of a cluster that this DATA_DIR does not belong to, so this node serves nothing. ` +

@@ -207,7 +207,7 @@ function healthOf(backend: Backend): Health {
 function statsOf({ backend, admission, instruments, meters, shard }: Node): Stats {
   const { lastEndMs, progress } = instruments.scrub()
   const { topics, topicsTotal, stateDigest } = backend.events.stats()
-  const { forwarded, standing, diskLow } = backend.process()
+  const { forwarded, standing, diskLow, lastTerm, lastIndex } = backend.process()
   const figures = figuresOf(backend)
   const { received, duplicate_dropped: duplicates } = figures
   return {
@@ -224,6 +224,7 @@ function statsOf({ backend, admission, instruments, meters, shard }: Node): Stat
       forwarded,
       pending: admission.pending,
       standing,
+      last_entry: { term: lastTerm, index: lastIndex },
       disk_low: diskLow,
       event_loop_delay_ms: instruments.eventLoopDelayMs(),
       scrub: {

@@ -5,6 +5,7 @@ import { cp, link, mkdir, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ConfigError } from '../config/config.ts'
 import { liveTablesIn } from '../leveldb/manifest.ts'
+import { CATCH_UP_MARK } from './restore.ts'
 
 const COPY = '.rescue-copy'
 /** A copied symlink would let the node write to the original. */
@@ -20,6 +21,8 @@ export async function copyForRescue(dataDir: string): Promise<string> {
   const tables = new Set(await liveTablesIn(join(dataDir, 'state')))
   await mkdir(join(copy, 'state'), { recursive: true, mode: 0o700 })
   await cp(join(dataDir, 'log'), join(copy, 'log'), CONTENT)
+  if (names.includes(CATCH_UP_MARK))
+    await cp(join(dataDir, CATCH_UP_MARK), join(copy, CATCH_UP_MARK))
   for (const name of await readdir(join(dataDir, 'state'))) {
     if (name === 'starts.json') continue // It would call for the table check.
     const [from, to] = [join(dataDir, 'state', name), join(copy, 'state', name)]

@@ -178,7 +178,11 @@ export class Identities {
   }
 
   remembered(peer: NodeId): Remembered {
-    const commit = Math.max(this.#log.applied, this.#identity.configIndex)
+    const { voters, open } = this.configuration
+    // The only voter needs to know all that is committed, also while a restart applies it again.
+    const isOnlyVoter = open === null && sameNames(voters, [peer])
+    const { commit: committed, applied } = this.#log
+    const commit = Math.max(isOnlyVoter ? committed : applied, this.#identity.configIndex)
     return { pinned: this.pinned(peer), seen: this.seen(peer), commit }
   }
 
@@ -216,10 +220,17 @@ export class Identities {
     return this.peers.includes(peer) && this.unpinned(peer) === null
   }
 
-  /** For the only voter, whose disk takes part in every commit. */
-  isBehind({ pinned, seen, commit }: Remembered, term: Term): boolean {
+  /** For the only voter, whose disk takes part in every commit. It has sent nothing past `sentTo`. */
+  isBehind({ pinned, seen, commit }: Remembered, term: Term, sentTo: Index): boolean {
     if (pinned !== this.#identity.store) return false
-    return commit > this.#log.last.index || (seen !== null && this.#lacks(seen, term))
+    const commitMax = Math.min(sentTo, this.#log.last.index)
+    return commit > commitMax || (seen !== null && this.#lacks(seen, term))
+  }
+
+  noteUnheard(term: Term, since: readonly (readonly [NodeId, Index])[]): void {
+    const { unheard, ...rest } = this.#identity
+    if (since.length > 0) this.#change(this.#state, { ...rest, unheard: { term, since } })
+    else if (unheard !== undefined) this.#change(this.#state, rest)
   }
 
   /**

@@ -93,7 +93,8 @@ export class Introductions {
   onRemembered(message: PeerMessage & { type: 'Remembered' }): boolean {
     const { identities, outgoing, persistence } = this.#parts
     // No quorum could clear a suspect that is the only voter.
-    if (this.#soleVoter.isThisNode && identities.isBehind(message, persistence.term))
+    const sentTo = this.#soleVoter.unheard.since(message.from)
+    if (this.#soleVoter.isThisNode && identities.isBehind(message, persistence.term, sentTo))
       throw new OutdatedCopyError(message.from)
     const outcome = identities.onRemembered(message.from, message, persistence.term)
     if (outcome === 'other cluster') this.#noteOtherCluster(message.from)

@@ -5,6 +5,8 @@ import type { Index } from './types.ts'
 
 /** An entry may wait for a whole write before its own, so equal disks differ by a factor of two. */
 const SLOWER_FACTOR = 4
+/** A quorum that needs this many times `diskStallTicks` misses the deadlines of clients: 10 s by default. */
+const STALLED_FACTOR = 20
 /** Later entries share the last mark, and so seem older than they are. */
 const MARKS_MAX = 256
 
@@ -37,9 +39,14 @@ export class Lag {
     return this.#now - (this.#marks[0]?.tick ?? this.#now)
   }
 
+  /** What entries take: the wait of the present one, or that of the one before if it was longer. */
+  get usualTicks(): number {
+    return Math.max(this.ticks, this.#lastTicks)
+  }
+
   /** True if this lag is at least `ticksMin`, and far longer than what entries take at `others`. */
   exceeds(others: Lag, ticksMin: number): boolean {
-    const usualTicks = Math.max(others.ticks, others.#lastTicks)
+    const { usualTicks } = others
     return this.ticks >= Math.max(ticksMin, SLOWER_FACTOR * usualTicks)
   }
 }
@@ -64,6 +71,11 @@ export class Lags {
   /** A quorum without this node is measurably faster than it. */
   get isOutpaced(): boolean {
     return this.isSlow(this.#own)
+  }
+
+  /** Entries wait for a quorum that is too slow to be of use, although no node may be faster. */
+  get isQuorumStalled(): boolean {
+    return this.#quorum.ticks > 0 && this.#quorum.usualTicks >= STALLED_FACTOR * this.#stallTicks
   }
 
   isSlow(lag: Lag): boolean {

@@ -153,12 +153,14 @@ export class Raft {
       this.#leader.replicate()
       for (const state of this.#leader.answerReads()) this.#requests.readAnswered(state)
     }
+    const { unheard } = this.#soleVoter
+    unheard.update(this.#soleVoter.isThisNode)
     const append = this.#persistence.take(this.#log, this.#identities.current, this.#outgoing)
     this.#log.release(this.#config.memoryBytesMax)
     const ready: Ready = {
       role: this.#roles.role,
       leader: this.#leaderId,
-      messages: this.#outgoing.takeMessages(),
+      messages: unheard.withholdFrom(this.#outgoing.takeMessages()),
       append,
       restore,
       apply,
@@ -293,7 +295,10 @@ export class Raft {
 
   #appendDone(seq: number): void {
     const task = this.#persistence.done(seq, this.#log)
-    if (task.identity !== null) this.#introductions.saved(task.identity)
+    if (task.identity !== null) {
+      this.#introductions.saved(task.identity)
+      this.#soleVoter.unheard.saved(task.identity)
+    }
     if (task.checkpoint !== null) {
       if (task.base) this.#restore = task.checkpoint
       const keepsFrom = this.#leader?.replication.keepsFrom ?? Number.MAX_SAFE_INTEGER

@@ -357,7 +357,9 @@ export class Replication {
 
   #stores(progress: Progress): boolean {
     const takesEntries = progress.state === 'replicate' && !this.#getsNoEntries(progress)
-    return takesEntries && this.#isActive(progress) && !this.#parts.lags.isSlow(progress.lag)
+    const { lags, log } = this.#parts
+    const holdsUpAll = lags.isQuorumStalled && progress.match <= log.commit
+    return takesEntries && this.#isActive(progress) && !lags.isSlow(progress.lag) && !holdsUpAll
   }
 
   bestSuccessor(): NodeId | null {

@@ -3,6 +3,7 @@
 
 import type { Parts } from './parts.ts'
 import type { NodeId } from './types.ts'
+import { Unheard } from './unheard.ts'
 
 /** Without an `Invite` for so many election timeouts, its sender is gone. */
 const CONTESTED_TIMEOUTS = 4
@@ -27,18 +28,21 @@ export class OutdatedCopyError extends Error {
     super(
       `this DATA_DIR is an old copy: ${peer} has log entries that it lacks. Start with the ` +
         `newest DATA_DIR. If that is lost and ${peer} has a leader, move DATA_DIR aside and name ` +
-        `${peer} in PEERS. If it has none, run \`sekali backup --local\` at ${peer}, and restore`,
+        `${peer} in PEERS. If it has none, run \`sekali backup --local\` at ${peer}, and restore. ` +
+        'If this copy has taken events of its own, save them with RESCUE=on first',
     )
   }
 }
 
 export class SoleVoter {
+  readonly unheard: Unheard
   readonly #parts: Parts
   #ticks = 0
   #contest: { readonly by: NodeId; readonly endsAt: number } | null = null
 
   constructor(parts: Parts) {
     this.#parts = parts
+    this.unheard = new Unheard(parts)
   }
 
   tick(): void {

@@ -57,6 +57,8 @@ export interface Identity {
   readonly invited?: true
   /** The config entry of which an `Invite` has told, until this node applies one with its store. */
   readonly awaitedConfig?: Index
+  /** At the only voter: see unheard.ts. */
+  readonly unheard?: { readonly term: Term; readonly since: readonly (readonly [NodeId, Index])[] }
   readonly pins: readonly Pin[]
   /** True if this node may vote. */
   readonly member: boolean

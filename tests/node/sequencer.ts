@@ -160,7 +160,8 @@ export class SequencedReplica implements Consensus {
     sequencer.replicas.push(this)
   }
 
-  transferLeadership(to: string): boolean {
+  transferLeadership(to = this.#sequencer.replicas.find(({ id }) => id !== this.id)?.id): boolean {
+    if (this.#sequencer.leader !== this.id || to === undefined) return false
     this.#sequencer.heal(to)
     return true
   }

@@ -145,6 +145,10 @@ test('a new node shows no erased event, also if it is restarted while it catches
   await expect.poll(position, { interval: 1 }).toBeGreaterThan(0)
   await n4.stop('SIGKILL')
   for (const n of ALL) nodes[n].signal('SIGSTOP')
+  const rescue = m.start(4, [4, 1], { RESCUE: 'on' })
+  await m.listening(4)
+  expect((await m.call(4, '/events/customers/c')).status).toBe(503)
+  await rescue.stop()
 
   m.start(4, [4, 1])
   await m.listening(4)
@@ -194,6 +198,75 @@ test('an old copy of the only voter ends, and its learner keeps the newer events
   expect(await m.idsAt(2)).toEqual(['old', 'new'])
 })
 
+test('an old copy that has gone on without its learner ends when the learner returns', async () => {
+  const { m, nodes } = await voterAndLearner({ PEER_WAIT_MS: 0 })
+  await m.publish(1, 'old')
+  await nodes[1].stop()
+  cpSync(m.dataOf(1), m.dataOf('copy'), { recursive: true })
+  const newer = m.start(1, [1])
+  await m.ready(1)
+  await m.publish(1, 'new')
+  await expect.poll(() => m.idsAt(2)).toEqual(['old', 'new'])
+  await Promise.all([newer.stop(), nodes[2].stop()])
+  const copy = m.start(1, [1], { DATA_DIR: m.dataOf('copy') })
+  await m.ready(1)
+  for (const id of ['a', 'b', 'c']) expect(await m.publish(1, id)).toBe(200)
+
+  m.start(2, [2, 1])
+  await m.listening(2)
+
+  expect([await copy.ended, copy.text]).toEqual([4, expect.stringContaining('old copy: n2 has')])
+  expect(await m.idsAt(2)).toEqual(['old', 'new'])
+})
+
+test('a node that was removed while down serves nothing, though its peers have new disks', async () => {
+  const { m, nodes } = await three()
+  await m.publish(3, 'first')
+  await nodes[3].stop()
+  m.start(4, [4, 1, 2])
+  await m.add(1, 'n4')
+  await m.ready(4)
+  expect(await m.command('members', 'remove', 'n3', '--nodes', m.url(1))).toMatchObject({ code: 0 })
+  for (const n of [1, 2]) {
+    await nodes[n].stop()
+    rmSync(m.dataOf(n), { recursive: true })
+    m.start(n, [1, 2, 4])
+    await m.ready(n)
+    await expect.poll(async () => (await m.cluster(4)).may_fail).toBe(1)
+  }
+
+  m.start(3, ALL)
+
+  await expect
+    .poll(async () => (await m.call(3, '/events/orders/first')).body.detail)
+    .toContain('says that this node was removed')
+})
+
+test('of two survivors, `last_entry` shows the one with the acknowledged events', async () => {
+  const { m, nodes } = await three()
+  await m.publish(1, 'first')
+  const deposed = Number((await m.cluster(1)).leader.node_id[1])
+  const others = ALL.filter((n) => n !== deposed)
+  const lastEntry = async (n: number) => (await m.call(n, '/stats')).body.node.last_entry
+  const before = await lastEntry(deposed)
+  for (const n of others) nodes[n].signal('SIGSTOP')
+  const lost = m.publish(deposed, 'never acknowledged')
+  await expect.poll(() => lastEntry(deposed)).not.toEqual(before)
+  await Promise.all([...ALL.map((n) => nodes[n].stop('SIGKILL')), lost])
+  const again = others.map((n) => m.start(n, ALL))
+  await m.ready(...others)
+  expect(await m.publish(others[0], 'acknowledged')).toBe(200)
+  await Promise.all(again.map((node) => node.stop('SIGKILL')))
+
+  for (const n of [deposed, others[0]]) {
+    m.start(n, ALL, { RESCUE: 'on' })
+    await m.listening(n)
+  }
+
+  expect((await lastEntry(others[0])).term).toBeGreaterThan((await lastEntry(deposed)).term)
+  expect(await m.idsAt(others[0])).toEqual(['first', 'acknowledged'])
+})
+
 test('a copy of a DATA_DIR at another address does not find the original cluster', async () => {
   const { m, nodes } = await three()
   m.start(4, [4, 1])
@@ -224,7 +297,7 @@ test('a survivor of the old cluster does not retire an id that a restore has use
 
   await n2.stop()
   m.start(2, ALL)
-  await n3.says('may be left from a cluster that was replaced')
+  await n3.says('is left from a cluster that was replaced')
 
   expect(await m.publish(3, 'second')).toBe(200)
   expect(existsSync(path.join(m.dataOf('new-3'), 'removed'))).toBe(false)

@@ -42,6 +42,14 @@ describe.each([
   })
 })
 
+test('a leader that drains hands over, so that a balancer that wants the leader has one', async () => {
+  const [leader, successor] = await startNodes(3)
+
+  leader.backend.drain()
+
+  await expect.poll(async () => (await successor.request('/readyz?leader=1')).status).toBe(200)
+})
+
 test('a follower that others outpace stays ready for one slow write, and then not until it has kept pace', async () => {
   const [, node] = await startNodes(3)
 

@@ -99,24 +99,103 @@ test('an old copy of the only voter ends when its learner is ahead', () => {
   expect(net.get('n2').texts).toEqual(['first', 'second'])
 })
 
-test('a learner that was away ignores an old copy that has gone on', () => {
+/** The original leads n2 through `restarts` more terms. Then the copy goes on through `copyStarts`. */
+function forked(restarts, copyStarts, edit = (_disk) => {}) {
   const net = withLearner()
   const putBack = copyOfFirst(net)
+  const restart = () => {
+    net.crash('n1')
+    edit(net.disks.get('n1'))
+    net.restart('n1')
+    wish(net)
+    net.tickUntil(() => net.leader === 'n1')
+  }
+  for (let count = 0; count < restarts; count++) restart()
   net.propose('n1', 'second')
-  net.tick(3)
+  net.tick(8)
   net.crash('n2')
   net.history.clear() // The copy goes on with another history.
   putBack()
-  net.tickUntil(() => net.leader === 'n1')
-  for (const text of ['other', 'more', 'still more']) net.propose('n1', text)
+  for (let count = 0; count < copyStarts; count++) {
+    restart()
+    for (const text of ['other', 'more', 'still more']) net.propose('n1', text)
+  }
   const held = [...net.disks.get('n2').entries]
+  const learnerReturns = () => {
+    net.history.clear()
+    net.restart('n2')
+    wish(net)
+    net.tick(LISTEN)
+  }
+  return { net, held, learnerReturns }
+}
 
-  net.history.clear()
-  net.restart('n2')
-  wish(net)
-  net.tick(LISTEN)
+test.each([
+  [0, 1],
+  [1, 1],
+  [1, 3],
+])(
+  'an old copy that has gone on ends when its learner returns: %i and %i starts',
+  (restarts, copyStarts) => {
+    const { net, held, learnerReturns } = forked(restarts, copyStarts)
+
+    expect(learnerReturns).toThrow(OutdatedCopyError)
+    expect(net.disks.get('n2').entries).toEqual(held)
+  },
+)
+
+test('a learner ignores an old copy that does not know that it was away', () => {
+  const forget = (disk) => Object.assign(disk, { identity: { ...disk.identity, pins: [] } })
+  const { net, held, learnerReturns } = forked(0, 1, forget)
+
+  learnerReturns()
 
   expect(net.get('n2').trace).toContain('forked leader')
   expect(net.get('n2').status.leader).toBeNull()
   expect(net.disks.get('n2').entries).toEqual(held)
+})
+
+/** n1 has led without n2, which has just returned. */
+function afterAbsence() {
+  const net = withLearner()
+  net.crash('n2')
+  net.crash('n1')
+  net.restart('n1')
+  wish(net)
+  net.tickUntil(() => net.leader === 'n1')
+  net.propose('n1', 'second')
+  const { identity } = net.disks.get('n1')
+  expect(identity.unheard.since).toEqual([['n2', 2]])
+  net.restart('n2')
+  wish(net)
+  return { net, identity }
+}
+
+test('a learner that was away gets entries only when the disk has it as heard', () => {
+  const { net } = afterAbsence()
+
+  net.get('n1').slowDisk = true
+  net.tick(8)
+  expect(net.get('n2').texts).toEqual(['first'])
+  net.get('n1').finishAppend()
+  net.tick(8)
+
+  expect(net.get('n2').texts).toEqual(['first', 'second'])
+  expect(net.disks.get('n1').identity.unheard).toBeUndefined()
+})
+
+test('the list of unheard learners is void after a term under an older release', () => {
+  const { net, identity } = afterAbsence()
+  net.tick(8)
+  net.crash('n1')
+  const disk = net.disks.get('n1')
+  Object.assign(disk, { identity, hardState: { term: disk.hardState.term + 1, vote: 'n1' } })
+
+  net.restart('n1')
+  wish(net)
+  net.tickUntil(() => net.leader === 'n1')
+  net.propose('n1', 'third')
+  net.tick(8)
+
+  expect(net.get('n2').texts).toEqual(['first', 'second', 'third'])
 })

@@ -207,3 +207,13 @@ test('a follower whose only write hangs learns from heartbeats that the others a
 
   expect(network.get('n3').status.isOutpaced).toBe(true)
 })
+
+test('followers that keep every commit waiting past all deadlines do not count as storing', () => {
+  const network = led()
+
+  runWith(network, { n2: 30 * STALL, n3: 30 * STALL }, 35 * STALL)
+  expect(storing(network)).toEqual([false, false])
+  runWith(network, { n2: 1, n3: 1 }, STALL)
+
+  expect(storing(network)).toEqual([true, true])
+})
