@@ -203,6 +203,7 @@ export interface ProcessFacts {
   readonly clockOffsetMs: number
   readonly firstIndex: number
   readonly lastIndex: number
+  readonly lastTerm: number
 }
 
 interface Instruments {
