@@ -25,7 +25,7 @@ export const ORDER: Readonly<Record<string, string>> = {
     'sdk/cache/ sdk/work/ sdk/push/ sdk/retention/ sdk/ sdk/read/ sdk/shards/ sdk/target/ ./',
   node:
     'util/ leveldb/ machine/ config/ peers/ first-release/ background/ access/ admission/ metrics/ api.ts http/ ' +
-    'backup/ locks/ events/ logs/ cache/ queue/ members/ operate/ retention/ hooks/ page/ capabilities.ts group/ restore/ assembly/ ./',
+    'ingest/ backup/ locks/ events/ logs/ cache/ queue/ members/ operate/ retention/ hooks/ page/ capabilities.ts group/ restore/ assembly/ ./',
   cluster:
     'commands.mjs node-flags.mjs node-version.mjs setup.mjs packaging/ cli/ input/ compare/ backup/ local/ ledger/ publish/ chaos/ bench/ ./',
 }

@@ -25,13 +25,6 @@ export type {
   PageQuery,
   RenderEvent,
 } from '../machine/events/types.ts'
-export { BatchWriter, type MadeEvent } from './edge/batch-writer.ts'
-export { cutField } from './edge/cut-field.ts'
-export { eventTooLarge } from './edge/faults.ts'
-export { type PublishOptions, readPublish } from './edge/read-publish.ts'
-export { renamed } from './edge/renamed.ts'
-export { type Ingested, type Intake, ingest } from './ingest.ts'
-export { idsOf, needRights, resultsText } from './published.ts'
 
 interface OpenedEvents extends Opened {
   readonly subscribers: Subscribers

@@ -38,13 +38,13 @@ import { hot } from '../http/hot.ts'
 import { jsonOf, type Operation, READS_JSON, WRITES } from '../http/openapi/operation.ts'
 import { json, query, route } from '../http/route.ts'
 import { waitUntilFresh } from '../http/wait.ts'
-import { SEEN_READER } from './edge/read-seen.ts'
 import { answerPermission, tokenInQuery } from './handlers/cloud-events.ts'
 import { answerEvent, answerEvents } from './handlers/events.ts'
 import { publish } from './handlers/publish.ts'
 import { answerSeen } from './handlers/seen.ts'
 import { subscribe } from './handlers/subscribe.ts'
 import type { EventsApi } from './needs.ts'
+import { SEEN_READER } from './read-seen.ts'
 
 const NOT_FRESH = ['no_leader', 'behind', 'rebuilding', 'position_ahead'] as const
 

@@ -60,7 +60,10 @@ function bytesOfField(form: string, name: string): string | undefined {
   return [parse(form, '&', '=', { decodeURIComponent: unescape, maxKeys: 0 })[name]].flat()[0]
 }
 
-/** JSON.parse would round a long number, and two ids could become one. `json` must be valid. */
+/**
+ * JSON.parse would round a long number, and two ids could become one. A reviver gets its digits, but
+ * overflows the stack on a deep body. `json` must be valid.
+ */
 function numbersQuoted(json: string): string {
   let isInString = false
   return json.replace(/\\.|"|-?\d[\d.eE+-]*/g, (token) => {

@@ -9,14 +9,11 @@ import { type Hook, topicOfHook } from '../../client/contract/hooks-file.ts'
 import { nameFault, topicFault } from '../../client/contract/topic.ts'
 import type { SekaliError } from '../../client/errors.ts'
 import type { Reader } from '../admission/reading.ts'
-import {
-  type EncodedEvents,
-  eventTooLarge,
-  type PublishOptions,
-  readPublish,
-} from '../events/index.ts'
 import { bodyTooLarge } from '../http/body.ts'
 import { codingOf, unpacked } from '../http/codings.ts'
+import { eventTooLarge } from '../ingest/faults.ts'
+import { type PublishOptions, readPublish } from '../ingest/read-publish.ts'
+import type { EncodedEvents } from '../machine/events/command.ts'
 import { contentOf, textOrNothing, unwrapped, utf8Of } from './content.ts'
 import { type Header, type Place, senderOf } from './senders.ts'
 import { verify } from './verify.ts'

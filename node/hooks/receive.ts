@@ -5,9 +5,11 @@ import type { Hook } from '../../client/contract/hooks-file.ts'
 import { SekaliError } from '../../client/errors.ts'
 import { RequestMemory } from '../admission/memory.ts'
 import type { Node } from '../api.ts'
-import { type Intake, ingest, renamed } from '../events/index.ts'
 import { codingOf } from '../http/codings.ts'
 import type { Env } from '../http/env.ts'
+import { Deadline } from '../ingest/deadline.ts'
+import { type Intake, ingest } from '../ingest/ingest.ts'
+import { renamed } from '../ingest/renamed.ts'
 import { ACCEPTED, CONFLICT } from '../machine/events/types.ts'
 import type { Deliveries } from './deliveries.ts'
 import { DELIVERY_READER, type Delivery, fitting, type Handshake } from './read-delivery.ts'
@@ -56,14 +58,12 @@ export class Receiver {
     const { patienceMs, sharesIds } = senderOf(hook)
     const waitMs = Math.min(SHARE_OF_PATIENCE * patienceMs, node.publishDeadlineMs)
     const impatientMs = node.monotonicMs() + waitMs
-    // The signature stands for the right to publish: only the hook's own topics can result.
-    const commit = (read: Intake['read']) =>
-      ingest(node, node.access.everybody, {
-        get deadlineMs() {
-          return Math.max(impatientMs, node.monotonicMs() + COMMIT_MS_MIN)
-        },
-        read,
-      })
+    const untilMs = () => Math.max(impatientMs, node.monotonicMs() + COMMIT_MS_MIN)
+    const commit = (read: Intake['read']) => {
+      const deadline = new Deadline(node, untilMs)
+      // The signature stands for the right to publish: only the hook's own topics can result.
+      return deadline.guard(ingest(node, node.access.everybody, { read, deadline }))
+    }
     let read!: Delivery | Handshake
     let [ingested] = await commit(async () => {
       read = await this.#read(hook, env, held)

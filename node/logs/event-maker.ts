@@ -3,7 +3,8 @@
 import { hash } from 'node:crypto'
 import { NAME_CODE_POINTS_MAX } from '../../client/contract/limits.ts'
 import { textFault } from '../../client/contract/topic.ts'
-import type { MadeEvent } from '../events/index.ts'
+import type { MadeEvent } from '../ingest/batch-writer.ts'
+import { Part } from '../ingest/part.ts'
 import type { LogRecord, Resource, Scope } from './decoded.ts'
 import { SEVERITY_NAMES } from './severity.ts'
 import { quoted } from './values.ts'
@@ -13,16 +14,16 @@ const NS_PER_SECOND = 1_000_000_000n
 
 /** For the records of one resource. */
 export class EventMaker {
-  readonly #topic: Uint8Array
-  readonly #source: Uint8Array
+  readonly #topic: Part
+  readonly #source: Part
   readonly #arrival: string
   readonly #resource: string
   /** The members `resource` and `scope`. */
   #origin = ''
 
   constructor({ attributes, service, source }: Resource, topic: string | null, arrival: string) {
-    this.#topic = Buffer.from(topic ?? topicOf(service))
-    this.#source = Buffer.from(cut(source))
+    this.#topic = new Part(Buffer.from(topic ?? topicOf(service)))
+    this.#source = new Part(Buffer.from(cut(source)))
     this.#arrival = arrival
     this.#resource = `,"resource":${attributes}`
   }

@@ -6,21 +6,23 @@ import { SekaliError } from '../../client/errors.ts'
 import { free, RequestMemory } from '../admission/memory.ts'
 import { READ_HERE_BYTES_MAX } from '../admission/reading.ts'
 import type { Node } from '../api.ts'
-import { type EncodedEvents, ingest } from '../events/index.ts'
 import { JSON_MEDIA_TYPE } from '../http/answer.ts'
 import { mediaType, readBody } from '../http/body.ts'
 import type { Env } from '../http/env.ts'
+import { Deadline } from '../ingest/deadline.ts'
+import { ingest } from '../ingest/ingest.ts'
+import type { EncodedEvents } from '../machine/events/command.ts'
 import { type Encoding, LOGS_READER, type LogsOptions, type ReadLogs } from './read-logs.ts'
 import { exported, PROTOBUF_MEDIA_TYPE } from './responses.ts'
 import type { Tally } from './tally.ts'
-import { type Watch, Watchdog } from './watchdog.ts'
 
-/** How long a request may wait for the next bytes of its body, or for the commit of a batch. */
+/**
+ * How long a request may wait for the next bytes of its body, or for the commit of a batch.
+ * OpenTelemetry's SDKs give all tries of a batch 10 s together, so a try must fail early.
+ */
 const LOGS_STALL_MS_MAX = 2_500
 /** Below the timeout of the HTTP server, whose 408 would make the sender drop the batch. */
 const LOGS_BODY_MS_MAX = 15_000
-/** The proposal's own error comes first, because it knows whether the batch can have been stored. */
-const GRACE_MS = 100
 /** About 10 ms of work. A small body that unfolds further is decoded in the other thread, too. */
 const UNFOLD_HERE_BYTES_MAX = 512 * 1024
 
@@ -29,56 +31,47 @@ type Settings = Pick<LogsOptions, 'encoding' | 'topic' | 'deduplicates'>
 export class Receiver {
   readonly #node: Node
   readonly #tally: Tally
-  readonly #watchdog: Watchdog
 
   constructor(node: Node, tally: Tally) {
     this.#tally = tally
     this.#node = node
-    this.#watchdog = new Watchdog(node)
   }
 
   async receive(c: Context<Env>, settings: Omit<Settings, 'encoding'>): Promise<Response> {
     const node = this.#node
     const encoding = encodingOf(c.env.incoming.headers['content-type'])
-    const watch: Watch = { deadlineMs: Number.POSITIVE_INFINITY, fault: slowBody }
+    const commitMs = Math.min(LOGS_STALL_MS_MAX, node.publishDeadlineMs)
+    const deadline = new Deadline(node, () => node.monotonicMs() + commitMs)
     // The events count until their proposals have ended, also if the response has left before.
     const held = new RequestMemory(node.memory)
     let logs: ReadLogs | undefined
 
     const storing = ingest(node, c.get('caller'), {
       read: async () => {
-        const body = await this.#body(c.env, watch)
+        const body = await this.#body(c.env, deadline)
         logs = await this.#decode(body, { ...settings, encoding })
         node.memory.of(c.env.outgoing).giveBack()
         held.take(logs.bytes.length)
         return batchesOf(logs)
       },
-      nextDeadlineMs: () => {
-        const deadlineMs = node.monotonicMs() + Math.min(LOGS_STALL_MS_MAX, node.publishDeadlineMs)
-        watch.deadlineMs = deadlineMs + GRACE_MS
-        watch.fault = slowCommit
-        return deadlineMs
-      },
+      deadline,
     }).finally(() => {
       held.giveBack()
       if (logs !== undefined) free(logs.bytes)
     })
 
-    const batches = await this.#watchdog.guard(watch, storing)
+    const batches = await deadline.guard(storing)
     this.#tally.acknowledged(batches, logs!.rejected)
     return exported(encoding, logs!.rejected)
   }
 
-  #body(env: Env['Bindings'], watch: Watch): Promise<Uint8Array> {
+  #body(env: Env['Bindings'], deadline: Deadline): Promise<Uint8Array> {
     const { memory, limits, monotonicMs } = this.#node
     const lastMs = monotonicMs() + LOGS_BODY_MS_MAX
-    const advanced = (): void => {
-      watch.deadlineMs = Math.min(monotonicMs() + LOGS_STALL_MS_MAX, lastMs)
-    }
+    const advanced = (): void =>
+      deadline.move(Math.min(monotonicMs() + LOGS_STALL_MS_MAX, lastMs), slowBody)
     advanced()
-    env.incoming.on('data', advanced).once('end', () => {
-      watch.deadlineMs = Number.POSITIVE_INFINITY
-    })
+    env.incoming.on('data', advanced).once('end', () => deadline.lift())
     // A body is held packed and unpacked. One that can never fit would be retried for ever.
     const bodyBytesMax = Math.min(limits.logsBodyBytesMax, Math.floor(memory.bytesMax / 2))
     return readBody({ memory, limits: { ...limits, bodyBytesMax } }, env)
@@ -123,9 +116,3 @@ function batchesOf({ bytes, batches }: ReadLogs): EncodedEvents[] {
 
 const slowBody = (): SekaliError =>
   new SekaliError('request_timeout', 'the body arrives too slowly')
-
-const slowCommit = (): SekaliError =>
-  new SekaliError(
-    'outcome_unknown',
-    'the records may or may not be stored; send the same request again',
-  )

@@ -3,7 +3,7 @@
 
 import type { ErrorCode } from '../../client/contract/error-codes.ts'
 import type { Node } from '../api.ts'
-import type { Ingested } from '../events/index.ts'
+import type { Ingested } from '../ingest/ingest.ts'
 import { CONFLICT } from '../machine/events/types.ts'
 import { by, counter, type Metrics } from '../metrics/family.ts'
 import type { Refused } from '../metrics/request-meter.ts'

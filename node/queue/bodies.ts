@@ -9,8 +9,10 @@ import {
 } from '../../client/contract/queue.ts'
 import { SekaliError } from '../../client/errors.ts'
 import type { Reader } from '../admission/reading.ts'
-import { cutField, type EncodedEvents, type PublishOptions, readPublish } from '../events/index.ts'
+import type { EncodedEvents } from '../events/index.ts'
 import { readJson } from '../http/json.ts'
+import { cutField } from '../ingest/cut-field.ts'
+import { type PublishOptions, readPublish } from '../ingest/read-publish.ts'
 
 const HERE = import.meta.url
 const OPEN_BRACKET = 0x5b

@@ -1,4 +1,4 @@
-// Handles the HTTP headers of CloudEvents (version 1.0.2 of the standard). The code in events/edge/
+// Handles the HTTP headers of CloudEvents (version 1.0.2 of the standard). The code in ingest/
 // checks the events themselves.
 
 import type { Context, MiddlewareHandler } from 'hono'
@@ -13,9 +13,9 @@ import { mediaType } from '../../http/body.ts'
 import type { Env } from '../../http/env.ts'
 import type { HotRequest } from '../../http/hot.ts'
 import { badParameter } from '../../http/query.ts'
+import { CLOUD_EVENT_DATA_READER, CLOUD_EVENTS_READER } from '../../ingest/read-cloud-events.ts'
 import type { EncodedEvents } from '../../machine/events/command.ts'
 import { showInput } from '../../util/show-input.ts'
-import { CLOUD_EVENT_DATA_READER, CLOUD_EVENTS_READER } from '../edge/read-cloud-events.ts'
 import type { EventsApi, PublishQuery } from '../needs.ts'
 
 export type ReadBatch = (body: Uint8Array) => Promise<EncodedEvents>

@@ -5,8 +5,8 @@ import { ConfigError, printConfig, readConfig } from '../../../node/config/confi
 import type { ReadFile } from '../../../node/config/files.ts'
 import { entryBytesMax } from '../../../node/config/relations.ts'
 import type { Config } from '../../../node/config/settings.ts'
-import { readCloudEvents } from '../../../node/events/edge/read-cloud-events.ts'
-import { readPublish } from '../../../node/events/edge/read-publish.ts'
+import { readCloudEvents } from '../../../node/ingest/read-cloud-events.ts'
+import { readPublish } from '../../../node/ingest/read-publish.ts'
 import { encodeCommand } from '../../../node/machine/events/command.ts'
 import { DEFAULT_LIMITS } from '../../../raft/transport/limits.ts'
 

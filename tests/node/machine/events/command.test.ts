@@ -2,8 +2,8 @@
 
 import { createHash } from 'node:crypto'
 import { describe, expect, test } from 'vitest'
-import { readCloudEvents } from '../../../../node/events/edge/read-cloud-events.ts'
-import { readPublish } from '../../../../node/events/edge/read-publish.ts'
+import { readCloudEvents } from '../../../../node/ingest/read-cloud-events.ts'
+import { readPublish } from '../../../../node/ingest/read-publish.ts'
 import { UnknownVersionError } from '../../../../node/machine/entry.ts'
 import {
   COMMAND_HEAD_BYTES,

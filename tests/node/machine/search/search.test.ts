@@ -1,7 +1,7 @@
 // For any history and any query, a search returns what a plain scan returns.
 
 import { expect, test } from 'vitest'
-import { readPublish } from '../../../../node/events/edge/read-publish.ts'
+import { readPublish } from '../../../../node/ingest/read-publish.ts'
 import { encodeCommand } from '../../../../node/machine/events/command.ts'
 import { Needle } from '../../../../node/machine/search/text-filter.ts'
 import fc from '../../../properties.ts'

@@ -11,8 +11,8 @@ import {
   FINGERPRINT_BYTES,
 } from '../machine/events/command.ts'
 import type { EventReader } from '../machine/events/types.ts'
-import { readCloudEvents } from './edge/read-cloud-events.ts'
-import { readPublish } from './edge/read-publish.ts'
+import { readCloudEvents } from './read-cloud-events.ts'
+import { readPublish } from './read-publish.ts'
 
 /** The stored event has passed these limits already. */
 const NO_LIMITS = {

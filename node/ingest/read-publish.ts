@@ -1,10 +1,10 @@
 // Reads the body of a request to publish. The body is one event, an array, {"events":[…]}, or one
 // event per line. If one event is wrong, the node stores none of them.
 
-import { SekaliError } from '../../../client/errors.ts'
-import type { Reader } from '../../admission/reading.ts'
-import type { EncodedEvents } from '../../machine/events/command.ts'
-import { showInput } from '../../util/show-input.ts'
+import { SekaliError } from '../../client/errors.ts'
+import type { Reader } from '../admission/reading.ts'
+import type { EncodedEvents } from '../machine/events/command.ts'
+import { showInput } from '../util/show-input.ts'
 import type { PublishLimits } from './encoder.ts'
 import { EventEncoder } from './event-encoder.ts'
 import type { JsonScanner } from './json-scanner.ts'

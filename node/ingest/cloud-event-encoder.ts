@@ -3,16 +3,16 @@
 
 import { hash } from 'node:crypto'
 import type { z } from 'zod'
-import { cloudEventSchema } from '../../../client/contract/cloud-event.ts'
-import type { RequestLimits } from '../../../client/contract/limits.ts'
-import { topicFault } from '../../../client/contract/topic.ts'
-import { SekaliError } from '../../../client/errors.ts'
+import { cloudEventSchema } from '../../client/contract/cloud-event.ts'
+import type { RequestLimits } from '../../client/contract/limits.ts'
+import { topicFault } from '../../client/contract/topic.ts'
+import { SekaliError } from '../../client/errors.ts'
 import {
   type EncodedEvents,
   FINGERPRINT_BYTES,
   KEY_SPACE_SOURCE,
-} from '../../machine/events/command.ts'
-import { showInput } from '../../util/show-input.ts'
+} from '../machine/events/command.ts'
+import { showInput } from '../util/show-input.ts'
 import { Encoder, type PublishLimits } from './encoder.ts'
 import { invalidEvent } from './faults.ts'
 import { CANONICAL_AT } from './json-scanner.ts'

@@ -5,8 +5,8 @@
 // - binary: the headers have the attributes of one event, such as its id, and the body has its data.
 
 import { isUtf8 } from 'node:buffer'
-import type { Reader } from '../../admission/reading.ts'
-import type { EncodedEvents } from '../../machine/events/command.ts'
+import type { Reader } from '../admission/reading.ts'
+import type { EncodedEvents } from '../machine/events/command.ts'
 import { CloudEventEncoder, type CloudEventsOptions } from './cloud-event-encoder.ts'
 import { eventTooLarge } from './faults.ts'
 import { JsonScanner, startOf } from './json-scanner.ts'

@@ -2,9 +2,9 @@
 
 import { gzipSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
-import { SekaliError } from '../../../../client/errors.ts'
-import type { PublishOptions } from '../../../../node/events/edge/read-publish.ts'
-import fc from '../../../properties.ts'
+import { SekaliError } from '../../../client/errors.ts'
+import type { PublishOptions } from '../../../node/ingest/read-publish.ts'
+import fc from '../../properties.ts'
 import { events, LIMITS, type ReadEvent, read } from './batches.ts'
 
 function one(event: object): ReadEvent {

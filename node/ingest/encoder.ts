@@ -1,8 +1,8 @@
 // Reads the events of one request to publish, and writes them in the format of the Raft log. The
 // subclasses check the events: one is for CloudEvents, and one for all other events.
 
-import type { RequestLimits } from '../../../client/contract/limits.ts'
-import { SekaliError } from '../../../client/errors.ts'
+import type { RequestLimits } from '../../client/contract/limits.ts'
+import { SekaliError } from '../../client/errors.ts'
 import {
   type EncodedEvents,
   EVENT_HEAD_BYTES,
@@ -10,7 +10,7 @@ import {
   FINGERPRINT_BYTES,
   type RoundedFingerprint,
   writeEventHead,
-} from '../../machine/events/command.ts'
+} from '../machine/events/command.ts'
 import { eventTooLarge, invalidEvent } from './faults.ts'
 import { copy, JsonScanner } from './json-scanner.ts'
 import type { Parts } from './part.ts'

@@ -1,26 +1,25 @@
 // Writes events that the node has made itself in the format of the Raft log. Their JSON is valid by
 // construction, so this saves the scan that POST /publish needs, which costs as much as the making.
-// The fingerprints are those that event-encoder.ts gives to the same events.
 
-import { hash } from 'node:crypto'
-import { free } from '../../admission/memory.ts'
+import { free } from '../admission/memory.ts'
 import {
   EVENT_HEAD_BYTES,
   FINGERPRINT_AT,
   FINGERPRINT_BYTES,
   KEY_SPACE_TOPIC,
   writeEventHead,
-} from '../../machine/events/command.ts'
-import { writeUint16 } from '../../util/numbers.ts'
+} from '../machine/events/command.ts'
+import { fingerprintOf } from './fingerprint.ts'
 import { CANONICAL_AT, copy, JsonScanner } from './json-scanner.ts'
+import type { Part } from './part.ts'
 
 /** For one UTF-16 code unit. */
 const UTF8_BYTES_MAX = 3
 
 /** The caller has checked the names and the timestamp. */
 export interface MadeEvent {
-  readonly topic: Uint8Array
-  readonly source: Uint8Array
+  readonly topic: Part
+  readonly source: Part
   readonly id: string
   readonly timestamp: string
   /** A JSON object within the depth limit. */
@@ -55,9 +54,9 @@ export class BatchWriter {
       EVENT_HEAD_BYTES + topic.length + source.length + UTF8_BYTES_MAX * texts,
     )
     const start = this.#end
-    const idAt = copy(topic, 0, topic.length, out, start + EVENT_HEAD_BYTES)
+    const idAt = copy(topic.bytes, topic.start, topic.end, out, start + EVENT_HEAD_BYTES)
     const idBytes = out.write(id, idAt)
-    const timestampAt = copy(source, 0, source.length, out, idAt + idBytes)
+    const timestampAt = copy(source.bytes, source.start, source.end, out, idAt + idBytes)
     const payloadAt = timestampAt + out.write(timestamp, timestampAt, 'latin1')
     const end = payloadAt + out.write(payload, payloadAt)
     if (end - start > bytesMax) return 0
@@ -68,38 +67,22 @@ export class BatchWriter {
       source,
       timestamp,
     ])
-    const digest = hash('sha256', this.#hashed(event, payloadAt, end), 'binary')
+    const digest = this.#fingerprint(event, payloadAt, end)
     for (let at = 0; at < FINGERPRINT_BYTES; at++)
       out[start + FINGERPRINT_AT + at] = digest.charCodeAt(at)
     this.#end = end
     return end - start
   }
 
-  /** The topic and the source, each after its length, and the canonical payload. */
-  #hashed(
-    { topic, source, canonical }: MadeEvent,
-    payloadAt: number,
-    payloadEnd: number,
-  ): Uint8Array {
-    let scratch: Buffer = SHARED_SCRATCH
-    let end = CANONICAL_AT + payloadEnd - payloadAt
-    if (canonical !== null && end <= scratch.length) scratch.write(canonical, CANONICAL_AT)
-    else {
-      const json = new JsonScanner(
-        this.#out.subarray(payloadAt, payloadEnd),
-        payloadEnd - payloadAt,
-      )
-      json.value(0)
-      scratch = json.out
-      end = json.outEnd
+  #fingerprint({ topic, source, canonical }: MadeEvent, from: number, to: number): string {
+    const end = CANONICAL_AT + to - from
+    if (canonical !== null && end <= SHARED_SCRATCH.length) {
+      SHARED_SCRATCH.write(canonical, CANONICAL_AT)
+      return fingerprintOf(topic, source, SHARED_SCRATCH, end)
     }
-    let start = CANONICAL_AT
-    for (const part of [source, topic]) {
-      start -= part.length + 2
-      writeUint16(scratch, start, part.length)
-      copy(part, 0, part.length, scratch, start + 2)
-    }
-    return scratch.subarray(start, end)
+    const json = new JsonScanner(this.#out.subarray(from, to), to - from)
+    json.value(0)
+    return fingerprintOf(topic, source, json.out, json.outEnd)
   }
 
   #roomFor(bytes: number): Buffer {

@@ -3,15 +3,14 @@
 // The node never drops or converts a part of an event silently. So it refuses an event that has an
 // unknown field, or the same field twice.
 
-import { hash } from 'node:crypto'
-import { asInstant, INSTANT_FAULT } from '../../../client/contract/instant.ts'
-import { NAME_CODE_POINTS_MAX } from '../../../client/contract/limits.ts'
-import { textFault } from '../../../client/contract/topic.ts'
-import { FINGERPRINT_BYTES, KEY_SPACE_TOPIC } from '../../machine/events/command.ts'
-import { writeUint16 } from '../../util/numbers.ts'
-import { showInput } from '../../util/show-input.ts'
-import { instantOf } from '../../util/timestamp.ts'
+import { asInstant, INSTANT_FAULT } from '../../client/contract/instant.ts'
+import { NAME_CODE_POINTS_MAX } from '../../client/contract/limits.ts'
+import { textFault } from '../../client/contract/topic.ts'
+import { FINGERPRINT_BYTES, KEY_SPACE_TOPIC } from '../machine/events/command.ts'
+import { showInput } from '../util/show-input.ts'
+import { instantOf } from '../util/timestamp.ts'
 import { Encoder, type PublishLimits } from './encoder.ts'
+import { fingerprintOf } from './fingerprint.ts'
 import { CANONICAL_AT, copy, type JsonScanner } from './json-scanner.ts'
 import { Part, type Parts } from './part.ts'
 import { topicFault } from './topic-rule.ts'
@@ -160,16 +159,13 @@ export class EventEncoder extends Encoder {
   }
 
   #fingerprint(): string {
-    const { out } = this.json
-    // The source and the topic are put in front of the payload, so that one hash covers all three.
-    let start = CANONICAL_AT
-    for (const part of [this.#parts[SOURCE]!, this.#parts[TOPIC]!]) {
-      start -= part.length
-      copy(part.bytes, part.start, part.end, out, start)
-      start -= 2
-      writeUint16(out, start, part.length)
-    }
-    const digest = hash('sha256', out.subarray(start, this.#canonicalPayloadEnd), 'binary')
+    const parts = this.#parts
+    const digest = fingerprintOf(
+      parts[TOPIC],
+      parts[SOURCE],
+      this.json.out,
+      this.#canonicalPayloadEnd,
+    )
     return digest.slice(0, FINGERPRINT_BYTES)
   }
 }

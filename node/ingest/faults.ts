@@ -1,7 +1,7 @@
 // The errors that a client gets if the body of its request to publish is wrong.
 
 import { isUtf8 } from 'node:buffer'
-import { SekaliError } from '../../../client/errors.ts'
+import { SekaliError } from '../../client/errors.ts'
 
 export function malformed(offset: number, fault: string, index: number): SekaliError {
   return new SekaliError('malformed_json', `at byte ${offset}: ${fault}`, { offset, index })

@@ -1,13 +1,13 @@
 // The write path of every route that takes events in: admission, the caller's rights and rate limit,
 // the shard guard, and the proposal. The routes differ in how they decode a body and word a response.
 
-import { SekaliError } from '../../client/errors.ts'
 import type { Caller } from '../access/caller.ts'
 import { nextTurn } from '../admission/turns.ts'
 import type { Node } from '../api.ts'
 import type { EncodedEvents } from '../machine/events/command.ts'
 import { CONFLICT, type EntryOutcome } from '../machine/events/types.ts'
 import type { AddressedOp } from '../machine/records/contract.ts'
+import type { Deadline } from './deadline.ts'
 import { idsOf, needRights, type PublishedId } from './published.ts'
 
 export interface Intake {
@@ -16,10 +16,8 @@ export interface Intake {
    * admitted. Each batch becomes one proposal, so it must keep the limits of one POST /publish.
    */
   readonly read: () => Promise<readonly EncodedEvents[]>
-  /** On the monotonic clock. Without it, each batch gets `publishDeadlineMs`. */
-  readonly deadlineMs?: number
-  /** Instead of `deadlineMs`: called before each proposal, for the deadline of that one. */
-  readonly nextDeadlineMs?: () => number
+  /** Without it, each batch gets `publishDeadlineMs`. */
+  readonly deadline?: Deadline
   /** A batch is stored only if none of these is refused. */
   readonly conditions?: readonly AddressedOp[]
 }
@@ -30,9 +28,6 @@ export interface Ingested {
   readonly firstConflict: PublishedId | undefined
   readonly outcome: EntryOutcome
 }
-
-/** Lets the request queue go first, which knows whether a late batch is certainly not stored. */
-const OVERDUE_MS = 50
 
 const NOTHING: EntryOutcome = {
   count: 0,
@@ -80,17 +75,8 @@ export async function ingest(node: Node, caller: Caller, intake: Intake): Promis
 function propose(
   { admission, backend, monotonicMs, publishDeadlineMs }: Node,
   batch: EncodedEvents,
-  { deadlineMs, nextDeadlineMs, conditions }: Intake,
+  { deadline, conditions }: Intake,
 ): Promise<{ readonly outcome: EntryOutcome }> {
-  const untilMs = nextDeadlineMs?.() ?? deadlineMs ?? monotonicMs() + publishDeadlineMs
-  const proposal = admission.run(() => backend.publish(batch, untilMs, conditions))
-  if (deadlineMs === undefined) return proposal
-  // The request queue keeps a batch until the latest deadline of those that share its entry or wait
-  // ahead of it. A shorter deadline needs a timer of its own.
-  return new Promise((resolve, reject) => {
-    const cancel = backend.at(deadlineMs + OVERDUE_MS, () =>
-      reject(new SekaliError('outcome_unknown', 'not committed in time; a retry is safe')),
-    )
-    proposal.then(resolve, reject).finally(cancel)
-  })
+  const untilMs = deadline?.forCommit() ?? monotonicMs() + publishDeadlineMs
+  return admission.run(() => backend.publish(batch, untilMs, conditions))
 }

@@ -2,8 +2,8 @@
 // Their fingerprints were made of rounded numbers.
 
 import { describe, expect, test } from 'vitest'
-import { readCloudEvents } from '../../../node/events/edge/read-cloud-events.ts'
-import { readPublish } from '../../../node/events/edge/read-publish.ts'
+import { readCloudEvents } from '../../../node/ingest/read-cloud-events.ts'
+import { readPublish } from '../../../node/ingest/read-publish.ts'
 import { type EncodedEvents, FINGERPRINT_AT } from '../../../node/machine/events/command.ts'
 import { startNode, type TestNode } from '../harness.ts'
 

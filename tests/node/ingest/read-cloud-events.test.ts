@@ -2,18 +2,15 @@
 // event is, and whatever comes is an event or a SekaliError.
 
 import { expect, test } from 'vitest'
-import { SekaliError } from '../../../../client/errors.ts'
-import {
-  readCloudEventData,
-  readCloudEvents,
-} from '../../../../node/events/edge/read-cloud-events.ts'
-import type { EncodedEvents } from '../../../../node/machine/events/command.ts'
+import { SekaliError } from '../../../client/errors.ts'
+import { readCloudEventData, readCloudEvents } from '../../../node/ingest/read-cloud-events.ts'
+import type { EncodedEvents } from '../../../node/machine/events/command.ts'
 import {
   EventCursor,
   FINGERPRINT_AT,
   FINGERPRINT_BYTES,
-} from '../../../../node/machine/events/command.ts'
-import fc from '../../../properties.ts'
+} from '../../../node/machine/events/command.ts'
+import fc from '../../properties.ts'
 
 const OPTIONS = {
   limits: { batchEventsMax: 100, eventBytesMax: 4_096, bodyBytesMax: 65_536 },

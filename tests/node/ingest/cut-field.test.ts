@@ -1,7 +1,7 @@
 // One member of a JSON object is cut out, and all other bytes stay as they are.
 
 import { expect, test } from 'vitest'
-import { cutField } from '../../../../node/events/edge/cut-field.ts'
+import { cutField } from '../../../node/ingest/cut-field.ts'
 
 test.each([
   ['{"a":1,"publish":[1.0],"b":2}', '[1.0]', '{"a":1,"b":2}'],
