@@ -8,7 +8,7 @@ import { SekaliError } from '../../client/errors.ts'
 import type { Node } from '../api.ts'
 
 /** Lets the request queue go first, which knows whether a late batch is certainly not stored. */
-const OVERDUE_MS = 50
+const OVERDUE_MS = 100
 
 type Clock = Pick<Node, 'backend' | 'monotonicMs'>
 
