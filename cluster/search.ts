@@ -6,9 +6,11 @@
 import { fstatSync } from 'node:fs'
 import type { StoredEvent } from '../client/contract/event.ts'
 import { PAGE_LIMIT_MAX } from '../client/contract/limits.ts'
+import { hostOf, levelOf, messageOf } from '../client/contract/log-record.mjs'
 import { SekaliError } from '../client/errors.ts'
 import { type EventsQuery, Sekali } from '../client/sekali.ts'
 import { CommandError, runCommand, type ValuesOf, wholeNumber } from './cli/args.ts'
+import { parseExactly } from './cli/exact-json.ts'
 import { filtersOf } from './cli/filters.ts'
 import { Complaints, tokenOf } from './cli/nodes.ts'
 import { PAYLOADS_AS_TEXT, type PayloadText, payloads } from './cli/payload-text.ts'
@@ -19,8 +21,8 @@ import { endWithReader, printEvents } from './cli/terminal.ts'
 
 const LIMIT_DEFAULT = 100
 const EXIT = { found: 0, nothing: 1, failed: 2 }
-/** The payload of `sekali publish --lines`. */
-const LOG_LINE = /^\{"line(_base64)?":("[^"\\]*(?:\\.[^"\\]*)*")\}$/
+/** What `publish --lines` adds to the fields that a line has itself. */
+const OF_LINE = /^(?:line|line_base64|line_extracted|level)$/
 
 const screen = new Screen(process.stderr)
 const output = fstatSync(process.stdout.fd)
@@ -95,26 +97,39 @@ async function print(
 }
 
 function line({ timestamp, topic, source, payload }: StoredEvent): string {
-  const columns = [timestamp, topic, source, textOf(payload as unknown as PayloadText)]
-  return columns.filter((column) => column !== '').join('  ')
+  const columns = columnsOf((payload as unknown as PayloadText).json, source)
+  return [timestamp, topic, ...columns].filter(Boolean).join('  ')
 }
 
-/** A line of a log file reads as it did there. Any other payload keeps its JSON text. */
-function textOf({ json }: PayloadText): string {
-  const [, isBase64, quoted] = LOG_LINE.exec(json) ?? []
-  if (quoted === undefined) return json
-  const text: string = JSON.parse(quoted)
-  return isBase64 ? Buffer.from(text, 'base64').toString() : text
+/** A line of a log file reads as it did there, and a log record by its parts. Any other payload stays JSON. */
+function columnsOf(json: string, source: string | undefined): (string | undefined)[] {
+  if (!/^\{"(?:line|line_base64|body)":"/.test(json)) return [source, json]
+  const payload = parseExactly(json) as Record<string, unknown>
+  const { line, line_base64: base64, body, attributes, resource } = payload
+  if (typeof body === 'string' && attributes !== undefined && resource !== undefined) {
+    const fields = JSON.stringify(payload.fields ?? attributes)
+    const level = levelOf(payload)?.toUpperCase()
+    return [hostOf(payload, source), level, messageOf(payload), fields === '{}' ? '' : fields]
+  }
+  const text = String(line ?? Buffer.from(String(base64 ?? ''), 'base64'))
+  const saysAll = Object.keys(payload).every((key) => OF_LINE.test(key) || text.includes(key))
+  return [source, saysAll ? text : json]
 }
 
 /** Names the likely mistake for each filter in use. */
-function hintsFor({ topic, contains, where, since, until }: EventsQuery): string[] {
+function hintsFor({ topic, contains, where, q, since, until }: EventsQuery): string[] {
   const range = [since && `from ${since}`, until && `before ${until}`].filter(Boolean).join(' and ')
+  const isForLevel =
+    Array.isArray(where) && where.some((one) => /^[^:]*(?:level|severity)/i.test(one))
   const hints = [
     range && `Only timestamps ${range} were searched.`,
     topic && !/[*>]/.test(topic) && `--topic '${topic}.**' includes the topics below ${topic}.`,
     contains && 'TEXT is plain text, not a regular expression, and only payloads are searched.',
     where && '--where needs the whole path from the top of the payload, and the whole value.',
+    isForLevel &&
+      "--query level:error finds a level however it is spelled; so does 'level:>=warn'.",
+    (range || where || q) &&
+      'A line of a file has its own time, level and fields only after `publish --parse`.',
   ]
   return ['No event was found.', ...hints.flatMap((hint) => hint || [])]
 }

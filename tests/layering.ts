@@ -154,7 +154,8 @@ function importFaults(
   const { others = [], packages } = REACH[longestAmong(Object.keys(REACH), file)!]!
   const mayImport = (specifier: string): boolean => {
     const target = specifier.startsWith('.') ? resolved(file, specifier) : null
-    if (file.startsWith(ASSETS)) return target?.startsWith(ASSETS) === true
+    if (file.startsWith(ASSETS))
+      return /^(?:node\/page\/assets|client\/contract)\/.*\.mjs$/.test(target ?? '')
     if (target === null) {
       const name = packageOf(specifier)
       return (

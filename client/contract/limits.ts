@@ -29,7 +29,7 @@ export const SEEN_IDS_MAX = 10_000
 export const PAGE_LIMIT_DEFAULT = 100
 export const PAGE_LIMIT_MAX = 1_000
 
-/** How often a query may repeat `contains`, and `where`; and the length of each. */
+/** How often a query may repeat `contains`, and `where`; and the length of each, and of `q`. */
 export const FILTERS_MAX = 16
 export const FILTER_LENGTH_MAX = 1_024
 

@@ -3,6 +3,7 @@
 import { z } from 'zod'
 import { writtenTimestampSchema } from './event.ts'
 import { FILTER_LENGTH_MAX, FILTERS_MAX } from './limits.ts'
+import { parseQuery } from './query.ts'
 
 function repeatable(isValid: (text: string) => boolean, fault: string, example: string) {
   const filter = z
@@ -33,6 +34,18 @@ export const filterShape = {
     description:
       'PATH:VALUE, split at the first colon. The field of the payload equals the value as a string, or as the number, true, false or null that it spells. A dot steps into an object, or is part of a key. Repeatable: all must hold.',
   }),
+  q: z
+    .string()
+    .max(FILTER_LENGTH_MAX, `has more than ${FILTER_LENGTH_MAX} characters`)
+    .superRefine((text, context) => {
+      const terms = parseQuery(text)
+      if (typeof terms === 'string') context.addIssue(`it ${terms}`)
+    })
+    .optional()
+    .meta({
+      description:
+        'Only log records of a level or a host, however their sender spells and places these: level:error, level:>=warn, host:web-1. All terms must hold.',
+    }),
 }
 
 const UNIT_MS: Readonly<Record<string, number>> = {

@@ -1,12 +1,13 @@
 // Reads the options with which `search`, `tail` and `work` choose events.
 
 import { asInstant, isInstant } from '../../client/contract/instant.ts'
+import { parseQuery } from '../../client/contract/query.ts'
 import { patternFault } from '../../client/contract/topic.ts'
 import { UsageError, type ValuesOf } from './args.ts'
 
 type FilterValues = Pick<
   ValuesOf<'search'>,
-  'topic' | 'source' | 'contains' | 'where' | 'since' | 'until'
+  'topic' | 'source' | 'contains' | 'where' | 'query' | 'since' | 'until'
 >
 
 const UNIT_MS = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 }
@@ -14,7 +15,7 @@ const LOCAL_TIME = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(:\d\d(?:\.\d+)?)?)?$/
 
 /** In the form that the client takes. */
 export function filtersOf(values: FilterValues, nowMs: number) {
-  const { topic, source, contains, where } = values
+  const { topic, source, contains, where, query: q } = values
   const fault = topic === undefined ? null : patternFault(topic)
   if (fault !== null) throw new UsageError(`--topic ${fault}`)
   if (contains?.includes('')) throw new UsageError('the text to search for is empty')
@@ -24,6 +25,8 @@ export function filtersOf(values: FilterValues, nowMs: number) {
       `--where must be PATH:VALUE, such as http.status:500, not ${JSON.stringify(wrong)}`,
     )
   }
+  const terms = q === undefined ? [] : parseQuery(q)
+  if (typeof terms === 'string') throw new UsageError(`--query ${terms}`)
   const since = timeOf('--since', values.since, nowMs)
   const until = timeOf('--until', values.until, nowMs)
   if (since && until && Date.parse(since) > Date.parse(until)) {
@@ -34,6 +37,7 @@ export function filtersOf(values: FilterValues, nowMs: number) {
     ...(source !== undefined && { source }),
     ...(contains !== undefined && { contains }),
     ...(where !== undefined && { where }),
+    ...(q !== undefined && { q }),
     ...(since !== undefined && { since }),
     ...(until !== undefined && { until }),
   }

@@ -25,7 +25,12 @@ await buildProgram()
 
 function buildClient(): void {
   compile(
-    ['client/index.ts', 'client/sdk/platform/web.ts', 'client/sdk/outbox/web.ts'],
+    [
+      'client/index.ts',
+      'client/sdk/platform/web.ts',
+      'client/sdk/outbox/web.ts',
+      'client/contract/log-record.mjs',
+    ],
     'client',
     CLIENT,
   )

@@ -15,6 +15,7 @@ import { pageHeaders } from '../http/pages/html.ts'
 import { query, route } from '../http/route.ts'
 
 const FOLDER = fileURLToPath(new URL('./assets', import.meta.url))
+const CONTRACT = fileURLToPath(new URL('../../client/contract', import.meta.url))
 
 const policy = (hosts: string): string =>
   [
@@ -33,6 +34,8 @@ const policy = (hosts: string): string =>
 const HTML = {
   200: { description: 'The page.', content: { 'text/html': { schema: z.string() } } },
 }
+
+const JAVASCRIPT = { 'text/javascript': { schema: z.string() } }
 
 const parameter = (description: string) => z.string().optional().meta({ description })
 
@@ -77,6 +80,18 @@ function pageRoutes({ controlUrl }: Pick<Node, 'controlUrl'>) {
       headers(policy("'self'")),
       serveStatic({ path: join(FOLDER, 'explore.html') }),
     )
+    .get(
+      // Where the import of an asset leads, which names the file by its place in the repository.
+      '/client/contract/log-record.mjs',
+      route('token', {
+        id: 'getLogRecordModule',
+        summary: 'The module with which the pages read level, message and host',
+        answers: { 200: { description: 'The module.', content: JAVASCRIPT } },
+      }),
+      etag(),
+      headers(policy("'self'")),
+      serveStatic({ path: join(CONTRACT, 'log-record.mjs') }),
+    )
     .get('/assets/index.html', (c) => c.notFound()) // it is only at `/`
     .get('/assets/explore.html', (c) => c.notFound())
     .get(
@@ -89,7 +104,7 @@ function pageRoutes({ controlUrl }: Pick<Node, 'controlUrl'>) {
           200: {
             description: 'A module, a style sheet, or its icon.',
             content: {
-              'text/javascript': { schema: z.string() },
+              ...JAVASCRIPT,
               'text/css': { schema: z.string() },
               'image/svg+xml': { schema: z.string() },
             },

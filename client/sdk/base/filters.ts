@@ -24,6 +24,8 @@ export interface Filters {
    * dot steps into an object, and also matches a key with dots.
    */
   readonly where?: Readonly<Record<string, FieldValue>> | readonly string[]
+  /** The level or the host of a log record, however its sender spells them: `level:>=warn host:web-1`. */
+  readonly q?: string
 }
 
 const isText = (value: unknown): boolean => typeof value === 'string' && value !== ''
@@ -41,6 +43,7 @@ export const FILTER_OPTIONS: Rules<Filters> = {
   topic: text,
   source: text,
   since: time,
+  q: text,
   contains: {
     must: 'a text that is not empty, or a list of such texts',
     holds: (value) => [value].flat().every(isText),
@@ -65,13 +68,14 @@ export const timeText = (value: Time): string =>
   typeof value === 'string' ? value : value.toISOString()
 
 export function filterQuery(filters: Filters & { readonly until?: Time }) {
-  const { topic, source, since, until, contains, where = [] } = filters
+  const { topic, source, since, until, contains, q, where = [] } = filters
   return {
     topic,
     source,
     since: since && timeText(since),
     until: until && timeText(until),
     contains,
+    q,
     where: Array.isArray(where)
       ? (where as readonly string[])
       : Object.entries(where).map(([path, value]) => `${path}:${value}`),

@@ -1,9 +1,12 @@
 // Turns the filter parameters of a request into those of the store.
 
+import { parseQuery, type Term } from '../../../client/contract/query.ts'
 import type { Filters } from '../../machine/events/types.ts'
 import { instantOfText } from '../../util/timestamp.ts'
 
-interface FilterParameters extends Omit<Filters, 'sinceMs' | 'untilMs'> {
+interface FilterParameters extends Omit<Filters, 'sinceMs' | 'untilMs' | 'terms'> {
+  /** The schema has checked it. */
+  readonly q?: string | undefined
   readonly since?: string | undefined
   readonly until?: string | undefined
 }
@@ -13,11 +16,13 @@ export function filtersOf({
   source,
   contains,
   where,
+  q,
   since,
   until,
 }: FilterParameters): Filters {
   const [sinceMs, untilMs] = [since, until].map((text) =>
     text === undefined ? text : instantOfText(text),
   )
-  return { topic, source, contains, where, sinceMs, untilMs }
+  const terms = q === undefined ? q : (parseQuery(q) as Term[])
+  return { topic, source, contains, where, terms, sinceMs, untilMs }
 }

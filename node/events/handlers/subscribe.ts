@@ -56,7 +56,7 @@ export async function subscribe(
   const format = wantsCloudEvents(c) ? CLOUD_EVENT_STREAM : EVENT_STREAM
   const { outgoing } = c.env
   const stream = new EventStream(outgoing, api.memory, () => caller.stillMay('read', topic ?? '**'))
-  const isFiltered = [query.source, query.since, query.contains, query.where].some(
+  const isFiltered = [query.source, query.since, query.contains, query.where, query.q].some(
     (one) => one !== undefined,
   )
   const filters = isFiltered ? filtersOf(query) : undefined

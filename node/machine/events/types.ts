@@ -1,5 +1,6 @@
 // Types for reading stored events, and for what happened to each published event.
 
+import type { Term } from '../../../client/contract/query.ts'
 import type { SeenRequest, TopicsPage } from '../../../client/contract/read.ts'
 import type { Index } from '../../../raft/core/types.ts'
 import type { Cuts } from '../records/cuts.ts'
@@ -35,6 +36,7 @@ export interface Filters {
   readonly contains?: readonly string[] | undefined
   /** Each is PATH:VALUE. */
   readonly where?: readonly string[] | undefined
+  readonly terms?: readonly Term[] | undefined
 }
 
 export interface PageQuery extends Filters {

@@ -1,10 +1,12 @@
 // The filters of one query, for single events and as a probe for summaries. Cheap tests come first.
 
+import type { Term } from '../../../client/contract/query.ts'
 import { instantOf } from '../../util/timestamp.ts'
 import { parseTopicPattern, type TopicPattern } from '../../util/topic-pattern.ts'
 import type { EventCursor } from '../events/command.ts'
 import type { Filters } from '../events/types.ts'
 import { FieldFilter } from './field-filter.ts'
+import { hostAt, levelAt } from './record-bytes.ts'
 import type { Probe } from './summary.ts'
 import { containsAll, Needle } from './text-filter.ts'
 import { patternTokens, sourceToken } from './tokens.ts'
@@ -25,9 +27,10 @@ export class EventFilter {
   readonly #time: { readonly sinceMs: number; readonly untilMs: number } | null
   readonly #texts: readonly Needle[]
   readonly #fields: readonly FieldFilter[]
+  readonly #terms: readonly Term[]
   readonly #needles: readonly Needle[]
 
-  constructor({ topic = '**', source, contains = [], where = [], ...times }: Filters) {
+  constructor({ topic = '**', source, contains = [], where = [], terms = [], ...times }: Filters) {
     const { sinceMs = Number.NEGATIVE_INFINITY, untilMs = Number.POSITIVE_INFINITY } = times
     const pattern = parseTopicPattern(topic)
     this.topic = pattern.exact ? Buffer.from(topic) : null
@@ -41,7 +44,8 @@ export class EventFilter {
     this.#fields = where.map((filter) => new FieldFilter(filter))
     const ofFields = this.#fields.flatMap(({ needle }) => (needle ? [new Needle(needle)] : []))
     this.#needles = [...this.#texts, ...ofFields]
-    this.passes = where.length + Math.ceil(contains.length / 4)
+    this.#terms = terms
+    this.passes = where.length + terms.length + Math.ceil(contains.length / 4)
     const names = [...patternTokens(pattern), ...(this.#source ? [sourceToken(this.#source)] : [])]
     const fields = this.#fields.map(({ tokens }) => tokens)
     const helps = isTimed || fields.length > 0 || names.length > (pattern.exact ? 1 : 0)
@@ -73,6 +77,7 @@ export class EventFilter {
     if (this.passes === 0) return true
     if (cursor.isStripped) return false
     for (const field of this.#fields) if (!field.holds(bytes, payloadAt, end)) return false
+    for (const term of this.#terms) if (!holds(term, cursor)) return false
     return this.#texts.length === 0 || containsAll(bytes, payloadAt, end, this.#texts)
   }
 
@@ -85,6 +90,10 @@ export class EventFilter {
     }
     return verdict
   }
+}
+
+function holds(term: Term, event: EventCursor): boolean {
+  return term.type === 'host' ? hostAt(event) === term.host : term.levels.includes(levelAt(event)!)
 }
 
 function isAt(bytes: Uint8Array, from: number, to: number, wanted: Uint8Array): boolean {

@@ -91,7 +91,9 @@ export function showQuery(query, go) {
 
 /** @param {string | undefined} field the parameter that the node has refused */
 export function blame(field) {
-  setAttributes(text, { 'aria-invalid': field === 'contains' || field === 'where' ? 'true' : null })
+  setAttributes(text, {
+    'aria-invalid': ['contains', 'where', 'q'].includes(field ?? '') ? 'true' : null,
+  })
   setAttributes(topic, { 'aria-invalid': field === 'topic' ? 'true' : null })
 }
 

@@ -1,6 +1,13 @@
 // Turns a payload into what a row shows: a flat list of fields, a one-line preview, and the places
 // where the searched text occurs. Every result is bounded, whatever the size of the payload.
 
+import {
+  LEVEL_FIELDS,
+  levelNamed,
+  levelOf,
+  messageOf,
+} from '../../../client/contract/log-record.mjs'
+
 /**
  * @typedef {import('./terms.mjs').Term} Term
  * @typedef {object} StoredEvent
@@ -30,12 +37,6 @@ const FILTER_TEXT_MAX = 500
 const MARKS_MAX = 50
 /** Characters before a match that an excerpt keeps. */
 const LEAD = 24
-
-/** A CloudEvent has its fields under `data`. */
-const alsoInData = (/** @type {string[]} */ ...paths) =>
-  paths.flatMap((path) => [path, `data.${path}`])
-const MESSAGE_PATHS = alsoInData('message', 'msg', '_msg', 'body', 'line', 'log', 'text')
-const LEVEL_PATHS = alsoInData('level', 'severity', 'severity_text', 'log.level')
 
 /**
  * @param {unknown} value
@@ -76,13 +77,12 @@ export function termOf({ path, text, kind, isAddressable }) {
  * @param {unknown} payload
  * @param {readonly Term[]} terms
  * @param {number} max
- * @param {readonly string[]} [keptPaths] count as matches
  */
-export function chosenFields(payload, terms, max, keptPaths = []) {
+export function chosenFields(payload, terms, max) {
   const chosen = /** @type {{ field: Field, isMatch: boolean }[]} */ ([])
   let [total, matches] = [0, 0]
   for (const field of fieldsOf(payload)) {
-    const isMatch = matches < max && (keptPaths.includes(field.path) || isMatched(field, terms))
+    const isMatch = matches < max && isMatched(field, terms)
     if (isMatch) matches += 1
     if (isMatch || total < max) chosen.push({ field, isMatch })
     total += 1
@@ -98,29 +98,35 @@ export function chosenFields(payload, terms, max, keptPaths = []) {
  * @param {readonly Term[]} terms
  */
 export function previewOf(payload, terms) {
-  const known = [...MESSAGE_PATHS, ...LEVEL_PATHS]
-  const { fields } = chosenFields(payload, terms, PREVIEW_FIELDS_MAX, known)
-  const first = (/** @type {string[]} */ paths, /** @type {RegExp} */ shape) =>
-    fields.find(({ path, text, kind }) => {
-      return paths.includes(path) && kind === 'string' && shape.test(text)
-    })
-  const [message, level] = [first(MESSAGE_PATHS, /./), first(LEVEL_PATHS, /^[a-z]{1,11}$/i)]
-  const others = fields
-    .filter((field) => field !== message && field !== level)
-    .sort((one, other) => Number(isMatched(other, terms)) - Number(isMatched(one, terms)))
+  const [level, message] = [levelOf(payload), messageOf(payload)]
   /** @param {Field} field */
-  const short = (field) => ({
-    ...field,
-    path: excerpt(field.path, terms, PREVIEW_PATH_MAX),
-    text: excerpt(field.text, terms, PREVIEW_TEXT_MAX),
-  })
-  return { level: level?.text, message: message && short(message), others: others.map(short) }
+  const isShown = (field) =>
+    field.text === message ||
+    (level !== undefined && (field.path === 'severity_number' || namesLevel(field, level))) ||
+    // The text that all other fields were parsed from.
+    (field.path === 'line' &&
+      message !== undefined &&
+      field.kind === 'string' &&
+      !isMatched(field, terms))
+  const others = chosenFields(payload, terms, PREVIEW_FIELDS_MAX)
+    .fields.filter((field) => !isShown(field))
+    .sort((one, other) => Number(isMatched(other, terms)) - Number(isMatched(one, terms)))
+    .map((field) => ({
+      ...field,
+      path: excerpt(field.path, terms, PREVIEW_PATH_MAX),
+      text: excerpt(field.text, terms, PREVIEW_TEXT_MAX),
+    }))
+  return { level, message: message && excerpt(message, terms, PREVIEW_TEXT_MAX), others }
 }
 
-/** @param {string} level */
+/** @type {(field: Field, level: string) => boolean} */
+const namesLevel = ({ path, text }, level) =>
+  levelNamed(text) === level && LEVEL_FIELDS.some((name) => `.${path}`.endsWith(`.${name}`))
+
+/** @param {string} [level] */
 export function toneOf(level) {
-  if (/^(err|fatal|crit|alert|emerg|panic)/i.test(level)) return 'bad'
-  return /^warn/i.test(level) ? 'warn' : null
+  if (level === 'error' || level === 'fatal') return 'bad'
+  return level === 'warn' ? 'warn' : null
 }
 
 /**

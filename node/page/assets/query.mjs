@@ -1,6 +1,6 @@
 // The explorer's query: its form in the address bar, and the filters that it sends to the node.
 
-import { parseTerms } from './terms.mjs'
+import { isLevelTerm, parseTerms } from './terms.mjs'
 
 /**
  * @typedef {object} Query
@@ -65,9 +65,12 @@ export function filtersOf({ q, topic, source }) {
   const filters = /** @type {[string, string][]} */ ([])
   if (topic !== '') filters.push(['topic', topic])
   if (source !== '') filters.push(['source', source])
-  for (const { path, value } of parseTerms(q)) {
+  const terms = parseTerms(q)
+  for (const { path, value } of terms.filter((term) => !isLevelTerm(term))) {
     filters.push(path === null ? ['contains', value] : ['where', `${path}:${value}`])
   }
+  const levels = terms.filter(isLevelTerm).map(({ value }) => `level:${value}`)
+  if (levels.length > 0) filters.push(['q', levels.join(' ')])
   return filters
 }
 

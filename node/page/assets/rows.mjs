@@ -69,7 +69,7 @@ function makeRow(event, context) {
       'span',
       { class: 'preview' },
       level === undefined ? null : element('span', { class: 'level' }, ...marked(level, terms)),
-      message ? element('bdi', { class: 'message' }, ...marked(message.text, terms)) : null,
+      message ? element('bdi', { class: 'message' }, ...marked(message, terms)) : null,
       isEmpty ? element('bdi', { class: 'key' }, event.event_id) : null,
       ' ',
       ...pairs,
@@ -78,7 +78,7 @@ function makeRow(event, context) {
   const details = element('details', {}, summary)
   const unfold = () => details.append(contentOf(event, context))
   details.addEventListener('toggle', unfold, { once: true })
-  return element('li', { 'data-tone': toneOf(level ?? '') }, details)
+  return element('li', { 'data-tone': toneOf(level) }, details)
 }
 
 /**

@@ -1,7 +1,9 @@
 // The syntax of the search field: words and "quoted phrases" become `contains`, and `path:value`
-// becomes `where`. Text that merely has a colon, such as a URL, a time or an IPv6 address, stays text.
+// becomes `where`, or `q` for a level. Text that merely has a colon, such as a URL, a time or an IPv6 address, stays text.
 //
 // Keeps: parseTerms(writeTerms(terms)) equals terms.
+
+import { LEVEL_WORDS } from '../../../client/contract/log-record.mjs'
 
 /** @typedef {{ path: string | null, value: string }} Term `path` is null for text anywhere. */
 
@@ -34,6 +36,13 @@ export function parseTerms(text) {
   if (words.length > WORDS_MAX) return [{ path: null, value: text.trim() }]
   return terms.filter((term) => term.path !== null || words.includes(term))
 }
+
+/**
+ * `level:error` and `level:>=warn` mean the level of a log record, wherever its sender has put it.
+ * @param {Term} term
+ */
+export const isLevelTerm = ({ path, value }) =>
+  path === 'level' && LEVEL_WORDS.has(value.replace(/^[<>]=?/, '').toLowerCase())
 
 /** @param {readonly Term[]} terms */
 export const writeTerms = (terms) => terms.map(writeTerm).join(' ')

@@ -193,7 +193,7 @@ describe('a payload', () => {
     const { level, message, others } = previewOf(payload, [text('needle')])
 
     expect([fields.map(({ path }) => path), total]).toEqual([['k0', 'k1', 'long'], 5_003])
-    expect([level, message?.text]).toEqual(['warn', 'hello'])
+    expect([level, message]).toEqual(['warn', 'hello'])
     expect(others[0]?.text).toMatch(/^…x+NEEDLEy+…$/)
     expect(JSON.stringify(others).length).toBeLessThan(2_000)
     expect(excerpt('😀😀😀', [], 3)).toBe('😀…')

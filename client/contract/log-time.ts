@@ -1,0 +1,156 @@
+// Finds the time of a log line: near the start of its text, or in one of its fields. Times are in
+// nanoseconds since 1970, and 0n stands for none, as in OTLP.
+
+import { levelNamed } from './log-record.mjs'
+import {
+  ACCESS_LOG_FORMAT,
+  AMBIGUOUS_FORMAT,
+  EPOCH_FORMAT,
+  KNOWN_FORMATS,
+  MONTHS,
+} from './time-formats.ts'
+import { offsetMsOf, type TimeZone } from './time-zone.ts'
+
+/** The first one with a time counts. */
+export const TIME_FIELDS = [
+  ...['time', 'timestamp', 'ts', '@timestamp', 'date', 'datetime', 'asctime'],
+  ...['@t', '_time', 'timeMillis', '__REALTIME_TIMESTAMP'],
+]
+
+/** Further on, a time is part of the message. */
+const TIME_CHARACTERS_MAX = 200
+const TOKENS_BEFORE_MAX = 4
+const OPENING = /\s*[[("]?(?:<\d{1,3}>)?/y
+const TOKEN = /\s*(?:\[[^\]]*\]|([^\s[]+))/y
+/** A line that is ahead by less is not a year old: its clock or its zone is wrong. */
+const AHEAD_MS_MAX = 86_400_000
+const NS_PER_MS = 1_000_000n
+
+type Parts = Partial<Record<string, string>>
+
+export interface TimeOptions {
+  /** For times without an offset. */
+  readonly zone: TimeZone
+  /** From parseTimeFormat(). In text, it replaces the known formats. */
+  readonly format?: RegExp | undefined
+  readonly nowMs: () => number
+}
+
+/** For the lines of one file or request, in their order. */
+export class TimeReader {
+  /** The first date that was not read, because its day and month could be swapped. */
+  ambiguous: string | undefined
+  readonly #options: TimeOptions
+  #previousMs = 0
+  /** Among lines with dates, ten digits are just a number. */
+  #hasDates = false
+
+  constructor(options: TimeOptions) {
+    this.#options = options
+  }
+
+  inText(line: string): bigint {
+    const head = line.slice(0, TIME_CHARACTERS_MAX)
+    const { format } = this.#options
+    return this.#timeOf(format ? format.exec(head)?.groups : this.#known(head))
+  }
+
+  /** `value`: a text, or a number of seconds, milliseconds, microseconds or nanoseconds. */
+  inField(value: unknown): bigint {
+    if (typeof value !== 'string' && typeof value !== 'number') return 0n
+    const text = String(value).slice(0, TIME_CHARACTERS_MAX)
+    const given = this.#options.format?.exec(text)?.groups
+    // A smaller number is a duration, or a date such as 20260304.
+    if (given === undefined && /^\d{9,19}(?:\.\d+)?$/.test(text)) return epochNs(text)
+    return this.#timeOf(given ?? this.#dateAt(text, 0))
+  }
+
+  /** Levels, hosts, pids and brackets may precede it. After a word, it is part of a message. */
+  #known(head: string): Parts | undefined {
+    for (let [at, tokens] = [0, 0]; tokens <= TOKENS_BEFORE_MAX; tokens++) {
+      const start = at + matchAt(OPENING, head, at)![0].length
+      const parts =
+        this.#dateAt(head, start) ??
+        (this.#hasDates ? undefined : matchAt(EPOCH_FORMAT, head, start)?.groups)
+      if (parts !== undefined) return parts
+      const [token, bare = ''] = matchAt(TOKEN, head, at) ?? []
+      const isWord = /[a-z]/.test(bare) && !/\d/.test(bare) && !levelNamed(bare.replace(/:$/, ''))
+      if (token === undefined || isWord) break
+      at += token.length
+    }
+    return ACCESS_LOG_FORMAT.exec(head)?.groups
+  }
+
+  #dateAt(text: string, at: number): Parts | undefined {
+    for (const format of KNOWN_FORMATS) {
+      const match = matchAt(format, text, at)
+      if (match !== null) return match.groups
+    }
+    this.ambiguous ??= matchAt(AMBIGUOUS_FORMAT, text, at)?.[0]
+    return undefined
+  }
+
+  #timeOf(parts: Parts | undefined): bigint {
+    if (parts === undefined) return 0n
+    const { s, Y, y, f = '', L = '0' } = parts
+    if (s !== undefined) return epochNs(s)
+    // As in POSIX, 69 is 1969.
+    const year = Number(Y ?? (y === undefined ? 0 : `${y < '69' ? 20 : 19}${y}`))
+    const atMs = year === 0 ? this.#latestMs(parts) : this.#instantMs(parts, year)
+    if (!(atMs > 0)) return 0n
+    this.#hasDates = true
+    this.#previousMs = atMs
+    return BigInt(atMs + Number(L)) * NS_PER_MS + BigInt(f.padEnd(9, '0'))
+  }
+
+  /** In the latest year that has this day, and in which it is not in the future. */
+  #latestMs(parts: Parts): number {
+    const lastMs = this.#options.nowMs() + AHEAD_MS_MAX
+    const lastYear = new Date(lastMs).getUTCFullYear()
+    for (let year = lastYear; year >= lastYear - 8; year--) {
+      const atMs = this.#instantMs(parts, year)
+      if (atMs <= lastMs) return atMs
+    }
+    return Number.NaN
+  }
+
+  /** In whole seconds. NaN if the month has no such day. */
+  #instantMs({ m, b, d, H = '0', M = '0', S = '0', p, z }: Parts, year: number): number {
+    const month = b === undefined ? Number(m) - 1 : MONTHS.indexOf(b.toLowerCase())
+    const dayMs = Date.UTC(year, month, Number(d))
+    if (Number(d) > 28 && dayMs >= Date.UTC(year, month + 1)) return Number.NaN
+    const hour = p === undefined ? Number(H) : (Number(H) % 12) + (/p/i.test(p) ? 12 : 0)
+    const wallMs = dayMs + 1_000 * (60 * (60 * hour + Number(M)) + Number(S))
+    if (z !== undefined) return wallMs - offsetMsOf(z)
+    return this.#options.zone.instantMs(wallMs, this.#previousMs)
+  }
+}
+
+function matchAt(sticky: RegExp, text: string, at: number): RegExpExecArray | null {
+  sticky.lastIndex = at
+  return sticky.exec(text)
+}
+
+/** The number of its digits tells the unit. */
+function epochNs(text: string): bigint {
+  const [whole = '', fraction = ''] = text.split('.')
+  const decimals = whole.length <= 11 ? 9 : whole.length <= 14 ? 6 : whole.length <= 17 ? 3 : 0
+  return BigInt(whole + fraction.padEnd(decimals, '0').slice(0, decimals))
+}
+
+const NS_PER_SECOND = 1_000_000_000n
+
+/** Most lines share their second with the line before, and toISOString() is slow. */
+const last = { second: -1n, text: '' }
+
+/** In RFC 3339, with 3, 6 or 9 decimals, as many as the time has. */
+export function timestampOf(timeNs: bigint): string {
+  const second = timeNs / NS_PER_SECOND
+  if (second !== last.second) {
+    last.second = second
+    last.text = new Date(Number(second) * 1_000).toISOString().slice(0, -'000Z'.length)
+  }
+  const ns = Number(timeNs % NS_PER_SECOND)
+  const decimals = ns % 1_000_000 === 0 ? 3 : ns % 1_000 === 0 ? 6 : 9
+  return `${last.text}${String(ns).padStart(9, '0').slice(0, decimals)}Z`
+}
