@@ -57,6 +57,7 @@ const FIXED: Readonly<Record<string, string>> = {
   shards: 'SHARDS_MAX',
   'retention rules': 'RETENTION_RULES_MAX',
   'exceptions of a rule': 'RULE_EXCEPTIONS_MAX',
+  'levels of all exceptions in one `PUT /retention`': 'EXCEPTION_LEVELS_MAX',
   'all rules, and removed ones that had exceptions or expired ids': 'RETENTION_BYTES_MAX',
   'clients with rights': 'CLIENTS_MAX',
   hooks: 'HOOKS_MAX',

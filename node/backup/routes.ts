@@ -13,10 +13,13 @@ import type { Env } from '../http/env.ts'
 import { badParameter } from '../http/query.ts'
 import { query, route } from '../http/route.ts'
 import { waitUntilFresh } from '../http/wait.ts'
+import { OneAtATime } from '../util/one-at-a-time.ts'
 import { framesOf } from './frames.ts'
 import { identify } from './history.ts'
 
 export function backupRoutes(node: Node) {
+  // A frame can have megabytes, and is copied a few times while it is made.
+  const making = new OneAtATime()
   return new Hono<Env>().get(
     '/backup',
     route('operate', {
@@ -54,7 +57,7 @@ export function backupRoutes(node: Node) {
         throw badParameter('after', 'is not the end of a backup of this cluster')
       }
       const all = framesOf(snapshot, after, () => node.backend.snapshot())
-      const frames = ReadableStream.from(untilFailure(all, node))
+      const frames = ReadableStream.from(untilFailure(all, making, node))
       return new Response(frames, { headers: { 'content-type': BACKUP_MEDIA_TYPE } })
     },
   )
@@ -66,9 +69,14 @@ async function canBeginAfter(after: number, { position, events }: Snapshot): Pro
 }
 
 /** Without its last frame, a backup is incomplete. So the client notices that the stream ended early. */
-async function* untilFailure(frames: AsyncIterable<Uint8Array>, { log }: Pick<Node, 'log'>) {
+async function* untilFailure(
+  frames: AsyncGenerator<Uint8Array>,
+  making: OneAtATime,
+  { log }: Pick<Node, 'log'>,
+) {
   try {
-    yield* frames
+    const next = () => making.run(() => frames.next())
+    yield* { [Symbol.asyncIterator]: () => ({ next, return: () => frames.return(null) }) }
   } catch (error) {
     log.error('a backup was interrupted', { error: String(error) })
   }

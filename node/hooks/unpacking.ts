@@ -4,6 +4,7 @@
 
 import { SekaliError } from '../../client/errors.ts'
 import { READ_HERE_BYTES_MAX, type Reading } from '../admission/reading.ts'
+import { OneAtATime } from '../util/one-at-a-time.ts'
 import {
   DELIVERY_READER,
   type Delivery,
@@ -16,8 +17,7 @@ const HOOK_UNPACKING_MAX = 128
 
 export class Unpacking {
   readonly #reading: Reading
-  #last: Promise<unknown> = Promise.resolve()
-  #waiting = 0
+  readonly #large = new OneAtATime()
 
   constructor(reading: Reading) {
     this.#reading = reading
@@ -32,17 +32,11 @@ export class Unpacking {
         if ((error as SekaliError).code !== 'body_too_large') throw error
       }
     }
-    if (this.#waiting === HOOK_UNPACKING_MAX) {
+    if (this.#large.size === HOOK_UNPACKING_MAX) {
       throw new SekaliError('overloaded', 'too many deliveries wait to be unpacked', {
         limit: { name: 'hookUnpackingMax', value: HOOK_UNPACKING_MAX },
       })
     }
-    this.#waiting += 1
-    const read = this.#last.then(() => this.#reading.readElsewhere(DELIVERY_READER, sent, options))
-    const leave = (): void => {
-      this.#waiting -= 1
-    }
-    this.#last = read.then(leave, leave)
-    return read
+    return this.#large.run(() => this.#reading.readElsewhere(DELIVERY_READER, sent, options))
   }
 }

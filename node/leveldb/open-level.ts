@@ -25,6 +25,8 @@ import {
   StoreUnusableError,
 } from './store-errors.ts'
 
+/** Behind a larger value, nothing is read ahead: each reader would hold two of them. */
+const PREFETCHED_BYTES_MAX = 1024 * 1024
 const WRITE_BUFFER_BYTES = 8 * 1024 * 1024
 /** The fewest that LevelDB allows. It maps each open table into memory. */
 const FEWEST_OPEN_FILES = 74
@@ -156,7 +158,8 @@ function readingAhead(
       if (ahead.length > 0) return ahead.shift()
       ahead = await (prefetched ?? read(size))
       size = nextBatchSize(size, ahead.length)
-      prefetched = prefetches && ahead.length > 0 ? read(size) : undefined
+      const isLarge = (ahead.at(-1)?.[1]?.length ?? 0) > PREFETCHED_BYTES_MAX
+      prefetched = prefetches && ahead.length > 0 && !isLarge ? read(size) : undefined
       prefetched?.catch(() => {}) // The next call throws it.
       return ahead.shift()
     },

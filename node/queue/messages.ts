@@ -14,6 +14,8 @@ interface Returning {
 }
 
 const KEPT_BYTES_MAX = 16 * 1024 * 1024
+/** Larger events would only push each other out, and are read when a worker takes them. */
+const KEPT_EVENT_BYTES_MAX = 64 * 1024
 
 export class Messages {
   readonly #events: Backend['events']
@@ -26,8 +28,8 @@ export class Messages {
   }
 
   readonly keep = (...found: Parameters<RenderEvent>): void => {
-    const [, position] = found
-    if (this.#heads.has(position)) return
+    const [{ size }, position] = found
+    if (size > KEPT_EVENT_BYTES_MAX || this.#heads.has(position)) return
     const head = messageJson(...found)
     if (this.#bytes + head.length > KEPT_BYTES_MAX) this.#forgetAll()
     this.#heads.set(position, head)

@@ -4,17 +4,20 @@
 import type { ShownRule } from '../../client/contract/retention.ts'
 import { nextTurn } from '../admission/turns.ts'
 import type { Node } from '../api.ts'
+import { OneAtATime } from '../util/one-at-a-time.ts'
 import type { Terms } from './ops.ts'
 import type { RetentionMachine } from './retention-machine.ts'
 import { overrides, type ScopedRule, scopeOf } from './rules.ts'
 import { verdictsOf } from './verdicts.ts'
 
 /** Each rule is compared with all others, so 1,000 of them take several turns. */
-const RULES_PER_TURN = 20
+export const RULES_PER_TURN = 20
 
 export class Listing {
   readonly #node: Node
   readonly #machine: RetentionMachine
+  /** The patterns of 1,000 rules with all their exceptions take tens of megabytes. */
+  readonly #lists = new OneAtATime()
 
   constructor(node: Node, machine: RetentionMachine) {
     this.#node = node
@@ -22,10 +25,17 @@ export class Listing {
   }
 
   /** `beside`: all rules that are, or would be, in force with them. */
-  async shown(rules: readonly Terms[], beside: readonly Terms[] = rules): Promise<ShownRule[]> {
-    const all = beside.map(scoped)
+  shown(rules: readonly Terms[], beside: readonly Terms[] = rules): Promise<ShownRule[]> {
+    return this.#lists.run(() => this.#shown(rules, beside))
+  }
+
+  async #shown(rules: readonly Terms[], beside: readonly Terms[]): Promise<ShownRule[]> {
+    const all: ReturnType<typeof scoped>[] = []
+    for (const rule of beside) {
+      if (all.push(scoped(rule)) % RULES_PER_TURN === 0) await nextTurn()
+    }
     const shown: ShownRule[] = []
-    for (const [place, rule] of rules.map(scoped).entries()) {
+    for (const [place, rule] of (rules === beside ? all : rules.map(scoped)).entries()) {
       if (place % RULES_PER_TURN === RULES_PER_TURN - 1) await nextTurn()
       const { topic, scope, maxAgeSec, maxBytes, maxIdAgeSec, except } = rule
       shown.push({
@@ -56,9 +66,14 @@ export class Listing {
   /** Each rule by itself, on the events that are kept now. */
   async previews(rules: readonly Terms[], beside: readonly Terms[] = rules): Promise<ShownRule[]> {
     const { monotonicMs, publishDeadlineMs } = this.#node
-    const untilMs = monotonicMs() + publishDeadlineMs / 2
     const shown = await this.shown(rules, beside)
+    const untilMs = monotonicMs() + publishDeadlineMs / 2
     for (const [place, rule] of shown.entries()) {
+      // Each search reads at least one step, and 1,000 of them would read gigabytes.
+      if (place > 0 && monotonicMs() > untilMs) {
+        rule.would_forget = { to: rule.forgotten_to, events: 0, bytes: 0, more: true }
+        continue
+      }
       const [verdict] = await verdictsOf(
         this.#node,
         [scoped(rules[place]!)],

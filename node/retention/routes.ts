@@ -15,12 +15,15 @@ import {
   setRetentionQuerySchema,
   setRetentionRequestSchema,
 } from '../../client/contract/retention.ts'
+import { topicLevels } from '../../client/contract/topic.ts'
+import { SekaliError } from '../../client/errors.ts'
+import { nextTurn } from '../admission/turns.ts'
 import type { Node } from '../api.ts'
 import type { Env } from '../http/env.ts'
 import { WRITES } from '../http/openapi/operation.ts'
 import { json, query, route } from '../http/route.ts'
 import { waitUntilFresh } from '../http/wait.ts'
-import { Listing } from './listing.ts'
+import { Listing, RULES_PER_TURN } from './listing.ts'
 import type { Loan } from './loan.ts'
 import type { ChangeRule, Terms } from './ops.ts'
 import { type RetentionService, refuseFault } from './retention-service.ts'
@@ -46,9 +49,11 @@ export function retentionRoutes(node: Node, service: RetentionService, loan: Loa
       json(setRetentionRequestSchema, { rules: [{ topic: 'logs.**', max_age_sec: 2_592_000 }] }),
       async (c) => {
         const rules = c.req.valid('json').rules.map(termsIn)
+        refuseTooManyLevels(rules)
         for (const [index, rule] of rules.entries()) {
           c.get('caller').needShard(rule.topic, 'topic', index)
           refuseFault(rule)
+          if (index % RULES_PER_TURN === RULES_PER_TURN - 1) await nextTurn()
         }
         if (c.req.valid('query').dry_run !== undefined) {
           const foreseen = rules.map((rule) => machine.withStandingExceptions(rule))
@@ -129,6 +134,20 @@ export function retentionRoutes(node: Node, service: RetentionService, loan: Loa
         return c.json<ForgetAnswer>({ results })
       },
     )
+}
+
+/** A level takes ten times its text in memory, and the rules are compared level by level. */
+const EXCEPTION_LEVELS_MAX = 250_000
+
+function refuseTooManyLevels(rules: readonly Terms[]): void {
+  let levels = 0
+  for (const pattern of rules.flatMap(({ except = [] }) => except)) {
+    levels += topicLevels(pattern).length
+    if (levels <= EXCEPTION_LEVELS_MAX) continue
+    const limit = { name: 'exceptionLevelsMax', value: EXCEPTION_LEVELS_MAX }
+    const detail = `the exceptions have more than ${limit.value} levels together`
+    throw new SekaliError('invalid_request', detail, { field: 'except', limit })
+  }
 }
 
 function termsIn(rule: SetRetentionRequest['rules'][number]): Terms {

@@ -91,8 +91,23 @@ const large = (client: number, payload: string, topic = 'large') =>
   list(7, (id) => `{"topic":"${topic}","event_id":"${client}-${id}","payload":${payload}}`)
 const TEXT = `{"text":"${'x'.repeat(EVENT_BYTES - 100)}"}`
 
-export const GREEDY_REQUESTS: Readonly<Record<string, GreedyRequest>> = {
-  'events of a megabyte': gzipped(post('/publish', (client) => `[${large(client, TEXT)}]`)),
+const preview = (levels: string): GreedyRequest => {
+  const ruleOf = (rule: number) => ({
+    ...{ topic: `r${rule}.**`, max_age_sec: 60 },
+    except: list(32, (one) => `r${rule}.*.${levels}${one}`),
+  })
+  const body = () => JSON.stringify({ rules: list(1_000, ruleOf) })
+  return { ...post('/retention?dry_run=1', body), method: 'PUT' }
+}
+
+const posts = (requests) =>
+  Object.fromEntries(
+    Object.entries(requests).map(([name, request]) => [name, { ...request, method: 'POST' }]),
+  )
+
+type Requests = Readonly<Record<string, GreedyRequest>>
+
+const EVENTS: Requests = {
   'ten thousand events with long names': gzipped(
     post('/publish', (client) =>
       JSON.stringify(
@@ -103,12 +118,8 @@ export const GREEDY_REQUESTS: Readonly<Record<string, GreedyRequest>> = {
       ),
     ),
   ),
-  ...Object.fromEntries(
-    Object.entries({ ...HOSTILE_REQUESTS, ...HOSTILE_LOGS }).map(([name, request]) => [
-      name,
-      { ...request, method: 'POST' },
-    ]),
-  ),
+  'a thousand long topics': { path: '/topics?after=z&limit=1000' },
+  ...posts(HOSTILE_REQUESTS),
   'a zstd frame with a window of 128 MiB': post(
     '/publish',
     () =>
@@ -119,7 +130,10 @@ export const GREEDY_REQUESTS: Readonly<Record<string, GreedyRequest>> = {
     ...post('/publish', () => ' '.repeat(300_000)),
     isTrickled: true,
   },
+}
 
+const LOGS: Requests = {
+  ...posts(HOSTILE_LOGS),
   'logs: arrays of 200,000 empty values': logs(() =>
     withRecords(times(51, field(2, arrayOf(200_000)))),
   ),
@@ -153,7 +167,20 @@ export const GREEDY_REQUESTS: Readonly<Record<string, GreedyRequest>> = {
     `{"body":{"arrayValue":{"values":[${list(200_000, () => '{}')}]}}}`,
   ),
   'logs in JSON: short records': jsonLogs('{"body":{"stringValue":"€"},"eventName":"a"}'),
+}
 
+const OTHERS: Requests = {
+  // The reads below find these.
+  'small events of a topic': post(
+    '/publish',
+    (client) => `{"topic":"large","event_id":"${client}","payload":{"a":"${'x'.repeat(300_000)}"}}`,
+  ),
+  ...Object.fromEntries(
+    list(2, (round) => [
+      `events of a megabyte, round ${round + 1}`,
+      gzipped(post('/publish', (client) => `[${large(8 * round + client, TEXT)}]`)),
+    ]),
+  ),
   'webhook: unsigned gzip': gzipped(post('/hooks/code', () => Buffer.alloc(3_000_000))),
   'webhook: unsigned chunks of one byte': {
     ...post('/hooks/code', () => ' '.repeat(300_000)),
@@ -187,18 +214,8 @@ export const GREEDY_REQUESTS: Readonly<Record<string, GreedyRequest>> = {
     '/cache/set',
     (client) => `{"key":"${client}","value":${PAYLOADS['small numbers'](65_000)}}`,
   ),
-  'a preview of a thousand rules with exceptions': {
-    ...post('/retention?dry_run=1', () =>
-      JSON.stringify({
-        rules: list(1_000, (rule) => ({
-          topic: `r${rule}.**`,
-          max_age_sec: 60,
-          except: list(32, (one) => `r${rule}.${'x'.repeat(200)}${one}`),
-        })),
-      }),
-    ),
-    method: 'PUT',
-  },
+  'a preview of a thousand rules with long exceptions': preview(`${'x'.repeat(30)}.`.repeat(4)),
+  'a preview of a thousand rules with deep exceptions': preview('ab.'.repeat(66)),
   'the largest messages': post('/queue/consume', (client) =>
     JSON.stringify({ topic: 'large', group: `g${client}`, max: 1_000 }),
   ),
@@ -210,6 +227,7 @@ export const GREEDY_REQUESTS: Readonly<Record<string, GreedyRequest>> = {
   'a search with all filters': { path: `/events?${FILTERS}` },
   'a histogram with all filters': { path: `/histogram?${ALL_TIME}&${FILTERS}` },
   'a stream of everything': { path: '/subscribe?after=0' },
-  'a thousand long topics': { path: '/topics?after=z&limit=1000' },
   ...Object.fromEntries(examples),
 }
+
+export const GREEDY_REQUESTS = { events: EVENTS, logs: LOGS, others: OTHERS }

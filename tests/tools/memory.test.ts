@@ -1,11 +1,13 @@
 // Three nodes stay within 512 MiB each while eight clients at once send the worst request for each route.
-// Every request is served or refused, no node dies, and no election happens. Linux only: it reads /proc.
+// Every request is served or refused, and no node dies. Linux only: it reads /proc.
+//
+// With MEMORY_TRIAL=quiet, no election may happen either. That needs cores and a disk that nothing else uses.
 
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { request } from 'node:http'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { DataDir } from '../../cluster/local/data-dir.ts'
 import { freeBasePort } from '../../cluster/local/ports.ts'
 import { ClusterProcesses } from '../../cluster/local/processes.ts'
@@ -19,10 +21,13 @@ const NODE_OPTIONS = '--max-old-space-size=256'
 /** A stream is left after so much, or when it falls silent. */
 const STREAM = { bytes: 64 * 1024 * 1024, silenceMs: 1_000 }
 
-const directory = mkdtempSync(path.join(tmpdir(), 'sekali-memory-'))
+const IS_QUIET = process.env.MEMORY_TRIAL === 'quiet'
+
+let directory: string
 let cluster: ClusterProcesses
 
-beforeAll(async () => {
+async function start(): Promise<void> {
+  directory = mkdtempSync(path.join(tmpdir(), 'sekali-memory-'))
   const HOOKS_FILE = path.join(directory, 'hooks.json')
   writeFileSync(HOOKS_FILE, JSON.stringify({ hooks: [HOOK] }), { mode: 0o600 })
   cluster = new ClusterProcesses({
@@ -30,19 +35,21 @@ beforeAll(async () => {
     ...{ basePort: await freeBasePort(3), env: { HOOKS_FILE, NODE_OPTIONS } },
   })
   cluster.startAll()
-  await cluster.waitForAll()
-})
+}
 
-afterAll(async () => {
+async function stop(): Promise<void> {
   await cluster.stopAll()
   rmSync(directory, { recursive: true, force: true })
-})
+}
 
-const anonymousMib = (id: string): number =>
-  Number(/^RssAnon:\s+(\d+)/m.exec(readFileSync(`/proc/${cluster.pid(id)}/status`, 'utf8'))[1]) /
-  1024
+function anonymousMib(id: string): number {
+  const pid = cluster.pid(id)
+  const status = pid === null ? '' : readFileSync(`/proc/${pid}/status`, 'utf8')
+  return Number(/^RssAnon:\s+(\d+)/m.exec(status)?.[1] ?? 0) / 1024
+}
 
-const terms = async () => [...(await cluster.stats()).values()].map((stats) => stats?.term)
+const term = async () =>
+  Math.max(...[...(await cluster.stats()).values()].map((stats) => stats?.term ?? 0))
 
 /** Resolves with the status. */
 function send(url: string, { method, path, headers, isTrickled }: GreedyRequest, body) {
@@ -67,14 +74,14 @@ function send(url: string, { method, path, headers, isTrickled }: GreedyRequest,
   })
 }
 
-test.each(Object.entries(GREEDY_REQUESTS))('%s', async (name, greedy) => {
+async function attack(name: string, greedy: GreedyRequest): Promise<void> {
   const { body = () => undefined } = greedy
   const bodies =
     body.length === 0
       ? Array(CLIENTS).fill(body())
       : Array.from({ length: CLIENTS }, (_, client) => body(client))
   const leader = cluster.url(await cluster.waitForAll())
-  const termsBefore = await terms()
+  const termBefore = await term()
   let peakMib = 0
   const meter = setInterval(() => {
     peakMib = Math.max(peakMib, ...cluster.ids.map(anonymousMib))
@@ -86,6 +93,14 @@ test.each(Object.entries(GREEDY_REQUESTS))('%s', async (name, greedy) => {
 
   console.log(`${name}: ${statuses.sort()}; ${Math.round(peakMib)} MiB`)
   expect(statuses.filter((status) => status >= 500 && status !== 503)).toEqual([])
-  expect(await terms()).toEqual(termsBefore)
+  expect(cluster.ids.map((id) => cluster.pid(id))).not.toContain(null)
+  if (IS_QUIET) expect(await term()).toBe(termBefore)
   expect(peakMib).toBeLessThan(ANONYMOUS_MIB_MAX)
+}
+
+describe.each(Object.entries(GREEDY_REQUESTS))('%s', (_, requests) => {
+  beforeAll(start)
+  afterAll(stop)
+
+  test.each(Object.entries(requests))('%s', attack)
 })

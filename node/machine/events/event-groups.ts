@@ -6,8 +6,10 @@ import { StoreDamagedError } from '../../leveldb/store-errors.ts'
 import type { TopicMatcher } from '../records/scope.ts'
 import { type EventCursor, openCommand } from './command.ts'
 import { entryKey, entryPosition, topicKey, topicPosition } from './keys.ts'
+import { countToFetch, LARGE_GROUP_BYTES, noteGroup } from './large-groups.ts'
 
-const GROUPS_AT_ONCE = 16
+/** A group can have megabytes. So a read begins with one, and takes more at once while they are small. */
+const AT_ONCE = { groups: 16, growth: 4 }
 export const READ_TOGETHER_DISTANCE_MAX = 16
 /** The purge puts one value in the place of several, perhaps just after we have looked for one of them. */
 const LOOKS_MAX = 3
@@ -124,17 +126,24 @@ export class EventGroups {
   async *ofTopic(
     topic: Uint8Array,
     span: Span,
-    limit = GROUPS_AT_ONCE,
+    limit = AT_ONCE.groups,
   ): AsyncGenerator<EventGroup> {
     if (span.from > span.to) return
     const range = await this.#range(span, (position) => topicKey(topic, position))
     const iterator = this.#store.iterator(range)
     try {
-      for (;;) {
-        const found = await iterator.nextv(Math.min(limit, GROUPS_AT_ONCE))
-        if (found.length === 0) return
-        const firsts = found.map(([key]) => topicPosition(key))
+      let waiting: number[] = []
+      for (let count = 1; ; ) {
+        if (waiting.length === 0) {
+          waiting = (await iterator.nextv(count)).map(([key]) => topicPosition(key))
+        }
+        if (waiting.length === 0) return
+        const firsts = waiting.splice(0, countToFetch(this.#store, waiting))
         const values = await this.#store.getMany(firsts.map(entryKey))
+        const sizes = values.map((value) => value?.length ?? 0)
+        for (const [i, size] of sizes.entries()) noteGroup(this.#store, firsts[i]!, size)
+        const areSmall = sizes.every((size) => size < LARGE_GROUP_BYTES)
+        count = areSmall ? Math.min(limit, AT_ONCE.groups, count * AT_ONCE.growth) : 1
         for (const [i, value] of values.entries()) {
           if (value === undefined) {
             // Perhaps the purge has deleted both since the index was read.

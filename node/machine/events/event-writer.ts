@@ -12,7 +12,8 @@ import { Decision } from './decide.ts'
 import { EventGroups } from './event-groups.ts'
 import type { HashedKey } from './hashed-key.ts'
 import type { KeyFilter } from './key-filter.ts'
-import { keySpaceOf, nameKey, positionsIn } from './keys.ts'
+import { entryPosition, keySpaceOf, nameKey, positionsIn } from './keys.ts'
+import { LARGE_GROUP_BYTES, noteGroup } from './large-groups.ts'
 import { readSetOf, type TouchedTopic } from './read-set.ts'
 import { RecentIds } from './recent-ids.ts'
 import { TopicCounts } from './topic-counts.ts'
@@ -139,6 +140,9 @@ export class EventWriter {
         for (let i = 0; i < keys.length; i++) {
           if (i % PUTS_A_TURN === PUTS_A_TURN - 1) await this.#nextTurn?.()
           batch.put(keys[i]!, values[i]!)
+          // Only the value of a group can be so large.
+          const { length } = values[i]!
+          if (length >= LARGE_GROUP_BYTES) noteGroup(this.#store, entryPosition(keys[i]!), length)
         }
       }
       batch.put(mark.key, mark.value)

@@ -44,8 +44,8 @@ export class Scope {
 
   /** False only if no topic is in both. */
   overlaps(other: Scope): boolean {
-    const isApart = this.#excepts(other.pattern) || other.#excepts(this.pattern)
-    return !isApart && this.pattern.overlaps(other.pattern)
+    if (!this.pattern.overlaps(other.pattern)) return false
+    return !this.#excepts(other.pattern) && !other.#excepts(this.pattern)
   }
 
   #excepts(pattern: TopicPattern): boolean {

@@ -3,7 +3,7 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { beforeEach, describe, expect, onTestFinished, test } from 'vitest'
+import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { startNode, startNodes, type TestNode } from '../harness.ts'
 import {
   changeRule,
@@ -315,3 +315,37 @@ test.each(['logs.web', 'logs.*'])(
     expect(await rulesOf(node)).toMatchObject([{ forgotten_to: 5, ids_forgotten_to: 5 }])
   },
 )
+
+test('a preview of many rules ends at its deadline, and says that there may be more', async () => {
+  const node = await startNode()
+  await useNewestFormat([node])
+  await publish(node, 'a', '1')
+  const survey = node.machine.survey.bind(node.machine)
+  const searches = vi.spyOn(node.machine, 'survey').mockImplementation(() => {
+    node.clock.advance(3_000)
+    return survey()
+  })
+  const rules = ['a', 'b', 'c', 'd'].map((topic) => ({ topic, max_age_sec: 60 }))
+
+  const { body } = await send(node, 'PUT', '/retention?dry_run=1', { rules })
+
+  expect(body.rules.map(({ would_forget }) => would_forget.more)).toEqual([
+    false,
+    false,
+    true,
+    true,
+  ])
+  expect(searches).toHaveBeenCalledTimes(2)
+})
+
+test('exceptions with more than 250,000 levels together are refused', async () => {
+  const node = await startNode()
+  const except = Array.from({ length: 32 }, (_, one) => `${'a.'.repeat(99)}${one}`)
+  const rules = Array.from({ length: 79 }, (_, rule) => ({
+    topic: `${rule}.**`,
+    max_age_sec: 60,
+    except,
+  }))
+
+  expect((await setRules(node, ...rules)).body.limit.name).toBe('exceptionLevelsMax')
+})

@@ -1,6 +1,7 @@
 // Reading events back: unchanged, in order, page by page, and never more than was asked for.
 
-import { beforeEach, describe, expect, test } from 'vitest'
+import { MemoryLevel } from 'memory-level'
+import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { storedEventSchema } from '../../../../client/contract/event.ts'
 import { eventsPageSchema } from '../../../../client/contract/read.ts'
 import { startNode, type TestNode } from '../../harness.ts'
@@ -178,4 +179,21 @@ describe('what was sent comes back unchanged', () => {
     expect(await get('/events/%ff/1')).toMatchObject({ status: 400, field: 'topic' })
     expect(await get('/events/t/%')).toMatchObject({ status: 400, field: 'event_id' })
   })
+})
+
+test('large groups of a topic are fetched one by one, also behind small ones', async () => {
+  const node = await startNode()
+  const text = 'x'.repeat(600_000)
+  for (let id = 0; id < 9; id += 1) {
+    const others =
+      id < 5 ? [] : ['a', 'b'].map((topic) => ({ topic, event_id: `${id}`, payload: { text } }))
+    await node.publish([{ topic: 'small', event_id: `${id}` }, ...others])
+  }
+  const reads = vi.spyOn(MemoryLevel.prototype, 'getMany')
+
+  const { body } = await node.request('/events?topic=small')
+
+  onTestFinished(() => reads.mockRestore())
+  expect(body.events).toHaveLength(9)
+  expect(reads.mock.calls.map(([keys]) => keys.length)).toEqual([1, 4, 1, 1, 1, 1])
 })

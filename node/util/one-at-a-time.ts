@@ -1,0 +1,17 @@
+// Runs tasks one after the other, in the order of their calls. For work that takes much memory.
+
+export class OneAtATime {
+  /** The task that runs, and those that wait. */
+  size = 0
+  #last: Promise<void> = Promise.resolve()
+
+  run<Result>(task: () => Promise<Result>): Promise<Result> {
+    const leave = (): void => {
+      this.size -= 1
+    }
+    this.size += 1
+    const done = this.#last.then(task)
+    this.#last = done.then(leave, leave)
+    return done
+  }
+}
