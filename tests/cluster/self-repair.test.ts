@@ -18,11 +18,12 @@ import path from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { DataDir } from '../../cluster/local/data-dir.ts'
 import { nodeProgram } from '../../cluster/local/node-program.ts'
+import { leasePorts } from '../../cluster/local/ports.ts'
 import { ClusterProcesses } from '../../cluster/local/processes.ts'
 import { backup as saveBackup } from './backup/tools.ts'
 import { until } from './follow-world.ts'
 
-const PORT = 18_610
+const { basePort: PORT } = await leasePorts()
 const EVENTS = 30
 const SHORT_LOG = {
   ...{ LOG_KEEP_BYTES: '0', SEGMENT_BYTES: '1048576', CHECKPOINT_BYTES: '1048576' },
@@ -147,7 +148,7 @@ test.each(Object.keys(HARM))('%s: the node ends with 10, and keeps its files', (
 
   expect(status).toBe(10)
   expect(stderr).toContain('restore a backup')
-  expect(readdirSync(folder)).toEqual(['.lock', 'log', 'state'])
+  expect(readdirSync(folder)).toEqual(['.lock', 'catching-up', 'log', 'state'])
   expect(payloads()).toHaveLength(EVENTS)
 })
 
@@ -282,7 +283,7 @@ test('nodes that all lost their logs found no empty cluster, also after a restar
     expect(await standings()).toEqual(['suspect', 'suspect', 'suspect'])
     await again.stopAll()
   }
-  expect(readdirSync(folder)).toEqual(['.lock', 'log', 'state', 'state.damaged'])
+  expect(readdirSync(folder)).toEqual(['.lock', 'catching-up', 'log', 'state', 'state.damaged'])
 })
 
 test('a member that reaches nobody is live and not ready, also while it waits to restore', async () => {

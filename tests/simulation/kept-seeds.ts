@@ -2,6 +2,8 @@
 // longer the very run of its story; it stays because the neighbourhood of a bug is worth another look.
 
 import type { Scenario } from './faults/faults.ts'
+import { overridesOf } from './faults/swarm.ts'
+import { runSeed, type SeedResult } from './run/run-seed.ts'
 
 export interface KeptSeed {
   readonly seed: number
@@ -13,7 +15,33 @@ export interface KeptSeed {
   readonly story: string
 }
 
+export function runKept(kept: KeptSeed): Promise<SeedResult> {
+  const { seed, seconds = 30, scenario, changesMembers = false, sleeps = false } = kept
+  const overrides = scenario ? overridesOf(scenario) : { changesMembers, sleeps }
+  return runSeed({ seed, seconds, overrides })
+}
+
 export const KEPT_SEEDS: readonly KeptSeed[] = [
+  {
+    seed: 2,
+    seconds: 10,
+    scenario: 'two-voters',
+    story: 'One of two voters loses its disk, and the other has every entry.',
+  },
+  { seed: 12, seconds: 10, scenario: 'members', story: 'A removed node stands for election.' },
+  {
+    seed: 26,
+    seconds: 10,
+    scenario: 'slow-disk',
+    story: 'Nobody takes over from an outpaced leader, which falls silent.',
+  },
+  {
+    seed: 22,
+    seconds: 15,
+    scenario: 'stalled-disk',
+    story:
+      'A follower whose disk stalled in the write of a snapshot counted that as stored, and stayed ready.',
+  },
   {
     seed: 402332,
     seconds: 10,

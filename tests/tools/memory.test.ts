@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { DataDir } from '../../cluster/local/data-dir.ts'
-import { freeBasePort } from '../../cluster/local/ports.ts'
+import { leasePorts } from '../../cluster/local/ports.ts'
 import { ClusterProcesses } from '../../cluster/local/processes.ts'
 import { GREEDY_REQUESTS, type GreedyRequest, HOOK } from './greedy-requests.ts'
 
@@ -32,7 +32,7 @@ async function start(): Promise<void> {
   writeFileSync(HOOKS_FILE, JSON.stringify({ hooks: [HOOK] }), { mode: 0o600 })
   cluster = new ClusterProcesses({
     ...{ dataDir: DataDir.open(path.join(directory, 'data')), count: 3 },
-    ...{ basePort: await freeBasePort(3), env: { HOOKS_FILE, NODE_OPTIONS } },
+    ...{ basePort: (await leasePorts()).basePort, env: { HOOKS_FILE, NODE_OPTIONS } },
   })
   cluster.startAll()
 }
