@@ -20,6 +20,8 @@ import type { Waiters } from './waiters.ts'
  */
 const ENTRY_BYTES_WORTH_SENDING = 64 * 1024
 const ENTRIES_IN_FLIGHT_MAX = 4
+/** Large entries go one at a time: each is copied for the log, the store and every follower. */
+const BYTES_IN_FLIGHT_MAX = 4 * 1024 * 1024
 /**
  * While disks need seconds for a write, waiting for the last entry would double the time of a
  * request. So after this long, the next entry follows anyway.
@@ -67,6 +69,7 @@ export class RequestQueue {
   readonly #queue: Request[] = []
   #queuedBytes = 0
   #entriesInFlight = 0
+  #bytesInFlight = 0
   #requestsInFlight = 0
   /** By the last tick. */
   #nowMs = 0
@@ -109,6 +112,7 @@ export class RequestQueue {
     const inFlight = this.#entriesInFlight
     if (this.#queue.length === 0) return false
     if (inFlight === 0) return true
+    if (this.#bytesInFlight >= BYTES_IN_FLIGHT_MAX) return false
     if (this.#nowMs - this.#proposedMs >= SLOW.entryMs) return inFlight < SLOW.entriesInFlightMax
     return inFlight < ENTRIES_IN_FLIGHT_MAX && this.#queuedBytes >= ENTRY_BYTES_WORTH_SENDING
   }
@@ -121,11 +125,14 @@ export class RequestQueue {
   gather(): void {
     while (this.#mayPropose && this.#options.clock.isKnown) {
       const requests = this.#takeTogether()
+      const bytes = requests.reduce((sum, request) => sum + request.bytes, 0)
       this.#proposedMs = this.#nowMs
       this.#entriesInFlight++
+      this.#bytesInFlight += bytes
       this.#requestsInFlight += requests.length
       this.#propose(requests).finally(() => {
         this.#entriesInFlight--
+        this.#bytesInFlight -= bytes
         this.#requestsInFlight -= requests.length
         this.#gatherSoon()
       })

@@ -10,7 +10,7 @@ import type { Reader } from '../admission/reading.ts'
 import { BatchWriter } from '../events/index.ts'
 import { decodeJson } from './decode-json.ts'
 import { decodeProtobuf } from './decode-protobuf.ts'
-import type { Decoding, LogRecord, ResourceLogs } from './decoded.ts'
+import { type Decoding, LogRecord, type ResourceLogs } from './decoded.ts'
 import { EventMaker, idOfUid } from './event-maker.ts'
 import { Unfit, ValueLimits } from './values.ts'
 
@@ -22,6 +22,10 @@ const EVENT_BYTES_MIN = 80
 const USUAL_REST_BYTES = 256
 /** An event takes this much more as JSON than in the log. With it, POST /publish takes it, too. */
 const JSON_OVERHEAD_BYTES = 36
+/** Each takes about 500 bytes while the request is decoded, and can be sent in ten. */
+const LOGS_SCOPES_MAX = 100_000
+/** From protobuf to JSON, as with bytes in base64. */
+const USUAL_GROWTH_MAX = 1.5
 const ID_BYTES = 16
 
 export type Encoding = 'protobuf' | 'json'
@@ -59,16 +63,27 @@ export const LOGS_READER: Reader<LogsOptions, ReadLogs> = {
 function readLogs(body: Uint8Array, options: LogsOptions): ReadLogs {
   const limits = new ValueLimits(options.limits.eventBytesMax)
   const decode = options.encoding === 'json' ? decodeJson : decodeProtobuf
-  const decoded = decode(body, { limits, count: counter(options.unfoldedBytesMax) })
+  const decoded = decode(body, { limits, count: counter(options.unfoldedBytesMax, body.length) })
   return new Batcher(body, options, limits).batch(decoded)
 }
 
-/** A lower bound, which ends the decoding of millions of empty records early. */
-function counter(bytesMax: number): Decoding['count'] {
-  let bytes = 0
-  return (record) => {
-    bytes += leastBytesOf(record)
-    if (bytes > bytesMax) throw unfoldsTooFar(bytesMax)
+/**
+ * A lower bound, which ends the decoding of millions of empty records early. Text that has grown by
+ * escapes or empty values counts twice: until the last event is written, it is held in UTF-16, too.
+ */
+function counter(bytesMax: number, bodyBytes: number): Decoding['count'] {
+  let [bytes, text, scopes] = [0, 0, 0]
+  return (part) => {
+    const least = leastBytesOf(part)
+    bytes += least
+    text += Math.max(0, least - EVENT_BYTES_MIN)
+    if (bytes > bytesMax || (text > USUAL_GROWTH_MAX * bodyBytes && 2 * text > bytesMax))
+      throw unfoldsTooFar(bytesMax)
+    if ('name' in part && ++scopes > LOGS_SCOPES_MAX) {
+      const detail = `these records have more than ${LOGS_SCOPES_MAX} scopes; send smaller batches`
+      const limit = { name: 'logsScopesMax', value: LOGS_SCOPES_MAX }
+      throw new SekaliError('batch_too_large', detail, { limit })
+    }
   }
 }
 
@@ -123,15 +138,18 @@ class Batcher {
     for (const { resource, scopes } of decoded) {
       for (const { scope, records } of scopes) {
         if (resource instanceof Unfit || scope instanceof Unfit) continue
-        const { name, version, attributes } = scope
-        const shared =
-          resource.characters + name.length + version.length + (attributes?.characters ?? 0)
+        const shared = leastBytesOf(resource) + leastBytesOf(scope)
         for (const record of records) bytes += leastBytesOf(record) + shared
         count += records.length
       }
     }
     if (bytes > unfoldedBytesMax) throw unfoldsTooFar(unfoldedBytesMax)
-    return Math.min(unfoldedBytesMax, bytes + count * USUAL_REST_BYTES)
+    // The writer wants room for three times the next event. Pages that stay empty take no memory.
+    const spare = Math.min(bytes, 3 * this.#options.limits.eventBytesMax)
+    return (
+      Math.min(unfoldedBytesMax, bytes + count * USUAL_REST_BYTES) +
+      (bytes > BATCH_BYTES_TARGET ? spare : 0)
+    )
   }
 
   /**
@@ -174,8 +192,11 @@ class Batcher {
   }
 }
 
-const leastBytesOf = (record: LogRecord | Unfit): number =>
-  EVENT_BYTES_MIN + (record instanceof Unfit ? 0 : record.body.length + record.attributes.length)
+function leastBytesOf(part: Parameters<Decoding['count']>[0]): number {
+  if (part instanceof Unfit) return EVENT_BYTES_MIN
+  if (part instanceof LogRecord) return EVENT_BYTES_MIN + part.body.length + part.attributes.length
+  return part.attributes.length + ('name' in part ? part.name.length + part.version.length : 0)
+}
 
 const unfoldsTooFar = (value: number): SekaliError =>
   new SekaliError(

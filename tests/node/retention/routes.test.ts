@@ -3,7 +3,7 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { beforeEach, describe, expect, onTestFinished, test } from 'vitest'
+import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { startNode, startNodes, type TestNode } from '../harness.ts'
 import {
   changeRule,
@@ -13,8 +13,10 @@ import {
   pass,
   publish,
   purge,
+  rulesOf,
   send,
   setRules,
+  untilIdsExpired,
   useNewestFormat,
 } from './tools.ts'
 
@@ -292,4 +294,58 @@ test('the reason of a dead letter leaves the files with its event', async () => 
     return !hasReason()
   }
   await expect.poll(isPurged, { timeout: 30_000 }).toBe(true)
+})
+
+test.each(['logs.web', 'logs.*'])(
+  'the watermark of a rule for %s stays at its last event, so a reader that has it is not warned',
+  async (topic) => {
+    const node = await startNode()
+    await useNewestFormat([node])
+    await node.publish(['logs.web', 'orders'].map((topic) => ({ topic, event_id: '1' })))
+    await publish(node, 'orders', '2', '3')
+    await setRules(node, { topic, max_age_sec: 60, max_id_age_sec: 60 })
+
+    await untilIdsExpired(node, 1)
+
+    expect(await rulesOf(node)).toMatchObject([{ forgotten_to: 1, ids_forgotten_to: 1 }])
+    const { body } = await node.request(`/events?topic=${topic}&after=1`)
+    expect(body).toEqual({ events: [], next: null })
+    await publish(node, 'logs.web', '2')
+    await untilIdsExpired(node, 5)
+    expect(await rulesOf(node)).toMatchObject([{ forgotten_to: 5, ids_forgotten_to: 5 }])
+  },
+)
+
+test('a preview of many rules ends at its deadline, and says that there may be more', async () => {
+  const node = await startNode()
+  await useNewestFormat([node])
+  await publish(node, 'a', '1')
+  const survey = node.machine.survey.bind(node.machine)
+  const searches = vi.spyOn(node.machine, 'survey').mockImplementation(() => {
+    node.clock.advance(3_000)
+    return survey()
+  })
+  const rules = ['a', 'b', 'c', 'd'].map((topic) => ({ topic, max_age_sec: 60 }))
+
+  const { body } = await send(node, 'PUT', '/retention?dry_run=1', { rules })
+
+  expect(body.rules.map(({ would_forget }) => would_forget.more)).toEqual([
+    false,
+    false,
+    true,
+    true,
+  ])
+  expect(searches).toHaveBeenCalledTimes(2)
+})
+
+test('exceptions with more than 250,000 levels together are refused', async () => {
+  const node = await startNode()
+  const except = Array.from({ length: 32 }, (_, one) => `${'a.'.repeat(99)}${one}`)
+  const rules = Array.from({ length: 79 }, (_, rule) => ({
+    topic: `${rule}.**`,
+    max_age_sec: 60,
+    except,
+  }))
+
+  expect((await setRules(node, ...rules)).body.limit.name).toBe('exceptionLevelsMax')
 })
