@@ -35,9 +35,10 @@ test('every link to a heading leads to one that its page has', () => {
   expect(lost).toEqual([])
 })
 
-test('the README leads to every page of docs', () => {
-  const reached = new Set(inside.filter(({ from }) => from === 'README.md').map(({ to }) => to))
-  const pagesOfDocs = [...PAGES.keys()].filter((file) => file.startsWith('docs/'))
+test('the index leads to every page of docs', () => {
+  const index = 'docs/README.md'
+  const reached = new Set(inside.filter(({ from }) => from === index).map(({ to }) => to))
+  const pagesOfDocs = [...PAGES.keys()].filter((file) => file.startsWith('docs/') && file !== index)
 
   expect(pagesOfDocs.filter((file) => !reached.has(file))).toEqual([])
 })
