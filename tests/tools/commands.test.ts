@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { DataDir } from '../../cluster/local/data-dir.ts'
-import { freeBasePort, LOOPBACK } from '../../cluster/local/ports.ts'
+import { LOOPBACK, leasePorts } from '../../cluster/local/ports.ts'
 import { ClusterProcesses } from '../../cluster/local/processes.ts'
 
 const ROOT = path.join(import.meta.dirname, '../..')
@@ -27,7 +27,7 @@ beforeAll(async () => {
   writeFileSync(secret, `whsec_${btoa('0123456789abcdef')}`)
   await once(broken.listen(0, LOOPBACK), 'listening')
   const dataDir = DataDir.open(path.join(directory, 'data'))
-  cluster = new ClusterProcesses({ dataDir, count: 1, basePort: await freeBasePort(1) })
+  cluster = new ClusterProcesses({ dataDir, count: 1, basePort: (await leasePorts()).basePort })
   cluster.startAll()
   await cluster.waitForAll()
   const events = [

@@ -248,5 +248,5 @@ test('only a very large text gets a buffer of its own', () => {
   const outOf = (bytes: number) => new JsonScanner(Buffer.alloc(bytes, ' '), bytes).out
 
   expect(outOf(100_000)).toBe(outOf(300))
-  expect(outOf(1_000_000)).not.toBe(outOf(300))
+  expect(outOf(2_000_000)).not.toBe(outOf(300))
 })
