@@ -30,7 +30,7 @@ export const LEVEL_FIELDS = [
   ...['loglevel', 'lvl', '@l', 'PRIORITY'],
 ]
 /** `line` comes late: beside other fields, it is the whole text that they were parsed from. */
-export const MESSAGE_FIELDS = ['body', 'message', 'msg', '_msg', 'MESSAGE', 'log', 'line', 'text']
+export const MESSAGE_FIELDS = ['message', 'msg', '_msg', 'MESSAGE', 'body', 'log', 'line', 'text']
 const HOST_FIELDS = ['host.name', 'hostname', 'host']
 
 // The objects that may have these fields. '' is the payload itself, `data` that of a CloudEvent, and

@@ -1,23 +1,56 @@
-// POST /v1/logs is OTLP/HTTP, which OpenTelemetry specifies. These schemas only outline its JSON
-// form for the API description; node/logs/ decodes the bodies.
+// The routes for logs. OpenTelemetry and Loki specify their bodies, so these schemas only outline the
+// JSON forms for the API description; node/logs/ decodes them.
 
 import { z } from 'zod'
 import { topicSchema } from './event.ts'
+import { NAME_CODE_POINTS_MAX } from './limits.ts'
+import { isTimeZone, ZONE_FAULT } from './time-zone.ts'
 
 /** The default for the body of a request, unpacked. It is that of the Collector's receiver, too. */
 export const LOGS_BODY_BYTES_DEFAULT = 20 * 1024 * 1024
 /** All events of a request, each with its copy of the resource. It grows with the limit of a body. */
 export const LOGS_UNFOLDED_BYTES_MAX = 64 * 1024 * 1024
 
+const dedupSchema = z.enum(['on', 'line', 'off'])
+export type Dedup = z.infer<typeof dedupSchema>
+
 export const logsQuerySchema = z.object({
   topic: topicSchema.optional().meta({
-    description: 'The topic of all records, instead of `logs.` and their `service.name`.',
+    description: 'The topic of all records, instead of `logs.` and their service.',
   }),
-  dedup: z.enum(['on', 'off']).optional().meta({
+  dedup: dedupSchema.optional().meta({
     description:
-      'With `off`, every record gets a random id, so a repeated request is stored again.',
+      'With `on`, a repeated request is stored once. With `line`, so is a repeated record in any request. With `off`, every record gets a random id.',
   }),
 })
+
+const field = (description: string) =>
+  z.string().min(1).max(NAME_CODE_POINTS_MAX).optional().meta({ description })
+
+export const linesQuerySchema = logsQuerySchema.extend({
+  time: field(
+    'The field with the time. By default `time`, `timestamp`, `ts`, `date` and the like.',
+  ),
+  message: field('The field that becomes `body`. By default `message`, `msg`, `log` and the like.'),
+  id: field('A field that is unique in the topic. It becomes the id of the event.'),
+  zone: z.string().refine(isTimeZone, `it ${ZONE_FAULT}`).optional().meta({
+    description: 'The zone of times without an offset, such as Asia/Jakarta. By default UTC.',
+  }),
+})
+
+export const lokiPushSchema = z
+  .looseObject({
+    streams: z.array(
+      z.object({
+        stream: z.record(z.string(), z.string()).optional(),
+        values: z.array(z.array(z.unknown())).meta({
+          description:
+            'Each has the time in nanoseconds, the line, and perhaps an object of metadata.',
+        }),
+      }),
+    ),
+  })
+  .meta({ id: 'LokiPushRequest' })
 
 export const logsRequestSchema = z
   .looseObject({ resourceLogs: z.array(z.looseObject({})).optional() })

@@ -2,15 +2,20 @@
 
 import { isUtf8 } from 'node:buffer'
 import { parse } from 'node:querystring'
+import { isObject } from '../../client/contract/is-object.ts'
+import { unescaped } from '../../client/contract/log-text.ts'
 
 export interface Content {
   /** JSON texts that could be the payload, the most faithful first. */
   readonly payloads: readonly (() => string)[]
+  /** Members that could follow the last payload, which wraps the body, so that a search finds its text. */
+  readonly decoded: () => string[]
   /** Numbers come as their digits. */
   readonly field: (path: string) => string | undefined
 }
 
 const FORM_START = 'payload='
+const FORM = /^[^\s=&]+=\S*\s?$/
 const REPLACEMENT = '\ufffd'
 
 /** The field `payload` of a form, or else the body. */
@@ -25,6 +30,7 @@ export function contentOf(body: Buffer): Content {
   const asBase64 = () => JSON.stringify({ body: body.toString('base64'), encoding: 'base64' })
   return {
     payloads: isUtf8(body) ? payloads : [asBase64],
+    decoded: () => decodedOf(text, isUtf8(body)),
     field: (path) => {
       const value = field(path)
       if (!value?.includes(REPLACEMENT)) return value
@@ -35,7 +41,41 @@ export function contentOf(body: Buffer): Content {
   }
 }
 
-function contentOfText(text: string, ofForm: (name: string) => unknown): Content {
+/** The most useful first. `isStored`: the payload has this text already. */
+function decodedOf(text: string, isStored: boolean): string[] {
+  const plain = /^\s*[[{]/.test(text) ? unescaped(text) : text
+  const fields = isJsonObject(text)
+    ? [text]
+    : FORM.test(text)
+      ? [true, false].map((nests) => formJson(text, nests))
+      : []
+  // Text has no zero bytes, and an image has many.
+  const isNews = !text.includes('\0') && !(isStored && plain === text)
+  return [
+    ...fields.map((json) => `"fields":${json}`),
+    ...(isNews ? [`"text":${JSON.stringify(plain)}`] : []),
+  ]
+}
+
+/** A repeated name gets an array. `nests`: a value that is a JSON object becomes one. */
+function formJson(form: string, nests: boolean): string {
+  const jsonOf = (value: string) => (nests && isJsonObject(value) ? value : JSON.stringify(value))
+  const members = Object.entries(parse(form.trimEnd(), '&', '=', { maxKeys: 0 })).map(
+    ([name, value = '']) =>
+      `${JSON.stringify(name)}:${Array.isArray(value) ? `[${value.map(jsonOf)}]` : jsonOf(value)}`,
+  )
+  return `{${members}}`
+}
+
+function isJsonObject(text: string): boolean {
+  try {
+    return text.startsWith('{') && isObject(JSON.parse(text))
+  } catch {
+    return false
+  }
+}
+
+function contentOfText(text: string, ofForm: (name: string) => unknown): Omit<Content, 'decoded'> {
   const asString = () => JSON.stringify({ body: text })
   const json = text.replace(/^\ufeff/, '')
   let document: unknown
@@ -44,9 +84,8 @@ function contentOfText(text: string, ofForm: (name: string) => unknown): Content
   } catch {
     return { payloads: [asString], field: (name) => textOrNothing(ofForm(name)) }
   }
-  const isObject = typeof document === 'object' && document !== null && !Array.isArray(document)
   return {
-    payloads: [() => (isObject ? json : `{"body":${json}}`), asString],
+    payloads: [() => (isObject(document) ? json : `{"body":${json}}`), asString],
     field: (path) => {
       const value = valueAt(document, path)
       if (typeof value !== 'number') return textOrNothing(value)

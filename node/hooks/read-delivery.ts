@@ -5,6 +5,7 @@
 // be a payload as it is gets wrapped, and what cannot be an id is hashed.
 
 import { hash } from 'node:crypto'
+import type { ErrorCode } from '../../client/contract/error-codes.ts'
 import { type Hook, topicOfHook } from '../../client/contract/hooks-file.ts'
 import { nameFault, topicFault } from '../../client/contract/topic.ts'
 import type { SekaliError } from '../../client/errors.ts'
@@ -13,8 +14,8 @@ import { bodyTooLarge } from '../http/body.ts'
 import { codingOf, unpacked } from '../http/codings.ts'
 import { eventTooLarge } from '../ingest/faults.ts'
 import { type PublishOptions, readPublish } from '../ingest/read-publish.ts'
-import type { EncodedEvents } from '../machine/events/command.ts'
-import { contentOf, textOrNothing, unwrapped, utf8Of } from './content.ts'
+import { type EncodedEvents, FINGERPRINT_AT, FINGERPRINT_BYTES } from '../machine/events/command.ts'
+import { type Content, contentOf, textOrNothing, unwrapped, utf8Of } from './content.ts'
 import { type Header, type Place, senderOf } from './senders.ts'
 import { verify } from './verify.ts'
 
@@ -50,7 +51,7 @@ function readDelivery(bytes: Uint8Array, options: DeliveryOptions): Delivery | H
 
   const body = sender.wrapsInForm ? unwrapped(whole) : whole
   if (body.length > limits.eventBytesMax) throw eventTooLarge(0, limits.eventBytesMax)
-  const { payloads, field } = contentOf(body)
+  const { payloads, decoded, field } = contentOf(body)
   if (hook.kind === 'slack' && field('type') === 'url_verification') {
     return { challenge: field('challenge') ?? '' }
   }
@@ -65,19 +66,44 @@ function readDelivery(bytes: Uint8Array, options: DeliveryOptions): Delivery | H
     ...(source !== undefined && nameFault(source) === null && { source }),
   })
   const lacksId = id === undefined && sender.typesWithoutId === undefined
-  const encode = (payload: () => string) => {
-    const event = Buffer.from(`${head.slice(0, -1)},"payload":${payload()}}`)
-    return { ...readPublish(event, { format: 'json', limits, receivedAtMs }), lacksId }
+  const encode = (payload: string) => {
+    const event = Buffer.from(`${head.slice(0, -1)},"payload":${payload}}`)
+    return readPublish(event, { format: 'json', limits, receivedAtMs })
   }
-  for (const payload of payloads.slice(0, -1)) {
+  return { ...eventOf(payloads, decoded, encode), lacksId }
+}
+
+/** With the first payload that an event can have. */
+function eventOf(
+  payloads: Content['payloads'],
+  decoded: Content['decoded'],
+  encode: (payload: string) => EncodedEvents,
+): EncodedEvents {
+  const attempt = (payload: string, ...excused: ErrorCode[]) => {
     try {
       return encode(payload)
     } catch (error) {
       // Nested too deeply, or with half a surrogate pair.
-      if ((error as SekaliError).code !== 'invalid_event') throw error
+      if (!['invalid_event', ...excused].includes((error as SekaliError).code)) throw error
+      return null
     }
   }
-  return encode(payloads.at(-1)!)
+  for (const payload of payloads.slice(0, -1)) {
+    const event = attempt(payload())
+    if (event !== null) return event
+  }
+  const wrapper = payloads.at(-1)!()
+  const event = encode(wrapper)
+  for (const member of decoded()) {
+    const bytes = attempt(`${wrapper.slice(0, -1)},${member}}`, 'event_too_large')?.bytes
+    // The member only restates the body, and events of older releases lack it. So it is no part of the fingerprint.
+    bytes?.set(
+      event.bytes.subarray(FINGERPRINT_AT, FINGERPRINT_AT + FINGERPRINT_BYTES),
+      FINGERPRINT_AT,
+    )
+    if (bytes !== undefined) return { count: 1, bytes }
+  }
+  return event
 }
 
 /** A body that is not what its header says stays as it is: a proxy may have unpacked it. */

@@ -38,8 +38,9 @@ export async function readJsonBody<Result, Options>(
 export async function readBody(
   { memory, limits: { bodyBytesMax } }: Pick<Node, 'memory' | 'limits'>,
   env: Env['Bindings'],
+  contentEncoding = env.incoming.headers['content-encoding'],
 ): Promise<Uint8Array> {
-  const coding = knownCoding(env.incoming.headers)
+  const coding = knownCoding(contentEncoding)
   const held = memory.of(env.outgoing)
   const bytes = await readSentBytes(env, held, bodyBytesMax)
   return coding === null ? bytes : unpack(bytes, coding, held, bodyBytesMax)
@@ -67,7 +68,7 @@ export async function takeBody(
 ): Promise<Uint8Array> {
   if (bytes.length > bodyBytesMax) throw bodyTooLarge(bodyBytesMax)
   held.take(bytes.length)
-  const coding = knownCoding(headers)
+  const coding = knownCoding(headers['content-encoding'])
   return coding === null ? bytes : unpack(bytes, coding, held, bodyBytesMax)
 }
 
@@ -134,7 +135,7 @@ function collect(
   })
 }
 
-function knownCoding({ 'content-encoding': header }: IncomingHttpHeaders): Coding | null {
+function knownCoding(header: string | undefined): Coding | null {
   const coding = header === undefined ? null : codingOf(header)
   if (coding !== undefined) return coding
   const detail = `the content-encoding must be one of ${CODINGS.join(', ')}`

@@ -19,14 +19,14 @@ export function pathOf(url: string): string {
   const path = mark === -1 ? target : target.slice(0, mark)
   if (!OF_SENDERS.test(path)) return path
   const levels = path.split('/').filter((level) => level !== '')
-  return `/${levels.join('/')}`.replace('/v1/logs/v1/logs', '/v1/logs')
+  return `/${levels.join('/')}`.replace(/(\/v1\/logs|\/loki\/api\/v1\/push)\1/, '$1')
 }
 
 /**
  * Senders of logs and webhooks lose their data at a 404. People type their URLs with a slash at the
- * end, and exporters and proxies append `/v1/logs` to that.
+ * end, and exporters and proxies append their path to that.
  */
-const OF_SENDERS = /^\/+(?:hooks\/|v1\/logs)/
+const OF_SENDERS = /^\/+(?:hooks\/|v1\/logs|v1\/lines|loki\/|dedup-line\/)/
 
 /** Some proxies send a whole URL instead of a path. */
 function pathAndQuery(target: string): string {

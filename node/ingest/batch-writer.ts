@@ -20,7 +20,6 @@ const UTF8_BYTES_MAX = 3
 export interface MadeEvent {
   readonly topic: Part
   readonly source: Part
-  readonly id: string
   readonly timestamp: string
   /** A JSON object within the depth limit. */
   readonly payload: string
@@ -46,10 +45,13 @@ export class BatchWriter {
     return this.#out.subarray(0, this.#end)
   }
 
-  /** Returns the size of the event, or 0 if it exceeds `bytesMax` and is left out. */
-  append(event: MadeEvent, bytesMax: number): number {
-    const { topic, source, id, timestamp, payload } = event
-    const texts = id.length + timestamp.length + payload.length
+  /**
+   * Returns the size of the event, or 0 if it exceeds `bytesMax` and is left out. `decoded`: a last member
+   * for the payload, if it fits. It only restates the others, so it is no part of the fingerprint.
+   */
+  append(event: MadeEvent, id: string, bytesMax: number, decoded = ''): number {
+    const { topic, source, timestamp, payload } = event
+    const texts = id.length + timestamp.length + payload.length + decoded.length + 1
     const out = this.#roomFor(
       EVENT_HEAD_BYTES + topic.length + source.length + UTF8_BYTES_MAX * texts,
     )
@@ -58,8 +60,12 @@ export class BatchWriter {
     const idBytes = out.write(id, idAt)
     const timestampAt = copy(source.bytes, source.start, source.end, out, idAt + idBytes)
     const payloadAt = timestampAt + out.write(timestamp, timestampAt, 'latin1')
-    const end = payloadAt + out.write(payload, payloadAt)
+    let end = payloadAt + out.write(payload, payloadAt)
     if (end - start > bytesMax) return 0
+    const digest = this.#fingerprint(event, payloadAt, end)
+    if (decoded !== '' && end - start + 1 + Buffer.byteLength(decoded) <= bytesMax) {
+      end += out.write(`,${decoded}}`, end - 1) - 1
+    }
 
     writeEventHead(out, start, end - start, KEY_SPACE_TOPIC, [
       topic,
@@ -67,7 +73,6 @@ export class BatchWriter {
       source,
       timestamp,
     ])
-    const digest = this.#fingerprint(event, payloadAt, end)
     for (let at = 0; at < FINGERPRINT_BYTES; at++)
       out[start + FINGERPRINT_AT + at] = digest.charCodeAt(at)
     this.#end = end

@@ -1,7 +1,9 @@
-// An ExportLogsServiceRequest after decoding, the same for protobuf and JSON.
+// A request with logs after decoding. Every protocol is decoded into this, which is OTLP's model.
 //
 // It stays in memory as a whole, so attributes are kept as JSON text: a Map takes many times as much.
 
+import { LEVELS, type Level } from '../../client/contract/log-record.mjs'
+import type { TimeReader } from '../../client/contract/log-time.ts'
 import { type Attributes, NO_ATTRIBUTES, type Unfit, type ValueLimits } from './values.ts'
 
 export interface ResourceLogs {
@@ -54,14 +56,26 @@ export class LogRecord {
 
   setAttributes(attributes: Attributes): void {
     this.attributes = attributes.json
-    const uid = attributes.name('log.record.uid')
+    this.setUid(attributes.text('"log.record.uid"'))
+  }
+
+  setLevel(level: Level | undefined): void {
+    this.severityNumber = level === undefined ? 0 : 4 * LEVELS.indexOf(level) + 1
+  }
+
+  setUid(uid: string): void {
     // Every byte that is not UTF-8 has become this character, so two such uids could be one.
     this.uid = uid.includes('\ufffd') ? '' : uid
   }
 }
 
+/** The fields that the sender has named, by their paths. */
+export type FieldNames = Partial<Record<'time' | 'message' | 'id', string | undefined>>
+
 export interface Decoding {
   readonly limits: ValueLimits
+  readonly times: TimeReader
+  readonly names: FieldNames
   /** Called for each part that is kept, as it is decoded. It throws to end a request that unfolds too far. */
   readonly count: (part: LogRecord | Scope | Resource | Unfit) => void
 }

@@ -1,8 +1,7 @@
 // Maps log records to events: their topic, source, timestamp and payload.
 
-import { hash } from 'node:crypto'
 import { NAME_CODE_POINTS_MAX } from '../../client/contract/limits.ts'
-import { textFault } from '../../client/contract/topic.ts'
+import { timestampOf } from '../../client/contract/log-time.ts'
 import type { MadeEvent } from '../ingest/batch-writer.ts'
 import { Part } from '../ingest/part.ts'
 import type { LogRecord, Resource, Scope } from './decoded.ts'
@@ -10,7 +9,6 @@ import { SEVERITY_NAMES } from './severity.ts'
 import { quoted } from './values.ts'
 
 const TOPIC_PREFIX = 'logs.'
-const NS_PER_SECOND = 1_000_000_000n
 
 /** For the records of one resource. */
 export class EventMaker {
@@ -38,7 +36,7 @@ export class EventMaker {
   }
 
   /** `isCanonical`: no value of the request keeps its sorted JSON from being the canonical form. */
-  make(record: LogRecord, id: string, isCanonical: boolean): MadeEvent {
+  make(record: LogRecord, isCanonical: boolean): MadeEvent {
     const { severityNumber, body, attributes } = record
     const timeNs = record.timeNs || record.observedTimeNs
     const severity =
@@ -49,8 +47,7 @@ export class EventMaker {
     return {
       topic: this.#topic,
       source: this.#source,
-      id,
-      timestamp: timeNs === 0n ? this.#arrival : instantOf(timeNs),
+      timestamp: timeNs === 0n ? this.#arrival : timestampOf(timeNs),
       payload: `{"body":${body}${severity},"attributes":${attributes}${origin}${trace}}`,
       canonical: isCanonical
         ? `{"attributes":${attributes},"body":${body}${origin}${severity}${trace}}`
@@ -58,10 +55,6 @@ export class EventMaker {
     }
   }
 }
-
-/** A uid that is too long for an id is hashed: cut, two of them could become one. */
-export const idOfUid = (uid: string): string =>
-  textFault(uid) === null ? uid : hash('sha256', uid)
 
 /** One level for each service, so that `logs.*` matches them all, and no name is a pattern. */
 function topicOf(service: string): string {
@@ -80,18 +73,3 @@ const optional = (name: string, text: string): string =>
 /** An id of zeros means that there is none. */
 const traceMember = (name: string, id: string): string =>
   /[^0]/.test(id) ? optional(name, id) : ''
-
-/** Most records of a request share their second, and toISOString() is slow. */
-const last = { second: -1n, text: '' }
-
-/** With 3, 6 or 9 decimals, as many as the time has. */
-function instantOf(timeNs: bigint): string {
-  const second = timeNs / NS_PER_SECOND
-  if (second !== last.second) {
-    last.second = second
-    last.text = new Date(Number(second) * 1_000).toISOString().slice(0, -'000Z'.length)
-  }
-  const ns = Number(timeNs % NS_PER_SECOND)
-  const decimals = ns % 1_000_000 === 0 ? 3 : ns % 1_000 === 0 ? 6 : 9
-  return `${last.text}${String(ns).padStart(9, '0').slice(0, decimals)}Z`
-}

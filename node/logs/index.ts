@@ -1,4 +1,4 @@
-// Takes logs from OpenTelemetry's exporters and the Collector, and stores each record as an event.
+// Takes logs in three protocols, and stores each record as an event.
 
 import type { Capability } from '../http/capability.ts'
 import { Receiver } from './receiver.ts'
@@ -6,9 +6,9 @@ import { logsRoutes } from './routes.ts'
 import { Tally } from './tally.ts'
 
 export const logs: Capability = {
-  tags: { logs: 'Logs from OpenTelemetry, over OTLP/HTTP.' },
+  tags: { logs: "Logs: OTLP/HTTP, Loki's push API, and plain lines." },
   open(node) {
     const tally = new Tally(node)
-    return { routes: logsRoutes(new Receiver(node, tally)), metrics: tally.metrics() }
+    return { routes: logsRoutes(node, new Receiver(node, tally)), metrics: tally.metrics() }
   },
 }

@@ -1,17 +1,24 @@
-// Turns the body of POST /v1/logs into batches of events, each small enough for one log entry.
+// Turns the body of a request with logs into batches of events, each small enough for one log entry.
 //
 // Every event repeats its resource, so a small body can unfold into many bytes. They are
 // estimated before any is copied, so such a body is refused quickly.
 
-import { hash, randomBytes } from 'node:crypto'
 import type { RequestLimits } from '../../client/contract/limits.ts'
+import { TimeReader } from '../../client/contract/log-time.ts'
+import type { Dedup } from '../../client/contract/logs.ts'
+import { TimeZone } from '../../client/contract/time-zone.ts'
 import { SekaliError } from '../../client/errors.ts'
 import type { Reader } from '../admission/reading.ts'
-import { BatchWriter } from '../ingest/batch-writer.ts'
-import { decodeJson } from './decode-json.ts'
-import { decodeProtobuf } from './decode-protobuf.ts'
-import { type Decoding, LogRecord, type ResourceLogs } from './decoded.ts'
-import { EventMaker, idOfUid } from './event-maker.ts'
+import { BatchWriter, type MadeEvent } from '../ingest/batch-writer.ts'
+import { type Decoding, type FieldNames, LogRecord, type ResourceLogs } from './decoded.ts'
+import { fieldsInBody } from './decoders/line-record.ts'
+import { decodeJsonLines, decodeLines } from './decoders/lines.ts'
+import { decodeLokiJson, decodeLokiProtobuf } from './decoders/loki.ts'
+import { decodeOtlpJson } from './decoders/otlp-json.ts'
+import { decodeOtlpProtobuf } from './decoders/otlp-protobuf.ts'
+import { EventMaker } from './event-maker.ts'
+import { RecordIds } from './record-ids.ts'
+import { unsnappy } from './snappy.ts'
 import { Unfit, ValueLimits } from './values.ts'
 
 /** A batch ends before it exceeds this size, unless it has only one event. */
@@ -26,16 +33,29 @@ const JSON_OVERHEAD_BYTES = 36
 const LOGS_SCOPES_MAX = 100_000
 /** From protobuf to JSON, as with bytes in base64. */
 const USUAL_GROWTH_MAX = 1.5
-const ID_BYTES = 16
 
-export type Encoding = 'protobuf' | 'json'
+const DECODERS = {
+  'otlp-protobuf': decodeOtlpProtobuf,
+  'otlp-json': decodeOtlpJson,
+  'loki-snappy': decodeLokiProtobuf,
+  'loki-json': decodeLokiJson,
+  'json-lines': decodeJsonLines,
+  lines: decodeLines,
+}
 
-export interface LogsOptions {
+export type Format = keyof typeof DECODERS
+
+/** The parameters of the request. */
+export interface Settings extends FieldNames {
+  readonly topic?: string | undefined
+  readonly dedup?: Dedup | undefined
+  readonly zone?: string | undefined
+}
+
+export interface LogsOptions extends Settings {
   readonly limits: Omit<RequestLimits, 'jsonDepthMax'>
   readonly receivedAtMs: number
-  readonly encoding: Encoding
-  readonly topic: string | null
-  readonly deduplicates: boolean
+  readonly format: Format
   /** For all events together, in the log. */
   readonly unfoldedBytesMax: number
 }
@@ -60,11 +80,14 @@ export const LOGS_READER: Reader<LogsOptions, ReadLogs> = {
 }
 
 /** Throws `batch_too_large` if the events exceed `unfoldedBytesMax`. */
-function readLogs(body: Uint8Array, options: LogsOptions): ReadLogs {
+function readLogs(sent: Uint8Array, options: LogsOptions): ReadLogs {
+  const { format, zone = 'UTC', receivedAtMs, unfoldedBytesMax } = options
+  const body = format === 'loki-snappy' ? unsnappy(sent) : sent
   const limits = new ValueLimits(options.limits.eventBytesMax)
-  const decode = options.encoding === 'json' ? decodeJson : decodeProtobuf
-  const decoded = decode(body, { limits, count: counter(options.unfoldedBytesMax, body.length) })
-  return new Batcher(body, options, limits).batch(decoded)
+  const times = new TimeReader({ zone: new TimeZone(zone), nowMs: () => receivedAtMs })
+  const count = counter(unfoldedBytesMax, body.length)
+  const decoded = DECODERS[format](body, { limits, times, names: options, count })
+  return new Batcher(new RecordIds(body, options.dedup), options, limits).batch(decoded)
 }
 
 /**
@@ -92,24 +115,22 @@ class Batcher {
   readonly #rejected: Rejected = { count: 0, reason: '' }
   readonly #options: LogsOptions
   readonly #values: ValueLimits
-  readonly #requestId: string
-  #randomId: string | null = null
+  readonly #ids: RecordIds
   /** Of the record in the request, over all resources and scopes. */
   #index = 0
   #bytes = 0
 
-  constructor(body: Uint8Array, options: LogsOptions, values: ValueLimits) {
+  constructor(ids: RecordIds, options: LogsOptions, values: ValueLimits) {
     this.#options = options
     this.#values = values
-    this.#requestId = hash('sha256', body).slice(0, 2 * ID_BYTES)
+    this.#ids = ids
   }
 
   batch(decoded: readonly ResourceLogs[]): ReadLogs {
-    const { limits, topic, receivedAtMs } = this.#options
+    const { topic = null, receivedAtMs } = this.#options
     const { isCanonical } = this.#values
     const writer = new BatchWriter(this.#estimate(decoded))
     const arrival = new Date(receivedAtMs).toISOString()
-    const bytesMax = limits.eventBytesMax - JSON_OVERHEAD_BYTES
     for (const { resource, scopes } of decoded) {
       const maker = resource instanceof Unfit ? resource : new EventMaker(resource, topic, arrival)
       for (const { scope, records } of scopes) {
@@ -119,10 +140,7 @@ class Batcher {
           maker.setScope(scope)
           for (const record of records) {
             if (record instanceof Unfit) this.#reject(record)
-            else
-              this.#note(
-                writer.append(maker.make(record, this.#idOf(record), isCanonical), bytesMax),
-              )
+            else this.#append(writer, maker.make(record, isCanonical), record)
           }
         }
       }
@@ -152,22 +170,12 @@ class Batcher {
     )
   }
 
-  /**
-   * A retry has the same bytes, while equal lines differ in their index. Without any time, two
-   * requests can be equal without being a retry.
-   */
-  #idOf({ uid, timeNs, observedTimeNs }: LogRecord): string {
-    const { deduplicates } = this.#options
-    if (deduplicates && uid !== '') return idOfUid(uid)
-    if (deduplicates && (timeNs !== 0n || observedTimeNs !== 0n))
-      return `${this.#requestId}-${this.#index}`
-    this.#randomId ??= randomBytes(ID_BYTES).toString('hex')
-    return `${this.#randomId}-${this.#index}`
-  }
-
-  /** `size`: of the event that was just written, or 0 if it was too large. */
-  #note(size: number): void {
+  #append(writer: BatchWriter, event: MadeEvent, record: LogRecord): void {
     const { unfoldedBytesMax, limits } = this.#options
+    const id = this.#ids.of(record, this.#index, event.payload)
+    const fields = fieldsInBody(record.body, this.#values)
+    const bytesMax = limits.eventBytesMax - JSON_OVERHEAD_BYTES
+    const size = writer.append(event, id, bytesMax, fields && `"fields":${fields}`)
     if (size === 0) {
       this.#reject(this.#values.tooLarge)
       return

@@ -1,4 +1,4 @@
-// Handles POST /v1/logs: reads the body, decodes it, and stores its batches one after the other.
+// Handles a request with logs, in any protocol: reads the body, decodes it, and stores its batches one after the other.
 
 import type { Context } from 'hono'
 import { LOGS_BODY_BYTES_DEFAULT, LOGS_UNFOLDED_BYTES_MAX } from '../../client/contract/logs.ts'
@@ -6,14 +6,14 @@ import { SekaliError } from '../../client/errors.ts'
 import { free, RequestMemory } from '../admission/memory.ts'
 import { READ_HERE_BYTES_MAX } from '../admission/reading.ts'
 import type { Node } from '../api.ts'
-import { JSON_MEDIA_TYPE } from '../http/answer.ts'
-import { mediaType, readBody } from '../http/body.ts'
+import { bodyTooLarge, readBody } from '../http/body.ts'
 import type { Env } from '../http/env.ts'
 import { Deadline } from '../ingest/deadline.ts'
 import { ingest } from '../ingest/ingest.ts'
 import type { EncodedEvents } from '../machine/events/command.ts'
-import { type Encoding, LOGS_READER, type LogsOptions, type ReadLogs } from './read-logs.ts'
-import { exported, PROTOBUF_MEDIA_TYPE } from './responses.ts'
+import type { Protocol } from './protocols.ts'
+import { type Format, LOGS_READER, type ReadLogs, type Settings } from './read-logs.ts'
+import { unpackedBytesOf } from './snappy.ts'
 import type { Tally } from './tally.ts'
 
 /**
@@ -26,7 +26,10 @@ const LOGS_BODY_MS_MAX = 15_000
 /** About 10 ms of work. A small body that unfolds further is decoded in the other thread, too. */
 const UNFOLD_HERE_BYTES_MAX = 512 * 1024
 
-type Settings = Pick<LogsOptions, 'encoding' | 'topic' | 'deduplicates'>
+interface Body {
+  readonly bytes: Uint8Array
+  readonly unpackedBytes: number
+}
 
 export class Receiver {
   readonly #node: Node
@@ -37,9 +40,9 @@ export class Receiver {
     this.#node = node
   }
 
-  async receive(c: Context<Env>, settings: Omit<Settings, 'encoding'>): Promise<Response> {
+  async receive(c: Context<Env>, protocol: Protocol, settings: Settings): Promise<Response> {
     const node = this.#node
-    const encoding = encodingOf(c.env.incoming.headers['content-type'])
+    const format = protocol.formatOf(c.env.incoming.headers)
     const commitMs = Math.min(LOGS_STALL_MS_MAX, node.publishDeadlineMs)
     const deadline = new Deadline(node, () => node.monotonicMs() + commitMs)
     // The events count until their proposals have ended, also if the response has left before.
@@ -48,8 +51,7 @@ export class Receiver {
 
     const storing = ingest(node, c.get('caller'), {
       read: async () => {
-        const body = await this.#body(c.env, deadline)
-        logs = await this.#decode(body, { ...settings, encoding })
+        logs = await this.#decode(await this.#body(c.env, format, deadline), format, settings)
         node.memory.of(c.env.outgoing).giveBack()
         held.take(logs.bytes.length)
         return batchesOf(logs)
@@ -62,10 +64,10 @@ export class Receiver {
 
     const batches = await deadline.guard(storing)
     this.#tally.acknowledged(batches, logs!.rejected)
-    return exported(encoding, logs!.rejected)
+    return protocol.respond(format, logs!.rejected)
   }
 
-  #body(env: Env['Bindings'], deadline: Deadline): Promise<Uint8Array> {
+  async #body(env: Env['Bindings'], format: Format, deadline: Deadline): Promise<Body> {
     const { memory, limits, monotonicMs } = this.#node
     const lastMs = monotonicMs() + LOGS_BODY_MS_MAX
     const advanced = (): void =>
@@ -74,13 +76,27 @@ export class Receiver {
     env.incoming.on('data', advanced).once('end', () => deadline.lift())
     // A body is held packed and unpacked. One that can never fit would be retried for ever.
     const bodyBytesMax = Math.min(limits.logsBodyBytesMax, Math.floor(memory.bytesMax / 2))
-    return readBody({ memory, limits: { ...limits, bodyBytesMax } }, env)
+    const isSnappy = format === 'loki-snappy'
+    // Some senders name snappy as the coding, and some do not. The reader unpacks it.
+    const coding = env.incoming.headers['content-encoding']?.replace(
+      isSnappy ? /^snappy$/i : '',
+      '',
+    )
+    const bytes = await readBody({ memory, limits: { ...limits, bodyBytesMax } }, env, coding)
+    if (!isSnappy) return { bytes, unpackedBytes: bytes.length }
+    const unpackedBytes = unpackedBytesOf(bytes)
+    if (unpackedBytes > bodyBytesMax) throw bodyTooLarge(bodyBytesMax)
+    return { bytes, unpackedBytes }
   }
 
-  async #decode(body: Uint8Array, settings: Settings): Promise<ReadLogs> {
+  async #decode(
+    { bytes: body, unpackedBytes }: Body,
+    format: Format,
+    settings: Settings,
+  ): Promise<ReadLogs> {
     const { reading, limits, memory, wallMs } = this.#node
-    const options = { ...settings, limits, receivedAtMs: wallMs() }
-    if (body.length <= READ_HERE_BYTES_MAX) {
+    const options = { ...settings, format, limits, receivedAtMs: wallMs() }
+    if (unpackedBytes <= READ_HERE_BYTES_MAX) {
       try {
         const unfoldedBytesMax = UNFOLD_HERE_BYTES_MAX
         return await reading.read(LOGS_READER, body, { ...options, unfoldedBytesMax })
@@ -93,17 +109,6 @@ export class Receiver {
     const unfoldedBytesMax = Math.min(Math.floor(scale * LOGS_UNFOLDED_BYTES_MAX), memory.bytesMax)
     return reading.readElsewhere(LOGS_READER, body, { ...options, unfoldedBytesMax })
   }
-}
-
-function encodingOf(contentType: string | undefined): Encoding {
-  // Protobuf has no charset, but some HTTP libraries add their default to every type.
-  if (/^application\/(?:x-)?protobuf *(?:;|$)/i.test(contentType ?? '')) return 'protobuf'
-  if (mediaType(contentType) === JSON_MEDIA_TYPE) return 'json'
-  throw new SekaliError(
-    'unsupported_media_type',
-    `/v1/logs takes OTLP/HTTP with the content-type ${PROTOBUF_MEDIA_TYPE} or ${JSON_MEDIA_TYPE}`,
-    { field: 'content-type' },
-  )
 }
 
 function batchesOf({ bytes, batches }: ReadLogs): EncodedEvents[] {

@@ -1,4 +1,4 @@
-// The responses of OTLP/HTTP, in the encoding of the request.
+// The responses of OTLP/HTTP, in the encoding of the request. The other protocols have them in JSON.
 
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
 import type { MiddlewareHandler } from 'hono'
@@ -6,7 +6,7 @@ import { SekaliError } from '../../client/errors.ts'
 import { JSON_MEDIA_TYPE, responseOf } from '../http/answer.ts'
 import type { Env } from '../http/env.ts'
 import { problemOf } from '../http/problems.ts'
-import type { Encoding, Rejected } from './read-logs.ts'
+import type { Rejected } from './read-logs.ts'
 
 export const PROTOBUF_MEDIA_TYPE = 'application/x-protobuf'
 
@@ -18,7 +18,7 @@ const RPC_CODES: Readonly<Record<number, number>> = { 401: 16, 403: 7, 421: 9, 5
 const PASSING_STATUSES: readonly number[] = [408, 429, 500]
 
 /** An ExportLogsServiceResponse. */
-export function exported(encoding: Encoding, { count, reason }: Rejected): Response {
+export function exported(encoding: 'protobuf' | 'json', { count, reason }: Rejected): Response {
   if (encoding === 'json') {
     const partialSuccess = { rejectedLogRecords: String(count), errorMessage: reason }
     return responseOf({ body: JSON.stringify(count === 0 ? {} : { partialSuccess }) })
@@ -37,7 +37,8 @@ export const errorsAsStatus: MiddlewareHandler<Env> = async (c, next) => {
   const status = PASSING_STATUSES.includes(problem.status) ? 503 : problem.status
   const code = RPC_CODES[status] ?? INVALID_ARGUMENT
   const message = `${problem.code}: ${problem.detail}`
-  const isProtobuf = /protobuf/i.test(c.env.incoming.headers['content-type'] ?? '')
+  const isProtobuf =
+    c.req.path === '/v1/logs' && /protobuf/i.test(c.env.incoming.headers['content-type'] ?? '')
 
   const headers = Object.fromEntries(c.res.headers)
   headers['content-type'] = isProtobuf ? PROTOBUF_MEDIA_TYPE : JSON_MEDIA_TYPE

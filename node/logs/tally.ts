@@ -38,7 +38,7 @@ export class Tally {
       if (firstConflict === undefined) continue
       const { topic, event_id } = firstConflict
       const facts = { records: conflicts, topic, event_id }
-      this.#log.warn('log records were dropped, because others have their log.record.uid', facts)
+      this.#log.warn('log records were dropped, because others have their id', facts)
     }
     this.#records.rejected += count
     if (count > 0) this.#log.warn('log records were rejected', { records: count, detail: reason })
@@ -59,7 +59,7 @@ export class Tally {
   metrics(): Metrics {
     return {
       sekali_logs_records_total: counter(
-        'Records that this node acknowledged at POST /v1/logs. Rejected ones were too large or deep, and conflicts had the uid of another record: both are lost.',
+        'Records that this node acknowledged, in any protocol for logs. Rejected ones were too large or deep, and conflicts had the uid of another record: both are lost.',
         () => by('outcome', Object.entries(this.#records), (entry) => entry),
       ),
       sekali_logs_refusals_total: counter(
@@ -73,10 +73,11 @@ export class Tally {
 function isForLogs({ method, path, headers, code }: Refused): boolean {
   // An exporter that defaults to gRPC opens HTTP/2 with this method.
   if (method === 'PRI') return true
-  if (/\/v1\/logs\/?$/i.test(path)) return !path.startsWith('/events/')
+  if (/\/(?:v1\/logs|v1\/lines|(?:v1|prom)\/push)\/?$/i.test(path))
+    return !path.startsWith('/events/')
   // An exporter whose URL lacks the path.
   const isAstray = code === 'not_found' || code === 'method_not_allowed' || code === 'wrong_host'
-  const isExporter = /protobuf|otlp|opentelemetry/i.test(
+  const isExporter = /protobuf|otlp|opentelemetry|fluent-bit|vector\//i.test(
     `${headers['content-type']} ${headers['user-agent']}`,
   )
   return method === 'POST' && isAstray && isExporter && !/\/v1\/(?:traces|metrics)$/.test(path)

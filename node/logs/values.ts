@@ -1,4 +1,4 @@
-// Renders OTLP's AnyValue as plain JSON text, for both decoders. It is text from the start, so a
+// Renders the values of log records as plain JSON text, for all decoders. It is text from the start, so a
 // 64-bit integer keeps its digits and `__proto__` is a key like any other.
 //
 // Lists are joined at their end. V8 keeps a string that grows piece by piece as a tree of the pieces,
@@ -31,8 +31,14 @@ export class Attributes extends Map<string, string> {
 
   /** A string or a number, as a name. Anything else is ''. */
   name(key: string): string {
-    const value = this.get(`"${key}"`) ?? ''
-    if (value.startsWith('"')) return JSON.parse(value)
+    return this.text(`"${key}"`)
+  }
+
+  /** The same for a key that is JSON already. */
+  text(key: string): string {
+    const value = this.get(key)
+    if (value === undefined) return ''
+    if (value.startsWith('"')) return value.includes('\\') ? JSON.parse(value) : value.slice(1, -1)
     return /^-?\d/.test(value) ? value : ''
   }
 }
@@ -95,8 +101,18 @@ export class ValueLimits {
   }
 
   /** A character takes at least a byte. The exact size is checked for the whole event. */
+  fits(text: string): boolean {
+    return text.length <= this.#bytesMax
+  }
+
   fitting(text: string): string {
-    if (text.length > this.#bytesMax) throw this.tooLarge
+    if (!this.fits(text)) throw this.tooLarge
+    return text
+  }
+
+  /** A number as it was written, or true, false or null. */
+  literal(text: string): string {
+    if (/^-?\d/.test(text) && String(Number(text)) !== text) this.isCanonical = false
     return text
   }
 

@@ -3,6 +3,7 @@
 
 import { createHmac } from 'node:crypto'
 import { deflateSync, gzipSync, zstdCompressSync } from 'node:zlib'
+import { snappyCompressor } from 'hysnappy'
 import { ClientsFileError, readClients } from '../../client/contract/clients-file.ts'
 import { HooksFileError, readHooks } from '../../client/contract/hooks-file.ts'
 import { REQUEST_LIMITS as limits } from '../../client/contract/limits.ts'
@@ -17,6 +18,7 @@ import { queryReader } from '../../node/http/query.ts'
 import { readCloudEventData, readCloudEvents } from '../../node/ingest/read-cloud-events.ts'
 import { readPublish } from '../../node/ingest/read-publish.ts'
 import { LOGS_READER } from '../../node/logs/read-logs.ts'
+import { unsnappy } from '../../node/logs/snappy.ts'
 import { EventCursor } from '../../node/machine/events/command.ts'
 import { EventFilter } from '../../node/machine/search/event-filter.ts'
 import { SummaryBuilder } from '../../node/machine/search/summary.ts'
@@ -50,6 +52,7 @@ export interface Target {
   ) => Error
 }
 
+const snappy = snappyCompressor()
 const MIB = 1024 * 1024
 const HEAD_BYTES = 16 * 1024
 const options = { limits, receivedAtMs: 0 }
@@ -66,14 +69,22 @@ const OTLP_JSON = `{"resourceLogs":[{"resource":{"attributes":${PAIRS}},"scopeLo
 const pairs = (field: number) => `${field}{1{service.name},2{1{a}}},${field}{1{b}},${field}{}`
 const OTLP_PROTOBUF = `1{1{${pairs(1)}},2{1{1{s},${pairs(3)}},2{\x09\x01\0\0\0\0\0\0\x18,\x10\x11,3{warn},9{id},f{other},${pairs(6)},5{5{1{1{a\x01\xff}},1{\x18\x07},1{7{b}},1{},1{6{${pairs(1)}}}}}},2{}}}`
 
-const logs = (encoding) => (bytes) =>
-  LOGS_READER.read(bytes, {
-    ...options,
-    encoding,
-    topic: null,
-    deduplicates: true,
-    unfoldedBytesMax: 64 * MIB,
-  })
+const LOKI_JSON = String.raw`{"streams":[{"stream":{"app":"a","level":"warn"},"values":[["1767225600000000001","{\"msg\":\"a\",\"n\":[1.50,{}]}",{"n":"1"}],[1767225600,"a=b c=\"d\""]]},{"entries":[{"ts":"2026-01-01T00:00:00Z","line":"ERROR a"}],"labels":"{a=\"b\",c=\"d\"}"}]}`
+const LOKI_PROTOBUF = `1{1{a="b", job="c"},2{1{\x08\x01,\x10\x02},2{WARN a\xff},3{1{a},2{b}}},2{2{a=b c=d}},2{}}`
+const LINES = [
+  `{"time":"2026-03-04 10:00:00,123","msg":"a","e":{"id":504},"data":${PAYLOAD}}`,
+  'ts=1772618400.5 level=info msg="a \\"b\\""',
+  '<34>Mar  4 10:00:00 web-1 sshd[7]: error: a',
+  '\tat a.b(c.java:1)',
+  '10.0.0.1 - a [04/Mar/2026:10:00:00 +0700] "GET / HTTP/1.1" 200',
+  '2026-03-04T10:00:00.5Z stderr F {"level":50,"line":7}',
+  String.raw`{"log":"[Wed Mar 04 10:00:00 2026] [error] a\n","stream":"stdout","time":"2026-03-04T10:00:00Z"}`,
+].join('\r\n')
+
+const logs =
+  (format, settings = {}) =>
+  (bytes) =>
+    LOGS_READER.read(bytes, { ...options, ...settings, format, unfoldedBytesMax: 64 * MIB })
 
 const hook = {
   name: 'a',
@@ -96,7 +107,7 @@ const webhook = (coding?: string, pack?: Target['pack']): Target => ({
 
 const readQuery = queryReader(eventsQuerySchema)
 const QUERY =
-  '?topic=a.*&where=status:504&where=a.id:1.0e1&contains=%C3%A9/a&since=2025-01-01T00:00:00.5Z&limit=10'
+  '?topic=a.*&where=status:504&where=a.id:1.0e1&contains=%C3%A9/a&since=2025-01-01T00:00:00.5Z&limit=10&q=level:%3E=warn+host:a'
 
 /** Stores an event, summarizes it, and tries each filter of the query by itself. */
 function search(event: Buffer, query: string): void {
@@ -106,9 +117,10 @@ function search(event: Buffer, query: string): void {
   summary.begin()
   summary.add(cursor)
   summary.finish()
-  const { where = [], contains = [], ...others } = filtersOf(readQuery(query))
+  const { where = [], contains = [], terms = [], ...others } = filtersOf(readQuery(query))
   const each = [
     ...where.map((one) => ({ where: [one] })),
+    ...terms.map((one) => ({ terms: [one] })),
     ...contains.map((one) => ({ contains: [one] })),
   ]
   for (const filters of [others, ...each]) {
@@ -154,12 +166,36 @@ export const TARGETS: Readonly<Record<string, Target>> = {
       }
     },
   },
-  'otlp-json': { samples: [OTLP_JSON], bytesMax: 20 * MIB, parse: logs('json') },
+  'otlp-json': { samples: [OTLP_JSON], bytesMax: 20 * MIB, parse: logs('otlp-json') },
   'otlp-protobuf': {
     samples: [OTLP_PROTOBUF],
     bytesMax: 20 * MIB,
     encode: protobuf,
-    parse: logs('protobuf'),
+    parse: logs('otlp-protobuf'),
+  },
+  'loki-json': {
+    samples: [LOKI_JSON],
+    bytesMax: 20 * MIB,
+    parse: logs('loki-json', { dedup: 'line' }),
+  },
+  'loki-protobuf': {
+    samples: [LOKI_PROTOBUF],
+    bytesMax: 20 * MIB,
+    encode: protobuf,
+    pack: (bytes) => Buffer.from(snappy(bytes)),
+    parse: logs('loki-snappy'),
+  },
+  snappy: {
+    // A literal, and copies with offsets of one, two and four bytes.
+    samples: ['\x10\x0cabcd\x01\x04\x0e\x04\0\x0f\x04\0\0\0'],
+    encode: (text) => Buffer.from(text, 'latin1'),
+    parse: unsnappy,
+  },
+  lines: { samples: [LINES], bytesMax: 20 * MIB, parse: logs('lines', { zone: 'Europe/Berlin' }) },
+  'json-lines': {
+    samples: [`[${LINES.split('\r')[0]},"a"]{"e":{"t":1772618400}}`],
+    bytesMax: 20 * MIB,
+    parse: logs('json-lines', { id: 'e.id', time: 'e.t', message: 'data.a' }),
   },
   webhook: webhook(),
   gzip: webhook('gzip', gzipSync),

@@ -28,7 +28,7 @@ const ARRIVAL = '2026-05-05T05:05:05.000Z'
 
 function read(body: Uint8Array | string, encoding: Encoding, more: Partial<LogsOptions> = {}) {
   const { bytes, batches, rejected } = LOGS_READER.read(Buffer.from(body), {
-    ...{ encoding, topic: null, deduplicates: true, limits: REQUEST_LIMITS },
+    ...{ format: `otlp-${encoding}`, limits: REQUEST_LIMITS },
     ...{ receivedAtMs: Date.parse(ARRIVAL), unfoldedBytesMax: 8 * MIB, ...more },
   })
   const cursor = new EventCursor(
@@ -145,10 +145,10 @@ describe.each(ENCODINGS)('in %s', (encoding) => {
 
     expect(twice(equal)).toBe(4)
     expect(ids(equal)).not.toContain(ids(requestOf([line('a')]))[0])
-    expect(twice(equal, { deduplicates: false })).toBe(8)
+    expect(twice(equal, { dedup: 'off' })).toBe(8)
     expect(twice(requestOf([{}, line('a')]))).toBe(3)
     expect(ids(requestOf([withUid('u-1'), withUid(long)]))).toEqual(['u-1', hash('sha256', long)])
-    expect(twice(requestOf([withUid('u-1')]), { deduplicates: false })).toBe(2)
+    expect(twice(requestOf([withUid('u-1')]), { dedup: 'off' })).toBe(2)
   })
 
   test('records that are too deep or too large are rejected, and the others kept', () => {

@@ -1,7 +1,7 @@
 // Decodes an ExportLogsServiceRequest in OTLP's JSON: protobuf's JSON mapping, but with trace and
 // span ids in hex. Like the Collector, it also takes field names in snake_case and names of enums.
 
-import { SekaliError } from '../../client/errors.ts'
+import { SekaliError } from '../../../client/errors.ts'
 import {
   type Decode,
   type Decoding,
@@ -12,9 +12,8 @@ import {
   resourceOf,
   type Scope,
   type ScopeLogs,
-} from './decoded.ts'
-import { JsonReader } from './json-reader.ts'
-import { SEVERITY_NAMES } from './severity.ts'
+} from '../decoded.ts'
+import { SEVERITY_NAMES } from '../severity.ts'
 import {
   Attributes,
   doubleJson,
@@ -22,17 +21,14 @@ import {
   Items,
   NO_ATTRIBUTES,
   quoted,
-  Unfit,
   type ValueLimits,
-} from './values.ts'
+} from '../values.ts'
+import { type JsonReader, PLAIN, readJson } from './json-reader.ts'
 
-/** It drops a byte order mark, and bytes that are not UTF-8 become U+FFFD. */
-const UTF8 = new TextDecoder()
 const FIELD_NAME_LENGTH_MAX = 32
 const INTEGER = /^-?\d{1,20}$/
 const DOUBLE = /^(?:-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?|NaN|-?Infinity)$/
 
-const PLAIN = String.raw`"[ !#-[\]-\uffff]*"`
 /** A string, a short integer or a boolean, as exporters write them. One match is faster than ten tokens. */
 const USUAL_KEY_VALUE = new RegExp(
   String.raw`\{"key":(${PLAIN}),"value":\{"(?:stringValue":(${PLAIN})|` +
@@ -40,18 +36,16 @@ const USUAL_KEY_VALUE = new RegExp(
   'y',
 )
 
-export const decodeJson: Decode = (body, decoding) => {
-  refuseOtherEncoding(body)
-  return new JsonDecoder(UTF8.decode(body), decoding).request()
-}
+export const decodeOtlpJson: Decode = (body, decoding) =>
+  readJson(body, 'OTLP logs', (json) => new JsonDecoder(json, decoding).request())
 
 class JsonDecoder {
   readonly #json: JsonReader
   readonly #limits: ValueLimits
   readonly #count: Decoding['count']
 
-  constructor(text: string, { limits, count }: Decoding) {
-    this.#json = new JsonReader(text)
+  constructor(json: JsonReader, { limits, count }: Decoding) {
+    this.#json = json
     this.#limits = limits
     this.#count = count
   }
@@ -59,7 +53,7 @@ class JsonDecoder {
   request(): ResourceLogs[] {
     const json = this.#json
     const all: ResourceLogs[] = []
-    if (Number.isNaN(json.peek())) return all
+    if (json.isAtEnd) return all
     const met = { logs: false, other: false }
     for (let field = this.#first(); field !== null; field = this.#next()) {
       met[field === 'resourceLogs' ? 'logs' : 'other'] = true
@@ -74,7 +68,6 @@ class JsonDecoder {
         all.push(logs)
       }
     }
-    if (!Number.isNaN(json.peek())) json.fail('nothing more')
     // Unknown fields are ignored. But a 200 for traces, or for a plain event, would hide their loss.
     if (met.other && !met.logs) {
       throw new SekaliError('malformed_body', 'the body is not OTLP logs: it has no resourceLogs')
@@ -86,7 +79,7 @@ class JsonDecoder {
     const logs: ResourceLogs = { resource: NO_RESOURCE, scopes: [] }
     for (let field = this.#first(); field !== null; field = this.#next()) {
       if (field === 'resource') {
-        logs.resource = this.#orUnfit(() =>
+        logs.resource = this.#json.orUnfit(() =>
           resourceOf(this.#wrappedKeyValues('attributes', FIELD_LEVEL)),
         )
       } else if (field === 'scopeLogs') {
@@ -104,10 +97,10 @@ class JsonDecoder {
   #scopeLogs(): ScopeLogs {
     const logs: ScopeLogs = { scope: emptyScope(), records: [] }
     for (let field = this.#first(); field !== null; field = this.#next()) {
-      if (field === 'scope') logs.scope = this.#orUnfit(() => this.#scope())
+      if (field === 'scope') logs.scope = this.#json.orUnfit(() => this.#scope())
       else if (field === 'logRecords') {
         for (let more = this.#json.firstItem(); more; more = this.#json.nextItem()) {
-          const record = this.#orUnfit(() => this.#record())
+          const record = this.#json.orUnfit(() => this.#record())
           this.#count(record)
           logs.records.push(record)
         }
@@ -242,19 +235,6 @@ class JsonDecoder {
   #next(): string | null {
     return camelCase(this.#json.nextKey())
   }
-
-  /** Reads one message, or skips it. */
-  #orUnfit<Message>(read: () => Message): Message | Unfit {
-    const start = this.#json.at
-    try {
-      return read()
-    } catch (error) {
-      if (!(error instanceof Unfit)) throw error
-      this.#json.at = start
-      this.#json.skip()
-      return error
-    }
-  }
 }
 
 function camelCase(key: string | null): string | null {
@@ -265,12 +245,3 @@ function camelCase(key: string | null): string | null {
 /** Encoders that follow protobuf's mapping, and not OTLP's, send base64. Its padding gives it away. */
 const hexOf = (id: string): string =>
   id.endsWith('=') ? Buffer.from(id, 'base64').toString('hex') : id.toLowerCase()
-
-function refuseOtherEncoding([first, second]: Uint8Array): void {
-  if (first === 0x1f && second === 0x8b) {
-    throw new SekaliError('malformed_json', 'the body is compressed; add `content-encoding: gzip`')
-  }
-  if (first === 0xff || first === 0xfe || first === 0 || second === 0) {
-    throw new SekaliError('malformed_json', 'the body is UTF-16 or binary; send JSON in UTF-8')
-  }
-}

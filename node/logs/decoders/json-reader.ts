@@ -1,24 +1,70 @@
 // A pull parser for JSON. JSON.parse would round 64-bit integers, and would build a tree of
 // hundreds of megabytes from 20 MiB of brackets before anything could be refused.
 
-import { SekaliError } from '../../client/errors.ts'
+import { SekaliError } from '../../../client/errors.ts'
+import { Unfit } from '../values.ts'
 
 const SPACE = /[ \t\r\n]*/y
-const PLAIN_STRING = /"[ !#-[\]-\uffff]*"/y
+/** A string without escapes. */
+export const PLAIN = String.raw`"[ !#-[\]-\uffff]*"`
+const PLAIN_STRING = new RegExp(PLAIN, 'y')
 const LITERAL = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null/y
-const QUOTE = 0x22
+export const QUOTE = 0x22
 const COMMA = 0x2c
 const COLON = 0x3a
-const OPEN_BRACKET = 0x5b
+export const OPEN_BRACKET = 0x5b
 const BACKSLASH = 0x5c
 const CLOSE_BRACKET = 0x5d
 const LOWER_N = 0x6e
-const OPEN_BRACE = 0x7b
-const CLOSE_BRACE = 0x7d
+export const OPEN_BRACE = 0x7b
+export const CLOSE_BRACE = 0x7d
+
+/** It drops a byte order mark, and bytes that are not UTF-8 become U+FFFD. */
+const UTF8 = new TextDecoder()
+
+/** Like Unfit, it is no Error: every line of a request may only look like JSON. */
+export class Malformed {
+  readonly expected: string
+
+  constructor(expected: string) {
+    this.expected = expected
+  }
+}
+
+/** Reads a whole body. Throws `malformed_json`, which says that the body is not `what`. */
+export function readJson<Value>(
+  body: Uint8Array,
+  what: string,
+  read: (json: JsonReader) => Value,
+): Value {
+  const json = new JsonReader(textOf(body))
+  try {
+    const value = read(json)
+    return json.isAtEnd ? value : json.fail('nothing more')
+  } catch (error) {
+    if (!(error instanceof Malformed)) throw error
+    const offset = Buffer.byteLength(json.since(0))
+    const fault = `at byte ${offset}: ${json.isAtEnd ? 'the text ends, ' : ''}expected ${error.expected}`
+    throw new SekaliError('malformed_json', `the body is not ${what} in JSON, ${fault}`, { offset })
+  }
+}
+
+export function textOf(body: Uint8Array): string {
+  const [first, second] = body
+  if (first === 0x1f && second === 0x8b) {
+    throw new SekaliError('malformed_json', 'the body is compressed; add `content-encoding: gzip`')
+  }
+  if (first === 0xff || first === 0xfe || first === 0 || second === 0) {
+    throw new SekaliError('malformed_json', 'the body is UTF-16 or binary; send it in UTF-8')
+  }
+  return UTF8.decode(body)
+}
 
 export class JsonReader {
   /** An index into the text. */
   at = 0
+  /** Set by who reads an object whole. */
+  hasRepeatedKey = false
   readonly #text: string
 
   constructor(text: string) {
@@ -33,31 +79,52 @@ export class JsonReader {
     return this.#text.charCodeAt(this.at)
   }
 
+  get isAtEnd(): boolean {
+    return Number.isNaN(this.peek())
+  }
+
+  /** The text that was consumed from this index on. */
+  since(start: number): string {
+    return this.#text.slice(start, this.at)
+  }
+
   /** Enters an object, and goes on as `nextKey`. */
   firstKey(): string | null {
-    this.#expect(OPEN_BRACE)
-    return this.#takes(CLOSE_BRACE) ? null : (this.#key() ?? this.nextKey())
+    this.expect(OPEN_BRACE)
+    return this.takes(CLOSE_BRACE) ? null : (this.#key() ?? this.nextKey())
   }
 
   /** The caller then consumes the value. Members that are null count as absent. Null at the end. */
   nextKey(): string | null {
-    while (this.#takes(COMMA)) {
+    while (this.nextMember()) {
       const key = this.#key()
       if (key !== null) return key
     }
-    this.#expect(CLOSE_BRACE)
     return null
+  }
+
+  nextMember(): boolean {
+    if (this.takes(COMMA)) return true
+    this.expect(CLOSE_BRACE)
+    return false
+  }
+
+  /** Consumes its colon, too. */
+  key(): string {
+    const key = this.string()
+    this.expect(COLON)
+    return key
   }
 
   /** Enters an array. True if an item follows, which the caller then consumes. */
   firstItem(): boolean {
-    this.#expect(OPEN_BRACKET)
-    return !this.#takes(CLOSE_BRACKET)
+    this.expect(OPEN_BRACKET)
+    return !this.takes(CLOSE_BRACKET)
   }
 
   nextItem(): boolean {
-    if (this.#takes(COMMA)) return true
-    this.#expect(CLOSE_BRACKET)
+    if (this.takes(COMMA)) return true
+    this.expect(CLOSE_BRACKET)
     return false
   }
 
@@ -107,19 +174,26 @@ export class JsonReader {
     } while (depth > 0)
   }
 
+  /** Reads one value, or skips it. */
+  orUnfit<Value>(read: () => Value): Value | Unfit {
+    const start = this.at
+    try {
+      return read()
+    } catch (error) {
+      if (!(error instanceof Unfit)) throw error
+      this.at = start
+      this.skip()
+      return error
+    }
+  }
+
   fail(expected: string): never {
-    const offset = Buffer.byteLength(this.#text.slice(0, this.at))
-    const end = this.at >= this.#text.length ? 'the text ends, ' : ''
-    const fault = `at byte ${offset}: ${end}expected ${expected}`
-    throw new SekaliError('malformed_json', `the body is not OTLP logs in JSON, ${fault}`, {
-      offset,
-    })
+    throw new Malformed(expected)
   }
 
   /** Null if the value is null, which is consumed then. */
   #key(): string | null {
-    const key = this.string()
-    this.#expect(COLON)
+    const key = this.key()
     if (this.peek() !== LOWER_N) return key
     this.#literal()
     return null
@@ -131,11 +205,11 @@ export class JsonReader {
     return this.#text.slice(start, this.at)
   }
 
-  #expect(code: number): void {
-    if (!this.#takes(code)) this.fail(`"${String.fromCharCode(code)}"`)
+  expect(code: number): void {
+    if (!this.takes(code)) this.fail(`"${String.fromCharCode(code)}"`)
   }
 
-  #takes(code: number): boolean {
+  takes(code: number): boolean {
     if (this.peek() !== code) return false
     this.at += 1
     return true

@@ -1,0 +1,106 @@
+// Makes a log record of a line. If the line is a JSON object or logfmt, its message becomes the body,
+// and its other fields become attributes. Where that would lose a value, the line itself is the body.
+
+import {
+  LEVEL_FIELDS,
+  type Level,
+  levelNamed,
+  MESSAGE_FIELDS,
+} from '../../../client/contract/log-record.mjs'
+import { levelInText, logfmtFields } from '../../../client/contract/log-text.ts'
+import { LogRecord } from '../decoded.ts'
+import {
+  Attributes,
+  FIELD_LEVEL,
+  NO_ATTRIBUTES,
+  quoted,
+  Unfit,
+  type ValueLimits,
+} from '../values.ts'
+import { JsonReader, Malformed, OPEN_BRACE } from './json-reader.ts'
+import { readObject } from './plain-json.ts'
+
+const LEVEL_KEYS = LEVEL_FIELDS.map(quoted)
+const MESSAGE_KEYS = MESSAGE_FIELDS.map(quoted)
+
+export interface Line {
+  readonly text: string
+  /** Null for plain text. */
+  readonly fields: Attributes | null
+  /** Then the fields say less than the text. */
+  readonly hasRepeatedKey: boolean
+}
+
+/** JSON that is broken or too deep is plain text. */
+export function lineOf(text: string, limits: ValueLimits): Line {
+  const json = new JsonReader(limits.fitting(text))
+  try {
+    if (json.peek() === OPEN_BRACE) {
+      const fields = readObject(json, limits, FIELD_LEVEL)
+      if (json.isAtEnd) return { text, fields, hasRepeatedKey: json.hasRepeatedKey }
+    }
+    const pairs = logfmtFields(text)
+    if (pairs !== null) {
+      const fields = new Attributes()
+      for (const [key, value] of pairs) limits.set(fields, quoted(key), quoted(value))
+      return { text, fields, hasRepeatedKey: fields.size < pairs.length }
+    }
+  } catch (error) {
+    if (!(error instanceof Unfit || error instanceof Malformed)) throw error
+  }
+  return { text, fields: null, hasRepeatedKey: false }
+}
+
+interface Context {
+  /** Attributes that came beside the line. */
+  readonly metadata?: Attributes | undefined
+  /** As JSON. By default, the usual ones. */
+  readonly messageKey?: string | undefined
+}
+
+/** It uses up the fields of the line. */
+export function recordOf(line: Line, { metadata = NO_ATTRIBUTES, messageKey }: Context): LogRecord {
+  const { text, fields } = line
+  const record = new LogRecord()
+  let level = levelAmong(metadata) ?? levelAmong(fields ?? NO_ATTRIBUTES)
+  if (fields === null || line.hasRepeatedKey || !merge(fields, metadata)) {
+    level ??= levelInText(text)
+    record.body = quoted(text)
+    record.setAttributes(metadata)
+  } else {
+    const isText = (key: string) => fields.get(key)?.startsWith('"') && !metadata.has(key)
+    const key = messageKey ?? MESSAGE_KEYS.find(isText) ?? ''
+    record.body = fields.get(key) ?? 'null'
+    // A shipper may have wrapped a line of a file: {"log":"ERROR no route"}.
+    if (!record.body.startsWith('"{')) level ??= levelInText(fields.text(key))
+    fields.delete(key)
+    record.setAttributes(fields)
+  }
+  record.setLevel(level)
+  return record
+}
+
+/** False if the two disagree. Metadata is always text, so "7" there agrees with 7. */
+function merge(fields: Attributes, metadata: Attributes): boolean {
+  for (const [key, value] of metadata) {
+    const own = fields.get(key)
+    if (own === undefined) fields.set(key, value)
+    else if (own !== value && quoted(own) !== value) return false
+  }
+  return true
+}
+
+export function levelAmong(attributes: Attributes): Level | undefined {
+  if (attributes.size === 0) return undefined
+  for (const key of LEVEL_KEYS) {
+    const level = attributes.has(key) ? levelNamed(attributes.text(key)) : undefined
+    if (level !== undefined) return level
+  }
+  return undefined
+}
+
+/** The JSON object that a body has as a string, or ''. Its escapes would hide its text from a search. */
+export function fieldsInBody(body: string, limits: ValueLimits): string {
+  if (!body.startsWith('"{') || !limits.fits(body)) return ''
+  return lineOf(JSON.parse(body), limits).fields?.json ?? ''
+}

@@ -1,0 +1,107 @@
+// Decodes the body of POST /v1/lines: lines of JSON, logfmt or plain text, or JSON objects in any layout.
+
+import { TIME_FIELDS } from '../../../client/contract/log-time.ts'
+import {
+  type Decode,
+  type Decoding,
+  emptyScope,
+  type LogRecord,
+  NO_RESOURCE,
+  type ResourceLogs,
+} from '../decoded.ts'
+import { type Attributes, FIELD_LEVEL, quoted, Unfit, type ValueLimits } from '../values.ts'
+import { JsonReader, OPEN_BRACKET, QUOTE, readJson, textOf } from './json-reader.ts'
+import { type Line, lineOf, recordOf } from './line-record.ts'
+import { readObject } from './plain-json.ts'
+
+const TIME_KEYS = TIME_FIELDS.map(quoted)
+/** No line of text begins so. */
+const ARRAY_OR_INDENTED = /^\s*(?:\[\s*\{|\{[ \r]*\n)\s*"/
+
+/** Objects, and arrays of objects or lines, one after the other. */
+export const decodeJsonLines: Decode = (body, decoding) =>
+  readJson(body, 'log records', (json) => {
+    const { limits } = decoding
+    const records = new Records(decoding)
+    const item = (): Line => {
+      if (json.peek() === QUOTE) return lineOf(json.string(), limits)
+      const start = json.at
+      json.hasRepeatedKey = false
+      const fields = readObject(json, limits, FIELD_LEVEL)
+      return { text: json.since(start), fields, hasRepeatedKey: json.hasRepeatedKey }
+    }
+    while (!json.isAtEnd) {
+      const isArray = json.peek() === OPEN_BRACKET
+      for (let more = !isArray || json.firstItem(); more; more = isArray && json.nextItem()) {
+        records.add(json.orUnfit(item))
+      }
+    }
+    return records.all
+  })
+
+/** A broken line of JSON is kept as text, so that it does not cost the others. */
+export const decodeLines: Decode = (body, decoding) => {
+  if (ARRAY_OR_INDENTED.test(textOf(body.subarray(0, 256)))) return decodeJsonLines(body, decoding)
+  const { limits } = decoding
+  const records = new Records(decoding)
+  for (const [line] of textOf(body).matchAll(/[^\r\n]+/g)) {
+    if (line.trim() !== '') records.add(limits.fits(line) ? lineOf(line, limits) : limits.tooLarge)
+  }
+  return records.all
+}
+
+class Records {
+  readonly #records: (LogRecord | Unfit)[] = []
+  readonly #decoding: Decoding
+  readonly #messageKey: string | undefined
+  #previousNs = 0n
+
+  constructor(decoding: Decoding) {
+    const { message } = decoding.names
+    this.#decoding = decoding
+    this.#messageKey = message === undefined ? undefined : quoted(message)
+  }
+
+  get all(): ResourceLogs[] {
+    return [{ resource: NO_RESOURCE, scopes: [{ scope: emptyScope(), records: this.#records }] }]
+  }
+
+  add(line: Line | Unfit): void {
+    const record = line instanceof Unfit ? line : this.#recordOf(line)
+    this.#decoding.count(record)
+    this.#records.push(record)
+  }
+
+  #recordOf(line: Line): LogRecord {
+    const { limits, names } = this.#decoding
+    const timeNs = this.#timeOf(line) || this.#previousNs
+    const id = line.fields && names.id && textAt(line.fields, names.id, limits)
+    const message = line.fields && names.message && textAt(line.fields, names.message, limits)
+    const record = recordOf(line, { messageKey: this.#messageKey })
+    if (message && record.body === 'null') record.body = quoted(message)
+    if (id) record.setUid(id)
+    record.timeNs = timeNs
+    this.#previousNs = timeNs
+    return record
+  }
+
+  #timeOf({ text, fields }: Line): bigint {
+    const { limits, names, times } = this.#decoding
+    if (fields === null) return times.inText(text)
+    if (names.time !== undefined) return times.inField(textAt(fields, names.time, limits))
+    for (const key of TIME_KEYS) {
+      const timeNs = fields.has(key) ? times.inField(fields.text(key)) : 0n
+      if (timeNs !== 0n) return timeNs
+    }
+    return 0n
+  }
+}
+
+/** The string or number at a path such as `event.id`, or ''. A dot steps into an object, or is part of a key. */
+function textAt(fields: Attributes, path: string, limits: ValueLimits): string {
+  const dot = path.indexOf('.')
+  const inner = dot === -1 ? undefined : fields.get(quoted(path.slice(0, dot)))
+  const own = fields.text(quoted(path))
+  if (own !== '' || !inner?.startsWith('{')) return own
+  return textAt(readObject(new JsonReader(inner), limits, FIELD_LEVEL), path.slice(dot + 1), limits)
+}

@@ -1,0 +1,197 @@
+// Decodes a PushRequest of Loki (pkg/push/push.proto), in protobuf or JSON. The labels of a stream are
+// its resource, and the structured metadata of an entry are attributes.
+
+import { WireType } from '@bufbuild/protobuf/wire'
+import { unescaped } from '../../../client/contract/log-text.ts'
+import { SekaliError } from '../../../client/errors.ts'
+import {
+  type Decode,
+  type Decoding,
+  emptyScope,
+  type LogRecord,
+  type ResourceLogs,
+} from '../decoded.ts'
+import {
+  Attributes,
+  FIELD_LEVEL,
+  NO_ATTRIBUTES,
+  quoted,
+  Unfit,
+  type ValueLimits,
+} from '../values.ts'
+import { type JsonReader, QUOTE, readJson } from './json-reader.ts'
+import { levelAmong, lineOf, recordOf } from './line-record.ts'
+import { readObject } from './plain-json.ts'
+import { END, type Fields, ProtobufReader } from './protobuf-reader.ts'
+
+const WHAT = 'a push for Loki'
+const SERVICE_LABELS = ['service_name', 'service', 'app', 'job']
+const SOURCE_LABELS = ['host', 'hostname', 'instance']
+const LABEL = /[{,] ?"?([^\s=,{}"]+)"?="([^"\\]*(?:\\.[^"\\]*)*)"(?=[,}])/y
+const NO_SCOPE = emptyScope()
+
+/** Gathers the streams of one request. Their labels may come after their entries. */
+class Streams {
+  readonly all: ResourceLogs[] = []
+  labels: Attributes | Unfit = NO_ATTRIBUTES
+  #records: (LogRecord | Unfit)[] = []
+  readonly #count: Decoding['count']
+
+  constructor({ count }: Decoding) {
+    this.#count = count
+  }
+
+  add(record: LogRecord | Unfit): void {
+    this.#count(record)
+    this.#records.push(record)
+  }
+
+  endStream(): void {
+    const [labels, records] = [this.labels, this.#records]
+    this.labels = NO_ATTRIBUTES
+    if (records.length === 0) return
+    this.#records = []
+    const level = labels instanceof Unfit ? undefined : levelAmong(labels)
+    for (const record of level ? records : [])
+      if (!(record instanceof Unfit)) record.setLevel(level)
+    const resource = labels instanceof Unfit ? labels : resourceOf(labels)
+    this.#count(resource)
+    this.#count(NO_SCOPE)
+    this.all.push({ resource, scopes: [{ scope: NO_SCOPE, records }] })
+  }
+}
+
+function resourceOf(labels: Attributes) {
+  // winston-loki without labels sends job="undefined".
+  const first = (names: readonly string[]): string =>
+    names.map((name) => labels.name(name)).find((value) => value && value !== 'undefined') ?? ''
+  return { attributes: labels.json, service: first(SERVICE_LABELS), source: first(SOURCE_LABELS) }
+}
+
+/** Of `{a="b", c="d"}`. winston-loki escapes nothing, so a text that does not parse is kept whole, too. */
+function labelsOf(text: string, limits: ValueLimits): Attributes {
+  const labels = new Attributes()
+  let at = 0
+  LABEL.lastIndex = 0
+  for (let match = LABEL.exec(text); match !== null; match = LABEL.exec(text)) {
+    at = LABEL.lastIndex
+    limits.set(labels, quoted(match[1]!), quoted(unescaped(match[2]!)))
+  }
+  if (!/^\{?\}?$/.test(text.slice(at))) limits.set(labels, '"labels"', quoted(text))
+  return labels
+}
+
+function entryOf(
+  timeNs: bigint,
+  line: string,
+  metadata: Attributes | undefined,
+  limits: ValueLimits,
+) {
+  const record = recordOf(lineOf(line, limits), { metadata })
+  record.timeNs = timeNs > 0n && timeNs < 2n ** 64n ? timeNs : 0n
+  return record
+}
+
+const { Varint, LengthDelimited: Sized } = WireType
+const REQUEST: Fields = { 1: Sized }
+/** A stream, and a label of the metadata. */
+const PAIR: Fields = { 1: Sized, 2: Sized }
+const ENTRY: Fields = { 1: Sized, 2: Sized, 3: Sized }
+const TIMESTAMP: Fields = { 1: Varint, 2: Varint }
+
+export const decodeLokiProtobuf: Decode = (body, decoding) => {
+  const { limits } = decoding
+  const reader = new ProtobufReader(body, limits)
+  const streams = new Streams(decoding)
+  return reader.whole(WHAT, (bodyEnd) => {
+    while (reader.next(REQUEST, bodyEnd) !== END) {
+      const end = reader.end()
+      for (let field = reader.next(PAIR, end); field !== END; field = reader.next(PAIR, end)) {
+        if (field === 2) streams.add(reader.orUnfit((end) => protobufEntry(reader, end, limits)))
+        else streams.labels = reader.orUnfit((end) => labelsOf(reader.text('utf8', end), limits))
+      }
+      streams.endStream()
+    }
+    return streams.all
+  })
+}
+
+function protobufEntry(reader: ProtobufReader, end: number, limits: ValueLimits): LogRecord {
+  const { wire } = reader
+  let [timeNs, line] = [0n, '']
+  let metadata: Attributes | undefined
+  for (let field = reader.next(ENTRY, end); field !== END; field = reader.next(ENTRY, end)) {
+    const to = reader.end()
+    if (field === 1) {
+      for (let part = reader.next(TIMESTAMP, to); part !== END; part = reader.next(TIMESTAMP, to)) {
+        timeNs += part === 1 ? BigInt(wire.int64()) * 1_000_000_000n : BigInt(wire.int32())
+      }
+    } else if (field === 2) line = reader.text('utf8', to)
+    else {
+      const label = ['""', '""']
+      for (let part = reader.next(PAIR, to); part !== END; part = reader.next(PAIR, to)) {
+        label[part - 1] = reader.quoted()
+      }
+      metadata ??= new Attributes()
+      limits.set(metadata, label[0]!, label[1]!)
+    }
+  }
+  return entryOf(timeNs, line, metadata, limits)
+}
+
+export const decodeLokiJson: Decode = (body, decoding) =>
+  readJson(body, WHAT, (json) => {
+    const streams = new Streams(decoding)
+    let hasStreams = false
+    for (let key = json.firstKey(); key !== null; key = json.nextKey()) {
+      hasStreams ||= key === 'streams'
+      if (key !== 'streams') json.skip()
+      else
+        for (let more = json.firstItem(); more; more = json.nextItem())
+          jsonStream(json, streams, decoding)
+    }
+    // A 204 for some other JSON would hide its loss.
+    if (hasStreams) return streams.all
+    throw new SekaliError('malformed_body', `the body is not ${WHAT}: it has no streams`)
+  })
+
+/** `labels` and `entries` are the form of Loki before 0.4, which python-logging-loki sends by default. */
+function jsonStream(json: JsonReader, streams: Streams, decoding: Decoding): void {
+  const { limits } = decoding
+  for (let key = json.firstKey(); key !== null; key = json.nextKey()) {
+    if (key === 'stream' || key === 'labels') {
+      streams.labels = json.orUnfit(() =>
+        json.peek() === QUOTE
+          ? labelsOf(json.string(), limits)
+          : readObject(json, limits, FIELD_LEVEL),
+      )
+    } else if (key === 'values' || key === 'entries') {
+      const read = key === 'values' ? jsonValue : jsonEntry
+      for (let more = json.firstItem(); more; more = json.nextItem()) {
+        streams.add(json.orUnfit(() => read(json, decoding)))
+      }
+    } else json.fail('"stream" or "values" before this')
+  }
+  streams.endStream()
+}
+
+/** `[time, line]`, and perhaps the metadata. */
+function jsonValue(json: JsonReader, { limits, times }: Decoding): LogRecord {
+  if (!json.firstItem()) json.fail('a time and a line before this')
+  const timeNs = times.inField(json.scalar())
+  if (!json.nextItem()) json.fail('a line before this')
+  const line = json.string()
+  const metadata = json.nextItem() ? readObject(json, limits, FIELD_LEVEL) : undefined
+  if (metadata !== undefined && json.nextItem()) json.fail('only a time, a line and metadata')
+  return entryOf(timeNs, line, metadata, limits)
+}
+
+function jsonEntry(json: JsonReader, { limits, times }: Decoding): LogRecord {
+  let [timeNs, line] = [0n, '']
+  for (let key = json.firstKey(); key !== null; key = json.nextKey()) {
+    if (key === 'ts' || key === 'timestamp') timeNs = times.inField(json.scalar())
+    else if (key === 'line') line = json.string()
+    else json.fail('"ts" or "line" before this')
+  }
+  return entryOf(timeNs, line, undefined, limits)
+}
