@@ -7,6 +7,9 @@
 import { randomBytes } from 'node:crypto'
 import { performance } from 'node:perf_hooks'
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { TimeOptions } from '../client/contract/log-time.ts'
+import { parseTimeFormat } from '../client/contract/time-formats.ts'
+import { isTimeZone, TimeZone, ZONE_FAULT } from '../client/contract/time-zone.ts'
 import { textFault, topicFault } from '../client/contract/topic.ts'
 import { Sekali } from '../client/sekali.ts'
 import { decimalNumber, runCommand, UsageError, type ValuesOf, wholeNumber } from './cli/args.ts'
@@ -15,11 +18,12 @@ import { PAYLOADS_AS_TEXT } from './cli/payload-text.ts'
 import { listenForStop, type StopWish } from './cli/signals.ts'
 import { linesOf, print, say } from './cli/terminal.ts'
 import { Display } from './publish/display.ts'
+import { dryRun } from './publish/dry-run.ts'
 import { type Input, lineInput, ndjsonInput, untilStopped } from './publish/input.ts'
 import { PublishLedger } from './publish/ledger.ts'
-import type { LineOptions } from './publish/line-events.ts'
 import { finalTable } from './publish/progress.ts'
 import { Publisher } from './publish/publisher.ts'
+import { LineStore } from './publish/stored-lines.ts'
 import { syntheticEvents } from './publish/synthetic.ts'
 
 const INTERRUPTED = 130
@@ -34,12 +38,13 @@ async function main(values: Options): Promise<number> {
   const rate = rateOf(values, env)
   const deadlineS = decimalNumber('--deadline', values.deadline ?? '30', { min: 0.1, max: 86_400 })
   const stop = listenForStop(() => process.exit(INTERRUPTED))
-  const isStored = async (event: { topic: string; event_id: string }): Promise<boolean> => {
-    const [seen] = await sekali.seen([event], { consistency: 'linearizable' })
-    return seen!.position !== null
+  refuseMixture(values)
+  if (values['dry-run']) {
+    const input = await openInput(values, env, stop, { sekali: null, tell: say })
+    const code = await dryRun(input.source).finally(stop.release)
+    say(...input.notes!())
+    return code
   }
-  const input = await openInput(values, env, stop, isStored)
-  const ledger = values.ledger === undefined ? null : new PublishLedger(values.ledger, Date.now)
 
   const complaints = new Complaints(shards.flat(), (text) => display.print(text))
   const sekali = new Sekali({
@@ -48,12 +53,14 @@ async function main(values: Options): Promise<number> {
     deadlineMs: 1_000 * deadlineS,
     ...PAYLOADS_AS_TEXT,
     // The lines of a file are stored in their order.
-    inOrder: input.events === null,
+    inOrder: (values.lines ?? values.ndjson) !== undefined,
     onRetry: (retry) => {
       publisher.tally.retries += 1
       complaints.retrying(retry)
     },
   })
+  const input = await openInput(values, env, stop, { sekali, tell: (text) => display.print(text) })
+  const ledger = values.ledger === undefined ? null : new PublishLedger(values.ledger, Date.now)
   const publisher = new Publisher({ sekali, ledger, now: () => performance.now(), sleep })
   const { tally } = publisher
   const display = new Display(tally, input)
@@ -68,8 +75,7 @@ async function main(values: Options): Promise<number> {
   const { errors, failures } = tally
   for (const { place, reason } of failures) say(`${place}: ${reason}`)
   if (errors > failures.length) say(`and ${errors - failures.length} more`)
-  const note = input.note?.() ?? null
-  if (note !== null) say(note)
+  say(...(input.notes?.() ?? []))
   print(...linesOf(finalTable({ tally, elapsedMs: display.elapsedMs() })))
   if (errors > 0) return 1
   return stop.isAsked() && !values.follow ? INTERRUPTED : 0
@@ -85,18 +91,27 @@ async function openInput(
   values: Options,
   env: NodeJS.ProcessEnv,
   stop: StopWish,
-  isStored: NonNullable<LineOptions['isStored']>,
+  { sekali, tell }: { readonly sekali: Sekali | null; tell(text: string): void },
 ): Promise<Input> {
-  refuseMixture(values)
   if (values.ndjson !== undefined) return ndjsonInput(values.ndjson, stop)
   if (values.lines === undefined) return syntheticInput(values, env, stop)
   const topic = values.topic ?? env.TOPIC ?? 'logs'
   refuseFault(values.topic === undefined ? 'TOPIC' : '--topic', topicFault(topic))
   const source = values.source ?? ''
   refuseFault('--source', textFault(source))
-  const options = { topic, source, fileId: values['file-id'] ?? null, isStored }
+  const store = sekali && new LineStore(sekali, topic)
+  const options = { topic, source, fileId: values['file-id'] ?? null, store, tell }
   const { lines: path, follow, complete, emptied } = values
-  return lineInput({ path, follow, complete, emptied }, options, stop)
+  const parsing = { isDryRun: values['dry-run'], times: values.parse ? timesOf(values) : undefined }
+  return lineInput({ path, follow, complete, emptied, ...parsing }, options, stop)
+}
+
+function timesOf({ zone, 'time-format': written }: Options): TimeOptions {
+  if (zone !== undefined && !isTimeZone(zone))
+    throw new UsageError(`--zone ${JSON.stringify(zone)} ${ZONE_FAULT}`)
+  const format = written === undefined ? undefined : parseTimeFormat(written)
+  if (typeof format === 'string') throw new UsageError(`--time-format ${format}`)
+  return { zone: new TimeZone(zone), format, nowMs: Date.now }
 }
 
 function syntheticInput(values: Options, env: NodeJS.ProcessEnv, stop: StopWish): Input {
@@ -136,6 +151,10 @@ function refuseMixture(values: Options): void {
       `--${idle} has no effect ${mode === undefined ? 'without --lines' : 'for events from a file'}`,
     )
   }
+  if (values.parse && values.lines === undefined) throw new UsageError('--parse needs --lines')
+  const forParse = (['zone', 'time-format', 'dry-run'] as const).find((name) => values[name])
+  if (forParse !== undefined && !values.parse) throw new UsageError(`--${forParse} needs --parse`)
+  if (values['dry-run'] && values.follow) throw new UsageError('use either --dry-run or --follow')
   if (values.follow && (values.lines === undefined || values.lines === '-')) {
     throw new UsageError('--follow needs --lines FILE')
   }

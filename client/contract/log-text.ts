@@ -20,7 +20,7 @@ const USUAL_WORD = /^(?:trace|debug|info|notice|warn|warning|error|fatal|panic)$
 
 /** The first word that stands out as a level: in capitals, in brackets, before a colon, or after the time. */
 export function levelInText(line: string): Level | undefined {
-  const head = line.slice(0, LEVEL_CHARACTERS_MAX)
+  const head = headOf(line, LEVEL_CHARACTERS_MAX)
   const [, priority, glog, logcat] = CODE.exec(head) ?? []
   if (priority !== undefined) return levelNamed(Number(priority) % 8)
   const letter = glog ?? logcat
@@ -39,6 +39,15 @@ export function levelInText(line: string): Level | undefined {
   }
   return undefined
 }
+
+/** The beginning of a line, without the colours that were meant for a terminal. */
+export function headOf(line: string, characters: number): string {
+  const head = line.slice(0, characters)
+  return head.includes(ESCAPE) ? head.replaceAll(COLOUR, '') : head
+}
+
+const ESCAPE = '\x1b'
+const COLOUR = new RegExp(`${ESCAPE}\\[[\\d;]{0,20}m`, 'g')
 
 const PAIR = /([\w.@/-]+)=(?:("[^"\\]*(?:\\.[^"\\]*)*")|([^\s"]*))(?: +|$)/y
 

@@ -2,6 +2,7 @@
 // nanoseconds since 1970, and 0n stands for none, as in OTLP.
 
 import { levelNamed } from './log-record.mjs'
+import { headOf } from './log-text.ts'
 import {
   ACCESS_LOG_FORMAT,
   AMBIGUOUS_FORMAT,
@@ -20,6 +21,8 @@ export const TIME_FIELDS = [
 /** Further on, a time is part of the message. */
 const TIME_CHARACTERS_MAX = 200
 const TOKENS_BEFORE_MAX = 4
+/** Ten digits could be anything, so only a short label may precede them. */
+const EPOCH_AT_MAX = 16
 const OPENING = /\s*[[("]?(?:<\d{1,3}>)?/y
 const TOKEN = /\s*(?:\[[^\]]*\]|([^\s[]+))/y
 /** A line that is ahead by less is not a year old: its clock or its zone is wrong. */
@@ -50,7 +53,7 @@ export class TimeReader {
   }
 
   inText(line: string): bigint {
-    const head = line.slice(0, TIME_CHARACTERS_MAX)
+    const head = headOf(line, TIME_CHARACTERS_MAX)
     const { format } = this.#options
     return this.#timeOf(format ? format.exec(head)?.groups : this.#known(head))
   }
@@ -71,7 +74,9 @@ export class TimeReader {
       const start = at + matchAt(OPENING, head, at)![0].length
       const parts =
         this.#dateAt(head, start) ??
-        (this.#hasDates ? undefined : matchAt(EPOCH_FORMAT, head, start)?.groups)
+        (this.#hasDates || start > EPOCH_AT_MAX
+          ? undefined
+          : matchAt(EPOCH_FORMAT, head, start)?.groups)
       if (parts !== undefined) return parts
       const [token, bare = ''] = matchAt(TOKEN, head, at) ?? []
       const isWord = /[a-z]/.test(bare) && !/\d/.test(bare) && !levelNamed(bare.replace(/:$/, ''))

@@ -3,6 +3,8 @@
 // Here '\r' is a byte like any other; textOf() removes what programs add to a line. Memory is
 // limited: of a long line only the beginning is kept, and its length says that there was more.
 
+import { isUtf8 } from 'node:buffer'
+
 export interface RawLine {
   /** The first line has the number 1. */
   readonly number: number
@@ -78,18 +80,18 @@ export class LineSplitter {
 }
 
 const BYTE_ORDER_MARK = '\ufeff'
-const UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
 /**
  * The text of a line, without what Windows programs add: a byte order mark at the beginning of the
  * file, and '\r' before the newline. Null if it is not UTF-8.
  */
 export function textOf({ number, bytes }: Pick<RawLine, 'number' | 'bytes'>): string | null {
-  try {
-    const text = UTF8.decode(bytes)
-    const start = number === 1 && text.startsWith(BYTE_ORDER_MARK) ? 1 : 0
-    return text.slice(start, text.endsWith('\r') ? -1 : undefined)
-  } catch {
-    return null
-  }
+  return isUtf8(bytes) ? lossyTextOf({ number, bytes }) : null
+}
+
+/** The same, with U+FFFD for bytes that are not UTF-8. */
+export function lossyTextOf({ number, bytes }: Pick<RawLine, 'number' | 'bytes'>): string {
+  const text = bytes.toString()
+  const start = number === 1 && text.startsWith(BYTE_ORDER_MARK) ? 1 : 0
+  return text.slice(start, text.endsWith('\r') ? -1 : undefined)
 }

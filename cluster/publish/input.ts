@@ -2,17 +2,22 @@
 //
 // It also says how much has been read, and ends early when the user wants to stop.
 
+import type { TimeOptions } from '../../client/contract/log-time.ts'
 import type { StopWish } from '../cli/signals.ts'
 import { type InputFile, openInput } from '../input/file.ts'
 import { Recoder } from '../input/recoder.ts'
 import { type LineOptions, lineEvents } from './line-events.ts'
+import { LineParser } from './line-parser.ts'
 import { Lives } from './lives.ts'
 import { ndjsonEvents } from './ndjson-events.ts'
 import type { Source } from './outgoing.ts'
+import { Rotation } from './rotation.ts'
 import { type TailPart, tail } from './tail.ts'
 
 /** With --follow, the file is checked so often. */
 const FOLLOW_MS = 250
+/** A record of a stream waits so long for its next line. */
+const PAUSE_MS = 500
 /** The id of a stream that has no inode number and no name from the user. */
 const STREAM_ID = 'stdin'
 
@@ -23,7 +28,7 @@ export interface Input {
   /** How much of the file has been read, from 0 to 1. Null if it has no known end. */
   readonly share: () => number | null
   /** What the user should know at the end. */
-  readonly note?: () => string | null
+  readonly notes?: () => readonly string[]
 }
 
 export interface LinesWanted {
@@ -34,28 +39,51 @@ export interface LinesWanted {
   readonly complete: boolean
   /** The file was emptied since the last time; see lives.ts. */
   readonly emptied: boolean
+  /** It leaves no trace. */
+  readonly isDryRun?: boolean
+  /** Only with `--parse`. */
+  readonly times?: TimeOptions | undefined
 }
 
 export async function lineInput(
-  { path, follow, complete, emptied }: LinesWanted,
-  options: LineOptions,
+  { path, follow, complete, emptied, isDryRun, times }: LinesWanted,
+  options: Pick<LineOptions, 'topic' | 'source' | 'fileId' | 'store'> & {
+    tell(text: string): void
+  },
   stop: StopWish,
 ): Promise<Input> {
+  const { topic, fileId, store, tell } = options
   const file = await openInput(path, stop.asked)
   const wait = async (): Promise<boolean> => {
     await stop.sleep(FOLLOW_MS)
     return !stop.isAsked()
   }
   const isFollowed = follow && file.id !== null
-  const parts = isFollowed ? recoded(tail(path, wait), path) : partsOf(file, complete)
-  const isPlain = path !== '-' && file.id !== null && options.fileId === null
-  const lives = isPlain ? new Lives(path, { emptied }) : null
-  const lines = lineEvents(parts, file.id ?? STREAM_ID, options, lives)
+  const rotation = isFollowed ? new Rotation(path, topic, tell) : null
+  const parts = rotation ? recoded(tail(path, wait, rotation), path) : partsOf(file, complete)
+  const isPlain = path !== '-' && file.id !== null && fileId === null
+  const lives = isPlain && !isDryRun ? new Lives(path, { emptied }) : null
+  const parser = times && new LineParser({ ...times, isLive: isFollowed || file.id === null })
+  async function joins(): Promise<boolean> {
+    if (parser === undefined) return false
+    if ((await store?.mayRead()) !== false) return true
+    tell(`this client may not read ${topic}, so each line of a stack trace is an event of its own`)
+    return false
+  }
+  const paused = parser && file.id === null ? withPauses(parts) : parts
+  const lines = async (): Promise<Source> =>
+    lineEvents(paused, file.id ?? STREAM_ID, {
+      ...options,
+      parser,
+      lives,
+      rotation,
+      joins: await joins(),
+    })
   return {
     source: untilStopped(lines, stop),
     events: null,
     share: isFollowed ? () => null : file.share,
-    note: () => lives?.note ?? null,
+    notes: () => [...(parser?.summary() ?? []), ...(lives?.note ? [lives.note] : [])],
   }
 }
 
@@ -66,8 +94,11 @@ export async function ndjsonInput(path: string, stop: StopWish): Promise<Input> 
 }
 
 /** Passes the events on until the source ends or the user stops the command. */
-export async function* untilStopped(source: Source, stop: StopWish): Source {
-  for await (const item of source) {
+export async function* untilStopped(
+  source: Source | (() => Promise<Source>),
+  stop: StopWish,
+): Source {
+  for await (const item of typeof source === 'function' ? await source() : source) {
     if (stop.isAsked()) return
     yield item
   }
@@ -78,12 +109,25 @@ async function* partsOf(file: InputFile, complete: boolean): AsyncGenerator<Tail
   yield { type: 'end', read: file.bytesRead(), mayGrow: file.mayGrow() && !complete }
 }
 
+async function* withPauses(parts: AsyncGenerator<TailPart>): AsyncGenerator<TailPart> {
+  for (;;) {
+    const next = parts.next()
+    const { promise: pause, resolve } = Promise.withResolvers<null>()
+    const timer = setTimeout(resolve, PAUSE_MS, null)
+    const isSilent = (await Promise.race([next, pause]).finally(() => clearTimeout(timer))) === null
+    if (isSilent) yield { type: 'pause' }
+    const { done, value } = await next
+    if (done) return
+    yield value
+  }
+}
+
 async function* recoded(parts: AsyncIterable<TailPart>, path: string): AsyncGenerator<TailPart> {
   let recoder = new Recoder(path)
   for await (const part of parts) {
     if (part.type === 'bytes') yield { type: 'bytes', bytes: recoder.push(part.bytes) }
     else {
-      if (part.type === 'restart') {
+      if (part.type === 'open') {
         yield { type: 'bytes', bytes: recoder.end() }
         recoder = new Recoder(path)
       }

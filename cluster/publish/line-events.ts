@@ -14,80 +14,192 @@
 // - Equal lines in different places are different events.
 //
 // The payload is {"line": text}, without the newline of Linux or Windows. If the line is not valid
-// UTF-8, the payload is {"line_base64": text}, so that no byte is lost. The ids are made from the
-// bytes as they stand in the file.
+// UTF-8, `line_base64` comes before that, so that no byte is lost. The ids are made from the bytes as
+// they stand in the file.
 
 import { hash } from 'node:crypto'
 import { REQUEST_LIMITS } from '../../client/contract/limits.ts'
-import { LineSplitter, type RawLine, textOf } from '../input/lines.ts'
+import { TimeZone } from '../../client/contract/time-zone.ts'
+import { LineSplitter, lossyTextOf, type RawLine, textOf } from '../input/lines.ts'
+import { LineParser } from './line-parser.ts'
 import type { Lives } from './lives.ts'
-import type { Source, SourceItem } from './outgoing.ts'
+import type { Line, Source, SourceItem } from './outgoing.ts'
+import { type RecordOptions, Records } from './records.ts'
+import type { Rotation } from './rotation.ts'
+import { asUnknown, type LineStore, StoredLines } from './stored-lines.ts'
 import type { TailPart } from './tail.ts'
 
-export interface LineOptions {
-  readonly topic: string
-  readonly source: string
+export interface LineOptions extends RecordOptions {
   /** A name from the user. It replaces the inode number of every file that is read. */
   readonly fileId: string | null
-  /** The last line of a file may still grow, unless the cluster has it already. */
-  readonly isStored?: (event: { topic: string; event_id: string }) => Promise<boolean>
+  readonly parser?: LineParser | undefined
+  /** Null if there is no cluster to ask. */
+  readonly store?: LineStore | null
+  /** Null if this is no file that can begin anew. */
+  readonly lives?: Pick<Lives, 'begin' | 'read' | 'use' | 'newFrom'> | null
+  readonly rotation?: Pick<Rotation, 'remember'> | null
+  /** For what the user should know. */
+  readonly tell?: (text: string) => void
 }
 
 /** Nodes would refuse an event with a longer line. */
 export const LINE_BYTES_MAX = REQUEST_LIMITS.eventBytesMax
 const HASH_HEX_DIGITS = 32
 
-/**
- * `firstFileId`: the inode number of the file. Another file may replace it later. `lives`: null if
- * this is no file that can begin anew.
- */
+/** `firstFileId`: the inode number of the file. Another file may replace it later. */
 export async function* lineEvents(
   parts: AsyncIterable<TailPart>,
   firstFileId: string,
   options: LineOptions,
-  lives: Pick<Lives, 'begin' | 'read'> | null = null,
 ): Source {
+  const { lives, rotation } = options
   const splitter = new LineSplitter(LINE_BYTES_MAX)
-  let file = { id: firstFileId, wasEmptied: false }
-  let ids: LineIds | null = null
-  let follows = false
+  const lines = new FileLines(firstFileId, options)
+  let readWhenIdle: number | null = null
   let mayGrow = false
-  const idOf = (line: RawLine): string => {
-    ids ??= new LineIds(
-      options.fileId ?? lives?.begin(file.id, line.bytes, file.wasEmptied) ?? file.id,
-    )
-    return ids.next(line)
-  }
   for await (const part of parts) {
+    let items: SourceItem[] = []
     switch (part.type) {
       case 'bytes':
-        for (const line of splitter.push(part.bytes)) yield toItem(line, idOf(line), options)
+        items = await lines.add(splitter.push(part.bytes))
         break
       case 'idle':
-        follows = true
         lives?.read(part.read)
+        items = lines.pause(part.read === readWhenIdle)
+        readWhenIdle = part.read
+        break
+      case 'pause':
+        items = lines.pause(true)
         break
       case 'end':
         mayGrow = part.mayGrow
         lives?.read(part.read)
         break
-      case 'restart': {
-        const line = splitter.end()
-        if (line !== null) yield toItem(line, idOf(line), options)
-        file = { id: part.fileId, wasEmptied: part.fileId === file.id }
-        ids = null
+      case 'open':
+        items = await lines.end(splitter.end())
+        lines.begin(part.file.id, part.wasEmptied)
+        lives?.use(part.descriptor)
+        if (rotation) items.push({ type: 'barrier', next: remembering(rotation, part) })
         break
-      }
       default:
         part satisfies never
     }
+    for (const item of items) yield item
   }
   // While a file is followed, its last line may not be complete yet.
-  const line = follows ? null : splitter.end()
-  if (line === null) return
-  const item = toItem(line, idOf(line), options)
-  const isWhole = !mayGrow || (item.type === 'event' && (await options.isStored?.(item.event)))
-  yield isWhole ? item : { type: 'bad', place: item.place, reason: NO_NEWLINE }
+  yield* await lines.end(
+    readWhenIdle === null ? splitter.end() : null,
+    mayGrow ? NO_NEWLINE : undefined,
+  )
+}
+
+const remembering =
+  (rotation: Pick<Rotation, 'remember'>, { file }: TailPart & { type: 'open' }) =>
+  (areStored: boolean): SourceItem[] => {
+    if (areStored) rotation.remember(file)
+    return []
+  }
+
+/** Gives lines their ids, leaves out those that are stored, and hands the others to the records. */
+class FileLines {
+  readonly #options: LineOptions
+  readonly #records: Records
+  readonly #stored: StoredLines | undefined
+  #file: { readonly id: string; readonly wasEmptied: boolean }
+  #ids: LineIds | null = null
+  #isFirstBatch = true
+
+  constructor(fileId: string, options: LineOptions) {
+    const { store, parser } = options
+    this.#options = options
+    this.#records = new Records(options, parser?.counts)
+    this.#stored = store && parser ? new StoredLines(store, parser.counts) : undefined
+    this.#file = { id: fileId, wasEmptied: false }
+  }
+
+  begin(id: string, wasEmptied: boolean): void {
+    this.#file = { id, wasEmptied }
+    this.#ids = null
+    this.#stored?.nextFile()
+  }
+
+  async add(raws: readonly RawLine[], fault?: string): Promise<SourceItem[]> {
+    if (raws.length === 0) return []
+    const lines = raws.map((raw) => this.#lineOf(raw, fault))
+    const { parser, tell } = this.#options
+    parser?.check()
+    if (this.#isFirstBatch && parser === undefined && wouldGain(lines)) tell?.(WOULD_GAIN)
+    this.#isFirstBatch = false
+
+    const stored = await this.#storedAmong(lines)
+    const items: SourceItem[] = stored.size === 0 ? [] : [{ type: 'stored', count: stored.size }]
+    for (const line of lines) {
+      const isStored = stored.has(line)
+      if (isStored || line.fault !== undefined) this.#records.end(items)
+      if (isStored) continue
+      if (line.fault === undefined) this.#records.add(line, items)
+      else items.push({ type: 'bad', place: `line ${line.number}`, reason: line.fault })
+    }
+    return items
+  }
+
+  /** No more lines are there for now. `hasLasted`: the last record need not wait for its next line. */
+  pause(hasLasted: boolean): SourceItem[] {
+    const items: SourceItem[] = []
+    this.#stored?.caughtUp()
+    if (hasLasted) this.#records.flush(items)
+    return items
+  }
+
+  /** `last`: a line without a newline. */
+  async end(last: RawLine | null, fault?: string): Promise<SourceItem[]> {
+    const items = await this.add(last === null ? [] : [last], fault)
+    this.#records.end(items)
+    return items
+  }
+
+  #lineOf(raw: RawLine, fault: string | undefined): Line {
+    const { fileId, lives, parser } = this.#options
+    const { id, wasEmptied } = this.#file
+    const { number, offset, bytes, length } = raw
+    this.#ids ??= new LineIds(fileId ?? lives?.begin(id, bytes, wasEmptied) ?? id)
+    const exact = textOf(raw)
+    const text = exact ?? lossyTextOf(raw)
+    return {
+      id: this.#ids.next(raw),
+      number,
+      bytes,
+      text,
+      isUtf8: exact !== null,
+      isNew: offset >= (lives?.newFrom ?? Number.POSITIVE_INFINITY),
+      parsed: parser?.parse(text),
+      fault: length > bytes.length ? tooLong(length) : fault,
+    }
+  }
+
+  async #storedAmong(lines: readonly Line[]): Promise<Set<Line>> {
+    if (this.#stored !== undefined) return this.#stored.among(lines)
+    // An older release stored a line that is not UTF-8 without its text, so it would be a conflict.
+    const doubtful = lines.filter(({ isUtf8, fault }) => !isUtf8 || fault === NO_NEWLINE)
+    const has =
+      doubtful.length === 0 ? [] : await this.#options.store?.has(doubtful).catch(asUnknown)
+    return new Set(doubtful.filter((_, at) => has?.[at]))
+  }
+}
+
+const tooLong = (length: number): string =>
+  `is too long: ${length} bytes, of ${LINE_BYTES_MAX} an event may have`
+
+const WOULD_GAIN =
+  'these lines have times or fields of their own. Only with --parse can a search use them, and ' +
+  'lines that are stored without it stay as they are'
+const SAMPLED_LINES = 20
+
+function wouldGain(lines: readonly Line[]): boolean {
+  const parser = new LineParser({ zone: new TimeZone('UTC'), nowMs: Date.now, isLive: false })
+  for (const { text } of lines.slice(0, SAMPLED_LINES)) parser.parse(text)
+  const { times, ambiguous, fields } = parser.counts
+  return times + ambiguous + fields > 0
 }
 
 const NO_NEWLINE =
@@ -111,23 +223,4 @@ export class LineIds {
     this.#chain = hash('sha256', link)
     return `${line.offset}-${this.#chain.slice(0, HASH_HEX_DIGITS)}`
   }
-}
-
-function toItem(line: RawLine, eventId: string, options: LineOptions): SourceItem {
-  const place = `line ${line.number}`
-  if (line.length > line.bytes.length) {
-    const reason = `is too long: ${line.length} bytes, of ${LINE_BYTES_MAX} an event may have`
-    return { type: 'bad', place, reason }
-  }
-  const { topic, source } = options
-  const payload = linePayload(line)
-  const event = { topic, event_id: eventId, ...(source !== '' && { source }), payload }
-  return { type: 'event', event, place }
-}
-
-export function linePayload(
-  line: Pick<RawLine, 'number' | 'bytes'>,
-): { line: string } | { line_base64: string } {
-  const text = textOf(line)
-  return text === null ? { line_base64: line.bytes.toString('base64') } : { line: text }
 }

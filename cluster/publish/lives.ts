@@ -9,6 +9,7 @@ import { hash } from 'node:crypto'
 import {
   type BigIntStats,
   closeSync,
+  fstatSync,
   mkdirSync,
   openSync,
   readFileSync,
@@ -55,6 +56,10 @@ export class Lives {
   readonly #directory: string
   readonly #nowMs: () => number
   #present: { readonly inode: string; readonly memory: Memory } | null = null
+  /** Of the file that is read, if the reader has it open: its name may be another file's by now. */
+  #descriptor: number | undefined
+  /** From this offset on, the file has grown since it was last read. */
+  newFrom = Number.POSITIVE_INFINITY
   /** What the user should know at the end. */
   note: string | null = null
 
@@ -66,14 +71,18 @@ export class Lives {
     this.#nowMs = nowMs
   }
 
+  use(descriptor: number): void {
+    this.#descriptor = descriptor
+  }
+
   /**
    * Called with the first line of the file. Returns the id of the file, which the ids of its lines
    * are made from. `isNew`: it was emptied while it was read.
    */
   begin(inode: string, firstLine: Uint8Array, isNew: boolean): string {
-    const stat = statSync(this.#path, { bigint: true })
+    const stat = this.#stat()
     // Another file has taken its place in this moment.
-    if (String(stat.ino) !== inode) return inode
+    if (stat === undefined || String(stat.ino) !== inode) return inode
     const memory = this.#update(stat, (known) => this.#lifeOf(stat, known, firstLine, isNew))
     this.#present = { inode, memory }
     return memory.life === '' ? inode : `${inode}@${memory.life}`
@@ -82,6 +91,7 @@ export class Lives {
   #lifeOf(stat: BigIntStats, known: Memory | null, firstLine: Uint8Array, isNew: boolean): Memory {
     // Another command that follows the file may have begun the new life already.
     const isNews = isNew && (known === null || isSameLife(known, this.#present?.memory ?? known))
+    this.newFrom = known !== null && stat.size > known.size ? known.size : Number.POSITIVE_INFINITY
     let { life = '', firstLines = [] } = known ?? {}
     if (known === null || isNews || this.#isNew(known, stat)) {
       const line = hash('sha256', firstLine).slice(0, 32)
@@ -97,7 +107,7 @@ export class Lives {
   read(size: number): void {
     if (this.#present === null || this.note !== null) return
     const { inode, memory } = this.#present
-    const stat = statSync(this.#path, { bigint: true, throwIfNoEntry: false })
+    const stat = this.#stat()
     if (stat === undefined || String(stat.ino) !== inode || size === memory.size) return
     const now = { ...memory, changed: String(stat.mtimeNs), size, end: this.#endAt(size) }
     this.#present = { inode, memory: now }
@@ -117,15 +127,21 @@ export class Lives {
     return this.#emptied
   }
 
+  #stat(): BigIntStats | undefined {
+    return this.#descriptor === undefined
+      ? statSync(this.#path, { bigint: true, throwIfNoEntry: false })
+      : fstatSync(this.#descriptor, { bigint: true })
+  }
+
   /** A hash of the last bytes before this place. */
   #endAt(size: number): string {
     const bytes = Buffer.alloc(Math.min(size, END_BYTES))
-    const descriptor = openSync(this.#path, 'r')
+    const descriptor = this.#descriptor ?? openSync(this.#path, 'r')
     try {
       const length = readSync(descriptor, bytes, 0, bytes.length, size - bytes.length)
       return hash('sha256', bytes.subarray(0, length)).slice(0, 32)
     } finally {
-      closeSync(descriptor)
+      if (descriptor !== this.#descriptor) closeSync(descriptor)
     }
   }
 
@@ -176,11 +192,11 @@ function isSameLife(one: Memory, other: Memory): boolean {
   return one.life === other.life && one.firstLines[0] === other.firstLines[0]
 }
 
-function bornAt({ birthtimeNs }: BigIntStats): string | null {
+export function bornAt({ birthtimeNs }: BigIntStats): string | null {
   return KNOWS_BIRTH && birthtimeNs > 0n ? String(birthtimeNs) : null
 }
 
-function stateDirectory(): string {
+export function stateDirectory(): string {
   const { XDG_STATE_HOME } = process.env
   return path.join(XDG_STATE_HOME || path.join(homedir(), '.local', 'state'), 'sekali', 'published')
 }

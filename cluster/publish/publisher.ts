@@ -3,12 +3,12 @@
 // The SDK does the retries and the batches, and it chooses the nodes. This file controls the speed,
 // writes the ledger, and counts.
 
-import type { Event } from '../../client/contract/event.ts'
 import { SekaliError } from '../../client/errors.ts'
+import type { Published } from '../../client/sdk/base/outcome.ts'
 import type { Sekali } from '../../client/sekali.ts'
 import { Latencies } from '../cli/latencies.ts'
 import type { PublishLedger } from './ledger.ts'
-import type { Source } from './outgoing.ts'
+import type { OutgoingEvent, Source, SourceItem } from './outgoing.ts'
 
 export interface PublisherPorts {
   readonly sekali: Pick<Sekali, 'publish' | 'ready'>
@@ -51,6 +51,7 @@ export class Publisher {
    * sent.
    */
   #broken: { readonly error: unknown } | null = null
+  #hasFailedEvents = false
 
   constructor(ports: PublisherPorts) {
     this.#ports = ports
@@ -64,34 +65,55 @@ export class Publisher {
     const { sekali, now, sleep } = this.#ports
     const startMs = now()
     for await (const item of source) {
-      if (item.type === 'bad') {
-        this.#fail(item.place, item.reason)
+      if (item.type !== 'event') {
+        if (item.type === 'barrier') await Promise.all(this.#underWay)
+        this.#start(item)
         continue
       }
       await sekali.ready
       const waitMs = rate === null ? 0 : startMs + (1_000 * this.tally.sent) / rate - now()
       if (waitMs > 0) await sleep(waitMs)
       if (this.#broken !== null) break
-      this.#start(item.event, item.place)
+      this.#start(item)
     }
     await Promise.all(this.#underWay)
     if (this.#broken !== null) throw this.#broken.error
   }
 
-  #start(event: Event, place: string): void {
-    this.tally.sent += 1
-    const published: Promise<void> = this.#publish(event, place)
+  #start(item: SourceItem): void {
+    const handled: Promise<void> = this.#handle(item)
       .catch((error: unknown) => {
         this.#broken ??= { error }
       })
-      .finally(() => this.#underWay.delete(published))
-    this.#underWay.add(published)
+      .finally(() => this.#underWay.delete(handled))
+    this.#underWay.add(handled)
   }
 
-  async #publish(event: Event, place: string): Promise<void> {
+  async #handle(item: SourceItem): Promise<void> {
+    let next: readonly SourceItem[] = []
+    if (item.type === 'bad') this.#fail(item.place, item.reason)
+    else if (item.type === 'stored') this.tally.duplicates += item.count
+    else if (item.type === 'barrier')
+      next = item.next(!this.#hasFailedEvents && this.#broken === null)
+    else {
+      try {
+        const outcome = await this.#publish(item)
+        if (item.next !== undefined) next = await item.next(outcome)
+        else if (outcome instanceof SekaliError) throw outcome
+      } catch (error) {
+        if (!(error instanceof SekaliError)) throw error
+        this.#hasFailedEvents = true
+        this.#fail(item.place, `${error.code}: ${error.message}`)
+      }
+    }
+    for (const one of next) await this.#handle(one)
+  }
+
+  async #publish({ event }: OutgoingEvent): Promise<Published | SekaliError> {
     const { sekali, ledger, now } = this.#ports
     const { tally } = this
     const startMs = now()
+    tally.sent += 1
     const call = ledger?.calling(event) ?? 0
     try {
       const published = await sekali.publish(event)
@@ -100,10 +122,11 @@ export class Publisher {
       if (published.outcome === 'accepted') tally.accepted += 1
       else tally.duplicates += 1
       if (published.conflict === true) tally.conflicts += 1
+      return published
     } catch (error) {
       if (!(error instanceof SekaliError)) throw error
       ledger?.failed(call, error)
-      this.#fail(place, `${error.code}: ${error.message}`)
+      return error
     }
   }
 

@@ -120,7 +120,7 @@ describe('the lines of a text', () => {
   test('in an old encoding keep their bytes', async () => {
     const [line] = payloads(await linesOf(Buffer.from('caf\xe9\n', 'latin1')))
 
-    expect(line).toEqual({ line_base64: Buffer.from('caf\xe9', 'latin1').toString('base64') })
+    expect(line).toEqual({ line_base64: 'Y2Fm6Q==', line: 'caf\ufffd' })
   })
 })
 

@@ -13,12 +13,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { LineSplitter, type RawLine } from '../../../cluster/input/lines.ts'
-import {
-  LINE_BYTES_MAX,
-  LineIds,
-  lineEvents,
-  linePayload,
-} from '../../../cluster/publish/line-events.ts'
+import { LINE_BYTES_MAX, LineIds, lineEvents } from '../../../cluster/publish/line-events.ts'
 import type { OutgoingEvent, SourceItem } from '../../../cluster/publish/outgoing.ts'
 import { type TailPart, tail } from '../../../cluster/publish/tail.ts'
 import fc from '../../properties.ts'
@@ -128,17 +123,19 @@ describe('the id of a line', () => {
 describe('the payload of a line', () => {
   test.each(['', 'plain', 'tab\tand \\ and "', 'nul \0', '\ufeffmark', 'a \r inside', '🦀'])(
     '%j comes back as it was',
-    (text) => {
-      expect(linePayload({ number: 2, bytes: Buffer.from(text) })).toEqual({ line: text })
+    async (text) => {
+      const [, item] = await itemsOf([bytes(`first\n${text}\n`)])
+
+      expect(item.event.payload).toEqual({ line: text })
     },
   )
 
-  test('that is not UTF-8 is kept byte for byte', () => {
-    const line = Buffer.from([0x61, 0xff, 0xc3])
+  test('that is not UTF-8 is kept byte for byte, and its text follows', async () => {
+    const [item] = await itemsOf([bytes(Buffer.from('M\xfcller\n', 'latin1'))])
 
-    const payload = linePayload({ number: 1, bytes: line }) as { line_base64: string }
-
-    expect(Buffer.from(payload.line_base64, 'base64')).toEqual(line)
+    expect(JSON.stringify(item.event.payload)).toBe(
+      '{"line_base64":"TfxsbGVy","line":"M\ufffdller"}',
+    )
   })
 
   test('is part of an event of the configured topic', async () => {
@@ -186,7 +183,7 @@ describe('following a file', () => {
     let text = ''
     for await (const part of tail(file, wait)) {
       if (part.type === 'bytes') text += part.bytes.toString()
-      else if (part.type === 'restart') text += '<restart>'
+      else if (part.type === 'open' && text !== '') text += '<restart>'
     }
     return text
   }
@@ -257,7 +254,7 @@ describe('following a file', () => {
     const items = await itemsOf([
       bytes('a\nend'),
       { type: 'idle', read: 0 },
-      { type: 'restart', fileId: '8' },
+      { type: 'open', file: { id: '8' } },
       bytes('a\n'),
     ])
 

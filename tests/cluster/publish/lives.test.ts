@@ -52,14 +52,15 @@ async function publish(options: { emptied?: boolean; steps?: (() => void)[]; at?
     },
   }
   const wanted = { path: at, follow: steps !== undefined, complete: false, emptied }
-  const { source, note } = await lineInput(wanted, OPTIONS, stop as never)
+  const { source, notes } = await lineInput(wanted, OPTIONS, stop as never)
   let accepted = 0
   for await (const item of source) {
+    if (item.type === 'barrier') continue
     const { event_id: id } = (item as OutgoingEvent).event
     if (!stored.has(id)) accepted += 1
     stored.add(id)
   }
-  return { accepted, note: note?.() ?? null }
+  return { accepted, note: notes!()[0] ?? null }
 }
 
 test('the same file gives nothing new, also after it has grown, was renamed, or both', async () => {

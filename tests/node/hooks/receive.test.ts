@@ -160,8 +160,13 @@ describe('the event', () => {
     ['text', '{},"topic":"x"', '{"body":"{},\\"topic\\":\\"x\\""}'],
     ['nothing', '', '{"body":""}'],
     ['a form', `payload=${encodeURIComponent('{"a":"ü+')}+%22%7D`, '{"a":"ü+ "}'],
-    ['Latin-1', Buffer.from([0xfc]), '{"body":"/A==","encoding":"base64"}'],
-    ['half a surrogate pair', '{"a":"\\ud83d"}', JSON.stringify({ body: '{"a":"\\ud83d"}' })],
+    ['Latin-1', Buffer.from([0x61, 0xfc]), '{"body":"Yfw=","encoding":"base64","text":"a\ufffd"}'],
+    ['zeros', Buffer.from([0, 0xfc]), '{"body":"APw=","encoding":"base64"}'],
+    [
+      'half a surrogate pair',
+      '{"a":"\\ud83d"}',
+      JSON.stringify({ body: '{"a":"\\ud83d"}', text: '{"a":"\ufffd"}' }),
+    ],
     ['70 levels', deep, JSON.stringify({ body: deep })],
     ['100 kB, on the reading thread', 'x'.repeat(1e5), `{"body":"${'x'.repeat(1e5)}"}`],
   ])('a body with %s is stored', async (_, body, payload) => {
