@@ -6,7 +6,6 @@
 // of it.
 
 import { hash, randomBytes } from 'node:crypto'
-import { readFileSync } from 'node:fs'
 import {
   type ClientsFile,
   ClientsFileError,
@@ -15,7 +14,7 @@ import {
   readClients,
 } from '../client/contract/clients-file.ts'
 import { CommandError, runCommand, UsageError, type ValuesOf, wholeNumber } from './cli/args.ts'
-import { changeSettingsFile } from './cli/settings-file.ts'
+import { SettingsFile, type SettingsFormat } from './cli/settings-file.ts'
 import { print, say } from './cli/terminal.ts'
 
 type Values = ValuesOf<'client'>
@@ -32,26 +31,35 @@ const DAY_MS = 24 * 60 * 60 * 1_000
 /** How long the old tokens are valid after a new one was created. */
 const ROTATION_DAYS = '7'
 
+const FORMAT: SettingsFormat<Client> = {
+  key: 'clients',
+  parse(text) {
+    readClients(text)
+    return (parseClients(text) as ClientsFile).clients
+  },
+  Fault: ClientsFileError,
+}
+
 await runCommand('client', async (values) => {
-  const path = values.file ?? (process.env.CLIENTS_FILE || 'clients.json')
+  const file = new SettingsFile(values.file ?? (process.env.CLIENTS_FILE || 'clients.json'), FORMAT)
   switch (values.action) {
     case 'add':
-      return add(path, values)
+      return add(file, values)
     case 'rotate':
-      return rotate(path, values)
+      return rotate(file, values)
     case 'remove':
-      change(path, false, (clients) => clients.toSpliced(placeOf(clients, values.name), 1))
-      print(`${values.name} is removed from ${path}`)
+      file.change((clients) => clients.toSpliced(placeOf(clients, values.name), 1))
+      print(`${values.name} is removed from ${file.path}`)
       return 0
     case 'list':
-      for (const client of read(path, false)) print(described(client))
+      for (const client of file.read()) print(described(client))
       return 0
     default:
       throw new UsageError('ACTION must be add, rotate, remove or list')
   }
 })
 
-function add(path: string, values: Values): number {
+function add(file: SettingsFile<Client>, values: Values): number {
   const { token, entry } = drawToken(values.days === undefined ? undefined : inDays(values.days))
   const rights = [...PATTERN_RIGHTS, 'sources', 'may'] as const
   const perSecond = values['events-per-second']
@@ -59,29 +67,27 @@ function add(path: string, values: Values): number {
     ...(perSecond !== undefined && { events_per_second: Number(perSecond) }),
     ...(values.streams !== undefined && { streams: Number(values.streams) }),
   }
-  change(path, true, (clients) => [
-    ...clients,
-    {
-      name: nameIn(values),
-      tokens: [entry],
-      ...Object.fromEntries(
-        rights.flatMap((right) => {
-          const list = values[right]?.split(',').map((item) => item.trim())
-          return list === undefined ? [] : [[right, list]]
-        }),
-      ),
-      ...(Object.keys(limits).length > 0 && { limits }),
-    },
-  ])
+  const added: Client = {
+    name: nameIn(values),
+    tokens: [entry],
+    ...Object.fromEntries(
+      rights.flatMap((right) => {
+        const list = values[right]?.split(',').map((item) => item.trim())
+        return list === undefined ? [] : [[right, list]]
+      }),
+    ),
+    ...(Object.keys(limits).length > 0 && { limits }),
+  }
+  file.change((clients) => [...clients, added], { mayBeNew: true })
   show(token)
   return 0
 }
 
-function rotate(path: string, values: Values): number {
+function rotate(file: SettingsFile<Client>, values: Values): number {
   const endsAt = inDays(values.days ?? ROTATION_DAYS)
   const { token, entry } = drawToken()
   let old: readonly Token[] = []
-  change(path, false, (clients) => {
+  file.change((clients) => {
     const place = placeOf(clients, values.name)
     const client = clients[place]!
     old = endingBy(endsAt, client.tokens ?? [])
@@ -133,39 +139,4 @@ function described({ name, tokens = [], ...rights }: Client): string {
   const told = Object.entries(rights).map(([right, value]) => `${right} ${JSON.stringify(value)}`)
   const ends = tokens.map(({ until }) => (until === undefined ? 'no end' : `until ${until}`))
   return [name, `tokens: ${ends.join(', ') || 'none'}`, ...told].join('  ')
-}
-
-/** Returns the clients exactly as they are in the file. So writing them again changes nothing. */
-function read(path: string, mayBeNew: boolean): readonly Client[] {
-  let text: string
-  try {
-    text = readFileSync(path, 'utf8')
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException
-    if (code === 'ENOENT' && mayBeNew) return []
-    throw new CommandError(`${path} cannot be read (${code})`)
-  }
-  check(path, text)
-  return (parseClients(text) as ClientsFile).clients
-}
-
-function change(
-  path: string,
-  mayBeNew: boolean,
-  changed: (clients: readonly Client[]) => readonly Client[],
-): void {
-  changeSettingsFile(path, () => {
-    const text = `${JSON.stringify({ clients: changed(read(path, mayBeNew)) }, null, 2)}\n`
-    check(path, text)
-    return text
-  })
-}
-
-function check(path: string, text: string): void {
-  try {
-    readClients(text)
-  } catch (error) {
-    if (!(error instanceof ClientsFileError)) throw error
-    throw new CommandError(`${path}: ${error.lines.join('; ')}`)
-  }
 }

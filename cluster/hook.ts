@@ -15,33 +15,35 @@ import {
   topicOfHook,
 } from '../client/contract/hooks-file.ts'
 import { CommandError, runCommand, UsageError, type ValuesOf } from './cli/args.ts'
-import { changeSettingsFile } from './cli/settings-file.ts'
+import { SettingsFile } from './cli/settings-file.ts'
 import { print, prompt, say } from './cli/terminal.ts'
 import { encodingOf } from './input/encoding.ts'
 
 type Values = ValuesOf<'hook'>
+type HooksFile = SettingsFile<Hook>
 
 const OWNER_ONLY = 0o600
+const FORMAT = { key: 'hooks', parse: readHooks, Fault: HooksFileError, newMode: OWNER_ONLY }
 const SETTINGS = ['kind', 'topic', ...CUSTOM_FIELDS.flat()] as const
 
 await runCommand('hook', async (values) => {
-  const path = values.file ?? (process.env.HOOKS_FILE || 'hooks.json')
+  const file = new SettingsFile(values.file ?? (process.env.HOOKS_FILE || 'hooks.json'), FORMAT)
   switch (values.action) {
     case 'add':
-      await (values.rotate ? addSecret(path, values) : add(path, values))
+      await (values.rotate ? addSecret(file, values) : add(file, values))
       return 0
     case 'remove':
-      remove(path, values)
+      remove(file, values)
       return 0
     case 'list':
-      for (const hook of read(path, false)) print(described(hook))
+      for (const hook of file.read()) print(described(hook))
       return 0
     default:
       throw new UsageError('ACTION must be add, remove or list')
   }
 })
 
-async function add(path: string, values: Values): Promise<void> {
+async function add(file: HooksFile, values: Values): Promise<void> {
   const name = nameIn(values)
   if (!HOOK_KINDS.some((kind) => kind === values.kind)) {
     throw new UsageError(`--kind must be one of ${HOOK_KINDS.join(', ')}`)
@@ -51,21 +53,24 @@ async function add(path: string, values: Values): Promise<void> {
     // A comment or a label would become a secret that anybody can guess.
     throw new CommandError('the secret must be a single line; --rotate adds a second one')
   }
-  change(path, true, (hooks) => {
+  const withHook = (hooks: readonly Hook[]): Hook[] => {
     if (hooks.every((other) => other.name !== name)) return [...hooks, hook]
-    throw new CommandError(`${path} has a hook ${name} already; --rotate gives it a new secret`)
-  })
+    throw new CommandError(
+      `${file.path} has a hook ${name} already; --rotate gives it a new secret`,
+    )
+  }
+  file.change(withHook, { mayBeNew: true })
   print(described(hook))
 }
 
-async function addSecret(path: string, values: Values): Promise<void> {
+async function addSecret(file: HooksFile, values: Values): Promise<void> {
   const name = nameIn(values)
   if (Object.keys(settingsIn(values)).length > 0) {
     throw new UsageError('--rotate changes only the secrets')
   }
   const added = await secretsIn(values)
   const retire = `sekali hook remove ${name} --old-secret`
-  changeHook(path, name, (hook) => {
+  changeHook(file, name, (hook) => {
     const secrets = [...new Set([...hook.secrets, ...added])]
     if (secrets.length === 1) throw new CommandError(`${name} has this secret already`)
     if (secrets.length > 2) throw new CommandError(`${name} can have two secrets; see: ${retire}`)
@@ -74,19 +79,19 @@ async function addSecret(path: string, values: Values): Promise<void> {
   print(`${name} accepts both secrets. When the sender has switched: ${retire}`)
 }
 
-function remove(path: string, values: Values): void {
+function remove(file: HooksFile, values: Values): void {
   const name = nameIn(values)
   // With one of these, the user means less than the whole hook, and its secret may have no copy.
   if (values.rotate || values['secret-file'] || Object.keys(settingsIn(values)).length > 0) {
     throw new UsageError('remove deletes the whole hook, or with --old-secret its older secret')
   }
-  changeHook(path, name, (hook) => {
+  changeHook(file, name, (hook) => {
     if (!values['old-secret']) return []
     if (hook.secrets.length === 1) throw new CommandError(`${name} has only one secret`)
     return [{ ...hook, secrets: hook.secrets.slice(1) }]
   })
   const what = values['old-secret'] ? `the old secret of ${name}` : name
-  print(`${what} is removed from ${path}`)
+  print(`${what} is removed from ${file.path}`)
 }
 
 function nameIn({ name }: Values): string {
@@ -151,44 +156,10 @@ function described(hook: Hook): string {
   return [name, kind, ...facts, ...custom].join('  ')
 }
 
-function read(path: string, mayBeNew: boolean): readonly Hook[] {
-  let text: string
-  try {
-    text = readFileSync(path, 'utf8')
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException
-    if (code === 'ENOENT' && mayBeNew) return []
-    throw new CommandError(`${path} cannot be read (${code})`)
-  }
-  return checked(path, text)
-}
-
-function changeHook(path: string, name: string, replaced: (hook: Hook) => Hook[]): void {
-  change(path, false, (hooks) => {
+function changeHook(file: HooksFile, name: string, replaced: (hook: Hook) => Hook[]): void {
+  file.change((hooks) => {
     if (hooks.every((hook) => hook.name !== name))
       throw new CommandError(`there is no hook ${name}`)
     return hooks.flatMap((hook) => (hook.name === name ? replaced(hook) : hook))
   })
-}
-
-function change(
-  path: string,
-  mayBeNew: boolean,
-  changed: (hooks: readonly Hook[]) => readonly Hook[],
-): void {
-  const changedText = (): string => {
-    const text = `${JSON.stringify({ hooks: changed(read(path, mayBeNew)) }, null, 2)}\n`
-    checked(path, text)
-    return text
-  }
-  changeSettingsFile(path, changedText, OWNER_ONLY)
-}
-
-function checked(path: string, text: string): readonly Hook[] {
-  try {
-    return readHooks(text)
-  } catch (error) {
-    if (!(error instanceof HooksFileError)) throw error
-    throw new CommandError(`${path}: ${error.lines.join('; ')}`)
-  }
 }

@@ -17,3 +17,6 @@ export const LONG = [
   'tests/simulation/{all-kept-seeds,crash-points,scenarios}.test.ts',
   'tests/node/machine/events/histories.test.ts',
 ]
+
+/** `npm run test:tools`, `test:packages` and `test:compose`. CI runs them in the turns of `.ci/turn`. */
+export const NEED_MORE_THAN_NPM = 'tests/{tools,packages,compose}/**/*.test.ts'

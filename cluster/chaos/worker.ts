@@ -16,6 +16,7 @@ import type { HttpAnswer, HttpRequest, Transport } from '../../client/sdk/platfo
 import type { WorkerCalls as Worker } from '../../client/sdk/work/work.ts'
 import { Sekali } from '../../client/sekali.ts'
 import { answerOf, type NodeClient } from '../cli/node-client.ts'
+import { holdsWithin } from '../cli/poll.ts'
 import { sentEvent } from '../ledger/wire.ts'
 import { learned } from './clients.ts'
 import type { Recorder } from './recorder.ts'
@@ -104,13 +105,13 @@ export class ChaosWorker {
 /** Waits until the workers have finished all messages. False if this takes too long. */
 export async function allDone(nodes: readonly NodeClient[]): Promise<boolean> {
   const path = `/queue/groups?topic=${encodeURIComponent(TOPIC)}`
-  for (const endMs = performance.now() + DONE_MS_MAX; performance.now() < endMs; ) {
+  const isDone = async (): Promise<boolean> => {
     for (const node of nodes) {
       const answer = await node.request('GET', path).catch(() => null)
       const [group] = groupsAnswerSchema.safeParse(answer?.body).data?.groups ?? []
       if (group !== undefined && group.waiting + group.held + group.retrying === 0) return true
     }
-    await sleep(LOOK_EVERY_MS)
+    return false
   }
-  return false
+  return holdsWithin(DONE_MS_MAX, isDone, LOOK_EVERY_MS)
 }

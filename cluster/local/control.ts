@@ -10,15 +10,14 @@
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { CommandError } from '../cli/args.ts'
 import { detailOf, NodeClient } from '../cli/node-client.ts'
+import { holdsWithin } from '../cli/poll.ts'
 import { agreedLeader } from './leaders.ts'
 import { LOOPBACK } from './ports.ts'
 import type { ClusterProcesses } from './processes.ts'
 
 const READY_MS_MAX = 20_000
-const POLL_MS = 20
 
 /**
  * `start` starts a killed node again after this time. It is long enough to see on the page what the
@@ -104,22 +103,25 @@ async function carryOut(
 }
 
 /** Rejects if the node has not caught up in time: then the next one must not be stopped. */
-async function untilReady(cluster: ClusterProcesses, node: string): Promise<void> {
+export async function untilReady(
+  cluster: ClusterProcesses,
+  node: string,
+  timeoutMs = READY_MS_MAX,
+  everyMs?: number,
+): Promise<void> {
   const client = new NodeClient(cluster.url(node))
-  const deadlineMs = performance.now() + READY_MS_MAX
-  try {
-    for (; ; await sleep(POLL_MS)) {
-      const response = await client.request('GET', '/readyz').catch(() => null)
-      if (response?.status === 200) return
-      const hasEnded = cluster.pid(node) === null
-      if (!hasEnded && performance.now() < deadlineMs) continue
-      const why = hasEnded ? ': it has ended' : detailOf(response?.body)
-      const log = cluster.dataDir.logPath(node)
-      throw new CommandError(`${node} was started, but is not ready${why}; see ${log}`)
-    }
-  } finally {
-    await client.close()
+  let why = ''
+  const fail = (): never => {
+    const log = cluster.dataDir.logPath(node)
+    throw new CommandError(`${node} was started, but is not ready${why}; see ${log}`)
   }
+  const isReady = async (): Promise<boolean> => {
+    const response = await client.request('GET', '/readyz').catch(() => null)
+    const hasEnded = cluster.pid(node) === null
+    why = hasEnded ? ': it has ended' : detailOf(response?.body)
+    return response?.status === 200 || (hasEnded && fail())
+  }
+  if (!(await holdsWithin(timeoutMs, isReady, everyMs).finally(() => client.close()))) fail()
 }
 
 function refusal(status: number, error: string): Answer {

@@ -4,6 +4,7 @@
 // do not, whoever writes them. The values and the mark are in one batch, so a crash at any moment
 // changes nothing about this rule. The keys of the marks themselves (`m…`) are done at the start.
 
+import { OneAtATime } from '../util/one-at-a-time.ts'
 import { checked, withChecksum } from './checksums.ts'
 import { CONVERTED_MARK, FORMAT_MARK, FORMAT_VALUE } from './marks.ts'
 import type { Database, KeyRange, SortedStore, StoreBatch, StoreIterator } from './sorted-store.ts'
@@ -34,7 +35,7 @@ export async function openConversion(raw: Database): Promise<Conversion | null> 
 export class Conversion implements SortedStore {
   readonly #raw: Database
   #done: Uint8Array
-  #turn: Promise<unknown> = Promise.resolve()
+  readonly #turns = new OneAtATime()
   #deletedAhead = false
 
   constructor(raw: Database, done: Uint8Array) {
@@ -55,7 +56,7 @@ export class Conversion implements SortedStore {
       put: (key, value) => changes.push([key, value]),
       del: (key) => changes.push([key, null]),
       write: (options) =>
-        this.#inTurn(async () => {
+        this.#turns.run(async () => {
           const batch = this.#raw.store.batch()
           for (const [key, value] of changes) {
             const isDone = hasChecksum(key, this.#done)
@@ -72,7 +73,7 @@ export class Conversion implements SortedStore {
 
   /** Sees the store of the moment when its turn comes, and goes by the mark of that moment. */
   iterator(range: KeyRange): StoreIterator {
-    const opened = this.#inTurn(async () => ({
+    const opened = this.#turns.run(async () => ({
       iterator: this.#raw.store.iterator(range),
       done: this.#done,
     }))
@@ -93,19 +94,19 @@ export class Conversion implements SortedStore {
   }
 
   clear(range: KeyRange): Promise<void> {
-    return this.#inTurn(() => {
+    return this.#turns.run(() => {
       this.#deletedAhead = true
       return this.#raw.store.clear(range)
     })
   }
 
   close(): Promise<void> {
-    return this.#inTurn(() => this.#raw.store.close())
+    return this.#turns.run(() => this.#raw.store.close())
   }
 
   /** Returns false when all values have a checksum. */
   step(): Promise<boolean> {
-    return this.#inTurn(async () => {
+    return this.#turns.run(async () => {
       const { store, makeDurable } = this.#raw
       // A power cut can undo a deletion. A value that comes back has no checksum, so the mark must
       // not be behind it.
@@ -141,12 +142,6 @@ export class Conversion implements SortedStore {
       await iterator.close()
     }
     return last
-  }
-
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const done = this.#turn.then(work)
-    this.#turn = done.catch(() => {})
-    return done
   }
 }
 

@@ -25,6 +25,7 @@ import {
 } from '../leveldb/marks.ts'
 import type { Database, MakeDurable, SortedStore } from '../leveldb/sorted-store.ts'
 import { ForeignStoreError, StoreDamagedError } from '../leveldb/store-errors.ts'
+import { OneAtATime } from '../util/one-at-a-time.ts'
 import { DigestRing } from './digest-ring.ts'
 import { digestText } from './digest-sum.ts'
 import { type Content, commandsIn, openEntry, type Request } from './entry.ts'
@@ -75,8 +76,8 @@ export class ReplicatedState implements StateMachine<EntryResult> {
   #timesEmptied = 0
   #emptiedWhenVerified = 0
   #recorded: Index = 0
-  #changing: Promise<unknown> = Promise.resolve()
-  #writing: Promise<unknown> = Promise.resolve()
+  readonly #changing = new OneAtATime()
+  readonly #writing = new OneAtATime()
 
   protected constructor(
     { store, makeDurable }: Database,
@@ -127,16 +128,16 @@ export class ReplicatedState implements StateMachine<EntryResult> {
     this.#install = null
     // The node has sometimes died before it could use a complete snapshot. Then it does not need that one.
     if (this.#mark !== null && !this.#verified(start)) {
-      await this.#alone(() => this.#dropUnchecked(position))
+      await this.#changing.run(() => this.#dropUnchecked(position))
     }
     await this.#images.deleteAfter(start.index)
-    await this.#alone(() => this.#goTo(start, lines))
+    await this.#changing.run(() => this.#goTo(start, lines))
     this.#recorded = start.index
   }
 
   empty({ isAheadOfLog } = { isAheadOfLog: false }): Promise<void> {
     this.#timesEmptied += 1
-    return this.#alone(() => this.#empty(isAheadOfLog))
+    return this.#changing.run(() => this.#empty(isAheadOfLog))
   }
 
   async #empty(isAheadOfLog: boolean): Promise<void> {
@@ -162,7 +163,7 @@ export class ReplicatedState implements StateMachine<EntryResult> {
   }
 
   apply(entries: readonly Entry[]): Promise<readonly (EntryResult | null)[]> {
-    return this.#oneAfterTheOther(() => this.#apply(entries))
+    return this.#writing.run(() => this.#apply(entries))
   }
 
   async #apply(entries: readonly Entry[]): Promise<readonly (EntryResult | null)[]> {
@@ -251,7 +252,7 @@ export class ReplicatedState implements StateMachine<EntryResult> {
     if (this.#install?.retarget(offer, sender) !== true) {
       const { position } = this.#journal
       // Also events from before a restart: the snapshot would not replace those that it has deleted.
-      await this.#alone(() => this.#dropUnchecked(position))
+      await this.#changing.run(() => this.#dropUnchecked(position))
       this.#install = new Install(this.#journal, offer, sender)
     }
     return this.#install!.position
@@ -291,12 +292,12 @@ export class ReplicatedState implements StateMachine<EntryResult> {
     this.#install = null
     await this.stored()
     const lines = await this.#images.read(checkpoint.index)
-    await this.#alone(() => this.#goTo(checkpoint, lines))
+    await this.#changing.run(() => this.#goTo(checkpoint, lines))
   }
 
   async close(): Promise<void> {
     this.#journal.close()
-    await this.#changing
+    await this.#changing.done
     await this.stored().catch(() => {}) // The next start applies the entries again.
     await this.#store.close()
   }
@@ -332,24 +333,12 @@ export class ReplicatedState implements StateMachine<EntryResult> {
 
   /** For work on old events beside the log. Nobody empties or closes the store in the middle of it. */
   protected change<T>(work: (position: number) => Promise<T>): Promise<T> {
-    return this.#alone(() => this.read(work))
-  }
-
-  #alone<T>(work: () => Promise<T>): Promise<T> {
-    const done = this.#changing.then(work)
-    this.#changing = done.catch(() => {})
-    return done
+    return this.#changing.run(() => this.read(work))
   }
 
   /** For changes of what apply() reads, and writes later. */
   protected betweenEntries<T>(work: () => Promise<T>): Promise<T> {
-    return this.#oneAfterTheOther(() => this.stored().then(work))
-  }
-
-  #oneAfterTheOther<T>(work: () => Promise<T>): Promise<T> {
-    const done = this.#writing.then(work)
-    this.#writing = done.catch(() => {})
-    return done
+    return this.#writing.run(() => this.stored().then(work))
   }
 
   async #decide(

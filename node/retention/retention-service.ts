@@ -7,6 +7,7 @@ import { RecordsService, type ServiceNode } from '../http/records-service.ts'
 import { waitForEarlierWrites } from '../http/wait.ts'
 import type { ErasedEvent } from '../machine/erasures/erasure.ts'
 import { Scope } from '../machine/records/scope.ts'
+import { OneAtATime } from '../util/one-at-a-time.ts'
 import type { ChangeRule, RetentionOp, Terms } from './ops.ts'
 import { RetentionMachine } from './retention-machine.ts'
 import { changed, faultOf, termsOf } from './rules.ts'
@@ -27,10 +28,10 @@ interface Changed {
 }
 
 export class RetentionService extends RecordsService<RetentionOp, RetentionMachine> {
-  #forgetting: Promise<unknown> = Promise.resolve()
+  readonly #forgetting = new OneAtATime()
   #gathering: { readonly ids: Ids; readonly found: Promise<readonly (number | null)[]> } | null =
     null
-  #changingList: Promise<unknown> = Promise.resolve()
+  readonly #changingList = new OneAtATime()
 
   constructor(node: ServiceNode) {
     super(RETENTION, RetentionMachine, node)
@@ -48,13 +49,11 @@ export class RetentionService extends RecordsService<RetentionOp, RetentionMachi
   async change(change: ChangeRule): Promise<Changed> {
     if (this.machine.hasErasureLog) return this.#changed(await this.ask(change), change)
     // Log format 2 can only replace the list. That is atomic among the requests of one node.
-    const done = this.#changingList.then(async () => {
+    return this.#changingList.run(async () => {
       const foreseen = await this.foresee(change)
       await this.set(foreseen.all)
       return foreseen
     })
-    this.#changingList = done.catch(() => {})
-    return done
   }
 
   /** What a change would make of the present rules. */
@@ -79,11 +78,10 @@ export class RetentionService extends RecordsService<RetentionOp, RetentionMachi
     if (this.#gathering === null || this.#gathering.ids.length + ids.length > FORGET_IDS_MAX) {
       const all: Ids = []
       const deadlineMs = this.deadline()
-      const found = this.#forgetting.then(() => {
+      const found = this.#forgetting.run(() => {
         if (this.#gathering?.ids === all) this.#gathering = null
         return this.#forgetNow(all, deadlineMs)
       })
-      this.#forgetting = found.catch(() => {})
       this.#gathering = { ids: all, found }
     }
     const end = this.#gathering.ids.push(...ids)

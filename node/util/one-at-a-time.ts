@@ -1,9 +1,14 @@
-// Runs tasks one after the other, in the order of their calls. For work that takes much memory.
+// Runs tasks one after the other, in the order of their calls. One that fails does not stop the next.
 
 export class OneAtATime {
   /** The task that runs, and those that wait. */
   size = 0
   #last: Promise<void> = Promise.resolve()
+
+  /** Resolves when the tasks that are here now have ended. */
+  get done(): Promise<void> {
+    return this.#last
+  }
 
   run<Result>(task: () => Promise<Result>): Promise<Result> {
     const leave = (): void => {

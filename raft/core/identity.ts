@@ -220,7 +220,7 @@ export class Identities {
     return this.peers.includes(peer) && this.unpinned(peer) === null
   }
 
-  /** For the only voter, whose disk takes part in every commit. It has sent nothing past `sentTo`. */
+  /** For the only voter, whose disk takes part in every commit, and has sent up to `sentTo`. */
   isBehind({ pinned, seen, commit }: Remembered, term: Term, sentTo: Index): boolean {
     if (pinned !== this.#identity.store) return false
     const commitMax = Math.min(sentTo, this.#log.last.index)

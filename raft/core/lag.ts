@@ -5,7 +5,7 @@ import type { Index } from './types.ts'
 
 /** An entry may wait for a whole write before its own, so equal disks differ by a factor of two. */
 const SLOWER_FACTOR = 4
-/** A quorum that needs this many times `diskStallTicks` misses the deadlines of clients: 10 s by default. */
+/** A quorum that needs this many times `diskStallTicks` misses the deadlines of clients. */
 const STALLED_FACTOR = 20
 /** Later entries share the last mark, and so seem older than they are. */
 const MARKS_MAX = 256

@@ -28,8 +28,8 @@ export class OutdatedCopyError extends Error {
     super(
       `this DATA_DIR is an old copy: ${peer} has log entries that it lacks. Start with the ` +
         `newest DATA_DIR. If that is lost and ${peer} has a leader, move DATA_DIR aside and name ` +
-        `${peer} in PEERS. If it has none, run \`sekali backup --local\` at ${peer}, and restore. ` +
-        'If this copy has taken events of its own, save them with RESCUE=on first',
+        `${peer} in PEERS. If it has none, run \`sekali backup --local\` at ${peer}, and ` +
+        'restore. If this copy has taken events of its own, save them with RESCUE=on first',
     )
   }
 }

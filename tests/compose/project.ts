@@ -1,5 +1,5 @@
 // The repository's own docker-compose.yml as a project of its own name and ports, driven by the commands that docs/operations.md
-// tells people to type. Name and ports follow from where the repository stands, so that clones do not meet and each finds
+// tells people to type. Its name follows from where the repository stands, so that clones do not meet and each finds
 // what an earlier run of its own left behind.
 
 import { execFile } from 'node:child_process'
@@ -21,7 +21,6 @@ export type Service = (typeof SERVICES)[number]
 const WAIT_MS_MAX = 60_000
 const POLL_MS = 100
 const COMMAND_MS_MAX = 540_000
-/** Below the ports that systems hand out by themselves; the last digit is the node's. */
 
 const execute = promisify(execFile)
 

@@ -2,7 +2,7 @@
 // is done twice: while nobody publishes, and while clients publish. The second time also shows how
 // much the clients are slowed down.
 
-import { setTimeout as sleep } from 'node:timers/promises'
+import { holdsWithin } from '../../cli/poll.ts'
 import { fillUpTo, publishing } from '../load.ts'
 import { measure } from '../measure.ts'
 import type { Line } from '../results.ts'
@@ -10,7 +10,6 @@ import type { Bench } from '../types.ts'
 
 const BEHIND = 500_000
 const IN_FLIGHT = 64
-const POLL_MS = 20
 const CATCH_UP_MS_MAX = 600_000
 
 export async function catchUp(bench: Bench): Promise<Line[]> {
@@ -28,13 +27,11 @@ export async function catchUp(bench: Bench): Promise<Line[]> {
     const target = sent.lastPosition
     const startMs = performance.now()
     cluster.start(follower)
-    for (;;) {
-      const stats = (await cluster.stats()).get(follower)
-      const tookMs = performance.now() - startMs
-      if (stats && stats.last_position >= target) return tookMs / 1_000
-      if (tookMs > CATCH_UP_MS_MAX) throw new Error(`${follower} does not catch up`)
-      await sleep(POLL_MS)
-    }
+    const hasAll = async () =>
+      ((await cluster.stats()).get(follower)?.last_position ?? -1) >= target
+    if (!(await holdsWithin(CATCH_UP_MS_MAX, hasAll)))
+      throw new Error(`${follower} does not catch up`)
+    return (performance.now() - startMs) / 1_000
   }
   const leaveBehind = async (): Promise<void> => {
     await cluster.kill(follower)

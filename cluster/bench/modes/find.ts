@@ -2,7 +2,6 @@
 // and new streams and consumer groups until their first event. Each figure is the median of RUNS,
 // and each result is compared with the positions that were acknowledged.
 
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { PublishAnswer } from '../../../client/contract/publish.ts'
 import { type ConsumeAnswer, type GroupSettings, TAKE_MAX } from '../../../client/contract/queue.ts'
 import type { EventsPage } from '../../../client/contract/read.ts'
@@ -12,6 +11,7 @@ import { spreadOf } from '../../chaos/meter.ts'
 import { CommandError } from '../../cli/args.ts'
 import { detailOf, NodeClient } from '../../cli/node-client.ts'
 import { tokenOf } from '../../cli/nodes.ts'
+import { holdsWithin } from '../../cli/poll.ts'
 import { EVENTS_A_MINUTE, LogEvents, timestampOf, traceIdOf } from '../log-events.ts'
 import type { Line, Value } from '../results.ts'
 import type { Bench } from '../types.ts'
@@ -81,11 +81,11 @@ async function fill(
 async function summarized(url: string): Promise<void> {
   const node = new NodeClient(url)
   try {
-    for (const untilMs = performance.now() + SUMMARIZED_MS_MAX; performance.now() < untilMs; ) {
-      const metrics = await ask<string>(node, 'GET', '/metrics')
-      if (!/^sekali_search_blocks\{summary="pending"\} [1-9]/m.test(metrics)) return
-      await sleep(LOOK_EVERY_MS)
-    }
+    const isDone = async () =>
+      !/^sekali_search_blocks\{summary="pending"\} [1-9]/m.test(
+        await ask<string>(node, 'GET', '/metrics'),
+      )
+    if (await holdsWithin(SUMMARIZED_MS_MAX, isDone, LOOK_EVERY_MS)) return
     throw new CommandError(`${url} has not summarized its blocks in time`)
   } finally {
     await node.close()

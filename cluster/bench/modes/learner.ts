@@ -3,8 +3,7 @@
 
 import { rmSync } from 'node:fs'
 import path from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
-import { NodeClient } from '../../cli/node-client.ts'
+import { untilReady } from '../../local/control.ts'
 import { addMember, removeMember, untilSettled } from '../../local/membership.ts'
 import { diskBytesOf, flushFiles } from '../accounting.ts'
 import { fillUpTo, type LoadOptions, publishing } from '../load.ts'
@@ -47,7 +46,7 @@ async function copyBeside(bench: Bench, id: string, name: string, how: LoadOptio
   await addMember(cluster, id)
   let hasEnded = false
   const running = load.run(COPY_MS_MAX, () => hasEnded)
-  await untilReady(bench, id).finally(() => {
+  await untilReady(bench.cluster, id, COPY_MS_MAX, POLL_MS).finally(() => {
     hasEnded = true
   })
   const during = await running
@@ -67,21 +66,6 @@ async function copyBeside(bench: Bench, id: string, name: string, how: LoadOptio
       'publishes before': { value: before.operations / before.seconds, unit: 'events/s' },
       'publishes meanwhile': { value: during.operations / during.seconds, unit: 'events/s' },
     },
-  }
-}
-
-async function untilReady({ cluster }: Bench, id: string): Promise<void> {
-  const client = new NodeClient(cluster.url(id), { connections: 1 })
-  try {
-    for (const deadlineMs = performance.now() + COPY_MS_MAX; ; await sleep(POLL_MS)) {
-      const response = await client.request('GET', '/readyz').catch(() => null)
-      if (response?.status === 200) return
-      if (cluster.pid(id) === null || performance.now() > deadlineMs) {
-        throw new Error(`${id} does not catch up`)
-      }
-    }
-  } finally {
-    await client.close()
   }
 }
 

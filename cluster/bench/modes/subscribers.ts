@@ -7,7 +7,7 @@
 
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
-import { setTimeout as sleep } from 'node:timers/promises'
+import { holdsWithin } from '../../cli/poll.ts'
 import { usageOf } from '../accounting.ts'
 import { publishing, requestText } from '../load.ts'
 import { measure } from '../measure.ts'
@@ -18,7 +18,6 @@ import type { Bench } from '../types.ts'
 const SUBSCRIBERS = 1_000
 const PUBLISHING = { inFlight: 128, rate: 1_000 }
 const DELIVERY_MS_MAX = 60_000
-const POLL_MS = 20
 const MIB = 1024 * 1024
 /** This text is in each event exactly once, and nowhere else in the stream. */
 const IN_EACH_EVENT = '"received_at":'
@@ -53,8 +52,7 @@ export async function subscribers(bench: Bench): Promise<Line[]> {
   }
   const waiting = (): Subscriber[] =>
     readers.filter(({ topic, events }) => events !== expected.get(topic))
-  const startMs = performance.now()
-  while (waiting().length > 0 && performance.now() < startMs + DELIVERY_MS_MAX) await sleep(POLL_MS)
+  await holdsWithin(DELIVERY_MS_MAX, () => waiting().length === 0)
   for (const { topic, events } of waiting()) {
     faults.push(`a subscriber of ${topic} got ${events} events, not ${expected.get(topic)}`)
   }
