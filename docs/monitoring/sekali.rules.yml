@@ -272,8 +272,8 @@ groups:
             The disk of {{ $labels.instance }} needs {{ $value | humanizeDuration }} to flush a
             write.
           description: >-
-            One write in a hundred takes this long, or longer. If a write takes 1 s, the leader
-            gives up its role.
+            One write in a hundred takes this long, or longer. A leader that is much slower than the
+            other nodes gives up its role.
           runbook: >-
             Find out which other programs write to this disk, for example with iotop. Give DATA_DIR
             a disk of its own. A good SSD needs less than 1 ms.

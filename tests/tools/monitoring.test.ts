@@ -189,7 +189,7 @@ describe('an alert fires', () => {
     const alert = await prometheus.fires('SekaliDiskSlowSoon', { instance: instance(PAUSED_NODE) })
     await slow.end()
 
-    expect(wordsOf(alert)).toMatch(/takes \d+(\.\d+)?m?s for a sync/)
+    expect(wordsOf(alert)).toMatch(/needs \d+(\.\d+)?m?s to flush a write/)
   })
 
   test('when a node is started again and again: SekaliNodeRestarts', async () => {
