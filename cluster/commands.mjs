@@ -366,6 +366,7 @@ export const COMMANDS = /** @type {const} */ ({
   calls        the SDK's publish(): 64 calls at once, and one
   sdk          the same, as many at once as it allows
   otlp         16 requests at once, 100 log records each, in turn with batches at /publish
+  shippers     the same with lines of JSON, by Loki's push API and at /v1/lines
   read         pages of 100 events, and /stats, 50 requests at once
   find         six searches in 200,000 and 2,000,000 log events; new streams and groups in them
   work         the queue: 64 workers with one message each, one worker, batches of 100

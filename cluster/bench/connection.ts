@@ -78,7 +78,9 @@ export class Connection {
     this.#received += text
     const headEnd = this.#received.indexOf(HEAD_END)
     if (headEnd === -1) return
-    const length = CONTENT_LENGTH.exec(this.#received.slice(0, headEnd + 2))?.[1]
+    const status = Number(this.#received.slice(STATUS_START, STATUS_START + 3))
+    const length =
+      status === 204 ? 0 : CONTENT_LENGTH.exec(this.#received.slice(0, headEnd + 2))?.[1]
     if (length === undefined) {
       socket.destroy(new Error('an answer without a content-length'))
       return
@@ -89,7 +91,6 @@ export class Connection {
       socket.destroy(new Error('bytes that nobody asked for'))
       return
     }
-    const status = Number(this.#received.slice(STATUS_START, STATUS_START + 3))
     this.#received = ''
     this.#asked.resolve({ status, body })
     this.#asked = null

@@ -106,7 +106,7 @@ export function httpLoad(
   const send = async (place: number): Promise<number> => {
     const { text, count } = next(place)
     const { status, body } = await connections[place]!.send(text)
-    const operations = status === 200 ? count(body) : 0
+    const operations = status === 200 || status === 204 ? count(body) : 0
     if (operations > 0) return operations
     throw new Error(`status ${status}: ${body.slice(0, 200)}`)
   }

@@ -8,7 +8,7 @@ import { failover } from './modes/failover.ts'
 import { find } from './modes/find.ts'
 import { idle } from './modes/idle.ts'
 import { learner } from './modes/learner.ts'
-import { otlp } from './modes/otlp.ts'
+import { otlp, shippers } from './modes/logs.ts'
 import { batch, calls, concurrent, sdk, single } from './modes/publish.ts'
 import { read } from './modes/read.ts'
 import { records, SHORT_LOG } from './modes/records.ts'
@@ -33,6 +33,7 @@ export const MODES: Readonly<Record<ModeName, Mode>> = {
   calls: { run: calls },
   sdk: { run: sdk },
   otlp: { run: otlp },
+  shippers: { run: shippers },
   read: { run: read },
   find: { run: find },
   work: { run: work },

@@ -7,6 +7,7 @@ export const MODE_NAMES = [
   'calls',
   'sdk',
   'otlp',
+  'shippers',
   'read',
   'find',
   'work',

@@ -1,10 +1,11 @@
-// The OTLP requests that the benchmark sends, and the check that each of their records is stored once.
+// The requests with logs that the benchmark sends, and the check that each of their records is stored once.
 //
 // A record has the content of one of the events that the other modes publish, and a resource as an
 // SDK writes it. Requests are encoded before the measurement. Each gets its serial number as the
-// version of its scope, which makes it a new request; 30 % are repeats of an earlier one.
+// version of its scope, or as a label or field `batch`, which makes it a new request; 30 % are repeats of an earlier one.
 
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
+import { snappyCompress } from 'hysnappy'
 import type { Event, StoredEvent } from '../../client/contract/event.ts'
 import { seededRandom } from '../publish/synthetic.ts'
 import type { Audit, SentEvents } from './sent-events.ts'
@@ -12,7 +13,8 @@ import type { Audit, SentEvents } from './sent-events.ts'
 export const RECORDS = 100
 const TEMPLATES = 100
 const COPIES = 0.3
-const SERIAL_MARK = '########'
+/** Snappy finds nothing to copy in it. */
+const SERIAL_MARK = '!#$%&*+~'
 const SEVERITY_NUMBERS: Readonly<Record<string, number>> = {
   DEBUG: 5,
   INFO: 9,
@@ -20,7 +22,20 @@ const SEVERITY_NUMBERS: Readonly<Record<string, number>> = {
   ERROR: 17,
 }
 
-export type Encoding = 'protobuf' | 'json'
+const BODIES = {
+  protobuf: (events) => protobufOf(requestOf(events)),
+  json: (events) => JSON.stringify(requestOf(events)),
+  'Loki, snappy': (events) => Buffer.from(lokiSnappyOf([streamOf(events)])).toString('latin1'),
+  'Loki, JSON': (events) => JSON.stringify({ streams: [streamOf(events)] }),
+  lines: (events) =>
+    events
+      .map(({ timestamp: time, payload }) =>
+        JSON.stringify({ time, ...payload, batch: SERIAL_MARK }),
+      )
+      .join('\n'),
+} satisfies Record<string, (events: readonly Event[]) => string>
+
+export type Encoding = keyof typeof BODIES
 
 export class SentLogs {
   readonly #sent: SentEvents
@@ -36,11 +51,8 @@ export class SentLogs {
   /** Returns a function that makes the next request. Its body has one character for each byte. */
   requests(encoding: Encoding): () => { serial: number; body: string } {
     const templates = Array.from({ length: TEMPLATES }, (_, template) => {
-      const request = requestOf(
-        Array.from({ length: RECORDS }, (_, at) => this.#event(template, at)),
-      )
-      const text = encoding === 'json' ? JSON.stringify(request) : protobufOf(request)
-      return text.split(SERIAL_MARK)
+      const events = Array.from({ length: RECORDS }, (_, at) => this.#event(template, at))
+      return BODIES[encoding](events).split(SERIAL_MARK)
     })
     const serials: number[] = []
     return () => {
@@ -66,7 +78,8 @@ export class SentLogs {
     const copies = new Uint8Array(this.#isAcknowledged.length * RECORDS)
     const owns = ({ topic, event_id, payload }: StoredEvent): boolean => {
       if (!topic.startsWith('logs.')) return false
-      const serial = Number((payload.scope as { version: string }).version)
+      const { scope, resource, attributes } = payload as Record<string, Record<string, string>>
+      const serial = Number(scope?.version ?? resource!.batch ?? attributes!.batch)
       const index = Number(event_id.split('-')[1])
       copies[serial * RECORDS + index]! += 1
       return payload.body === this.#event(serial, index).payload!.message
@@ -77,7 +90,7 @@ export class SentLogs {
           count > 1 || (count === 0 && this.#isAcknowledged[Math.floor(at / RECORDS)]!),
       )
       if (place === -1) return []
-      const name = `record ${place % RECORDS} of OTLP request ${Math.floor(place / RECORDS)}`
+      const name = `record ${place % RECORDS} of request ${Math.floor(place / RECORDS)}`
       return [`holds ${name} ${copies[place]} times`]
     }
     return { owns, faults }
@@ -101,6 +114,51 @@ function requestOf(events: readonly Event[]): object {
   })
   const scopeLogs = [{ scope: { name: 'bench', version: SERIAL_MARK }, logRecords }]
   return { resourceLogs: [{ resource: { attributes }, scopeLogs }] }
+}
+
+interface Stream {
+  readonly stream: Readonly<Record<string, unknown>>
+  readonly values: readonly (readonly [time: string, line: string, metadata?: object])[]
+}
+
+/** Each line is the JSON of a payload, as a logger writes it. */
+function streamOf(events: readonly Event[]): Stream {
+  return {
+    stream: { batch: SERIAL_MARK, service_name: events[0]!.topic, host: events[0]!.source },
+    values: events.map(({ timestamp, payload }) => [
+      `${Date.parse(timestamp!)}000000`,
+      JSON.stringify(payload),
+    ]),
+  }
+}
+
+/** Encodes a push for Loki that is given in its JSON form. */
+export function lokiSnappyOf(streams: readonly Stream[]): Uint8Array {
+  const { Varint, LengthDelimited: Sized } = WireType
+  const writer = new BinaryWriter()
+  for (const { stream, values } of streams) {
+    const labels = Object.entries(stream).map(([name, value]) => `${name}=${JSON.stringify(value)}`)
+    writer
+      .tag(1, Sized)
+      .fork()
+      .tag(1, Sized)
+      .string(`{${labels.join(', ')}}`)
+    for (const [time, line, metadata = {}] of values) {
+      writer.tag(2, Sized).fork().tag(1, Sized).fork()
+      writer
+        .tag(1, Varint)
+        .int64(time.slice(0, -9))
+        .tag(2, Varint)
+        .int32(Number(time.slice(-9)))
+      writer.join().tag(2, Sized).string(line)
+      for (const [name, value] of Object.entries(metadata)) {
+        writer.tag(3, Sized).fork().tag(1, Sized).string(name).tag(2, Sized).string(value).join()
+      }
+      writer.join()
+    }
+    writer.join()
+  }
+  return snappyCompress(writer.finish())
 }
 
 function keyValues(values: Readonly<Record<string, unknown>>): object[] {

@@ -16,6 +16,8 @@ export interface InputFile {
   readonly id: string | null
   /** Can be read once. */
   text(): AsyncGenerator<Buffer>
+  /** Only if text() is not called. */
+  close(): Promise<void>
   /** How many bytes of the file have been read. */
   bytesRead(): number
   /** How much has been read, from 0 to 1. Null if nobody knows how long it is. */
@@ -64,6 +66,7 @@ export async function openInput(path: string, stopped?: Promise<unknown>): Promi
           void source.return(undefined)
         }
       },
+      close: async () => file?.close(),
       bytesRead: () => read,
       share: () => (stat.isFile() ? read / Number(stat.size) : null),
       mayGrow: () => file !== null && stat.isFile() && !isPacked,

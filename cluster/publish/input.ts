@@ -59,6 +59,7 @@ export async function lineInput(
     return !stop.isAsked()
   }
   const isFollowed = follow && file.id !== null
+  if (isFollowed) await file.close()
   const rotation = isFollowed ? new Rotation(path, topic, tell) : null
   const parts = rotation ? recoded(tail(path, wait, rotation), path) : partsOf(file, complete)
   const isPlain = path !== '-' && file.id !== null && fileId === null

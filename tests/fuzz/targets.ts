@@ -8,7 +8,12 @@ import { ClientsFileError, readClients } from '../../client/contract/clients-fil
 import { HooksFileError, readHooks } from '../../client/contract/hooks-file.ts'
 import { REQUEST_LIMITS as limits } from '../../client/contract/limits.ts'
 import { eventsQuerySchema } from '../../client/contract/read.ts'
+import { parseTimeFormat } from '../../client/contract/time-formats.ts'
+import { TimeZone } from '../../client/contract/time-zone.ts'
+import { CommandError } from '../../cluster/cli/args.ts'
 import { jsonRecords } from '../../cluster/input/records.ts'
+import { lineEvents } from '../../cluster/publish/line-events.ts'
+import { LineParser } from '../../cluster/publish/line-parser.ts'
 import { SET_READER } from '../../node/cache/bodies.ts'
 import { filtersOf } from '../../node/events/handlers/filters.ts'
 import { SEEN_READER } from '../../node/events/read-seen.ts'
@@ -140,6 +145,11 @@ function readFrame(kind: 'message' | 'entries', payload: Buffer): void {
   for (let at = 0; at < frame.length; at += 65_536)
     decoder.push(frame.subarray(at, at + 65_536), onFrame)
 }
+
+const chunksOf = (bytes: Buffer): Buffer[] =>
+  Array.from({ length: Math.ceil(bytes.length / 65_536) }, (_, place) =>
+    bytes.subarray(place * 65_536, (place + 1) * 65_536),
+  )
 
 const request = (start: string, ...headers: string[]) =>
   `${start} HTTP/1.1\r\n${['host: node', ...headers].join('\r\n')}\r\n\r\n`
@@ -303,10 +313,29 @@ export const TARGETS: Readonly<Record<string, Target>> = {
   'event-files': {
     samples: [`${EVENT}\n{}\n`, `[\n ${EVENT},\n {}\n]`],
     parse: async (bytes) => {
-      const chunks = Array.from({ length: Math.ceil(bytes.length / 65_536) }, (_, place) =>
-        bytes.subarray(place * 65_536, (place + 1) * 65_536),
-      )
-      for await (const _ of jsonRecords(chunks, MIB));
+      for await (const _ of jsonRecords(chunksOf(bytes), MIB));
+    },
+  },
+  'log-file': {
+    samples: [LINES],
+    parse: async (bytes) => {
+      const parser = new LineParser({
+        zone: new TimeZone('Europe/Berlin'),
+        nowMs: Date.now,
+        isLive: false,
+      })
+      const parts = chunksOf(bytes).map((chunk) => ({ type: 'bytes', bytes: chunk }))
+      const settings = { topic: 'a', source: '', fileId: null, parser, joins: true }
+      for await (const _ of lineEvents(parts, '1', settings));
+    },
+    refusal: CommandError,
+  },
+  'time-format': {
+    samples: ['[%d/%b/%Y  %T.%f %p %z] %%'],
+    bytesMax: 1_000,
+    parse: (bytes) => {
+      const format = parseTimeFormat(String(bytes))
+      return typeof format === 'string' || format.exec(`[04/Mar/2026${' '.repeat(150)}10:00`)
     },
   },
   'hooks-file': {

@@ -56,6 +56,7 @@ const PROGRAMS = {
   backup: 'cluster/backup.ts',
   compare: 'cluster/compare.ts',
   forget: 'cluster/forget.ts',
+  publish: 'cluster/publish.ts',
   retention: 'cluster/retention.ts',
 }
 const HELPERS = ['preload', 'shell', 'worker'] as const

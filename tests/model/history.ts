@@ -7,7 +7,7 @@ import { Model, Violation } from './model.ts'
 import { BACKUP_STEPS } from './steps/backup.ts'
 import { EVENT_STEPS } from './steps/events.ts'
 import { FAULT_STEPS } from './steps/faults.ts'
-import { LOG_STEPS } from './steps/logs.ts'
+import { LOG_STEPS, SHIPPER_STEPS } from './steps/logs.ts'
 import { MEMBER_STEPS } from './steps/members.ts'
 import { QUEUE_STEPS } from './steps/queue.ts'
 import { RETENTION_STEPS } from './steps/retention.ts'
@@ -18,6 +18,7 @@ import { type Setting, World } from './world.ts'
 const COMMON: Kinds = {
   ...EVENT_STEPS,
   ...LOG_STEPS,
+  ...SHIPPER_STEPS,
   ...RETENTION_STEPS,
   ...QUEUE_STEPS,
   ...BACKUP_STEPS,
@@ -38,6 +39,7 @@ const THEMES = [
   ['batch', 'restart', 'killAtNextTable'],
   ['webhook', 'webhook', 'forgetIds', 'backup', 'restore'],
   ['exportLogs', 'exportAgain', 'forget', 'restart'],
+  ['pushLines', 'exportAgain', 'publishFile', 'publishFile', 'forgetIds', 'searchByLevel'],
   ['logs', 'logs', 'search', 'search', 'histogram', 'forget', 'forgetIds', 'rest'],
   ['logs', 'logs', 'search', 'followSince', 'groupSince', 'backup', 'restore'],
 ]

@@ -6,6 +6,7 @@ import path from 'node:path'
 import { parseArgs } from 'node:util'
 import { bundled, ROOT } from './checkout.ts'
 import { KINDS, reportOf, runHistory } from './history.ts'
+import { SHIPPER_STEPS } from './steps/logs.ts'
 import { MEMBER_STEPS } from './steps/members.ts'
 import { SEARCH_STEPS } from './steps/search.ts'
 import { closeShells } from './world.ts'
@@ -73,6 +74,8 @@ if (!existsSync(path.join(root, 'client/contract/search.ts')))
   without.push(...Object.keys(SEARCH_STEPS))
 if (!existsSync(path.join(root, 'node/members/routes.ts')))
   without.push(...Object.keys(MEMBER_STEPS))
+if (!existsSync(path.join(root, 'node/ingest')))
+  without.push(...Object.keys(SHIPPER_STEPS), 'searchByLevel')
 const setting = {
   checkout: await bundled(root),
   patienceMs: 1_000 * patience,

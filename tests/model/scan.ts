@@ -10,6 +10,8 @@ export interface Filters {
   readonly contains: readonly string[]
   /** Each is PATH:VALUE. */
   readonly where: readonly string[]
+  /** What `q` asks for. */
+  readonly levels?: readonly string[]
 }
 
 /** A number, `true`, `false` or `null`, as it was written. */
@@ -32,6 +34,9 @@ export function passes(event: Event, filters: Filters): boolean {
   if (since !== undefined && timeOf(event) < Date.parse(since)) return false
   if (until !== undefined && timeOf(event) >= Date.parse(until)) return false
   const payload = JSON.parse(event.written ?? event.payload, keepLiterals as () => unknown)
+  // Steps write a level in no other place, and by no other name.
+  const level = (payload.severity ?? payload.level)?.toLowerCase()
+  if (filters.levels?.includes(level) === false) return false
   const texts = textsIn(payload).map(lowerAscii)
   return (
     contains.every((wanted) => texts.some((text) => text.includes(lowerAscii(wanted)))) &&

@@ -4,7 +4,7 @@
 import { constants, gzipSync, zstdCompressSync } from 'node:zlib'
 import { OPERATIONS } from '../node/http/openapi/world.ts'
 import { field, MEDIA_TYPES } from '../node/logs/otlp.ts'
-import { HOSTILE_LOGS, inJson, repeated, withRecords } from './hostile-logs.ts'
+import { HOSTILE_LOGS, inJson, lines, loki, repeated, withRecords } from './hostile-logs.ts'
 import { BODY_BYTES, EVENT_BYTES, filled, HOSTILE_REQUESTS, PAYLOADS } from './hostile-requests.ts'
 
 export interface GreedyRequest {
@@ -163,6 +163,20 @@ const LOGS: Requests = {
       field(2, times(640, field(2))),
     ),
   ),
+  ...posts({
+    'Loki: a stream for each line': loki(204, () =>
+      times(
+        100_000,
+        field(1, field(1, Buffer.from(`{${list(20, (at) => `a${at}="b"`)}}`)), field(2)),
+      ),
+    ),
+    'lines: as many as fit, each with its own hash': lines(200, () =>
+      list(700_000, (at) => `${1_000_000_000 + at} €`).join('\n'),
+    ),
+    'lines: objects with many fields': lines(200, () =>
+      repeated(Buffer.from(`{${list(1_000, (at) => `"${at.toString(36)}€":1.0`)}}\n`)),
+    ),
+  }),
   'logs in JSON: arrays of empty values': jsonLogs(
     `{"body":{"arrayValue":{"values":[${list(200_000, () => '{}')}]}}}`,
   ),

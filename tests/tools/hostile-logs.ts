@@ -1,6 +1,8 @@
-// Bodies for POST /v1/logs that cost a node as much as they can, with the status that each gets.
+// Bodies with logs that cost a node as much as they can, with the status that each gets.
 
 import { gzipSync } from 'node:zlib'
+import { snappyCompress } from 'hysnappy'
+import { LOKI_PATH } from '../node/logs/loki.ts'
 import { encode, field, line, MEDIA_TYPES, requestOf } from '../node/logs/otlp.ts'
 import type { HostileRequest } from './hostile-requests.ts'
 
@@ -12,14 +14,21 @@ export interface HostileLogs extends HostileRequest {
 }
 
 const logs =
-  (encoding: keyof typeof MEDIA_TYPES) =>
+  (path: string, type: string) =>
   (status: number, body: () => string | Uint8Array): HostileLogs => ({
-    path: '/v1/logs',
-    headers: { 'content-type': MEDIA_TYPES[encoding], 'content-encoding': 'gzip' },
+    path,
+    headers: { 'content-type': type, 'content-encoding': 'gzip' },
     body: () => gzipSync(body(), { level: 1 }),
     status,
   })
-const [protobuf, json] = [logs('protobuf'), logs('json')]
+const protobuf = logs('/v1/logs', MEDIA_TYPES.protobuf)
+const json = logs('/v1/logs', MEDIA_TYPES.json)
+const lokiBlock = logs(LOKI_PATH, MEDIA_TYPES.protobuf)
+export const loki = (status: number, body: () => Uint8Array) =>
+  lokiBlock(status, () => snappyCompress(body()))
+const lokiJson = logs(LOKI_PATH, MEDIA_TYPES.json)
+export const lines = logs('/v1/lines?dedup=line&zone=Europe/Berlin', 'text/plain')
+const objects = logs('/v1/lines', MEDIA_TYPES.json)
 
 export const repeated = (bytes: Uint8Array): Buffer =>
   Buffer.alloc(BODY_BYTES - (BODY_BYTES % bytes.length), bytes)
@@ -35,7 +44,7 @@ function deepRecord(levels: number): Buffer {
   return field(2, field(5, value))
 }
 
-/** A 200 is a partial success that rejects every record, or has none. */
+/** A 200 or 204 is a partial success that rejects every record, or has none. */
 export const HOSTILE_LOGS: Readonly<Record<string, HostileLogs>> = {
   'a body that inflates to 200 MiB': protobuf(413, () => Buffer.alloc(200 * MIB)),
   'a body that is cut': protobuf(400, () =>
@@ -61,4 +70,24 @@ export const HOSTILE_LOGS: Readonly<Record<string, HostileLogs>> = {
     inJson(`{"body":${'{"arrayValue":{"values":['.repeat(500_000)}${']}}'.repeat(500_000)}}`),
   ),
   'a string without an end': json(400, () => `{"resourceLogs":[{"a":"${'x'.repeat(BODY_BYTES)}`),
+  'snappy that declares 4 GiB': lokiBlock(413, () =>
+    Buffer.from([0xff, 0xff, 0xff, 0xff, 0x0f, 0]),
+  ),
+  'snappy that declares 19 MiB, and is cut': lokiBlock(400, () =>
+    snappyCompress(Buffer.alloc(19 * MIB)).subarray(0, -10),
+  ),
+  'millions of empty entries': loki(413, () => field(1, repeated(field(2)))),
+  'millions of streams': loki(413, () => repeated(field(1, field(2)))),
+  'labels of 19 MiB': loki(204, () =>
+    field(1, field(1, repeated(Buffer.from(',a="b"'))), field(2)),
+  ),
+  'labels that are 500,000 levels deep': lokiJson(
+    204,
+    () =>
+      `{"streams":[{"stream":${'{"a":'.repeat(500_000)}1${'}'.repeat(500_000)},"values":[["1","a"]]}]}`,
+  ),
+  'millions of lines that look like JSON': lines(413, () => repeated(Buffer.from('{"\n'))),
+  'a line without an end': lines(200, () => repeated(Buffer.from('a=b '))),
+  'millions of empty objects': objects(413, () => repeated(Buffer.from('{}'))),
+  'an object with millions of fields': objects(200, () => `{${'"a":1,'.repeat(3_000_000)}"a":1}`),
 }

@@ -2,19 +2,16 @@
 // the leader is killed. Each text is logged twice in a row, so a store that deduplicates by content would fail, too.
 
 import { execFile } from 'node:child_process'
-import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
-import { createServer, type IncomingMessage, request, type ServerResponse } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { buffer } from 'node:stream/consumers'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { Sekali } from '../../client/index.ts'
 import { DataDir } from '../../cluster/local/data-dir.ts'
 import { LOOPBACK, leasePorts } from '../../cluster/local/ports.ts'
 import { ClusterProcesses } from '../../cluster/local/processes.ts'
+import { Balancer } from './balancer.ts'
 import { program } from './programs.ts'
 
 const { basePort: BASE_PORT } = await leasePorts()
@@ -38,48 +35,6 @@ afterAll(async () => {
   await cluster.stopAll()
   rmSync(directory, { recursive: true, force: true })
 })
-
-/** Sends each request to the next node that runs. */
-class Balancer {
-  lost = 0
-  killed: string | null = null
-  readonly #batches = new Set<string>()
-  #requests = 0
-
-  async listen(): Promise<string> {
-    const server = createServer((incoming, outgoing) => {
-      this.#relay(incoming, outgoing).catch(() => outgoing.writeHead(502).end())
-    })
-    onTestFinished(() => void server.close())
-    await once(server.listen(0, LOOPBACK), 'listening')
-    return `http://${LOOPBACK}:${(server.address() as AddressInfo).port}/v1/logs`
-  }
-
-  async #relay(incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> {
-    const body = await buffer(incoming)
-    const known = this.#batches.size
-    this.#batches.add(body.toString('latin1'))
-    const batch = this.#batches.size > known ? this.#batches.size : 0
-    const leader = batch === KILLING_BATCH ? await cluster.waitForLeader() : null
-
-    const { running } = cluster
-    const node = cluster.url(running[this.#requests++ % running.length]!)
-    const options = { method: 'POST', headers: incoming.headers, agent: false }
-    const upstream = request(node + incoming.url, options)
-    upstream.end(body, () => {
-      if (leader === null) return
-      this.killed = leader
-      void cluster.kill(leader)
-    })
-    const [response] = (await once(upstream, 'response')) as [IncomingMessage]
-    const responseBody = await buffer(response)
-
-    if (LOST_BATCHES.includes(batch)) {
-      this.lost += 1
-      outgoing.destroy()
-    } else outgoing.writeHead(response.statusCode!, response.headers).end(responseBody)
-  }
-}
 
 interface Service {
   readonly command: readonly string[]
@@ -124,8 +79,11 @@ test.each([
   const duplicates = async () =>
     Math.max(...[...(await cluster.stats()).values()].map((stats) => stats?.duplicate_dropped ?? 0))
   const before = await duplicates()
-  const balancer = new Balancer()
-  const own = { OTEL_EXPORTER_OTLP_LOGS_ENDPOINT: await balancer.listen(), OTEL_SERVICE_NAME: name }
+  const balancer = new Balancer(cluster, { lost: LOST_BATCHES, killing: KILLING_BATCH })
+  const own = {
+    OTEL_EXPORTER_OTLP_LOGS_ENDPOINT: `${await balancer.listen()}/v1/logs`,
+    OTEL_SERVICE_NAME: name,
+  }
 
   await run(command[0]!, command.slice(1), { env: { ...process.env, ...env, ...own } })
 

@@ -34,6 +34,12 @@ const SAMPLES = [
   { json: '"note":"\\"level\\":\\"error\\""', contains: ['level":'], where: ['level:error'] },
 ]
 
+const LEVELS = {
+  'level:error': ['error'],
+  'level:>=warn': ['warn', 'error'],
+  'level:<error': ['warn'],
+}
+
 const sometimes = <Value>(value: fc.Arbitrary<Value>) => fc.oneof(fc.constant(undefined), value)
 const time = fc.nat(24).map((step) => at(10 * step))
 const some = (texts: readonly string[]) =>
@@ -206,6 +212,17 @@ export const SEARCH_STEPS: Kinds = {
             mustEqualScan(found, shard, filters)
           }
         }
+      }
+    },
+  ),
+
+  searchByLevel: kind(
+    { topic: conditions.topic, q: oneOf(...Object.keys(LEVELS)) },
+    async ({ topic, q }, model, world) => {
+      const read = (await readNewestFirst({ topic, q, ...FRESH }, world)).reverse()
+      for (const [number, shard] of model.shards.entries()) {
+        const own = read.filter((event) => model.homes(event.topic)[0] === number)
+        mustEqualScan(own, shard, { topic, contains: [], where: [], levels: LEVELS[q] })
       }
     },
   ),

@@ -178,6 +178,22 @@ describe('the event', () => {
     expect((await node.request('/events')).text).toContain(`"payload":${payload}`)
   })
 
+  test.each<[Body, string]>([
+    ['user=Andr%C3%A9+K&tag=a&tag=b', 'where=fields.user:André+K'],
+    [`data=${encodeURIComponent('{"user":"Andr\\u00e9"}')}`, 'where=fields.data.user:André'],
+    [Buffer.from('{"user":"M\xfcller","status":502}', 'latin1'), 'where=fields.status:502'],
+    [Buffer.from('timeout for M\xfcller', 'latin1'), 'contains=timeout'],
+  ])('the text in %s is found, and is no conflict with its wrapper alone', async (body, query) => {
+    const { node, deliver } = await start()
+    await deliver('token', body)
+
+    const [{ topic, event_id, payload }] = (await node.request(`/events?${query}`)).body.events
+    const { fields: _, text: __, ...wrapper } = payload
+    const old = await node.publish({ topic, event_id, payload: wrapper })
+
+    expect(old.body.results).toEqual([{ topic, event_id, outcome: 'duplicate', position: 1 }])
+  })
+
   test.each<[Name, object, string]>([
     ['stripe', { type: 'invoice.paid' }, 'hooks.stripe.invoice.paid'],
     ['stripe', { type: 'a..b' }, 'hooks.stripe'],

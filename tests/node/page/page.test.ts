@@ -24,8 +24,8 @@ describe('GET /', () => {
       const reply = await node.request(path)
       expect([path, reply.status]).toEqual([path, 200])
       seen.set(path, reply.headers.get('content-type')!)
-      for (const [, name] of reply.text.matchAll(/from '\.\/([\w.]+)'/g)) {
-        await load(`/assets/${name}`)
+      for (const [, name] of reply.text.matchAll(/from '(\.[^']+)'/g)) {
+        await load(new URL(name!, `http://node${path}`).pathname)
       }
     }
 
