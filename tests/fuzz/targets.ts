@@ -332,7 +332,7 @@ export const TARGETS: Readonly<Record<string, Target>> = {
   },
   'time-format': {
     samples: ['[%d/%b/%Y  %T.%f %p %z] %%'],
-    bytesMax: 1_000,
+    bytesMax: 4_000,
     parse: (bytes) => {
       const format = parseTimeFormat(String(bytes))
       return typeof format === 'string' || format.exec(`[04/Mar/2026${' '.repeat(150)}10:00`)

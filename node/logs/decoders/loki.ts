@@ -158,6 +158,7 @@ export const decodeLokiJson: Decode = (body, decoding) =>
 /** `labels` and `entries` are the form of Loki before 0.4, which python-logging-loki sends by default. */
 function jsonStream(json: JsonReader, streams: Streams, decoding: Decoding): void {
   const { limits } = decoding
+  let hasEntries = false
   for (let key = json.firstKey(); key !== null; key = json.nextKey()) {
     if (key === 'stream' || key === 'labels') {
       streams.labels = json.orUnfit(() =>
@@ -166,12 +167,14 @@ function jsonStream(json: JsonReader, streams: Streams, decoding: Decoding): voi
           : readObject(json, limits, FIELD_LEVEL),
       )
     } else if (key === 'values' || key === 'entries') {
+      hasEntries = true
       const read = key === 'values' ? jsonValue : jsonEntry
       for (let more = json.firstItem(); more; more = json.nextItem()) {
         streams.add(json.orUnfit(() => read(json, decoding)))
       }
-    } else json.fail('"stream" or "values" before this')
+    } else json.skip()
   }
+  if (!hasEntries) json.fail('"values" in the stream before this')
   streams.endStream()
 }
 
@@ -187,11 +190,12 @@ function jsonValue(json: JsonReader, { limits, times }: Decoding): LogRecord {
 }
 
 function jsonEntry(json: JsonReader, { limits, times }: Decoding): LogRecord {
-  let [timeNs, line] = [0n, '']
+  let timeNs = 0n
+  let line: string | undefined
   for (let key = json.firstKey(); key !== null; key = json.nextKey()) {
     if (key === 'ts' || key === 'timestamp') timeNs = times.inField(json.scalar())
     else if (key === 'line') line = json.string()
-    else json.fail('"ts" or "line" before this')
+    else json.skip()
   }
-  return entryOf(timeNs, line, undefined, limits)
+  return entryOf(timeNs, line ?? json.fail('"line" in the entry before this'), undefined, limits)
 }

@@ -120,7 +120,7 @@ test('the form of Loki before 0.4 is taken, also with labels that do not parse',
   const labels = '{job="shop",severity="warning",say="a "b""}'
   const entries = [{ ts: '2026-01-01T07:00:00.5+07:00', line: 'a' }]
 
-  await post(LOKI_PATH, JSON_TYPE, JSON.stringify({ streams: [{ entries, labels }] }))
+  await post(LOKI_PATH, JSON_TYPE, JSON.stringify({ streams: [{ entries, labels, other: true }] }))
 
   expect(await events()).toMatchObject([
     {
@@ -268,7 +268,7 @@ test.each([
     '{"streams":[{"value":[]}]}',
     400,
     'malformed_json',
-    '"stream" or "values"',
+    '"values" in the stream',
   ],
   [
     LOKI_PATH,
