@@ -33,16 +33,16 @@ export function levelInText(line: string): Level | undefined {
     const standsOut =
       word === word.toUpperCase() ||
       (/[[<|:]$/.test(before) && /[\]>|]/.test(next)) ||
-      /level(?:=|="|":")$/.test(before) ||
+      /level(?:=|="|": ?")$/.test(before) ||
       (USUAL_WORD.test(word) && (next === ':' || !/[a-z]/.test(before)))
     if (standsOut) return levelNamed(word)
   }
   return undefined
 }
 
-/** The beginning of a line, without the colours that were meant for a terminal. */
+/** The beginning of a line, without the colours of a terminal and the no-break spaces of a web page. */
 export function headOf(line: string, characters: number): string {
-  const head = line.slice(0, characters)
+  const head = line.slice(0, characters).replaceAll('\xa0', ' ')
   return head.includes(ESCAPE) ? head.replaceAll(COLOUR, '') : head
 }
 

@@ -25,6 +25,8 @@ const TOKENS_BEFORE_MAX = 4
 const EPOCH_AT_MAX = 16
 const OPENING = /\s*[[("]?(?:<\d{1,3}>)?/y
 const TOKEN = /\s*(?:\[[^\]]*\]|([^\s[]+))/y
+/** JSON that was cut off, or has a NaN, is text. */
+const IN_BROKEN_JSON = new RegExp(`"(?:${TIME_FIELDS.join('|')})": ?"?([^"}]+?)(?:"|,"|, |}|$)`)
 /** A line that is ahead by less is not a year old: its clock or its zone is wrong. */
 const AHEAD_MS_MAX = 86_400_000
 const NS_PER_MS = 1_000_000n
@@ -54,6 +56,7 @@ export class TimeReader {
 
   inText(line: string): bigint {
     const head = headOf(line, TIME_CHARACTERS_MAX)
+    if (head.startsWith('{"')) return this.inField(IN_BROKEN_JSON.exec(head)?.[1])
     const { format } = this.#options
     return this.#timeOf(format ? format.exec(head)?.groups : this.#known(head))
   }

@@ -52,6 +52,7 @@ export class LineParser {
   #hasTimes = false
   #firstAmbiguous = ''
   #isChecked = false
+  #isOneLineWithCr = false
 
   constructor(options: ParseOptions) {
     this.#options = options
@@ -61,6 +62,7 @@ export class LineParser {
   parse(line: string): Parsed {
     const { counts } = this
     counts.lines += 1
+    this.#isOneLineWithCr = counts.lines === 1 && line.includes('\r')
     const { text, stampNs, structured } = this.#unwrapped(line)
     const ownNs = structured ? this.#timeAmong(structured.object) : this.#times.inText(text)
     const isAmbiguous = this.#isAmbiguous(stampNs || ownNs)
@@ -102,6 +104,9 @@ export class LineParser {
       `of ${grouped(lines)} lines, ${time} have a time, ${level} a level and ${field} fields; ${rest} continue a record`,
       ...(ambiguous > 0 ? [this.#firstAmbiguous] : []),
       ...(times === 0 && lines > 0 ? [NO_TIMES] : []),
+      ...(this.#isOneLineWithCr
+        ? ['a bare CR does not end a line: convert the file to LF or CRLF']
+        : []),
       ...(bare > 0
         ? [`${grouped(bare)} lines are stored without their fields, which an event cannot have`]
         : []),
@@ -144,7 +149,7 @@ export class LineParser {
 
   /** For a line without a time of its own. */
   #continues(text: string, stampNs: bigint, structured: Structured | null): boolean {
-    if (structured && this.#record.isStructured) return false
+    if (this.#record.isStructured && (structured || text.startsWith('{"'))) return false
     if (stampNs === 0n) return this.#hasTimes
     return stampNs - this.#record.timeNs < BURST_NS && (this.#hasTimes || /^\s/.test(text))
   }

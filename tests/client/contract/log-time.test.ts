@@ -34,6 +34,9 @@ test.each([
   'Mar 04, 2026 5:00:00 PM com.shop.Main run',
   'I0304 17:00:00.000000       7 main.go:1] a',
   '03-04 17:00:00.000  1702  2395 D WindowManager: a',
+  '2026-03-04\xa017:00:00 a',
+  '{"n": NaN, "ts": 1772618400, "msg": "a"}',
+  '{"time":"2026-03-04 17:00:00,000","msg":"cut',
   '1772618400.000    7 10.0.0.1 TCP_MISS/200',
 ])('%j, in Jakarta', (line) => {
   expect(shown(reader('Asia/Jakarta').inText(line))).toBe('2026-03-04T10:00:00.000Z')
