@@ -110,6 +110,7 @@ export class SimStoreDisk {
    */
   damage(random: Stream): boolean {
     // Nobody can notice a change in old data that have no checksum yet.
+    if (this.#durable.get(FORMAT_MARK.toString())?.length === 1) return false
     const mark = this.#durable.get(CONVERTED_MARK.toString())
     const last = mark && Buffer.from(mark).toString('latin1', 0, mark.length - 4)
     const keys = [...this.#durable.keys()].filter(
