@@ -39,7 +39,7 @@ FROM scratch
 COPY --from=build /image /
 WORKDIR /app
 ENV PATH=/app/node_modules/.bin:/usr/local/bin:/bin NODE_ENV=production NODE_COMPILE_CACHE=/app/compiled \
-    MALLOC_ARENA_MAX=1 MALLOC_MMAP_THRESHOLD_=2097152 MALLOC_TRIM_THRESHOLD_=16777216 \
+    MALLOC_ARENA_MAX=1 MALLOC_MMAP_THRESHOLD_=786432 MALLOC_TRIM_THRESHOLD_=16777216 \
     NODE_ID=n1 PEERS=n1=http://127.0.0.1:9001 HOST=0.0.0.0 PEER_HOST=0.0.0.0 OPS_PORT=9000 DATA_DIR=/data
 # Owns nothing but /data: the process cannot change its own code.
 USER node

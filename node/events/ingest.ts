@@ -25,6 +25,7 @@ export interface Intake {
 }
 
 export interface Ingested {
+  readonly batch: EncodedEvents
   /** Empty if the request has several batches: all their ids can take more memory than the events. */
   readonly ids: readonly PublishedId[]
   readonly firstConflict: PublishedId | undefined
@@ -68,7 +69,7 @@ export async function ingest(node: Node, caller: Caller, intake: Intake): Promis
         batch.count === 0 ? { outcome: NOTHING } : await propose(node, batch, intake)
       const place = outcome.flags.indexOf(CONFLICT)
       const firstConflict = place === -1 ? undefined : (ids[place] ?? (await idsOf(batch))[place])
-      ingested.push({ ids, firstConflict, outcome })
+      ingested.push({ batch, ids, firstConflict, outcome })
     }
     return ingested
   } catch (error) {

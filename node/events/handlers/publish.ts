@@ -6,6 +6,7 @@
 import { HEADERS } from '../../../client/contract/headers.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import type { Caller } from '../../access/caller.ts'
+import { free } from '../../admission/memory.ts'
 import type { Answer } from '../../http/answer.ts'
 import { mediaType } from '../../http/body.ts'
 import type { HotHandler, HotRequest } from '../../http/hot.ts'
@@ -34,6 +35,7 @@ export function publish(api: EventsApi): HotHandler<PublishQuery> {
   return async (request) => {
     const { caller } = request
     const [ingested] = await ingest(api, caller, intakeOf(api, request))
+    free(ingested!.batch.bytes)
     return publishAnswer(caller, ingested!.ids, ingested!.outcome)
   }
 }
