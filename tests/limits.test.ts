@@ -22,6 +22,7 @@ const FIXED: Readonly<Record<string, string>> = {
   '`contains`, `where`': 'FILTERS_MAX',
   'intervals of a histogram': 'HISTOGRAM_INTERVALS_MAX',
   'peers that have dialled it, and nodes that wait to be added': 'LINKS_MAX',
+  'backups that it sends at once': 'BACKUPS_MAX',
   'pages that wait to be read': 'PAGES_WAITING_MAX',
   'long searches at once': 'SEARCHES_MAX',
   '`wait`, `wait_ms`, `wait_sec`': 'WAIT_MS_MAX',

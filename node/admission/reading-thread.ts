@@ -25,7 +25,9 @@ port.on('message', async ({ id, module, name, body, options }: Task) => {
   port.postMessage(done, 'result' in done ? movableBuffersIn(done.result) : [])
   free(body)
   const { used_heap_size, external_memory } = getHeapStatistics()
-  if (used_heap_size + external_memory > GARBAGE_BYTES_MAX) globalThis.gc?.()
+  if (used_heap_size + external_memory < GARBAGE_BYTES_MAX) return
+  // This flavor also returns the empty pages to the system.
+  globalThis.gc?.({ type: 'major', execution: 'sync', flavor: 'last-resort' })
 })
 
 function movableBuffersIn(result: unknown): ArrayBuffer[] {

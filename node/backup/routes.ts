@@ -13,13 +13,14 @@ import type { Env } from '../http/env.ts'
 import { badParameter } from '../http/query.ts'
 import { query, route } from '../http/route.ts'
 import { waitUntilFresh } from '../http/wait.ts'
-import { OneAtATime } from '../util/one-at-a-time.ts'
 import { framesOf } from './frames.ts'
 import { identify } from './history.ts'
 
+/** Each holds several copies of a frame, which can have 8 MiB. */
+const BACKUPS_MAX = 4
+
 export function backupRoutes(node: Node) {
-  // A frame can have megabytes, and is copied a few times while it is made.
-  const making = new OneAtATime()
+  let running = 0
   return new Hono<Env>().get(
     '/backup',
     route('operate', {
@@ -36,12 +37,19 @@ export function backupRoutes(node: Node) {
           content: { [BACKUP_MEDIA_TYPE]: { schema: z.string().meta({ format: 'binary' }) } },
         },
       },
-      problems: ['no_leader', 'behind', 'position_ahead', 'rebuilding', 'stopping'],
+      problems: ['no_leader', 'behind', 'position_ahead', 'rebuilding', 'stopping', 'overloaded'],
     }),
     query(backupQuerySchema, { after: 0 }),
     async (c) => {
       const { after, ...freshness } = c.req.valid('query')
       c.get('caller').need('read', '**', 'topic')
+      if (running === BACKUPS_MAX) {
+        throw new SekaliError('overloaded', `this node is sending ${running} backups already`, {
+          limit: { name: 'backupsMax', value: BACKUPS_MAX },
+        })
+      }
+      if (!c.env.outgoing.closed) running += 1
+      c.env.outgoing.once('close', () => running--)
       await waitUntilFresh(node, freshness)
       if (freshness.consistency === 'linearizable') await identify(node)
       const snapshot = await node.backend.snapshot()
@@ -57,7 +65,7 @@ export function backupRoutes(node: Node) {
         throw badParameter('after', 'is not the end of a backup of this cluster')
       }
       const all = framesOf(snapshot, after, () => node.backend.snapshot())
-      const frames = ReadableStream.from(untilFailure(all, making, node))
+      const frames = ReadableStream.from(untilFailure(all, node))
       return new Response(frames, { headers: { 'content-type': BACKUP_MEDIA_TYPE } })
     },
   )
@@ -69,14 +77,9 @@ async function canBeginAfter(after: number, { position, events }: Snapshot): Pro
 }
 
 /** Without its last frame, a backup is incomplete. So the client notices that the stream ended early. */
-async function* untilFailure(
-  frames: AsyncGenerator<Uint8Array>,
-  making: OneAtATime,
-  { log }: Pick<Node, 'log'>,
-) {
+async function* untilFailure(frames: AsyncIterable<Uint8Array>, { log }: Pick<Node, 'log'>) {
   try {
-    const next = () => making.run(() => frames.next())
-    yield* { [Symbol.asyncIterator]: () => ({ next, return: () => frames.return(null) }) }
+    yield* frames
   } catch (error) {
     log.error('a backup was interrupted', { error: String(error) })
   }

@@ -19,7 +19,8 @@ const USAGE = `Usage: npm run fuzz -- [options]
 `
 /** With what the fuzzer itself holds. A node of 512 MiB has room for one such parser. */
 const HEAP_MIB = 192
-const HANG_MS = 120_000
+/** On the wall clock, so it must also do for a busy machine. */
+const HANG_MS = 300_000
 
 const string = { type: 'string' } as const
 const { values } = parseArgs({

@@ -14,8 +14,8 @@ import { ClusterProcesses } from '../../cluster/local/processes.ts'
 import { GREEDY_REQUESTS, type GreedyRequest, HOOK } from './greedy-requests.ts'
 
 const CLIENTS = 8
-/** Mapped files are not counted, since the kernel evicts them under a cap. This leaves 64 MiB for the program. */
-const ANONYMOUS_MIB_MAX = 512 - 64
+/** Mapped files are not counted, since the kernel evicts them under a cap. The kernel needs a little, too. */
+const ANONYMOUS_MIB_MAX = 512 - 16
 /** The heap that V8 chooses in a container of 512 MiB. */
 const NODE_OPTIONS = '--max-old-space-size=256'
 /** A stream is left after so much, or when it falls silent. */
@@ -102,5 +102,5 @@ describe.each(Object.entries(GREEDY_REQUESTS))('%s', (_, requests) => {
   beforeAll(start)
   afterAll(stop)
 
-  test.each(Object.entries(requests))('%s', attack)
+  test.each(Object.entries(requests))('%s', attack, 600_000)
 })

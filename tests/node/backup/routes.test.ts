@@ -39,3 +39,14 @@ test('a backup begins only where an earlier one can have ended', async () => {
   // The first two events were stored together.
   expect(statuses).toEqual([200, 400, 200, 200, 400])
 })
+
+test('a node sends four backups at once, and another when one has ended', async () => {
+  const node = await startNode()
+  const clients = Array.from({ length: 4 }, () => new AbortController())
+  // With a signal, the connection stays open until it is aborted.
+  for (const { signal } of clients) await node.request('/backup', { signal })
+
+  expect((await node.request('/backup')).body.limit.name).toBe('backupsMax')
+  clients[0].abort()
+  expect((await node.request('/backup')).status).toBe(200)
+})
