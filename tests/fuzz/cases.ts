@@ -5,7 +5,7 @@ import { writeSync } from 'node:fs'
 import { REQUEST_LIMITS } from '../../client/contract/limits.ts'
 import { SekaliError } from '../../client/errors.ts'
 import { Random } from '../../raft/core/random.ts'
-import { type Below, mutated, type Pump, pick, pumpOf } from './inputs.ts'
+import { type Below, mutated, type Pump, pick, pumpOf, pumpsOfCharacters } from './inputs.ts'
 import { TARGETS, type Target } from './targets.ts'
 
 export interface Note {
@@ -16,6 +16,8 @@ export interface Note {
 }
 
 const MUTATIONS = 40
+/** One case in so many tries every character of its sample. */
+const SCREENING = { every: 10, times: 5_000 }
 const TIMES = [1_000, 10_000, 100_000]
 /** A step is too slow if it is all of these: not short, slow for its size, and slower for it than the step before. */
 const SLOW = { ms: 30, nsPerByte: 1_000, growth: 3, tries: 3 }
@@ -94,8 +96,9 @@ async function grow(target: Target, pump: Pump, below: Below): Promise<void> {
   if (cost.heapBytes < GREEDY.bytes + GREEDY.perByte * cost.bytes) return
 
   const textPerByte = Math.min(2, (times * pump.unitLength) / cost.bytes)
-  const level = below(pump.around.length + 1)
-  const outer = pump.around[level]
+  const around = pump.around()
+  const level = below(around.length + 1)
+  const outer = around[level]
   if (outer === undefined) {
     const most = Math.floor((room * textPerByte) / pump.unitLength)
     tell({ step: `${most} × ${pump.what}` })
@@ -105,6 +108,16 @@ async function grow(target: Target, pump: Pump, below: Below): Promise<void> {
     tell({ step: `${copies} × the item ${level + 1} levels around ${times} × ${pump.what}` })
     await measure(target, () => outer.text(times, copies))
   }
+}
+
+/** Chance would rarely hit the one character that matters, such as a zero within a number. */
+async function slowestCharacter(target: Target, sample: string): Promise<Pump> {
+  const pumps = pumpsOfCharacters(sample)
+  tell({ step: `${SCREENING.times} × each character` })
+  const costs: number[] = []
+  for (const pump of pumps)
+    costs.push((await measure(target, () => pump.text(SCREENING.times)))?.ms ?? 0)
+  return pumps[costs.indexOf(Math.max(...costs))]!
 }
 
 async function mutate(target: Target, sample: string, below: Below): Promise<void> {
@@ -135,7 +148,9 @@ for (let seed = Number(first); seed <= Number(last); seed += 1) {
   current = { seed, target: name, step: '' }
   try {
     await mutate(target, sample, below)
-    await grow(target, pumpOf(sample, below), below)
+    const pump =
+      below(SCREENING.every) === 0 ? await slowestCharacter(target, sample) : pumpOf(sample, below)
+    await grow(target, pump, below)
   } catch (error) {
     tell({ fault: String(error.stack).split('\n').slice(0, 3).join('\n') })
     // The next case gets a fresh heap and a fresh peak.

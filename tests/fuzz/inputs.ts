@@ -12,7 +12,7 @@ export interface Pump {
   readonly unitLength: number
   text(times: number): string
   /** The same, and the items around the part are repeated, too. From the innermost to the outermost. */
-  readonly around: readonly {
+  around(): readonly {
     length(times: number): number
     text(times: number, copies: number): string
   }[]
@@ -61,26 +61,24 @@ const TOKENS = [
 export const pick = <Item>(items: readonly Item[], below: Below): Item =>
   items[below(items.length)]!
 
+/** One for each character of the sample. */
+export const pumpsOfCharacters = (sample: string): Pump[] =>
+  Array.from({ length: sample.length }, (_, at) => repeating(sample, at, sample[at]!))
+
 export function pumpOf(sample: string, below: Below): Pump {
   const items = itemsIn(sample)
   const at = below(sample.length)
-  const kind = below(items.length === 0 ? 4 : 9)
+  const kind = below(items.length === 0 ? 3 : 8)
   if (kind === 0) return repeating(sample, at, pick(TOKENS, below))
   if (kind === 1) return repeating(sample, at, sample.slice(at, at + 1 + below(8)))
   if (kind === 2) {
-    // Each character is as likely as any other, so that the one zero of a number gets its turn.
-    const character = pick([...new Set(sample)], below)
-    const places = [...sample.matchAll(/./gs)].filter(([found]) => character.startsWith(found))
-    return repeating(sample, pick(places, below).index, character)
-  }
-  if (kind === 3) {
     const parts = [...sample.matchAll(/[^&;\n. ]*[&;\n. ]|.+$/gs)]
     const { 0: part, index } = pick(parts, below)
     return repeating(sample, index, part, below(2) === 0)
   }
   const [start, end] = pick(items, below)
   const outer = items.filter(([from, to]) => from < start && to > end)
-  if (kind > 4 || outer.length === 0) {
+  if (kind > 3 || outer.length === 0) {
     return repeating(sample, start, `${sample.slice(start, end)},`, below(3) === 0)
   }
   return nesting(sample, pick(outer, below), [start, end])
@@ -93,15 +91,16 @@ function repeating(sample: string, at: number, unit: string, isNumbered = false)
   const copies = (times: number): string =>
     numberAt === -1 ? unit.repeat(times) : numbered(head, tail, times)
   const unitLength = unit.length + (numberAt === -1 ? 0 : 4)
-  const around = itemsIn(sample)
-    .filter(([start, end]) => start < at && end > at)
-    .map(([start, end]) => ({
-      length: (times: number) => end - start + times * unitLength,
-      text: (times: number, outer: number) =>
-        sample.slice(0, start) +
-        `${sample.slice(start, at)}${copies(times)}${sample.slice(at, end)},`.repeat(outer) +
-        sample.slice(start),
-    }))
+  const around = () =>
+    itemsIn(sample)
+      .filter(([start, end]) => start < at && end > at)
+      .map(([start, end]) => ({
+        length: (times: number) => end - start + times * unitLength,
+        text: (times: number, outer: number) =>
+          sample.slice(0, start) +
+          `${sample.slice(start, at)}${copies(times)}${sample.slice(at, end)},`.repeat(outer) +
+          sample.slice(start),
+      }))
   const what = `${JSON.stringify(unit)}${numberAt === -1 ? '' : ', numbered,'} after ${JSON.stringify(sample.slice(Math.max(0, at - 30), at))}`
   const text = (times: number) => sample.slice(0, at) + copies(times) + sample.slice(at)
   return { what, unitLength, text, around }
@@ -126,7 +125,7 @@ function nesting(sample: string, [from, to]: Span, [start, end]: Span): Pump {
       sample.slice(start, end) +
       close.repeat(times) +
       sample.slice(to),
-    around: [],
+    around: () => [],
   }
 }
 
