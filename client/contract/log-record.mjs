@@ -29,8 +29,8 @@ export const LEVEL_FIELDS = [
   ...['severity', 'level', 'levelname', 'log.level', 'level_name', 'severity_text'],
   ...['loglevel', 'lvl', '@l', 'PRIORITY'],
 ]
-/** `line` comes late: beside other fields, it is the whole text that they were parsed from. */
-export const MESSAGE_FIELDS = ['message', 'msg', '_msg', 'MESSAGE', 'body', 'log', 'line', 'text']
+/** Beside `text`, a `body` is base64. Beside other fields, `line` is the whole text that they were parsed from. */
+export const MESSAGE_FIELDS = ['message', 'msg', '_msg', 'MESSAGE', 'text', 'body', 'log', 'line']
 const HOST_FIELDS = ['host.name', 'hostname', 'host']
 
 // The objects that may have these fields. '' is the payload itself, `data` that of a CloudEvent, and

@@ -47,6 +47,8 @@ export class LogRecord {
   eventName = ''
   /** JSON. */
   body = 'null'
+  /** The body is bytes, in base64. */
+  hasBytes = false
   /** JSON. */
   attributes = '{}'
   uid = ''

@@ -11,7 +11,7 @@ import { SekaliError } from '../../client/errors.ts'
 import type { Reader } from '../admission/reading.ts'
 import { BatchWriter, type MadeEvent } from '../ingest/batch-writer.ts'
 import { type Decoding, type FieldNames, LogRecord, type ResourceLogs } from './decoded.ts'
-import { fieldsInBody } from './decoders/line-record.ts'
+import { decodedBody } from './decoders/line-record.ts'
 import { decodeJsonLines, decodeLines } from './decoders/lines.ts'
 import { decodeLokiJson, decodeLokiProtobuf } from './decoders/loki.ts'
 import { decodeOtlpJson } from './decoders/otlp-json.ts'
@@ -173,9 +173,8 @@ class Batcher {
   #append(writer: BatchWriter, event: MadeEvent, record: LogRecord): void {
     const { unfoldedBytesMax, limits } = this.#options
     const id = this.#ids.of(record, this.#index, event.payload)
-    const fields = fieldsInBody(record.body, this.#values)
     const bytesMax = limits.eventBytesMax - JSON_OVERHEAD_BYTES
-    const size = writer.append(event, id, bytesMax, fields && `"fields":${fields}`)
+    const size = writer.append(event, id, bytesMax, decodedBody(record, this.#values))
     if (size === 0) {
       this.#reject(this.#values.tooLarge)
       return

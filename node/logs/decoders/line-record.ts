@@ -99,8 +99,12 @@ export function levelAmong(attributes: Attributes): Level | undefined {
   return undefined
 }
 
-/** The JSON object that a body has as a string, or ''. Its escapes would hide its text from a search. */
-export function fieldsInBody(body: string, limits: ValueLimits): string {
-  if (!body.startsWith('"{') || !limits.fits(body)) return ''
-  return lineOf(JSON.parse(body), limits).fields?.json ?? ''
+/** A member that has what base64 or the escapes of JSON in a string would hide from a search, or ''. */
+export function decodedBody({ body, hasBytes }: LogRecord, limits: ValueLimits): string {
+  if (!(hasBytes || body.startsWith('"{')) || !limits.fits(body)) return ''
+  const text = hasBytes ? Buffer.from(body, 'base64').toString() : JSON.parse(body)
+  const fields = text.startsWith('{') ? lineOf(text, limits).fields : null
+  if (fields !== null) return `"fields":${fields.json}`
+  // Text has no zero bytes, and an image has many.
+  return hasBytes && text !== '' && !text.includes('\0') ? `"text":${quoted(text)}` : ''
 }

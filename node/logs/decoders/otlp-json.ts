@@ -126,7 +126,7 @@ class JsonDecoder {
       else if (field === 'observedTimeUnixNano') record.observedTimeNs = this.#time()
       else if (field === 'severityNumber') record.severityNumber = this.#severityNumber()
       else if (field === 'severityText' || field === 'eventName') record[field] = this.#text()
-      else if (field === 'body') record.body = this.#value(FIELD_LEVEL)
+      else if (field === 'body') record.body = this.#value(FIELD_LEVEL, record)
       else if (field === 'attributes') record.setAttributes(this.#keyValues(FIELD_LEVEL))
       else if (field === 'traceId' || field === 'spanId') record[field] = hexOf(this.#text())
       else this.#json.skip()
@@ -134,9 +134,11 @@ class JsonDecoder {
     return record
   }
 
-  #value(level: number): string {
+  /** `record`: the one whose body this is. */
+  #value(level: number, record?: LogRecord): string {
     let json = 'null'
     for (let kind = this.#first(); kind !== null; kind = this.#next()) {
+      if (record !== undefined) record.hasBytes = kind === 'bytesValue'
       if (kind === 'stringValue' || kind === 'bytesValue') json = quoted(this.#text())
       else if (kind === 'boolValue') json = this.#scalar(/^(?:true|false)$/, 'true or false')
       else if (kind === 'intValue') json = this.#integer()

@@ -118,7 +118,7 @@ class ProtobufDecoder {
       if (field === 1) record.timeNs = BigInt(wire.fixed64())
       else if (field === 2) record.severityNumber = wire.int32()
       else if (field === 3) record.severityText = this.#in.text()
-      else if (field === 5) record.body = this.#value(this.#in.end(), FIELD_LEVEL)
+      else if (field === 5) record.body = this.#value(this.#in.end(), FIELD_LEVEL, record)
       else if (field === 6) {
         attributes ??= new Attributes()
         this.#keyValue(attributes, FIELD_LEVEL)
@@ -131,7 +131,8 @@ class ProtobufDecoder {
     return record
   }
 
-  #value(end: number, level: number): string {
+  /** `record`: the one whose body this is. */
+  #value(end: number, level: number, record?: LogRecord): string {
     const { wire } = this.#in
     let json = 'null'
     for (
@@ -139,6 +140,7 @@ class ProtobufDecoder {
       kind !== END;
       kind = this.#in.next(ANY_VALUE, end)
     ) {
+      if (record !== undefined) record.hasBytes = kind === 7
       if (kind === 1) json = this.#in.quoted()
       else if (kind === 2) json = String(wire.bool())
       else if (kind === 3) json = this.#limits.integer(String(wire.int64()))

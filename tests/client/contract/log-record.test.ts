@@ -31,6 +31,7 @@ test.each([
   [{ line: '{"log":"a"}', log: 'a' }, 'a'],
   [{ body: '{"msg":"a"}', fields: { msg: 'a' } }, 'a'],
   [{ message: '', line: 42, data: { text: 'a' } }, 'a'],
+  [{ body: 'YQ==', encoding: 'base64', text: 'a' }, 'a'],
   [{ body: { a: 1 } }, undefined],
 ])('the message of %j is %s', (payload, message) => {
   expect(messageOf(payload)).toBe(message)

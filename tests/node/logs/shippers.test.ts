@@ -8,7 +8,7 @@ import { describe, expect, test } from 'vitest'
 import { readClients } from '../../../client/contract/clients-file.ts'
 import { startNode } from '../harness.ts'
 import { LOKI_PATH, LOKI_TYPES, pushOf } from './loki.ts'
-import { encode, line, requestOf, TIME } from './otlp.ts'
+import { encode, line, MEDIA_TYPES, requestOf, TIME } from './otlp.ts'
 
 const JSON_TYPE = 'application/json'
 
@@ -338,3 +338,25 @@ test('a body of OTLP that is JSON in a string gains its fields, and keeps its fi
 
   expect(old.body.results).toEqual([{ topic, event_id, outcome: 'duplicate', position: 1 }])
 })
+
+test.each(['json', 'protobuf'] as const)(
+  'text in a body of bytes is found, in %s',
+  async (encoding) => {
+    const { node, post, events } = await start()
+    const records = ['timeout for M\xfcller', '{"why":"timeout"}', '\0timeout'].map((text) => ({
+      timeUnixNano: TIME,
+      body: { bytesValue: btoa(text) },
+    }))
+
+    await post('/v1/logs', MEDIA_TYPES[encoding], encode(requestOf(records, {}), encoding))
+
+    const found = await events('contains=timeout')
+    expect(found).toMatchObject([
+      { payload: { body: records[0].body.bytesValue, text: 'timeout for M\ufffdller' } },
+      { payload: { fields: { why: 'timeout' } } },
+    ])
+    const [{ topic, event_id, payload }] = found
+    const old = await node.publish({ topic, event_id, payload: { ...payload, text: undefined } })
+    expect(old.body.results).toEqual([{ topic, event_id, outcome: 'duplicate', position: 1 }])
+  },
+)
