@@ -27,9 +27,15 @@ const FIXED: Readonly<Record<string, string>> = {
   'long searches at once': 'SEARCHES_MAX',
   '`wait`, `wait_ms`, `wait_sec`': 'WAIT_MS_MAX',
   'its events together, each with its resource': 'LOGS_UNFOLDED_BYTES_MAX',
-  'its scopes that have records': 'LOGS_SCOPES_MAX',
+  'its scopes, or streams of Loki, that have records': 'LOGS_SCOPES_MAX',
   'a pause in its body, or the commit of 256 KiB of its events': 'LOGS_STALL_MS_MAX',
   'time for its whole body': 'LOGS_BODY_MS_MAX',
+  'the start of a line in which its time is looked for': 'TIME_CHARACTERS_MAX',
+  'the same for its level': 'LEVEL_CHARACTERS_MAX',
+  'lines of a record that `publish --parse` joins': 'RECORD_LINES_MAX',
+  'bytes of such a record': 'JOINED_BYTES_MAX',
+  'first lines of a pipe or a followed file that `--time-format` does not match':
+    'LIVE_LINES_WITHOUT_TIME_MAX',
   'messages in one response': 'TAKE_MAX',
   'results for `/queue/legacy_results`': 'LEGACY_RESULTS_MAX',
   'events that the figures of a group read': 'BACKLOG_READ_MAX',
@@ -106,9 +112,12 @@ function settingValue(setting: string): number {
 
 /** The limits of nodes and requests, by their names, wherever the code has them. */
 function fixedLimits(): Map<string, number> {
-  const files = globSync(['{node,client/contract}/**/*.ts', 'raft/transport/limits.ts'], {
-    cwd: ROOT,
-  })
+  const files = globSync(
+    ['{node,client/contract,cluster/publish}/**/*.ts', 'raft/transport/limits.ts'],
+    {
+      cwd: ROOT,
+    },
+  )
   const text = files.map((file) => readFileSync(path.join(ROOT, file), 'utf8')).join('\n')
   const constant =
     /^(?:export )?const ([A-Z_]+_MAX) = ([\d_]+(?: \* [\w ]+)*)$|^ {2}(jsonDepthMax): (\d+),$/gm

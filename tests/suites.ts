@@ -13,6 +13,7 @@ export const PROCESSES = [
 
 /** The same command runs these afterwards. They keep both cores busy, and would starve real nodes. */
 export const LONG = [
+  'tests/cluster/publish/parse.test.ts',
   'tests/model/*.test.ts',
   'tests/simulation/{all-kept-seeds,crash-points,scenarios}.test.ts',
   'tests/node/machine/events/histories.test.ts',

@@ -12,7 +12,7 @@ import { type LineStore, Rest } from './stored-lines.ts'
 
 /** Beyond these, the rest of a record is another event. */
 export const RECORD_LINES_MAX = 1_000
-const RECORD_BYTES_MAX = 128 * 1024
+const JOINED_BYTES_MAX = 128 * 1024
 
 export interface RecordOptions {
   readonly topic: string
@@ -48,7 +48,7 @@ export class Records {
     if (!line.parsed?.continues || !joins) this.end(items)
     else if (
       this.#lines.length === RECORD_LINES_MAX ||
-      this.#bytes + line.bytes.length > RECORD_BYTES_MAX
+      this.#bytes + line.bytes.length > JOINED_BYTES_MAX
     ) {
       this.flush(items)
     }

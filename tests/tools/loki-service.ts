@@ -18,6 +18,8 @@ function pino() {
 
 function winston(json: boolean) {
   const transport = new (load('winston-loki'))({ host, json })
+  if (transport.batcher.options.json !== json)
+    throw new Error('it lacks snappy, and would send JSON')
   // It would wait for 5 s between batches, and for a minute before a retry.
   const { batcher } = transport
   Object.assign(batcher, { interval: 20, circuitBreakerInterval: 300 })
