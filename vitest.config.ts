@@ -3,7 +3,7 @@ import path from 'node:path'
 import { defineConfig, type TestUserConfig } from 'vitest/config'
 import { cpuReporter } from './tests/cpu-reporter.ts'
 import { retryReporter } from './tests/retry-reporter.ts'
-import { LONG, NEED_MORE_THAN_NPM, PROCESSES } from './tests/suites.ts'
+import { HEAVY, LONG, NEED_MORE_THAN_NPM, PROCESSES } from './tests/suites.ts'
 
 /** All files of a project run in the same few processes, which load our modules once: a third less CPU time. */
 const shared = { isolate: false }
@@ -40,7 +40,7 @@ const test: TestUserConfig = {
   reporters: ['default', retryReporter, cpuReporter],
   projects: [
     project('quick', ['tests/**/*.test.ts'], {
-      exclude: [...PROCESSES, ...LONG, NEED_MORE_THAN_NPM],
+      exclude: [...PROCESSES, ...LONG, ...HEAVY, NEED_MORE_THAN_NPM],
       setupFiles: ['tests/cpu-time.ts'],
       ...shared,
     }),
@@ -52,6 +52,7 @@ const processes: TestUserConfig = {
   projects: [
     project('processes', PROCESSES, shared),
     project('long', LONG, { sequence: { groupOrder: 1 } }),
+    project('heavy', HEAVY, { exclude: PROCESSES, sequence: { groupOrder: 1 }, ...shared }),
   ],
 }
 

@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process'
 import { globSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { expect, test } from 'vitest'
-import { LONG, NEED_MORE_THAN_NPM, PROCESSES } from './suites.ts'
+import { HEAVY, LONG, NEED_MORE_THAN_NPM, PROCESSES } from './suites.ts'
 
 const ROOT = path.dirname(import.meta.dirname)
 const RUN = readFileSync(path.join(ROOT, '.ci/run'), 'utf8')
@@ -26,5 +26,6 @@ test('the turns that the seed chooses from run each file of the other suites exa
 
 test('every run has the two suites that need only npm', () => {
   expect(RUN.split('\n')).toEqual(expect.arrayContaining(['npm test', 'npm run test:processes']))
-  for (const pattern of [...PROCESSES, ...LONG]) expect(filesOf(pattern), pattern).not.toEqual([])
+  for (const pattern of [...PROCESSES, ...LONG, ...HEAVY])
+    expect(filesOf(pattern), pattern).not.toEqual([])
 })

@@ -31,8 +31,9 @@ const FIXED: Readonly<Record<string, string>> = {
   'a pause in its body, or the commit of 256 KiB of its events': 'LOGS_STALL_MS_MAX',
   'time for its whole body': 'LOGS_BODY_MS_MAX',
   'messages in one response': 'TAKE_MAX',
-  'results for `/queue/legacy_results`': 'LEGACY_RESULTS_MAX',
-  'events that the figures of a group read': 'BACKLOG_READ_MAX',
+  'results for `/queue/legacy_results`, with which the client finds results of older workers':
+    'LEGACY_RESULTS_MAX',
+  'waiting messages that `GET /queue/groups` checks for an erasure by id': 'BACKLOG_READ_MAX',
   'visibility timeout': 'VISIBILITY_SECONDS_MAX',
   'consumer groups': 'GROUPS_MAX',
   'messages of one group, in flight or awaiting a retry': 'UNFINISHED_PER_GROUP_MAX',
@@ -59,12 +60,14 @@ const FIXED: Readonly<Record<string, string>> = {
   'retention rules': 'RETENTION_RULES_MAX',
   'exceptions of a rule': 'RULE_EXCEPTIONS_MAX',
   'levels of all exceptions in one `PUT /retention`': 'EXCEPTION_LEVELS_MAX',
-  'all rules, and removed ones that had exceptions or expired ids': 'RETENTION_BYTES_MAX',
+  'space for retention rules. A removed rule that had exceptions or expired ids keeps its space, because it still says which events are forgotten':
+    'RETENTION_BYTES_MAX',
   'clients with rights': 'CLIENTS_MAX',
   hooks: 'HOOKS_MAX',
   'secrets of a hook': 'HOOK_SECRETS_MAX',
   'the signed time of a webhook': 'HOOK_SKEW_SECONDS_MAX',
-  'the upload of a webhook, while their share of the memory is full': 'HOOK_STALL_MS_MAX',
+  'time to upload a webhook, while webhooks use all the memory that they may have (see "A node")':
+    'HOOK_STALL_MS_MAX',
   'compressed webhooks of more than 64 KiB that wait to be unpacked': 'HOOK_UNPACKING_MAX',
   'signatures in one header': 'HOOK_SIGNATURES_MAX',
 }

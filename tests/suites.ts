@@ -18,5 +18,23 @@ export const LONG = [
   'tests/node/machine/events/histories.test.ts',
 ]
 
+/** These run beside the long ones. Each needs more than its share of the CPU time of `npm test` (cpu-reporter.ts). */
+export const HEAVY = [
+  'tests/client/sdk/{cache/cache,push/push,shards}.test.ts',
+  'tests/cluster/backup/{folder,forgetting}.test.ts',
+  'tests/cluster/{bench/*,ledger/*}.test.ts',
+  'tests/layering.test.ts',
+  'tests/node/access/{foreign-topics,routes}.test.ts',
+  'tests/node/events/{follow/subscribers,routes/subscribe}.test.ts',
+  'tests/node/first-release/upgrade.test.ts',
+  'tests/node/http/pages.test.ts',
+  'tests/node/machine/{dedup-state-machine,purge/purge,search/search}.test.ts',
+  'tests/node/{members/routes,operate/metrics}.test.ts',
+  'tests/node/{locks/lock,queue/queue}-properties.test.ts',
+  'tests/node/retention/{full-disk,rules,voters}.test.ts',
+  'tests/raft/{log/damage,log/on-disk,transport/hostile}.test.ts',
+  'tests/simulation/damage.test.ts',
+]
+
 /** `npm run test:tools`, `test:packages` and `test:compose`. CI runs them in the turns of `.ci/turn`. */
 export const NEED_MORE_THAN_NPM = 'tests/{tools,packages,compose}/**/*.test.ts'

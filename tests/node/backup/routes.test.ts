@@ -31,10 +31,10 @@ test('a backup begins only where an earlier one can have ended', async () => {
     { topic: 'a', event_id: '2' },
   ])
   await node.publish({ topic: 'a', event_id: '3' })
-  const statusAfter = async (after: number) =>
-    (await node.request(`/backup?after=${after}`, { method: 'HEAD' })).status
 
-  const statuses = await Promise.all([0, 1, 2, 3, 4].map(statusAfter))
+  const statuses = []
+  for (const after of [0, 1, 2, 3, 4])
+    statuses.push((await node.request(`/backup?after=${after}`, { method: 'HEAD' })).status)
 
   // The first two events were stored together.
   expect(statuses).toEqual([200, 400, 200, 200, 400])
