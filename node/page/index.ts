@@ -35,6 +35,9 @@ const HTML = {
   200: { description: 'The page.', content: { 'text/html': { schema: z.string() } } },
 }
 
+/** From nodes up to 0.4, which need the right `observe` for the explorer and its files. */
+const OLD_PROBLEMS = ['forbidden'] as const
+
 const JAVASCRIPT = { 'text/javascript': { schema: z.string() } }
 
 const parameter = (description: string) => z.string().optional().meta({ description })
@@ -72,6 +75,7 @@ function pageRoutes({ controlUrl }: Pick<Node, 'controlUrl'>) {
       '/explore',
       route('token', {
         id: 'getExplorer',
+        problems: OLD_PROBLEMS,
         summary: 'A page that searches the events',
         answers: HTML,
       }),
@@ -110,7 +114,7 @@ function pageRoutes({ controlUrl }: Pick<Node, 'controlUrl'>) {
             },
           },
         },
-        problems: ['not_found'],
+        problems: ['not_found', ...OLD_PROBLEMS],
       }),
       etag(),
       headers(policy("'self'")),
