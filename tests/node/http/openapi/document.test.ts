@@ -13,7 +13,7 @@ import { CASES, type Case, DESCRIBED, FORMATS, OPERATIONS, send } from './world.
 const OF_NO_ROUTE: readonly ErrorCode[] = [
   ...(['malformed_request', 'method_not_allowed', 'headers_too_large', 'unreachable'] as const),
   ...(['bad_parameter', 'internal', 'foreign_origin', 'wrong_host'] as const), // of every route
-  ...(['unauthenticated', 'forbidden'] as const), // of every route that needs a right
+  'unauthenticated', // of every route that needs a token
 ]
 
 /** Read as whoever gets it would. */
