@@ -52,10 +52,10 @@ function refuseUnclear({ topic, id, key, positions, token }: Named): void {
 
 /** A message of the token comes before the event that has the id now. */
 async function positionOfId(api: QueueApi, named: Named, id: string): Promise<number> {
-  const { topic, key, token = 0 } = named
+  const { topic, key } = named
   const { events } = api.backend
   const [newest = null] = await events.positionsOf([{ topic, event_id: id }])
-  const held = api.service.machine.bundles.get(token)?.messages.map(positionOf) ?? []
+  const held = heldBy(api, named)
   if (newest !== null && key === undefined) {
     if (held.length === 0 ? !mayHaveComeAgain(api, named, newest) : held.includes(newest)) {
       return newest
@@ -85,17 +85,25 @@ async function positionOfId(api: QueueApi, named: Named, id: string): Promise<nu
   )
 }
 
-/** True if a later worker has had this message, and the token may have had another one with its id. */
+/** Only of this group. Tokens can be guessed, and a refusal would confirm an id of another topic. */
+function heldBy({ service: { machine } }: QueueApi, { topic, group, token = 0 }: Named): number[] {
+  const bundle = machine.bundles.get(token)
+  if (bundle === undefined || bundle.group !== machine.group(topic, group)?.number) return []
+  return bundle.messages.map(positionOf)
+}
+
+/** True if a later worker may have had this message, and the token another one with its id. */
 function mayHaveComeAgain(
   { backend, service: { machine } }: QueueApi,
   { topic, group, token }: Named,
   position: number,
 ): boolean {
-  const message = machine.group(topic, group)?.messages.get(position)
-  if (token === undefined || message === undefined) return false
-  return (
-    backend.events.cuts.ids.upTo(topic) > 0 && machine.bundles.get(message.bundle)!.token > token
-  )
+  const found = machine.group(topic, group)
+  if (token === undefined || backend.events.cuts.ids.upTo(topic) === 0) return false
+  const message = found?.messages.get(position)
+  // A dead letter has no token, and an ack would discard it.
+  if (message === undefined) return found?.deadLetters.get(position) !== undefined
+  return machine.bundles.get(message.bundle)!.token > token
 }
 
 const YES = Uint8Array.of(1)

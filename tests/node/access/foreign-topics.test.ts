@@ -28,7 +28,7 @@ async function store(own, { content, padBytes }) {
   await reachNewestFormat(node)
   for (let batch = 0; batch < BATCHES; batch += 1) {
     const events = Array.from({ length: 100 }, (_, place) =>
-      eventOf('clinic', `${batch}-${place}`, content, 'x'.repeat(padBytes)),
+      eventOf('clinic', `${content.email}${batch}-${place}`, content, 'x'.repeat(padBytes)),
     )
     if (batch in own) events[50] = eventOf('shop', `${batch}`, own[batch])
     await node.publish(events)
@@ -39,6 +39,7 @@ async function store(own, { content, padBytes }) {
     (await send(node, 'POST', '/queue/consume', { topic })).body.token,
     (await send(node, 'POST', '/locks/acquire', { resource: topic, client_id: 'c' })).body.token,
   ]
+  await send(node, 'POST', '/queue/consume', { topic: 'shop.jobs' })
   await send(node, 'POST', '/retention/change', { topic, max_age_sec: 86_400 })
   const rights = { read: ['shop.**'], work: ['shop.**'], lock: ['shop.**'] }
   const clients = [{ name: 'shop', tokens: [{ sha256: hashToken('t') }], ...rights }]
@@ -66,13 +67,19 @@ async function responsesOf({ node, tokens }) {
   const posts = [
     ['/queue/extend', { token: tokens[0], visibility_timeout_sec: 60 }],
     ['/locks/renew', { tokens: [tokens[1]] }],
+    ...VALUES.flatMap((one) =>
+      ['ack', 'nack'].map((verb) => [
+        `/queue/${verb}`,
+        { topic: 'shop.jobs', id: `${one}0-0`, token: tokens[0] },
+      ]),
+    ),
   ]
   const headers = { authorization: 'Bearer t', 'content-type': 'application/json' }
   const responses = {}
   for (const path of paths) responses[path] = (await node.request(path, { headers })).text
   for (const [path, body] of posts) {
     const init = { method: 'POST', headers, body: JSON.stringify(body) }
-    responses[path] = (await node.request(path, init)).text
+    responses[`${path} ${body.id}`] = (await node.request(path, init)).text
   }
   await node.close()
   return responses

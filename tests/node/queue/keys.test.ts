@@ -106,3 +106,20 @@ test.each([
     expect((await take()).position).toBe(2)
   },
 )
+
+test('a repeated ack by id and token keeps the dead letter that has the id now', async () => {
+  const node = await startNode()
+  const take = async () => (await post(node, 'consume', { visibility_timeout_sec: 3_600 })).body
+  await useNewestFormat([node])
+  await node.publish(order)
+  const first = await take()
+  await setRules(node, { topic: 'orders', max_age_sec: 60, max_id_age_sec: 60 })
+  await untilIdsExpired(node, 1)
+  await node.publish(order)
+  await post(node, 'nack', { token: (await take()).token, mode: 'dead' })
+  const ack = async () => (await post(node, 'ack', { id: 'o-1', token: first.token })).body
+
+  expect((await ack()).acked).toEqual([1])
+  expect((await ack()).code).toBe('not_held')
+  expect((await post(node, 'redrive', {})).body.redriven).toBe(1)
+})
