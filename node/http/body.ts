@@ -77,7 +77,8 @@ async function unpack(
   held: RequestMemory,
   bytesMax: number,
 ): Promise<Uint8Array> {
-  const stream = unpacking(bytes, coding)
+  const stream = unpacking(bytes, coding, bytesMax)
+  if (stream === null) throw bodyTooLarge(bytesMax)
   try {
     const whole = await collect(stream, held, bytesMax, () => undecodable(coding))
     checkEnd(bytes, coding, stream.bytesWritten)

@@ -4,6 +4,7 @@
 import type { Transform } from 'node:stream'
 import zlib from 'node:zlib'
 import { SekaliError } from '../../client/errors.ts'
+import { isWholeFrame, withWindowFor } from './zstd-frame.ts'
 
 export const CODINGS = ['gzip', 'deflate', 'zstd'] as const
 export type Coding = (typeof CODINGS)[number]
@@ -27,19 +28,29 @@ const DECODERS = {
 export const codingOf = (header = ''): Coding | null | undefined =>
   BY_HEADER.get(header.trim().toLowerCase())
 
-/** Unpacks beside the event loop. After its end, call checkEnd() with its `bytesWritten`. */
-export function unpacking(bytes: Uint8Array, coding: Coding): Transform & zlib.Zlib {
+/**
+ * Unpacks beside the event loop. Read at most `bytesMax`, and after its end, call checkEnd() with its
+ * `bytesWritten`. Null if the body says that it has more.
+ */
+export function unpacking(
+  bytes: Uint8Array,
+  coding: Coding,
+  bytesMax: number,
+): (Transform & zlib.Zlib) | null {
   const [create] = decoderOf(bytes, coding)
-  return create().end(bytes)
+  const input = coding === 'zstd' ? withWindowFor(bytes, bytesMax) : bytes
+  return input && create().end(input)
 }
 
 /** Unpacks in this thread. Null if the result has more than `bytesMax`. */
 export function unpacked(bytes: Uint8Array, coding: Coding, bytesMax: number): Buffer | null {
   const [, decode] = decoderOf(bytes, coding)
+  const input = coding === 'zstd' ? withWindowFor(bytes, bytesMax) : bytes
+  if (input === null) return null
   let done: { buffer: Buffer; engine: zlib.Zlib }
   try {
     // The types of Node.js do not know what `info` does to the result.
-    done = decode(bytes, { info: true, maxOutputLength: bytesMax }) as never
+    done = decode(input, { info: true, maxOutputLength: bytesMax }) as never
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ERR_BUFFER_TOO_LARGE') return null
     throw undecodable(coding)
@@ -66,21 +77,4 @@ export const undecodable = (coding: Coding, cause = ''): SekaliError =>
 function decoderOf([method = 0, flags = 0]: Uint8Array, coding: Coding) {
   const hasHeader = (method & 0x0f) === 8 && (256 * method + flags) % 31 === 0
   return DECODERS[coding === 'deflate' && !hasHeader ? 'rawDeflate' : coding]
-}
-
-const ZSTD_MAGIC_START = 0x28
-const RLE_BLOCK = 1
-
-/** Node.js 22 takes a truncated zstd frame for a whole one. The layout: RFC 8878, section 3.1.1. */
-function isWholeFrame(bytes: Uint8Array): boolean {
-  const descriptor = bytes[4] ?? 0
-  const isSingleSegment = (descriptor & 0x20) !== 0
-  const sizeBytes = [isSingleSegment ? 1 : 0, 2, 4, 8][descriptor >> 6]!
-  let at = 5 + (isSingleSegment ? 0 : 1) + [0, 1, 2, 4][descriptor & 3]! + sizeBytes
-  while (bytes[0] === ZSTD_MAGIC_START && at + 3 <= bytes.length) {
-    const header = bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16)
-    at += 3 + (((header >> 1) & 3) === RLE_BLOCK ? 1 : header >> 3)
-    if (header & 1) return at + (descriptor & 0x04 ? 4 : 0) <= bytes.length
-  }
-  return false
 }

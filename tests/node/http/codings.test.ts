@@ -1,6 +1,6 @@
 // Compressed bodies: all of one is taken, or nothing.
 
-import { deflateRawSync, deflateSync, gzipSync, zstdCompressSync } from 'node:zlib'
+import { constants, deflateRawSync, deflateSync, gzipSync, zstdCompressSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
 import { unpacked } from '../../../node/http/codings.ts'
 import { startNode } from '../harness.ts'
@@ -36,5 +36,42 @@ describe.each([
     for (const body of damaged) expect(() => unpacked(body, coding, 1e6)).toThrow('is not valid')
     expect(unpacked(packed, coding, LINES.length - 1)).toBe(null)
     expect(String(unpacked(packed, coding, LINES.length))).toBe(LINES)
+  })
+})
+
+describe('a frame of zstd gets no more memory than the limit of the body needs', () => {
+  const frameOf = (...head) => Buffer.from([0x28, 0xb5, 0x2f, 0xfd, ...head, 11, 0, 0, 32])
+  const post = async (body) => {
+    const headers = { 'content-type': 'application/x-ndjson', 'content-encoding': 'zstd' }
+    return (await startNode()).request('/publish', { method: 'POST', headers, body })
+  }
+
+  // The decoder would refuse to allocate this, so it cannot have been asked.
+  test('if it asks for a window of a terabyte', async () => {
+    expect(String(unpacked(frameOf(0, 30 << 3), 'zstd', 1_024))).toBe(' ')
+    expect((await post(frameOf(0, 30 << 3))).body).toEqual((await post(zstdCompressSync(' '))).body)
+  })
+
+  test('if it states a size of 128 MiB', async () => {
+    expect(unpacked(frameOf(0xa0, 0, 0, 0, 8), 'zstd', 1e6)).toBe(null)
+    expect((await post(frameOf(0xa0, 0, 0, 0, 8))).body.code).toBe('body_too_large')
+  })
+
+  test.each([true, false])('and its far matches still work; size stated: %s', (hasSize) => {
+    const half = Buffer.from(Array.from({ length: 80_000 }, (_, n) => n * n).join())
+    const whole = Buffer.concat([half, half])
+    const params = {
+      [constants.ZSTD_c_windowLog]: 27,
+      [constants.ZSTD_c_enableLongDistanceMatching]: 1,
+      [constants.ZSTD_c_contentSizeFlag]: Number(hasSize),
+    }
+    const frame = zstdCompressSync(whole, { params })
+    if (!hasSize) frame[5] = 17 << 3
+    const sent = Buffer.from(frame)
+
+    expect(unpacked(frame, 'zstd', whole.length)!.equals(whole)).toBe(true)
+    for (const bytesMax of [whole.length - 1, half.length, 65_536, 1_024])
+      expect(unpacked(frame, 'zstd', bytesMax)).toBe(null)
+    expect(frame.equals(sent)).toBe(true)
   })
 })
