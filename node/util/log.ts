@@ -3,6 +3,7 @@
 // and other changing values into `facts`.
 
 import sonic, { type SonicBoom } from 'sonic-boom'
+import { terminalSafe } from './show-input.ts'
 
 const LOG_BUFFER_BYTES_MAX = 1024 * 1024
 const FLUSH_TRIES_MAX = 10
@@ -44,7 +45,7 @@ export function createLog({ level, nodeId, monotonicMs, output = standardOutput(
       if (leftOutBefore === null) return
       const more = leftOutBefore === 0 ? {} : { left_out: leftOutBefore }
       const head = { level: LEVELS[name], time: new Date().toISOString(), node: nodeId }
-      output.write(`${JSON.stringify({ ...head, ...facts, ...more, msg })}\n`)
+      output.write(`${terminalSafe(JSON.stringify({ ...head, ...facts, ...more, msg }))}\n`)
     }
   const log: Log = {
     debug: tell('debug'),

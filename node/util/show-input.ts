@@ -13,6 +13,13 @@ export function showInput(text: string): string {
   return head.replace(UNFIT, escapeCharacter) + cut
 }
 
+/** The same JSON value. JSON.stringify leaves C1 controls and bidi overrides as they are. */
+export const terminalSafe = (json: string): string =>
+  json.replace(UNFIT, (character) => character.replace(/./gs, escapeUnit))
+
+const escapeUnit = (unit: string): string =>
+  `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`
+
 function escapeCharacter(character: string): string {
   return `\\u{${character.codePointAt(0)!.toString(16)}}`
 }

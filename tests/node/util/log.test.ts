@@ -32,6 +32,18 @@ describe('structured logs', () => {
     ])
   })
 
+  test('a line has the exact facts, but no character that a terminal obeys', () => {
+    const texts: string[] = []
+    const output = { write: (line) => texts.push(line) > 0, flushSync: () => {} }
+    const log = createLog({ level: 'info', nodeId: 'n1', monotonicMs: () => 0, output })
+    const event_id = 'é\u001b\u007f\u009b\u202e\u2028\u{e0001}'
+
+    log.warn('a conflict', { event_id })
+
+    expect(texts[0]).toMatch(/^[ -~é]+\n$/)
+    expect(JSON.parse(texts[0]!).event_id).toBe(event_id)
+  })
+
   test('what repeats is told a few times, then counted', () => {
     const { log, lines, clock } = capture()
 
