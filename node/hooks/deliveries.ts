@@ -53,8 +53,9 @@ export class Deliveries {
     const detail = error instanceof SekaliError ? error.message : ''
     const facts = { method: showInput(method), path: showInput(path), code, detail }
     if (this.#node.hooks().has(name)) return this.warn(name, outcomeOf(refused), facts)
-    const isAstray = code === 'not_found' || code === 'method_not_allowed' || code === 'wrong_host'
-    const isSigned = isAstray && SIGNATURE_HEADERS.some((header) => header in headers)
+    // Also at a route that exists, such as /publish. Its senders come back after a passing error.
+    const isFinal = refused.status < 500 && refused.status !== 429
+    const isSigned = isFinal && SIGNATURE_HEADERS.some((header) => header in headers)
     if (method === 'POST' && (isForHooks || isSigned)) this.warn('', 'unknown_hook', facts)
   }
 

@@ -70,14 +70,13 @@ export class Tally {
   }
 }
 
-function isForLogs({ method, path, headers, code }: Refused): boolean {
+function isForLogs({ method, path, headers }: Refused): boolean {
   // An exporter that defaults to gRPC opens HTTP/2 with this method.
   if (method === 'PRI') return true
   if (/\/v1\/logs\/?$/i.test(path)) return !path.startsWith('/events/')
-  // An exporter whose URL lacks the path.
-  const isAstray = code === 'not_found' || code === 'method_not_allowed' || code === 'wrong_host'
-  const isExporter = /protobuf|otlp|opentelemetry/i.test(
+  // An exporter whose URL has no path, or that of another route.
+  const isExporter = /[/-]protobuf|otlp|opentelemetry/i.test(
     `${headers['content-type']} ${headers['user-agent']}`,
   )
-  return method === 'POST' && isAstray && isExporter && !/\/v1\/(?:traces|metrics)$/.test(path)
+  return method === 'POST' && isExporter && !/\/v1\/(?:traces|metrics)$/.test(path)
 }

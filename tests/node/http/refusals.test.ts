@@ -48,6 +48,12 @@ test.each([
   [hook('code', 'failed'), head('POST /hooks/code', BAD_CHUNK)],
   [hook('', 'unknown_hook'), whole('POST /hooks/cod')],
   [hook('', 'unknown_hook'), whole('POST /github', 'x-hub-signature-256: 0\r\n')],
+  [hook('', 'unknown_hook'), whole('POST /publish', 'x-hub-signature-256: 0\r\n')],
+  [
+    logs('unsupported_media_type'),
+    whole('POST /publish', 'content-type: application/x-protobuf\r\n'),
+  ],
+  [null, whole('POST /publish', 'content-type: application/cloudevents+protobuf\r\n')],
   [null, whole('POST /v1/traces', 'content-type: application/x-protobuf\r\n')],
   [null, whole('GET /events/hooks/code')],
   [null, whole('GET /hooks/scanned')],
