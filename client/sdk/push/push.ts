@@ -52,8 +52,8 @@ const BUSY: ReadonlySet<number> = new Set([429, 502, 503, 504])
 /** The endpoint works, and objects to this one message. Other 4xx are about the URL or the credentials. */
 const VERDICTS: ReadonlySet<number> = new Set([400, 409, 412, 413, 422])
 const TOO_MANY_REQUESTS = 429
-/** After a 429 without Retry-After. Most rate limits are per second. */
-const RATE_PAUSE_MS = 1_000
+/** After a 429. Most rate limits are per second. After a longer Retry-After, the queue keeps the message. */
+const RATE_PAUSE_SECONDS = { min: 1, max: 10 }
 /** A wait grows by up to this share, so that messages that failed together do not return together. */
 const JITTER = 0.2
 const GONE = 410
@@ -109,7 +109,9 @@ export class Pusher implements WorkerCalls {
     const id = this.#idOf(message)
     let reply = await this.#send(id, message, lost)
     // Only a refusal can tell us the endpoint's rate, so the first one costs the message no try.
-    if (isRateLimit(reply)) reply = await this.#send(id, message, lost)
+    const isRateLimit =
+      reply.status === TOO_MANY_REQUESTS && this.#askedSeconds(reply) <= RATE_PAUSE_SECONDS.max
+    if (isRateLimit) reply = await this.#send(id, message, lost)
     if (!isSuccess(reply)) throw this.#retry(errorOf(reply), message, this.#askedSeconds(reply))
     this.#options.onDelivered?.(withoutPayload(message))
   }
@@ -126,7 +128,8 @@ export class Pusher implements WorkerCalls {
       const reply = await this.#post(id, message, lost)
       if (reply.status === GONE) throw this.#end(errorOf(reply))
       if (HOLDS.has(reply.status)) {
-        this.#breaker.hold(isRateLimit(reply) ? RATE_PAUSE_MS : 1_000 * this.#askedSeconds(reply))
+        const least = reply.status === TOO_MANY_REQUESTS ? RATE_PAUSE_SECONDS.min : 0
+        this.#breaker.hold(1_000 * Math.max(least, this.#askedSeconds(reply)))
       }
       if (isSuccess(reply) || VERDICTS.has(reply.status)) outcome = 'answered'
       else if (BUSY.has(reply.status)) outcome = 'busy'
@@ -193,9 +196,6 @@ export class Pusher implements WorkerCalls {
 }
 
 const isSuccess = ({ status }: Reply): boolean => status >= 200 && status <= 299
-
-const isRateLimit = ({ status, retryAfter }: Reply): boolean =>
-  status === TOO_MANY_REQUESTS && retryAfter === null
 
 function errorOf({ status, text }: Reply): PushError {
   const hint = status >= 300 && status < 400 ? ' (redirects are not followed)' : ''

@@ -312,25 +312,28 @@ describe('an endpoint that works', () => {
     expect(probing).toEqual([])
   })
 
-  test('and limits its rate refuses few requests, and no message loses a try', async () => {
-    const scene = await openScene()
-    await publish(scene, 200)
-    const perSecond = new Map<number, number>()
-    const limited: Respond = ({ atMs }) => {
-      const second = Math.floor(atMs / 1_000)
-      perSecond.set(second, (perSecond.get(second) ?? 0) + 1)
-      return status(perSecond.get(second)! > 40 ? 429 : 200)
-    }
-    const { sent, errors, delivered, stop } = push(scene, slowly(scene, limited), {
-      concurrency: 16,
-    })
-    await until(scene, () => delivered() === 200, 20)
-    await stop()
+  test.each([{}, ...['0', '1', 'soon'].map((wait) => ({ 'retry-after': wait }))])(
+    'and limits its rate with %j refuses few requests, and no message loses a try',
+    async (headers) => {
+      const scene = await openScene()
+      await publish(scene, 200)
+      const perSecond = new Map<number, number>()
+      const limited: Respond = ({ atMs }) => {
+        const second = Math.floor(atMs / 1_000)
+        perSecond.set(second, (perSecond.get(second) ?? 0) + 1)
+        return status(perSecond.get(second)! > 40 ? 429 : 200, headers)
+      }
+      const { sent, errors, delivered, stop } = push(scene, slowly(scene, limited), {
+        concurrency: 16,
+      })
+      await until(scene, () => delivered() === 200, 20)
+      await stop()
 
-    expect(errors).toEqual([])
-    expect(sent.length).toBeLessThan(240)
-    expect(scene.world.nowMs).toBeLessThan(8_000)
-  })
+      expect(errors).toEqual([])
+      expect(sent.length).toBeLessThan(240)
+      expect(scene.world.nowMs).toBeLessThan(8_000)
+    },
+  )
 
   test('but always says 429 costs a message its try with every second request', async () => {
     const scene = await openScene()
