@@ -42,6 +42,7 @@ const FIXED: Readonly<Record<string, string>> = {
   'what is read of that response': 'PUSH_RESPONSE_BYTES_MAX',
   'time for its body, after the status': 'PUSH_BODY_MS_MAX',
   'time that a pusher holds a message without sending it': 'PUSH_HOLD_MS_MAX',
+  '`Retry-After` of a 429 after which a pusher repeats the request once': 'PUSH_PAUSE_SECONDS_MAX',
   'secrets of a pusher': 'PUSH_SECRETS_MAX',
   '`--concurrency` of a pusher': 'PUSH_CONCURRENCY_MAX',
   '`ttl_ms`': 'LOCK_TTL_MS_MAX',

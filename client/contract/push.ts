@@ -8,6 +8,8 @@ export const PUSH_RESPONSE_BYTES_MAX = 4_096
 export const PUSH_BODY_MS_MAX = 1_000
 /** A message that cannot be sent for so long is released: meanwhile, its event may be forgotten. */
 export const PUSH_HOLD_MS_MAX = 60_000
+/** After a 429 with a longer Retry-After, the message waits in the queue instead of at the pusher. */
+export const PUSH_PAUSE_SECONDS_MAX = 10
 /** The old secret and the new one, during a rotation. */
 export const PUSH_SECRETS_MAX = 2
 export const PUSH_SECRET_BYTES_MIN = 16

@@ -5,6 +5,7 @@
 
 import {
   PUSH_HOLD_MS_MAX,
+  PUSH_PAUSE_SECONDS_MAX,
   PUSH_RESPONSE_MS_MAX,
   PUSH_RETRY_SECONDS_DEFAULT,
   PUSH_TRIES_DEFAULT,
@@ -52,8 +53,8 @@ const BUSY: ReadonlySet<number> = new Set([429, 502, 503, 504])
 /** The endpoint works, and objects to this one message. Other 4xx are about the URL or the credentials. */
 const VERDICTS: ReadonlySet<number> = new Set([400, 409, 412, 413, 422])
 const TOO_MANY_REQUESTS = 429
-/** After a 429. Most rate limits are per second. After a longer Retry-After, the queue keeps the message. */
-const RATE_PAUSE_SECONDS = { min: 1, max: 10 }
+/** After a 429. Most rate limits are per second. */
+const RATE_PAUSE_SECONDS_MIN = 1
 /** A wait grows by up to this share, so that messages that failed together do not return together. */
 const JITTER = 0.2
 const GONE = 410
@@ -110,7 +111,7 @@ export class Pusher implements WorkerCalls {
     let reply = await this.#send(id, message, lost)
     // Only a refusal can tell us the endpoint's rate, so the first one costs the message no try.
     const isRateLimit =
-      reply.status === TOO_MANY_REQUESTS && this.#askedSeconds(reply) <= RATE_PAUSE_SECONDS.max
+      reply.status === TOO_MANY_REQUESTS && this.#askedSeconds(reply) <= PUSH_PAUSE_SECONDS_MAX
     if (isRateLimit) reply = await this.#send(id, message, lost)
     if (!isSuccess(reply)) throw this.#retry(errorOf(reply), message, this.#askedSeconds(reply))
     this.#options.onDelivered?.(withoutPayload(message))
@@ -128,7 +129,7 @@ export class Pusher implements WorkerCalls {
       const reply = await this.#post(id, message, lost)
       if (reply.status === GONE) throw this.#end(errorOf(reply))
       if (HOLDS.has(reply.status)) {
-        const least = reply.status === TOO_MANY_REQUESTS ? RATE_PAUSE_SECONDS.min : 0
+        const least = reply.status === TOO_MANY_REQUESTS ? RATE_PAUSE_SECONDS_MIN : 0
         this.#breaker.hold(1_000 * Math.max(least, this.#askedSeconds(reply)))
       }
       if (isSuccess(reply) || VERDICTS.has(reply.status)) outcome = 'answered'
