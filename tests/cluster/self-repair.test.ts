@@ -148,7 +148,8 @@ test.each(Object.keys(HARM))('%s: the node ends with 10, and keeps its files', (
 
   expect(status).toBe(10)
   expect(stderr).toContain('restore a backup')
-  expect(readdirSync(folder)).toEqual(['.lock', 'catching-up', 'log', 'state'])
+  const mark = harm === 'a lost log' ? ['catching-up'] : []
+  expect(readdirSync(folder)).toEqual(['.lock', ...mark, 'log', 'state'])
   expect(payloads()).toHaveLength(EVENTS)
 })
 
