@@ -23,6 +23,8 @@ export interface LogFile {
   readonly sinceNs: string
   /** False if the system does not say when it was created. */
   readonly isBirth: boolean
+  /** Its last write before it was last seen under the log's name. An older sibling is a copy, as from copytruncate. */
+  namedNs?: string
 }
 
 interface Sibling extends LogFile {
@@ -73,20 +75,22 @@ export class Rotation {
     const { ext } = path.parse(this.#realPath())
     const shapes = [renamed?.shape ?? '', `${ext}.0`, `${ext}-0`]
     const fromNs = BigInt((renamed ?? done).sinceNs)
+    const namedNs = BigInt(done.namedNs ?? 0)
     const untilNs = present?.isBirth ? BigInt(present.sinceNs) : Number.POSITIVE_INFINITY
     return siblings
       .filter(
         ({ id, shape }) => id !== present?.id && shape?.includes('0') && shapes.includes(shape),
       )
       .filter(({ sinceNs }) => fromNs < BigInt(sinceNs) && BigInt(sinceNs) <= untilNs)
+      .filter(({ sinceNs }) => namedNs <= BigInt(sinceNs))
       .sort((one, other) => Number(BigInt(one.sinceNs) - BigInt(other.sinceNs)))[0]
   }
 
   /** All lines of earlier files are stored. */
-  remember({ id, sinceNs, isBirth }: LogFile): void {
+  remember({ id, sinceNs, isBirth, namedNs }: LogFile): void {
     try {
       mkdirSync(path.dirname(this.#memory), { recursive: true, mode: 0o700 })
-      replaceFile(this.#memory, JSON.stringify({ id, sinceNs, isBirth }))
+      replaceFile(this.#memory, JSON.stringify({ id, sinceNs, isBirth, namedNs }))
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException
       this.#tell(
@@ -98,7 +102,7 @@ export class Rotation {
   #recall(): LogFile | null {
     try {
       const file: LogFile = JSON.parse(readFileSync(this.#memory, 'utf8'))
-      return /^\d+$/.test(file.sinceNs) ? file : null
+      return /^\d+ \d+$/.test(`${file.sinceNs} ${file.namedNs ?? 0}`) ? file : null
     } catch {
       return null // The log was never followed, or the memory is damaged.
     }

@@ -64,10 +64,16 @@ async function nextFile(
   rotation?: Pick<Rotation, 'first' | 'after'>,
 ): Promise<TailedFile | null> {
   const named = await stat(path, { bigint: true }).catch(ifMissing)
-  if (named !== null && String(named.ino) === file?.log.id) return null
+  if (named !== null && String(named.ino) === file?.log.id) {
+    file.log.namedNs = String(named.mtimeNs)
+    return null
+  }
   // Until the program opens the new file, it writes to the old one. The new one is opened before the
   // look for rotated files, so that no rotation can fall between the two.
   const present = file === null || named?.size ? await TailedFile.open(path) : null
+  if (present !== null && String(named?.ino) === present.log.id) {
+    present.log.namedNs = String(named!.mtimeNs)
+  }
   const newest = present?.log ?? (named && logFileOf(named))
   const rotated =
     file === null ? newest && rotation?.first(newest) : rotation?.after(file.log, newest)

@@ -1,7 +1,15 @@
 // `publish --lines --parse`, with real files and nodes in this process: what a record is, and that each line
 // is in exactly one event, however the file grows and the command is interrupted.
 
-import { appendFileSync, mkdtempSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import {
+  appendFileSync,
+  copyFileSync,
+  mkdtempSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
@@ -423,3 +431,38 @@ describe('files that were rotated while nobody followed', () => {
     expect(notes).toMatch(/the old file is gone or compressed.* --file-id \d+/)
   })
 })
+
+test.each([false, true])(
+  'a copy from copytruncate is not taken for a rotated file (restart: %s)',
+  async (restarts) => {
+    const { publish, lines } = await world()
+    const probe = path.join(directory, 'probe')
+    /** The clock of a file system is coarse. */
+    const tick = () => {
+      const nowNs = () => {
+        writeFileSync(probe, 'x')
+        return statSync(probe, { bigint: true }).mtimeNs
+      }
+      for (const fromNs = nowNs(); nowNs() === fromNs; );
+    }
+    const copyAndEmpty = () => {
+      tick()
+      copyFileSync(file, `${file}.1`)
+      tick()
+      writeFileSync(file, `${head('b')}\n`)
+    }
+    const replace = () => {
+      renameSync(file, path.join(directory, 'deleted'))
+      write(head('c'))
+    }
+    write(head('a'))
+
+    await publish({ steps: [copyAndEmpty, idle, ...(restarts ? [] : [replace, idle])] })
+    if (restarts) {
+      replace()
+      await publish({ steps: [idle] })
+    }
+
+    expect(await lines()).toEqual(['a', 'b', 'c'].map(head))
+  },
+)
