@@ -27,6 +27,12 @@ const OPENING = /\s*[[("]?(?:<\d{1,3}>)?/y
 const TOKEN = /\s*(?:\[[^\]]*\]|([^\s[]+))/y
 /** JSON that was cut off, or has a NaN, is text. */
 const IN_BROKEN_JSON = new RegExp(`"(?:${TIME_FIELDS.join('|')})": ?"?([^"}]+?)(?:"|,"|, |}|$)`)
+/** So is logfmt with a bare word, or with a quote that is not closed. */
+const IN_BROKEN_LOGFMT = new RegExp(
+  String.raw`^(?:[\w.]+=\S* ){0,${TOKENS_BEFORE_MAX}}(?:${TIME_FIELDS.join('|')})=(?:"([^"]+)"|(\S+)) `,
+)
+/** Seconds to nanoseconds, from 2001 to 2065. Other numbers are durations, or dates such as 20260304100000. */
+const EPOCH_FIELD = /^[12]\d{9}(?:\d{3}){0,3}(?:\.\d+)?$/
 /** A line that is ahead by less is not a year old: its clock or its zone is wrong. */
 const AHEAD_MS_MAX = 86_400_000
 const NS_PER_MS = 1_000_000n
@@ -58,7 +64,10 @@ export class TimeReader {
     const head = headOf(line, TIME_CHARACTERS_MAX)
     if (head.startsWith('{"')) return this.inField(IN_BROKEN_JSON.exec(head)?.[1])
     const { format } = this.#options
-    return this.#timeOf(format ? format.exec(head)?.groups : this.#known(head))
+    const timeNs = this.#timeOf(format ? format.exec(head)?.groups : this.#known(head))
+    if (timeNs !== 0n) return timeNs
+    const [, quoted, bare] = IN_BROKEN_LOGFMT.exec(head) ?? []
+    return this.inField(quoted ?? bare)
   }
 
   /** `value`: a text, or a number of seconds, milliseconds, microseconds or nanoseconds. */
@@ -66,8 +75,7 @@ export class TimeReader {
     if (typeof value !== 'string' && typeof value !== 'number') return 0n
     const text = String(value).slice(0, TIME_CHARACTERS_MAX)
     const given = this.#options.format?.exec(text)?.groups
-    // A smaller number is a duration, or a date such as 20260304.
-    if (given === undefined && /^\d{9,19}(?:\.\d+)?$/.test(text)) return epochNs(text)
+    if (given === undefined && EPOCH_FIELD.test(text)) return epochNs(text)
     return this.#timeOf(given ?? this.#dateAt(text, 0))
   }
 

@@ -5,6 +5,8 @@ export const MONTHS = 'jan feb mar apr may jun jul aug sep oct nov dec'.split(' 
 
 const EPOCH = String.raw`(?<s>[12]\d{9}(?:\d{3}){0,3}(?:\.\d{1,9})?)`
 const OFFSET = String.raw`[+-](?:0\d|1[0-4])`
+/** In syslog, a host follows the time, and may be called `pm-01` or `utc.example`. */
+const NO_HOST = String.raw`(?!(?<= \w{1,3})[-.]\w)`
 const DIRECTIVES: Readonly<Record<string, string>> = {
   Y: String.raw`(?<Y>19[7-9]\d|2\d{3})`,
   y: String.raw`(?<y>\d\d)`,
@@ -17,8 +19,8 @@ const DIRECTIVES: Readonly<Record<string, string>> = {
   S: String.raw`(?<S>60|[0-5]?\d)`,
   f: String.raw`(?<f>\d{1,9})\d{0,9}`,
   L: String.raw`(?<L>\d{1,3})`,
-  p: String.raw`(?<p>[ap])m\b`,
-  z: String.raw`(?<z>(?:UTC|GMT)?${OFFSET}(?::?[0-5]\d)?|(?:Z|UTC|GMT)\b)`,
+  p: String.raw`(?<p>[ap])m\b${NO_HOST}`,
+  z: String.raw`(?<z>(?:UTC|GMT)?${OFFSET}(?::?[0-5]\d)?|(?:Z|UTC|GMT)\b${NO_HOST})`,
   s: EPOCH,
 }
 const ALIASES: Readonly<Record<string, string>> = {
@@ -42,8 +44,9 @@ const ACCESS_LOG = `%d/%b/%Y[: ]${CLOCK}`
 
 /** Each is sticky. */
 export const KNOWN_FORMATS: readonly RegExp[] = [
-  `%Y[-/.]%m[-/.]%d[T ]${CLOCK}`, // RFC 3339, log4j, nginx, Go, CRI
-  `(?:%a )?%b {1,2}%d ${CLOCK}(?:(?: [A-Z]{3,4})? %Y(?![^ \\]:]))?`, // syslog, Apache's errors, date(1)
+  `%Y[-/.]%m[-/.]%d(?:[T_\t]| {1,2})${CLOCK}`, // RFC 3339, log4j, nginx, Go, CRI
+  `%a %b {1,2}%d ${CLOCK}(?:(?: [A-Z]{3,4})? %Y(?![^ \\]:]))?`, // Apache's errors, date(1)
+  `%b {1,2}%d ${CLOCK}(?: %Y(?![^ \\]:]))?`, // syslog
   ACCESS_LOG,
   `(?:%a, )?%d[- ]%b[- ]%Y ${CLOCK}`, // Tomcat, PHP, Redis, RFC 2822
   `%b %d,? %Y,? ${CLOCK}`, // java.util.logging
