@@ -8,6 +8,7 @@ const SPACE = /[ \t\r\n]*/y
 /** A string without escapes. */
 export const PLAIN = String.raw`"[ !#-[\]-\uffff]*"`
 const PLAIN_STRING = new RegExp(PLAIN, 'y')
+const ESCAPE = /\\(?:["\\/bfnrt]|u[\da-fA-F]{4})/y
 const LITERAL = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null/y
 export const QUOTE = 0x22
 const COMMA = 0x2c
@@ -144,14 +145,15 @@ export class JsonReader {
     if (this.#match(PLAIN_STRING)) return text.slice(start + 1, this.at - 1)
 
     let end = start + 1
-    while (end < text.length && text[end] !== '"') end += text.charCodeAt(end) === BACKSLASH ? 2 : 1
-    try {
-      const value: string = JSON.parse(text.slice(start, end + 1))
-      this.at = end + 1
-      return value.toWellFormed()
-    } catch {
-      return this.fail('a complete string with valid escapes')
+    // JSON.parse would throw an Error, whose stack trace costs more than all other work on a line.
+    for (let code = text.charCodeAt(end); code !== QUOTE; code = text.charCodeAt(end)) {
+      ESCAPE.lastIndex = end
+      if (code >= 0x20 && code !== BACKSLASH) end += 1
+      else if (ESCAPE.test(text)) end = ESCAPE.lastIndex
+      else this.fail('a complete string with valid escapes')
     }
+    this.at = end + 1
+    return (JSON.parse(text.slice(start, this.at)) as string).toWellFormed()
   }
 
   /** The content of a string, or a number or boolean as it is written. */

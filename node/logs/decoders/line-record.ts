@@ -5,6 +5,7 @@ import {
   LEVEL_FIELDS,
   type Level,
   levelNamed,
+  levelOf,
   MESSAGE_FIELDS,
 } from '../../../client/contract/log-record.mjs'
 import { levelInText, logfmtFields } from '../../../client/contract/log-text.ts'
@@ -35,7 +36,7 @@ export interface Line {
 export function lineOf(text: string, limits: ValueLimits): Line {
   const json = new JsonReader(limits.fitting(text))
   try {
-    if (json.peek() === OPEN_BRACE) {
+    if (json.peek() === OPEN_BRACE && text.trimEnd().endsWith('}')) {
       const fields = readObject(json, limits, FIELD_LEVEL)
       if (json.isAtEnd) return { text, fields, hasRepeatedKey: json.hasRepeatedKey }
     }
@@ -96,7 +97,9 @@ export function levelAmong(attributes: Attributes): Level | undefined {
     const level = attributes.has(key) ? levelNamed(attributes.text(key)) : undefined
     if (level !== undefined) return level
   }
-  return undefined
+  // The Elastic Common Schema has {"log":{"level":"info"}}.
+  const log = attributes.get('"log"')
+  return log?.startsWith('{') ? levelOf({ log: JSON.parse(log) }) : undefined
 }
 
 /** A member that has what base64 or the escapes of JSON in a string would hide from a search, or ''. */

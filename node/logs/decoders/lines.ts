@@ -10,12 +10,20 @@ import {
   type ResourceLogs,
 } from '../decoded.ts'
 import { type Attributes, FIELD_LEVEL, quoted, Unfit, type ValueLimits } from '../values.ts'
-import { JsonReader, OPEN_BRACKET, QUOTE, readJson, textOf } from './json-reader.ts'
+import {
+  JsonReader,
+  Malformed,
+  OPEN_BRACE,
+  OPEN_BRACKET,
+  QUOTE,
+  readJson,
+  textOf,
+} from './json-reader.ts'
 import { type Line, lineOf, recordOf } from './line-record.ts'
 import { readObject } from './plain-json.ts'
 
 const TIME_KEYS = TIME_FIELDS.map(quoted)
-/** No line of text begins so. */
+/** JSON that is not one object in each line. A log may begin so, too, with a dump of its settings. */
 const ARRAY_OR_INDENTED = /^\s*(?:\[\s*\{|\{[ \r]*\n)\s*"/
 
 /** Objects, and arrays of objects or lines, one after the other. */
@@ -41,13 +49,26 @@ export const decodeJsonLines: Decode = (body, decoding) =>
 
 /** A broken line of JSON is kept as text, so that it does not cost the others. */
 export const decodeLines: Decode = (body, decoding) => {
-  if (ARRAY_OR_INDENTED.test(textOf(body.subarray(0, 256)))) return decodeJsonLines(body, decoding)
+  const mayBeJson = ARRAY_OR_INDENTED.test(textOf(body.subarray(0, 256)))
+  if (mayBeJson && isJson(textOf(body))) return decodeJsonLines(body, decoding)
   const { limits } = decoding
   const records = new Records(decoding)
   for (const [line] of textOf(body).matchAll(/[^\r\n]+/g)) {
     if (line.trim() !== '') records.add(limits.fits(line) ? lineOf(line, limits) : limits.tooLarge)
   }
   return records.all
+}
+
+/** Whether the text has nothing but arrays and objects, as far as their tokens tell. */
+function isJson(text: string): boolean {
+  const json = new JsonReader(text)
+  try {
+    while (json.peek() === OPEN_BRACKET || json.peek() === OPEN_BRACE) json.skip()
+  } catch (error) {
+    if (error instanceof Malformed) return false
+    throw error
+  }
+  return json.isAtEnd
 }
 
 class Records {
@@ -77,7 +98,8 @@ class Records {
     const timeNs = this.#timeOf(line) || this.#previousNs
     const id = line.fields && names.id && textAt(line.fields, names.id, limits)
     const message = line.fields && names.message && textAt(line.fields, names.message, limits)
-    const record = recordOf(line, { messageKey: this.#messageKey })
+    const isNamed = message || line.fields?.has(this.#messageKey ?? '')
+    const record = recordOf(line, { messageKey: isNamed ? this.#messageKey : undefined })
     if (message && record.body === 'null') record.body = quoted(message)
     if (id) record.setUid(id)
     record.timeNs = timeNs

@@ -4,7 +4,7 @@
 import { hash } from 'node:crypto'
 import { gzipSync } from 'node:zlib'
 import { snappyCompress } from 'hysnappy'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { readClients } from '../../../client/contract/clients-file.ts'
 import { startNode } from '../harness.ts'
 import { LOKI_PATH, LOKI_TYPES, pushOf } from './loki.ts'
@@ -190,6 +190,39 @@ describe('/v1/lines', () => {
     expect(await events()).toMatchObject(
       lines.map((body) => ({ timestamp: '2026-03-04T10:00:00.000Z', payload: { body } })),
     )
+  })
+
+  test.each(['[{"a":1}] was the response\nnext', '{\n"a": 1\n}\nstarted', '[{"a":1}]\n{"cut'])(
+    'the text %j only begins like JSON',
+    async (text) => {
+      const { post, events } = await start()
+
+      await post(PATH, 'text/plain', text)
+
+      expect((await events()).map(({ payload }) => payload.body)).toEqual(text.split('\n'))
+    },
+  )
+
+  test('a broken string costs no exception of JSON.parse', async () => {
+    const { post, events } = await start()
+    const lines = ['{"', '{"a}', '{"\\x"}', '{"\\u12"}', '{"\t"}']
+    const parse = vi.spyOn(JSON, 'parse')
+    onTestFinished(() => parse.mockRestore())
+
+    await post(PATH, 'text/plain', lines.join('\n'))
+
+    expect(parse.mock.results.filter(({ type }) => type === 'throw')).toEqual([])
+    expect((await events()).map(({ payload }) => payload.body)).toEqual(lines)
+  })
+
+  test('a nested level beats the words of a message, and a line may lack the named message', async () => {
+    const { post, events } = await start()
+
+    await post(`${PATH}&message=say`, JSON_TYPE, '{"log":{"level":"info"},"msg":"ERROR count: 0"}')
+
+    expect(await events()).toMatchObject([
+      { payload: { body: 'ERROR count: 0', severity: 'INFO' } },
+    ])
   })
 
   test('lines without a time are never taken for a retry', async () => {
