@@ -12,8 +12,11 @@ import type { Node } from '../api.ts'
 import { JSON_MEDIA_TYPE } from './answer.ts'
 import { CODINGS, type Coding, checkEnd, codingOf, undecodable, unpacking } from './codings.ts'
 import type { Env } from './env.ts'
+import { UnpackingSlots } from './unpacking-slots.ts'
 
 const EMPTY: Uint8Array = Buffer.alloc(0)
+/** For the process, like the threads of zlib. */
+const SLOTS = new UnpackingSlots()
 
 interface Unread {
   readonly headers: IncomingHttpHeaders
@@ -43,7 +46,7 @@ export async function readBody(
   const coding = knownCoding(contentEncoding)
   const held = memory.of(env.outgoing)
   const bytes = await readSentBytes(env, held, bodyBytesMax)
-  return coding === null ? bytes : unpack(bytes, coding, held, bodyBytesMax)
+  return coding === null ? bytes : SLOTS.run(() => unpack(bytes, coding, held, bodyBytesMax))
 }
 
 /** The body as it was sent, compressed or not. */
@@ -69,7 +72,7 @@ export async function takeBody(
   if (bytes.length > bodyBytesMax) throw bodyTooLarge(bodyBytesMax)
   held.take(bytes.length)
   const coding = knownCoding(headers['content-encoding'])
-  return coding === null ? bytes : unpack(bytes, coding, held, bodyBytesMax)
+  return coding === null ? bytes : SLOTS.run(() => unpack(bytes, coding, held, bodyBytesMax))
 }
 
 async function unpack(
