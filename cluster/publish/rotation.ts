@@ -24,7 +24,7 @@ export interface LogFile {
   /** False if the system does not say when it was created. */
   readonly isBirth: boolean
   /** Its last write before it was last seen under the log's name. An older sibling is a copy, as from copytruncate. */
-  namedNs?: string
+  namedNs?: string | undefined
 }
 
 interface Sibling extends LogFile {
@@ -60,7 +60,7 @@ export class Rotation {
     const unfinished = this.#recall()
     if (unfinished === null || isSame(unfinished, present)) return undefined
     const found = this.#siblings().find((sibling) => isRenamed(unfinished, sibling))
-    if (found !== undefined) return found
+    if (found !== undefined) return { ...found, namedNs: unfinished.namedNs }
     this.#tell(
       `${this.#path} was rotated while nobody followed it, and the old file is gone or compressed. ` +
         `Its last lines may be missing: publish a copy with --file-id ${unfinished.id}`,

@@ -80,7 +80,10 @@ async function nextFile(
   if (!rotated) return present
   await present?.close()
   const next = await TailedFile.open(rotated.path)
-  if (next !== null && isSame(rotated, next.log)) return next
+  if (next !== null && isSame(rotated, next.log)) {
+    next.log.namedNs = rotated.namedNs
+    return next
+  }
   // It was renamed once more, and the next look finds it.
   await next?.close()
   return null

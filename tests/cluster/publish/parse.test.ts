@@ -460,7 +460,7 @@ test.each([false, true])(
     await publish({ steps: [copyAndEmpty, idle, ...(restarts ? [] : [replace, idle])] })
     if (restarts) {
       replace()
-      await publish({ steps: [idle] })
+      await publish({ steps: [idle, idle] })
     }
 
     expect(await lines()).toEqual(['a', 'b', 'c'].map(head))
