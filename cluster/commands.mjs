@@ -99,7 +99,10 @@ export const COMMANDS = /** @type {const} */ ({
       ndjson: ['FILE|-', 'publish events, one JSON object per line'],
       nodes: NODES,
       rate: ['N', 'events per second (as many as possible; or RATE_PER_SEC)'],
-      deadline: ['SECONDS', 'how long an event is sent again until a node answers (30)'],
+      deadline: [
+        'SECONDS',
+        'how long an event is sent again until a node answers (30; with --follow, a day)',
+      ],
       ledger: ['FILE', 'write down what was sent and answered, for `sekali check`'],
       url: ['URL,…', ''], // the same as --nodes
       batch: ['N', ''], // the client now chooses the size and the number of requests

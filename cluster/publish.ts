@@ -27,6 +27,8 @@ import { LineStore } from './publish/stored-lines.ts'
 import { syntheticEvents } from './publish/synthetic.ts'
 
 const INTERRUPTED = 130
+const DEADLINE_S = 30
+const DEADLINE_S_MAX = 86_400
 
 type Options = ValuesOf<'publish'>
 
@@ -36,9 +38,15 @@ async function main(values: Options): Promise<number> {
   const { env } = process
   const shards = shardsOf(values.nodes ?? oldUrls(values, env))
   const rate = rateOf(values, env)
-  const deadlineS = decimalNumber('--deadline', values.deadline ?? '30', { min: 0.1, max: 86_400 })
+  // A follower that gives up on a line goes on behind it, and the file may be gone before a restart.
+  const usualS = String(values.follow ? DEADLINE_S_MAX : DEADLINE_S)
+  const deadlineS = decimalNumber('--deadline', values.deadline ?? usualS, {
+    min: 0.1,
+    max: DEADLINE_S_MAX,
+  })
   const stop = listenForStop(() => process.exit(INTERRUPTED))
   refuseMixture(values)
+  if (values.follow && values.deadline === undefined) void stop.asked.then(endInTime)
   if (values['dry-run']) {
     const input = await openInput(values, env, stop, { sekali: null, tell: say })
     const code = await dryRun(input.source).finally(stop.release)
@@ -79,6 +87,15 @@ async function main(values: Options): Promise<number> {
   print(...linesOf(finalTable({ tally, elapsedMs: display.elapsedMs() })))
   if (errors > 0) return 1
   return stop.isAsked() && !values.follow ? INTERRUPTED : 0
+}
+
+/** A stop does not wait for the end of an outage. */
+function endInTime(): void {
+  const end = (): void => {
+    say('some lines are not known to be stored; the next start sends them')
+    process.exit(1)
+  }
+  setTimeout(end, 1_000 * DEADLINE_S).unref()
 }
 
 /** The first release had these names, and the URLs could end with the path of the request. */
