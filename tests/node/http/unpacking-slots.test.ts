@@ -1,3 +1,5 @@
+// The bound on bodies that are unpacked at once.
+
 import { expect, test } from 'vitest'
 import { UNPACKING_WAITING_MAX, UnpackingSlots } from '../../../node/http/unpacking-slots.ts'
 
