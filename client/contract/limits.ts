@@ -29,11 +29,16 @@ export const SEEN_IDS_MAX = 10_000
 export const PAGE_LIMIT_DEFAULT = 100
 export const PAGE_LIMIT_MAX = 1_000
 
-/** How often a query may repeat `contains`, and `where`; and the length of each, and of `q`. */
+/** How often a query may repeat `contains`, and `where`; and the length of each. The limits of `q` are in query.mjs. */
 export const FILTERS_MAX = 16
 export const FILTER_LENGTH_MAX = 1_024
 
 export const HISTOGRAM_INTERVALS_MAX = 1_000
+
+/** How many fields GET /fields lists, and how many values of each. */
+export const FIELDS_MAX = 200
+export const FIELD_VALUES_DEFAULT = 10
+export const FIELD_VALUES_MAX = 100
 
 /** The longest time that GET /events?wait= waits for its first event. */
 export const WAIT_MS_MAX = 30_000

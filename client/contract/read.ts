@@ -5,13 +5,17 @@
 import { z } from 'zod'
 import { storedEventSchema } from './event.ts'
 import { PAGE_LIMIT_DEFAULT, PAGE_LIMIT_MAX, SEEN_IDS_MAX, WAIT_MS_MAX } from './limits.ts'
-import { filterShape, histogramFilterShape } from './search.ts'
+import { fieldsFilterShape, filterShape, histogramFilterShape } from './search.ts'
+import { TIME_CURSOR } from './time-cursor.mjs'
 
 export const CONSISTENCIES = ['local', 'linearizable'] as const
 export type Consistency = (typeof CONSISTENCIES)[number]
 
 export const ORDERS = ['asc', 'desc'] as const
 export type Order = (typeof ORDERS)[number]
+
+export const SORTS = ['position', 'time'] as const
+export type Sort = (typeof SORTS)[number]
 
 /** Says how new the data must be. Every read of data accepts these parameters. */
 export const freshnessQuerySchema = z.object({
@@ -39,12 +43,25 @@ export const eventsQuerySchema = z.object({
     description:
       'With an exact topic: this one event. With a source and no topic: the CloudEvent with this source and id.',
   }),
-  after: z.int().nonnegative().optional().meta({
-    description:
-      'A position, or `next` of the last page. With order=desc, the page has the events before this position.',
-  }),
+  after: z
+    .union(
+      [
+        z.int().nonnegative(),
+        z.string().regex(TIME_CURSOR, 'is no position, and no `next` of a page'),
+      ],
+      'is no position, and no `next` of a page',
+    )
+    .optional()
+    .meta({
+      description:
+        'A position, or `next` of the last page. With order=desc, the page has the events before this position.',
+    }),
   limit: limitSchema,
   order: z.enum(ORDERS).default('asc'),
+  sort: z.enum(SORTS).default('position').meta({
+    description:
+      'With time, events are in the order of their timestamps, and then of their positions. `next` is then an opaque cursor.',
+  }),
   wait: z.int().nonnegative().max(WAIT_MS_MAX).optional().meta({
     description:
       'If there is no event yet, wait up to this many milliseconds for one. `next` is then always set. Only with order=asc.',
@@ -55,6 +72,12 @@ export const eventsQuerySchema = z.object({
 
 export const histogramQuerySchema = z.object({
   ...histogramFilterShape,
+  history: historySchema,
+  ...freshnessQuerySchema.shape,
+})
+
+export const fieldsQuerySchema = z.object({
+  ...fieldsFilterShape,
   history: historySchema,
   ...freshnessQuerySchema.shape,
 })

@@ -1,9 +1,10 @@
-// The filters that GET /events, /subscribe and /histogram share, and the contract of /histogram.
+// The filters that all searches share, and the contracts of GET /histogram and /fields.
 
 import { z } from 'zod'
 import { writtenTimestampSchema } from './event.ts'
-import { FILTER_LENGTH_MAX, FILTERS_MAX } from './limits.ts'
-import { parseQuery } from './query.ts'
+import { FIELD_VALUES_DEFAULT, FIELD_VALUES_MAX, FILTER_LENGTH_MAX, FILTERS_MAX } from './limits.ts'
+import { LEVELS } from './log-record.mjs'
+import { queryFault } from './query.mjs'
 
 function repeatable(isValid: (text: string) => boolean, fault: string, example: string) {
   const filter = z
@@ -36,15 +37,14 @@ export const filterShape = {
   }),
   q: z
     .string()
-    .max(FILTER_LENGTH_MAX, `has more than ${FILTER_LENGTH_MAX} characters`)
     .superRefine((text, context) => {
-      const terms = parseQuery(text)
-      if (typeof terms === 'string') context.addIssue(`it ${terms}`)
+      const fault = queryFault(text)
+      if (fault !== null) context.addIssue(`it ${fault.message}`)
     })
     .optional()
     .meta({
       description:
-        'Only log records of a level or a host, however their sender spells and places these: level:error, level:>=warn, host:web-1. All terms must hold.',
+        'A query: words and "phrases" in values, field:value, field:prefix*, field:*, field:>=500, level:>=warn, host:web-1, with OR, NOT or -, and parentheses.',
     }),
 }
 
@@ -62,6 +62,13 @@ export function stepMsOf(text: string): number | null {
   const stepMs = Number(count) * UNIT_MS[unit]!
   return Number.isSafeInteger(stepMs) ? stepMs : null
 }
+
+const after = z.int().nonnegative().optional().meta({ description: '`next` of the last response.' })
+
+const next = z.string().min(1).nullable().meta({
+  description:
+    'The search goes from the newest position down, and has reached this one. Send it as `after`, and add the counts. Null at the end.',
+})
 
 export const histogramFilterShape = {
   ...filterShape,
@@ -81,24 +88,63 @@ export const histogramFilterShape = {
       description:
         'The length of an interval: milliseconds, or 30s, 5m, 1h, 1d. By default a sixtieth of the range.',
     }),
-  after: z.int().nonnegative().optional().meta({ description: '`next` of the last response.' }),
+  by: z.literal('level').optional().meta({ description: 'Also counts each level by itself.' }),
+  after,
 }
+
+const counts = z.array(z.int().nonnegative())
 
 export const histogramSchema = z
   .object({
     since: z.string(),
     until: z.string(),
     step_ms: z.int().positive(),
-    counts: z.array(z.int().nonnegative()).meta({
+    counts: counts.meta({
       description:
         'Matching events for each interval, among the positions that this response has searched.',
     }),
-    next: z.string().min(1).nullable().meta({
-      description:
-        'The search goes from the newest position down, and has reached this one. Send it as `after`, and add the counts. Null at the end.',
-    }),
+    by_level: z
+      .partialRecord(z.enum([...LEVELS, 'none']), counts)
+      .optional()
+      .meta({
+        description: 'With by=level: the same counts for each level that occurs.',
+      }),
+    next,
     last_position: z.int().nonnegative().meta({ description: 'The newest event of this node.' }),
   })
   .meta({ id: 'Histogram' })
 
 export type Histogram = z.infer<typeof histogramSchema>
+
+export const fieldsFilterShape = {
+  ...filterShape,
+  limit: z.int().min(1).max(FIELD_VALUES_MAX).default(FIELD_VALUES_DEFAULT).meta({
+    description: 'The most values of one field.',
+  }),
+  after,
+}
+
+const count = z.int().nonnegative()
+
+export const fieldsSchema = z
+  .object({
+    matches: count.meta({
+      description: 'Matching events, among the positions that this response has searched.',
+    }),
+    sampled: z.boolean().meta({
+      description: 'If true, the counts are estimates, and rare fields and values may be missing.',
+    }),
+    fields: z
+      .array(
+        z.object({
+          name: z.string().meta({ description: 'As a query names it.' }),
+          count: count.meta({ description: 'Matching events that have the field.' }),
+          values: z.array(z.object({ value: z.string(), count })),
+        }),
+      )
+      .meta({ description: 'The commonest first, and so are the values of each.' }),
+    next,
+  })
+  .meta({ id: 'Fields' })
+
+export type Fields = z.infer<typeof fieldsSchema>

@@ -1,7 +1,8 @@
 // Reads the options with which `search`, `tail` and `work` choose events.
 
 import { asInstant, isInstant } from '../../client/contract/instant.ts'
-import { parseQuery } from '../../client/contract/query.ts'
+
+import { queryFault } from '../../client/contract/query.mjs'
 import { patternFault } from '../../client/contract/topic.ts'
 import { UsageError, type ValuesOf } from './args.ts'
 
@@ -25,8 +26,8 @@ export function filtersOf(values: FilterValues, nowMs: number) {
       `--where must be PATH:VALUE, such as http.status:500, not ${JSON.stringify(wrong)}`,
     )
   }
-  const terms = q === undefined ? [] : parseQuery(q)
-  if (typeof terms === 'string') throw new UsageError(`--query ${terms}`)
+  const wrongQuery = q === undefined ? null : queryFault(q)
+  if (wrongQuery !== null) throw new UsageError(`--query ${wrongQuery.message}`)
   const since = timeOf('--since', values.since, nowMs)
   const until = timeOf('--until', values.until, nowMs)
   if (since && until && Date.parse(since) > Date.parse(until)) {

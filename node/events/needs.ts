@@ -5,8 +5,8 @@ import type { publishQuerySchema } from '../../client/contract/publish.ts'
 import type { Node } from '../api.ts'
 import type { Losses } from './follow/losses.ts'
 import type { Subscribers } from './follow/subscribers.ts'
-import type { Pages } from './pages.ts'
-import type { SearchLane } from './search-lane.ts'
+import type { SearchLane } from './search/lane.ts'
+import type { Pages } from './search/pages.ts'
 
 export interface EventsApi extends Node {
   readonly subscribers: Subscribers

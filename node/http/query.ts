@@ -19,6 +19,7 @@ export function badParameter(name: string, fault: string): SekaliError {
 
 interface Parameter {
   readonly type?: string
+  readonly anyOf?: readonly Parameter[]
   readonly examples?: readonly unknown[]
 }
 
@@ -71,8 +72,9 @@ export function queryReader<Schema extends z.ZodObject>(
     const mark = url.indexOf('?')
     const given: Record<string, unknown> = {}
     for (const [name, texts] of mark === -1 ? [] : valuesOf(url.slice(mark + 1), known)) {
-      const { type } = known.get(name)!
-      const number = type === 'integer' ? readDecimal(texts[0]!, 0, Number.MAX_SAFE_INTEGER) : null
+      const { type, anyOf } = known.get(name)!
+      const isInteger = (anyOf?.[0]?.type ?? type) === 'integer'
+      const number = isInteger ? readDecimal(texts[0]!, 0, Number.MAX_SAFE_INTEGER) : null
       given[name] = type === 'array' ? texts : (number ?? texts[0])
     }
     const { data, error } = schema.safeParse(given)

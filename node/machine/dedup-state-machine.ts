@@ -20,6 +20,7 @@ import type {
   PageQuery,
   RenderEvent,
   StoreStats,
+  TimeRange,
 } from './events/types.ts'
 import { Maintenance } from './maintenance.ts'
 import type { Cuts } from './records/cuts.ts'
@@ -95,6 +96,10 @@ export class DedupStateMachine extends ReplicatedState implements EventReader {
 
   page(query: PageQuery): Promise<Page> {
     return this.read((position) => this.#queries.page(query, position))
+  }
+
+  timesIn(from: number, to: number): Promise<TimeRange> {
+    return this.read(() => this.#queries.timesIn(from, to))
   }
 
   block(after: number, bytesMax: number): Promise<EventBlock | null> {

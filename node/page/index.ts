@@ -82,15 +82,21 @@ function pageRoutes({ controlUrl }: Pick<Node, 'controlUrl'>) {
     )
     .get(
       // Where the import of an asset leads, which names the file by its place in the repository.
-      '/client/contract/log-record.mjs',
+      '/client/contract/:file',
       route('token', {
-        id: 'getLogRecordModule',
-        summary: 'The module with which the pages read level, message and host',
+        id: 'getContractModule',
+        summary: 'The modules with which the explorer reads queries and log records',
+        path: { schema: z.object({ file: z.string() }), example: { file: 'query.mjs' } },
         answers: { 200: { description: 'The module.', content: JAVASCRIPT } },
+        problems: ['not_found'],
       }),
       etag(),
       headers(policy("'self'")),
-      serveStatic({ path: join(CONTRACT, 'log-record.mjs') }),
+      (c, next) => (c.req.path.endsWith('.mjs') ? next() : c.notFound()),
+      serveStatic({
+        root: CONTRACT,
+        rewriteRequestPath: (path) => path.replace('/client/contract', ''),
+      }),
     )
     .get('/assets/index.html', (c) => c.notFound()) // it is only at `/`
     .get('/assets/explore.html', (c) => c.notFound())

@@ -13,7 +13,8 @@ export const ROOT = path.join(import.meta.dirname, '..', '..')
 export const SMALL: Readonly<Record<string, Readonly<Record<string, string | number>>>> = {
   'client/contract/retention.ts': { MAX_BYTES_MIN: 1_000 },
   'node/events/follow/subscribers.ts': { PAGE_EVENTS_MAX: 50, PAGE_SCAN_MAX: 100 },
-  'node/events/pages.ts': { '(?:SCAN_EVENTS_MAX|STEP_EVENTS)': 250, QUICK_MS: 0, PAGE_MS_MAX: 4 },
+  'node/events/search/pages.ts': { QUICK_MS: 0, PAGE_MS_MAX: 4 },
+  'node/events/search/search.ts': { STEP_EVENTS: 250 },
   'node/machine/search/blocks.ts': { BLOCK_POSITIONS: 4 },
   // Larger: at its real share, the Bloom filter of so small a block would let every query pass.
   'node/machine/search/summary.ts': { FIELDS: '{ tokensMax: 131072, bytesPerToken: 2, share: 1 }' },

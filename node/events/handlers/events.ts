@@ -21,6 +21,8 @@ import { cloudEventJson, eventJson } from '../../machine/events/event-json.ts'
 import type { Page, PageQuery } from '../../machine/events/types.ts'
 import { firstEvent } from '../follow/first-event.ts'
 import type { EventsApi } from '../needs.ts'
+import { lastPositionIn, timeCursorOf } from '../search/time-cursor.ts'
+import { TimePage, type TimePageResult, type TimeQuery } from '../search/time-page.ts'
 import { wantsCloudEvents } from './cloud-events.ts'
 import { filtersOf } from './filters.ts'
 
@@ -34,14 +36,19 @@ export async function answerEvents(
   const caller = c.get('caller')
   const wanted = pageQuery(query)
   caller.need('read', wanted.topic ?? '**', 'topic')
-  refuseOtherHistory(api, query.history, wanted.after ?? 0)
   const asCloudEvents = wantsCloudEvents(c)
   const render = asCloudEvents ? cloudEventJson : eventJson
+  const asPage = asCloudEvents ? cloudEventsPage : eventsPage
+  if (query.sort === 'time') {
+    const { events, next } = await pageByTime(api, c, query, { ...wanted, render })
+    return asPage(events, next, null)
+  }
+  refuseOtherHistory(api, query.history, wanted.after ?? 0)
   const rendered = { ...wanted, render, endsWhenFull: !caller.may('read', '**') }
   const page = async (events: readonly Uint8Array[], next: number | null) => {
     const { topic = null, after = 0, order } = wanted
     const forgottenTo = order === 'asc' ? await api.losses.forgottenAfter(topic, after) : null
-    return (asCloudEvents ? cloudEventsPage : eventsPage)(events, next, forgottenTo)
+    return asPage(events, next, forgottenTo)
   }
   if (query.wait === undefined) {
     await waitUntilFresh(api, query, wanted.after)
@@ -60,9 +67,23 @@ export async function answerEvents(
   }
 }
 
+async function pageByTime(
+  api: EventsApi,
+  c: Context<Env>,
+  query: EventsQuery,
+  wanted: Omit<TimeQuery, 'cursor'>,
+): Promise<TimePageResult> {
+  if (query.wait !== undefined) throw badParameter('wait', 'is for sort=position')
+  const cursor = timeCursorOf(query.after)
+  refuseOtherHistory(api, query.history, lastPositionIn(cursor))
+  await waitUntilFresh(api, query, lastPositionIn(cursor))
+  const isGone = () => c.env.outgoing.closed
+  return api.pages.run((reader) => new TimePage(reader, { ...wanted, cursor }), isGone)
+}
+
 function eventsPage(
   events: readonly Uint8Array[],
-  next: number | null,
+  next: number | string | null,
   forgottenTo: number | null,
 ): Response {
   const cursor = next === null ? null : `"${next}"`
@@ -72,7 +93,7 @@ function eventsPage(
 
 function cloudEventsPage(
   events: readonly Uint8Array[],
-  next: number | null,
+  next: number | string | null,
   forgottenTo: number | null,
 ): Response {
   return answerJson(splice('[', events, ']'), {
@@ -148,7 +169,14 @@ function pageQuery(query: EventsQuery): PageQuery {
   if (eventId !== undefined && (topic === undefined ? source === undefined : isPattern(topic))) {
     throw badParameter('event_id', 'needs an exact topic beside it, or the source of a CloudEvent')
   }
-  return { ...filtersOf(query), eventId, after, limit, order }
+  if (typeof after === 'string' && query.sort !== 'time') {
+    throw badParameter(
+      'after',
+      'is no position; the `next` of a page with sort=time needs sort=time again',
+    )
+  }
+  const position = typeof after === 'number' ? after : undefined
+  return { ...filtersOf(query), eventId, after: position, limit, order }
 }
 
 /** Hono would leave a wrong code such as `%ff` as it is. */

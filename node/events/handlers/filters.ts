@@ -1,10 +1,10 @@
 // Turns the filter parameters of a request into those of the store.
 
-import { parseQuery, type Term } from '../../../client/contract/query.ts'
+import { parseQuery } from '../../../client/contract/query.mjs'
 import type { Filters } from '../../machine/events/types.ts'
 import { instantOfText } from '../../util/timestamp.ts'
 
-interface FilterParameters extends Omit<Filters, 'sinceMs' | 'untilMs' | 'terms'> {
+interface FilterParameters extends Omit<Filters, 'sinceMs' | 'untilMs' | 'query'> {
   /** The schema has checked it. */
   readonly q?: string | undefined
   readonly since?: string | undefined
@@ -23,6 +23,6 @@ export function filtersOf({
   const [sinceMs, untilMs] = [since, until].map((text) =>
     text === undefined ? text : instantOfText(text),
   )
-  const terms = q === undefined ? q : (parseQuery(q) as Term[])
-  return { topic, source, contains, where, terms, sinceMs, untilMs }
+  const query = q === undefined ? q : parseQuery(q)
+  return { topic, source, contains, where, query, sinceMs, untilMs }
 }

@@ -191,6 +191,17 @@ export class EventCursor {
     return this.#text.toString(encoding, from, to)
   }
 
+  /** At this event alone, in memory of its own. A longer one loses the end of its payload. */
+  copy(bytesMax: number): EventCursor {
+    const bytes = Buffer.from(
+      this.bytes.subarray(this.start, Math.min(this.end, this.start + bytesMax)),
+    )
+    writeUint32(bytes, 0, bytes.length)
+    const copy = new EventCursor(bytes, 0, 1)
+    copy.next()
+    return copy
+  }
+
   rewind(): void {
     this.seen = 0
     this.end = this.#first

@@ -196,21 +196,13 @@ export const missing = (position: number) =>
 export const lacksContent = (position: number) =>
   new StoreDamagedError(`the event at position ${position} has lost its content`)
 
-/**
- * Moves the cursor to each event in the span that is not deleted, and yields the event's position.
- * `matches` sees all of them first, in ascending order.
- */
-export function* positionsIn(
-  { firstPosition, cursor }: EventGroup,
-  span: Span,
-  matches?: (cursor: EventCursor) => boolean,
-): Generator<number> {
+/** Moves the cursor to each event in the span that is not deleted, and yields the event's position. */
+export function* positionsIn({ firstPosition, cursor }: EventGroup, span: Span): Generator<number> {
   const places: number[] = []
   const starts: number[] = []
   while (cursor.next()) {
     const place = cursor.seen - 1
     if (firstPosition + place < span.from || firstPosition + place > span.to) continue
-    if (matches !== undefined && !matches(cursor)) continue
     places.push(place)
     starts.push(cursor.start)
   }

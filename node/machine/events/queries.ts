@@ -30,7 +30,7 @@ import {
   topicState,
 } from './keys.ts'
 import { topicStateAt } from './topic-counts.ts'
-import type { EventBlock, EventId, Page, PageQuery, RenderEvent } from './types.ts'
+import type { EventBlock, EventId, Page, PageQuery, RenderEvent, TimeRange } from './types.ts'
 
 export const PAGE_BYTES_MAX = 8 * 1024 * 1024
 const FORGOTTEN = new Uint8Array(0)
@@ -94,6 +94,11 @@ export class StoreQueries {
     const reached = await scan.run(span)
     if (!isFull && reached === (descending ? span.from : span.to)) return { events, next: null }
     return { events, next: isFull || events.length === limit ? lastTaken : reached }
+  }
+
+  async timesIn(from: number, to: number): Promise<TimeRange> {
+    const forgottenTo = await this.forgottenTo(new Scope('**'), from)
+    return this.#summaries.timesIn({ from: Math.max(from, forgottenTo + 1), to, descending: false })
   }
 
   async block(after: number, bytesMax: number, last: number): Promise<EventBlock | null> {

@@ -1,6 +1,6 @@
 // Types for reading stored events, and for what happened to each published event.
 
-import type { Term } from '../../../client/contract/query.ts'
+import type { Query } from '../../../client/contract/query.mjs'
 import type { SeenRequest, TopicsPage } from '../../../client/contract/read.ts'
 import type { Index } from '../../../raft/core/types.ts'
 import type { Cuts } from '../records/cuts.ts'
@@ -36,7 +36,7 @@ export interface Filters {
   readonly contains?: readonly string[] | undefined
   /** Each is PATH:VALUE. */
   readonly where?: readonly string[] | undefined
-  readonly terms?: readonly Term[] | undefined
+  readonly query?: Query | undefined
 }
 
 export interface PageQuery extends Filters {
@@ -70,6 +70,11 @@ export interface Page {
   readonly reached: number
 }
 
+export interface TimeRange {
+  readonly leastMs: number
+  readonly greatestMs: number
+}
+
 export interface EventBlock {
   readonly upTo: number
   /** The iterator may reuse `cursor` for the next event, so do not keep it. */
@@ -98,6 +103,8 @@ export interface EventReader {
    */
   digestsAt(index: Index): Digests | null
   page(query: PageQuery): Promise<Page>
+  /** Bounds of the timestamps of all events from `from` to `to`. They may be infinite. */
+  timesIn(from: number, to: number): Promise<TimeRange>
   block(after: number, bytesMax: number): Promise<EventBlock | null>
   /**
    * The positions must be in ascending order. If the events are too large for one answer, only the

@@ -1,14 +1,20 @@
 // The filters of one query, for single events and as a probe for summaries. Cheap tests come first.
 
-import type { Term } from '../../../client/contract/query.ts'
 import { instantOf } from '../../util/timestamp.ts'
 import { parseTopicPattern, type TopicPattern } from '../../util/topic-pattern.ts'
 import type { EventCursor } from '../events/command.ts'
 import type { Filters } from '../events/types.ts'
-import { FieldFilter } from './field-filter.ts'
-import { hostAt, levelAt } from './record-bytes.ts'
-import type { Probe } from './summary.ts'
-import { containsAll, Needle } from './text-filter.ts'
+import {
+  type Condition,
+  conditionOf,
+  evaluate,
+  type Leaf,
+  leavesOf,
+  mayHold,
+  needOf,
+} from './conditions.ts'
+import { Needle } from './needle.ts'
+import { type Probe, probeOf } from './summary.ts'
 import { patternTokens, sourceToken } from './tokens.ts'
 
 export class EventFilter {
@@ -16,8 +22,6 @@ export class EventFilter {
   readonly probe: Probe | null
   /** Set if the topic is no pattern. The store has an index for that. */
   readonly topic: Buffer | null
-  /** How many times a payload may be walked. */
-  readonly passes: number
   readonly #pattern: TopicPattern | null
   /** The last named level of the pattern. Most topics lack it, and need no closer look. */
   readonly #level: Needle | null
@@ -25,60 +29,100 @@ export class EventFilter {
   readonly #verdicts = new Map<string, boolean>()
   readonly #source: Buffer | null
   readonly #time: { readonly sinceMs: number; readonly untilMs: number } | null
-  readonly #texts: readonly Needle[]
-  readonly #fields: readonly FieldFilter[]
-  readonly #terms: readonly Term[]
+  readonly #condition: Condition
+  readonly #leaves: readonly Leaf[]
   readonly #needles: readonly Needle[]
+  /** What the two callbacks below look at. A scan cannot afford a closure for each event. */
+  readonly #current = { event: undefined as unknown as EventCursor, position: 0, from: 0, to: 0 }
 
-  constructor({ topic = '**', source, contains = [], where = [], terms = [], ...times }: Filters) {
-    const { sinceMs = Number.NEGATIVE_INFINITY, untilMs = Number.POSITIVE_INFINITY } = times
+  constructor(filters: Filters) {
+    const { topic = '**', source } = filters
+    const { sinceMs = Number.NEGATIVE_INFINITY, untilMs = Number.POSITIVE_INFINITY } = filters
     const pattern = parseTopicPattern(topic)
     this.topic = pattern.exact ? Buffer.from(topic) : null
     this.#pattern = pattern.exact || pattern.matchesAll ? null : pattern
     const level = this.#pattern?.fixed.findLast((name) => name !== '*')
     this.#level = level === undefined ? null : new Needle(level)
     this.#source = source === undefined ? null : Buffer.from(source)
-    const isTimed = times.sinceMs !== undefined || times.untilMs !== undefined
+    const isTimed = filters.sinceMs !== undefined || filters.untilMs !== undefined
     this.#time = isTimed ? { sinceMs, untilMs } : null
-    this.#texts = contains.map((text) => new Needle(text))
-    this.#fields = where.map((filter) => new FieldFilter(filter))
-    const ofFields = this.#fields.flatMap(({ needle }) => (needle ? [new Needle(needle)] : []))
-    this.#needles = [...this.#texts, ...ofFields]
-    this.#terms = terms
-    this.passes = where.length + terms.length + Math.ceil(contains.length / 4)
+    this.#condition = conditionOf(filters)
+    this.#leaves = leavesOf(this.#condition)
+    this.#needles = [this.#level, ...this.#leaves.map(({ needle }) => needle)].filter(
+      (one) => one !== null,
+    )
     const names = [...patternTokens(pattern), ...(this.#source ? [sourceToken(this.#source)] : [])]
-    const fields = this.#fields.map(({ tokens }) => tokens)
-    const helps = isTimed || fields.length > 0 || names.length > (pattern.exact ? 1 : 0)
-    this.probe = helps ? { sinceMs, untilMs, names, fields } : null
+    const need = needOf(this.#condition)
+    const helps = isTimed || need !== null || names.length > (pattern.exact ? 1 : 0)
+    const all = [...names.map((name) => ({ name })), need]
+    this.probe = helps ? probeOf(sinceMs, untilMs, { all }) : null
   }
 
-  /** False if no event of this group can match. Otherwise, call matches() in ascending order. */
-  begin(group: Uint8Array): boolean {
-    if (this.#needles.length === 0 && this.#level === null) return true
-    const text = Buffer.from(group.buffer, group.byteOffset, group.length)
-    for (const needle of this.#level === null ? this.#needles : [this.#level, ...this.#needles]) {
-      needle.begin(text)
-      if (!needle.mayBeIn(0, group.length)) return false
+  /** How many times a payload may be walked. */
+  get passes(): number {
+    return this.#leaves.length
+  }
+
+  /** For the events from there to the end of these bytes, which must then be tested in ascending order. */
+  begin(bytes: Uint8Array, from: number): void {
+    if (this.#needles.length === 0) return
+    const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+    for (const needle of this.#needles) needle.begin(text)
+    this.#current.from = from
+    this.#current.to = bytes.length
+  }
+
+  /** Right after begin(). False if none of these events can match. */
+  anyMayMatch(): boolean {
+    if (this.#needles.length === 0) return true
+    if (this.#level?.mayBeIn(this.#current.from, this.#current.to) === false) return false
+    return mayHold(this.#condition, this.#hasNeedle)
+  }
+
+  matches(event: EventCursor, position: number): boolean {
+    if (this.passes === 0) return this.#hasHead(event) && evaluate(this.#condition, this.#holds)
+    this.#moveTo(event, position)
+    if (!mayHold(this.#condition, this.#hasNeedle) || !this.#hasHead(event)) return false
+    return !event.isStripped && evaluate(this.#condition, this.#holds)
+  }
+
+  /** The same for a large event. It yields before each walk of the payload. */
+  *matchesInSteps(event: EventCursor, position: number): Generator<void, boolean> {
+    if (!this.#hasHead(event)) return false
+    if (event.isStripped && this.passes > 0) return false
+    this.#moveTo(event, position)
+    const holding = new Set<Leaf>()
+    for (const leaf of this.#leaves) {
+      yield
+      if (this.#holds(leaf)) holding.add(leaf)
     }
-    return true
+    return evaluate(this.#condition, (leaf) => holding.has(leaf))
   }
 
-  readonly matches = (cursor: EventCursor): boolean => {
-    const { bytes, topicAt, eventIdAt, sourceAt, timestampAt, payloadAt, end } = cursor
-    for (const needle of this.#needles) if (!needle.mayBeIn(payloadAt, end)) return false
+  #moveTo(event: EventCursor, position: number): void {
+    const current = this.#current
+    current.event = event
+    current.position = position
+    current.from = event.topicAt
+    current.to = event.end
+  }
+
+  readonly #hasNeedle = ({ needle }: Leaf): boolean =>
+    needle === null || needle.mayBeIn(this.#current.from, this.#current.to)
+
+  readonly #holds = (leaf: Leaf): boolean =>
+    this.#hasNeedle(leaf) && leaf.holds(this.#current.event, this.#current.position)
+
+  /** The topic, the source and the time. */
+  #hasHead(event: EventCursor): boolean {
+    const { bytes, topicAt, eventIdAt, sourceAt, timestampAt, payloadAt } = event
     if (this.#level?.mayBeIn(topicAt, eventIdAt) === false) return false
     if (this.topic !== null && !isAt(bytes, topicAt, eventIdAt, this.topic)) return false
     if (this.#source !== null && !isAt(bytes, sourceAt, timestampAt, this.#source)) return false
-    if (this.#pattern !== null && !this.#matchesPattern(cursor, this.#pattern)) return false
-    if (this.#time !== null) {
-      const instantMs = instantOf(bytes, timestampAt, payloadAt)
-      if (!(this.#time.sinceMs <= instantMs && instantMs < this.#time.untilMs)) return false
-    }
-    if (this.passes === 0) return true
-    if (cursor.isStripped) return false
-    for (const field of this.#fields) if (!field.holds(bytes, payloadAt, end)) return false
-    for (const term of this.#terms) if (!holds(term, cursor)) return false
-    return this.#texts.length === 0 || containsAll(bytes, payloadAt, end, this.#texts)
+    if (this.#pattern !== null && !this.#matchesPattern(event, this.#pattern)) return false
+    if (this.#time === null) return true
+    const instantMs = instantOf(bytes, timestampAt, payloadAt)
+    return this.#time.sinceMs <= instantMs && instantMs < this.#time.untilMs
   }
 
   #matchesPattern(cursor: EventCursor, pattern: TopicPattern): boolean {
@@ -90,10 +134,6 @@ export class EventFilter {
     }
     return verdict
   }
-}
-
-function holds(term: Term, event: EventCursor): boolean {
-  return term.type === 'host' ? hostAt(event) === term.host : term.levels.includes(levelAt(event)!)
 }
 
 function isAt(bytes: Uint8Array, from: number, to: number, wanted: Uint8Array): boolean {

@@ -1,8 +1,10 @@
-// `where=PATH:VALUE`. A path does not lead into arrays. Of a key that occurs twice, either value counts.
+// Tests the values at a path of a payload. Of a key that occurs twice, either value counts.
 
 import { digitsOf } from '../../../client/contract/digits.ts'
+import { isNumber, type Test } from '../../../client/contract/query.mjs'
 import {
   CLOSE_BRACE,
+  CLOSE_BRACKET,
   copyUnescaped,
   DOT,
   endOfString,
@@ -10,75 +12,149 @@ import {
   isPunctuation,
   nextToken,
   OPEN_BRACE,
+  OPEN_BRACKET,
   QUOTE,
   scratchOf,
 } from './json-bytes.ts'
 import { fieldTokens, isNumberStart, numberToken } from './tokens.ts'
 
-const JSON_NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?$/
+/** The objects whose fields a query finds as if they were at the top. */
+export const PLACES = ['attributes', 'resource', 'data', 'fields'] as const
+const PLACE_KEYS = PLACES.map((place) => Buffer.from(place))
+
 /** `\u0041` is the longest spelling of a byte. */
 const ESCAPE_BYTES = 6
 const FOUND = -1
+const NOWHERE = -1
 
 const scratch = scratchOf(32 * 1024)
 
+/** Gets the place of one JSON value. */
+type ValueTest = (bytes: Uint8Array, from: number, to: number) => boolean
+
 export class FieldFilter {
-  readonly tokens: readonly number[]
+  /** A matching field has one of them. Null if summaries cannot tell. */
+  readonly tokens: readonly number[] | null
   /** A text that each matching payload contains. A number has many spellings, so its key stands in. */
   readonly needle: string
   readonly #path: Buffer
-  readonly #value: Buffer
-  readonly #number: { readonly token: number; readonly digits: string } | null
+  readonly #passes: ValueTest
+  readonly #isWide: boolean
 
-  constructor(filter: string) {
-    const colon = filter.indexOf(':')
-    const [path, value] = [filter.slice(0, colon), filter.slice(colon + 1)]
-    const isNumber = JSON_NUMBER.test(value)
+  /** `wide` is the reading of a query, which also looks into arrays and PLACES. `where` does not. */
+  constructor(path: string, test: Test, reading: 'exact' | 'wide') {
+    const value = test.is === '=' || test.is === 'prefix' ? test.value : ''
+    const asNumber = test.is === '=' && isNumber(value)
     this.#path = Buffer.from(path)
-    this.#value = Buffer.from(value)
-    const token = numberToken(0, this.#value, 0, this.#value.length)
-    this.#number = isNumber ? { token, digits: digitsOf(value) } : null
-    this.tokens = fieldTokens(this.#path, this.#value, isNumber)
-    this.needle = isNumber || value === '' ? path.slice(path.lastIndexOf('.') + 1) : value
+    this.#passes = valueTest(test)
+    this.#isWide = reading === 'wide'
+    this.tokens = test.is === '=' ? fieldTokens(this.#path, Buffer.from(value), asNumber) : null
+    this.needle = asNumber || value === '' ? path.slice(path.lastIndexOf('.') + 1) : value
   }
 
   holds(bytes: Uint8Array, from: number, to: number): boolean {
-    return bytes[from] === OPEN_BRACE && this.#walk(bytes, from, to, 0) === FOUND
+    return bytes[from] === OPEN_BRACE && this.#inObject(bytes, from, to, 0, this.#isWide) === FOUND
   }
 
   /**
    * Returns FOUND, or the end of the object, so that each byte is read once however long the path is.
    * `pathAt`: the keys of the enclosing objects have matched the path up to there.
    */
-  #walk(bytes: Uint8Array, from: number, to: number, pathAt: number): number {
-    const path = this.#path
+  #inObject(
+    bytes: Uint8Array,
+    from: number,
+    to: number,
+    pathAt: number,
+    hasPlaces = false,
+  ): number {
     let at = nextToken(bytes, from + 1)
     while (at < to && bytes[at] !== CLOSE_BRACE) {
       const keyEnd = endOfString(bytes, at + 1, to)
-      const reached = endOfPrefix(bytes, at + 1, keyEnd, path, pathAt)
+      const reached = endOfPrefix(bytes, at + 1, keyEnd, this.#path, pathAt)
       const valueAt = nextToken(bytes, keyEnd + 1)
-      const stepsIn = reached !== -1 && path[reached] === DOT && bytes[valueAt] === OPEN_BRACE
-      const valueEnd = stepsIn
-        ? this.#walk(bytes, valueAt, to, reached + 1)
-        : endOfValue(bytes, valueAt, to)
+      const isPlace =
+        hasPlaces && bytes[valueAt] === OPEN_BRACE && isPlaceKey(bytes, at + 1, keyEnd)
+      let valueEnd = isPlace ? this.#inObject(bytes, valueAt, to, 0) : null
+      if (valueEnd === null || (valueEnd !== FOUND && reached !== NOWHERE)) {
+        valueEnd = this.#inValue(bytes, valueAt, to, reached)
+      }
       if (valueEnd === FOUND) return FOUND
-      if (reached === path.length && this.#equals(bytes, valueAt, valueEnd)) return FOUND
       at = nextToken(bytes, valueEnd)
     }
     return at + 1
   }
 
-  #equals(bytes: Uint8Array, from: number, to: number): boolean {
-    const [first, value, number] = [bytes[from]!, this.#value, this.#number]
-    if (first === QUOTE) return endOfPrefix(bytes, from + 1, to - 1, value, 0) === value.length
-    if (isPunctuation(first)) return false
-    if (endOfPrefix(bytes, from, to, value, 0) === value.length) return true
-    if (!isNumberStart(first) || numberToken(0, bytes, from, to) !== number?.token) return false
-    return digitsOf(Buffer.from(bytes.subarray(from, to)).toString()) === number.digits
+  /** Likewise. The keys that lead to this value have matched the path up to `reached`. */
+  #inValue(bytes: Uint8Array, from: number, to: number, reached: number): number {
+    const path = this.#path
+    const [isWhole, stepsIn] = [
+      reached === path.length,
+      reached !== NOWHERE && path[reached] === DOT,
+    ]
+    if (stepsIn && bytes[from] === OPEN_BRACE) return this.#inObject(bytes, from, to, reached + 1)
+    if (isWhole && this.#passes === isPresent) return FOUND
+    if ((isWhole || stepsIn) && this.#isWide && bytes[from] === OPEN_BRACKET) {
+      let at = nextToken(bytes, from + 1)
+      while (at < to && bytes[at] !== CLOSE_BRACKET) {
+        const end = this.#inValue(bytes, at, to, reached)
+        if (end === FOUND) return FOUND
+        at = nextToken(bytes, end)
+      }
+      return at + 1
+    }
+    const end = endOfValue(bytes, from, to)
+    const isScalar = bytes[from] === QUOTE || !isPunctuation(bytes[from]!)
+    return isWhole && isScalar && this.#passes(bytes, from, end) ? FOUND : end
   }
 }
 
-/** If `text` goes on at `textAt` with the content of this JSON string, where that ends. Else -1. */
+const isPresent: ValueTest = () => true
+
+function valueTest(test: Test): ValueTest {
+  if (test.is === 'present') return isPresent
+  if (test.is === '=') return equalTo(test.value)
+  const passes = textTest(test)
+  return (bytes, from, to) => {
+    const quotes = bytes[from] === QUOTE ? 1 : 0
+    const text = scratch(to - from)
+    const length = copyUnescaped(bytes, from + quotes, to - quotes, text, 0)
+    return passes(text.toString('utf8', 0, length))
+  }
+}
+
+/** For a value that is not in JSON. A text that spells a number compares as that number. */
+export function textTest(test: Test): (text: string) => boolean {
+  if (test.is === 'present') return (text) => text !== ''
+  const { is, value } = test
+  if (is === '=') return (text) => text === value
+  if (is === 'prefix') return (text) => text.startsWith(value)
+  const limit = Number(value)
+  const [less, equal, greater] = [...'<=>'].map((sign) => is.includes(sign))
+  return (text) => {
+    const number = Number(text)
+    return (number < limit ? less! : number > limit ? greater! : equal!) && isNumber(text)
+  }
+}
+
+/** As a string, or as the number, true, false or null that it spells. */
+function equalTo(text: string): ValueTest {
+  const value = Buffer.from(text)
+  const token = isNumber(text) ? numberToken(0, value, 0, value.length) : null
+  const digits = digitsOf(text)
+  return (bytes, from, to) => {
+    const first = bytes[from]!
+    if (first === QUOTE) return endOfPrefix(bytes, from + 1, to - 1, value, 0) === value.length
+    if (endOfPrefix(bytes, from, to, value, 0) === value.length) return true
+    if (token === null || !isNumberStart(first)) return false
+    if (numberToken(0, bytes, from, to) !== token) return false
+    return digitsOf(Buffer.from(bytes.subarray(from, to)).toString()) === digits
+  }
+}
+
+const isPlaceKey = (bytes: Uint8Array, from: number, to: number): boolean =>
+  PLACE_KEYS.some((key) => endOfPrefix(bytes, from, to, key, 0) === key.length)
+
+/** If `text` goes on at `textAt` with the content of this JSON string, where that ends. Else NOWHERE. */
 function endOfPrefix(
   bytes: Uint8Array,
   from: number,
@@ -86,9 +162,9 @@ function endOfPrefix(
   text: Uint8Array,
   textAt: number,
 ): number {
-  if (to - from > (text.length - textAt) * ESCAPE_BYTES) return -1
+  if (to - from > (text.length - textAt) * ESCAPE_BYTES) return NOWHERE
   const content = scratch(to - from)
   const length = copyUnescaped(bytes, from, to, content, 0)
-  for (let i = 0; i < length; i++) if (content[i] !== text[textAt + i]) return -1
+  for (let i = 0; i < length; i++) if (content[i] !== text[textAt + i]) return NOWHERE
   return textAt + length
 }

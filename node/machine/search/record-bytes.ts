@@ -28,6 +28,16 @@ export const messageAt = (event: EventCursor): string | undefined => messageOf(M
 export const hostAt = (event: EventCursor): string | undefined =>
   hostOf(HOST.of(event), event.text(event.sourceAt, event.timestampAt))
 
+/** In one walk of the payload. */
+export function levelAndHostAt(event: EventCursor): {
+  level: Level | undefined
+  host: string | undefined
+} {
+  const payload = LEVEL_AND_HOST.of(event)
+  const source = event.text(event.sourceAt, event.timestampAt)
+  return { level: levelOf(payload), host: hostOf(payload, source) }
+}
+
 /** A payload with only some of its keys, at any depth, and with its arrays emptied. */
 class Projection {
   readonly #keys: readonly string[]
@@ -51,15 +61,17 @@ class Projection {
     let at = nextToken(bytes, from + 1)
     while (at < end && bytes[at] !== CLOSE_BRACE) {
       const keyEnd = endOfString(bytes, at + 1, end)
-      const key = this.#keyAt(event, at + 1, keyEnd)
       const valueAt = nextToken(bytes, keyEnd + 1)
+      // A sample of GET /fields has only the start of a long payload.
+      if (valueAt >= end) return end
+      const key = this.#keyAt(event, at + 1, keyEnd)
       if (key !== undefined && bytes[valueAt] === OPEN_BRACE) {
         const inner = {}
         object[key] = inner
         at = this.#fill(inner, event, valueAt)
       } else {
         at = endOfValue(bytes, valueAt, end)
-        if (key !== undefined) {
+        if (key !== undefined && at < end) {
           object[key] = bytes[valueAt] === OPEN_BRACKET ? [] : JSON.parse(event.text(valueAt, at))
         }
       }
@@ -88,3 +100,4 @@ const NONE: readonly string[] = []
 const LEVEL = new Projection(KEYS.level)
 const MESSAGE = new Projection(KEYS.message)
 const HOST = new Projection(KEYS.host)
+const LEVEL_AND_HOST = new Projection([...KEYS.level, ...KEYS.host])

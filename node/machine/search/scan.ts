@@ -1,20 +1,16 @@
 // One bounded step of a search: skips the blocks that cannot match, and visits the matches in the others.
 
 import type { EventCursor } from '../events/command.ts'
-import {
-  type EventGroup,
-  type EventGroups,
-  positionsIn,
-  type Span,
-} from '../events/event-groups.ts'
+import type { EventGroup, EventGroups, Span } from '../events/event-groups.ts'
 import { isGap } from '../events/gaps.ts'
 import type { PageQuery } from '../events/types.ts'
 import { EventFilter } from './event-filter.ts'
 import type { Summaries, Width } from './summaries.ts'
 
-/** What one step reads, and the part of one group that it takes. Both are divided by the passes over a payload. */
+/** What one step reads, the part of one group that it takes, and what it tests without a pause. All are divided by the passes over a payload. */
 const STEP_BYTES = 8 * 1024 * 1024
-const TURN_BYTES = 2 * 1024 * 1024
+const PART_BYTES = 2 * 1024 * 1024
+const SLICE_BYTES = 512 * 1024
 const READ_BYTES = { least: 16 * 1024, most: 512 * 1024, perEvent: 128 }
 /** Common matches fill a page in the first blocks, so the look ahead begins narrow. */
 const WIDTH = { first: 8, most: 512, growth: 4, bytesPerBlock: 2_048 }
@@ -24,13 +20,19 @@ const LOOK_BYTES = 64 * 1024
 /** Returns false to end the scan. */
 export type Visit = (cursor: EventCursor, position: number) => boolean
 
+interface Match {
+  readonly position: number
+  readonly start: number
+}
+
 export class Scan {
   readonly #groups: EventGroups
   readonly #summaries: Summaries
   readonly #query: PageQuery
   readonly #filter: EventFilter
   readonly #visit: Visit
-  readonly #turnBytes: number
+  readonly #partBytes: number
+  readonly #sliceBytes: number
   #eventsLeft: number
   #bytesLeft: number
 
@@ -45,7 +47,8 @@ export class Scan {
       ? 1 / Math.max(1, this.#filter.passes)
       : Infinity
     this.#bytesLeft = STEP_BYTES * share
-    this.#turnBytes = TURN_BYTES * share
+    this.#partBytes = PART_BYTES * share
+    this.#sliceBytes = SLICE_BYTES / Math.max(1, this.#filter.passes)
   }
 
   /** For a full page: only a short look ahead is worth learning that it is the last one. */
@@ -88,15 +91,18 @@ export class Scan {
           })
         : this.#groups.ofTopic(topic, span, expected)
     for await (const group of groups) {
-      const isLong = turns !== undefined && group.cursor.bytes.length > READ_BYTES.least
-      const work = () => this.#scanGroup(group, span)
-      const stoppedAt = isLong ? await turns.run(work) : work()
-      if (stoppedAt !== null) return stoppedAt
+      const isLong = group.cursor.bytes.length > Math.min(READ_BYTES.least, this.#sliceBytes)
+      const work = this.#scanGroup(group, span)
+      let step: IteratorResult<void, number | null>
+      do step = isLong && turns !== undefined ? await turns.run(() => work.next()) : work.next()
+      while (!step.done)
+      if (step.value !== null) return step.value
     }
     return null
   }
 
-  #scanGroup(group: EventGroup, { from, to, descending }: Span): number | null {
+  /** Yields where other work may come in between. */
+  *#scanGroup(group: EventGroup, { from, to, descending }: Span): Generator<void, number | null> {
     const { firstPosition, cursor } = group
     let [low, high] = [
       Math.max(from, firstPosition),
@@ -106,20 +112,56 @@ export class Scan {
     let isCut = false
     if (isGap(cursor)) this.#eventsLeft -= 1
     else {
-      const allowed = Math.min(this.#eventsLeft, Math.ceil(this.#turnBytes / eventBytes))
+      const allowed = Math.min(this.#eventsLeft, Math.ceil(this.#partBytes / eventBytes))
       isCut = allowed <= high - low
       if (descending) low = Math.max(low, high - allowed + 1)
       else high = Math.min(high, low + allowed - 1)
       this.#eventsLeft -= high - low + 1
-      const part = { from: low, to: high, descending }
-      if (this.#filter.begin(cursor.bytes)) {
-        for (const position of positionsIn(group, part, this.#filter.matches)) {
-          if (!this.#visit(cursor, position)) return position
-        }
+      const found = yield* this.#matchesIn(group, low, high)
+      if (descending) found.reverse()
+      let visitedBytes = 0
+      for (const { position, start } of found) {
+        cursor.goTo(position - firstPosition, start)
+        if (!this.#visit(cursor, position)) return position
+        visitedBytes += cursor.end - start
+        if (visitedBytes < SLICE_BYTES) continue
+        visitedBytes = 0
+        yield
       }
     }
     this.#bytesLeft -= cursor.bytes.length
     if (!isCut && this.#eventsLeft > 0 && this.#bytesLeft > 0) return null
     return descending ? low : high
+  }
+
+  /** Tests the events slice by slice. An event that is larger than a slice takes several. */
+  *#matchesIn(
+    { firstPosition, cursor }: EventGroup,
+    low: number,
+    high: number,
+  ): Generator<void, Match[]> {
+    const [filter, { bytes }] = [this.#filter, cursor]
+    const found: Match[] = []
+    let [sliceEnd, mayMatch] = [0, true]
+    while (cursor.next()) {
+      const { start, end } = cursor
+      const position = firstPosition + cursor.seen - 1
+      if (position < low) continue
+      if (position > high) break
+      const isLarge = end - start > this.#sliceBytes
+      if (end > sliceEnd) {
+        if (sliceEnd > 0) yield
+        sliceEnd = Math.max(end, Math.floor(start + this.#sliceBytes))
+        filter.begin(bytes.subarray(0, sliceEnd), start)
+        mayMatch = isLarge || filter.anyMayMatch()
+        if (!mayMatch && sliceEnd >= bytes.length) break
+      }
+      if (!mayMatch) continue
+      const matches = isLarge
+        ? yield* filter.matchesInSteps(cursor, position)
+        : filter.matches(cursor, position)
+      if (matches) found.push({ position, start })
+    }
+    return found
   }
 }

@@ -10,6 +10,7 @@
 import { firstOf, type SortedStore, type StoreBatch } from '../../leveldb/sorted-store.ts'
 import { DamagedValueError } from '../../leveldb/store-errors.ts'
 import { EventGroups, type Span } from '../events/event-groups.ts'
+import type { TimeRange } from '../events/types.ts'
 import { Blocks, blockIn, summaryKey, summaryKeys } from './blocks.ts'
 import { type Run, RunSummarizer } from './summarize-run.ts'
 import { fieldsMayMatch, headMayMatch, headOf, type Probe, type SummaryHead } from './summary.ts'
@@ -108,6 +109,20 @@ export class Summaries {
     await this.#store.clear(summaryKeys(first))
   }
 
+  /** Bounds of the timestamps at these positions. They are infinite if a block has no summary. */
+  timesIn({ from, to }: Span): TimeRange {
+    let [leastMs, greatestMs] = [Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY]
+    for (let block = this.#blocks.of(from); from <= to && block <= this.#blocks.of(to); block++) {
+      const head = this.#heads.get(block)
+      if (head === undefined) {
+        return { leastMs: Number.NEGATIVE_INFINITY, greatestMs: Number.POSITIVE_INFINITY }
+      }
+      leastMs = Math.min(leastMs, head.leastMs)
+      greatestMs = Math.max(greatestMs, head.greatestMs)
+    }
+    return { leastMs, greatestMs }
+  }
+
   /** Looks at the first blocks of a search, and leaves out those that cannot match. */
   async narrow(probe: Probe, span: Span, width: Width): Promise<Narrowed> {
     const { from, to, descending } = span
@@ -125,7 +140,7 @@ export class Summaries {
       candidates.push(block)
       if (head === undefined) continue
       promising += 1
-      if (probe.fields.length === 0 || head.fieldsBytes === 0) continue
+      if (!probe.needsFields || head.fieldsBytes === 0) continue
       toRead.push(block)
       bytes += head.fieldsBytes
     }

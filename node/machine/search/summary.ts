@@ -2,15 +2,16 @@
 //
 //   version u8 · least timestamp f64 · greatest f64 (ms) · size of names u16 · names · fields
 //
-// `names` is a Bloom filter of topics and sources, `fields` one of the payloads' scalar fields.
+// `names` is a Bloom filter of topics, sources, hosts and levels, `fields` one of the payloads' scalar fields.
 // Tombstones add nothing.
 
 import { instantOf } from '../../util/timestamp.ts'
 import type { EventCursor } from '../events/command.ts'
 import { BloomBuilder, mayHave } from './bloom.ts'
-import { addFieldTokens, addTopicTokens, sourceToken } from './tokens.ts'
+import { levelAndHostAt } from './record-bytes.ts'
+import { addFieldTokens, addTopicTokens, hostToken, levelToken, sourceToken } from './tokens.ts'
 
-const VERSION = 1
+const VERSION = 2
 const NAMES_AT = 19
 
 /** Names stay in memory: at most 1.5 MB for a million events. False positives: 1 in 100,000. */
@@ -26,14 +27,30 @@ export interface SummaryHead {
   readonly fieldsBytes: number
 }
 
+/** The tokens that a block must have. Null if any block will do. */
+export type Need =
+  | null
+  | { readonly name: number }
+  | { readonly field: number }
+  | { readonly all: readonly Need[] }
+  | { readonly any: readonly Need[] }
+
 /** What a block must have for a query to match in it. */
 export interface Probe {
   readonly sinceMs: number
   readonly untilMs: number
-  /** All of these tokens. */
-  readonly names: readonly number[]
-  /** One token of each list. */
-  readonly fields: readonly (readonly number[])[]
+  readonly need: Need
+  readonly needsFields: boolean
+}
+
+export const probeOf = (sinceMs: number, untilMs: number, need: Need): Probe => ({
+  ...{ sinceMs, untilMs, need },
+  needsFields: hasField(need),
+})
+
+function hasField(need: Need): boolean {
+  if (need === null || 'name' in need) return false
+  return 'field' in need || ('all' in need ? need.all : need.any).some(hasField)
 }
 
 export class SummaryBuilder {
@@ -42,8 +59,10 @@ export class SummaryBuilder {
   #leastMs = 0
   #greatestMs = 0
   #bytes = 0
+  #lastHost: string | undefined
 
   begin(): void {
+    this.#lastHost = undefined
     this.#names.clear()
     this.#fields.clear()
     this.#leastMs = Number.POSITIVE_INFINITY
@@ -60,6 +79,10 @@ export class SummaryBuilder {
     if (instantMs > this.#greatestMs) this.#greatestMs = instantMs
     addTopicTokens(bytes, topicAt, eventIdAt, this.#names)
     this.#names.add(sourceToken(bytes, sourceAt, timestampAt))
+    const { level, host } = levelAndHostAt(cursor)
+    if (level !== undefined) this.#names.add(levelToken(level))
+    if (host !== undefined && host !== this.#lastHost) this.#names.add(hostToken(Buffer.from(host)))
+    this.#lastHost = host
     if (!this.#fields.isOverfull) addFieldTokens(bytes, payloadAt, end, this.#fields)
     this.#bytes += end - start
   }
@@ -90,13 +113,23 @@ export function headOf(summary: Uint8Array): SummaryHead | null {
 
 export function headMayMatch(head: SummaryHead, probe: Probe): boolean {
   if (head.greatestMs < probe.sinceMs || head.leastMs >= probe.untilMs) return false
-  for (const token of probe.names) if (!mayHave(head.names, token)) return false
-  return true
+  return mayMeet(probe.need, head.names, ANY)
 }
 
-export function fieldsMayMatch(summary: Uint8Array, { fields }: Probe): boolean {
-  const filter = summary.subarray(fieldsAtIn(summary))
-  return fields.every((tokens) => tokens.some((token) => mayHave(filter, token)))
+export function fieldsMayMatch(summary: Uint8Array, { need }: Probe): boolean {
+  const fieldsAt = fieldsAtIn(summary)
+  return mayMeet(need, summary.subarray(NAMES_AT, fieldsAt), summary.subarray(fieldsAt))
+}
+
+/** A Bloom filter that excludes nothing. */
+const ANY = new Uint8Array(0)
+
+function mayMeet(need: Need, names: Uint8Array, fields: Uint8Array): boolean {
+  if (need === null) return true
+  if ('name' in need) return mayHave(names, need.name)
+  if ('field' in need) return mayHave(fields, need.field)
+  const isMet = (inner: Need): boolean => mayMeet(inner, names, fields)
+  return 'all' in need ? need.all.every(isMet) : need.any.some(isMet)
 }
 
 const fieldsAtIn = (summary: Uint8Array): number => NAMES_AT + (summary[17]! << 8) + summary[18]!

@@ -2,15 +2,21 @@
 // Invariant: an event that matches a query has one of the tokens that the query asks for.
 // They are stored, so a change needs a new VERSION in summary.ts.
 
+import { LEVELS, type Level } from '../../../client/contract/log-record.mjs'
 import type { TopicPattern } from '../../util/topic-pattern.ts'
 import {
   BACKSLASH,
+  CLOSE_BRACE,
+  CLOSE_BRACKET,
   COLON,
+  COMMA,
   copyUnescaped,
   DOT,
   endOfLiteral,
   endOfString,
   isPunctuation,
+  OPEN_BRACE,
+  OPEN_BRACKET,
   QUOTE,
   scratchOf,
 } from './json-bytes.ts'
@@ -21,7 +27,7 @@ const ZERO = 0x30
 const NINE = 0x39
 const LOWER_E = 0x65
 
-const SEED = { source: 1, topic: 2, level: 3, key: 1_000 }
+const SEED = { source: 1, topic: 2, level: 3, key: 1_000, host: 1_001, logLevel: 1_002 }
 
 export interface TokenSink {
   add(token: number): void
@@ -41,9 +47,16 @@ function hashOf(seed: number, bytes: Uint8Array, from = 0, to = bytes.length): n
 export const sourceToken = (bytes: Uint8Array, from?: number, to?: number): number =>
   hashOf(start(SEED.source), bytes, from, to)
 
+export const topicToken = (bytes: Uint8Array, from?: number, to?: number): number =>
+  hashOf(start(SEED.topic), bytes, from, to)
+
+export const hostToken = (host: Uint8Array): number => hashOf(start(SEED.host), host)
+
+export const levelToken = (level: Level): number => mix(start(SEED.logLevel), LEVELS.indexOf(level))
+
 /** The whole topic, and each level with its number, for patterns. */
 export function addTopicTokens(bytes: Uint8Array, from: number, to: number, sink: TokenSink): void {
-  sink.add(hashOf(start(SEED.topic), bytes, from, to))
+  sink.add(topicToken(bytes, from, to))
   let level = 0
   let hash = start(SEED.level)
   for (let at = bytes[from] === SLASH ? from + 1 : from; at <= to; at++) {
@@ -57,7 +70,7 @@ export function addTopicTokens(bytes: Uint8Array, from: number, to: number, sink
 
 /** A matching topic has all of them. */
 export function patternTokens({ exact, text, fixed }: TopicPattern): number[] {
-  if (exact) return [hashOf(start(SEED.topic), Buffer.from(text))]
+  if (exact) return [topicToken(Buffer.from(text))]
   return fixed.flatMap((name, level) =>
     name === '*' ? [] : [hashOf(start(SEED.level + level), Buffer.from(name))],
   )
@@ -105,10 +118,12 @@ export function fieldTokens(path: Uint8Array, value: Uint8Array, isNumber: boole
 
 const scratch = scratchOf(16 * 1024)
 
-/** One token for each key whose value is a scalar. */
+/** One token for each scalar, with its key. The elements of an array have the key of the array. */
 export function addFieldTokens(bytes: Uint8Array, from: number, to: number, sink: TokenSink): void {
   let key = 0
   let isValue = false
+  /** For each open array its key, and null for each open object. */
+  const open: (number | null)[] = []
   for (let at = from; at < to; ) {
     const byte = bytes[at]!
     if (byte === QUOTE) {
@@ -130,7 +145,14 @@ export function addFieldTokens(bytes: Uint8Array, from: number, to: number, sink
       isValue = false
       at++
     } else if (isPunctuation(byte)) {
-      if (byte > 0x20) isValue = byte === COLON
+      if (byte === COLON) isValue = true
+      else if (byte === CLOSE_BRACE || byte === CLOSE_BRACKET) open.pop()
+      else if (byte === COMMA || byte === OPEN_BRACE || byte === OPEN_BRACKET) {
+        if (byte !== COMMA) open.push(byte === OPEN_BRACKET ? key : null)
+        const arrayKey = open[open.length - 1] ?? null
+        isValue = arrayKey !== null
+        key = arrayKey ?? key
+      }
       at++
     } else {
       const end = endOfLiteral(bytes, at, to)

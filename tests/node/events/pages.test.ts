@@ -3,8 +3,8 @@
 import { expect, test } from 'vitest'
 import { Memory } from '../../../node/admission/memory.ts'
 import { Turns } from '../../../node/admission/turns.ts'
-import { Pages } from '../../../node/events/pages.ts'
-import { SearchLane } from '../../../node/events/search-lane.ts'
+import { SearchLane } from '../../../node/events/search/lane.ts'
+import { Pages } from '../../../node/events/search/pages.ts'
 import type { EventReader, PageQuery } from '../../../node/machine/events/types.ts'
 import { startNode } from '../harness.ts'
 

@@ -2,8 +2,8 @@
 // the cluster writes. However many searches run, they add one step to a turn of the event loop.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { nextTurn } from '../admission/turns.ts'
-import { type Duty, type Load, pauseAfter } from '../background/pace.ts'
+import { nextTurn } from '../../admission/turns.ts'
+import { type Duty, type Load, pauseAfter } from '../../background/pace.ts'
 
 const SEARCH: Duty = { cycle: 0.5, pauseMsMax: 25 }
 const GATHER_MS = 20

@@ -12,9 +12,10 @@ import type { Env } from '../../http/env.ts'
 import { badParameter } from '../../http/query.ts'
 import { waitUntilFresh } from '../../http/wait.ts'
 import type { EventCursor } from '../../machine/events/command.ts'
+import { levelAt } from '../../machine/search/record-bytes.ts'
 import { instantOf } from '../../util/timestamp.ts'
+import { filtersOf } from '../handlers/filters.ts'
 import type { EventsApi } from '../needs.ts'
-import { filtersOf } from './filters.ts'
 
 const INTERVALS_DEFAULT = 60
 
@@ -29,10 +30,17 @@ export async function histogram(
   c.get('caller').need('read', query.topic ?? '**', 'topic')
   refuseOtherHistory(api, query.history, query.after ?? 0)
   await waitUntilFresh(api, query, query.after)
-  const counts = new Array<number>(intervals).fill(0)
-  const count = ({ bytes, timestampAt, payloadAt }: EventCursor): null => {
-    const interval = Math.floor((instantOf(bytes, timestampAt, payloadAt) - sinceMs) / stepMs)
-    counts[Math.min(interval, intervals - 1)]! += 1
+  const zeros = (): number[] => new Array<number>(intervals).fill(0)
+  const counts = zeros()
+  const byLevel: Histogram['by_level'] = query.by && {}
+  const count = (event: EventCursor): null => {
+    const sinceStartMs = instantOf(event.bytes, event.timestampAt, event.payloadAt) - sinceMs
+    const interval = Math.min(Math.floor(sinceStartMs / stepMs), intervals - 1)
+    counts[interval]! += 1
+    if (byLevel === undefined) return null
+    const level = levelAt(event) ?? 'none'
+    byLevel[level] ??= zeros()
+    byLevel[level][interval]! += 1
     return null
   }
   const { lastPosition } = api.backend.events.stats()
@@ -42,6 +50,7 @@ export async function histogram(
   )
   return c.json<Histogram>({
     ...{ since: asInstant(query.since)!, until: asInstant(query.until)!, step_ms: stepMs, counts },
+    ...(byLevel && { by_level: byLevel }),
     next: next === null ? null : String(next),
     last_position: lastPosition,
   })

@@ -1,0 +1,187 @@
+// Compiles `q`, `contains` and `where` into one tree, whose leaves each read a payload at most once.
+
+import { LEVELS } from '../../../client/contract/log-record.mjs'
+import { foldCase, type Query, type Term, termsOf } from '../../../client/contract/query.mjs'
+import type { EventCursor } from '../events/command.ts'
+import { eventJson } from '../events/event-json.ts'
+import type { Filters } from '../events/types.ts'
+import { FieldFilter, textTest } from './field-filter.ts'
+import { Needle } from './needle.ts'
+import { hostAt, levelAt } from './record-bytes.ts'
+import type { Need } from './summary.ts'
+import { Texts, type TextsOptions } from './texts.ts'
+import { hostToken, levelToken, sourceToken, topicToken } from './tokens.ts'
+
+export interface Leaf {
+  /** Is in the stored bytes of each event for which it holds. */
+  readonly needle: Needle | null
+  /** What the summary of such an event's block has. */
+  readonly need: Need
+  holds(event: EventCursor, position: number): boolean
+}
+
+export type Condition =
+  | { readonly type: 'leaf'; readonly leaf: Leaf }
+  | { readonly type: 'and' | 'or' | 'not'; readonly of: readonly Condition[] }
+
+/** What an event shows although it is not in its stored bytes, apart from numbers and times. */
+const ADDED = 'position topic event_id timestamp source payload received_at cloudevent true'
+const LEVEL_NAMES = `${LEVELS} ${LEVELS.join().toUpperCase()}`
+
+export function conditionOf({ contains = [], where = [], query }: Filters): Condition {
+  const keysAndValues = new EventTexts({ withKeys: true, fold: 'ascii' })
+  const fields = where.map((filter) => {
+    const colon = filter.indexOf(':')
+    const test = { is: '=', value: filter.slice(colon + 1) } as const
+    return fieldLeaf(new FieldFilter(filter.slice(0, colon), test, 'exact'))
+  })
+  const texts = contains.map((text) =>
+    leaf({ needle: needleFor(text), holds: keysAndValues.having(text) }),
+  )
+  return { type: 'and', of: [...fields, ...(query ? [compiled(query)] : []), ...texts] }
+}
+
+function compiled(whole: Query): Condition {
+  const hasCase = (text: string): boolean => caselessRuns(text).length > 1
+  const beyondAscii = [...termsOf(whole)].some((term) => term.type === 'text' && hasCase(term.text))
+  const values = new EventTexts({ withKeys: false, fold: beyondAscii ? 'all' : 'ascii' })
+  const shown = new EventTexts({ withKeys: true, fold: 'none' }, eventJson)
+  const compile = (query: Query): Condition => {
+    if ('of' in query) return { type: query.type, of: query.of.map(compile) }
+    if (query.type === 'printed') {
+      return { type: 'and', of: query.parts.map((part) => printedLeaf(part, shown)) }
+    }
+    if (query.type !== 'text') return fieldCondition(query)
+    const longest = caselessRuns(query.text).reduce((a, b) => (b.length > a.length ? b : a))
+    return leaf({ needle: needleFor(longest), holds: values.having(query.text) })
+  }
+  return compile(whole)
+}
+
+function fieldCondition(term: Exclude<Term, { type: 'text' | 'printed' }>): Condition {
+  if (term.type === 'level') {
+    const { levels } = term
+    const need = { any: levels.map((level) => ({ name: levelToken(level) })) }
+    return leaf({ need, holds: (event) => levels.includes(levelAt(event)!) })
+  }
+  const { type, test } = term
+  if (type === 'field') return fieldLeaf(new FieldFilter(term.path, test, 'wide'))
+  const { textOf, tokenOf } = NAMES[type]
+  const passes = textTest(test)
+  const own = leaf({
+    needle: test.is === '=' || test.is === 'prefix' ? needleFor(test.value) : null,
+    need: test.is === '=' && test.value !== '' ? { name: tokenOf(Buffer.from(test.value)) } : null,
+    holds(event) {
+      const text = textOf(event)
+      return text !== undefined && passes(text)
+    },
+  })
+  if (type === 'host') return own
+  return { type: 'or', of: [own, fieldLeaf(new FieldFilter(type, test, 'wide'))] }
+}
+
+const NAMES = {
+  host: { textOf: hostAt, tokenOf: hostToken },
+  topic: {
+    textOf: (event: EventCursor) => event.text(event.topicAt, event.eventIdAt),
+    tokenOf: topicToken,
+  },
+  source: {
+    textOf: (event: EventCursor) => event.text(event.sourceAt, event.timestampAt),
+    tokenOf: sourceToken,
+  },
+}
+
+function fieldLeaf(filter: FieldFilter): Condition {
+  return leaf({
+    needle: needleFor(filter.needle),
+    need: filter.tokens && { any: filter.tokens.map((field) => ({ field })) },
+    holds: ({ bytes, payloadAt, end }) => filter.holds(bytes, payloadAt, end),
+  })
+}
+
+/** A level is printed by its name, whatever the payload calls it. */
+function printedLeaf(part: string, shown: EventTexts): Condition {
+  const isLevel = LEVEL_NAMES.split(/\W/).includes(part)
+  const isStored = !(isLevel || ADDED.includes(part) || /^[\d:.TZ-]+$/.test(part))
+  const has = shown.having(part)
+  return leaf({
+    needle: isStored ? needleFor(part) : null,
+    holds: (event, position) =>
+      (isLevel && levelAt(event) === part.toLowerCase()) || has(event, position),
+  })
+}
+
+function leaf(given: Partial<Leaf> & Pick<Leaf, 'holds'>): Condition {
+  return { type: 'leaf', leaf: { needle: null, need: null, ...given } }
+}
+
+const needleFor = (text: string): Needle | null => (text === '' ? null : new Needle(text))
+
+/** The parts between the letters beyond ASCII that have another case. A Needle finds each in any case. */
+function caselessRuns(text: string): string[] {
+  const runs = ['']
+  for (const character of text) {
+    const isCased = foldCase(character) !== character || character.toUpperCase() !== character
+    if (isCased && character > '\x7f') runs.push('')
+    else runs[runs.length - 1] += character
+  }
+  return runs
+}
+
+/** Reads an event once for all texts that are wanted of it. */
+class EventTexts {
+  readonly #texts: Texts
+  readonly #render: typeof eventJson | undefined
+  #position = 0
+
+  /** Without `render`, it reads the payload. */
+  constructor(options: TextsOptions, render?: typeof eventJson) {
+    this.#texts = new Texts(options)
+    this.#render = render
+  }
+
+  having(text: string): Leaf['holds'] {
+    const wanted = this.#texts.wanted(text)
+    return (event, position) => {
+      if (position !== this.#position) {
+        const json = this.#render?.(event, position)
+        if (json === undefined) this.#texts.read(event.bytes, event.payloadAt, event.end)
+        else this.#texts.read(json, 0, json.length)
+        this.#position = position
+      }
+      return this.#texts.has(wanted)
+    }
+  }
+}
+
+export function leavesOf(condition: Condition): Leaf[] {
+  return condition.type === 'leaf' ? [condition.leaf] : condition.of.flatMap(leavesOf)
+}
+
+export function evaluate(condition: Condition, holds: (leaf: Leaf) => boolean): boolean {
+  if (condition.type === 'leaf') return holds(condition.leaf)
+  const { type, of } = condition
+  if (type === 'not') return !evaluate(of[0]!, holds)
+  const decisive = type === 'or'
+  for (const inner of of) if (evaluate(inner, holds) === decisive) return decisive
+  return !decisive
+}
+
+/** False only if it cannot hold. `may` is likewise for a leaf, so it says nothing about a negation. */
+export function mayHold(condition: Condition, may: (leaf: Leaf) => boolean): boolean {
+  if (condition.type === 'leaf') return may(condition.leaf)
+  const { type, of } = condition
+  if (type === 'not') return true
+  const decisive = type === 'or'
+  for (const inner of of) if (mayHold(inner, may) === decisive) return decisive
+  return !decisive
+}
+
+export function needOf(condition: Condition): Need {
+  if (condition.type === 'leaf') return condition.leaf.need
+  if (condition.type === 'not') return null
+  const needs = condition.of.map(needOf)
+  if (condition.type === 'or') return needs.includes(null) ? null : { any: needs }
+  return needs.some((need) => need !== null) ? { all: needs } : null
+}

@@ -1,0 +1,100 @@
+// The keys and values of a JSON text without their escapes, in one buffer that is searched for several texts.
+
+import { foldCase } from '../../../client/contract/query.mjs'
+import { COLON, copyUnescaped, endOfString, isPunctuation, QUOTE } from './json-bytes.ts'
+
+/** Is in no UTF-8 text, so no match spans two keys or values. */
+const SEPARATOR = 0xff
+const SPACE = 0x20
+
+/** Buffer#includes uses Boyer-Moore for only this much of a text. Beyond it, its time is quadratic. */
+const INCLUDES_BYTES_MAX = 250
+const FIRST_BYTES = 4 * 1024
+
+const LOWER = Uint8Array.from({ length: 256 }, (_, byte) =>
+  byte >= 0x41 && byte <= 0x5a ? byte | 0x20 : byte,
+)
+
+export interface TextsOptions {
+  readonly withKeys: boolean
+  /** Which letters match in any case. */
+  readonly fold: 'none' | 'ascii' | 'all'
+}
+
+export class Texts {
+  readonly #options: TextsOptions
+  #buffer = Buffer.allocUnsafe(FIRST_BYTES)
+  #length = 0
+
+  constructor(options: TextsOptions) {
+    this.#options = options
+  }
+
+  /** In the form that has() takes. */
+  wanted(text: string): Buffer {
+    const { fold } = this.#options
+    const bytes = Buffer.from(fold === 'all' ? foldCase(text) : text)
+    if (fold === 'ascii') lowerAscii(bytes, bytes.length)
+    return bytes
+  }
+
+  read(bytes: Uint8Array, from: number, to: number): void {
+    const { withKeys, fold } = this.#options
+    // In lower case, a letter of two bytes can have three.
+    const room = fold === 'all' ? 2 * (to - from) : to - from
+    if (this.#buffer.length < room) this.#buffer = Buffer.allocUnsafeSlow(room)
+    const out = this.#buffer
+    let length = 0
+    for (let at = from; at < to; at++) {
+      const byte = bytes[at]!
+      out[length++] = isPunctuation(byte) ? SEPARATOR : byte
+      if (byte !== QUOTE) continue
+      const first = at + 1
+      at = endOfString(bytes, first, to)
+      if (!withKeys && isKeyEnd(bytes, at)) continue
+      const end = copyUnescaped(bytes, first, at, out, length)
+      length = fold === 'all' ? foldBeyondAscii(out, length, end) : end
+    }
+    if (fold !== 'none') lowerAscii(out, length)
+    this.#length = length
+  }
+
+  has(text: Buffer): boolean {
+    return includes(this.#buffer.subarray(0, this.#length), text)
+  }
+}
+
+function isKeyEnd(bytes: Uint8Array, quoteAt: number): boolean {
+  let at = quoteAt + 1
+  while (bytes[at]! <= SPACE) at++
+  return bytes[at] === COLON
+}
+
+function lowerAscii(bytes: Buffer, length: number): void {
+  for (let at = 0; at < length; at++) bytes[at] = LOWER[bytes[at]!]!
+}
+
+/** Returns the new end. */
+function foldBeyondAscii(bytes: Buffer, from: number, to: number): number {
+  let at = from
+  while (at < to && bytes[at]! < 0x80) at++
+  return at === to ? to : at + bytes.write(foldCase(bytes.toString('utf8', at, to)), at)
+}
+
+function includes(bytes: Buffer, text: Buffer): boolean {
+  if (text.length <= INCLUDES_BYTES_MAX) return bytes.includes(text)
+  if (!bytes.includes(text.subarray(-INCLUDES_BYTES_MAX))) return false
+  // Knuth-Morris-Pratt. `borders[i]`: the longest proper prefix that is a suffix of text[0..i].
+  const borders = new Uint16Array(text.length)
+  const extended = (length: number, byte: number): number => {
+    let matched = length
+    while (matched > 0 && text[matched] !== byte) matched = borders[matched - 1]!
+    return text[matched] === byte ? matched + 1 : 0
+  }
+  for (let i = 1; i < text.length; i++) borders[i] = extended(borders[i - 1]!, text[i]!)
+  let matched = 0
+  for (let at = 0; at < bytes.length && matched < text.length; at++) {
+    matched = extended(matched, bytes[at]!)
+  }
+  return matched === text.length
+}
