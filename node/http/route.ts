@@ -104,6 +104,11 @@ export function query<Schema extends z.ZodObject>(
   )
 }
 
+/** Describes parameters that only a page's script reads. Any query passes. */
+export function unreadQuery(schema: z.ZodObject): MiddlewareHandler<Env> {
+  return describes((_, next) => next(), { query: { schema, example: undefined } })
+}
+
 export function callerOf(
   { access }: Pick<Node, 'access'>,
   { headers: { authorization }, socket }: Env['Bindings']['incoming'],

@@ -12,7 +12,7 @@ import type { Node } from '../api.ts'
 import type { Capability } from '../http/capability.ts'
 import type { Env } from '../http/env.ts'
 import { pageHeaders } from '../http/pages/html.ts'
-import { query, route } from '../http/route.ts'
+import { route, unreadQuery } from '../http/route.ts'
 
 const FOLDER = fileURLToPath(new URL('./assets', import.meta.url))
 const CONTRACT = fileURLToPath(new URL('../../client/contract', import.meta.url))
@@ -39,14 +39,16 @@ const JAVASCRIPT = { 'text/javascript': { schema: z.string() } }
 
 const parameter = (description: string) => z.string().optional().meta({ description })
 
-/** The page reads these itself, and explains a wrong value. */
+/** The page reads these itself, and explains a wrong value. It ignores others, which mail and chat programs add. */
 const explorerQuerySchema = z.object({
-  q: parameter('The search field: words, "quoted phrases" and path:value.'),
+  q: parameter('The search field: a query, or pasted text.'),
   topic: parameter('A topic or a pattern.'),
   source: parameter('Only events from this source.'),
   since: parameter('An age such as 15m, all, or an RFC 3339 time. By default 1h.'),
   until: parameter('An RFC 3339 time.'),
   live: parameter('If present, the page follows new events.'),
+  order: parameter('With asc, the oldest events come first.'),
+  context: parameter('The position of an event whose neighbours are shown.'),
 })
 
 export const page: Capability = {
@@ -75,7 +77,7 @@ function pageRoutes({ controlUrl }: Pick<Node, 'controlUrl'>) {
         summary: 'A page that searches the events',
         answers: HTML,
       }),
-      query(explorerQuerySchema),
+      unreadQuery(explorerQuerySchema),
       etag(),
       headers(policy("'self'")),
       serveStatic({ path: join(FOLDER, 'explore.html') }),

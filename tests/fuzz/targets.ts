@@ -27,7 +27,9 @@ import { unsnappy } from '../../node/logs/snappy.ts'
 import { EventCursor } from '../../node/machine/events/command.ts'
 import { EventFilter } from '../../node/machine/search/event-filter.ts'
 import { SummaryBuilder } from '../../node/machine/search/summary.ts'
-import { parseTerms } from '../../node/page/assets/terms.mjs'
+import { wordAt } from '../../node/page/assets/completion.mjs'
+import { toggled } from '../../node/page/assets/edits.mjs'
+import { plainQuery } from '../../node/page/assets/second-try.mjs'
 import { ACK_READER, PUBLISH_READER } from '../../node/queue/bodies.ts'
 import { parseTopicPattern } from '../../node/util/topic-pattern.ts'
 import { decodeMessage } from '../../raft/transport/codec.ts'
@@ -263,9 +265,15 @@ export const TARGETS: Readonly<Record<string, Target>> = {
     },
   },
   'search-field': {
-    samples: [String.raw`time "a \"b\"" http.status:504 "a b": "c" url:https://a/b`],
+    samples: [
+      String.raw`time "a \"b\"" http.status:504 "a b": "c" url:https://a/b OR -(c)`,
+      'Mar 4, 2019 09:05:07.120  error  a=1',
+    ],
     bytesMax: HEAD_BYTES,
-    parse: (bytes) => parseTerms(String(bytes)),
+    parse: (bytes) => {
+      const text = String(bytes)
+      return [plainQuery(text), wordAt(text, text.length), toggled(text, 'a:b', true)]
+    },
   },
   http: {
     samples: [

@@ -4,7 +4,6 @@
 import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import axe from 'axe-core'
 import type { Browser, BrowserContextOptions, Page, Route } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFailed, test, vi } from 'vitest'
 import { DataDir } from '../../cluster/local/data-dir.ts'
@@ -12,6 +11,7 @@ import { leasePorts } from '../../cluster/local/ports.ts'
 import { ClusterProcesses } from '../../cluster/local/processes.ts'
 import { hashToken } from '../../node/access/access.ts'
 import { launchBrowser, openTab, type Tab } from './browser.ts'
+import { checkLooks } from './looks.ts'
 import { type LogEvent, shopLogs } from './shop-logs.ts'
 
 const { basePort: BASE_PORT } = await leasePorts()
@@ -20,7 +20,6 @@ const NARROW = { width: 360, height: 780 }
 const WAIT_MS = 60_000
 const MARKUP = '<img src=x onerror=alert(1)>'
 const PASTED = 'https://shop.test:8443/cart?id=7&at=12:30:05'
-const { SCREENSHOTS } = process.env
 
 const LOGS = shopLogs(12_000, Date.now())
 /** Fixed, unlike the last hour, so that counts do not depend on how long the tests take. */
@@ -127,7 +126,7 @@ async function open(
 }
 
 const rows = (page: Page) => page.locator('#events > li')
-const field = (page: Page) => page.getByRole('searchbox', { name: 'Search' })
+const field = (page: Page) => page.getByRole('combobox', { name: 'Search' })
 const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true })
 const parameter = (page: Page, name: string) => new URL(page.url()).searchParams.get(name)
 const says = (page: Page, selector: string) =>
@@ -201,17 +200,18 @@ describe('searching', () => {
     expect(complaints).toEqual([])
   })
 
-  test('a pasted URL or time is text, and a host with a port is one click from it', async () => {
-    const { page } = await open('/explore')
+  test('a URL or a time is text, and a host with a port is found at the second try', async () => {
+    const { page } = await open('/explore?utm_source=mail')
 
     for (const pasted of [PASTED, '12:30:05']) {
       await search(page, pasted)
       await finds(page, 1)
-      expect(await page.locator('#chips li span').textContent()).toBe(`contains ${pasted}`)
+      expect(await page.locator('#chips .term').textContent()).toBe(`contains ${pasted}`)
+      await says(page, '#second-try').toBe('')
     }
     await search(page, 'db1:5432')
-    await button(page, 'Search for it as text').click()
 
+    await says(page, '#second-try').toMatch(/searched again as plain text/)
     await finds(page, 1)
     expect(await rows(page).locator('mark').textContent()).toBe('db1:5432')
   })
@@ -223,7 +223,7 @@ describe('searching', () => {
     const click = async (value: string) => {
       await shows(page, expected)
       await rows(page).first().locator('summary').click()
-      await button(page, value).click()
+      await rows(page).getByRole('button', { name: value, exact: true }).click()
     }
 
     await click('504')
@@ -233,9 +233,8 @@ describe('searching', () => {
 
     await shows(page, expected)
     expect(Object.fromEntries(new URL(page.url()).searchParams)).toEqual({
-      q: 'upstream http.status:504',
-      topic: 'logs.gateway',
-      source,
+      q: `upstream http.status:504 source:${source} topic:logs.gateway`,
+      topic: 'logs.**',
       since: '6h',
     })
   })
@@ -258,7 +257,9 @@ describe('searching', () => {
   test('an event outside the time range is one click away', async () => {
     const { page } = await open('/explore?topic=old')
 
-    await page.getByText('No event in this time range matches.').waitFor()
+    await says(page, '#advice').toContain(
+      'outside this time range, such as one from May 4, 2019 10:02:01.',
+    )
     await button(page, 'Search all time').click()
 
     await finds(page, 1)
@@ -278,6 +279,93 @@ describe('searching', () => {
     const { page } = await open('/explore?topic=import&since=all')
 
     await finds(page, years.length)
+    expect(await rows(page).locator('.day').allTextContents()).toEqual(
+      years
+        .toSorted()
+        .reverse()
+        .map((year) => `Jun 1, ${year} `),
+    )
+  })
+
+  test('an event from the future is listed and counted', async () => {
+    const times = [0, 10 * 60_000, 10 ** 12].map((ms) => new Date(Date.now() + ms).toISOString())
+    await publish(times.map((timestamp) => ({ topic: 'ahead', event_id: timestamp, timestamp })))
+
+    const { page } = await open('/explore?topic=ahead')
+
+    await finds(page, 3)
+    await says(page, '#shown-range').toMatch(/, with 2 from the future$/)
+    expect(await rows(page).count()).toBe(3)
+  })
+
+  test.each([
+    ['severity:error', 'No event in a sample has the field severity. The nearest is level.'],
+    ['http.status_code:504', 'has the field http.status_code. The nearest is http.status.'],
+    ['provider:Bayar', 'provider has values such as "bayar".'],
+    ['unheard', 'A wider time range would not help.'],
+  ])('%s finds nothing, and the page says why', async (q, reason) => {
+    const { page } = await open(`/explore?${ALL_LOGS}&q=${q}`)
+
+    await says(page, '#advice').toContain(reason)
+  })
+
+  test('an empty result names the other shards', async () => {
+    const { page } = await open('/explore')
+    await page.route('**/histogram?*', async (route) => {
+      const response = await route.fetch()
+      await route.fulfill({ response, headers: { ...response.headers(), 'sekali-shard': '1/3' } })
+    })
+
+    await search(page, 'unheard')
+
+    await says(page, '#advice').toContain('This node has only shard 1 of 3 shards.')
+  })
+
+  test('a click in the list of fields includes or excludes a value, and one on its chip negates it', async () => {
+    const { page } = await open(`/explore?${ALL_LOGS}&q=bayar OR upstream`)
+    const either = LOGS.filter((event) => has('bayar')(event) || has('upstream')(event))
+    const from = (host: string) => either.filter(({ source }) => source === host)
+    const value = (host: string) =>
+      page
+        .locator('[data-field=host]')
+        .getByRole('button', { name: `${host} ${from(host).length}` })
+    await shows(page, either)
+
+    await value('gateway-2').click()
+    await shows(page, from('gateway-2'))
+    expect(await field(page).inputValue()).toBe('(bayar OR upstream) host:gateway-2')
+    await value('gateway-2').click()
+    await shows(page, either)
+    await button(page, 'Exclude host:payments-1').click()
+    await shows(
+      page,
+      either.filter(({ source }) => source !== 'payments-1'),
+    )
+    await button(page, 'not host:payments-1').click()
+
+    await shows(page, from('payments-1'))
+  })
+
+  test('the keyboard completes a field and its value', async () => {
+    const { page, complaints } = await open(`/explore?${ALL_LOGS}`)
+    const offers = () => expect.poll(() => page.locator('#suggestions .name').allTextContents())
+    const press = async (...keys: string[]) => {
+      for (const key of keys) await page.keyboard.press(key)
+    }
+    await shows(page, LOGS)
+
+    await field(page).pressSequentially('level:error -stat')
+    await offers().toEqual(['http.status:'])
+    await press('Escape')
+    await offers().toEqual([])
+    await press('ArrowDown')
+    await offers().toEqual(['http.status:'])
+    await press('ArrowDown', 'Enter', '5')
+    await offers().toEqual(['http.status:504'])
+    await press('ArrowUp', 'Tab', 'Enter')
+
+    await shows(page, LOGS.filter(has('bayar')))
+    expect([parameter(page, 'q'), complaints]).toEqual(['level:error -http.status:504', []])
   })
 
   test('the page of the cluster leads here, from its search field and from a topic', async () => {
@@ -310,7 +398,7 @@ describe('the time range', () => {
     expect(Date.parse(parameter(page, 'until')!) - Date.parse(parameter(page, 'since')!)).toBe(
       13 * 60_000,
     )
-    expect(readout).toMatch(`${zoomed.length.toLocaleString('en')} events, `)
+    expect(readout).toMatch(`${zoomed.length.toLocaleString('en')} events (`)
     await button(page, 'Zoom out').click()
     await shows(page, inRange(page))
     expect(inRange(page).length).toBeGreaterThan(2.5 * zoomed.length)
@@ -328,11 +416,11 @@ describe('the time range', () => {
     await page.keyboard.press('Enter')
 
     await shows(page, inRange(page))
-    expect(spoken).toMatch(new RegExp(`^${inRange(page).length} events, `))
+    expect(spoken).toMatch(new RegExp(`^${inRange(page).length} events\\b`))
     expect(Date.parse(parameter(page, 'until')!) - Date.parse(parameter(page, 'since')!)).toBe(
       120_000,
     )
-    for (const key of ['Tab', 'ArrowDown', 'Enter']) await page.keyboard.press(key)
+    for (const key of ['Tab', 'Enter', 'ArrowDown', 'Enter']) await page.keyboard.press(key)
     await says(page, '#events > li:nth-child(2) .envelope').toContain(
       inRange(page).at(-2)!.event_id,
     )
@@ -369,7 +457,7 @@ describe('payloads', () => {
       'c\\ "d"\n',
     ])
     expect(await page.locator('img').count()).toBe(0)
-    await page.locator('.payload button').last().click()
+    await page.locator('.payload .value').last().click()
     await expect.poll(() => page.locator('#chips li').count()).toBe(3)
     await field(page).press('Enter')
     await finds(page, 1)
@@ -385,7 +473,7 @@ describe('payloads', () => {
     await finds(page, 2)
 
     await rows(page)
-      .filter({ hasText: 'n=12345678901234567891 price=1.10' })
+      .filter({ hasText: 'n=12345678901234567891  price=1.10' })
       .locator('summary')
       .click()
     await button(page, '12345678901234567891').click()
@@ -419,21 +507,7 @@ describe.each(['light', 'dark'] as const)('in the %s', (colorScheme) => {
         viewport,
         bypassCSP: true,
       })
-      const check = async (name: string) => {
-        if (SCREENSHOTS !== undefined) {
-          await page.screenshot({
-            path: path.join(SCREENSHOTS, `${name}-${colorScheme}-${viewport.width}.png`),
-          })
-        }
-        await page.evaluate(axe.source)
-        const { violations } = (await page.evaluate('axe.run()')) as axe.AxeResults
-        expect(
-          violations.map(({ id, nodes }) => [id, nodes[0]!.html, nodes[0]!.failureSummary]),
-        ).toEqual([])
-        expect(await page.evaluate('document.documentElement.scrollWidth')).toBeLessThanOrEqual(
-          viewport.width,
-        )
-      }
+      const check = (name: string) => checkLooks(page, `${name}-${colorScheme}-${viewport.width}`)
 
       await search(page, 'timeout')
       await says(page, '#spoken').toContain('Searched')
@@ -447,6 +521,15 @@ describe.each(['light', 'dark'] as const)('in the %s', (colorScheme) => {
       await page.locator('.json summary').click()
       await check('long')
 
+      await search(page, 'severity:error')
+      await says(page, '#advice').toContain('The nearest is level.')
+      await check('empty')
+
+      await search(page, 'level:error (timeout')
+      await says(page, '#error').toContain('not closed')
+      await check('wrong')
+
+      await search(page, '')
       await page.getByLabel('Time range').selectOption('custom')
       await page.getByLabel('From', { exact: true }).fill('2999-01-01T00:00')
       await button(page, 'Search').click()
@@ -463,8 +546,10 @@ describe('a search in progress', () => {
     // Otherwise the page's own timeout would abort the held request, too.
     await page.evaluate('AbortSignal.timeout = () => new AbortController().signal')
     const held: Route[] = []
-    await page.route('**/histogram?*contains=order*', async (route) => {
-      if (route.request().url().includes('after=')) return void held.push(route)
+    await page.route('**/histogram?*q=order*', async (route) => {
+      const url = route.request().url()
+      if (url.includes('after=')) return void held.push(route)
+      if (url.includes('until=9999')) return route.continue()
       const body = await (await route.fetch()).json()
       await route.fulfill({ json: { ...body, next: String(Math.floor(body.last_position / 2)) } })
     })
@@ -522,11 +607,7 @@ describe('live', () => {
     await rows(page).first().locator('summary').first().click()
 
     await says(page, '#total').toBe('3 events')
-    expect(await page.locator('.preview').allTextContents()).toEqual([
-      'error id=5 ',
-      'error id=4 ',
-      'error id=1 ',
-    ])
+    expect(await page.locator('.preview').allTextContents()).toEqual(['id=5', 'id=4', 'id=1'])
     expect([parameter(page, 'live'), complaints]).toEqual(['1', []])
   })
 
@@ -560,13 +641,22 @@ describe('live', () => {
 })
 
 describe('refusals', () => {
-  test('400 names the fault and marks the field', async () => {
+  test('a query that does not parse, and is in no event, is shown with the place', async () => {
     const { page } = await open('/explore')
 
-    await search(page, Array.from({ length: 17 }, (_, place) => `f${place}:1`).join(' '))
+    await search(page, 'level:error (timeout OR')
 
-    await says(page, '#error').toMatch(/where .*16/)
+    await says(page, '#error').toMatch(/^The query needs a word.*, at character 24\.$/)
     expect(await field(page).getAttribute('aria-invalid')).toBe('true')
+    await search(page, 'level:error "timeout')
+    await says(page, '#fault-place mark').toBe('"')
+  })
+
+  test('400 names the fault and marks the field', async () => {
+    const { page } = await open('/explore?topic=a.**.b')
+
+    await says(page, '#error').toMatch(/topic/)
+    expect(await page.getByLabel('Topic or pattern').getAttribute('aria-invalid')).toBe('true')
   })
 
   test('403 asks for a topic that the client may read', async () => {

@@ -159,7 +159,7 @@ describe('what users and peers say is text', () => {
     await page.goto(`${ORIGIN}/explore?topic=paid&since=all`)
 
     await page.locator('.events summary').click()
-    await page.getByText('CloudEvent id').waitFor()
+    await page.getByText('cloudevent', { exact: true }).waitFor()
     const href = await page.getByRole('link', { name: 'Whole event' }).getAttribute('href')
 
     const { body } = await node.request(href!)

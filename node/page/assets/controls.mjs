@@ -1,11 +1,9 @@
-// The explorer's form: it shows a query, and reports what the user changes. Chips below the search
-// field show how its text was understood, and remove single filters.
+// The explorer's form: it shows a query, and reports what the user changes.
 
 import { ask, limited } from './ask.mjs'
 import { byId, element, setAttributes } from './dom.mjs'
-import { excerpt } from './fields.mjs'
+import { excerpt } from './marks.mjs'
 import { instantMsOf, instantText, SINCE_DEFAULT } from './query.mjs'
-import { parseTerms, writeTerms } from './terms.mjs'
 
 /**
  * @typedef {import('./query.mjs').Query} Query
@@ -14,7 +12,6 @@ import { parseTerms, writeTerms } from './terms.mjs'
 
 const TOPICS_SUGGESTED = 200
 const TOPICS_EVERY_MS = 10_000
-const CHIP_TEXT_MAX = 60
 
 const form = byId('query', HTMLFormElement)
 const text = byId('q', HTMLInputElement)
@@ -24,7 +21,11 @@ const custom = byId('custom', HTMLDivElement)
 const since = byId('since', HTMLInputElement)
 const until = byId('until', HTMLInputElement)
 const live = byId('live', HTMLButtonElement)
-const chips = byId('chips', HTMLUListElement)
+
+/** The text of the search field after the last paste. */
+let pastedText = ''
+
+export const wasPasted = (/** @type {string} */ q) => q === pastedText
 
 /**
  * @param {Go} go
@@ -53,6 +54,7 @@ export function onQuery(go, shownRange) {
       if (input.value === '' && !(event instanceof InputEvent)) go(entered())
     })
   }
+  text.addEventListener('paste', keepBreaks)
   topic.addEventListener('focus', limited(TOPICS_EVERY_MS, suggestTopics))
   document.addEventListener('keydown', (key) => {
     if (key.key !== '/' || key.target instanceof HTMLInputElement) return
@@ -62,10 +64,19 @@ export function onQuery(go, shownRange) {
 }
 
 /**
- * @param {Query} query
- * @param {Go} go
+ * An input element would make one space of a line break, and so join the cells of a pasted row.
+ * @param {ClipboardEvent} paste
  */
-export function showQuery(query, go) {
+function keepBreaks(paste) {
+  const pasted = paste.clipboardData?.getData('text/plain') ?? ''
+  paste.preventDefault()
+  // Unlike setRangeText, this can be undone.
+  document.execCommand('insertText', false, pasted.replaceAll(/[\r\n]+/g, '  '))
+  pastedText = text.value.trim()
+}
+
+/** @param {Query} query */
+export function showQuery(query) {
   text.value = query.q
   topic.value = query.topic
   const isCustom = query.until !== '' || !Number.isNaN(instantMsOf(query.since))
@@ -73,27 +84,17 @@ export function showQuery(query, go) {
   range.value = isCustom ? 'custom' : query.since
   if (range.selectedIndex === -1) {
     const other = { class: 'other', value: query.since, selected: true }
-    range.prepend(element('option', other, `Last ${excerpt(query.since, [], 8)}`))
+    range.prepend(element('option', other, `Last ${excerpt(query.since, 8)}`))
   }
   custom.hidden = !isCustom
   since.value = inputValue(instantMsOf(query.since))
   until.value = inputValue(instantMsOf(query.until))
   setAttributes(live, { 'aria-pressed': String(query.live) })
-  const terms = parseTerms(query.q)
-  chips.replaceChildren(
-    ...terms.map((term, place) => {
-      const without = () => go({ q: writeTerms(terms.toSpliced(place, 1)) })
-      return chip(term.path === null ? 'contains' : `${term.path} =`, term.value, without)
-    }),
-    ...(query.source === '' ? [] : [chip('from source', query.source, () => go({ source: '' }))]),
-  )
 }
 
 /** @param {string | undefined} field the parameter that the node has refused */
 export function blame(field) {
-  setAttributes(text, {
-    'aria-invalid': ['contains', 'where', 'q'].includes(field ?? '') ? 'true' : null,
-  })
+  setAttributes(text, { 'aria-invalid': field === 'q' ? 'true' : null })
   setAttributes(topic, { 'aria-invalid': field === 'topic' ? 'true' : null })
 }
 
@@ -111,29 +112,6 @@ function entered() {
 function inputValue(ms) {
   if (Number.isNaN(ms)) return ''
   return instantText(ms - new Date(ms).getTimezoneOffset() * 60_000).slice(0, -1)
-}
-
-/**
- * @param {string} name
- * @param {string} value
- * @param {() => void} remove
- */
-function chip(name, value, remove) {
-  const [label, shown] = [
-    excerpt(name, [], CHIP_TEXT_MAX),
-    excerpt(value, [], CHIP_TEXT_MAX) || '""',
-  ]
-  const button = element(
-    'button',
-    { type: 'button', 'aria-label': `Remove ${label} ${shown}` },
-    '×',
-  )
-  button.addEventListener('click', () => {
-    remove()
-    chips.focus()
-  })
-  const words = [element('bdi', { class: 'muted' }, label), ' ', element('bdi', {}, shown)]
-  return element('li', {}, element('span', {}, ...words), button)
 }
 
 async function suggestTopics() {

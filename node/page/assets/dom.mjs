@@ -21,6 +21,17 @@ export function element(tag, attributes = {}, ...children) {
 }
 
 /**
+ * @param {Record<string, Value>} attributes
+ * @param {(click: MouseEvent) => void} act
+ * @param {...Child} children
+ */
+export function button(attributes, act, ...children) {
+  const made = element('button', { type: 'button', ...attributes }, ...children)
+  made.addEventListener('click', act)
+  return made
+}
+
+/**
  * @param {Element} target
  * @param {Record<string, Value>} attributes
  */

@@ -1,17 +1,22 @@
 // The main script of the explorer. The address bar holds the query: every change goes through it, so
 // that reload, back, forward and a shared link all show the same search. One search runs at a time.
 
+import { QUERY_LENGTH_MAX } from '../../../client/contract/query.mjs'
+import { showAdvice } from './advice.mjs'
 import { ask, parseExactly } from './ask.mjs'
+import { showChips } from './chips.mjs'
+import { isContextOpen, onContextClosed, showContext } from './context.mjs'
 import { blame, onQuery, showQuery } from './controls.mjs'
 import { byId, element, setAttributes, setText } from './dom.mjs'
-import { excerpt } from './fields.mjs'
-import { counted } from './format.mjs'
+import { narrowed, toggled } from './edits.mjs'
 import { onZoom, showHistogram } from './histogram.mjs'
-import { errorText, progressOf, totalText } from './progress.mjs'
-import { addressOf, instantText, rangeFault, readQuery } from './query.mjs'
+import { excerpt, soughtBy } from './marks.mjs'
+import { errorText, listedText, progressOf, totalText } from './progress.mjs'
+import { addressOf, instantText, rangeFault, readQuery, scopeOf } from './query.mjs'
 import { moveFocus, showRows } from './rows.mjs'
 import { Search } from './search.mjs'
-import { isSameTerm, parseTerms, writeTerms } from './terms.mjs'
+import { showFields } from './sidebar.mjs'
+import { completeWith } from './suggestions.mjs'
 
 /** @typedef {import('./query.mjs').Query} Query */
 
@@ -23,9 +28,9 @@ const results = byId('results', HTMLElement)
 const bar = byId('progress-bar', HTMLDivElement)
 const stop = byId('stop', HTMLButtonElement)
 const retry = byId('retry', HTMLButtonElement)
-const older = byId('older', HTMLButtonElement)
+const more = byId('more', HTMLButtonElement)
+const order = byId('order', HTMLButtonElement)
 const zoomOut = byId('zoom-out', HTMLButtonElement)
-const advice = byId('advice', HTMLDivElement)
 const say = (/** @type {string} */ id, /** @type {string} */ text) =>
   setText(byId(id, HTMLElement), text)
 
@@ -37,6 +42,7 @@ const world = {
       body: parseExactly(text),
       size: text.length,
       history: headers.get('sekali-history'),
+      shard: headers.get('sekali-shard'),
     }))
     return /** @type {import('./search.mjs').Reply} */ (reply)
   },
@@ -47,122 +53,119 @@ const world = {
   nowMs: Date.now,
   isHeld: () => document.hidden || isReading(),
   changed: show,
-  outdated: () => begin(search.query, search),
+  outdated: (q) => begin(search.query, q, q === search.q ? search : null),
 }
 
 let search = new Search(readQuery(location.search), world)
 /** The search that live mode has replaced. It stays in view until the new one has its results. */
 let previous = /** @type {Search | null} */ (null)
 
-const isReading = () => list.querySelector('details[open]') !== null
+const isReading = () => isContextOpen() || list.querySelector('details[open]') !== null
 
 /** @param {Partial<Query>} change */
 function go(change) {
-  const address = addressOf({ ...search.query, ...change })
+  const address = addressOf({ ...search.query, context: '', ...change })
   if (address !== addressOf(search.query)) history.pushState(null, '', address)
-  load(change.live !== undefined)
+  load('live' in change || 'context' in change)
 }
 
-/** @param {boolean} [togglesLive] if nothing else has changed, the results stay */
-function load(togglesLive = false) {
+/** @param {boolean} [keeps] if only `live` or `context` has changed, the results stay */
+function load(keeps = false) {
   const query = readQuery(location.search)
-  showQuery(query, go)
-  showAdvice(query)
-  const title = excerpt([query.q, query.topic].filter(Boolean).join(' in '), [], 80)
+  const { live, context } = search.query
+  showQuery(query)
+  const title = excerpt([query.q, query.topic].filter(Boolean).join(' in '), 80)
   document.title = `${title || 'Events'} · sekali`
-  const isSame = addressOf({ ...query, live: search.query.live }) === addressOf(search.query)
-  if (togglesLive && isSame && rangeFault(query) === null) {
+  const isSame = addressOf({ ...query, live, context }) === addressOf(search.query)
+  if (keeps && isSame && rangeFault(query) === null) {
     search.query = query
-    void search.resume()
-  } else begin(query, null)
+    if (query.live !== live) void search.resume()
+  } else begin(query, query.q, null)
+  showContext(query, askEvents, { sought: soughtBy(search.q), filterBy })
+  show()
 }
 
 /**
  * @param {Query} query
+ * @param {string} q
  * @param {Search | null} replaced
  */
-function begin(query, replaced) {
+function begin(query, q, replaced) {
   search.stop()
   previous = replaced
-  search = new Search(query, world)
+  search = new Search(query, world, q)
+  // The node would refuse to load the page from so long an address.
+  if (query.q.length > QUERY_LENGTH_MAX && q !== query.q) {
+    history.replaceState(null, '', addressOf({ ...query, q }))
+  }
+  if (replaced === null) showChips(q, query.source, go)
   if (rangeFault(query) === null) void search.resume()
-  else show()
 }
 
 function show() {
-  const { query, error, isRunning, isListing, listedTo, dropped } = search
-  const { share, text } = progressOf(search)
-  if (share === 1) previous = null
+  const { query, error, fault, listing, isRunning, isSettled, shard } = search
+  const { share, isDone, text } = progressOf(search)
+  if (isDone) previous = null
   const charted = previous ?? search
-  const { rows } = isListing ? charted : search
   const { total, range } = totalText(charted)
   say('total', total)
   say('shown-range', range)
+  say('shard', shard === null ? '' : `Shard ${shard} · `)
   showHistogram(charted.lastPosition === null ? null : charted.tally)
-  const events = rows.map(({ event }) => event)
-  showRows(list, events, { terms: parseTerms(query.q), filterBy })
+  showFields(charted, toggle)
+  const events = (listing.wantsPage ? charted : search).listing.rows.map(({ event }) => event)
+  showRows(list, events, { sought: soughtBy(search.q), filterBy, contextLink })
+  showAdvice(search, goFromResults)
 
   const liveText = isReading() ? 'Live mode waits while a row is open.' : 'Following new events.'
-  const follows = query.live && isRunning && error === null && (share === 1 || previous !== null)
+  const follows = query.live && isRunning && error === null && (isDone || previous !== null)
   say('progress', follows ? liveText : text)
-  say('spoken', share < 1 ? '' : follows ? liveText : `${total}. ${text}`)
-  bar.style.width = `${share < 1 && previous === null ? 100 * share : 0}%`
-  stop.hidden = share === 1 || previous !== null || (!isRunning && (error !== null || text === ''))
+  say('spoken', !isDone || fault !== null ? '' : follows ? liveText : `${total}. ${text}`)
+  bar.style.width = `${!isDone && previous === null ? 100 * share : 0}%`
+  stop.hidden = isDone || previous !== null || (!isRunning && (error !== null || text === ''))
   setText(stop, isRunning ? 'Stop' : 'Continue')
   zoomOut.disabled = query.since === 'all' && query.until === ''
 
-  const fault = rangeFault(query) ?? (error && errorText(error, isRunning))
-  say('error', fault ?? '')
-  blame(error?.field)
+  const wrong = isSettled && fault !== null ? `The query ${fault.message}.` : null
+  const failure = rangeFault(query) ?? (error && errorText(error, isRunning))
+  say('error', failure ?? wrong ?? '')
+  blame(wrong === null ? error?.field : 'q')
   retry.hidden = error === null || isRunning || [400, 403, 431].includes(error.status ?? 0)
   setText(retry, error?.status === 401 ? 'Log in' : 'Try again')
-
-  advice.hidden = listedTo > 0 || rows.length > 0
-  results.hidden = fault !== null && charted.lastPosition === null
-  setAttributes(results, { 'data-stale': fault !== null })
-  older.hidden = listedTo === 0 || rows.length === 0
-  const gone = dropped === 0 ? '' : `, after the newest ${counted(dropped, 'event')}`
-  const end = listedTo === 0 ? ' There are no older ones.' : ''
-  say('listed', rows.length === 0 ? '' : `${counted(rows.length, 'event')} listed${gone}.${end}`)
+  results.hidden = failure !== null && charted.lastPosition === null
+  setAttributes(results, { 'data-stale': failure !== null, 'data-empty': isDone && search.isEmpty })
+  setText(order, query.order === 'asc' ? 'Oldest first' : 'Newest first')
+  setAttributes(order, { 'data-order': query.order })
+  setText(more, query.order === 'asc' ? 'Newer' : 'Older')
+  more.hidden = listing.isComplete || events.length === 0
+  say('listed', listedText(search))
 }
 
-/**
- * Prepares the ways out of an empty result.
- * @param {Query} query
- */
-function showAdvice({ q, topic, source, since, until }) {
-  /** @type {(title: string, change: Partial<Query>) => HTMLElement} */
-  const offer = (title, change) => {
-    const button = element('button', { type: 'button' }, title)
-    button.addEventListener('click', () => goFromResults(change))
-    return button
-  }
-  const terms = parseTerms(q)
-  const asText = terms.map(({ path, value }) => ({
-    path: null,
-    value: path === null ? value : `${path}:${value}`,
-  }))
-  const isAllTime = since === 'all' && until === ''
-  const isEverything = isAllTime && q + topic + source === ''
-  const offers = [
-    isAllTime ? null : offer('Search all time', { since: 'all', until: '' }),
-    terms.some(({ path }) => path !== null)
-      ? offer('Search for it as text', { q: writeTerms(asText) })
-      : null,
-  ]
-  const verdict = isAllTime ? 'No event matches.' : 'No event in this time range matches.'
-  advice.replaceChildren(
-    element('p', {}, isEverything ? 'No event is stored.' : verdict),
-    element('p', { class: 'row' }, ...offers),
-  )
+/** @type {import('./context.mjs').AskEvents} */
+async function askEvents(parameters, signal) {
+  const { body } = await world.get(`/events?${scopeOf({}, parameters)}`, signal)
+  return /** @type {import('./second-try.mjs').Page} */ (body)
 }
 
-/** @param {import('./rows.mjs').Filter} filter */
-function filterBy(filter) {
-  if (!('term' in filter)) return goFromResults(filter)
-  const others = parseTerms(search.query.q).filter((term) => !isSameTerm(term, filter.term))
-  goFromResults({ q: writeTerms([...others, filter.term]) })
+/** @param {import('./fields.mjs').StoredEvent} event */
+function contextLink({ position }) {
+  const context = String(position)
+  const href = addressOf({ ...search.query, q: search.q, live: false, context })
+  const title = 'The events before and after it, from the same topic and host'
+  const link = element('a', { class: 'context-link', href, title, 'aria-label': 'Context' })
+  link.addEventListener('click', (click) => {
+    if (click.ctrlKey || click.metaKey || click.shiftKey) return
+    click.preventDefault()
+    go({ context })
+  })
+  return link
 }
+
+/** @type {import('./sidebar.mjs').Toggle} */
+const filterBy = (term, isNegated) => goFromResults({ q: narrowed(search.q, term, isNegated) })
+
+/** @type {import('./sidebar.mjs').Toggle} */
+const toggle = (term, isNegated) => goFromResults({ q: toggled(search.q, term, isNegated) })
 
 /**
  * The button that has the focus disappears with the results.
@@ -176,6 +179,12 @@ function goFromResults(change) {
 
 onQuery(go, () => search.tally)
 onZoom((sinceMs, untilMs) => go({ since: instantText(sinceMs), until: instantText(untilMs) }))
+onContextClosed(() => go({ context: '' }))
+completeWith(async (q, signal) => {
+  const wanted = scopeOf(search.query, { ...search.range, q })
+  const { body } = await world.get(`/fields?${wanted}`, signal)
+  return /** @type {import('./facets.mjs').Fields} */ (body)
+})
 zoomOut.addEventListener('click', () => {
   if (search.tally === null) return
   const { sinceMs, untilMs } = search.tally
@@ -184,16 +193,26 @@ zoomOut.addEventListener('click', () => {
   const until = search.query.until === '' ? '' : instantText(endMs)
   go({ since: instantText(endMs - 3 * spanMs), until })
 })
+order.addEventListener('click', () =>
+  go({ order: search.query.order === 'asc' ? 'desc' : 'asc', live: false }),
+)
 stop.addEventListener('click', () => (search.isRunning ? search.stop() : void search.resume()))
 // The browser asks for a name and a token when the page itself gets a 401.
 retry.addEventListener('click', () => (search.error?.status === 401 ? location.reload() : load()))
-older.addEventListener('click', () => {
+more.addEventListener('click', () => {
   // New events would push the older ones out of the list.
   if (search.query.live) go({ live: false })
-  void search.older()
+  void search.more()
 })
+byId('skip', HTMLButtonElement).addEventListener('click', () =>
+  list.querySelector('summary')?.focus(),
+)
 list.addEventListener('keydown', moveFocus)
 list.addEventListener('toggle', show, { capture: true })
-addEventListener('popstate', () => load())
+addEventListener('popstate', () => load(true))
+// On a narrow screen, the fields would push the events out of sight.
+const narrow = matchMedia('(max-width: 60rem)')
+narrow.onchange = () => setAttributes(byId('sidebar', HTMLElement), { open: !narrow.matches })
+narrow.onchange(new MediaQueryListEvent('change'))
 say('zone', Intl.DateTimeFormat().resolvedOptions().timeZone)
 load()

@@ -1,15 +1,18 @@
-// Turns a payload into what a row shows: a flat list of fields, a one-line preview, and the places
-// where the searched text occurs. Every result is bounded, whatever the size of the payload.
+// Turns a payload into what a row shows: a flat list of fields, and a preview. Every result is bounded,
+// whatever the size of the payload, and is written so that printed-text.mjs can take it apart again.
 
 import {
+  hostOf,
   LEVEL_FIELDS,
   levelNamed,
   levelOf,
   messageOf,
 } from '../../../client/contract/log-record.mjs'
+import { fieldTerm, quote } from '../../../client/contract/query.mjs'
+import { excerpt, matchesIn } from './marks.mjs'
 
 /**
- * @typedef {import('./terms.mjs').Term} Term
+ * @typedef {import('./marks.mjs').Sought} Sought
  * @typedef {object} StoredEvent
  * @property {number} position
  * @property {string} topic
@@ -23,66 +26,83 @@ import {
 
 /**
  * @typedef {object} Field
- * @property {string} path
+ * @property {string} path as it is shown, such as `attributes.items[0].sku`
+ * @property {string | null} name in a query, such as `items.sku`; null behind an empty key
  * @property {string} text a string as it is; anything else as JSON
  * @property {'string' | 'literal' | 'empty'} kind `empty`: `{}` or `[]`
- * @property {boolean} isAddressable false if `where` cannot name it: in an array, or behind a colon
  */
+
+/** A query finds the fields of these objects as if they were at the top. */
+export const PLACE = /^(?:attributes|resource|data|fields)\.(?=.)/s
 
 const PREVIEW_FIELDS_MAX = 16
 const PREVIEW_TEXT_MAX = 240
 const PREVIEW_PATH_MAX = 60
-/** The filter travels in a URL, where a character takes up to 9 of the 16 KiB of headers. */
-const FILTER_TEXT_MAX = 500
-const MARKS_MAX = 50
-/** Characters before a match that an excerpt keeps. */
-const LEAD = 24
+const TRACE_LINES_MAX = 4
+/** Leaves room for other terms in a query. */
+const TERM_LENGTH_MAX = 500
+const LINE_BREAK = /\r?\n/
 
 /**
  * @param {unknown} value
  * @param {string | null} [path]
+ * @param {string | null} [name]
  * @returns {Generator<Field>}
  */
-export function* fieldsOf(value, path = null, isAddressable = true) {
+export function* fieldsOf(value, path = null, name = '') {
   const { isRawJSON } = /** @type {{ isRawJSON?: (value: unknown) => boolean }} */ (JSON)
   const isLeaf = typeof value !== 'object' || value === null || isRawJSON?.(value) === true
   const entries = isLeaf ? [] : Object.entries(value)
   if (entries.length === 0 && path !== null) {
     const kind = typeof value === 'string' ? 'string' : isLeaf ? 'literal' : 'empty'
-    const text = typeof value === 'string' ? value : JSON.stringify(value)
-    yield { path, text, kind, isAddressable }
+    yield { path, name, text: typeof value === 'string' ? value : JSON.stringify(value), kind }
   }
+  const isPlace = path !== null && `${path}.x`.replace(PLACE, '') === 'x'
   for (const [key, inner] of entries) {
-    if (Array.isArray(value)) yield* fieldsOf(inner, `${path ?? ''}[${key}]`, false)
+    if (Array.isArray(value)) yield* fieldsOf(inner, `${path ?? ''}[${key}]`, name)
     else {
-      const innerPath = path === null ? key : `${path}.${key}`
-      yield* fieldsOf(inner, innerPath, isAddressable && key !== '' && !key.includes(':'))
+      const prefix = name === '' || isPlace ? '' : `${name}.`
+      yield* fieldsOf(inner, joined(path, key), name === null || key === '' ? null : prefix + key)
     }
   }
 }
 
 /**
- * @param {Field} field
- * @returns {Term | null} a term that the event matches; null if there is none
+ * In pasted text, a dot between digits is within a number or an address, so it cannot join keys.
+ * @param {string | null} path
+ * @param {string} key
  */
-export function termOf({ path, text, kind, isAddressable }) {
-  const whole = `${path}:${text}`
-  if (kind === 'empty' || whole.length > FILTER_TEXT_MAX || !whole.isWellFormed()) return null
-  if (isAddressable) return { path, value: text }
-  return text === '' ? null : { path: null, value: text }
+function joined(path, key) {
+  if (path === null) return key
+  return /\d$/.test(path) && /^\d/.test(key) ? `${path}["${key}"]` : `${path}.${key}`
+}
+
+/**
+ * @param {Field} field
+ * @param {StoredEvent} event
+ * @returns {string | null} a term that the event matches; null if there is none
+ */
+export function termOf({ name, text, kind }, { payload, source }) {
+  if (name === null || kind === 'empty') return null
+  if (name.length + text.length > TERM_LENGTH_MAX || !`${name}:${text}`.isWellFormed()) return null
+  const level = name === 'level' ? levelNamed(text) : undefined
+  if (level !== undefined && level === levelOf(payload)) return fieldTerm(name, level)
+  // Only in quotes are these two the field itself.
+  const isOther = name === 'level' || (name === 'host' && text !== hostOf(payload, source))
+  return isOther ? `${quote(name)}:${quote(text)}` : fieldTerm(name, text)
 }
 
 /**
  * At most `max` fields, in their order. Those with a match get their places first.
  * @param {unknown} payload
- * @param {readonly Term[]} terms
+ * @param {Sought} sought
  * @param {number} max
  */
-export function chosenFields(payload, terms, max) {
+export function chosenFields(payload, sought, max) {
   const chosen = /** @type {{ field: Field, isMatch: boolean }[]} */ ([])
   let [total, matches] = [0, 0]
   for (const field of fieldsOf(payload)) {
-    const isMatch = matches < max && isMatched(field, terms)
+    const isMatch = matches < max && isMatched(field, sought)
     if (isMatch) matches += 1
     if (isMatch || total < max) chosen.push({ field, isMatch })
     total += 1
@@ -93,90 +113,57 @@ export function chosenFields(payload, terms, max) {
 }
 
 /**
- * The level, the message, and then the other fields, matches first.
- * @param {unknown} payload
- * @param {readonly Term[]} terms
+ * The level, the host, the first line of the message, and the other fields, matches first. `trace` has
+ * further lines of the message, or else the lines of a field such as `exception.stacktrace`.
+ * @param {Pick<StoredEvent, 'payload' | 'source'>} event
+ * @param {Sought} sought
  */
-export function previewOf(payload, terms) {
-  const [level, message] = [levelOf(payload), messageOf(payload)]
+export function previewOf({ payload, source }, sought) {
+  const [level, host, message] = [levelOf(payload), hostOf(payload, source), messageOf(payload)]
   /** @param {Field} field */
   const isShown = (field) =>
     field.text === message ||
+    (field.text === host && /^host/.test(field.name ?? '')) ||
     (level !== undefined && (field.path === 'severity_number' || namesLevel(field, level))) ||
     // The text that all other fields were parsed from.
-    (field.path === 'line' &&
-      message !== undefined &&
-      field.kind === 'string' &&
-      !isMatched(field, terms))
-  const others = chosenFields(payload, terms, PREVIEW_FIELDS_MAX)
-    .fields.filter((field) => !isShown(field))
-    .sort((one, other) => Number(isMatched(other, terms)) - Number(isMatched(one, terms)))
-    .map((field) => ({
-      ...field,
-      path: excerpt(field.path, terms, PREVIEW_PATH_MAX),
-      text: excerpt(field.text, terms, PREVIEW_TEXT_MAX),
+    (field.path === 'line' && message !== undefined && !isMatched(field, sought))
+  const { fields } = chosenFields(payload, sought, PREVIEW_FIELDS_MAX)
+  const rest = fields.filter((field) => !isShown(field))
+  const [head, ...tail] = message === undefined ? [] : linesOf(message)
+  const block = tail.length > 0 ? undefined : rest.find(({ text }) => linesOf(text).length > 1)
+  /** @type {(text: string) => string} */
+  const cut = (text) => excerpt(text, PREVIEW_TEXT_MAX, sought)
+  const others = rest
+    .filter((field) => field !== block)
+    .sort((one, other) => Number(isMatched(other, sought)) - Number(isMatched(one, sought)))
+    .map(({ path, text }) => ({
+      path: oneLine(excerpt(path.replace(PLACE, ''), PREVIEW_PATH_MAX)),
+      text: oneLine(cut(text)),
     }))
-  return { level, message: message && excerpt(message, terms, PREVIEW_TEXT_MAX), others }
+  const trace = chosenLines(block === undefined ? tail : linesOf(block.text), sought).map(cut)
+  return { level, host: host && oneLine(cut(host)), message: head && cut(head), others, trace }
+}
+
+const linesOf = (/** @type {string} */ text) => text.trim().split(LINE_BREAK)
+const oneLine = (/** @type {string} */ text) => text.replaceAll(/[\r\n]+/g, '…')
+
+/**
+ * The first ones, but the last of these gives way to a later match.
+ * @param {string[]} lines
+ * @param {Sought} sought
+ */
+function chosenLines(lines, sought) {
+  if (lines.length <= TRACE_LINES_MAX + 1) return lines
+  const at = lines.findIndex((line) => matchesIn(line, sought).length > 0)
+  if (at < TRACE_LINES_MAX) return [...lines.slice(0, TRACE_LINES_MAX), '…']
+  const end = at + 1 < lines.length ? ['…'] : []
+  return [...lines.slice(0, TRACE_LINES_MAX - 2), '…', ...lines.slice(at, at + 1), ...end]
 }
 
 /** @type {(field: Field, level: string) => boolean} */
 const namesLevel = ({ path, text }, level) =>
   levelNamed(text) === level && LEVEL_FIELDS.some((name) => `.${path}`.endsWith(`.${name}`))
 
-/** @param {string} [level] */
-export function toneOf(level) {
-  if (level === 'error' || level === 'fatal') return 'bad'
-  return level === 'warn' ? 'warn' : null
-}
-
-/**
- * At most `max` characters of the text, around the first match if the cut would hide it.
- * @param {string} text
- * @param {readonly Term[]} terms
- * @param {number} max
- */
-export function excerpt(text, terms, max) {
-  if (text.length <= max) return text
-  const [[at, end] = [0, 0]] = matchesIn(text, terms)
-  const start = end <= max / 2 ? 0 : Math.max(0, at - LEAD)
-  const part = text.slice(start, start + max).replace(/^\p{Cs}|\p{Cs}$/gu, '')
-  return `${start > 0 ? '…' : ''}${part}${start + max < text.length ? '…' : ''}`
-}
-
-/**
- * Like the node, it ignores the case of ASCII letters only.
- * @param {string} text
- * @param {readonly Term[]} terms
- * @returns {[start: number, end: number][]} ascending and disjoint
- */
-export function matchesIn(text, terms) {
-  const needles = terms.filter(({ path }) => path === null).map(({ value }) => foldCase(value))
-  const folded = needles.length === 0 ? '' : foldCase(text)
-  const found = /** @type {[number, number][]} */ ([])
-  for (const needle of needles) {
-    let at = folded.indexOf(needle)
-    for (let count = 0; at !== -1 && count < MARKS_MAX; count += 1) {
-      found.push([at, at + needle.length])
-      at = folded.indexOf(needle, at + needle.length)
-    }
-  }
-  const merged = /** @type {[number, number][]} */ ([])
-  for (const [start, end] of found.sort((one, other) => one[0] - other[0])) {
-    const last = merged.at(-1)
-    if (last !== undefined && start <= last[1]) last[1] = Math.max(last[1], end)
-    else merged.push([start, end])
-  }
-  return merged
-}
-
-/**
- * @param {Field} field
- * @param {readonly Term[]} terms
- */
-function isMatched({ path, text }, terms) {
-  if (terms.some((term) => term.path === path)) return true
-  return matchesIn(text, terms).length > 0 || matchesIn(path, terms).length > 0
-}
-
-/** @param {string} text */
-const foldCase = (text) => text.replaceAll(/[A-Z]+/g, (letters) => letters.toLowerCase())
+/** @type {(field: Field, sought: Sought) => boolean} */
+const isMatched = ({ path, name, text }, sought) =>
+  sought.names.some((one) => one === name || one === path) || matchesIn(text, sought).length > 0

@@ -1,9 +1,9 @@
-// Draws the explorer's histogram, and lets the user select intervals to zoom into: by dragging, or
-// with the arrow keys, Shift and Enter.
+// Draws the explorer's histogram in the colours of levels, and lets the user select intervals to zoom
+// into: by a click, by dragging, or with the arrow keys, Shift and Enter.
 
 import { byId, element, reconcile, setAttributes, setText } from './dom.mjs'
 import { counted, localTime, timeRange, whole } from './format.mjs'
-import { roundDown, roundStep } from './tally.mjs'
+import { KINDS, merged, roundDown, roundStep, sumOf } from './tally.mjs'
 
 /**
  * @typedef {import('./tally.mjs').Tally} Tally
@@ -20,7 +20,7 @@ const peak = byId('peak', HTMLSpanElement)
 const readout = byId('readout', HTMLParagraphElement)
 
 let tally = /** @type {Tally | null} */ (null)
-let counts = /** @type {number[]} */ ([])
+let counts = /** @type {import('./tally.mjs').Counts[]} */ ([])
 let selection = /** @type {Selected | null} */ (null)
 let isDragging = false
 
@@ -28,16 +28,23 @@ let isDragging = false
 export function showHistogram(shown) {
   if (shown !== tally && !isDragging) selection = null
   tally = shown
-  counts = shown?.counts ?? []
-  const most = Math.max(0, ...counts)
+  counts = shown?.bars ?? []
+  const most = Math.max(0, ...counts.map(sumOf))
   reconcile(
     bars,
     [...counts.entries()],
     ([bar]) => String(bar),
     () => element('span'),
-    (made, [, count]) => {
-      made.style.setProperty('--height', count === 0 ? '0px' : `max(2px, ${(100 * count) / most}%)`)
-    },
+    (made, [, byLevel]) =>
+      reconcile(
+        made,
+        KINDS.filter((kind) => kind in byLevel),
+        (kind) => kind,
+        (kind) => element('i', { 'data-level': kind }),
+        (part, kind) => {
+          part.style.height = `${(100 * (byLevel[kind] ?? 0)) / most}%`
+        },
+      ),
   )
   setText(peak, shown === null || most === 0 ? '' : `${whole(most)} per ${stepText(shown.stepMs)}`)
   ticks.replaceChildren(...(shown === null ? [] : ticksOf(shown)))
@@ -97,8 +104,7 @@ function select(wanted) {
   for (const [bar, made] of [...bars.children].entries()) {
     made.classList.toggle('selected', range !== null && bar >= range.first && bar <= range.last)
   }
-  const text =
-    range && `${counted(range.count, 'event')}, ${timeRange(range.sinceMs, range.untilMs)}`
+  const text = range && `${countsText(range.byLevel)}, ${timeRange(range.sinceMs, range.untilMs)}`
   setText(readout, text ?? '')
   setAttributes(chart, {
     'aria-valuemax': Math.max(0, last),
@@ -111,8 +117,15 @@ function selected() {
   if (selection === null || tally === null) return null
   const first = Math.min(selection.anchor, selection.head)
   const last = Math.max(selection.anchor, selection.head)
-  const count = counts.slice(first, last + 1).reduce((sum, one) => sum + one, 0)
-  return { first, last, count, sinceMs: tally.timeOf(first), untilMs: tally.timeOf(last + 1) }
+  const byLevel = merged(counts.slice(first, last + 1))
+  return { first, last, byLevel, sinceMs: tally.timeOf(first), untilMs: tally.timeOf(last + 1) }
+}
+
+/** @param {import('./tally.mjs').Counts} byLevel */
+function countsText(byLevel) {
+  const severe = KINDS.slice(0, KINDS.indexOf('info')).filter((kind) => kind in byLevel)
+  const parts = severe.map((kind) => `${whole(byLevel[kind] ?? 0)} ${kind}`).join(', ')
+  return `${counted(sumOf(byLevel), 'event')}${parts && ` (${parts})`}`
 }
 
 /** @param {number} stepMs */

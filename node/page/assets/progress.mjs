@@ -10,25 +10,42 @@ import { counted, span, timeRange, whole } from './format.mjs'
 /** @param {Search} search */
 export function totalText({ tally, lastPosition, countedTo }) {
   if (tally === null || lastPosition === null) return { total: '', range: '' }
-  const count = tally.counts.reduce((sum, one) => sum + one, 0)
+  const later = tally.later === 0 ? '' : `, with ${whole(tally.later)} from the future`
   return {
-    total: `${counted(count, 'event')}${countedTo > 0 ? ' so far' : ''}`,
-    range: timeRange(tally.sinceMs, tally.untilMs),
+    total: `${counted(tally.total, 'event')}${countedTo > 0 ? ' so far' : ''}`,
+    range: `${timeRange(tally.sinceMs, tally.untilMs)}${later}`,
   }
 }
 
 /**
  * @param {Search} search
- * @returns {{ share: number, text: string }} `share` is 1 when nothing is left to do
+ * @returns {{ share: number, isDone: boolean, text: string }} `share` is that of the counts
  */
-export function progressOf({ lastPosition, countedTo, listedTo, isListing, isRunning, tookMs }) {
-  if (lastPosition === null) return { share: 0, text: isRunning ? 'Searching …' : '' }
-  const reached = Math.min(Math.max(countedTo, isListing ? listedTo : 0), lastPosition)
-  const positions = counted(lastPosition, 'position')
-  if (reached === 0) return { share: 1, text: `Searched ${positions} in ${span(tookMs)}.` }
+export function progressOf(search) {
+  const { lastPosition, countedTo, listing, fault, isSettled, isRunning, tookMs } = search
+  const positions = counted(lastPosition ?? 0, 'position')
+  if (isSettled && fault !== null) return { share: 1, isDone: true, text: '' }
+  if (isSettled && !listing.wantsPage) {
+    return { share: 1, isDone: true, text: `Searched ${positions} in ${span(tookMs)}.` }
+  }
+  if (lastPosition === null || countedTo === 0) {
+    const text = isRunning ? 'Searching …' : search.tally === null ? '' : 'Stopped.'
+    return { share: countedTo === 0 ? 1 : 0, isDone: false, text }
+  }
+  const reached = Math.min(countedTo, lastPosition)
   const share = (lastPosition - reached) / lastPosition
   const part = `${Math.floor(100 * share)} % of ${positions}, back to ${whole(reached)}`
-  return { share, text: isRunning ? `Searched ${part} …` : `Stopped after ${part}.` }
+  const text = isRunning ? `Searched ${part} …` : `Stopped after ${part}.`
+  return { share, isDone: false, text }
+}
+
+/** @param {Search} search */
+export function listedText({ listing: { rows, dropped, isComplete }, query: { order } }) {
+  if (rows.length === 0) return ''
+  const [first, further] = order === 'asc' ? ['oldest', 'newer'] : ['newest', 'older']
+  const gone = dropped === 0 ? '' : `, after the ${first} ${counted(dropped, 'event')}`
+  const end = isComplete ? ` There are no ${further} ones.` : ''
+  return `${counted(rows.length, 'event')} listed${gone}.${end}`
 }
 
 /**

@@ -1,7 +1,5 @@
 // The explorer's query: its form in the address bar, and the filters that it sends to the node.
 
-import { isLevelTerm, parseTerms } from './terms.mjs'
-
 /**
  * @typedef {object} Query
  * @property {string} q the text of the search field
@@ -10,6 +8,8 @@ import { isLevelTerm, parseTerms } from './terms.mjs'
  * @property {string} since an age such as `15m`, `all`, or an RFC 3339 time
  * @property {string} until an RFC 3339 time; empty: no end
  * @property {boolean} live
+ * @property {'asc' | 'desc'} order by time
+ * @property {string} context the position of the event whose neighbours are shown; empty: none
  */
 
 export const SINCE_DEFAULT = '1h'
@@ -28,23 +28,34 @@ export function readQuery(search) {
   // An unescaped `+` of an offset arrives as a space.
   const time = (/** @type {string} */ name) => text(name).replace(/ (?=\d\d:\d\d$)/, '+')
   const until = time('until')
+  const live = given.has('live') && until === ''
   return {
     q: text('q'),
     topic: text('topic'),
     source: text('source'),
     since: time('since') || (until === '' ? SINCE_DEFAULT : 'all'),
     until,
-    live: given.has('live') && until === '',
+    live,
+    order: text('order') === 'asc' && !live ? 'asc' : 'desc',
+    context: /^[1-9]\d{0,14}$/.test(text('context')) ? text('context') : '',
   }
 }
 
 /** @param {Partial<Query>} query */
-export function addressOf({ q, topic, source, since, until, live }) {
+export function addressOf({ q, topic, source, since, until, live, order, context }) {
   const isDefault = since === SINCE_DEFAULT && !until
-  const all = { q, topic, source, since: isDefault ? '' : since, until, live: live ? '1' : '' }
-  const given = new URLSearchParams()
-  for (const [name, value] of Object.entries(all)) if (value) given.set(name, value)
+  const given = withoutEmpty({
+    ...{ q, topic, source, since: isDefault ? '' : since, until },
+    ...{ live: live ? '1' : '', order: order === 'asc' && !live ? order : '', context },
+  })
   return `/explore${given.size > 0 ? '?' : ''}${String(given).replaceAll('%3A', ':')}`
+}
+
+/** @param {Record<string, string | undefined>} parameters */
+function withoutEmpty(parameters) {
+  const given = new URLSearchParams()
+  for (const [name, value] of Object.entries(parameters)) if (value) given.set(name, value)
+  return given
 }
 
 /**
@@ -58,21 +69,12 @@ export function addressOfEvent({ position, topic, event_id, source = '', cloudev
 }
 
 /**
- * @param {Query} query
- * @returns {[string, string][]} all filters but the time range
+ * The parameters of a request within the topic and the source of a query.
+ * @param {Partial<Query>} query
+ * @param {Record<string, string>} parameters
  */
-export function filtersOf({ q, topic, source }) {
-  const filters = /** @type {[string, string][]} */ ([])
-  if (topic !== '') filters.push(['topic', topic])
-  if (source !== '') filters.push(['source', source])
-  const terms = parseTerms(q)
-  for (const { path, value } of terms.filter((term) => !isLevelTerm(term))) {
-    filters.push(path === null ? ['contains', value] : ['where', `${path}:${value}`])
-  }
-  const levels = terms.filter(isLevelTerm).map(({ value }) => `level:${value}`)
-  if (levels.length > 0) filters.push(['q', levels.join(' ')])
-  return filters
-}
+export const scopeOf = ({ topic, source }, parameters) =>
+  withoutEmpty({ topic, source, ...parameters })
 
 /**
  * @param {string} since

@@ -1,35 +1,40 @@
-// The explorer's list: one line for each event, which unfolds into its fields. A click on a value
-// narrows the query to it.
+// A list of events: one row for each, which unfolds into its fields.
+//
+// A row that is copied must find its event again (printed-text.mjs). So cells are blocks, which a browser
+// copies with line breaks between them, fields have two spaces between them, and no other text can be selected.
 
-import { element, reconcile } from './dom.mjs'
-import { chosenFields, excerpt, matchesIn, previewOf, termOf, toneOf } from './fields.mjs'
-import { localTime, whole } from './format.mjs'
-import { addressOfEvent, instantMsOf } from './query.mjs'
+import { element, reconcile, setAttributes } from './dom.mjs'
+import { previewOf } from './fields.mjs'
+import { localTime } from './format.mjs'
+import { instantMsOf } from './query.mjs'
+import { contentOf, marked } from './row-content.mjs'
 
 /**
  * @typedef {import('./fields.mjs').StoredEvent} StoredEvent
- * @typedef {import('./fields.mjs').Field} Field
- * @typedef {import('./terms.mjs').Term} Term
- * @typedef {{ term: Term } | { topic: string } | { source: string }} Filter
- * @typedef {{ terms: readonly Term[], filterBy: (filter: Filter) => void }} Context
+ * @typedef {object} View
+ * @property {import('./marks.mjs').Sought} sought
+ * @property {(term: string, isNegated: boolean) => void} filterBy
+ * @property {(event: StoredEvent) => HTMLElement} [contextLink]
  */
-
-const FIELDS_MAX = 200
-const PATH_TEXT_MAX = 200
-const VALUE_TEXT_MAX = 4_000
-const JSON_TEXT_MAX = 50_000
 
 /**
  * @param {HTMLOListElement} list
  * @param {readonly StoredEvent[]} events
- * @param {Context} context
+ * @param {View} view
  */
-export function showRows(list, events, context) {
+export function showRows(list, events, view) {
   // After a restore, a position can be that of another event.
   const keyOf = (/** @type {StoredEvent} */ event) => `${event.position} ${event.received_at}`
-  reconcile(list, events, keyOf, (event) => makeRow(event, context))
-  const longest = Math.max(0, ...events.map(({ topic }) => topic.length))
-  list.style.setProperty('--topic-width', `${longest + 0.5}ch`)
+  reconcile(list, events, keyOf, (event) => makeRow(event, view))
+  for (const column of ['level', 'host', 'event-topic']) {
+    const lengths = [...list.querySelectorAll(`.${column}`)].map((cell) => cell.textContent.length)
+    const longest = Math.max(0, ...lengths)
+    list.style.setProperty(`--${column}`, `${longest && longest + 1.5}ch`)
+  }
+  // A column of today's date would only take room.
+  const today = dayAndTime(Date.now())[0]
+  const isToday = [...list.querySelectorAll('.day')].every((day) => day.textContent === today)
+  setAttributes(list, { 'data-today': isToday })
 }
 
 /**
@@ -48,142 +53,42 @@ export function moveFocus(key) {
 
 /**
  * @param {StoredEvent} event
- * @param {Context} context
+ * @param {View} view
  */
-function makeRow(event, context) {
-  const { terms } = context
-  const { level, message, others } = previewOf(event.payload, terms)
-  const pairs = others.flatMap(({ path, text }) => [
-    element('span', { class: 'key' }, ...marked(path, terms), '='),
-    element('bdi', {}, ...marked(text, terms)),
-    ' ',
+function makeRow(event, view) {
+  const { sought } = view
+  const { level, host, message, others, trace } = previewOf(event, sought)
+  const pairs = others.map(({ path, text }) => [
+    element('span', { class: 'key' }, `${path}=`),
+    element('bdi', {}, ...marked(text, sought)),
   ])
-  const isEmpty = message === undefined && others.length === 0
-  const timeMs = instantMsOf(event.timestamp)
+  if (message) pairs.unshift([element('bdi', { class: 'message' }, ...marked(message, sought))])
+  if (pairs.length === 0) pairs.push([element('bdi', { class: 'key' }, event.event_id)])
+  const [day, time] = dayAndTime(instantMsOf(event.timestamp))
   const summary = element(
     'summary',
     {},
-    element('time', { datetime: event.timestamp }, localTime(timeMs, 1)),
+    element('time', { datetime: event.timestamp }, element('span', { class: 'day' }, day), time),
+    element('span', { class: 'level' }, level ?? null),
+    element('bdi', { class: 'host', title: host }, host ?? null),
     element('bdi', { class: 'event-topic', title: event.topic }, event.topic),
-    element(
-      'span',
-      { class: 'preview' },
-      level === undefined ? null : element('span', { class: 'level' }, ...marked(level, terms)),
-      message ? element('bdi', { class: 'message' }, ...marked(message, terms)) : null,
-      isEmpty ? element('bdi', { class: 'key' }, event.event_id) : null,
-      ' ',
-      ...pairs,
-    ),
+    element('span', { class: 'preview' }, ...pairs.flatMap((pair) => ['  ', ...pair]).slice(1)),
+    trace.length > 0
+      ? element('bdi', { class: 'trace' }, ...marked(trace.join('\n'), sought))
+      : null,
   )
-  const details = element('details', {}, summary)
-  const unfold = () => details.append(contentOf(event, context))
-  details.addEventListener('toggle', unfold, { once: true })
-  return element('li', { 'data-tone': toneOf(level) }, details)
-}
-
-/**
- * @param {StoredEvent} event
- * @param {Context} context
- */
-function contentOf(event, context) {
-  const { position, topic, source, payload } = event
-  const { fields, total } = chosenFields(payload, context.terms, FIELDS_MAX)
-  /** @type {(name: string, value: string, filter?: Filter) => HTMLElement} */
-  const fact = (name, value, filter) =>
-    pair([name], filter ? filterButton([value], name, () => context.filterBy(filter)) : value)
-  const envelope = element(
-    'dl',
-    { class: 'fields envelope' },
-    fact('topic', topic, { topic }),
-    source ? fact('source', source, { source }) : null,
-    fact(event.cloudevent ? 'CloudEvent id' : 'event_id', event.event_id),
-    fact('timestamp', event.timestamp),
-    fact('received_at', event.received_at),
-    fact('position', String(position)),
-  )
-  const hidden = total - fields.length
-  const note = total === 0 ? 'The payload is empty.' : `${whole(hidden)} more fields are not shown.`
-  return element(
-    'div',
-    { class: 'event-content' },
-    element(
-      'div',
-      {},
-      element('dl', { class: 'fields payload' }, ...fields.map((one) => fieldRow(one, context))),
-      total === 0 || hidden > 0 ? element('p', { class: 'hint' }, note) : null,
-      jsonOf(event),
-    ),
-    envelope,
-  )
-}
-
-/**
- * @param {Field} field
- * @param {Context} context
- */
-function fieldRow(field, { terms, filterBy }) {
-  const path = excerpt(field.path, terms, PATH_TEXT_MAX)
-  const text =
-    field.text === '' ? ['""'] : marked(excerpt(field.text, terms, VALUE_TEXT_MAX), terms)
-  const term = termOf(field)
-  const value =
-    term === null
-      ? element('span', {}, ...text)
-      : filterButton(text, term.path === null ? 'text' : path, () => filterBy({ term }))
-  value.classList.add(field.kind)
-  return pair(marked(path, terms), value)
-}
-
-/** @param {StoredEvent} event */
-function jsonOf(event) {
-  const details = element(
-    'details',
-    { class: 'json' },
-    element('summary', { class: 'json-title' }, 'JSON'),
-  )
-  const unfold = () => {
-    const text = JSON.stringify(event.payload ?? {}, null, 2)
-    details.append(element('pre', { tabindex: 0 }, excerpt(text, [], JSON_TEXT_MAX)))
-  }
-  details.addEventListener('toggle', unfold, { once: true })
-  const link = element('a', { href: addressOfEvent(event) }, 'Whole event')
-  return element('div', { class: 'raw' }, details, link)
-}
-
-/**
- * @param {(string | Node)[]} name
- * @param {string | Node} value
- */
-const pair = (name, value) =>
-  element('div', { class: 'field' }, element('dt', {}, ...name), element('dd', {}, value))
-
-/**
- * @param {(string | Node)[]} text
- * @param {string} what
- * @param {() => void} filter
- */
-function filterButton(text, what, filter) {
-  const button = element('button', { type: 'button', title: `Filter by this ${what}` }, ...text)
-  button.addEventListener('click', ({ detail }) => {
-    // A drag that selects the value, to copy it, also ends in a click.
-    const selection = getSelection()
-    const selects = detail > 0 && !selection?.isCollapsed && selection?.containsNode(button, true)
-    if (!selects) filter()
+  // A drag that selects the text, to copy it, also ends in a click.
+  summary.addEventListener('click', (click) => {
+    if (click.detail === 1 && getSelection()?.isCollapsed === false) click.preventDefault()
   })
-  return button
+  const details = element('details', {}, summary)
+  details.addEventListener('toggle', () => details.append(contentOf(event, view)), { once: true })
+  return element('li', { 'data-level': level }, details, view.contextLink?.(event) ?? null)
 }
 
-/**
- * @param {string} text
- * @param {readonly Term[]} terms
- * @returns {(string | Node)[]}
- */
-function marked(text, terms) {
-  const parts = []
-  let done = 0
-  for (const [start, end] of matchesIn(text, terms)) {
-    parts.push(text.slice(done, start), element('mark', {}, text.slice(start, end)))
-    done = end
-  }
-  return [...parts, text.slice(done)]
+/** @param {number} ms */
+function dayAndTime(ms) {
+  const text = localTime(ms, 1)
+  const at = text.lastIndexOf(' ') + 1
+  return /** @type {const} */ ([text.slice(0, at), text.slice(at)])
 }

@@ -1,20 +1,25 @@
-// One query at work: it pages through /histogram and /events from the newest position to the oldest,
-// and in live mode polls for newer events. It has no DOM; `changed` tells the view to read it again.
+// One query at work: it pages through /histogram, /events and /fields, and in live mode polls for newer
+// events. It has no DOM; `changed` tells the view to read it again.
 //
 // The first response of /histogram fixes `lastPosition`. Counts and rows cover the positions up to it,
 // and live mode adds those after it to both, so that no event is missed or counted twice.
 
+import { queryFault } from '../../../client/contract/query.mjs'
 import { AskError } from './ask.mjs'
-import { ageMsOf, filtersOf, instantMsOf, instantText } from './query.mjs'
+import { Facets } from './facets.mjs'
+import { Listing, SIZE_A_PAGE, sizeOf } from './listing.mjs'
+import { ageMsOf, instantMsOf, instantText, scopeOf } from './query.mjs'
+import { firstEvent, plainQuery, reasonsFor } from './second-try.mjs'
 import { Tally } from './tally.mjs'
 
 /**
  * @typedef {import('./query.mjs').Query} Query
- * @typedef {import('./fields.mjs').StoredEvent} StoredEvent
- * @typedef {{ events: StoredEvent[], next: string | null }} Page
- * @typedef {{ since: string, counts: number[], next: string | null, last_position: number }} Counts
- * @typedef {{ event: StoredEvent, size: number }} Row `size`: its share of the response, in characters
- * @typedef {{ body: unknown, size: number, history: string | null }} Reply `history` changes with each restore
+ * @typedef {import('../../../client/contract/search.ts').Histogram} Histogram
+ * @typedef {object} Reply
+ * @property {unknown} body
+ * @property {number} size
+ * @property {string | null} history changes with each restore
+ * @property {string | null} shard such as `1/3`
  */
 
 /**
@@ -24,59 +29,62 @@ import { Tally } from './tally.mjs'
  * @property {() => number} nowMs
  * @property {() => boolean} isHeld live mode waits while this is true
  * @property {() => void} changed
- * @property {() => void} outdated a new search is needed: live mode cannot catch up, or the cluster was restored
+ * @property {(q: string) => void} outdated a new search for `q` is needed: live mode cannot catch up,
+ * the cluster was restored, or the second try has found something
  */
 
-const ROWS_A_PAGE = 100
-const ROWS_MAX = 1_000
-const SIZE_A_PAGE = 4 * 2 ** 20
-const SIZE_MAX = 32 * 2 ** 20
 const LIVE_EVENTS_MAX = 1_000
 const LIVE_WAIT_MS = 1_000
 const LIVE_REST_MS = 500
+const LIVE_FIELDS_EVERY_MS = 5_000
 const RETRY_MS = 2_000
 const SPAN_MS_MIN = 60_000
 
 export class Search {
-  /** Newest first. */
-  rows = /** @type {Row[]} */ ([])
   tally = /** @type {Tally | null} */ (null)
+  facets = new Facets()
   lastPosition = /** @type {number | null} */ (null)
-  /** Positions below these are still to be listed, and counted. 0: none; Infinity: all. */
-  listedTo = Number.POSITIVE_INFINITY
+  /** Positions below this one are still to be counted. 0: none; Infinity: all. */
   countedTo = Number.POSITIVE_INFINITY
-  /** How many of the newest rows have made room for older ones. */
-  dropped = 0
+  /** True once the counts, the first rows, the fields and the reasons are there. */
+  isSettled = false
+  /** Why nothing matches. */
+  reasons = /** @type {import('./second-try.mjs').Reasons | null} */ (null)
+  /** The time range as the node gets it. */
+  range = /** @type {Record<string, string>} */ ({})
+  shard = /** @type {string | null} */ (null)
   tookMs = 0
   /** The last failure. While `isRunning`, the request is being retried. */
   error = /** @type {AskError | null} */ (null)
 
   #world
-  #filters
   #run = /** @type {AbortController | null} */ (null)
-  #wanted = { rows: ROWS_A_PAGE, size: SIZE_A_PAGE }
-  #range = /** @type {Record<string, string>} */ ({})
   #intervals = /** @type {Record<string, string>} */ ({})
   #followedTo = 0
+  /** Events beyond the horizon of the tally are counted up to this position. Null: not yet. */
+  #farTo = /** @type {number | null} */ (null)
   /** The history that all positions here belong to. Undefined before the first response. */
   #history = /** @type {string | null | undefined} */ (undefined)
 
   /**
    * @param {Query} query
    * @param {World} world
+   * @param {string} [q] what the node is asked for, if that is the query of the second try
    */
-  constructor(query, world) {
+  constructor(query, world, q = query.q) {
     this.query = query
+    this.q = q
+    this.fault = queryFault(q)
+    this.listing = new Listing(query.order)
     this.#world = world
-    this.#filters = filtersOf(query)
   }
 
   get isRunning() {
     return this.#run !== null
   }
 
-  get isListing() {
-    return this.listedTo > 0 && this.#wanted.rows > 0 && this.#wanted.size > 0
+  get isEmpty() {
+    return !this.tally?.total && this.listing.rows.length === 0
   }
 
   /** Begins, or goes on from where it was stopped or has failed. */
@@ -102,148 +110,179 @@ export class Search {
     this.#world.changed()
   }
 
-  older() {
-    this.#wanted = { rows: ROWS_A_PAGE, size: SIZE_A_PAGE }
+  more() {
+    this.listing.wantMore()
     return this.resume()
   }
 
   /** @param {AbortSignal} signal */
   async #work(signal) {
     const beganMs = this.#world.nowMs() - this.tookMs
+    const tally = this.tally ?? (await this.#chooseIntervals(signal))
+    if (this.fault !== null) return this.#settle(signal)
     const countPage = async () => {
-      await this.#countPage(signal)
+      await this.#countPage(tally, signal)
       this.tookMs = this.#world.nowMs() - beganMs
       this.#world.changed()
     }
-    if (this.lastPosition === null) {
-      await this.#chooseIntervals(signal)
-      await countPage()
-    }
+    if (this.lastPosition === null) await countPage()
     const count = async () => {
       while (this.countedTo > 0) await countPage()
     }
-    const list = async () => {
-      while (this.isListing) await this.#listPage(signal)
-    }
-    await Promise.all([count(), list(), this.query.live && this.#follow(signal)])
+    const shown = Promise.all([this.#list(signal), this.#countFar(tally, signal)])
+    await Promise.all([
+      Promise.all([shown, count(), this.#countFields(this.facets, signal)]).then(() =>
+        this.#settle(signal),
+      ),
+      this.query.live && shown.then(() => this.#follow(tally, signal)),
+    ])
     if (!this.query.live) return
     // The node spends at most half of the time on the searches of a view that cannot keep up.
     await this.#world.sleep(Math.max(LIVE_REST_MS, this.tookMs), signal)
-    this.#world.outdated()
+    this.#world.outdated(this.q)
+  }
+
+  /** @param {AbortSignal} signal */
+  async #settle(signal) {
+    if (!this.isSettled && this.isEmpty) {
+      const get = this.#getter(signal)
+      const q = this.q === this.query.q ? plainQuery(this.q) : null
+      const found = q !== null && (await firstEvent(get, { ...this.range, q, order: 'desc' }))
+      if (found && this.isEmpty) {
+        this.stop()
+        return this.#world.outdated(q)
+      }
+      if (this.fault === null) this.reasons = await reasonsFor(get, { ...this.query, q: this.q })
+    }
+    this.isSettled = true
+    this.#world.changed()
   }
 
   /** @param {AbortSignal} signal */
   async #chooseIntervals(signal) {
-    const { since, until } = this.query
+    const { since, until, live } = this.query
     const ageMs = ageMsOf(since)
     const fixed = { since: since !== 'all' && ageMs === null, until: until !== '' }
     let endMs = fixed.until ? instantMsOf(until) : this.#world.nowMs()
     let startMs = ageMs === null ? instantMsOf(since) : endMs - ageMs
     if (since === 'all') {
-      startMs = await this.#beyondAll('until', endMs - SPAN_MS_MIN, signal)
-      if (!fixed.until) endMs = await this.#beyondAll('since', endMs, signal)
+      const edgeMs = async (/** @type {string} */ order) => {
+        const event = await firstEvent(this.#getter(signal), { sort: 'time', order })
+        return Math.min(endMs, event === undefined ? endMs : instantMsOf(event.timestamp))
+      }
+      if (!fixed.until && !live) endMs = await edgeMs('desc')
+      startMs = Math.min(await edgeMs('asc'), endMs - SPAN_MS_MIN)
     }
     const tally = new Tally(startMs, Math.max(endMs, startMs + 1), fixed)
-    const range = { since: instantText(tally.sinceMs), until: instantText(tally.untilMs) }
-    this.#intervals = { ...range, step: String(tally.stepMs) }
-    // Without an end, the list also has events from clocks that are ahead of the browser's.
-    this.#range = {
-      ...(since !== 'all' && { since: range.since }),
-      ...(fixed.until && { until: range.until }),
-    }
+    const start = instantText(tally.sinceMs)
+    const end = instantText(fixed.until ? tally.untilMs : tally.horizonMs)
+    this.#intervals = { since: start, until: end, step: String(tally.stepMs), by: 'level' }
+    this.range = { ...(since !== 'all' && { since: start }), ...(fixed.until && { until: end }) }
     this.tally = tally
+    return tally
   }
 
   /**
-   * A time before, or after, all timestamps of the topic. These come in any order, so it steps past
-   * any event that is still outside, with a margin that grows. The node's summaries make that cheap.
-   * @param {'until' | 'since'} side the filter that selects the events outside
-   * @param {number} fromMs
+   * @param {Tally} tally
    * @param {AbortSignal} signal
    */
-  async #beyondAll(side, fromMs, signal) {
-    const topic = this.#filters.filter(([name]) => name === 'topic')
-    const order = side === 'until' ? 'asc' : 'desc'
-    let [edgeMs, cursor] = [fromMs, {}]
-    for (let margin = 1 / 64; ; ) {
-      const probe = { [side]: instantText(edgeMs), order, limit: '1', ...cursor }
-      const { events, next } = /** @type {Page} */ (
-        (await this.#get('/events', probe, signal, topic)).body
-      )
-      if (events[0] !== undefined) {
-        const timeMs = instantMsOf(events[0].timestamp)
-        edgeMs = Math.round(timeMs + margin * (timeMs - fromMs)) + (side === 'since' ? 1 : 0)
-        margin = Math.min(1, 2 * margin)
-      }
-      if (next === null) return edgeMs
-      cursor = { after: next }
-    }
-  }
-
-  /** @param {AbortSignal} signal */
-  async #countPage(signal) {
+  async #countPage(tally, signal) {
     const cursor = this.lastPosition === null ? {} : { after: String(this.countedTo) }
-    const { body } = await this.#get('/histogram', { ...this.#intervals, ...cursor }, signal)
-    const { since, counts, next, last_position } = /** @type {Counts} */ (body)
-    const [sinceMs, stepMs] = [instantMsOf(since), Number(this.#intervals.step)]
-    for (const [bar, count] of counts.entries()) this.tally?.add(sinceMs + bar * stepMs, count)
+    const counts = await this.#counts({ ...this.#intervals, ...cursor }, signal)
+    tally.addAll(counts)
     if (this.lastPosition === null) {
-      this.lastPosition = last_position
-      this.#followedTo = last_position
+      this.lastPosition = counts.last_position
+      this.#followedTo = counts.last_position
     }
-    this.countedTo = Number(next ?? 0)
+    this.countedTo = Number(counts.next ?? 0)
+  }
+
+  /**
+   * A range without an end also has the events of clocks that are far ahead.
+   * @param {Tally} tally
+   * @param {AbortSignal} signal
+   */
+  async #countFar(tally, signal) {
+    const [since = '', until] = [this.#intervals.until, instantText(Number.POSITIVE_INFINITY)]
+    if (this.#farTo !== null || this.query.until !== '' || since === until) return
+    const far = { since, until, step: String(Number.MAX_SAFE_INTEGER), by: 'level' }
+    const first = await this.#counts(far, signal)
+    const all = [first]
+    for (let after = first.next; after; after = all.at(-1)?.next ?? null) {
+      all.push(await this.#counts({ ...far, after }, signal))
+    }
+    for (const counts of all) tally.addAll(counts)
+    this.#farTo = first.last_position
   }
 
   /** @param {AbortSignal} signal */
-  async #listPage(signal) {
-    const from = this.listedTo
-    const last = this.lastPosition ?? 0
-    // Behind a load balancer, the node that lists may lag behind the one that has counted.
-    const cursor = Number.isFinite(from) ? { after: String(from) } : { min_position: String(last) }
-    const page = { ...this.#range, ...cursor, order: 'desc', limit: String(this.#wanted.rows) }
-    const { rows, next } = await this.#rows(page, signal)
-    if (this.listedTo !== from) return // live mode has cut the list meanwhile
-    const found = rows.filter(({ event }) => event.position <= last)
-    this.#wanted.rows -= found.length
-    this.#wanted.size -= sizeOf(found)
-    this.listedTo = Math.min(Number(next ?? 0), last + 1)
-    const all = [...this.rows, ...found]
-    if (this.query.live) this.#keepNewest(all)
-    else {
-      this.rows = bounded(all.toReversed()).reverse()
-      this.dropped += all.length - this.rows.length
+  async #list(signal) {
+    while (this.listing.wantsPage) {
+      // Behind a load balancer, the node that lists may lag behind the one that has counted.
+      const page = { ...this.listing.page, min_position: String(this.#followedTo) }
+      const { rows, next } = await this.#rows(page, signal)
+      this.listing.addPage(rows, next, this.#followedTo)
+      this.#world.changed()
     }
-    this.#world.changed()
+  }
+
+  /**
+   * @param {Facets} facets
+   * @param {AbortSignal} signal
+   */
+  async #countFields(facets, signal) {
+    while (facets.next !== null) {
+      const wanted = { ...this.range, q: this.q, after: facets.next ?? '' }
+      const { body } = await this.#get('/fields', wanted, signal)
+      facets.add(/** @type {import('./facets.mjs').Fields} */ (body))
+      this.#world.changed()
+    }
+    return facets
   }
 
   /**
    * Returns when it cannot go on without a gap: too many new events, or an outage, after which
    * the positions may be those of a restored cluster.
+   * @param {Tally} tally
    * @param {AbortSignal} signal
    */
-  async #follow(signal) {
+  async #follow(tally, signal) {
+    const world = this.#world
     const slides = ageMsOf(this.query.since) !== null
-    for (; this.dropped === 0; await this.#world.sleep(LIVE_REST_MS, signal)) {
-      if (this.#world.isHeld()) continue
+    let fields = { atMs: Number.NEGATIVE_INFINITY, isStale: false }
+    for (; this.listing.dropped === 0; await world.sleep(LIVE_REST_MS, signal)) {
+      if (world.isHeld()) continue
       const after = String(this.#followedTo)
       const poll = { after, limit: String(LIVE_EVENTS_MAX), wait: String(LIVE_WAIT_MS) }
-      const { rows, next, wasAway } = await this.#rows({ ...this.#range, ...poll }, signal)
-      if (this.#world.isHeld()) continue
+      const { rows, next, wasAway } = await this.#rows(poll, signal)
+      if (world.isHeld()) continue
       const isFull = rows.length === LIVE_EVENTS_MAX || sizeOf(rows) > SIZE_A_PAGE
-      if (isFull || wasAway || !this.tally?.advance(this.#world.nowMs(), slides)) return
-      for (const { event } of rows) this.tally.add(instantMsOf(event.timestamp), 1)
+      if (isFull || wasAway || !tally.advance(world.nowMs(), slides)) return
+      const farMs = instantMsOf(this.#intervals.until ?? '')
+      for (const { event } of rows) {
+        const isCounted = event.position <= Number(this.#farTo)
+        if (!isCounted || instantMsOf(event.timestamp) < farMs) tally.addEvent(event)
+      }
       this.#followedTo = Number(next)
-      this.#keepNewest([...rows.reverse(), ...this.rows])
-      this.#world.changed()
+      this.listing.addNew(rows)
+      if (slides) this.range = { since: instantText(tally.sinceMs) }
+      world.changed()
+      fields.isStale ||= rows.length > 0
+      const isDue = world.nowMs() >= fields.atMs + Math.max(LIVE_FIELDS_EVERY_MS, 10 * this.tookMs)
+      if (!fields.isStale || !isDue || !this.isSettled) continue
+      this.facets = await this.#countFields(new Facets(), signal)
+      fields = { atMs: world.nowMs(), isStale: false }
+      world.changed()
     }
   }
 
-  /** @param {readonly Row[]} all */
-  #keepNewest(all) {
-    this.rows = bounded(all)
-    if (this.rows.length === all.length) return
-    this.listedTo = this.rows.at(-1)?.event.position ?? 0
-    this.#wanted.rows = 0
+  /**
+   * @param {Record<string, string>} parameters
+   * @param {AbortSignal} signal
+   */
+  async #counts(parameters, signal) {
+    const { body } = await this.#get('/histogram', { q: this.q, ...parameters }, signal)
+    return /** @type {Histogram} */ (body)
   }
 
   /**
@@ -251,10 +290,15 @@ export class Search {
    * @param {AbortSignal} signal
    */
   async #rows(parameters, signal) {
-    const { body, size, wasAway } = await this.#get('/events', parameters, signal)
-    const { events, next } = /** @type {Page} */ (body)
+    const all = { q: this.q, ...this.range, ...parameters }
+    const { body, size, wasAway } = await this.#get('/events', all, signal)
+    const { events, next } = /** @type {import('./second-try.mjs').Page} */ (body)
     return { rows: events.map((event) => ({ event, size: size / events.length })), next, wasAway }
   }
+
+  /** @type {(signal: AbortSignal) => import('./second-try.mjs').Get} */
+  #getter = (signal) => async (route, parameters) =>
+    (await this.#get(route, parameters, signal)).body
 
   /**
    * Retries what may pass by itself, and shows the error meanwhile.
@@ -262,14 +306,15 @@ export class Search {
    * @param {Record<string, string>} parameters
    * @param {AbortSignal} signal
    */
-  async #get(route, parameters, signal, filters = this.#filters) {
-    const path = `${route}?${new URLSearchParams([...filters, ...Object.entries(parameters)])}`
+  async #get(route, parameters, signal) {
+    const path = `${route}?${scopeOf(this.query, parameters)}`
     for (let failure = /** @type {AskError | null} */ (null); ; ) {
       try {
         const response = await this.#world.get(path, signal)
         if (!signal.aborted) this.#endIfRestored(response.history)
         signal.throwIfAborted()
         if (this.error === failure) this.error = null
+        this.shard = response.shard
         return { ...response, wasAway: failure !== null && failure.status !== 429 }
       } catch (error) {
         if (signal.aborted || !(error instanceof AskError) || !error.isTransient) throw error
@@ -289,18 +334,6 @@ export class Search {
     if (this.#history === undefined) this.#history = history
     if (this.#history === history) return
     this.stop()
-    this.#world.outdated()
+    this.#world.outdated(this.q)
   }
-}
-
-/** @param {readonly Row[]} rows */
-const sizeOf = (rows) => rows.reduce((sum, { size }) => sum + size, 0)
-
-/** @param {readonly Row[]} rows */
-function bounded(rows) {
-  let total = 0
-  return rows.slice(0, ROWS_MAX).filter(({ size }, place) => {
-    total += size
-    return place === 0 || total <= SIZE_MAX
-  })
 }

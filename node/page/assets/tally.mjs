@@ -1,5 +1,16 @@
-// The intervals of the histogram and their counts. Intervals have round lengths and, unless the user
-// has fixed the start, begin at round local times.
+// The intervals of the histogram and their counts by level. Intervals have round lengths and, unless the
+// user has fixed the start, begin at round local times.
+
+import { LEVELS, levelOf } from '../../../client/contract/log-record.mjs'
+import { instantMsOf } from './query.mjs'
+
+/** The most severe first. */
+export const KINDS = /** @type {const} */ ([...LEVELS.toReversed(), 'none'])
+
+/**
+ * @typedef {(typeof KINDS)[number]} Kind
+ * @typedef {Partial<Record<Kind, number>>} Counts
+ */
 
 const BARS_MAX = 90
 const [SECOND, MINUTE, HOUR, DAY] = [1_000, 60_000, 3_600_000, 86_400_000]
@@ -12,8 +23,8 @@ const STEPS_MS = [
 ]
 
 export class Tally {
-  /** By the start of the interval. Also has intervals just after the end, for clocks that are ahead. */
-  #counts = /** @type {Map<number, number>} */ (new Map())
+  /** By the start of the interval. Also has those after the end, for clocks that are ahead. */
+  #counts = /** @type {Map<number, Counts>} */ (new Map())
 
   /**
    * @param {number} sinceMs
@@ -26,10 +37,29 @@ export class Tally {
     this.untilMs = fixed.until ? untilMs : this.#startOf(untilMs) + this.stepMs
   }
 
-  /** @returns {number[]} */
-  get counts() {
+  /** Up to here, the node counts by interval, so that live mode can move the end. */
+  get horizonMs() {
+    return this.untilMs + BARS_MAX * this.stepMs
+  }
+
+  /** @returns {Counts[]} */
+  get bars() {
     const length = Math.ceil((this.untilMs - this.sinceMs) / this.stepMs)
-    return Array.from({ length }, (_, bar) => this.#counts.get(this.timeOf(bar)) ?? 0)
+    return Array.from({ length }, (_, bar) => this.#counts.get(this.timeOf(bar)) ?? {})
+  }
+
+  /** Of the bars, and of all later events. */
+  get byLevel() {
+    return merged([...this.#counts.values()])
+  }
+
+  get total() {
+    return sumOf(this.byLevel)
+  }
+
+  /** How many events are after the last bar. */
+  get later() {
+    return this.total - sumOf(merged(this.bars))
   }
 
   /** @param {number} bar the last one may be short, so the one after it begins at `untilMs` */
@@ -37,14 +67,29 @@ export class Tally {
     return Math.min(this.sinceMs + bar * this.stepMs, this.untilMs)
   }
 
+  /** @param {import('../../../client/contract/search.ts').Histogram} histogram */
+  addAll({ since, step_ms, by_level = {} }) {
+    for (const kind of KINDS) {
+      for (const [bar, count] of (by_level[kind] ?? []).entries()) {
+        this.#add(instantMsOf(since) + bar * step_ms, kind, count)
+      }
+    }
+  }
+
+  /** @param {{ timestamp: string, payload?: unknown }} event */
+  addEvent({ timestamp, payload }) {
+    this.#add(instantMsOf(timestamp), levelOf(payload) ?? 'none', 1)
+  }
+
   /**
    * @param {number} timeMs
+   * @param {Kind} kind
    * @param {number} count
    */
-  add(timeMs, count) {
-    if (!(timeMs >= this.sinceMs && timeMs < this.untilMs + BARS_MAX * this.stepMs)) return
-    const startMs = this.#startOf(timeMs)
-    this.#counts.set(startMs, (this.#counts.get(startMs) ?? 0) + count)
+  #add(timeMs, kind, count) {
+    if (count === 0 || timeMs < this.sinceMs) return
+    const startMs = timeMs < this.horizonMs ? this.#startOf(timeMs) : Number.POSITIVE_INFINITY
+    this.#counts.set(startMs, merged([this.#counts.get(startMs) ?? {}, { [kind]: count }]))
   }
 
   /**
@@ -69,6 +114,19 @@ export class Tally {
     return this.sinceMs + Math.floor((timeMs - this.sinceMs) / this.stepMs) * this.stepMs
   }
 }
+
+/** @param {readonly Counts[]} all */
+export function merged(all) {
+  const sums = /** @type {Counts} */ ({})
+  for (const kind of KINDS) {
+    const sum = all.reduce((before, counts) => before + (counts[kind] ?? 0), 0)
+    if (sum > 0) sums[kind] = sum
+  }
+  return sums
+}
+
+/** @param {Counts} counts */
+export const sumOf = (counts) => Object.values(counts).reduce((sum, count) => sum + count, 0)
 
 /** @param {number} leastMs */
 export function roundStep(leastMs) {

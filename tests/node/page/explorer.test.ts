@@ -1,87 +1,19 @@
-// The explorer's pure parts: the syntax of its search field, its address, its intervals, and what a row
+// The explorer's pure parts: its address, its intervals, and what a row
 // shows of a payload. tests/tools/explorer.test.ts has the whole page in a browser.
 
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { parseExactly } from '../../../node/page/assets/ask.mjs'
-import {
-  chosenFields,
-  excerpt,
-  fieldsOf,
-  matchesIn,
-  previewOf,
-  termOf,
-} from '../../../node/page/assets/fields.mjs'
+import { Facets } from '../../../node/page/assets/facets.mjs'
+import { chosenFields, fieldsOf, previewOf, termOf } from '../../../node/page/assets/fields.mjs'
+import { excerpt, matchesIn, soughtBy } from '../../../node/page/assets/marks.mjs'
 import {
   addressOf,
   addressOfEvent,
-  filtersOf,
   rangeFault,
   readQuery,
 } from '../../../node/page/assets/query.mjs'
-import { Tally } from '../../../node/page/assets/tally.mjs'
-import { parseTerms, writeTerms } from '../../../node/page/assets/terms.mjs'
-
-const text = (value: string) => ({ path: null, value })
-const field = (path: string, value: string) => ({ path, value })
-
-describe('the search field', () => {
-  test.each([
-    ['  disk   full ', [text('disk'), text('full')]],
-    ['"disk full" level:error', [text('disk full'), field('level', 'error')]],
-    [
-      'http.status:500 path:/api/orders',
-      [field('http.status', '500'), field('path', '/api/orders')],
-    ],
-    ['at:"12:30" note:""', [field('at', '12:30'), field('note', '')]],
-    ['url:https://shop.test:8443/a?b=c', [field('url', 'https://shop.test:8443/a?b=c')]],
-    ['"status": 500 "user name":"Siti"', [field('status', '500'), field('user name', 'Siti')]],
-    ['"level:error"', [text('level:error')]],
-    ['Error: timeout', [text('Error:'), text('timeout')]],
-    [String.raw`"say \"hi\"" "C:\new folder"`, [text('say "hi"'), text(String.raw`C:\new folder`)]],
-    ['"not closed', [text('not'), text('closed')]],
-    ['"" "', []],
-  ])('reads %s', (typed, terms) => {
-    expect(parseTerms(typed)).toEqual(terms)
-  })
-
-  test.each([
-    'https://shop.test:8443/orders?id=7&a=b:c',
-    '12:30:05',
-    '2026-01-31T12:00:00+07:00',
-    '10.0.0.7:5432',
-    'fe80::1',
-    'aa:bb:cc:dd:ee:ff',
-    'arn:aws:s3:::bucket',
-    String.raw`C:\Users\siti`,
-    'user=siti',
-    '{"a":1}',
-    "it's",
-  ])('takes a pasted %s as text', (pasted) => {
-    expect(parseTerms(pasted)).toEqual([text(pasted)])
-  })
-
-  test('takes a pasted line with more words than the node accepts as one phrase', () => {
-    const line = Array.from({ length: 17 }, (_, place) => `word${place}`).join(' ')
-
-    expect(parseTerms(line)).toEqual([text(line)])
-  })
-
-  test('reads back whatever a click has written into it, on one line', () => {
-    const unit = fc.constantFrom(...'ab1u0 :"\\/.\n\0\u2028é😀', 'http://', '\\u0041')
-    const word = fc.string({ unit, minLength: 1, maxLength: 8 })
-    const path = word.filter((one) => !one.includes(':'))
-    const term = fc.oneof(word.map(text), fc.record({ path, value: fc.string({ unit }) }))
-
-    fc.assert(
-      fc.property(fc.array(term, { maxLength: 4 }), (terms) => {
-        expect(parseTerms(writeTerms(terms).trim())).toEqual(terms)
-        expect(writeTerms(terms)).not.toContain('\n')
-      }),
-      { seed: 47, numRuns: 400 },
-    )
-  })
-})
+import { sumOf, Tally } from '../../../node/page/assets/tally.mjs'
 
 describe('the address', () => {
   test('of a whole event names its topic, for the rights, and its id', () => {
@@ -100,17 +32,19 @@ describe('the address', () => {
       source: '/x y',
       since: '5m',
       until: '',
-      live: true,
+      live: false,
+      order: 'asc',
+      context: '17',
     }
 
     expect(readQuery(new URL(addressOf(query), 'http://n1.test').search)).toEqual(query)
     expect(addressOf(readQuery(''))).toBe('/explore')
-    expect(filtersOf(query)).toEqual([
-      ['topic', 'logs.>'],
-      ['source', '/x y'],
-      ['contains', 'a&b'],
-      ['where', 'c:#'],
-    ])
+  })
+
+  test('ignores what it does not know, and is never live with the oldest first', () => {
+    expect(addressOf(readQuery('?utm_source=mail&context=x&order=asc&live'))).toBe(
+      '/explore?live=1',
+    )
   })
 
   test('with only an end, begins at the first event and is not live', () => {
@@ -141,9 +75,9 @@ describe('the intervals', () => {
         const untilMs = NOON_MS + 2 ** power
         const tally = new Tally(NOON_MS, untilMs, { since: isFixed, until: isFixed })
 
-        expect(tally.counts.length).toBeLessThanOrEqual(92)
+        expect(tally.bars.length).toBeLessThanOrEqual(92)
         expect(tally.timeOf(0)).toBeLessThanOrEqual(NOON_MS)
-        expect(tally.timeOf(tally.counts.length)).toBeGreaterThanOrEqual(untilMs)
+        expect(tally.timeOf(tally.bars.length)).toBeGreaterThanOrEqual(untilMs)
       }),
       { seed: 47 },
     )
@@ -151,32 +85,63 @@ describe('the intervals', () => {
 
   test('slide with the time, and then show an event from a clock that was ahead', () => {
     const tally = new Tally(NOON_MS - 3_599_000, NOON_MS + 1_000, OPEN)
-    tally.add(NOON_MS - 3_599_000, 5)
-    tally.add(NOON_MS + 61_000, 2)
-    const before = tally.counts
+    const add = (ms: number, level: string) =>
+      tally.addEvent({ timestamp: new Date(ms).toISOString(), payload: { level } })
+    add(NOON_MS - 3_599_000, 'info')
+    add(NOON_MS + 61_000, 'ERROR')
+    add(NOON_MS + 61_000, 'no such level')
+    add(NOON_MS + 10 ** 12, 'info')
+    const before = [tally.bars.map(sumOf), tally.total, tally.later]
 
     expect(tally.advance(NOON_MS + 62_000, true)).toBe(true)
 
-    expect(before).toEqual([5, ...Array(60).fill(0)])
-    expect(tally.counts).toEqual([...Array(60).fill(0), 2])
+    expect(before).toEqual([[1, ...Array(60).fill(0)], 4, 3])
+    expect(tally.bars).toEqual([...Array(60).fill({}), { error: 1, none: 1 }])
+    expect([tally.total, tally.later]).toEqual([3, 1])
     expect(tally.advance(NOON_MS + 86_400_000, true)).toBe(false)
   })
 })
 
+test('the fields of several responses add up, to an estimate', () => {
+  const facets = new Facets()
+  const host = (...counts: [string, number][]) => ({
+    name: 'host',
+    count: 5,
+    values: counts.map(([value, count]) => ({ value, count })),
+  })
+
+  facets.add({ fields: [host(['a', 3], ['b', 2])], sampled: false, next: '9' })
+  expect(facets.isSampled).toBe(false)
+  facets.add({ fields: [host(['b', 5])], sampled: false, next: null })
+
+  expect(facets).toEqual({
+    fields: [{ ...host(['b', 7], ['a', 3]), count: 10 }],
+    isSampled: true,
+    next: null,
+  })
+})
+
 describe('a payload', () => {
-  test('has a term for each field that the event then matches', () => {
+  test('has a term for each field that a query can name', () => {
     const payload = parseExactly(
-      '{"a":{"b.c":12345678901234567890.10},"ok":null,"tags":["x",""],"k:k":"v","no":{},"half":"\\ud800"}',
+      `{"a":{"b.c":12345678901234567890.10},"ok":null,"tags":["x",""],"k:k":"v","no":{},"half":"\\ud800","":1,
+        "severity":"WARN","attributes":{"level":"error","v4":{"10":true}},"hostname":"web-1","host":"db"}`,
     )
 
-    expect([...fieldsOf(payload)].map((one) => [one.path, termOf(one)])).toEqual([
-      ['a.b.c', field('a.b.c', '12345678901234567890.10')],
-      ['ok', field('ok', 'null')],
-      ['tags[0]', text('x')],
-      ['tags[1]', null],
-      ['k:k', text('v')],
+    expect([...fieldsOf(payload)].map((one) => [one.path, termOf(one, { payload })])).toEqual([
+      ['a.b.c', 'a.b.c:12345678901234567890.10'],
+      ['ok', 'ok:null'],
+      ['tags[0]', 'tags:x'],
+      ['tags[1]', 'tags:""'],
+      ['k:k', '"k:k":v'],
       ['no', null],
       ['half', null],
+      ['', null],
+      ['severity', 'severity:WARN'],
+      ['attributes.level', '"level":"error"'],
+      ['attributes.v4["10"]', 'v4.10:true'],
+      ['hostname', 'hostname:web-1'],
+      ['host', '"host":"db"'],
     ])
   })
 
@@ -189,17 +154,37 @@ describe('a payload', () => {
       level: 'warn',
     }
 
-    const { fields, total } = chosenFields(payload, [text('needle')], 3)
-    const { level, message, others } = previewOf(payload, [text('needle')])
+    const { fields, total } = chosenFields(payload, soughtBy('needle'), 3)
+    const { level, message, others } = previewOf({ payload }, soughtBy('needle'))
 
     expect([fields.map(({ path }) => path), total]).toEqual([['k0', 'k1', 'long'], 5_003])
     expect([level, message]).toEqual(['warn', 'hello'])
     expect(others[0]?.text).toMatch(/^…x+NEEDLEy+…$/)
     expect(JSON.stringify(others).length).toBeLessThan(2_000)
-    expect(excerpt('😀😀😀', [], 3)).toBe('😀…')
+    expect(excerpt('😀😀😀', 3)).toBe('😀…')
+  })
+
+  test('keeps the lines of a stack trace, in the message or in a field, and the one that matches', () => {
+    const frames = Array.from({ length: 9 }, (_, place) => `  at f${place}`)
+    const stack = ['Boom', ...frames].join('\r\n')
+    const preview = (payload: object, q = '') =>
+      previewOf({ payload, source: 'web-1' }, soughtBy(q))
+
+    expect(preview({ msg: stack })).toMatchObject({
+      host: 'web-1',
+      message: 'Boom',
+      trace: [...frames.slice(0, 4), '…'],
+    })
+    expect(preview({ msg: 'Failed', attributes: { stack, id: 7 } }, 'f6')).toMatchObject({
+      others: [{ path: 'id', text: '7' }],
+      trace: ['Boom', '  at f0', '…', '  at f6', '…'],
+    })
   })
 
   test('is marked where the node would match it', () => {
-    expect(matchesIn('İ Timeout É', [text('time'), text('MEOUT'), text('é')])).toEqual([[2, 9]])
+    expect(matchesIn('İ Timeout É x', soughtBy('time MEOUT é -x'))).toEqual([
+      [2, 9],
+      [10, 11],
+    ])
   })
 })

@@ -16,32 +16,35 @@ describe('GET /', () => {
     expect((await node.request('/', { method: 'POST' })).status).toBe(405)
   })
 
-  test.each(['/', '/explore?q=a&live'])('all that %s loads is served by the node', async (page) => {
-    const node = await startNode()
-    const seen = new Map<string, string>()
-    const load = async (path: string): Promise<void> => {
-      if (seen.has(path)) return
-      const reply = await node.request(path)
-      expect([path, reply.status]).toEqual([path, 200])
-      seen.set(path, reply.headers.get('content-type')!)
-      for (const [, name] of reply.text.matchAll(/from '(\.[^']+)'/g)) {
-        await load(new URL(name!, `http://node${path}`).pathname)
+  test.each(['/', '/explore?q=a&live&utm_source=mail&q=%ff'])(
+    'all that %s loads is served by the node',
+    async (page) => {
+      const node = await startNode()
+      const seen = new Map<string, string>()
+      const load = async (path: string): Promise<void> => {
+        if (seen.has(path)) return
+        const reply = await node.request(path)
+        expect([path, reply.status]).toEqual([path, 200])
+        seen.set(path, reply.headers.get('content-type')!)
+        for (const [, name] of reply.text.matchAll(/from '(\.[^']+)'/g)) {
+          await load(new URL(name!, `http://node${path}`).pathname)
+        }
       }
-    }
 
-    const { text } = await node.request(page)
-    for (const [, path] of text.matchAll(/(?:src|href)="(\/assets\/[^"]+)"/g)) await load(path!)
+      const { text } = await node.request(page)
+      for (const [, path] of text.matchAll(/(?:src|href)="(\/assets\/[^"]+)"/g)) await load(path!)
 
-    expect(seen.size).toBeGreaterThan(10)
-    expect(new Set(seen.values())).toEqual(
-      new Set([
-        'image/svg+xml; charset=utf-8',
-        'text/css; charset=utf-8',
-        'text/javascript; charset=utf-8',
-      ]),
-    )
-    expect(text).not.toMatch(/(?:src|href)="(?:https?:)?\/\//)
-  })
+      expect(seen.size).toBeGreaterThan(10)
+      expect(new Set(seen.values())).toEqual(
+        new Set([
+          'image/svg+xml; charset=utf-8',
+          'text/css; charset=utf-8',
+          'text/javascript; charset=utf-8',
+        ]),
+      )
+      expect(text).not.toMatch(/(?:src|href)="(?:https?:)?\/\//)
+    },
+  )
 
   test.each(['/', '/explore', '/assets/page.mjs'])(
     '%s allows nothing from elsewhere, and no markup out of strings',

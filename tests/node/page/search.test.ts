@@ -3,6 +3,7 @@
 
 import { setImmediate as turn } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
+import { cursorText, readCursor } from '../../../client/contract/time-cursor.mjs'
 import { AskError } from '../../../node/page/assets/ask.mjs'
 import { progressOf } from '../../../node/page/assets/progress.mjs'
 import { readQuery } from '../../../node/page/assets/query.mjs'
@@ -12,29 +13,35 @@ const NOW_MS = Date.parse('2026-01-31T12:00:00Z')
 const TIMESTAMP = '2026-01-31T11:59:00Z'
 const POSITIONS_A_PAGE = 70
 
-/** Every second position matches. */
-function respond(url: URL, last: number) {
+/** Every second position matches. All have the same time, unless `times` has another. */
+function respond(url: URL, last: number, times: Record<number, string>) {
   const given = Object.fromEntries(url.searchParams)
+  if (url.pathname === '/fields') return { matches: 1, sampled: false, fields: [], next: null }
+  const eventAt = (position: number) => ({ position, timestamp: times[position] ?? TIMESTAMP })
   const isLive = given.wait !== undefined
-  const from = Number(given.after ?? last + 1)
+  const isByTime = given.sort === 'time'
+  const from = Number(
+    (isByTime && given.after ? readCursor(given.after)!.after!.position : given.after) ?? last + 1,
+  )
   const reach = isLive ? last - from : Math.min(POSITIONS_A_PAGE, from - 1)
   const read = Array.from({ length: reach }, (_, step) =>
     isLive ? from + 1 + step : from - 1 - step,
   )
   const found = read.filter((position) => position % 2 === 0).slice(0, Number(given.limit ?? last))
   const reached = (found.length === Number(given.limit) ? found.at(-1) : read.at(-1)) ?? from
-  const next = !isLive && reached <= 1 ? null : String(reached)
-  if (url.pathname === '/events') {
-    return { events: found.map((position) => ({ position, timestamp: TIMESTAMP })), next }
-  }
-  const counts = [...Array(59).fill(0), found.length]
-  return { since: given.since, counts, next, last_position: last }
+  const cursor = isByTime ? cursorText({ after: eventAt(reached) }) : String(reached)
+  const next = !isLive && reached <= 1 ? null : cursor
+  if (url.pathname === '/events') return { events: found.map(eventAt), next }
+  const histogram = { since: given.since, step_ms: Number(given.step), last_position: last }
+  if (given.since! > TIMESTAMP) return { ...histogram, by_level: {}, next: null }
+  return { ...histogram, by_level: { none: [...Array(59).fill(0), found.length] }, next }
 }
 
 function start(address: string, last: number) {
   const log = {
     last,
     growth: 0,
+    times: {} as Record<number, string>,
     history: null as string | null,
     /** How far the node that lists is behind the one that counts, unless it is asked to wait. */
     lag: 0,
@@ -54,7 +61,8 @@ function start(address: string, last: number) {
       if (failure !== undefined) throw failure
       const url = new URL(path, 'http://n1.test')
       const applied = url.pathname === '/events' ? log.last - log.lag : log.last
-      const body = respond(url, Math.max(applied, Number(url.searchParams.get('min_position'))))
+      const known = Math.max(applied, Number(url.searchParams.get('min_position')))
+      const body = respond(url, known, log.times)
       return { body, size: (body.events?.length ?? 0) * log.eventSize, history: log.history }
     },
     sleep: async (ms, signal) => {
@@ -73,8 +81,8 @@ function start(address: string, last: number) {
   return { log, search }
 }
 
-const positions = ({ rows }: Search) => rows.map(({ event }) => event.position)
-const total = ({ tally }: Search) => tally?.counts.reduce((sum, count) => sum + count, 0)
+const positions = ({ listing }: Search) => listing.rows.map(({ event }) => event.position)
+const total = ({ tally }: Search) => tally?.total
 const evens = (newest: number, length: number) =>
   Array.from({ length }, (_, place) => newest - 2 * place)
 const refusal = (status: number, headers = {}) =>
@@ -90,11 +98,15 @@ test('rows and counts cover the same positions, although the log grows', async (
 
   await search.resume()
   const first = positions(search)
-  await search.older()
-  await search.older()
+  await search.more()
+  await search.more()
 
   expect(first).toEqual(evens(500, 100))
-  expect([positions(search), search.listedTo, total(search)]).toEqual([evens(500, 250), 0, 250])
+  expect([positions(search), search.listing.isComplete, total(search)]).toEqual([
+    evens(500, 250),
+    true,
+    250,
+  ])
   expect(progressOf(search).text).toBe('Searched 500 positions in 0 ms.')
 })
 
@@ -136,7 +148,24 @@ test('live mode adds each new event once, to rows and counts, and waits while it
   await until(() => positions(search)[0] === 2_100)
 
   expect([positions(search), total(search)]).toEqual([evens(2_100, 1_000), 1_050])
-  expect([search.listedTo, log.isOutdated]).toEqual([102, false])
+  expect([search.listing.isComplete, log.isOutdated]).toEqual([false, false])
+})
+
+test('live mode puts a late event in its place, and only counts one that is older than all rows', async () => {
+  const { log, search } = start('?live=1', 400)
+  void search.resume()
+  await until(() => log.sleptMs.length > 0)
+
+  log.times = {
+    402: '2026-01-31T11:59:30.0002Z',
+    404: '2026-01-31T11:59:30.0001Z',
+    406: '2026-01-31T11:30:00Z',
+    408: '2026-01-31T18:59:10+07:00',
+  }
+  log.last = 408
+  await until(() => total(search) === 204)
+
+  expect(positions(search)).toEqual([402, 404, 408, ...evens(400, 100)])
 })
 
 test.each([
@@ -159,10 +188,10 @@ test('large events end a page early, and the newest make room for older ones', a
   log.eventSize = 2 ** 19
 
   await search.resume()
-  const first = search.rows.length
-  await search.older()
+  const first = search.listing.rows.length
+  await search.more()
 
-  expect([first, search.dropped, positions(search)]).toEqual([35, 6, evens(988, 64)])
+  expect([first, search.listing.dropped, positions(search)]).toEqual([35, 6, evens(988, 64)])
 })
 
 test('429 is retried after the time that the node names, and 403 ends the search', async () => {
