@@ -4,7 +4,7 @@
 #   PORT_PREFIX      the client ports without their last digit: 1800 publishes 18001, 18002, 18003
 #   EVENTS, RATE_PER_SEC, DUP_RATE   of the publisher in the profile `demo`
 #   SECONDS_OF_CHAOS, DOCKER_SOCKET   how long the profile `chaos` goes on, and where Docker listens (/var/run/docker.sock)
-#   LINES_TO_LOG     of the service in the profile `logs`, which uses DOCKER_SOCKET, too
+#   LINES_TO_LOG     how many lines the profile `logs` adds to those of the last hour; it uses DOCKER_SOCKET, too
 
 x-node: &node
   # No `image:`: several builds of one tag get in each other's way; as many tags of one image do not.
@@ -129,7 +129,8 @@ services:
       - { type: bind, source: '${DOCKER_SOCKET:-/var/run/docker.sock}', target: /var/run/docker.sock }
     depends_on: *all-nodes
 
-  # Logs through OpenTelemetry's SDK. That is a development dependency, so this runs in the stage that builds the image.
+  # Logs as three services of a shop, through OpenTelemetry's SDK. That is a development dependency, so this runs in the stage
+  # that builds the image.
   checkout:
     <<: *command
     profiles: [logs]

@@ -26,17 +26,17 @@ const missing = await missingEngine()
 if (missing !== null) process.stderr.write(`Not tested, no docker compose answers: ${missing}\n`)
 
 /** What the page at this link finds: it hands its filters to GET /events. */
-async function ordersAt(link: string): Promise<number[]> {
+async function ordersAt(link: string): Promise<(number | undefined)[]> {
   const { port, search } = new URL(link)
-  const orders: number[] = []
+  const orders: (number | undefined)[] = []
   for (let after: string | null = '0'; after !== null; ) {
     const query = `${search}&consistency=linearizable&limit=1000&after=${after}`
     const response = await fetch(`http://127.0.0.1:${port}/events${query}`)
     const { events, next } = eventsPageSchema.parse(await response.json())
-    orders.push(...events.map(({ payload }) => (payload.attributes as { order: number }).order))
+    orders.push(...events.map(({ payload }) => (payload.attributes as { order?: number }).order))
     after = next
   }
-  return orders.sort((one, other) => one - other)
+  return orders.sort((one, other) => one! - other!)
 }
 
 describe.skipIf(missing !== null)('three containers', () => {
@@ -159,11 +159,13 @@ describe.skipIf(missing !== null)('three containers', () => {
 
     const said = await docker('logs', checkout!)
     const [, count, link] = /^logged (\d+) lines: (.+)$/m.exec(said) ?? expect.unreachable(said)
-    const orders = Array.from({ length: Number(count) }, (_, place) => place + 1)
-    expect(orders.length).toBeGreaterThan(50)
-    expect(await ordersAt(link!)).toEqual(orders)
-    const errors = await ordersAt(`${link}&contains=declined&where=severity:ERROR`)
-    expect(errors).toEqual(orders.filter((order) => order % 50 === 0))
+    expect(await ordersAt(link!)).toHaveLength(Number(count))
+    const placed = await ordersAt(`${link}+topic:logs.checkout+placed`)
+    expect(placed.length).toBeGreaterThan(500)
+    expect(placed).toEqual(placed.map((_, place) => place + 1))
+    const failed = await ordersAt(`${link}+level:error+topic:logs.payments`)
+    expect(failed.length).toBeGreaterThan(50)
+    expect(await ordersAt(`${link}+level:error+host:payments-2`)).toEqual(failed)
   })
 
   test('answer on as two, without an error, when the leader is killed', async () => {
