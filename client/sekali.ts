@@ -22,6 +22,9 @@ import { type Ports, systemPorts } from './sdk/call/ports.ts'
 import {
   type EventCounts,
   type EventsQuery,
+  FIELDS_OPTIONS,
+  type FieldCounts,
+  type FieldsQuery,
   type FollowedEvent,
   HISTOGRAM_OPTIONS,
   type HistogramQuery,
@@ -36,6 +39,7 @@ import {
 import type { Lock, LockOptions } from './sdk/locks/locks.ts'
 import { Pusher } from './sdk/push/push.ts'
 import type { PushOptions } from './sdk/push/push-options.ts'
+import { fieldsOf, histogramOf } from './sdk/read/counts.ts'
 import type { FollowQuery } from './sdk/read/follow.ts'
 import type { RetentionCalls as Retention } from './sdk/retention/retention.ts'
 import { ShardList } from './sdk/shards/shard-list.ts'
@@ -48,6 +52,8 @@ import type { KeyedHandler, WorkOptions } from './sdk/work/work-options.ts'
 export type {
   EventCounts,
   EventsQuery,
+  FieldCounts,
+  FieldsQuery,
   FollowedEvent,
   HistogramQuery,
   PublishOptions,
@@ -293,7 +299,23 @@ export class Sekali {
     const query = checked('histogram()', given ?? {}, HISTOGRAM_OPTIONS)
     if (query.since === undefined) throw new TypeError('histogram() needs since')
     // Fixed here, so that all pages and shards count the same intervals.
-    return this.#target.histogram({ until: new Date(this.#connection.ports.wallMs()), ...query })
+    const until = new Date(this.#connection.ports.wallMs())
+    return histogramOf(await this.#target.connectionsFor(query.topic), { until, ...query })
+  }
+
+  /**
+   * The commonest fields of the matching events, each with its commonest values. Of many matches it
+   * counts a sample, and `sampled` says so.
+   *
+   * @example
+   * ```ts
+   * const { fields } = await sekali.fields({ q: 'level:>=error', limit: 3 })
+   * console.log(fields.find(({ name }) => name === 'host')?.values)
+   * ```
+   */
+  async fields(given: FieldsQuery = {}): Promise<FieldCounts> {
+    const query = checked('fields()', given, FIELDS_OPTIONS)
+    return fieldsOf(await this.#target.connectionsFor(query.topic), query)
   }
 
   /** Positions belong to this history. Each restore of the cluster begins a new one. */

@@ -25,7 +25,7 @@ const FILTERS = /** @type {const} */ ({
   topic: ['TOPIC', "a topic, or a pattern such as 'orders.**' (all)"],
   contains: ['TEXT', 'the payload has this text, in upper or lower case; may be repeated', 'many'],
   where: ['PATH:VALUE', 'a field has this value: http.status:500; may be repeated', 'many'],
-  query: ['TERMS', "log records of a level or host: level:error, 'level:>=warn host:web-1'"],
+  query: ['QUERY', "such as 'level:>=warn -path:/health* (timeout OR ms:>=500)'"],
   source: ['NAME', 'only events of this source'],
   since: ['TIME', 'only events whose timestamp is at this time or later'],
   until: ['TIME', 'only events whose timestamp is before this time'],
@@ -129,6 +129,8 @@ export const COMMANDS = /** @type {const} */ ({
     operand: 'contains',
     options: {
       ...FILTERS,
+      sort: ['time|position', 'by timestamp, or in the order in which they were stored (position)'],
+      context: ['N', 'or -C N: also N events of the same topic and host before and after each'],
       limit: ['N|all', 'end after this many events (100)'],
       nodes: NODES,
       shard: SHARD,

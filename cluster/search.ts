@@ -6,27 +6,44 @@
 import { fstatSync } from 'node:fs'
 import type { StoredEvent } from '../client/contract/event.ts'
 import { PAGE_LIMIT_MAX } from '../client/contract/limits.ts'
-import { hostOf, levelOf, messageOf } from '../client/contract/log-record.mjs'
+import { asPlainText, queryFault } from '../client/contract/query.mjs'
+import type { Sort } from '../client/contract/read.ts'
 import { SekaliError } from '../client/errors.ts'
 import { type EventsQuery, Sekali } from '../client/sekali.ts'
-import { CommandError, runCommand, type ValuesOf, wholeNumber } from './cli/args.ts'
-import { parseExactly } from './cli/exact-json.ts'
+import { CommandError, runCommand, UsageError, type ValuesOf, wholeNumber } from './cli/args.ts'
 import { filtersOf } from './cli/filters.ts'
 import { Complaints, tokenOf } from './cli/nodes.ts'
-import { PAYLOADS_AS_TEXT, type PayloadText, payloads } from './cli/payload-text.ts'
+import { PAYLOADS_AS_TEXT, payloads } from './cli/payload-text.ts'
 import { Screen } from './cli/screen.ts'
-import { SearchProgress } from './cli/search-progress.ts'
 import { scopeOf } from './cli/shards.ts'
 import { endWithReader, printEvents } from './cli/terminal.ts'
+import { withContext } from './search/context.ts'
+import { hintsFor, hintsFromFields } from './search/hints.ts'
+import { lineOf } from './search/line.ts'
+import { SearchProgress } from './search/progress.ts'
 
 const LIMIT_DEFAULT = 100
 const EXIT = { found: 0, nothing: 1, failed: 2 }
-/** What `publish --lines` adds to the fields that a line has itself. */
-const OF_LINE = /^(?:line|line_base64|line_extracted|level)$/
+
+interface Output {
+  readonly limit: number
+  readonly format: 'json' | 'text'
+  /** So many events before and after each match. */
+  readonly context: number
+  /** Is said before the first event. */
+  readonly note?: string
+}
+
+interface Printed {
+  readonly found: number
+  readonly isComplete: boolean
+}
+
+const NOTHING: Printed = { found: 0, isComplete: true }
 
 const screen = new Screen(process.stderr)
-const output = fstatSync(process.stdout.fd)
-const isPiped = output.isFIFO() || output.isSocket()
+const stdout = fstatSync(process.stdout.fd)
+const isPiped = stdout.isFIFO() || stdout.isSocket()
 const say = (text: string): void => screen.print(text)
 
 await runCommand('search', (values) =>
@@ -39,10 +56,14 @@ await runCommand('search', (values) =>
 )
 
 async function main(values: ValuesOf<'search'>): Promise<number> {
-  const filters = filtersOf(values, Date.now())
-  const limit = limitOf(values.limit)
-  const { address, shards } = await scopeOf(values, { topic: values.topic })
-  if (values.shard !== undefined && shards[0]!.name !== null) say(`only ${shards[0]!.name}`)
+  const { query: q } = values
+  const fault = q === undefined ? null : queryFault(q)
+  const filters = filtersOf({ ...values, query: fault === null ? q : undefined }, Date.now())
+  const output = outputOf(values)
+  const sort = sortOf(values.sort, output.context)
+  const { address, shards, of } = await scopeOf(values, { topic: values.topic })
+  const isOneShard = values.shard !== undefined && of > 1
+  if (isOneShard) say(`only ${shards[0]!.name}`)
   const { retrying: onRetry } = new Complaints(
     shards.flatMap(({ urls }) => urls),
     say,
@@ -50,43 +71,72 @@ async function main(values: ValuesOf<'search'>): Promise<number> {
   const sekali = new Sekali({ ...address, token: tokenOf(), onRetry, ...PAYLOADS_AS_TEXT })
   endWithReader()
 
-  const format = values.json ? 'json' : 'text'
-  const { found, isComplete } = await print(sekali, filters, limit, format).finally(() =>
-    sekali.close(),
+  try {
+    const query = { ...filters, ...(sort === 'time' && { sort }) }
+    let printed = fault === null ? await print(sekali, query, output) : NOTHING
+    const plain = q === undefined ? null : asPlainText(q)
+    if (printed.found === 0 && plain !== null) {
+      const note = `--query ${fault?.message ?? 'matches no event'}; these have it as plain text`
+      printed = await print(sekali, { ...query, q: plain }, { ...output, note })
+    }
+    if (printed.found > 0) {
+      if (!printed.isComplete && values.limit === undefined)
+        say(`these are the newest ${output.limit}; for older ones, add --limit N or --limit all`)
+      return EXIT.found
+    }
+    if (fault !== null)
+      throw new UsageError(`--query ${fault.message}. No event has it as plain text either`)
+    const hints = [...(await hintsFromFields(sekali, filters)), ...hintsFor(filters)]
+    if (isOneShard) hints.push('The other shards were not searched.')
+    for (const hint of ['No event was found.', ...hints]) say(hint)
+    return EXIT.nothing
+  } finally {
+    await sekali.close()
+  }
+}
+
+function outputOf({
+  limit = String(LIMIT_DEFAULT),
+  context = '0',
+  json,
+}: ValuesOf<'search'>): Output {
+  const max = Number.MAX_SAFE_INTEGER
+  return {
+    limit: limit === 'all' ? Infinity : wholeNumber('--limit', limit, { min: 1, max }),
+    format: json ? 'json' : 'text',
+    context: wholeNumber('--context', context, { min: 0, max: PAGE_LIMIT_MAX }),
+  }
+}
+
+function sortOf(text: string | undefined, context: number): Sort {
+  const sort = text ?? (context > 0 ? 'time' : 'position')
+  if (sort === 'time' || (sort === 'position' && context === 0)) return sort
+  throw new UsageError(
+    sort === 'position'
+      ? '--context needs --sort time'
+      : `--sort must be time or position, not ${JSON.stringify(text)}`,
   )
-  if (found === 0) for (const hint of hintsFor(filters)) say(hint)
-  else if (!isComplete && values.limit === undefined)
-    say(`these are the newest ${limit}; for older ones, add --limit N or --limit all`)
-  return found === 0 ? EXIT.nothing : EXIT.found
 }
 
-function limitOf(text: string | undefined): number {
-  if (text === undefined) return LIMIT_DEFAULT
-  if (text === 'all') return Number.POSITIVE_INFINITY
-  return wholeNumber('--limit', text, { min: 1, max: Number.MAX_SAFE_INTEGER })
-}
-
-async function print(
-  sekali: Sekali,
-  filters: EventsQuery,
-  limit: number,
-  format: 'json' | 'text',
-): Promise<{ readonly found: number; readonly isComplete: boolean }> {
+async function print(sekali: Sekali, filters: EventsQuery, output: Output): Promise<Printed> {
+  const { limit, format, note } = output
   const progress = new SearchProgress(screen)
   const pageSize = Math.min(limit, PAGE_LIMIT_MAX)
   const query = { ...filters, order: 'desc', pageSize, consistency: 'linearizable' } as const
-  const show = format === 'json' ? (event: StoredEvent) => payloads.stringifyEvent(event) : line
   let found = 0
   try {
     for await (const { events, next } of sekali.eventsPages(query)) {
       const shown = events.slice(0, limit - found)
+      const isFirst = found === 0
       found += shown.length
       if (next !== null) progress.reached(next, found)
       if (shown.length === 0) continue
+      const lines = await linesOf(sekali, shown, output, isFirst)
+      if (isFirst && note !== undefined) say(note)
       // The next program of a pipe writes to the terminal when it likes; a redraw could erase that.
       if (isPiped) progress.end()
       else screen.clear()
-      await printEvents(shown.map(show), format)
+      await printEvents(lines, format)
       if (found === limit)
         return { found, isComplete: next === null && shown.length === events.length }
     }
@@ -96,40 +146,21 @@ async function print(
   }
 }
 
-function line({ timestamp, topic, source, payload }: StoredEvent): string {
-  const columns = columnsOf((payload as unknown as PayloadText).json, source)
-  return [timestamp, topic, ...columns].filter(Boolean).join('  ')
-}
-
-/** A line of a log file reads as it did there, and a log record by its parts. Any other payload stays JSON. */
-function columnsOf(json: string, source: string | undefined): (string | undefined)[] {
-  if (!/^\{"(?:line|line_base64|body)":"/.test(json)) return [source, json]
-  const payload = parseExactly(json) as Record<string, unknown>
-  const { line, line_base64: base64, body, attributes, resource } = payload
-  if (typeof body === 'string' && attributes !== undefined && resource !== undefined) {
-    const fields = JSON.stringify(payload.fields ?? attributes)
-    const level = levelOf(payload)?.toUpperCase()
-    return [hostOf(payload, source), level, messageOf(payload), fields === '{}' ? '' : fields]
-  }
-  const text = String(line ?? Buffer.from(String(base64 ?? ''), 'base64'))
-  const saysAll = Object.keys(payload).every((key) => OF_LINE.test(key) || text.includes(key))
-  return [source, saysAll ? text : json]
-}
-
-/** Names the likely mistake for each filter in use. */
-function hintsFor({ topic, contains, where, q, since, until }: EventsQuery): string[] {
-  const range = [since && `from ${since}`, until && `before ${until}`].filter(Boolean).join(' and ')
-  const isForLevel =
-    Array.isArray(where) && where.some((one) => /^[^:]*(?:level|severity)/i.test(one))
-  const hints = [
-    range && `Only timestamps ${range} were searched.`,
-    topic && !/[*>]/.test(topic) && `--topic '${topic}.**' includes the topics below ${topic}.`,
-    contains && 'TEXT is plain text, not a regular expression, and only payloads are searched.',
-    where && '--where needs the whole path from the top of the payload, and the whole value.',
-    isForLevel &&
-      "--query level:error finds a level however it is spelled; so does 'level:>=warn'.",
-    (range || where || q) &&
-      'A line of a file has its own time, level and fields only after `publish --parse`.',
-  ]
-  return ['No event was found.', ...hints.flatMap((hint) => hint || [])]
+/** As text, context is indented, and `--` separates the runs, as in grep. */
+async function linesOf(
+  sekali: Sekali,
+  matches: readonly StoredEvent[],
+  { format, context }: Output,
+  isFirst: boolean,
+): Promise<string[]> {
+  const show = format === 'json' ? (event: StoredEvent) => payloads.stringifyEvent(event) : lineOf
+  if (context === 0) return matches.map(show)
+  const runs = await withContext(sekali, matches, context)
+  if (format === 'json') return runs.flat().map(({ event }) => show(event))
+  return runs
+    .flatMap((run) => [
+      '--',
+      ...run.map(({ event, isMatch }) => (isMatch ? '' : '  ') + show(event)),
+    ])
+    .slice(isFirst ? 1 : 0)
 }

@@ -20,7 +20,18 @@ const FIXED: Readonly<Record<string, string>> = {
   'ids for `/forget`': 'FORGET_IDS_MAX',
   'events in a page': 'PAGE_LIMIT_MAX',
   '`contains`, `where`': 'FILTERS_MAX',
+  'characters of `q`': 'QUERY_LENGTH_MAX',
+  'its terms': 'QUERY_TERMS_MAX',
+  'its parentheses and negations within each other': 'QUERY_DEPTH_MAX',
+  'a page of `sort=time`': 'TIME_PAGE_BYTES_MAX',
   'intervals of a histogram': 'HISTOGRAM_INTERVALS_MAX',
+  'fields that `/fields` lists': 'FIELDS_MAX',
+  'values of one field': 'FIELD_VALUES_MAX',
+  'a name or value that it lists': 'FIELD_TEXT_BYTES_MAX',
+  'events that it counts': 'SAMPLE_EVENTS_MAX',
+  'what it reads of one event': 'SAMPLE_EVENT_BYTES_MAX',
+  'different names that it counts': 'COUNTED_NAMES_MAX',
+  'different values that it counts': 'COUNTED_VALUES_MAX',
   'peers that have dialled it, and nodes that wait to be added': 'LINKS_MAX',
   'backups that it sends at once': 'BACKUPS_MAX',
   'pages that wait to be read': 'PAGES_WAITING_MAX',
@@ -116,7 +127,7 @@ function settingValue(setting: string): number {
 /** The limits of nodes and requests, by their names, wherever the code has them. */
 function fixedLimits(): Map<string, number> {
   const files = globSync(
-    ['{node,client/contract,cluster/publish}/**/*.ts', 'raft/transport/limits.ts'],
+    ['{node,client/contract,cluster/publish}/**/*.{ts,mjs}', 'raft/transport/limits.ts'],
     {
       cwd: ROOT,
     },

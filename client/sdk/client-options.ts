@@ -1,16 +1,20 @@
 // The options of a client and of its calls, and the types that some of them return.
 
 import type { StoredEvent } from '../contract/event.ts'
-import { PAGE_LIMIT_MAX } from '../contract/limits.ts'
+import { FIELD_VALUES_MAX, PAGE_LIMIT_MAX } from '../contract/limits.ts'
 import {
   CONSISTENCIES,
   type Consistency,
   ORDERS,
   type Order,
   type SeenEventsAnswer,
+  SORTS,
+  type Sort,
   type TopicsPage,
 } from '../contract/read.ts'
+import type { Fields, Histogram } from '../contract/search.ts'
 import { SHARDS_MAX } from '../contract/shards.ts'
+import { TIME_CURSOR } from '../contract/time-cursor.mjs'
 import type { RefusedError } from '../publisher.ts'
 import { FILTER_OPTIONS, type Filters, type Time, time } from './base/filters.ts'
 import type { OnForgotten } from './base/forgotten.ts'
@@ -88,8 +92,10 @@ export interface ReadOptions extends CallOptions {
 export interface EventsQuery extends ReadOptions, Filters {
   /** Only events after this position. It can also be `next` of a page. */
   readonly after?: number | string
-  /** By position. With `desc`, several shards are merged by `received_at`. */
+  /** By default `asc`. With `desc` by position, several shards are merged by `received_at`. */
   readonly order?: Order
+  /** By default `position`. With `time`, the order is that of the timestamps, also across shards. */
+  readonly sort?: Sort
   /** Only events whose timestamp is before this time. */
   readonly until?: Time
   /** How many events are fetched at a time. By default 1,000, which is also the most. */
@@ -112,9 +118,18 @@ export const EVENTS_OPTIONS: Rules<EventsQuery> = {
   ...FILTER_OPTIONS,
   after: whole(0),
   order: oneOf(ORDERS),
+  sort: oneOf(SORTS),
   until: time,
   pageSize: whole(1, PAGE_LIMIT_MAX),
   onForgotten: callback,
+}
+
+export const EVENTS_BY_TIME_OPTIONS: Rules<EventsQuery> = {
+  ...EVENTS_OPTIONS,
+  after: {
+    must: "`next` of a page with sort: 'time'",
+    holds: (value) => TIME_CURSOR.test(String(value)),
+  },
 }
 
 export interface HistogramQuery extends ReadOptions, Filters {
@@ -123,6 +138,8 @@ export interface HistogramQuery extends ReadOptions, Filters {
   readonly until?: Time
   /** The length of an interval. By default, a sixtieth of the range. */
   readonly stepMs?: number
+  /** Also counts each level by itself. */
+  readonly by?: 'level'
 }
 
 export const HISTOGRAM_OPTIONS: Rules<HistogramQuery> = {
@@ -130,6 +147,7 @@ export const HISTOGRAM_OPTIONS: Rules<HistogramQuery> = {
   ...FILTER_OPTIONS,
   until: time,
   stepMs: whole(1),
+  by: oneOf(['level']),
 }
 
 export interface EventCounts {
@@ -138,7 +156,25 @@ export interface EventCounts {
   readonly step_ms: number
   /** `counts[i]` is for the interval that begins at `since + i * step_ms`. */
   readonly counts: readonly number[]
+  /** With `by: 'level'`: the same for each level that occurs. */
+  readonly by_level?: NonNullable<Histogram['by_level']>
 }
+
+export interface FieldsQuery extends ReadOptions, Filters {
+  /** Only events whose timestamp is before this time. */
+  readonly until?: Time
+  /** The most values of one field. By default 10, and at most 100. */
+  readonly limit?: number
+}
+
+export const FIELDS_OPTIONS: Rules<FieldsQuery> = {
+  ...READ_OPTIONS,
+  ...FILTER_OPTIONS,
+  until: time,
+  limit: whole(1, FIELD_VALUES_MAX),
+}
+
+export type FieldCounts = Omit<Fields, 'next'>
 
 /** An event of follow(). */
 export interface FollowedEvent extends StoredEvent {

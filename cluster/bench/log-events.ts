@@ -67,6 +67,11 @@ export class LogEvents {
     return [...chosen.sort()]
   }
 
+  /** The newest first. */
+  positionsOfNewest(count: number): number[] {
+    return [...this.#positions.filter((position) => position > 0).slice(-count)].reverse()
+  }
+
   #audit(): Audit {
     let found = 0
     const owns = ({ position, topic, event_id, source, timestamp, payload }: StoredEvent) => {

@@ -43,11 +43,12 @@ export function parseCommand<Options extends Command['options']>(
     }
   for (const [name, option] of Object.entries(options))
     types[name] = { type: typeOf(option), multiple: option[2] === 'many' }
+  if (types.context !== undefined) types.context.short = 'C'
   let given: Record<string, unknown>
   let loose: string[]
   try {
     const parsed = parseArgs({
-      args: [...parameters],
+      args: withQueryJoined(parameters),
       options: types,
       strict: true,
       allowPositionals: operands.length > 0,
@@ -187,4 +188,11 @@ function within(name: string, text: string, value: number, range: Range, kind: s
 /** parseArgs of Node.js writes long messages. The first sentence names the mistake. */
 function firstSentence(message: string): string {
   return message.split(/\.(?:\s|$)|\n/)[0] ?? message
+}
+
+/** A query may begin with a minus, which parseArgs takes for the next option unless `=` comes before it. */
+function withQueryJoined(parameters: readonly string[]): string[] {
+  const at = parameters.indexOf('--query')
+  const isJoined = at !== -1 && /^-(?!-[a-z]+$)/.test(parameters[at + 1] ?? '')
+  return isJoined ? parameters.toSpliced(at, 2, `--query=${parameters[at + 1]}`) : [...parameters]
 }

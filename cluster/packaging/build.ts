@@ -29,7 +29,8 @@ function buildClient(): void {
       'client/index.ts',
       'client/sdk/platform/web.ts',
       'client/sdk/outbox/web.ts',
-      'client/contract/log-record.mjs',
+      // The explorer loads it, and the SDK imports the other modules that it loads.
+      'client/contract/query-hints.mjs',
     ],
     'client',
     CLIENT,

@@ -7,6 +7,7 @@ import { snappyCompressor } from 'hysnappy'
 import { ClientsFileError, readClients } from '../../client/contract/clients-file.ts'
 import { HooksFileError, readHooks } from '../../client/contract/hooks-file.ts'
 import { REQUEST_LIMITS as limits } from '../../client/contract/limits.ts'
+import { asPlainText, parseQuery, queryFault, termsOf } from '../../client/contract/query.mjs'
 import { eventsQuerySchema } from '../../client/contract/read.ts'
 import { parseTimeFormat } from '../../client/contract/time-formats.ts'
 import { TimeZone } from '../../client/contract/time-zone.ts'
@@ -17,6 +18,7 @@ import { LineParser } from '../../cluster/publish/line-parser.ts'
 import { SET_READER } from '../../node/cache/bodies.ts'
 import { filtersOf } from '../../node/events/handlers/filters.ts'
 import { SEEN_READER } from '../../node/events/read-seen.ts'
+import { lastPositionIn, timeCursorOf } from '../../node/events/search/time-cursor.ts'
 import { DELIVERY_READER } from '../../node/hooks/read-delivery.ts'
 import { SCHEMA_READER } from '../../node/http/json.ts'
 import { queryReader } from '../../node/http/query.ts'
@@ -26,6 +28,7 @@ import { LOGS_READER } from '../../node/logs/read-logs.ts'
 import { unsnappy } from '../../node/logs/snappy.ts'
 import { EventCursor } from '../../node/machine/events/command.ts'
 import { EventFilter } from '../../node/machine/search/event-filter.ts'
+import { FieldCounts } from '../../node/machine/search/field-counts.ts'
 import { SummaryBuilder } from '../../node/machine/search/summary.ts'
 import { parseTerms } from '../../node/page/assets/terms.mjs'
 import { ACK_READER, PUBLISH_READER } from '../../node/queue/bodies.ts'
@@ -112,7 +115,7 @@ const webhook = (coding?: string, pack?: Target['pack']): Target => ({
 
 const readQuery = queryReader(eventsQuerySchema)
 const QUERY =
-  '?topic=a.*&where=status:504&where=a.id:1.0e1&contains=%C3%A9/a&since=2025-01-01T00:00:00.5Z&limit=10&q=level:%3E=warn+host:a'
+  '?topic=a.*&where=status:504&where=a.id:1.0e1&contains=%C3%A9/a&since=2025-01-01T00:00:00.5Z&limit=10&q=level:%3E=warn+host:a+(%C3%89+OR+-a.id:%3E1)+status:5*+*:%22a++504%22'
 
 /** Stores an event, summarizes it, and tries each filter of the query by itself. */
 function search(event: Buffer, query: string): void {
@@ -122,15 +125,17 @@ function search(event: Buffer, query: string): void {
   summary.begin()
   summary.add(cursor)
   summary.finish()
-  const { where = [], contains = [], terms = [], ...others } = filtersOf(readQuery(query))
+  new FieldCounts().add(cursor.copy(16 * 1024))
+  const { where = [], contains = [], query: q, ...others } = filtersOf(readQuery(query))
   const each = [
     ...where.map((one) => ({ where: [one] })),
-    ...terms.map((one) => ({ terms: [one] })),
+    ...(q ? [...termsOf(q)] : []).map((one) => ({ query: one })),
     ...contains.map((one) => ({ contains: [one] })),
   ]
   for (const filters of [others, ...each]) {
     const filter = new EventFilter(filters)
-    if (filter.begin(bytes)) filter.matches(cursor)
+    filter.begin(bytes, 0)
+    if (filter.anyMayMatch()) filter.matches(cursor, 1)
   }
 }
 const summary = new SummaryBuilder()
@@ -253,6 +258,22 @@ export const TARGETS: Readonly<Record<string, Target>> = {
     samples: [QUERY],
     bytesMax: HEAD_BYTES,
     parse: (bytes) => search(Buffer.from(EVENT), String(bytes)),
+  },
+  query: {
+    samples: [
+      'level:>=warn -path:/a* (host:"w \\"1" OR NOT f(x)) "a b": 1.5 ms:<=500 *:"{a.b[0]=1.2\\u0041}"',
+    ],
+    bytesMax: HEAD_BYTES,
+    parse(bytes) {
+      const plain = asPlainText(String(bytes))
+      if (plain !== null) parseQuery(plain)
+      if (queryFault(String(bytes)) === null) new EventFilter({ query: parseQuery(String(bytes)) })
+    },
+  },
+  'time-cursor': {
+    samples: ['[["2026-01-01T00:00:00Z",504],7,["2026-01-01T00:00:00.5+07:00",3],1,2]'],
+    bytesMax: HEAD_BYTES,
+    parse: (bytes) => lastPositionIn(timeCursorOf(`t${bytes.toString('base64url')}`)),
   },
   patterns: {
     samples: ['/a.*.b/c.**', 'a.b.>'],

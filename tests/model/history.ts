@@ -9,6 +9,7 @@ import { EVENT_STEPS } from './steps/events.ts'
 import { FAULT_STEPS } from './steps/faults.ts'
 import { LOG_STEPS, SHIPPER_STEPS } from './steps/logs.ts'
 import { MEMBER_STEPS } from './steps/members.ts'
+import { QUERY_STEPS } from './steps/queries.ts'
 import { QUEUE_STEPS } from './steps/queue.ts'
 import { RETENTION_STEPS } from './steps/retention.ts'
 import { SAMPLE_STEPS, SEARCH_STEPS } from './steps/search.ts'
@@ -25,6 +26,7 @@ const COMMON: Kinds = {
   ...FAULT_STEPS,
   ...SAMPLE_STEPS,
   ...SEARCH_STEPS,
+  ...QUERY_STEPS,
 }
 export const KINDS: Kinds = { ...COMMON, ...MEMBER_STEPS }
 const STEPS_MAX = 50
@@ -39,8 +41,9 @@ const THEMES = [
   ['batch', 'restart', 'killAtNextTable'],
   ['webhook', 'webhook', 'forgetIds', 'backup', 'restore'],
   ['exportLogs', 'exportAgain', 'forget', 'restart'],
-  ['pushLines', 'exportAgain', 'publishFile', 'publishFile', 'forgetIds', 'searchByLevel'],
+  ['pushLines', 'exportAgain', 'publishFile', 'publishFile', 'forgetIds', 'query'],
   ['logs', 'logs', 'search', 'search', 'histogram', 'forget', 'forgetIds', 'rest'],
+  ['logs', 'logs', 'query', 'query', 'countMatches', 'followQuery', 'forget', 'restart'],
   ['logs', 'logs', 'search', 'followSince', 'groupSince', 'backup', 'restore'],
 ]
 const CLUSTER_THEMES = [

@@ -8,6 +8,7 @@ import { bundled, ROOT } from './checkout.ts'
 import { KINDS, reportOf, runHistory } from './history.ts'
 import { SHIPPER_STEPS } from './steps/logs.ts'
 import { MEMBER_STEPS } from './steps/members.ts'
+import { QUERY_STEPS } from './steps/queries.ts'
 import { SEARCH_STEPS } from './steps/search.ts'
 import { closeShells } from './world.ts'
 
@@ -74,8 +75,9 @@ if (!existsSync(path.join(root, 'client/contract/search.ts')))
   without.push(...Object.keys(SEARCH_STEPS))
 if (!existsSync(path.join(root, 'node/members/routes.ts')))
   without.push(...Object.keys(MEMBER_STEPS))
-if (!existsSync(path.join(root, 'node/ingest')))
-  without.push(...Object.keys(SHIPPER_STEPS), 'searchByLevel')
+if (!existsSync(path.join(root, 'node/ingest'))) without.push(...Object.keys(SHIPPER_STEPS))
+if (!existsSync(path.join(root, 'client/contract/query.mjs')))
+  without.push(...Object.keys(QUERY_STEPS))
 const setting = {
   checkout: await bundled(root),
   patienceMs: 1_000 * patience,

@@ -1,5 +1,6 @@
 // The filters of a search according to the docs, as a plain scan of parsed payloads.
 
+import { plainHolds, readEvent } from '../plain-query.ts'
 import { type Event, matches } from './model.ts'
 
 export interface Filters {
@@ -10,8 +11,8 @@ export interface Filters {
   readonly contains: readonly string[]
   /** Each is PATH:VALUE. */
   readonly where: readonly string[]
-  /** What `q` asks for. */
-  readonly levels?: readonly string[]
+  /** What `q` asks for, as plain-query.ts draws it. */
+  readonly query?: object | undefined
 }
 
 /** A number, `true`, `false` or `null`, as it was written. */
@@ -27,6 +28,8 @@ class Literal {
 export const timeOf = ({ timestamp }: Event): number =>
   timestamp === undefined ? Infinity : Date.parse(timestamp)
 
+export const plainEvent = (event: Event) => readEvent(event, event.written ?? event.payload)
+
 export function passes(event: Event, filters: Filters): boolean {
   const { topic, source, since, until, contains, where } = filters
   if (!matches(topic, event.topic)) return false
@@ -34,9 +37,7 @@ export function passes(event: Event, filters: Filters): boolean {
   if (since !== undefined && timeOf(event) < Date.parse(since)) return false
   if (until !== undefined && timeOf(event) >= Date.parse(until)) return false
   const payload = JSON.parse(event.written ?? event.payload, keepLiterals as () => unknown)
-  // Steps write a level in no other place, and by no other name.
-  const level = (payload.severity ?? payload.level)?.toLowerCase()
-  if (filters.levels?.includes(level) === false) return false
+  if (filters.query && !plainHolds(filters.query, plainEvent(event))) return false
   const texts = textsIn(payload).map(lowerAscii)
   return (
     contains.every((wanted) => texts.some((text) => text.includes(lowerAscii(wanted)))) &&

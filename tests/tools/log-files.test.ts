@@ -158,3 +158,63 @@ test(`a file is written and rotated while its follower is killed ${KILLS} times:
   expect(rotations).toBeGreaterThan(5)
   expect(events.length).toBeLessThan(written.length / 2)
 }, 600_000)
+
+test('search asks by a query, shows context, tries pasted text again, and says why it finds nothing', async () => {
+  const lines = [
+    'start',
+    'pool is full',
+    'connect to db1:5432 refused',
+    'retry',
+    'failed',
+    'calm',
+    'idle',
+    'failed',
+  ]
+  const events = lines.flatMap((line, i) =>
+    ['web-1', 'web-2'].map((source) => ({
+      ...{
+        topic: 'incident',
+        event_id: `${source}-${i}`,
+        source,
+        timestamp: `2026-03-04T10:00:0${i}Z`,
+      },
+      payload:
+        source === 'web-1'
+          ? { line, level: /refused|failed/.test(line) ? 'error' : 'info' }
+          : { status: 200 },
+    })),
+  )
+  for (const event of events.reverse()) await sekali.publish(event)
+  const search = (...parameters) => run('search', '--topic', 'incident', ...parameters)
+  const short = ({ out }) => out.replaceAll(/\S+Z {2}incident {2}web-1 {2}/g, '').split('\n')
+
+  expect(short(await search('--query', 'level:error', '-C', '1'))).toEqual([
+    ...['failed', '  idle', '--', '  calm', 'failed', '  retry'],
+    ...['connect to db1:5432 refused', '  pool is full', ''],
+  ])
+  const negated = await search(
+    '--query',
+    '-host:web-2 -level:info',
+    '--sort',
+    'time',
+    '--limit',
+    '2',
+  )
+  expect(short(negated)).toEqual(['failed', 'failed', ''])
+  expect(await search('--query', 'to db1:5432')).toMatchObject({
+    ...{ code: 0, out: expect.stringContaining('refused') },
+    err: '--query matches no event; these have it as plain text\n',
+  })
+  expect(await search('--query', 'staus:200')).toMatchObject({
+    ...{ code: 1, out: '' },
+    err: expect.stringContaining('No event has the field staus. The nearest is status.'),
+  })
+  expect(await search('--query', 'level:error -failed -refused')).toMatchObject({
+    code: 1,
+    out: '',
+  })
+  expect(await search('--query', '(failed')).toMatchObject({
+    ...{ code: 2, out: '' },
+    err: expect.stringContaining('has a ( that is not closed, at character 1'),
+  })
+})

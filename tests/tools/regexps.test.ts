@@ -10,7 +10,7 @@ import { expect, test } from 'vitest'
 
 const ROOT = path.join(import.meta.dirname, '../..')
 /** Its expression is made of a query: at most 48 literal bytes, without a quantifier. */
-const BUILT_FROM_INPUT = 'node/machine/search/text-filter.ts'
+const BUILT_FROM_INPUT = 'node/machine/search/needle.ts'
 
 /** Each literal, and each `new RegExp` with the constants of its file filled in. */
 function expressionsIn(file) {

@@ -1,4 +1,4 @@
-// The filters that events(), follow() and histogram() share, and their form as query parameters.
+// The filters that events(), follow(), histogram() and fields() share, and their form as query parameters.
 
 import { isObject } from '../../contract/is-object.ts'
 import { SekaliError } from '../../errors.ts'
@@ -24,7 +24,7 @@ export interface Filters {
    * dot steps into an object, and also matches a key with dots.
    */
   readonly where?: Readonly<Record<string, FieldValue>> | readonly string[]
-  /** The level or the host of a log record, however its sender spells them: `level:>=warn host:web-1`. */
+  /** A query, such as `level:>=warn -path:/health* (timeout OR ms:>=500)`. */
   readonly q?: string
 }
 

@@ -14,6 +14,7 @@ import { lossReporter } from '../base/forgotten.ts'
 import { checked } from '../base/options.ts'
 import type { Connection, Query } from '../call/connection.ts'
 import {
+  EVENTS_BY_TIME_OPTIONS,
   EVENTS_OPTIONS,
   type EventsQuery,
   READ_OPTIONS,
@@ -31,13 +32,14 @@ export async function* eventsPages(
   connection: Connection,
   given: EventsQuery,
 ): AsyncGenerator<EventsPage, void, undefined> {
-  const options = checked('events()', given, EVENTS_OPTIONS)
-  const { topic, order, pageSize: limit = PAGE_LIMIT_MAX } = options
+  const rules = given.sort === 'time' ? EVENTS_BY_TIME_OPTIONS : EVENTS_OPTIONS
+  const options = checked('events()', given, rules)
+  const { topic, order, sort, pageSize: limit = PAGE_LIMIT_MAX } = options
   const filters = filterQuery(options)
   const reportLoss = lossReporter(options.onForgotten)
   let after: string | number | null | undefined = options.after
   do {
-    const wanted = read(connection, { ...filters, after, limit, order }, options)
+    const wanted = read(connection, { ...filters, after, limit, order, sort }, options)
     const page: EventsPage = await connection
       .ask('GET /events', eventsPageSchema, wanted)
       .catch(explainUnknownFilter)

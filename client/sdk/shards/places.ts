@@ -1,4 +1,7 @@
 // Where a reader of several shards is: the position in each of them, as a text such as `0:71,1:9`.
+// With `sort: 'time'`, it has their cursors in place of the positions.
+
+import { TIME_CURSOR } from '../../contract/time-cursor.mjs'
 
 const PLACES = /^\d{1,2}:\d{1,16}(,\d{1,2}:\d{1,16})*$/
 
@@ -30,6 +33,20 @@ export function positionsAfter(
   return shards.map(() => Number(after))
 }
 
-export function placeText(positions: ReadonlyMap<number, number>): string {
+/** Likewise for `sort: 'time'`. */
+export function cursorsAfter(
+  after: number | string,
+  shards: readonly number[],
+): (string | undefined)[] {
+  const text = String(after)
+  if (shards.length === 1 && TIME_CURSOR.test(text)) return [text]
+  const parts = text.split(',').map((part) => part.split(':'))
+  if (!parts.every(([, cursor = '']) => TIME_CURSOR.test(cursor))) {
+    throw new RangeError(`after must be \`next\` of a page with sort: 'time', not "${text}"`)
+  }
+  return shards.map((shard) => parts.find(([number]) => number === String(shard))?.[1])
+}
+
+export function placeText(positions: ReadonlyMap<number, number | string>): string {
   return Array.from(positions, ([shard, position]) => `${shard}:${position}`).join()
 }

@@ -3,22 +3,20 @@
 import { PAGE_LIMIT_MAX } from '../../contract/limits.ts'
 import type { EventsPage } from '../../contract/read.ts'
 import { type OnForgotten, warnOfLoss } from '../base/forgotten.ts'
+import type { Connection } from '../call/connection.ts'
 import { persistently } from '../call/persistently.ts'
 import type { Span } from '../call/span.ts'
 import type {
-  EventCounts,
   EventsQuery,
   FollowedEvent,
-  HistogramQuery,
   ReadOptions,
   SeenId,
   TopicSummary,
 } from '../client-options.ts'
 import type { FollowQuery } from '../read/follow.ts'
-import { added, histogramOf } from '../read/histogram.ts'
 import { merged } from './merge.ts'
-import { newestFirst } from './newest-first.ts'
-import { placeText, positionsAfter } from './places.ts'
+import { byTime, mergedPages, NEWEST_FIRST } from './merged-pages.ts'
+import { cursorsAfter, placeText, positionsAfter } from './places.ts'
 import type { OneShard, ShardList } from './shard-list.ts'
 
 /** The events of one shard are in their order. There is no order between shards. */
@@ -70,26 +68,28 @@ async function lastOf(
   return connection.caller.position
 }
 
-/** One shard after the other, or with `desc` all at once, newest first. `next` of a page is a place, as in follow(). */
+/** One shard after the other, or all at once by time or newest first. `next` of a page is a place, as in follow(). */
 export async function* pagesOfShards(
   shards: ShardList,
   { after, ...query }: EventsQuery,
 ): AsyncGenerator<EventsPage, void, undefined> {
   const numbers = await shardsOf(shards, query.topic)
-  const from = after === undefined ? [] : positionsAfter(after, numbers)
+  const isByTime = query.sort === 'time'
+  const from = after === undefined ? [] : (isByTime ? cursorsAfter : positionsAfter)(after, numbers)
   const pagesOf = (i: number) => {
     const [shard, start] = [numbers[i]!, from[i]]
     const own = { ...query, ...inShard(query, shard), ...(start !== undefined && { after: start }) }
     return shards.all[shard]!.client.eventsPages(own)
   }
-  if (query.order === 'desc') {
+  if (isByTime || query.order === 'desc') {
     const all = numbers.map((shard, i) => ({ shard, after: from[i], pages: pagesOf(i) }))
-    return yield* newestFirst(all, Number(query.pageSize ?? PAGE_LIMIT_MAX))
+    const order = isByTime ? byTime(query.order ?? 'asc') : NEWEST_FIRST
+    return yield* mergedPages(all, order, Number(query.pageSize ?? PAGE_LIMIT_MAX))
   }
   // The place of each page also has the shards that are still to be read.
   const positions = new Map<number, number>()
   for (const [i, start] of from.entries())
-    if (start !== undefined) positions.set(numbers[i]!, start)
+    if (start !== undefined) positions.set(numbers[i]!, Number(start))
   for (const [i, shard] of numbers.entries()) {
     for await (const page of pagesOf(i)) {
       const reached = page.next ?? page.events.at(-1)?.position
@@ -106,18 +106,11 @@ export async function* pagesOfShards(
   }
 }
 
-/** If one shard fails, the others stop searching. */
-export async function histogramOfShards(
+export async function connectionsFor(
   shards: ShardList,
-  query: HistogramQuery,
-): Promise<EventCounts> {
-  const numbers = await shardsOf(shards, query.topic)
-  const ending = new AbortController()
-  const signal = AbortSignal.any([ending.signal, ...(query.signal ? [query.signal] : [])])
-  const parts = numbers.map((shard) =>
-    histogramOf(shards.all[shard]!.connection, { ...query, signal }),
-  )
-  return (await Promise.all(parts).finally(() => ending.abort())).reduce(added)
+  topic: string | undefined,
+): Promise<Connection[]> {
+  return (await shardsOf(shards, topic)).map((shard) => shards.all[shard]!.connection)
 }
 
 export async function seenInShards(

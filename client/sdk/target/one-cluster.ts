@@ -5,7 +5,6 @@ import type { Connection } from '../call/connection.ts'
 import { LockKeeper } from '../locks/locks.ts'
 import { Sender } from '../publish/sender.ts'
 import { followEvents } from '../read/follow.ts'
-import { histogramOf } from '../read/histogram.ts'
 import { eventsPages, getEvent, seenIds, topicSummaries } from '../read/reads.ts'
 import { Retention } from '../retention/retention.ts'
 import { Worker } from '../work/work.ts'
@@ -29,7 +28,7 @@ export function oneCluster(connection: Connection, makeId: () => string): Target
     get: (id, options) => getEvent(connection, id, options),
     eventsPages: (query) => eventsPages(connection, query),
     follow: (query) => followEvents(connection, query),
-    histogram: (query) => histogramOf(connection, query),
+    connectionsFor: async () => [connection],
     topics: (options) => topicSummaries(connection, options),
     inspect: (path, schema, options, node) =>
       connection.ask(`GET ${path}`, schema, { node, span: connection.span(options) }),

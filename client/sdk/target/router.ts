@@ -2,8 +2,8 @@
 
 import type { Connection } from '../call/connection.ts'
 import {
+  connectionsFor,
   followShards,
-  histogramOfShards,
   pagesOfShards,
   seenInShards,
   topicsOfShards,
@@ -37,7 +37,7 @@ export function router(
       shards.at(topic, (client) => client.get(topic, event_id, options)),
     eventsPages: (query) => pagesOfShards(shards, query),
     follow: (query) => followShards(shards, query, span(query.signal)),
-    histogram: (query) => histogramOfShards(shards, query),
+    connectionsFor: (topic) => connectionsFor(shards, topic),
     topics: (options) => topicsOfShards(shards, options),
     inspect: () => {
       throw new TypeError('each shard has its own answer: ask sekali.shards[0]')

@@ -4,12 +4,10 @@ import type { StoredEvent } from '../../contract/event.ts'
 import type { EventsPage } from '../../contract/read.ts'
 import type { PayloadJson } from '../base/payload.ts'
 import type { CacheCalls, CacheOptions } from '../cache/cache.ts'
-import type { CallOptions, Schema } from '../call/connection.ts'
+import type { CallOptions, Connection, Schema } from '../call/connection.ts'
 import type {
-  EventCounts,
   EventsQuery,
   FollowedEvent,
-  HistogramQuery,
   ReadOptions,
   SeenId,
   TopicSummary,
@@ -44,7 +42,8 @@ export interface Target {
   get(id: EventId, options: ReadOptions): Promise<StoredEvent | null>
   eventsPages(query: EventsQuery): AsyncGenerator<EventsPage, void, undefined>
   follow(query: FollowQuery): AsyncGenerator<FollowedEvent, void, undefined>
-  histogram(query: HistogramQuery): Promise<EventCounts>
+  /** One for each shard that can have this topic or pattern. */
+  connectionsFor(topic: string | undefined): Promise<readonly Connection[]>
   topics(options: ReadOptions): AsyncGenerator<TopicSummary, void, undefined>
   /** A GET about the cluster itself. */
   inspect<Value>(

@@ -1,10 +1,11 @@
-// Measures how long it takes to find log events at the leader: six queries until their last page,
+// Measures how long it takes to find log events at the leader: queries until their last page,
 // and new streams and consumer groups until their first event. Each figure is the median of RUNS,
 // and each result is compared with the positions that were acknowledged.
 
 import type { PublishAnswer } from '../../../client/contract/publish.ts'
 import { type ConsumeAnswer, type GroupSettings, TAKE_MAX } from '../../../client/contract/queue.ts'
 import type { EventsPage } from '../../../client/contract/read.ts'
+import type { Fields } from '../../../client/contract/search.ts'
 import { type FollowQuery, Sekali } from '../../../client/index.ts'
 import { failureText } from '../../../client/sdk/platform/transport.ts'
 import { spreadOf } from '../../chaos/meter.ts'
@@ -109,8 +110,32 @@ function queries(node: NodeClient, events: LogEvents, size: number): Record<stri
     'a rare pattern': query(`topic=${RARE_TOPICS}`, isRare),
     'a rare source': query('source=host-rare', isRare),
     'a rare value of a field': query('where=level:error', isRare),
+    'a rare level': query('q=level:error', isRare),
+    'one of two rare fields': query(
+      `q="level":error+OR+trace_id:${traceIdOf(traced)}`,
+      (number) => isRare(number) || number === traced,
+    ),
+    'the newest 100 by time': newest(node, events.positionsOfNewest(100)),
+    'the fields of an hour': fields(node, Math.max(0, size - 60 * EVENTS_A_MINUTE), size),
     'text anywhere': query(`contains=${traceIdOf(traced)}`, (number) => number === traced),
   }
+}
+
+function newest(node: NodeClient, expected: readonly number[]): Probe {
+  const run = async () => {
+    const page = await ask<EventsPage>(node, 'GET', '/events?sort=time&order=desc&limit=100')
+    return page.events.map(({ position }) => position)
+  }
+  return { run, expected }
+}
+
+/** The count is an estimate, so the probe asks only whether it is about right. */
+function fields(node: NodeClient, from: number, size: number): Probe {
+  const run = async () => {
+    const { matches, next } = await ask<Fields>(node, 'GET', `/fields?since=${timestampOf(from)}`)
+    return [next === null ? Math.round(matches / (size - from)) : 0]
+  }
+  return { run, expected: [1] }
 }
 
 async function allPages(node: NodeClient, filters: string): Promise<number[]> {
@@ -207,7 +232,7 @@ async function medianMs(bench: Bench, name: string, probe: Probe): Promise<numbe
     }
     return spreadOf(timesMs)!.median
   } catch (error) {
-    const isLacking = (error as { status?: number }).status === 400 && options.opponent
+    const isLacking = [400, 404].includes((error as { status: number }).status) && options.opponent
     if (!isLacking) faults.push(`${name}: ${failureText(error)}`)
     return null
   }

@@ -14,8 +14,8 @@ import { SEARCH_HOLDS_BYTES_MAX, type Search, type SearchReader, STEP_EVENTS } f
 
 /** Each takes about ten characters of a URL. */
 export const CURSOR_POSITIONS_MAX = 200
-/** A page by time has at most this much, or one event. Twice as much may wait to be sorted. */
-const TIME_PAGE_BYTES_MAX = SEARCH_HOLDS_BYTES_MAX / 2
+/** A page has at most this much, or one event. It is less than a search may hold, so that the scan goes on. */
+const TIME_PAGE_BYTES_MAX = 1024 * 1024
 const STEP_GROWTH = 4
 const NOTHING = new Uint8Array(0)
 

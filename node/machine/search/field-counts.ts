@@ -20,8 +20,8 @@ import { levelAndHostAt } from './record-bytes.ts'
 /** A longer name is not listed. A longer value counts for its field, but is not listed. */
 const FIELD_TEXT_BYTES_MAX = 256
 /** Payloads that have ids as their keys would otherwise fill the memory. */
-const NAMES_MAX = 10_000
-const VALUES_MAX = 50_000
+const COUNTED_NAMES_MAX = 10_000
+const COUNTED_VALUES_MAX = 50_000
 
 /** How many events have it, and the last of them, so that none counts twice. */
 interface Tally {
@@ -102,7 +102,7 @@ export class FieldCounts {
   #count(name: string, value: string | null): void {
     let field = this.#fields.get(name)
     if (field === undefined) {
-      if (!this.#hasRoom(this.#fields.size < NAMES_MAX)) return
+      if (!this.#hasRoom(this.#fields.size < COUNTED_NAMES_MAX)) return
       field = { count: 0, event: 0, values: new Map() }
       this.#fields.set(name, field)
     }
@@ -110,7 +110,7 @@ export class FieldCounts {
     if (value === null) return
     const tally = field.values.get(value)
     if (tally !== undefined) this.#raise(tally)
-    else if (this.#hasRoom(this.#values++ < VALUES_MAX)) {
+    else if (this.#hasRoom(this.#values++ < COUNTED_VALUES_MAX)) {
       field.values.set(value, { count: 1, event: this.#event })
     }
   }

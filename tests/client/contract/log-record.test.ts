@@ -3,7 +3,6 @@
 import { expect, test } from 'vitest'
 import { hostOf, levelOf, messageOf } from '../../../client/contract/log-record.mjs'
 import { levelInText, logfmtFields } from '../../../client/contract/log-text.ts'
-import { parseQuery } from '../../../client/contract/query.ts'
 
 test.each([
   [{ severity: '50', severity_number: 17 }, 'error'],
@@ -72,16 +71,4 @@ test('a line is logfmt only if it is nothing else', () => {
   ])
   for (const line of ['a=1', 'a=1 b=2 and more', 'a=1 b="open'])
     expect(logfmtFields(line)).toBeNull()
-})
-
-test.each([
-  ['level:ERR', [{ levels: ['error'] }]],
-  [' level:>=warn  host:"web 1"', [{ levels: ['warn', 'error', 'fatal'] }, { host: 'web 1' }]],
-  ['level:<info', [{ levels: ['trace', 'debug'] }]],
-  ['level:error timeout', expect.stringMatching(/host:NAME at character 13$/)],
-  ['level:loud', expect.stringMatching(/one of the levels .* at character 1$/)],
-  ['', expect.stringMatching(/^needs level:error/)],
-  ['host:a '.repeat(17), 'has more than 16 terms'],
-])('the query %j', (text, terms) => {
-  expect({ terms: parseQuery(text) }).toMatchObject({ terms })
 })

@@ -4,8 +4,8 @@ import { expect, test } from 'vitest'
 import { parseCommand, UsageError } from '../../../cluster/cli/args.ts'
 import { filtersOf } from '../../../cluster/cli/filters.ts'
 import type { Screen } from '../../../cluster/cli/screen.ts'
-import { SearchProgress } from '../../../cluster/cli/search-progress.ts'
 import { COMMANDS } from '../../../cluster/commands.mjs'
+import { SearchProgress } from '../../../cluster/search/progress.ts'
 
 const NOW_MS = Date.parse('2026-03-04T10:00:00Z')
 const filters = (...words: string[]) => filtersOf(parseCommand(COMMANDS.search, words)!, NOW_MS)

@@ -4,6 +4,7 @@ import fc from 'fast-check'
 import type { StoredEvent } from '../../../client/contract/event.ts'
 import type { ConsumeAnswer } from '../../../client/contract/queue.ts'
 import type { EventsQuery } from '../../../client/sdk/client-options.ts'
+import { queryText } from '../../plain-query.ts'
 import { eventsAt, healthy, seen, soon } from '../checks.ts'
 import { type Draft, described, type Event, type Model, must, type Shard } from '../model.ts'
 import { type Filters, passes, timeOf } from '../scan.ts'
@@ -31,23 +32,19 @@ const SAMPLES = [
   { json: '"caf\\u00e9":"\\ud83d\\ude00"', contains: ['CAFé', 'CAFÉ'], where: ['café:😀'] },
   { json: '"café":"😀","e":""', contains: ['😀', 'é":"'], where: ['café:😀', 'e:'] },
   { json: '"list":["Needle",{"k":1}]', contains: ['needle', 'e",{'], where: ['k:1'] },
+  { json: '"data":{"ms":[7,"900"],"hostname":"web-1"}', contains: ['web'], where: ['ms:7'] },
+  { json: '"severity":"WARNING","msg":"Ошибка"', contains: ['Ошибка'], where: ['level:warn'] },
   { json: '"note":"\\"level\\":\\"error\\""', contains: ['level":'], where: ['level:error'] },
 ]
 
-const LEVELS = {
-  'level:error': ['error'],
-  'level:>=warn': ['warn', 'error'],
-  'level:<error': ['warn'],
-}
-
 const sometimes = <Value>(value: fc.Arbitrary<Value>) => fc.oneof(fc.constant(undefined), value)
-const time = fc.nat(24).map((step) => at(10 * step))
+export const time = fc.nat(24).map((step) => at(10 * step))
 const some = (texts: readonly string[]) =>
   oneOf(0, 0, 0, 1, 1, 2).chain((count) =>
     fc.array(oneOf(...texts), { minLength: count, maxLength: count }),
   )
 
-const logs = fc.record({
+export const logs = fc.record({
   topics: fc.array(topic, { minLength: 1, maxLength: 3 }),
   count: oneOf(3, 20, 20, 90),
   hour: fc.nat(3),
@@ -110,11 +107,11 @@ async function send(node: Node, method: string, route: string, body?: string): P
   return text
 }
 
-const scan = (shard: Shard, filters: Filters): Event[] =>
+export const scan = (shard: Shard, filters: Filters): Event[] =>
   shard.readable(filters.topic).filter((event) => passes(event, filters))
 
 /** `read` is of one shard, in ascending order. A doomed event may be in it or not. */
-function mustEqualScan(read: readonly StoredEvent[], shard: Shard, filters: Filters): void {
+export function mustEqualScan(read: readonly StoredEvent[], shard: Shard, filters: Filters): void {
   const positions = new Set(read.map(({ position }) => position))
   const wanted = scan(shard, filters).filter(
     ({ content, position }) => content === 'kept' || positions.has(position),
@@ -128,15 +125,18 @@ function mustEqualScan(read: readonly StoredEvent[], shard: Shard, filters: Filt
   }
 }
 
+export const optionsOf = ({ query, ...others }: Filters) =>
+  ({ ...others, ...(query && { q: queryText(query) }) }) as EventsQuery
+
 const parametersOf = (filters: Filters): string[][] =>
   Object.entries(filters).flatMap(([name, value]) => [value ?? []].flat().map((one) => [name, one]))
 
-/** Newest first, by one call for each page, so that each `next` is tried as `after`. */
-async function readNewestFirst(query: EventsQuery, world: World): Promise<StoredEvent[]> {
+/** By one call for each page, so that each `next` is tried as `after`. By default newest first. */
+export async function readByPages(query: EventsQuery, world: World): Promise<StoredEvent[]> {
   const read: StoredEvent[] = []
   let after: string | null = null
   do {
-    const pages = world.sekali.eventsPages({ ...query, order: 'desc', ...(after && { after }) })
+    const pages = world.sekali.eventsPages({ order: 'desc', ...query, ...(after && { after }) })
     const page: { events: StoredEvent[]; next: string | null } = (await pages.next()).value!
     read.push(...page.events)
     after = page.next
@@ -161,7 +161,7 @@ async function firstMessages(node: Node, names: object, count: number, world: Wo
 }
 
 /** Without all its nodes, a shard may still have a log format that has no summaries. */
-async function waitForSummaries(model: Model, world: World): Promise<void> {
+export async function waitForSummaries(model: Model, world: World): Promise<void> {
   for (const [number, { trouble }] of model.shards.entries())
     for (const node of trouble === null ? world.nodes[number]! : [])
       await world.eventually('each block gets a summary', async () => {
@@ -171,9 +171,39 @@ async function waitForSummaries(model: Model, world: World): Promise<void> {
       })
 }
 
-const canLog = ({ logs }: { logs: Logs }, model: Model): boolean =>
+export const canLog = ({ logs }: { logs: Logs }, model: Model): boolean =>
   hasRoom(null, model) && model.serial + logs.count <= EVENTS_MAX
-const FRESH = { consistency: 'linearizable' } as const
+export const FRESH = { consistency: 'linearizable' } as const
+
+/** Gets the stored matches, and then those among new events. */
+export async function follow(filters: Filters, logs: Logs, model: Model, world: World) {
+  const stream = world.sekali.follow({ ...optionsOf(filters), onForgotten() {} })
+  const read = model.shards.map((): StoredEvent[] => [])
+  const catchUp = async () => {
+    for (const [number, shard] of model.shards.entries()) {
+      const last = scan(shard, filters).findLast(({ content }) => content === 'kept')
+      while ((read[number]!.at(-1)?.position ?? 0) < (last?.position ?? 0)) {
+        const event = await next(stream, world)
+        read[model.homes(event.topic)[0]!]!.push(event)
+      }
+    }
+  }
+  await catchUp()
+  await publishLogs(logs, model, world)
+  for (const shard of model.shards) shard.doom()
+  await catchUp()
+  await stream.return()
+  for (const [number, shard] of model.shards.entries()) {
+    // A stream may come from a node that has not yet applied an erasure.
+    const isGone = ({ position }: StoredEvent) =>
+      shard.state.events[position - 1]?.content === 'gone'
+    mustEqualScan(
+      read[number]!.filter((event) => !isGone(event)),
+      shard,
+      filters,
+    )
+  }
+}
 
 export const SAMPLE_STEPS: Kinds = {
   logs: kind({ logs }, ({ logs }, model, world) => publishLogs(logs, model, world), canLog),
@@ -198,7 +228,7 @@ export const SEARCH_STEPS: Kinds = {
       if (waits) await waitForSummaries(model, world)
       for (const filters of queries) {
         const query = { ...(filters as EventsQuery), ...FRESH, pageSize }
-        const read = (await readNewestFirst(query, world)).reverse()
+        const read = (await readByPages(query, world)).reverse()
         for (const [number, shard] of model.shards.entries()) {
           const own = read.filter(({ topic }) => model.homes(topic)[0] === number)
           mustEqualScan(own, shard, filters)
@@ -212,17 +242,6 @@ export const SEARCH_STEPS: Kinds = {
             mustEqualScan(found, shard, filters)
           }
         }
-      }
-    },
-  ),
-
-  searchByLevel: kind(
-    { topic: conditions.topic, q: oneOf(...Object.keys(LEVELS)) },
-    async ({ topic, q }, model, world) => {
-      const read = (await readNewestFirst({ topic, q, ...FRESH }, world)).reverse()
-      for (const [number, shard] of model.shards.entries()) {
-        const own = read.filter((event) => model.homes(event.topic)[0] === number)
-        mustEqualScan(own, shard, { topic, contains: [], where: [], levels: LEVELS[q] })
       }
     },
   ),
@@ -252,37 +271,9 @@ export const SEARCH_STEPS: Kinds = {
     },
   ),
 
-  /** Gets the stored matches, and then those among new events. */
   followSince: kind(
     { ...conditions, since: time, logs },
-    async ({ logs, ...filters }, model, world) => {
-      const stream = world.sekali.follow({ ...(filters as EventsQuery), onForgotten() {} })
-      const read = model.shards.map((): StoredEvent[] => [])
-      const catchUp = async () => {
-        for (const [number, shard] of model.shards.entries()) {
-          const last = scan(shard, filters).findLast(({ content }) => content === 'kept')
-          while ((read[number]!.at(-1)?.position ?? 0) < (last?.position ?? 0)) {
-            const event = await next(stream, world)
-            read[model.homes(event.topic)[0]!]!.push(event)
-          }
-        }
-      }
-      await catchUp()
-      await publishLogs(logs, model, world)
-      for (const shard of model.shards) shard.doom()
-      await catchUp()
-      await stream.return()
-      for (const [number, shard] of model.shards.entries()) {
-        // A stream may come from a node that has not yet applied an erasure.
-        const isGone = ({ position }: StoredEvent) =>
-          shard.state.events[position - 1]?.content === 'gone'
-        mustEqualScan(
-          read[number]!.filter((event) => !isGone(event)),
-          shard,
-          filters,
-        )
-      }
-    },
+    ({ logs, ...filters }, model, world) => follow(filters, logs, model, world),
     canLog,
   ),
 

@@ -52,6 +52,7 @@ async function responsesOf({ node, tokens }) {
     `topic=shop.**&where=email:${one}`,
     `topic=shop.**&source=${one}`,
     `topic=shop.**&contains=${one}`,
+    `topic=shop.**&q=email:${one}+OR+host:${one}`,
     `topic=shop.${one}`,
     `topic=shop.${one}.**`,
   ])
@@ -60,7 +61,9 @@ async function responsesOf({ node, tokens }) {
     ...filters.flatMap((filter) => [
       ...['asc', 'desc'].map((order) => `/events?${filter}&order=${order}&limit=1`),
       `/events?${filter}&since=2026-01-01T00:00:02Z&limit=1`,
-      `/histogram?${filter}&${RANGE}`,
+      ...['asc', 'desc'].map((order) => `/events?${filter}&sort=time&order=${order}&limit=1`),
+      `/histogram?${filter}&${RANGE}&by=level`,
+      `/fields?${filter}`,
     ]),
   ].filter((path) => !/^\/(openapi|docs|problems)/.test(path))
   const posts = [

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import type { StoredEvent } from '../../../../client/contract/event.ts'
 import type { EventsPage } from '../../../../client/contract/read.ts'
 import type { HttpAnswer } from '../../../../client/sdk/platform/transport.ts'
-import { newestFirst } from '../../../../client/sdk/shards/newest-first.ts'
+import { mergedPages, NEWEST_FIRST } from '../../../../client/sdk/shards/merged-pages.ts'
 import { positionsAfter } from '../../../../client/sdk/shards/places.ts'
 import fc from '../../../properties.ts'
 import { A, B, json, World } from '../world.ts'
@@ -120,7 +120,7 @@ test('shards are merged newest first, and each page can be resumed without a gap
       const open = (place?: string) => {
         const from = place === undefined ? [] : positionsAfter(place, [...all.keys()])
         const shards = all.map((_, i) => ({ shard: i, after: from[i], pages: pagesOf(i, from[i]) }))
-        return newestFirst(shards, pageSize)
+        return mergedPages(shards, NEWEST_FIRST, pageSize)
       }
 
       const read: StoredEvent[] = []

@@ -16,7 +16,7 @@ test('a long path does not read a payload again for each level', () => {
         return typeof found === 'function' ? found.bind(bytes) : found
       },
     })
-    const filter = new FieldFilter(`${'a.'.repeat(depth)}v:${value}`)
+    const filter = new FieldFilter(`${'a.'.repeat(depth)}v`, { is: '=', value: `${value}` }, 'wide')
     expect(filter.holds(counted, 0, payload.length)).toBe(value === 1)
     expect(reads).toBeLessThan(3 * payload.length)
   }

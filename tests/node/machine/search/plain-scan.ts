@@ -7,6 +7,7 @@ import type { Filters } from '../../../../node/machine/events/types.ts'
 import { Blocks, blockIn, summaryKeys } from '../../../../node/machine/search/blocks.ts'
 import { SummaryBuilder } from '../../../../node/machine/search/summary.ts'
 import { TopicPattern } from '../../../../node/util/topic-pattern.ts'
+import { plainHolds, readEvent } from '../../../plain-query.ts'
 
 class Literal {
   readonly text: string
@@ -47,16 +48,23 @@ export function plainEvent(json: Uint8Array) {
     keepLiterals as never,
   )
   const [texts, fields] = [textsOf(payload).map(lower), fieldsOf(payload)]
-  return { ...event, position: Number(position.text), texts, fields }
+  const raw = JSON.stringify(payload, (_, value) =>
+    value instanceof Literal ? JSON.rawJSON(value.text) : value,
+  )
+  return { ...event, position: Number(position.text), texts, fields, read: readEvent(event, raw) }
 }
 
-export function plainMatch(event: ReturnType<typeof plainEvent>, filters: Filters): boolean {
+export function plainMatch(
+  event: ReturnType<typeof plainEvent>,
+  filters: Filters & { q?: object },
+): boolean {
   const { topic = '**', source = event.source, contains = [], where = [] } = filters
   const { sinceMs = -Infinity, untilMs = Infinity } = filters
   const atMs = Date.parse(event.timestamp)
   return (
     new TopicPattern(topic).matches(event.topic) &&
     source === event.source &&
+    (filters.q === undefined || plainHolds(filters.q, event.read)) &&
     sinceMs <= atMs &&
     atMs < untilMs &&
     contains.every((wanted) => event.texts.some((text) => text.includes(lower(wanted)))) &&

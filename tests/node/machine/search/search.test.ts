@@ -1,9 +1,15 @@
 // For any history and any query, a search returns what a plain scan returns.
 
 import { expect, test } from 'vitest'
+import { asPlainText, parseQuery } from '../../../../client/contract/query.mjs'
+import { readCursor } from '../../../../client/contract/time-cursor.mjs'
+import { FieldSample } from '../../../../node/events/search/field-sample.ts'
+import { TimePage } from '../../../../node/events/search/time-page.ts'
 import { readPublish } from '../../../../node/ingest/read-publish.ts'
 import { encodeCommand } from '../../../../node/machine/events/command.ts'
-import { Needle } from '../../../../node/machine/search/text-filter.ts'
+import { eventJson } from '../../../../node/machine/events/event-json.ts'
+import { Needle } from '../../../../node/machine/search/needle.ts'
+import { plainFields, queries as plainQueries, queryText } from '../../../plain-query.ts'
 import fc from '../../../properties.ts'
 import { ForgettingNode } from '../events/forgetting-node.ts'
 import { TERM } from '../events/logs.ts'
@@ -12,8 +18,10 @@ import { plainEvent, plainMatch, wrongSummaries } from './plain-scan.ts'
 const OPTIONS = { blockPositions: 4, purgeStepEvents: 32 }
 const LIMITS = { batchEventsMax: 100, eventBytesMax: 100_000, bodyBytesMax: 1_000_000 }
 const TOPICS = ['a', 'a.b', 'a/c', '/a/b', 'x.b', 'é.b']
-const KEYS = ['k', 'K', 'n', 'k.n', 'n.', '', 'é', 'q"']
+const KEYS = ['k', 'K', 'n', 'k.n', 'n.', '', 'é', 'q"', 'data', 'level', 'host']
 const TEXTS = [
+  'warn',
+  'ERROR',
   '',
   'Ab',
   'ab/c',
@@ -122,10 +130,26 @@ const query = fc.record({
   untilMs: optional(second),
   contains: optional(fc.array(part, { minLength: 1, maxLength: 2 })),
   where: optional(fc.array(where, { minLength: 1, maxLength: 1 })),
+  q: fc.constant(undefined),
+  sort: fc.constantFrom('position', 'time'),
   order: fc.constantFrom('asc', 'desc'),
   limit: fc.integer({ min: 1, max: 30 }),
   scanMax: fc.integer({ min: 1, max: 40 }),
 })
+
+const q = plainQueries({
+  texts: [...TEXTS, ...LITERALS, 'é😀', 'É', 'aB', 'k'],
+  paths: [...KEYS, 'k.k', 'data.k', 'n.k'],
+  values: [...TEXTS, ...LITERALS, 'a'],
+  names: [...TOPICS, 's', 'Ab', 'é', ''],
+})
+const languageQuery = fc.tuple(query, q).map(([others, q]) => ({
+  ...others,
+  q,
+  source: undefined,
+  contains: undefined,
+  where: undefined,
+}))
 
 /** Two replicas. The second lags, and catches up by a snapshot when it takes over. */
 class History {
@@ -200,18 +224,62 @@ class History {
   }
 }
 
-async function search({ machine }: ForgettingNode, query): Promise<number[]> {
+const positionsOf = (events): number[] => events.map((json) => JSON.parse(String(json)).position)
+
+/** Steps are as short as the query says. */
+function readerOf({ machine }: ForgettingNode, { scanMax }) {
+  return {
+    lastPosition: machine.stats().lastPosition,
+    turns: { run: async (work) => work() },
+    page: (query) => machine.page({ ...query, scanMax }),
+    at: (positions, render) => machine.at(positions, render),
+    timesIn: (from, to) => machine.timesIn(from, to),
+  }
+}
+
+const filtersOf = (query) => ({ ...query, query: query.q && parseQuery(queryText(query.q)) })
+
+async function search(node: ForgettingNode, query): Promise<number[]> {
   const found: number[] = []
-  for (let after: number | null | undefined; after !== null; ) {
-    const page = await machine.page({ ...query, after })
-    found.push(...page.events.map((json) => JSON.parse(String(json)).position))
+  for (let after: number | string | null | undefined; after !== null; ) {
+    const wanted = { ...filtersOf(query), ...(query.text && { query: parseQuery(query.text) }) }
+    const page =
+      query.sort === 'time'
+        ? await pageByTime(node, wanted, after)
+        : await node.machine.page({ ...wanted, after })
+    found.push(...positionsOf(page.events))
     after = page.next
   }
   return found
 }
 
+/** It runs out of time after a few steps, so that its cursor has to carry the scan. */
+async function pageByTime(node: ForgettingNode, query, after) {
+  const cursor = after === undefined ? { after: null } : readCursor(after)
+  const page = new TimePage(readerOf(node, query), { ...query, cursor, render: eventJson })
+  for (let steps = 0; steps <= query.limit % 3 && !page.isDone; steps++) await page.step()
+  return page.result()
+}
+
+async function fieldsOf(node: ForgettingNode, query) {
+  const sample = new FieldSample(readerOf(node, query), { ...filtersOf(query), limit: 100 })
+  while (!sample.isDone) await sample.step()
+  return sample.result()
+}
+
+function sorted(events, { sort, order }): number[] {
+  const ms = (event) => (sort === 'time' ? Date.parse(event.timestamp) : 0)
+  const positions = events.toSorted((one, other) => ms(one) - ms(other)).map((one) => one.position)
+  return order === 'desc' ? positions.reverse() : positions
+}
+
 /** Random queries seldom match, so each field of some stored event is asked for, too. */
 const queriesFor = (event) => [
+  ...event.read.listed.flatMap(([name, value]) => {
+    if (name === 'level') return { q: { level: value, is: '' } }
+    const isOwn = ['host', 'topic', 'source'].includes(name)
+    return { q: { [isOwn ? 'name' : 'path']: name, test: { is: '=', value } } }
+  }),
   ...event.fields.flatMap(([path, value]) =>
     path ? [{ where: [`${path}:${value.text ?? value}`] }] : [],
   ),
@@ -221,9 +289,9 @@ const queriesFor = (event) => [
 ]
 
 test('a search equals a plain scan, and a summary is that of what its block holds', async () => {
-  const seen = { matches: 0, summaries: 0 }
+  const seen = { matches: 0, byLanguage: 0, summaries: 0 }
   const steps = fc.array(step, { minLength: 8, maxLength: 30 })
-  const queries = fc.array(query, { minLength: 8, maxLength: 8 })
+  const queries = fc.array(fc.oneof(query, languageQuery), { minLength: 16, maxLength: 16 })
   const property = fc.asyncProperty(steps, queries, pick, async (steps, queries, pick) => {
     const history = new History()
     await history.open()
@@ -235,10 +303,19 @@ test('a search equals a plain scan, and a summary is that of what its block hold
         ...queries,
         ...sure.map((one) => ({ ...one, order: 'asc', limit: 99 })),
       ]) {
-        const expected = all.filter((one) => plainMatch(one, query)).map((one) => one.position)
-        if (query.order === 'desc') expected.reverse()
-        expect(await search(history.node, query), JSON.stringify(query)).toEqual(expected)
-        seen.matches += expected.length
+        const expected = all.filter((one) => plainMatch(one, query))
+        const name = `${JSON.stringify(query)} ${query.q ? queryText(query.q) : ''}`
+        expect(await search(history.node, query), name).toEqual(sorted(expected, query))
+        seen[query.q ? 'byLanguage' : 'matches'] += expected.length
+        if (query.sort !== 'time') continue
+        const fields = plainFields(expected.map(({ read }) => read))
+        expect(await fieldsOf(history.node, query), name).toMatchObject({
+          ...{ matches: expected.length, sampled: false, fields: fields.slice(0, 200) },
+        })
+      }
+      for (const json of (await history.node.machine.page({ limit: 3, order: 'desc' })).events) {
+        const pasted = { text: asPlainText(String(json)), limit: 999, order: 'asc' }
+        expect(await search(history.node, pasted), String(json)).toContain(positionsOf([json])[0])
       }
     }
     await check()
@@ -253,6 +330,7 @@ test('a search equals a plain scan, and a summary is that of what its block hold
   await fc.assert(property, { numRuns: Number(process.env.SEARCH_RUNS ?? 60) })
 
   expect(seen.matches).toBeGreaterThan(1_000)
+  expect(seen.byLanguage).toBeGreaterThan(1_000)
   expect(seen.summaries).toBeGreaterThan(200)
 }, 600_000)
 

@@ -1,7 +1,8 @@
 // Shows on a terminal how far a search has come. A search that ends at once shows nothing.
 
-import { grouped } from './format.ts'
-import type { Screen } from './screen.ts'
+import { readCursor, TIME_CURSOR } from '../../client/contract/time-cursor.mjs'
+import { grouped } from '../cli/format.ts'
+import type { Screen } from '../cli/screen.ts'
 
 const REFRESH_MS = 200
 
@@ -17,13 +18,16 @@ export class SearchProgress {
     if (screen.redraws) this.#timer = setInterval(() => screen.draw(`${this.text}\n`), REFRESH_MS)
   }
 
-  /** `next` of a page: a position, or a place such as `0:71,1:9`. */
+  /** `next` of a page: a position, a cursor by time, or a place such as `0:71,1:9`. */
   reached(next: string, found: number): void {
     this.#found = found
     for (const part of next.split(',')) {
-      const [position, shard = ''] = part.split(':').reverse()
-      const latest = Number(position)
-      this.#cursors.set(shard, { first: this.#cursors.get(shard)?.first ?? latest, latest })
+      const [after = '', shard = ''] = part.split(':').reverse()
+      const latest = TIME_CURSOR.test(after)
+        ? (readCursor(after)?.scan?.reached ?? 0)
+        : Number(after)
+      const first = Math.max(this.#cursors.get(shard)?.first ?? 0, latest)
+      this.#cursors.set(shard, { first, latest })
     }
   }
 

@@ -1,11 +1,13 @@
 // `contains` with long texts, which have a search of their own.
 
 import { expect, test } from 'vitest'
-import { containsAll, Needle } from '../../../../node/machine/search/text-filter.ts'
+import { Texts } from '../../../../node/machine/search/texts.ts'
 
 function contains(value: string, text: string): boolean {
   const payload = Buffer.from(JSON.stringify({ key: value }))
-  return containsAll(payload, 0, payload.length, [new Needle(text)])
+  const texts = new Texts({ withKeys: true, fold: 'ascii' })
+  texts.read(payload, 0, payload.length)
+  return texts.has(texts.wanted(text))
 }
 
 test('a long text that overlaps itself is found exactly where it occurs', () => {

@@ -1,0 +1,104 @@
+// Histograms and fields. A response covers only the positions that the node searched in its time, so the
+// result is the sum of all responses, and of all shards.
+
+import type { z } from 'zod'
+import { FIELD_VALUES_DEFAULT, FIELD_VALUES_MAX, FIELDS_MAX } from '../../contract/limits.ts'
+import { fieldsSchema, histogramSchema } from '../../contract/search.ts'
+import { SekaliError } from '../../errors.ts'
+import { explainUnknownFilter, filterQuery, needsUpgrade } from '../base/filters.ts'
+import type { Connection, Query } from '../call/connection.ts'
+import type { EventCounts, FieldCounts, FieldsQuery, HistogramQuery } from '../client-options.ts'
+import { read } from './reads.ts'
+
+export async function histogramOf(
+  connections: readonly Connection[],
+  query: HistogramQuery,
+): Promise<EventCounts> {
+  const own = { step: query.stepMs, by: query.by }
+  const parts = await responsesOf(connections, 'histogram', histogramSchema, query, own)
+  const { since, until, step_ms } = parts[0]!
+  const byLevel: EventCounts['by_level'] & object = {}
+  for (const [level, counts] of parts.flatMap(({ by_level = {} }) => Object.entries(by_level))) {
+    const key = level as keyof typeof byLevel
+    byLevel[key] = added(counts, byLevel[key])
+  }
+  const counts = parts.map((part) => part.counts).reduce(added)
+  return { since, until, step_ms, counts, ...(query.by && { by_level: byLevel }) }
+}
+
+const added = (one: readonly number[], other: readonly number[] = []): number[] =>
+  one.map((count, interval) => count + (other[interval] ?? 0))
+
+export async function fieldsOf(
+  connections: readonly Connection[],
+  query: FieldsQuery,
+): Promise<FieldCounts> {
+  // A value that is common in all parts together may be less so in each.
+  const own = { limit: FIELD_VALUES_MAX }
+  const parts = await responsesOf(connections, 'fields', fieldsSchema, query, own)
+  const all = parts.flatMap(({ fields }) => fields)
+  const isCut =
+    parts.some(({ fields }) => fields.length === FIELDS_MAX) ||
+    all.some(({ values }) => values.length === FIELD_VALUES_MAX && values.at(-1)!.count > 1)
+  return {
+    matches: parts.reduce((sum, { matches }) => sum + matches, 0),
+    sampled: parts.some(({ sampled }) => sampled) || (parts.length > 1 && isCut),
+    fields: commonest(all, ({ name }) => name, FIELDS_MAX).map(({ key: name, count, items }) => ({
+      name,
+      count,
+      values: commonest(
+        items.flatMap(({ values }) => values),
+        ({ value }) => value,
+        query.limit ?? FIELD_VALUES_DEFAULT,
+      ).map(({ key: value, count }) => ({ value, count })),
+    })),
+  }
+}
+
+function commonest<Item extends { readonly count: number }>(
+  all: readonly Item[],
+  keyOf: (item: Item) => string,
+  most: number,
+): { key: string; count: number; items: Item[] }[] {
+  const byKey = new Map<string, Item[]>()
+  for (const item of all) byKey.set(keyOf(item), [...(byKey.get(keyOf(item)) ?? []), item])
+  return [...byKey]
+    .map(([key, items]) => ({
+      key,
+      items,
+      count: items.reduce((sum, { count }) => sum + count, 0),
+    }))
+    .sort((one, other) => other.count - one.count || (one.key < other.key ? -1 : 1))
+    .slice(0, most)
+}
+
+/** If one shard fails, the others stop searching. */
+async function responsesOf<Schema extends z.ZodType<{ next: string | null }>>(
+  connections: readonly Connection[],
+  route: 'histogram' | 'fields',
+  schema: Schema,
+  query: FieldsQuery,
+  own: Query,
+): Promise<z.output<Schema>[]> {
+  const ending = new AbortController()
+  const signal = AbortSignal.any([ending.signal, ...(query.signal ? [query.signal] : [])])
+  const explain = (error: unknown): never => {
+    if (!(error instanceof SekaliError && error.status === 404)) explainUnknownFilter(error)
+    throw needsUpgrade(error, route === 'fields' ? 'counts of fields' : 'histograms')
+  }
+  const allOf = async (connection: Connection): Promise<z.output<Schema>[]> => {
+    const responses: z.output<Schema>[] = []
+    do {
+      const after = responses.at(-1)?.next
+      const wanted = read(
+        connection,
+        { ...filterQuery(query), ...own, after },
+        { ...query, signal },
+      )
+      responses.push(await connection.ask(`GET /${route}`, schema, wanted).catch(explain))
+      connection.caller.shardCheck.need(query.topic)
+    } while (responses.at(-1)!.next !== null)
+    return responses
+  }
+  return (await Promise.all(connections.map(allOf)).finally(() => ending.abort())).flat()
+}
