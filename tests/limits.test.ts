@@ -25,7 +25,7 @@ const FIXED: Readonly<Record<string, string>> = {
   'its parentheses and negations within each other': 'QUERY_DEPTH_MAX',
   'a page of `sort=time`': 'TIME_PAGE_BYTES_MAX',
   'intervals of a histogram': 'HISTOGRAM_INTERVALS_MAX',
-  'fields that `/fields` lists': 'FIELDS_MAX',
+  'fields that `/fields` lists': 'FIELDS_LISTED_MAX',
   'values of one field': 'FIELD_VALUES_MAX',
   'a name or value that it lists': 'FIELD_TEXT_BYTES_MAX',
   'events that it counts': 'SAMPLE_EVENTS_MAX',

@@ -2,7 +2,7 @@
 // result is the sum of all responses, and of all shards.
 
 import type { z } from 'zod'
-import { FIELD_VALUES_DEFAULT, FIELD_VALUES_MAX, FIELDS_MAX } from '../../contract/limits.ts'
+import { FIELD_VALUES_DEFAULT, FIELD_VALUES_MAX, FIELDS_LISTED_MAX } from '../../contract/limits.ts'
 import { fieldsSchema, histogramSchema } from '../../contract/search.ts'
 import { SekaliError } from '../../errors.ts'
 import { explainUnknownFilter, filterQuery, needsUpgrade } from '../base/filters.ts'
@@ -38,20 +38,22 @@ export async function fieldsOf(
   const parts = await responsesOf(connections, 'fields', fieldsSchema, query, own)
   const all = parts.flatMap(({ fields }) => fields)
   const isCut =
-    parts.some(({ fields }) => fields.length === FIELDS_MAX) ||
+    parts.some(({ fields }) => fields.length === FIELDS_LISTED_MAX) ||
     all.some(({ values }) => values.length === FIELD_VALUES_MAX && values.at(-1)!.count > 1)
   return {
     matches: parts.reduce((sum, { matches }) => sum + matches, 0),
     sampled: parts.some(({ sampled }) => sampled) || (parts.length > 1 && isCut),
-    fields: commonest(all, ({ name }) => name, FIELDS_MAX).map(({ key: name, count, items }) => ({
-      name,
-      count,
-      values: commonest(
-        items.flatMap(({ values }) => values),
-        ({ value }) => value,
-        query.limit ?? FIELD_VALUES_DEFAULT,
-      ).map(({ key: value, count }) => ({ value, count })),
-    })),
+    fields: commonest(all, ({ name }) => name, FIELDS_LISTED_MAX).map(
+      ({ key: name, count, items }) => ({
+        name,
+        count,
+        values: commonest(
+          items.flatMap(({ values }) => values),
+          ({ value }) => value,
+          query.limit ?? FIELD_VALUES_DEFAULT,
+        ).map(({ key: value, count }) => ({ value, count })),
+      }),
+    ),
   }
 }
 

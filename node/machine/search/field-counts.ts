@@ -1,6 +1,6 @@
 // Counts the fields of events and their values, by the names that a query has for them.
 
-import { FIELDS_MAX } from '../../../client/contract/limits.ts'
+import { FIELDS_LISTED_MAX } from '../../../client/contract/limits.ts'
 import type { Fields } from '../../../client/contract/search.ts'
 import type { EventCursor } from '../events/command.ts'
 import { PLACES } from './field-filter.ts'
@@ -53,7 +53,7 @@ export class FieldCounts {
   }
 
   commonest(valuesMax: number, weight: number): Fields['fields'] {
-    return first(this.#fields, FIELDS_MAX).map(([name, { count, values }]) => ({
+    return first(this.#fields, FIELDS_LISTED_MAX).map(([name, { count, values }]) => ({
       name,
       count: count * weight,
       values: first(values, valuesMax).map(([value, { count }]) => ({
