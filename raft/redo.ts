@@ -3,8 +3,8 @@
 // "Redo from the last checkpoint").
 
 import { termAt } from './core/log.ts'
-import type { Checkpoint, Entry, Index, Term } from './core/types.ts'
-import { configOf, namesOf, storeIn } from './core/voters.ts'
+import type { Checkpoint, Entry, Index, NodeId, Term } from './core/types.ts'
+import { configOf, namesOf, sameNames } from './core/voters.ts'
 import { readAll } from './log/read-run.ts'
 import {
   LastCopyError,
@@ -24,20 +24,23 @@ export interface Redone {
   readonly rebuilding: boolean
 }
 
-type Circumstances = Pick<ReplicaOptions<unknown>, 'onStateDamaged' | 'onLostEnd' | 'isRescue'>
+type Circumstances = Pick<
+  ReplicaOptions<unknown>,
+  'onStateDamaged' | 'onLostEnd' | 'isRescue' | 'hadData'
+> & { readonly config: { readonly id: NodeId } }
 
 export async function redo(
   log: LogStorage,
   stateMachine: StateMachine<unknown>,
   loaded: LoadedLog,
-  { onStateDamaged, onLostEnd, isRescue }: Circumstances = {},
+  { config, onStateDamaged, onLostEnd, isRescue }: Circumstances,
 ): Promise<Redone> {
   const lastIndex = lastIndexIn(loaded)
   const shown = stateMachine.shownApplied()
   const term = termIn(loaded, shown.index)
   const lostEnd = shown.index > lastIndex || (term !== null && term !== shown.term)
   const { checkpoint, entries } = loaded
-  const isAlone = isRescue || isOnlyVoter(loaded)
+  const isAlone = isRescue || isOnlyVoter(loaded, config.id)
   const lastCopy = (cause: unknown) => new LastCopyError(cause, namesOf(loaded.identity.pins))
   if (lostEnd && isRescue && lastIndex > 0) {
     await stateMachine.redoFrom(checkpoint).catch((error) => {
@@ -70,17 +73,13 @@ export async function redo(
 }
 
 /** Suspect at each start: otherwise, nodes that all lost their logs would found a new cluster. */
-export function hasLostLog(
-  loaded: LoadedLog,
-  { hadData }: { readonly hadData?: boolean },
-): boolean {
-  return hadData === true && !isOnlyVoter(loaded) && lastIndexIn(loaded) === 0
+export function hasLostLog(loaded: LoadedLog, { config, hadData }: Circumstances): boolean {
+  return hadData === true && !isOnlyVoter(loaded, config.id) && lastIndexIn(loaded) === 0
 }
 
-/** A node pins everybody but itself, so a single voter that has a pin is another node. */
-function isOnlyVoter({ identity, entries }: LoadedLog): boolean {
-  const { voters } = configOf(identity, entries)
-  return identity.member && voters.length === 1 && storeIn(identity.pins, voters[0]!) === null
+/** A node that has just joined may know only of a single founder, which is another node. */
+function isOnlyVoter({ identity, entries }: LoadedLog, self: NodeId): boolean {
+  return identity.member && sameNames(configOf(identity, entries).voters, [self])
 }
 
 function lastIndexIn({ entries, checkpoint, base }: LoadedLog): Index {

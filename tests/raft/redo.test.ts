@@ -8,6 +8,7 @@ import { redo } from '../../raft/redo.ts'
 import { SimLogDisk } from '../simulation/world/sim-log.ts'
 
 const MEMBERS = ['n1', 'n2', 'n3']
+const AS_N1 = { config: { id: 'n1' } }
 
 const entry = (index: number, term: number): Entry => ({
   index,
@@ -75,7 +76,7 @@ async function redone(writes: (readonly Entry[])[], shown: EntryId, lose = 0) {
   disk.loseWrites(lose)
   const log = disk.open('n1', MEMBERS)
   const store = storeThatShows(shown)
-  const found = await redo(log, store, await log.load())
+  const found = await redo(log, store, await log.load(), AS_N1)
   return { found, done: store.done }
 }
 
@@ -131,7 +132,7 @@ test('a store behind all that the log still holds shows nothing about its end', 
   const { log } = await logOf()
   const store = storeThatShows({ index: 4, term: 1 })
 
-  const found = await redo(log, store, trimmedLog(MEMBERS))
+  const found = await redo(log, store, trimmedLog(MEMBERS), AS_N1)
 
   expect(found).toMatchObject({ commit: 8, lostEnd: false, rebuilding: true })
   expect(store.done).toEqual(['empty'])
@@ -144,6 +145,15 @@ test.each([
   const { log } = await logOf()
   const store = storeThatShows(shown)
 
-  await expect(redo(log, store, trimmedLog(['n1']))).rejects.toThrow(LastCopyError)
+  await expect(redo(log, store, trimmedLog(['n1']), AS_N1)).rejects.toThrow(LastCopyError)
   expect(store.done).toEqual([])
+})
+
+test('a node that knows only a founder which has since left is not the only voter', async () => {
+  const { log } = await logOf()
+  const store = storeThatShows({ index: 10, term: 2 })
+
+  const found = await redo(log, store, trimmedLog(['n1']), { config: { id: 'n3' } })
+
+  expect(found).toMatchObject({ lostEnd: true, rebuilding: true })
 })

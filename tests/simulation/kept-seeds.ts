@@ -349,4 +349,12 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     story:
       'A node stood for election when it found damage in its store. It went on, although a node without its state must not lead.',
   },
+  {
+    seed: 8200173,
+    seconds: 60,
+    changesMembers: true,
+    story:
+      'A node came back empty to a cluster whose single founder had been removed, and was killed during its snapshot. It took ' +
+      'that founder for itself, and refused to start as the last copy.',
+  },
 ]

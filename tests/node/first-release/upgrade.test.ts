@@ -51,7 +51,7 @@ async function start(dataDir: string) {
   const log = openLog(dataDir)
   const machine = await openMachine(path.join(dataDir, 'state'))
   const loaded = await log.load()
-  const { entries, commit, rebuilding } = await redo(log, machine, loaded)
+  const { entries, commit, rebuilding } = await redo(log, machine, loaded, { config: { id: 'n1' } })
   if (!rebuilding) await machine.apply(entries)
   await machine.stored()
   await machine.stored()
