@@ -33,9 +33,15 @@ export const linesQuerySchema = logsQuerySchema.extend({
   ),
   message: field('The field that becomes `body`. By default `message`, `msg`, `log` and the like.'),
   id: field('A field that is unique in the topic. It becomes the id of the event.'),
-  zone: z.string().refine(isTimeZone, `it ${ZONE_FAULT}`).optional().meta({
-    description: 'The zone of times without an offset, such as Asia/Jakarta. By default UTC.',
-  }),
+  // In a query string, the + of an offset arrives as a space.
+  zone: z
+    .string()
+    .overwrite((zone) => zone.replace(/^ /, '+'))
+    .refine(isTimeZone, `it ${ZONE_FAULT}`)
+    .optional()
+    .meta({
+      description: 'The zone of times without an offset, such as Asia/Jakarta. By default UTC.',
+    }),
 })
 
 export const lokiPushSchema = z

@@ -28,6 +28,9 @@ const WHAT = 'a push for Loki'
 const SERVICE_LABELS = ['service_name', 'service', 'app', 'job']
 const SOURCE_LABELS = ['host', 'hostname', 'instance']
 const LABEL = /[{,] ?"?([^\s=,{}"]+)"?="([^"\\]*(?:\\.[^"\\]*)*)"(?=[,}])/y
+/** Go writes an empty map as null, and PHP and Lua as an empty array. */
+const NO_METADATA = /\s*(?:null|\[\s*\])/y
+const NO_TIME = /^(?:0|null)?$/
 const NO_SCOPE = emptyScope()
 
 /** Gathers the streams of one request. Their labels may come after their entries. */
@@ -179,23 +182,45 @@ function jsonStream(json: JsonReader, streams: Streams, decoding: Decoding): voi
 }
 
 /** `[time, line]`, and perhaps the metadata. */
-function jsonValue(json: JsonReader, { limits, times }: Decoding): LogRecord {
+function jsonValue(json: JsonReader, decoding: Decoding): LogRecord {
   if (!json.firstItem()) json.fail('a time and a line before this')
-  const timeNs = times.inField(json.scalar())
+  const time = json.scalar()
   if (!json.nextItem()) json.fail('a line before this')
   const line = json.string()
-  const metadata = json.nextItem() ? readObject(json, limits, FIELD_LEVEL) : undefined
-  if (metadata !== undefined && json.nextItem()) json.fail('only a time, a line and metadata')
-  return entryOf(timeNs, line, metadata, limits)
+  if (!json.nextItem()) return writtenEntry(time, line, undefined, decoding)
+  const metadata = json.take(NO_METADATA)
+    ? undefined
+    : readObject(json, decoding.limits, FIELD_LEVEL)
+  if (json.nextItem()) json.fail('only a time, a line and metadata')
+  return writtenEntry(time, line, metadata, decoding)
 }
 
-function jsonEntry(json: JsonReader, { limits, times }: Decoding): LogRecord {
-  let timeNs = 0n
+function jsonEntry(json: JsonReader, decoding: Decoding): LogRecord {
+  let time = ''
   let line: string | undefined
   for (let key = json.firstKey(); key !== null; key = json.nextKey()) {
-    if (key === 'ts' || key === 'timestamp') timeNs = times.inField(json.scalar())
+    if (key === 'ts' || key === 'timestamp') time = json.scalar()
     else if (key === 'line') line = json.string()
     else json.skip()
   }
-  return entryOf(timeNs, line ?? json.fail('"line" in the entry before this'), undefined, limits)
+  return writtenEntry(
+    time,
+    line ?? json.fail('"line" in the entry before this'),
+    undefined,
+    decoding,
+  )
+}
+
+/** A time that cannot be read stays as an attribute. A 400 would make the sender drop the whole batch. */
+function writtenEntry(
+  time: string,
+  line: string,
+  metadata: Attributes | undefined,
+  { limits, times }: Decoding,
+): LogRecord {
+  const timeNs = times.inField(time)
+  if (timeNs !== 0n || NO_TIME.test(time)) return entryOf(timeNs, line, metadata, limits)
+  const attributes = metadata ?? new Attributes()
+  limits.set(attributes, '"invalid_timestamp"', quoted(limits.fitting(time)))
+  return entryOf(0n, line, attributes, limits)
 }

@@ -94,6 +94,29 @@ describe.each(['snappy', 'json'] as const)('Loki in %s', (encoding) => {
   })
 })
 
+test('an entry of Loki keeps a time that cannot be read, and may have empty metadata of any form', async () => {
+  const { post, events } = await start()
+  const values = `[["yesterday","a"],["${TIME}","b", null],["${TIME}","c",[ ]],["0","d",{}]]`
+
+  const { status } = await post(LOKI_PATH, JSON_TYPE, `{"streams":[{"values":${values}}]}`)
+
+  expect(status).toBe(204)
+  expect((await events()).map(({ payload }) => [payload.body, payload.attributes])).toEqual([
+    ['a', { invalid_timestamp: 'yesterday' }],
+    ['b', {}],
+    ['c', {}],
+    ['d', {}],
+  ])
+})
+
+test('the plus of a zone needs no escape in a URL', async () => {
+  const { post, events } = await start()
+
+  await post('/v1/lines?zone=+07:00', 'text/plain', '2026-03-04 10:00:00 a')
+
+  expect((await events())[0].timestamp).toBe('2026-03-04T03:00:00.000Z')
+})
+
 const WINSTON =
   '8AHwTAqEAQoqe2xldmVsPSJpbmZvIixhcHA9ImNoZWNrb3V0Iixob3N0PSJ3ZWItMSJ9EioKCwjeiMPZBhCAtbdJEhtjYXJ0IHNhdmVkIHsiBUcEIjoJSAB9riwADApnCisRhhBlcnJvcnqHAAA4NocApCljYXJkIGRlY2xpbmVkIHsib3JkZXIiOjcsImxldmVsIjoiZXJyb3IifQ=='
 
