@@ -8,9 +8,9 @@ import { LEVELS, levelNamed } from './log-record.mjs'
 import { printedParts } from './printed-text.mjs'
 
 export const QUERY_LENGTH_MAX = 1_024
-export const QUERY_TERMS_MAX = 32
+const QUERY_TERMS_MAX = 32
 /** Parentheses and negations within each other. */
-export const QUERY_DEPTH_MAX = 8
+const QUERY_DEPTH_MAX = 8
 
 /**
  * @typedef {import('./log-record.mjs').Level} Level
@@ -30,7 +30,7 @@ export const QUERY_DEPTH_MAX = 8
  */
 
 /** Its message is the rest of a sentence about the query, and names the place. */
-export class QueryError extends Error {
+class QueryError extends Error {
   /**
    * @param {string} fault
    * @param {number} at an index in the text

@@ -5,7 +5,7 @@ import { foldCase, parseQuery, queryFault, termsOf } from '../../../client/contr
 /** @typedef {{ texts: readonly string[], names: readonly string[] }} Sought `texts` are case-folded */
 
 /** @type {Sought} */
-export const NOTHING = { texts: [], names: [] }
+const NOTHING = { texts: [], names: [] }
 
 const MARKS_MAX = 50
 /** Characters before a match that an excerpt keeps. */

@@ -1,3 +1,5 @@
+// The query language: what a text parses to, where a wrong one fails, and how printed text is found again.
+
 import { expect, test } from 'vitest'
 import { printedParts } from '../../../client/contract/printed-text.mjs'
 import {

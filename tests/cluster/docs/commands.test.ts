@@ -11,7 +11,7 @@ import { COMMANDS, helpText } from '../../../cluster/commands.mjs'
 import { leasePorts } from '../../../cluster/local/ports.ts'
 import { until } from '../follow-world.ts'
 import { isEndless, isShown, isStart, rewritten, run, SCRIPTS, scriptOf } from './doc-shell.ts'
-import { commandsOf, inlineCode, type Page, pages, parts, REASONS, ROOT } from './search/pages.ts'
+import { commandsOf, inlineCode, type Page, pages, parts, REASONS, ROOT } from './pages.ts'
 
 const { basePort: BASE_PORT } = await leasePorts()
 const PAGES = pages()

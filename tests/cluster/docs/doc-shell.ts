@@ -4,7 +4,7 @@
 import { spawn } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
-import { type Block, type Command, ROOT } from './search/pages.ts'
+import { type Block, type Command, ROOT } from './pages.ts'
 
 const BIN = path.join(ROOT, 'node_modules', '.bin')
 const DOCUMENTED_PORT = 8_001

@@ -12,7 +12,7 @@ import { promisify } from 'node:util'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { createApiServer } from '../../../node/http/server.ts'
 import { startNode, type TestNode } from '../../node/harness.ts'
-import { program } from './search/pages.ts'
+import { program } from './pages.ts'
 
 export interface Language {
   readonly name: string
