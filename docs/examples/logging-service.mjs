@@ -35,7 +35,7 @@ function loggerOf(host) {
     const processors = [new BatchLogRecordProcessor({ exporter, scheduledDelayMillis: 50 })]
     providers.set(host, new LoggerProvider({ resource, processors }))
   }
-  return providers.get(host).getLogger('')
+  return providers.get(host).getLogger('shop')
 }
 
 const withAll = (act) => Promise.all([...providers.values()].map(act))
