@@ -3,7 +3,7 @@
 // This is JavaScript, because the explorer loads it as it is.
 
 import { hostOf } from './log-record.mjs'
-import { fieldTerm } from './query.mjs'
+import { fieldTerm, QUERY_LENGTH_MAX, quote } from './query.mjs'
 
 /**
  * @typedef {{ timestamp: string, position: number }} Key an event's place in the order by time
@@ -60,11 +60,21 @@ function positionOf(value) {
  */
 export function neighboursOf(event) {
   const host = hostOf(event.payload, event.source)
-  const q = host === undefined ? '-host:*' : fieldTerm('host', host)
+  const q = host === undefined ? '-host:*' : hostTerm(host)
   return /** @type {const} */ ({
     topic: event.topic,
     q,
     sort: 'time',
     after: cursorText({ after: event }),
   })
+}
+
+/**
+ * Of a host that is too long for a query, the start must do. A character takes at most six in quotes.
+ * @param {string} host
+ */
+function hostTerm(host) {
+  const whole = fieldTerm('host', host)
+  if (whole.length <= QUERY_LENGTH_MAX) return whole
+  return `host:${quote(host.slice(0, QUERY_LENGTH_MAX / 8).replace(/\p{Cs}$/u, ''))}*`
 }
