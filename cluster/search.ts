@@ -4,7 +4,6 @@
 // grep, so that a script can tell "nothing found" (1) from a search that failed (2).
 
 import { fstatSync } from 'node:fs'
-import type { StoredEvent } from '../client/contract/event.ts'
 import { PAGE_LIMIT_MAX } from '../client/contract/limits.ts'
 import { asPlainText, queryFault } from '../client/contract/query.mjs'
 import type { Sort } from '../client/contract/read.ts'
@@ -17,7 +16,7 @@ import { PAYLOADS_AS_TEXT, payloads } from './cli/payload-text.ts'
 import { Screen } from './cli/screen.ts'
 import { scopeOf } from './cli/shards.ts'
 import { endWithReader, printEvents } from './cli/terminal.ts'
-import { withContext } from './search/context.ts'
+import { type Row, Runs } from './search/context.ts'
 import { hintsFor, hintsFromFields } from './search/hints.ts'
 import { lineOf } from './search/line.ts'
 import { SearchProgress } from './search/progress.ts'
@@ -119,48 +118,42 @@ function sortOf(text: string | undefined, context: number): Sort {
 }
 
 async function print(sekali: Sekali, filters: EventsQuery, output: Output): Promise<Printed> {
-  const { limit, format, note } = output
+  const { limit, format, context, note } = output
   const progress = new SearchProgress(screen)
+  const runs = new Runs(sekali, context)
   const pageSize = Math.min(limit, PAGE_LIMIT_MAX)
   const query = { ...filters, order: 'desc', pageSize, consistency: 'linearizable' } as const
-  let found = 0
+  const write = async (rows: readonly Row[]): Promise<void> => {
+    if (rows.length === 0) return
+    // The next program of a pipe writes to the terminal when it likes; a redraw could erase that.
+    if (isPiped) progress.end()
+    else screen.clear()
+    await printEvents(linesOf(rows, format), format)
+  }
+  let [found, isComplete] = [0, true]
   try {
     for await (const { events, next } of sekali.eventsPages(query)) {
       const shown = events.slice(0, limit - found)
-      const isFirst = found === 0
+      if (found === 0 && shown.length > 0 && note !== undefined) say(note)
       found += shown.length
       if (next !== null) progress.reached(next, found)
-      if (shown.length === 0) continue
-      const lines = await linesOf(sekali, shown, output, isFirst)
-      if (isFirst && note !== undefined) say(note)
-      // The next program of a pipe writes to the terminal when it likes; a redraw could erase that.
-      if (isPiped) progress.end()
-      else screen.clear()
-      await printEvents(lines, format)
-      if (found === limit)
-        return { found, isComplete: next === null && shown.length === events.length }
+      if (context === 0) await write(shown.map((event) => ({ event, isMatch: true })))
+      else for (const match of shown) await write(await runs.add(match))
+      isComplete = next === null && shown.length === events.length
+      if (found === limit) break
     }
-    return { found, isComplete: true }
+    await write(runs.end())
+    return { found, isComplete }
   } finally {
     progress.end()
   }
 }
 
 /** As text, context is indented, and `--` separates the runs, as in grep. */
-async function linesOf(
-  sekali: Sekali,
-  matches: readonly StoredEvent[],
-  { format, context }: Output,
-  isFirst: boolean,
-): Promise<string[]> {
-  const show = format === 'json' ? (event: StoredEvent) => payloads.stringifyEvent(event) : lineOf
-  if (context === 0) return matches.map(show)
-  const runs = await withContext(sekali, matches, context)
-  if (format === 'json') return runs.flat().map(({ event }) => show(event))
-  return runs
-    .flatMap((run) => [
-      '--',
-      ...run.map(({ event, isMatch }) => (isMatch ? '' : '  ') + show(event)),
-    ])
-    .slice(isFirst ? 1 : 0)
+function linesOf(rows: readonly Row[], format: Output['format']): string[] {
+  if (format === 'json') return rows.map(({ event }) => payloads.stringifyEvent(event))
+  return rows.flatMap(({ event, isMatch, isSeparated }) => [
+    ...(isSeparated ? ['--'] : []),
+    (isMatch ? '' : '  ') + lineOf(event),
+  ])
 }

@@ -1,55 +1,104 @@
 // `search --context`: puts the events of the same topic and host around each match.
+//
+// Matches whose neighbours overlap are one run, so no event is printed twice, wherever the pages of the search end.
+// A run is closed once the search has passed the last event that could join it. Later runs wait for that.
 
 import type { StoredEvent } from '../../client/contract/event.ts'
+import { PAGE_LIMIT_MAX } from '../../client/contract/limits.ts'
 import { neighboursOf } from '../../client/contract/time-cursor.mjs'
+import { byTime } from '../../client/sdk/shards/merged-pages.ts'
 import type { Sekali } from '../../client/sekali.ts'
 import type { PayloadText } from '../cli/payload-text.ts'
 
 export interface Row {
   readonly event: StoredEvent
-  isMatch: boolean
+  readonly isMatch: boolean
+  /** Set in the first row of each run but the first. */
+  readonly isSeparated?: boolean
 }
 
-/**
- * For matches in descending order of time: runs of neighbouring events, in the same order. Runs that overlap
- * are joined, so no event is in two.
- */
-export async function withContext(
-  sekali: Pick<Sekali, 'events'>,
-  matches: readonly StoredEvent[],
-  count: number,
-): Promise<Row[][]> {
-  const runs: Row[][] = []
-  const known = new Map<string, { readonly row: Row; readonly run: Row[] }>()
-  // Each shard has its own positions, but a topic is in one shard.
-  const keyOf = ({ position, topic }: StoredEvent): string => `${position} ${topic}`
-  for (const match of matches) {
-    const [later, earlier] = await Promise.all([
-      neighbours(sekali, match, 'asc', count),
-      neighbours(sekali, match, 'desc', count),
-    ])
-    const events = [...later.reverse(), match, ...earlier]
-    const run = events.map((event) => known.get(keyOf(event))?.run).find(Boolean) ?? []
-    if (run.length === 0) runs.push(run)
-    for (const event of events.filter((one) => !known.has(keyOf(one)))) {
-      const row = { event, isMatch: false }
-      run.push(row)
-      known.set(keyOf(event), { row, run })
-    }
-    known.get(keyOf(match))!.row.isMatch = true
+interface Run {
+  readonly key: string
+  /** Up to its last match, without those that were returned. */
+  readonly rows: Row[]
+  /** Twice the context, behind its last match. A match among them joins the run. */
+  ahead: StoredEvent[]
+}
+
+const { rankOf } = byTime('desc')
+
+export class Runs {
+  readonly #sekali: Pick<Sekali, 'events'>
+  readonly #count: number
+  readonly #open: Run[] = []
+  /** The latest open run of each topic and host. */
+  readonly #latest = new Map<string, Run>()
+  #hasBegun = false
+
+  /** `count`: so many events before and after each match. */
+  constructor(sekali: Pick<Sekali, 'events'>, count: number) {
+    this.#sekali = sekali
+    this.#count = count
   }
-  return runs
+
+  /** Takes the matches in descending order of time. Returns the rows that no further match can change. */
+  async add(match: StoredEvent): Promise<Row[]> {
+    const { topic, q } = queryAt(match)
+    const key = JSON.stringify([topic, q])
+    const run = this.#latest.get(key)
+    const at = run?.ahead.findIndex(({ position }) => position === match.position) ?? -1
+    if (run === undefined || at === -1) await this.#begin(key, match)
+    else {
+      run.rows.push(
+        ...run.ahead.splice(0, at + 1).map((event, i) => ({ event, isMatch: i === at })),
+      )
+      run.ahead.push(...(await this.#neighbours(run.ahead.at(-1) ?? match, 'desc', at + 1)))
+    }
+    return this.#take(rankOf(match))
+  }
+
+  /** The remaining rows. */
+  end(): Row[] {
+    return this.#take(Number.POSITIVE_INFINITY)
+  }
+
+  async #begin(key: string, match: StoredEvent): Promise<void> {
+    const [later, ahead] = await Promise.all([
+      this.#neighbours(match, 'asc', this.#count),
+      this.#neighbours(match, 'desc', 2 * this.#count),
+    ])
+    const rows = [...later.reverse(), match].map((event, i) => ({
+      ...{ event, isMatch: event === match },
+      isSeparated: i === 0 && this.#hasBegun,
+    }))
+    const run = { key, rows, ahead }
+    this.#open.push(run)
+    this.#latest.set(key, run)
+    this.#hasBegun = true
+  }
+
+  #take(reachedRank: number): Row[] {
+    const taken: Row[][] = []
+    for (let run = this.#open[0]; run !== undefined; run = this.#open[0]) {
+      taken.push(run.rows.splice(0))
+      const last = run.ahead.at(-1)
+      if (last !== undefined && rankOf(last) >= reachedRank) break
+      taken.push(run.ahead.slice(0, this.#count).map((event) => ({ event, isMatch: false })))
+      if (this.#latest.get(run.key) === run) this.#latest.delete(run.key)
+      this.#open.shift()
+    }
+    return taken.flat()
+  }
+
+  async #neighbours(of: StoredEvent, order: 'asc' | 'desc', count: number): Promise<StoredEvent[]> {
+    const query = { ...queryAt(of), order, pageSize: Math.min(count, PAGE_LIMIT_MAX) }
+    const found: StoredEvent[] = []
+    for await (const event of this.#sekali.events(query)) if (found.push(event) === count) break
+    return found
+  }
 }
 
-async function neighbours(
-  sekali: Pick<Sekali, 'events'>,
-  event: StoredEvent,
-  order: 'asc' | 'desc',
-  count: number,
-): Promise<StoredEvent[]> {
+function queryAt(event: StoredEvent): ReturnType<typeof neighboursOf> {
   const payload: unknown = JSON.parse((event.payload as unknown as PayloadText).json)
-  const query = { ...neighboursOf({ ...event, payload }), order, pageSize: count }
-  const found: StoredEvent[] = []
-  for await (const neighbour of sekali.events(query)) if (found.push(neighbour) === count) break
-  return found
+  return neighboursOf({ ...event, payload })
 }
