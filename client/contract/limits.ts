@@ -35,8 +35,8 @@ export const FILTER_LENGTH_MAX = 1_024
 
 export const HISTOGRAM_INTERVALS_MAX = 1_000
 
-/** How many fields GET /fields lists, and how many values of each. */
-export const FIELDS_LISTED_MAX = 200
+export { FIELDS_LISTED_MAX } from './query.mjs'
+/** How many values of each field GET /fields lists. */
 export const FIELD_VALUES_DEFAULT = 10
 export const FIELD_VALUES_MAX = 100
 

@@ -1,10 +1,12 @@
 // Says why a query may have found nothing, for the command and the explorer alike.
 
 import { LEVEL_FIELDS, LEVELS } from './log-record.mjs'
-import { pathText, termsOf } from './query.mjs'
+import { FIELDS_LISTED_MAX, pathText, termsOf } from './query.mjs'
 
 const PLACE = /^(?:attributes|resource|data|fields)\./
 const VALUES_SHOWN = 3
+/** The explorer lists these beside the fields of the payload. */
+const ENVELOPE = ['event_id', 'timestamp', 'received_at', 'position']
 
 /**
  * @param {import('./query.mjs').Query} query
@@ -16,14 +18,16 @@ export function hintsAbout(query, { fields, sampled }) {
   const names = fields.map(({ name }) => name)
   const hints = [...termsOf(query)].flatMap((term) => {
     if (term.isNegated || !('test' in term)) return []
-    const name = term.type === 'field' ? term.path.replace(PLACE, '') : term.type
+    const path = term.type === 'field' ? term.path : term.type
+    const name = names.includes(path) ? path : path.replace(PLACE, '')
+    const foreign = foreignSyntaxIn(name, term.test)
+    if (foreign !== null) return foreign
     if (name === 'level' && term.test.is !== 'present')
       return `The levels are ${LEVELS.join(', ')}.`
     const field = fields.find((known) => known.name === name)
     if (field === undefined) {
-      const nearest = nearestTo(name, names)
-      const advice = nearest === undefined ? '' : ` The nearest is ${pathText(nearest)}.`
-      return `No event${sampled ? ' in a sample' : ''} has the field ${pathText(name)}.${advice}`
+      const isObject = names.some((known) => known.startsWith(`${name}.`))
+      return isObject && term.test.is === 'present' ? [] : aboutUnlisted(name, names, sampled)
     }
     const values = field.values.map(({ value }) => value)
     if (term.test.is !== '=' || values.length === 0 || values.includes(term.test.value)) return []
@@ -35,6 +39,38 @@ export function hintsAbout(query, { fields, sampled }) {
     return `A value must match whole, and in its case. ${pathText(name)} has values such as ${shown.join(', ')}.${level}`
   })
   return [...new Set(hints)]
+}
+
+/**
+ * Other query languages, and patterns of topics, give a meaning to what is an ordinary value here.
+ * @param {string} name
+ * @param {import('./query.mjs').Test} test
+ */
+function foreignSyntaxIn(name, test) {
+  if (test.is === 'present') return null
+  const field = pathText(name)
+  if (/^\([^)]*$/.test(test.value)) {
+    return `Each value needs the name of its field, as in (${field}:a OR ${field}:b).`
+  }
+  return test.value.includes('*')
+    ? `Only one * at the end of a value is a wildcard, as in ${field}:abc*.`
+    : null
+}
+
+/**
+ * @param {string} name
+ * @param {readonly string[]} names
+ * @param {boolean} isSampled
+ */
+function aboutUnlisted(name, names, isSampled) {
+  if (ENVELOPE.includes(name)) {
+    return `${name} is not in the payload. *:"TEXT" also finds the id and the times of an event.`
+  }
+  const nearest = nearestTo(name, names)
+  const advice = nearest === undefined ? '' : ` The nearest is ${pathText(nearest)}.`
+  return names.length < FIELDS_LISTED_MAX
+    ? `No event${isSampled ? ' in a sample' : ''} has the field ${pathText(name)}.${advice}`
+    : `${pathText(name)} is not among the ${FIELDS_LISTED_MAX} commonest fields.${advice}`
 }
 
 /**

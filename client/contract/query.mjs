@@ -11,6 +11,8 @@ export const QUERY_LENGTH_MAX = 1_024
 const QUERY_TERMS_MAX = 32
 /** Parentheses and negations within each other. */
 const QUERY_DEPTH_MAX = 8
+/** How many fields GET /fields lists. */
+export const FIELDS_LISTED_MAX = 200
 
 /**
  * @typedef {import('./log-record.mjs').Level} Level

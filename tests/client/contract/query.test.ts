@@ -118,6 +118,7 @@ const FIELDS = [
   field('level', 'info'),
   field('host', 'web-1', 'db'),
   field('http.status_code', '200'),
+  field('data.size', '1'),
 ]
 
 test.each([
@@ -127,9 +128,25 @@ test.each([
   ['colour:red', 'No event has the field colour.'],
   ['host:Web1', 'A value must match whole, and in its case. host has values such as "web-1".'],
   ['level:loud', 'The levels are trace, debug, info, warn, error, fatal.'],
+  ['host:(db OR web-1)', 'Each value needs the name of its field, as in (host:a OR host:b).'],
+  ['topic:shop.**', 'Only one * at the end of a value is a wildcard, as in topic:abc*.'],
+  ['host:*-1', 'Only one * at the end of a value is a wildcard, as in host:abc*.'],
+  [
+    'event_id:7',
+    'event_id is not in the payload. *:"TEXT" also finds the id and the times of an event.',
+  ],
+  ['http:* data.size:1', undefined],
   ['attributes.http.status_code:200 -colour:red timeout', undefined],
 ])('the hint for %s', (text, hint) => {
   expect(hintsAbout(parseQuery(text), { fields: FIELDS, sampled: false })).toEqual(
     [hint].filter(Boolean),
   )
+})
+
+test('a full list of fields does not prove that no event has another one', () => {
+  const fields = Array.from({ length: 200 }, (_, i) => field(`f${i}`))
+
+  expect(hintsAbout(parseQuery('colour:red'), { fields, sampled: false })).toEqual([
+    'colour is not among the 200 commonest fields.',
+  ])
 })
