@@ -59,6 +59,9 @@ export function parseCommand<Options extends Command['options']>(
     throw new UsageError(firstSentence(error instanceof Error ? error.message : String(error)))
   }
   if (given.help === true) return null
+  if (parameters.filter((one) => /^--query(?:=|$)/.test(one)).length > 1) {
+    throw new UsageError("there can be one --query; put all terms into it, as in --query 'a b'")
+  }
   for (const [place, value] of loose.entries()) {
     const name = operands[place]
     const last = operands.at(-1)!

@@ -53,6 +53,12 @@ describe('options', () => {
     expect(helpText('test', command)).toMatch(/\[--topic\] TOPIC +which\n/)
   })
 
+  test('a second query is refused, because it would replace the first', () => {
+    const parse = () => parseCommand(COMMANDS.search, ['--query', '-a', '--query=b'])
+
+    expect(parse).toThrow('there can be one --query')
+  })
+
   test('--help asks for nothing but the help, which names every option', () => {
     expect(parseCommand(COMMAND, ['--help'])).toBeNull()
     expect(helpText('test', COMMAND)).toMatch(/--events N +how many\n {2}--fresh +anew\n/)
