@@ -704,3 +704,11 @@ describe('refusals', () => {
     await finds(page, 1)
   })
 })
+
+test('a context that cannot be read says why, and no longer that it is loading', async () => {
+  const { page } = await open('/explore?topic=audit&context=999999999')
+
+  await page.locator('#context-error', { hasText: 'never given out' }).waitFor()
+
+  expect(await page.locator('#context-about').textContent()).toBe('')
+})

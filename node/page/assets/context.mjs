@@ -19,6 +19,7 @@ import { moveFocus, showRows } from './rows.mjs'
 const FIRST_EVENTS = 8
 const MORE_EVENTS = 50
 const HOST_TEXT_MAX = 100
+const LOADING = 'Loading …'
 
 const dialog = byId('context', HTMLDialogElement)
 const list = byId('neighbours', HTMLOListElement)
@@ -50,7 +51,7 @@ export function showContext({ context, topic }, ask, view) {
   current = context === '' ? null : new Context(Number(context), ask, view)
   if (current === null) return dialog.close()
   list.replaceChildren()
-  setText(about, 'Loading …')
+  setText(about, LOADING)
   for (const button of Object.values(buttons)) button.hidden = true
   if (!dialog.open) dialog.showModal()
   void current.begin(topic)
@@ -144,6 +145,7 @@ class Context {
     } catch (error) {
       if (this.#run.signal.aborted) return
       if (!(error instanceof AskError)) throw error
+      if (about.textContent === LOADING) setText(about, '')
       setText(failure, errorText(error, false))
     }
   }

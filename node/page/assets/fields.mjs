@@ -89,7 +89,8 @@ export function termOf({ name, text, kind }, { payload, source }) {
   if (level !== undefined && level === levelOf(payload)) return fieldTerm(name, level)
   // Only in quotes are these two the field itself.
   const isOther = name === 'level' || (name === 'host' && text !== hostOf(payload, source))
-  return isOther ? `${quote(name)}:${quote(text)}` : fieldTerm(name, text)
+  const term = isOther ? `${quote(name)}:${quote(text)}` : fieldTerm(name, text)
+  return term.length > TERM_LENGTH_MAX ? null : term
 }
 
 /**

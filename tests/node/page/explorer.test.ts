@@ -145,6 +145,14 @@ describe('a payload', () => {
     ])
   })
 
+  test('a value whose escapes would make the query too long has no term', () => {
+    const payload = { short: '\n'.repeat(50), long: '\n'.repeat(200) }
+
+    const terms = [...fieldsOf(payload)].map((one) => termOf(one, { payload }))
+
+    expect(terms).toEqual([expect.any(String), null])
+  })
+
   test('of any size is cut, but not where it matches', () => {
     const many = Array.from({ length: 5_000 }, (_, place) => [`k${place}`, 'hay'])
     const payload = {
