@@ -6,7 +6,7 @@ export const MONTHS = 'jan feb mar apr may jun jul aug sep oct nov dec'.split(' 
 const EPOCH = String.raw`(?<s>[12]\d{9}(?:\d{3}){0,3}(?:\.\d{1,9})?)`
 const OFFSET = String.raw`[+-](?:0\d|1[0-4])`
 /** In syslog, a host follows the time, and may be called `pm-01` or `utc.example`. */
-const NO_HOST = String.raw`(?!(?<= \w{1,3})[-.]\w)`
+const NO_HOST = String.raw`(?!(?<= \w{1,3})(?!-(?:0\d|1[0-4]):?[034][05]\b|-(?:debug|info|warn|error)\b)[-.]\w)`
 const DIRECTIVES: Readonly<Record<string, string>> = {
   Y: String.raw`(?<Y>19[7-9]\d|2\d{3})`,
   y: String.raw`(?<y>\d\d)`,
@@ -39,6 +39,8 @@ function compiled(pattern: string, flags: string): RegExp {
 
 /** After a space, `-12` is more likely a number than an offset. */
 const ZONE = String.raw`(?:(?: (?![+-]\d\d(?!:?[034][05])))?%z)?`
+/** Not any capitals, because syslog has a host there. The name itself says too little to be used. */
+const ZONE_NAME = '(?:[CEMPW][DES]T|[CEW]EST|[BIJK]ST|A[CEW][DS]T|MSK|WIB|WITA?)'
 const CLOCK = `%H:%M(?::%S(?:[.,]%f)?)?(?: %p)?${ZONE}`
 const ACCESS_LOG = `%d/%b/%Y[: ]${CLOCK}`
 
@@ -46,7 +48,7 @@ const ACCESS_LOG = `%d/%b/%Y[: ]${CLOCK}`
 export const KNOWN_FORMATS: readonly RegExp[] = [
   `%Y[-/.]%m[-/.]%d(?:[T_\t]| {1,2})${CLOCK}`, // RFC 3339, log4j, nginx, Go, CRI
   `%a %b {1,2}%d ${CLOCK}(?:(?: [A-Z]{3,4})? %Y(?![^ \\]:]))?`, // Apache's errors, date(1)
-  `%b {1,2}%d ${CLOCK}(?: %Y(?![^ \\]:]))?`, // syslog
+  `%b {1,2}%d ${CLOCK}(?:(?: ${ZONE_NAME})? %Y(?![^ \\]:]))?`, // syslog
   ACCESS_LOG,
   `(?:%a, )?%d[- ]%b[- ]%Y ${CLOCK}`, // Tomcat, PHP, Redis, RFC 2822
   `%b %d,? %Y,? ${CLOCK}`, // java.util.logging

@@ -311,7 +311,7 @@ describe('searching', () => {
 
   test('an empty result names the other shards', async () => {
     const { page } = await open('/explore')
-    await page.route('**/histogram?*', async (route) => {
+    await page.route(/\/(events|histogram|fields)\?/, async (route) => {
       const response = await route.fetch()
       await route.fulfill({ response, headers: { ...response.headers(), 'sekali-shard': '1/3' } })
     })

@@ -1,5 +1,5 @@
 // An incident in the explorer, by clicks alone. The logs are those of the profile `logs`: its program sends them to a
-// real node through OpenTelemetry's SDK. With `SCREENSHOTS=FOLDER`, `spike-dark-1440.png` is the README's picture.
+// real node through OpenTelemetry's SDK. With `SCREENSHOTS=FOLDER`, `errors-dark-1440.png` is the README's picture.
 
 import { execFile } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'

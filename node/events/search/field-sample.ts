@@ -3,7 +3,8 @@
 // Positions are in windows, and a hash gives each window a rank: half of them have rank 1 or more, a quarter
 // rank 2, and so on. The sample is the matches in the windows of #rank or more. When it grows too large, #rank
 // rises. So it is spread over all matches, the scan can jump between windows, and it depends on nothing but
-// the matches and their positions.
+// the matches and their positions. If the sample has only a few windows, as it does with large events, chance
+// could take them all. Then #thinning rises instead, which picks single positions by their ranks.
 
 import type { Fields } from '../../../client/contract/search.ts'
 import type { EventCursor } from '../../machine/events/command.ts'
@@ -12,9 +13,11 @@ import { FieldCounts } from '../../machine/search/field-counts.ts'
 import { SEARCH_HOLDS_BYTES_MAX, type Search, type SearchReader, STEP_EVENTS } from './search.ts'
 
 const SAMPLE_EVENTS_MAX = 4_096
-/** Of a longer event, the fields in so many bytes count. A whole window of them fits in the sample. */
+/** Of a longer event, the fields in so many bytes count. */
 const SAMPLE_EVENT_BYTES_MAX = 16 * 1024
 const WINDOW_POSITIONS = 64
+/** Fewer windows than this are not halved. */
+const WINDOWS_LEAST = 32
 /** For a shorter distance, a new read costs more than to go on. */
 const JUMP_POSITIONS = 1_024
 const COUNT_BYTES = 128 * 1024
@@ -27,7 +30,7 @@ export interface FieldsQuery extends Filters {
 }
 
 interface Sampled {
-  readonly rank: number
+  readonly position: number
   readonly event: EventCursor
 }
 
@@ -38,6 +41,7 @@ export class FieldSample implements Search<Fields> {
   readonly #query: FieldsQuery
   #sample: Sampled[] = []
   #rank = 0
+  #thinning = 0
   #isCut = false
   #hasJumped = false
   /** All positions from this one on are done. */
@@ -75,7 +79,7 @@ export class FieldSample implements Search<Fields> {
         }
       })
     }
-    const weight = 2 ** this.#rank
+    const weight = 2 ** (this.#rank + this.#thinning)
     return {
       matches: this.#sample.length * weight,
       sampled: weight > 1 || this.#isCut || counts.isCut,
@@ -85,31 +89,40 @@ export class FieldSample implements Search<Fields> {
   }
 
   readonly #offer = (event: EventCursor, position: number): Uint8Array | null => {
-    const window = Math.floor(position / WINDOW_POSITIONS)
-    const rank = rankOf(window)
-    if (rank >= this.#rank) return this.#take(event, rank)
+    const window = windowOf(position)
+    if (rankOf(window) >= this.#rank) return this.#take(event, position)
     if (this.#wanted > window) this.#wanted = window
     while (this.#wanted >= 0 && rankOf(this.#wanted) < this.#rank) this.#wanted -= 1
     return (window - this.#wanted) * WINDOW_POSITIONS > JUMP_POSITIONS ? STOP : null
   }
 
-  #take(event: EventCursor, rank: number): null {
+  #take(event: EventCursor, position: number): null {
+    if (!this.#isPicked(position)) return null
     this.#isCut ||= event.end - event.start > SAMPLE_EVENT_BYTES_MAX
     const copy = event.copy(SAMPLE_EVENT_BYTES_MAX)
-    this.#sample.push({ rank, event: copy })
+    this.#sample.push({ position, event: copy })
     this.bytes += copy.bytes.length
     while (this.#sample.length > SAMPLE_EVENTS_MAX || this.bytes >= SEARCH_HOLDS_BYTES_MAX) {
-      this.#rank += 1
-      this.#sample = this.#sample.filter((one) => one.rank >= this.#rank)
+      const windows = new Set(this.#sample.map((one) => windowOf(one.position)))
+      if (windows.size < WINDOWS_LEAST) this.#thinning += 1
+      else this.#rank += 1
+      this.#sample = this.#sample.filter((one) => this.#isPicked(one.position))
       this.bytes = this.#sample.reduce((sum, one) => sum + one.event.bytes.length, 0)
     }
     return null
   }
+
+  /** The minus keeps the ranks of positions apart from those of windows. */
+  #isPicked(position: number): boolean {
+    return rankOf(windowOf(position)) >= this.#rank && rankOf(-1 - position) >= this.#thinning
+  }
 }
 
+const windowOf = (position: number): number => Math.floor(position / WINDOW_POSITIONS)
+
 /** The leading zeros of a hash. Periodic matches would defeat a plain stride. */
-function rankOf(window: number): number {
-  let hash = Math.imul(window + 1, 0x9e3779b1)
+function rankOf(number: number): number {
+  let hash = Math.imul(number + 1, 0x9e3779b1)
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b)
   hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35)
   return Math.clz32(hash ^ (hash >>> 16))

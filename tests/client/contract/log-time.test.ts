@@ -39,6 +39,9 @@ test.each([
   '04-Mar-2026 17:00:00.000 INFO [main] a',
   '1:M 04 Mar 2026 17:00:00.000 * Ready',
   'Mar 04, 2026 5:00:00 PM com.shop.Main run',
+  'Mar 04, 2026 5:00:00 PM-INFO a',
+  '2026-03-04 05:00:00 PM+07:00 a',
+  '2026-03-03 11:00:00 PM-11:00 a',
   'I0304 17:00:00.000000       7 main.go:1] a',
   '03-04 17:00:00.000  1702  2395 D WindowManager: a',
   '2026-03-04\xa017:00:00 a',
@@ -138,4 +141,8 @@ test('a zone is a name or an offset', () => {
     false,
   ])
   expect(shown(reader('-05:30').inText('2026-03-04 04:30:00'))).toBe('2026-03-04T10:00:00.000Z')
+})
+
+test('a year may follow the name of a zone', () => {
+  expect(shown(reader('CET').inText('Mar  4 11:00:00 CET 2024 a'))).toBe('2024-03-04T10:00:00.000Z')
 })

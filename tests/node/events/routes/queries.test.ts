@@ -169,3 +169,17 @@ test('a sample is spread over all matches, and estimates their counts', async ()
   expect(Math.abs(body.matches / 80_000 - 1)).toBeLessThan(0.3)
   expect(Math.abs(old.count / body.matches - 0.25)).toBeLessThan(0.15)
 })
+
+test('a sample of a few large events is not left to the chance of whole windows', async () => {
+  const node = await startNode()
+  await reachNewestFormat(node)
+  const publish = (topic: string, length: number, payload: object) =>
+    node.publish(Array.from({ length }, (_, i) => ({ topic, event_id: `${i}`, payload })))
+  await publish('small', 64, {})
+  await publish('large', 200, { stack: 'x'.repeat(17_000) })
+
+  const { body } = await get(node, '/fields', { topic: 'large' })
+
+  expect(body.sampled).toBe(true)
+  expect(Math.abs(body.matches / 200 - 1)).toBeLessThan(0.3)
+})
