@@ -85,6 +85,7 @@ function writeClients(names: readonly string[]): void {
     tokens: [{ sha256: hashToken(name) }],
     read: name === 'auditor' ? ['audit'] : ['**'],
     publish: ['**'],
+    may: name === 'operator' ? ['observe'] : [],
   }))
   writeFileSync(path.join(directory, 'next.json'), JSON.stringify({ clients }))
   renameSync(path.join(directory, 'next.json'), path.join(directory, 'clients.json'))
