@@ -4,41 +4,68 @@
 import { JsonValues } from './json-values.ts'
 import { LineSplitter, type RawLine, textOf } from './lines.ts'
 
-type Form = 'lines' | 'values'
+type Splitter = LineSplitter | JsonValues
 
 /** Of a long record, only the first `bytesMax` bytes are kept. */
 export async function* jsonRecords(
   chunks: AsyncIterable<Buffer>,
   bytesMax: number,
 ): AsyncGenerator<RawLine> {
-  const lines = new LineSplitter(bytesMax)
-  const values = new JsonValues(bytesMax)
-  /** What both have found until the form is known. */
-  const found: Record<Form, RawLine[]> = { lines: [], values: [] }
-  let form: Form | null = null
+  const probe = new FormProbe(bytesMax)
+  const waiting: Buffer[] = []
+  let splitter: Splitter | null = null
   for await (const chunk of chunks) {
-    if (form !== 'values') found.lines.push(...lines.push(chunk))
-    if (form !== 'lines') found.values.push(...values.push(chunk))
-    form ??= formOf(found, bytesMax)
-    if (form !== null) yield* found[form].splice(0)
+    splitter ??= probe.push(chunk)
+    // The memory of a chunk may be used again.
+    waiting.push(splitter === null ? Buffer.from(chunk) : chunk)
+    if (splitter !== null) for (const part of waiting.splice(0)) yield* splitter.push(part)
   }
-  const last = { lines: lines.end(), values: values.end() }
-  for (const each of ['lines', 'values'] as const) if (last[each]) found[each].push(last[each])
-  yield* found[form ?? formOf(found, bytesMax) ?? 'lines']
+  splitter ??= probe.end()
+  for (const part of waiting) yield* splitter.push(part)
+  const last = splitter.end()
+  if (last !== null) yield last
 }
 
-/** Null if more of the file is needed to know it. */
-function formOf(
-  { lines, values }: Record<Form, readonly RawLine[]>,
-  bytesMax: number,
-): Form | null {
-  const line = lines.map(jsonOf).find((text) => text !== '')
-  if (line === undefined) return null
-  // An array can stand in one line, too.
-  if (!line.startsWith('[') && (isJson(line) || !line.startsWith('{'))) return 'lines'
-  if (values[0] !== undefined) return isJson(jsonOf(values[0])) ? 'values' : 'lines'
-  return lines.reduce((sum, { length }) => sum + length, 0) > bytesMax ? 'lines' : null
+/** Reads the start of a file in both ways, and gives a new splitter of the kind that fits. */
+class FormProbe {
+  readonly #bytesMax: number
+  readonly #lines: LineSplitter
+  readonly #values: JsonValues
+  /** The first that is not blank. */
+  #line: string | undefined
+  #value: RawLine | undefined
+  #bytes = 0
+
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax
+    this.#lines = new LineSplitter(bytesMax)
+    this.#values = new JsonValues(bytesMax)
+  }
+
+  /** Null if more of the file is needed. */
+  push(chunk: Buffer): Splitter | null {
+    this.#value ??= this.#values.push(chunk)[0]
+    if (this.#line === undefined) {
+      this.#line = this.#lines.push(chunk).map(jsonOf).find(Boolean)
+      if (this.#line !== undefined && !mayBeginValues(this.#line))
+        return new LineSplitter(this.#bytesMax)
+    }
+    this.#bytes += chunk.length
+    const isKnown = this.#line !== undefined && this.#value !== undefined
+    return isKnown || this.#bytes > 2 * this.#bytesMax ? this.end() : null
+  }
+
+  end(): Splitter {
+    const [unended, value] = [this.#lines.end(), this.#value ?? this.#values.end()]
+    const line = this.#line ?? (unended === null ? '' : jsonOf(unended))
+    const hasValues = mayBeginValues(line) && value !== null && isJson(jsonOf(value))
+    return new (hasValues ? JsonValues : LineSplitter)(this.#bytesMax)
+  }
 }
+
+/** An array can stand in one line, too. */
+const mayBeginValues = (line: string): boolean =>
+  line.startsWith('[') || (line.startsWith('{') && !isJson(line))
 
 /** The text of a record without white space around it. Bytes that are not UTF-8 become `�`. */
 export function jsonOf(record: RawLine): string {

@@ -174,8 +174,12 @@ function messageOf({ code, message }: z.core.$ZodIssue): string {
   return code === 'custom' ? message : `is not as CloudEvents have it: ${message}`
 }
 
+/** One of more characters is compared as it is written, because it may have millions of parameters. */
+const LONG_MEDIA_TYPE = 4_096
+
 function comparableMediaType({ datacontenttype }: Attributes): string | null {
   if (typeof datacontenttype !== 'string') return null
+  if (datacontenttype.length > LONG_MEDIA_TYPE) return datacontenttype
   const type = datacontenttype
     .toLowerCase()
     .split(';')

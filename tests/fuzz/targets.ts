@@ -347,6 +347,8 @@ export const TARGETS: Readonly<Record<string, Target>> = {
   },
   'log-file': {
     samples: [LINES],
+    // Each line costs a hash, so 8 MiB of empty lines would take minutes.
+    bytesMax: 2 * MIB,
     parse: async (bytes) => {
       const parser = new LineParser({
         zone: new TimeZone('Europe/Berlin'),
