@@ -57,9 +57,10 @@ describe('a client generated from /openapi.json publishes and reads', {
       'python3 generated.py',
     )
 
-    // The generator knows no protobuf, and gives such a route only its JSON body.
-    const ofProtobuf = /WARNING parsing POST .*\s+Unsupported content type application\/x-protobuf/g
-    expect(output.replace(ofProtobuf, '')).not.toContain('WARNING')
+    // The generator knows no protobuf, NDJSON or text, and gives such a route only its JSON body.
+    const ofOtherTypes =
+      /WARNING parsing POST .*\s+Unsupported content type (application\/x-(protobuf|ndjson)|text\/plain)/g
+    expect(output.replace(ofOtherTypes, '')).not.toContain('WARNING')
     expect(output).toMatch(/accepted\n1 \{'total': 42\}\n$/)
   })
 

@@ -81,9 +81,10 @@ async function paste(position?: number) {
   await seeker!.keyboard.press('Control+V')
   await seeker!.keyboard.press('Enter')
   const finds = async () => {
-    await seeker!.waitForFunction(
-      `!!document.querySelector('#spoken:not(:empty), #error:not(:empty)')`,
-    )
+    await seeker!
+      .locator('#spoken:not(:empty), #error:not(:empty)')
+      .first()
+      .waitFor({ state: 'attached' })
     const keys = await seeker!.evaluate<string[]>(
       `[...document.querySelectorAll('#events > li')].map((row) => row.dataset.key)`,
     )
@@ -130,7 +131,7 @@ async function pasteRowsOf(topic: string): Promise<void> {
       const outcome = await paste(position)
       outcomes[kind][outcome] = (outcomes[kind][outcome] ?? 0) + 1
       if (outcome === 'lost' || (outcome === 'click' && kind === 'whole'))
-        lost.push(text.slice(0, 600))
+        lost.push(`${text.slice(0, 600)}\nasked: ${asked}`)
     }
   }
   console.log(`${rows.length} rows of ${topic}:`, JSON.stringify(outcomes))

@@ -7,10 +7,19 @@ import { runInNewContext } from 'node:vm'
 import { check } from 'recheck'
 import ts from 'typescript'
 import { expect, test } from 'vitest'
+import { LEVEL_WORDS } from '../../client/contract/log-record.mjs'
+import { ACCESS_LOG_FORMAT, KNOWN_FORMATS } from '../../client/contract/time-formats.ts'
 
 const ROOT = path.join(import.meta.dirname, '../..')
 /** Its expression is made of a query: at most 48 literal bytes, without a quantifier. */
 const BUILT_FROM_INPUT = 'node/machine/search/needle.ts'
+/** Imported constants and parameters for which `name` cannot stand. */
+const KNOWN = { LEVEL_WORDS, flags: '' }
+/** A function makes these, so its source does not show them. */
+const COMPILED = [...KNOWN_FORMATS, ACCESS_LOG_FORMAT].map((expression) => ({
+  place: 'time-formats.ts',
+  expression,
+}))
 
 /** Each literal, and each `new RegExp` with the constants of its file filled in. */
 function expressionsIn(file) {
@@ -29,7 +38,9 @@ function expressionsIn(file) {
     {
       has: () => true,
       get: (_, name) =>
-        constants.has(name) ? evaluate(constants.get(name)) : (globalThis[name] ?? 'name'),
+        constants.has(name)
+          ? evaluate(constants.get(name))
+          : (KNOWN[name] ?? globalThis[name] ?? 'name'),
     },
   )
   const found = []
@@ -58,7 +69,7 @@ test('the check tells a quadratic expression from a linear one', async () => {
 
 test('every regular expression of the product is linear', async () => {
   const files = globSync('{raft,node,client,cluster}/**/*.{ts,mjs}', { cwd: ROOT })
-  const expressions = files.flatMap(expressionsIn)
+  const expressions = [...files.flatMap(expressionsIn), ...COMPILED]
 
   const slow = []
   for (const { place, expression } of expressions) {

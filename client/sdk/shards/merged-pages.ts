@@ -40,7 +40,8 @@ export const byTime = (order: Order): MergeOrder => ({
 
 /** Date.parse would cut the fraction, and refuse a leap second. */
 function msOf(timestamp: string): number {
-  const [, minute, seconds, offset] = /^(.{16}):([\d.]+)(\D.*)$/.exec(timestamp.toUpperCase()) ?? []
+  const parts = /^(.{16}):([\d.]+)(Z|[+-]\d\d:\d\d)$/.exec(timestamp.toUpperCase())
+  const [, minute, seconds, offset] = parts ?? []
   return Date.parse(`${minute}:00${offset}`) + 1_000 * Number(seconds)
 }
 

@@ -34,12 +34,18 @@ export function soughtBy(q) {
  * @param {number} max
  */
 export function excerpt(text, max, sought = NOTHING) {
-  if (text.length <= max) return text
+  if (text.length <= max) return copyable(text)
   const [[at, end] = [0, 0]] = matchesIn(text, sought)
   const start = end <= max / 2 ? 0 : Math.max(0, at - LEAD)
   const part = text.slice(start, start + max).replace(/^\p{Cs}|\p{Cs}$/gu, '')
-  return `${start > 0 ? '…' : ''}${part}${start + max < text.length ? '…' : ''}`
+  return `${start > 0 ? '…' : ''}${copyable(part)}${start + max < text.length ? '…' : ''}`
 }
+
+/**
+ * A browser copies a no-break space as a space, and drops a NUL. A pasted row is taken apart at what replaces them.
+ * @param {string} text
+ */
+const copyable = (text) => text.replaceAll('\xa0', '  ').replaceAll('\0', '\\u0000')
 
 /**
  * @param {string} text
