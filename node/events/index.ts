@@ -46,6 +46,7 @@ export const events: Capability<OpenedEvents> = {
     const subscribers = new Subscribers({
       backend,
       lane,
+      turns,
       monotonicMs,
       subscribersMax: limits.subscribersMax,
       isMemoryFull: () => memory.full,

@@ -12,6 +12,7 @@
 
 import { SUBSCRIBE_HEARTBEAT_MS } from '../../../client/contract/limits.ts'
 import { SekaliError } from '../../../client/errors.ts'
+import type { Turns } from '../../admission/turns.ts'
 import type { Backend } from '../../api.ts'
 import type { EventBlock, Filters } from '../../machine/events/types.ts'
 import type { Log } from '../../util/log.ts'
@@ -40,6 +41,7 @@ export interface SubscribersOptions {
     'events' | 'readRefusal' | 'isStalled' | 'onMoved' | 'waitForPosition'
   >
   readonly lane: Pick<SearchLane, 'run' | 'later'>
+  readonly turns: Pick<Turns, 'run'>
   readonly monotonicMs: () => number
   readonly subscribersMax: number
   readonly isMemoryFull: () => boolean
@@ -405,6 +407,7 @@ export class Subscribers {
       bytesMax: PAGE_BYTES_MAX,
       scanMax: PAGE_SCAN_MAX,
       render: format.render,
+      turns: subscriber.filters && this.#options.turns,
     })
     // After the read, because a rule can pass the subscriber during it.
     if (!this.#losses.isCurrent(subscriber.watch)) {

@@ -468,6 +468,32 @@ test('while clients take too little of what they were given, nobody is given mor
   expect(reader.positions).toEqual([1, 2, 3, 4, 5, 6, 7])
 })
 
+test('the terms of a filtered stream take turns with other work within one large event', async () => {
+  let slices = 0
+  const subscribers = new Subscribers({
+    backend: node.backend,
+    lane: { run: (step) => step(), later: (step) => step() },
+    turns: {
+      async run(work) {
+        slices += 1
+        return work()
+      },
+    },
+    monotonicMs: node.clock.monotonicMs,
+    isMemoryFull: () => false,
+    subscribersMax: 1,
+    log: node.api.log,
+  })
+  await node.publish([{ topic: 'big', event_id: '1', payload: { text: 'x'.repeat(100_000) } }])
+  const reader = new Reader('other', null)
+  const filters = { contains: Array(16).fill('x') }
+
+  subscribers.add({ topic: null, after: 0, format: EVENT_STREAM, filters }, reader)
+  await reader.has(1)
+
+  expect(slices).toBeGreaterThan(16)
+})
+
 describe('a store that is built again', () => {
   const rebuild = async (upTo: number): Promise<void> => {
     await node.machine.empty()
