@@ -24,10 +24,14 @@ const PLACE_KEYS = PLACES.map((place) => Buffer.from(place))
 
 /** `\u0041` is the longest spelling of a byte. */
 const ESCAPE_BYTES = 6
+const ZERO = 0x30
+const EXACT_DIGITS = 15
 const FOUND = -1
 const NOWHERE = -1
 
 const scratch = scratchOf(32 * 1024)
+
+type Comparison = Exclude<Test, { is: 'present' }>
 
 /** Gets the place of one JSON value. */
 type ValueTest = (bytes: Uint8Array, from: number, to: number) => boolean
@@ -113,13 +117,49 @@ const isPresent: ValueTest = () => true
 function valueTest(test: Test): ValueTest {
   if (test.is === 'present') return isPresent
   if (test.is === '=') return equalTo(test.value)
-  const passes = textTest(test)
+  // An array can have half a million elements, so the usual ones must not each become a string.
+  const passes = test.is === 'prefix' ? beginsWith(test.value) : comparesTo(test)
   return (bytes, from, to) => {
     const quotes = bytes[from] === QUOTE ? 1 : 0
     const text = scratch(to - from)
-    const length = copyUnescaped(bytes, from + quotes, to - quotes, text, 0)
-    return passes(text.toString('utf8', 0, length))
+    return passes(text, copyUnescaped(bytes, from + quotes, to - quotes, text, 0))
   }
+}
+
+function beginsWith(prefix: string): (text: Buffer, length: number) => boolean {
+  const wanted = Buffer.from(prefix)
+  return (text, length) => {
+    if (length < wanted.length) return false
+    for (let at = 0; at < wanted.length; at++) if (text[at] !== wanted[at]) return false
+    return true
+  }
+}
+
+function comparesTo(test: Comparison): (text: Buffer, length: number) => boolean {
+  const [passes, compares] = [textTest(test), numberTest(test)]
+  return (text, length) => {
+    if (length === 0 || !isNumberStart(text[0]!)) return false
+    const number = wholeNumberIn(text, length)
+    return number === null ? passes(text.toString('utf8', 0, length)) : compares(number)
+  }
+}
+
+/** Null unless it is only digits, without a leading zero, and few enough to be exact. */
+function wholeNumberIn(text: Buffer, length: number): number | null {
+  if (length > EXACT_DIGITS || (length > 1 && text[0] === ZERO)) return null
+  let number = 0
+  for (let at = 0; at < length; at++) {
+    const digit = text[at]! - ZERO
+    if (digit < 0 || digit > 9) return null
+    number = 10 * number + digit
+  }
+  return number
+}
+
+function numberTest({ is, value }: Comparison): (number: number) => boolean {
+  const limit = Number(value)
+  const [less, equal, greater] = [...'<=>'].map((sign) => is.includes(sign))
+  return (number) => (number < limit ? less! : number > limit ? greater! : equal!)
 }
 
 /** For a value that is not in JSON. A text that spells a number compares as that number. */
@@ -128,12 +168,8 @@ export function textTest(test: Test): (text: string) => boolean {
   const { is, value } = test
   if (is === '=') return (text) => text === value
   if (is === 'prefix') return (text) => text.startsWith(value)
-  const limit = Number(value)
-  const [less, equal, greater] = [...'<=>'].map((sign) => is.includes(sign))
-  return (text) => {
-    const number = Number(text)
-    return (number < limit ? less! : number > limit ? greater! : equal!) && isNumber(text)
-  }
+  const compares = numberTest(test)
+  return (text) => compares(Number(text)) && isNumber(text)
 }
 
 /** As a string, or as the number, true, false or null that it spells. */

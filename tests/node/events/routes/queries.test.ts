@@ -26,6 +26,21 @@ async function withLogs() {
 }
 
 test.each([
+  ['n:>=7', 'acef'],
+  ['n:<7', 'dh'],
+  ['n:7*', 'ace'],
+  ['n:"7.5 x"*', ''],
+])('%s reads numbers and starts in each of their spellings', async (q, ids) => {
+  const node = await startNode()
+  const values = { a: 7, b: '007', c: '7', d: -8, e: 7.5, f: '9'.repeat(20), g: '', h: 0 }
+  await node.publish(
+    Object.entries(values).map(([event_id, n]) => ({ topic: 't', event_id, payload: { n: [n] } })),
+  )
+
+  expect(idsOf(await get(node, '/events', { q }))).toBe(ids)
+})
+
+test.each([
   ['timeout', 'ac'],
   ['line', ''],
   ['ошибка CAFÉ', 'b'],
