@@ -89,10 +89,10 @@ export function needsUpgrade({ code, facts, message }: SekaliError, feature: str
 }
 
 /** The client sends only parameters of the contract. So a node that does not know one is older. */
+export const isUnknownParameter = ({ code, message }: SekaliError): boolean =>
+  code === 'bad_parameter' && message.endsWith('is not known here')
+
 export function explainUnknownFilter(error: unknown): never {
-  const isUnknown =
-    error instanceof SekaliError &&
-    error.code === 'bad_parameter' &&
-    error.message.endsWith('is not known here')
+  const isUnknown = error instanceof SekaliError && isUnknownParameter(error)
   throw isUnknown ? needsUpgrade(error, 'this filter') : error
 }

@@ -9,6 +9,7 @@ import { FIRST_HISTORY, HEADERS } from '../../contract/headers.ts'
 import { problemFactsSchema } from '../../contract/problem.ts'
 import { spansShards } from '../../contract/shards.ts'
 import { SekaliError } from '../../errors.ts'
+import { isUnknownParameter } from '../base/filters.ts'
 import {
   failureText,
   type HttpAnswer,
@@ -69,6 +70,10 @@ export class Tries {
   failures = 0
   timeouts = 0
   last: FailedTry | null = null
+  /** The nodes whose release is too old for the call. */
+  readonly outdated = new Set<KnownNode>()
+  /** True once a node has served this stream. It is then worth waiting for that node. */
+  wasServed = false
 
   /** The error if the call ends now. `open`: earlier calls may have had an effect. */
   givenUp(open = false): SekaliError {
@@ -192,7 +197,9 @@ export class Caller {
     const json = jsonOf(answer.text)
     const value = answer.status === 200 ? call.read(json, answer) : null
     const error = value === null ? errorOf(answer.status, json) : null
-    if (value !== null || (error !== null && !shouldRetry(answer.status))) {
+    const isFinal =
+      error !== null && !shouldRetry(answer.status) && !this.#mayFindNewer(call, error, tries)
+    if (value !== null || isFinal) {
       this.#answered(node, answer)
       if (error !== null) {
         // It is another cluster. The program now knows that, so its next reads begin anew.
@@ -211,6 +218,19 @@ export class Caller {
     const retryAfterMs = parseRetryAfter(answer.header('retry-after'), this.#ports.wallMs())
     this.failed(tries, cause, open, retryAfterMs)
     return null
+  }
+
+  /**
+   * In a rolling upgrade, another node may know the route or the parameter of a read. The roster offers all
+   * other nodes before this one again, so its second refusal is final.
+   */
+  #mayFindNewer({ method, node: only }: Call<unknown>, error: SekaliError, tries: Tries): boolean {
+    if (method !== 'GET' || only !== undefined) return false
+    if (error.code !== 'not_found' && !isUnknownParameter(error)) return false
+    const { outdated, wasServed, node } = tries
+    if (outdated.has(node!) && !wasServed) return false
+    outdated.add(node!)
+    return this.#roster.nodes.some((other) => !outdated.has(other))
   }
 
   /** Notes that the last try has failed. The next try then asks another node. */

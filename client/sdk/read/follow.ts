@@ -102,6 +102,8 @@ async function* receivedEvents(
         stream.close()
         throw error
       }
+      tries.wasServed = true
+      tries.outdated.clear()
       isRestored = shown !== FIRST_HISTORY
       if (asked === null && history !== null && history !== shown) {
         stream.close()

@@ -82,7 +82,7 @@ test('the refusal of an older node says that it needs an upgrade', async () => {
   const unknown = refusal(400, 'bad_parameter', 'where is not known here', 'where')
   world.script(A, unknown, refusal(404, 'not_found', 'no such route'))
   world.open = unknown
-  const sekali = world.client()
+  const sekali = world.client({ nodes: A })
 
   const errors = [
     await world.failure(sekali.events({ where: { a: 1 } }).next()),
@@ -93,6 +93,36 @@ test('the refusal of an older node says that it needs an upgrade', async () => {
   const message = expect.stringContaining('upgrade the nodes')
   const codes = ['bad_parameter', 'bad_parameter', 'not_found']
   expect(errors).toMatchObject(codes.map((code) => ({ code, message })))
+})
+
+const outdated =
+  (code = 'bad_parameter') =>
+  async () =>
+    json(code === 'not_found' ? 404 : 400, { code, detail: 'q is not known here' })
+
+test('in a rolling upgrade, a read goes on to a node that knows its route and its parameters', async () => {
+  const world = new World()
+  const sekali = world.client({ nodes: [A, B] })
+  world.script(A, outdated(), () =>
+    json(200, { matches: 3, sampled: false, fields: [], next: null }),
+  )
+  world.script(B, () => json(200, { events: [stored(1)], next: null }), outdated('not_found'))
+
+  expect((await world.drive(sekali.events({ q: 'a' }).next())).value.position).toBe(1)
+  expect((await world.drive(sekali.fields({}))).matches).toBe(3)
+})
+
+test('a follower waits for its upgraded node, although an old one refuses it again and again', async () => {
+  const world = new World()
+  const event = (position: number) => async () =>
+    streamOf(`id: ${position}\ndata: ${JSON.stringify(stored(position))}\n\n`)
+  const away = async () => json(503, { code: 'no_leader', detail: 'it restarts' })
+  const ofA = [event(1), away, away, away, event(2)]
+  world.open = (url) => (url === A ? ofA.shift()! : outdated())()
+  const events = world.client({ nodes: [A, B] }).follow({ q: 'a', after: 0 })
+
+  expect((await world.drive(events.next())).value.position).toBe(1)
+  expect((await world.drive(events.next())).value.position).toBe(2)
 })
 
 /** For each position of a shard: the milliseconds since the one before, or null if it is no match. */
