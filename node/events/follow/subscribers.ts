@@ -407,7 +407,7 @@ export class Subscribers {
       bytesMax: PAGE_BYTES_MAX,
       scanMax: PAGE_SCAN_MAX,
       render: format.render,
-      turns: subscriber.filters && this.#options.turns,
+      ...(subscriber.filters && { turns: this.#options.turns }),
     })
     // After the read, because a rule can pass the subscriber during it.
     if (!this.#losses.isCurrent(subscriber.watch)) {
