@@ -38,11 +38,17 @@ export async function* eventsPages(
   const filters = filterQuery(options)
   const reportLoss = lossReporter(options.onForgotten)
   let after: string | number | null | undefined = options.after
+  /** The history that `after` belongs to. Empty if it is not known. */
+  let history = ''
+  const ask = (check: Query = {}): Promise<EventsPage> => {
+    const wanted = read(connection, { ...filters, after, limit, order, sort, ...check }, options)
+    return connection.ask('GET /events', eventsPageSchema, wanted).catch(explainUnknownFilter)
+  }
   do {
-    const wanted = read(connection, { ...filters, after, limit, order, sort }, options)
-    const page: EventsPage = await connection
-      .ask('GET /events', eventsPageSchema, wanted)
-      .catch(explainUnknownFilter)
+    let page = await ask()
+    // Nodes of older releases refuse the parameter, so it is sent only after a restore.
+    if (history !== '' && history !== connection.caller.history) page = await ask({ history })
+    history = connection.caller.history
     connection.caller.shardCheck.need(topic)
     if (page.forgotten_to !== undefined) reportLoss(page.forgotten_to)
     yield page

@@ -125,6 +125,23 @@ test('a follower waits for its upgraded node, although an old one refuses it aga
   expect((await world.drive(events.next())).value.position).toBe(2)
 })
 
+test('pages do not go on in another history, where their cursor would skip events', async () => {
+  const world = new World()
+  const restored = { 'sekali-history': 'h2' }
+  world.script(
+    A,
+    () => json(200, { events: [stored(4)], next: '4' }),
+    () => json(200, { events: [stored(5)], next: null }, restored),
+    () => json(409, { code: 'history_changed', detail: 'restored', shared_position: 2 }, restored),
+  )
+  const events = world.client().events()
+  await world.drive(events.next())
+
+  expect(await world.failure(events.next())).toMatchObject({ code: 'history_changed' })
+  const histories = world.asked.map(({ path }) => queryOf(path).get('history'))
+  expect(histories).toEqual([null, null, 'first'])
+})
+
 /** For each position of a shard: the milliseconds since the one before, or null if it is no match. */
 const gaps = fc.array(fc.option(fc.nat(3), { freq: 2 }), { maxLength: 12 })
 
