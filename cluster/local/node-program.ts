@@ -37,15 +37,15 @@ function build(directory: string): void {
   execFileSync(process.execPath, [bundler, directory], { stdio: 'ignore' })
 }
 
-function digestOfSources(): string {
+export function digestOfSources(root = ROOT): string {
   const digest = createHash('sha256')
   const sources = ['raft', 'node', 'client'].flatMap((folder) =>
-    readdirSync(path.join(ROOT, folder), { recursive: true, encoding: 'utf8' })
-      .filter((file) => file.endsWith('.ts'))
+    readdirSync(path.join(root, folder), { recursive: true, encoding: 'utf8' })
+      .filter((file) => /\.(?:ts|mjs)$/.test(file))
       .map((file) => path.join(folder, file)),
   )
   for (const file of [...sources.sort(), 'cluster/packaging/bundle.ts', 'package-lock.json']) {
-    const { size, mtimeMs } = statSync(path.join(ROOT, file))
+    const { size, mtimeMs } = statSync(path.join(root, file))
     digest.update(`${file} ${size} ${mtimeMs}\n`)
   }
   return digest.digest('hex').slice(0, 16)

@@ -13,7 +13,11 @@ import {
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { deleteOldBuilds, nodeProgram } from '../../../cluster/local/node-program.ts'
+import {
+  deleteOldBuilds,
+  digestOfSources,
+  nodeProgram,
+} from '../../../cluster/local/node-program.ts'
 
 const ROOT = path.join(import.meta.dirname, '..', '..', '..')
 
@@ -60,4 +64,18 @@ test('a build that vanishes meanwhile, or a plain file, does not stop the deleti
   deleteOldBuilds(builds, Date.now() + 25 * 3_600_000)
 
   expect(readdirSync(builds)).toEqual(['.DS_Store', 'listed'])
+})
+
+test('a change of a JavaScript module of the contract needs a new build', () => {
+  const root = mkdtempSync(path.join(tmpdir(), 'sekali-sources-'))
+  onTestFinished(() => rmSync(root, { recursive: true, force: true }))
+  for (const folder of ['raft', 'node', 'client', 'cluster/packaging'])
+    mkdirSync(path.join(root, folder), { recursive: true })
+  for (const file of ['client/query.mjs', 'cluster/packaging/bundle.ts', 'package-lock.json'])
+    writeFileSync(path.join(root, file), '')
+  const before = digestOfSources(root)
+
+  writeFileSync(path.join(root, 'client/query.mjs'), 'export {}')
+
+  expect(digestOfSources(root)).not.toBe(before)
 })
