@@ -16,6 +16,7 @@ export interface Content {
 
 const FORM_START = 'payload='
 const FORM = /^[^\s=&]+=\S*\s?$/
+const FORM_PART_LENGTH = 2_048
 const REPLACEMENT = '\ufffd'
 
 /** The field `payload` of a form, or else the body. */
@@ -26,7 +27,7 @@ export function unwrapped(body: Buffer): Buffer {
 
 export function contentOf(body: Buffer): Content {
   const text = body.toString()
-  const { payloads, field } = contentOfText(text, (name) => new URLSearchParams(text).get(name))
+  const { payloads, field } = contentOfText(text, (name) => fieldOfForm(text, name))
   const asBase64 = () => JSON.stringify({ body: body.toString('base64'), encoding: 'base64' })
   return {
     payloads: isUtf8(body) ? payloads : [asBase64],
@@ -92,6 +93,17 @@ function contentOfText(text: string, ofForm: (name: string) => unknown): Omit<Co
       return textOrNothing(valueAt(JSON.parse(numbersQuoted(json)), path))
     },
   }
+}
+
+/** In parts, because URLSearchParams takes quadratic time for pairs without `=`. */
+function fieldOfForm(form: string, name: string): string | null {
+  for (let from = 0, to = 0; from < form.length; from = to) {
+    to = form.indexOf('&', from + FORM_PART_LENGTH)
+    if (to === -1) to = form.length
+    const value = new URLSearchParams(form.slice(from, to)).get(name)
+    if (value !== null) return value
+  }
+  return null
 }
 
 /** The form and the result have one character for each byte. */
