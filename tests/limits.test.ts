@@ -36,6 +36,7 @@ const FIXED: Readonly<Record<string, string>> = {
   'backups that it sends at once': 'BACKUPS_MAX',
   'pages that wait to be read': 'PAGES_WAITING_MAX',
   'long searches at once': 'SEARCHES_MAX',
+  'time for which a read waits at a new node that has not caught up': 'FIRST_CATCH_UP_MS_MAX',
   '`wait`, `wait_ms`, `wait_sec`': 'WAIT_MS_MAX',
   'its events together, each with its resource': 'LOGS_UNFOLDED_BYTES_MAX',
   'its scopes, or streams of Loki, that have records': 'LOGS_SCOPES_MAX',
@@ -115,8 +116,9 @@ function rowsOf(page: string) {
 
 /** Sizes become bytes, and times milliseconds. */
 function amountOf(limit: string): number {
-  const [, digits, unit = ''] = /^([\d,]+)(?: (KiB|MiB|seconds|hours?))?/.exec(limit)!
-  const scale = { KiB: KIB, MiB: MIB, seconds: 1_000, hours: HOUR_MS, hour: HOUR_MS }[unit] ?? 1
+  const [, digits, unit = ''] = /^([\d,]+)(?: (KiB|MiB|seconds?|hours?))?/.exec(limit)!
+  const scale =
+    { KiB: KIB, MiB: MIB, seconds: 1_000, second: 1_000, hours: HOUR_MS, hour: HOUR_MS }[unit] ?? 1
   return Number(digits!.replaceAll(',', '')) * scale
 }
 

@@ -9,6 +9,9 @@ export function isUnreadable({ backend }: Node): boolean {
   return backend.readRefusal() !== null
 }
 
+/** A new node that has a leader and little to fetch needs one round trip until it can be read. */
+const FIRST_CATCH_UP_MS_MAX = 1_000
+
 /** Every route that shows local state calls this, or waits for a leader. */
 export async function refuseIfUnreadable({
   backend,
@@ -19,9 +22,16 @@ export async function refuseIfUnreadable({
   if (backend.members().length === 1 && backend.unready().join() === 'no_leader') {
     // There is no other node to ask, and a new single node is about to elect itself.
     await backend.linearize(monotonicMs() + publishDeadlineMs)
+  } else if (isAboutToCatchUp(backend)) {
+    await backend.linearize(monotonicMs() + Math.min(publishDeadlineMs, FIRST_CATCH_UP_MS_MAX))
   }
   const refusal = backend.readRefusal()
   if (refusal !== null) throw refusal
+}
+
+function isAboutToCatchUp(backend: Node['backend']): boolean {
+  const isNew = backend.readRefusal()?.code === 'rebuilding'
+  return isNew && backend.standing().leader !== null && !backend.unready().includes('rebuilding')
 }
 
 export type Freshness = z.infer<typeof freshnessQuerySchema>

@@ -256,6 +256,7 @@ test('a follower catches up with the smallest frames', async () => {
   cluster.start('n3')
 
   await cluster.waitForAll()
+  await until('n3 is ready', async () => (await fetch(`${cluster.urls[2]}/readyz`)).ok)
   expect((await fetch(`${cluster.urls[2]}/events/t/11?min_position=12`)).status).toBe(200)
 })
 

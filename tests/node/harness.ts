@@ -55,6 +55,7 @@ export interface NodeOptions {
   /** Plays a node of another release; absent: this one. */
   readonly newestFormat?: number
   readonly logFormatMax?: number
+  readonly readyLagEntriesMax?: number
   readonly shard?: Shard
   /** Given: it began with an empty disk, and has no leader until the test heals the sequencer. */
   readonly onFirstCatchUp?: () => void
@@ -178,7 +179,7 @@ async function startNodeIn(
     entryBytesTarget: 1024 * 1024,
     frameBytesMax: options.frameBytesMax ?? LIMITS.frameBytesMax[0],
     readyGraceMs: READY_GRACE_MS,
-    readyLagEntriesMax: READY_LAG_ENTRIES_MAX,
+    readyLagEntriesMax: options.readyLagEntriesMax ?? READY_LAG_ENTRIES_MAX,
     wallMs: clock.wallMs,
     drawSalt: () => new Uint8Array(16),
     monotonicMs: clock.monotonicMs,

@@ -131,6 +131,24 @@ describe('a node that began with an empty disk', () => {
     expect((await node.request('/events')).status).toBe(200)
   })
 
+  test('lets a read wait for a moment when it has a leader', async () => {
+    const [first, node] = await startNodes(3, { onFirstCatchUp: () => {}, readyLagEntriesMax: 9 })
+    node.replica.pauseApply()
+    const published = first.publish(EVENT)
+    await turnsUntil(() => first.backend.waiting > 0)
+    node.sequencer.heal()
+    await published
+    const read = async (then) => {
+      const reply = node.request(`/events/${EVENT.topic}/${EVENT.event_id}`)
+      await turnsUntil(() => node.backend.waiting > 0)
+      then()
+      return (await reply).status
+    }
+
+    expect(await read(() => node.clock.advance(1_000))).toBe(503)
+    expect(await read(() => node.replica.resumeApply())).toBe(200)
+  })
+
   test('waits for its own election if it is the only node', async () => {
     const node = await startNode({ onFirstCatchUp: () => {} })
 
