@@ -15,6 +15,7 @@ interface CheckpointsOptions {
 export class Checkpoints {
   readonly #options: CheckpointsOptions
   #lastBegun: Index
+  #mayRepeat = false
   #unfinished = 0
   #ended: Promise<void> = Promise.resolve()
 
@@ -24,11 +25,25 @@ export class Checkpoints {
   }
 
   get mayTake(): boolean {
-    return this.#unfinished === 0 && this.#options.applied() > this.#lastBegun
+    return this.#unfinished === 0 && this.#isNew
+  }
+
+  get #isNew(): boolean {
+    const applied = this.#options.applied()
+    return applied > this.#lastBegun || (this.#mayRepeat && applied === this.#lastBegun)
   }
 
   snapshotRestored(index: Index): void {
     this.#lastBegun = index
+    this.#mayRepeat = false
+  }
+
+  /**
+   * The state was built again from the log, and has none of the checkpoints so far. The last one may be
+   * taken once more: in an idle cluster, work that waits for a checkpoint would otherwise wait for ever.
+   */
+  stateReplayed(): void {
+    this.#mayRepeat = this.#lastBegun > 0
   }
 
   take(): Promise<void> {
@@ -47,7 +62,8 @@ export class Checkpoints {
     let written: Promise<Checkpoint | null> | null = null
     try {
       await inApplyOrder(async () => {
-        if (applied() <= this.#lastBegun) return
+        if (!this.#isNew) return
+        this.#mayRepeat = false
         this.#lastBegun = applied()
         // Do not wait for the checkpoint here: until this function ends, the node applies no
         // entries.

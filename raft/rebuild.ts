@@ -33,6 +33,7 @@ export interface Rebuilt {
   readonly giveUpDownload: () => void
   readonly transferLeadership: () => boolean
   readonly stateLost: () => void
+  readonly stateReplayed: () => void
 }
 
 export class Rebuild {
@@ -129,6 +130,7 @@ export class Rebuild {
       next = entries.at(-1)!.index + 1
     }
     this.#replayedTo = applied
+    this.#replica.stateReplayed()
     this.#state = { name: 'whole' }
   }
 }

@@ -85,6 +85,7 @@ export class Replica<Result> {
       giveUpDownload: () => this.#download.giveUp(),
       transferLeadership: () => this.transferLeadership(),
       stateLost: () => this.#input({ type: 'StateLost' }),
+      stateReplayed: () => this.#checkpoints.stateReplayed(),
     }
     this.#rebuild = new Rebuild(options, rebuilt, found.rebuilding)
     this.redoneAt = found.rebuilding ? 0 : found.commit
@@ -114,6 +115,7 @@ export class Replica<Result> {
       taken: (checkpoint) => this.#input({ type: 'CheckpointTaken', checkpoint }),
       lastBeforeStart: loaded.checkpoint?.index ?? 0,
     })
+    if (found.checkpoint === null) this.#checkpoints.stateReplayed()
   }
 
   /** Call tick() regularly while join() runs, because tick() reports an error if the disk hangs. */

@@ -44,3 +44,20 @@ test.each(
     await cluster.verdict()
   }
 })
+
+test('a follower that has replayed its log takes a checkpoint without a new entry, as the purge needs', async () => {
+  const cluster = await simulated({ seed: 1, plan: { keepEntries: WHOLE_LOG } })
+  for (let i = 0; i < 5; i++) await cluster.publish('n1', 'orders', `o-${i}`)
+  await cluster.converged()
+  const [id] = cluster.others(cluster.leader())
+  await cluster.checkpoint(id)
+  cluster.damageStore(id)
+  await cluster.scrub(id)
+  const { machine } = cluster.node(id).running
+  expect(machine.recordedIndex).toBe(0)
+
+  await cluster.checkpoint(id)
+  await cluster.run(100)
+
+  expect(machine.recordedIndex).toBe(machine.appliedIndex)
+})
