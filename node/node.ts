@@ -82,7 +82,7 @@ async function startParts(assembly: Assembly, probe: StartingProbe) {
   const member = await openMember(assembly, { storage, links, onDoubt })
   const background: Background = await openBackground(assembly, storage, member)
   const { replica, machine, backend, view } = member
-  const { upkeep, purging, summarizing, diskReserveBytes } = background
+  const { upkeep, purging, summarizing, packing, diskReserveBytes } = background
   const front = openFront(config, around, {
     ...{ backend, view, meters },
     instruments: {
@@ -90,7 +90,7 @@ async function startParts(assembly: Assembly, probe: StartingProbe) {
       diskUsage: diskUsageOf(storage.directories, around.monotonicMs),
       diskReserveBytes,
       scrub: () => upkeep.report(),
-      jobs: [upkeep.health, purging.purge, purging.sweep, summarizing.health],
+      jobs: [upkeep.health, purging.purge, purging.sweep, summarizing.health, packing.health],
       peerNotes: () => member.transport.stats().notes,
     },
   })
@@ -107,6 +107,7 @@ async function startParts(assembly: Assembly, probe: StartingProbe) {
     upkeep.run().catch(around.onFatal)
     void purging.run()
     void summarizing.run()
+    void packing.run()
   }
   // Nothing can end process 1 of a container from inside while its main thread hangs.
   if (process.pid !== 1) {

@@ -31,6 +31,10 @@ export const nodeReportSchema = z
     digest: digestSchema.meta({ description: 'At applied_index.' }),
     state_digest: digestSchema.optional().meta({ description: 'Older releases do not tell it.' }),
     fsync: z.boolean(),
+    packed: z.object({ logical_bytes: count, stored_bytes: count }).optional().meta({
+      description:
+        'Its packed events: their size as they were published, and compressed. Older releases do not pack.',
+    }),
   })
   .meta({ id: 'NodeReport', description: 'The report of a node about itself, at one moment.' })
 

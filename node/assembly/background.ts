@@ -5,6 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { watchDirectory } from '../background/data-directory.ts'
 import { type DiskReserve, watchDiskSpace } from '../background/disk-space.ts'
 import { Load } from '../background/pace.ts'
+import { Packing } from '../background/packing.ts'
 import { Purging } from '../background/purging.ts'
 import { openScrubMark } from '../background/scrub-mark.ts'
 import { Summarizing } from '../background/summarizing.ts'
@@ -18,6 +19,7 @@ export interface Background {
   readonly upkeep: Upkeep
   readonly purging: Purging
   readonly summarizing: Summarizing
+  readonly packing: Packing
   readonly diskReserveBytes: number
 }
 
@@ -59,7 +61,10 @@ export async function openBackground(
   defer(() => disk.stop())
   const watch = await watchDirectory(directories.log, around.onFatal)
   defer(() => clearInterval(watch))
-  const summarizing = new Summarizing({ ...shared, isDiskLow: () => disk.reserve.isLow })
+  const isDiskLow = (): boolean => disk.reserve.isLow
+  const summarizing = new Summarizing({ ...shared, isDiskLow })
   defer(() => summarizing.stop())
-  return { upkeep, purging, summarizing, diskReserveBytes: disk.reserve.bytes }
+  const packing = new Packing({ ...shared, isDiskLow })
+  defer(() => packing.stop())
+  return { upkeep, purging, summarizing, packing, diskReserveBytes: disk.reserve.bytes }
 }

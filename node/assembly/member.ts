@@ -14,6 +14,7 @@ import { fileWith } from '../leveldb/open-store.ts'
 import { quarantineOf } from '../leveldb/quarantine.ts'
 import { forgetStarts } from '../leveldb/starts.ts'
 import { DamagedValueError, StoreDamagedError } from '../leveldb/store-errors.ts'
+import { ZSTD_IN_THREADS } from '../machine/packs/zstd.ts'
 import { tenantsOf } from '../machine/records/replicated-records.ts'
 import { EventLoopDelay } from '../metrics/event-loop-delay.ts'
 import { observedLog, observedStateMachine } from '../operate/metrics/observed.ts'
@@ -73,6 +74,7 @@ export async function openMember(assembly: Assembly, parts: Around): Promise<Mem
     schedule: setImmediate,
     sleep,
     nextTurn,
+    zstd: ZSTD_IN_THREADS,
     pause: () => sleep(PAUSE_WITHIN_CHECKPOINT_MS),
   })
   const { replica, machine, backend } = group

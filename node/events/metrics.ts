@@ -19,6 +19,20 @@ export function metricsOfSearch({ backend, pages, lane }: EventsApi): Metrics {
           value,
         })),
     ),
+    sekali_pack_bytes: gauge(
+      'Bytes of the packed events: as they were published (logical), and compressed (stored).',
+      () => {
+        const { logicalBytes, storedBytes } = backend.events.packing()
+        return [
+          { labels: { size: 'logical' }, value: logicalBytes },
+          { labels: { size: 'stored' }, value: storedBytes },
+        ]
+      },
+    ),
+    sekali_pack_pending_blocks: gauge(
+      'Blocks of 1,024 events that wait to be packed, or for their text index.',
+      () => backend.events.packing().pendingBlocks,
+    ),
   }
 }
 

@@ -8,6 +8,8 @@ import { StoreDamagedError, StoreFormatError } from './store-errors.ts'
 
 export const FORMAT_MARK = Buffer.from('mformat')
 export const FORMAT_VERSION = 2
+/** A store gets this number with its first pack, which older releases would take for damage. */
+export const FORMAT_WITH_PACKS = 3
 /** Releases of format 1 read only the first byte, and refuse the store. */
 export const FORMAT_VALUE = withChecksum(FORMAT_MARK, Uint8Array.of(FORMAT_VERSION)).slice()
 /** The last key that has a checksum. The mark is there only while old data are converted. */
@@ -20,14 +22,15 @@ export interface StoreMarks {
   readonly applied: EntryId
   readonly install: InstallMark | null
   readonly refilling: boolean
+  readonly hasPacks: boolean
   /** If a mark cannot be read, nobody knows what the store has. */
   readonly damage: StoreDamagedError | null
 }
 
 export async function readMarks(store: SortedStore): Promise<StoreMarks> {
-  const keys = [APPLIED_MARK, INSTALL_MARK, REFILL_MARK]
+  const keys = [APPLIED_MARK, INSTALL_MARK, REFILL_MARK, FORMAT_MARK]
   let damage: StoreDamagedError | null = null
-  const [applied, install, refill] = await store.getMany(keys).catch((error) => {
+  const [applied, install, refill, format] = await store.getMany(keys).catch((error) => {
     if (!(error instanceof StoreDamagedError)) throw error
     damage = error
     return []
@@ -37,6 +40,7 @@ export async function readMarks(store: SortedStore): Promise<StoreMarks> {
     applied: applied === undefined ? ORIGIN : decodeAppliedMark(applied),
     install: install === undefined ? null : decodeInstallMark(install),
     refilling: refill !== undefined,
+    hasPacks: format?.[0] === FORMAT_WITH_PACKS,
   }
 }
 

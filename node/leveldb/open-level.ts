@@ -8,7 +8,7 @@ import { writeUint48 } from '../util/numbers.ts'
 import { CheckedStore } from './checked-store.ts'
 import { checked } from './checksums.ts'
 import { beginConversion } from './conversion.ts'
-import { FORMAT_MARK, FORMAT_VALUE, FORMAT_VERSION } from './marks.ts'
+import { FORMAT_MARK, FORMAT_VALUE, FORMAT_VERSION, FORMAT_WITH_PACKS } from './marks.ts'
 import { nativeBatchesOf } from './native-batches.ts'
 import {
   type Database,
@@ -33,6 +33,7 @@ const FEWEST_OPEN_FILES = 74
 const SMALLER_KEY_AFTER_BYTES = 1024 * 1024
 const BEFORE_ALL_KEYS = new Uint8Array(0)
 const AFTER_ALL_KEYS = Buffer.from([0xff])
+const UNUSED_MARK = Buffer.from('munused')
 
 type LevelStore = Level<Uint8Array, Uint8Array> & {
   compactRange(start: Uint8Array, end: Uint8Array): Promise<void>
@@ -56,6 +57,8 @@ export async function openLevel(directory: string): Promise<OpenedLevel> {
     valueEncoding: 'view',
     // Compression would make the database half as large, but it takes too much processor time.
     ...{ writeBufferSize: WRITE_BUFFER_BYTES, maxOpenFiles: FEWEST_OPEN_FILES, compression: false },
+    // The ids of log records share long prefixes. Against the default of 16, each takes 2 bytes less.
+    ...{ blockRestartInterval: 32 },
   }) as LevelStore
   try {
     await store.open({ createIfMissing: !exists })
@@ -204,25 +207,21 @@ async function settleFormat(
     const isWithoutChecksums = mark.length === 1 && mark[0] === 1
     if (isWithoutChecksums) return beginConversion(raw)
     const [version] = checked(FORMAT_MARK, mark)
-    if (version === FORMAT_VERSION) return
+    if (version === FORMAT_VERSION || version === FORMAT_WITH_PACKS) return
     throw new StoreFormatError(
-      `${directory} has format ${version}; this release knows ${FORMAT_VERSION}`,
+      `${directory} has format ${version}; this release knows ${FORMAT_WITH_PACKS}`,
     )
   }
-  await writeFormat(store)
+  await store.put(FORMAT_MARK, FORMAT_VALUE, { sync: true })
   // A power cut can remove new files until their directory is synced.
   await syncDirectory(directory)
   await syncDirectory(dirname(directory))
 }
 
-/** compactRange() flushes all earlier writes. If this fails, writeFormat() throws the error. */
+/** compactRange() flushes all earlier writes. If this fails, the next write throws the error. */
 async function makeDurable(store: LevelStore): Promise<void> {
   await store.compactRange(AFTER_ALL_KEYS, AFTER_ALL_KEYS)
-  await writeFormat(store)
-}
-
-function writeFormat(store: LevelStore): Promise<void> {
-  return store.put(FORMAT_MARK, FORMAT_VALUE, { sync: true })
+  await store.del(UNUSED_MARK, { sync: true })
 }
 
 async function syncDirectory(directory: string): Promise<void> {

@@ -50,6 +50,22 @@ export interface Database {
   readonly dropOlderCopies?: () => Promise<void>
 }
 
+/**
+ * LevelDB rewrites a table of its deepest level only if something above overlaps it. That table has the old
+ * value beside the new one if an iterator was open when they met. So this deletes a key before and one
+ * behind each range. The keys of a range must have one length: then no value has these two.
+ */
+export function prepareCompaction(
+  store: SortedStore,
+  ranges: readonly { readonly gte: Uint8Array; readonly lte: Uint8Array }[],
+): Promise<void> {
+  const batch = store.batch()
+  for (const { gte, lte } of ranges) {
+    for (const key of [gte.subarray(0, -1), Buffer.concat([lte, Buffer.of(0)])]) batch.del(key)
+  }
+  return batch.write()
+}
+
 export async function* pairsOf(
   store: SortedStore,
   range: KeyRange,

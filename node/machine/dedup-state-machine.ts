@@ -16,6 +16,7 @@ import type {
   EventBlock,
   EventId,
   EventReader,
+  Packing,
   Page,
   PageQuery,
   RenderEvent,
@@ -45,7 +46,7 @@ export class DedupStateMachine extends ReplicatedState implements EventReader {
   ): Promise<DedupStateMachine> {
     const marks = await readMarks(store)
     const database = { store, makeDurable }
-    const journal = new EventJournal(database, options)
+    const journal = new EventJournal(database, marks.hasPacks, options)
     return new DedupStateMachine(database, marks, journal, options)
   }
 
@@ -58,7 +59,7 @@ export class DedupStateMachine extends ReplicatedState implements EventReader {
     super(database, marks, journal, options)
     this.#journal = journal
     journal.cuts = this.records.cuts
-    const { store } = database
+    const { store } = journal.packs
     const { cuts } = this.records
     this.#queries = new StoreQueries(store, cuts, journal.erasures, journal.summaries)
     this.#store = store
@@ -124,6 +125,10 @@ export class DedupStateMachine extends ReplicatedState implements EventReader {
 
   summaries(): { built: number; pending: number } {
     return this.maintenance.summaries()
+  }
+
+  packing(): Packing {
+    return this.maintenance.packing()
   }
 
   override async readChunk(offer: Checkpoint, after: number, bytesMax: number): Promise<Chunk> {

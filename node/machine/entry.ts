@@ -24,6 +24,9 @@ const FORM_OF_CLOCK = 3
 const FORM_OF_RAISE = 4
 /** Only in the database and in snapshots, never in the log. */
 export const FORM_OF_STRIPPED = 5
+/** Only in the database (packs/pack.ts). */
+export const FORM_OF_PACK = 6
+export const FORM_OF_POINTER = 7
 const CLOCK_ENTRY_BYTES = 17
 const RAISE_BYTES = 9
 

@@ -11,9 +11,11 @@ import { EventWriter, type Mark } from './events/event-writer.ts'
 import { FirstTopics } from './events/first-topics.ts'
 import { Install } from './events/install.ts'
 import { KeyFilter } from './events/key-filter.ts'
-import { CONTENT_RANGES, entryKey } from './events/keys.ts'
+import { CONTENT_RANGES } from './events/keys.ts'
 import { type Chunk, readChunk } from './events/snapshot-chunk.ts'
 import { decodeTotals, EMPTY_TOTALS, encodeTotals, type Totals } from './events/totals.ts'
+import { Packs } from './packs/packs.ts'
+import { ZSTD_IN_PLACE } from './packs/zstd.ts'
 import { Purge } from './purge/purge.ts'
 import { Sweep } from './purge/sweep.ts'
 import { Cuts } from './records/cuts.ts'
@@ -31,6 +33,7 @@ export class EventJournal {
   #writer: EventWriter
   readonly #listeners: ((topics: readonly string[]) => void)[] = []
 
+  readonly packs: Packs
   readonly erasures: ErasureLog
   readonly summaries: Summaries
   readonly purge: Purge
@@ -38,18 +41,26 @@ export class EventJournal {
   /** What is forgotten. The records know it. */
   cuts = new Cuts()
 
-  constructor({ store, makeDurable }: Database, options: StateOptions = {}) {
-    const { sweptKeys, compact } = options
+  constructor(database: Database, hasPacks: boolean, options: StateOptions = {}) {
+    const { sweptKeys, compact, zstd = ZSTD_IN_PLACE } = options
+    const { makeDurable } = database
+    this.packs = new Packs(database, hasPacks, zstd)
+    const { store } = this.packs
     this.#compact = compact
     this.#sweptKeys = sweptKeys
     this.#options = options
     this.#store = store
     this.erasures = new ErasureLog(store)
-    this.summaries = new Summaries(store, options.blockPositions)
-    this.purge = new Purge({ store, makeDurable }, this.erasures, this.summaries, (ids) => {
-      this.sweep.noteDeleted(ids)
-      this.#writer.forgetRecentIds()
-    })
+    this.summaries = new Summaries(store, options)
+    this.purge = new Purge(
+      { packs: this.packs, makeDurable },
+      this.erasures,
+      this.summaries,
+      (ids) => {
+        this.sweep.noteDeleted(ids)
+        this.#writer.forgetRecentIds()
+      },
+    )
     this.sweep = new Sweep(store, this.#filter, sweptKeys)
     this.#writer = new EventWriter(store, this.#filter, EMPTY_TOTALS, options)
   }
@@ -111,6 +122,7 @@ export class EventJournal {
   /** `erasures`: how many that state has. */
   async goTo(state: Uint8Array, erasures: number): Promise<void> {
     const totals = decodeTotals(state)
+    await this.packs.load()
     await this.summaries.dropAbove(totals.position)
     await this.#firstTopics.load(this.#store, totals.position)
     await this.purge.begin(totals.position, erasures)
@@ -121,10 +133,11 @@ export class EventJournal {
   /** If a crash interrupts this or clear(), the caller must call the same method at the next start. */
   async dropAbove(position: number): Promise<void> {
     await this.summaries.dropAbove(position)
-    await dropAbove(this.#store, position)
+    await dropAbove(this.packs, position)
     // These events can come back as tombstones. The purge then has nothing to strip, and compacts nothing.
-    await this.#compact?.({ gte: entryKey(position + 1), lte: CONTENT_RANGES.entry.lte })
-    await this.#compact?.(this.summaries.keysOf(position + 1))
+    const { gte } = this.packs.keysOf(position + 1, position + 1)
+    await this.#compact?.({ gte, lte: CONTENT_RANGES.entry.lte })
+    for (const keys of this.summaries.keysOf(position + 1)) await this.#compact?.(keys)
   }
 
   async clear(): Promise<void> {
@@ -145,6 +158,6 @@ export class EventJournal {
   }
 
   install(state: Uint8Array): Install {
-    return new Install(this.#store, this.#filter, this.totals, state)
+    return new Install(this.packs, this.#filter, this.totals, state)
   }
 }

@@ -16,6 +16,7 @@ import type { Mark } from './events/event-writer.ts'
 import type { Install as EventInstall } from './events/install.ts'
 import type { Chunk } from './events/snapshot-chunk.ts'
 import { isImageOf, linesIn, nextPart } from './images.ts'
+import { PACKS_LOG_FORMAT } from './log-format.ts'
 import type { RecordLine } from './records/record-store.ts'
 import { decodeState, type State } from './state.ts'
 
@@ -74,7 +75,8 @@ export class Install {
   }
 
   async add(data: Uint8Array, mark: Mark): Promise<void> {
-    if (!this.#events.complete) return this.#events.add(data, mark)
+    const mayPack = this.#target.records.format >= PACKS_LOG_FORMAT
+    if (!this.#events.complete) return this.#events.add(data, mark, mayPack)
     if (this.complete || !this.#isOfThisOffer(data)) return
     if (this.#hasRecords) return this.#addErasures(linesOfChunk(data))
     this.#lines.push(...linesOfChunk(data))

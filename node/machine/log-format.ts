@@ -2,6 +2,7 @@
 
 export const FIRST_LOG_FORMAT = 1
 export const MEMBERS_LOG_FORMAT = 4
+export const PACKS_LOG_FORMAT = 5
 
 /**
  * Add 1 if your change writes something that older releases cannot read (see README.md).
@@ -12,5 +13,6 @@ export const MEMBERS_LOG_FORMAT = 4
  *   can have exceptions, be paused, and be changed by itself.
  *   Groups of the queue count forgotten messages, and mark the suspects among their messages.
  * - 4: members can change. The names of the last config entry are the voters.
+ * - 5: no new entries. It ends the time for a rollback, so nodes pack their stores and index texts.
  */
-export const NEWEST_LOG_FORMAT: number = 4
+export const NEWEST_LOG_FORMAT: number = 5

@@ -1,11 +1,13 @@
-// The work on stored events that each node does by itself, beside the log: purge, sweep, scrub and block
-// summaries. None of it changes a result of apply. node/background/ decides when a step runs.
+// The work on stored events that each node does by itself, beside the log: purge, sweep, scrub, block
+// summaries and packing. None of it changes a result of apply. node/background/ decides when a step runs.
 
 import type { Index } from '../../raft/core/types.ts'
-import type { SortedStore } from '../leveldb/sorted-store.ts'
+import { prepareCompaction, type SortedStore } from '../leveldb/sorted-store.ts'
 import type { EventJournal } from './event-journal.ts'
 import { Scrubber } from './events/scrubber.ts'
+import type { Packing } from './events/types.ts'
 import { IMAGE_KEYS } from './images.ts'
+import { PACKS_LOG_FORMAT } from './log-format.ts'
 import type { PurgeStep } from './purge/purge.ts'
 import type { ReplicatedRecords } from './records/replicated-records.ts'
 import { Scope } from './records/scope.ts'
@@ -14,6 +16,10 @@ import type { StateOptions } from './state-options.ts'
 const ALL_TOPICS = new Scope('**')
 /** An older release can open a store below this log format, and its purge would leave summaries behind. */
 const FORMAT_OF_SUMMARIES = 3
+/** So many whole blocks stay plain, for the readers that follow new events. */
+const HOT_BLOCKS = 1
+/** While clients publish, each compaction first rewrites about 40 MB of new data. */
+const COMPACT_AFTER_BYTES = 128 * 1024 * 1024
 
 /** What the state machine lends to its maintenance. The functions are those of ReplicatedState. */
 export interface Maintained extends Pick<StateOptions, 'compact' | 'purgeStepEvents'> {
@@ -61,15 +67,63 @@ export class Maintenance {
   /** Loads or builds the next summaries of blocks. Returns false if there was nothing to do. */
   async summarize({ mayWrite } = { mayWrite: true }): Promise<boolean> {
     const { journal, records, change } = this.#state
-    const { summaries } = journal
+    const { fields, texts } = journal.summaries
     if (records.format < FORMAT_OF_SUMMARIES) return false
-    if (summaries.isLoaded && (!mayWrite || this.summaries().pending === 0)) return false
-    return change((last) => summaries.next(records.cuts.upToFor(ALL_TOPICS), last))
+    const indexes = records.format < PACKS_LOG_FORMAT ? [fields] : [fields, texts]
+    const unloaded = indexes.find((index) => !index.isLoaded)
+    if (unloaded === undefined && (!mayWrite || this.summaries().pending === 0)) return false
+    return change((last) => (unloaded ?? fields).next(records.cuts.upToFor(ALL_TOPICS), last))
   }
 
   summaries(): { built: number; pending: number } {
     const { summaries, position } = this.#state.journal
-    return { built: summaries.count, pending: summaries.pending(position) }
+    return { built: summaries.fields.count, pending: summaries.fields.pending(position) }
+  }
+
+  /**
+   * Indexes the texts of some blocks, packs some, or frees the room of those that are packed. Returns false if
+   * there was nothing to do. `isIdle`: even a little room is worth a compaction.
+   */
+  async pack({ isIdle } = { isIdle: true }): Promise<boolean> {
+    const { journal, records, change } = this.#state
+    const { packs, summaries } = journal
+    if (records.format < PACKS_LOG_FORMAT) return false
+    const isDone = this.packing().pendingBlocks === 0
+    if (packs.progress.uncompactedBytes > (isDone && isIdle ? 0 : COMPACT_AFTER_BYTES))
+      return this.#compactPacked().then(() => true)
+    if (isDone) return false
+    await change(async (last) => {
+      // Whichever is further behind, so that the index mostly reads groups that are still plain.
+      if (this.#blocksToPack(last) > summaries.texts.pending(last))
+        await packs.packUpTo(summaries.blocks.lastIn(this.#coldBlocks(last) - 1))
+      else await summaries.texts.next(records.cuts.upToFor(ALL_TOPICS), last)
+    })
+    return true
+  }
+
+  packing(): Packing {
+    const { packs, summaries, position } = this.#state.journal
+    const { logicalBytes, storedBytes } = packs.progress
+    const pendingBlocks = Math.max(this.#blocksToPack(position), summaries.texts.pending(position))
+    return { logicalBytes, storedBytes, pendingBlocks }
+  }
+
+  #coldBlocks(last: number): number {
+    return this.#state.journal.summaries.blocks.of(last + 1) - HOT_BLOCKS
+  }
+
+  #blocksToPack(last: number): number {
+    const { packs, summaries } = this.#state.journal
+    return this.#coldBlocks(last) - summaries.blocks.of(packs.progress.to + 1)
+  }
+
+  async #compactPacked(): Promise<void> {
+    const { store, journal, read, change, compact } = this.#state
+    const { compactedTo, to } = journal.packs.progress
+    const keys = journal.packs.keysOf(compactedTo, to)
+    await change(() => prepareCompaction(store, [keys]))
+    await read(async () => compact?.(keys))
+    await change(() => journal.packs.compacted(to))
   }
 
   /** Takes the content out of some forgotten events. Call it until it returns `done`. */

@@ -126,10 +126,14 @@ export class ReplicatedState implements StateMachine<EntryResult> {
       )
     }
     this.#install = null
+    const { packs } = this.#journal
+    await this.#changing.run(() => packs.load())
     // The node has sometimes died before it could use a complete snapshot. Then it does not need that one.
     if (this.#mark !== null && !this.#verified(start)) {
       await this.#changing.run(() => this.#dropUnchecked(position))
     }
+    // The log writes the later groups again, one by one.
+    await this.#changing.run(() => packs.unpackAbove(position))
     await this.#images.deleteAfter(start.index)
     await this.#changing.run(() => this.#goTo(start, lines))
     this.#recorded = start.index
@@ -446,6 +450,7 @@ export class ReplicatedState implements StateMachine<EntryResult> {
     if (this.#mark?.phase === 'receiving') {
       await this.#dropUnchecked(this.#journal.position)
     } else if (this.#mark !== null) {
+      if (this.#install !== null) await this.#journal.packs.unpackAbove(this.#journal.position)
       if (index >= this.#mark.offer.index) await this.#setMark(null)
       this.#install = null
     }

@@ -2,6 +2,7 @@
 
 import type { Database } from '../leveldb/sorted-store.ts'
 import type { StoreDamagedError } from '../leveldb/store-errors.ts'
+import type { Zstd } from './packs/zstd.ts'
 import type { Tenants } from './records/replicated-records.ts'
 
 export interface StateOptions {
@@ -14,6 +15,8 @@ export interface StateOptions {
   readonly purgeStepEvents?: number | undefined
   /** The events that one summary covers. Always the same for one store. */
   readonly blockPositions?: number | undefined
+  /** By default, it runs on the main thread. */
+  readonly zstd?: Zstd
   readonly newestFormat?: number | undefined
   readonly onFault?: (error: unknown) => void
   /** A read has met damage. */

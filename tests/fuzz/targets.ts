@@ -30,6 +30,7 @@ import { EventCursor } from '../../node/machine/events/command.ts'
 import { EventFilter } from '../../node/machine/search/event-filter.ts'
 import { FieldCounts } from '../../node/machine/search/field-counts.ts'
 import { SummaryBuilder } from '../../node/machine/search/summary.ts'
+import { TextIndexBuilder } from '../../node/machine/search/text-index.ts'
 import { wordAt } from '../../node/page/assets/completion.mjs'
 import { toggled } from '../../node/page/assets/edits.mjs'
 import { plainQuery } from '../../node/page/assets/second-try.mjs'
@@ -124,9 +125,11 @@ function search(event: Buffer, query: string): void {
   const { bytes, count } = readPublish(event, { ...options, format: 'json' })
   const cursor = new EventCursor(bytes, 0, count)
   cursor.next()
-  summary.begin()
-  summary.add(cursor)
-  summary.finish()
+  for (const builder of builders) {
+    builder.begin()
+    builder.add(cursor)
+    builder.finish()
+  }
   new FieldCounts().add(cursor.copy(16 * 1024))
   const { where = [], contains = [], query: q, ...others } = filtersOf(readQuery(query))
   const each = [
@@ -140,7 +143,7 @@ function search(event: Buffer, query: string): void {
     if (filter.anyMayMatch()) filter.matches(cursor, 1)
   }
 }
-const summary = new SummaryBuilder()
+const builders = [new SummaryBuilder(), new TextIndexBuilder()]
 
 /** From, to and term. */
 const ENVELOPE = '\xa2n1,\xa2n2,\x03'

@@ -19,6 +19,12 @@ export const SMALL: Readonly<Record<string, Readonly<Record<string, string | num
   // Larger: at its real share, the Bloom filter of so small a block would let every query pass.
   'node/machine/search/summary.ts': { FIELDS: '{ tokensMax: 131072, bytesPerToken: 2, share: 1 }' },
   'node/background/summarizing.ts': { 'GENTLE: Duty': '{ cycle: 0.5, pauseMsMax: 20 }' },
+  'node/background/packing.ts': {
+    'GENTLE: Duty': '{ cycle: 0.3, pauseMsMax: 50 }',
+    LOOK_EVERY_MS: 100,
+  },
+  'node/machine/packs/pack.ts': { PACK_BYTES: 16_384 },
+  'node/machine/maintenance.ts': { COMPACT_AFTER_BYTES: 262_144 },
   'node/machine/purge/erasure-plan.ts': {
     POSITIONS_MAX: 50,
     TOPICS_MAX: 2,

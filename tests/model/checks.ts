@@ -1,11 +1,12 @@
 // Compares the nodes with the model: after each step, and when the background work has come to rest.
 
-import { readdirSync, readFileSync } from 'node:fs'
+import { readdirSync } from 'node:fs'
 import path from 'node:path'
 import type { StoredEvent } from '../../client/contract/event.ts'
 import type { EventsPage } from '../../client/contract/read.ts'
 import type { RetentionAnswer } from '../../client/contract/retention.ts'
 import type { Cluster } from '../../client/contract/state.ts'
+import { unpackedText } from '../unpacked.ts'
 import { described, type Event, type Model, type Shard } from './model.ts'
 import type { Node, World } from './world.ts'
 
@@ -215,7 +216,7 @@ export function traceIn(
 ): string | null {
   const bySerial = new Map(events.map((event) => [event.serial, event]))
   for (const file of files)
-    for (const [, serial] of readFileSync(file, 'latin1').matchAll(marks)) {
+    for (const [, serial] of unpackedText(file).matchAll(marks)) {
       const event = bySerial.get(Number(serial))
       if (event) return `${path.basename(file)} has ${described(event)}`
     }

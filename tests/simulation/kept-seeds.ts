@@ -12,12 +12,20 @@ export interface KeptSeed {
   readonly scenario?: Scenario
   readonly changesMembers?: true
   readonly sleeps?: true
+  readonly packs?: true
   readonly story: string
 }
 
 export function runKept(kept: KeptSeed): Promise<SeedResult> {
-  const { seed, seconds = 30, scenario, changesMembers = false, sleeps = false } = kept
-  const overrides = scenario ? overridesOf(scenario) : { changesMembers, sleeps }
+  const {
+    seed,
+    seconds = 30,
+    scenario,
+    changesMembers = false,
+    sleeps = false,
+    packs = false,
+  } = kept
+  const overrides = scenario ? overridesOf(scenario) : { changesMembers, sleeps, packs }
   return runSeed({ seed, seconds, overrides })
 }
 

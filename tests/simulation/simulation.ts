@@ -18,6 +18,7 @@ import { countersOf, readFrom, SimClients } from './workloads/sim-clients.ts'
 import { Forgetting } from './workloads/sim-forgetting.ts'
 import { LockClients } from './workloads/sim-locks.ts'
 import { Operator } from './workloads/sim-operator.ts'
+import { startPacking } from './workloads/sim-packing.ts'
 import { QueueWorkers } from './workloads/sim-queue.ts'
 import { Upgrades } from './workloads/sim-upgrades.ts'
 import { SimCluster } from './world/sim-cluster.ts'
@@ -91,6 +92,7 @@ export class Simulation {
     this.lockClients.start(plan.lockClients)
     if (plan.queueWorkers > 0) this.queueWorkers.start(plan.queueWorkers)
     this.clients.forgetting?.start()
+    if (plan.packs) startPacking(cluster, () => this.#safety)
     if (plan.isUpgraded) this.upgrades.start()
     this.operator?.start()
     this.#strikeSoon()
@@ -218,7 +220,7 @@ export class Simulation {
     for (const [place, { running }] of nodes.entries()) {
       readings[place]!.counters = countersOf(running!.machine.stats())
     }
-    equalStores(nodes)
+    await equalStores(nodes)
     const verdict = this.ledger.verdict()
     if (!verdict.clean) broken('ledger', verdict.violations[0]!.sentence)
     return verdict

@@ -17,6 +17,7 @@ import { FORMATS } from './zoo/formats.ts'
 import { HANDOVERS } from './zoo/handovers.ts'
 import { LOCKS } from './zoo/locks.ts'
 import { MEMBERS } from './zoo/members.ts'
+import { PACKS } from './zoo/packs.ts'
 import type { Plant } from './zoo/plant.ts'
 import { PROPOSALS } from './zoo/proposals.ts'
 import { QUEUE } from './zoo/queue.ts'
@@ -53,4 +54,5 @@ export const ZOO: readonly Plant[] = [
   ...MEMBERS,
   ...SLEEPS,
   ...COPIES,
+  ...PACKS,
 ]

@@ -17,6 +17,7 @@ import { DataDir } from '../../cluster/local/data-dir.ts'
 import { leasePorts } from '../../cluster/local/ports.ts'
 import { ClusterProcesses } from '../../cluster/local/processes.ts'
 import { committed, compare, expectAllStored, Load } from '../cluster/load.ts'
+import { ZSTD_MAGIC } from '../unpacked.ts'
 
 const { basePort: BASE_PORT } = await leasePorts()
 const EVENTS = 3_000
@@ -29,7 +30,7 @@ const payloadOf = (number: number) => ({ total: `AMOUNT-${number}` })
 function changeAmount(directory: string): void {
   for (const file of tablesIn(directory)) {
     const table = readFileSync(file)
-    const at = table.indexOf('AMOUNT-')
+    const at = Math.max(table.indexOf('AMOUNT-'), table.indexOf(ZSTD_MAGIC))
     if (at === -1) continue
     table[at]! ^= 1
     writeFileSync(file, table)

@@ -13,6 +13,7 @@ import { leasePorts } from '../../cluster/local/ports.ts'
 import { ClusterProcesses } from '../../cluster/local/processes.ts'
 import { rewritten } from '../cluster/docs/doc-shell.ts'
 import { pages, ROOT } from '../cluster/docs/pages.ts'
+import { unpackedText } from '../unpacked.ts'
 import { type Delivery, fromGitHub, LONG, SENDERS } from './hook-senders.ts'
 
 const require = createRequire(import.meta.url)
@@ -194,9 +195,7 @@ describe('three nodes', () => {
     const metrics = await (await fetch(`${cluster.urls[0]}/metrics`)).text()
     await cluster.stopAll()
     const files = globSync(path.join(directory, '{data,backup}/**'))
-    const texts = files
-      .filter((each) => statSync(each).isFile())
-      .map((each) => readFileSync(each, 'latin1'))
+    const texts = files.filter((each) => statSync(each).isFile()).map(unpackedText)
     texts.push(metrics)
 
     expect(texts.some((text) => text.includes('is not JSON'))).toBe(true)

@@ -44,7 +44,7 @@ export async function find(bench: Bench): Promise<Line[]> {
     for (const size of sizes) {
       tell(`filling the store up to ${size} events`)
       await fill(node, events, sent.distinct, size)
-      tell('waiting until the nodes have summarized all blocks')
+      tell('waiting until the nodes have summarized and packed all blocks')
       for (const url of cluster.urls) await summarized(url)
       const probes = { ...queries(node, events, size), ...readers(node, sekali, events, size) }
       const values: Record<string, Value> = {}
@@ -83,7 +83,7 @@ async function summarized(url: string): Promise<void> {
   const node = new NodeClient(url)
   try {
     const isDone = async () =>
-      !/^sekali_search_blocks\{summary="pending"\} [1-9]/m.test(
+      !/^sekali_(?:search_blocks\{summary="pending"\}|pack_pending_blocks) [1-9]/m.test(
         await ask<string>(node, 'GET', '/metrics'),
       )
     if (await holdsWithin(SUMMARIZED_MS_MAX, isDone, LOOK_EVERY_MS)) return

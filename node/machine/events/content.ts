@@ -1,7 +1,8 @@
 // Deletes all events of this node if some are damaged or missing, or only the newest events if a
 // snapshot has not arrived completely. Another node then sends the deleted events again.
 
-import { lastOf, pairsOf, type SortedStore } from '../../leveldb/sorted-store.ts'
+import { lastOf, type SortedStore } from '../../leveldb/sorted-store.ts'
+import type { Packs } from '../packs/packs.ts'
 import { openCommand } from './command.ts'
 import {
   CONTENT_RANGES,
@@ -19,10 +20,10 @@ export async function clearContent(store: SortedStore): Promise<void> {
   for (const range of Object.values(CONTENT_RANGES)) await store.clear(range)
 }
 
-export async function dropAbove(store: SortedStore, position: number): Promise<void> {
-  const range = { gte: entryKey(position + 1), lte: CONTENT_RANGES.entry.lte }
-  for await (const [key, value] of pairsOf(store, range)) {
-    const { ids, topics } = readSetOf([openCommand(value)])
+export async function dropAbove(packs: Packs, position: number): Promise<void> {
+  const { store } = packs
+  for await (const groups of packs.toDeleteAbove(position)) {
+    const { ids, topics } = readSetOf([...groups.values()].map(openCommand))
     const names = topics.map((topic) => nameKey(topic.bytes))
     const values = await store.getMany(ids.map(({ key }) => key))
     const firsts = await store.getMany([...names])
@@ -36,8 +37,11 @@ export async function dropAbove(store: SortedStore, position: number): Promise<v
       const first = firsts[i]
       if (first !== undefined && positionIn(first) > position) batch.del(name)
     })
-    for (const topic of topics) batch.del(topicKey(topic.bytes, entryPosition(key)))
-    batch.del(key)
+    for (const [first, value] of groups) {
+      for (const topic of readSetOf([openCommand(value)]).topics)
+        batch.del(topicKey(topic.bytes, first))
+      batch.del(entryKey(first))
+    }
     await batch.write()
   }
   await store.clear({ gte: returnedKey(position + 1), lte: CONTENT_RANGES.returned.lte })

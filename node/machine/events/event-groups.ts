@@ -179,9 +179,12 @@ async function stepOf(
   let [events, bytes] = [0, 0]
   for await (const group of found) {
     const { firstPosition, cursor } = group
+    // The groups of a pack share a buffer. A step holds all of it, and writes all of it again.
+    const { buffer, length } = cursor.bytes
+    if (buffer.byteLength <= Buffer.poolSize) bytes += length
+    else if (buffer !== groups.at(-1)?.cursor.bytes.buffer) bytes += buffer.byteLength
     groups.push(group)
     events += cursor.count
-    bytes += cursor.bytes.length
     const shares = [groups.length / STEP_MAX.groups, events / eventsMax, bytes / STEP_MAX.bytes]
     if (times * Math.max(...shares) >= 1)
       return { groups, reached: Math.min(to, firstPosition + cursor.count - 1), bytes }

@@ -1,9 +1,9 @@
 // Receives the events of a snapshot from another node. If their checksum is wrong, this node
 // empties its database and begins again.
 
-import type { SortedStore } from '../../leveldb/sorted-store.ts'
 import { ForeignStoreError } from '../../leveldb/store-errors.ts'
 import { EMPTY_SUM, sameDigest, sumOf } from '../digest-sum.ts'
+import type { Packs } from '../packs/packs.ts'
 import { type EventCursor, MalformedCommandError } from './command.ts'
 import type { Decision } from './decide.ts'
 import { EventGroups } from './event-groups.ts'
@@ -19,10 +19,13 @@ export class Install {
   #broken = false
   #isOutdated = false
   #hasGaps = false
+  readonly #packs: Packs
   readonly #start: number
   readonly #groups: EventGroups
 
-  constructor(store: SortedStore, filter: KeyFilter, from: Totals, state: Uint8Array) {
+  constructor(packs: Packs, filter: KeyFilter, from: Totals, state: Uint8Array) {
+    const { store } = packs
+    this.#packs = packs
     this.#writer = new EventWriter(store, filter, from, { recentIdsBytes: 0 })
     this.#target = decodeTotals(state)
     this.#start = from.position
@@ -49,11 +52,14 @@ export class Install {
     return true
   }
 
-  async add(chunk: Uint8Array, mark: Mark): Promise<void> {
+  async add(chunk: Uint8Array, mark: Mark, mayPack: boolean): Promise<void> {
     if (this.complete || chunkAfter(chunk) > this.position) return
     const decision = await this.#decide(chunk)
     if (decision === null) this.#broken = true
-    else if (decision !== 'late') this.#writer.advance(decision, mark)
+    else if (decision !== 'late') {
+      if (mayPack) await this.#packs.packNew(decision)
+      this.#writer.advance(decision, mark)
+    }
     await this.#writer.stored()
   }
 

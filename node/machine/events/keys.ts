@@ -1,7 +1,8 @@
 // The keys and values of the events in the database (LevelDB). The first letter of a key shows what
 // the value is:
 //
-//   e · position               → a list of new events (command.ts); the first one has this position
+//   e · position               → a list of new events (command.ts); the first one has this position.
+//                                Old lists are packed (packs/pack.ts)
 //   t · topic · position       → how many events and bytes the topic had after this list was added
 //   d · 0 · topic · event_id   → position of this event · a hash of its content (16 bytes). If the id was
 //                                forgotten and has come again, the same for its earlier events follows
@@ -9,6 +10,7 @@
 //   n · topic                  → position of the first event of this topic
 //   r · position               → nothing: an earlier or later event has the same id, because the id was forgotten
 //                                between them. So the value `d` of this id may be about both
+//   packed                     → how far the lists are packed, in JSON (packs/packs.ts)
 //   purged                     → how far forgotten events have lost their content, in JSON (purge-progress.ts)
 //   purged ranges              → where old content may still be in a table
 //   g · position               → nothing: the value `e` of this position is a gap that may have neighbours
@@ -16,7 +18,7 @@
 //
 // Positions and counts have 6 bytes, and the 0 or 1 after `d` has one byte. In `t` and `d`, the
 // length of the topic or source (2 bytes) comes before its text. The database also has keys that
-// begin with `m` (leveldb/marks.ts), `a` (machine/images.ts), `s` (machine/search/) or `x`
+// begin with `m` (leveldb/marks.ts), `a` (machine/images.ts), `s` or `w` (machine/search/) or `x`
 // (machine/erasures/).
 
 import { readUint48, writeUint16, writeUint48 } from '../../util/numbers.ts'
@@ -43,6 +45,7 @@ export const CONTENT_RANGES = {
   erasures: ERASURE_KEYS,
 }
 
+export const PACKED_KEY: Uint8Array = Buffer.from('packed')
 export const PURGED_KEY: Uint8Array = Buffer.from('purged')
 export const UNCOMPACTED_KEY: Uint8Array = Buffer.from('purged ranges')
 export const PURGED_IDS_KEY: Uint8Array = Buffer.from('purged ids')
@@ -50,6 +53,8 @@ export const PURGED_IDS_KEY: Uint8Array = Buffer.from('purged ids')
 export function entryKey(position: number): Uint8Array {
   return positionKey(ENTRY, position)
 }
+
+export const isEntryKey = (key: Uint8Array): boolean => key[0] === ENTRY
 
 export function gapKey(position: number): Uint8Array {
   return positionKey(GAP, position)

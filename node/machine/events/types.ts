@@ -95,6 +95,14 @@ export interface StoreStats {
   readonly stateDigest: string
 }
 
+export interface Packing {
+  /** The size of the events that are packed, and what their packs take. */
+  readonly logicalBytes: number
+  readonly storedBytes: number
+  /** Cold blocks that wait to be packed, or for their text index. */
+  readonly pendingBlocks: number
+}
+
 export interface EventReader {
   stats(): StoreStats
   /**
@@ -128,6 +136,7 @@ export interface EventReader {
   survey(): Survey
   /** Blocks that have a summary, and those that wait for one. */
   summaries(): { readonly built: number; readonly pending: number }
+  packing(): Packing
   /** Up to this position, this node has deleted the content of forgotten events. */
   purgedTo(pattern: string): number
   /** How many events this topic has up to this position. It takes as long for many as for few. */

@@ -22,16 +22,19 @@ import {
 } from '../events/keys.ts'
 import { idKeyOf } from '../events/read-set.ts'
 import { stripped } from '../events/stripped.ts'
+import type { Replacement } from '../packs/packs.ts'
 import type { TopicMatcher } from '../records/scope.ts'
 
 const TOPICS_REMEMBERED_MAX = 20_000
+/** Each may keep a whole pack in memory. */
+const GROUPS_AT_ONCE = 64
 const NOTHING = new Uint8Array(0)
 
 /** Runs work while no log entry is applied, because that reads ids, too, and writes them later. */
 export type BetweenEntries = <T>(work: () => Promise<T>) => Promise<T>
 
-/** Adds the new values of groups, by their first positions, to the batch. */
-export type Rewrite = (batch: StoreBatch, entries: ReadonlyMap<number, Uint8Array>) => void
+/** Prepares the new values of groups, by their first positions. The result writes them with a batch. */
+export type Rewrite = (entries: ReadonlyMap<number, Uint8Array>) => Promise<Replacement['write']>
 
 export type OnDeletedIds = (count: number) => void
 
@@ -93,12 +96,12 @@ export class Deletion {
     const changes = await this.#changesFor(pattern, whole)
     if (changes.names.length === 0) return { reached, bytes }
     const span = { from: whole[0]!.firstPosition, to: reached }
+    const write = await rewrite(changes.entries)
     await betweenEntries(async () => {
       const batch = await this.#batchOf(changes, known, span)
-      rewrite(batch, changes.entries)
       // Later writes rely on this one: a power cut must not undo it and leave them. The next step rewrites
       // some of these groups, and an id that comes again gets no mark if its old event is gone.
-      await batch.write({ sync: true })
+      await write(batch, { sync: true })
       this.#onDeletedIds(changes.ids.size)
     })
     return { reached, bytes }
@@ -137,8 +140,10 @@ export class Deletion {
       changes.indexes.push(topicKey(bytes, before))
       earlier.set(before, (earlier.get(before) ?? new Set()).add(topic))
     }
-    const values = await this.#store.getMany([...earlier.keys()].map(entryKey))
+    const unread = [...earlier.keys()].map(entryKey)
+    let values: (Uint8Array | undefined)[] = []
     for (const [firstPosition, concerned] of earlier) {
+      if (values.length === 0) values = await this.#store.getMany(unread.splice(0, GROUPS_AT_ONCE))
       const value = values.shift()
       if (value === undefined) throw missing(firstPosition)
       const group = { firstPosition, cursor: openCommand(value) }

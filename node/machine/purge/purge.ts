@@ -7,12 +7,18 @@
 // while another node or a backup reads a snapshot with older records.
 
 import type { Index } from '../../../raft/core/types.ts'
-import type { KeyRange, MakeDurable, SortedStore } from '../../leveldb/sorted-store.ts'
+import {
+  type KeyRange,
+  type MakeDurable,
+  prepareCompaction,
+  type SortedStore,
+} from '../../leveldb/sorted-store.ts'
 import type { ErasureLog } from '../erasures/erasure-log.ts'
 import { openCommand } from '../events/command.ts'
 import { EventGroups, type Step, type StepSpan } from '../events/event-groups.ts'
-import { entryKey, PURGED_IDS_KEY, positionIn, positionValue } from '../events/keys.ts'
+import { PURGED_IDS_KEY, positionIn, positionValue } from '../events/keys.ts'
 import { type Fate, stripped } from '../events/stripped.ts'
+import type { Packs } from '../packs/packs.ts'
 import type { Cuts, IsForgotten } from '../records/cuts.ts'
 import { Scope } from '../records/scope.ts'
 import type { Summaries } from '../search/summaries.ts'
@@ -75,6 +81,7 @@ type Task = SpanTask | PositionsTask | ErasuresTask
 
 export class Purge {
   readonly #store: SortedStore
+  readonly #packs: Packs
   readonly #makeDurable: MakeDurable
   readonly #erasures: ErasureLog
   readonly #summaries: Summaries
@@ -86,18 +93,20 @@ export class Purge {
   #plannedIndex: Index = 0
   #touchedIndex: Index = 0
   #tasks: Task[] = []
-  /** Read since the last compaction. Null if there was no step since then. */
+  /** Read or written since the last compaction. Null if there was no step since then. */
   #bytes: number | null = null
   #bytesPerPosition = 0
 
   /** `onDeletedIds` runs while no log entry is applied. */
   constructor(
-    { store, makeDurable }: { store: SortedStore; makeDurable: MakeDurable },
+    { packs, makeDurable }: { packs: Packs; makeDurable: MakeDurable },
     erasures: ErasureLog,
     summaries: Summaries,
     onDeletedIds: OnDeletedIds,
   ) {
+    const { store } = packs
     this.#store = store
+    this.#packs = packs
     this.#makeDurable = makeDurable
     this.#erasures = erasures
     this.#summaries = summaries
@@ -169,16 +178,10 @@ export class Purge {
   /** Makes the ranges ready for their compaction, and returns them. */
   async toCompact(): Promise<readonly KeyRange[]> {
     const ranges = this.#progress.uncompacted.flatMap(([from, to]) => [
-      { gte: entryKey(from), lte: entryKey(to) },
-      this.#summaries.keysOf(from, to),
+      this.#packs.keysOf(from, to),
+      ...this.#summaries.keysOf(from, to),
     ])
-    // LevelDB rewrites a table of its deepest level only if something above overlaps it. That table has
-    // the old value beside the new one if an iterator was open when they met. No value has these keys.
-    const batch = this.#store.batch()
-    for (const { gte, lte } of ranges) {
-      for (const key of [gte.subarray(0, -1), Buffer.concat([lte, Buffer.of(0)])]) batch.del(key)
-    }
-    await batch.write()
+    await prepareCompaction(this.#store, ranges)
     return ranges
   }
 
@@ -286,21 +289,24 @@ export class Purge {
       if (value !== null) entries.set(firstPosition, value)
     }
     if (entries.size === 0) return step
-    const batch = this.#store.batch()
-    this.#rewrite(batch, entries)
-    await batch.write()
+    const write = await this.#rewrite(entries)
+    await write(this.#store.batch())
     return step
   }
 
   /** The one place where stored events lose content. Their summaries go in the same write. */
-  readonly #rewrite: Rewrite = (batch, entries) => {
-    const spans = [...entries].map(([first, value]) => {
-      batch.put(entryKey(first), value)
-      return [first, first + openCommand(value).count - 1] as const
-    })
-    this.#summaries.drop(batch, spans)
-    for (const position of spans.flat()) this.#progress.noteChanged(position)
-    this.#progress.saveUncompacted(batch)
+  readonly #rewrite: Rewrite = async (entries) => {
+    const replacement = await this.#packs.replacing(entries)
+    const spans = [...entries].map(
+      ([first, value]) => [first, first + openCommand(value).count - 1] as const,
+    )
+    this.#bytes! += replacement.bytes
+    return (batch, options) => {
+      this.#summaries.drop(batch, spans)
+      for (const position of spans.flat()) this.#progress.noteChanged(position)
+      this.#progress.saveUncompacted(batch)
+      return replacement.write(batch, options)
+    }
   }
 }
 

@@ -33,25 +33,37 @@ export class BloomBuilder {
     this.#count++
   }
 
+  /** Each token once. */
+  distinct(): Int32Array {
+    const sorted = this.#tokens.subarray(0, this.#count).sort()
+    return sorted.filter((token, place) => token !== sorted[place - 1])
+  }
+
   /** With too many tokens, a filter without bytes, which excludes nothing. */
   build(bytesPerToken: number, bytesMax: number): Uint8Array {
     if (this.isOverfull) return new Uint8Array(0)
-    const filter = new Uint8Array(Math.min(this.#count * bytesPerToken + 1, Math.ceil(bytesMax)))
-    for (let place = 0; place < this.#count; place++) {
-      for (let round = 0; round < HASHES; round++) {
-        const bit = bitOf(this.#tokens[place]!, round, filter)
-        filter[bit >>> 3]! |= 1 << (bit & 7)
-      }
-    }
-    return filter
+    const bytes = Math.min(this.#count * bytesPerToken + 1, Math.ceil(bytesMax))
+    return bloomOf(this.#tokens.subarray(0, this.#count), bytes)
   }
 }
 
-export function mayHave(filter: Uint8Array, token: number): boolean {
-  if (filter.length === 0) return true
+export function bloomOf(tokens: Int32Array, bytes: number): Uint8Array {
+  const filter = new Uint8Array(bytes)
+  for (const token of tokens) {
+    for (let round = 0; round < HASHES; round++) {
+      const bit = bitOf(token, round, bytes)
+      filter[bit >>> 3]! |= 1 << (bit & 7)
+    }
+  }
+  return filter
+}
+
+/** The filter is the part of these bytes between `from` and `to`. */
+export function mayHave(bytes: Uint8Array, token: number, from = 0, to = bytes.length): boolean {
+  if (from === to) return true
   for (let round = 0; round < HASHES; round++) {
-    const bit = bitOf(token, round, filter)
-    if ((filter[bit >>> 3]! & (1 << (bit & 7))) === 0) return false
+    const bit = bitOf(token, round, to - from)
+    if ((bytes[from + (bit >>> 3)]! & (1 << (bit & 7))) === 0) return false
   }
   return true
 }
@@ -59,9 +71,9 @@ export function mayHave(filter: Uint8Array, token: number): boolean {
 const slotOf = (token: number): number => (Math.imul(token, 0x9e3779b1) >>> 18) % RECENT_SLOTS
 
 /** Mixed anew for each round: with double hashing, small filters have too many false positives. */
-function bitOf(token: number, round: number, filter: Uint8Array): number {
+function bitOf(token: number, round: number, bytes: number): number {
   let hash = token + Math.imul(round, 0x9e3779b1)
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b)
   hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35)
-  return ((hash ^ (hash >>> 16)) & 0x7fffffff) % (filter.length * 8)
+  return ((hash ^ (hash >>> 16)) & 0x7fffffff) % (bytes * 8)
 }

@@ -9,6 +9,7 @@ import { FieldFilter, textTest } from './field-filter.ts'
 import { Needle } from './needle.ts'
 import { hostAt, levelAt } from './record-bytes.ts'
 import type { Need } from './summary.ts'
+import { textTokensOf } from './text-index.ts'
 import { Texts, type TextsOptions } from './texts.ts'
 import { hostToken, levelToken, sourceToken, topicToken } from './tokens.ts'
 
@@ -36,7 +37,7 @@ export function conditionOf({ contains = [], where = [], query }: Filters): Cond
     return fieldLeaf(new FieldFilter(filter.slice(0, colon), test, 'exact'))
   })
   const texts = contains.map((text) =>
-    leaf({ needle: needleFor(text), holds: keysAndValues.having(text) }),
+    leaf({ needle: needleFor(text), need: textNeed(text), holds: keysAndValues.having(text) }),
   )
   return { type: 'and', of: [...fields, ...(query ? [compiled(query)] : []), ...texts] }
 }
@@ -53,7 +54,11 @@ function compiled(whole: Query): Condition {
     }
     if (query.type !== 'text') return fieldCondition(query)
     const longest = caselessRuns(query.text).reduce((a, b) => (b.length > a.length ? b : a))
-    return leaf({ needle: needleFor(longest), holds: values.having(query.text) })
+    return leaf({
+      needle: needleFor(longest),
+      need: textNeed(query.text),
+      holds: values.having(query.text),
+    })
   }
   return compile(whole)
 }
@@ -95,7 +100,9 @@ const NAMES = {
 function fieldLeaf(filter: FieldFilter): Condition {
   return leaf({
     needle: needleFor(filter.needle),
-    need: filter.tokens && { any: filter.tokens.map((field) => ({ field })) },
+    need: filter.tokens
+      ? { any: filter.tokens.map((field) => ({ field })) }
+      : textNeed(filter.needle),
     holds: ({ bytes, payloadAt, end }) => filter.holds(bytes, payloadAt, end),
   })
 }
@@ -114,6 +121,12 @@ function printedLeaf(part: string, shown: EventTexts): Condition {
 
 function leaf(given: Partial<Leaf> & Pick<Leaf, 'holds'>): Condition {
   return { type: 'leaf', leaf: { needle: null, need: null, ...given } }
+}
+
+/** For a text that is in a key or a value of the payload. */
+function textNeed(wanted: string): Need {
+  const text = textTokensOf(wanted)
+  return text && { text }
 }
 
 const needleFor = (text: string): Needle | null => (text === '' ? null : new Needle(text))

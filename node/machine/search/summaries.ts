@@ -1,22 +1,27 @@
-// The summaries of this node's blocks. They are derived, local and optional: no digest, snapshot or
-// backup has them, and a search scans a block that lacks one.
-//
-// Invariants:
-// - Only a block that is wholly applied has a summary.
-// - A write that takes content out of a block deletes its summary, and their compaction covers both.
-//   Otherwise a Bloom filter could confirm a guess about a forgotten value.
-// - next() never runs beside such a write.
+// What this node knows about each block of events without reading it: its summary (summary.ts) and its
+// text index (text-index.ts). A search leaves out the blocks that cannot match.
 
-import { firstOf, type SortedStore, type StoreBatch } from '../../leveldb/sorted-store.ts'
-import { DamagedValueError } from '../../leveldb/store-errors.ts'
-import { EventGroups, type Span } from '../events/event-groups.ts'
+import type { SortedStore, StoreBatch } from '../../leveldb/sorted-store.ts'
+import type { Span } from '../events/event-groups.ts'
 import type { TimeRange } from '../events/types.ts'
-import { Blocks, blockIn, summaryKey, summaryKeys } from './blocks.ts'
-import { type Run, RunSummarizer } from './summarize-run.ts'
-import { fieldsMayMatch, headMayMatch, headOf, type Probe, type SummaryHead } from './summary.ts'
+import type { StateOptions } from '../state-options.ts'
+import { BlockIndex, type IndexKind } from './block-index.ts'
+import { Blocks, SUMMARY_KEYS, TEXT_INDEX_KEYS } from './blocks.ts'
+import { headOf, mayMatch, type Probe, SummaryBuilder, type SummaryHead } from './summary.ts'
+import { TextIndexBuilder, textIndexBytesOf } from './text-index.ts'
 
-const LOADED_AT_ONCE = 128
-/** One call of next() or narrow() looks at so many heads at most. */
+export const SUMMARY: IndexKind<SummaryHead> = {
+  keys: SUMMARY_KEYS,
+  newBuilder: () => new SummaryBuilder(),
+  headOf,
+}
+export const TEXT_INDEX: IndexKind<number> = {
+  keys: TEXT_INDEX_KEYS,
+  newBuilder: () => new TextIndexBuilder(),
+  headOf: textIndexBytesOf,
+}
+
+/** One call of narrow() looks at so many heads at most. */
 const LOOK_BLOCKS = 16_384
 
 export interface Narrowed {
@@ -35,85 +40,38 @@ export interface Width {
 }
 
 export class Summaries {
-  readonly #store: SortedStore
-  readonly #blocks: Blocks
-  readonly #heads = new Map<number, SummaryHead>()
-  /** Blocks below #unvisited whose summary was dropped. */
-  readonly #stale = new Set<number>()
-  #unvisited = 0
-  /** The first block whose stored summary is not loaded yet. Null when all are. */
-  #unloaded: number | null = 0
-  #summarizer: RunSummarizer | null = null
+  readonly blocks: Blocks
+  readonly fields: BlockIndex<SummaryHead>
+  /** Costs more to build, so it follows at the pace of packing. */
+  readonly texts: BlockIndex<number>
 
-  constructor(store: SortedStore, blockPositions?: number) {
-    this.#blocks = new Blocks(blockPositions)
-    this.#store = store
-  }
-
-  get count(): number {
-    return this.#heads.size
-  }
-
-  get isLoaded(): boolean {
-    return this.#unloaded === null
-  }
-
-  /** How many whole blocks up to this position next() has yet to look at. */
-  pending(last: number): number {
-    return this.#stale.size + Math.max(0, this.#blocks.of(last + 1) - this.#unvisited)
-  }
-
-  /**
-   * Loads or builds some summaries, for the whole blocks up to `last`. No search reads the events up to
-   * `forgottenTo`. Returns false if there was nothing to do.
-   */
-  async next(forgottenTo: number, last: number): Promise<boolean> {
-    if (this.#unloaded !== null) return this.#load(this.#unloaded).then(() => true)
-    const [first, end] = [this.#blocks.of(forgottenTo + 1), this.#blocks.of(last + 1)]
-    this.#unvisited = Math.max(this.#unvisited, Math.min(first, end))
-    const run = this.#nextRun(first, end)
-    if (run === null) return false
-    this.#summarizer ??= new RunSummarizer(new EventGroups(this.#store), this.#blocks)
-    const { built, next } = await this.#summarizer.summarize(run)
-    await this.#save(built)
-    for (let block = run.first; block < next; block++) this.#stale.delete(block)
-    this.#unvisited = Math.max(this.#unvisited, next)
-    return true
+  constructor(store: SortedStore, { blockPositions, nextTurn }: StateOptions) {
+    this.blocks = new Blocks(blockPositions)
+    this.fields = new BlockIndex(store, this.blocks, SUMMARY, nextTurn)
+    this.texts = new BlockIndex(store, this.blocks, TEXT_INDEX, nextTurn)
   }
 
   /** Of the blocks with these positions, for a compaction. */
-  keysOf(from: number, to?: number): { gte: Uint8Array; lte: Uint8Array } {
-    return summaryKeys(this.#blocks.of(from), to && this.#blocks.of(to))
+  keysOf(from: number, to?: number): { gte: Uint8Array; lte: Uint8Array }[] {
+    return [this.fields.keysOf(from, to), this.texts.keysOf(from, to)]
   }
 
   /** For the batch that rewrites these groups. */
-  drop(batch: StoreBatch, groups: Iterable<readonly [from: number, to: number]>): void {
-    const blocks = new Set<number>()
-    for (const [from, to] of groups) {
-      for (let block = this.#blocks.of(from); block <= this.#blocks.of(to); block++)
-        blocks.add(block)
-    }
-    for (const block of blocks) {
-      batch.del(summaryKey(block))
-      this.#forget(block)
-    }
+  drop(batch: StoreBatch, groups: readonly (readonly [from: number, to: number])[]): void {
+    this.fields.drop(batch, groups)
+    this.texts.drop(batch, groups)
   }
 
-  /** The events above this position will be written again, perhaps with other tombstones. */
   async dropAbove(position: number): Promise<void> {
-    const first = this.#blocks.of(position + 1)
-    for (const blocks of [this.#heads, this.#stale]) {
-      for (const block of blocks.keys()) if (block >= first) blocks.delete(block)
-    }
-    this.#unvisited = Math.min(this.#unvisited, first)
-    await this.#store.clear(summaryKeys(first))
+    await this.fields.dropAbove(position)
+    await this.texts.dropAbove(position)
   }
 
   /** Bounds of the timestamps at these positions. They are infinite if a block has no summary. */
   timesIn({ from, to }: Span): TimeRange {
     let [leastMs, greatestMs] = [Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY]
-    for (let block = this.#blocks.of(from); from <= to && block <= this.#blocks.of(to); block++) {
-      const head = this.#heads.get(block)
+    for (let block = this.blocks.of(from); from <= to && block <= this.blocks.of(to); block++) {
+      const head = this.fields.headOf(block)
       if (head === undefined) {
         return { leastMs: Number.NEGATIVE_INFINITY, greatestMs: Number.POSITIVE_INFINITY }
       }
@@ -126,100 +84,41 @@ export class Summaries {
   /** Looks at the first blocks of a search, and leaves out those that cannot match. */
   async narrow(probe: Probe, span: Span, width: Width): Promise<Narrowed> {
     const { from, to, descending } = span
-    const [start, end] = (descending ? [to, from] : [from, to]).map((at) =>
-      this.#blocks.of(at),
-    ) as [number, number]
+    const [start, end] = (descending ? [to, from] : [from, to]).map((at) => this.blocks.of(at)) as [
+      number,
+      number,
+    ]
     const count = Math.min(Math.abs(end - start) + 1, LOOK_BLOCKS)
     const candidates: number[] = []
-    const toRead: number[] = []
+    const toRead = { fields: [] as number[], texts: [] as number[] }
     let [block, promising, bytes] = [start, 0, 0]
     for (let i = 0; i < count && promising < width.blocks && bytes < width.bytes; i++) {
       block = descending ? start - i : start + i
-      const head = this.#heads.get(block)
-      if (head !== undefined && !headMayMatch(head, probe)) continue
+      const head = this.fields.headOf(block)
+      if (head !== undefined && !mayMatch(probe, head)) continue
       candidates.push(block)
       if (head === undefined) continue
       promising += 1
-      if (!probe.needsFields || head.fieldsBytes === 0) continue
-      toRead.push(block)
-      bytes += head.fieldsBytes
+      const fieldsBytes = probe.needsFields ? head.fieldsBytes : 0
+      const textBytes = probe.needsText ? (this.texts.headOf(block) ?? 0) : 0
+      if (fieldsBytes > 0) toRead.fields.push(block)
+      if (textBytes > 0) toRead.texts.push(block)
+      bytes += fieldsBytes + textBytes
     }
-    const excluded = await this.#excludedByFields(toRead, probe)
-    const spans = spansOf(
-      this.#blocks,
-      candidates.filter((candidate) => !excluded.has(candidate)),
-      span,
-    )
+    const [fields, texts] = await Promise.all([
+      this.fields.read(toRead.fields),
+      this.texts.read(toRead.texts),
+    ])
+    const remaining = candidates.filter((one) => {
+      const head = this.fields.headOf(one)
+      return head === undefined || mayMatch(probe, head, fields.get(one), texts.get(one))
+    })
+    const spans = spansOf(this.blocks, remaining, span)
     const reached = descending
-      ? Math.max(from, this.#blocks.firstIn(block))
-      : Math.min(to, this.#blocks.lastIn(block))
+      ? Math.max(from, this.blocks.firstIn(block))
+      : Math.min(to, this.blocks.lastIn(block))
     return { spans, reached, bytes }
   }
-
-  async #excludedByFields(blocks: readonly number[], probe: Probe): Promise<Set<number>> {
-    if (blocks.length === 0) return new Set()
-    const found = await this.#store.getMany(blocks.map(summaryKey)).catch((error) => {
-      this.#forget(damagedBlockOf(error))
-      return []
-    })
-    return new Set(blocks.filter((_, i) => found[i] && !fieldsMayMatch(found[i], probe)))
-  }
-
-  #forget(block: number): void {
-    this.#heads.delete(block)
-    if (block < this.#unvisited) this.#stale.add(block)
-  }
-
-  /** New blocks come first: most searches are for recent events. */
-  #nextRun(readable: number, end: number): Run | null {
-    while (this.#unvisited < end && this.#heads.has(this.#unvisited)) this.#unvisited += 1
-    const isNew = (block: number) => block < end && !this.#heads.has(block)
-    if (this.#unvisited < end) return runOf(this.#unvisited, isNew)
-    for (const block of this.#stale) {
-      if (block >= readable) return runOf(block, (next) => this.#stale.has(next))
-      this.#stale.delete(block)
-    }
-    return null
-  }
-
-  async #load(from: number): Promise<void> {
-    const range = summaryKeys(from)
-    try {
-      const pairs = await firstOf(this.#store, range, LOADED_AT_ONCE)
-      for (const [key, summary] of pairs) this.#remember(blockIn(key), summary)
-      this.#unloaded = pairs.length < LOADED_AT_ONCE ? null : blockIn(pairs.at(-1)![0]) + 1
-    } catch (error) {
-      damagedBlockOf(error)
-      const batch = this.#store.batch()
-      batch.del((error as DamagedValueError).key)
-      await batch.write()
-    }
-  }
-
-  async #save(built: ReadonlyMap<number, Uint8Array>): Promise<void> {
-    if (built.size === 0) return
-    const batch = this.#store.batch()
-    for (const [block, summary] of built) batch.put(summaryKey(block), summary)
-    await batch.write()
-    for (const [block, summary] of built) this.#remember(block, summary)
-  }
-
-  #remember(block: number, summary: Uint8Array): void {
-    const head = headOf(summary)
-    if (head !== null) this.#heads.set(block, head)
-  }
-}
-
-function runOf(first: number, belongs: (block: number) => boolean): Run {
-  let last = first
-  while (last - first + 1 < LOOK_BLOCKS && belongs(last + 1)) last++
-  return { first, last }
-}
-
-/** A summary with a wrong checksum is dropped. Any other error is the store's. */
-function damagedBlockOf(error: unknown): number {
-  if (error instanceof DamagedValueError) return blockIn(error.key)
-  throw error
 }
 
 /** Joins neighbours. */

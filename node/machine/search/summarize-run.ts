@@ -1,14 +1,21 @@
 // Builds the summaries of consecutive blocks in one pass. On a busy node each read of the store waits for
 // a turn of the event loop, so with one iterator for each block, the summaries would fall behind for good.
 
+import type { EventCursor } from '../events/command.ts'
 import type { EventGroups } from '../events/event-groups.ts'
 import type { Blocks } from './blocks.ts'
-import { SummaryBuilder } from './summary.ts'
 
 /** A pass ends with the first whole block after so many bytes. */
 const PASS_BYTES = 4 * 1024 * 1024
 /** About 4 ms of work. */
 const READ_BYTES = 1024 * 1024
+
+/** It is reused for the next block. */
+export interface BlockBuilder {
+  begin(): void
+  add(event: EventCursor): void
+  finish(): Uint8Array
+}
 
 export interface Run {
   readonly first: number
@@ -25,18 +32,26 @@ export interface Summarized {
 export class RunSummarizer {
   readonly #groups: EventGroups
   readonly #blocks: Blocks
-  readonly #builder = new SummaryBuilder()
+  readonly #builder: BlockBuilder
+  readonly #nextTurn: (() => Promise<void>) | undefined
 
-  constructor(groups: EventGroups, blocks: Blocks) {
+  constructor(
+    groups: EventGroups,
+    blocks: Blocks,
+    builder: BlockBuilder,
+    nextTurn?: () => Promise<void>,
+  ) {
     this.#groups = groups
     this.#blocks = blocks
+    this.#builder = builder
+    this.#nextTurn = nextTurn
   }
 
   async summarize({ first, last }: Run): Promise<Summarized> {
     const [blocks, builder] = [this.#blocks, this.#builder]
     const [from, to] = [blocks.firstIn(first), blocks.lastIn(last)]
     const built = new Map<number, Uint8Array>()
-    let [block, hasEvents, bytes] = [first, false, 0]
+    let [block, hasEvents, bytes, turnBytes] = [first, false, 0, 0]
     const moveTo = (position: number): void => {
       if (position <= blocks.lastIn(block)) return
       if (hasEvents) built.set(block, builder.finish())
@@ -53,6 +68,10 @@ export class RunSummarizer {
         moveTo(position)
         builder.add(cursor)
         hasEvents = true
+        turnBytes += cursor.end - cursor.start
+        if (turnBytes < READ_BYTES) continue
+        turnBytes = 0
+        await this.#nextTurn?.()
       }
       moveTo(Math.min(firstPosition + cursor.count, to + 1))
       bytes += cursor.bytes.length

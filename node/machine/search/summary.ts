@@ -9,6 +9,7 @@ import { instantOf } from '../../util/timestamp.ts'
 import type { EventCursor } from '../events/command.ts'
 import { BloomBuilder, mayHave } from './bloom.ts'
 import { levelAndHostAt } from './record-bytes.ts'
+import { mayContain, type TextTokens } from './text-index.ts'
 import { addFieldTokens, addTopicTokens, hostToken, levelToken, sourceToken } from './tokens.ts'
 
 const VERSION = 2
@@ -32,6 +33,7 @@ export type Need =
   | null
   | { readonly name: number }
   | { readonly field: number }
+  | { readonly text: TextTokens }
   | { readonly all: readonly Need[] }
   | { readonly any: readonly Need[] }
 
@@ -41,16 +43,19 @@ export interface Probe {
   readonly untilMs: number
   readonly need: Need
   readonly needsFields: boolean
+  readonly needsText: boolean
 }
 
 export const probeOf = (sinceMs: number, untilMs: number, need: Need): Probe => ({
   ...{ sinceMs, untilMs, need },
-  needsFields: hasField(need),
+  needsFields: has(need, 'field'),
+  needsText: has(need, 'text'),
 })
 
-function hasField(need: Need): boolean {
-  if (need === null || 'name' in need) return false
-  return 'field' in need || ('all' in need ? need.all : need.any).some(hasField)
+function has(need: Need, kind: 'field' | 'text'): boolean {
+  if (need === null) return false
+  if ('all' in need) return need.all.some((inner) => has(inner, kind))
+  return 'any' in need ? need.any.some((inner) => has(inner, kind)) : kind in need
 }
 
 export class SummaryBuilder {
@@ -111,25 +116,26 @@ export function headOf(summary: Uint8Array): SummaryHead | null {
   }
 }
 
-export function headMayMatch(head: SummaryHead, probe: Probe): boolean {
+/** Without the whole summary or the text index, any field or any text may be in the block. */
+export function mayMatch(
+  probe: Probe,
+  head: SummaryHead,
+  summary?: Uint8Array,
+  textIndex?: Uint8Array,
+): boolean {
   if (head.greatestMs < probe.sinceMs || head.leastMs >= probe.untilMs) return false
-  return mayMeet(probe.need, head.names, ANY)
+  return mayMeet(probe.need, head.names, summary, textIndex)
 }
 
-export function fieldsMayMatch(summary: Uint8Array, { need }: Probe): boolean {
-  const fieldsAt = fieldsAtIn(summary)
-  return mayMeet(need, summary.subarray(NAMES_AT, fieldsAt), summary.subarray(fieldsAt))
-}
-
-/** A Bloom filter that excludes nothing. */
-const ANY = new Uint8Array(0)
-
-function mayMeet(need: Need, names: Uint8Array, fields: Uint8Array): boolean {
+function mayMeet(need: Need, names: Uint8Array, summary?: Uint8Array, texts?: Uint8Array): boolean {
   if (need === null) return true
   if ('name' in need) return mayHave(names, need.name)
-  if ('field' in need) return mayHave(fields, need.field)
-  const isMet = (inner: Need): boolean => mayMeet(inner, names, fields)
-  return 'all' in need ? need.all.every(isMet) : need.any.some(isMet)
+  if ('field' in need) return !summary || mayHave(summary, need.field, fieldsAtIn(summary))
+  if ('text' in need) return !texts || mayContain(texts, need.text)
+  const decisive = 'any' in need
+  for (const inner of decisive ? need.any : need.all)
+    if (mayMeet(inner, names, summary, texts) === decisive) return decisive
+  return !decisive
 }
 
 const fieldsAtIn = (summary: Uint8Array): number => NAMES_AT + (summary[17]! << 8) + summary[18]!

@@ -30,6 +30,11 @@ export class Texts {
     this.#options = options
   }
 
+  /** What was read last. */
+  get folded(): Buffer {
+    return this.#buffer.subarray(0, this.#length)
+  }
+
   /** In the form that has() takes. */
   wanted(text: string): Buffer {
     const { fold } = this.#options

@@ -149,12 +149,14 @@ export class ClusterView {
   #ownReport(): NodeReport {
     const { backend } = this.#options
     const unready = backend.unready()
+    const { logicalBytes, storedBytes } = backend.events.packing()
     return {
       ...figuresOf(backend),
       state_digest: backend.events.stats().stateDigest,
       standing: backend.process().standing,
       rebuilding: unready.includes('rebuilding'),
       ready: unready.length === 0,
+      packed: { logical_bytes: logicalBytes, stored_bytes: storedBytes },
     }
   }
 }

@@ -16,6 +16,13 @@ export function rate(value) {
   return value > 0 && value < 10 ? ONE_DIGIT.format(value) : WHOLE.format(Math.round(value))
 }
 
+/** @param {number} bytes */
+export function size(bytes) {
+  const units = ['B', 'kB', 'MB', 'GB', 'TB']
+  const power = Math.min(Math.floor(Math.log10(Math.max(1, bytes)) / 3), units.length - 1)
+  return `${rate(bytes / 1_000 ** power)} ${units[power]}`
+}
+
 /** @param {number} ms */
 export function span(ms) {
   if (ms < 1_000) return `${Math.round(ms)} ms`

@@ -3,7 +3,7 @@
 
 import { showControl } from './control.mjs'
 import { element, reconcile, setAttributes, setText } from './dom.mjs'
-import { coarseSpan, shortDigest, webUrl, whole } from './format.mjs'
+import { coarseSpan, shortDigest, size, webUrl, whole } from './format.mjs'
 
 /**
  * @typedef {import('../../../client/contract/overview.ts').OverviewNode} OverviewNode
@@ -29,6 +29,7 @@ const FACTS = /** @type {const} */ ([
   ['applied', 'Applied'],
   ['lag', 'Lag'],
   ['events', 'Events'],
+  ['packed', 'Packed'],
   ['digest', 'Digest'],
 ])
 
@@ -108,6 +109,8 @@ function updateCard(card, node, place, { live, asleep, elapsedMs, term, controlU
   fact('applied', report === null ? '–' : whole(report.applied_index))
   fact('lag', fresh && lag !== null ? entries(lag) : 'not known')
   fact('events', report === null ? '–' : whole(report.last_position))
+  const { logical_bytes: logical = 0, stored_bytes: stored = 0 } = report?.packed ?? {}
+  fact('packed', logical === 0 ? '–' : `${size(logical)} in ${size(stored)}`)
   fact('digest', ...digestFact(node, fresh, elapsedMs))
   fact('heard', heardText(node, fresh, ageMs))
   showWhich(card, node, self)

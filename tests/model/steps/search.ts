@@ -164,10 +164,11 @@ async function firstMessages(node: Node, names: object, count: number, world: Wo
 export async function waitForSummaries(model: Model, world: World): Promise<void> {
   for (const [number, { trouble }] of model.shards.entries())
     for (const node of trouble === null ? world.nodes[number]! : [])
-      await world.eventually('each block gets a summary', async () => {
+      await world.eventually('each block gets a summary, and is packed', async () => {
         const metrics = await send(node, 'GET', '/metrics')
         const pending = /^sekali_search_blocks\{summary="pending"\} (\d+)$/m.exec(metrics)
         soon(pending?.[1] === '0', `${pending?.[1]} are pending`)
+        soon(!/^sekali_pack_pending_blocks [1-9]/m.test(metrics), 'some are not packed')
       })
 }
 

@@ -8,17 +8,20 @@ import { isGap, shareOf } from '../../../node/machine/events/gaps.ts'
 import { entryPosition, positionsIn } from '../../../node/machine/events/keys.ts'
 import type { SimNode } from '../world/sim-node.ts'
 import { broken } from './broken.ts'
+import { plainContentOf } from './pack-checks.ts'
 
 /**
  * Marks of the store, images of records, which each node writes at checkpoints of its own, and how far it has
- * purged. A node marks an id that has come again (`r`) only if it has not deleted the earlier event yet.
+ * purged, packed and indexed. A node marks an id that has come again (`r`) only if it has not deleted the earlier event yet.
  */
-const OWN = ['m', 'a', 'p', 'g', 'r']
+const OWN = ['m', 'a', 'p', 'g', 'r', 'w']
 
 /** Nodes that have converged. */
-export function equalStores(nodes: readonly SimNode[]): void {
+export async function equalStores(nodes: readonly SimNode[]): Promise<void> {
   for (const node of nodes) checkReturned(node)
-  const [first, ...others] = nodes.map((node) => ({ id: node.id, content: contentOf(node) }))
+  const [first, ...others] = await Promise.all(
+    nodes.map(async (node) => ({ id: node.id, content: await contentOf(node) })),
+  )
   for (const other of others) {
     for (const [key, value] of first!.content) {
       const there = other.content.get(key)
@@ -52,13 +55,12 @@ function checkReturned({ id, storeDisk }: SimNode): void {
     if (!known.has(position)) broken('retention', `${id} keeps the mark of ${position} for ever`)
 }
 
-/** Without the checksum that each value ends with. Gaps in a row count as one. */
-function contentOf({ storeDisk }: SimNode): ReadonlyMap<string, Uint8Array> {
+/** Gaps in a row count as one. */
+async function contentOf(node: SimNode): Promise<ReadonlyMap<string, Uint8Array>> {
   const content = new Map<string, Uint8Array>()
   let gap = { key: '', next: 0, share: EMPTY_SUM }
-  for (const [key, stored] of storeDisk.content.entries()) {
+  for (const [key, value] of await plainContentOf(node)) {
     if (OWN.includes(key[0]!)) continue
-    const value = stored.subarray(0, -4)
     const cursor = key[0] === 'e' ? openCommand(value) : null
     if (cursor === null || !isGap(cursor)) {
       content.set(key, cursor === null ? value : withoutLoanMarks(value))

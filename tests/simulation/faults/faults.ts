@@ -32,6 +32,23 @@ const ROOM_FAULTS = [
   'wall clock jumps',
 ] as const
 
+const FORGETTING_FAULTS = [
+  'kill a node',
+  'kill the leader',
+  'power-cut a node',
+  'power-cut all',
+  'crash again while starting',
+  'die in a write that matters',
+  'isolate the leader',
+  'hand over',
+  'lose the directory',
+  'lose the store',
+  'lose the store, then the power',
+  'lose the log alone',
+  'change values in the store',
+] as const
+const FULL_DISK_FAULTS = ['disks fill up', 'kill a node', 'power-cut a node', 'hand over'] as const
+
 /** For `npm run simulate -- --scenario`: what strikes, and nothing else. */
 export const SCENARIOS = {
   calm: [],
@@ -72,22 +89,10 @@ export const SCENARIOS = {
   cache: ROOM_FAULTS,
   locks: ROOM_FAULTS,
   queue: [...ROOM_FAULTS, 'power-cut all', 'lose the directory', 'lose the store'],
-  forgetting: [
-    'kill a node',
-    'kill the leader',
-    'power-cut a node',
-    'power-cut all',
-    'crash again while starting',
-    'die in a write that matters',
-    'isolate the leader',
-    'hand over',
-    'lose the directory',
-    'lose the store',
-    'lose the store, then the power',
-    'lose the log alone',
-    'change values in the store',
-  ],
-  'forgetting-on-full-disks': ['disks fill up', 'kill a node', 'power-cut a node', 'hand over'],
+  forgetting: FORGETTING_FAULTS,
+  'forgetting-on-full-disks': FULL_DISK_FAULTS,
+  packing: FORGETTING_FAULTS,
+  'packing-on-full-disks': FULL_DISK_FAULTS,
   images: [
     'die in a write that matters',
     'kill a node',

@@ -55,6 +55,8 @@ export interface Plan {
   readonly shard: number | null
   /** Nodes have the production ticker, which sleeps for several ticks. Otherwise each tick is an event. */
   readonly sleeps: boolean
+  /** Nodes know the log format with which they pack their stores. */
+  readonly packs: boolean
   readonly faults: readonly FaultKind[]
   /** Mean time between two faults. */
   readonly faultEveryUs: number
@@ -115,6 +117,7 @@ export const CALM_PLAN: Omit<Plan, 'seed' | 'members' | 'tickRates'> = {
   isUpgraded: false,
   shard: null,
   sleeps: false,
+  packs: false,
   faults: [],
   faultEveryUs: 1 * SECOND,
   safetyUs: 10 * SECOND,
@@ -137,6 +140,7 @@ export interface Overrides {
   readonly isUpgraded?: boolean
   readonly shard?: number
   readonly sleeps?: boolean
+  readonly packs?: boolean
   /** The mean pause of a client between two requests. */
   readonly thinkUs?: number
 }
@@ -169,6 +173,8 @@ const SCENARIO_LIMITS: Partial<Record<Scenario, Overrides>> = {
   locks: { lockClients: 8 },
   queue: { queueWorkers: 8 },
   forgetting: { forgets: true },
+  packing: { forgets: true, packs: true },
+  'packing-on-full-disks': { forgets: true, packs: true },
   'forgetting-on-full-disks': { forgets: true },
   images: { lockClients: 4 },
   // A write that takes long would make it hard to say what a leader could know when it began.
@@ -186,8 +192,8 @@ const SCENARIO_LIMITS: Partial<Record<Scenario, Overrides>> = {
   'lagging-heir': { shard: 1, calm: ['loss', 'disk', 'skew'] },
 }
 
-/** Planted bugs that name no scenario need no change of members, which costs time, and no sleeps. */
-export const FIXED_MEMBERS: Overrides = { changesMembers: false, sleeps: false }
+/** Planted bugs that name no scenario need no change of members, which costs time, no sleeps and no packs. */
+export const FIXED_MEMBERS: Overrides = { changesMembers: false, sleeps: false, packs: false }
 
 /** Nothing strikes but what the scenario names, and that often. */
 export const overridesOf = (scenario: Scenario): Overrides => ({
@@ -224,8 +230,8 @@ export function planOf(seed: number, safetySeconds = 60, overrides: Overrides = 
   if (forgets !== undefined) plan = { ...plan, forgets }
   if (isUpgraded !== undefined) plan = { ...plan, isUpgraded }
   if (shard !== undefined) plan = { ...plan, shard }
-  const { sleeps = plan.sleeps, thinkUs = plan.workload.thinkUs } = overrides
-  plan = { ...plan, sleeps, workload: { ...plan.workload, thinkUs } }
+  const { sleeps = plan.sleeps, packs = plan.packs, thinkUs = plan.workload.thinkUs } = overrides
+  plan = { ...plan, sleeps, packs, workload: { ...plan.workload, thinkUs } }
   return calm.reduce((calmer, what) => calmed(calmer, what), plan)
 }
 
@@ -294,6 +300,7 @@ function drawPlan(seed: number, safetySeconds: number): Plan {
     isUpgraded: false,
     shard: null,
     sleeps: streamsOf(seed).sleeps.chance(0.5),
+    packs: seed % 3 !== 0,
     faults,
     faultEveryUs: Math.round(random.logarithmic(0.4 * SECOND, 10 * SECOND)),
     safetyUs: safetySeconds * SECOND,

@@ -121,6 +121,7 @@ export class SimCluster {
       damagedChunks: plan.damagedChunks,
       shard: plan.shard,
       sleeps: plan.sleeps,
+      packs: plan.packs,
       wallMsOf: (id: NodeId) => this.node(id).wallMs,
       lastApplied: () => this.configs.lastApplied.index,
       isReady: (id: NodeId) => this.node(id).isReady,

@@ -13,7 +13,7 @@ import { APPLIED_MARK, decodeAppliedMark, FORMAT_MARK } from '../../../node/leve
 import type { SortedStore } from '../../../node/leveldb/sorted-store.ts'
 import { locks } from '../../../node/locks/index.ts'
 import type { StoreStats } from '../../../node/machine/events/types.ts'
-import { NEWEST_LOG_FORMAT } from '../../../node/machine/log-format.ts'
+import { NEWEST_LOG_FORMAT, PACKS_LOG_FORMAT } from '../../../node/machine/log-format.ts'
 import type { Tenants } from '../../../node/machine/records/replicated-records.ts'
 import { members as wishes } from '../../../node/members/index.ts'
 import { queue } from '../../../node/queue/index.ts'
@@ -29,6 +29,7 @@ import {
 } from '../../../raft/core/types.ts'
 import { LogDamageError, StateDamagedError } from '../../../raft/ports.ts'
 import { DiskHangError } from '../../../raft/replica.ts'
+import { unpacking } from '../../unpacked.ts'
 import type { Mark } from '../checks/marks.ts'
 import type { Death, Observed, Observers } from '../checks/observer.ts'
 import type { Changes } from '../workloads/sim-operator.ts'
@@ -82,6 +83,7 @@ export interface NodeSurroundings {
   readonly damagedChunks: number
   readonly shard: number | null
   readonly sleeps: boolean
+  readonly packs: boolean
   readonly isReady: (id: NodeId) => boolean
   /** The highest index that any node has applied. */
   readonly lastApplied: () => Index
@@ -319,7 +321,8 @@ export class SimNode implements Observed {
   // ---- Inside ----
 
   async #boot(life: Life): Promise<void> {
-    const { world, network, changes, settings, observers } = this.#around
+    const { world, network, changes, settings, observers, packs } = this.#around
+    const newest = packs ? NEWEST_LOG_FORMAT : PACKS_LOG_FORMAT - 1
     if (this.logDisk.durable === null) {
       this.#peers = this.peersWhenEmpty()
       this.emptySince = this.#around.lastApplied()
@@ -335,7 +338,7 @@ export class SimNode implements Observed {
     const [format] = await raw.getMany([FORMAT_MARK])
     if (format?.length === 1) await beginConversion({ store: raw, makeDurable: raw.makeDurable })
     const store = await CheckedStore.open({ store: raw, makeDurable: raw.makeDurable })
-    this.store = store
+    this.store = unpacking(store)
     const log = new LogProbe({
       node: this,
       inner: this.logDisk.open(this.id, members),
@@ -379,8 +382,7 @@ export class SimNode implements Observed {
       blockPositions: BLOCK_POSITIONS,
       tenants: { ...TENANTS, ...(release === 2 && LATER) },
       // One run in four stays at format 2, as a cluster with LOG_FORMAT_MAX does.
-      newestFormat:
-        release === 1 || (world.seed % 4 === 0 && !changes) ? release : NEWEST_LOG_FORMAT,
+      newestFormat: release === 1 || (world.seed % 4 === 0 && !changes) ? release : newest,
       newestFormatOf: (peer) => network.newestFormatOf(peer, this.id),
       // No member changes before the format is raised.
       formatKnownForMs: changes === null ? LEVEL_KNOWN_FOR_MS : LEVEL_KNOWN_FOR_MS / 8,

@@ -7,7 +7,12 @@
 //
 // The disk outlives the process; a SimStore is one life's handle on it, and its promises end with that life.
 
-import { CONVERTED_MARK, FORMAT_MARK, FORMAT_VALUE } from '../../../node/leveldb/marks.ts'
+import {
+  CONVERTED_MARK,
+  FORMAT_MARK,
+  FORMAT_VALUE,
+  FORMAT_WITH_PACKS,
+} from '../../../node/leveldb/marks.ts'
 import type {
   KeyRange,
   MakeDurable,
@@ -60,6 +65,10 @@ export class SimStoreDisk {
 
   get content(): SortedMap {
     return this.#now
+  }
+
+  get hasPacks(): boolean {
+    return this.#now.get(FORMAT_MARK.toString())?.[0] === FORMAT_WITH_PACKS
   }
 
   write(batch: Batch, sync = false): void {
@@ -138,7 +147,7 @@ export class SimStoreDisk {
     const format = FORMAT_MARK.toString()
     if (this.#now.get(CONVERTED_MARK.toString()) !== undefined || this.isDamaged) return
     const isEmptyOrOld = (this.#now.get(format)?.length ?? 0) <= 1
-    if (isEmptyOrOld) return
+    if (isEmptyOrOld || this.hasPacks) return
     const old = [...this.#now.entries()].map(
       ([key, value]) => [key, value.subarray(0, value.length - 4)] as const,
     )
@@ -230,7 +239,9 @@ export class SimStore implements SortedStore {
 
   readonly makeDurable: MakeDurable = () =>
     this.#carry(() => {
-      this.#disk.write([{ key: textOf(FORMAT_MARK), value: FORMAT_VALUE }])
+      const key = textOf(FORMAT_MARK)
+      const value = this.#disk.hasPacks ? this.#disk.content.get(key)! : FORMAT_VALUE
+      this.#disk.write([{ key, value }])
       this.#disk.makeDurable()
     })
 }

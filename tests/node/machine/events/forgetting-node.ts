@@ -54,8 +54,8 @@ export class ForgettingNode {
     }
   }
 
-  async raise(): Promise<void> {
-    const data = encodeRaise({ term: TERM, format: NEWEST_LOG_FORMAT })
+  async raise(format = NEWEST_LOG_FORMAT): Promise<void> {
+    const data = encodeRaise({ term: TERM, format })
     await this.apply({
       index: this.log.length + 1,
       term: TERM,

@@ -4,7 +4,7 @@
 import { beforeEach, expect, test } from 'vitest'
 import { entryKey } from '../../../../node/machine/events/keys.ts'
 import { IMAGE_KEYS } from '../../../../node/machine/images.ts'
-import { summaryKeys } from '../../../../node/machine/search/blocks.ts'
+import { SUMMARY_KEYS, TEXT_INDEX_KEYS } from '../../../../node/machine/search/blocks.ts'
 import { ForgettingNode } from '../events/forgetting-node.ts'
 import { contentsOf } from '../events/journal-store.ts'
 import type { TestEvent } from '../events/logs.ts'
@@ -115,8 +115,8 @@ test('many steps share one compaction, which covers all that they have deleted',
   await node.forgetIds('logs', LAST + 25_000)
   await node.purge()
 
-  const all = { gte: entryKey(LAST + 1), lte: entryKey(LAST + 25_000) }
-  const once = [all, summaryKeys(0, 24)]
+  const all = { gte: entryKey(1), lte: entryKey(LAST + 25_000) }
+  const once = [all, SUMMARY_KEYS.range(0, 24), TEXT_INDEX_KEYS.range(0, 24)]
   expect(node.store.compacted.filter((range) => range !== IMAGE_KEYS)).toEqual([...once, ...once])
 })
 

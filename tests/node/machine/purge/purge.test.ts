@@ -8,7 +8,7 @@ import { openCommand } from '../../../../node/machine/events/command.ts'
 import { CONTENT_RANGES, entryKey } from '../../../../node/machine/events/keys.ts'
 import { stripped } from '../../../../node/machine/events/stripped.ts'
 import { Scope } from '../../../../node/machine/records/scope.ts'
-import { summaryKeys } from '../../../../node/machine/search/blocks.ts'
+import { SUMMARY_KEYS, TEXT_INDEX_KEYS } from '../../../../node/machine/search/blocks.ts'
 import { ForgettingNode } from '../events/forgetting-node.ts'
 import { contentsOf, JournalStore } from '../events/journal-store.ts'
 import { logOf, type TestEvent } from '../events/logs.ts'
@@ -201,16 +201,16 @@ test('the search by age gets past any amount of events that a fast clock has sta
 
 test('the events of an abandoned snapshot are compacted away, since no purge will find them', async () => {
   const store = new JournalStore()
-  const journal = new EventJournal(
-    { store, makeDurable: store.makeDurable },
-    { compact: store.compact },
-  )
+  const journal = new EventJournal({ store, makeDurable: store.makeDurable }, false, {
+    compact: store.compact,
+  })
 
-  await journal.dropAbove(4)
+  await journal.dropAbove(1_027)
 
   expect(store.compacted).toEqual([
     { gte: entryKey(5), lte: CONTENT_RANGES.entry.lte },
-    summaryKeys(0),
+    SUMMARY_KEYS.range(1),
+    TEXT_INDEX_KEYS.range(1),
   ])
 })
 

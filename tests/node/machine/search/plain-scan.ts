@@ -4,10 +4,11 @@ import { digitsOf } from '../../../../client/contract/digits.ts'
 import { pairsOf, type SortedStore } from '../../../../node/leveldb/sorted-store.ts'
 import { EventGroups, positionsIn } from '../../../../node/machine/events/event-groups.ts'
 import type { Filters } from '../../../../node/machine/events/types.ts'
-import { Blocks, blockIn, summaryKeys } from '../../../../node/machine/search/blocks.ts'
-import { SummaryBuilder } from '../../../../node/machine/search/summary.ts'
+import { Blocks, blockIn } from '../../../../node/machine/search/blocks.ts'
+import { SUMMARY, TEXT_INDEX } from '../../../../node/machine/search/summaries.ts'
 import { TopicPattern } from '../../../../node/util/topic-pattern.ts'
 import { plainHolds, readEvent } from '../../../plain-query.ts'
+import { unpacking } from '../../../unpacked.ts'
 
 class Literal {
   readonly text: string
@@ -75,22 +76,24 @@ export function plainMatch(
   )
 }
 
-const builder = new SummaryBuilder()
+const KINDS = [SUMMARY, TEXT_INDEX].map(({ keys, newBuilder }) => ({ keys, builder: newBuilder() }))
 
-/** The blocks whose stored summary is not that of the events which they hold now. */
+/** The blocks whose stored summary or text index is not that of the events which they hold now. */
 export async function wrongSummaries(
   store: SortedStore,
   blockPositions: number,
 ): Promise<number[]> {
   const blocks = new Blocks(blockPositions)
   const wrong: number[] = []
-  for await (const [key, stored] of pairsOf(store, summaryKeys(0))) {
-    const block = blockIn(key)
-    const span = { from: blocks.firstIn(block), to: blocks.lastIn(block), descending: false }
-    const groups = await Array.fromAsync(new EventGroups(store).all(span))
-    builder.begin()
-    for (const group of groups) for (const _ of positionsIn(group, span)) builder.add(group.cursor)
-    if (Buffer.compare(builder.finish(), stored) !== 0) wrong.push(block)
-  }
+  for (const { keys, builder } of KINDS)
+    for await (const [key, stored] of pairsOf(store, keys.range(0))) {
+      const block = blockIn(key)
+      const span = { from: blocks.firstIn(block), to: blocks.lastIn(block), descending: false }
+      const groups = await Array.fromAsync(new EventGroups(unpacking(store)).all(span))
+      builder.begin()
+      for (const group of groups)
+        for (const _ of positionsIn(group, span)) builder.add(group.cursor)
+      if (Buffer.compare(builder.finish(), stored) !== 0) wrong.push(block)
+    }
   return wrong
 }

@@ -22,6 +22,7 @@ const KEYS = ['k', 'K', 'n', 'k.n', 'n.', '', 'é', 'q"', 'data', 'level', 'host
 const TEXTS = [
   'warn',
   'ERROR',
+  'req-0A1b2c3d4e5f6',
   '',
   'Ab',
   'ab/c',
@@ -101,6 +102,7 @@ const step = fc.oneof(
     arbitrary: fc.record({ publish: fc.array(event, { minLength: 1, maxLength: 11 }) }),
   },
   { weight: 4, arbitrary: fc.record({ summarize: fc.integer({ min: 1, max: 3 }) }) },
+  { weight: 4, arbitrary: fc.record({ pack: fc.integer({ min: 1, max: 4 }) }) },
   { weight: 2, arbitrary: fc.record({ purge: fc.integer({ min: 1, max: 12 }) }) },
   fc.record({ erase: topic, pick }),
   fc.record({ eraseOne: pick }),
@@ -170,6 +172,7 @@ class History {
     const to = step.pick % (machine.stats().lastPosition + 1)
     if (step.publish) await this.#publish(step.publish)
     for (let i = 0; i < step.summarize; i++) await machine.maintenance.summarize()
+    for (let i = 0; i < step.pack; i++) await machine.maintenance.pack()
     for (let i = 0; i < step.purge; i++) {
       if ((await machine.maintenance.purge()) === 'checkpoint')
         this.#checkpoint = await node.record()
@@ -322,6 +325,7 @@ test('a search equals a plain scan, and a summary is that of what its block hold
 
     await history.node.purge()
     while (await history.node.machine.maintenance.summarize());
+    while (await history.node.machine.maintenance.pack());
 
     await check()
     expect(await wrongSummaries(history.node.store, OPTIONS.blockPositions)).toEqual([])

@@ -8,10 +8,11 @@ import { CheckedStore } from '../../../../node/leveldb/checked-store.ts'
 import { openLevel } from '../../../../node/leveldb/open-level.ts'
 import { firstOf } from '../../../../node/leveldb/sorted-store.ts'
 import { EventGroups } from '../../../../node/machine/events/event-groups.ts'
-import { summaryKey, summaryKeys } from '../../../../node/machine/search/blocks.ts'
+import { SUMMARY_KEYS } from '../../../../node/machine/search/blocks.ts'
 import { ForgettingNode } from '../events/forgetting-node.ts'
 import { JournalStore } from '../events/journal-store.ts'
 
+const { of: summaryKey, range: summaryKeys } = SUMMARY_KEYS
 const OPTIONS = { blockPositions: 10 }
 const RARE = 57
 const event = (number: number) => ({
@@ -19,7 +20,10 @@ const event = (number: number) => ({
   event_id: `${number}`,
   source: number === RARE ? 'rare' : 'web',
   timestamp: new Date(1_000 * number).toISOString(),
-  payload: { user: { card: 4_000 + number } },
+  payload: {
+    user: { card: 4_000 + number },
+    ...(number === RARE && { note: 'Échec de 0B7E2-91C04D5FA' }),
+  },
 })
 const numbers = (from: number, count: number) => Array.from({ length: count }, (_, i) => from + i)
 const summarize = async ({ machine }: ForgettingNode) => {
@@ -56,6 +60,16 @@ test.each([
   expect(await find(await filled(), filters)).toEqual(ONE_BLOCK)
 })
 
+test.each(['4057', 'ÉCHEC de', 'b7e2-91c04d5f'])(
+  'the text %s reads one block, once there is a text index',
+  async (text) => {
+    const node = await filled()
+    while (await node.machine.maintenance.pack());
+
+    expect(await find(node, { contains: [text] })).toEqual(ONE_BLOCK)
+  },
+)
+
 test('a restart loads the summaries up to its checkpoint, and builds the others again', async () => {
   const before = await filled()
   const checkpoint = await before.record()
@@ -63,7 +77,7 @@ test('a restart loads the summaries up to its checkpoint, and builds the others 
   await summarize(before)
 
   const node = await ForgettingNode.open(before.store, checkpoint, before.log.slice(0, -1), OPTIONS)
-  await node.machine.maintenance.summarize({ mayWrite: false })
+  while (await node.machine.maintenance.summarize({ mayWrite: false }));
 
   expect(await stored(node.store)).toHaveLength(10)
   expect(await find(node, BY_CARD)).toEqual(ONE_BLOCK)

@@ -1,0 +1,260 @@
+// Writes the packs of this node: it packs old groups, packs them again when the purge changes one, and
+// unpacks those that the log will write once more. Packing is local: the log, snapshots, backups and
+// digests have the same groups with and without it.
+//
+// Invariants:
+// - A pack and its pointers change in one write, and no other write touches one of their keys.
+// - In a store with packs, a write that replaces groups is synced. A power cut could otherwise undo it,
+//   and keep a later one that has packed its result.
+// - Calls for applied events never overlap. Those for a snapshot touch only the keys above them.
+
+import { FORMAT_MARK, FORMAT_WITH_PACKS } from '../../leveldb/marks.ts'
+import {
+  batchesOf,
+  type Database,
+  type KeyRange,
+  type MakeDurable,
+  pairsOf,
+  type SortedStore,
+  type StoreBatch,
+} from '../../leveldb/sorted-store.ts'
+import { CONTENT_RANGES, entryKey, entryPosition, isEntryKey, PACKED_KEY } from '../events/keys.ts'
+import {
+  contentBytesOf,
+  DISTANCE_MAX,
+  isPack,
+  isPacked,
+  packed,
+  packPositionOf,
+  unpacked,
+  type Values,
+} from './pack.ts'
+import { isPackOf, lostPack, UnpackingStore } from './unpacking-store.ts'
+import type { Zstd } from './zstd.ts'
+
+const PASS_MAX = { bytes: 2 * 1024 * 1024, groups: 2_000 }
+
+export interface PackProgress {
+  /** All groups that begin up to this position were looked at. */
+  readonly to: number
+  /** Of the packs up to there: their content, and what it takes in the store. */
+  readonly logicalBytes: number
+  readonly storedBytes: number
+  /** The groups after this position still have their old values in the tables. */
+  readonly compactedTo: number
+  readonly uncompactedBytes: number
+}
+
+/** New values for the keys of groups. */
+export interface Replacement {
+  readonly bytes: number
+  /** Adds them to the batch, and writes it. */
+  write(batch: StoreBatch, options?: { readonly sync: true }): Promise<void>
+}
+
+interface OpenPack {
+  readonly at: number
+  readonly pack: Uint8Array
+  readonly groups: Values
+}
+
+const AT_START: PackProgress = {
+  ...{ to: 0, logicalBytes: 0, storedBytes: 0 },
+  ...{ compactedTo: 0, uncompactedBytes: 0 },
+}
+
+export class Packs {
+  /** For all others. */
+  readonly store: UnpackingStore
+  readonly #raw: SortedStore
+  readonly #zstd: Zstd
+  readonly #makeDurable: MakeDurable
+  #progress = AT_START
+  /** False only if there are none. */
+  #hasPacks: boolean
+
+  constructor({ store: raw, makeDurable }: Database, hasPacks: boolean, zstd: Zstd) {
+    this.#makeDurable = makeDurable
+    this.#hasPacks = hasPacks
+    this.store = new UnpackingStore(raw, zstd)
+    this.#raw = raw
+    this.#zstd = zstd
+  }
+
+  get progress(): PackProgress {
+    return this.#progress
+  }
+
+  async load(): Promise<void> {
+    if (!this.#hasPacks) return
+    const [found] = await this.#raw.getMany([PACKED_KEY])
+    this.#progress = found === undefined ? AT_START : JSON.parse(Buffer.from(found).toString())
+    this.store.dropCache()
+  }
+
+  /** Packs the next groups that begin up to this position. */
+  async packUpTo(last: number): Promise<void> {
+    if (this.#progress.to === 0) await this.#makeDurable()
+    this.#hasPacks = true
+    const { found, to } = await this.#nextPass(last)
+    const values = new Map<number, Uint8Array>()
+    for (const run of plainRuns(found)) {
+      for (const [at, value] of await packed(run, this.#zstd)) values.set(at, value)
+    }
+    let progress = { ...this.#progress, to }
+    for (const [at, old] of found) {
+      progress = counted(progress, at, values.get(at) ?? old, 1)
+      if (values.has(at)) progress.uncompactedBytes += old.length
+    }
+    if (progress.uncompactedBytes === 0) progress.compactedTo = to
+    const batch = this.#raw.batch()
+    batch.put(FORMAT_MARK, Uint8Array.of(FORMAT_WITH_PACKS))
+    await this.#write(batch, values, progress)
+  }
+
+  /** Call this when the groups up to there are compacted. */
+  compacted(to: number): Promise<void> {
+    const compactedTo = Math.min(to, this.#progress.to)
+    const progress = { ...this.#progress, compactedTo, uncompactedBytes: 0 }
+    return this.#write(this.#raw.batch(), new Map(), progress)
+  }
+
+  /** For the pairs of a snapshot's chunk, before they are written: the disk may have no room for plain groups. */
+  async packNew({ keys, values }: { keys: Uint8Array[]; values: Uint8Array[] }): Promise<void> {
+    const places = new Map<number, number>()
+    for (const [place, key] of keys.entries())
+      if (isEntryKey(key)) places.set(entryPosition(key), place)
+    const groups = new Map([...places].map(([at, place]) => [at, values[place]!]))
+    for (const [at, value] of await packed(groups, this.#zstd)) values[places.get(at)!] = value
+    this.#hasPacks = true
+    keys.push(FORMAT_MARK)
+    values.push(Uint8Array.of(FORMAT_WITH_PACKS))
+  }
+
+  /** Packed groups stay packed, so a purge never needs the room of their neighbours' plain values. */
+  async replacing(changed: Values): Promise<Replacement> {
+    const values = new Map<number, Uint8Array>()
+    let progress = this.#progress
+    const positions = [...changed.keys()]
+    const found = this.#hasPacks ? await this.#raw.getMany(positions.map(entryKey)) : []
+    for (const [place, position] of positions.entries()) {
+      const stored = found[place]
+      if (values.has(position)) continue
+      values.set(position, changed.get(position)!)
+      if (stored === undefined || !isPacked(stored)) continue
+      const old = await this.#open(position, stored)
+      const groups = new Map([...old.groups].map(([at, value]) => [at, changed.get(at) ?? value]))
+      const again = await packed(groups, this.#zstd)
+      progress = counted(progress, old.at, old.pack, -1)
+      for (const [at, value] of again) progress = counted(progress, at, value, 1)
+      for (const [at, value] of groups) values.set(at, again.get(at) ?? value)
+    }
+    const bytes = [...values.values()].reduce((sum, value) => sum + value.length, 0)
+    const write: Replacement['write'] = (batch, options) =>
+      this.#write(batch, values, progress, options?.sync).then(() => this.store.dropCache())
+    return { bytes, write }
+  }
+
+  /** The keys that can have, or have had, a copy of the groups at these positions. */
+  keysOf(from: number, to: number): Required<Pick<KeyRange, 'gte' | 'lte'>> {
+    return { gte: entryKey(Math.max(1, from - DISTANCE_MAX)), lte: entryKey(to) }
+  }
+
+  /** Unpacks each pack with a group above this position, if the pack begins at `last` or before. */
+  async unpackAbove(position: number, last = Number.POSITIVE_INFINITY): Promise<void> {
+    if (!this.#hasPacks) return
+    let to = position
+    for await (const { at, pack, groups } of this.#above(position)) {
+      if (at > last + DISTANCE_MAX) break
+      if (at > last || !isPack(pack)) continue
+      await this.#write(this.#raw.batch(), groups, counted(this.#progress, at, pack, -1))
+      to = Math.min(to, at - 1)
+    }
+    if (this.#progress.to <= to) return
+    const compactedTo = Math.min(this.#progress.compactedTo, to)
+    await this.#write(this.#raw.batch(), new Map(), { ...this.#progress, to, compactedTo })
+  }
+
+  /** The groups above this position, for their deletion. Those that come together must go in one write. */
+  async *toDeleteAbove(position: number): AsyncGenerator<Values> {
+    await this.unpackAbove(position, Math.max(position, this.#progress.to))
+    for await (const { groups } of this.#above(position)) yield groups
+  }
+
+  /** Each pack that has a group above this position, and each plain group as if it were one. */
+  async *#above(position: number): AsyncGenerator<OpenPack> {
+    const range = { gte: entryKey(position + 1), lte: CONTENT_RANGES.entry.lte }
+    let open: OpenPack | undefined
+    for await (const [key, stored] of pairsOf(this.#raw, range)) {
+      const at = entryPosition(key)
+      if (!isPacked(stored)) yield { at, pack: stored, groups: new Map([[at, stored]]) }
+      else if (!open?.groups.has(at)) {
+        open = await this.#open(at, stored)
+        yield open
+      }
+    }
+  }
+
+  async #open(position: number, stored: Uint8Array): Promise<OpenPack> {
+    const at = packPositionOf(position, stored)
+    const [pack] = isPack(stored) ? [stored] : await this.#raw.getMany([entryKey(at)])
+    if (!isPackOf(stored, pack)) throw lostPack(position)
+    return { at, pack, groups: await unpacked(at, pack, this.#zstd) }
+  }
+
+  async #nextPass(last: number): Promise<{ found: Values; to: number }> {
+    const found = new Map<number, Uint8Array>()
+    const range = { gte: entryKey(this.#progress.to + 1), lte: entryKey(last) }
+    let bytes = 0
+    for await (const pairs of batchesOf(this.#raw, range)) {
+      for (const [key, stored] of pairs) {
+        const to = entryPosition(key)
+        found.set(to, stored)
+        bytes += stored.length
+        if (bytes >= PASS_MAX.bytes || found.size >= PASS_MAX.groups) return { found, to }
+      }
+    }
+    return { found, to: last }
+  }
+
+  async #write(
+    batch: StoreBatch,
+    values: Values,
+    progress: PackProgress,
+    sync = this.#hasPacks,
+  ): Promise<void> {
+    const hasMoved = progress !== this.#progress
+    for (const [at, value] of values) batch.put(entryKey(at), value)
+    if (hasMoved) batch.put(PACKED_KEY, Buffer.from(JSON.stringify(progress)))
+    await batch.write({ sync })
+    if (hasMoved) this.#progress = progress
+  }
+}
+
+/** The packs of a snapshot lie beyond `to`, and are counted when packing passes them. */
+function counted(
+  progress: PackProgress,
+  at: number,
+  stored: Uint8Array,
+  sign: 1 | -1,
+): PackProgress {
+  if (!isPack(stored) || at > progress.to) return progress
+  return {
+    ...progress,
+    logicalBytes: progress.logicalBytes + sign * contentBytesOf(stored),
+    storedBytes: progress.storedBytes + sign * stored.length,
+  }
+}
+
+/** No pack may enclose another. */
+function* plainRuns(found: Values): Generator<Values> {
+  let run = new Map<number, Uint8Array>()
+  for (const [at, stored] of found) {
+    if (!isPacked(stored)) run.set(at, stored)
+    else if (run.size > 0) {
+      yield run
+      run = new Map()
+    }
+  }
+  yield run
+}

@@ -1,0 +1,215 @@
+// Packing changes the size of a store and nothing else, whatever interrupts it.
+
+import { hash } from 'node:crypto'
+import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { FORMAT_MARK } from '../../../../node/leveldb/marks.ts'
+import { openLevel } from '../../../../node/leveldb/open-level.ts'
+import { firstOf } from '../../../../node/leveldb/sorted-store.ts'
+import { CONTENT_RANGES, entryKey } from '../../../../node/machine/events/keys.ts'
+import { isPacked } from '../../../../node/machine/packs/pack.ts'
+import { ZSTD_IN_PLACE, ZSTD_IN_THREADS } from '../../../../node/machine/packs/zstd.ts'
+import { TEXT_INDEX_KEYS } from '../../../../node/machine/search/blocks.ts'
+import { unpackedText, unpacking } from '../../../unpacked.ts'
+import { ForgettingNode } from '../events/forgetting-node.ts'
+import { JournalStore } from '../events/journal-store.ts'
+
+const OPTIONS = { blockPositions: 10 }
+const SECRET_AT = 57
+const line = (number) => `GET /orders/${number} was answered in time `.repeat(20)
+const eventOf = (number, textOf = line) => ({
+  topic: number === SECRET_AT ? 'people' : 'logs',
+  event_id: `${number}`,
+  payload: { text: number === SECRET_AT ? 'TOP-SECRET' : textOf(number) },
+})
+/** Groups of seven events. */
+const groups = (from, to, textOf = line) =>
+  Array.from({ length: to - from }, (_, group) =>
+    Array.from({ length: 7 }, (_, i) => eventOf(1 + 7 * (from + group) + i, textOf)),
+  )
+const ERASE = { type: 'erase', erasure: { topic: 'people', from: 0, to: SECRET_AT } } as const
+
+async function filled(store = new JournalStore(), options = {}, events = groups(0, 15)) {
+  const node = await ForgettingNode.open(store, null, [], { ...OPTIONS, ...options })
+  await node.raise()
+  await node.publish(...events)
+  return node
+}
+
+async function pack(node: ForgettingNode) {
+  while (await node.machine.maintenance.pack());
+  return node
+}
+
+const packedGroups = async ({ store }) =>
+  (await firstOf(store, CONTENT_RANGES.entry, 1_000)).filter(([, value]) => isPacked(value)).length
+
+async function shownBy(node: ForgettingNode) {
+  const { machine } = node
+  while (!(await machine.maintenance.scrub()));
+  const queries = [{}, { order: 'desc' }, { topic: 'logs' }, { topic: 'logs', eventId: '33' }]
+  const pages = queries.map((query) => machine.page({ limit: 999, order: 'asc', ...query }))
+  const texts = (await Promise.all(pages)).map(({ events }) => events.join())
+  return [machine.stats(), texts, hash('sha256', await node.snapshot())]
+}
+
+async function onDisk(events?) {
+  const directory = mkdtempSync(path.join(tmpdir(), 'sekali-packs-'))
+  const { store, ...database } = await openLevel(directory)
+  onTestFinished(() => store.close().then(() => rmSync(directory, { recursive: true })))
+  const node = await filled(Object.assign(store, database), { zstd: ZSTD_IN_THREADS }, events)
+  await database.compact({})
+  const files = () => readdirSync(directory).map((name) => path.join(directory, name))
+  const data = () => files().filter((file) => /\.(ldb|log)$/.test(file))
+  return { node, files, bytes: () => data().reduce((sum, file) => sum + statSync(file).size, 0) }
+}
+
+test('reads, digests and snapshots are the same after packing, and the room comes back', async () => {
+  const { node, bytes } = await onDisk()
+  const [before, bytesBefore] = [await shownBy(node), bytes()]
+
+  await pack(node)
+  await node.record()
+
+  expect(await shownBy(node)).toEqual(before)
+  expect(await packedGroups(node)).toBe(13)
+  expect(bytes()).toBeLessThan(bytesBefore / 2)
+  const { logicalBytes, storedBytes, pendingBlocks } = node.machine.packing()
+  expect([logicalBytes > 10 * storedBytes, pendingBlocks]).toEqual([true, 0])
+  expect([...(await node.store.getMany([FORMAT_MARK]))[0]]).toEqual([3])
+})
+
+test('events of random bytes take no more room with packs and a text index', async () => {
+  const random = (number) =>
+    hash('shake256', `${number}`, { outputLength: 3_000, outputEncoding: 'base64' })
+  const { node, bytes } = await onDisk(groups(0, 15, random))
+  const before = bytes()
+
+  await pack(node)
+
+  expect(bytes()).toBeLessThan(before)
+})
+
+test('nothing is packed or indexed while a rollback is possible', async () => {
+  const node = await ForgettingNode.open(undefined, null, [], OPTIONS)
+  await node.raise(4)
+  await node.publish(...groups(0, 15))
+  const other = await ForgettingNode.open(undefined, null, [], OPTIONS)
+  await other.installFrom(node, 20_000)
+
+  expect(await node.machine.maintenance.pack()).toBe(false)
+  expect([await packedGroups(node), await packedGroups(other)]).toEqual([0, 0])
+})
+
+test.each(['erased', 'expired'])(
+  'an event that is %s stays in its pack and its index until the purge, and is in no file afterwards',
+  async (how) => {
+    const { node, files } = await onDisk()
+    await pack(node)
+    const [index] = await node.store.getMany([TEXT_INDEX_KEYS.of(5)])
+    const traces = () =>
+      ['TOP-SECRET', Buffer.from(index).toString('latin1')].map((trace) =>
+        files().some((file) => unpackedText(file).includes(trace)),
+      )
+    await (how === 'erased' ? node.ask(ERASE) : node.forgetIds('people', SECRET_AT))
+    await node.store.compact({})
+    expect(traces()).toEqual([true, true])
+
+    await node.purge()
+    await pack(node)
+
+    expect(traces()).toEqual([false, false])
+    expect(await packedGroups(node)).toBe(13)
+  },
+)
+
+test('a power cut after any write of packing or of its purge loses nothing', async () => {
+  const node = await filled(undefined, {}, groups(0, 9))
+  await node.ask(ERASE)
+  // The purge makes its plan now, so that this checkpoint is enough for it.
+  await node.machine.maintenance.purge()
+  const checkpoint = await node.record()
+  await node.publish(...groups(9, 15))
+  const from = node.store.batches
+  await pack(node)
+  while ((await node.machine.maintenance.purge()) === 'more');
+  await pack(node)
+  const due = await shownBy(node)
+
+  let cuts = 0
+  for await (const store of node.store.cutAfterEach(from)) {
+    const { index } = checkpoint
+    const again = await ForgettingNode.open(store, checkpoint, node.log.slice(0, index), OPTIONS)
+    await again.apply(...node.log.slice(index))
+    await (await pack(again)).purge()
+    expect(await shownBy(again)).toEqual(due)
+    expect((await pack(again)).machine.packing()).toEqual(node.machine.packing())
+    cuts += 1
+  }
+  expect(cuts).toBeGreaterThan(10)
+})
+
+test('a snapshot is packed as it arrives, and one that is broken off leaves nothing', async () => {
+  const sender = await filled()
+  const node = await ForgettingNode.open(undefined, null, [], OPTIONS)
+  const offer = sender.machine.offer()
+  await node.machine.beginInstall(offer)
+  await node.machine.installChunk((await sender.machine.readChunk(offer, 0, 30_000)).data)
+  expect(await packedGroups(node)).toBeGreaterThan(1)
+
+  const again = await ForgettingNode.open(node.store, null, [], OPTIONS)
+  for (const range of Object.values(CONTENT_RANGES))
+    expect(await firstOf(node.store, range, 1)).toEqual([])
+  await again.installFrom(sender, 30_000)
+
+  expect(await packedGroups(again)).toBe(15)
+  expect(await shownBy(again)).toEqual(await shownBy(sender))
+})
+
+test('the log may overtake a complete snapshot, whose packs then leave no second copy', async () => {
+  const sender = await filled()
+  const node = await ForgettingNode.open(undefined, null, [], OPTIONS)
+  vi.spyOn(node.machine, 'restore').mockResolvedValue()
+  await node.installFrom(sender, 30_000)
+
+  await node.apply(...sender.log.slice(0, 3))
+
+  expect(await packedGroups(node)).toBe(0)
+})
+
+test('a reader with an old pointer gets the group from the pack that the purge has written', async () => {
+  const node = await pack(await filled())
+  const iterator = unpacking(node.store).iterator({ gte: entryKey(64), lte: entryKey(64) })
+  const [before] = await unpacking(node.store).getMany([entryKey(64)])
+
+  await node.forgetIds('logs', 21)
+  await node.purge()
+
+  expect(Buffer.compare((await iterator.next())[1], before)).toBe(0)
+})
+
+test('a pack that does not unpack to its events replaces nothing, and is no damage', async () => {
+  const compress = (content) => ZSTD_IN_PLACE.compress(Buffer.from(content).fill('x', 200, 201))
+  const onDamage = vi.fn()
+  const node = await filled(undefined, { zstd: { ...ZSTD_IN_PLACE, compress }, onDamage })
+
+  await expect(pack(node)).rejects.toThrow('does not unpack to its events')
+
+  expect([await packedGroups(node), onDamage.mock.calls]).toEqual([0, []])
+})
+
+test.each(['missing', 'cut'])('a pack that is %s is damage, and not a gap', async (how) => {
+  const onDamage = vi.fn()
+  const node = await pack(await filled(undefined, { onDamage }))
+  const [stored] = await node.store.getMany([entryKey(1)])
+  const batch = node.store.batch()
+  if (how === 'missing') batch.del(entryKey(1))
+  else batch.put(entryKey(1), stored.subarray(0, -9))
+  await batch.write()
+
+  await expect(node.machine.at([33])).rejects.toMatchObject({ code: 'rebuilding' })
+
+  expect(onDamage).toHaveBeenCalledOnce()
+})

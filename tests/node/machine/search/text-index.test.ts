@@ -1,0 +1,50 @@
+import { hash } from 'node:crypto'
+import { expect, test } from 'vitest'
+import {
+  mayContain,
+  TextIndexBuilder,
+  textTokensOf,
+} from '../../../../node/machine/search/text-index.ts'
+import fc from '../../../properties.ts'
+
+const builder = new TextIndexBuilder()
+
+/** Each event counts as 500 bytes, so that no filter is left out for its size. */
+function indexOf(payloads) {
+  builder.begin()
+  for (const bytes of payloads.map((payload) => Buffer.from(payload)))
+    builder.add({ bytes, start: bytes.length - 500, payloadAt: 0, end: bytes.length })
+  return builder.finish()
+}
+
+const passes = (index, text) => textTokensOf(text) === null || mayContain(index, textTokensOf(text))
+const escaped = (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`
+
+test('no escape and no letter case hides a part of a key or a value', () => {
+  const unit = fc.constantFrom(...'aF09-_ .:"\\/\n{,ÉéΣσςȺİ\u212a漢😀', 'DeadBeef-0123456789')
+  const spelling = fc.constantFrom(/$^/g, /[\u0080-\uffff]/g, /[BeF]/g)
+  const cases = [fc.string({ unit, maxLength: 20 }), spelling, fc.nat(20), fc.nat(40), fc.boolean()]
+  const property = fc.property(...cases, (text, spelt, from, length, isKey) => {
+    const json = JSON.stringify(text).replace(spelt, escaped)
+    const index = indexOf([isKey ? `{${json}:1}` : `{"k":[${json}]}`])
+    const part = [...text].slice(from, from + length).join('')
+
+    expect([passes(index, part), passes(index, part.toUpperCase())]).toEqual([true, true])
+  })
+  fc.assert(property, { numRuns: 1_000 })
+})
+
+test('a block of hexadecimal ids, which has every trigram, excludes other ids', () => {
+  const ids = Array.from({ length: 2_000 }, (_, i) => hash('sha256', `${i}`).slice(0, 32))
+  const index = indexOf(ids.slice(0, 1_000).map((id) => `{"id":"${id}"}`))
+
+  expect(ids.filter((id) => passes(index, id))).toEqual(ids.slice(0, 1_000))
+})
+
+test('a block with too many tokens excludes nothing, and takes little room', () => {
+  const text = hash('shake256', '', { outputLength: 600_000, outputEncoding: 'base64url' })
+  const index = indexOf([`{"k":"${text}","last":"0.1 -- 2:3 at the very end"}`])
+
+  expect([passes(index, text.slice(-30)), passes(index, '0.1 -- 2:3 at')]).toEqual([true, true])
+  expect(index.length).toBeLessThan(1_100)
+})

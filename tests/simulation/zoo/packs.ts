@@ -1,0 +1,47 @@
+// Zoo: packed groups and the text index.
+
+import { node, type Plant } from './plant.ts'
+
+const packing = (...plant: Parameters<typeof node>): Plant => ({
+  ...node(...plant),
+  scenario: 'packing',
+})
+
+export const PACKS: readonly Plant[] = [
+  packing(
+    'machine/replicated-state.ts',
+    'a redo writes its groups over packs',
+    'await this.#changing.run(() => packs.unpackAbove(position))',
+    '',
+  ),
+  packing(
+    'machine/packs/packs.ts',
+    'the purge replaces a pointer, and leaves the content in its pack',
+    'if (stored === undefined || !isPacked(stored)) continue',
+    'if (stored === undefined || !isPack(stored)) continue',
+  ),
+  packing(
+    'machine/packs/packs.ts',
+    'a power cut undoes one write of packs, and keeps the next',
+    'sync = this.#hasPacks',
+    'sync = false',
+  ),
+  packing(
+    'machine/packs/pack.ts',
+    'a gap is packed, and then joined with its neighbours',
+    'if (isGap(openCommand(value))) continue',
+    '',
+  ),
+  packing(
+    'machine/packs/packs.ts',
+    'a snapshot packs without giving the store its new format',
+    'keys.push(FORMAT_MARK)',
+    'return',
+  ),
+  packing(
+    'machine/search/summaries.ts',
+    'the text index of a block outlives its purge',
+    'this.texts.drop(batch, groups)',
+    '',
+  ),
+]
