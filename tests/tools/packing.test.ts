@@ -26,7 +26,7 @@ const SHORT_LOG = {
   ...{ FRAME_BYTES_MAX: '1048576', BODY_BYTES_MAX: '400000', EVENT_BYTES_MAX: '400000' },
   BATCH_EVENTS_MAX: '100',
 }
-const textOf = (topic, id) => `<<${topic}>> ${id} `.repeat(topic === 'kept' ? 250 : 20)
+const textOf = (topic, id) => `<<${topic}>> ${id} `.repeat(topic === 'kept' ? 600 : 20)
 
 /** False if the node has not taken it. */
 async function send(url, method, route, body) {
@@ -110,11 +110,16 @@ test.concurrent.for([1, 3])(
       const victim = cluster.ids[kill % count]
       const packed = () => metric(cluster.url(victim), 'pack_bytes{size="logical"}')
       if (kill % 3 === 0) await surely('POST', '/forget', { topic: 'erased' })
-      const before = await packed()
-      const publishSome = () => Promise.all(Array.from({ length: 8 }, publish))
-      await expect
-        .poll(() => publishSome().then(packed), { ...SOON, interval: 20 })
-        .toBeGreaterThan(before)
+      const publishSome = () => Promise.all(Array.from({ length: 4 }, publish))
+      // The purge lowers this figure, and only packing raises it.
+      let seen = await packed()
+      const isPacking = async () => {
+        if ((await metric(cluster.url(victim), 'pack_pending_blocks')) < 8) await publishSome()
+        const before = seen
+        seen = await packed()
+        return seen > before
+      }
+      await expect.poll(isPacking, { ...SOON, interval: 30 }).toBe(true)
       const inFlight = publishSome()
       await sleep(Math.random() * 100)
       const harm = count > 1 && kill % 10 === 0 ? ['lost', 'damaged'][(kill / 10) % 2] : null
