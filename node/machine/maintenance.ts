@@ -81,7 +81,7 @@ export class Maintenance {
   }
 
   /**
-   * Indexes the texts of some blocks, packs some, or frees the room of those that are packed. Returns false if
+   * Indexes the texts of some blocks and packs them, or frees the room of those that are packed. Returns false if
    * there was nothing to do. `isIdle`: even a little room is worth a compaction.
    */
   async pack({ isIdle } = { isIdle: true }): Promise<boolean> {
@@ -93,10 +93,10 @@ export class Maintenance {
       return this.#compactPacked().then(() => true)
     if (isDone) return false
     await change(async (last) => {
-      // Whichever is further behind, so that the index mostly reads groups that are still plain.
-      if (this.#blocksToPack(last) > summaries.texts.pending(last))
+      await summaries.texts.next(records.cuts.upToFor(ALL_TOPICS), last)
+      // Behind the index, which so reads groups that are still plain.
+      if (this.#blocksToPack(last) > summaries.texts.unvisited(last))
         await packs.packUpTo(summaries.blocks.lastIn(this.#coldBlocks(last) - 1))
-      else await summaries.texts.next(records.cuts.upToFor(ALL_TOPICS), last)
     })
     return true
   }

@@ -13,10 +13,14 @@ const REMEMBERED_MAX = 20_000
 const TOPICS_A_PAGE = 1_000
 /** If the oldest waiting event is far from the frontier, so many topics are searched for it. */
 const TOPICS_SEARCHED_MAX = 100
+const COPIED_BYTES_MAX = 32 * 1024
 
 const receivedAt: RenderEvent = ({ bytes }) => Buffer.from(String(receivedAtMsOf(bytes)))
-/** Copies nothing. With its size, a page of large events ends early. */
-const whole: RenderEvent = ({ bytes, start, end }) => bytes.subarray(start, end)
+/** With its size, a page of large events ends early. A view of a small one would keep its pack in memory. */
+const whole: RenderEvent = ({ bytes, start, end }) =>
+  end - start < COPIED_BYTES_MAX
+    ? Buffer.from(bytes.subarray(start, end))
+    : bytes.subarray(start, end)
 
 type Cursor = Pick<GroupRecord, 'topic' | 'frontier'>
 

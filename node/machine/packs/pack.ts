@@ -22,6 +22,8 @@ import type { Zstd } from './zstd.ts'
 const PACK_BYTES = 128 * 1024
 /** Part of the stored format: the purge compacts so far before a group, to reach each old copy of it. */
 export const DISTANCE_MAX = 1_023
+/** On a busy node, each call of zstd waits for a turn of the event loop. These share one. */
+export const PACKS_AT_ONCE = 8
 
 const ID_AT = 1
 const SIZE_AT = 5
@@ -53,19 +55,24 @@ export const packPositionOf = (position: number, packed: Uint8Array): number =>
  */
 export async function packed(groups: Values, zstd: Zstd): Promise<Values> {
   const stored = new Map<number, Uint8Array>()
-  for (const members of packsOf(groups)) {
-    const first = members.keys().next().value!
-    const pack = await packOf(first, members, zstd)
-    const plainBytes = contentBytesOf(pack) - members.size * GROUP_HEAD_BYTES
-    if (pack.length + (members.size - 1) * POINTER_BYTES >= plainBytes) continue
-    // It replaces what may be the only copy. A failure here says nothing about the store.
-    const again = await unpacked(first, pack, zstd).catch(() => null)
-    if (again === null || !areEqual(members, again))
-      throw new Error(`the new pack at position ${first} does not unpack to its events`)
-    for (const position of members.keys())
-      stored.set(position, position === first ? pack : pointerTo(pack, position - first))
+  for (const waiting = [...packsOf(groups)]; waiting.length > 0; ) {
+    const some = waiting.splice(0, PACKS_AT_ONCE).map((members) => storedFormOf(members, zstd))
+    for (const [position, value] of (await Promise.all(some)).flat()) stored.set(position, value)
   }
   return stored
+}
+
+async function storedFormOf(members: Values, zstd: Zstd): Promise<[number, Uint8Array][]> {
+  const positions = [...members.keys()]
+  const first = positions[0]!
+  const pack = await packOf(first, members, zstd)
+  const plainBytes = contentBytesOf(pack) - members.size * GROUP_HEAD_BYTES
+  if (pack.length + (members.size - 1) * POINTER_BYTES >= plainBytes) return []
+  // It replaces what may be the only copy. A failure here says nothing about the store.
+  const again = await unpacked(first, pack, zstd).catch(() => null)
+  if (again === null || !areEqual(members, again))
+    throw new Error(`the new pack at position ${first} does not unpack to its events`)
+  return positions.map((at) => [at, at === first ? pack : pointerTo(pack, at - first)])
 }
 
 /** The values share one buffer. */

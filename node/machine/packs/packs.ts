@@ -24,6 +24,7 @@ import {
   DISTANCE_MAX,
   isPack,
   isPacked,
+  PACKS_AT_ONCE,
   packed,
   packPositionOf,
   unpacked,
@@ -32,7 +33,8 @@ import {
 import { isPackOf, lostPack, UnpackingStore } from './unpacking-store.ts'
 import type { Zstd } from './zstd.ts'
 
-const PASS_MAX = { bytes: 2 * 1024 * 1024, groups: 2_000 }
+const PASS_MAX = { bytes: 5 * 1024 * 1024, groups: 8_000 }
+const READ_BYTES = 1024 * 1024
 
 export interface PackProgress {
   /** All groups that begin up to this position were looked at. */
@@ -133,21 +135,27 @@ export class Packs {
 
   /** Packed groups stay packed, so a purge never needs the room of their neighbours' plain values. */
   async replacing(changed: Values): Promise<Replacement> {
-    const values = new Map<number, Uint8Array>()
-    let progress = this.#progress
     const positions = [...changed.keys()]
     const found = this.#hasPacks ? await this.#raw.getMany(positions.map(entryKey)) : []
+    /** One group of each pack. */
+    const touched = new Map<number, [position: number, stored: Uint8Array]>()
     for (const [place, position] of positions.entries()) {
       const stored = found[place]
-      if (values.has(position)) continue
-      values.set(position, changed.get(position)!)
       if (stored === undefined || !isPacked(stored)) continue
-      const old = await this.#open(position, stored)
+      touched.set(packPositionOf(position, stored), [position, stored])
+    }
+    const values = new Map(changed)
+    let progress = this.#progress
+    const packAgain = async (old: OpenPack): Promise<void> => {
       const groups = new Map([...old.groups].map(([at, value]) => [at, changed.get(at) ?? value]))
       const again = await packed(groups, this.#zstd)
       progress = counted(progress, old.at, old.pack, -1)
       for (const [at, value] of again) progress = counted(progress, at, value, 1)
       for (const [at, value] of groups) values.set(at, again.get(at) ?? value)
+    }
+    for (const waiting = [...touched.values()]; waiting.length > 0; ) {
+      const some = waiting.splice(0, PACKS_AT_ONCE)
+      await Promise.all(some.map((group) => this.#open(...group).then(packAgain)))
     }
     const bytes = [...values.values()].reduce((sum, value) => sum + value.length, 0)
     const write: Replacement['write'] = (batch, options) =>
@@ -206,7 +214,7 @@ export class Packs {
     const found = new Map<number, Uint8Array>()
     const range = { gte: entryKey(this.#progress.to + 1), lte: entryKey(last) }
     let bytes = 0
-    for await (const pairs of batchesOf(this.#raw, range)) {
+    for await (const pairs of batchesOf(this.#raw, { ...range, highWaterMarkBytes: READ_BYTES })) {
       for (const [key, stored] of pairs) {
         const to = entryPosition(key)
         found.set(to, stored)

@@ -136,16 +136,27 @@ type Plain = (
   stored: Uint8Array,
 ) => Uint8Array | undefined | Promise<Uint8Array | undefined>
 
-/** It unpacks group by group, because a few stored kilobytes can be megabytes of events. */
+/** Its reads are bounded by unpacked bytes, because a few stored kilobytes can be megabytes of events. */
 function unpackingIterator(stored: StoreIterator, range: KeyRange, plain: Plain): StoreIterator {
   const bytesMax = range.highWaterMarkBytes ?? READ_BYTES
+  /** Neighbouring packs are unpacked side by side. */
+  const ahead: [key: Uint8Array, value: ReturnType<Plain>][] = []
+  let hasEnded = false
   const next = async (): Promise<Pair | undefined> => {
-    for (let pair = await stored.next(); pair !== undefined; pair = await stored.next()) {
-      if (!isPacked(pair[1])) return pair
-      const value = await plain(...pair)
-      if (value !== undefined) return [pair[0], value]
+    for (let bytes = ahead.length > 0 ? bytesMax : 0; !hasEnded && bytes < bytesMax; ) {
+      const pair = await stored.next()
+      hasEnded = pair === undefined
+      if (pair === undefined) break
+      if (ahead.length === 0 && !isPacked(pair[1])) return pair
+      const value = plain(...pair)
+      if (value instanceof Promise) value.catch(() => {}) // Its own turn throws it.
+      ahead.push([pair[0], value])
+      bytes += isPack(pair[1]) ? contentBytesOf(pair[1]) : bytesMax
     }
-    return undefined
+    const [key, unpacking] = ahead.shift() ?? []
+    if (key === undefined) return undefined
+    const value = await unpacking
+    return value === undefined ? next() : [key, value]
   }
   return {
     next,

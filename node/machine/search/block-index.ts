@@ -62,7 +62,12 @@ export class BlockIndex<Head> {
 
   /** How many whole blocks up to this position next() has yet to look at. */
   pending(last: number): number {
-    return this.#stale.size + Math.max(0, this.#blocks.of(last + 1) - this.#unvisited)
+    return this.#stale.size + this.unvisited(last)
+  }
+
+  /** The same without those that it must build again. */
+  unvisited(last: number): number {
+    return Math.max(0, this.#blocks.of(last + 1) - this.#unvisited)
   }
 
   /**
