@@ -17,7 +17,7 @@ import type { Backend } from '../../api.ts'
 import type { EventBlock, Filters } from '../../machine/events/types.ts'
 import type { Log } from '../../util/log.ts'
 import { stackOf } from '../../util/stack.ts'
-import type { SearchLane } from '../search/lane.ts'
+import { type LaneAccount, laneAccount, type SearchLane } from '../search/lane.ts'
 import { Channel } from './channel.ts'
 import { Losses, type LossWatch } from './losses.ts'
 import { SendingTurn } from './sending-turn.ts'
@@ -53,6 +53,7 @@ type State = 'live' | 'behind' | 'waits' | 'full' | 'closed'
 interface Subscriber {
   readonly topic: string | null
   readonly filters: Filters | undefined
+  readonly account: LaneAccount
   /** Its last page ended with the newest event. */
   hasCaughtUp: boolean
   readonly format: EventFormat
@@ -118,6 +119,7 @@ export class Subscribers {
     const subscriber: Subscriber = {
       topic,
       filters: wanted.filters,
+      account: laneAccount(wanted.filters),
       hasCaughtUp: after === null,
       format,
       sink,
@@ -391,7 +393,8 @@ export class Subscribers {
       if (upTo <= subscriber.position! || isMemoryFull()) this.#wait(subscriber)
       else await this.#sendPage(subscriber, upTo)
     }
-    const done = subscriber.hasCaughtUp ? lane.later(step) : lane.run(step)
+    const { hasCaughtUp, account } = subscriber
+    const done = hasCaughtUp ? lane.later(step, account) : lane.run(step, account)
     done.catch((error) => this.#failed(error, [subscriber]))
   }
 

@@ -6,7 +6,7 @@ import { SekaliError } from '../../../client/errors.ts'
 import { nextTurn } from '../../admission/turns.ts'
 import type { Node } from '../../api.ts'
 import type { EventReader, Page, PageQuery } from '../../machine/events/types.ts'
-import type { SearchLane } from './lane.ts'
+import { laneAccount, type SearchLane } from './lane.ts'
 import { PositionPage } from './position-page.ts'
 import { SEARCH_HOLDS_BYTES_MAX, type Search, type SearchReader } from './search.ts'
 
@@ -62,9 +62,10 @@ export class Pages {
     }
     if (this.#searches === SEARCHES_MAX) return page.result()
     this.#searches += 1
+    const account = laneAccount()
     try {
       while (goesOn(PAGE_MS_MAX) && page.bytes < SEARCH_HOLDS_BYTES_MAX) {
-        await lane.run(async () => isGone() || page.step())
+        await lane.run(async () => isGone() || page.step(), account)
       }
     } finally {
       this.#searches -= 1
