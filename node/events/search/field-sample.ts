@@ -20,7 +20,8 @@ const WINDOW_POSITIONS = 64
 const WINDOWS_LEAST = 32
 /** For a shorter distance, a new read costs more than to go on. */
 const JUMP_POSITIONS = 1_024
-const COUNT_BYTES = 128 * 1024
+/** What is counted without a pause. Each two bytes can be a value. */
+const COUNT_BYTES = 16 * 1024
 const STOP = new Uint8Array(0)
 
 export interface FieldsQuery extends Filters {

@@ -3,6 +3,7 @@
 import { digitsOf } from '../../../client/contract/digits.ts'
 import { isNumber, type Test } from '../../../client/contract/query.mjs'
 import {
+  BACKSLASH,
   CLOSE_BRACE,
   CLOSE_BRACKET,
   copyUnescaped,
@@ -16,6 +17,7 @@ import {
   QUOTE,
   scratchOf,
 } from './json-bytes.ts'
+import { rankOf, turningRank, writtenExponentOf } from './number-rank.ts'
 import { fieldTokens, isNumberStart, numberToken } from './tokens.ts'
 
 /** The objects whose fields a query finds as if they were at the top. */
@@ -24,8 +26,8 @@ const PLACE_KEYS = PLACES.map((place) => Buffer.from(place))
 
 /** `\u0041` is the longest spelling of a byte. */
 const ESCAPE_BYTES = 6
-const ZERO = 0x30
-const EXACT_DIGITS = 15
+/** More than a double loses of an exponent that is read digit by digit. */
+const ROUNDING_SHARE_MAX = 1e-13
 const FOUND = -1
 const NOWHERE = -1
 
@@ -91,10 +93,8 @@ export class FieldFilter {
   /** Likewise. The keys that lead to this value have matched the path up to `reached`. */
   #inValue(bytes: Uint8Array, from: number, to: number, reached: number): number {
     const path = this.#path
-    const [isWhole, stepsIn] = [
-      reached === path.length,
-      reached !== NOWHERE && path[reached] === DOT,
-    ]
+    const isWhole = reached === path.length
+    const stepsIn = !isWhole && reached !== NOWHERE && path[reached] === DOT
     if (stepsIn && bytes[from] === OPEN_BRACE) return this.#inObject(bytes, from, to, reached + 1)
     if (isWhole && this.#passes === isPresent) return FOUND
     if ((isWhole || stepsIn) && this.#isWide && bytes[from] === OPEN_BRACKET) {
@@ -117,43 +117,37 @@ const isPresent: ValueTest = () => true
 function valueTest(test: Test): ValueTest {
   if (test.is === 'present') return isPresent
   if (test.is === '=') return equalTo(test.value)
-  // An array can have half a million elements, so the usual ones must not each become a string.
   const passes = test.is === 'prefix' ? beginsWith(test.value) : comparesTo(test)
   return (bytes, from, to) => {
-    const quotes = bytes[from] === QUOTE ? 1 : 0
+    if (bytes[from] !== QUOTE) return passes(bytes, from, to)
     const text = scratch(to - from)
-    return passes(text, copyUnescaped(bytes, from + quotes, to - quotes, text, 0))
+    return passes(text, 0, copyUnescaped(bytes, from + 1, to - 1, text, 0))
   }
 }
 
-function beginsWith(prefix: string): (text: Buffer, length: number) => boolean {
+function beginsWith(prefix: string): ValueTest {
   const wanted = Buffer.from(prefix)
-  return (text, length) => {
-    if (length < wanted.length) return false
-    for (let at = 0; at < wanted.length; at++) if (text[at] !== wanted[at]) return false
+  return (text, from, to) => {
+    if (to - from < wanted.length) return false
+    for (let at = 0; at < wanted.length; at++) if (text[from + at] !== wanted[at]) return false
     return true
   }
 }
 
-function comparesTo(test: Comparison): (text: Buffer, length: number) => boolean {
-  const [passes, compares] = [textTest(test), numberTest(test)]
-  return (text, length) => {
-    if (length === 0 || !isNumberStart(text[0]!)) return false
-    const number = wholeNumberIn(text, length)
-    return number === null ? passes(text.toString('utf8', 0, length)) : compares(number)
+function comparesTo(test: Comparison): ValueTest {
+  const compares = numberTest(test)
+  const turning = turningRank(compares)
+  const [below, above] = [compares(Number.NEGATIVE_INFINITY), compares(Number.POSITIVE_INFINITY)]
+  return (text, from, to) => {
+    const rank = rankOf(text, from, to)
+    if (rank === turning) return compares(Number(numberIn(text, from, to)))
+    return rank < turning ? below : rank > turning && above
   }
 }
 
-/** Null unless it is only digits, without a leading zero, and few enough to be exact. */
-function wholeNumberIn(text: Buffer, length: number): number | null {
-  if (length > EXACT_DIGITS || (length > 1 && text[0] === ZERO)) return null
-  let number = 0
-  for (let at = 0; at < length; at++) {
-    const digit = text[at]! - ZERO
-    if (digit < 0 || digit > 9) return null
-    number = 10 * number + digit
-  }
-  return number
+function numberIn(bytes: Uint8Array, from: number, to: number): string {
+  const text = scratch(to - from)
+  return text.toString('latin1', 0, copyUnescaped(bytes, from, to, text, 0))
 }
 
 function numberTest({ is, value }: Comparison): (number: number) => boolean {
@@ -175,20 +169,29 @@ export function textTest(test: Test): (text: string) => boolean {
 /** As a string, or as the number, true, false or null that it spells. */
 function equalTo(text: string): ValueTest {
   const value = Buffer.from(text)
-  const token = isNumber(text) ? numberToken(0, value, 0, value.length) : null
+  const rank = rankOf(value, 0, value.length)
+  const isExact = rank % 2 === 0
+  const token = numberToken(0, value, 0, value.length)
+  const exponent = writtenExponentOf(value, 0, value.length)
   const digits = digitsOf(text)
   return (bytes, from, to) => {
     const first = bytes[from]!
     if (first === QUOTE) return endOfPrefix(bytes, from + 1, to - 1, value, 0) === value.length
-    if (endOfPrefix(bytes, from, to, value, 0) === value.length) return true
-    if (token === null || !isNumberStart(first)) return false
-    if (numberToken(0, bytes, from, to) !== token) return false
-    return digitsOf(Buffer.from(bytes.subarray(from, to)).toString()) === digits
+    if (!isNumberStart(first)) return endOfPrefix(bytes, from, to, value, 0) === value.length
+    if (rankOf(bytes, from, to) !== rank) return false
+    if (isExact) return true
+    // Neither ranks nor tokens tell huge exponents apart. Zeros make up for one power of ten each.
+    const other = writtenExponentOf(bytes, from, to)
+    const roundingMax = Math.min(Math.abs(exponent), Math.abs(other)) * ROUNDING_SHARE_MAX
+    if (Math.abs(exponent - other) > value.length + to - from + roundingMax) return false
+    return (
+      numberToken(0, bytes, from, to) === token && digitsOf(numberIn(bytes, from, to)) === digits
+    )
   }
 }
 
 const isPlaceKey = (bytes: Uint8Array, from: number, to: number): boolean =>
-  PLACE_KEYS.some((key) => endOfPrefix(bytes, from, to, key, 0) === key.length)
+  from < to && PLACE_KEYS.some((key) => endOfPrefix(bytes, from, to, key, 0) === key.length)
 
 /** If `text` goes on at `textAt` with the content of this JSON string, where that ends. Else NOWHERE. */
 function endOfPrefix(
@@ -199,6 +202,7 @@ function endOfPrefix(
   textAt: number,
 ): number {
   if (to - from > (text.length - textAt) * ESCAPE_BYTES) return NOWHERE
+  if (from < to && bytes[from] !== BACKSLASH && bytes[from] !== text[textAt]) return NOWHERE
   const content = scratch(to - from)
   const length = copyUnescaped(bytes, from, to, content, 0)
   for (let i = 0; i < length; i++) if (content[i] !== text[textAt + i]) return NOWHERE

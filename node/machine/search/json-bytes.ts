@@ -12,6 +12,8 @@ export const CLOSE_BRACKET = 0x5d
 export const COMMA = 0x2c
 const SPACE = 0x20
 const LOWER_U = 0x75
+/** UTF-8 has it in place of half a surrogate pair. */
+const REPLACEMENT = 0xfffd
 
 /** By the letter behind the backslash. */
 const UNESCAPED = new Uint8Array(128)
@@ -73,14 +75,28 @@ export function copyUnescaped(
       out[written++] = UNESCAPED[bytes[at + 1]!]!
       at += 2
     } else {
-      let units = ''
-      for (; at < to && bytes[at] === BACKSLASH && bytes[at + 1] === LOWER_U; at += 6) {
-        units += String.fromCharCode(hexAt(bytes, at + 2))
+      let point = hexAt(bytes, at + 2)
+      at += 6
+      if (point >= 0xd800 && point < 0xe000) {
+        const goesOn = at < to && bytes[at] === BACKSLASH && bytes[at + 1] === LOWER_U
+        const low = goesOn && point < 0xdc00 ? hexAt(bytes, at + 2) - 0xdc00 : -1
+        const isPair = low >= 0 && low < 0x400
+        point = isPair ? 0x10000 + ((point - 0xd800) << 10) + low : REPLACEMENT
+        if (isPair) at += 6
       }
-      written += out.write(units, written)
+      written = writeCodePoint(point, out, written)
     }
   }
   return written
+}
+
+/** As UTF-8. Returns its end. */
+export function writeCodePoint(point: number, out: Uint8Array, outAt: number): number {
+  let at = outAt
+  let more = point < 0x80 ? 0 : point < 0x800 ? 1 : point < 0x10000 ? 2 : 3
+  out[at++] = more === 0 ? point : (0xff80 >> more) | (point >> (6 * more))
+  while (more-- > 0) out[at++] = 0x80 | ((point >> (6 * more)) & 0x3f)
+  return at
 }
 
 function hexAt(bytes: Uint8Array, from: number): number {

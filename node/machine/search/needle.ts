@@ -2,10 +2,19 @@
 
 import { BACKSLASH } from './json-bytes.ts'
 
-/** The quick search takes the end of a longer text, which bounds its backtracking. */
+/** The quick search takes the end of a longer text. */
 const SOUGHT_BYTES_MAX = 48
+/** Backtracking can read a stored byte once for each time that the sought text has its own first two bytes. */
+const OVERLAPS_MAX = 4
 /** A string of this size is still allocated in V8's young generation. */
 const WINDOW_BYTES = 64 * 1024
+
+function overlapsOf(text: Buffer): number {
+  const isAlike = (one: number, other: number) => (text[one]! | 0x20) === (text[other]! | 0x20)
+  let overlaps = 0
+  for (let at = 1; at < text.length; at++) if (isAlike(at - 1, 0) && isAlike(at, 1)) overlaps++
+  return overlaps
+}
 
 /** A text, and the escapes behind which JSON may hide it. ASCII letters match in any case. */
 export class Needle {
@@ -21,7 +30,8 @@ export class Needle {
   readonly #escapesAt: number[]
 
   constructor(text: string) {
-    const sought = Buffer.from(text).subarray(-SOUGHT_BYTES_MAX)
+    let sought = Buffer.from(text).subarray(-SOUGHT_BYTES_MAX)
+    while (overlapsOf(sought) > OVERLAPS_MAX) sought = sought.subarray(1)
     this.#expression = new RegExp(sought.toString('hex').replace(/../g, '\\x$&'), 'gi')
     this.#length = sought.length
     const escapes = new Set([Buffer.byteLength(text) === text.length ? '\\u00' : '\\u'])

@@ -14,11 +14,13 @@ import type { EventCursor } from '../events/command.ts'
 import {
   BACKSLASH,
   CLOSE_BRACE,
+  copyUnescaped,
   endOfString,
   endOfValue,
   nextToken,
   OPEN_BRACE,
   OPEN_BRACKET,
+  scratchOf,
 } from './json-bytes.ts'
 
 export const levelAt = (event: EventCursor): Level | undefined => levelOf(LEVEL.of(event))
@@ -38,25 +40,32 @@ export function levelAndHostAt(event: EventCursor): {
   return { level: levelOf(payload), host: hostOf(payload, source) }
 }
 
-/** A payload with only some of its keys, at any depth, and with its arrays emptied. */
+/** The most keys that the reading follows, as in `data.log.level`. */
+const DEPTH_MAX = 3
+
+const scratch = scratchOf(16 * 1024)
+
+/** A payload with only some of its keys, and with its arrays and its deeper objects emptied. */
 class Projection {
-  readonly #keys: readonly string[]
   /** By their length. They are ASCII. */
   readonly #byLength: Partial<Record<number, string[]>>
 
   constructor(keys: readonly string[]) {
-    this.#keys = keys
     this.#byLength = Object.groupBy(keys, (key) => key.length)
   }
 
   of(event: EventCursor): object {
     const payload = {}
-    if (!event.isStripped) this.#fill(payload, event, event.payloadAt)
+    if (!event.isStripped) this.#fill(payload, event, event.payloadAt, 1)
+    parseValues(payload, event)
     return payload
   }
 
-  /** Returns the end of the object, so that each byte is read once. */
-  #fill(object: Record<string, unknown>, event: EventCursor, from: number): number {
+  /**
+   * Notes only where each value is: a key can occur 100,000 times, and the last one counts.
+   * Returns the end of the object, so that each byte is read once.
+   */
+  #fill(object: Record<string, unknown>, event: EventCursor, from: number, depth: number): number {
     const { bytes, end } = event
     let at = nextToken(bytes, from + 1)
     while (at < end && bytes[at] !== CLOSE_BRACE) {
@@ -64,35 +73,48 @@ class Projection {
       const valueAt = nextToken(bytes, keyEnd + 1)
       // A sample of GET /fields has only the start of a long payload.
       if (valueAt >= end) return end
-      const key = this.#keyAt(event, at + 1, keyEnd)
-      if (key !== undefined && bytes[valueAt] === OPEN_BRACE) {
+      const key = this.#keyAt(bytes, at + 1, keyEnd)
+      if (key !== undefined && bytes[valueAt] === OPEN_BRACE && depth < DEPTH_MAX) {
         const inner = {}
         object[key] = inner
-        at = this.#fill(inner, event, valueAt)
+        at = this.#fill(inner, event, valueAt, depth + 1)
       } else {
         at = endOfValue(bytes, valueAt, end)
-        if (key !== undefined && at < end) {
-          object[key] = bytes[valueAt] === OPEN_BRACKET ? [] : JSON.parse(event.text(valueAt, at))
-        }
+        if (key !== undefined && at < end) object[key] = valueAt
       }
       at = nextToken(bytes, at)
     }
     return at + 1
   }
 
-  #keyAt(event: EventCursor, from: number, to: number): string | undefined {
-    const { bytes } = event
+  #keyAt(bytes: Uint8Array, from: number, to: number): string | undefined {
     for (let at = from; at < to; at++) {
       if (bytes[at] !== BACKSLASH) continue
-      const key: string = JSON.parse(event.text(from - 1, to + 1))
-      return this.#keys.includes(key) ? key : undefined
+      const key = scratch(to - from)
+      return this.#plainKeyAt(key, 0, copyUnescaped(bytes, from, to, key, 0))
     }
+    return this.#plainKeyAt(bytes, from, to)
+  }
+
+  #plainKeyAt(bytes: Uint8Array, from: number, to: number): string | undefined {
     for (const key of this.#byLength[to - from] ?? NONE) {
       let same = 0
       while (same < key.length && key.charCodeAt(same) === bytes[from + same]) same++
       if (same === key.length) return key
     }
     return undefined
+  }
+}
+
+/** Replaces each place by the value that is there. */
+function parseValues(object: Record<string, unknown>, event: EventCursor): void {
+  const { bytes, end } = event
+  for (const key in object) {
+    const at = object[key]
+    if (typeof at !== 'number') parseValues(at as Record<string, unknown>, event)
+    else if (bytes[at] === OPEN_BRACKET) object[key] = []
+    else if (bytes[at] === OPEN_BRACE) object[key] = {}
+    else object[key] = JSON.parse(event.text(at, endOfValue(bytes, at, end)))
   }
 }
 

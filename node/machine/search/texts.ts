@@ -1,6 +1,7 @@
 // The keys and values of a JSON text without their escapes, in one buffer that is searched for several texts.
 
 import { foldCase } from '../../../client/contract/query.mjs'
+import { foldToStart } from './fold-bytes.ts'
 import { COLON, copyUnescaped, endOfString, isPunctuation, QUOTE } from './json-bytes.ts'
 
 /** Is in no UTF-8 text, so no match spans two keys or values. */
@@ -41,22 +42,21 @@ export class Texts {
   read(bytes: Uint8Array, from: number, to: number): void {
     const { withKeys, fold } = this.#options
     // In lower case, a letter of two bytes can have three.
-    const room = fold === 'all' ? 2 * (to - from) : to - from
+    const start = fold === 'all' ? (to - from) >> 1 : 0
+    const room = start + to - from
     if (this.#buffer.length < room) this.#buffer = Buffer.allocUnsafeSlow(room)
     const out = this.#buffer
-    let length = 0
+    let end = start
     for (let at = from; at < to; at++) {
       const byte = bytes[at]!
-      out[length++] = isPunctuation(byte) ? SEPARATOR : byte
+      out[end++] = isPunctuation(byte) ? SEPARATOR : byte
       if (byte !== QUOTE) continue
       const first = at + 1
       at = endOfString(bytes, first, to)
-      if (!withKeys && isKeyEnd(bytes, at)) continue
-      const end = copyUnescaped(bytes, first, at, out, length)
-      length = fold === 'all' ? foldBeyondAscii(out, length, end) : end
+      if (withKeys || !isKeyEnd(bytes, at)) end = copyUnescaped(bytes, first, at, out, end)
     }
-    if (fold !== 'none') lowerAscii(out, length)
-    this.#length = length
+    if (fold === 'ascii') lowerAscii(out, end)
+    this.#length = fold === 'all' ? foldToStart(out, start, end) : end
   }
 
   has(text: Buffer): boolean {
@@ -72,13 +72,6 @@ function isKeyEnd(bytes: Uint8Array, quoteAt: number): boolean {
 
 function lowerAscii(bytes: Buffer, length: number): void {
   for (let at = 0; at < length; at++) bytes[at] = LOWER[bytes[at]!]!
-}
-
-/** Returns the new end. */
-function foldBeyondAscii(bytes: Buffer, from: number, to: number): number {
-  let at = from
-  while (at < to && bytes[at]! < 0x80) at++
-  return at === to ? to : at + bytes.write(foldCase(bytes.toString('utf8', at, to)), at)
 }
 
 function includes(bytes: Buffer, text: Buffer): boolean {

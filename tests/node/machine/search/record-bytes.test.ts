@@ -48,7 +48,10 @@ test('both readings are equal', () => {
       expect(read).toEqual([levelOf(payload), messageOf(payload), hostOf(payload, source)])
       for (const value of read) found.add(value)
     }),
-    { numRuns: 1_000 },
+    {
+      numRuns: 1_000,
+      examples: [['{"data":{"log":{"level":"warn"},"host":{"name":{"name":"x"}}}}', 'a']],
+    },
   )
   expect([...found]).toEqual(expect.arrayContaining(['error', 'warn', 'info', 'web-1', undefined]))
 })
