@@ -5,6 +5,8 @@
 
 const BETWEEN = new RegExp(
   [
+    // The explorer does not escape a backslash, so one may stand before an escape or an index.
+    String.raw`\\\\u0000|\\\[\d{1,7}\]`,
     String.raw`\\(?:u\{[\da-fA-F]{1,6}\}|u[\da-fA-F]{4}|x[\da-fA-F]{2}|.?)`,
     // The index in a path such as `items[0].sku` is in no key.
     String.raw`\[\d{1,7}\]`,

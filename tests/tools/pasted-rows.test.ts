@@ -104,8 +104,8 @@ async function paste(position?: number) {
 const copy = (text: string) =>
   seeker!.evaluate(`navigator.clipboard.writeText(${JSON.stringify(text)})`)
 
-/** Pastes each row whole, and then some of its words. Every tenth row is unfolded first. */
-async function pasteRowsOf(topic: string): Promise<void> {
+/** Pastes each row whole, and then some of its words. Some rows are unfolded first. */
+async function pasteRowsOf(topic: string, unfoldsEvery = 10): Promise<void> {
   await lister!.goto(`${origin}/explore?topic=${topic}&since=all`)
   for (const older = lister!.locator('#more'); ; await older.click()) {
     await lister!.locator('#spoken', { hasText: 'Searched' }).waitFor()
@@ -116,7 +116,7 @@ async function pasteRowsOf(topic: string): Promise<void> {
   const rows = await lister!.locator('#events > li').all()
   for (const [place, row] of rows.entries()) {
     const position = Number.parseInt((await row.getAttribute('data-key'))!, 10)
-    if (place % 10 === 9) {
+    if ((place + 1) % unfoldsEvery === 0) {
       await row.locator('time').dispatchEvent('click')
       await row.locator('.envelope').waitFor()
     }
@@ -159,6 +159,26 @@ test('a line that finds only another one as a query is one click away', async ()
   await copy('ran tar -x done')
 
   expect(await paste(4)).toBe('click')
+})
+
+test('unfolded rows with odd keys, backslashes or an OR find their events', {
+  timeout: WAIT_MS,
+}, async () => {
+  const payloads = [
+    { 'two  spaces': 1, 'a\ttab': 2, 'a\nbreak': 3, 'no\u00a0break': 4, 'a\0nul': 5 },
+    { text: 'before\\\0behind' },
+    { text: 'either OR "before\\\\" OR neither' },
+  ]
+  const body = JSON.stringify(
+    payloads.map((payload, place) => ({ topic: 'odd', event_id: `e${place}`, payload })),
+  )
+  await fetch(`${origin}/publish`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body,
+  })
+
+  await pasteRowsOf('odd', 1)
 })
 
 test('each row of a log line finds its event', { timeout: WAIT_MS + PASTES * 3_000 }, async () => {

@@ -4,6 +4,7 @@ import { ask, limited } from './ask.mjs'
 import { byId, element, setAttributes } from './dom.mjs'
 import { excerpt } from './marks.mjs'
 import { instantMsOf, instantText, SINCE_DEFAULT } from './query.mjs'
+import { enteredText } from './second-try.mjs'
 
 /**
  * @typedef {import('./query.mjs').Query} Query
@@ -54,7 +55,7 @@ export function onQuery(go, shownRange) {
       if (input.value === '' && !(event instanceof InputEvent)) go(entered())
     })
   }
-  text.addEventListener('paste', keepBreaks)
+  text.addEventListener('paste', enterPasted)
   topic.addEventListener('focus', limited(TOPICS_EVERY_MS, suggestTopics))
   document.addEventListener('keydown', (key) => {
     if (key.key !== '/' || key.target instanceof HTMLInputElement) return
@@ -63,15 +64,12 @@ export function onQuery(go, shownRange) {
   })
 }
 
-/**
- * An input element would make one space of a line break, and so join the cells of a pasted row.
- * @param {ClipboardEvent} paste
- */
-function keepBreaks(paste) {
+/** @param {ClipboardEvent} paste */
+function enterPasted(paste) {
   const pasted = paste.clipboardData?.getData('text/plain') ?? ''
   paste.preventDefault()
   // Unlike setRangeText, this can be undone.
-  document.execCommand('insertText', false, pasted.replaceAll(/[\r\n]+/g, '  '))
+  document.execCommand('insertText', false, enteredText(pasted))
   pastedText = text.value.trim()
 }
 

@@ -45,7 +45,7 @@ export function excerpt(text, max, sought = NOTHING) {
  * A browser copies a no-break space as a space, and drops a NUL. A pasted row is taken apart at what replaces them.
  * @param {string} text
  */
-const copyable = (text) => text.replaceAll('\xa0', '  ').replaceAll('\0', '\\u0000')
+export const copyable = (text) => text.replaceAll('\xa0', '  ').replaceAll('\0', '\\u0000')
 
 /**
  * @param {string} text

@@ -4,7 +4,7 @@ import { fieldTerm } from '../../../client/contract/query.mjs'
 import { button, element } from './dom.mjs'
 import { chosenFields, termOf } from './fields.mjs'
 import { whole } from './format.mjs'
-import { excerpt, matchesIn } from './marks.mjs'
+import { copyable, excerpt, matchesIn } from './marks.mjs'
 import { addressOfEvent } from './query.mjs'
 
 /**
@@ -100,7 +100,7 @@ function pair(name, text, term, { filterBy }) {
       excludeButton(term, () => filterBy(term, true)),
     )
   }
-  return element('div', { class: 'field' }, element('dt', {}, name), value)
+  return element('div', { class: 'field' }, element('dt', {}, copyable(name)), value)
 }
 
 /**

@@ -31,6 +31,17 @@ export function plainQuery(text) {
 }
 
 /**
+ * What the search field gets of a pasted text. An input element would make one space of a line break, and so
+ * join the cells of a row. As a query, a row with an OR could find other events, and get no second try.
+ * @param {string} pasted
+ */
+export function enteredText(pasted) {
+  const text = pasted.replaceAll(/[\r\n]+/g, '  ')
+  const isRow = /^.{0,16}\d\d:\d\d:\d\d\.\d{3}[\r\n]/.test(pasted)
+  return isRow && /\bOR\b/.test(text) ? (plainQuery(text) ?? text) : text
+}
+
+/**
  * Follows short pages until it has the first event, or the end.
  * @param {Get} get
  * @param {Record<string, string>} parameters
