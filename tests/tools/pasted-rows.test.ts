@@ -10,9 +10,11 @@ import { promisify } from 'node:util'
 import fc from 'fast-check'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { queryFault } from '../../client/contract/query.mjs'
 import { DataDir } from '../../cluster/local/data-dir.ts'
 import { leasePorts } from '../../cluster/local/ports.ts'
 import { ClusterProcesses } from '../../cluster/local/processes.ts'
+import { enteredText, plainQuery } from '../../node/page/assets/second-try.mjs'
 import { launchBrowser, openTab } from './browser.ts'
 
 const { LOG_FILES } = process.env
@@ -20,6 +22,8 @@ const PASTES = Number(process.env.PASTES ?? 30)
 const SEKALI = path.join(import.meta.dirname, '../../cluster/sekali.mjs')
 const WAIT_MS = 60_000
 const ROWS_A_PAGE = 100
+/** The search field takes a second for a row. Further rows are copied in the browser, and searched without it. */
+const ROWS_IN_FIELD = 30
 
 const FIELD_LIKE = [
   'connect to db1:5432 refused',
@@ -101,6 +105,22 @@ async function paste(position?: number) {
   return (await finds()) ? 'click' : 'lost'
 }
 
+/** The page's two tries, with its own functions. */
+async function pasteWithoutField(text: string, position: number) {
+  const first = async (q: string, after: number | string) => {
+    asked = q
+    const query = new URLSearchParams({ q, after: `${after}`, limit: '1' })
+    const { events, next } = await (await fetch(`${origin}/events?${query}`)).json()
+    return events.length > 0 || next === null ? events[0]?.position : first(q, next)
+  }
+  const q = enteredText(text).trim().toWellFormed()
+  const findsAny = queryFault(q) === null && (await first(q, 0)) !== undefined
+  if (findsAny && (await first(q, position - 1)) === position) return 'query'
+  const plain = plainQuery(q)
+  if (plain === null || (await first(plain, position - 1)) !== position) return 'lost'
+  return findsAny ? 'click' : 'second try'
+}
+
 const copy = (text: string) =>
   seeker!.evaluate(`navigator.clipboard.writeText(${JSON.stringify(text)})`)
 
@@ -113,22 +133,29 @@ async function pasteRowsOf(topic: string, unfoldsEvery = 10): Promise<void> {
   }
   const outcomes = { whole: {}, words: {} }
   const lost: string[] = []
-  const rows = await lister!.locator('#events > li').all()
+  const rows = await lister!.locator('#events > li').elementHandles()
+  // Chromium lays out all visible rows for each copy.
+  await lister!.locator('#events > li').evaluateAll((items) => {
+    for (const item of items) item.style.display = 'none'
+  })
   for (const [place, row] of rows.entries()) {
     const position = Number.parseInt((await row.getAttribute('data-key'))!, 10)
+    await row.evaluate((item) => item.style.removeProperty('display'))
     if ((place + 1) % unfoldsEvery === 0) {
-      await row.locator('time').dispatchEvent('click')
-      await row.locator('.envelope').waitFor()
+      await row.evaluate((item) => item.querySelector('time').click())
+      await row.waitForSelector('.envelope')
     }
     await row.evaluate((item) => item.ownerDocument.getSelection().selectAllChildren(item))
     await lister!.keyboard.press('Control+C')
     const whole = await lister!.evaluate<string>('navigator.clipboard.readText()')
+    await row.evaluate((item) => item.style.setProperty('display', 'none'))
     const words = whole.match(/\S+\s*/g)!
     const from = (place * 7) % Math.max(1, words.length - 3)
     const some = words.slice(from, from + 4 + (place % 5)).join('')
     for (const [kind, text] of Object.entries({ whole, words: some })) {
-      if (kind === 'words') await copy(text)
-      const outcome = await paste(position)
+      const isInField = place < ROWS_IN_FIELD
+      if (isInField && kind === 'words') await copy(text)
+      const outcome = await (isInField ? paste(position) : pasteWithoutField(text, position))
       outcomes[kind][outcome] = (outcomes[kind][outcome] ?? 0) + 1
       if (outcome === 'lost' || (outcome === 'click' && kind === 'whole'))
         lost.push(`${text.slice(0, 600)}\nasked: ${asked}`)

@@ -27,7 +27,7 @@ export function plainQuery(text) {
   const reduced = text.replaceAll(LOCAL_TIME, (_, seconds) =>
     seconds.startsWith('59') ? '\t' : `\t${seconds.replace(/\.?0{1,3}$/, '')}\t`,
   )
-  return asPlainText(reduced)
+  return asPlainText(reduced) ?? (reduced === text ? null : '*:"59" OR *:"60"')
 }
 
 /**

@@ -89,6 +89,7 @@ test.each([
   ['Mar 4, 2019 09:05:07.120  error  boom', '*:"07.12  error  boom"'],
   ['4 09:05:10.000  boom', '*:"boom  10"'],
   ['2019 09:05:00.001', '*:"00.001"'],
+  ['Oct 24, 2025 01:43:59.630', '*:"59" OR *:"60"'],
   ['06:59:59.000  leap', '*:"leap"'],
   ['at 2019-03-04T09:05:07.120Z', '*:"at 2019-03-04T09:05:07.120Z"'],
 ])('of the local time in %j, the second try keeps what no zone changes', (text, q) => {
