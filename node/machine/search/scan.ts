@@ -5,7 +5,7 @@ import type { EventGroup, EventGroups, Span } from '../events/event-groups.ts'
 import { isGap } from '../events/gaps.ts'
 import type { PageQuery } from '../events/types.ts'
 import { EventFilter } from './event-filter.ts'
-import type { Summaries, Width } from './summaries.ts'
+import type { Narrowed, Summaries } from './summaries.ts'
 
 /** What one step reads, the part of one group that it takes, and what it tests without a pause. All are divided by the passes over a payload. */
 const STEP_BYTES = 8 * 1024 * 1024
@@ -16,6 +16,8 @@ const READ_BYTES = { least: 16 * 1024, most: 512 * 1024, perEvent: 128 }
 const WIDTH = { first: 8, most: 512, growth: 4, bytesPerBlock: 2_048 }
 /** One call of narrow() counts as so many bytes, even if it has read none. */
 const LOOK_BYTES = 64 * 1024
+/** Of a summary, only a few bits are tested. */
+const SUMMARY_WEIGHT = 0.25
 
 /** Returns false to end the scan. */
 export type Visit = (cursor: EventCursor, position: number) => boolean
@@ -62,17 +64,22 @@ export class Scan {
     const { descending } = span
     const end = descending ? span.from : span.to
     if (probe === null || span.from >= span.to) return (await this.#scan(span)) ?? end
-    let rest = span
-    for (let blocks = WIDTH.first; ; blocks = Math.min(blocks * WIDTH.growth, WIDTH.most)) {
-      const width: Width = { blocks, bytes: blocks * WIDTH.bytesPerBlock }
-      const { spans, reached, bytes } = await this.#summaries.narrow(probe, rest, width)
+    const look = (rest: Span, blocks: number): Promise<Narrowed> =>
+      this.#summaries.narrow(probe, rest, { blocks, bytes: blocks * WIDTH.bytesPerBlock })
+    for (let blocks = WIDTH.first, looking = look(span, blocks); ; ) {
+      const { spans, reached, bytes } = await looking
+      const rest = descending ? { ...span, to: reached - 1 } : { ...span, from: reached + 1 }
+      blocks = Math.min(blocks * WIDTH.growth, WIDTH.most)
+      // Where matches are rare, the next summaries are read while these blocks are scanned.
+      const ahead = blocks === WIDTH.most && reached !== end ? look(rest, blocks) : null
+      ahead?.catch(() => {}) // The next round throws it.
       for (const candidate of spans) {
         const stoppedAt = await this.#scan(candidate)
         if (stoppedAt !== null) return stoppedAt
       }
-      this.#bytesLeft -= Math.max(bytes, LOOK_BYTES)
+      this.#bytesLeft -= Math.max(bytes * SUMMARY_WEIGHT, LOOK_BYTES)
       if (reached === end || this.#bytesLeft <= 0) return reached
-      rest = descending ? { ...rest, to: reached - 1 } : { ...rest, from: reached + 1 }
+      looking = ahead ?? look(rest, blocks)
     }
   }
 

@@ -34,7 +34,7 @@ export interface Narrowed {
 }
 
 /** The most summaries that one call of narrow() finds promising, and the most that it reads. */
-export interface Width {
+interface Width {
   readonly blocks: number
   readonly bytes: number
 }
