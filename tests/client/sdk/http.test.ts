@@ -145,10 +145,19 @@ test.each([
   await expect(withToken().publish(event!)).rejects.toMatchObject({ code: 'unauthenticated' })
 })
 
+/** No try at `node` times out. On a busy machine one could, and the node would rightly receive its events again. */
+function patientWith(node: string, transport: Transport): Transport {
+  const request = transport.request.bind(transport)
+  transport.request = (url, asked) =>
+    request(url, url === node ? { ...asked, signal: new AbortController().signal } : asked)
+  return transport
+}
+
 describe.each(Object.keys(transports))('over %s, a node that', (by) => {
   test.each(Object.keys(bad))('%s is passed over, and nothing is stored twice', async (name) => {
     const [good] = await listenNodes(1)
-    const sekali = clientOf([await bad[name]!(), good!], { tryMs: 300 }, transports[by]!())
+    const transport = patientWith(good!, transports[by]!())
+    const sekali = clientOf([await bad[name]!(), good!], { tryMs: 300 }, transport)
 
     const results = await Promise.all(events(20).map((event) => sekali.publish(event)))
 
