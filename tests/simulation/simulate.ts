@@ -13,6 +13,7 @@ import { parseArgs } from 'node:util'
 import { addMarks, MARKS, type Mark } from './checks/marks.ts'
 import { FAULT_KINDS, type FaultKind, SCENARIOS, type Scenario } from './faults/faults.ts'
 import { CALMS, type Calm, type Overrides, overridesOf, planOf } from './faults/swarm.ts'
+import { recordSeed } from './run/known-seeds.ts'
 import { runSeed, runSeeds, type SeedResult, type SeedRun, traceSeed } from './run/run-seed.ts'
 import { huntAll } from './run/run-zoo.ts'
 import { shrink } from './run/shrink.ts'
@@ -29,7 +30,7 @@ const { values: options } = parseArgs({
   options: {
     seed: { type: 'string' },
     seeds: { type: 'string' },
-    from: { type: 'string', default: '1' },
+    from: { type: 'string' },
     seconds: { type: 'string', default: '60' },
     workers: { type: 'string', default: '2' },
     scenario: { type: 'string' },
@@ -40,7 +41,8 @@ const { values: options } = parseArgs({
     marks: { type: 'boolean', default: false },
     'keep-going': { type: 'boolean', default: false },
     zoo: { type: 'boolean', default: false },
-    tenth: { type: 'string' },
+    part: { type: 'string', default: '0/1' },
+    record: { type: 'boolean', default: false },
     bug: { type: 'string', multiple: true },
     'no-shrink': { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
@@ -49,9 +51,11 @@ const { values: options } = parseArgs({
 
 const USAGE = `npm run simulate -- --seed N [--seconds S] [--scenario NAME] [--members change|stay] [--faults "a,b"] [--calm "a,b"] [--trace]
 npm run simulate -- --seeds N [--from M] [--workers 2] [--seconds S] [--scenario NAME] [--members change|stay] [--marks] [--keep-going]
-npm run simulate -- --zoo [--bug "part of its name"] [--tenth 0…9] [--seeds ${ZOO_SEEDS_MAX}] [--from M] [--workers 2] [--seconds S]
+npm run simulate -- --zoo [--bug "part of its name"] [--part K/N] [--record] [--seeds ${ZOO_SEEDS_MAX}] [--from M] [--workers 2] [--seconds S]
 
 Many seeds stop at the first failure; with --keep-going all are run, and those that failed are listed at the end (exit 1).
+The zoo tries each bug's known seed first, unless --from is given; --record saves the seeds that catch them.
+--part K/N takes every Nth bug, from number K on (0 is the first).
 
 scenarios: ${Object.keys(SCENARIOS).join(', ')}
 faults:    ${FAULT_KINDS.join(', ')}
@@ -62,12 +66,14 @@ function fail(sentence: string): never {
   process.exit(2)
 }
 
-function count(name: 'seed' | 'seeds' | 'from' | 'seconds' | 'workers' | 'tenth', min = 1): number {
+function count(name: 'seed' | 'seeds' | 'from' | 'seconds' | 'workers', min = 1): number {
   const text = options[name]
   const value = Number(text)
   if (!Number.isSafeInteger(value) || value < min) fail(`--${name} ${text} is no whole number`)
   return value
 }
+
+const fromSeed = () => (options.from === undefined ? undefined : count('from', 0))
 
 function listOf<T extends string>(name: 'faults' | 'calm', known: readonly T[]): T[] {
   const given = (options[name] ?? '').split(',').map((item) => item.trim())
@@ -112,7 +118,7 @@ async function one(): Promise<void> {
 
 async function many(): Promise<void> {
   const seeds = count('seeds')
-  const from = count('from', 0)
+  const from = fromSeed() ?? 1
   const seconds = count('seconds')
   const given = overrides()
   const sum = { seeds: 0, events: 0, virtualSeconds: 0, acknowledged: 0 }
@@ -225,18 +231,21 @@ async function zoo(): Promise<void> {
   const asked = options.bug ?? ['']
   for (const part of asked)
     if (!ZOO.some(({ bug }) => bug.includes(part))) fail(`no planted bug is called "${part}"`)
-  const tenth = options.tenth === undefined ? null : count('tenth', 0) % 10
+  const [, own = 0, parts = 0] = /^(\d+)\/(\d+)$/.exec(options.part)?.map(Number) ?? []
+  if (own >= parts) fail(`--part ${options.part} is not K/N with K from 0 to N - 1`)
   const plants = ZOO.filter(
-    ({ bug }, place) =>
-      asked.some((part) => bug.includes(part)) && (tenth ?? place % 10) === place % 10,
+    ({ bug }, place) => asked.some((part) => bug.includes(part)) && place % parts === own,
   )
   const seedsMax = options.seeds === undefined ? ZOO_SEEDS_MAX : count('seeds')
   const startMs = performance.now()
   let done = 0
   const all = await huntAll(
     plants,
-    { seedsMax, seconds: count('seconds'), fromSeed: count('from', 0), workers: count('workers') },
-    (caught) => console.log(huntLine(caught, ++done, plants.length, performance.now() - startMs)),
+    { seedsMax, seconds: count('seconds'), fromSeed: fromSeed(), workers: count('workers') },
+    (caught) => {
+      console.log(huntLine(caught, ++done, plants.length, performance.now() - startMs))
+      if (options.record && caught.seed !== null) recordSeed(caught.plant, caught.seed)
+    },
   )
   for (const line of ['', ...zooTable(all), '', zooSummary(all)]) console.log(line)
   if (all.some(({ seeds }) => seeds === null)) process.exitCode = 1

@@ -3,45 +3,58 @@
 import { Worker } from 'node:worker_threads'
 import { FIXED_MEMBERS, overridesOf } from '../faults/swarm.ts'
 import type { Plant } from '../zoo.ts'
+import { knownSeedOf } from './known-seeds.ts'
 import { type Failure, runSeeds, type SeedRun } from './run-seed.ts'
 
 export interface Caught {
   readonly plant: Plant
   /** Seeds run until it was caught; null: it was not. */
   readonly seeds: number | null
+  /** The seed that caught it. */
+  readonly seed: number | null
   readonly failure: Failure | null
+  readonly tookMs: number
 }
 
-/** Rejects if the plant does not fit the code. */
+/** Without `fromSeed`: the plant's known seed, and then those from 1 on. Rejects if the plant does not fit the code. */
 export async function hunt(
   plant: Plant,
   seedsMax: number,
   seconds: number,
-  fromSeed = 1,
+  fromSeed?: number,
 ): Promise<Caught> {
-  let caught: { seed: number; failure: Failure } | null = null
+  const startMs = performance.now()
+  const known = fromSeed === undefined ? knownSeedOf(plant) : undefined
+  const first = fromSeed ?? 1
+  let caught: Pick<Caught, 'seeds' | 'seed' | 'failure'> = {
+    seeds: null,
+    seed: null,
+    failure: null,
+  }
+  let seeds = 0
   function* runs(): Generator<SeedRun> {
     const overrides = plant.scenario ? overridesOf(plant.scenario) : FIXED_MEMBERS
-    for (let seed = fromSeed; seed < fromSeed + seedsMax; seed++) yield { seed, seconds, overrides }
+    if (known !== undefined) yield { seed: known, seconds, overrides }
+    for (let seed = first; seed < first + seedsMax; seed++)
+      if (seed !== known) yield { seed, seconds, overrides }
   }
   await runSeeds(
     runs(),
     1,
     ({ run, failure }) => {
-      if (failure !== null) caught = { seed: run.seed, failure }
+      seeds += 1
+      if (failure !== null) caught = { seeds, seed: run.seed, failure }
     },
-    () => caught === null,
+    () => caught.failure === null,
     () => new Worker(new URL('./zoo-worker.ts', import.meta.url), { workerData: plant }),
   )
-  if (caught === null) return { plant, seeds: null, failure: null }
-  const { seed, failure } = caught as { seed: number; failure: Failure }
-  return { plant, seeds: seed - fromSeed + 1, failure }
+  return { plant, ...caught, tookMs: performance.now() - startMs }
 }
 
 export interface HuntAll {
   readonly seedsMax: number
   readonly seconds: number
-  readonly fromSeed: number
+  readonly fromSeed: number | undefined
   readonly workers: number
 }
 

@@ -6,14 +6,14 @@ const SENTENCE_MAX = 110
 
 /** As soon as a plant is done: what caught it, in its own words. */
 export function huntLine(
-  { plant, seeds, failure }: Caught,
+  { plant, seed, failure, tookMs }: Caught,
   done: number,
   of: number,
   sinceStartMs: number,
 ): string {
   const verdict =
-    failure === null ? 'NOT CAUGHT' : `seed ${seeds}: ${failure.message.slice(0, SENTENCE_MAX)}`
-  return `${done} of ${of}, ${(sinceStartMs / 1000).toFixed(0)} s  ${plant.bug}\n    ${verdict}`
+    failure === null ? 'NOT CAUGHT' : `seed ${seed}: ${failure.message.slice(0, SENTENCE_MAX)}`
+  return `${done} of ${of}, ${(sinceStartMs / 1000).toFixed(0)} s  ${plant.bug}\n    after ${(tookMs / 1000).toFixed(0)} s, ${verdict}`
 }
 
 /** Plant, file, seeds until it was caught, and the invariant or checker that complained; the hardest last. */
