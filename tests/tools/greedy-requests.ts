@@ -105,9 +105,9 @@ const posts = (requests) =>
     Object.entries(requests).map(([name, request]) => [name, { ...request, method: 'POST' }]),
   )
 
-type Requests = Readonly<Record<string, GreedyRequest>>
+export type Requests = Readonly<Record<string, GreedyRequest>>
 
-const EVENTS: Requests = {
+export const EVENTS: Requests = {
   'ten thousand events with long names': gzipped(
     post('/publish', (client) =>
       JSON.stringify(
@@ -132,8 +132,9 @@ const EVENTS: Requests = {
   },
 }
 
-const LOGS: Requests = {
-  ...posts(HOSTILE_LOGS),
+export const REFUSED_LOGS: Requests = posts(HOSTILE_LOGS)
+
+export const LOGS: Requests = {
   'logs: arrays of 200,000 empty values': logs(() =>
     withRecords(times(51, field(2, arrayOf(200_000)))),
   ),
@@ -183,7 +184,7 @@ const LOGS: Requests = {
   'logs in JSON: short records': jsonLogs('{"body":{"stringValue":"€"},"eventName":"a"}'),
 }
 
-const OTHERS: Requests = {
+export const OTHERS: Requests = {
   // The reads below find these.
   'small events of a topic': post(
     '/publish',
@@ -243,5 +244,3 @@ const OTHERS: Requests = {
   'a stream of everything': { path: '/subscribe?after=0' },
   ...Object.fromEntries(examples),
 }
-
-export const GREEDY_REQUESTS = { events: EVENTS, logs: LOGS, others: OTHERS }

@@ -7,11 +7,11 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { request } from 'node:http'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, test } from 'vitest'
 import { DataDir } from '../../cluster/local/data-dir.ts'
 import { leasePorts } from '../../cluster/local/ports.ts'
 import { ClusterProcesses } from '../../cluster/local/processes.ts'
-import { GREEDY_REQUESTS, type GreedyRequest, HOOK } from './greedy-requests.ts'
+import { type GreedyRequest, HOOK, type Requests } from './greedy-requests.ts'
 
 const CLIENTS = 8
 /** Mapped files are not counted, since the kernel evicts them under a cap. The kernel needs a little, too. */
@@ -98,9 +98,10 @@ async function attack(name: string, greedy: GreedyRequest): Promise<void> {
   expect(peakMib).toBeLessThan(ANONYMOUS_MIB_MAX)
 }
 
-describe.each(Object.entries(GREEDY_REQUESTS))('%s', (_, requests) => {
+/** One test for each request, in their order and on one cluster. Each group has a file, so that it fits a turn of CI. */
+export function testMemory(requests: Requests): void {
   beforeAll(start)
   afterAll(stop)
 
   test.each(Object.entries(requests))('%s', attack, 600_000)
-})
+}
