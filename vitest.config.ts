@@ -3,7 +3,7 @@ import path from 'node:path'
 import { defineConfig, type TestUserConfig } from 'vitest/config'
 import { cpuReporter } from './tests/cpu-reporter.ts'
 import { retryReporter } from './tests/retry-reporter.ts'
-import { HEAVY, LONG, NEED_MORE_THAN_NPM, PROCESSES } from './tests/suites.ts'
+import { HEAVY, LONG, NEED_MORE_THAN_NPM, PROCESSES, ROTATED } from './tests/suites.ts'
 
 /** All files of a project run in the same few processes, which load our modules once: a third less CPU time. */
 const shared = { isolate: false }
@@ -47,14 +47,18 @@ const test: TestUserConfig = {
   ],
 }
 
-const processes: TestUserConfig = {
+const processesWithout = (exclude: string[]): TestUserConfig => ({
   maxWorkers: 2,
   projects: [
-    project('processes', PROCESSES, shared),
-    project('long', LONG, { sequence: { groupOrder: 1 } }),
-    project('heavy', HEAVY, { exclude: PROCESSES, sequence: { groupOrder: 1 }, ...shared }),
+    project('processes', PROCESSES, { exclude, ...shared }),
+    project('long', LONG, { exclude, sequence: { groupOrder: 1 } }),
+    project('heavy', HEAVY, {
+      exclude: [...PROCESSES, ...exclude],
+      sequence: { groupOrder: 1 },
+      ...shared,
+    }),
   ],
-}
+})
 
 /** A suite that needs more than npm. Its files run one after the other. */
 const suite = (name: string, extra: object): TestUserConfig => ({
@@ -65,7 +69,9 @@ const suite = (name: string, extra: object): TestUserConfig => ({
 /** Chosen by `--mode`. */
 const MODES: Record<string, TestUserConfig> = {
   test,
-  processes,
+  processes: processesWithout([]),
+  // The part of it that every CI run has.
+  unrotated: processesWithout(ROTATED),
   // Other people's programs (Chromium, Prometheus, syslog-ng …), as Debian packages them.
   tools: suite('tools', {}),
   // Installs what `npm run build` has made into new projects.

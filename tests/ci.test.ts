@@ -4,28 +4,37 @@ import { execFileSync } from 'node:child_process'
 import { globSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { expect, test } from 'vitest'
-import { HEAVY, LONG, NEED_MORE_THAN_NPM, PROCESSES } from './suites.ts'
+import { HEAVY, LONG, NEED_MORE_THAN_NPM, PROCESSES, ROTATED } from './suites.ts'
 
 const ROOT = path.dirname(import.meta.dirname)
 const RUN = readFileSync(path.join(ROOT, '.ci/run'), 'utf8')
 const filesOf = (pattern) => globSync(pattern, { cwd: ROOT }).sort()
+const turn = (...args: string[]) =>
+  execFileSync(path.join(ROOT, '.ci/turn'), args, { encoding: 'utf8' })
 
-test('the turns that the seed chooses from run each file of the other suites exactly once', () => {
-  const turns = Number(/\.ci\/turn \$\(\(seed % (\d+)\)\)/.exec(RUN)[1])
-  const commands = Array.from({ length: turns }, (_, turn) =>
-    execFileSync(path.join(ROOT, '.ci/turn'), [String(turn), '--print'], { encoding: 'utf8' }),
-  ).join('')
+test('the turns that the seed chooses from run each rotated file and each part of the zoo exactly once', () => {
+  const turns = Array.from({ length: Number(turn('--count')) }, (_, number) => String(number))
+  const commands = turns.map((number) => turn(number, '--print')).join('')
 
   const files = [...commands.matchAll(/^npm run test:(\w+)(?: -- (.+))?$/gm)].flatMap(
     ([, suite, named]) => named?.split(' ') ?? filesOf(`tests/${suite}/**/*.test.ts`),
   )
 
-  expect(files.sort()).toEqual(filesOf(NEED_MORE_THAN_NPM))
-  expect(commands.match(/(?<=--zoo --tenth )\d+/g).join('')).toBe('0123456789')
+  expect(files.sort()).toEqual(filesOf([NEED_MORE_THAN_NPM, ...ROTATED]))
+  expect(commands.match(/(?<=--zoo --part ).+/g)).toEqual(
+    turns.map((number) => `${number}/${turns.length}`),
+  )
+  expect(RUN).toContain('turns=$(.ci/turn --count)')
+  expect(RUN).toContain('.ci/turn $((seed % turns))')
 })
 
-test('every run has the two suites that need only npm', () => {
-  expect(RUN.split('\n')).toEqual(expect.arrayContaining(['npm test', 'npm run test:processes']))
-  for (const pattern of [...PROCESSES, ...LONG, ...HEAVY])
+test('every run has all other files', () => {
+  expect(RUN.split('\n')).toEqual(
+    expect.arrayContaining(['npm test', 'npx vitest run --mode unrotated']),
+  )
+  for (const pattern of [...PROCESSES, ...LONG, ...HEAVY, ...ROTATED])
     expect(filesOf(pattern), pattern).not.toEqual([])
+  expect(filesOf([...PROCESSES, ...LONG, ...HEAVY])).toEqual(
+    expect.arrayContaining(filesOf(ROTATED)),
+  )
 })

@@ -37,5 +37,11 @@ export const HEAVY = [
   'tests/simulation/damage.test.ts',
 ]
 
+/** Of the files above, these cost most. CI runs them in a turn of `.ci/turn`, and all others every time. */
+export const ROTATED = [
+  'tests/cluster/{bench/bench,chaos/chaos,self-repair}.test.ts',
+  'tests/model/model.test.ts',
+]
+
 /** `npm run test:tools`, `test:packages` and `test:compose`. CI runs them in the turns of `.ci/turn`. */
 export const NEED_MORE_THAN_NPM = 'tests/{tools,packages,compose}/**/*.test.ts'
