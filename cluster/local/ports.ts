@@ -57,10 +57,10 @@ export async function refuseBusyNodes(nodes: readonly NodePorts[]): Promise<void
 
 /**
  * Free ports are looked for between these numbers. Systems use higher ones for outgoing
- * connections.
+ * connections, and the checks of the releases take theirs without a lease.
  */
 const FREE_PORT_MIN = 10_000
-const FREE_PORT_MAX = 30_000
+const FREE_PORT_MAX = 26_000
 
 /** Enough for the nodes of four shards, and for 18 more ports. */
 const PORTS_PER_LEASE = 50
