@@ -127,7 +127,7 @@ function search(event: Buffer, query: string): void {
   cursor.next()
   for (const builder of builders) {
     builder.begin()
-    builder.add(cursor)
+    builder.add(cursor, 0)
     builder.finish()
   }
   new FieldCounts().add(cursor.copy(16 * 1024))

@@ -11,7 +11,7 @@ import { hostAt, levelAt } from './record-bytes.ts'
 import type { Need } from './summary.ts'
 import { textTokensOf } from './text-index.ts'
 import { Texts, type TextsOptions } from './texts.ts'
-import { hostToken, levelToken, sourceToken, topicToken } from './tokens.ts'
+import { hostToken, sourceToken, topicToken } from './tokens.ts'
 
 export interface Leaf {
   /** Is in the stored bytes of each event for which it holds. */
@@ -66,7 +66,7 @@ function compiled(whole: Query): Condition {
 function fieldCondition(term: Exclude<Term, { type: 'text' | 'printed' }>): Condition {
   if (term.type === 'level') {
     const { levels } = term
-    const need = { any: levels.map((level) => ({ name: levelToken(level) })) }
+    const need = { any: levels.map((level) => ({ rank: LEVELS.indexOf(level) })) }
     return leaf({ need, holds: (event) => levels.includes(levelAt(event)!) })
   }
   const { type, test } = term

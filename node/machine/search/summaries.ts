@@ -7,7 +7,14 @@ import type { TimeRange } from '../events/types.ts'
 import type { StateOptions } from '../state-options.ts'
 import { BlockIndex, type IndexKind } from './block-index.ts'
 import { Blocks, SUMMARY_KEYS, TEXT_INDEX_KEYS } from './blocks.ts'
-import { headOf, mayMatch, type Probe, SummaryBuilder, type SummaryHead } from './summary.ts'
+import {
+  headOf,
+  mayMatch,
+  type Probe,
+  placesOf,
+  SummaryBuilder,
+  type SummaryHead,
+} from './summary.ts'
 import { TextIndexBuilder, textIndexBytesOf } from './text-index.ts'
 
 export const SUMMARY: IndexKind<SummaryHead> = {
@@ -113,31 +120,30 @@ export class Summaries {
       const head = this.fields.headOf(one)
       return head === undefined || mayMatch(probe, head, fields.get(one), texts.get(one))
     })
-    const spans = spansOf(this.blocks, remaining, span)
+    const spans = this.#spansOf(remaining, probe, span)
     const reached = descending
       ? Math.max(from, this.blocks.firstIn(block))
       : Math.min(to, this.blocks.lastIn(block))
     return { spans, reached, bytes }
   }
-}
 
-/** Joins neighbours. */
-function spansOf(
-  layout: Blocks,
-  blocks: readonly number[],
-  { from, to, descending }: Span,
-): Span[] {
-  const spans: Span[] = []
-  for (let first = 0, last = 0; first < blocks.length; first = ++last) {
-    while (Math.abs(blocks[last + 1]! - blocks[last]!) === 1) last++
-    const [low, high] = descending
-      ? [blocks[last]!, blocks[first]!]
-      : [blocks[first]!, blocks[last]!]
-    spans.push({
-      from: Math.max(from, layout.firstIn(low)),
-      to: Math.min(to, layout.lastIn(high)),
-      descending,
-    })
+  /** Joins neighbours. */
+  #spansOf(blocks: readonly number[], { need }: Probe, { from, to, descending }: Span): Span[] {
+    const positionAt = (edge: 'from' | 'end', block: number): number => {
+      const head = this.fields.headOf(block)
+      const place = (head ? placesOf(need, head) : { from: 0, end: Infinity })[edge]
+      return Math.min(this.blocks.firstIn(block) + place, this.blocks.firstIn(block + 1))
+    }
+    const spans: Span[] = []
+    for (let first = 0, last = 0; first < blocks.length; first = ++last) {
+      while (Math.abs(blocks[last + 1]! - blocks[last]!) === 1) last++
+      const ends = [blocks[first]!, blocks[last]!]
+      spans.push({
+        from: Math.max(from, positionAt('from', Math.min(...ends))),
+        to: Math.min(to, positionAt('end', Math.max(...ends)) - 1),
+        descending,
+      })
+    }
+    return spans.filter((span) => span.from <= span.to)
   }
-  return spans
 }

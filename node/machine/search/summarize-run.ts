@@ -13,7 +13,8 @@ const READ_BYTES = 1024 * 1024
 /** It is reused for the next block. */
 export interface BlockBuilder {
   begin(): void
-  add(event: EventCursor): void
+  /** `place`: in its block, from 0. */
+  add(event: EventCursor, place: number): void
   finish(): Uint8Array
 }
 
@@ -66,7 +67,7 @@ export class RunSummarizer {
         const position = firstPosition + cursor.seen - 1
         if (position < from || position > to) continue
         moveTo(position)
-        builder.add(cursor)
+        builder.add(cursor, position - blocks.firstIn(block))
         hasEvents = true
         turnBytes += cursor.end - cursor.start
         if (turnBytes < READ_BYTES) continue

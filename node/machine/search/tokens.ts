@@ -2,7 +2,6 @@
 // Invariant: an event that matches a query has one of the tokens that the query asks for.
 // They are stored, so a change needs a new VERSION in summary.ts.
 
-import { LEVELS, type Level } from '../../../client/contract/log-record.mjs'
 import type { TopicPattern } from '../../util/topic-pattern.ts'
 import {
   BACKSLASH,
@@ -27,7 +26,7 @@ const ZERO = 0x30
 const NINE = 0x39
 const LOWER_E = 0x65
 
-const SEED = { source: 1, topic: 2, level: 3, key: 1_000, host: 1_001, logLevel: 1_002 }
+const SEED = { source: 1, topic: 2, level: 3, key: 1_000, host: 1_001 }
 
 export interface TokenSink {
   add(token: number): void
@@ -51,8 +50,6 @@ export const topicToken = (bytes: Uint8Array, from?: number, to?: number): numbe
   hashOf(start(SEED.topic), bytes, from, to)
 
 export const hostToken = (host: Uint8Array): number => hashOf(start(SEED.host), host)
-
-export const levelToken = (level: Level): number => mix(start(SEED.logLevel), LEVELS.indexOf(level))
 
 /** The whole topic, and each level with its number, for patterns. */
 export function addTopicTokens(bytes: Uint8Array, from: number, to: number, sink: TokenSink): void {

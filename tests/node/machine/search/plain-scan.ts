@@ -92,7 +92,7 @@ export async function wrongSummaries(
       const groups = await Array.fromAsync(new EventGroups(unpacking(store)).all(span))
       builder.begin()
       for (const group of groups)
-        for (const _ of positionsIn(group, span)) builder.add(group.cursor)
+        for (const at of positionsIn(group, span)) builder.add(group.cursor, at - span.from)
       if (Buffer.compare(builder.finish(), stored) !== 0) wrong.push(block)
     }
   return wrong

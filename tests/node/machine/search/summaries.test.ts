@@ -22,7 +22,7 @@ const event = (number: number) => ({
   timestamp: new Date(1_000 * number).toISOString(),
   payload: {
     user: { card: 4_000 + number },
-    ...(number === RARE && { note: 'Échec de 0B7E2-91C04D5FA' }),
+    ...(number === RARE && { level: 'error', note: 'Échec de 0B7E2-91C04D5FA' }),
   },
 })
 const numbers = (from: number, count: number) => Array.from({ length: count }, (_, i) => from + i)
@@ -69,6 +69,15 @@ test.each(['4057', 'ÉCHEC de', 'b7e2-91c04d5f'])(
     expect(await find(node, { contains: [text] })).toEqual(ONE_BLOCK)
   },
 )
+
+test('a rare level reads only the part of its block that has it', async () => {
+  const query = { type: 'level', levels: ['error', 'fatal'] }
+
+  expect(await find(await filled(), { query })).toEqual({
+    found: [RARE],
+    read: ['57-57', '101-105'],
+  })
+})
 
 test('a restart loads the summaries up to its checkpoint, and builds the others again', async () => {
   const before = await filled()
