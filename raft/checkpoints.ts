@@ -39,8 +39,8 @@ export class Checkpoints {
   }
 
   /**
-   * The state was built again from the log, and has none of the checkpoints so far. The last one may be
-   * taken once more: in an idle cluster, work that waits for a checkpoint would otherwise wait for ever.
+   * The state was built again from the log, and has none of the checkpoints so far. The last one
+   * may be taken once more: in an idle cluster, work that needs one would otherwise wait for ever.
    */
   stateReplayed(): void {
     this.#mayRepeat = this.#lastBegun > 0

@@ -10,6 +10,10 @@ const GENTLE: Duty = { cycle: 0.02, pauseMsMax: 10_000 }
 /** Under lasting load, publishers pay for packing. Otherwise the disk would fill with plain blocks. */
 const BEHIND: Duty = { cycle: 0.8, pauseMsMax: 1_000 }
 const BEHIND_BLOCKS = 2_000
+/** The backlog that the job began with must shrink by one block in this time. */
+const OLD_BLOCK_MS = 1_000
+/** Even for one block, a compaction rewrites megabytes. */
+const SMALL_COMPACTION_EVERY_MS = 300_000
 
 export interface PackingOptions extends JobOptions {
   readonly machine: Pick<Maintenance, 'pack' | 'packing'>
@@ -19,8 +23,9 @@ export interface PackingOptions extends JobOptions {
 
 export class Packing extends Job {
   readonly #options: PackingOptions
-  /** The job is behind if its backlog grows, and not because it began with a large one. */
-  #leastPending = Number.POSITIVE_INFINITY
+  /** What is left of the backlog that it began with. That much does not make it behind. */
+  #excused = { blocks: Number.POSITIVE_INFINITY, atMs: 0 }
+  #compactedMs = Number.NEGATIVE_INFINITY
   /** While clients publish, the next step waits until then. */
   #dueMs = 0
 
@@ -35,11 +40,18 @@ export class Packing extends Job {
     if (isDiskLow()) return LOOK_EVERY_MS
     const startMs = monotonicMs()
     if (load.isBusy && startMs < this.#dueMs) return Math.min(this.#dueMs - startMs, LOOK_EVERY_MS)
-    const hasWorked = await machine.pack({ isIdle: !load.isBusy })
+    const mayCompact = startMs - this.#compactedMs >= SMALL_COMPACTION_EVERY_MS
+    const isAllPacked = machine.packing().pendingBlocks === 0
+    const hasWorked = await machine.pack({ isIdle: mayCompact && !load.isBusy })
     const { pendingBlocks } = machine.packing()
-    this.#leastPending = hasWorked ? Math.min(this.#leastPending, pendingBlocks) : pendingBlocks
+    const left = Math.max(0, this.#excused.blocks - (startMs - this.#excused.atMs) / OLD_BLOCK_MS)
+    this.#excused = {
+      blocks: hasWorked ? Math.min(left, pendingBlocks) : pendingBlocks,
+      atMs: startMs,
+    }
     if (!hasWorked) return LOOK_EVERY_MS
-    const duty = pendingBlocks > this.#leastPending + BEHIND_BLOCKS ? BEHIND : GENTLE
+    if (isAllPacked && !load.isBusy) this.#compactedMs = startMs
+    const duty = pendingBlocks > this.#excused.blocks + BEHIND_BLOCKS ? BEHIND : GENTLE
     const endMs = monotonicMs()
     this.#dueMs = endMs + pauseAfter(endMs - startMs, duty)
     return 0

@@ -33,6 +33,7 @@ export const SMALL: Readonly<Record<string, Readonly<Record<string, string | num
   'node/machine/events/event-groups.ts': {
     STEP_MAX: '{ groups: 32, events: 1600, bytes: 262144 }',
   },
+  'node/machine/purge/deletion.ts': { EARLIER: '{ bytesMax: 1, groupsAtOnce: 2 }' },
   'node/machine/events/gaps.ts': { GAP_EVENTS_MAX: 2_500 },
   'node/machine/purge/purge.ts': { COMPACT_AFTER_BYTES: 262_144 },
   'node/machine/events/survey.ts': { STEP_BYTES: 65_536 },

@@ -51,6 +51,7 @@ test('a follower that has replayed its log takes a checkpoint without a new entr
   await cluster.converged()
   const [id] = cluster.others(cluster.leader())
   await cluster.checkpoint(id)
+  await cluster.run(100)
   cluster.damageStore(id)
   await cluster.scrub(id)
   const { machine } = cluster.node(id).running

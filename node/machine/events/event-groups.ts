@@ -179,10 +179,7 @@ async function stepOf(
   let [events, bytes] = [0, 0]
   for await (const group of found) {
     const { firstPosition, cursor } = group
-    // The groups of a pack share a buffer. A step holds all of it, and writes all of it again.
-    const { buffer, length } = cursor.bytes
-    if (buffer.byteLength <= Buffer.poolSize) bytes += length
-    else if (buffer !== groups.at(-1)?.cursor.bytes.buffer) bytes += buffer.byteLength
+    bytes += heldBytes(cursor.bytes, groups.at(-1)?.cursor.bytes)
     groups.push(group)
     events += cursor.count
     const shares = [groups.length / STEP_MAX.groups, events / eventsMax, bytes / STEP_MAX.bytes]
@@ -190,6 +187,12 @@ async function stepOf(
       return { groups, reached: Math.min(to, firstPosition + cursor.count - 1), bytes }
   }
   return { groups, reached: to, bytes }
+}
+
+/** The groups of a pack share a buffer. A step of the purge holds all of it, and writes all of it again. */
+export function heldBytes({ buffer, length }: Uint8Array, previous?: Uint8Array): number {
+  if (buffer.byteLength <= Buffer.poolSize) return length
+  return buffer === previous?.buffer ? 0 : buffer.byteLength
 }
 
 export const missing = (position: number) =>

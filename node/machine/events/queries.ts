@@ -33,6 +33,8 @@ import { topicStateAt } from './topic-counts.ts'
 import type { EventBlock, EventId, Page, PageQuery, RenderEvent, TimeRange } from './types.ts'
 
 export const PAGE_BYTES_MAX = 8 * 1024 * 1024
+/** The topic of a CloudEvent is in its group, which can have megabytes. */
+const TOPICS_AT_ONCE = 8
 const FORGOTTEN = new Uint8Array(0)
 
 export class StoreQueries {
@@ -177,17 +179,22 @@ export class StoreQueries {
     return this.#cuts.ids.isEmpty ? positions : this.#withoutForgotten(ids, positions)
   }
 
-  #withoutForgotten(
+  async #withoutForgotten(
     ids: readonly EventId[],
     positions: readonly (number | null)[],
   ): Promise<(number | null)[]> {
-    const known = positions.map(async (position, i) => {
+    const knownAt = async (position: number | null, i: number): Promise<number | null> => {
       if (position === null) return null
       const id = ids[i]!
       const topic = 'topic' in id ? id.topic : await this.#groups.topicAt(position)
       return topic === null || position <= this.#cuts.ids.upTo(topic) ? null : position
-    })
-    return Promise.all(known)
+    }
+    const known: (number | null)[] = []
+    for (let from = 0; from < positions.length; from += TOPICS_AT_ONCE) {
+      const some = positions.slice(from, from + TOPICS_AT_ONCE)
+      known.push(...(await Promise.all(some.map((position, i) => knownAt(position, from + i)))))
+    }
+    return known
   }
 
   async topics(after: string | null, limit: number, last: number): Promise<TopicsPage> {

@@ -4,7 +4,13 @@
 import type { Index } from '../../../raft/core/types.ts'
 import { lastOf, pairsOf, type SortedStore, type StoreBatch } from '../../leveldb/sorted-store.ts'
 import { type EventCursor, openCommand } from '../events/command.ts'
-import { type EventGroup, EventGroups, missing, type StepSpan } from '../events/event-groups.ts'
+import {
+  type EventGroup,
+  EventGroups,
+  heldBytes,
+  missing,
+  type StepSpan,
+} from '../events/event-groups.ts'
 import { isGap, joinGaps } from '../events/gaps.ts'
 import {
   entryKey,
@@ -26,8 +32,8 @@ import type { Replacement } from '../packs/packs.ts'
 import type { TopicMatcher } from '../records/scope.ts'
 
 const TOPICS_REMEMBERED_MAX = 20_000
-/** Each may keep a whole pack in memory. */
-const GROUPS_AT_ONCE = 64
+/** Each topic may have its earlier event in another pack, which the step must hold and write again. */
+const EARLIER = { bytesMax: 8 * 1024 * 1024, groupsAtOnce: 64 }
 const NOTHING = new Uint8Array(0)
 
 /** Runs work while no log entry is applied, because that reads ids, too, and writes them later. */
@@ -63,6 +69,8 @@ interface Changes {
   readonly names: (readonly [topic: Uint8Array, last: number])[]
   /** By position, the keys of the ids of deleted events. */
   readonly ids: Map<number, Uint8Array>
+  /** Some topics are left for another step over the same groups. */
+  isPartial: boolean
 }
 
 export class Deletion {
@@ -80,7 +88,8 @@ export class Deletion {
 
   /**
    * Deletes the first events of the pattern in `wanted`. `known`: the log entry that says that
-   * their ids are forgotten. Returns the last position that it has reached.
+   * their ids are forgotten. Returns the last position that it has reached, or null if the same
+   * span needs another step.
    */
   async next(
     pattern: TopicMatcher,
@@ -88,7 +97,7 @@ export class Deletion {
     known: Index,
     betweenEntries: BetweenEntries,
     rewrite: Rewrite,
-  ): Promise<{ reached: number; bytes: number }> {
+  ): Promise<{ reached: number | null; bytes: number }> {
     const { groups, reached, bytes } = await this.#groups.step(pattern, wanted)
     const whole = groups.filter(
       ({ firstPosition, cursor }) => firstPosition + cursor.count - 1 <= wanted.to,
@@ -104,7 +113,7 @@ export class Deletion {
       await write(batch, { sync: true })
       this.#onDeletedIds(changes.ids.size)
     })
-    return { reached, bytes }
+    return { reached: changes.isPartial ? null : reached, bytes }
   }
 
   /** Call this when all earlier steps are durable. A power cut must not undo them and leave what is joined. */
@@ -119,17 +128,29 @@ export class Deletion {
   }
 
   async #changesFor(pattern: TopicMatcher, groups: readonly EventGroup[]): Promise<Changes> {
-    const changes: Changes = { entries: new Map(), indexes: [], names: [], ids: new Map() }
+    const changes: Changes = {
+      entries: new Map(),
+      indexes: [],
+      names: [],
+      ids: new Map(),
+      isPartial: false,
+    }
     const byName = topicsIn(groups, pattern)
     const topics = [...byName.values()].filter((topic) => topic !== null)
     const lastKeys = topics.map(({ bytes, groups }) => topicKey(bytes, groups.at(-1)!))
     const states = await this.#store.getMany(lastKeys)
     const earlierGroups = await Promise.all(topics.map((topic) => this.#groupBefore(topic)))
+    const values = await this.#readSome(earlierGroups.filter((first) => first !== null))
     /** Groups from earlier steps, each with an event that was the last one of its topic until now. */
     const earlier = new Map<number, Set<Topic>>()
     for (const [place, topic] of topics.entries()) {
       const { text, bytes, groups, last } = topic
       const [state, before] = [states[place], earlierGroups[place]!]
+      if (before !== null && !values.has(before)) {
+        byName.set(Buffer.from(bytes).toString('latin1'), null)
+        changes.isPartial = true
+        continue
+      }
       const lastGroup = groups.at(-1)!
       if (state === undefined) throw missing(lastGroup)
       topic.totals = topicState(state)
@@ -140,13 +161,8 @@ export class Deletion {
       changes.indexes.push(topicKey(bytes, before))
       earlier.set(before, (earlier.get(before) ?? new Set()).add(topic))
     }
-    const unread = [...earlier.keys()].map(entryKey)
-    let values: (Uint8Array | undefined)[] = []
     for (const [firstPosition, concerned] of earlier) {
-      if (values.length === 0) values = await this.#store.getMany(unread.splice(0, GROUPS_AT_ONCE))
-      const value = values.shift()
-      if (value === undefined) throw missing(firstPosition)
-      const group = { firstPosition, cursor: openCommand(value) }
+      const group = { firstPosition, cursor: openCommand(values.get(firstPosition)!) }
       deleteIn(group, byName, changes, (topic) => (concerned.has(topic) ? 'deleted' : 'stays'))
     }
     for (const group of groups) {
@@ -155,6 +171,23 @@ export class Deletion {
       )
     }
     return changes
+  }
+
+  /** The values of the first of these groups, as many as a step may hold. */
+  async #readSome(firsts: readonly number[]): Promise<Map<number, Uint8Array>> {
+    const unread = [...new Set(firsts)].sort((one, other) => one - other)
+    const values = new Map<number, Uint8Array>()
+    let previous: Uint8Array | undefined
+    for (let bytes = 0; unread.length > 0 && bytes < EARLIER.bytesMax; ) {
+      const some = unread.splice(0, EARLIER.groupsAtOnce)
+      for (const [place, value] of (await this.#store.getMany(some.map(entryKey))).entries()) {
+        if (value === undefined) throw missing(some[place]!)
+        values.set(some[place]!, value)
+        bytes += heldBytes(value, previous)
+        previous = value
+      }
+    }
+    return values
   }
 
   /** The group with the event that has stood for all earlier ones of this topic until now. */

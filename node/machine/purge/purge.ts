@@ -261,6 +261,7 @@ export class Purge {
           if (position < from || position > to) return 'stays'
           return scope.matches(topic) ? fate : 'stays'
         }))
+    if (reached === null) return
     if (reached < from) throw new Error(`the purge gets no further than position ${reached}`)
     this.#bytes! += bytes
     this.#bytesPerPosition = bytes / (reached - from + 1)

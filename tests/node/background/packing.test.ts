@@ -1,3 +1,5 @@
+// How much time packing takes from clients.
+
 import { expect, test } from 'vitest'
 import { Packing } from '../../../node/background/packing.ts'
 
@@ -5,11 +7,17 @@ const STEP_MS = 20
 const RUN_MS = 100_000
 
 /** The share of the time that the job works. */
-async function dutyOf({ isBusy = true, isDiskLow = false, pendingAt = (_ms) => 1_000_000 }) {
+async function dutyOf({
+  isBusy = true,
+  isDiskLow = false,
+  pendingAt = (_ms) => 1_000_000,
+  runMs = RUN_MS,
+}) {
   let [nowMs, workMs] = [0, 0]
   const job = new Packing({
     machine: {
-      async pack() {
+      async pack({ isIdle }) {
+        if (pendingAt(nowMs) === 0 && !isIdle) return false
         nowMs += STEP_MS
         workMs += STEP_MS
         return true
@@ -22,7 +30,7 @@ async function dutyOf({ isBusy = true, isDiskLow = false, pendingAt = (_ms) => 1
     log: { error: expect.fail },
     async sleep(ms) {
       nowMs += ms
-      if (nowMs >= RUN_MS) job.stop()
+      if (nowMs >= runMs) job.stop()
     },
   })
   await job.run()
@@ -39,6 +47,14 @@ test('beside clients, old data get a small share, however much there is', async 
 
 test('a backlog that keeps growing gets most of the time', async () => {
   expect(await dutyOf({ pendingAt: (ms) => ms })).toBeGreaterThan(0.7)
+})
+
+test('a backlog from before the start must shrink, or each restart would add to it', async () => {
+  expect(await dutyOf({ pendingAt: () => 4_000, runMs: 3_000_000 })).toBeGreaterThan(0.2)
+})
+
+test('a quiet node does not compact after each block', async () => {
+  expect((await dutyOf({ isBusy: false, pendingAt: () => 0 })) * RUN_MS).toBeCloseTo(STEP_MS, 0)
 })
 
 test('a node with a low disk does not pack', async () => {

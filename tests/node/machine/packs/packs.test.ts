@@ -10,6 +10,7 @@ import { openLevel } from '../../../../node/leveldb/open-level.ts'
 import { firstOf } from '../../../../node/leveldb/sorted-store.ts'
 import { CONTENT_RANGES, entryKey } from '../../../../node/machine/events/keys.ts'
 import { isPacked } from '../../../../node/machine/packs/pack.ts'
+import { Packs } from '../../../../node/machine/packs/packs.ts'
 import { ZSTD_IN_PLACE, ZSTD_IN_THREADS } from '../../../../node/machine/packs/zstd.ts'
 import { TEXT_INDEX_KEYS } from '../../../../node/machine/search/blocks.ts'
 import { unpackedText, unpacking } from '../../../unpacked.ts'
@@ -212,4 +213,34 @@ test.each(['missing', 'cut'])('a pack that is %s is damage, and not a gap', asyn
   await expect(node.machine.at([33])).rejects.toMatchObject({ code: 'rebuilding' })
 
   expect(onDamage).toHaveBeenCalledOnce()
+})
+
+test('topics whose earlier events are all in different packs expire in several writes', async () => {
+  const topics = Array.from({ length: 140 }, (_, number) => `users.${number}`)
+  const ballast = (id) => ({ topic: 'logs', event_id: id, payload: { text: 'x'.repeat(70_000) } })
+  const events = (event_id) => topics.map((topic) => ({ topic, event_id }))
+  const node = await filled(
+    undefined,
+    {},
+    events('old').map((event) => [event, ballast(event.topic)]),
+  )
+  await node.forgetIds('users.*', 280)
+  await node.purge()
+  await node.publish(events('new'))
+  await pack(node)
+  const { digest } = node.machine.stats()
+  const writes = vi.spyOn(Packs.prototype, 'replacing')
+  onTestFinished(() => writes.mockRestore())
+
+  await node.forgetIds('users.*', 420)
+  await node.purge()
+
+  expect(writes.mock.calls.map(([changed]) => changed.size)).toEqual([129, 13])
+  expect(await firstOf(node.store, CONTENT_RANGES.dedup, 999)).toHaveLength(280)
+  const other = await ForgettingNode.open(undefined, null, [], OPTIONS)
+  expect(await other.installFrom(node, 1_000_000)).toBe(true)
+  expect([other.machine.stats().digest, await other.machine.countUpTo('users.139', 420)]).toEqual([
+    digest,
+    2,
+  ])
 })

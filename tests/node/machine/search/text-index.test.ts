@@ -1,3 +1,5 @@
+// A text index never excludes a text that its block has, and excludes most others.
+
 import { hash } from 'node:crypto'
 import { expect, test } from 'vitest'
 import {
