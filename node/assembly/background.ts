@@ -61,10 +61,9 @@ export async function openBackground(
   defer(() => disk.stop())
   const watch = await watchDirectory(directories.log, around.onFatal)
   defer(() => clearInterval(watch))
-  const isDiskLow = (): boolean => disk.reserve.isLow
-  const summarizing = new Summarizing({ ...shared, isDiskLow })
+  const summarizing = new Summarizing({ ...shared, isDiskLow: () => disk.reserve.isLow })
   defer(() => summarizing.stop())
-  const packing = new Packing({ ...shared, isDiskLow })
+  const packing = new Packing({ ...shared, disk: disk.reserve })
   defer(() => packing.stop())
   return { upkeep, purging, summarizing, packing, diskReserveBytes: disk.reserve.bytes }
 }

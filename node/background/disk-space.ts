@@ -14,12 +14,14 @@ export function defaultReserve(sizeBytes: number): number {
 export class DiskReserve {
   readonly bytes: number
   isLow = false
+  freeBytes = Number.POSITIVE_INFINITY
 
   constructor(bytes: number) {
     this.bytes = bytes
   }
 
   update(freeBytes: number): boolean {
+    this.freeBytes = freeBytes
     const wasLow = this.isLow
     this.isLow = freeBytes < (wasLow ? 2 * this.bytes : this.bytes)
     return this.isLow !== wasLow

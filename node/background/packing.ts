@@ -1,6 +1,7 @@
 // Packs cold blocks (machine/packs/) and indexes their texts, off the write path.
 
 import type { Maintenance } from '../machine/maintenance.ts'
+import type { DiskReserve } from './disk-space.ts'
 import { Job, type JobOptions } from './job.ts'
 import { type Duty, type Load, pauseAfter } from './pace.ts'
 
@@ -14,11 +15,13 @@ const BEHIND_BLOCKS = 2_000
 const OLD_BLOCK_MS = 1_000
 /** Even for one block, a compaction rewrites megabytes. */
 const SMALL_COMPACTION_EVERY_MS = 300_000
+/** Packs take room before their compaction gives more back, and so does the compaction. */
+const WORK_BYTES = 256 * 1024 * 1024
 
 export interface PackingOptions extends JobOptions {
   readonly machine: Pick<Maintenance, 'pack' | 'packing'>
   readonly load: Pick<Load, 'isBusy'>
-  readonly isDiskLow: () => boolean
+  readonly disk: Pick<DiskReserve, 'bytes' | 'freeBytes' | 'isLow'>
 }
 
 export class Packing extends Job {
@@ -35,14 +38,16 @@ export class Packing extends Job {
   }
 
   protected async step(): Promise<number> {
-    const { machine, load, isDiskLow, monotonicMs } = this.#options
-    // A pack takes room before the compaction gives more back.
-    if (isDiskLow()) return LOOK_EVERY_MS
+    const { machine, load, disk, monotonicMs } = this.#options
     const startMs = monotonicMs()
     if (load.isBusy && startMs < this.#dueMs) return Math.min(this.#dueMs - startMs, LOOK_EVERY_MS)
     const mayCompact = startMs - this.#compactedMs >= SMALL_COMPACTION_EVERY_MS
     const isAllPacked = machine.packing().pendingBlocks === 0
-    const hasWorked = await machine.pack({ isIdle: mayCompact && !load.isBusy })
+    const isTight = disk.isLow || disk.freeBytes < disk.bytes + WORK_BYTES
+    const hasWorked = await machine.pack({
+      compactsNow: isTight || (isAllPacked && mayCompact && !load.isBusy),
+      mayGrow: !disk.isLow || disk.freeBytes >= Math.max(disk.bytes, WORK_BYTES) / 2,
+    })
     const { pendingBlocks } = machine.packing()
     const left = Math.max(0, this.#excused.blocks - (startMs - this.#excused.atMs) / OLD_BLOCK_MS)
     this.#excused = {

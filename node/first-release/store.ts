@@ -67,7 +67,7 @@ export async function convertStore(
 ): Promise<Uint8Array> {
   const state = checkpoint === null ? NO_EVENTS : readOldState(checkpoint.state)
   const { store, makeDurable } = await openLevel(directory)
-  const journal = new EventJournal({ store, makeDurable })
+  const journal = new EventJournal({ store, makeDurable }, false)
   const tell = (events: number): void => {
     log.info('converting the data of the first release', { events, of: state.position })
   }

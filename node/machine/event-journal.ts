@@ -1,6 +1,7 @@
 // Stores the events of a node. It also sends them to other nodes in a snapshot, and receives them.
 // A `state` sums up all events to a position: the position itself, a digest and counters.
 
+import { SekaliError } from '../../client/errors.ts'
 import type { Database, SortedStore } from '../leveldb/sorted-store.ts'
 import type { DigestSum } from './digest-sum.ts'
 import { ErasureLog } from './erasures/erasure-log.ts'
@@ -29,6 +30,7 @@ export class EventJournal {
   readonly #sweptKeys: number | undefined
   readonly #compact: StateOptions['compact']
   readonly #firstTopics = new FirstTopics()
+  #isClosed = false
   #filter = new KeyFilter()
   #writer: EventWriter
   readonly #listeners: ((topics: readonly string[]) => void)[] = []
@@ -51,7 +53,7 @@ export class EventJournal {
     this.#options = options
     this.#store = store
     this.erasures = new ErasureLog(store)
-    this.summaries = new Summaries(store, options)
+    this.summaries = new Summaries(store, { ...options, nextTurn: () => this.#nextTurn() })
     this.purge = new Purge(
       { packs: this.packs, makeDurable },
       this.erasures,
@@ -87,6 +89,12 @@ export class EventJournal {
 
   positionIn(state: Uint8Array): number {
     return decodeTotals(state).position
+  }
+
+  /** For commands whose events a snapshot has brought already, and which are now written once more. */
+  unpackFor(commands: readonly Uint8Array[]): Promise<void> {
+    const events = commands.reduce((sum, command) => sum + openCommand(command).count, 0)
+    return this.packs.unpackAbove(this.position, this.position + events)
   }
 
   /** Looks up the ids of these lists of events. `besideOps`: between them, operations change the records. */
@@ -149,7 +157,14 @@ export class EventJournal {
   }
 
   close(): void {
+    this.#isClosed = true
     this.#filter.abandon()
+  }
+
+  /** The summary of a block of large events takes longer than a stop may. */
+  async #nextTurn(): Promise<void> {
+    await this.#options.nextTurn?.()
+    if (this.#isClosed) throw new SekaliError('stopping', 'this node stops')
   }
 
   /** Returns at least one event, even if it has more than `bytesMax` bytes. */

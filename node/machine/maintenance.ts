@@ -82,16 +82,15 @@ export class Maintenance {
 
   /**
    * Indexes the texts of some blocks and packs them, or frees the room of those that are packed. Returns false if
-   * there was nothing to do. `isIdle`: even a little room is worth a compaction.
+   * there was nothing to do. `compactsNow`: even a little room is worth a compaction.
    */
-  async pack({ isIdle } = { isIdle: true }): Promise<boolean> {
+  async pack({ compactsNow = true, mayGrow = true } = {}): Promise<boolean> {
     const { journal, records, change } = this.#state
     const { packs, summaries } = journal
     if (records.format < PACKS_LOG_FORMAT) return false
-    const isDone = this.packing().pendingBlocks === 0
-    if (packs.progress.uncompactedBytes > (isDone && isIdle ? 0 : COMPACT_AFTER_BYTES))
+    if (packs.progress.uncompactedBytes > (compactsNow ? 0 : COMPACT_AFTER_BYTES))
       return this.#compactPacked().then(() => true)
-    if (isDone) return false
+    if (!mayGrow || this.packing().pendingBlocks === 0) return false
     await change(async (last) => {
       await summaries.texts.next(records.cuts.upToFor(ALL_TOPICS), last)
       // Behind the index, which so reads groups that are still plain.

@@ -176,9 +176,11 @@ export class ReplicatedState implements StateMachine<EntryResult> {
     if (entries[0]!.index !== this.#index + 1) {
       throw new Error(`apply of index ${entries[0]!.index} after index ${this.#index}`)
     }
+    const overtakesSnapshot = this.#mark?.phase === 'verified'
     if (this.#mark !== null) await this.#settleInstall(last.index)
 
     const contents = entries.map(({ type, data }) => (type === 'normal' ? openEntry(data) : null))
+    if (overtakesSnapshot) await this.#journal.unpackFor(contents.flatMap(commandsIn))
     const step = await this.#emptyAtNextStartIfForeign(
       this.#journal.prepare(contents.flatMap(commandsIn), contents.some(hasOps)),
     )
@@ -450,7 +452,6 @@ export class ReplicatedState implements StateMachine<EntryResult> {
     if (this.#mark?.phase === 'receiving') {
       await this.#dropUnchecked(this.#journal.position)
     } else if (this.#mark !== null) {
-      if (this.#install !== null) await this.#journal.packs.unpackAbove(this.#journal.position)
       if (index >= this.#mark.offer.index) await this.#setMark(null)
       this.#install = null
     }

@@ -18,6 +18,7 @@ import {
   type SortedStore,
   type StoreBatch,
 } from '../../leveldb/sorted-store.ts'
+import { DamagedValueError } from '../../leveldb/store-errors.ts'
 import { CONTENT_RANGES, entryKey, entryPosition, isEntryKey, PACKED_KEY } from '../events/keys.ts'
 import {
   contentBytesOf,
@@ -89,7 +90,12 @@ export class Packs {
 
   async load(): Promise<void> {
     if (!this.#hasPacks) return
-    const [found] = await this.#raw.getMany([PACKED_KEY])
+    const [found] = await this.#raw.getMany([PACKED_KEY]).catch(async (error) => {
+      if (!(error instanceof DamagedValueError)) throw error
+      // It is derived: a pass from the start counts all packs again.
+      await this.#raw.clear({ gte: PACKED_KEY, lte: PACKED_KEY })
+      return []
+    })
     this.#progress = found === undefined ? AT_START : JSON.parse(Buffer.from(found).toString())
     this.store.dropCache()
   }

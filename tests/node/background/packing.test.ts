@@ -4,20 +4,23 @@ import { expect, test } from 'vitest'
 import { Packing } from '../../../node/background/packing.ts'
 
 const STEP_MS = 20
+const RESERVE = 2 ** 30
 const RUN_MS = 100_000
 
 /** The share of the time that the job works. */
 async function dutyOf({
   isBusy = true,
-  isDiskLow = false,
+  freeBytes = 100 * RESERVE,
+  calls = [],
   pendingAt = (_ms) => 1_000_000,
   runMs = RUN_MS,
 }) {
   let [nowMs, workMs] = [0, 0]
   const job = new Packing({
     machine: {
-      async pack({ isIdle }) {
-        if (pendingAt(nowMs) === 0 && !isIdle) return false
+      async pack({ compactsNow, mayGrow }) {
+        calls.push({ compactsNow, mayGrow })
+        if (pendingAt(nowMs) === 0 && !compactsNow) return false
         nowMs += STEP_MS
         workMs += STEP_MS
         return true
@@ -25,7 +28,7 @@ async function dutyOf({
       packing: () => ({ pendingBlocks: pendingAt(nowMs) }),
     },
     load: { isBusy },
-    isDiskLow: () => isDiskLow,
+    disk: { bytes: RESERVE, freeBytes, isLow: freeBytes < RESERVE },
     monotonicMs: () => nowMs,
     log: { error: expect.fail },
     async sleep(ms) {
@@ -57,6 +60,15 @@ test('a quiet node does not compact after each block', async () => {
   expect((await dutyOf({ isBusy: false, pendingAt: () => 0 })) * RUN_MS).toBeCloseTo(STEP_MS, 0)
 })
 
-test('a node with a low disk does not pack', async () => {
-  expect(await dutyOf({ isBusy: false, isDiskLow: true })).toBe(0)
+test.each([
+  [2, { compactsNow: false, mayGrow: true }],
+  [1.1, { compactsNow: true, mayGrow: true }],
+  [0.9, { compactsNow: true, mayGrow: true }],
+  [0.4, { compactsNow: true, mayGrow: false }],
+])('with %d times its reserve free, a node packs with %j', async (times, expected) => {
+  const calls = []
+
+  await dutyOf({ freeBytes: times * RESERVE, calls, runMs: 1 })
+
+  expect(calls).toEqual([expected])
 })

@@ -15,7 +15,7 @@ export function startPacking(cluster: SimCluster, goesOn: () => boolean): void {
   const pack = async (running: Group) => {
     if (packing.has(running) || running.replica.rebuilding) return
     packing.add(running)
-    await running.machine.maintenance.pack({ isIdle: disk.chance(0.1) }).catch((error) => {
+    await running.machine.maintenance.pack({ compactsNow: disk.chance(0.1) }).catch((error) => {
       if (!(error instanceof SekaliError)) world.fail(error)
     })
     packing.delete(running)
@@ -25,7 +25,7 @@ export function startPacking(cluster: SimCluster, goesOn: () => boolean): void {
       if (!goesOn()) return
       const node = disk.pick(cluster.nodes)
       const { id, running, process } = node
-      const mayPack = running !== null && id !== NEVER_PACKS && !node.status()?.diskLow
+      const mayPack = running !== null && id !== NEVER_PACKS
       if (mayPack) process.enter(() => void pack(running))
       packSoon()
     })

@@ -5,10 +5,11 @@ import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { CheckedStore } from '../../../../node/leveldb/checked-store.ts'
 import { FORMAT_MARK } from '../../../../node/leveldb/marks.ts'
 import { openLevel } from '../../../../node/leveldb/open-level.ts'
 import { firstOf } from '../../../../node/leveldb/sorted-store.ts'
-import { CONTENT_RANGES, entryKey } from '../../../../node/machine/events/keys.ts'
+import { CONTENT_RANGES, entryKey, PACKED_KEY } from '../../../../node/machine/events/keys.ts'
 import { isPacked } from '../../../../node/machine/packs/pack.ts'
 import { Packs } from '../../../../node/machine/packs/packs.ts'
 import { ZSTD_IN_PLACE, ZSTD_IN_THREADS } from '../../../../node/machine/packs/zstd.ts'
@@ -176,8 +177,11 @@ test('the log may overtake a complete snapshot, whose packs then leave no second
   await node.installFrom(sender, 30_000)
 
   await node.apply(...sender.log.slice(0, 3))
+  expect(await packedGroups(node)).toBe(10)
+  await node.apply(...sender.log.slice(3))
 
   expect(await packedGroups(node)).toBe(0)
+  expect(await shownBy(node)).toEqual(await shownBy(sender))
 })
 
 test('a reader with an old pointer gets the group from the pack that the purge has written', async () => {
@@ -243,4 +247,32 @@ test('topics whose earlier events are all in different packs expire in several w
     digest,
     2,
   ])
+})
+
+test('a start that finds the progress of packing damaged counts the packs again', async () => {
+  const raw = new JournalStore()
+  const { makeDurable } = raw
+  const store = Object.assign(await CheckedStore.open({ store: raw, makeDurable }), { makeDurable })
+  const node = await pack(await filled(store))
+  const checkpoint = await node.record()
+  const batch = raw.batch()
+  batch.put(PACKED_KEY, Buffer.from('damaged'))
+  await batch.write()
+
+  const again = await pack(await ForgettingNode.open(store, checkpoint, node.log, OPTIONS))
+
+  expect(again.machine.packing()).toEqual(node.machine.packing())
+})
+
+test('a stop does not wait for the index of a block of large events', async () => {
+  const nextTurn = vi.fn(async () => {})
+  const { machine } = await filled(
+    undefined,
+    { nextTurn },
+    groups(0, 2, () => 'x'.repeat(300_000)),
+  )
+  await machine.maintenance.pack()
+  nextTurn.mockImplementationOnce(async () => void machine.close())
+
+  await expect(pack({ machine })).rejects.toMatchObject({ code: 'stopping' })
 })
