@@ -113,11 +113,13 @@ export class UnpackingStore implements SortedStore {
     return groups
   }
 
+  /** The newest stays whatever its size: a search takes many steps within one large group. */
   #trim(): void {
     let bytes = 0
     for (const cached of this.#cache.values()) bytes += cached.bytes
     for (const [at, oldest] of this.#cache) {
-      if (bytes <= CACHE.bytes && this.#cache.size <= CACHE.packs) return
+      const { size } = this.#cache
+      if (size === 1 || (bytes <= CACHE.bytes && size <= CACHE.packs)) return
       this.#cache.delete(at)
       bytes -= oldest.bytes
     }
