@@ -11,6 +11,8 @@ import type { Narrowed, Summaries } from './summaries.ts'
 const STEP_BYTES = 8 * 1024 * 1024
 const PART_BYTES = 2 * 1024 * 1024
 const SLICE_BYTES = 512 * 1024
+/** Each part reads its whole group again. */
+const PARTS_MAX = 6
 const READ_BYTES = { least: 16 * 1024, most: 512 * 1024, perEvent: 128 }
 /** Common matches fill a page in the first blocks, so the look ahead begins narrow. */
 const WIDTH = { first: 8, most: 512, growth: 4, bytesPerBlock: 2_048 }
@@ -119,7 +121,8 @@ export class Scan {
     let isCut = false
     if (isGap(cursor)) this.#eventsLeft -= 1
     else {
-      const allowed = Math.min(this.#eventsLeft, Math.ceil(this.#partBytes / eventBytes))
+      const partBytes = Math.max(this.#partBytes, cursor.bytes.length / PARTS_MAX)
+      const allowed = Math.min(this.#eventsLeft, Math.ceil(partBytes / eventBytes))
       isCut = allowed <= high - low
       if (descending) low = Math.max(low, high - allowed + 1)
       else high = Math.min(high, low + allowed - 1)
