@@ -15,6 +15,9 @@ export class DiskReserve {
   readonly bytes: number
   isLow = false
   freeBytes = Number.POSITIVE_INFINITY
+  /** Packing takes room for a moment. A disk that is low only by that need not get twice its reserve free. */
+  isPacking = false
+  #enoughBytes = 0
 
   constructor(bytes: number) {
     this.bytes = bytes
@@ -23,7 +26,8 @@ export class DiskReserve {
   update(freeBytes: number): boolean {
     this.freeBytes = freeBytes
     const wasLow = this.isLow
-    this.isLow = freeBytes < (wasLow ? 2 * this.bytes : this.bytes)
+    if (!wasLow) this.#enoughBytes = (this.isPacking ? 1 : 2) * this.bytes
+    this.isLow = freeBytes < (wasLow ? this.#enoughBytes : this.bytes)
     return this.isLow !== wasLow
   }
 }

@@ -17,11 +17,13 @@ const OLD_BLOCK_MS = 1_000
 const SMALL_COMPACTION_EVERY_MS = 300_000
 /** Packs take room before their compaction gives more back, and so does the compaction. */
 const WORK_BYTES = 256 * 1024 * 1024
+/** What the compaction of one step may need. */
+const FREE_BYTES_MIN = 64 * 1024 * 1024
 
 export interface PackingOptions extends JobOptions {
   readonly machine: Pick<Maintenance, 'pack' | 'packing'>
   readonly load: Pick<Load, 'isBusy'>
-  readonly disk: Pick<DiskReserve, 'bytes' | 'freeBytes' | 'isLow'>
+  readonly disk: Pick<DiskReserve, 'bytes' | 'freeBytes' | 'isLow' | 'isPacking'>
 }
 
 export class Packing extends Job {
@@ -39,15 +41,21 @@ export class Packing extends Job {
 
   protected async step(): Promise<number> {
     const { machine, load, disk, monotonicMs } = this.#options
+    if (disk.freeBytes < FREE_BYTES_MIN) return LOOK_EVERY_MS
     const startMs = monotonicMs()
     if (load.isBusy && startMs < this.#dueMs) return Math.min(this.#dueMs - startMs, LOOK_EVERY_MS)
     const mayCompact = startMs - this.#compactedMs >= SMALL_COMPACTION_EVERY_MS
     const isAllPacked = machine.packing().pendingBlocks === 0
     const isTight = disk.isLow || disk.freeBytes < disk.bytes + WORK_BYTES
-    const hasWorked = await machine.pack({
-      compactsNow: isTight || (isAllPacked && mayCompact && !load.isBusy),
-      mayGrow: !disk.isLow || disk.freeBytes >= Math.max(disk.bytes, WORK_BYTES) / 2,
-    })
+    disk.isPacking = true
+    const hasWorked = await machine
+      .pack({
+        compactsNow: isTight || (isAllPacked && mayCompact && !load.isBusy),
+        mayGrow: disk.freeBytes >= disk.bytes / 2,
+      })
+      .finally(() => {
+        disk.isPacking = false
+      })
     const { pendingBlocks } = machine.packing()
     const left = Math.max(0, this.#excused.blocks - (startMs - this.#excused.atMs) / OLD_BLOCK_MS)
     this.#excused = {

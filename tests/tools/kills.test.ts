@@ -30,7 +30,8 @@ const SHORT_LOG = {
 const SIGNS = {
   table: /Level-0 table #\d+: started/,
   compaction: /Compacting \d+@/,
-  purge: /Manual compaction at level-\d from 'e/,
+  // Packing compacts events, too, but no summaries.
+  purge: /Manual compaction at level-\d from 's/,
 }
 const MOMENTS = ['start', 'publishing', 'table', 'compaction', 'purge'] as const
 

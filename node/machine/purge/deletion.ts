@@ -26,6 +26,7 @@ import {
   topicState,
   withoutEvents,
 } from '../events/keys.ts'
+import { countToFetch, noteGroup } from '../events/large-groups.ts'
 import { idKeyOf } from '../events/read-set.ts'
 import { stripped } from '../events/stripped.ts'
 import type { Replacement } from '../packs/packs.ts'
@@ -33,7 +34,7 @@ import type { TopicMatcher } from '../records/scope.ts'
 
 const TOPICS_REMEMBERED_MAX = 20_000
 /** Each topic may have its earlier event in another pack, which the step must hold and write again. */
-const EARLIER = { bytesMax: 8 * 1024 * 1024, groupsAtOnce: 64 }
+const EARLIER = { bytesMax: 8 * 1024 * 1024, groupsAtOnce: 32 }
 const NOTHING = new Uint8Array(0)
 
 /** Runs work while no log entry is applied, because that reads ids, too, and writes them later. */
@@ -179,9 +180,14 @@ export class Deletion {
     const values = new Map<number, Uint8Array>()
     let previous: Uint8Array | undefined
     for (let bytes = 0; unread.length > 0 && bytes < EARLIER.bytesMax; ) {
-      const some = unread.splice(0, EARLIER.groupsAtOnce)
+      const some = unread.splice(
+        0,
+        countToFetch(this.#store, unread.slice(0, EARLIER.groupsAtOnce)),
+      )
       for (const [place, value] of (await this.#store.getMany(some.map(entryKey))).entries()) {
         if (value === undefined) throw missing(some[place]!)
+        noteGroup(this.#store, some[place]!, value.length)
+        if (bytes >= EARLIER.bytesMax) continue
         values.set(some[place]!, value)
         bytes += heldBytes(value, previous)
         previous = value

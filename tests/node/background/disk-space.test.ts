@@ -44,3 +44,12 @@ test('by default the reserve is 5 % of the disk, at least 1 GiB, and at most a q
   expect(defaultReserve(10 * GIB)).toBe(GIB)
   expect(defaultReserve(GIB)).toBe(GIB / 4)
 })
+
+test('a disk that becomes low during a step of packing has room again at its reserve', () => {
+  const reserve = new DiskReserve(100)
+  reserve.isPacking = true
+  reserve.update(99)
+  reserve.isPacking = false
+
+  expect([reserve.update(101), reserve.isLow]).toEqual([true, false])
+})

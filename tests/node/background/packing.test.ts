@@ -72,3 +72,7 @@ test.each([
 
   expect(calls).toEqual([expected])
 })
+
+test('with hardly any room, it does not even compact', async () => {
+  expect(await dutyOf({ freeBytes: 1_000_000 })).toBe(0)
+})

@@ -219,11 +219,11 @@ test.each(['missing', 'cut'])('a pack that is %s is damage, and not a gap', asyn
   expect(onDamage).toHaveBeenCalledOnce()
 })
 
-test('topics whose earlier events are all in different packs expire in several writes', async () => {
+test('topics whose earlier events are all in different packs expire in several writes, also across a power cut', async () => {
   const topics = Array.from({ length: 140 }, (_, number) => `users.${number}`)
   const ballast = (id) => ({ topic: 'logs', event_id: id, payload: { text: 'x'.repeat(70_000) } })
   const events = (event_id) => topics.map((topic) => ({ topic, event_id }))
-  const node = await filled(
+  let node = await filled(
     undefined,
     {},
     events('old').map((event) => [event, ballast(event.topic)]),
@@ -237,9 +237,17 @@ test('topics whose earlier events are all in different packs expire in several w
   onTestFinished(() => writes.mockRestore())
 
   await node.forgetIds('users.*', 420)
+  const checkpoint = await node.record()
+  while (writes.mock.calls.length === 0) await node.machine.maintenance.purge()
+  node = await ForgettingNode.open(
+    await node.store.crashed(() => false),
+    checkpoint,
+    node.log,
+    OPTIONS,
+  )
   await node.purge()
 
-  expect(writes.mock.calls.map(([changed]) => changed.size)).toEqual([129, 13])
+  expect(writes.mock.calls.map(([changed]) => changed.size)).toEqual([121, 21])
   expect(await firstOf(node.store, CONTENT_RANGES.dedup, 999)).toHaveLength(280)
   const other = await ForgettingNode.open(undefined, null, [], OPTIONS)
   expect(await other.installFrom(node, 1_000_000)).toBe(true)
