@@ -11,7 +11,7 @@ import { ZOO } from './zoo.ts'
 const SCENARIO_SEEDS = 2
 const SCENARIO_SECONDS = 30
 /** Clients fight over locks, share jobs, keep copies and forget events, and the nodes change their release, while nodes crash. */
-const SCENARIOS = ['locks', 'queue', 'cache', 'upgrade', 'forgetting'] as const
+const SCENARIOS = ['locks', 'queue', 'cache', 'upgrade', 'forgetting', 'packing'] as const
 const SECONDS = 60
 const WORKERS = Math.min(2, availableParallelism())
 

@@ -91,6 +91,7 @@ export const SCENARIOS = {
   queue: [...ROOM_FAULTS, 'power-cut all', 'lose the directory', 'lose the store'],
   forgetting: FORGETTING_FAULTS,
   'forgetting-on-full-disks': FULL_DISK_FAULTS,
+  'packing-without-power': ['power-cut a node', 'power-cut the leader'],
   packing: FORGETTING_FAULTS,
   'packing-on-full-disks': FULL_DISK_FAULTS,
   images: [

@@ -173,6 +173,7 @@ const SCENARIO_LIMITS: Partial<Record<Scenario, Overrides>> = {
   locks: { lockClients: 8 },
   queue: { queueWorkers: 8 },
   forgetting: { forgets: true },
+  'packing-without-power': { packs: true },
   packing: { forgets: true, packs: true },
   'packing-on-full-disks': { forgets: true, packs: true },
   'forgetting-on-full-disks': { forgets: true },

@@ -7,8 +7,14 @@ const packing = (...plant: Parameters<typeof node>): Plant => ({
   scenario: 'packing',
 })
 
+/** Without a purge, checkpoints are rare, and a power cut meets many packs behind the last one. */
+const withoutPower = (...plant: Parameters<typeof node>): Plant => ({
+  ...node(...plant),
+  scenario: 'packing-without-power',
+})
+
 export const PACKS: readonly Plant[] = [
-  packing(
+  withoutPower(
     'machine/replicated-state.ts',
     'a redo writes its groups over packs',
     'await this.#changing.run(() => packs.unpackAbove(position))',
@@ -20,7 +26,7 @@ export const PACKS: readonly Plant[] = [
     'if (stored === undefined || !isPacked(stored)) continue',
     'if (stored === undefined || !isPack(stored)) continue',
   ),
-  packing(
+  withoutPower(
     'machine/packs/packs.ts',
     'a power cut undoes one write of packs, and keeps the next',
     'sync = this.#hasPacks',
