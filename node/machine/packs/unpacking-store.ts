@@ -141,7 +141,7 @@ type Plain = (
 /** Its reads are bounded by unpacked bytes, because a few stored kilobytes can be megabytes of events. */
 function unpackingIterator(stored: StoreIterator, range: KeyRange, plain: Plain): StoreIterator {
   const bytesMax = range.highWaterMarkBytes ?? READ_BYTES
-  /** Neighbouring packs are unpacked side by side. */
+  /** Neighbouring packs share one turn of the event loop. */
   const ahead: [key: Uint8Array, value: ReturnType<Plain>][] = []
   let hasEnded = false
   const next = async (): Promise<Pair | undefined> => {

@@ -1,10 +1,13 @@
-// The compression of packs. A node runs it in the thread pool. A simulation must not wait for a thread.
+// The compression of packs. A node runs most of it in the thread pool. A simulation must not wait for a thread.
 
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import zlib, { type ZstdOptions } from 'node:zlib'
 
 const LEVEL = 1
 const FRAME_CHUNK_BYTES = 32 * 1024
+/** Up to this size, handing a frame to a thread costs the main thread as much as unpacking it. */
+const IN_PLACE_BYTES_MAX = 512 * 1024
 
 export interface Zstd {
   compress(content: Uint8Array): Promise<Uint8Array>
@@ -14,9 +17,16 @@ export interface Zstd {
 
 type Call = (input: Uint8Array, options: ZstdOptions) => Uint8Array | Promise<Uint8Array>
 
+const decompressInThread = promisify<Uint8Array, ZstdOptions, Buffer>(zlib.zstdDecompress)
+
 export const ZSTD_IN_THREADS: Zstd = zstdOf(
   promisify<Uint8Array, ZstdOptions, Buffer>(zlib.zstdCompress),
-  promisify<Uint8Array, ZstdOptions, Buffer>(zlib.zstdDecompress),
+  async (frame, options) => {
+    if (options.chunkSize! > IN_PLACE_BYTES_MAX) return decompressInThread(frame, options)
+    // One read of the store can bring hundreds of packs.
+    await nextTurn()
+    return zlib.zstdDecompressSync(frame, options)
+  },
 )
 
 export const ZSTD_IN_PLACE: Zstd = zstdOf(zlib.zstdCompressSync, zlib.zstdDecompressSync)
