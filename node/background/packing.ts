@@ -6,6 +6,8 @@ import { Job, type JobOptions } from './job.ts'
 import { type Duty, type Load, pauseAfter } from './pace.ts'
 
 const LOOK_EVERY_MS = 1_000
+/** While clients publish, new blocks gather this long: a step for each one would cost a sync of its own. */
+const GATHER_MS = 30_000
 /** For a burst of publishes, and for the old data after an upgrade. */
 const GENTLE: Duty = { cycle: 0.02, pauseMsMax: 10_000 }
 /** Under lasting load, publishers pay for packing. Otherwise the disk would fill with plain blocks. */
@@ -62,7 +64,10 @@ export class Packing extends Job {
       blocks: hasWorked ? Math.min(left, pendingBlocks) : pendingBlocks,
       atMs: startMs,
     }
-    if (!hasWorked) return LOOK_EVERY_MS
+    if (!hasWorked) {
+      this.#dueMs = startMs + GATHER_MS
+      return LOOK_EVERY_MS
+    }
     if (isAllPacked && !load.isBusy) this.#compactedMs = startMs
     const duty = pendingBlocks > this.#excused.blocks + BEHIND_BLOCKS ? BEHIND : GENTLE
     const endMs = monotonicMs()

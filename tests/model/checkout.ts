@@ -22,6 +22,7 @@ export const SMALL: Readonly<Record<string, Readonly<Record<string, string | num
   'node/background/packing.ts': {
     'GENTLE: Duty': '{ cycle: 0.3, pauseMsMax: 50 }',
     LOOK_EVERY_MS: 100,
+    GATHER_MS: 100,
   },
   'node/machine/packs/pack.ts': { PACK_BYTES: 16_384 },
   'node/machine/maintenance.ts': { COMPACT_AFTER_BYTES: 262_144 },
