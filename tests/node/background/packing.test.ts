@@ -49,7 +49,11 @@ test('beside clients, old data get a small share, however much there is', async 
 })
 
 test('a backlog that keeps growing gets most of the time', async () => {
-  expect(await dutyOf({ pendingAt: (ms) => ms })).toBeGreaterThan(0.7)
+  expect(await dutyOf({ pendingAt: (ms) => 1 + ms })).toBeGreaterThan(0.7)
+})
+
+test('beside clients, new blocks gather before they are packed', async () => {
+  expect(await dutyOf({ pendingAt: (ms) => ms, runMs: 29_000 })).toBe(0)
 })
 
 test('a backlog from before the start must shrink, or each restart would add to it', async () => {
