@@ -358,6 +358,12 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
       'A node stood for election when it found damage in its store. It went on, although a node without its state must not lead.',
   },
   {
+    seed: 39,
+    seconds: 15,
+    scenario: 'crash-voters',
+    story: 'A node dies while it overwrites the end of its log.',
+  },
+  {
     seed: 8200173,
     seconds: 60,
     changesMembers: true,
