@@ -36,6 +36,7 @@ interface Behind extends Pick<Node, 'view' | 'meters'> {
 }
 
 export interface Front {
+  readonly memory: Pick<Memory, 'bytes'>
   /** Returns the port for clients. */
   listen(): Promise<number>
   /** From now on each response ends its connection, so that clients with keep-alive move on. */
@@ -103,6 +104,7 @@ export function openFront(config: Config, around: Around, behind: Behind): Front
       if (hooks !== null) await hooksServer.listen(hooks.host, hooks.port)
       return server.listen(config.host, config.port)
     },
+    memory,
     drain: () => {
       for (const each of [server, hooksServer]) each.drain()
     },

@@ -80,7 +80,8 @@ async function startParts(assembly: Assembly, probe: StartingProbe) {
   const storage = await Promise.race([openStorage(assembly, links), refused])
   const onDoubt = (): void => background.upkeep.hurry()
   const member = await openMember(assembly, { storage, links, onDoubt })
-  const background: Background = await openBackground(assembly, storage, member)
+  const pendingBytes = (): number => front.memory.bytes
+  const background: Background = await openBackground(assembly, storage, member, pendingBytes)
   const { replica, machine, backend, view } = member
   const { upkeep, purging, summarizing, packing, diskReserveBytes } = background
   const front = openFront(config, around, {

@@ -28,6 +28,7 @@ export async function openBackground(
   { config, around, defer }: Assembly,
   { directories, database }: Storage,
   { replica, machine }: Group,
+  pendingBytes: () => number,
 ): Promise<Background> {
   const { log, monotonicMs, wallMs } = around
   const load = new Load(machine, monotonicMs)
@@ -63,7 +64,7 @@ export async function openBackground(
   defer(() => clearInterval(watch))
   const summarizing = new Summarizing({ ...shared, isDiskLow: () => disk.reserve.isLow })
   defer(() => summarizing.stop())
-  const packing = new Packing({ ...shared, disk: disk.reserve })
+  const packing = new Packing({ ...shared, disk: disk.reserve, pendingBytes })
   defer(() => packing.stop())
   return { upkeep, purging, summarizing, packing, diskReserveBytes: disk.reserve.bytes }
 }

@@ -21,10 +21,14 @@ const SMALL_COMPACTION_EVERY_MS = 300_000
 const WORK_BYTES = 256 * 1024 * 1024
 /** What the compaction of one step may need. */
 const FREE_BYTES_MIN = 64 * 1024 * 1024
+/** Reading so much takes a node close to its bound of memory, and leaves none for packing. */
+const PENDING_BYTES_MAX = 16 * 1024 * 1024
 
 export interface PackingOptions extends JobOptions {
   readonly machine: Pick<Maintenance, 'pack' | 'packing'>
   readonly load: Pick<Load, 'isBusy'>
+  /** Of the requests that this node holds. */
+  readonly pendingBytes: () => number
   readonly disk: Pick<DiskReserve, 'bytes' | 'freeBytes' | 'isLow' | 'isPacking'>
 }
 
@@ -44,6 +48,7 @@ export class Packing extends Job {
   protected async step(): Promise<number> {
     const { machine, load, disk, monotonicMs } = this.#options
     if (disk.freeBytes < FREE_BYTES_MIN) return LOOK_EVERY_MS
+    if (this.#options.pendingBytes() > PENDING_BYTES_MAX) return LOOK_EVERY_MS
     const startMs = monotonicMs()
     if (load.isBusy && startMs < this.#dueMs) return Math.min(this.#dueMs - startMs, LOOK_EVERY_MS)
     const mayCompact = startMs - this.#compactedMs >= SMALL_COMPACTION_EVERY_MS

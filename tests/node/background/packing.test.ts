@@ -11,6 +11,7 @@ const RUN_MS = 100_000
 async function dutyOf({
   isBusy = true,
   freeBytes = 100 * RESERVE,
+  pendingBytes = 0,
   calls = [],
   pendingAt = (_ms) => 1_000_000,
   runMs = RUN_MS,
@@ -27,6 +28,7 @@ async function dutyOf({
       },
       packing: () => ({ pendingBlocks: pendingAt(nowMs) }),
     },
+    pendingBytes: () => pendingBytes,
     load: { isBusy },
     disk: { bytes: RESERVE, freeBytes, isLow: freeBytes < RESERVE },
     monotonicMs: () => nowMs,
@@ -75,6 +77,10 @@ test.each([
   await dutyOf({ freeBytes: times * RESERVE, calls, runMs: 1 })
 
   expect(calls).toEqual([expected])
+})
+
+test('it leaves the memory to large requests', async () => {
+  expect(await dutyOf({ isBusy: false, pendingBytes: 20_000_000 })).toBe(0)
 })
 
 test('with hardly any room, it does not even compact', async () => {
