@@ -72,7 +72,7 @@ export class Simulation {
     if (plan.lockClients > 0) this.cluster.observers.push(this.lockClients)
     if (plan.queueWorkers > 0) this.cluster.observers.push(this.queueWorkers)
     if (plan.forgets) {
-      this.clients.forgetting = new Forgetting(world, nodes)
+      this.clients.forgetting = new Forgetting(world, nodes, plan.forgets === 'by lasting rules')
       this.cluster.observers.push(this.clients.forgetting)
     }
     if (plan.lockClients > 0) this.cluster.observers.push(new TimeMovesByEntries(world, nodes))

@@ -90,6 +90,7 @@ export const SCENARIOS = {
   locks: ROOM_FAULTS,
   queue: [...ROOM_FAULTS, 'power-cut all', 'lose the directory', 'lose the store'],
   forgetting: FORGETTING_FAULTS,
+  'lasting-rules': ['hand over', 'break a connection'],
   'forgetting-on-full-disks': FULL_DISK_FAULTS,
   'packing-without-power': ['power-cut a node', 'power-cut the leader'],
   packing: FORGETTING_FAULTS,

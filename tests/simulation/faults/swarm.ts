@@ -48,7 +48,7 @@ export interface Plan {
   /** Workers that share the messages of two groups. */
   readonly queueWorkers: number
   /** Operators let the cluster forget events. */
-  readonly forgets: boolean
+  readonly forgets: boolean | 'by lasting rules'
   /** Nodes get a newer release one by one, and sometimes the older one again. */
   readonly isUpgraded: boolean
   /** Its number says which node should lead. */
@@ -136,7 +136,7 @@ export interface Overrides {
   readonly cacheClients?: number
   readonly lockClients?: number
   readonly queueWorkers?: number
-  readonly forgets?: boolean
+  readonly forgets?: Plan['forgets']
   readonly isUpgraded?: boolean
   readonly shard?: number
   readonly sleeps?: boolean
@@ -173,6 +173,7 @@ const SCENARIO_LIMITS: Partial<Record<Scenario, Overrides>> = {
   locks: { lockClients: 8 },
   queue: { queueWorkers: 8 },
   forgetting: { forgets: true },
+  'lasting-rules': { forgets: 'by lasting rules' },
   'packing-without-power': { packs: true },
   packing: { forgets: true, packs: true },
   'packing-on-full-disks': { forgets: true, packs: true },

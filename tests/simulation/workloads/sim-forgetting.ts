@@ -43,6 +43,9 @@ const ACT_EVERY_US = 700 * MS
 const PURGE_EVERY_US = 40 * MS
 const DEADLINE_MS = 3_000
 const ALL_PURGED_US = 60 * SECOND
+const REPORT_BYTES = 4_096
+/** Long enough for the nodes to vote on a cut, before the rule is removed. */
+const RULE_LASTS_MS = 15_000
 const YEAR_MS = 365 * 86_400_000
 /** What the clocks of all nodes show at the beginning. */
 const START_MS = 1.7e12
@@ -70,9 +73,11 @@ export class Forgetting implements Observer {
   /** By position. `atMs`: when it was received. */
   readonly #events = new Map<number, { readonly shown: ShownEvent; readonly atMs: number }>()
   readonly #byId = new Map<string, ShownEvent>()
+  readonly #rulesLast: boolean
   #running = false
 
-  constructor(world: World, nodes: readonly SimNode[]) {
+  constructor(world: World, nodes: readonly SimNode[], rulesLast: boolean) {
+    this.#rulesLast = rulesLast
     this.#world = world
     this.#nodes = nodes
     this.#random = world.streams.forgetting
@@ -140,7 +145,24 @@ export class Forgetting implements Observer {
     for (const [scope, to] of own.running?.machine.cuts.all() ?? []) this.#cuts.move(scope, to)
     this.#checkAges(own)
     this.#checkKept(own)
+    this.#checkRemovedCuts(own, entries)
   }
+
+  /** The cut of a removed rule becomes an erasure, which hides as much. */
+  #checkRemovedCuts({ id, running }: SimNode, entries: readonly Entry[]): void {
+    if (running === null || running.replica.rebuilding) return
+    const before = this.#lastCuts.get(running)
+    const { rules, hasErasureLog } = running.backend.machine(RetentionMachine)
+    const plain = rules.filter(({ topic, cut }) => hasErasureLog && topic[0] === 't' && cut > 0)
+    const cuts = new Map(plain.map(({ topic, cut }) => [topic, cut]))
+    this.#lastCuts.set(running, { index: entries.at(-1)!.index, cuts })
+    if (before?.index !== entries[0]!.index - 1) return
+    for (const [topic, to] of before.cuts) {
+      if (!cuts.has(topic) && !running.machine.cuts.unpurged.has(topic, to))
+        broken('retention', `after a restart, ${id} would not hide ${topic} up to ${to}`)
+    }
+  }
+  readonly #lastCuts = new WeakMap<Group, { index: number; cuts: Map<string, number> }>()
 
   /** The event with this id, if some node has forgotten it. */
   hidden(machine: Group['machine'], topic: string, eventId: string): ShownEvent | null {
@@ -282,6 +304,10 @@ export class Forgetting implements Observer {
   }
 
   async #act(service: RetentionService): Promise<unknown> {
+    if (this.#rulesLast) {
+      const topic = `t.${1 + (Math.floor(this.#world.nowMs / RULE_LASTS_MS) % 2)}`
+      return service.set([AGED, AGAIN, { topic, maxBytes: 500 }])
+    }
     const random = this.#random
     const act = random.float()
     const maxBytes = random.between(500, 20_000)
@@ -341,7 +367,8 @@ export class Forgetting implements Observer {
   #hearLoans(node: SimNode, running: Group): void {
     if (!this.#nodes.some((one) => one.status()?.diskLow)) return
     for (const { id, running: peer } of this.#nodes) {
-      if (id !== node.id && peer !== null) this.#loanOf(running).heard(id, this.#loanOf(peer).own())
+      if (id !== node.id && peer !== null)
+        this.#loanOf(running).heard(id, this.#loanOf(peer).own(REPORT_BYTES))
     }
     // The purge would note its progress beyond events that arrive later, and leave their content.
     const { lastPosition } = running.backend.standing()

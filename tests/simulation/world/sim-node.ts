@@ -32,6 +32,7 @@ import { DiskHangError } from '../../../raft/replica.ts'
 import { unpacking } from '../../unpacked.ts'
 import type { Mark } from '../checks/marks.ts'
 import type { Death, Observed, Observers } from '../checks/observer.ts'
+import { checkWrite } from '../checks/write-checks.ts'
 import type { Changes } from '../workloads/sim-operator.ts'
 import { LATER } from './later.ts'
 import { Life } from './life.ts'
@@ -146,6 +147,7 @@ export class SimNode implements Observed {
       keepEntries,
     })
     this.storeDisk = new SimStoreDisk(disk, storeFaults)
+    this.storeDisk.beforeWrite = (batch) => checkWrite(this.id, this.storeDisk, batch)
     this.diskWeather = diskWeather
     this.damagedChunks = around.damagedChunks
     this.#life = new Life(world, 0)

@@ -28,7 +28,7 @@ interface Change {
   readonly value: Uint8Array | null
 }
 
-type Batch = readonly Change[]
+export type Batch = readonly Change[]
 
 /** `synced`: so many of the first batches are durable. */
 type LogFile = Batch[] & { synced?: number }
@@ -57,6 +57,7 @@ export class SimStoreDisk {
   /** Batches that power cuts took, and those after which an earlier one was missing. */
   lost = 0
   holes = 0
+  beforeWrite = (_batch: Batch): void => {}
 
   constructor(random: Stream, faults: StoreFaults = STORE_FAULTS) {
     this.#random = random
@@ -71,8 +72,14 @@ export class SimStoreDisk {
     return this.#now.get(FORMAT_MARK.toString())?.[0] === FORMAT_WITH_PACKS
   }
 
+  /** What a power cut can take. */
+  get unsynced(): Batch[] {
+    return this.#files.flatMap((file) => file.slice(file.synced))
+  }
+
   write(batch: Batch, sync = false): void {
     if (batch.length === 0) return
+    this.beforeWrite(batch)
     this.batches++
     for (const change of batch) this.#now.change(change)
     let file = this.#files.at(-1)!

@@ -18,12 +18,15 @@ export const RETENTION: readonly Plant[] = [
     'highestFirst[Math.floor(members / 2)]',
     'highestFirst[0]',
   ),
-  forgetting(
-    'retention/retention-machine.ts',
-    'a cut falls when its rule is removed',
-    'this.#erase({ topic, from: 0, to: cut })',
-    'this.#erase({ topic, from: 0, to: cut - 1 })',
-  ),
+  {
+    ...node(
+      'retention/retention-machine.ts',
+      'a cut falls when its rule is removed',
+      'this.#erase({ topic, from: 0, to: cut })',
+      'this.#erase({ topic, from: 0, to: cut - 1 })',
+    ),
+    scenario: 'lasting-rules',
+  },
   forgetting(
     'machine/events/decide.ts',
     'a node decides by what it has deleted, and not by what the records say',
