@@ -82,6 +82,7 @@ async function attack(name: string, greedy: GreedyRequest): Promise<void> {
       : Array.from({ length: CLIENTS }, (_, client) => body(client))
   const leader = cluster.url(await cluster.waitForAll())
   const termBefore = await term()
+  const beforeMib = Math.max(...cluster.ids.map(anonymousMib))
   let peakMib = 0
   const meter = setInterval(() => {
     peakMib = Math.max(peakMib, ...cluster.ids.map(anonymousMib))
@@ -91,7 +92,9 @@ async function attack(name: string, greedy: GreedyRequest): Promise<void> {
     clearInterval(meter),
   )
 
-  console.log(`${name}: ${statuses.sort()}; ${Math.round(peakMib)} MiB`)
+  console.log(
+    `${name}: ${statuses.sort()}; from ${Math.round(beforeMib)} to ${Math.round(peakMib)} MiB`,
+  )
   expect(statuses.filter((status) => status >= 500 && status !== 503)).toEqual([])
   expect(cluster.ids.map((id) => cluster.pid(id))).not.toContain(null)
   if (IS_QUIET) expect(await term()).toBe(termBefore)

@@ -21,7 +21,7 @@ export const OPEN_BRACE = 0x7b
 export const CLOSE_BRACE = 0x7d
 
 /** It drops a byte order mark, and bytes that are not UTF-8 become U+FFFD. */
-const UTF8 = new TextDecoder()
+export const UTF8 = new TextDecoder()
 
 /** Like Unfit, it is no Error: every line of a request may only look like JSON. */
 export class Malformed {

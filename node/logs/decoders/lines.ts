@@ -18,10 +18,13 @@ import {
   QUOTE,
   readJson,
   textOf,
+  UTF8,
 } from './json-reader.ts'
 import { type Line, lineOf, recordOf } from './line-record.ts'
 import { readObject } from './plain-json.ts'
 
+const PIECE_BYTES = 32 * 1024
+const LINE_FEED = 0x0a
 const TIME_KEYS = TIME_FIELDS.map(quoted)
 /** JSON that is not one object in each line. A log may begin so, too, with a dump of its settings. */
 const ARRAY_OR_INDENTED = /^\s*(?:\[\s*\{|\{[ \r]*\n)\s*"/
@@ -53,10 +56,23 @@ export const decodeLines: Decode = (body, decoding) => {
   if (mayBeJson && isJson(textOf(body))) return decodeJsonLines(body, decoding)
   const { limits } = decoding
   const records = new Records(decoding)
-  for (const [line] of textOf(body).matchAll(/[^\r\n]+/g)) {
-    if (line.trim() !== '') records.add(limits.fits(line) ? lineOf(line, limits) : limits.tooLarge)
+  for (const piece of piecesOf(body)) {
+    for (const [line] of piece.matchAll(/[^\r\n]+/g)) {
+      if (line.trim() !== '')
+        records.add(limits.fits(line) ? lineOf(line, limits) : limits.tooLarge)
+    }
   }
   return records.all
+}
+
+/** Whole lines. As one string, a body would take twice its size until its last event is written. */
+function* piecesOf(body: Uint8Array): Generator<string> {
+  for (let start = 0, end = 0; start < body.length; start = end) {
+    // A later piece begins with its line feed, so that nothing in it is taken for a byte order mark.
+    end = body.indexOf(LINE_FEED, start + PIECE_BYTES)
+    if (end === -1) end = body.length
+    yield UTF8.decode(body.subarray(start, end))
+  }
 }
 
 /** Whether the text has nothing but arrays and objects, as far as their tokens tell. */
