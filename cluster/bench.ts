@@ -7,6 +7,8 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { lacksDelays, probedText, runDelayed } from './bench/delays/delays.ts'
 import { benchOptions } from './bench/options.ts'
 import { reportLines, runLine } from './bench/report.ts'
 import type { Run } from './bench/results.ts'
@@ -24,6 +26,11 @@ process.exit()
 
 async function main(values: ValuesOf<'bench'>): Promise<number> {
   const options = benchOptions(values)
+  if (lacksDelays(options.delays)) {
+    const { execPath, execArgv, argv } = process
+    const program = fileURLToPath(new URL('sekali.mjs', import.meta.url))
+    return runDelayed(options.delays, [execPath, ...execArgv, program, 'bench', ...argv.slice(2)])
+  }
   await refuseBusyPorts(3, options.basePort)
   const directory = values.data ?? mkdtempSync(path.join(tmpdir(), 'sekali-bench-'))
   mkdirSync(directory, { recursive: true })
@@ -55,7 +62,9 @@ async function main(values: ValuesOf<'bench'>): Promise<number> {
   })
   clearInterval(drawing)
   screen.clear()
-  screen.print('', ...reportLines(report).join('\n').split('\n'))
+  screen.print(
+    ...['', probedText(report.probed), '', ...reportLines(report)].join('\n').split('\n'),
+  )
   if (values.json !== undefined) {
     writeFileSync(values.json, `${JSON.stringify(report, null, 1)}\n`)
     screen.print(`written to ${values.json}`)

@@ -28,10 +28,15 @@ import { listenForStop } from './cli/signals.ts'
 import { LedgerFile } from './ledger/ledger-file.ts'
 import { Engine, FAULTS, urlsById } from './local/engine.ts'
 import { basePortOf, NODES_MAX, refuseBusyPorts } from './local/ports.ts'
+import { soakCommand } from './soak/command.ts'
 
 const TERMINAL_REFRESH_MS = 250
 const LINE_EVERY_MS = 3_000
 const INTERRUPTED = 130
+const BASE_PORT = '8101'
+/** Events per second. */
+const RATE = { usual: '600', max: 1e6 }
+const SOAK_RATE = { usual: '300', max: 10_000 }
 
 type Options = ValuesOf<'chaos'>
 
@@ -48,8 +53,13 @@ async function main(values: Options): Promise<number> {
   const harmless = values.attach !== undefined && values.engine === undefined
   const scenario = harmless ? null : scenarioOf(values.scenario ?? 'mixed')
   const limits = limitsOf(values)
-  const rate = decimalNumber('--rate', values.rate ?? '600', { min: 1, max: 1e6 })
+  const { usual, max } = scenario === 'soak' ? SOAK_RATE : RATE
+  const rate = decimalNumber('--rate', values.rate ?? usual, { min: 1, max })
   const duplicateShare = decimalNumber('--duplicate', values.duplicate ?? '0.3', { min: 0, max: 1 })
+  if (scenario === 'soak') {
+    const options = { seed, rate, duplicateShare, durationMs: limits.durationMs! }
+    return soakCommand(values, basePortOf(values['base-port'] ?? BASE_PORT), options)
+  }
   const engine = await engineOf(values, scenario)
   const ledgerFile = values.ledger === undefined ? null : new LedgerFile(values.ledger)
 
@@ -96,6 +106,8 @@ function refuseMixture(values: Options): void {
   if (engine !== undefined && engine !== 'process' && engine !== 'compose') {
     throw new UsageError(`--engine must be process or compose, not ${JSON.stringify(engine)}`)
   }
+  if (values.scenario === 'soak')
+    without(['attach', 'engine', 'nodes', 'cycles', 'ledger'], '--scenario soak')
   if (attach !== undefined) {
     without(['nodes', 'base-port', 'data'], '--attach')
     if (engine !== 'compose') without(['scenario', 'cycles', 'engine'], '--attach')
@@ -127,7 +139,7 @@ async function engineOf(values: Options, scenario: Scenario | null): Promise<Eng
   const urls = values.attach === undefined ? null : nodeUrls('--attach', values.attach)
   if (scenario === null) return new Engine(await urlsById(urls!))
   if (values.engine === 'compose') return ComposeEngine.open(urls)
-  const basePort = basePortOf(values['base-port'] ?? '8101')
+  const basePort = basePortOf(values['base-port'] ?? BASE_PORT)
   const count = wholeNumber('--nodes', values.nodes ?? '3', { min: 3, max: NODES_MAX })
   await refuseBusyPorts(count, basePort)
   const temporary =

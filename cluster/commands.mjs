@@ -329,17 +329,18 @@ export const COMMANDS = /** @type {const} */ ({
       engine: ['process|compose', 'what the nodes are (process)'],
       attach: ['URL,…', 'nodes that run already; they get load, and no faults (see --engine)'],
       nodes: ['N', 'how many nodes (3), 3 to 9'],
-      rate: ['N', 'events per second (600)'],
+      rate: ['N', 'events per second (600; in a soak 300)'],
       duplicate: ['SHARE', 'share of repeats among them, 0 to 1 (0.3)'],
       'base-port': ['PORT', 'client port of n1 (8101); peers use ports 1000 above'],
       data: ['DIR', 'keep the data in this directory (a temporary one)'],
       ledger: ['FILE', 'write the ledger, for `sekali check`'],
       report: ['FILE', 'write everything as JSON'],
-      html: ['FILE', 'write a page with a timeline and charts'],
+      html: ['FILE', 'write a page with a timeline and charts (in a soak: soak.html)'],
     },
     notes:
       'Scenarios: kill-leader, kill-random, kill-all, pause-leader, partition-leader, one-way, flap, slow-disk,\n' +
-      'rolling-restart, members, mixed. From a container of their project, --attach with --engine compose harms running nodes, too.',
+      'rolling-restart, members, mixed, soak (all features at once, for as long as you like; it needs Linux and openssl).\n' +
+      'From a container of their project, --attach with --engine compose harms running nodes, too.',
   },
   bench: {
     summary: 'measures new clusters of three nodes, and checks every acknowledged event',
@@ -355,6 +356,8 @@ export const COMMANDS = /** @type {const} */ ({
         'FILE|DIR',
         'another system by its driver (cluster/bench/driver.ts), or another checkout',
       ],
+      'sync-delay': ['MS', 'added to each sync of a node, in both systems (0); needs Linux and cc'],
+      'link-delay': ['MS', 'added to each message between nodes, in the same way (0)'],
       json: ['FILE', 'write everything as JSON'],
       'node-env': ['NAME=VALUE,…', 'more environment variables for every node, such as FSYNC=off'],
       'base-port': [
@@ -368,6 +371,7 @@ export const COMMANDS = /** @type {const} */ ({
   single       one client, one event in a request
   concurrent   64 requests at once, one event each: to the leader, and to all nodes
   batch        16 requests at once, 100 events each
+  steady       50 requests a second, for the CPU time: at first, and after the warm-up
   calls        the SDK's publish(): 64 calls at once, and one
   sdk          the same, as many at once as it allows
   otlp         16 requests at once, 100 log records each, in turn with batches at /publish
@@ -375,6 +379,7 @@ export const COMMANDS = /** @type {const} */ ({
   read         pages of 100 events, and /stats, 50 requests at once
   find         six searches in 200,000 and 2,000,000 log events; new streams and groups in them
   work         the queue: 64 workers with one message each, one worker, batches of 100
+  workers      the SDK's work(), with a concurrency of 1,000, 64 and 1
   cache        the cache: reads from memory, writes alone, and while 1 and 8 programs have copies
   failover     the leader killed, or paused (--signal), 10 times (--kills) under load
   restart      a store of 1,000,000 events opened

@@ -27,7 +27,7 @@ export const ORDER: Readonly<Record<string, string>> = {
     'util/ leveldb/ machine/ config/ peers/ first-release/ background/ access/ admission/ metrics/ api.ts http/ ' +
     'ingest/ backup/ locks/ events/ logs/ cache/ queue/ members/ operate/ retention/ hooks/ page/ capabilities.ts group/ restore/ assembly/ ./',
   cluster:
-    'commands.mjs node-flags.mjs node-version.mjs setup.mjs packaging/ cli/ input/ compare/ backup/ local/ ledger/ publish/ search/ chaos/ bench/ ./',
+    'commands.mjs node-flags.mjs node-version.mjs setup.mjs packaging/ cli/ input/ compare/ backup/ local/ ledger/ publish/ search/ chaos/ bench/ soak/ ./',
 }
 
 const PLACES = Object.entries(ORDER).flatMap(([top, line]) =>

@@ -7,17 +7,18 @@
 import { mkdirSync, rmSync } from 'node:fs'
 import { CommandError } from '../cli/args.ts'
 import type { Driver, DriverCluster, DriverEvent } from './driver.ts'
-import { Load } from './load.ts'
+import { Load, type LoadOptions } from './load.ts'
 import { measure } from './measure.ts'
-import { CONCURRENT_REQUESTS, measureCalls } from './modes/publish.ts'
+import { CONCURRENT_REQUESTS, measureCalls, measureSteady } from './modes/publish.ts'
 import { measureWorkers, STORED_FOR_WORKERS } from './modes/work.ts'
+import { measureLibraryWorkers } from './modes/workers.ts'
 import type { ModeName } from './names.ts'
 import type { Line, Run } from './results.ts'
 import type { SentEvents } from './sent-events.ts'
 import type { Measurable } from './types.ts'
 
 /** The modes in which every driver can take part. */
-export const DRIVER_MODES: readonly ModeName[] = ['single', 'concurrent', 'batch']
+export const DRIVER_MODES: readonly ModeName[] = ['single', 'concurrent', 'batch', 'steady']
 
 const TIMEOUT_MS = 10_000
 const FILL_MS_MAX = 3_600_000
@@ -73,8 +74,8 @@ async function publishFor(
 ): Promise<Line[]> {
   const { sent, options } = bench
   const client = await cluster.connect([await cluster.leader()], TIMEOUT_MS)
-  const loadOf = ({ inFlight, eventsPerRequest }: Driver['batch']): Load =>
-    new Load({ inFlight }, async () => {
+  const loadOf = ({ eventsPerRequest, ...pace }: Driver['batch'] & LoadOptions): Load =>
+    new Load(pace, async () => {
       const numbers = sent.take(eventsPerRequest)
       await client.publish(numbers.map((number) => eventOf(sent, number)))
       for (const number of numbers) sent.acknowledge(number, SOME_POSITION)
@@ -82,10 +83,15 @@ async function publishFor(
     })
   try {
     if (mode === 'batch') return [await measure(bench, mode, loadOf(batch))]
-    if (mode === 'work') {
+    if (mode === 'steady')
+      return await measureSteady(bench, (pace) => loadOf({ ...pace, eventsPerRequest: 1 }))
+    if (mode === 'work' || mode === 'workers') {
       const stored = options.events || STORED_FOR_WORKERS
       await loadOf(batch).run(FILL_MS_MAX, () => sent.distinct >= stored)
-      return await measureWorkers(bench, (name) => cluster.group!(name, TIMEOUT_MS))
+      if (mode === 'work')
+        return await measureWorkers(bench, (name) => cluster.group!(name, TIMEOUT_MS))
+      const library = await cluster.library!()
+      return await measureLibraryWorkers(bench, library.work!).finally(() => library.close())
     }
     // As for our nodes: if there is one client, the warm-up has many.
     const many = loadOf({ inFlight: CONCURRENT_REQUESTS, eventsPerRequest: 1 })

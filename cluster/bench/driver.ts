@@ -6,7 +6,7 @@
 // can run directly, and it has no `await` at its top level. It ends only processes that it started,
 // and it writes only into the given directory.
 
-import { statSync } from 'node:fs'
+import { existsSync, statSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import path from 'node:path'
 import type { Event } from '../../client/contract/event.ts'
@@ -19,7 +19,7 @@ export interface Driver {
   readonly promise: string
   /** The fastest way to publish: so many requests at the same time, with so many events each. */
   readonly batch: { readonly inFlight: number; readonly eventsPerRequest: number }
-  /** By default single, concurrent and batch. `calls` needs `library()`, and `work` needs `group()`. */
+  /** By default single, concurrent, batch and steady. `calls` and `workers` need `library()`, and `work` needs `group()`. */
   readonly modes?: readonly ModeName[]
   /** Resolves when a new cluster accepts events. `directory` is empty, for its data. */
   start(directory: string): Promise<DriverCluster>
@@ -49,8 +49,16 @@ export interface DriverClient {
 
 export interface Library {
   publish(event: Event): Promise<unknown>
+  readonly work?: StartWorker
   close(): Promise<void>
 }
+
+/** Works on a new consumer group from the first event on. At most `concurrency` messages wait for the confirmation of their ack. */
+export type StartWorker = (
+  group: string,
+  concurrency: number,
+  handle: () => void,
+) => Promise<{ stop(): Promise<unknown> }>
 
 export interface Workers {
   /** Acks the messages of this worker, with a confirmation. Resolves with the number of its next ones. */
@@ -86,14 +94,20 @@ export function opponentAt(given: string): Opponent {
       )
     }
     const name = path.basename(place)
-    return { name: name === OUR_NAME ? `other-${name}` : name, entry }
+    return { name: name === OUR_NAME ? `other-${name}` : name, entry: programIn(place) ?? entry }
   }
   const { driver } = loaded(given, place)
   if (typeof driver?.start === 'function') return { name: driver.name, driver }
   throw new UsageError(`--against: ${given} exports no driver; cluster/bench/driver.ts says how`)
 }
 
-function loaded(given: string, place: string): { readonly driver?: Driver } {
+/** Bundled, as ours is. The two forms differ in speed and memory. */
+function programIn(checkout: string): string | undefined {
+  const file = path.join(checkout, 'cluster', 'local', 'node-program.ts')
+  return existsSync(file) ? loaded(file, file).nodeProgram?.() : undefined
+}
+
+function loaded(given: string, place: string): { driver?: Driver; nodeProgram?: () => string } {
   try {
     return createRequire(import.meta.url)(place)
   } catch (error) {

@@ -9,13 +9,14 @@ import { find } from './modes/find.ts'
 import { idle } from './modes/idle.ts'
 import { learner } from './modes/learner.ts'
 import { otlp, shippers } from './modes/logs.ts'
-import { batch, calls, concurrent, sdk, single } from './modes/publish.ts'
+import { batch, calls, concurrent, sdk, single, steady } from './modes/publish.ts'
 import { read } from './modes/read.ts'
 import { records, SHORT_LOG } from './modes/records.ts'
 import { restart } from './modes/restart.ts'
 import { size } from './modes/size.ts'
 import { subscribers } from './modes/subscribers.ts'
 import { work } from './modes/work.ts'
+import { workers } from './modes/workers.ts'
 import type { ModeName } from './names.ts'
 import type { Line } from './results.ts'
 import type { Bench } from './types.ts'
@@ -30,6 +31,7 @@ export const MODES: Readonly<Record<ModeName, Mode>> = {
   single: { run: single },
   concurrent: { run: concurrent },
   batch: { run: batch },
+  steady: { run: steady },
   calls: { run: calls },
   sdk: { run: sdk },
   otlp: { run: otlp },
@@ -37,6 +39,7 @@ export const MODES: Readonly<Record<ModeName, Mode>> = {
   read: { run: read },
   find: { run: find },
   work: { run: work },
+  workers: { run: workers },
   cache: { run: cache },
   failover: { run: failover },
   restart: { run: restart },

@@ -9,6 +9,7 @@ import { MODE_NAMES, type ModeName } from './names.ts'
 const SECONDS_MAX = 86_400
 /** The record of the events that were sent must fit into one array. */
 const EVENTS_MAX = 50_000_000
+const DELAY_MS = { min: 0, max: 100 }
 const MODES_DEFAULT = 'single,concurrent,batch,sdk,read'
 
 export type BenchOptions = ReturnType<typeof benchOptions>
@@ -28,6 +29,10 @@ export function benchOptions(values: ValuesOf<'bench'>) {
     /** If absent, each mode has its own number. */
     events: events && wholeNumber('--events', events, { min: 1_000, max: EVENTS_MAX }),
     basePort: basePortOf(values['base-port'] ?? '8201'),
+    delays: {
+      syncMs: decimalNumber('--sync-delay', values['sync-delay'] ?? '0', DELAY_MS),
+      linkMs: decimalNumber('--link-delay', values['link-delay'] ?? '0', DELAY_MS),
+    },
     env: nodeEnv(values['node-env']),
     /** The program of a node. If absent, the one of this clone. */
     entry,

@@ -1,6 +1,7 @@
 // The result of a benchmark: its runs, and whether they are correct. `--json` writes it.
 
 import type { ProcessUsage } from './accounting.ts'
+import type { Probed } from './delays/delays.ts'
 import type { ModeName } from './names.ts'
 import type { BenchOptions } from './options.ts'
 
@@ -64,6 +65,7 @@ export interface Report {
     readonly system: string
     readonly node: string
   }
+  readonly probed: Probed
   readonly options: BenchOptions
   readonly runs: readonly Run[]
   readonly ok: boolean

@@ -11,6 +11,7 @@ import type { Stats } from '../../client/contract/state.ts'
 import { DataDir } from '../local/data-dir.ts'
 import { exitText } from '../local/exits.ts'
 import { ClusterProcesses } from '../local/processes.ts'
+import { probe } from './delays/delays.ts'
 import type { Opponent } from './driver.ts'
 import { DRIVER_MODES, runDriver } from './driver-run.ts'
 import { MODES } from './modes.ts'
@@ -35,6 +36,7 @@ export async function runBench(
   ended: (run: Run) => void,
 ): Promise<Report> {
   const startedAt = new Date().toISOString()
+  const probed = await probe(directory, options.delays)
   const runs: Run[] = []
   for (const mode of options.modes) {
     for (let repeat = 1; repeat <= options.repeats; repeat += 1) {
@@ -56,7 +58,7 @@ export async function runBench(
     }
   }
   const ok = runs.every(({ faults }) => faults.length === 0)
-  return { startedAt, machine: machine(), options, runs, ok }
+  return { startedAt, machine: machine(), probed, options, runs, ok }
 }
 
 function systemsFor(mode: ModeName, { entry, opponent }: BenchOptions): Opponent[] {

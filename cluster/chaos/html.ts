@@ -46,8 +46,6 @@ interface Bar {
 
 export function htmlReport(report: Report): string {
   const { timelines, faults, durationMs } = report
-  const found = faultsFound(report)
-  const title = escaped(`sekali chaos: ${report.scenario}`)
   const faultBars = (node: string): Bar[] =>
     faults
       .filter(({ nodes }) => nodes.includes(node))
@@ -58,13 +56,25 @@ export function htmlReport(report: Report): string {
     )
     return lane(node, '', bars, durationMs) + lane('', 'low', faultBars(node), durationMs)
   })
-  const rows = faults.map(({ step, text, fromMs, toMs, firstAckMs }) => [
-    ...[String(step), clock(fromMs), text, seconds(((toMs ?? durationMs) - fromMs) / 1_000)],
-    firstAckMs === null ? 'never' : milliseconds(firstAckMs),
-  ])
   const legend = Object.entries(COLOURS).map(
     ([kind, colour]) => `<span style="color:${colour}">■</span> ${kind}`,
   )
+  const body = `<p>Started at ${report.startedAt}. ${legend.join(' ')}</p>
+${plot('Nodes, and below each its faults', nodes, durationMs)}
+${secondsPlot(report, 'Events acknowledged in each second', 'leader', 'events', grouped)}
+${secondsPlot(report, 'Longest time without an acknowledgement', 'candidate', 'gapMs', milliseconds)}
+${faultsTable(faults, durationMs)}`
+  return pageOf(report.scenario, faultsFound(report), reportLines(report), body)
+}
+
+/** `body` is HTML, and all else is text. */
+export function pageOf(
+  scenario: string,
+  found: readonly string[],
+  lines: readonly string[],
+  body: string,
+): string {
+  const title = escaped(`sekali chaos: ${scenario}`)
   return `<!doctype html>
 <html lang="en">
 <meta charset="utf-8">
@@ -73,16 +83,20 @@ export function htmlReport(report: Report): string {
 <style>${STYLE}</style>
 <h1>${title} <span class="badge${found.length === 0 ? '">clean' : ' bad">not clean'}</span></h1>
 <ul>${found.map((sentence) => `<li>${escaped(sentence)}</li>`).join('')}</ul>
-<pre>${escaped(reportLines(report).join('\n'))}</pre>
-<p>Started at ${report.startedAt}. ${legend.join(' ')}</p>
-${plot('Nodes, and below each its faults', nodes, durationMs)}
-${secondsPlot(report, 'Events acknowledged in each second', 'leader', 'events', grouped)}
-${secondsPlot(report, 'Longest time without an acknowledgement', 'candidate', 'gapMs', milliseconds)}
-<h2>Faults</h2>
-<table>${row('th', ['step', 'at', 'fault', 'held', 'first acknowledgement'])}
-${rows.map((cells) => row('td', cells)).join('\n')}</table>
+<pre>${escaped(lines.join('\n'))}</pre>
+${body}
 </html>
 `
+}
+
+export function faultsTable(faults: Report['faults'], durationMs: number): string {
+  const rows = faults.map(({ step, text, fromMs, toMs, firstAckMs }) => [
+    ...[String(step), clock(fromMs), text, seconds(((toMs ?? durationMs) - fromMs) / 1_000)],
+    firstAckMs === null ? 'never' : milliseconds(firstAckMs),
+  ])
+  return `<h2>Faults</h2>
+<table>${row('th', ['step', 'at', 'fault', 'held', 'first acknowledgement'])}
+${rows.map((cells) => row('td', cells)).join('\n')}</table>`
 }
 
 function barOf(kind: Bar['kind'], what: string, fromMs: number, toMs: number): Bar {
@@ -127,6 +141,6 @@ function row(tag: 'th' | 'td', cells: readonly string[]): string {
 }
 
 /** An error may contain `<script>`. The browser must show this as text. */
-function escaped(text: string): string {
+export function escaped(text: string): string {
   return text.replaceAll(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`)
 }

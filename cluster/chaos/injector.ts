@@ -13,6 +13,8 @@ export interface InjectorPorts {
   now(): number
   /** Waits for this time, or until the run ends. */
   sleep(ms: number): Promise<void>
+  /** Waits for more than a common leader after each step. False if it waits in vain. */
+  recovered?(): Promise<boolean>
 }
 
 interface AimedFault extends PlannedFault {
@@ -65,6 +67,8 @@ export class Injector {
           'had ended, the nodes did not all follow one leader.',
       )
     }
+    if ((await this.#ports.recovered?.()) === false)
+      this.complaints.push(`The nodes did not all become ready after "${begun[0]!.text}".`)
     for (const fault of begun) fault.wholeMs = now()
   }
 

@@ -19,7 +19,7 @@ import { exitText, wasRemoved } from '../local/exits.ts'
 import { Links } from '../local/links.ts'
 import { removeMember, startMember, untilSettled } from '../local/membership.ts'
 import { NODES_MAX, portsOf } from '../local/ports.ts'
-import { ClusterProcesses } from '../local/processes.ts'
+import { ClusterProcesses, type NodeEnv } from '../local/processes.ts'
 import { SlowDisk, slowDiskLacks } from './slow-disk.ts'
 
 /** For a new node, which copies all events of the run. */
@@ -33,6 +33,7 @@ export interface ProcessEngineOptions {
   readonly basePort: number
   /** True if each link has a proxy. */
   readonly links: boolean
+  readonly env?: NodeEnv
 }
 
 export class ProcessEngine extends Engine {
@@ -72,17 +73,22 @@ export class ProcessEngine extends Engine {
   }
 
   static async open(options: ProcessEngineOptions): Promise<ProcessEngine> {
-    const { directory, temporary, count, basePort } = options
+    const { directory, temporary, count, basePort, env = {} } = options
     const links = options.links ? await Links.open(portsOf(count, basePort)) : null
     const cluster = new ClusterProcesses({
       dataDir: DataDir.open(directory),
       count,
       basePort,
       temporary,
+      env,
       supervise: true,
       envOf: (id) => links?.envOf(id) ?? {},
     })
     return new ProcessEngine(cluster, links, await slowDiskLacks())
+  }
+
+  pid(id: string): number | null {
+    return this.#cluster.pid(id)
   }
 
   override async crashes(): Promise<readonly string[]> {
@@ -120,6 +126,14 @@ export class ProcessEngine extends Engine {
       await untilSettled(cluster)
       await cluster.waitForAll(CATCH_UP_MS_MAX)
       for (const one of added.splice(0)) this.setUrl(one, cluster.url(one))
+    }
+    if (fault === 'lost-disk') {
+      await this.harm(id, 'kill')
+      rmSync(cluster.dataDir.nodeDir(id), { recursive: true })
+      await sleep(holdMs)
+      await this.mend(id)
+      await cluster.waitForAll(CATCH_UP_MS_MAX)
+      return serve()
     }
     if (fault === 'remove') {
       await this.#remove(id)

@@ -58,6 +58,10 @@ const SECOND_FAULT_SHARE = 0.15
 
 const BESIDE_CHANGES = ['kill', 'pause', 'partition', 'one-way'] as const
 
+/** Beside a second fault, a lost disk could cost the majority. */
+const MIXED_FAULTS = (Object.keys(FAULTS) as FaultType[]).filter((type) => type !== 'lost-disk')
+const SOAK_FAULTS = ['kill', 'pause', 'lost-disk', 'partition', 'replace', 'slow-disk'] as const
+
 const MODES: readonly CutMode[] = ['drop', 'hold', 'refuse']
 const DIRECTIONS = ['in', 'out'] as const
 
@@ -89,7 +93,8 @@ const PLANS = {
   'slow-disk': only('slow-disk', HOLD_MS),
   'rolling-restart': only('restart', DOWN_MS, (draw, number) => number % draw.nodeCount),
   members: { faults: [...MEMBER_FAULTS, ...BESIDE_CHANGES], step: membersStep },
-  mixed: { faults: Object.keys(FAULTS) as FaultType[], step: mixedStep },
+  mixed: { faults: MIXED_FAULTS, step: mixedStep },
+  soak: { faults: SOAK_FAULTS, step: soakStep },
 } satisfies Record<string, Plan>
 
 export type Scenario = keyof typeof PLANS
@@ -120,6 +125,13 @@ function mixedStep(draw: Draw, _number: number, possible: readonly FaultType[]):
   const faults = [draw.fault(type, draw.leaderOrAny())]
   if (draw.chance(SECOND_FAULT_SHARE)) faults.push(draw.fault(draw.one(possible), draw.anyNode()))
   return draw.step(faults, HOLD_MS)
+}
+
+/** Each fault in turn. The process of the first node never ends, so that its leaks show. */
+function soakStep(draw: Draw, number: number, possible: readonly FaultType[]): Step {
+  const type = possible[number % possible.length]!
+  const endsProcess = type === 'kill' || isMemberFault(type)
+  return draw.step([draw.fault(type, endsProcess ? draw.one([1, 2]) : draw.leaderOrAny())], HOLD_MS)
 }
 
 /** A change of members, mostly with another fault at the same time. */

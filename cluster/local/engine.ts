@@ -21,6 +21,7 @@ export const FAULTS = {
   add: 'members',
   remove: 'members',
   replace: 'members',
+  'lost-disk': 'members',
 } as const
 export type FaultType = keyof typeof FAULTS
 
@@ -29,7 +30,8 @@ export type FaultType = keyof typeof FAULTS
  * the cluster by two nodes, `remove` first shrinks it by one, and `replace` adds one and removes one.
  */
 export const MEMBER_FAULTS = ['add', 'remove', 'replace'] as const
-export type MemberFault = (typeof MEMBER_FAULTS)[number]
+/** After a lost disk, the member keeps its id, and does not vote until it is rebuilt. */
+export type MemberFault = (typeof MEMBER_FAULTS)[number] | 'lost-disk'
 export const isMemberFault = (type: FaultType): type is MemberFault => FAULTS[type] === 'members'
 
 /**

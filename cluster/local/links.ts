@@ -12,6 +12,9 @@ import { LinkProxy } from './link-proxy.ts'
 import { LOOPBACK, type NodePorts } from './ports.ts'
 import type { NodeEnv } from './processes.ts'
 
+/** TLS hides who dials a door. Such a link has only the faults of the node behind the door. */
+const UNKNOWN = ''
+
 interface Link {
   readonly from: string
   readonly to: string
@@ -33,6 +36,7 @@ export class Links {
   /** Call this before the node starts, and give it envOf(). */
   async add(node: NodePorts): Promise<void> {
     await this.#connect(node)
+    this.#links.push({ from: UNKNOWN, to: node.id, proxy: await LinkProxy.open(node.peerPort) })
     const door = createServer({ allowHalfOpen: true }, (socket) => this.#handOn(socket, node.id))
     await once(door.listen(0, LOOPBACK), 'listening')
     this.#doors.set(node.id, door)
@@ -93,13 +97,13 @@ export class Links {
     return this.#links.find((link) => link.from === from && link.to === to)?.proxy
   }
 
-  /** A node writes its upgrade request at once, and local links have no TLS. */
+  /** A node writes its upgrade request at once. */
   #handOn(socket: Socket, to: string): void {
     socket.on('error', () => {})
     socket.once('readable', () => {
       const request: Buffer | null = socket.read()
       const from = /^user-agent: sekali\/(\S+)/im.exec(String(request))?.[1]
-      const proxy = this.#proxy(from ?? '', to)
+      const proxy = this.#proxy(from ?? UNKNOWN, to)
       if (proxy === undefined) return void socket.destroy()
       socket.unshift(request)
       proxy.accept(socket)

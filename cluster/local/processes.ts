@@ -167,7 +167,7 @@ export class ClusterProcesses extends EventEmitter<ClusterEvents> {
   add(id = this.nextPorts().id): string {
     if (this.#members.has(id)) throw new Error(`there is or was a node ${id} already`)
     const ports = portsOfNode(id, this.#options.basePort)
-    const url = `http://${LOOPBACK}:${ports.port}`
+    const url = `${this.#options.env?.TLS_CERT_FILE ? 'https' : 'http'}://${LOOPBACK}:${ports.port}`
     this.#members.set(id, {
       ports,
       url,

@@ -62,6 +62,8 @@ async function buildProgram(): Promise<void> {
   cpSync(path.join(ROOT, 'node/page/assets'), path.join(PROGRAM, 'node/page/assets'), {
     recursive: true,
   })
+  for (const file of ['cluster/bench/delays/delay.c', 'cluster/bench/delays/probe.mjs'])
+    cpSync(path.join(ROOT, file), path.join(PROGRAM, file))
   for (const file of SWAGGER_UI) {
     const source = path.join(ROOT, 'node_modules', 'swagger-ui-dist', file)
     cpSync(source, path.join(PROGRAM, 'node/http/pages/swagger-ui', file))

@@ -2,7 +2,7 @@
 
 import type { Event } from '../../../client/contract/event.ts'
 import { Sekali } from '../../../client/sekali.ts'
-import { Load, publishing } from '../load.ts'
+import { Load, type LoadOptions, publishing } from '../load.ts'
 import { measure } from '../measure.ts'
 import type { Line } from '../results.ts'
 import type { Bench, Measurable } from '../types.ts'
@@ -10,6 +10,7 @@ import type { Bench, Measurable } from '../types.ts'
 export const CONCURRENT_REQUESTS = 64
 /** The `ready` of the SDK allows so many events of this size at the same time. */
 const SDK_CALLS = 6_000
+const STEADY = { inFlight: 4, rate: 50 }
 
 /**
  * Many clients do the warm-up. One client alone would send too few requests in a few seconds. The
@@ -31,6 +32,22 @@ export async function concurrent(bench: Bench): Promise<Line[]> {
 
 export async function batch(bench: Bench): Promise<Line[]> {
   return [await measure(bench, 'batch', publishing(bench, { inFlight: 16, events: 100 }))]
+}
+
+export function steady(bench: Bench): Promise<Line[]> {
+  return measureSteady(bench, (options) => publishing(bench, options))
+}
+
+/** The load that most nodes see, for their CPU time: from their start on, and again after the warm-up. */
+export async function measureSteady(
+  bench: Measurable,
+  loadOf: (options: LoadOptions) => Load,
+): Promise<Line[]> {
+  const cold = { ...bench, options: { ...bench.options, warmUpSeconds: 0 } }
+  return [
+    await measure(cold, 'steady: at first', loadOf(STEADY)),
+    await measure(bench, 'steady: later', loadOf(STEADY)),
+  ]
 }
 
 export async function calls(bench: Bench): Promise<Line[]> {

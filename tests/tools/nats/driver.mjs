@@ -16,19 +16,22 @@ import { Link } from './link.mjs'
 const NODES = [0, 1, 2]
 const STREAM = 'events'
 const BATCH_EVENTS = 100
+const PREFETCHED = 100
 const START_MS_MAX = 30_000
 /** The error for a copy whose first one is not committed yet. A sender then tries again. */
 const FIRST_COPY_IN_FLIGHT = 10158
-const { basePort } = await leasePorts()
+let basePort
 const portOf = (node) => basePort + node
+const connectTo = (node) => connect({ servers: `127.0.0.1:${portOf(node)}` })
 const routeOf = (node) => `127.0.0.1:${basePort + NODES.length + node}`
 
 export const driver = {
   name: 'nats',
   promise: 'fsynced by a majority',
   batch: { inFlight: 16, eventsPerRequest: BATCH_EVENTS },
-  modes: ['single', 'concurrent', 'batch', 'calls', 'work'],
+  modes: ['single', 'concurrent', 'batch', 'steady', 'calls', 'work', 'workers'],
   async start(directory) {
+    basePort ??= (await leasePorts()).basePort
     const servers = NODES.map((node) => startServer(directory, node))
     const stopServers = () => Promise.all(servers.map(stopServer))
     try {
@@ -50,7 +53,11 @@ function startServer(directory, node) {
     cluster: { name: 'bench', listen: routeOf(node), routes },
   }
   writeFileSync(file, JSON.stringify(settings))
-  const server = spawn(process.env.NATS_SERVER ?? 'nats-server', ['-c', file], { stdio: 'ignore' })
+  // A session of its own, as our nodes have: the scheduler may share time between sessions.
+  const server = spawn(process.env.NATS_SERVER ?? 'nats-server', ['-c', file], {
+    stdio: 'ignore',
+    detached: true,
+  })
   const kill = () => server.kill('SIGKILL')
   process.once('exit', kill)
   return server.once('exit', () => process.off('exit', kill))
@@ -61,7 +68,7 @@ async function stopServer(server) {
 }
 
 async function clusterOf(stopServers) {
-  const admin = await eventually(() => connect({ servers: `127.0.0.1:${portOf(0)}` }))
+  const admin = await eventually(() => connectTo(0))
   const { streams, consumers } = await eventually(() => jetstreamManager(admin, { timeout: 1_000 }))
   const stream = { name: STREAM, subjects: ['event.*'], num_replicas: 3, allow_batched: true }
   await eventually(() => streams.add(stream))
@@ -76,7 +83,11 @@ async function clusterOf(stopServers) {
   return {
     leader,
     connect: async ([node], timeoutMs) => publisher(await Link.open(portOf(node), timeoutMs)),
-    library: async () => library(await connect({ servers: `127.0.0.1:${portOf(await leader())}` })),
+    library: async () => ({
+      ...library(await connectTo(await leader())),
+      work: async (name, ...rest) =>
+        libraryWorker(await connectTo(await addConsumer(name)), name, ...rest),
+    }),
     group: async (name, timeoutMs) =>
       workers(await Link.open(portOf(await addConsumer(name)), timeoutMs), name),
     stored: async () => (await eventually(() => streams.info(STREAM))).state.messages,
@@ -153,6 +164,21 @@ function library(connection) {
         error.code === FIRST_COPY_IN_FLIGHT ? publish(event) : Promise.reject(error),
       )
   return { publish, close: () => connection.close() }
+}
+
+/** It prefetches as the library does by default, so a message waits only for the confirmation of its ack. */
+async function libraryWorker(connection, name, concurrency, handle) {
+  const consumer = await jetstream(connection).consumers.get(STREAM, name)
+  const messages = await consumer.consume({ max_messages: Math.max(PREFETCHED, 2 * concurrency) })
+  const shared = messages[Symbol.asyncIterator]()
+  const lanes = Array.from({ length: concurrency }, async () => {
+    for (let next = await shared.next(); !next.done; next = await shared.next()) {
+      handle(next.value.json())
+      await next.value.ackAck({ timeout: START_MS_MAX })
+    }
+  })
+  const stop = () => Promise.all([messages.stop(), ...lanes]).then(() => connection.close())
+  return { stop }
 }
 
 /** The acks and the next pull leave together. Only the last ack asks for a confirmation. */

@@ -1,0 +1,62 @@
+// `sekali chaos --scenario soak`: starts a secured cluster, runs the soak on it, and writes the report.
+
+import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { ProcessEngine } from '../chaos/process-engine.ts'
+import { CommandError, type ValuesOf } from '../cli/args.ts'
+import { listenForStop } from '../cli/signals.ts'
+import { print } from '../cli/terminal.ts'
+import { refuseBusyPorts } from '../local/ports.ts'
+import type { SoakOptions } from './context.ts'
+import { issueCredentials } from './credentials.ts'
+import { soakLines, soakPage } from './report.ts'
+import { runSoak } from './run.ts'
+
+const NODES = 3
+const INTERRUPTED = 130
+/** About a quarter of an hour. */
+const SCRUB_DAYS = '0.01'
+
+export async function soakCommand(
+  { data, html = 'soak.html', report: json }: ValuesOf<'chaos'>,
+  basePort: number,
+  options: SoakOptions,
+): Promise<number> {
+  if (process.platform !== 'linux') throw new CommandError('a soak reads /proc, so it needs Linux')
+  if (data !== undefined && existsSync(data) && readdirSync(data).length > 0)
+    throw new CommandError(`${data} is not empty. A soak erases events, so it needs a new cluster`)
+  await refuseBusyPorts(NODES, basePort)
+  for (const file of [html, json]) if (file !== undefined) refuseUnwritable(file)
+  const directory = data ?? mkdtempSync(path.join(tmpdir(), 'sekali-soak-'))
+  const engine = await ProcessEngine.open({
+    ...{ directory: path.join(directory, 'cluster'), count: NODES, basePort, links: true },
+    env: { ...issueCredentials(path.join(directory, 'credentials')), SCRUB_DAYS },
+  })
+  const stop = listenForStop(() => process.exit(INTERRUPTED))
+  let isClean = false
+  try {
+    print(`seed ${options.seed}; starting ${NODES} nodes in ${directory} …`)
+    await engine.startAll()
+    const report = await runSoak({ engine, directory, stopAsked: stop.asked, show: print }, options)
+    print(...soakLines(report))
+    writeFileSync(html, soakPage(report))
+    if (json !== undefined) writeFileSync(json, `${JSON.stringify(report)}\n`)
+    print(`written: ${path.resolve(html)}`)
+    isClean = report.findings.length === 0
+    return isClean ? 0 : 1
+  } finally {
+    await engine.close(true)
+    if (isClean && data === undefined) rmSync(directory, { recursive: true })
+    else print(`data and logs are kept in ${directory}`)
+  }
+}
+
+/** Now, and not after hours. */
+function refuseUnwritable(file: string): void {
+  try {
+    writeFileSync(file, '', { flag: 'a' })
+  } catch (error) {
+    throw new CommandError(`cannot write ${file}: ${(error as Error).message}`)
+  }
+}

@@ -1,0 +1,63 @@
+// What a soak measures over time, and which rise counts as a trend.
+
+import { spreadOf } from '../chaos/meter.ts'
+import { grouped } from '../cli/format.ts'
+
+/** In a shorter run, heaps, caches and the Raft log still grow to their bounds in the second half. */
+const SETTLED_MS = 3_600_000
+
+interface Gauge {
+  readonly title: string
+  /** A smaller rise is noise. */
+  readonly rise: number
+  /** The same for a run that is too short to settle. Without it, such a run is not judged. */
+  readonly earlyRise?: number
+}
+
+export const GAUGES = {
+  memory: { title: 'Anonymous memory in MiB', rise: 12, earlyRise: 64 },
+  heap: { title: 'JavaScript heap in MiB', rise: 6, earlyRise: 48 },
+  files: { title: 'Open files and sockets', rise: 10, earlyRise: 40 },
+  disk: { title: 'Disk in MiB', rise: 48 },
+  p99: { title: 'p99 of publishes in ms', rise: 20 },
+  backlog: { title: 'Backlog of workers and readers in events', rise: 100 },
+  packing: { title: 'Backlog of packing in blocks', rise: 20 },
+} satisfies Record<string, Gauge>
+
+export type GaugeName = keyof typeof GAUGES
+export const GAUGE_NAMES = Object.keys(GAUGES) as GaugeName[]
+
+/** A value is absent if the node did not respond. */
+export interface Sample extends Partial<Record<GaugeName, number>> {
+  readonly atMs: number
+  /** There was no fault since the last sample. */
+  readonly isCalm: boolean
+}
+
+export interface Trend {
+  readonly gauge: GaugeName
+  /** Of the three thirds of the run's second half. Empty if one has no samples. */
+  readonly medians: readonly number[]
+  readonly verdict: 'level' | 'rises' | 'not judged'
+}
+
+/** A gauge rises if each third is above the one before, and the last is above the first by more than noise. */
+export function trendsOf(samples: readonly Sample[], durationMs: number): Trend[] {
+  return GAUGE_NAMES.map((gauge) => {
+    const { rise, earlyRise }: Gauge = GAUGES[gauge]
+    const usable = samples.filter(({ isCalm }) => isCalm || gauge !== 'p99')
+    const medians = [3, 4, 5].flatMap((sixth) => {
+      const part = usable.filter(({ atMs }) => Math.floor((6 * atMs) / durationMs) === sixth)
+      return spreadOf(part.flatMap((sample) => sample[gauge] ?? []))?.median ?? []
+    })
+    if (medians.length < 3) return { gauge, medians: [], verdict: 'not judged' }
+    const noise = durationMs < SETTLED_MS ? earlyRise : rise
+    if (noise === undefined) return { gauge, medians, verdict: 'not judged' }
+    const [first, second, third] = medians as [number, number, number]
+    const rises = first < second && second < third && third - first > noise
+    return { gauge, medians, verdict: rises ? 'rises' : 'level' }
+  })
+}
+
+export const trendText = ({ gauge, medians, verdict }: Trend): string =>
+  `${GAUGES[gauge].title}: ${medians.map(grouped).join(', ') || 'too few samples'} (${verdict})`

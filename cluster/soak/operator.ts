@@ -1,0 +1,129 @@
+// Sets retention, erases events, takes backups and compares digests. At the end it restores the last backup.
+
+import { rmSync } from 'node:fs'
+import path from 'node:path'
+import type { StoredEvent } from '../../client/contract/event.ts'
+import type { Sekali } from '../../client/sekali.ts'
+import { saveInto } from '../backup/save.ts'
+import { NodeClient } from '../cli/node-client.ts'
+import { DataDir } from '../local/data-dir.ts'
+import { leasePorts } from '../local/ports.ts'
+import { ClusterProcesses } from '../local/processes.ts'
+import type { Soak } from './context.ts'
+import { type Acknowledged, markIn, markOf, Tally, topicOf } from './flows.ts'
+import { contentAt, eventsAt } from './stored.ts'
+
+const SECRETS = topicOf('secrets')
+/** The oldest is erased when there are more. By then it is packed, and has not expired. */
+const SECRETS_KEPT = 5
+const SECRETS_PER_RETENTION = 15
+const BACKUPS_PER_RETENTION = 5
+/** A folder keeps expired events, so a new one takes its place. */
+const BACKUPS_PER_FOLDER = 25
+const DIGESTS_EVERY_MS = 5_000
+const RESTORE_MS_MAX = 600_000
+
+export class Operator {
+  readonly #soak: Soak
+  readonly #sekali: Sekali
+  readonly #directory: string
+  readonly #folder: string
+  #secrets = 0
+  #erased = 0
+  #backups = 0
+
+  constructor(soak: Soak, directory: string) {
+    this.#soak = soak
+    this.#sekali = soak.client()
+    this.#directory = directory
+    this.#folder = path.resolve(directory, 'backup')
+  }
+
+  async start(): Promise<void> {
+    const soak = this.#soak
+    const age = soak.retentionMs / 1_000
+    await this.#sekali.retention.setRules([
+      { topic: '**', except: [topicOf('kept')], max_age_sec: age, max_id_age_sec: 2 * age },
+    ])
+    soak.every(soak.retentionMs / SECRETS_PER_RETENTION, 'an erasure', () => this.#erase())
+    soak.every(soak.retentionMs / BACKUPS_PER_RETENTION, 'a backup', async () => {
+      if (++this.#backups % BACKUPS_PER_FOLDER === 0) rmSync(this.#folder, { recursive: true })
+      await soak.unlessHarmed(() => this.#backUp())
+    })
+    soak.every(DIGESTS_EVERY_MS, 'digests', () => soak.unlessHarmed(() => this.#compareDigests()))
+  }
+
+  /** Call this when nothing is stored any more. Returns what all nodes and the restore have. */
+  async finish(acknowledged: Acknowledged): Promise<string> {
+    await this.#sekali.retention.setRules([])
+    await this.#compareDigests()
+    await this.#backUp()
+    const restored = new ClusterProcesses({
+      ...{ dataDir: DataDir.open(path.join(this.#directory, 'restored')), count: 1 },
+      ...{ basePort: (await leasePorts()).basePort, env: { RESTORE_FROM: this.#folder } },
+    })
+    try {
+      restored.startAll()
+      const node = new NodeClient(restored.url(await restored.waitForAll(RESTORE_MS_MAX)))
+      const content = await this.#contentOf('the restore', node, acknowledged)
+      for (const [id, member] of this.#soak.nodes) {
+        const own = await this.#contentOf(id, member, acknowledged)
+        if (own !== content) throw new Error(`${id} has ${own}, and the restore has ${content}`)
+      }
+      return content
+    } finally {
+      await restored.stopAll()
+    }
+  }
+
+  async #contentOf(name: string, node: NodeClient, acknowledged: Acknowledged): Promise<string> {
+    const kept = new Tally(['kept'])
+    const content = await contentAt(node, (event) => {
+      kept.addOnce(event)
+      this.#checkNotErased(name, event)
+    })
+    const missing = kept.lacks(acknowledged)
+    if (missing !== null) throw new Error(`${name} lacks ${missing}`)
+    return content
+  }
+
+  async #erase(): Promise<void> {
+    const soak = this.#soak
+    const idOf = (number: number) => ({ topic: SECRETS, event_id: String(number) })
+    const payload = { mark: markOf('secrets', this.#secrets) }
+    await this.#sekali.publish({ ...idOf(this.#secrets++), payload })
+    if (this.#secrets - this.#erased <= SECRETS_KEPT) return
+    await this.#sekali.retention.forget({ ids: [idOf(this.#erased)] })
+    this.#erased += 1
+    for (const [id, node] of soak.nodes) {
+      const events = await soak.unlessHarmed(() =>
+        Array.fromAsync(eventsAt(node, { topic: SECRETS })),
+      )
+      for (const event of events ?? []) this.#checkNotErased(id, event)
+    }
+    soak.count('erasures')
+  }
+
+  #checkNotErased(name: string, event: StoredEvent): void {
+    if (event.topic === SECRETS && markIn(event)[1] < this.#erased)
+      throw new Error(`${name} shows the erased event at position ${event.position}`)
+  }
+
+  async #backUp(): Promise<void> {
+    await saveInto(this.#folder, {
+      ...{ nodes: [...this.#soak.engine.urls.values()], shard: { number: 0, of: 1 } },
+      ...{ consistency: 'linearizable', checkAll: false },
+      onDamage: (damage) => this.#soak.fail(`a backup is damaged: ${damage}`),
+    })
+    this.#soak.count('backups')
+  }
+
+  async #compareDigests(): Promise<void> {
+    const nodes = [...this.#soak.nodes.values()]
+    const stats = await Promise.all(nodes.map((node) => node.stats()))
+    const index = Math.max(...stats.map(({ applied_index }) => applied_index))
+    const digests = await Promise.all(nodes.map(async (node) => (await node.digest(index)).digest))
+    if (new Set(digests).size === 1) this.#soak.count('comparisons of digests')
+    else this.#soak.fail(`the digests at index ${index} differ: ${digests.join(', ')}`)
+  }
+}
