@@ -353,8 +353,8 @@ export const COMMANDS = /** @type {const} */ ({
       kills: ['N', 'failover: how often in each cluster (10)'],
       events: ['N', 'how many, for the modes that first fill a store (see below)'],
       against: [
-        'FILE|DIR',
-        'another system by its driver (cluster/bench/driver.ts), or another checkout',
+        'FILE|DIR,…',
+        'other systems by their drivers (cluster/bench/driver.ts), or other checkouts',
       ],
       'sync-delay': ['MS', 'added to each sync of a node, in both systems (0); needs Linux and cc'],
       'link-delay': ['MS', 'added to each message between nodes, in the same way (0)'],

@@ -1,5 +1,6 @@
 // Reads the command line of `npm run bench`.
 
+import { existsSync } from 'node:fs'
 import { decimalNumber, UsageError, type ValuesOf, wholeNumber } from '../cli/args.ts'
 import { nodeEnv } from '../local/node-env.ts'
 import { basePortOf } from '../local/ports.ts'
@@ -16,6 +17,10 @@ export type BenchOptions = ReturnType<typeof benchOptions>
 
 export function benchOptions(values: ValuesOf<'bench'>) {
   const { events, against, entry } = values
+  const others = against ? (existsSync(against) ? [against] : against.split(',')) : []
+  const opponents = others.map(opponentAt)
+  if (new Set(opponents.map(({ name }) => name)).size < opponents.length)
+    throw new UsageError('--against has two systems of the same name')
   return {
     modes: modesOf(values.mode ?? MODES_DEFAULT),
     seconds: decimalNumber('--seconds', values.seconds ?? '5', { min: 0.1, max: SECONDS_MAX }),
@@ -36,8 +41,10 @@ export function benchOptions(values: ValuesOf<'bench'>) {
     env: nodeEnv(values['node-env']),
     /** The program of a node. If absent, the one of this clone. */
     entry,
-    /** Another system, which runs directly after ours each time. */
-    opponent: against && opponentAt(against),
+    /** Other systems, which run directly after ours each time. */
+    opponents,
+    /** For programs that read `--json`. */
+    opponent: opponents[0],
   }
 }
 

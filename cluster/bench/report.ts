@@ -29,15 +29,13 @@ export function reportLines(report: Report): string[] {
   return [
     ...(loads.length === 0 ? [] : [table([HEAD, ...loads]), LEGEND]),
     ...(values.length === 0 ? [] : [table([['', 'min', 'median', 'max', ''], ...values])]),
-    ...comparison(report),
+    ...report.options.opponents.flatMap(({ name }) => comparison(report, name)),
     ...verdictLines(report),
   ]
 }
 
 /** For each measurement that both systems made: the median of ours, divided by that of the other. */
-function comparison({ runs, options: { opponent } }: Report): string[] {
-  if (!opponent) return []
-  const { name } = opponent
+function comparison({ runs }: Report, name: string): string[] {
   const theirs = runs.filter(({ by }) => by === name)
   const medianOf = (by: string, label: string): number | undefined =>
     spreadOf(

@@ -61,11 +61,10 @@ export async function runBench(
   return { startedAt, machine: machine(), probed, options, runs, ok }
 }
 
-function systemsFor(mode: ModeName, { entry, opponent }: BenchOptions): Opponent[] {
-  const ours = { name: OUR_NAME, entry }
-  if (!opponent) return [ours]
-  const { driver } = opponent
-  return driver && !(driver.modes ?? DRIVER_MODES).includes(mode) ? [ours] : [ours, opponent]
+function systemsFor(mode: ModeName, { entry, opponents }: BenchOptions): Opponent[] {
+  const takesPart = ({ driver }: Opponent) =>
+    !driver || (driver.modes ?? DRIVER_MODES).includes(mode)
+  return [{ name: OUR_NAME, entry }, ...opponents.filter(takesPart)]
 }
 
 /** Starts a new cluster, runs the mode, checks what is stored, and stops the cluster. */
