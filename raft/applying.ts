@@ -5,11 +5,12 @@ import { entryBytes } from './core/log.ts'
 import type { ApplyTask, Entry } from './core/types.ts'
 import { StateDamagedError, type StateMachine } from './ports.ts'
 
-/** Up to this size, an apply waits for others until the next tick, and so does a write. */
+/** Up to this size, an apply waits until the next tick, and a write for `storeTicks`. */
 const SMALL_BYTES_MAX = 256 * 1024
 
 interface ApplyingOptions {
   readonly stateMachine: Pick<StateMachine<unknown>, 'stored'>
+  readonly storeTicks?: number
   readonly isStopped: () => boolean
   readonly clientsWait: () => boolean
   /** Lets the core begin the next apply. */
@@ -21,6 +22,7 @@ export class Applying {
   #chain: Promise<void> = Promise.resolve()
   #unreported: ApplyTask | null = null
   #unstoredBytes = 0
+  #unstoredTicks = 0
 
   constructor(options: ApplyingOptions) {
     this.#options = options
@@ -47,10 +49,12 @@ export class Applying {
     await this.#options.stateMachine.stored()
   }
 
-  /** Call this at each tick. */
-  async store(): Promise<void> {
+  async tick(ticks: number): Promise<void> {
     if (this.#unstoredBytes === 0) return
+    this.#unstoredTicks += ticks
+    if (this.#unstoredTicks < (this.#options.storeTicks ?? 1)) return
     this.#unstoredBytes = 0
+    this.#unstoredTicks = 0
     await this.inOrder(() => this.#options.stateMachine.stored())
   }
 

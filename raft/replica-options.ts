@@ -15,6 +15,8 @@ export interface ReplicaOptions<Result> {
   /** Delays entries that were read from the disk for a learner. No commit waits for them. */
   readonly beforeOldEntries?: (task: ReadTask) => Promise<void>
   readonly diskHangTicks: number
+  /** How long applied entries may wait for their write, unless a read needs them. By default 1. */
+  readonly storeTicks?: number
   readonly clientsWait: () => boolean
   /** Calls `work` once, a little later, like setImmediate(). */
   readonly schedule: (work: () => void) => void

@@ -155,7 +155,7 @@ export class Replica<Result> {
         this.#fatal(new DiskHangError('a write to the log has not returned; the disk hangs'))
       this.#rebuild.tick()
     }
-    this.#mendIfRejected(this.#applying.store())
+    this.#mendIfRejected(this.#applying.tick(ticks))
     this.#maybeCheckpoint()
     this.#applying.goOn()
     this.wake()

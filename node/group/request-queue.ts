@@ -58,6 +58,11 @@ export interface RequestQueueOptions {
   readonly proposer: Proposer
   readonly waiters: Waiters
   readonly entryBytesTarget: number
+  /**
+   * So many entries of any size may be in flight, by default one. The next one goes when it has as many
+   * requests as those before it. So the disks sync one while the node responds to another.
+   */
+  readonly smallEntriesMax?: number
   /** An entry that exceeds a frame reaches no follower, and so no later entry is committed. */
   readonly frameBytesMax: number
   readonly clock: Pick<QuorumClock, 'isKnown' | 'nowMs'>
@@ -114,6 +119,8 @@ export class RequestQueue {
     if (inFlight === 0) return true
     if (this.#bytesInFlight >= BYTES_IN_FLIGHT_MAX) return false
     if (this.#nowMs - this.#proposedMs >= SLOW.entryMs) return inFlight < SLOW.entriesInFlightMax
+    const isEvenShare = this.#queue.length * inFlight >= this.#requestsInFlight
+    if (isEvenShare && inFlight < (this.#options.smallEntriesMax ?? 1)) return true
     return inFlight < ENTRIES_IN_FLIGHT_MAX && this.#queuedBytes >= ENTRY_BYTES_WORTH_SENDING
   }
 

@@ -1,6 +1,7 @@
 // For how many ticks a node may sleep (ticker.ts).
 //
-//   busy   one tick: it has requests, has just committed an entry as the leader, or knows no leader
+//   busy   one tick: it has requests, or knows no leader. A leader is busy only if it had requests
+//          at its last tick, too: most of a few requests a second end between two calm ticks.
 //   calm   one heartbeat interval, but ten ticks at most
 //   idle   after a second without entries. A leader sleeps for two intervals, if they are short.
 //          A follower lets the heartbeats wake it, and is calm when one is late.
@@ -20,7 +21,7 @@ export class SleepPlan {
   readonly #idleTicks: number
   #seen = { commit: 0, last: 0, term: 0, sinceMs: 0 }
   #isIdle = false
-  #hasJustCommitted = false
+  #hadRequests = false
   /** Whether a message has arrived before the last ticks, and after them. */
   #heard = { before: false, after: false }
 
@@ -33,9 +34,9 @@ export class SleepPlan {
     this.#idleTicks = 2 * heartbeatTicks <= ticksMax ? 2 * heartbeatTicks : this.calmTicks
   }
 
-  ticked(view: View, nowMs: number): void {
+  ticked(view: View, nowMs: number, hasRequests: boolean): void {
     const { commit, last, term } = view
-    this.#hasJustCommitted = commit !== this.#seen.commit
+    this.#hadRequests = hasRequests
     if (this.#hasMoved(view)) this.#seen = { commit, last: last.index, term, sinceMs: nowMs }
     this.#isIdle = nowMs - this.#seen.sinceMs >= IDLE_AFTER_MS && commit === last.index
     this.#heard = { before: this.#heard.after, after: false }
@@ -46,15 +47,14 @@ export class SleepPlan {
   }
 
   ticks(view: View, hasRequests: boolean): number {
-    const { role, leader, commit, transferringTo } = view
-    if (hasRequests || leader === null) return 1
+    const { role, leader, transferringTo } = view
+    if (leader === null) return 1
+    if (hasRequests) return role === 'leader' && !this.#hadRequests ? this.calmTicks : 1
     const isIdle = this.#isIdle && !this.#hasMoved(view) && transferringTo === null
     if (role !== 'leader') {
       const sleepsLong = isIdle && this.#heard.before && this.#idleTicks > this.calmTicks
       return sleepsLong ? this.#idleTicks + this.calmTicks : this.calmTicks
     }
-    // A leader that has committed something tells it to its followers within two ticks.
-    if (commit !== this.#seen.commit || this.#hasJustCommitted) return 1
     return isIdle ? this.#idleTicks : this.calmTicks
   }
 

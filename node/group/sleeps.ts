@@ -26,7 +26,7 @@ export class Sleeps {
       sleepTicks: () => this.#plan.ticks(replica.glance(), backend.pending > 0),
       tick,
       ticked: (lateMs, nowMs) => {
-        this.#plan.ticked(replica.glance(), nowMs)
+        this.#plan.ticked(replica.glance(), nowMs, backend.pending > 0)
         ticked(lateMs, nowMs)
       },
     })

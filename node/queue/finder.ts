@@ -20,6 +20,7 @@ export class Finder {
   #searchedTo = 0
   #isReading = false
   #mayHaveMore = true
+  #isInBacklog = false
 
   constructor({ topic, order }: GroupRecord, readPage: ReadPage, onFound: OnFound) {
     const render: RenderEvent = (walk, position) => {
@@ -36,6 +37,11 @@ export class Finder {
 
   get mayFind(): boolean {
     return this.#mayHaveMore && this.#found.length < FOUND_IN_MEMORY_MAX
+  }
+
+  /** In a backlog, the next page is read while workers wait for a commit, and not when they have run dry. */
+  shouldReadAhead(frontier: number): boolean {
+    return this.#isInBacklog && !this.#isReading && this.countAfter(frontier) < PAGE_MATCHES_MAX
   }
 
   noteNewEvents(): void {
@@ -71,6 +77,7 @@ export class Finder {
     this.#forgetUpTo(frontier)
     this.#isReading = true
     this.#mayHaveMore = false
+    this.#isInBacklog = false
     try {
       const query = {
         ...this.#query,
@@ -82,6 +89,7 @@ export class Finder {
       this.#found.push(...(JSON.parse(`[${events.join()}]`) as Match[]))
       this.#searchedTo = reached
       this.#mayHaveMore ||= next !== null
+      this.#isInBacklog = next !== null
     } catch (error) {
       this.#mayHaveMore = true
       throw error

@@ -70,6 +70,8 @@ export class WaitingWorkers {
     const ops = this.#opsFor(wanted)
     const asked = ops.length === 0 ? 0 : wanted.max
     this.#messagesInFlight += asked
+    const group = this.#options.group()
+    if (group && this.#options.finder.shouldReadAhead(group.frontier)) this.#read(group)
     let taken = NOTHING_TAKEN
     try {
       const answers = await send(ops)
@@ -152,13 +154,7 @@ export class WaitingWorkers {
       !isFull(group) &&
       this.#supplyOf(group, { skipsSuspects: true }) < wanted
     ) {
-      finder.read(group.frontier).then(
-        () => this.#found(group),
-        (error) => {
-          if (error instanceof SekaliError) this.close(error)
-          else this.#options.onFault(error)
-        },
-      )
+      this.#read(group)
       return
     }
     if (this.#messagesInFlight > 0) return
@@ -167,6 +163,16 @@ export class WaitingWorkers {
       if (isFull(group)) worker.fail(full(group))
       else worker.end(NOTHING_TAKEN)
     }
+  }
+
+  #read(group: Group): void {
+    this.#options.finder.read(group.frontier).then(
+      () => this.#found(group),
+      (error) => {
+        if (error instanceof SekaliError) this.close(error)
+        else this.#options.onFault(error)
+      },
+    )
   }
 
   #found(group: Group): void {

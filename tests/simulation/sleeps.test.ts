@@ -42,13 +42,13 @@ test.each([
 })
 
 test('the followers of an idle leader learn of a commit without waiting for a heartbeat', async () => {
-  const raft = { ...CALM_PLAN.settings.raft, heartbeatTicks: 20, electionTicks: 200 }
+  const raft = { ...CALM_PLAN.settings.raft, heartbeatTicks: 40, electionTicks: 400 }
   const cluster = await simulated({ plan: { ...plan, settings: { ...CALM_PLAN.settings, raft } } })
 
   for (let round = 1; round <= 20; round++) {
     await cluster.run(300 + 7 * round)
     await cluster.publish(cluster.leader(), 'orders', `o-${round}`)
-    await cluster.run(50)
+    await cluster.run(160) // The news is held back, and the leader sleeps.
 
     const positions = cluster.ids.map((id) => cluster.node(id).stats()!.lastPosition)
     expect(positions).toEqual([round, round, round])

@@ -29,12 +29,24 @@ test('a leader sleeps longer after a second without entries', () => {
     return plan.ticks(view, false)
   })
 
-  expect(ticks).toEqual([1, 5, 5, 10])
+  expect(ticks).toEqual([5, 5, 5, 10])
+})
+
+test('a leader wakes for each tick only while requests outlast its ticks', () => {
+  const [plan, view] = [new SleepPlan(USUAL), viewOf('leader')]
+
+  const ticks = [true, true, false].map((hadRequests, at) => {
+    plan.ticked(view, at, hadRequests)
+    return [plan.ticks(view, true), plan.ticks(view, false)].join()
+  })
+
+  expect(ticks).toEqual(['1,5', '1,5', '5,5'])
 })
 
 test.each([
-  ['a request', 'leader', {}, true, 1],
-  ['a commit', 'leader', { commit: 8, last: { index: 8, term: 1 } }, false, 1],
+  ['a request', 'leader', {}, true, 5],
+  ['a request', 'follower', {}, true, 1],
+  ['a commit', 'leader', { commit: 8, last: { index: 8, term: 1 } }, false, 5],
   ['an entry', 'leader', { last: { index: 8, term: 1 } }, false, 5],
   ['a handover', 'leader', { transferringTo: 'n2' }, false, 5],
   ['an entry', 'follower', { last: { index: 8, term: 1 } }, false, 5],

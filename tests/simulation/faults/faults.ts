@@ -89,6 +89,8 @@ export const SCENARIOS = {
   cache: ROOM_FAULTS,
   locks: ROOM_FAULTS,
   queue: [...ROOM_FAULTS, 'power-cut all', 'lose the directory', 'lose the store'],
+  overlapping: ROOM_FAULTS,
+  'late-writes': FORGETTING_FAULTS,
   forgetting: FORGETTING_FAULTS,
   'lasting-rules': ['hand over', 'break a connection'],
   'forgetting-on-full-disks': FULL_DISK_FAULTS,

@@ -371,6 +371,7 @@ export class SimNode implements Observed {
       transport,
       raft: {
         ...settings.raft,
+        ...(sleeps && { heldBackTicks: 5 }),
         life: identity.uint32(),
         seed: identity.uint32(),
         spareStore: identity.hex(32),
@@ -401,6 +402,8 @@ export class SimNode implements Observed {
       pause: () =>
         new Promise<void>((resolve) => life.after(disk.below(IMAGE_PAUSE_US), 'image', resolve)),
       fsync: true,
+      // The timing of a real node. Other runs do each thing at once, which gives other orders.
+      ...(sleeps && { storeTicks: 20, smallEntriesMax: 2 }),
       entryBytesTarget: settings.entryBytesTarget,
       frameBytesMax: Number.POSITIVE_INFINITY,
       readyGraceMs: 5_000,

@@ -66,7 +66,7 @@ export const DECIDING: readonly Plant[] = [
   {
     also: {
       file: 'raft/replica.ts',
-      find: 'this.#mendIfRejected(this.#applying.store())',
+      find: 'this.#mendIfRejected(this.#applying.tick(ticks))',
       put: '',
     },
     ...node(
