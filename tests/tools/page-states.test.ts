@@ -115,7 +115,9 @@ describe('every state, light and dark, narrow and wide', () => {
     '%s, %s, %d px: no fault that axe knows of, nothing too wide',
     async (...one) => {
       const [, , width, state, look] = one
-      const { page, complaints } = await show(state, { ...look, bypassCSP: true })
+      // axe misjudges the colours of an element that a refresh has replaced meanwhile.
+      const stopRefresh = (page: Page) => page.addInitScript('window.setInterval = () => {}')
+      const { page, complaints } = await show(state, { ...look, bypassCSP: true }, stopRefresh)
       await page.locator('#figures summary').click()
 
       await page.evaluate(axe.source)

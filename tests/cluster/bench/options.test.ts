@@ -9,6 +9,8 @@ import { parseCommand, UsageError } from '../../../cluster/cli/args.ts'
 import { COMMANDS } from '../../../cluster/commands.mjs'
 
 const FORMAT = path.join(import.meta.dirname, '../../../cluster/cli/format.ts')
+const STUB = path.join(import.meta.dirname, 'stub-driver.mjs')
+const NATS = path.join(import.meta.dirname, '../../tools/nats/driver.mjs')
 const README = path.join(import.meta.dirname, '../../../README.md')
 
 const optionsOf = (...parameters: string[]) =>
@@ -19,7 +21,7 @@ describe('npm run bench', () => {
     expect(optionsOf()).toEqual({
       modes: ['single', 'concurrent', 'batch', 'sdk', 'read'],
       ...{ seconds: 5, warmUpSeconds: 5, repeats: 3, basePort: 8_201, env: {} },
-      ...{ signal: 'SIGKILL', kills: 10 },
+      ...{ signal: 'SIGKILL', kills: 10, delays: { syncMs: 0, linkMs: 0 }, opponents: [] },
     })
   })
 
@@ -46,7 +48,16 @@ describe('npm run bench', () => {
     expect(optionsOf('--against', directory).opponent).toMatchObject({ name: 'other-sekali' })
   })
 
+  test('loads several drivers, also that of NATS', () => {
+    const { opponents } = optionsOf('--against', `${STUB},${NATS}`)
+
+    expect(opponents.map(({ name }) => name)).toEqual(['stub', 'nats'])
+  })
+
   test.each([
+    [['--against', `${STUB},${STUB}`], /two systems of the same name/],
+    [['--sync-delay', '2ms'], /--sync-delay/],
+    [['--link-delay', '101'], /--link-delay/],
     [['--mode', 'fast'], /"fast" is none of single, concurrent/],
     [['--mode', 'single,single'], /names single twice/],
     [['--seconds', '0'], /--seconds/],

@@ -416,3 +416,15 @@ test.each(['json', 'protobuf'] as const)(
     expect(old.body.results).toEqual([{ topic, event_id, outcome: 'duplicate', position: 1 }])
   },
 )
+
+test('each line of a long body stays whole, also where a piece of its decoding ends', async () => {
+  const { post, events } = await start()
+  const lines = Array.from(
+    { length: 40 },
+    (_, at) => `${at ? '\ufeff' : ''}${'€'.repeat(480 + at)}`,
+  )
+
+  await post('/v1/lines', 'text/plain', `\ufeff${lines.join('\r\n')}`)
+
+  expect((await events()).map(({ payload }) => payload.body)).toEqual(lines)
+})

@@ -23,14 +23,17 @@ class Bench {
   readonly requests: Request[] = []
   readonly workers: WaitingWorkers
   events = 0
+  readTo = 0
   #takes = 0
 
   constructor() {
-    const readPage: ReadPage = async ({ after = 0 }) => {
-      const events = Array.from({ length: this.events - after }, (_, place) =>
+    const readPage: ReadPage = async ({ after = 0, limit }) => {
+      const reached = Math.max(after, Math.min(this.events, after + limit))
+      this.readTo = reached
+      const events = Array.from({ length: reached - after }, (_, place) =>
         Buffer.from(`[${after + place + 1}]`),
       )
-      return { events, next: null, reached: Math.max(after, this.events) }
+      return { events, next: reached < this.events ? reached : null, reached }
     }
     this.workers = new WaitingWorkers({
       number: this.queue.number,
@@ -82,6 +85,19 @@ test('messages that a refused request told of are told again, though others are 
 
   const positions = (await Promise.all(others)).map(({ messages }) => messages[0]![0])
   expect(positions.sort()).toEqual([1, 2])
+})
+
+test('a backlog is read one page ahead of the workers', async () => {
+  const bench = new Bench()
+  bench.events = 10_000
+
+  for (let takes = 0; takes < 5; takes += 1) {
+    void bench.consume(1_000)
+    await turn()
+    await bench.decide()
+  }
+
+  expect(bench.readTo).toBe(4_000)
 })
 
 test('before a worker goes away without a message, the node looks for events that a snapshot brought', async () => {

@@ -1,0 +1,48 @@
+// The parts of a soak that judge: tallies, trends, and the plan of its faults.
+
+import { expect, test } from 'vitest'
+import { faultsOf, schedule } from '../../../cluster/chaos/scenarios.ts'
+import { markOf, Tally } from '../../../cluster/soak/flows.ts'
+import { trendsOf } from '../../../cluster/soak/gauges.ts'
+
+const HOUR_MS = 3_600_000
+const eventOf = (number) => ({ position: 9, payload: { body: markOf('results', number) } })
+
+test('a tally takes events in any order, and names the first that is missing or doubled', () => {
+  const tally = new Tally(['results'])
+  for (const number of [1, 0, 4]) tally.addOnce(eventOf(number))
+
+  expect(tally.lacks({ results: 2 })).toBeNull()
+  expect(tally.lacks({ results: 3 })).toBe('event 2 of results')
+  expect(tally.backlog({ results: 6 })).toBe(3)
+  for (const number of [0, 4]) expect(() => tally.addOnce(eventOf(number))).toThrow('came again')
+  expect(() => tally.addOnce({ payload: { other: 1 } })).toThrow('nobody has sent')
+})
+
+function verdictOf(gauge, valueAt, { hours = 2, isCalm = true } = {}) {
+  const samples = Array.from({ length: 720 }, (_, place) => {
+    const hour = (place * hours) / 720
+    return { atMs: hour * HOUR_MS, isCalm, [gauge]: valueAt(hour) }
+  })
+  return trendsOf(samples, hours * HOUR_MS).find((trend) => trend.gauge === gauge).verdict
+}
+
+test.each([
+  ['a leak', 'memory', (hour) => 150 + 20 * hour, {}, 'rises'],
+  ['a leak under a sawtooth', 'memory', (hour) => 25 * hour + ((600 * hour) % 50), {}, 'rises'],
+  ['a socket each three minutes', 'files', (hour) => 20 * hour, {}, 'rises'],
+  ['a warm-up', 'memory', (hour) => 200 * Math.min(hour, 1), {}, 'level'],
+  ['a sawtooth', 'disk', (hour) => (600 * hour) % 100, {}, 'level'],
+  ['the growth of a short run', 'disk', (hour) => 900 * hour, { hours: 0.5 }, 'not judged'],
+  ['latency during faults', 'p99', (hour) => 900 * hour, { isCalm: false }, 'not judged'],
+])('%s', (_, gauge, valueAt, options, verdict) => {
+  expect(verdictOf(gauge, valueAt, options)).toBe(verdict)
+})
+
+test('each fault comes in turn, and none ends the process of the first node', () => {
+  const faults = [...schedule('soak', 1, 3).take(600)].flatMap((step) => step.faults)
+
+  expect(faults.slice(0, 6).map(({ type }) => type)).toEqual(faultsOf('soak'))
+  const ending = faults.filter(({ type }) => ['kill', 'lost-disk', 'replace'].includes(type))
+  expect(new Set(ending.map(({ target }) => target))).toEqual(new Set([1, 2]))
+})
