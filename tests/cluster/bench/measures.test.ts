@@ -99,7 +99,7 @@ describe('the report', () => {
     options: {
       ...{ modes: ['single'], seconds: 5, warmUpSeconds: 2, repeats: 3, basePort: 1, env: {} },
       ...{ signal: 'SIGKILL', kills: 10, events: undefined, entry: undefined },
-      opponent: { name: 'etcd' },
+      opponents: [{ name: 'etcd' }],
     },
     runs,
     ok: runs.every(({ faults }) => faults.length === 0),
