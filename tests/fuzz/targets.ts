@@ -143,7 +143,7 @@ function search(event: Buffer, query: string): void {
     if (filter.anyMayMatch()) filter.matches(cursor, 1)
   }
 }
-const builders = [new SummaryBuilder(), new TextIndexBuilder()]
+const builders = [new SummaryBuilder(), new TextIndexBuilder(1_024)]
 
 /** From, to and term. */
 const ENVELOPE = '\xa2n1,\xa2n2,\x03'

@@ -18,7 +18,7 @@ const RUN_BLOCKS_MAX = 16_384
 
 export interface IndexKind<Head> {
   readonly keys: BlockKeys
-  readonly newBuilder: () => BlockBuilder
+  readonly newBuilder: (blocks: Blocks) => BlockBuilder
   /** The part that stays in memory. Null for a value of another version. */
   readonly headOf: (value: Uint8Array) => Head | null
 }
@@ -83,7 +83,7 @@ export class BlockIndex<Head> {
     this.#summarizer ??= new RunSummarizer(
       new EventGroups(this.#store),
       this.#blocks,
-      this.#kind.newBuilder(),
+      this.#kind.newBuilder(this.#blocks),
       this.#nextTurn,
     )
     const { built, next } = await this.#summarizer.summarize(run)

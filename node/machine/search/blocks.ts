@@ -6,22 +6,22 @@ import { readUint48, writeUint48 } from '../../util/numbers.ts'
 const BLOCK_POSITIONS = 1_024
 
 export class Blocks {
-  readonly #size: number
+  readonly size: number
 
   constructor(size: number = BLOCK_POSITIONS) {
-    this.#size = size
+    this.size = size
   }
 
   of(position: number): number {
-    return Math.floor((position - 1) / this.#size)
+    return Math.floor((position - 1) / this.size)
   }
 
   firstIn(block: number): number {
-    return block * this.#size + 1
+    return block * this.size + 1
   }
 
   lastIn(block: number): number {
-    return (block + 1) * this.#size
+    return (block + 1) * this.size
   }
 }
 

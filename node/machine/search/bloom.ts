@@ -21,8 +21,19 @@ export class BloomBuilder {
 
   clear(): void {
     this.#count = 0
+    this.mark()
+  }
+
+  /** How many tokens it has, for between(). From here on, it takes each token once more. */
+  mark(): number {
     // No slot may begin with a token that belongs to it.
     this.#recent.fill(0)[slotOf(0)] = 1
+    return this.#count
+  }
+
+  /** The tokens that were added between two marks. */
+  between(from: number, to = this.#count): Int32Array {
+    return this.#tokens.subarray(from, to)
   }
 
   add(token: number): void {
@@ -35,7 +46,7 @@ export class BloomBuilder {
 
   /** Each token once. */
   distinct(): Int32Array {
-    const sorted = this.#tokens.subarray(0, this.#count).sort()
+    const sorted = this.between(0).toSorted()
     return sorted.filter((token, place) => token !== sorted[place - 1])
   }
 
@@ -43,25 +54,35 @@ export class BloomBuilder {
   build(bytesPerToken: number, bytesMax: number): Uint8Array {
     if (this.isOverfull) return new Uint8Array(0)
     const bytes = Math.min(this.#count * bytesPerToken + 1, Math.ceil(bytesMax))
-    return bloomOf(this.#tokens.subarray(0, this.#count), bytes)
+    return bloomOf(this.between(0), bytes)
   }
 }
 
 export function bloomOf(tokens: Int32Array, bytes: number): Uint8Array {
   const filter = new Uint8Array(bytes)
-  for (const token of tokens) {
-    for (let round = 0; round < HASHES; round++) {
-      const bit = bitOf(token, round, bytes)
-      filter[bit >>> 3]! |= 1 << (bit & 7)
-    }
-  }
+  addTo(filter, tokens)
   return filter
 }
 
+export function addTo(filter: Uint8Array, tokens: Int32Array, hashes = HASHES): void {
+  for (const token of tokens) {
+    for (let round = 0; round < hashes; round++) {
+      const bit = bitOf(token, round, filter.length)
+      filter[bit >>> 3]! |= 1 << (bit & 7)
+    }
+  }
+}
+
 /** The filter is the part of these bytes between `from` and `to`. */
-export function mayHave(bytes: Uint8Array, token: number, from = 0, to = bytes.length): boolean {
+export function mayHave(
+  bytes: Uint8Array,
+  token: number,
+  from = 0,
+  to = bytes.length,
+  hashes = HASHES,
+): boolean {
   if (from === to) return true
-  for (let round = 0; round < HASHES; round++) {
+  for (let round = 0; round < hashes; round++) {
     const bit = bitOf(token, round, to - from)
     if ((bytes[from + (bit >>> 3)]! & (1 << (bit & 7))) === 0) return false
   }

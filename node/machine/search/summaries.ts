@@ -24,7 +24,7 @@ export const SUMMARY: IndexKind<SummaryHead> = {
 }
 export const TEXT_INDEX: IndexKind<number> = {
   keys: TEXT_INDEX_KEYS,
-  newBuilder: () => new TextIndexBuilder(),
+  newBuilder: (blocks) => new TextIndexBuilder(blocks.size),
   headOf: textIndexBytesOf,
 }
 
@@ -120,7 +120,7 @@ export class Summaries {
       const head = this.fields.headOf(one)
       return head === undefined || mayMatch(probe, head, fields.get(one), texts.get(one))
     })
-    const spans = this.#spansOf(remaining, probe, span)
+    const spans = this.#spansOf(remaining, texts, probe, span)
     const reached = descending
       ? Math.max(from, this.blocks.firstIn(block))
       : Math.min(to, this.blocks.lastIn(block))
@@ -128,11 +128,16 @@ export class Summaries {
   }
 
   /** Joins neighbours. */
-  #spansOf(blocks: readonly number[], { need }: Probe, { from, to, descending }: Span): Span[] {
+  #spansOf(
+    blocks: readonly number[],
+    texts: ReadonlyMap<number, Uint8Array | undefined>,
+    { need }: Probe,
+    { from, to, descending }: Span,
+  ): Span[] {
     const positionAt = (edge: 'from' | 'end', block: number): number => {
       const head = this.fields.headOf(block)
-      const place = (head ? placesOf(need, head) : { from: 0, end: Infinity })[edge]
-      return Math.min(this.blocks.firstIn(block) + place, this.blocks.firstIn(block + 1))
+      const places = head ? placesOf(need, head, texts.get(block)) : { from: 0, end: Infinity }
+      return Math.min(this.blocks.firstIn(block) + places[edge], this.blocks.firstIn(block + 1))
     }
     const spans: Span[] = []
     for (let first = 0, last = 0; first < blocks.length; first = ++last) {

@@ -12,7 +12,8 @@ import { instantOf } from '../../util/timestamp.ts'
 import type { EventCursor } from '../events/command.ts'
 import { BloomBuilder, mayHave } from './bloom.ts'
 import { levelAndHostAt } from './record-bytes.ts'
-import { mayContain, type TextTokens } from './text-index.ts'
+import { mayContain, placesOfText, type TextTokens } from './text-index.ts'
+import type { Places } from './text-quarters.ts'
 import { addFieldTokens, addTopicTokens, hostToken, sourceToken } from './tokens.ts'
 
 const VERSION = 3
@@ -152,15 +153,16 @@ function mayMeet(need: Need, head: Uint8Array, summary?: Uint8Array, texts?: Uin
   return !decisive
 }
 
-/** The places in a block between which its matches are. A level has no needle, so it costs most to test. */
-export function placesOf(need: Need, head: SummaryHead): { from: number; end: number } {
+/** The places in a block between which its matches are. */
+export function placesOf(need: Need, head: SummaryHead, textIndex?: Uint8Array): Places {
+  if (need !== null && 'text' in need && textIndex) return placesOfText(textIndex, need.text)
   if (need !== null && 'rank' in need) {
     const at = LEVELS_AT + need.rank * LEVEL_BYTES
     const end = readUint16(head.bytes, at + 2)
     return { from: end === 0 ? Infinity : readUint16(head.bytes, at), end }
   }
   if (need === null || !('all' in need || 'any' in need)) return { from: 0, end: Infinity }
-  const inner = ('all' in need ? need.all : need.any).map((one) => placesOf(one, head))
+  const inner = ('all' in need ? need.all : need.any).map((one) => placesOf(one, head, textIndex))
   const [froms, ends] = [inner.map(({ from }) => from), inner.map(({ end }) => end)]
   return 'all' in need
     ? { from: Math.max(...froms), end: Math.min(...ends) }

@@ -1,12 +1,13 @@
 // Which texts the payloads of a block may contain, as two Bloom filters over their keys and values,
 // without escapes and in lower case:
 //
-//   version u8 · major version of Unicode u8 · size of trigrams u32 · bitmap · trigrams · minimizers
+//   version u8 · major version of Unicode u8 · end of trigrams u32 · end of minimizers u32 · bitmap · trigrams · minimizers · quarters
 //
 // Trigrams serve words, but a block of hexadecimal ids has all of theirs. So each window of 12 bytes
 // within an id adds its minimizer: the least hash of its five 8-grams. Neighbours mostly share one.
 //
 // The trigrams of numbers are the commonest, and have one bit each in the bitmap instead of a byte in the filter.
+// The quarters (text-quarters.ts) tell where in the block the tokens of both filters are.
 //
 // Invariant: a token depends only on the bytes of its window, so a text has all tokens of its substrings.
 
@@ -14,14 +15,16 @@ import { readUint32, writeUint32 } from '../../util/numbers.ts'
 import type { EventCursor } from '../events/command.ts'
 import { BloomBuilder, bloomOf, mayHave } from './bloom.ts'
 import { BACKSLASH, QUOTE } from './json-bytes.ts'
+import { type Places, placesIn, QuartersBuilder } from './text-quarters.ts'
 import { Texts } from './texts.ts'
 import type { TokenSink } from './tokens.ts'
 
-const VERSION = 1
+const VERSION = 2
 /** A newer Node.js may give a letter a lower case, and then builds the index again. */
 const UNICODE = Number.parseInt(process.versions.unicode ?? '0', 10)
-const SIZE_AT = 2
-const BITMAP_AT = 6
+const TRIGRAMS_END_AT = 2
+const MINIMIZERS_END_AT = 6
+const BITMAP_AT = 10
 const NUMERALS = Buffer.from('0123456789abcdef.:- ')
 const TRIGRAMS_AT = BITMAP_AT + NUMERALS.length ** 3 / 8
 
@@ -58,18 +61,26 @@ export class TextIndexBuilder {
     trigrams: new BloomBuilder(FILTER.tokensMax),
     minimizers: new BloomBuilder(FILTER.tokensMax),
   }
+  readonly #quarters: QuartersBuilder
   #texts = new Texts(FOLDED)
   #bytes = 0
 
+  constructor(blockPositions: number) {
+    this.#quarters = new QuartersBuilder(blockPositions, Object.values(this.#filters))
+  }
+
   begin(): void {
     for (const filter of Object.values(this.#filters)) filter.clear()
+    this.#quarters.begin()
     // Its buffer has grown to the largest payload.
     this.#texts = new Texts(FOLDED)
     this.#bytes = 0
   }
 
-  add({ isStripped, bytes, start, payloadAt, end }: EventCursor): void {
+  add(event: EventCursor, place: number): void {
+    const { isStripped, bytes, start, payloadAt, end } = event
     if (isStripped) return
+    this.#quarters.add(event, place)
     this.#bytes += end - start
     // Most payloads are ASCII without escapes, and are read as they are stored.
     if (addTokens(bytes, payloadAt, end, IN_JSON, this.#filters)) return
@@ -92,9 +103,15 @@ export class TextIndexBuilder {
       return bit === null
     })
     const ofWords = filterOf(trigrams, words)
+    const ofIds = filterOf(minimizers, minimizers.distinct())
     head.set([VERSION, UNICODE])
-    writeUint32(head, SIZE_AT, ofWords.length)
-    return Buffer.concat([head, ofWords, filterOf(minimizers, minimizers.distinct())])
+    writeUint32(head, TRIGRAMS_END_AT, TRIGRAMS_AT + ofWords.length)
+    writeUint32(head, MINIMIZERS_END_AT, TRIGRAMS_AT + ofWords.length + ofIds.length)
+    const quarters = this.#quarters.finish(ofWords.length + ofIds.length, ([ofTrigrams, ids]) => [
+      ...(ofWords.length > 0 ? [ofTrigrams!.filter(isOfWord)] : []),
+      ...(ofIds.length > 0 ? [ids!] : []),
+    ])
+    return Buffer.concat([head, ofWords, ofIds, quarters])
   }
 }
 
@@ -114,8 +131,9 @@ export function textTokensOf(text: string): TextTokens | null {
 }
 
 export function mayContain(index: Uint8Array, { trigrams, minimizers }: TextTokens): boolean {
-  const border = TRIGRAMS_AT + readUint32(index, SIZE_AT)
-  for (const token of minimizers) if (!mayHave(index, token, border)) return false
+  const border = readUint32(index, TRIGRAMS_END_AT)
+  const end = readUint32(index, MINIMIZERS_END_AT)
+  for (const token of minimizers) if (!mayHave(index, token, border, end)) return false
   if (border === TRIGRAMS_AT) return true
   return trigrams.every((trigram) => {
     const bit = bitOf(trigram)
@@ -123,6 +141,18 @@ export function mayContain(index: Uint8Array, { trigrams, minimizers }: TextToke
     return (index[bit >>> 3]! & (1 << (bit & 7))) !== 0
   })
 }
+
+/** Where in its block a text may be. */
+export function placesOfText(index: Uint8Array, { trigrams, minimizers }: TextTokens): Places {
+  const border = readUint32(index, TRIGRAMS_END_AT)
+  const end = readUint32(index, MINIMIZERS_END_AT)
+  return placesIn(index.subarray(end), [
+    ...(border > TRIGRAMS_AT ? trigrams.filter(isOfWord) : []),
+    ...(end > border ? minimizers : []),
+  ])
+}
+
+const isOfWord = (trigram: number): boolean => bitOf(trigram) === null
 
 /** Its bit in the index. Null if it belongs in the filter. */
 function bitOf(trigram: number): number | null {

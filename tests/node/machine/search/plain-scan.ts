@@ -76,7 +76,10 @@ export function plainMatch(
   )
 }
 
-const KINDS = [SUMMARY, TEXT_INDEX].map(({ keys, newBuilder }) => ({ keys, builder: newBuilder() }))
+/** By the size of a block. Builders take long to allocate. */
+const kinds = new Map()
+const newKinds = (blocks) =>
+  [SUMMARY, TEXT_INDEX].map(({ keys, newBuilder }) => ({ keys, builder: newBuilder(blocks) }))
 
 /** The blocks whose stored summary or text index is not that of the events which they hold now. */
 export async function wrongSummaries(
@@ -85,7 +88,8 @@ export async function wrongSummaries(
 ): Promise<number[]> {
   const blocks = new Blocks(blockPositions)
   const wrong: number[] = []
-  for (const { keys, builder } of KINDS)
+  if (!kinds.has(blocks.size)) kinds.set(blocks.size, newKinds(blocks))
+  for (const { keys, builder } of kinds.get(blocks.size))
     for await (const [key, stored] of pairsOf(store, keys.range(0))) {
       const block = blockIn(key)
       const span = { from: blocks.firstIn(block), to: blocks.lastIn(block), descending: false }

@@ -60,15 +60,16 @@ test.each([
   expect(await find(await filled(), filters)).toEqual(ONE_BLOCK)
 })
 
-test.each(['4057', 'ÉCHEC de', 'b7e2-91c04d5f'])(
-  'the text %s reads one block, once there is a text index',
-  async (text) => {
-    const node = await filled()
-    while (await node.machine.maintenance.pack());
+test.each([
+  ['4057', '51-60'],
+  ['b7e2-91c04d5f', '51-60'],
+  ['ÉCHEC de', '57-60'],
+])('the text %s reads only the positions %s, once there is a text index', async (text, read) => {
+  const node = await filled()
+  while (await node.machine.maintenance.pack());
 
-    expect(await find(node, { contains: [text] })).toEqual(ONE_BLOCK)
-  },
-)
+  expect(await find(node, { contains: [text] })).toEqual({ found: [RARE], read: [read, '101-105'] })
+})
 
 test('a rare level reads only the part of its block that has it', async () => {
   const query = { type: 'level', levels: ['error', 'fatal'] }

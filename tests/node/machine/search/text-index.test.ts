@@ -4,22 +4,29 @@ import { hash } from 'node:crypto'
 import { expect, test } from 'vitest'
 import {
   mayContain,
+  placesOfText,
   TextIndexBuilder,
   textTokensOf,
 } from '../../../../node/machine/search/text-index.ts'
 import fc from '../../../properties.ts'
 
-const builder = new TextIndexBuilder()
+const builder = new TextIndexBuilder(1_024)
 
 /** Each event counts as 500 bytes, so that no filter is left out for its size. */
-function indexOf(payloads) {
+function indexOf(payloads, { count = 1, before = 0 } = {}) {
   builder.begin()
-  for (const bytes of payloads.map((payload) => Buffer.from(payload)))
-    builder.add({ bytes, start: bytes.length - 500, payloadAt: 0, end: bytes.length })
+  for (const [place, bytes] of payloads.map((payload) => Buffer.from(payload)).entries()) {
+    const group = { count, seen: ((before + place) % count) + 1 }
+    const event = { bytes, start: bytes.length - 500, payloadAt: 0, end: bytes.length }
+    builder.add({ ...group, ...event }, place)
+  }
   return builder.finish()
 }
 
-const passes = (index, text) => textTokensOf(text) === null || mayContain(index, textTokensOf(text))
+const placesOf = (index, text) => placesOfText(index, textTokensOf(text))
+const passes = (index, text) =>
+  textTokensOf(text) === null ||
+  (mayContain(index, textTokensOf(text)) && placesOf(index, text).end > 0)
 const escaped = (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`
 
 test('no escape and no letter case hides a part of a key or a value', () => {
@@ -41,6 +48,29 @@ test('a block of hexadecimal ids, which has every trigram, excludes other ids', 
   const index = indexOf(ids.slice(0, 1_000).map((id) => `{"id":"${id}"}`))
 
   expect(ids.filter((id) => passes(index, id))).toEqual(ids.slice(0, 1_000))
+})
+
+test.each([
+  ['single events', { count: 1 }, [0, 256, 512, 768, 1_024]],
+  ['groups of 500, which begin before it', { count: 500, before: 300 }, [0, 200, 700, 1_024]],
+  ['one group', { count: 5_000, before: 2_000 }, [0, 1_024]],
+])('in a block of %s, an id is mostly placed in its own quarter alone', (_, groups, borders) => {
+  const ids = Array.from({ length: 1_024 }, (_, i) => hash('sha256', `${i}`).slice(0, 32))
+  const payloads = ids.map((id) => `{"id":"${id}"}`)
+  const index = indexOf(payloads, groups)
+
+  const found = ids.map((id) => placesOf(index, id))
+
+  expect(found.filter(({ from, end }, place) => place < from || place >= end)).toEqual([])
+  const exact = found.filter(({ from, end }) => borders[borders.indexOf(from) + 1] === end)
+  expect(exact.length).toBeGreaterThan(0.8 * ids.length)
+})
+
+test('a word of the first and the last quarter is placed in both', () => {
+  const wordAt = (place) => (place % 1_000 === 3 ? 'quarantined' : 'accepted')
+  const index = indexOf(Array.from({ length: 1_024 }, (_, place) => `{"k":"${wordAt(place)}"}`))
+
+  expect(placesOf(index, 'QUARANTINED')).toEqual({ from: 0, end: 1_024 })
 })
 
 test('a block with too many tokens excludes nothing, and takes little room', () => {
