@@ -1,9 +1,14 @@
 // A thread in which one file of the production code is loaded with a bug in it. workerData: the plant.
 
 import { readFileSync } from 'node:fs'
-import { registerHooks } from 'node:module'
+import { enableCompileCache, flushCompileCache, registerHooks } from 'node:module'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
 import { workerData } from 'node:worker_threads'
 import { editsOf, type Plant } from '../zoo.ts'
+
+// Loading takes longer than most hunts. A cached file counts only for the same source.
+enableCompileCache(path.join(tmpdir(), 'sekali-zoo-cache'))
 
 const edits = editsOf(workerData as Plant)
 
@@ -24,3 +29,4 @@ registerHooks({
 })
 
 await import('./seed-worker.ts')
+flushCompileCache()
