@@ -34,7 +34,7 @@ const project = (name: string, include: string[], extra: object) => ({
   test: { name, include, env, experimental, ...patience, ...extra },
 })
 
-/** `npm test`: every file that no other suite claims. It needs nothing but npm. */
+/** `npm test`: every file that no other suite claims. It needs npm and openssl. */
 const test: TestUserConfig = {
   maxWorkers: 2,
   reporters: ['default', retryReporter, cpuReporter],

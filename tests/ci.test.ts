@@ -28,6 +28,12 @@ test('the turns that the seed chooses from run each rotated file and each part o
   expect(RUN).toContain('.ci/turn $((seed % turns))')
 })
 
+test('every run checks each release', () => {
+  const checked = RUN.match(/(?<=^ *npx node \$released\/)\w+(?=\/check.mjs$)/gm)
+
+  expect(checked).toEqual(['f166053', '6b9bb8f', '2edddd3', '415e360'])
+})
+
 test('every run has all other files', () => {
   expect(RUN.split('\n')).toEqual(
     expect.arrayContaining(['npm test', 'npx vitest run --mode unrotated']),

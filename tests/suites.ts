@@ -1,6 +1,6 @@
 // The test files that are too slow for `npm test`.
 
-/** `npm run test:processes`: these start processes or threads, or take long. They need nothing but npm. */
+/** `npm run test:processes`: these start processes or threads, or take long. They need npm, curl and openssl. */
 export const PROCESSES = [
   'tests/cluster/{client,follow,hook,payloads,refusals,rejoin,retention,self-repair,setup,shards,testing,windows}.test.ts',
   'tests/cluster/backup/{restore,shards}.test.ts',

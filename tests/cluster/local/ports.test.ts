@@ -28,10 +28,11 @@ test('leases that are taken at once share no port, although nobody listens on th
 
 /** A number that is given the name of a port, or is listened on. */
 const FIXED_PORT =
-  /\b\w*(?:PORTS?|Port)\b['"]? ?[=:,] \[?['"`]?[1-3]\d_?\d{3}\b|\.listen\((?:\{ port: )?[1-9]/
+  /\b\w*(?:PORTS?|Port)\b['"]? ?[=:,] \[?['"`]?[1-3]\d_?\d{3}\b|\.listen\((?:\{ port: |'[\d.]+', )?[1-9]/
 
 test('no test has a fixed port', () => {
   const planted = ['const BASE_PORT = 18_110', 'basePort: 18340', 'server.listen(8080)']
+  planted.push("http.listen('127.0.0.1', 8080)")
   const lines = globSync('**/*.{ts,mjs}', { cwd: TESTS })
     .filter((file) => !file.endsWith(path.basename(import.meta.filename)))
     .flatMap((file) =>
