@@ -6,6 +6,8 @@ import { spaceIn } from '../util/file-system.ts'
 
 const GIB = 1024 ** 3
 const CHECK_EVERY_MS = 1_000
+/** What one step of packing, with its compaction, may need. */
+export const PACKING_STEP_BYTES = 64 * 1024 * 1024
 
 export function defaultReserve(sizeBytes: number): number {
   return Math.min(Math.max(GIB, sizeBytes / 20), sizeBytes / 4)
@@ -26,7 +28,8 @@ export class DiskReserve {
   update(freeBytes: number): boolean {
     this.freeBytes = freeBytes
     const wasLow = this.isLow
-    if (!wasLow) this.#enoughBytes = (this.isPacking ? 1 : 2) * this.bytes
+    if (freeBytes < this.bytes - PACKING_STEP_BYTES) this.#enoughBytes = 2 * this.bytes
+    else if (!wasLow) this.#enoughBytes = (this.isPacking ? 1 : 2) * this.bytes
     this.isLow = freeBytes < (wasLow ? this.#enoughBytes : this.bytes)
     return this.isLow !== wasLow
   }

@@ -1,7 +1,7 @@
 // Packs cold blocks (machine/packs/) and indexes their texts, off the write path.
 
 import type { Maintenance } from '../machine/maintenance.ts'
-import type { DiskReserve } from './disk-space.ts'
+import { type DiskReserve, PACKING_STEP_BYTES } from './disk-space.ts'
 import { Job, type JobOptions } from './job.ts'
 import { type Duty, type Load, pauseAfter } from './pace.ts'
 
@@ -19,15 +19,15 @@ const OLD_BLOCK_MS = 1_000
 const SMALL_COMPACTION_EVERY_MS = 300_000
 /** Packs take room before their compaction gives more back, and so does the compaction. */
 const WORK_BYTES = 256 * 1024 * 1024
-/** What the compaction of one step may need. */
-const FREE_BYTES_MIN = 64 * 1024 * 1024
 /** Reading so much takes a node close to its bound of memory, and leaves none for packing. */
 const PENDING_BYTES_MAX = 16 * 1024 * 1024
+/** Slow clients can hold that memory for hours, and the disk would fill with plain blocks. */
+const YIELD_MS_MAX = 60_000
 
 export interface PackingOptions extends JobOptions {
   readonly machine: Pick<Maintenance, 'pack' | 'packing'>
   readonly load: Pick<Load, 'isBusy'>
-  /** Of the requests that this node holds. */
+  /** Of the requests and unsent responses that this node holds. */
   readonly pendingBytes: () => number
   readonly disk: Pick<DiskReserve, 'bytes' | 'freeBytes' | 'isLow' | 'isPacking'>
 }
@@ -39,6 +39,8 @@ export class Packing extends Job {
   #compactedMs = Number.NEGATIVE_INFINITY
   /** While clients publish, the next step waits until then. */
   #dueMs = 0
+  /** Since when clients have held more than PENDING_BYTES_MAX at every look. */
+  #crowdedSinceMs: number | null = null
 
   constructor(options: PackingOptions) {
     super('pack', options)
@@ -47,9 +49,9 @@ export class Packing extends Job {
 
   protected async step(): Promise<number> {
     const { machine, load, disk, monotonicMs } = this.#options
-    if (disk.freeBytes < FREE_BYTES_MIN) return LOOK_EVERY_MS
-    if (this.#options.pendingBytes() > PENDING_BYTES_MAX) return LOOK_EVERY_MS
+    if (disk.freeBytes < PACKING_STEP_BYTES) return LOOK_EVERY_MS
     const startMs = monotonicMs()
+    if (this.#yieldsMemory(startMs)) return LOOK_EVERY_MS
     if (load.isBusy && startMs < this.#dueMs) return Math.min(this.#dueMs - startMs, LOOK_EVERY_MS)
     const mayCompact = startMs - this.#compactedMs >= SMALL_COMPACTION_EVERY_MS
     const isAllPacked = machine.packing().pendingBlocks === 0
@@ -78,5 +80,11 @@ export class Packing extends Job {
     const endMs = monotonicMs()
     this.#dueMs = endMs + pauseAfter(endMs - startMs, duty)
     return 0
+  }
+
+  #yieldsMemory(nowMs: number): boolean {
+    const isCrowded = this.#options.pendingBytes() > PENDING_BYTES_MAX
+    this.#crowdedSinceMs = isCrowded ? (this.#crowdedSinceMs ?? nowMs) : null
+    return this.#crowdedSinceMs !== null && nowMs - this.#crowdedSinceMs < YIELD_MS_MAX
   }
 }

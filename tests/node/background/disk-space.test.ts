@@ -53,3 +53,13 @@ test('a disk that becomes low during a step of packing has room again at its res
 
   expect([reserve.update(101), reserve.isLow]).toEqual([true, false])
 })
+
+test('a disk that loses more than a step of packing can take needs twice its reserve', () => {
+  const reserve = new DiskReserve(GIB)
+  reserve.isPacking = true
+  reserve.update(GIB - 1)
+  reserve.update(GIB / 2)
+  reserve.isPacking = false
+
+  expect([reserve.update(GIB + 1), reserve.update(2 * GIB)]).toEqual([false, true])
+})

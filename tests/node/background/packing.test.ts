@@ -80,7 +80,11 @@ test.each([
 })
 
 test('it leaves the memory to large requests', async () => {
-  expect(await dutyOf({ isBusy: false, pendingBytes: 20_000_000 })).toBe(0)
+  expect(await dutyOf({ isBusy: false, pendingBytes: 20_000_000, runMs: 59_000 })).toBe(0)
+})
+
+test('slow clients that hold the memory stop it for only a minute', async () => {
+  expect(await dutyOf({ isBusy: false, pendingBytes: 20_000_000, runMs: 600_000 })).toBe(0.9)
 })
 
 test('with hardly any room, it does not even compact', async () => {
