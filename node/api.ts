@@ -90,6 +90,8 @@ export interface Backend {
 
   /** Calls `listener` several times a second, and also after each change, such as a new event. */
   onMoved(listener: () => void): void
+  /** For clients that wait for events without a request in the log, such as streams. */
+  countAsWaiting(count: () => number): void
 
   /** Everything that this node stores now, for a backup. */
   snapshot(): Promise<Snapshot>

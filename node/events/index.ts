@@ -52,6 +52,7 @@ export const events: Capability<OpenedEvents> = {
       isMemoryFull: () => memory.full,
       log,
     })
+    backend.countAsWaiting(() => subscribers.count)
     const api = {
       ...node,
       subscribers,

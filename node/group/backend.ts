@@ -81,6 +81,7 @@ export class Backend implements Api {
   readonly #addressBook: AddressBook
   readonly #startedMs: number
   readonly #listeners: (() => void)[] = []
+  readonly #otherWaiters: (() => number)[] = []
   #newestLeaderTerm = 0
   #forwarded = 0
   #cachedStanding: Standing | null = null
@@ -273,6 +274,15 @@ export class Backend implements Api {
 
   get waiting(): number {
     return this.#waiters.size
+  }
+
+  /** If so, the leader holds nothing back from this node, and it applies each entry at once. */
+  get clientsWait(): boolean {
+    return this.waiting > 0 || this.#otherWaiters.some((count) => count() > 0)
+  }
+
+  countAsWaiting(count: () => number): void {
+    this.#otherWaiters.push(count)
   }
 
   giveUp(): void {

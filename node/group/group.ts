@@ -54,7 +54,7 @@ export async function openGroup(options: GroupOptions): Promise<Group> {
     config: { ...raft, id: nodeId },
     stateMachine: watched(machine),
     ...(pace && { beforeChunk: () => pace.turn(), beforeOldEntries: (task) => pace.entries(task) }),
-    clientsWait: () => backend === undefined || backend.waiting > 0,
+    clientsWait: () => backend?.clientsWait ?? true,
     beforeTurn: () => {
       options.beforeTurn?.()
       backend?.gather()

@@ -73,6 +73,7 @@ export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNod
   constructor(node: QueueNode) {
     super(QUEUE, QueueMachine, node)
     node.backend.events.onTopics((topics) => this.#noteNewEvents(topics))
+    node.backend.countAsWaiting(() => this.waitingWorkers)
     node.backend.onMoved(() => {
       for (const { workers } of this.#activeGroups.values()) if (workers.count > 0) workers.moved()
     })

@@ -90,6 +90,17 @@ class Stream {
   }
 }
 
+test('while a stream is open, the node asks its leader to hold nothing back', async () => {
+  const { node, get } = await listen()
+  await turnsUntil(() => !node.backend.clientsWait)
+
+  const stream = await get('/subscribe')
+  expect(node.backend.clientsWait).toBe(true)
+
+  stream.answer.destroy()
+  await expect.poll(() => node.backend.clientsWait).toBe(false)
+})
+
 describe('a stream with filters', () => {
   const line = (id: number, minute: number, level: string) => ({
     ...{ topic: 'logs', event_id: `${id}`, timestamp: `2026-01-01T00:0${minute}:00Z` },
