@@ -4,8 +4,8 @@ import { existsSync } from 'node:fs'
 import { decimalNumber, UsageError, type ValuesOf, wholeNumber } from '../cli/args.ts'
 import { nodeEnv } from '../local/node-env.ts'
 import { basePortOf } from '../local/ports.ts'
-import { opponentAt } from './driver.ts'
-import { MODE_NAMES, type ModeName } from './names.ts'
+import { type Opponent, opponentAt } from './driver.ts'
+import { MODE_NAMES, type ModeName, OUR_NAME } from './names.ts'
 
 const SECONDS_MAX = 86_400
 /** The record of the events that were sent must fit into one array. */
@@ -17,10 +17,7 @@ export type BenchOptions = ReturnType<typeof benchOptions>
 
 export function benchOptions(values: ValuesOf<'bench'>) {
   const { events, against, entry } = values
-  const others = against ? (existsSync(against) ? [against] : against.split(',')) : []
-  const opponents = others.map(opponentAt)
-  if (new Set(opponents.map(({ name }) => name)).size < opponents.length)
-    throw new UsageError('--against has two systems of the same name')
+  const opponents = against ? opponentsOf(against) : []
   return {
     modes: modesOf(values.mode ?? MODES_DEFAULT),
     seconds: decimalNumber('--seconds', values.seconds ?? '5', { min: 0.1, max: SECONDS_MAX }),
@@ -46,6 +43,18 @@ export function benchOptions(values: ValuesOf<'bench'>) {
     /** For programs that read `--json`. */
     opponent: opponents[0],
   }
+}
+
+function opponentsOf(text: string): Opponent[] {
+  const places = existsSync(text) ? [text] : text.split(',').map((place) => place.trim())
+  if (places.includes(''))
+    throw new UsageError(`--against: ${JSON.stringify(text)} has an empty part`)
+  const opponents = places.map(opponentAt)
+  const names = [OUR_NAME, ...opponents.map(({ name }) => name)]
+  const repeated = names.find((name, place) => names.indexOf(name) !== place)
+  if (repeated !== undefined)
+    throw new UsageError(`--against gives two systems of the same name, ${repeated}`)
+  return opponents
 }
 
 function signalOf(text: string): 'SIGKILL' | 'SIGSTOP' {

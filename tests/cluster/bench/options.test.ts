@@ -49,13 +49,14 @@ describe('npm run bench', () => {
   })
 
   test('loads several drivers, also that of NATS', () => {
-    const { opponents } = optionsOf('--against', `${STUB},${NATS}`)
+    const { opponents } = optionsOf('--against', `${STUB}, ${NATS}`)
 
     expect(opponents.map(({ name }) => name)).toEqual(['stub', 'nats'])
   })
 
   test.each([
     [['--against', `${STUB},${STUB}`], /two systems of the same name/],
+    [['--against', `${STUB},`], /has an empty part/],
     [['--sync-delay', '2ms'], /--sync-delay/],
     [['--link-delay', '101'], /--link-delay/],
     [['--mode', 'fast'], /"fast" is none of single, concurrent/],
