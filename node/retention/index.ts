@@ -1,5 +1,6 @@
 // Lets the cluster forget events: by their age, by their size, or because a client asks for it.
 
+import type { Backend } from '../api.ts'
 import type { Capability } from '../http/capability.ts'
 import { ERASURE_LOG_FORMAT } from '../machine/erasures/erasure.ts'
 import type { Replicated } from '../machine/records/replicated-records.ts'
@@ -23,6 +24,17 @@ function formatOf(op: RetentionOp): number {
     : FIRST_FORMAT
 }
 
+/** A node that restarts serves its store before it has heard a leader, so that must hide what was erased. */
+function storeErasuresAtOnce(backend: Backend): void {
+  let storedCount = backend.events.erasures
+  backend.onMoved(() => {
+    if (backend.events.erasures === storedCount) return
+    storedCount = backend.events.erasures
+    // A failed write fails the replica's next one, too, and the replica handles that.
+    backend.events.stored().catch(() => {})
+  })
+}
+
 export const retention: Capability & Replicated = {
   replicated: {
     create: (records) => new RetentionMachine(records),
@@ -38,6 +50,7 @@ export const retention: Capability & Replicated = {
     const loan = new Loan(node, machine)
     node.view.gossip.attach('loan', loan)
     node.backend.onMoved(() => void keeper.tick())
+    storeErasuresAtOnce(node.backend)
     return {
       routes: retentionRoutes(node, service, loan),
       metrics: {

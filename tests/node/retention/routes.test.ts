@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { unpackedText } from '../../unpacked.ts'
-import { startNode, startNodes, type TestNode } from '../harness.ts'
+import { startNode, startNodes, type TestNode, turnsUntil } from '../harness.ts'
 import {
   changeRule,
   forget,
@@ -350,3 +350,38 @@ test('exceptions with more than 250,000 levels together are refused', async () =
 
   expect((await setRules(node, ...rules)).body.limit.name).toBe('exceptionLevelsMax')
 })
+
+test.each([{ topic: 't' }, { ids: [{ topic: 't', event_id: 'a' }] }])(
+  'the erasure of %j is written at once on each node, and before the response',
+  async (request) => {
+    const nodes = await startNodes(2)
+    await useNewestFormat(nodes)
+    await publish(nodes[0]!, 't', 'a')
+    const written = Promise.withResolvers<void>()
+    const writers = new Set()
+    for (const node of nodes) {
+      const { events } = node.backend
+      // Only the calls of retention are held, and not those of the replica.
+      const stored = () => {
+        writers.add(node)
+        return written.promise
+      }
+      const held = new Proxy(events, {
+        get(_, name) {
+          const value = name === 'stored' ? stored : events[name]
+          return typeof value === 'function' ? value.bind(events) : value
+        },
+      })
+      Object.assign(node.backend, { events: held })
+    }
+    const responded = vi.fn()
+
+    const response = forget(nodes[0]!, request).then(responded)
+    await turnsUntil(() => writers.size === 2)
+    await nodes[0]!.request('/stats')
+    expect(responded).not.toHaveBeenCalled()
+
+    written.resolve()
+    await response
+  },
+)
