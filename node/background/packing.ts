@@ -21,8 +21,6 @@ const SMALL_COMPACTION_EVERY_MS = 300_000
 const WORK_BYTES = 256 * 1024 * 1024
 /** Reading so much takes a node close to its bound of memory, and leaves none for packing. */
 const PENDING_BYTES_MAX = 16 * 1024 * 1024
-/** Slow clients can hold that memory for hours, and the disk would fill with plain blocks. */
-const YIELD_MS_MAX = 60_000
 
 export interface PackingOptions extends JobOptions {
   readonly machine: Pick<Maintenance, 'pack' | 'packing'>
@@ -39,8 +37,6 @@ export class Packing extends Job {
   #compactedMs = Number.NEGATIVE_INFINITY
   /** While clients publish, the next step waits until then. */
   #dueMs = 0
-  /** Since when clients have held more than PENDING_BYTES_MAX at every look. */
-  #crowdedSinceMs: number | null = null
 
   constructor(options: PackingOptions) {
     super('pack', options)
@@ -51,11 +47,13 @@ export class Packing extends Job {
     const { machine, load, disk, monotonicMs } = this.#options
     if (disk.freeBytes < PACKING_STEP_BYTES) return LOOK_EVERY_MS
     const startMs = monotonicMs()
-    if (this.#yieldsMemory(startMs)) return LOOK_EVERY_MS
+    const isTight = disk.isLow || disk.freeBytes < disk.bytes + WORK_BYTES
+    // Slow clients can hold the memory for hours, and the disk would fill with plain blocks.
+    const mayYield = !isTight && !this.#isBehind(startMs)
+    if (mayYield && this.#options.pendingBytes() > PENDING_BYTES_MAX) return LOOK_EVERY_MS
     if (load.isBusy && startMs < this.#dueMs) return Math.min(this.#dueMs - startMs, LOOK_EVERY_MS)
     const mayCompact = startMs - this.#compactedMs >= SMALL_COMPACTION_EVERY_MS
     const isAllPacked = machine.packing().pendingBlocks === 0
-    const isTight = disk.isLow || disk.freeBytes < disk.bytes + WORK_BYTES
     disk.isPacking = true
     const hasWorked = await machine
       .pack({
@@ -66,9 +64,8 @@ export class Packing extends Job {
         disk.isPacking = false
       })
     const { pendingBlocks } = machine.packing()
-    const left = Math.max(0, this.#excused.blocks - (startMs - this.#excused.atMs) / OLD_BLOCK_MS)
     this.#excused = {
-      blocks: hasWorked ? Math.min(left, pendingBlocks) : pendingBlocks,
+      blocks: hasWorked ? Math.min(this.#excusedAt(startMs), pendingBlocks) : pendingBlocks,
       atMs: startMs,
     }
     if (!hasWorked) {
@@ -76,15 +73,17 @@ export class Packing extends Job {
       return LOOK_EVERY_MS
     }
     if (isAllPacked && !load.isBusy) this.#compactedMs = startMs
-    const duty = pendingBlocks > this.#excused.blocks + BEHIND_BLOCKS ? BEHIND : GENTLE
+    const duty = this.#isBehind(startMs) ? BEHIND : GENTLE
     const endMs = monotonicMs()
     this.#dueMs = endMs + pauseAfter(endMs - startMs, duty)
     return 0
   }
 
-  #yieldsMemory(nowMs: number): boolean {
-    const isCrowded = this.#options.pendingBytes() > PENDING_BYTES_MAX
-    this.#crowdedSinceMs = isCrowded ? (this.#crowdedSinceMs ?? nowMs) : null
-    return this.#crowdedSinceMs !== null && nowMs - this.#crowdedSinceMs < YIELD_MS_MAX
+  #excusedAt(nowMs: number): number {
+    return Math.max(0, this.#excused.blocks - (nowMs - this.#excused.atMs) / OLD_BLOCK_MS)
+  }
+
+  #isBehind(nowMs: number): boolean {
+    return this.#options.machine.packing().pendingBlocks > this.#excusedAt(nowMs) + BEHIND_BLOCKS
   }
 }

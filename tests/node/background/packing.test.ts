@@ -11,7 +11,7 @@ const RUN_MS = 100_000
 async function dutyOf({
   isBusy = true,
   freeBytes = 100 * RESERVE,
-  pendingBytes = 0,
+  heldAt = (_ms) => 0,
   calls = [],
   pendingAt = (_ms) => 1_000_000,
   runMs = RUN_MS,
@@ -28,7 +28,7 @@ async function dutyOf({
       },
       packing: () => ({ pendingBlocks: pendingAt(nowMs) }),
     },
-    pendingBytes: () => pendingBytes,
+    pendingBytes: () => heldAt(nowMs),
     load: { isBusy },
     disk: { bytes: RESERVE, freeBytes, isLow: freeBytes < RESERVE },
     monotonicMs: () => nowMs,
@@ -80,11 +80,18 @@ test.each([
 })
 
 test('it leaves the memory to large requests', async () => {
-  expect(await dutyOf({ isBusy: false, pendingBytes: 20_000_000, runMs: 59_000 })).toBe(0)
+  expect(await dutyOf({ isBusy: false, heldAt: () => 20_000_000 })).toBe(0)
 })
 
-test('slow clients that hold the memory stop it for only a minute', async () => {
-  expect(await dutyOf({ isBusy: false, pendingBytes: 20_000_000, runMs: 600_000 })).toBe(0.9)
+test.each([
+  ['all the time', (ms) => (ms === 0 ? 0 : 20_000_000)],
+  ['with short dips', (ms) => (ms % 50_000 < 2_000 ? 0 : 20_000_000)],
+])('clients that hold the memory %s do not stop a job that is behind', async (_, heldAt) => {
+  expect(await dutyOf({ heldAt, pendingAt: (ms) => 1 + ms })).toBeGreaterThan(0.7)
+})
+
+test('nor do they stop it on a tight disk', async () => {
+  expect(await dutyOf({ isBusy: false, heldAt: () => 20_000_000, freeBytes: RESERVE })).toBe(1)
 })
 
 test('with hardly any room, it does not even compact', async () => {
