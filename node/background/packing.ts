@@ -32,7 +32,7 @@ export interface PackingOptions extends JobOptions {
 
 export class Packing extends Job {
   readonly #options: PackingOptions
-  /** What is left of the backlog that it began with. That much does not make it behind. */
+  /** What is left of the backlog that it began with. That much does not make it behind. Infinite before the first step. */
   #excused = { blocks: Number.POSITIVE_INFINITY, atMs: 0 }
   #compactedMs = Number.NEGATIVE_INFINITY
   /** While clients publish, the next step waits until then. */
@@ -49,7 +49,7 @@ export class Packing extends Job {
     const startMs = monotonicMs()
     const isTight = disk.isLow || disk.freeBytes < disk.bytes + WORK_BYTES
     // Slow clients can hold the memory for hours, and the disk would fill with plain blocks.
-    const mayYield = !isTight && !this.#isBehind(startMs)
+    const mayYield = Number.isFinite(this.#excused.blocks) && !isTight && !this.#isBehind(startMs)
     if (mayYield && this.#options.pendingBytes() > PENDING_BYTES_MAX) return LOOK_EVERY_MS
     if (load.isBusy && startMs < this.#dueMs) return Math.min(this.#dueMs - startMs, LOOK_EVERY_MS)
     const mayCompact = startMs - this.#compactedMs >= SMALL_COMPACTION_EVERY_MS

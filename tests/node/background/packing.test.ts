@@ -80,11 +80,11 @@ test.each([
 })
 
 test('it leaves the memory to large requests', async () => {
-  expect(await dutyOf({ isBusy: false, heldAt: () => 20_000_000 })).toBe(0)
+  expect(await dutyOf({ isBusy: false, heldAt: () => 20_000_000 })).toBeLessThan(0.001)
 })
 
 test.each([
-  ['all the time', (ms) => (ms === 0 ? 0 : 20_000_000)],
+  ['all the time', () => 20_000_000],
   ['with short dips', (ms) => (ms % 50_000 < 2_000 ? 0 : 20_000_000)],
 ])('clients that hold the memory %s do not stop a job that is behind', async (_, heldAt) => {
   expect(await dutyOf({ heldAt, pendingAt: (ms) => 1 + ms })).toBeGreaterThan(0.7)
