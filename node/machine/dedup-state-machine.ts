@@ -115,6 +115,10 @@ export class DedupStateMachine extends ReplicatedState implements EventReader {
     this.#journal.onTopics(listener)
   }
 
+  flush(): Promise<void> {
+    return this.read(async () => {})
+  }
+
   positionsOf(ids: readonly EventId[]): Promise<readonly (number | null)[]> {
     return this.read((position) => this.#queries.positionsOf(ids, position))
   }

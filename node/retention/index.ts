@@ -24,14 +24,14 @@ function formatOf(op: RetentionOp): number {
     : FIRST_FORMAT
 }
 
-/** A node that restarts serves its store before it has heard a leader, so that must hide what was erased. */
+/** A node that restarts serves its store before it has heard a leader, so that must hide what is forgotten. */
 function storeErasuresAtOnce(backend: Backend): void {
-  let storedCount = backend.events.erasures
+  let storedVersion = backend.events.cuts.version
   backend.onMoved(() => {
-    if (backend.events.erasures === storedCount) return
-    storedCount = backend.events.erasures
+    if (backend.events.cuts.version === storedVersion) return
+    storedVersion = backend.events.cuts.version
     // A failed write fails the replica's next one, too, and the replica handles that.
-    backend.events.stored().catch(() => {})
+    backend.events.flush().catch(() => {})
   })
 }
 

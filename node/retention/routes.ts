@@ -125,14 +125,14 @@ export function retentionRoutes(node: Node, service: RetentionService, loan: Loa
         if (topic !== undefined) {
           c.get('caller').needShard(topic, 'topic')
           const to = await service.forgetTopic(topic)
-          await node.backend.events.stored()
+          await node.backend.events.flush()
           return c.json<ForgetAnswer>({ topic, forgotten_to: to })
         }
         for (const [index, id] of ids.entries()) {
           if ('topic' in id) c.get('caller').needShard(id.topic, 'topic', index)
         }
         const positions = await service.forgetEvents(ids)
-        await node.backend.events.stored()
+        await node.backend.events.flush()
         const results = ids.map((id, place) => ({ ...id, position: positions[place]! }))
         return c.json<ForgetAnswer>({ results })
       },

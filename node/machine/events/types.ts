@@ -128,7 +128,7 @@ export interface EventReader {
   /** The number of the last erasure. */
   readonly erasures: number
   /** Writes what is applied to the store now. A crash of the process then does not undo it. */
-  stored(): Promise<void>
+  flush(): Promise<void>
   /** All events of the scope up to this position are forgotten. */
   forgottenTo(scope: Scope): Promise<number>
   /** Up to this position, some topics of the scope are forgotten. Exact only above `after`. */

@@ -360,19 +360,10 @@ test.each([{ topic: 't' }, { ids: [{ topic: 't', event_id: 'a' }] }])(
     const written = Promise.withResolvers<void>()
     const writers = new Set()
     for (const node of nodes) {
-      const { events } = node.backend
-      // Only the calls of retention are held, and not those of the replica.
-      const stored = () => {
+      vi.spyOn(node.machine, 'flush').mockImplementation(() => {
         writers.add(node)
         return written.promise
-      }
-      const held = new Proxy(events, {
-        get(_, name) {
-          const value = name === 'stored' ? stored : events[name]
-          return typeof value === 'function' ? value.bind(events) : value
-        },
       })
-      Object.assign(node.backend, { events: held })
     }
     const responded = vi.fn()
 
