@@ -21,8 +21,6 @@ const SMALL_COMPACTION_EVERY_MS = 300_000
 const WORK_BYTES = 256 * 1024 * 1024
 /** Reading so much takes a node close to its bound of memory, and leaves none for packing. */
 const PENDING_BYTES_MAX = 16 * 1024 * 1024
-/** But slow clients can hold that memory for hours, and the disk would fill with plain blocks. */
-const YIELD_BEHIND_MS_MAX = 600_000
 
 export interface PackingOptions extends JobOptions {
   readonly machine: Pick<Maintenance, 'pack' | 'packing'>
@@ -39,7 +37,6 @@ export class Packing extends Job {
   #compactedMs = Number.NEGATIVE_INFINITY
   /** While clients publish, the next step waits until then. */
   #dueMs = 0
-  #behindSinceMs: number | null = null
 
   constructor(options: PackingOptions) {
     super('pack', options)
@@ -51,7 +48,9 @@ export class Packing extends Job {
     if (disk.freeBytes < PACKING_STEP_BYTES) return LOOK_EVERY_MS
     const startMs = monotonicMs()
     const isTight = disk.isLow || disk.freeBytes < disk.bytes + WORK_BYTES
-    if (this.#yieldsMemory(startMs) && !isTight) return LOOK_EVERY_MS
+    // Slow clients can hold the memory for hours, and the disk would fill with plain blocks.
+    const mayYield = Number.isFinite(this.#excused.blocks) && !isTight && !this.#isBehind(startMs)
+    if (mayYield && this.#options.pendingBytes() > PENDING_BYTES_MAX) return LOOK_EVERY_MS
     if (load.isBusy && startMs < this.#dueMs) return Math.min(this.#dueMs - startMs, LOOK_EVERY_MS)
     const mayCompact = startMs - this.#compactedMs >= SMALL_COMPACTION_EVERY_MS
     const isAllPacked = machine.packing().pendingBlocks === 0
@@ -78,13 +77,6 @@ export class Packing extends Job {
     const endMs = monotonicMs()
     this.#dueMs = endMs + pauseAfter(endMs - startMs, duty)
     return 0
-  }
-
-  #yieldsMemory(nowMs: number): boolean {
-    if (!Number.isFinite(this.#excused.blocks)) return false
-    this.#behindSinceMs = this.#isBehind(nowMs) ? (this.#behindSinceMs ?? nowMs) : null
-    const behindMs = nowMs - (this.#behindSinceMs ?? nowMs)
-    return behindMs < YIELD_BEHIND_MS_MAX && this.#options.pendingBytes() > PENDING_BYTES_MAX
   }
 
   #excusedAt(nowMs: number): number {

@@ -86,17 +86,11 @@ test('it leaves the memory to large requests', async () => {
 test.each([
   ['all the time', () => 20_000_000],
   ['with short dips', (ms) => (ms % 50_000 < 2_000 ? 0 : 20_000_000)],
-])(
-  'clients that hold the memory %s stop a job that is behind for ten minutes',
-  async (_, heldAt) => {
-    const behind = { heldAt, pendingAt: (ms) => 1 + ms }
+])('clients that hold the memory %s do not stop a job that is behind', async (_, heldAt) => {
+  expect(await dutyOf({ heldAt, pendingAt: (ms) => 1 + ms })).toBeGreaterThan(0.7)
+})
 
-    expect(await dutyOf({ ...behind, runMs: 600_000 })).toBeLessThan(0.05)
-    expect(await dutyOf({ ...behind, runMs: 1_200_000 })).toBeGreaterThan(0.35)
-  },
-)
-
-test('they do not stop it on a tight disk', async () => {
+test('nor do they stop it on a tight disk', async () => {
   expect(await dutyOf({ isBusy: false, heldAt: () => 20_000_000, freeBytes: RESERVE })).toBe(1)
 })
 
