@@ -11,7 +11,9 @@ const GARBAGE_BYTES_MAX = 64 * 1024 * 1024
 
 const port = parentPort!
 
-port.on('message', async ({ id, module, name, body, options }: Task) => {
+port.on('message', (task: Task) => void read(task).then(collectGarbage))
+
+async function read({ id, module, name, body, options }: Task): Promise<void> {
   let done: Done
   try {
     const readers: Readonly<Record<string, Reader<unknown, unknown>>> = await import(module)
@@ -24,11 +26,15 @@ port.on('message', async ({ id, module, name, body, options }: Task) => {
   }
   port.postMessage(done, 'result' in done ? movableBuffersIn(done.result) : [])
   free(body)
+}
+
+/** Only after read() has returned: its frame holds an error, whose stack trace holds all that the reader has built. */
+function collectGarbage(): void {
   const { used_heap_size, external_memory } = getHeapStatistics()
   if (used_heap_size + external_memory < GARBAGE_BYTES_MAX) return
   // This flavor also returns the empty pages to the system.
   globalThis.gc?.({ type: 'major', execution: 'sync', flavor: 'last-resort' })
-})
+}
 
 function movableBuffersIn(result: unknown): ArrayBuffer[] {
   const values = typeof result === 'object' && result !== null ? Object.values(result) : []
