@@ -1,4 +1,4 @@
-// Three real nodes behind HAProxy with its default health checks, under webhooks that nobody retries:
+// Three real nodes behind HAProxy with the settings of the manual, under webhooks that nobody retries:
 // through a rolling restart, and with slow disks. `SLOW_SECONDS=120` gives the long run.
 
 import { spawn } from 'node:child_process'
