@@ -18,7 +18,7 @@ type ForReplica = Omit<
 >
 type ForBackend = Omit<BackendOptions, 'replica' | 'events' | 'records'>
 
-export interface GroupOptions extends ForReplica, ForBackend, StateOptions {
+export interface GroupOptions extends ForReplica, ForBackend, Omit<StateOptions, 'monotonicMs'> {
   readonly raft: Omit<RaftConfig, 'id'>
   readonly database: Database
   readonly watched?: (machine: StateMachine<EntryResult>) => StateMachine<EntryResult>

@@ -4,6 +4,7 @@
 import { SekaliError } from '../../client/errors.ts'
 import type { Database, SortedStore } from '../leveldb/sorted-store.ts'
 import type { DigestSum } from './digest-sum.ts'
+import { TimeSlices } from '../util/time-slices.ts'
 import { ErasureLog } from './erasures/erasure-log.ts'
 import { openCommand } from './events/command.ts'
 import { clearContent, dropAbove, endsAt } from './events/content.ts'
@@ -33,6 +34,7 @@ export class EventJournal {
   #isClosed = false
   #filter = new KeyFilter()
   #writer: EventWriter
+  readonly #slices: TimeSlices
   readonly #listeners: ((topics: readonly string[]) => void)[] = []
 
   readonly packs: Packs
@@ -51,6 +53,7 @@ export class EventJournal {
     this.#compact = compact
     this.#sweptKeys = sweptKeys
     this.#options = options
+    this.#slices = new TimeSlices(options)
     this.#store = store
     this.erasures = new ErasureLog(store)
     this.summaries = new Summaries(store, { ...options, nextTurn: () => this.#nextTurn() })
@@ -163,7 +166,7 @@ export class EventJournal {
 
   /** The summary of a block of large events takes longer than a stop may. */
   async #nextTurn(): Promise<void> {
-    await this.#options.nextTurn?.()
+    await this.#slices.yieldIfOver()
     if (this.#isClosed) throw new SekaliError('stopping', 'this node stops')
   }
 

@@ -28,4 +28,6 @@ export interface StateOptions {
   readonly compact?: Database['compact'] | undefined
   readonly pause?: () => Promise<unknown>
   readonly nextTurn?: () => Promise<void>
+  /** Only paces background work. No result depends on it. */
+  readonly monotonicMs?: () => number
 }

@@ -7,8 +7,9 @@ import type { Blocks } from './blocks.ts'
 
 /** A pass ends with the first whole block after so many bytes. */
 const PASS_BYTES = 4 * 1024 * 1024
-/** About 4 ms of work. */
 const READ_BYTES = 1024 * 1024
+/** After so many bytes, other work may have a turn. They take less than a millisecond. */
+const TURN_BYTES = 16 * 1024
 
 /** It is reused for the next block. */
 export interface BlockBuilder {
@@ -70,7 +71,7 @@ export class RunSummarizer {
         builder.add(cursor, position - blocks.firstIn(block))
         hasEvents = true
         turnBytes += cursor.end - cursor.start
-        if (turnBytes < READ_BYTES) continue
+        if (turnBytes < TURN_BYTES) continue
         turnBytes = 0
         await this.#nextTurn?.()
       }
