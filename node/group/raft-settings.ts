@@ -17,7 +17,6 @@ const MESSAGE_BYTES_MAX = MIB
 /** An Append must fit a frame. With their headers, the smallest entries are several times their data. */
 const FRAME_PER_DATA = 16
 const HELD_BACK_BYTES_MAX = 256 * 1024
-const HELD_BACK_MS = 50
 const STORE_MS = 200
 const SMALL_ENTRIES_MAX = 2
 const APPLY_BYTES_MAX = 4 * MIB
@@ -51,7 +50,6 @@ export function raftSettings({ limits, peers, clusterSecret, isRescue }: Config)
       // What clients may send to all nodes together. PEERS may name fewer than the cluster has.
       uncommittedBytesMax: Math.max(peers.length, USUAL_NODES) * limits.pendingBytesMax,
       heldBackBytesMax: HELD_BACK_BYTES_MAX,
-      heldBackTicks: ticks(Math.min(HELD_BACK_MS, limits.heartbeatMs)),
       applyBytesMax: APPLY_BYTES_MAX,
       memoryBytesMax: RECENT_ENTRIES_BYTES_MAX,
     },

@@ -3,8 +3,8 @@
 
 import { SekaliError } from '../../client/errors.ts'
 import type { Database, SortedStore } from '../leveldb/sorted-store.ts'
-import type { DigestSum } from './digest-sum.ts'
 import { TimeSlices } from '../util/time-slices.ts'
+import type { DigestSum } from './digest-sum.ts'
 import { ErasureLog } from './erasures/erasure-log.ts'
 import { openCommand } from './events/command.ts'
 import { clearContent, dropAbove, endsAt } from './events/content.ts'

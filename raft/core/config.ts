@@ -24,12 +24,10 @@ export interface RaftConfig {
   readonly inflightBytesMax: number
   readonly uncommittedBytesMax: number
   /**
-   * A follower that the last majority did not need gets entries after `heldBackTicks`, or when
-   * so many bytes wait for it. With 0, every follower gets each entry at once.
+   * A follower that the last majority did not need gets entries every other tick, or when so many
+   * bytes wait for it. With 0, every follower gets each entry at once.
    */
   readonly heldBackBytesMax: number
-  /** The news of a commit waits as long for the next entry. */
-  readonly heldBackTicks: number
   readonly startTicks: number
   /** How long the only voter waits for other nodes after its start, before it elects itself. */
   readonly listenTicks?: number

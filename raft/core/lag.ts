@@ -78,11 +78,6 @@ export class Lags {
     return this.#quorum.ticks > 0 && this.#quorum.usualTicks >= STALLED_FACTOR * this.#stallTicks
   }
 
-  /** An entry has waited for a quorum for a whole tick. */
-  get isQuorumLate(): boolean {
-    return this.#quorum.ticks > 0
-  }
-
   isSlow(lag: Lag): boolean {
     return lag.exceeds(this.#quorum, this.#stallTicks)
   }

@@ -25,6 +25,8 @@ import type {
  */
 const SESSIONS_PER_TERM = 2 ** 20
 
+/** So the news of a commit waits for the next entry for at least one whole tick. */
+const COMMIT_WAITS_TICKS = 2
 /** If the quickest follower stops without a word, clients wait at most so long for another one. */
 const ENTRIES_WAIT_TICKS = 2
 
@@ -83,9 +85,8 @@ export class Replication {
   #mayWait(progress: Progress): boolean {
     const { isNeeded, clientsWait, ticksSinceEntriesSent, state, next } = progress
     if (isNeeded || clientsWait || state !== 'replicate') return false
-    const { log, config, lags } = this.#parts
-    const ticksMax = lags.isQuorumLate ? ENTRIES_WAIT_TICKS : config.heldBackTicks
-    if (ticksSinceEntriesSent >= ticksMax) return false
+    if (ticksSinceEntriesSent >= ENTRIES_WAIT_TICKS) return false
+    const { log, config } = this.#parts
     return log.isInMemory(next) && log.bytesFrom(next) < config.heldBackBytesMax
   }
 
@@ -169,8 +170,7 @@ export class Replication {
     const commit = Math.min(this.#parts.log.commit, progress.match)
     if (commit <= progress.sentCommit) return
     // Where nobody waits for a result, the next entry can tell it. This saves messages.
-    const { heldBackTicks } = this.#parts.config
-    if (progress.ticksSinceCommitSent < heldBackTicks && !progress.clientsWait) return
+    if (progress.ticksSinceCommitSent < COMMIT_WAITS_TICKS && !progress.clientsWait) return
     progress.ticksSinceCommitSent = 0
     progress.sentCommit = commit
     this.#parts.outgoing.send(peer, { type: 'Commit', session: progress.session, commit })

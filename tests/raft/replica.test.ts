@@ -39,7 +39,6 @@ const config = (members: readonly string[]): RaftConfig => ({
   inflightBytesMax: 1e6,
   uncommittedBytesMax: 1e6,
   heldBackBytesMax: 0,
-  heldBackTicks: 2,
   applyBytesMax: 1e6,
   memoryBytesMax: 1e6,
   spareStore: '2'.repeat(32),

@@ -5,10 +5,10 @@ import { FIVE, IDS, Network } from './network.ts'
 
 /** n1 leads, no client waits at a follower, and the followers answer in the order of their names. */
 function busy(ids = IDS): Network {
-  const network = new Network(ids, {}, { heldBackBytesMax: 1_000, heldBackTicks: 5 })
+  const network = new Network(ids, {}, { heldBackBytesMax: 1_000 })
   network.elect('n1')
   for (const id of ids) network.get(id).step({ type: 'ClientsWait', clientsWait: false })
-  network.tick(6)
+  network.tick(3)
   network.propose('n1', 'first')
   return network
 }
@@ -23,18 +23,16 @@ test('after a pause, every follower gets an entry at once', () => {
   expect(lags(busy())).toEqual([0, 0])
 })
 
-test('the quickest majority commits; the others get the entries together, after heldBackTicks', () => {
+test('the quickest majority commits; the others get the entries together, two ticks later', () => {
   const network = busy(FIVE)
   for (const text of ['a', 'b', 'c']) network.propose('n1', text)
 
   expect(network.get('n1').texts).toEqual(['first', 'a', 'b', 'c'])
   expect(lags(network)).toEqual([0, 0, 3, 3])
   const before = network.delivered.length
-  network.tick(4)
-  expect(lags(network)).toEqual([0, 0, 3, 3])
-  network.tick(1)
+  network.tick(2)
   expect(lags(network)).toEqual([0, 0, 0, 0])
-  const appends = network.delivered.slice(before).filter(({ entries }) => entries?.length > 0)
+  const appends = network.delivered.slice(before).filter(({ type }) => type === 'Append')
   expect(appends.map(({ to }) => to)).toEqual(['n4', 'n5'])
 })
 

@@ -29,7 +29,6 @@ export const CONFIG: Omit<RaftConfig, 'id' | 'seed' | 'spareStore'> = {
   inflightBytesMax: 1024 * 1024,
   uncommittedBytesMax: 1024 * 1024,
   heldBackBytesMax: 0,
-  heldBackTicks: 2,
   applyBytesMax: 1024 * 1024,
   memoryBytesMax: 1024 * 1024,
 }

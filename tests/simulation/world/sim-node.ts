@@ -371,7 +371,6 @@ export class SimNode implements Observed {
       transport,
       raft: {
         ...settings.raft,
-        ...(sleeps && { heldBackTicks: 5 }),
         life: identity.uint32(),
         seed: identity.uint32(),
         spareStore: identity.hex(32),
