@@ -272,6 +272,25 @@ test('a start that finds the progress of packing damaged counts the packs again'
   expect(again.machine.packing()).toEqual(node.machine.packing())
 })
 
+test('requests get turns while a summary is built, but not more often than the clock asks', async () => {
+  const turnsIf = async (msPerLook) => {
+    const nextTurn = vi.fn(async () => {})
+    let nowMs = 0
+    const monotonicMs = () => {
+      nowMs += msPerLook
+      return nowMs
+    }
+    const events = groups(0, 2, () => 'x'.repeat(20_000))
+    const { machine } = await filled(undefined, { nextTurn, monotonicMs }, events)
+    nextTurn.mockClear()
+    while (await machine.maintenance.summarize());
+    expect(machine.summaries()).toEqual({ built: 1, pending: 0 })
+    return nextTurn.mock.calls.length
+  }
+
+  expect([await turnsIf(0), await turnsIf(5)]).toEqual([1, 10])
+})
+
 test('a stop does not wait for the index of a block of large events', async () => {
   const nextTurn = vi.fn(async () => {})
   const { machine } = await filled(
