@@ -1,22 +1,29 @@
 // Makes the disk of a running node slower. The program strace can delay each write of another
 // process that must reach the disk. When strace ends, the process continues as before.
 
-import { type ChildProcess, execFile, spawn } from 'node:child_process'
+import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { promisify } from 'node:util'
 
 const TRIAL_MS_MAX = 5_000
 
-/** Says why disks cannot be slowed down here. Null if they can. */
+/**
+ * Says why disks cannot be slowed down here. Null if they can. The trial attaches to a sibling, as
+ * SlowDisk does: with Yama's ptrace_scope=1, strace may trace only its own children.
+ */
 export async function slowDiskLacks(): Promise<string | null> {
-  const run = promisify(execFile)
+  const sibling = spawn(process.execPath, ['-e', 'process.stdin.resume()'])
+  const tracer = spawn('strace', [...inject(1), '-p', String(sibling.pid)], {
+    timeout: TRIAL_MS_MAX,
+  })
+  // strace first says that it has attached, or why it has not. It ends with its process.
+  tracer.stderr.once('data', () => sibling.stdin.end())
   try {
-    await run('strace', [...inject(1), 'true'], { timeout: TRIAL_MS_MAX })
-    return null
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code === 'ENOENT'
-      ? 'strace is not installed'
-      : 'this system does not allow strace to trace processes'
+    const [code] = await once(tracer, 'exit')
+    return code === 0 ? null : 'this system does not allow strace to attach to processes'
+  } catch {
+    return 'strace is not installed'
+  } finally {
+    sibling.kill()
   }
 }
 
@@ -25,7 +32,7 @@ export class SlowDisk {
 
   constructor(pid: number, delayMs: number) {
     // -f is needed because the threads of Node.js write to the disk, not the main thread.
-    this.#tracer = spawn('strace', [...inject(delayMs), '-f', '-p', String(pid)], {
+    this.#tracer = spawn('strace', [...inject(delayMs), '-qq', '-f', '-p', String(pid)], {
       stdio: 'ignore',
     })
     this.#tracer.on('error', () => {})
@@ -44,7 +51,7 @@ export class SlowDisk {
 function inject(delayMs: number): string[] {
   return [
     // A node writes its log with pwrite. It uses fdatasync when its database must reach the disk.
-    ...['-qq', '-o', '/dev/null', '-e', 'trace=pwrite64,fdatasync'],
+    ...['-o', '/dev/null', '-e', 'trace=pwrite64,fdatasync'],
     ...['-e', `inject=pwrite64,fdatasync:delay_enter=${delayMs * 1_000}`],
   ]
 }

@@ -62,3 +62,8 @@ export function endWithReader(): void {
     throw error
   })
 }
+
+/** For a long run whose result is a file: it goes on when its terminal or its pipe has closed. */
+export function outliveTerminal(): void {
+  for (const output of [process.stdout, process.stderr]) output.on('error', () => {})
+}

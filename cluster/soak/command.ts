@@ -1,15 +1,15 @@
 // `sekali chaos --scenario soak`: starts a secured cluster, runs the soak on it, and writes the report.
 
-import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { ProcessEngine } from '../chaos/process-engine.ts'
 import { CommandError, type ValuesOf } from '../cli/args.ts'
 import { listenForStop } from '../cli/signals.ts'
-import { print } from '../cli/terminal.ts'
+import { outliveTerminal, print } from '../cli/terminal.ts'
 import { refuseBusyPorts } from '../local/ports.ts'
 import type { SoakOptions } from './context.ts'
-import { issueCredentials } from './credentials.ts'
+import { issueCredentials, needOpenssl } from './credentials.ts'
 import { soakLines, soakPage } from './report.ts'
 import { runSoak } from './run.ts'
 
@@ -24,16 +24,22 @@ export async function soakCommand(
   options: SoakOptions,
 ): Promise<number> {
   if (process.platform !== 'linux') throw new CommandError('a soak reads /proc, so it needs Linux')
-  if (data !== undefined && existsSync(data) && readdirSync(data).length > 0)
-    throw new CommandError(`${data} is not empty. A soak erases events, so it needs a new cluster`)
+  if (data !== undefined) refuseUsed(data)
   await refuseBusyPorts(NODES, basePort)
-  for (const file of [html, json]) if (file !== undefined) refuseUnwritable(file)
+  needOpenssl()
+  markUnfinished(html, '<!doctype html><title>soak</title>This soak still runs, or was aborted.\n')
+  if (json !== undefined) markUnfinished(json, 'null\n')
+  outliveTerminal()
   const directory = data ?? mkdtempSync(path.join(tmpdir(), 'sekali-soak-'))
+  const sayKept = () => print(`data and logs are kept in ${directory}`)
+  const stop = listenForStop(() => {
+    sayKept()
+    process.exit(INTERRUPTED)
+  })
   const engine = await ProcessEngine.open({
     ...{ directory: path.join(directory, 'cluster'), count: NODES, basePort, links: true },
     env: { ...issueCredentials(path.join(directory, 'credentials')), SCRUB_DAYS },
   })
-  const stop = listenForStop(() => process.exit(INTERRUPTED))
   let isClean = false
   try {
     print(`seed ${options.seed}; starting ${NODES} nodes in ${directory} …`)
@@ -48,14 +54,21 @@ export async function soakCommand(
   } finally {
     await engine.close(true)
     if (isClean && data === undefined) rmSync(directory, { recursive: true })
-    else print(`data and logs are kept in ${directory}`)
+    else sayKept()
   }
 }
 
-/** Now, and not after hours. */
-function refuseUnwritable(file: string): void {
+function refuseUsed(data: string): void {
+  if (!existsSync(data)) return
+  if (!statSync(data).isDirectory()) throw new CommandError(`${data} is not a directory`)
+  if (readdirSync(data).length > 0)
+    throw new CommandError(`${data} is not empty. A soak erases events, so it needs a new cluster`)
+}
+
+/** An older result must not pass for this one. And a file that cannot be written fails now, not after hours. */
+function markUnfinished(file: string, text: string): void {
   try {
-    writeFileSync(file, '', { flag: 'a' })
+    writeFileSync(file, text)
   } catch (error) {
     throw new CommandError(`cannot write ${file}: ${(error as Error).message}`)
   }

@@ -11,17 +11,19 @@ import type { NodeClient } from '../cli/node-client.ts'
 import { tokenOf } from '../cli/nodes.ts'
 import type { Engine } from '../local/engine.ts'
 import { seededRandom } from '../publish/synthetic.ts'
+import { Activity, type Deed } from './activity.ts'
 
 /** Faults hit one node at a time, so no call may fail for this long. */
 export const DEADLINE_MS = 60_000
 const RETENTION_MS = { min: 60_000, max: 300_000 }
 const FINDINGS_MAX = 20
+/** Ages are those of the cluster's clock, which is coarse. */
+const AGE_DOUBT_MS = 5_000
 
 export interface SoakOptions extends Pick<RunOptions, 'seed' | 'rate' | 'duplicateShare'> {
   readonly durationMs: number
 }
 
-/** Events expire after this time, and their ids after twice as long. */
 const retentionMsOf = ({ durationMs }: SoakOptions): number =>
   Math.min(RETENTION_MS.max, Math.max(RETENTION_MS.min, 1_000 * Math.round(durationMs / 6_000)))
 
@@ -32,9 +34,9 @@ export class Soak {
   readonly faults: Faults
   readonly random: () => number
   readonly retentionMs: number
+  readonly idRetentionMs: number
   readonly findings: string[] = []
-  /** How often each kind of work or check was completed. */
-  readonly counts: Record<string, number> = {}
+  readonly activity = new Activity()
   readonly #zeroMs = performance.now()
   readonly #end = new AbortController()
   readonly #loops: Promise<void>[] = []
@@ -47,6 +49,7 @@ export class Soak {
     this.faults = new Faults(engine.ids)
     this.random = seededRandom(options.seed)
     this.retentionMs = retentionMsOf(options)
+    this.idRetentionMs = 2 * this.retentionMs
     setMaxListeners(0, this.#end.signal)
   }
 
@@ -71,8 +74,13 @@ export class Soak {
     return this.#clients.at(-1)!
   }
 
-  count(what: string, more = 1): void {
-    this.counts[what] = (this.counts[what] ?? 0) + more
+  count(deed: Deed, more = 1): void {
+    this.activity.count(deed, more, this.now())
+  }
+
+  /** True only if that is certain for an event that was sent at this time. */
+  isYoungerThan(ageMs: number, sentMs: number): boolean {
+    return this.now() - sentMs < ageMs - AGE_DOUBT_MS
   }
 
   /** A finding ends the load, before retention removes the evidence. */

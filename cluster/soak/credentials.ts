@@ -43,8 +43,14 @@ function certify(certificate: string, key: string): void {
   const request = 'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 90'
   const names = ['-subj', '/CN=soak', '-addext', `subjectAltName=IP:${LOOPBACK}`]
   const files = ['-out', certificate, '-keyout', key]
+  openssl(...request.split(' '), ...names, ...files)
+}
+
+export const needOpenssl = (): void => openssl('version')
+
+function openssl(...options: string[]): void {
   try {
-    execFileSync('openssl', [...request.split(' '), ...names, ...files], { stdio: 'pipe' })
+    execFileSync('openssl', options, { stdio: 'pipe' })
   } catch (error) {
     throw new CommandError(`a soak needs openssl for its certificate: ${(error as Error).message}`)
   }

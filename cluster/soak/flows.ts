@@ -9,9 +9,11 @@ export type Flow = (typeof FLOWS)[number]
 /** For each flow, all numbers below this one were acknowledged. */
 export type Acknowledged = Record<Flow, number>
 
-export const topicOf = (flow: Flow | 'secrets'): string => `soak.${flow}`
+type Marked = Flow | 'secrets' | 'expiring'
+
+export const topicOf = (flow: Marked): string => `soak.${flow}`
 /** No mark is part of another one. */
-export const markOf = (flow: Flow | 'secrets', number: number): string => `mark_${flow}_${number}_`
+export const markOf = (flow: Marked, number: number): string => `mark_${flow}_${number}_`
 
 export function markIn({ payload }: Pick<StoredEvent, 'payload'>): [flow: string, number: number] {
   const text = JSON.stringify(payload)

@@ -5,6 +5,9 @@ import { grouped } from '../cli/format.ts'
 
 /** In a shorter run, heaps, caches and the Raft log still grow to their bounds in the second half. */
 const SETTLED_MS = 3_600_000
+/** So many times the noise in the last third alone is a leak that has begun late. */
+const JUMP = 4
+const SAMPLES_MAX = 1_440
 
 interface Gauge {
   readonly title: string
@@ -34,6 +37,22 @@ export interface Sample extends Partial<Record<GaugeName, number>> {
   readonly isCalm: boolean
 }
 
+/** The samples of a run of any length. When they are too many, it keeps every other one. */
+export class Series {
+  samples: Sample[] = []
+  newest: Sample | undefined
+  #added = 0
+  #stride = 1
+
+  add(sample: Sample): void {
+    this.newest = sample
+    if (this.#added++ % this.#stride !== 0) return
+    if (this.samples.push(sample) <= SAMPLES_MAX) return
+    this.samples = this.samples.filter((_, place) => place % 2 === 0)
+    this.#stride *= 2
+  }
+}
+
 export interface Trend {
   readonly gauge: GaugeName
   /** Of the three thirds of the run's second half. Empty if one has no samples. */
@@ -41,7 +60,7 @@ export interface Trend {
   readonly verdict: 'level' | 'rises' | 'not judged'
 }
 
-/** A gauge rises if each third is above the one before, and the last is above the first by more than noise. */
+/** A gauge rises if it climbs from third to third by more than noise in all, or if it jumps in the last one. */
 export function trendsOf(samples: readonly Sample[], durationMs: number): Trend[] {
   return GAUGE_NAMES.map((gauge) => {
     const { rise, earlyRise }: Gauge = GAUGES[gauge]
@@ -54,8 +73,9 @@ export function trendsOf(samples: readonly Sample[], durationMs: number): Trend[
     const noise = durationMs < SETTLED_MS ? earlyRise : rise
     if (noise === undefined) return { gauge, medians, verdict: 'not judged' }
     const [first, second, third] = medians as [number, number, number]
-    const rises = first < second && second < third && third - first > noise
-    return { gauge, medians, verdict: rises ? 'rises' : 'level' }
+    const climbs = first < second && second < third && third - first > noise
+    const jumps = third - Math.max(first, second) > JUMP * noise
+    return { gauge, medians, verdict: climbs || jumps ? 'rises' : 'level' }
   })
 }
 

@@ -1,8 +1,7 @@
-// Sets retention, erases events, takes backups and compares digests. At the end it restores the last backup.
+// Sets retention, takes backups and compares digests. At the end it restores the last backup.
 
 import { rmSync } from 'node:fs'
 import path from 'node:path'
-import type { StoredEvent } from '../../client/contract/event.ts'
 import type { Sekali } from '../../client/sekali.ts'
 import { saveInto } from '../backup/save.ts'
 import { NodeClient } from '../cli/node-client.ts'
@@ -10,13 +9,10 @@ import { DataDir } from '../local/data-dir.ts'
 import { leasePorts } from '../local/ports.ts'
 import { ClusterProcesses } from '../local/processes.ts'
 import type { Soak } from './context.ts'
-import { type Acknowledged, markIn, markOf, Tally, topicOf } from './flows.ts'
-import { contentAt, eventsAt } from './stored.ts'
+import type { Erasures } from './erasures.ts'
+import { type Acknowledged, Tally, topicOf } from './flows.ts'
+import { contentAt } from './stored.ts'
 
-const SECRETS = topicOf('secrets')
-/** The oldest is erased when there are more. By then it is packed, and has not expired. */
-const SECRETS_KEPT = 5
-const SECRETS_PER_RETENTION = 15
 const BACKUPS_PER_RETENTION = 5
 /** A folder keeps expired events, so a new one takes its place. */
 const BACKUPS_PER_FOLDER = 25
@@ -28,11 +24,11 @@ export class Operator {
   readonly #sekali: Sekali
   readonly #directory: string
   readonly #folder: string
-  #secrets = 0
-  #erased = 0
+  readonly #erasures: Erasures
   #backups = 0
 
-  constructor(soak: Soak, directory: string) {
+  constructor(soak: Soak, directory: string, erasures: Erasures) {
+    this.#erasures = erasures
     this.#soak = soak
     this.#sekali = soak.client()
     this.#directory = directory
@@ -41,11 +37,11 @@ export class Operator {
 
   async start(): Promise<void> {
     const soak = this.#soak
-    const age = soak.retentionMs / 1_000
-    await this.#sekali.retention.setRules([
-      { topic: '**', except: [topicOf('kept')], max_age_sec: age, max_id_age_sec: 2 * age },
-    ])
-    soak.every(soak.retentionMs / SECRETS_PER_RETENTION, 'an erasure', () => this.#erase())
+    const ages = {
+      max_age_sec: soak.retentionMs / 1_000,
+      max_id_age_sec: soak.idRetentionMs / 1_000,
+    }
+    await this.#sekali.retention.setRules([{ topic: '**', except: [topicOf('kept')], ...ages }])
     soak.every(soak.retentionMs / BACKUPS_PER_RETENTION, 'a backup', async () => {
       if (++this.#backups % BACKUPS_PER_FOLDER === 0) rmSync(this.#folder, { recursive: true })
       await soak.unlessHarmed(() => this.#backUp())
@@ -80,33 +76,11 @@ export class Operator {
     const kept = new Tally(['kept'])
     const content = await contentAt(node, (event) => {
       kept.addOnce(event)
-      this.#checkNotErased(name, event)
+      this.#erasures.checkNotErased(name, event)
     })
     const missing = kept.lacks(acknowledged)
     if (missing !== null) throw new Error(`${name} lacks ${missing}`)
     return content
-  }
-
-  async #erase(): Promise<void> {
-    const soak = this.#soak
-    const idOf = (number: number) => ({ topic: SECRETS, event_id: String(number) })
-    const payload = { mark: markOf('secrets', this.#secrets) }
-    await this.#sekali.publish({ ...idOf(this.#secrets++), payload })
-    if (this.#secrets - this.#erased <= SECRETS_KEPT) return
-    await this.#sekali.retention.forget({ ids: [idOf(this.#erased)] })
-    this.#erased += 1
-    for (const [id, node] of soak.nodes) {
-      const events = await soak.unlessHarmed(() =>
-        Array.fromAsync(eventsAt(node, { topic: SECRETS })),
-      )
-      for (const event of events ?? []) this.#checkNotErased(id, event)
-    }
-    soak.count('erasures')
-  }
-
-  #checkNotErased(name: string, event: StoredEvent): void {
-    if (event.topic === SECRETS && markIn(event)[1] < this.#erased)
-      throw new Error(`${name} shows the erased event at position ${event.position}`)
   }
 
   async #backUp(): Promise<void> {
@@ -122,7 +96,8 @@ export class Operator {
     const nodes = [...this.#soak.nodes.values()]
     const stats = await Promise.all(nodes.map((node) => node.stats()))
     const index = Math.max(...stats.map(({ applied_index }) => applied_index))
-    const digests = await Promise.all(nodes.map(async (node) => (await node.digest(index)).digest))
+    const responses = await Promise.all(nodes.map((node) => node.digest(index)))
+    const digests = responses.map(({ digest, state_digest }) => `${digest}/${state_digest}`)
     if (new Set(digests).size === 1) this.#soak.count('comparisons of digests')
     else this.#soak.fail(`the digests at index ${index} differ: ${digests.join(', ')}`)
   }

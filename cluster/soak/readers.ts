@@ -1,8 +1,8 @@
 // Workers, a pusher, a stream, pages and searches. Each must get what was acknowledged, before it expires.
 
-import { randomUUID } from 'node:crypto'
+import { createHmac, randomUUID } from 'node:crypto'
 import { once } from 'node:events'
-import { createServer } from 'node:http'
+import { createServer, type IncomingHttpHeaders } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
 import type { Sekali } from '../../client/sekali.ts'
@@ -84,7 +84,10 @@ export class Readers {
   async #push(sekali: Sekali): Promise<void> {
     await using endpoint = createServer((request, response) => {
       const receive = async (): Promise<void> => {
-        const mark = markIn({ payload: JSON.parse(await text(request)) })
+        const body = await text(request)
+        if (request.headers['webhook-signature'] !== signatureOf(request.headers, body))
+          throw new Error('a webhook has a wrong signature')
+        const mark = markIn({ payload: JSON.parse(body) })
         const fails = this.#soak.random() < FAILURE_SHARE
         if (!fails && this.#tallies.pusher.add(...mark)) this.#soak.count('webhooks pushed')
         response.writeHead(fails ? 500 : 204).end()
@@ -97,7 +100,10 @@ export class Readers {
   }
 
   async #follow(sekali: Sekali): Promise<void> {
+    let last = 0
     for await (const event of sekali.follow({ after: 0, onForgotten: () => {} })) {
+      if (event.position <= last) throw new Error(`position ${event.position} came after ${last}`)
+      last = event.position
       this.#tallies.stream.addOnce(event)
       this.#soak.count('events streamed')
     }
@@ -131,4 +137,11 @@ export class Readers {
     await (flow === 'loki' ? sekali.fields(errors) : sekali.histogram({ ...errors, stepMs: 1_000 }))
     soak.count('searches')
   }
+}
+
+/** As Standard Webhooks defines it. */
+function signatureOf(headers: IncomingHttpHeaders, body: string): string {
+  const key = Buffer.from(WEBHOOK_SECRET.slice('whsec_'.length), 'base64')
+  const signed = `${headers['webhook-id']}.${headers['webhook-timestamp']}.${body}`
+  return `v1,${createHmac('sha256', key).update(signed).digest('base64')}`
 }

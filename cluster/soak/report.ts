@@ -4,6 +4,7 @@ import type { Fault } from '../chaos/faults.ts'
 import { escaped, faultsTable, pageOf } from '../chaos/html.ts'
 import { clock } from '../chaos/view.ts'
 import { grouped, seconds } from '../cli/format.ts'
+import type { Activity } from './activity.ts'
 import type { SoakOptions } from './context.ts'
 import {
   GAUGE_NAMES,
@@ -21,7 +22,9 @@ export interface SoakReport {
   readonly options: SoakOptions
   readonly startedAt: string
   readonly durationMs: number
-  readonly counts: Readonly<Record<string, number>>
+  readonly counts: Activity['counts']
+  /** The work, checks and faults that never came. */
+  readonly missing: readonly string[]
   readonly faults: readonly Fault[]
   /** Faults that this machine cannot cause, with the reason. */
   readonly lacking: readonly string[]
@@ -33,22 +36,30 @@ export interface SoakReport {
 }
 
 export function soakLines(report: SoakReport): string[] {
-  const { options, durationMs, counts, faults, lacking, trends, content, findings } = report
+  const { options, durationMs, counts, faults, lacking, missing, trends, content, findings } =
+    report
+  const rate = (1_000 * (counts['events acknowledged'] ?? 0)) / durationMs
   const kinds = [...Map.groupBy(faults, ({ type }) => type)].map(
     ([type, all]) => `${all.length} ${type}`,
   )
   return [
     `soak of ${seconds(durationMs / 1_000)}, seed ${options.seed}; faults: ${kinds.join(', ') || 'none'}`,
+    `${grouped(rate)} events a second were acknowledged, of ${grouped(options.rate)} asked for`,
     ...lacking.map((why) => `left out: ${why}`),
+    ...(missing.length === 0 ? [] : [`not exercised: ${missing.join(', ')}`]),
     ...Object.entries(counts).map(([what, count]) => `${grouped(count).padStart(12)} ${what}`),
     'Medians for the three thirds of the second half; memory, files, disk and packing are those of n1:',
     ...trends.map((trend) => `  ${trendText(trend)}`),
     ...(content === null ? [] : [`Each node and the restore of the last backup have ${content}.`]),
     ...findings.map((finding) => `FOUND ${finding}`),
-    findings.length === 0
-      ? 'clean: nothing was lost or doubled, nothing erased was readable, and each message has one result'
-      : 'NOT CLEAN',
+    verdictOf(report),
   ]
+}
+
+function verdictOf({ findings, missing }: SoakReport): string {
+  if (findings.length > 0) return 'NOT CLEAN'
+  if (missing.length > 0) return 'clean so far: nothing was found, but not everything was exercised'
+  return 'clean: nothing was lost or doubled, nothing erased was readable, and each message has one result'
 }
 
 export function soakPage(report: SoakReport): string {

@@ -3,34 +3,64 @@
 import { readdirSync } from 'node:fs'
 import { anonymousBytesOf } from '../bench/accounting.ts'
 import type { NodeClient } from '../cli/node-client.ts'
+import type { Deed } from './activity.ts'
 import type { Soak } from './context.ts'
 import type { Sample } from './gauges.ts'
 
 const MIB = 1024 * 1024
 const ALARMS = /^sekali_(background_errors_total|background_overdue|store_damage_total)\S* [1-9].*/m
+/** Each rise of these metrics shows that a background job has worked. */
+const PROGRESS: readonly (readonly [Deed, string])[] = [
+  ['samples with new summaries', 'sekali_search_blocks{summary="built"}'],
+  ['samples with new packs', 'sekali_pack_bytes{size="logical"}'],
+  ['rounds of the scrubber', 'sekali_store_checked_timestamp_seconds'],
+]
 
-export async function sampleNodes(soak: Soak, pid: number): Promise<Partial<Sample>> {
-  const [metrics] = await Promise.all(
-    [...soak.nodes].map(async ([id, node]) => {
-      const text = await soak.unlessHarmed(() => metricsOf(node))
-      const alarm = text?.match(ALARMS)
-      if (alarm) soak.fail(`${id} reports ${alarm[0]}`)
-      return text
-    }),
-  )
-  const value = (name: string): number => {
-    const found = new RegExp(`^${name} (.+)`, 'm').exec(metrics!)
-    if (found === null) throw new Error(`there is no metric ${name}`)
-    return Number(found[1])
+export class Sampler {
+  readonly #soak: Soak
+  readonly #pid: number
+  readonly #progress = new Map<Deed, number>()
+
+  constructor(soak: Soak, pid: number) {
+    this.#soak = soak
+    this.#pid = pid
   }
-  return {
-    memory: anonymousBytesOf(pid) / MIB,
-    files: readdirSync(`/proc/${pid}/fd`).length,
-    ...(metrics && {
+
+  async sample(): Promise<Partial<Sample>> {
+    const soak = this.#soak
+    const [metrics] = await Promise.all(
+      [...soak.nodes].map(async ([id, node]) => {
+        const text = await soak.unlessHarmed(() => metricsOf(node))
+        const alarm = text?.match(ALARMS)
+        if (alarm) soak.fail(`${id} reports ${alarm[0]}`)
+        return text
+      }),
+    )
+    return {
+      memory: anonymousBytesOf(this.#pid) / MIB,
+      files: readdirSync(`/proc/${this.#pid}/fd`).length,
+      ...(metrics && this.#read(metrics)),
+    }
+  }
+
+  #read(metrics: string): Partial<Sample> {
+    const lines = metrics.split('\n')
+    const find = (name: string) => lines.find((line) => line.startsWith(`${name} `))?.split(' ')[1]
+    const value = (name: string): number => {
+      const found = find(name)
+      if (found === undefined) throw new Error(`there is no metric ${name}`)
+      return Number(found)
+    }
+    for (const [deed, name] of PROGRESS) {
+      const now = Number(find(name) ?? 0)
+      if (now > (this.#progress.get(deed) ?? now)) this.#soak.count(deed)
+      this.#progress.set(deed, now)
+    }
+    return {
       heap: value('nodejs_heap_size_used_bytes') / MIB,
       disk: (value('sekali_store_bytes') + value('sekali_log_bytes')) / MIB,
       packing: value('sekali_pack_pending_blocks'),
-    }),
+    }
   }
 }
 

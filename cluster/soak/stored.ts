@@ -7,10 +7,10 @@ import { detailOf, type NodeClient } from '../cli/node-client.ts'
 
 export async function* eventsAt(
   node: NodeClient,
-  { topic = '**', after = 0 as number | string } = {},
+  { topic = '**', after = 0 as number | string, contains = '' } = {},
 ): AsyncGenerator<StoredEvent, undefined> {
   for (;;) {
-    const path = `/events?topic=${topic}&after=${after}&limit=500&consistency=linearizable`
+    const path = `/events?topic=${topic}${contains && `&contains=${contains}`}&after=${after}&limit=500&consistency=linearizable`
     const { status, body } = await node.request('GET', path)
     if (status !== 200) throw new Error(`${node.url} responded ${status}${detailOf(body)}`)
     const page = body as EventsPage
@@ -18,6 +18,16 @@ export async function* eventsAt(
     if (page.next === null) return
     after = page.next
   }
+}
+
+export async function hasEvent(
+  node: NodeClient,
+  { topic, event_id }: Pick<StoredEvent, 'topic' | 'event_id'>,
+): Promise<boolean> {
+  const path = `/events/${topic}/${event_id}?consistency=linearizable`
+  const { status, body } = await node.request('GET', path)
+  if (status === 200 || status === 404 || status === 410) return status === 200
+  throw new Error(`${node.url} responded ${status}${detailOf(body)}`)
 }
 
 /** Equal for two nodes that show the same events. */

@@ -10,16 +10,24 @@ const PLANTS = {
     setInterval(() => kept.push(Buffer.alloc(3e6, 1), openSync('/'), openSync('/')), 100).unref()
   },
   /** It acknowledges logs without storing them. */
-  loss() {
-    const { emit } = Server.prototype
-    Server.prototype.emit = function (name, ...rest) {
-      const [request, response] = rest
-      if (name !== 'request' || !request.url.startsWith('/v1/logs'))
-        return emit.call(this, name, ...rest)
-      request.resume().once('end', () => response.end('{}'))
-      return true
-    }
+  loss: () => respondTo('/v1/logs', {}),
+  erasure: () => respondTo('/events/soak.secrets/', {}),
+  /** It has the events of the others, but other locks. */
+  digest() {
+    const { stringify } = JSON
+    JSON.stringify = (value, ...rest) =>
+      stringify(value?.state_digest ? { ...value, state_digest: '0'.repeat(32) } : value, ...rest)
   },
+}
+
+function respondTo(path, body) {
+  const { emit } = Server.prototype
+  Server.prototype.emit = function (name, ...rest) {
+    const [request, response] = rest
+    if (name !== 'request' || !request.url.startsWith(path)) return emit.call(this, name, ...rest)
+    request.resume().once('end', () => response.end(JSON.stringify(body)))
+    return true
+  }
 }
 
 if (isMainThread && process.env.NODE_ID === 'n1') PLANTS[process.env.PLANTED]?.()

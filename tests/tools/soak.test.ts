@@ -1,6 +1,7 @@
-// Short soaks with real nodes: a clean one, and one each with a planted loss and a planted leak.
+// Short soaks with real nodes: a clean one, and some with planted bugs.
 
-import { execFile } from 'node:child_process'
+import { execFile, spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -31,10 +32,13 @@ async function soak(cwd, options, PLANTED = '') {
 it('a short soak meets each fault, is clean, and leaves only its page', async ({ cwd }) => {
   const { code, text } = await soak(cwd, '--seconds 100 --rate 100')
 
-  expect(text).toMatch(/^clean: /m)
+  expect(text).toMatch(/^clean so far: /m)
+  expect(text).toMatch(/^not exercised: .*rounds of the scrubber/m)
   expect(text).toMatch(/kill, \d pause, \d lost-disk, \d partition, \d replace/)
   for (const what of ['erasures', 'backups', 'searches', 'webhooks', 'comparisons', 'writes'])
     expect(text).toMatch(new RegExp(`\\d ${what}`))
+  for (const what of ['an expired event', 'new summaries', 'new packs'])
+    expect(text).toMatch(new RegExp(`\\d \\w+ \\w+ ${what}`))
   expect(code).toBe(0)
   expect(readFileSync(path.join(cwd, 'soak.html'), 'utf8').match(/points="\d/g)).toHaveLength(7)
   expect(readdirSync(cwd).filter((name) => name.startsWith('sekali-soak'))).toEqual([])
@@ -46,6 +50,32 @@ it('a planted loss turns it red', async ({ cwd }) => {
   expect(text).toMatch(/^FOUND .*(of otlp has not reached|mark_otlp_\d+_ was found 0 times)/m)
   expect(text).toContain('data and logs are kept')
   expect(code).toBe(1)
+})
+
+it.for([
+  ['erasure', /^FOUND .* n1 shows the erased mark_secrets_\d+_ by its id/m],
+  ['digest', /^FOUND .* the digests at index \d+ differ/m],
+])('a planted bug in the %s turns it red', async ([planted, finding], { cwd }) => {
+  const { code, text } = await soak(cwd, '--seconds 200 --rate 20', planted)
+
+  expect(text).toMatch(finding)
+  expect(code).toBe(1)
+})
+
+it('a run whose reader has left still writes its page, in place of an older one', async ({
+  cwd,
+}) => {
+  const page = path.join(cwd, 'soak.html')
+  writeFileSync(page, 'an older result')
+  const given = `--scenario soak --seconds 2 --base-port ${(await leasePorts()).basePort}`
+  const child = spawn(process.execPath, [CHAOS, ...given.split(' ')], { cwd })
+
+  await once(child.stdout, 'data')
+  expect(readFileSync(page, 'utf8')).toContain('still runs, or was aborted')
+  child.stdout.destroy()
+
+  expect(await once(child, 'exit')).toEqual([0, null])
+  expect(readFileSync(page, 'utf8')).toContain('clean so far')
 })
 
 it('a planted leak turns it red', async ({ cwd }) => {
@@ -60,5 +90,6 @@ it('it refuses a directory with data, and a page that it cannot write', async ({
   writeFileSync(path.join(cwd, 'mine'), '')
 
   expect((await soak(cwd, '--data .')).text).toContain('is not empty')
+  expect((await soak(cwd, '--data mine')).text).toContain('mine is not a directory')
   expect((await soak(cwd, '--html mine/soak.html')).text).toContain('cannot write mine/soak.html')
 })

@@ -2,8 +2,9 @@
 
 import { expect, test } from 'vitest'
 import { faultsOf, schedule } from '../../../cluster/chaos/scenarios.ts'
+import { Activity, STALLED_MS } from '../../../cluster/soak/activity.ts'
 import { markOf, Tally } from '../../../cluster/soak/flows.ts'
-import { trendsOf } from '../../../cluster/soak/gauges.ts'
+import { Series, trendsOf } from '../../../cluster/soak/gauges.ts'
 
 const HOUR_MS = 3_600_000
 const eventOf = (number) => ({ position: 9, payload: { body: markOf('results', number) } })
@@ -31,12 +32,34 @@ test.each([
   ['a leak', 'memory', (hour) => 150 + 20 * hour, {}, 'rises'],
   ['a leak under a sawtooth', 'memory', (hour) => 25 * hour + ((600 * hour) % 50), {}, 'rises'],
   ['a socket each three minutes', 'files', (hour) => 20 * hour, {}, 'rises'],
+  ['a leak that begins late', 'files', (hour) => 80 + 9e3 * Math.max(0, hour - 1.7), {}, 'rises'],
+  ['a small step', 'files', (hour) => (hour < 1.7 ? 80 : 100), {}, 'level'],
   ['a warm-up', 'memory', (hour) => 200 * Math.min(hour, 1), {}, 'level'],
   ['a sawtooth', 'disk', (hour) => (600 * hour) % 100, {}, 'level'],
   ['the growth of a short run', 'disk', (hour) => 900 * hour, { hours: 0.5 }, 'not judged'],
   ['latency during faults', 'p99', (hour) => 900 * hour, { isCalm: false }, 'not judged'],
 ])('%s', (_, gauge, valueAt, options, verdict) => {
   expect(verdictOf(gauge, valueAt, options)).toBe(verdict)
+})
+
+test('a month of samples stays small, and evenly spread', () => {
+  const series = new Series()
+  for (let atMs = 0; atMs <= 720 * HOUR_MS; atMs += 10_000) series.add({ atMs, isCalm: true })
+
+  const { samples, newest } = series
+  const gaps = new Set(samples.slice(1).map(({ atMs }, place) => atMs - samples[place].atMs))
+  expect([samples.length, [...gaps], newest.atMs]).toEqual([1_013, [2_560_000], 720 * HOUR_MS])
+})
+
+test('work that never came is missing, and work that has stopped is stalled', () => {
+  const activity = new Activity()
+  for (const deed of activity.missing) if (deed !== 'erasures') activity.count(deed, 1, 5)
+  expect([activity.missing, activity.stalled(STALLED_MS)]).toEqual([['erasures'], []])
+
+  expect(activity.stalled(STALLED_MS + 1)).toEqual(['erasures'])
+  activity.count('erasures', 1, STALLED_MS)
+  expect(activity.stalled(STALLED_MS + 6)).toContain('backups')
+  expect(activity.stalled(STALLED_MS + 6)).not.toContain('erasures')
 })
 
 test('each fault comes in turn, and none ends the process of the first node', () => {
