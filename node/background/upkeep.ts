@@ -41,6 +41,8 @@ export class Upkeep {
   readonly health: JobHealth
   readonly #options: UpkeepOptions
   #roundStartMs: number
+  /** A start discards the round, but not its deadline. So the first round has only the time that is left. */
+  #roundMs: number
   #lastEndMs: number | null = null
   #stopped = false
   /** The first round after a start is as fast as the scrubber may be. */
@@ -50,7 +52,9 @@ export class Upkeep {
     this.#options = options
     this.#roundStartMs = options.monotonicMs()
     this.health = new JobHealth('scrub', options.days * DAY_MS || Number.POSITIVE_INFINITY, options)
-    if (options.mark) this.health.advanced(options.wallMs() - options.mark.sinceMs)
+    const waitedMs = options.mark ? options.wallMs() - options.mark.sinceMs : 0
+    this.health.advanced(waitedMs)
+    this.#roundMs = Math.max(0, options.days * DAY_MS - waitedMs)
   }
 
   report(): ScrubReport {
@@ -75,17 +79,18 @@ export class Upkeep {
       if (!(error instanceof StoreDamagedError)) throw error
       onDamage(error)
     }
-    while (days > 0 && !this.#stopped) await this.#scrub(days * DAY_MS)
+    while (days > 0 && !this.#stopped) await this.#scrub()
   }
 
   /** Reads one part, and waits until the next is due. No load delays a part beyond the schedule. */
-  async #scrub(roundMs: number): Promise<void> {
-    const { machine, load, wallMs, monotonicMs, sleep } = this.#options
+  async #scrub(): Promise<void> {
+    const { machine, load, days, wallMs, monotonicMs, sleep } = this.#options
     const startMs = monotonicMs()
     try {
       if (await machine.scrub()) {
         this.#lastEndMs = wallMs()
         this.#roundStartMs = monotonicMs()
+        this.#roundMs = days * DAY_MS
         this.#isUrgent = false
         this.health.advanced()
         await this.#options.mark?.write(this.#lastEndMs)
@@ -99,7 +104,7 @@ export class Upkeep {
     const endMs = monotonicMs()
     const after = (duty: Duty) => endMs + pauseAfter(endMs - startMs, duty)
     const share = SCHEDULE.from + machine.scrubbed * (SCHEDULE.to - SCHEDULE.from)
-    const scheduledMs = this.#roundStartMs + share * roundMs
+    const scheduledMs = this.#roundStartMs + share * this.#roundMs
     while (!this.#stopped) {
       const urgentMs = after(URGENT) + (load.isBusy ? WAIT_FOR_CLIENTS_MS : 0)
       const dueMs = this.#isUrgent ? Math.min(urgentMs, scheduledMs) : scheduledMs

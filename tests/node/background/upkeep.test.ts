@@ -91,6 +91,17 @@ test('restarts that cut each round short do not hide that it is overdue', async 
   expect(await life(11, 1_000)).toBe(false)
 })
 
+test('after a restart under load, the round still ends by its old deadline', async () => {
+  const busy = { days: 0.001, folder: newDirectory(), busyUntilMs: Number.POSITIVE_INFINITY }
+  await openScrubMark(busy.folder, 1)
+
+  // 6.4 s are left, and a round that yields to clients would take 14.
+  const { started, wasOverdue } = await partsWithin(90_000, { ...busy, startMs: 80_000 })
+
+  expect(started[9]).toBeLessThan(86_400)
+  expect(wasOverdue).toBe(false)
+})
+
 test('0 days turn it off', async () => {
   expect(await partsWithin(60_000, { days: 0 })).toEqual({ started: [], wasOverdue: false })
 })
