@@ -19,11 +19,12 @@ export interface StopWish {
 }
 
 /** `atOnce` is called at the second signal. */
-export function listenForStop(atOnce: () => void): StopWish {
+export function listenForStop(atOnce: () => void, { ignoresHangUp = false } = {}): StopWish {
   const { promise: asked, resolve } = Promise.withResolvers<void>()
   const controller = new AbortController()
   let firstAtMs: number | null = null
-  const onSignal = (): void => {
+  const onSignal = (signal: NodeJS.Signals): void => {
+    if (ignoresHangUp && signal === 'SIGHUP') return
     const nowMs = performance.now()
     if (firstAtMs === null) {
       firstAtMs = nowMs

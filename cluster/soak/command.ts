@@ -32,10 +32,12 @@ export async function soakCommand(
   outliveTerminal()
   const directory = data ?? mkdtempSync(path.join(tmpdir(), 'sekali-soak-'))
   const sayKept = () => print(`data and logs are kept in ${directory}`)
-  const stop = listenForStop(() => {
+  const abort = (): never => {
     sayKept()
     process.exit(INTERRUPTED)
-  })
+  }
+  // Node.js forgets that nohup has told it to ignore SIGHUP.
+  const stop = listenForStop(abort, { ignoresHangUp: !process.stdout.isTTY })
   const engine = await ProcessEngine.open({
     ...{ directory: path.join(directory, 'cluster'), count: NODES, basePort, links: true },
     env: { ...issueCredentials(path.join(directory, 'credentials')), SCRUB_DAYS },

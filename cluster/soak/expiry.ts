@@ -31,14 +31,18 @@ export async function watchExpiry(soak: Soak): Promise<void> {
 
   let sentMs = soak.now()
   let { position } = await sekali.publish(EVENT)
+  const expectAge = (what: string, ageMs: number): void => {
+    if (soak.isYoungerThan(ageMs, sentMs))
+      throw new Error(`the ${what} at position ${position} has expired too early`)
+  }
   while (await passes('forgotten_to', position)) {
+    expectAge('event', soak.retentionMs)
     if (await soak.unlessHarmed(() => hasEvent(lasting!, EVENT)))
       throw new Error(`the expired event at position ${position} can be read`)
     const againMs = soak.now()
     const early = await sekali.publish(EVENT)
     if (early.position !== position) {
-      if (soak.isYoungerThan(soak.idRetentionMs, sentMs))
-        throw new Error(`the id at position ${position} has expired too early`)
+      expectAge('id', soak.idRetentionMs)
       ;[sentMs, position] = [againMs, early.position]
       continue
     }
@@ -46,6 +50,7 @@ export async function watchExpiry(soak: Soak): Promise<void> {
     if (!(await passes('purged_to', position))) return
     soak.count('checks of the purge')
     if (!(await passes('ids_forgotten_to', position))) return
+    expectAge('id', soak.idRetentionMs)
     sentMs = soak.now()
     const late = await sekali.publish(EVENT)
     if (late.position === position) throw new Error(`the id at position ${position} never expires`)

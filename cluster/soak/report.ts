@@ -16,6 +16,8 @@ import {
 } from './gauges.ts'
 
 const CHART = { width: 900, left: 50, height: 64, pitch: 96 }
+/** A timer may fire a little early. */
+const TIMER_DOUBT_MS = 100
 
 export interface SoakReport {
   readonly scenario: 'soak'
@@ -56,9 +58,13 @@ export function soakLines(report: SoakReport): string[] {
   ]
 }
 
-function verdictOf({ findings, missing }: SoakReport): string {
+function verdictOf(report: SoakReport): string {
+  const { findings, missing, lacking, trends, durationMs, options } = report
   if (findings.length > 0) return 'NOT CLEAN'
-  if (missing.length > 0) return 'clean so far: nothing was found, but not everything was exercised'
+  if (durationMs < options.durationMs - TIMER_DOUBT_MS)
+    return `clean so far: nothing was found, but the run was ended after ${clock(durationMs)} of ${clock(options.durationMs)}`
+  if (missing.length + lacking.length > 0 || trends.some(({ verdict }) => verdict === 'not judged'))
+    return 'clean so far: nothing was found, but not everything was exercised and judged'
   return 'clean: nothing was lost or doubled, nothing erased was readable, and each message has one result'
 }
 

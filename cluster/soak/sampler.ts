@@ -8,7 +8,10 @@ import type { Soak } from './context.ts'
 import type { Sample } from './gauges.ts'
 
 const MIB = 1024 * 1024
-const ALARMS = /^sekali_(background_errors_total|background_overdue|store_damage_total)\S* [1-9].*/m
+const ALARMS =
+  /^sekali_(background_errors_total|background_overdue|store_damage_total)\S* [1-9].*/gm
+/** A kill discards the scrubber's round, and the short period of a soak may leave no time for another. */
+const AFTER_A_KILL = 'sekali_background_overdue{task="scrub"}'
 /** Each rise of these metrics shows that a background job has worked. */
 const PROGRESS: readonly (readonly [Deed, string])[] = [
   ['samples with new summaries', 'sekali_search_blocks{summary="built"}'],
@@ -29,10 +32,9 @@ export class Sampler {
   async sample(): Promise<Partial<Sample>> {
     const soak = this.#soak
     const [metrics] = await Promise.all(
-      [...soak.nodes].map(async ([id, node]) => {
+      [...soak.nodes].map(async ([id, node], place) => {
         const text = await soak.unlessHarmed(() => metricsOf(node))
-        const alarm = text?.match(ALARMS)
-        if (alarm) soak.fail(`${id} reports ${alarm[0]}`)
+        for (const alarm of alarmsIn(text ?? '', place > 0)) soak.fail(`${id} reports ${alarm}`)
         return text
       }),
     )
@@ -62,6 +64,11 @@ export class Sampler {
       packing: value('sekali_pack_pending_blocks'),
     }
   }
+}
+
+export function alarmsIn(metrics: string, mayBeKilled: boolean): string[] {
+  const alarms: string[] = metrics.match(ALARMS) ?? []
+  return alarms.filter((alarm) => !(mayBeKilled && alarm.startsWith(AFTER_A_KILL)))
 }
 
 async function metricsOf(node: NodeClient): Promise<string> {

@@ -62,20 +62,21 @@ it.for([
   expect(code).toBe(1)
 })
 
-it('a run whose reader has left still writes its page, in place of an older one', async ({
+it('a run under nohup, whose reader has left, still writes its page, in place of an older one', async ({
   cwd,
 }) => {
   const page = path.join(cwd, 'soak.html')
   writeFileSync(page, 'an older result')
-  const given = `--scenario soak --seconds 2 --base-port ${(await leasePorts()).basePort}`
+  const given = `--scenario soak --seconds 8 --base-port ${(await leasePorts()).basePort}`
   const child = spawn(process.execPath, [CHAOS, ...given.split(' ')], { cwd })
 
   await once(child.stdout, 'data')
   expect(readFileSync(page, 'utf8')).toContain('still runs, or was aborted')
   child.stdout.destroy()
+  child.kill('SIGHUP')
 
   expect(await once(child, 'exit')).toEqual([0, null])
-  expect(readFileSync(page, 'utf8')).toContain('clean so far')
+  expect(readFileSync(page, 'utf8')).toContain('not everything was exercised')
 })
 
 it('a planted leak turns it red', async ({ cwd }) => {

@@ -5,6 +5,8 @@ import { faultsOf, schedule } from '../../../cluster/chaos/scenarios.ts'
 import { Activity, STALLED_MS } from '../../../cluster/soak/activity.ts'
 import { markOf, Tally } from '../../../cluster/soak/flows.ts'
 import { Series, trendsOf } from '../../../cluster/soak/gauges.ts'
+import { soakLines } from '../../../cluster/soak/report.ts'
+import { alarmsIn } from '../../../cluster/soak/sampler.ts'
 
 const HOUR_MS = 3_600_000
 const eventOf = (number) => ({ position: 9, payload: { body: markOf('results', number) } })
@@ -60,6 +62,31 @@ test('work that never came is missing, and work that has stopped is stalled', ()
   activity.count('erasures', 1, STALLED_MS)
   expect(activity.stalled(STALLED_MS + 6)).toContain('backups')
   expect(activity.stalled(STALLED_MS + 6)).not.toContain('erasures')
+})
+
+test('a late scrubber is an alarm only at the node that is never killed', () => {
+  const [scrub, purge] = ['scrub', 'purge'].map(
+    (task) => `sekali_background_overdue{task="${task}"} 1`,
+  )
+  const metrics = [scrub, purge, 'sekali_store_damage_total 0'].join('\n')
+
+  expect([alarmsIn(metrics, false), alarmsIn(metrics, true)]).toEqual([[scrub, purge], [purge]])
+})
+
+test.each([
+  [{}, /^clean: /],
+  [{ durationMs: HOUR_MS / 4 }, /^clean so far: .* ended after 15:00 of 60:00/],
+  [{ missing: ['erasures'] }, /^clean so far: /],
+  [{ lacking: ['slow-disk: strace is not installed'] }, /^clean so far: /],
+  [{ trends: [{ gauge: 'disk', medians: [], verdict: 'not judged' }] }, /^clean so far: /],
+  [{ findings: ['lost'], missing: ['erasures'] }, /^NOT CLEAN/],
+])('the verdict of a run with %j', (changes, verdict) => {
+  const report = {
+    ...{ options: { durationMs: HOUR_MS, seed: 1, rate: 1 }, durationMs: HOUR_MS, content: null },
+    ...{ counts: {}, faults: [], lacking: [], missing: [], trends: [], findings: [] },
+  }
+
+  expect(soakLines({ ...report, ...changes }).at(-1)).toMatch(verdict)
 })
 
 test('each fault comes in turn, and none ends the process of the first node', () => {
