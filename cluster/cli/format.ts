@@ -13,7 +13,8 @@ export function milliseconds(value: number): string {
 /** 12.345 → 12.3 s, 200 → 3 min 20 s */
 export function seconds(value: number): string {
   if (value < 60) return `${value.toFixed(1)} s`
-  return `${Math.floor(value / 60)} min ${Math.round(value % 60)} s`
+  const whole = Math.round(value)
+  return `${Math.floor(whole / 60)} min ${whole % 60} s`
 }
 
 /** `part` of `whole` in percent. It is 0 if `whole` is 0. */

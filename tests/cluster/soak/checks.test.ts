@@ -89,6 +89,13 @@ test.each([
   expect(soakLines({ ...report, ...changes }).at(-1)).toMatch(verdict)
 })
 
+test('a run that ends just before a whole minute is not 60 seconds into the last one', () => {
+  const empty = { counts: {}, faults: [], lacking: [], missing: [], trends: [], findings: [] }
+  const [first] = soakLines({ ...empty, options: { seed: 1, rate: 1 }, durationMs: HOUR_MS - 1 })
+
+  expect(first).toContain('soak of 60 min 0 s')
+})
+
 test('each fault comes in turn, and none ends the process of the first node', () => {
   const faults = [...schedule('soak', 1, 3).take(600)].flatMap((step) => step.faults)
 
