@@ -15,6 +15,9 @@ import { type BlockBuilder, type Run, RunSummarizer } from './summarize-run.ts'
 
 const LOADED_AT_ONCE = 128
 const RUN_BLOCKS_MAX = 16_384
+const STEP_BYTES = 4 * 1024 * 1024
+/** A run opens an iterator and writes a batch, however little it reads. */
+const RUN_BYTES_MIN = 128 * 1024
 
 export interface IndexKind<Head> {
   readonly keys: BlockKeys
@@ -78,19 +81,29 @@ export class BlockIndex<Head> {
     if (this.#unloaded !== null) return this.#load(this.#unloaded).then(() => true)
     const [first, end] = [this.#blocks.of(forgottenTo + 1), this.#blocks.of(last + 1)]
     this.#unvisited = Math.max(this.#unvisited, Math.min(first, end))
-    const run = this.#nextRun(first, end)
-    if (run === null) return false
+    // Under steady load each step finds new blocks. With one run a step, stale ones would wait for ever.
+    let bytes = 0
+    while (bytes < STEP_BYTES) {
+      const run = this.#nextRun(first, end)
+      if (run === null) break
+      bytes += Math.max(RUN_BYTES_MIN, await this.#build(run, STEP_BYTES - bytes))
+    }
+    return bytes > 0
+  }
+
+  /** Returns the bytes that it has read. */
+  async #build(run: Run, bytesMax: number): Promise<number> {
     this.#summarizer ??= new RunSummarizer(
       new EventGroups(this.#store),
       this.#blocks,
       this.#kind.newBuilder(this.#blocks),
       this.#nextTurn,
     )
-    const { built, next } = await this.#summarizer.summarize(run)
+    const { built, next, bytes } = await this.#summarizer.summarize(run, bytesMax)
     await this.#save(built)
     for (let block = run.first; block < next; block++) this.#stale.delete(block)
     this.#unvisited = Math.max(this.#unvisited, next)
-    return true
+    return bytes
   }
 
   /** Of the blocks with these positions, for a compaction. */

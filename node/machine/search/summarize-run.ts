@@ -5,8 +5,6 @@ import type { EventCursor } from '../events/command.ts'
 import type { EventGroups } from '../events/event-groups.ts'
 import type { Blocks } from './blocks.ts'
 
-/** A pass ends with the first whole block after so many bytes. */
-const PASS_BYTES = 4 * 1024 * 1024
 const READ_BYTES = 1024 * 1024
 /** After so many bytes, other work may have a turn. They take less than a millisecond. */
 const TURN_BYTES = 16 * 1024
@@ -29,6 +27,8 @@ export interface Summarized {
   readonly built: ReadonlyMap<number, Uint8Array>
   /** The first block that is left. */
   readonly next: number
+  /** Of the groups that it has read. */
+  readonly bytes: number
 }
 
 export class RunSummarizer {
@@ -49,7 +49,8 @@ export class RunSummarizer {
     this.#nextTurn = nextTurn
   }
 
-  async summarize({ first, last }: Run): Promise<Summarized> {
+  /** Ends with the first whole block after `bytesMax`. */
+  async summarize({ first, last }: Run, bytesMax: number): Promise<Summarized> {
     const [blocks, builder] = [this.#blocks, this.#builder]
     const [from, to] = [blocks.firstIn(first), blocks.lastIn(last)]
     const built = new Map<number, Uint8Array>()
@@ -77,8 +78,8 @@ export class RunSummarizer {
       }
       moveTo(Math.min(firstPosition + cursor.count, to + 1))
       bytes += cursor.bytes.length
-      if (bytes >= PASS_BYTES && block > first) break
+      if (bytes >= bytesMax && block > first) break
     }
-    return { built, next: block }
+    return { built, next: block, bytes }
   }
 }
