@@ -120,6 +120,28 @@ test('blocks of deleted events keep no summary', async () => {
   expect(await stored(node.store)).toHaveLength(node.machine.summaries().built)
 })
 
+test.each(['summarize', 'pack'] as const)(
+  'a step of %s builds erased blocks again, although it finds a new one, too',
+  async (step) => {
+    const node = await filled()
+    const { maintenance } = node.machine
+    const pending = () =>
+      step === 'pack' ? maintenance.packing().pendingBlocks : maintenance.summaries().pending
+    while (await maintenance.pack());
+    await node.ask(
+      { type: 'erase', erasure: { topic: 'logs.web0.info', from: 0, to: 12 } },
+      { type: 'erase', erasure: { topic: 'logs.billing.error', from: 0, to: RARE } },
+    )
+    await node.purge()
+    await node.publish(numbers(106, 10).map(event))
+    expect(pending()).toBe(5)
+
+    await maintenance[step]()
+
+    expect(pending()).toBe(0)
+  },
+)
+
 test.each(['a search', 'a start'])(
   'a damaged summary that %s meets is built again',
   async (who) => {
