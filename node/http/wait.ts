@@ -57,7 +57,10 @@ export async function waitForEarlierWrites(
 ): Promise<void> {
   if (await backend.linearize(deadlineMs)) return
   refuseIfStalled(backend)
-  throw new SekaliError('no_leader', 'no leader confirmed in time that this node is up to date')
+  throw new SekaliError(
+    'no_leader',
+    'this node was not up to date in time: it reaches no leader, or is still catching up; ask another',
+  )
 }
 
 export function refuseIfStalled({ isStalled }: Pick<Node['backend'], 'isStalled'>): void {
