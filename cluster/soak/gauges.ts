@@ -25,6 +25,8 @@ export const GAUGES = {
   p99: { title: 'p99 of publishes in ms', rise: 20 },
   backlog: { title: 'Backlog of workers and readers in events', rise: 100 },
   packing: { title: 'Backlog of packing in blocks', rise: 20 },
+  summaries: { title: 'Backlog of search summaries in blocks', rise: 20 },
+  erasures: { title: 'Backlog of the purge in erasures', rise: 10 },
 } satisfies Record<string, Gauge>
 
 export type GaugeName = keyof typeof GAUGES

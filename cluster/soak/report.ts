@@ -50,7 +50,7 @@ export function soakLines(report: SoakReport): string[] {
     ...lacking.map((why) => `left out: ${why}`),
     ...(missing.length === 0 ? [] : [`not exercised: ${missing.join(', ')}`]),
     ...Object.entries(counts).map(([what, count]) => `${grouped(count).padStart(12)} ${what}`),
-    'Medians for the three thirds of the second half; memory, files, disk and packing are those of n1:',
+    'Medians for the three thirds of the second half; memory, files, disk and background jobs are those of n1:',
     ...trends.map((trend) => `  ${trendText(trend)}`),
     ...(content === null ? [] : [`Each node and the restore of the last backup have ${content}.`]),
     ...findings.map((finding) => `FOUND ${finding}`),

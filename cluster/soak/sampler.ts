@@ -62,6 +62,8 @@ export class Sampler {
       heap: value('nodejs_heap_size_used_bytes') / MIB,
       disk: (value('sekali_store_bytes') + value('sekali_log_bytes')) / MIB,
       packing: value('sekali_pack_pending_blocks'),
+      summaries: value('sekali_search_blocks{summary="pending"}'),
+      erasures: value('sekali_retention_unpurged_erasures'),
     }
   }
 }

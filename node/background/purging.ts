@@ -29,6 +29,8 @@ export class Purging {
   readonly #options: PurgingOptions
   #isStopped = false
   #expungedMs: number
+  /** In the present round. */
+  #wasBehind = false
 
   constructor(options: PurgingOptions) {
     this.#options = options
@@ -67,8 +69,11 @@ export class Purging {
     if (isDue && machine.expungeImages()) this.#expungedMs = startMs
     const step = await machine.purge()
     if (step !== 'busy' && step !== 'checkpoint') this.purge.advanced()
-    if (step === 'done' || step === 'busy') return LOOK_EVERY_MS
-    if (step === 'behind') return 0
+    const wasBehind = this.#wasBehind
+    this.#wasBehind = step === 'behind' || (wasBehind && step !== 'rest' && step !== 'done')
+    if (step === 'behind' || (step === 'rest' && wasBehind)) return 0
+    // A round compacts megabytes even for one erasure, so new ones gather first.
+    if (step === 'done' || step === 'busy' || step === 'rest') return LOOK_EVERY_MS
     if (step !== 'checkpoint') return this.#pauseAfter(startMs, PURGE)
     await checkpoint()
     return RECORDED_SOON_MS

@@ -41,6 +41,8 @@ export class Maintenance {
   #oldestOfferRead: Index = Number.POSITIVE_INFINITY
   /** `dueAt`: the images are compacted once the log has a checkpoint from there on. */
   #images: { expunges: number; dueAt: Index | null } = { expunges: 0, dueAt: 0 }
+  /** Under steady erasures the purge is never done, so the images also get a turn after each compaction. */
+  #isTurnOfImages = false
 
   constructor(state: Maintained) {
     this.#state = state
@@ -129,6 +131,11 @@ export class Maintenance {
   async purge(): Promise<PurgeStep> {
     const { journal, records, read, change, compact, ...state } = this.#state
     const { purge } = journal
+    if (this.#isTurnOfImages) {
+      if ((await this.#purgeImages()) === 'checkpoint') return 'checkpoint'
+      this.#isTurnOfImages = false
+      if (purge.isBetweenRounds(records.cuts)) return 'rest'
+    }
     const step = await change(() =>
       purge.next({
         cuts: records.cuts,
@@ -140,12 +147,23 @@ export class Maintenance {
       }),
     )
     if (step === 'busy' || step === 'done') this.#oldestOfferRead = Number.POSITIVE_INFINITY
-    if (step === 'done') return this.#purgeImages()
+    if (step === 'done') {
+      this.#planImages()
+      return this.#purgeImages()
+    }
     if (step !== 'compact') return step
     for (const range of await change(() => purge.toCompact()))
       await read(async () => compact?.(range))
     await change(() => purge.compacted(records.cuts))
+    this.#planImages()
+    this.#isTurnOfImages = true
     return 'more'
+  }
+
+  #planImages(): void {
+    const { records, appliedIndex } = this.#state
+    const { expunges } = records.store
+    if (this.#images.expunges !== expunges) this.#images = { expunges, dueAt: appliedIndex() }
   }
 
   /**
@@ -153,9 +171,7 @@ export class Maintenance {
    * checkpoint after an expunge() replaces them all. A start compacts them, too: a crash may have come between.
    */
   async #purgeImages(): Promise<PurgeStep> {
-    const { records, appliedIndex, recordedIndex, hasForgotten, read, compact } = this.#state
-    const { expunges } = records.store
-    if (this.#images.expunges !== expunges) this.#images = { expunges, dueAt: appliedIndex() }
+    const { recordedIndex, hasForgotten, read, compact } = this.#state
     const { dueAt } = this.#images
     if (dueAt === null || !hasForgotten()) return 'done'
     if (recordedIndex() < dueAt) return 'checkpoint'

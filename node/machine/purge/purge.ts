@@ -39,8 +39,9 @@ const COMPACT_AFTER_BYTES = 64 * 1024 * 1024
  * - busy: somebody reads an older snapshot.
  * - behind: there is much more to purge, so do not pause.
  * - compact: the room of stripped events can be freed now.
+ * - rest: all that was planned is purged, and more was forgotten meanwhile.
  */
-export type PurgeStep = 'done' | 'checkpoint' | 'busy' | 'more' | 'behind' | 'compact'
+export type PurgeStep = 'done' | 'checkpoint' | 'busy' | 'more' | 'behind' | 'compact' | 'rest'
 
 export interface PurgeState {
   readonly cuts: Cuts
@@ -156,6 +157,11 @@ export class Purge {
     this.#progress.save(batch)
     await batch.write()
     await this.#makeDurable()
+  }
+
+  /** True if next() would begin a new round. */
+  isBetweenRounds(cuts: Cuts): boolean {
+    return this.#tasks.length === 0 && this.#plannedVersion !== cuts.version
   }
 
   async next(state: PurgeState): Promise<PurgeStep> {

@@ -48,6 +48,12 @@ test('it does not pause on an idle node, or when it is behind', async () => {
   expect(await pausesAfter(['behind', 'behind', 'more'], 1)).toEqual([0, 0, 4 * STEP_MS])
 })
 
+test('it lets new erasures gather after a round, unless it was behind in that round', async () => {
+  const pauses = await pausesAfter(['more', 'rest', 'behind', 'more', 'rest', 'more', 'rest'], 0)
+
+  expect(pauses).toEqual([0, 10_000, 0, 0, 0, 0, 10_000])
+})
+
 test.each([
   ['fails', () => Promise.reject(new Error('no further')), ['purge']],
   ['waits for a checkpoint that never comes', async () => 'checkpoint' as const, []],

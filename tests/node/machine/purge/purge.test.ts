@@ -7,6 +7,7 @@ import { EventJournal } from '../../../../node/machine/event-journal.ts'
 import { openCommand } from '../../../../node/machine/events/command.ts'
 import { CONTENT_RANGES, entryKey } from '../../../../node/machine/events/keys.ts'
 import { stripped } from '../../../../node/machine/events/stripped.ts'
+import { IMAGE_KEYS } from '../../../../node/machine/images.ts'
 import { Scope } from '../../../../node/machine/records/scope.ts'
 import { SUMMARY_KEYS, TEXT_INDEX_KEYS } from '../../../../node/machine/search/blocks.ts'
 import { ForgettingNode } from '../events/forgetting-node.ts'
@@ -29,6 +30,23 @@ const textsIn = async () => (await node.snapshot()).toString().split(text).lengt
 beforeEach(async () => {
   node = await ForgettingNode.open()
   await node.publish(...EVENTS)
+})
+
+test('with a new erasure before each step, every round compacts the images, and then rests', async () => {
+  const compact = vi.fn()
+  node = await ForgettingNode.open(undefined, null, [], { compact })
+  await node.raise()
+  const rounds: number[] = []
+  for (let to = 1; to <= 100 && rounds.length < 3; to++) {
+    await node.publish([event('a', `${to}`)])
+    await node.ask({ type: 'erase', erasure: { topic: 'a', from: to - 1, to } })
+    const step = await node.machine.maintenance.purge()
+    if (step === 'checkpoint') await node.record()
+    if (step === 'rest')
+      rounds.push(compact.mock.calls.filter(([keys]) => keys === IMAGE_KEYS).length)
+  }
+
+  expect(rounds).toEqual([1, 2, 3])
 })
 
 test('strips only what is forgotten, and the ids stay with their fingerprints', async () => {
