@@ -40,7 +40,7 @@ it('a short soak meets each fault, is clean, and leaves only its page', async ({
   for (const what of ['an expired event', 'new summaries', 'new packs'])
     expect(text).toMatch(new RegExp(`\\d \\w+ \\w+ ${what}`))
   expect(code).toBe(0)
-  expect(readFileSync(path.join(cwd, 'soak.html'), 'utf8').match(/points="\d/g)).toHaveLength(7)
+  expect(readFileSync(path.join(cwd, 'soak.html'), 'utf8').match(/points="\d/g)).toHaveLength(9)
   expect(readdirSync(cwd).filter((name) => name.startsWith('sekali-soak'))).toEqual([])
 })
 
