@@ -22,7 +22,7 @@ const DAY_MS = 86_400_000
 export interface UpkeepOptions extends JobSurroundings {
   readonly store: CheckedStore
   /** Checks the next part, and returns true at the end of a round. `scrubbed` is from 0 to 1. */
-  readonly machine: { scrub(): Promise<boolean>; readonly scrubbed: number }
+  readonly machine: { scrub(onTurn: () => void): Promise<boolean>; readonly scrubbed: number }
   readonly days: number
   readonly mark?: ScrubMark
   readonly onDamage: (error: StoreDamagedError) => void
@@ -85,9 +85,13 @@ export class Upkeep {
   /** Reads one part, and waits until the next is due. No load delays a part beyond the schedule. */
   async #scrub(): Promise<void> {
     const { machine, load, days, wallMs, monotonicMs, sleep } = this.#options
-    const startMs = monotonicMs()
+    let startMs = monotonicMs()
+    // The wait for another job's lock is no work, and earns no pause.
+    const onTurn = () => {
+      startMs = monotonicMs()
+    }
     try {
-      if (await machine.scrub()) {
+      if (await machine.scrub(onTurn)) {
         this.#lastEndMs = wallMs()
         this.#roundStartMs = monotonicMs()
         this.#roundMs = days * DAY_MS

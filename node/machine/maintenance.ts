@@ -49,12 +49,15 @@ export class Maintenance {
     this.#scrubber = new Scrubber(state.store, state.records.cuts, state.journal.erasures.index)
   }
 
-  /** Checks the next part of the store. Returns true at the end of each round. */
-  async scrub(): Promise<boolean> {
+  /** Checks the next part of the store, and calls `onTurn` once it has the lock. Returns true at the end of each round. */
+  async scrub(onTurn?: () => void): Promise<boolean> {
     const { journal, change } = this.#state
     const { totals } = journal
     try {
-      return await change(() => this.#scrubber.next(totals))
+      return await change(() => {
+        onTurn?.()
+        return this.#scrubber.next(totals)
+      })
     } catch (error) {
       this.#scrubber.restart()
       throw error
@@ -132,8 +135,10 @@ export class Maintenance {
     const { journal, records, read, change, compact, ...state } = this.#state
     const { purge } = journal
     if (this.#isTurnOfImages) {
-      if ((await this.#purgeImages()) === 'checkpoint') return 'checkpoint'
+      // A compaction of the images that fails has had its turn, and does not hold up the events.
       this.#isTurnOfImages = false
+      this.#isTurnOfImages = (await this.#purgeImages()) === 'checkpoint'
+      if (this.#isTurnOfImages) return 'checkpoint'
       if (purge.isBetweenRounds(records.cuts)) return 'rest'
     }
     const step = await change(() =>

@@ -10,7 +10,7 @@ const DAY_MS = 86_400_000
 /** Ten parts make a round. Each takes 10 ms. */
 async function partsWithin(
   ms: number,
-  { days = 7, busyUntilMs = 0, partMs = 10, startMs = 0, folder = '' } = {},
+  { days = 7, busyUntilMs = 0, partMs = 10, waitMs = 0, startMs = 0, folder = '' } = {},
 ) {
   let nowMs = startMs
   let part = 0
@@ -19,7 +19,9 @@ async function partsWithin(
   const upkeep: Upkeep = new Upkeep({
     store: { convert: async () => {} } as never,
     machine: {
-      async scrub() {
+      async scrub(onTurn) {
+        nowMs += waitMs
+        onTurn()
         startedMs.push(nowMs)
         nowMs += partMs
         part = (part + 1) % 10
@@ -75,6 +77,12 @@ test('a round that cannot end in time takes a fifth of the time, and is overdue'
 
   expect(started[2]! - started[1]!).toBe(15_000)
   expect(wasOverdue).toBe(true)
+})
+
+test('the wait for the lock of another job does not lengthen the pause', async () => {
+  const { started } = await partsWithin(600_000, { days: 0.001, partMs: 3_000, waitMs: 7_000 })
+
+  expect(started[2]! - started[1]!).toBe(15_000 + 7_000)
 })
 
 test('restarts that cut each round short do not hide that it is overdue', async () => {

@@ -275,7 +275,11 @@ describe('how fresh a read is', () => {
     await turnsUntil(() => node.backend.waiting === 1)
     node.clock.advance(PUBLISH_DEADLINE_MS)
 
-    expect((await reading).body).toMatchObject({ status: 503, code: 'no_leader' })
+    expect((await reading).body).toMatchObject({
+      status: 503,
+      code: 'no_leader',
+      detail: expect.stringContaining('it reaches no leader, or is still catching up'),
+    })
     expect((await node.request('/events')).body.events).toHaveLength(1)
   })
 })

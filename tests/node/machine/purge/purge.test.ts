@@ -49,6 +49,26 @@ test('with a new erasure before each step, every round compacts the images, and 
   expect(rounds).toEqual([1, 2, 3])
 })
 
+test('a compaction of the images that keeps failing does not stop the purge of events', async () => {
+  const compact = async (keys) => {
+    if (keys === IMAGE_KEYS) throw new Error('no room')
+  }
+  node = await ForgettingNode.open(undefined, null, [], { compact })
+  await node.raise()
+  let failures = 0
+  for (let to = 1; to <= 3; to++) {
+    await node.publish([event('a', `${to}`)])
+    await node.ask({ type: 'erase', erasure: { topic: 'a', from: to - 1, to } })
+    for (let step = 0; step < 20; step++) {
+      const result = await node.machine.maintenance.purge().catch(() => failures++)
+      if (result === 'checkpoint') await node.record()
+    }
+  }
+
+  expect(failures).toBeGreaterThan(2)
+  expect(node.machine.records.cuts.unpurged.size).toBe(0)
+})
+
 test('strips only what is forgotten, and the ids stay with their fingerprints', async () => {
   const before = node.machine.stats()
   const whole = await textsIn()
