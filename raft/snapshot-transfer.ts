@@ -103,6 +103,8 @@ export class SnapshotDownload {
   #lastReceived = 0
   #ticksSinceAsked = 0
   #asksUnanswered = 0
+  /** Steps of this node that wait or run. Meanwhile the leader owes it no chunk. */
+  #ownSteps = 0
 
   constructor(options: DownloadOptions) {
     this.#options = options
@@ -149,13 +151,15 @@ export class SnapshotDownload {
   }
 
   tick(): void {
-    if (this.#install === null || ++this.#ticksSinceAsked < this.#options.askAgainTicks) return
+    if (this.#install === null || this.#ownSteps > 0) return
+    if (++this.#ticksSinceAsked < this.#options.askAgainTicks) return
     if (++this.#asksUnanswered <= ASKS_UNANSWERED_MAX) this.#ask(this.#install)
     else this.giveUp()
   }
 
   #inOrderFor(install: Install, work: () => Promise<void>): Promise<void> {
-    return this.#options.inApplyOrder(async () => {
+    this.#ownSteps += 1
+    const step = this.#options.inApplyOrder(async () => {
       try {
         if (this.#install === install) await work()
       } catch (error) {
@@ -165,6 +169,9 @@ export class SnapshotDownload {
         await this.#options.stateMachine.empty()
         this.giveUp()
       }
+    })
+    return step.finally(() => {
+      this.#ownSteps -= 1
     })
   }
 

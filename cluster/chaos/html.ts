@@ -24,6 +24,7 @@ const STYLE = `
 :root { color-scheme: light dark }
 body { max-width: 66rem; margin: auto; padding: 1.5rem; font: 15px/1.5 system-ui, sans-serif }
 .badge { padding: .2em .8em; border-radius: 1em; font-size: 1rem; color: #fff; background: #1a7f4b }
+.badge.partial { background: #8a6100 }
 .badge.bad { background: #c4314b }
 pre, li { white-space: pre-wrap; overflow-wrap: anywhere }
 .plot { display: grid; grid-template-columns: 4rem 1fr; gap: 2px 0 }
@@ -73,7 +74,9 @@ export function pageOf(
   found: readonly string[],
   lines: readonly string[],
   body: string,
+  { isPartial = false } = {},
 ): string {
+  const clean = isPartial ? ' partial">clean so far' : '">clean'
   const title = escaped(`sekali chaos: ${scenario}`)
   return `<!doctype html>
 <html lang="en">
@@ -81,7 +84,7 @@ export function pageOf(
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <title>${title}</title>
 <style>${STYLE}</style>
-<h1>${title} <span class="badge${found.length === 0 ? '">clean' : ' bad">not clean'}</span></h1>
+<h1>${title} <span class="badge${found.length === 0 ? clean : ' bad">not clean'}</span></h1>
 <ul>${found.map((sentence) => `<li>${escaped(sentence)}</li>`).join('')}</ul>
 <pre>${escaped(lines.join('\n'))}</pre>
 ${body}

@@ -5,7 +5,9 @@ import { grouped } from '../cli/format.ts'
 
 /** In a shorter run, heaps, caches and the Raft log still grow to their bounds in the second half. */
 const SETTLED_MS = 3_600_000
-/** So many times the noise in the last third alone is a leak that has begun late. */
+/** A timer may fire a little early. */
+export const TIMER_DOUBT_MS = 100
+/** So many times the noise in one lasting step is a leak, too. */
 const JUMP = 4
 const SAMPLES_MAX = 1_440
 
@@ -62,7 +64,7 @@ export interface Trend {
   readonly verdict: 'level' | 'rises' | 'not judged'
 }
 
-/** A gauge rises if it climbs from third to third by more than noise in all, or if it jumps in the last one. */
+/** A gauge rises if it climbs from third to third by more than noise in all, or if it jumps and stays up. */
 export function trendsOf(samples: readonly Sample[], durationMs: number): Trend[] {
   return GAUGE_NAMES.map((gauge) => {
     const { rise, earlyRise }: Gauge = GAUGES[gauge]
@@ -72,12 +74,12 @@ export function trendsOf(samples: readonly Sample[], durationMs: number): Trend[
       return spreadOf(part.flatMap((sample) => sample[gauge] ?? []))?.median ?? []
     })
     if (medians.length < 3) return { gauge, medians: [], verdict: 'not judged' }
-    const noise = durationMs < SETTLED_MS ? earlyRise : rise
+    const noise = durationMs < SETTLED_MS - TIMER_DOUBT_MS ? earlyRise : rise
     if (noise === undefined) return { gauge, medians, verdict: 'not judged' }
     const [first, second, third] = medians as [number, number, number]
     const climbs = first < second && second < third && third - first > noise
-    const jumps = third - Math.max(first, second) > JUMP * noise
-    return { gauge, medians, verdict: climbs || jumps ? 'rises' : 'level' }
+    const step = Math.max(third - Math.max(first, second), Math.min(second, third) - first)
+    return { gauge, medians, verdict: climbs || step > JUMP * noise ? 'rises' : 'level' }
   })
 }
 

@@ -11,13 +11,12 @@ import {
   GAUGES,
   type GaugeName,
   type Sample,
+  TIMER_DOUBT_MS,
   type Trend,
   trendText,
 } from './gauges.ts'
 
 const CHART = { width: 900, left: 50, height: 64, pitch: 96 }
-/** A timer may fire a little early. */
-const TIMER_DOUBT_MS = 100
 
 export interface SoakReport {
   readonly scenario: 'soak'
@@ -87,7 +86,8 @@ export function soakPage(report: SoakReport): string {
 ${GAUGE_NAMES.map((gauge, place) => `<g transform="translate(0 ${place * pitch + 24})">${chart(report, gauge)}</g>`).join('\n')}
 ${times.join('')}</svg>
 ${faultsTable(faults, durationMs)}`
-  return pageOf('soak', report.findings, soakLines(report), body)
+  const isPartial = verdictOf(report).startsWith('clean so far')
+  return pageOf('soak', report.findings, soakLines(report), body, { isPartial })
 }
 
 const xOf = ({ durationMs }: SoakReport, atMs: number): number =>

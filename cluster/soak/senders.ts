@@ -13,6 +13,8 @@ import { WEBHOOK_SECRET } from './credentials.ts'
 import { type Acknowledged, type Flow, markOf, topicOf } from './flows.ts'
 
 const TRY = { ms: 3_000, pauseMs: 100 }
+/** In a row, at one route of one node, while there is no fault. Fewer may come from an election. */
+const CALM_FAILURES_MAX = 20
 /** A ledger remembers each event, so a new one takes over after so many. */
 const LEDGER_EVENTS_MAX = 10_000
 
@@ -23,6 +25,7 @@ export class Senders {
   readonly #soak: Soak
   readonly #sekali: Sekali
   readonly #next = { orders: 0, otlp: 0, loki: 0, hooks: 0, kept: 0 }
+  readonly #calmFailures = new Map<string, number>()
   #ledger = new Ledger({ exclusive: false })
   /** Of publishes. Who reads it may replace it. */
   latencies = new Latencies()
@@ -81,19 +84,31 @@ export class Senders {
   #post(...[path, body, own]: Request): () => Promise<void> {
     const soak = this.#soak
     const headers = { 'content-type': 'application/json', ...own }
-    const tryOnce = async (): Promise<[status: number, text: string]> => {
+    const tryOnce = async (url: string): Promise<[status: number, text: string]> => {
       const request = { method: 'POST', body, headers, signal: AbortSignal.timeout(TRY.ms) }
-      const response = await fetch(soak.anyNode()[1].url + path, request)
+      const response = await fetch(url, request)
       return [response.status, await response.text()]
     }
     return async () => {
       for (const endMs = soak.now() + DEADLINE_MS; ; await sleep(TRY.pauseMs)) {
-        const [status, text] = await tryOnce().catch((error) => [503, failureText(error)] as const)
-        if (status < 300) return
+        const [url, startMs] = [soak.anyNode()[1].url + path, soak.now()]
+        const [status, text] = await tryOnce(url).catch(
+          (error) => [503, failureText(error)] as const,
+        )
+        if (status < 300) return void this.#calmFailures.delete(url)
+        // The retry reaches another node, and would hide one that always fails.
+        if (soak.isCalmSince(startMs) && this.#countCalmFailure(url) >= CALM_FAILURES_MAX)
+          throw new Error(`${url} keeps failing without a fault: status ${status}, ${text}`)
         if (status < 503 || soak.now() > endMs) throw new Error(`status ${status}, ${text}`)
         soak.count('requests retried')
       }
     }
+  }
+
+  #countCalmFailure(url: string): number {
+    const count = (this.#calmFailures.get(url) ?? 0) + 1
+    this.#calmFailures.set(url, count)
+    return count
   }
 }
 

@@ -8,14 +8,14 @@
 import { crc32 } from 'node:zlib'
 import type { Checkpoint } from '../../raft/core/types.ts'
 import { readUint32, readUint48, writeUint32, writeUint48 } from '../util/numbers.ts'
-import { sameDigest } from './digest-sum.ts'
+import { added, type DigestSum, EMPTY_SUM, sameDigest } from './digest-sum.ts'
 import { type ErasureTotals, erasureTotalsIn, NO_ERASURES, withLine } from './erasures/erasure.ts'
 import type { ErasureLog } from './erasures/erasure-log.ts'
 import type { EventJournal } from './event-journal.ts'
 import type { Mark } from './events/event-writer.ts'
 import type { Install as EventInstall } from './events/install.ts'
 import type { Chunk } from './events/snapshot-chunk.ts'
-import { isImageOf, linesIn, nextPart } from './images.ts'
+import { linesIn, nextPart } from './images.ts'
 import { PACKS_LOG_FORMAT } from './log-format.ts'
 import type { RecordLine } from './records/record-store.ts'
 import { decodeState, type State } from './state.ts'
@@ -28,6 +28,8 @@ export class Install {
   #offer: Checkpoint
   #target: State
   #lines: string[] = []
+  /** Summed chunk by chunk: all records at once would silence the node, and the leader would drop its offer. */
+  #linesSum: DigestSum = EMPTY_SUM
   readonly #erasureLog: ErasureLog
   /** What the records promise, once they are all there, and what has arrived. */
   #erasures: Record<'due' | 'received', ErasureTotals> = { due: NO_ERASURES, received: NO_ERASURES }
@@ -66,7 +68,7 @@ export class Install {
     if (!this.#events.retarget(target.events, sender === this.sender)) return false
     this.sender = sender
     if (offer.index !== this.#offer.index) {
-      this.#lines = []
+      this.#dropLines()
       this.#erasures = { due: NO_ERASURES, received: NO_ERASURES }
     }
     this.#offer = offer
@@ -79,10 +81,19 @@ export class Install {
     if (!this.#events.complete) return this.#events.add(data, mark, mayPack)
     if (this.complete || !this.#isOfThisOffer(data)) return
     if (this.#hasRecords) return this.#addErasures(linesOfChunk(data))
-    this.#lines.push(...linesOfChunk(data))
-    const isAll = this.#lines.length >= this.#target.records.count
-    if (isAll && !isImageOf(this.#offer, this.#lines)) this.#lines = []
-    else if (isAll) this.#erasures.due = erasureTotalsIn(this.#lines)
+    const lines = linesOfChunk(data)
+    this.#lines.push(...lines)
+    this.#linesSum = lines.reduce((sum, line) => added(sum, line), this.#linesSum)
+    const { count, digest } = this.#target.records
+    if (this.#lines.length < count) return
+    const isImage = this.#hasRecords && sameDigest(this.#linesSum, digest)
+    if (isImage) this.#erasures.due = erasureTotalsIn(this.#lines)
+    else this.#dropLines()
+  }
+
+  #dropLines(): void {
+    this.#lines = []
+    this.#linesSum = EMPTY_SUM
   }
 
   /** They go to the disk at once, so that a snapshot needs no memory for them. */

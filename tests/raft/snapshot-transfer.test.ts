@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest'
 import type { BulkMessage, Checkpoint } from '../../raft/core/types.ts'
 import type { StateMachine } from '../../raft/ports.ts'
-import { SnapshotUpload } from '../../raft/snapshot-transfer.ts'
+import { SnapshotDownload, SnapshotUpload } from '../../raft/snapshot-transfer.ts'
 
 const OFFER: Checkpoint = { index: 9, term: 2, state: Uint8Array.of(1) }
 
@@ -75,4 +75,53 @@ test('who begins again has refused what it got, and who only repeats a question 
 
   await sender.asked(ask(0), send)
   expect(refusedBy).toEqual(['n2'])
+})
+
+function receiving(slowStep) {
+  const slow = Promise.withResolvers<void>()
+  const step = async (name, result) => {
+    if (name === slowStep) await slow.promise
+    return result
+  }
+  let position = 0
+  const [asks, ends] = [[], []]
+  const download = new SnapshotDownload({
+    stateMachine: {
+      beginInstall: () => step('begin', 0),
+      installChunk: () => step('chunk', ++position),
+      installComplete: () => position === 2,
+      verifyInstall: () => step('verify', true),
+    },
+    ...{ self: 'n2', askAgainTicks: 1, readable: () => true, refused() {} },
+    send: ({ after }) => asks.push(after),
+    inApplyOrder: (work) => work(),
+    ended: (checkpoint) => ends.push(checkpoint),
+  })
+  const begin = () => download.begin({ from: 'n1', session: 7, checkpoint: OFFER })
+  const chunk = (after) => download.chunk({ from: 'n1', session: 7, after })
+  return { download, slow, asks, ends, begin, chunk }
+}
+
+test.each(['begin', 'chunk', 'verify'])(
+  'a follower whose own step (%s) is slow neither asks again nor gives up',
+  async (slowStep) => {
+    const { download, slow, asks, ends, begin, chunk } = receiving(slowStep)
+    const received = begin()
+      .then(() => chunk(0))
+      .then(() => chunk(1))
+    await new Promise(setImmediate)
+    for (let tick = 0; tick < 100; tick++) download.tick()
+    slow.resolve()
+    await received
+
+    expect([asks, ends]).toEqual([[0, 1], [OFFER]])
+  },
+)
+
+test('a follower asks a silent leader four more times, and then gives up', async () => {
+  const { download, asks, ends, begin } = receiving(null)
+  await begin()
+  for (let tick = 0; tick < 100; tick++) download.tick()
+
+  expect([asks, ends]).toEqual([[0, 0, 0, 0, 0], [null]])
 })

@@ -5,7 +5,7 @@ import { faultsOf, schedule } from '../../../cluster/chaos/scenarios.ts'
 import { Activity, STALLED_MS } from '../../../cluster/soak/activity.ts'
 import { markOf, Tally } from '../../../cluster/soak/flows.ts'
 import { Series, trendsOf } from '../../../cluster/soak/gauges.ts'
-import { soakLines } from '../../../cluster/soak/report.ts'
+import { soakLines, soakPage } from '../../../cluster/soak/report.ts'
 import { alarmsIn } from '../../../cluster/soak/sampler.ts'
 
 const HOUR_MS = 3_600_000
@@ -35,6 +35,21 @@ test.each([
   ['a leak under a sawtooth', 'memory', (hour) => 25 * hour + ((600 * hour) % 50), {}, 'rises'],
   ['a socket each three minutes', 'files', (hour) => 20 * hour, {}, 'rises'],
   ['a leak that begins late', 'files', (hour) => 80 + 9e3 * Math.max(0, hour - 1.7), {}, 'rises'],
+  ['a large step that stays', 'memory', (hour) => (hour < 1.3 ? 150 : 900), {}, 'rises'],
+  [
+    'a large step that passes',
+    'memory',
+    (hour) => (hour < 1.3 || hour > 1.7 ? 1 : 900),
+    {},
+    'level',
+  ],
+  [
+    'an hour that ends 1 ms early',
+    'disk',
+    (hour) => 900 * hour,
+    { hours: 1 - 1 / HOUR_MS },
+    'rises',
+  ],
   ['a small step', 'files', (hour) => (hour < 1.7 ? 80 : 100), {}, 'level'],
   ['a warm-up', 'memory', (hour) => 200 * Math.min(hour, 1), {}, 'level'],
   ['a sawtooth', 'disk', (hour) => (600 * hour) % 100, {}, 'level'],
@@ -87,6 +102,15 @@ test.each([
   }
 
   expect(soakLines({ ...report, ...changes }).at(-1)).toMatch(verdict)
+  const [, badge] = /class="badge[^"]*">([^<]*)/.exec(
+    soakPage({ ...report, ...changes, samples: [] }),
+  )
+  expect(
+    soakLines({ ...report, ...changes })
+      .at(-1)
+      .toLowerCase()
+      .split(':')[0],
+  ).toBe(badge)
 })
 
 test('a run that ends just before a whole minute is not 60 seconds into the last one', () => {
