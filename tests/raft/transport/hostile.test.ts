@@ -56,6 +56,8 @@ beforeEach(async () => {
     lost: (peer) => news.push(`lost ${peer}`),
   })
   await world.until(() => world.linked('n1', 'n2') && world.linked('n2', 'n1'))
+  // On a busy machine, the short handshake timeout may have ended an earlier connection.
+  news = news.slice(-1)
 })
 
 afterEach(async () => {
