@@ -122,7 +122,7 @@ test('in Node.js 20, the client works, and all else says which version it needs'
   )
   project.write('first.mjs', FIRST_PROGRAM)
 
-  const TOO_OLD = /sekali needs Node\.js 22\.19 or later, and this is v20/
+  const TOO_OLD = /sekali needs Node\.js 22\.19 or later, but not 23, and this is v20/
   expect(await project.run(nodeOf(20), ['client.mjs'])).toBe('accepted\norders\n')
   await expect(project.run(nodeOf(20), ['first.mjs'])).rejects.toThrow(TOO_OLD)
   await expect(project.run(nodeOf(20), [sekali, 'start'])).rejects.toThrow(TOO_OLD)
