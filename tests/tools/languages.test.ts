@@ -41,7 +41,8 @@ describe('a client generated from /openapi.json publishes and reads', {
       text.replace('localhost:8001', new URL(url).host),
     )
 
-    const script = ['set -e', prepare, ...shell, command].join('\n')
+    // In one stream, the generator's warnings come before what the program prints.
+    const script = ['set -e', 'exec 2>&1', prepare, ...shell, command].join('\n')
     const { code, output } = await run(program('bash', 'bash'), ['-c', script], { cwd: directory })
 
     expect(code, output).toBe(0)
