@@ -35,7 +35,7 @@ spec:
     - { name: clients, port: 8001 }
     - { name: peers, port: 9001 }
 ---
-# A majority must run.
+# A majority must run. While two pods are not ready, no running pod can be evicted: use `kubectl delete pod` for those two.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

@@ -1,5 +1,5 @@
 // Three real nodes behind HAProxy with the settings of the manual, under webhooks that nobody retries:
-// through a rolling restart, and with slow disks. `SLOW_SECONDS=120` gives the long run.
+// through a rolling restart, a crash, and with slow disks. `SLOW_SECONDS=120` gives the long run.
 
 import { spawn } from 'node:child_process'
 import { createHmac } from 'node:crypto'
@@ -40,10 +40,11 @@ async function balanced() {
     .replace(/bind \S+/, `bind ${front}`)
     .replaceAll(/10\.0\.0\.(\d):8001/g, (_, n) => new URL(m.url(Number(n))).host)
   writeFileSync(m.dataOf('haproxy.cfg'), settings)
-  const proxy = spawn(program('haproxy', 'haproxy'), ['-db', '-f', m.dataOf('haproxy.cfg')], {
-    stdio: 'ignore',
-  })
+  const proxy = spawn(program('haproxy', 'haproxy'), ['-db', '-f', m.dataOf('haproxy.cfg')])
   onTestFinished(() => void proxy.kill('SIGKILL'))
+  let said = ''
+  proxy.stderr.on('data', (text) => (said += text))
+  const givenUp = (n: number) => expect.poll(() => said).toContain(`sekali/n${n} is DOWN`)
   await expect
     .poll(() =>
       fetch(`http://${front}/readyz`).then(
@@ -56,7 +57,7 @@ async function balanced() {
     const { leader, term } = await m.cluster(1)
     return { leader: Number(leader?.node_id[1]), term }
   }
-  return { m, nodes, start, front, leadership }
+  return { m, nodes, start, front, leadership, givenUp }
 }
 
 function deliveriesTo(front: string) {
@@ -125,6 +126,29 @@ test('a rolling restart loses no webhook', async () => {
     all.length,
   )
 })
+
+test.each(['leader', 'follower'])(
+  'after kill -9 of a %s, only the webhooks that were in flight there fail',
+  async (role) => {
+    const { m, nodes, front, leadership, givenUp } = await balanced()
+    const end = deliveriesTo(front)
+    // Until a node has passed its first health check, HAProxy would give it up at the first failure.
+    await expect
+      .poll(async () => (await m.call(1, '/stats')).body.unique_processed)
+      .toBeGreaterThan(2 * PER_SECOND)
+    const { leader } = await leadership()
+    const victim = role === 'leader' ? leader : (leader % 3) + 1
+
+    await nodes[victim].stop('SIGKILL')
+    const deadMs = performance.now()
+    await givenUp(victim)
+    const { all, failed } = await end()
+
+    // A request in flight gets 502 or loses its connection. 503 means that nobody took it.
+    expect(failed.filter(({ atMs, status }) => atMs > deadMs || status === 503)).toEqual([])
+    expect(all.filter(({ atMs }) => atMs > deadMs).length).toBeGreaterThan(ALL.length)
+  },
+)
 
 test('while every write of all disks takes 2 s, no publish fails, and the leader stays', async () => {
   const { m, nodes, front, leadership } = await balanced()
