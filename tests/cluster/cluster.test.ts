@@ -2,39 +2,18 @@
 // under load, kills all nodes, and compares them. The tests check that everything that was
 // acknowledged is stored. They do not check how long anything takes.
 
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
+import { afterEach, describe, expect, test } from 'vitest'
 import type { PublishAnswer } from '../../client/contract/publish.ts'
-import { NodeClient } from '../../cluster/cli/node-client.ts'
-import { DataDir } from '../../cluster/local/data-dir.ts'
-import { leasePorts } from '../../cluster/local/ports.ts'
-import { ClusterProcesses } from '../../cluster/local/processes.ts'
+import type { NodeClient } from '../../cluster/cli/node-client.ts'
+import { clusterOfFile } from '../fixture.ts'
 import { committed, compare, expectAllStored, Load, newId, run } from './load.ts'
 
-const { basePort: BASE_PORT } = await leasePorts()
 const COMMANDS = path.join(import.meta.dirname, '..', '..', 'cluster')
 
-let directory: string
-let cluster: ClusterProcesses
-let clients: NodeClient[]
+const cluster = await clusterOfFile()
+const { clients } = cluster
 let load: Load | null = null
-
-beforeAll(async () => {
-  directory = mkdtempSync(path.join(tmpdir(), 'sekali-walk-'))
-  const dataDir = DataDir.open(path.join(directory, 'data'))
-  cluster = new ClusterProcesses({ dataDir, count: 3, basePort: BASE_PORT })
-  clients = cluster.urls.map((url) => new NodeClient(url, { connections: 32 }))
-  cluster.startAll()
-  await cluster.waitForAll()
-})
-
-afterAll(async () => {
-  await Promise.all(clients.map((client) => client.close()))
-  await cluster.stopAll()
-  rmSync(directory, { recursive: true, force: true })
-})
 
 // If a test has failed, its load must not continue during the next test.
 afterEach(async () => {

@@ -2,13 +2,9 @@
 // they read.
 
 import { spawn } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
-import { DataDir } from '../../cluster/local/data-dir.ts'
-import { leasePorts } from '../../cluster/local/ports.ts'
-import { ClusterProcesses } from '../../cluster/local/processes.ts'
+import { afterAll, expect, test } from 'vitest'
+import { clusterOfFile } from '../fixture.ts'
 import {
   type Consumer,
   eventSourceConsumer,
@@ -18,27 +14,13 @@ import {
   until,
 } from './follow-world.ts'
 
-const { basePort: BASE_PORT } = await leasePorts()
 const EVENTS = 3_000
 const TAIL = path.join(import.meta.dirname, '..', '..', 'cluster', 'tail.ts')
 
-let directory: string
-let cluster: ClusterProcesses
+const cluster = await clusterOfFile()
 const consumers: Consumer[] = []
 
-beforeAll(async () => {
-  directory = mkdtempSync(path.join(tmpdir(), 'sekali-follow-'))
-  const dataDir = DataDir.open(path.join(directory, 'data'))
-  cluster = new ClusterProcesses({ dataDir, count: 3, basePort: BASE_PORT })
-  cluster.startAll()
-  await cluster.waitForAll()
-})
-
-afterAll(async () => {
-  await Promise.all(consumers.map((consumer) => consumer.close()))
-  await cluster.stopAll()
-  rmSync(directory, { recursive: true, force: true })
-})
+afterAll(() => Promise.all(consumers.map((consumer) => consumer.close())))
 
 /** `npm run tail` in the background. */
 function tail(...parameters: string[]) {

@@ -1,16 +1,12 @@
 // The commands pass payloads on exactly as they are stored. One node of a real cluster answers them.
 
 import { spawn } from 'node:child_process'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { text } from 'node:stream/consumers'
-import { afterAll, beforeAll, expect, test } from 'vitest'
-import { DataDir } from '../../cluster/local/data-dir.ts'
-import { leasePorts } from '../../cluster/local/ports.ts'
-import { ClusterProcesses } from '../../cluster/local/processes.ts'
+import { expect, test } from 'vitest'
+import { clusterOfFile, directoryOfFile } from '../fixture.ts'
 
-const { basePort: BASE_PORT } = await leasePorts()
 const COMMANDS = path.join(import.meta.dirname, '..', '..', 'cluster')
 
 /** JSON.parse would round the numbers, and change or drop some of the keys. */
@@ -20,21 +16,8 @@ const PAYLOADS = [
   '{"2":1.50, "1":-0, "a":1, "a":2, "text":"\\u00e9 \\" ,\\"payload\\":{"}',
 ]
 
-let directory: string
-let cluster: ClusterProcesses
-
-beforeAll(async () => {
-  directory = mkdtempSync(path.join(tmpdir(), 'sekali-payloads-'))
-  const dataDir = DataDir.open(path.join(directory, 'data'))
-  cluster = new ClusterProcesses({ dataDir, count: 1, basePort: BASE_PORT })
-  cluster.startAll()
-  await cluster.waitForAll()
-})
-
-afterAll(async () => {
-  await cluster.stopAll()
-  rmSync(directory, { recursive: true, force: true })
-})
+const directory = directoryOfFile()
+const cluster = await clusterOfFile({ count: 1 })
 
 async function run(command: string, ...parameters: string[]) {
   const script = path.join(COMMANDS, `${command}.ts`)

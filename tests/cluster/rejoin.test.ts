@@ -2,46 +2,25 @@
 // or refuses to run and says what to do. At the end, every acknowledged event is on every node. The simulation has all
 // other losses, such as a directory that was set back to an older copy.
 
-import { mkdtempSync, readdirSync, readFileSync, rmSync, truncateSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, readFileSync, rmSync, truncateSync } from 'node:fs'
 import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
-import { NodeClient } from '../../cluster/cli/node-client.ts'
-import { DataDir } from '../../cluster/local/data-dir.ts'
+import { afterEach, describe, expect, test } from 'vitest'
 import { isRefusal, type NodeExit } from '../../cluster/local/exits.ts'
-import { leasePorts } from '../../cluster/local/ports.ts'
-import { ClusterProcesses } from '../../cluster/local/processes.ts'
+import { clusterOfFile } from '../fixture.ts'
 import { compare, expectAllStored, Load } from './load.ts'
 
-const { basePort: BASE_PORT } = await leasePorts()
 const BATCHES = 15
 const POLL_MS = 20
 const LOG_WRITTEN_MS_MAX = 20_000
 
-let directory: string
-let cluster: ClusterProcesses
-let clients: NodeClient[]
+const cluster = await clusterOfFile()
+const { clients } = cluster
 let load: Load | null = null
-
-beforeAll(async () => {
-  directory = mkdtempSync(path.join(tmpdir(), 'sekali-rejoin-'))
-  const dataDir = DataDir.open(path.join(directory, 'data'))
-  cluster = new ClusterProcesses({ dataDir, count: 3, basePort: BASE_PORT })
-  clients = cluster.urls.map((url) => new NodeClient(url, { connections: 32 }))
-  cluster.startAll()
-  await cluster.waitForAll()
-})
 
 afterEach(async () => {
   await load?.stop()
   load = null
-})
-
-afterAll(async () => {
-  await Promise.all(clients.map((client) => client.close()))
-  await cluster.stopAll()
-  rmSync(directory, { recursive: true, force: true })
 })
 
 const nodeDir = (id: string): string => cluster.dataDir.nodeDir(id)

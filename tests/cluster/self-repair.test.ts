@@ -13,46 +13,33 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { DataDir } from '../../cluster/local/data-dir.ts'
+import { beforeAll, expect } from 'vitest'
 import { nodeProgram } from '../../cluster/local/node-program.ts'
-import { leasePorts } from '../../cluster/local/ports.ts'
-import { ClusterProcesses } from '../../cluster/local/processes.ts'
+import { clusterOfFile, directoryOfFile, SHORT_LOG, test } from '../fixture.ts'
 import { backup as saveBackup } from './backup/tools.ts'
 import { until } from './follow-world.ts'
 
-const { basePort: PORT } = await leasePorts()
 const EVENTS = 30
-const SHORT_LOG = {
-  ...{ LOG_KEEP_BYTES: '0', SEGMENT_BYTES: '1048576', CHECKPOINT_BYTES: '1048576' },
-  ...{
-    FRAME_BYTES_MAX: '1048576',
-    BODY_BYTES_MAX: '400000',
-    EVENT_BYTES_MAX: '400000',
-    BATCH_EVENTS_MAX: '100',
-  },
-}
 
-let root: string
+const root = directoryOfFile()
+const filled = await clusterOfFile({ data: path.join(root, 'filled'), count: 1, env: SHORT_LOG })
+const { ports } = filled
+const PORT = ports.basePort
+let newCluster: typeof clusterOfFile
 
-function clusterIn(name: string, more = {}, count = 1) {
-  const dataDir = DataDir.open(path.join(root, name))
-  const cluster = new ClusterProcesses({
-    dataDir,
-    count,
-    basePort: PORT,
-    env: { ...SHORT_LOG, ...more },
-  })
-  return { cluster, url: cluster.urls[0]!, folder: dataDir.nodeDir('n1') }
+test.beforeEach(({ newCluster: ofThisTest }) => {
+  newCluster = ofThisTest
+})
+
+async function clusterIn(name: string, more = {}, count = 1) {
+  const [data, env] = [path.join(root, name), { ...SHORT_LOG, ...more }]
+  const cluster = await newCluster({ data, count, ports, env, isStarted: false })
+  return { cluster, url: cluster.urls[0]!, folder: cluster.dataDir.nodeDir('n1') }
 }
 
 beforeAll(async () => {
-  root = mkdtempSync(path.join(tmpdir(), 'sekali-repair-'))
-  const { cluster, url } = clusterIn('filled')
-  cluster.startAll()
-  await cluster.waitForAll()
+  const [url] = filled.urls
   for (let number = 0; number < EVENTS; number += 1) {
     const payload = { text: `PAYLOAD-${number}-${'x'.repeat(150_000)}` }
     const body = JSON.stringify({ topic: 't', event_id: `${number}`, payload })
@@ -64,16 +51,13 @@ beforeAll(async () => {
     'the log is trimmed',
     async () => !/^sekali_raft_first_index 1$/m.test(await metrics()),
   )
-  await cluster.stopAll()
+  await filled.stopAll()
 })
 
-afterAll(() => rmSync(root, { recursive: true, force: true }))
-
-function copy() {
+async function copy() {
   rmSync(path.join(root, 'copy'), { recursive: true, force: true })
   cpSync(path.join(root, 'filled'), path.join(root, 'copy'), { recursive: true })
-  const made = clusterIn('copy')
-  onTestFinished(() => made.cluster.stopAll())
+  const made = await clusterIn('copy')
   return { ...made, state: path.join(made.folder, 'state') }
 }
 
@@ -85,7 +69,7 @@ function runUntilItEnds(folder: string) {
 
 const tablesIn = (state: string) => readdirSync(state).filter((name) => name.endsWith('.ldb'))
 
-async function expectWhole({ url, folder }: ReturnType<typeof copy>) {
+async function expectWhole({ url, folder }: Awaited<ReturnType<typeof copy>>) {
   const { events } = (await (await fetch(`${url}/events?limit=1`)).json()) as { events: unknown[] }
   expect(events).toMatchObject([{ event_id: '0' }])
   expect(await (await fetch(`${url}/stats`)).json()).toMatchObject({ unique_processed: EVENTS })
@@ -93,26 +77,23 @@ async function expectWhole({ url, folder }: ReturnType<typeof copy>) {
 }
 
 test('three kills and an unfinished table lose nothing', async () => {
-  const node = copy()
+  const node = await copy()
   for (let kill = 0; kill < 3; kill += 1) {
-    node.cluster.startAll()
-    await node.cluster.waitForAll()
+    await node.cluster.up()
     await node.cluster.kill('n1', 'SIGKILL')
   }
   writeFileSync(path.join(node.state, '900000.ldb'), 'half a table')
   // A power cut can tear the files of the lock, too.
   writeFileSync(path.join(node.folder, '.lock', 'CURRENT'), 'torn')
 
-  node.cluster.startAll()
-  await node.cluster.waitForAll()
+  await node.cluster.up()
 
   await expectWhole(node)
 })
 
 test('a second process touches nothing, also beside a release that locks only its store', async () => {
-  const node = copy()
-  node.cluster.startAll()
-  await node.cluster.waitForAll()
+  const node = await copy()
+  await node.cluster.up()
   const starts = () => readFileSync(path.join(node.state, 'starts.json'), 'utf8')
   const before = starts()
 
@@ -136,8 +117,8 @@ const HARM: Record<string, (state: string) => void> = {
   'a lost log': (state) => rmSync(path.join(state, '..', 'log'), { recursive: true }),
 }
 
-test.each(Object.keys(HARM))('%s: the node ends with 10, and keeps its files', (harm) => {
-  const { folder, state } = copy()
+test.each(Object.keys(HARM))('%s: the node ends with 10, and keeps its files', async (harm) => {
+  const { folder, state } = await copy()
   HARM[harm]!(state)
   const payloads = () =>
     tablesIn(state).flatMap(
@@ -154,10 +135,8 @@ test.each(Object.keys(HARM))('%s: the node ends with 10, and keeps its files', (
 })
 
 async function run(name: string, env = {}, count = 1) {
-  const node = clusterIn(name, env, count)
-  onTestFinished(() => node.cluster.stopAll())
-  node.cluster.startAll()
-  await node.cluster.waitForAll()
+  const node = await clusterIn(name, env, count)
+  await node.cluster.up()
   return node
 }
 
@@ -179,11 +158,10 @@ const contentOf = (folder: string) =>
 test.each(['a damaged event that waits for the purge', 'a log that lost its end'])(
   '%s: RESCUE=on saves the new events, and changes no file',
   async (harm) => {
-    const first = copy()
+    const first = await copy()
     const { folder, state, url } = first
     const backup = path.join(mkdtempSync(path.join(root, 'rescue-')), 'backup')
-    first.cluster.startAll()
-    await first.cluster.waitForAll()
+    await first.cluster.up()
     await saveBackup(first, backup)
     await post(`${url}/publish`, { topic: 'new', event_id: 'saved' })
     if (harm.includes('purge')) {
@@ -218,7 +196,7 @@ test.each(['a damaged event that waits for the purge', 'a log that lost its end'
 )
 
 test('a rescue outlives a backup that meets damage, spares a linked log, and leaves no copy', async () => {
-  const { cluster, folder, state } = copy()
+  const { cluster, folder, state } = await copy()
   await cluster.stopAll()
   const log = path.join(root, 'copy', 'other-disk')
   renameSync(path.join(folder, 'log'), log)
@@ -278,8 +256,7 @@ test('nodes that all lost their logs found no empty cluster, also after a restar
     )
 
   for (let start = 0; start < 2; start += 1) {
-    const { cluster: again } = clusterIn('three', {}, 3)
-    onTestFinished(() => again.stopAll())
+    const { cluster: again } = await clusterIn('three', {}, 3)
     again.startAll()
     await until('they listen', async () => !(await standings()).includes(null))
     expect(await standings()).toEqual(['suspect', 'suspect', 'suspect'])
@@ -290,9 +267,8 @@ test('nodes that all lost their logs found no empty cluster, also after a restar
 
 test('a member that reaches nobody is live and not ready, also while it waits to restore', async () => {
   const backup = path.join(root, 'backup')
-  const node = copy()
-  node.cluster.startAll()
-  await node.cluster.waitForAll()
+  const node = await copy()
+  await node.cluster.up()
   await saveBackup(node, backup)
   const ops = `http://127.0.0.1:${PORT + 5}`
   const status = (route: string) =>
@@ -302,10 +278,8 @@ test('a member that reaches nobody is live and not ready, also while it waits to
     )
 
   for (const [name, more] of Object.entries({ new: {}, restoring: { RESTORE_FROM: backup } })) {
-    const dataDir = DataDir.open(path.join(root, name))
     const env = { OPS_PORT: `${PORT + 5}`, ...more }
-    const alone = new ClusterProcesses({ dataDir, count: 3, basePort: PORT + 1, env })
-    onTestFinished(() => alone.stopAll())
+    const alone = await newCluster({ env, isStarted: false })
     alone.start('n1')
     if (name === 'new') await until('it listens', async () => (await status('/metrics')) === 200)
     else await until('it is live', async () => (await status('/livez')) === 200)

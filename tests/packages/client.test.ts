@@ -3,32 +3,21 @@
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { DataDir } from '../../cluster/local/data-dir.ts'
-import { leasePorts } from '../../cluster/local/ports.ts'
-import { ClusterProcesses } from '../../cluster/local/processes.ts'
+import { clusterOfFile } from '../fixture.ts'
 import { Project, ROOT, tarball } from './project.ts'
 
-const { basePort: BASE_PORT } = await leasePorts()
 const NODE_VERSIONS = [20, 22, 24]
 
 const project = new Project()
-let cluster: ClusterProcesses
-let url: string
+const cluster = await clusterOfFile({ count: 1 })
+const [url] = cluster.urls
 
 beforeAll(async () => {
-  const dataDir = DataDir.open(path.join(project.directory, 'data'))
-  cluster = new ClusterProcesses({ dataDir, count: 1, basePort: BASE_PORT })
-  cluster.startAll()
   const runtimes = NODE_VERSIONS.map((version) => `node${version}@npm:node@${version}`)
   await project.install(tarball('sekali-client'), ...runtimes, 'bun', 'deno')
-  await cluster.waitForAll()
-  url = cluster.urls[0]!
 })
 
-afterAll(async () => {
-  await cluster?.stopAll()
-  project.remove()
-})
+afterAll(() => project.remove())
 
 const USE = `
   const sekali = new Sekali({ nodes: process.env.SEKALI_NODES })

@@ -5,12 +5,11 @@ import { execFileSync, spawn } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { existsSync, globSync, readFileSync, statSync } from 'node:fs'
 import path from 'node:path'
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { DataDir } from '../../cluster/local/data-dir.ts'
+import { afterAll, beforeAll, describe, expect, onTestFinished } from 'vitest'
 import { leasePorts } from '../../cluster/local/ports.ts'
-import { ClusterProcesses } from '../../cluster/local/processes.ts'
 import { NODE_FLAGS } from '../../cluster/node-flags.mjs'
 import { until } from '../cluster/follow-world.ts'
+import { test } from '../fixture.ts'
 import { Project, ROOT, tarball } from './project.ts'
 
 const KILOBYTES_MAX = 40 * 1024
@@ -102,16 +101,10 @@ test('npm 12 installs the tarball without a flag, and a node needs no install sc
   expect(await other.run(nodeOf(24), ['first.mjs'])).toBe('accepted duplicate\n')
 })
 
-test('in Node.js 20, the client works, and all else says which version it needs', async () => {
-  const dataDir = DataDir.open(path.join(project.directory, 'data20'))
-  const cluster = new ClusterProcesses({
-    dataDir,
-    count: 1,
-    basePort: (await leasePorts()).basePort,
-  })
-  onTestFinished(() => cluster.stopAll())
-  cluster.startAll()
-  await cluster.waitForAll()
+test('in Node.js 20, the client works, and all else says which version it needs', async ({
+  newCluster,
+}) => {
+  const cluster = await newCluster({ count: 1 })
   project.write(
     'client.mjs',
     `import { Sekali } from 'sekali'

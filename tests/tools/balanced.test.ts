@@ -9,13 +9,14 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
 import { Sekali } from '../../client/index.ts'
 import { SlowDisk, slowDiskLacks } from '../../cluster/chaos/slow-disk.ts'
+import { volume } from '../volume.ts'
 import { machines } from './hand-made.ts'
 import { program } from './programs.ts'
 import { SteadyLoad } from './steady-load.ts'
 
 const ALL = [1, 2, 3]
 const SECRET = 'h'.repeat(32)
-const PER_SECOND = 50
+const PER_SECOND = volume(10, 50)
 const SLOW_MS = 1_000 * Number(process.env.SLOW_SECONDS ?? 20)
 /** HAProxy checks every 2 s, and gives a node up after three failures. */
 const NOTICED_MS = 6_000

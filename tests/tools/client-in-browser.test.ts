@@ -1,33 +1,23 @@
 // The package sekali-client in a browser: bundled by esbuild, it publishes to the node that its page comes from, and follows.
 
-import { execFileSync } from 'node:child_process'
 import path from 'node:path'
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { DataDir } from '../../cluster/local/data-dir.ts'
-import { leasePorts } from '../../cluster/local/ports.ts'
-import { ClusterProcesses } from '../../cluster/local/processes.ts'
-import { Project, ROOT, tarball } from '../packages/project.ts'
+import { clusterOfFile } from '../fixture.ts'
+import { Project, tarball } from '../packages/project.ts'
 import { launchBrowser, openTab } from './browser.ts'
 
-const { basePort: BASE_PORT } = await leasePorts()
 const project = new Project()
 let browser: Browser
-let cluster: ClusterProcesses
+const cluster = await clusterOfFile({ count: 1 })
 
 beforeAll(async () => {
   browser = await launchBrowser()
-  const dataDir = DataDir.open(path.join(project.directory, 'data'))
-  cluster = new ClusterProcesses({ dataDir, count: 1, basePort: BASE_PORT })
-  cluster.startAll()
-  execFileSync('npm', ['run', '--silent', 'build'], { cwd: ROOT })
   await project.install(tarball('sekali-client'), 'esbuild')
-  await cluster.waitForAll()
-}, 240_000)
+})
 
 afterAll(async () => {
   await browser?.close()
-  await cluster?.stopAll()
   project.remove()
 })
 

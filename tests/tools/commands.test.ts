@@ -2,34 +2,28 @@
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { DataDir } from '../../cluster/local/data-dir.ts'
-import { LOOPBACK, leasePorts } from '../../cluster/local/ports.ts'
-import { ClusterProcesses } from '../../cluster/local/processes.ts'
+import { LOOPBACK } from '../../cluster/local/ports.ts'
+import { clusterOfFile, directoryOfFile } from '../fixture.ts'
 
 const ROOT = path.join(import.meta.dirname, '../..')
 /** It clears the screen, sets the title, and adds a line. */
 const TEXT = 'o-1\x1b[2J\x1b]0;title\x07\nforged'
 const SHOWN = String.raw`o-1\u{1b}[2J\u{1b}]0;title\u{7}\u{a}forged`
 
-const directory = mkdtempSync(path.join(tmpdir(), 'sekali-commands-'))
+const directory = directoryOfFile()
 const secret = path.join(directory, 'secret')
 /** Stands for a broken endpoint, and for a broken proxy. */
 const broken = createServer((_, response) => response.writeHead(500).end())
 const brokenUrl = () => `http://${LOOPBACK}:${broken.address().port}`
-let cluster: ClusterProcesses
+const cluster = await clusterOfFile({ count: 1 })
 
 beforeAll(async () => {
   writeFileSync(secret, `whsec_${btoa('0123456789abcdef')}`)
   await once(broken.listen(0, LOOPBACK), 'listening')
-  const dataDir = DataDir.open(path.join(directory, 'data'))
-  cluster = new ClusterProcesses({ dataDir, count: 1, basePort: (await leasePorts()).basePort })
-  cluster.startAll()
-  await cluster.waitForAll()
   const events = [
     { topic: 'orders', event_id: TEXT, source: TEXT },
     { topic: TEXT, event_id: '1' },
@@ -42,11 +36,7 @@ beforeAll(async () => {
   })
 })
 
-afterAll(async () => {
-  broken.close()
-  await cluster.stopAll()
-  rmSync(directory, { recursive: true, force: true })
-})
+afterAll(() => broken.close())
 
 function start(file, parameters, env = {}) {
   const child = spawn(process.execPath, [path.join(ROOT, file), ...parameters], {

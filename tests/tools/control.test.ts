@@ -1,28 +1,28 @@
 // The buttons of the page that kill and restart a node, in a real browser, in front of `sekali start`.
 
 import { spawn } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { expect, test } from 'vitest'
-import { leasePorts } from '../../cluster/local/ports.ts'
+import { expect } from 'vitest'
 import { until } from '../cluster/follow-world.ts'
+import { test } from '../fixture.ts'
 import { launchBrowser, openTab } from './browser.ts'
 
 const START = path.join(import.meta.dirname, '..', '..', 'cluster', 'start.ts')
 
-test('a button kills the leader, and another one brings it back', async ({ onTestFinished }) => {
-  const directory = mkdtempSync(path.join(tmpdir(), 'sekali-control-'))
-  const { basePort } = await leasePorts()
+test('a button kills the leader, and another one brings it back', async ({
+  directory,
+  ports,
+  teardown,
+}) => {
+  const { basePort } = ports
   const options = ['--data', path.join(directory, 'data'), '--base-port', String(basePort)]
   const started = spawn(process.execPath, [START, ...options], { stdio: 'ignore' })
   const ended = new Promise((resolve) => started.once('exit', resolve))
   const browser = await launchBrowser()
-  onTestFinished(async () => {
+  teardown.add(async () => {
     await browser.close()
     started.kill('SIGINT')
     await ended
-    rmSync(directory, { recursive: true, force: true })
   })
   const url = `http://127.0.0.1:${basePort}`
   await until('n1 is ready', () =>

@@ -1,25 +1,15 @@
 // Real nodes whose disk has changed what they stored, while clients publish. Nobody ever reads a
 // changed event, and each node builds its database again.
 
-import {
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  truncateSync,
-  writeFileSync,
-} from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
-import { NodeClient } from '../../cluster/cli/node-client.ts'
-import { DataDir } from '../../cluster/local/data-dir.ts'
-import { leasePorts } from '../../cluster/local/ports.ts'
-import { ClusterProcesses } from '../../cluster/local/processes.ts'
+import { expect } from 'vitest'
+import type { NodeClient } from '../../cluster/cli/node-client.ts'
 import { committed, compare, expectAllStored, Load } from '../cluster/load.ts'
+import { test } from '../fixture.ts'
 import { ZSTD_MAGIC } from '../unpacked.ts'
+import { volume } from '../volume.ts'
 
-const { basePort: BASE_PORT } = await leasePorts()
 const EVENTS = 3_000
 const TOPIC = 'amounts'
 const MENDED_MS_MAX = 60_000
@@ -60,72 +50,59 @@ const STRUCK: Record<string, (leader: string, followers: string[]) => string[]> 
   'two of three nodes': (leader, [follower]) => [leader, follower!],
 }
 
-test.each(Object.keys(DAMAGE).flatMap((what) => Object.keys(STRUCK).map((who) => [what, who])))(
-  '%s, on %s',
-  async (what, who) => {
-    const directory = mkdtempSync(path.join(tmpdir(), 'sekali-damage-'))
-    const dataDir = DataDir.open(path.join(directory, 'data'))
-    const cluster = new ClusterProcesses({ dataDir, count: 3, basePort: BASE_PORT })
-    const clients = cluster.urls.map(
-      (url) => new NodeClient(url, { connections: 32, timeoutMs: MENDED_MS_MAX }),
-    )
-    onTestFinished(async () => {
-      await Promise.all(clients.map((client) => client.close()))
-      await cluster.stopAll()
-      rmSync(directory, { recursive: true, force: true })
-    })
-    cluster.startAll()
+const CASES = Object.keys(DAMAGE).flatMap((what) => Object.keys(STRUCK).map((who) => [what, who]))
+
+test.for(volume([CASES[0], CASES.at(-1)], CASES))('%s, on %s', async ([what, who], { cluster }) => {
+  const { clients, dataDir } = cluster
+  const events = Array.from({ length: EVENTS }, (_, number) => ({
+    ...{ topic: TOPIC, event_id: idOf(number), payload: payloadOf(number) },
+  }))
+  committed(await clients[0]!.publish(JSON.stringify(events)))
+  // What LevelDB finds in its log at a start goes into a table.
+  await Promise.all(cluster.ids.map((id) => cluster.stop(id)))
+  cluster.startAll()
+  const leader = await cluster.waitForAll()
+
+  const load = new Load(clients)
+  const others = cluster.ids.filter((id) => id !== leader)
+  const struck = STRUCK[who!]!(leader, others)
+  for (const id of struck) {
+    await cluster.kill(id, 'SIGKILL')
+    DAMAGE[what!]!(path.join(dataDir.nodeDir(id), 'state'))
+    cluster.start(id)
     await cluster.waitForAll()
-    const events = Array.from({ length: EVENTS }, (_, number) => ({
-      ...{ topic: TOPIC, event_id: idOf(number), payload: payloadOf(number) },
-    }))
-    committed(await clients[0]!.publish(JSON.stringify(events)))
-    // What LevelDB finds in its log at a start goes into a table.
-    await Promise.all(cluster.ids.map((id) => cluster.stop(id)))
-    cluster.startAll()
-    const leader = await cluster.waitForAll()
-
-    const load = new Load(clients)
-    const others = cluster.ids.filter((id) => id !== leader)
-    const struck = STRUCK[who!]!(leader, others)
-    for (const id of struck) {
-      await cluster.kill(id, 'SIGKILL')
-      DAMAGE[what!]!(path.join(dataDir.nodeDir(id), 'state'))
-      cluster.start(id)
-      await cluster.waitForAll()
+  }
+  const sample = events.filter((_, number) => number % 10 === 0)
+  for (const client of clients) {
+    const responses = await Promise.all(
+      sample.map(({ event_id }) => client.request('GET', `/events/${TOPIC}/${event_id}`)),
+    )
+    for (const [place, { status, body }] of responses.entries()) {
+      expect([200, 503]).toContain(status)
+      if (status === 200) expect(body).toMatchObject({ payload: sample[place]!.payload })
     }
-    const sample = events.filter((_, number) => number % 10 === 0)
-    for (const client of clients) {
-      const responses = await Promise.all(
-        sample.map(({ event_id }) => client.request('GET', `/events/${TOPIC}/${event_id}`)),
+  }
+  await load.more(10)
+  await load.stop()
+
+  const read = async (client: NodeClient): Promise<unknown[]> => {
+    const payloads: unknown[] = []
+    for (let after: string | null = '0'; after !== null; ) {
+      const { body } = await client.request(
+        'GET',
+        `/events?topic=${TOPIC}&limit=1000&after=${after}`,
       )
-      for (const [place, { status, body }] of responses.entries()) {
-        expect([200, 503]).toContain(status)
-        if (status === 200) expect(body).toMatchObject({ payload: sample[place]!.payload })
-      }
+      const page = body as { events?: { payload: unknown }[]; next?: string | null }
+      payloads.push(...(page.events ?? []).map(({ payload }) => payload))
+      after = page.next ?? null
     }
-    await load.more(10)
-    await load.stop()
-
-    const read = async (client: NodeClient): Promise<unknown[]> => {
-      const payloads: unknown[] = []
-      for (let after: string | null = '0'; after !== null; ) {
-        const { body } = await client.request(
-          'GET',
-          `/events?topic=${TOPIC}&limit=1000&after=${after}`,
-        )
-        const page = body as { events?: { payload: unknown }[]; next?: string | null }
-        payloads.push(...(page.events ?? []).map(({ payload }) => payload))
-        after = page.next ?? null
-      }
-      return payloads
-    }
-    for (const client of clients) {
-      await expect
-        .poll(() => read(client), { timeout: MENDED_MS_MAX, interval: 500 })
-        .toEqual(events.map(({ payload }) => payload))
-    }
-    await expectAllStored(load, clients)
-    expect(await compare(cluster.urls)).toMatchObject({ code: 0 })
-  },
-)
+    return payloads
+  }
+  for (const client of clients) {
+    await expect
+      .poll(() => read(client), { timeout: MENDED_MS_MAX, interval: 500 })
+      .toEqual(events.map(({ payload }) => payload))
+  }
+  await expectAllStored(load, clients)
+  expect(await compare(cluster.urls)).toMatchObject({ code: 0 })
+})

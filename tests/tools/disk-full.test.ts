@@ -1,55 +1,30 @@
 // Three real nodes whose disks run out of room under load (raft/README.md, rule 8). They refuse publishes and stay up, all
 // that was acknowledged can be read, and publishing starts again by itself when there is room.
 
-import { mkdtempSync, rmSync, statfsSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { rmSync, statfsSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
-import { afterAll, beforeAll, expect, test } from 'vitest'
-import { NodeClient } from '../../cluster/cli/node-client.ts'
-import { DataDir } from '../../cluster/local/data-dir.ts'
+import { expect, test } from 'vitest'
 import { exitText } from '../../cluster/local/exits.ts'
-import { leasePorts } from '../../cluster/local/ports.ts'
-import { ClusterProcesses } from '../../cluster/local/processes.ts'
+import { until } from '../cluster/follow-world.ts'
 import { compare, expectAllStored, Load, newId } from '../cluster/load.ts'
+import { clusterOfFile } from '../fixture.ts'
+import { volume } from '../volume.ts'
 import { program } from './programs.ts'
 
-const { basePort: BASE_PORT } = await leasePorts()
 const MIB = 1024 * 1024
 const DISK_BYTES = 512 * MIB
 const RESERVE_BYTES = 64 * MIB
 
-let directory: string
-let cluster: ClusterProcesses
-let clients: NodeClient[]
+program('unshare', 'util-linux')
+const cluster = await clusterOfFile({
+  entry: path.join(import.meta.dirname, 'on-small-disk.ts'),
+  env: { SMALL_DISK_BYTES: `${DISK_BYTES}`, DISK_RESERVE_BYTES: `${RESERVE_BYTES}` },
+})
+const { clients } = cluster
 /** Nodes that ended by themselves, with their last words: none may. */
 const ended: string[] = []
 
-beforeAll(async () => {
-  program('unshare', 'util-linux')
-  directory = mkdtempSync(path.join(tmpdir(), 'sekali-disk-full-'))
-  cluster = new ClusterProcesses({
-    dataDir: DataDir.open(path.join(directory, 'data')),
-    count: 3,
-    basePort: BASE_PORT,
-    entry: path.join(import.meta.dirname, 'on-small-disk.ts'),
-    env: { SMALL_DISK_BYTES: `${DISK_BYTES}`, DISK_RESERVE_BYTES: `${RESERVE_BYTES}` },
-  })
-  clients = cluster.urls.map((url) => new NodeClient(url, { connections: 32 }))
-  cluster.on('exited', (exit) => {
-    if (!exit.wanted) ended.push(exitText(exit))
-  })
-  cluster.startAll()
-  await cluster.waitForAll(90_000).catch((cause) => {
-    throw new Error(`the cluster does not start: ${ended.join()}`, { cause })
-  })
-}, 120_000)
-
-afterAll(async () => {
-  await Promise.all(clients.map((client) => client.close()))
-  await cluster?.stopAll()
-  rmSync(directory, { recursive: true, force: true })
-}, 60_000)
+cluster.on('exited', (exit) => exit.wanted || ended.push(exitText(exit)))
 
 /** The node's disk as the node sees it, since it is mounted for its process alone. */
 const diskOf = (id: string) => `/proc/${cluster.pid(id)}/root${cluster.dataDir.nodeDir(id)}`
@@ -69,13 +44,6 @@ function fill(id: string, leaveBytes: number): void {
 
 const makeRoom = (id: string) => rmSync(ballastOf(id))
 
-async function until(what: string, holds: () => Promise<boolean> | boolean): Promise<void> {
-  for (const endMs = performance.now() + 60_000; !(await holds()); ) {
-    if (performance.now() > endMs) throw new Error(`${what}: not within a minute`)
-    await sleep(50)
-  }
-}
-
 const isLow = async (id: string) => (await cluster.stats()).get(id)?.node.disk_low === true
 
 test('one disk of three is full: its node hands over and waits, the others go on, and it catches up', async () => {
@@ -90,7 +58,7 @@ test('one disk of three is full: its node hands over and waits, the others go on
     return leaders.every((leader) => leader !== null && leader !== full)
   })
   const before = freeBytes(full)
-  await load.more(2_000)
+  await load.more(volume(300, 2_000))
 
   expect(before - freeBytes(full)).toBeLessThan(MIB)
   expect(load.refusals.filter(({ node }) => node !== full)).toEqual([])
@@ -108,7 +76,7 @@ test('one disk of three is full: its node hands over and waits, the others go on
 })
 
 test('all disks fill up under load: 429 disk_full, reads go on, nobody ends, and publishing resumes by itself', async () => {
-  for (const id of cluster.ids) fill(id, RESERVE_BYTES + 24 * MIB)
+  for (const id of cluster.ids) fill(id, RESERVE_BYTES + volume(2, 24) * MIB)
   const load = new Load(clients, 4)
 
   await until('all nodes notice', async () => {

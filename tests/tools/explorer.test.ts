@@ -1,20 +1,16 @@
 // The explorer at /explore in a real browser, in front of a real node that has clients with rights and an hour
 // of logs. Expected results come from filtering the same events here. `SCREENSHOTS=FOLDER` keeps what it looked like.
 
-import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { renameSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import type { Browser, BrowserContextOptions, Page, Route } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFailed, test, vi } from 'vitest'
-import { DataDir } from '../../cluster/local/data-dir.ts'
-import { leasePorts } from '../../cluster/local/ports.ts'
-import { ClusterProcesses } from '../../cluster/local/processes.ts'
 import { hashToken } from '../../node/access/access.ts'
+import { clusterOfFile, directoryOfFile } from '../fixture.ts'
 import { launchBrowser, openTab, type Tab } from './browser.ts'
 import { checkLooks } from './looks.ts'
 import { type LogEvent, shopLogs } from './shop-logs.ts'
 
-const { basePort: BASE_PORT } = await leasePorts()
 const WIDE = { width: 1_280, height: 800 }
 const NARROW = { width: 360, height: 780 }
 const WAIT_MS = 60_000
@@ -25,18 +21,18 @@ const LOGS = shopLogs(12_000, Date.now())
 /** Fixed, unlike the last hour, so that counts do not depend on how long the tests take. */
 const ALL_LOGS = 'topic=logs.**&since=6h'
 
-let directory: string
-let cluster: ClusterProcesses
+const directory = directoryOfFile()
+const cluster = await clusterOfFile({
+  count: 1,
+  env: { CLIENTS_FILE: path.join(directory, 'clients.json') },
+  isStarted: false,
+})
 let browser: Browser
 const opened: Tab[] = []
 
 beforeAll(async () => {
   browser = await launchBrowser()
-  directory = mkdtempSync(path.join(tmpdir(), 'sekali-explorer-'))
   writeClients(['operator', 'auditor', 'guest'])
-  const dataDir = DataDir.open(path.join(directory, 'data'))
-  const env = { CLIENTS_FILE: path.join(directory, 'clients.json') }
-  cluster = new ClusterProcesses({ dataDir, count: 1, basePort: BASE_PORT, env })
   await startNode()
   await publish({ topic: 'old', event_id: 'o', timestamp: '2019-05-04T03:02:01Z' })
   for (let from = 0; from < LOGS.length; from += 4_000)
@@ -72,11 +68,7 @@ afterEach(async () => {
   await Promise.all(opened.splice(0).map(({ page }) => page.context().close()))
 })
 
-afterAll(async () => {
-  await browser?.close()
-  await cluster?.stopAll()
-  rmSync(directory, { recursive: true, force: true })
-})
+afterAll(() => browser?.close())
 
 /** The token of each client is its name. */
 function writeClients(names: readonly string[]): void {
@@ -197,7 +189,9 @@ describe('searching', () => {
     )
     await field(page).press('Escape')
     await shows(page, LOGS)
-    expect(new Set(requested.map((url) => new URL(url).port))).toEqual(new Set([`${BASE_PORT}`]))
+    expect(new Set(requested.map((url) => new URL(url).port))).toEqual(
+      new Set([`${cluster.ports.basePort}`]),
+    )
     expect(complaints).toEqual([])
   })
 

@@ -1,35 +1,31 @@
-// 20,000 events followed by two clients that are not ours, over three kills of the node each is on: the npm EventSource, and the
+// Events followed by two clients that are not ours, over kills of the node each is on: the npm EventSource, and the
 // EventSource of Debian's Chromium, in the page of docs/examples that goes on at another node. Beside them an EventSource
 // of Chromium's that does nothing but come back to its own node by itself.
 
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { DataDir } from '../../cluster/local/data-dir.ts'
-import { leasePorts } from '../../cluster/local/ports.ts'
-import { ClusterProcesses } from '../../cluster/local/processes.ts'
 import {
   type Consumer,
   eventSourceConsumer,
   expectAllOnce,
   publishThroughKills,
 } from '../cluster/follow-world.ts'
+import { clusterOfFile } from '../fixture.ts'
+import { volume } from '../volume.ts'
 import { launchBrowser, openTab } from './browser.ts'
 
-const { basePort: BASE_PORT } = await leasePorts()
-const EVENTS = 20_000
+const EVENTS = volume(2_000, 20_000)
 const ROOT = path.join(import.meta.dirname, '..', '..')
 const EXAMPLE = readFileSync(path.join(ROOT, 'docs', 'examples', 'follow-in-browser.html'))
 const TEST_MS = 600_000
 
-let directory: string
 let site: Server
 let origin: string
-let cluster: ClusterProcesses
+const cluster = await clusterOfFile({ envOf: () => ({ CORS_ORIGINS: origin }), isStarted: false })
 let browser: Browser
 const consumers: Consumer[] = []
 
@@ -42,21 +38,14 @@ beforeAll(async () => {
   })
   await new Promise<void>((resolve) => site.listen(0, '127.0.0.1', resolve))
   origin = `http://127.0.0.1:${(site.address() as AddressInfo).port}`
-  directory = mkdtempSync(path.join(tmpdir(), 'sekali-follow-'))
-  const dataDir = DataDir.open(path.join(directory, 'data'))
-  const env = { CORS_ORIGINS: origin }
-  cluster = new ClusterProcesses({ dataDir, count: 3, basePort: BASE_PORT, env })
-  cluster.startAll()
-  await cluster.waitForAll()
-}, 120_000)
+  await cluster.up()
+})
 
 afterAll(async () => {
   await Promise.all(consumers.map((consumer) => consumer.close()))
   await browser?.close()
-  await cluster?.stopAll()
   site?.close()
-  rmSync(directory, { recursive: true, force: true })
-}, 60_000)
+})
 
 /** What a page has gathered in its `positions`. */
 function inPage(name: string, page: Page, node: () => Promise<string>): Consumer {
@@ -97,7 +86,7 @@ test(
     const hunted = [eventSourceConsumer(cluster.urls), await exampleConsumer()]
     consumers.push(...hunted, await faithfulConsumer(cluster.urls[0]!))
 
-    await publishThroughKills(cluster, consumers, { hunted, count: EVENTS, rounds: 3 })
+    await publishThroughKills(cluster, consumers, { hunted, count: EVENTS, rounds: volume(1, 3) })
 
     for (const consumer of consumers) await expectAllOnce(consumer, EVENTS)
   },

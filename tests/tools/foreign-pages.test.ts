@@ -1,20 +1,18 @@
 // What a web page of another site can do to a node of the person who looks at it: nothing. Chromium opens such pages, and
 // they try every way to publish and to read that browsers have. The node's own page, curl and web hooks go on working.
 
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { createServer, request, type Server } from 'node:http'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
-import { NodeClient } from '../../cluster/cli/node-client.ts'
-import { DataDir } from '../../cluster/local/data-dir.ts'
-import { LOOPBACK, leasePorts } from '../../cluster/local/ports.ts'
-import { ClusterProcesses } from '../../cluster/local/processes.ts'
+import { LOOPBACK } from '../../cluster/local/ports.ts'
+import { clusterOfFile } from '../fixture.ts'
 import { launchBrowser, openTab } from './browser.ts'
 import { program, run } from './programs.ts'
 
-const { basePort: NODE_PORT, spare } = await leasePorts()
+const cluster = await clusterOfFile({ count: 1 })
+const { basePort: NODE_PORT, spare } = cluster.ports
 const [PROXY_PORT, SITE_PORT] = [spare(), spare()]
 const NODE = `http://${LOOPBACK}:${NODE_PORT}`
 const SECRET = 'only for those who may read here'
@@ -22,18 +20,11 @@ const WAIT = { timeout: 20_000, interval: 50 }
 /** Names that lead to this machine, as their owner may decide at any time. `n1` is a name in a private network. */
 const NAMES = ['evil.example', 'n1']
 
-let directory: string
-let cluster: ClusterProcesses
-let client: NodeClient
+const [client] = cluster.clients
 let browser: Browser
 let proxy: Server
 
 beforeAll(async () => {
-  directory = mkdtempSync(path.join(tmpdir(), 'sekali-foreign-'))
-  const dataDir = DataDir.open(path.join(directory, 'data'))
-  cluster = new ClusterProcesses({ dataDir, count: 1, basePort: NODE_PORT })
-  cluster.startAll()
-  client = new NodeClient(NODE)
   proxy = proxyThatChangesHost()
   const rules = NAMES.map((name) => `MAP ${name} ${LOOPBACK}`).join(',')
   browser = await launchBrowser(
@@ -41,18 +32,14 @@ beforeAll(async () => {
     // Chromium itself keeps most of these pages from addresses of this machine; not every browser does.
     '--disable-features=LocalNetworkAccessChecks',
   )
-  await cluster.waitForAll()
   const secret = { topic: 'secret', event_id: '1', payload: { text: SECRET } }
   expect(await client.publish(JSON.stringify(secret))).toMatchObject({ status: 200 })
-}, 60_000)
+})
 
 afterAll(async () => {
   await browser?.close()
-  await client?.close()
   proxy?.close()
-  await cluster?.stopAll()
-  rmSync(directory, { recursive: true, force: true })
-}, 60_000)
+})
 
 /** As many do, it asks the node by the node's own address. */
 function proxyThatChangesHost(): Server {

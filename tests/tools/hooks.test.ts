@@ -2,18 +2,16 @@
 
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { globSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { globSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { DataDir } from '../../cluster/local/data-dir.ts'
-import { leasePorts } from '../../cluster/local/ports.ts'
-import { ClusterProcesses } from '../../cluster/local/processes.ts'
+import { beforeAll, describe, expect } from 'vitest'
 import { rewritten } from '../cluster/docs/doc-shell.ts'
 import { pages, ROOT } from '../cluster/docs/pages.ts'
+import { clusterOfFile, directoryOfFile, test } from '../fixture.ts'
 import { unpackedText } from '../unpacked.ts'
+import { volume } from '../volume.ts'
 import { type Delivery, fromGitHub, LONG, SENDERS } from './hook-senders.ts'
 
 const require = createRequire(import.meta.url)
@@ -27,11 +25,18 @@ async function post(url: string, { headers, body }: Delivery) {
   return { status: response.status, body: (await response.json()) as Record<string, string> }
 }
 
+const directory = directoryOfFile()
+const file = path.join(directory, 'hooks.json')
+const portOf = (id: string): number => cluster.ports.basePort + 2 + Number(id.slice(1))
+const cluster = await clusterOfFile({
+  data: path.join(directory, 'data'),
+  env: { HOOKS_FILE: file, LOG_LEVEL: 'debug' },
+  envOf: (id) => ({ HOOKS_PORT: String(portOf(id)) }),
+  isStarted: false,
+})
+
 describe('three nodes', () => {
-  const directory = mkdtempSync(path.join(tmpdir(), 'sekali-hooks-'))
-  const file = path.join(directory, 'hooks.json')
-  let cluster: ClusterProcesses
-  let hookUrls: string[]
+  const hookUrls = cluster.ids.map((id) => `http://127.0.0.1:${portOf(id)}`)
 
   /** As a sender does it: again after a 503, which a loaded machine can cause. */
   async function deliver(place: number, name: string, delivery: Delivery) {
@@ -59,21 +64,7 @@ describe('three nodes', () => {
     const makers = Object.entries(SENDERS).map(([name, { hook }]) => ({ name, ...hook }))
     const hooks = [...makers, ...names].map((hook) => ({ ...hook, secrets: [SECRET] }))
     writeFileSync(file, JSON.stringify({ hooks }), { mode: 0o600 })
-    const { basePort } = await leasePorts()
-    const portOf = (id: string) => basePort + 2 + Number(id.slice(1))
-    cluster = new ClusterProcesses({
-      ...{ dataDir: DataDir.open(path.join(directory, 'data')), count: 3, basePort },
-      env: { HOOKS_FILE: file, LOG_LEVEL: 'debug' },
-      envOf: (id) => ({ HOOKS_PORT: String(portOf(id)) }),
-    })
-    hookUrls = cluster.ids.map((id) => `http://127.0.0.1:${portOf(id)}`)
-    cluster.startAll()
-    await cluster.waitForAll(120_000)
-  })
-
-  afterAll(async () => {
-    await cluster.stopAll()
-    rmSync(directory, { recursive: true })
+    await cluster.up()
   })
 
   test.each(Object.entries(SENDERS))(
@@ -173,11 +164,11 @@ describe('three nodes', () => {
   test('deliveries to a follower are stored once while the leader is killed', async () => {
     const leader = await cluster.waitForLeader()
     const follower = cluster.ids.findIndex((id) => id !== leader)
-    const ids = Array.from({ length: 200 }, (_, place) => `f-${place}`)
+    const ids = Array.from({ length: volume(40, 200) }, (_, place) => `f-${place}`)
     const sendAll = async (kills: boolean) => {
       for (const id of ids) {
         const reply = deliver(follower, 'failover', await fromGitHub(id, SECRET, 'push', '{}'))
-        if (kills && id === 'f-100') await cluster.kill(leader)
+        if (kills && id === ids[ids.length / 2]) await cluster.kill(leader)
         expect((await reply).status).toBe(200)
       }
     }
@@ -203,9 +194,12 @@ describe('three nodes', () => {
   })
 })
 
-test("the guide's three lines show an event from Stripe", async () => {
-  const cwd = mkdtempSync(path.join(tmpdir(), 'sekali-guide-'))
-  const { basePort } = await leasePorts()
+test("the guide's three lines show an event from Stripe", async ({
+  directory: cwd,
+  ports,
+  teardown,
+}) => {
+  const { basePort } = ports
   const guide = pages().find(({ file }) => file === 'docs/guide.md')!
   const lines = guide.blocks.find(({ reason }) => reason === 'asks')!.commands
   const children: ReturnType<typeof spawn>[] = []
@@ -215,11 +209,10 @@ test("the guide's three lines show an event from Stripe", async () => {
     children.unshift(child)
     return child
   }
-  onTestFinished(async () => {
+  teardown.add(async () => {
     for (const child of children) {
       if (child.exitCode === null && child.kill('SIGINT')) await once(child, 'exit')
     }
-    rmSync(cwd, { recursive: true })
   })
   const url = `http://127.0.0.1:${basePort}`
   expect(lines).toHaveLength(3)

@@ -1,22 +1,19 @@
 // No request holds a node up: three real nodes, and clients that want to harm them. While a node works on one request, its
 // heartbeats, probes and all other clients wait, so what is measured is the longest turn of its event loop.
 
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { DataDir } from '../../cluster/local/data-dir.ts'
-import { LOOPBACK, leasePorts } from '../../cluster/local/ports.ts'
-import { ClusterProcesses } from '../../cluster/local/processes.ts'
+import { beforeAll, describe, expect, test } from 'vitest'
+import { LOOPBACK } from '../../cluster/local/ports.ts'
+import { clusterOfFile, directoryOfFile } from '../fixture.ts'
 import { encode, line, MEDIA_TYPES, requestOf } from '../node/logs/otlp.ts'
 import { HOSTILE_LOGS } from './hostile-logs.ts'
 import { HOSTILE_REQUESTS, type HostileRequest } from './hostile-requests.ts'
 import { slowness } from './slowness.ts'
 
-const { basePort: BASE_PORT } = await leasePorts()
 /** The interval of heartbeats. */
 const TURN_MS_MAX = 50
 /** The machine may do something else in between, and code that runs for the first time is slow: the best try counts. */
@@ -24,26 +21,15 @@ const TRIES = 5
 /** Long enough for the followers to have applied what the leader has answered. */
 const AFTERMATH_MS = 100
 
-let directory: string
-let cluster: ClusterProcesses
+const directory = directoryOfFile()
+const cluster = await clusterOfFile({
+  entry: path.join(import.meta.dirname, 'metered-node.ts'),
+  envOf: (id) => ({ TURNS_FILE: turnsFile(id) }),
+})
 let leader: string
 
 beforeAll(async () => {
-  directory = mkdtempSync(path.join(tmpdir(), 'sekali-hostile-'))
-  cluster = new ClusterProcesses({
-    dataDir: DataDir.open(path.join(directory, 'data')),
-    count: 3,
-    basePort: BASE_PORT,
-    entry: path.join(import.meta.dirname, 'metered-node.ts'),
-    envOf: (id) => ({ TURNS_FILE: turnsFile(id) }),
-  })
-  cluster.startAll()
   leader = await cluster.waitForAll()
-})
-
-afterAll(async () => {
-  await cluster.stopAll()
-  rmSync(directory, { recursive: true, force: true })
 })
 
 const turnsFile = (id: string) => path.join(directory, `turns-${id}`)

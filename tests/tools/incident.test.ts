@@ -2,15 +2,11 @@
 // real node through OpenTelemetry's SDK. With `SCREENSHOTS=FOLDER`, `errors-dark-1440.png` is the README's picture.
 
 import { execFile } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
-import { DataDir } from '../../cluster/local/data-dir.ts'
-import { leasePorts } from '../../cluster/local/ports.ts'
-import { ClusterProcesses } from '../../cluster/local/processes.ts'
+import { clusterOfFile } from '../fixture.ts'
 import { launchBrowser, openTab } from './browser.ts'
 import { checkLooks } from './looks.ts'
 
@@ -20,17 +16,12 @@ const PHONE = { width: 360, height: 780 }
 const CAUSE = 'Configuration reloaded: db.pool_size 50 -> 2'
 const WAIT_MS = 60_000
 
-let directory: string
-let cluster: ClusterProcesses
+const cluster = await clusterOfFile({ count: 1 })
 let browser: Browser
 let logged: { count: number; link: string }
 
 beforeAll(async () => {
   browser = await launchBrowser()
-  directory = mkdtempSync(path.join(tmpdir(), 'sekali-incident-'))
-  const { basePort } = await leasePorts()
-  cluster = new ClusterProcesses({ dataDir: DataDir.open(directory), count: 1, basePort })
-  cluster.start('n1')
   const { origin } = new URL(cluster.url('n1'))
   await vi.waitFor(async () => expect((await fetch(`${origin}/readyz`)).ok).toBe(true), WAIT_MS)
   const env = { OTEL_EXPORTER_OTLP_LOGS_ENDPOINT: `${origin}/v1/logs`, PAGE: origin, LINES: '3' }
@@ -40,11 +31,7 @@ beforeAll(async () => {
   logged = { count: Number(count), link: link! }
 })
 
-afterAll(async () => {
-  await browser?.close()
-  await cluster?.stopAll()
-  rmSync(directory, { recursive: true, force: true })
-})
+afterAll(() => browser?.close())
 
 async function open(address: string, options = {}) {
   const all = { viewport: WIDE, timezoneId: 'Asia/Jakarta', bypassCSP: true, ...options }

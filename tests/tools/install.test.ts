@@ -1,16 +1,14 @@
 // The files with which people run a node on a server, judged by the programs that will read them.
 
-import { copyFileSync, mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { copyFileSync } from 'node:fs'
 import path from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect } from 'vitest'
+import { test } from '../fixture.ts'
 import { program, run } from './programs.ts'
 
 const EXAMPLES = path.join(import.meta.dirname, '..', '..', 'docs', 'examples')
 
-test('systemd accepts the unit', async () => {
-  const directory = mkdtempSync(path.join(tmpdir(), 'sekali-unit-'))
-  onTestFinished(() => rmSync(directory, { recursive: true, force: true }))
+test('systemd accepts the unit', async ({ directory }) => {
   const unit = path.join(directory, 'sekali.service')
   copyFileSync(path.join(EXAMPLES, 'sekali.service'), unit)
 

@@ -3,28 +3,19 @@
 //
 // KILLS=200 npm run test:tools -- tests/tools/kills.test.ts
 
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, readFileSync, statSync } from 'node:fs'
 import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { expect, test } from 'vitest'
-import { NodeClient } from '../../cluster/cli/node-client.ts'
-import { DataDir } from '../../cluster/local/data-dir.ts'
-import { leasePorts } from '../../cluster/local/ports.ts'
-import { ClusterProcesses } from '../../cluster/local/processes.ts'
+import { expect } from 'vitest'
+import type { NodeClient } from '../../cluster/cli/node-client.ts'
 import { until } from '../cluster/follow-world.ts'
 import { compare } from '../cluster/load.ts'
+import { SHORT_LOG, test } from '../fixture.ts'
+import { volume } from '../volume.ts'
 
-const KILLS = Number(process.env.KILLS ?? 15)
-const { basePort: BASE_PORT } = await leasePorts()
+const KILLS = Number(process.env.KILLS ?? volume(5, 15))
 const MOMENT_MS_MAX = 15_000
 const PADDING = 'x'.repeat(8_000)
-/** The log soon loses its first entry, so that the store is the only copy. */
-const SHORT_LOG = {
-  ...{ LOG_KEEP_BYTES: '0', SEGMENT_BYTES: '1048576', CHECKPOINT_BYTES: '1048576' },
-  ...{ FRAME_BYTES_MAX: '1048576', BODY_BYTES_MAX: '400000', EVENT_BYTES_MAX: '400000' },
-  BATCH_EVENTS_MAX: '100',
-}
 
 /** What LevelDB writes to its LOG when this work begins. */
 const SIGNS = {
@@ -93,24 +84,12 @@ async function keptBy(client: NodeClient): Promise<Set<string>> {
 
 test.concurrent.for([1, 3])(
   `%i nodes survive ${KILLS} kills`,
-  { timeout: KILLS * 60_000 },
-  async (count, { onTestFinished }) => {
-    const directory = mkdtempSync(path.join(tmpdir(), 'sekali-kills-'))
-    const dataDir = DataDir.open(path.join(directory, 'data'))
-    const cluster = new ClusterProcesses({
-      dataDir,
-      count,
-      basePort: BASE_PORT + 2 * count,
-      env: SHORT_LOG,
-    })
-    const clients = cluster.urls.map((url) => new NodeClient(url))
-    onTestFinished(async () => {
-      await publisher.stop()
-      await Promise.all(clients.map((client) => client.close()))
-      await cluster.stopAll()
-      rmSync(directory, { recursive: true, force: true })
-    })
+  { timeout: (KILLS + 10) * 60_000 },
+  async (count, { newCluster, teardown }) => {
+    const cluster = await newCluster({ count, env: SHORT_LOG, isStarted: false })
+    const { clients, dataDir } = cluster
     const publisher = new Publisher(clients)
+    teardown.add(() => publisher.stop())
     const stateOf = (id: string) => path.join(dataDir.nodeDir(id), 'state')
     const births = () => cluster.ids.map((id) => statSync(stateOf(id)).birthtimeMs)
     const startMs = performance.now()
@@ -135,8 +114,10 @@ test.concurrent.for([1, 3])(
     }
 
     const met: Record<string, number> = {}
-    for (let kill = 0; kill < KILLS; kill += 1) {
-      const moment = MOMENTS[kill % MOMENTS.length]!
+    // LevelDB chooses when it works, so the kills go on until each moment has had one.
+    const unmet = () => MOMENTS.find((moment) => !(moment in met))
+    for (let kill = 0; kill < KILLS || (unmet() && kill < KILLS + 10); kill += 1) {
+      const moment = kill < KILLS ? MOMENTS[kill % MOMENTS.length]! : unmet()!
       const victim = cluster.ids[Math.floor(Math.random() * count)]!
       if (moment === 'start') await cluster.kill(victim, 'SIGKILL')
       if (moment === 'purge') await eraseAndKill(victim)

@@ -2,37 +2,20 @@
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { appendFileSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { appendFileSync, renameSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { Sekali } from '../../client/index.ts'
-import { DataDir } from '../../cluster/local/data-dir.ts'
-import { leasePorts } from '../../cluster/local/ports.ts'
-import { ClusterProcesses } from '../../cluster/local/processes.ts'
+import { expect, onTestFinished, test } from 'vitest'
 import { seededRandom } from '../../cluster/publish/synthetic.ts'
+import { clusterOfFile, directoryOfFile } from '../fixture.ts'
+import { volume } from '../volume.ts'
 
 const ROOT = path.join(import.meta.dirname, '../..')
-const KILLS = 20
+const KILLS = volume(4, 20)
 
-const directory = mkdtempSync(path.join(tmpdir(), 'sekali-log-files-'))
-let cluster: ClusterProcesses
-let sekali: Sekali
-
-beforeAll(async () => {
-  const dataDir = DataDir.open(path.join(directory, 'data'))
-  cluster = new ClusterProcesses({ dataDir, count: 1, basePort: (await leasePorts()).basePort })
-  cluster.startAll()
-  await cluster.waitForAll()
-  sekali = new Sekali({ nodes: cluster.urls })
-})
-
-afterAll(async () => {
-  await sekali.close()
-  await cluster.stopAll()
-  rmSync(directory, { recursive: true, force: true })
-})
+const directory = directoryOfFile()
+const cluster = await clusterOfFile({ count: 1 })
+const sekali = cluster.client()
 
 function start(command: string, ...parameters: string[]) {
   const env = {
@@ -122,9 +105,9 @@ test('a follower outlasts an outage that is longer than the usual deadline', asy
   await expect.poll(() => linesIn('outage'), { timeout: 20_000 }).toEqual(['a', 'b', 'c'])
   child.kill('SIGTERM')
   expect((await ended).code).toBe(0)
-}, 120_000)
+})
 
-test(`a file is written and rotated while its follower is killed ${KILLS} times: each line is in one event`, async () => {
+test(`a file is written and rotated while its follower is killed at least ${KILLS} times: each line is in one event`, async () => {
   const random = seededRandom(1)
   const file = path.join(directory, 'app.log')
   const written: string[] = []
@@ -152,7 +135,7 @@ test(`a file is written and rotated while its follower is killed ${KILLS} times:
   const stored = async () => (await sekali.stats()).last_position
   await write()
 
-  for (let kills = 0; kills < KILLS; kills += 1) {
+  for (let kills = 0; kills < KILLS || rotations <= 5; kills += 1) {
     const before = await stored()
     const { child, ended } = follow()
     // It is killed at work: when it has stored something, and up to a few writes later.
@@ -178,7 +161,6 @@ test(`a file is written and rotated while its follower is killed ${KILLS} times:
   expect((await lines()).sort()).toEqual(written.toSorted())
   const events = await linesIn('app')
   console.log(`${written.length} lines in ${events.length} events, ${rotations} rotations`)
-  expect(rotations).toBeGreaterThan(5)
   expect(events.length).toBeLessThan(written.length / 2)
 }, 600_000)
 

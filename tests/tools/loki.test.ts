@@ -3,15 +3,11 @@
 // content would fail, too.
 
 import { execFile } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { Sekali } from '../../client/index.ts'
-import { DataDir } from '../../cluster/local/data-dir.ts'
-import { LOOPBACK, leasePorts } from '../../cluster/local/ports.ts'
-import { ClusterProcesses } from '../../cluster/local/processes.ts'
+import { beforeAll, expect, test } from 'vitest'
+import { LOOPBACK } from '../../cluster/local/ports.ts'
+import { clusterOfFile, directoryOfFile } from '../fixture.ts'
 import { Balancer } from './balancer.ts'
 import { program } from './programs.ts'
 
@@ -20,10 +16,10 @@ const PYTHON_PACKAGES = ['python-logging-loki==0.3.1', 'loki-logger-handler==1.1
 const FAULTS = { lost: [2, 4, 7], killing: 5 }
 
 const run = promisify(execFile)
-const directory = mkdtempSync(path.join(tmpdir(), 'sekali-loki-'))
+const directory = directoryOfFile()
 const PYTHONPATH = path.join(directory, 'python')
 const python = program('python3', 'python3-pip')
-let cluster: ClusterProcesses
+const cluster = await clusterOfFile({ isStarted: false })
 
 beforeAll(async () => {
   await Promise.all([
@@ -37,21 +33,12 @@ beforeAll(async () => {
     ]),
     run(python, ['-m', 'pip', 'install', '--quiet', '--target', PYTHONPATH, ...PYTHON_PACKAGES]),
   ])
-  const dataDir = DataDir.open(path.join(directory, 'data'))
-  cluster = new ClusterProcesses({ dataDir, count: 3, basePort: (await leasePorts()).basePort })
 }, 300_000)
-
-afterAll(async () => {
-  await cluster?.stopAll()
-  rmSync(directory, { recursive: true, force: true })
-})
 
 /** Runs the service, and checks what it has added. Returns how many duplicates the cluster has dropped. */
 async function expectEachLineOnce(name: string, lines: number, balancer: Balancer, prefix = '') {
-  for (const id of cluster.ids) if (cluster.pid(id) === null) cluster.start(id)
-  await cluster.waitForAll()
-  const sekali = new Sekali({ nodes: cluster.urls })
-  onTestFinished(() => sekali.close())
+  await cluster.up()
+  const sekali = cluster.client()
   const stats = async () =>
     (await fetch(`${cluster.url(cluster.running[0])}/stats?consistency=linearizable`)).json()
   const before = await stats()

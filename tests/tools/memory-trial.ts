@@ -3,14 +3,11 @@
 //
 // With MEMORY_TRIAL=quiet, no election may happen either. That needs cores and a disk that nothing else uses.
 
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { request } from 'node:http'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
-import { DataDir } from '../../cluster/local/data-dir.ts'
-import { leasePorts } from '../../cluster/local/ports.ts'
-import { ClusterProcesses } from '../../cluster/local/processes.ts'
+import { expect, test } from 'vitest'
+import { clusterOfFile, directoryOfFile } from '../fixture.ts'
 import { type GreedyRequest, HOOK, type Requests } from './greedy-requests.ts'
 
 const CLIENTS = 8
@@ -23,24 +20,9 @@ const STREAM = { bytes: 64 * 1024 * 1024, silenceMs: 1_000 }
 
 const IS_QUIET = process.env.MEMORY_TRIAL === 'quiet'
 
-let directory: string
-let cluster: ClusterProcesses
-
-async function start(): Promise<void> {
-  directory = mkdtempSync(path.join(tmpdir(), 'sekali-memory-'))
-  const HOOKS_FILE = path.join(directory, 'hooks.json')
-  writeFileSync(HOOKS_FILE, JSON.stringify({ hooks: [HOOK] }), { mode: 0o600 })
-  cluster = new ClusterProcesses({
-    ...{ dataDir: DataDir.open(path.join(directory, 'data')), count: 3 },
-    ...{ basePort: (await leasePorts()).basePort, env: { HOOKS_FILE, NODE_OPTIONS } },
-  })
-  cluster.startAll()
-}
-
-async function stop(): Promise<void> {
-  await cluster.stopAll()
-  rmSync(directory, { recursive: true, force: true })
-}
+const HOOKS_FILE = path.join(directoryOfFile(), 'hooks.json')
+writeFileSync(HOOKS_FILE, JSON.stringify({ hooks: [HOOK] }), { mode: 0o600 })
+const cluster = await clusterOfFile({ env: { HOOKS_FILE, NODE_OPTIONS } })
 
 function anonymousMib(id: string): number {
   const pid = cluster.pid(id)
@@ -103,8 +85,5 @@ async function attack(name: string, greedy: GreedyRequest): Promise<void> {
 
 /** One test for each request, in their order and on one cluster. Each group has a file, so that it fits a turn of CI. */
 export function testMemory(requests: Requests): void {
-  beforeAll(start)
-  afterAll(stop)
-
   test.each(Object.entries(requests))('%s', attack, 600_000)
 }

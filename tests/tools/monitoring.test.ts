@@ -1,21 +1,17 @@
 // A real Prometheus over three real nodes: it reads them, every query of the dashboard finds something, and alerts fire on
-// what really happens to nodes. Waits are for conditions; the rules' own waits (`for:`) are lived through for two of them,
+// what really happens to nodes. Waits are for conditions; the rules' own waits (`for:`) are lived through for two of them at full volume,
 // and left out in a copy of the rules, whose alerts end in `Soon`, for those that wait for minutes.
 
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { SlowDisk, slowDiskLacks } from '../../cluster/chaos/slow-disk.ts'
-import { DataDir } from '../../cluster/local/data-dir.ts'
-import { leasePorts } from '../../cluster/local/ports.ts'
-import { ClusterProcesses } from '../../cluster/local/processes.ts'
+import { clusterOfFile, directoryOfFile } from '../fixture.ts'
 import { dashboardQueries, MONITORING, metricsIn } from '../node/operate/metrics/dashboard.ts'
+import { volume } from '../volume.ts'
 import { type Alert, Prometheus } from './prometheus.ts'
 
-const { basePort: BASE_PORT, spare } = await leasePorts()
-const PROMETHEUS_PORT = spare()
 const SCRAPE_SECONDS = 1
 /** More publishes at once than this node takes. */
 const CROWDED_NODE = 'n1'
@@ -32,41 +28,40 @@ const MAY_BE_EMPTY = new Set([
   'Problems a second, by code',
 ])
 
-let directory: string
-let cluster: ClusterProcesses
+const directory = directoryOfFile()
+const cluster = await clusterOfFile({
+  env: { PUBLISH_DEADLINE_MS: '4000', READY_GRACE_MS: '2000' },
+  envOf: (id) => ({
+    PENDING_REQUESTS_MAX: id === CROWDED_NODE ? String(CROWDED_REQUESTS_MAX) : '4096',
+    FSYNC: id === UNSYNCED_NODE ? 'off' : 'on',
+  }),
+})
 let prometheus: Prometheus
 let load: Load
 
 beforeAll(async () => {
-  directory = mkdtempSync(path.join(tmpdir(), 'sekali-monitoring-'))
-  cluster = new ClusterProcesses({
-    dataDir: DataDir.open(path.join(directory, 'data')),
-    count: 3,
-    basePort: BASE_PORT,
-    env: { PUBLISH_DEADLINE_MS: '4000', READY_GRACE_MS: '2000' },
-    envOf: (id) => ({
-      PENDING_REQUESTS_MAX: id === CROWDED_NODE ? String(CROWDED_REQUESTS_MAX) : '4096',
-      FSYNC: id === UNSYNCED_NODE ? 'off' : 'on',
-    }),
-  })
-  cluster.startAll()
-  prometheus = new Prometheus(configuration(), path.join(directory, 'prometheus'), PROMETHEUS_PORT)
+  prometheus = new Prometheus(
+    configuration(),
+    path.join(directory, 'prometheus'),
+    cluster.ports.spare(),
+  )
   await prometheus.ready()
   await cluster.waitForAll()
   load = new Load(cluster.urls)
-}, 120_000)
+})
 
 afterAll(async () => {
   await load?.stop()
   await prometheus?.stop()
-  await cluster?.stopAll()
-  rmSync(directory, { recursive: true, force: true })
-}, 60_000)
+})
 
 /** The example of docs/monitoring for our ports and a short life, beside the rules and their hasty copy. */
 function configuration(): string {
   const rules = readFileSync(path.join(MONITORING, 'sekali.rules.yml'), 'utf8')
-  writeFileSync(path.join(directory, 'sekali.rules.yml'), rules)
+  writeFileSync(
+    path.join(directory, 'sekali.rules.yml'),
+    volume(rules.replaceAll(/(?<=^ {8}for: ).*/gm, '3s'), rules),
+  )
   const hasty = rules
     .replaceAll(/^ {8}for: .*\n/gm, '')
     .replaceAll(/- alert: (\w+)/g, '- alert: $1Soon')
@@ -74,7 +69,7 @@ function configuration(): string {
   writeFileSync(path.join(directory, 'soon.rules.yml'), hasty)
   const example = readFileSync(path.join(MONITORING, 'prometheus.yml'), 'utf8')
   const ours = example
-    .replaceAll(/127\.0\.0\.1:800(\d)/g, (_, place) => `127.0.0.1:${BASE_PORT + Number(place) - 1}`)
+    .replaceAll(/127\.0\.0\.1:800(\d)/g, (_, place) => instance(`n${place}`))
     .replaceAll('interval: 15s', `interval: ${SCRAPE_SECONDS}s`)
     .replace('  - sekali.rules.yml\n', '  - sekali.rules.yml\n  - soon.rules.yml\n')
   const file = path.join(directory, 'prometheus.yml')
@@ -281,7 +276,7 @@ class Load {
   readonly #clients: Promise<void>[]
   #stopped = false
 
-  constructor(urls: readonly string[], { concurrency = 6, pauseMs = 40 } = {}) {
+  constructor(urls: readonly string[], { concurrency = 6, pauseMs = volume(200, 40) } = {}) {
     this.#clients = Array.from({ length: concurrency }, (_, place) =>
       this.#run(urls[place % urls.length]!, `${performance.now()}-${place}`, pauseMs),
     )

@@ -2,39 +2,25 @@
 // the leader is killed. Each text is logged twice in a row, so a store that deduplicates by content would fail, too.
 
 import { execFile } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { Sekali } from '../../client/index.ts'
-import { DataDir } from '../../cluster/local/data-dir.ts'
-import { LOOPBACK, leasePorts } from '../../cluster/local/ports.ts'
-import { ClusterProcesses } from '../../cluster/local/processes.ts'
+import { expect, test } from 'vitest'
+import { LOOPBACK } from '../../cluster/local/ports.ts'
+import { clusterOfFile, directoryOfFile } from '../fixture.ts'
+import { volume } from '../volume.ts'
 import { Balancer } from './balancer.ts'
 import { program } from './programs.ts'
 
-const { basePort: BASE_PORT } = await leasePorts()
-const LINES = 20_000
-/** Of about 40 batches, these lose their first response, and the leader is killed while this one is on its way. */
-const LOST_BATCHES = [3, 12, 30]
-const KILLING_BATCH = 20
+const LINES = volume(4_000, 20_000)
+/** Of the batches of 512 lines, these lose their first response, and the leader is killed while this one is on its way. */
+const LOST_BATCHES = volume([2, 6], [3, 12, 30])
+const KILLING_BATCH = volume(4, 20)
 const PYTHON_PACKAGES = ['opentelemetry-sdk', 'opentelemetry-exporter-otlp-proto-http']
 const PYTHON_VERSION = '1.45.1'
 
 const run = promisify(execFile)
-const directory = mkdtempSync(path.join(tmpdir(), 'sekali-otlp-'))
-let cluster: ClusterProcesses
-
-beforeAll(() => {
-  const dataDir = DataDir.open(path.join(directory, 'data'))
-  cluster = new ClusterProcesses({ dataDir, count: 3, basePort: BASE_PORT })
-})
-
-afterAll(async () => {
-  await cluster.stopAll()
-  rmSync(directory, { recursive: true, force: true })
-})
+const directory = directoryOfFile()
+const cluster = await clusterOfFile({ isStarted: false })
 
 interface Service {
   readonly command: readonly string[]
@@ -70,12 +56,10 @@ test.each([
   ['node-protobuf', () => inNode('protobuf')],
   ['node-json', () => inNode('json', { OTEL_EXPORTER_OTLP_COMPRESSION: 'gzip' })],
   ['python', inPython],
-])('%s: each of 20,000 lines is stored once', async (name, service) => {
+])('%s: each line is stored once', async (name, service) => {
   const { command, env } = await service()
-  for (const id of cluster.ids) if (cluster.pid(id) === null) cluster.start(id)
-  await cluster.waitForAll()
-  const sekali = new Sekali({ nodes: cluster.urls })
-  onTestFinished(() => sekali.close())
+  await cluster.up()
+  const sekali = cluster.client()
   const duplicates = async () =>
     Math.max(...[...(await cluster.stats()).values()].map((stats) => stats?.duplicate_dropped ?? 0))
   const before = await duplicates()

@@ -4,28 +4,21 @@
 // KILLS=200 npm run test:tools -- tests/tools/packing.test.ts
 
 import { execFile } from 'node:child_process'
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
-import { test } from 'vitest'
-import { DataDir } from '../../cluster/local/data-dir.ts'
-import { leasePorts } from '../../cluster/local/ports.ts'
-import { ClusterProcesses } from '../../cluster/local/processes.ts'
 import { compare } from '../cluster/load.ts'
+import { SHORT_LOG, test } from '../fixture.ts'
 import { bundled, ROOT } from '../model/checkout.ts'
 import { unpackedText, ZSTD_MAGIC } from '../unpacked.ts'
+import { volume } from '../volume.ts'
 
-const KILLS = Number(process.env.KILLS ?? 20)
+const KILLS = Number(process.env.KILLS ?? volume(4, 20))
+/** So many kills have one full disk, and one store that is lost or damaged. */
+const ROUND = volume(2, 10)
 const programs = await bundled(ROOT)
 const SOON = { timeout: 120_000, interval: 200 }
-/** The log soon loses its first entry, so that the packs are the only copy. */
-const SHORT_LOG = {
-  ...{ LOG_KEEP_BYTES: '0', SEGMENT_BYTES: '1048576', CHECKPOINT_BYTES: '1048576' },
-  ...{ FRAME_BYTES_MAX: '1048576', BODY_BYTES_MAX: '400000', EVENT_BYTES_MAX: '400000' },
-  BATCH_EVENTS_MAX: '100',
-}
 const textOf = (topic, id) => `<<${topic}>> ${id} `.repeat(topic === 'kept' ? 600 : 20)
 
 /** False if the node has not taken it. */
@@ -73,20 +66,10 @@ function damagePacks(state) {
 
 test.concurrent.for([1, 3])(
   `%i nodes survive ${KILLS} kills while they pack`,
-  { timeout: KILLS * 60_000 },
-  async (count, { expect, onTestFinished }) => {
-    const directory = mkdtempSync(path.join(tmpdir(), 'sekali-packing-'))
-    onTestFinished(() => rmSync(directory, { recursive: true, force: true }))
-    const started = async (name, count, env) => {
-      const dataDir = DataDir.open(path.join(directory, name))
-      const { basePort } = await leasePorts()
-      const made = new ClusterProcesses({ dataDir, count, basePort, env, entry: programs('node') })
-      onTestFinished(() => made.stopAll())
-      made.startAll()
-      await made.waitForAll()
-      return made
-    }
-    const cluster = await started('data', count, SHORT_LOG)
+  { timeout: (KILLS + 5) * 60_000 },
+  async (count, { expect, directory, newCluster }) => {
+    const started = (count, env) => newCluster({ count, env, entry: programs('node') })
+    const cluster = await started(count, SHORT_LOG)
     const [url] = cluster.urls
     const stateOf = (id) => path.join(cluster.dataDir.nodeDir(id), 'state')
     const surely = (...request) => expect.poll(() => send(url, ...request), SOON).toBe(true)
@@ -122,12 +105,12 @@ test.concurrent.for([1, 3])(
       await expect.poll(isPacking, { ...SOON, interval: 30 }).toBe(true)
       const inFlight = publishSome()
       await sleep(Math.random() * 100)
-      const harm = count > 1 && kill % 10 === 0 ? ['lost', 'damaged'][(kill / 10) % 2] : null
+      const harm = count > 1 && kill % ROUND === 0 ? ['lost', 'damaged'][(kill / ROUND) % 2] : null
       const struck = cluster.ids.filter((id) => id === victim || (!harm && Math.random() < 0.2))
       await Promise.all(struck.map((id) => cluster.kill(id, 'SIGKILL')))
       if (harm === 'lost') rmSync(stateOf(victim), { recursive: true })
       if (harm === 'damaged') damagePacks(stateOf(victim))
-      const isFull = kill % 10 === 5
+      const isFull = kill % ROUND === ROUND / 2
       const full = { ...SHORT_LOG, DISK_RESERVE_BYTES: `${2 ** 40}` }
       for (const id of struck) cluster.start(id, isFull && id === victim ? full : SHORT_LOG)
       if (isFull) {
@@ -155,7 +138,7 @@ test.concurrent.for([1, 3])(
     else expect(readdirSync(cluster.dataDir.nodeDir('n1'))).toEqual(['.lock', 'log', 'state'])
     const folder = path.join(directory, 'backup')
     await promisify(execFile)(process.execPath, [programs('backup'), folder, '--nodes', url])
-    await expectKept((await started('restored', 1, { RESTORE_FROM: folder })).urls[0])
+    await expectKept((await started(1, { RESTORE_FROM: folder })).urls[0])
     const first = await metric(url, 'raft_first_index')
     console.log(`${count} nodes, ${KILLS} kills, ${acknowledged.length} batches, log from ${first}`)
   },

@@ -1,27 +1,21 @@
 // The page at / in a real browser, in front of three real processes that are killed one after the other: it must show what
 // is, say what it does not know, and come back by itself. `SCREENSHOTS=FOLDER` keeps what it looked like.
 
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { Sekali } from '../../client/index.ts'
-import { DataDir } from '../../cluster/local/data-dir.ts'
-import { leasePorts } from '../../cluster/local/ports.ts'
-import { ClusterProcesses } from '../../cluster/local/processes.ts'
+import { clusterOfFile } from '../fixture.ts'
 import { launchBrowser, openTab, type Tab } from './browser.ts'
 
-const { basePort: BASE_PORT } = await leasePorts()
 const WIDE = { width: 1_280, height: 900 }
 const NARROW = { width: 360, height: 780 }
 const WAIT_MS = 60_000
 const TOPICS = ['orders', 'orders.paid', 'billing.invoice', 'system.logs.nginx', 'sensors.hall']
 const { SCREENSHOTS } = process.env
 
-let directory: string
-let cluster: ClusterProcesses
+const cluster = await clusterOfFile()
 let browser: Browser
 let load: Load
 /** Who led at first; the node that is looked at; the third. */
@@ -33,10 +27,6 @@ let others: Tab[]
 
 beforeAll(async () => {
   browser = await launchBrowser()
-  directory = mkdtempSync(path.join(tmpdir(), 'sekali-page-'))
-  const dataDir = DataDir.open(path.join(directory, 'data'))
-  cluster = new ClusterProcesses({ dataDir, count: 3, basePort: BASE_PORT })
-  cluster.startAll()
   leader = await cluster.waitForAll(WAIT_MS)
   ;[watched, third] = cluster.ids.filter((id) => id !== leader) as [string, string]
   load = new Load(cluster.urls)
@@ -48,14 +38,12 @@ beforeAll(async () => {
     openTab(browser, { viewport: NARROW, colorScheme: 'dark' }),
   ])
   for (const { page } of [tab, ...others]) await page.goto(cluster.url(watched))
-}, 240_000)
+})
 
 afterAll(async () => {
   await load?.stop()
   await browser?.close()
-  await cluster?.stopAll()
-  rmSync(directory, { recursive: true, force: true })
-}, 60_000)
+})
 
 /** Publishes without a pause, 30 % of it again, to whoever answers; a stop in between is its usual fare. */
 class Load {

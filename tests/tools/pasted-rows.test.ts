@@ -2,23 +2,21 @@
 // own event. `PASTES` says how many of each kind, and `LOG_FILES` names a folder of *.log files to take the lines from.
 
 import { execFile } from 'node:child_process'
-import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { globSync, readFileSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import fc from 'fast-check'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { queryFault } from '../../client/contract/query.mjs'
-import { DataDir } from '../../cluster/local/data-dir.ts'
-import { leasePorts } from '../../cluster/local/ports.ts'
-import { ClusterProcesses } from '../../cluster/local/processes.ts'
 import { enteredText, plainQuery } from '../../node/page/assets/second-try.mjs'
+import { clusterOfFile, directoryOfFile } from '../fixture.ts'
+import { volume } from '../volume.ts'
 import { launchBrowser, openTab } from './browser.ts'
 
 const { LOG_FILES } = process.env
-const PASTES = Number(process.env.PASTES ?? 30)
+const PASTES = Number(process.env.PASTES ?? volume(8, 30))
 const SEKALI = path.join(import.meta.dirname, '../../cluster/sekali.mjs')
 const WAIT_MS = 60_000
 const ROWS_A_PAGE = 100
@@ -38,8 +36,8 @@ const LINES = [
   `2026-03-04 10:01:04 DEBUG ${Array.from({ length: 300 }, (_, place) => `w${place}`).join(' ')}`,
 ]
 
-let directory: string
-let cluster: ClusterProcesses
+const directory = directoryOfFile()
+const cluster = await clusterOfFile({ count: 1 })
 let browser: Browser
 let origin: string
 let [lister, seeker]: Page[] = []
@@ -48,10 +46,6 @@ let asked = ''
 
 beforeAll(async () => {
   browser = await launchBrowser()
-  directory = mkdtempSync(path.join(tmpdir(), 'sekali-pasted-'))
-  const dataDir = DataDir.open(path.join(directory, 'data'))
-  cluster = new ClusterProcesses({ dataDir, count: 1, basePort: (await leasePorts()).basePort })
-  cluster.start('n1')
   origin = new URL(cluster.url('n1')).origin
   await vi.waitFor(async () => expect((await fetch(`${origin}/readyz`)).ok).toBe(true), WAIT_MS)
   const permissions = ['clipboard-read', 'clipboard-write']
@@ -64,11 +58,7 @@ beforeAll(async () => {
   await seeker.goto(`${origin}/explore?since=all`)
 })
 
-afterAll(async () => {
-  await browser?.close()
-  await cluster?.stopAll()
-  rmSync(directory, { recursive: true, force: true })
-})
+afterAll(() => browser?.close())
 
 async function publishLines(name: string, lines: readonly string[], ...options: string[]) {
   const file = path.join(directory, `${name}.log`)

@@ -3,21 +3,19 @@
 
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { chownSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { chownSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import postgres from 'postgres'
-import { expect, test } from 'vitest'
+import { expect } from 'vitest'
 import { groupsAnswerSchema } from '../../client/contract/queue.ts'
-import { Sekali } from '../../client/sekali.ts'
-import { leasePorts } from '../../cluster/local/ports.ts'
-import { startCluster } from '../../cluster/testing.ts'
 import { ROOT, program as shown } from '../cluster/docs/pages.ts'
+import { test } from '../fixture.ts'
+import { volume } from '../volume.ts'
 import { program } from './programs.ts'
 
-const PAYMENTS = 5_000
-const KILLS = 8
+const PAYMENTS = volume(1_000, 5_000)
+const KILLS = volume(2, 8)
 
 /** PostgreSQL refuses to run as root. */
 function databaseUser(): { uid: number; gid: number } | Record<string, never> {
@@ -27,7 +25,10 @@ function databaseUser(): { uid: number; gid: number } | Record<string, never> {
   return { uid: idOf('-u'), gid: idOf('-g') }
 }
 
-async function startDatabase(directory: string): Promise<{ url: string; process: ChildProcess }> {
+async function startDatabase(
+  directory: string,
+  port: number,
+): Promise<{ url: string; process: ChildProcess }> {
   const user = databaseUser()
   const data = path.join(directory, 'postgres')
   mkdirSync(data)
@@ -35,23 +36,23 @@ async function startDatabase(directory: string): Promise<{ url: string; process:
   const options = { ...user, cwd: data, stdio: 'ignore' } as const
   const initialize = ['-D', data, '-A', 'trust', '-U', 'test', '--no-sync']
   execFileSync(program('initdb', 'postgresql'), initialize, options)
-  const { basePort: port } = await leasePorts()
   const serve = ['-D', data, '-k', data, '-h', '127.0.0.1', '-p', String(port)]
   const server = spawn(program('postgres', 'postgresql'), serve, options)
   return { url: `postgres://test@127.0.0.1:${port}/postgres`, process: server }
 }
 
-test('a worker that is killed again and again books each payment once', async () => {
-  const directory = mkdtempSync(path.join(tmpdir(), 'sekali-postgres-'))
+test('a worker that is killed again and again books each payment once', async ({
+  cluster,
+  sekali,
+  directory,
+}) => {
   execFileSync('chmod', ['755', directory])
-  const database = await startDatabase(directory)
+  const database = await startDatabase(directory, cluster.ports.spare())
   const sql = postgres(database.url, { onnotice: () => {} })
-  await using cluster = await startCluster({ nodes: 3 })
-  const sekali = new Sekali({ nodes: cluster.nodes })
   const file = path.join(directory, 'ledger.ts')
   writeFileSync(
     file,
-    shown('docs/queue.md', 'ledger.ts').replace('http://127.0.0.1:8001', cluster.nodes.join()),
+    shown('docs/queue.md', 'ledger.ts').replace('http://127.0.0.1:8001', cluster.urls.join()),
   )
   symlinkSync(path.join(ROOT, 'node_modules'), path.join(directory, 'node_modules'))
   const env = { ...process.env, DATABASE_URL: database.url }
@@ -78,7 +79,7 @@ test('a worker that is killed again and again books each payment once', async ()
       worker = start()
     }
     for (let left = 1; left > 0; await sleep(250)) {
-      const answer = await fetch(`${cluster.nodes[0]}/queue/groups?topic=payments&group=ledger`)
+      const answer = await fetch(`${cluster.urls[0]}/queue/groups?topic=payments&group=ledger`)
       const [group] = groupsAnswerSchema.parse(await answer.json()).groups
       left = group!.waiting + group!.held + group!.retrying
     }
@@ -88,10 +89,8 @@ test('a worker that is killed again and again books each payment once', async ()
     expect(await booked()).toBe(PAYMENTS)
     expect(Number(account!.balance)).toBe((PAYMENTS * (PAYMENTS - 1)) / 2)
   } finally {
-    await sekali.close()
     await sql.end({ timeout: 1 })
     database.process.kill('SIGKILL')
     await once(database.process, 'exit')
-    rmSync(directory, { recursive: true, force: true })
   }
 }, 300_000)

@@ -20,7 +20,7 @@ import { Prometheus } from './prometheus.ts'
 const BIN = path.join(ROOT, 'node_modules', '.bin')
 const MARK = '--- next command ---'
 /** The page has the usual ports, which others on this machine may use. */
-const { basePort } = await leasePorts()
+const { basePort, spare } = await leasePorts()
 /** 8000 and 9000 stand for the ports before those of n1. The shell of the guide computes `800$n`. */
 const otherPorts = (text: string) =>
   text.replaceAll(/\b([89])00(\d|\$n)/g, (_, range, place) => {
@@ -62,9 +62,9 @@ beforeAll(async () => {
   }
   const count = blocksOf('sh whole').length
   const isDone = () => shell.exitCode !== null || output.split(MARK).length > count
-  await vi.waitUntil(isDone, { timeout: 90_000, interval: 100 })
+  await vi.waitUntil(isDone, { timeout: 200_000, interval: 100 })
   if (shell.exitCode !== null) throw new Error(`a command failed:\n${output}`)
-}, 100_000)
+})
 
 afterAll(async () => {
   const ended = new Promise((resolve) => shell.once('exit', resolve))
@@ -73,7 +73,7 @@ afterAll(async () => {
     await ended
   }
   rmSync(directory, { recursive: true, force: true })
-}, 30_000)
+})
 
 test('the commands print what the page shows', () => {
   const shown = blocksOf('sh whole').flatMap((text) =>
@@ -146,11 +146,11 @@ test('Prometheus reads all nodes with its own token', async () => {
   writeFileSync(configFile, `global: { scrape_interval: 1s }\n${otherPorts(config!)}`)
   const data = path.join(directory, 'prometheus')
   mkdirSync(data)
-  const prometheus = new Prometheus(configFile, data, 18_590)
+  const prometheus = new Prometheus(configFile, data, spare())
   try {
     await prometheus.ready()
     const up = async () => (await prometheus.query('sum(up{job="sekali"})'))[0]?.value
-    await expect.poll(up, { timeout: 30_000 }).toBe(3)
+    await expect.poll(up).toBe(3)
   } finally {
     await prometheus.stop()
   }

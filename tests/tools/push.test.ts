@@ -5,50 +5,35 @@
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { createServer, type RequestListener } from 'node:http'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Webhook } from 'standardwebhooks'
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { type Group, groupsAnswerSchema } from '../../client/contract/queue.ts'
-import { Sekali } from '../../client/sekali.ts'
-import { DataDir } from '../../cluster/local/data-dir.ts'
-import { leasePorts } from '../../cluster/local/ports.ts'
-import { ClusterProcesses } from '../../cluster/local/processes.ts'
+import { clusterOfFile, directoryOfFile } from '../fixture.ts'
+import { volume } from '../volume.ts'
 
-const { basePort: BASE_PORT, spare } = await leasePorts()
-const RECEIVER_PORT = spare()
-const RECEIVER = `http://127.0.0.1:${RECEIVER_PORT}`
 const COMMAND = path.join(import.meta.dirname, '..', '..', 'cluster', 'push.ts')
 const OLD_SECRET = `whsec_${btoa('0123456789abcdef0123456789abcdef')}`
 const SECRET = `whsec_${btoa('fedcba9876543210fedcba9876543210')}`
-const EVENTS = 10_000
+const EVENTS = volume(1_000, 10_000)
 const TRIAL =
   process.env.PUSH_TRIAL === 'full'
     ? { outageMs: 60_000, options: [], patienceMs: 2_400_000 }
-    : { outageMs: 8_000, options: ['--waits', '1,2', '--timeout', '10'], patienceMs: 400_000 }
+    : {
+        outageMs: volume(2_000, 8_000),
+        options: ['--waits', '1,2', '--timeout', '10'],
+        patienceMs: 400_000,
+      }
 
-const directory = mkdtempSync(path.join(tmpdir(), 'sekali-push-'))
-let cluster: ClusterProcesses
-let sekali: Sekali
-
-beforeAll(async () => {
-  const dataDir = DataDir.open(path.join(directory, 'data'))
-  cluster = new ClusterProcesses({ dataDir, count: 3, basePort: BASE_PORT })
-  cluster.startAll()
-  await cluster.waitForAll()
-  sekali = new Sekali({ nodes: cluster.urls, deadlineMs: 120_000 })
-})
-
-afterAll(async () => {
-  await sekali?.close()
-  cluster.killAllNow()
-  await cluster.stopAll()
-  rmSync(directory, { recursive: true, force: true })
-})
+const directory = directoryOfFile()
+const cluster = await clusterOfFile()
+const sekali = cluster.client({ deadlineMs: 120_000 })
+const RECEIVER_PORT = cluster.ports.spare()
+const RECEIVER = `http://127.0.0.1:${RECEIVER_PORT}`
 
 function file(name: string, content: string | Buffer): string {
   writeFileSync(path.join(directory, name), content)
@@ -81,7 +66,7 @@ async function groupOf(topic: string): Promise<Group | undefined> {
 }
 
 test(
-  'two pushers deliver 10,000 events through an outage, while one of them and the leader are killed',
+  'two pushers deliver all events through an outage, while one of them and the leader are killed',
   async () => {
     const numbers = Array.from({ length: EVENTS }, (_, number) => number)
     await sekali.publish(numbers.map((number) => ({ topic: 'orders', payload: { number } })))

@@ -1,31 +1,30 @@
-// Three real nodes under 1,000 publishes a second, while they are restarted one after the other: from plain links
+// Three real nodes under steady load, while they are restarted one after the other: from plain links
 // to encrypted ones, and from one secret to another; and while a client gets another token. No publish may fail.
 
 import { execFileSync } from 'node:child_process'
 import { hash } from 'node:crypto'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
-import { Sekali } from '../../client/index.ts'
-import { DataDir } from '../../cluster/local/data-dir.ts'
-import { leasePorts } from '../../cluster/local/ports.ts'
-import { ClusterProcesses, type NodeEnv } from '../../cluster/local/processes.ts'
+import { expect } from 'vitest'
+import type { NodeEnv } from '../../cluster/local/processes.ts'
+import { directoryOfFile, test } from '../fixture.ts'
+import { volume } from '../volume.ts'
 import { SteadyLoad } from './steady-load.ts'
 
-const { basePort: BASE_PORT } = await leasePorts()
 const CLIENT = path.join(import.meta.dirname, '..', '..', 'cluster', 'client.ts')
-const PER_SECOND = 1_000
+const PER_SECOND = volume(30, 1_000)
 const OPERATOR = 'token-of-the-operator'
 
-const directory = mkdtempSync(path.join(tmpdir(), 'sekali-rolling-'))
+const directory = directoryOfFile()
 const file = (name: string, text: string): string => {
   const made = path.join(directory, name)
   writeFileSync(made, text, { mode: 0o600 })
   return made
 }
 
-test('no publish fails while links are encrypted, the secret is replaced, and a token too', async () => {
+test('no publish fails while links are encrypted, the secret is replaced, and a token too', async ({
+  newCluster,
+}) => {
   const clientsFile = file(
     'clients.json',
     JSON.stringify({
@@ -57,20 +56,8 @@ test('no publish fails while links are encrypted, the secret is replaced, and a 
     { PEER_TLS: 'require', CLUSTER_SECRET_FILE: next },
   ]
 
-  const dataDir = DataDir.open(path.join(directory, 'data'))
-  const env = { ...common, PEER_TLS: 'off' }
-  const cluster = new ClusterProcesses({ dataDir, count: 3, basePort: BASE_PORT, env })
-  onTestFinished(async () => {
-    await cluster.stopAll()
-    rmSync(directory, { recursive: true })
-  })
-  cluster.startAll()
-  await cluster.waitForAll()
-  const clientWith = (token: string) => {
-    const sekali = new Sekali({ nodes: cluster.urls, token })
-    onTestFinished(() => sekali.close())
-    return sekali
-  }
+  const cluster = await newCluster({ env: { ...common, PEER_TLS: 'off' } })
+  const clientWith = (token: string) => cluster.client({ token })
   const load = new SteadyLoad(clientWith(firstToken), PER_SECOND)
 
   for (const [place, round] of rounds.entries()) {
@@ -80,7 +67,7 @@ test('no publish fails while links are encrypted, the secret is replaced, and a 
       await cluster.waitForAll()
     }
     if (place === 1) {
-      const known = () => readFileSync(dataDir.logPath('n3'), 'utf8').split('CLIENTS_FILE').length
+      const known = () => readFileSync(cluster.logPath('n3'), 'utf8').split('CLIENTS_FILE').length
       const before = known()
       const token = npmRunClient('rotate', 'till')
       await expect.poll(known, { timeout: 20_000 }).toBeGreaterThan(before)

@@ -2,22 +2,14 @@
 
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { expect, test } from 'vitest'
+import { expect } from 'vitest'
 import { leasePorts } from '../../cluster/local/ports.ts'
+import { test } from '../fixture.ts'
 
 const CHAOS = path.join(import.meta.dirname, '../../cluster/chaos.ts')
 const NODE_OPTIONS = `--import=${new URL('soak-plant.mjs', import.meta.url)}`
-
-const it = test.extend({
-  async cwd({ task: _ }, use) {
-    const directory = mkdtempSync(path.join(tmpdir(), 'sekali-soak-test-'))
-    await use(directory)
-    rmSync(directory, { recursive: true })
-  },
-})
 
 async function soak(cwd, options, PLANTED = '') {
   const given = `--scenario soak --seed 1 --base-port ${(await leasePorts()).basePort} ${options}`
@@ -29,7 +21,9 @@ async function soak(cwd, options, PLANTED = '') {
   )
 }
 
-it('a short soak meets each fault, is clean, and leaves only its page', async ({ cwd }) => {
+test('a short soak meets each fault, is clean, and leaves only its page', async ({
+  directory: cwd,
+}) => {
   const { code, text } = await soak(cwd, '--seconds 100 --rate 100')
 
   expect(text).toMatch(/^clean so far: /m)
@@ -44,7 +38,7 @@ it('a short soak meets each fault, is clean, and leaves only its page', async ({
   expect(readdirSync(cwd).filter((name) => name.startsWith('sekali-soak'))).toEqual([])
 })
 
-it('a planted loss turns it red', async ({ cwd }) => {
+test('a planted loss turns it red', async ({ directory: cwd }) => {
   const { code, text } = await soak(cwd, '--seconds 15 --rate 20', 'loss')
 
   expect(text).toMatch(/^FOUND .*(of otlp has not reached|mark_otlp_\d+_ was found 0 times)/m)
@@ -52,18 +46,18 @@ it('a planted loss turns it red', async ({ cwd }) => {
   expect(code).toBe(1)
 })
 
-it.for([
+test.for([
   ['erasure', /^FOUND .* n1 shows the erased mark_secrets_\d+_ by its id/m],
   ['digest', /^FOUND .* the digests at index \d+ differ/m],
-])('a planted bug in the %s turns it red', async ([planted, finding], { cwd }) => {
+])('a planted bug in the %s turns it red', async ([planted, finding], { directory: cwd }) => {
   const { code, text } = await soak(cwd, '--seconds 200 --rate 20', planted)
 
   expect(text).toMatch(finding)
   expect(code).toBe(1)
 })
 
-it('a run under nohup, whose reader has left, still writes its page, in place of an older one', async ({
-  cwd,
+test('a run under nohup, whose reader has left, still writes its page, in place of an older one', async ({
+  directory: cwd,
 }) => {
   const page = path.join(cwd, 'soak.html')
   writeFileSync(page, 'an older result')
@@ -79,7 +73,7 @@ it('a run under nohup, whose reader has left, still writes its page, in place of
   expect(readFileSync(page, 'utf8')).toContain('not everything was exercised')
 })
 
-it('a planted leak turns it red', async ({ cwd }) => {
+test('a planted leak turns it red', async ({ directory: cwd }) => {
   const { code, text } = await soak(cwd, '--seconds 30 --rate 20', 'leak')
 
   expect(text).toMatch(/^FOUND .* Anonymous memory .*rises/m)
@@ -87,7 +81,9 @@ it('a planted leak turns it red', async ({ cwd }) => {
   expect(code).toBe(1)
 })
 
-it('it refuses a directory with data, and a page that it cannot write', async ({ cwd }) => {
+test('it refuses a directory with data, and a page that it cannot write', async ({
+  directory: cwd,
+}) => {
   writeFileSync(path.join(cwd, 'mine'), '')
 
   expect((await soak(cwd, '--data .')).text).toContain('is not empty')

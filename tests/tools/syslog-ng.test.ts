@@ -2,44 +2,27 @@
 // they are written, through the death of the leader. Every line is stored once.
 
 import { type ChildProcess, spawn } from 'node:child_process'
-import {
-  appendFileSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs'
-import { tmpdir } from 'node:os'
+import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { Sekali } from '../../client/sekali.ts'
-import { DataDir } from '../../cluster/local/data-dir.ts'
-import { leasePorts } from '../../cluster/local/ports.ts'
-import { ClusterProcesses } from '../../cluster/local/processes.ts'
 import { until } from '../cluster/follow-world.ts'
+import { clusterOfFile, directoryOfFile } from '../fixture.ts'
+import { volume } from '../volume.ts'
 import { program, run } from './programs.ts'
 
-const { basePort: BASE_PORT } = await leasePorts()
-const LINES = 6_000
+const LINES = volume(2_400, 6_000)
 const LINES_AT_ONCE = 200
 const EXAMPLE = path.join(import.meta.dirname, '..', '..', 'docs', 'examples', 'syslog-ng.conf')
 
-let directory: string
-let cluster: ClusterProcesses
-let sekali: Sekali
+const directory = directoryOfFile()
+const cluster = await clusterOfFile()
+const sekali = cluster.client()
 let shipper: ChildProcess
 let said = ''
 let logFile: string
 
 beforeAll(async () => {
   const syslogNg = program('syslog-ng', 'syslog-ng-core syslog-ng-mod-http')
-  directory = mkdtempSync(path.join(tmpdir(), 'sekali-syslog-'))
-  const dataDir = DataDir.open(path.join(directory, 'data'))
-  cluster = new ClusterProcesses({ dataDir, count: 3, basePort: BASE_PORT })
-  cluster.startAll()
-  await cluster.waitForAll()
-  sekali = new Sekali({ nodes: cluster.urls })
 
   logFile = path.join(directory, 'app.log')
   writeFileSync(logFile, '')
@@ -59,14 +42,9 @@ beforeAll(async () => {
   shipper.stderr?.on('data', (text: Buffer) => {
     said += text
   })
-}, 120_000)
+})
 
-afterAll(async () => {
-  shipper?.kill('SIGTERM')
-  await sekali?.close()
-  await cluster?.stopAll()
-  rmSync(directory, { recursive: true, force: true })
-}, 60_000)
+afterAll(() => shipper?.kill('SIGTERM'))
 
 /** The example, with this test's places in it. */
 function adapted(text: string): string {

@@ -2,55 +2,27 @@
 // has exactly one result in the end.
 
 import { type ChildProcess, spawn } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished } from 'vitest'
 import { type GroupsAnswer, groupsAnswerSchema } from '../../client/contract/queue.ts'
-import { Sekali } from '../../client/sekali.ts'
-import { DataDir } from '../../cluster/local/data-dir.ts'
-import { leasePorts } from '../../cluster/local/ports.ts'
-import { ClusterProcesses } from '../../cluster/local/processes.ts'
+import type { Sekali } from '../../client/sekali.ts'
+import { type Cluster, test } from '../fixture.ts'
+import { volume } from '../volume.ts'
 
-const EVENTS = 100_000
-const WORKERS = 8
-const KILLS = 20
-const DONE_BETWEEN_KILLS = 4_000
+const EVENTS = volume(4_000, 100_000)
+const WORKERS = volume(2, 8)
+const KILLS = volume(2, 20)
+const DONE_BETWEEN_KILLS = volume(500, 4_000)
+const JOBS = volume(1_000, 10_000)
 const BATCH = 1_000
 const POLL_MS = 250
 
-interface Scene {
-  readonly cluster: ClusterProcesses
-  readonly sekali: Sekali
-  readonly workers: ChildProcess[]
-  startWorker(concurrency: number): ChildProcess
-}
-
-async function withCluster(work: (scene: Scene) => Promise<void>): Promise<void> {
-  const directory = mkdtempSync(path.join(tmpdir(), 'sekali-work-'))
-  const { basePort } = await leasePorts()
-  const cluster = new ClusterProcesses({ dataDir: DataDir.open(directory), count: 3, basePort })
-  const sekali = new Sekali({ nodes: cluster.urls })
-  const workers: ChildProcess[] = []
-  const startWorker = (concurrency: number) => {
-    const file = path.join(import.meta.dirname, 'worker.ts')
-    const parameters = [file, cluster.urls.join(), String(concurrency)]
-    const worker = spawn(process.execPath, parameters, { stdio: ['ignore', 'ignore', 'inherit'] })
-    workers.push(worker)
-    return worker
-  }
-  try {
-    cluster.startAll()
-    await cluster.waitForAll()
-    await work({ cluster, sekali, workers, startWorker })
-  } finally {
-    for (const worker of workers) worker.kill('SIGKILL')
-    await sekali.close().catch(() => {})
-    cluster.killAllNow()
-    await cluster.stopAll()
-    rmSync(directory, { recursive: true, force: true })
-  }
+function startWorker({ urls }: Cluster): ChildProcess {
+  const parameters = [path.join(import.meta.dirname, 'worker.ts'), urls.join(), '100']
+  const worker = spawn(process.execPath, parameters, { stdio: ['ignore', 'ignore', 'inherit'] })
+  onTestFinished(() => void worker.kill('SIGKILL'))
+  return worker
 }
 
 /** `more`: what the job with this number has beside it. */
@@ -70,7 +42,7 @@ async function publishJobs(
   }
 }
 
-async function groupOf({ cluster }: Scene): Promise<GroupsAnswer['groups'][number] | undefined> {
+async function groupOf(cluster: Cluster): Promise<GroupsAnswer['groups'][number] | undefined> {
   try {
     const answer = await fetch(`${cluster.urls[0]}/queue/groups?topic=jobs`)
     return groupsAnswerSchema.safeParse(await answer.json()).data?.groups[0]
@@ -79,9 +51,9 @@ async function groupOf({ cluster }: Scene): Promise<GroupsAnswer['groups'][numbe
   }
 }
 
-async function untilDone(scene: Scene, dead = 0): Promise<void> {
+async function untilDone(cluster: Cluster, dead = 0): Promise<void> {
   for (;;) {
-    const group = await groupOf(scene)
+    const group = await groupOf(cluster)
     const left = group && group.waiting + group.held + group.retrying
     if (left === 0 && group?.dead === dead) return
     await sleep(POLL_MS)
@@ -109,93 +81,93 @@ async function results(sekali: Sekali): Promise<Result[]> {
   return found
 }
 
-test('100,000 events, 8 workers, 20 kills of workers and leaders: one result for each event', async () => {
-  await withCluster(async (scene) => {
-    const { cluster, sekali, workers, startWorker } = scene
-    await publishJobs(sekali, EVENTS)
-    const startMs = performance.now()
-    for (let worker = 0; worker < WORKERS; worker += 1) startWorker(100)
-    for (let kill = 1; kill <= KILLS; kill += 1) {
-      // All of them are at work when one is killed.
-      while ((await resultsSoFar(sekali)) < kill * DONE_BETWEEN_KILLS) await sleep(POLL_MS)
-      if (kill % 2 === 0) {
-        const leader = await cluster.waitForLeader()
-        await cluster.kill(leader)
-        cluster.start(leader)
-        await cluster.waitForAll()
-      } else {
-        workers[kill % WORKERS]!.kill('SIGKILL')
-        workers[kill % WORKERS] = startWorker(100)
-      }
+test(`${EVENTS} events, ${WORKERS} workers, ${KILLS} kills of workers and leaders: one result for each event`, async ({
+  cluster,
+  sekali,
+}) => {
+  await publishJobs(sekali, EVENTS)
+  const startMs = performance.now()
+  const workers = Array.from({ length: WORKERS }, () => startWorker(cluster))
+  for (let kill = 1; kill <= KILLS; kill += 1) {
+    // All of them are at work when one is killed.
+    while ((await resultsSoFar(sekali)) < kill * DONE_BETWEEN_KILLS) await sleep(POLL_MS)
+    if (kill % 2 === 0) {
+      const leader = await cluster.waitForLeader()
+      await cluster.kill(leader)
+      cluster.start(leader)
+      await cluster.waitForAll()
+    } else {
+      workers[kill % WORKERS]!.kill('SIGKILL')
+      workers[kill % WORKERS] = startWorker(cluster)
     }
-    await untilDone(scene)
-    const seconds = (performance.now() - startMs) / 1_000
+  }
+  await untilDone(cluster)
+  const seconds = (performance.now() - startMs) / 1_000
 
-    const found = await results(sekali)
-    const deliveries = new Map<number, number>()
-    for (const one of found) {
-      deliveries.set(one.deliveries, (deliveries.get(one.deliveries) ?? 0) + 1)
-    }
-    expect(found).toHaveLength(EVENTS)
-    expect(new Set(found.map(({ job }) => job)).size).toBe(EVENTS)
-    const table = [...deliveries].sort(([one], [other]) => one - other)
-    console.log(`done in ${Math.round(seconds)} s; deliveries: ${JSON.stringify(table)}`)
-  })
+  const found = await results(sekali)
+  const deliveries = new Map<number, number>()
+  for (const one of found) {
+    deliveries.set(one.deliveries, (deliveries.get(one.deliveries) ?? 0) + 1)
+  }
+  expect(found).toHaveLength(EVENTS)
+  expect(new Set(found.map(({ job }) => job)).size).toBe(EVENTS)
+  const table = [...deliveries].sort(([one], [other]) => one - other)
+  console.log(`done in ${Math.round(seconds)} s; deliveries: ${JSON.stringify(table)}`)
 }, 900_000)
 
-test('a poison message among 10,000 delays no other, and is done after a mended worker came', async () => {
-  await withCluster(async (scene) => {
-    const { sekali, startWorker, cluster } = scene
-    await publishJobs(sekali, 10_000, (job) => ({ payload: { isPoison: job === 5_000 } }))
-    const settings = { topic: 'jobs', max_deliveries: 3, retry_seconds: [1] }
-    const init = { headers: { 'content-type': 'application/json' }, body: JSON.stringify(settings) }
-    expect(
-      (await fetch(`${cluster.urls[0]}/queue/groups`, { ...init, method: 'PUT' })).status,
-    ).toBe(200)
-    const broken = startWorker(100)
-    await untilDone(scene, 1)
-    expect(await results(sekali)).toHaveLength(9_999)
+test('a poison message delays no other, and is done after a mended worker came', async ({
+  cluster,
+  sekali,
+}) => {
+  await publishJobs(sekali, JOBS, (job) => ({ payload: { isPoison: job === JOBS / 2 } }))
+  const settings = { topic: 'jobs', max_deliveries: 3, retry_seconds: [1] }
+  const init = { headers: { 'content-type': 'application/json' }, body: JSON.stringify(settings) }
+  expect((await fetch(`${cluster.urls[0]}/queue/groups`, { ...init, method: 'PUT' })).status).toBe(
+    200,
+  )
+  const broken = startWorker(cluster)
+  await untilDone(cluster, 1)
+  expect(await results(sekali)).toHaveLength(JOBS - 1)
 
-    const dead = await (await fetch(`${cluster.urls[1]}/queue/dead?topic=jobs`)).json()
-    expect(dead).toMatchObject({
-      messages: [{ id: '5000', deliveries: 3, reason: 'this one can never be done' }],
-    })
-    broken.kill('SIGKILL')
-    const body = JSON.stringify({ topic: 'jobs' })
-    await fetch(`${cluster.urls[2]}/queue/redrive`, { ...init, method: 'POST', body })
-    const mended = sekali.work('jobs', () => ({ topic: 'results', payload: { job: 5_000 } }))
-    await untilDone(scene)
-    await mended.stop()
-    expect(await results(sekali)).toHaveLength(10_000)
+  const dead = await (await fetch(`${cluster.urls[1]}/queue/dead?topic=jobs`)).json()
+  expect(dead).toMatchObject({
+    messages: [{ id: `${JOBS / 2}`, deliveries: 3, reason: 'this one can never be done' }],
   })
+  broken.kill('SIGKILL')
+  const body = JSON.stringify({ topic: 'jobs' })
+  await fetch(`${cluster.urls[2]}/queue/redrive`, { ...init, method: 'POST', body })
+  const mended = sekali.work('jobs', () => ({ topic: 'results', payload: { job: JOBS / 2 } }))
+  await untilDone(cluster)
+  await mended.stop()
+  expect(await results(sekali)).toHaveLength(JOBS)
 }, 300_000)
 
-test('1,000 sources and 64 messages at a time: each source in order, and a stuck one delays no other', async () => {
-  await withCluster(async (scene) => {
-    const { sekali } = scene
-    const SOURCES = 1_000
-    const STUCK = 's7'
-    await publishJobs(sekali, 10_000, (job) => ({ source: `s${job % SOURCES}` }))
-    const seen = new Map<string, number[]>()
-    const { promise: unstuck, resolve: free } = Promise.withResolvers<void>()
-    let others = 0
-    const workers = [0, 1].map(() =>
-      sekali.work('jobs', { order: 'source', concurrency: 32 }, async ({ source, payload }) => {
-        if (source === STUCK) await unstuck
-        else others += 1
-        seen.set(source, [...(seen.get(source) ?? []), payload.job as number])
-      }),
-    )
-    while (others < 10_000 - 10) await sleep(POLL_MS)
-    expect(seen.get(STUCK)).toBeUndefined()
-    free()
-    await untilDone(scene)
-    await Promise.all(workers.map((worker) => worker.stop()))
+test('many sources and 64 messages at a time: each source in order, and a stuck one delays no other', async ({
+  cluster,
+  sekali,
+}) => {
+  const SOURCES = JOBS / 10
+  const STUCK = 's7'
+  await publishJobs(sekali, JOBS, (job) => ({ source: `s${job % SOURCES}` }))
+  const seen = new Map<string, number[]>()
+  const { promise: unstuck, resolve: free } = Promise.withResolvers<void>()
+  let others = 0
+  const workers = [0, 1].map(() =>
+    sekali.work('jobs', { order: 'source', concurrency: 32 }, async ({ source, payload }) => {
+      if (source === STUCK) await unstuck
+      else others += 1
+      seen.set(source, [...(seen.get(source) ?? []), payload.job as number])
+    }),
+  )
+  while (others < JOBS - 10) await sleep(POLL_MS)
+  expect(seen.get(STUCK)).toBeUndefined()
+  free()
+  await untilDone(cluster)
+  await Promise.all(workers.map((worker) => worker.stop()))
 
-    expect(seen.size).toBe(SOURCES)
-    for (const jobs of seen.values()) {
-      expect(jobs).toEqual([...jobs].sort((one, other) => one - other))
-      expect(jobs).toHaveLength(10)
-    }
-  })
+  expect(seen.size).toBe(SOURCES)
+  for (const jobs of seen.values()) {
+    expect(jobs).toEqual([...jobs].sort((one, other) => one - other))
+    expect(jobs).toHaveLength(10)
+  }
 }, 300_000)
