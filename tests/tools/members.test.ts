@@ -1,66 +1,33 @@
 // Real nodes are added and removed: under load, by `sekali start`, after a lost disk, and with cut links.
-// Where the data of release 2edddd3 lies beside the clone, the first node begins with it.
 
-import { execFileSync, spawn } from 'node:child_process'
+import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, readFileSync, rmSync } from 'node:fs'
 import path from 'node:path'
-import { type TestContext, test } from 'vitest'
 import { Sekali } from '../../client/index.ts'
-import { DataDir } from '../../cluster/local/data-dir.ts'
 import type { NodeExit } from '../../cluster/local/exits.ts'
 import { addMember, membersOf, removeMember, untilSettled } from '../../cluster/local/membership.ts'
-import { leasePorts, PORTS_PER_CLUSTER } from '../../cluster/local/ports.ts'
-import { ClusterProcesses, type NodeEnv } from '../../cluster/local/processes.ts'
+import type { NodeEnv } from '../../cluster/local/processes.ts'
 import { startCluster } from '../../cluster/testing.ts'
+import { type Cluster, test } from '../fixture.ts'
+import { unpack } from '../released/releases.ts'
+import { volume } from '../volume.ts'
 import { SteadyLoad } from './steady-load.ts'
 
 const ROOT = path.join(import.meta.dirname, '..', '..')
-const RELEASED = path.join(ROOT, '..', 'shared', 'released', '2edddd3', 'shards.tar.xz')
-const { basePort: BASE_PORT } = await leasePorts()
-const PER_SECOND = 200
+const PER_SECOND = volume(20, 200)
+/** The last one whose members were fixed. */
+const RELEASE = '2edddd3'
 const PATIENTLY = { timeout: 150_000, interval: 100 }
 
-let clusters = 0
-const nextBasePort = (): number => BASE_PORT + PORTS_PER_CLUSTER * clusters++
-
-function newDirectory({ onTestFinished }: TestContext, { isReleased = false } = {}): string {
-  const directory = mkdtempSync(path.join(tmpdir(), 'sekali-members-'))
-  onTestFinished(() => rmSync(directory, { recursive: true }))
-  if (isReleased && existsSync(RELEASED)) {
-    execFileSync('tar', ['-xf', RELEASED, '-C', directory, '--strip-components=1', 'shard0/n1'])
-  }
-  return directory
-}
-
-async function oneNode(context: TestContext, directory: string): Promise<ClusterProcesses> {
-  const basePort = nextBasePort()
-  const cluster = new ClusterProcesses({ dataDir: DataDir.open(directory), count: 1, basePort })
-  context.onTestFinished(() => cluster.stopAll())
-  cluster.startAll()
-  await cluster.waitForAll()
-  return cluster
-}
-
-function clientOf({ onTestFinished }: TestContext, url: string): Sekali {
-  const sekali = new Sekali({ nodes: [url] })
-  onTestFinished(() => sekali.close())
-  return sekali
-}
-
-async function addNodes(
-  cluster: ClusterProcesses,
-  count: number,
-  env?: NodeEnv,
-): Promise<string[]> {
+async function addNodes(cluster: Cluster, count: number, env?: NodeEnv): Promise<string[]> {
   const ids = Array.from({ length: count }, () => cluster.add())
   for (const id of ids) cluster.start(id, env)
   for (const id of ids) await addMember(cluster, id)
   return ids
 }
 
-function exitOf(cluster: ClusterProcesses, id: string): Promise<NodeExit> {
+function exitOf(cluster: Cluster, id: string): Promise<NodeExit> {
   return new Promise((resolve) => cluster.on('exited', (exit) => exit.id === id && resolve(exit)))
 }
 
@@ -75,13 +42,18 @@ async function run(...words: string[]): Promise<{ code: number; text: string }> 
 const event = (event_id: string) => ({ topic: 'members', event_id })
 
 // Side by side, because released data waits a minute before its log format is raised.
-test.concurrent('1 → 3 → 5 → 3, then every machine is replaced, and no publish fails', async (context) => {
-  const { expect } = context
-  const cluster = await oneNode(context, newDirectory(context, { isReleased: true }))
-  const sekali = clientOf(context, cluster.url('n1'))
+test.concurrent('1 → 3 → 5 → 3, then every machine is replaced, and no publish fails', async ({
+  expect,
+  directory,
+  newCluster,
+  teardown,
+}) => {
+  unpack(RELEASE, 'store', directory)
+  const cluster = await newCluster({ count: 1, data: directory })
+  const sekali = cluster.client()
   const before = (await cluster.stats()).get('n1')!.unique_processed
   const load = new SteadyLoad(sekali, PER_SECOND)
-  context.onTestFinished(async () => void (await load.stop()))
+  teardown.add(() => load.stop())
   const remove = async (id: string, meanwhile = async () => {}) => {
     const exit = exitOf(cluster, id)
     await removeMember(cluster, id)
@@ -129,10 +101,14 @@ test.concurrent('1 → 3 → 5 → 3, then every machine is replaced, and no pub
   expect(await again).toMatchObject({ code: 4 })
 })
 
-test.concurrent('`start` grows the data of one node, and remembers who was removed', async (context) => {
-  const { expect, onTestFinished } = context
-  const directory = newDirectory(context, { isReleased: true })
-  const basePort = nextBasePort()
+test.concurrent('`start` grows the data of one node, and remembers who was removed', async ({
+  expect,
+  directory,
+  ports,
+  teardown,
+}) => {
+  unpack(RELEASE, 'store', directory)
+  const { basePort } = ports
   const common = ['--data', directory, '--base-port', String(basePort)]
   const start = (...more: string[]) => {
     const child = spawn(process.execPath, [
@@ -144,14 +120,18 @@ test.concurrent('`start` grows the data of one node, and remembers who was remov
     let text = ''
     child.stdout.on('data', (data) => (text += data))
     const stop = async () => void (child.kill() && (await ended))
-    onTestFinished(stop)
+    teardown.add(stop)
     return { stop, says: (part: string) => expect.poll(() => text, PATIENTLY).toContain(part) }
   }
   const urlOf = (number: number) => `http://127.0.0.1:${basePort + number - 1}`
+  const publishAt = (number: number) => {
+    const sekali = new Sekali({ nodes: urlOf(number) })
+    return sekali.publish(event('kept')).finally(() => sekali.close())
+  }
 
   const one = start('--nodes', '1')
   await one.says('n1 leads')
-  const first = await clientOf(context, urlOf(1)).publish(event('kept'))
+  const first = await publishAt(1)
   await one.stop()
   const three = start('--nodes', '3')
   await three.says('The voters are now n1, n2, n3.')
@@ -168,21 +148,24 @@ test.concurrent('`start` grows the data of one node, and remembers who was remov
   await again.says(`3 nodes: ${[2, 3, 5].map(urlOf).join('  ')}\n`)
 
   expect(fewer).toEqual({ code: 1, text: expect.stringContaining('sekali members remove n5') })
-  expect(await clientOf(context, urlOf(5)).publish(event('kept'))).toMatchObject({
+  expect(await publishAt(5)).toMatchObject({
     ...{ outcome: 'duplicate', position: first.position },
   })
   expect(existsSync(path.join(directory, 'n1', 'state'))).toBe(true)
 })
 
-test.concurrent('members that lose their disks come back, but never as a cluster of their own', async (context) => {
-  const { expect } = context
-  const cluster = await oneNode(context, newDirectory(context))
-  const backup = path.join(newDirectory(context), 'backup')
-  await clientOf(context, cluster.url('n1')).publish(event('1'))
+test.concurrent('members that lose their disks come back, but never as a cluster of their own', async ({
+  expect,
+  directory,
+  newCluster,
+}) => {
+  const cluster = await newCluster({ count: 1 })
+  const backup = path.join(directory, 'backup')
+  await cluster.client().publish(event('1'))
   expect(await run('backup', backup, '--nodes', cluster.url('n1'))).toMatchObject({ code: 0 })
   await addNodes(cluster, 2, { RESTORE_FROM: backup })
   await untilSettled(cluster)
-  await clientOf(context, cluster.url('n2')).publish(event('2'))
+  await cluster.client({ nodes: cluster.url('n2') }).publish(event('2'))
   const peers = (...ids: string[]) => ids.map((id) => `${id}=${cluster.peerUrl(id)}`).join()
   const wipe = async (id: string) => {
     await cluster.kill(id)
@@ -211,9 +194,11 @@ test.concurrent('members that lose their disks come back, but never as a cluster
   expect(log).toContain('sekali members add n2')
 })
 
-test.concurrent('nodes find each other although PEERS names only the first, which is gone', async (context) => {
-  const { expect } = context
-  const cluster = await oneNode(context, newDirectory(context))
+test.concurrent('nodes find each other although PEERS names only the first, which is gone', async ({
+  expect,
+  newCluster,
+}) => {
+  const cluster = await newCluster({ count: 1 })
   const start = (id: string) =>
     cluster.start(id, { PEERS: `${id}=${cluster.peerUrl(id)},n1=${cluster.peerUrl('n1')}` })
   const ids = [cluster.add(), cluster.add(), cluster.add()]

@@ -1,45 +1,28 @@
-// A rolling upgrade from the last release, whose code comes from this clone's history. Nobody packs while an
+// A rolling upgrade from the last release without packs, whose code comes from this clone's history. Nobody packs while an
 // old node is a member, and the old release refuses a store with packs.
 
-import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { symlinkSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
-import { Sekali } from '../../client/index.ts'
-import { DataDir } from '../../cluster/local/data-dir.ts'
+import { expect } from 'vitest'
 import { nodeProgram } from '../../cluster/local/node-program.ts'
-import { leasePorts } from '../../cluster/local/ports.ts'
-import { ClusterProcesses } from '../../cluster/local/processes.ts'
 import { compare } from '../cluster/load.ts'
-import { ROOT } from '../model/checkout.ts'
+import { test } from '../fixture.ts'
+import { checkOut } from '../released/releases.ts'
 
 const RELEASE = '415e360'
 
-test(`nodes of ${RELEASE} share the cluster until the last one is upgraded`, async () => {
-  const directory = mkdtempSync(path.join(tmpdir(), 'sekali-mixed-'))
+test(`nodes of ${RELEASE} share the cluster until the last one is upgraded`, async ({
+  directory,
+  newCluster,
+}) => {
   const file = (name) => path.join(directory, name)
-  execFileSync('git', ['archive', '--output', file('old.tar'), RELEASE], { cwd: ROOT })
-  execFileSync('tar', ['-xf', 'old.tar'], { cwd: directory })
-  symlinkSync(path.join(ROOT, 'node_modules'), file('node_modules'))
+  checkOut(RELEASE, directory)
+  symlinkSync(path.join(import.meta.dirname, '../../node_modules'), file('node_modules'))
   writeFileSync(file('entry.mjs'), 'await import(process.env.PROGRAM)')
   const [OLD, NEW] = [{ PROGRAM: file('node/main.ts') }, { PROGRAM: nodeProgram() }]
-  const { basePort } = await leasePorts()
-  const dataDir = DataDir.open(file('data'))
-  const cluster = new ClusterProcesses({
-    dataDir,
-    count: 3,
-    basePort,
-    entry: file('entry.mjs'),
-    env: OLD,
-  })
-  const sekali = new Sekali({ nodes: cluster.urls })
-  onTestFinished(async () => {
-    await sekali.close()
-    await cluster.stopAll()
-    rmSync(directory, { recursive: true })
-  })
+  const cluster = await newCluster({ entry: file('entry.mjs'), env: OLD })
+  const sekali = cluster.client()
   const get = async (url, route) => (await fetch(url + route)).json()
   const packing = async () => {
     const { nodes } = await get(cluster.url('n2'), '/overview')
@@ -57,8 +40,6 @@ test(`nodes of ${RELEASE} share the cluster until the last one is upgraded`, asy
     cluster.start(id, release)
     await cluster.waitForAll()
   }
-  cluster.startAll()
-  await cluster.waitForAll()
 
   await restart('n1', NEW)
   await restart('n2', NEW)
