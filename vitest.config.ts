@@ -3,7 +3,7 @@ import path from 'node:path'
 import { defineConfig, type TestUserConfig } from 'vitest/config'
 import { cpuReporter } from './tests/cpu-reporter.ts'
 import { retryReporter } from './tests/retry-reporter.ts'
-import { HEAVY, LONG, NEED_MORE_THAN_NPM, PROCESSES, ROTATED } from './tests/suites.ts'
+import { volume } from './tests/volume.ts'
 
 /** All files of a project run in the same few processes, which load our modules once: a third less CPU time. */
 const shared = { isolate: false }
@@ -30,61 +30,70 @@ const patience = {
   expect: { poll: { timeout: 60_000 } },
 }
 
-const project = (name: string, include: string[], extra: object) => ({
-  test: { name, include, env, experimental, ...patience, ...extra },
+/** Each suite is the folder of its name in tests/. `npm test` has all other files. */
+const SUITES = {
+  // Real nodes and commands. They need npm, curl and openssl.
+  processes: shared,
+  // Too much CPU time for `npm test`.
+  heavy: shared,
+  model: {},
+  // Real nodes under faults, and with other people's programs. They mostly wait, unless their volume is full.
+  tools: { maxWorkers: volume(3, 1) },
+  released: { maxConcurrency: 16 },
+  // They load nodes to their limits, so nothing runs beside them.
+  hostile: { maxWorkers: 1 },
+  // Installs what `npm run build` has made into new projects.
+  packages: { hookTimeout: 900_000 },
+  // Needs a Docker engine, and builds an image.
+  compose: { maxWorkers: 1, testTimeout: 600_000, hookTimeout: 600_000 },
+}
+
+const project = (name: string, folder: string, extra: object) => ({
+  test: {
+    name,
+    include: [`${folder}/**/*.test.ts`],
+    env,
+    experimental,
+    maxWorkers: 2,
+    ...patience,
+    ...extra,
+  },
 })
 
-/** `npm test`: every file that no other suite claims. It needs npm and openssl. */
+/** `npm test` needs npm and openssl. */
 const test: TestUserConfig = {
-  maxWorkers: 2,
   reporters: ['default', retryReporter, cpuReporter],
   projects: [
-    project('quick', ['tests/**/*.test.ts'], {
-      exclude: [...PROCESSES, ...LONG, ...HEAVY, NEED_MORE_THAN_NPM],
+    project('quick', 'tests', {
+      exclude: Object.keys(SUITES).map((name) => `tests/${name}/**`),
       setupFiles: ['tests/cpu-time.ts'],
       ...shared,
     }),
   ],
 }
 
-const processesWithout = (exclude: string[]): TestUserConfig => ({
-  maxWorkers: 2,
-  projects: [
-    project('processes', PROCESSES, { exclude, ...shared }),
-    project('long', LONG, { exclude, sequence: { groupOrder: 1 } }),
-    project('heavy', HEAVY, {
-      exclude: [...PROCESSES, ...exclude],
-      sequence: { groupOrder: 1 },
-      ...shared,
-    }),
-  ],
-})
-
-/** A suite that needs more than npm. Its files run one after the other. */
-const suite = (name: string, extra: object): TestUserConfig => ({
-  fileParallelism: false,
-  projects: [{ test: { name, include: [`tests/${name}/**/*.test.ts`], ...patience, ...extra } }],
+/** One after the other. `--project NAME` chooses among them. */
+const suites = (...names: (keyof typeof SUITES)[]): TestUserConfig => ({
+  projects: names.map((name, groupOrder) =>
+    project(name, `tests/${name}`, { ...SUITES[name], sequence: { groupOrder } }),
+  ),
 })
 
 /** Chosen by `--mode`. */
 const MODES: Record<string, TestUserConfig> = {
   test,
-  processes: processesWithout([]),
-  // The part of it that every CI run has.
-  unrotated: processesWithout(ROTATED),
-  // Other people's programs (Chromium, Prometheus, syslog-ng …), as Debian packages them.
-  tools: suite('tools', {}),
-  // Installs what `npm run build` has made into new projects.
-  packages: suite('packages', { hookTimeout: 900_000 }),
-  // Needs a Docker engine, and builds an image. Each test goes on with the containers of the one before.
-  compose: { ...suite('compose', { testTimeout: 600_000, hookTimeout: 600_000 }), bail: 1 },
+  processes: suites('processes', 'heavy', 'model'),
+  tools: suites('tools', 'released', 'hostile'),
+  packages: suites('packages'),
+  // Each test goes on with the containers of the one before.
+  compose: { ...suites('compose'), bail: 1 },
   // Nothing is counted on other threads, so only the simulations that run in the test's thread take part.
   coverage: {
     maxWorkers: 2,
     ...patience,
     include: [
-      'tests/raft/**/*.test.ts',
-      'tests/simulation/{example,crash-points,all-kept-seeds}.test.ts',
+      'tests/{,heavy/}raft/**/*.test.ts',
+      'tests/{,heavy/}simulation/{example,crash-points,all-kept-seeds}.test.ts',
     ],
     coverage: {
       enabled: true,

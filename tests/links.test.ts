@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs'
 import path from 'node:path'
 import { expect, test } from 'vitest'
-import { anchor, anchors, links, pages, ROOT } from './cluster/docs/pages.ts'
+import { anchor, anchors, links, pages, ROOT } from './processes/docs/pages.ts'
 
 const PAGES = new Map(pages().map((page) => [page.file, page]))
 

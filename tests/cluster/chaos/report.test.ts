@@ -5,7 +5,7 @@ import type { Fault } from '../../../cluster/chaos/faults.ts'
 import { htmlReport } from '../../../cluster/chaos/html.ts'
 import { faultsFound, type Report, recoveries, reportLines } from '../../../cluster/chaos/report.ts'
 import { Ledger, type Verdict } from '../../../cluster/ledger/ledger.ts'
-import { verdictWith } from '../ledger/judge.ts'
+import { verdictWith } from '../../heavy/cluster/ledger/judge.ts'
 
 const DIGEST = '0'.repeat(32)
 

@@ -1,0 +1,70 @@
+// Scenarios on two threads, and a sample of planted bugs that must be caught soon.
+
+import { availableParallelism } from 'node:os'
+import { isDeepStrictEqual } from 'node:util'
+import { describe, expect, test } from 'vitest'
+import { overridesOf } from '../../simulation/faults/swarm.ts'
+import { runSeeds, type SeedResult, type SeedRun } from '../../simulation/run/run-seed.ts'
+import { hunt } from '../../simulation/run/run-zoo.ts'
+import { ZOO } from '../../simulation/zoo.ts'
+
+const SCENARIO_SEEDS = 2
+const SCENARIO_SECONDS = 30
+/** Clients fight over locks, share jobs, keep copies and forget events, and the nodes change their release, while nodes crash. */
+const SCENARIOS = ['locks', 'queue', 'cache', 'upgrade', 'forgetting', 'packing'] as const
+const SECONDS = 60
+const WORKERS = Math.min(2, availableParallelism())
+
+async function runAll(runs: readonly SeedRun[]): Promise<readonly SeedResult[]> {
+  const results: SeedResult[] = []
+  const failed = () => results.some(({ failure }) => failure !== null)
+  await runSeeds(
+    runs,
+    WORKERS,
+    (result) => results.push(result),
+    () => !failed(),
+  )
+  return results
+}
+
+/** Shows the run again. */
+function commandOf({ seed, seconds, overrides }: SeedRun): string {
+  const scenario = SCENARIOS.find((name) => isDeepStrictEqual(overrides, overridesOf(name)))
+  return `npm run simulate -- --seed ${seed} --seconds ${seconds} --scenario ${scenario}`
+}
+
+const failuresOf = (results: readonly SeedResult[]): readonly string[] =>
+  results.flatMap(({ run, failure }) =>
+    failure === null ? [] : [`${commandOf(run)}: ${failure.message}`],
+  )
+
+test(`${SCENARIO_SEEDS} seeds of ${SCENARIO_SECONDS} virtual seconds for each of: ${SCENARIOS.join(', ')}`, async () => {
+  const runs = SCENARIOS.flatMap((name) =>
+    Array.from({ length: SCENARIO_SEEDS }, (_, i) => ({
+      seed: i + 1,
+      seconds: SCENARIO_SECONDS,
+      overrides: overridesOf(name),
+      twice: i === 0 && name === 'queue', // every run of a seed is the same
+    })),
+  )
+
+  expect(failuresOf(await runAll(runs))).toEqual([])
+}, 300_000)
+
+describe('the zoo', () => {
+  // These are caught within a few seeds. Each CI run hunts a part of the rest.
+  test.each([
+    'a vote is not saved',
+    'a repeated proposal is appended again',
+    'redo trusts the applied index of the store instead of the checkpoint',
+    'readers pass a writer that waits',
+    'the guard of a publish is checked after its events are stored',
+    'a delayed message lets its key go on',
+  ])('is caught: %s', async (bug) => {
+    const plant = ZOO.find((candidate) => candidate.bug === bug)!
+
+    const { failure } = await hunt(plant, 40, SECONDS)
+
+    expect(failure).not.toBeNull()
+  })
+})
