@@ -12,7 +12,7 @@ test('nothing is exported, installed or kept that nobody uses', async () => {
 
   const found = await promisify(execFile)(process.execPath, [knip, '--no-progress'], { cwd: ROOT })
     .then(({ stdout }) => stdout)
-    .catch(({ stdout, stderr }) => `${stdout}${stderr}`)
+    .catch(({ stdout, message }) => `${stdout}${message}`)
 
   expect(found).toBe('')
 })

@@ -5,13 +5,22 @@ import { constants, gzipSync, zstdCompressSync } from 'node:zlib'
 import { OPERATIONS } from '../node/http/openapi/world.ts'
 import { field, MEDIA_TYPES } from '../node/logs/otlp.ts'
 import { HOSTILE_LOGS, inJson, lines, loki, repeated, withRecords } from './hostile-logs.ts'
-import { BODY_BYTES, EVENT_BYTES, filled, HOSTILE_REQUESTS, PAYLOADS } from './hostile-requests.ts'
+import {
+  BODY_BYTES,
+  EVENT_BYTES,
+  filled,
+  HOSTILE_REQUESTS,
+  PAYLOADS,
+  refused,
+} from './hostile-requests.ts'
 
 export interface GreedyRequest {
   readonly method?: string
   readonly path: string
   readonly headers?: Readonly<Record<string, string>>
   readonly body?: (client: number) => string | Uint8Array
+  /** What a node that is not busy responds with, or one of these. By default 200. */
+  readonly status?: number | readonly number[]
   /** Sent as chunks of one byte. */
   readonly isTrickled?: true
 }
@@ -72,6 +81,17 @@ const FILTERS = list(16, (place) => `contains=${'x'.repeat(200 + place)}&where=t
 )
 const ALL_TIME = 'since=2000-01-01T00:00:00Z&until=2100-01-01T00:00:00Z'
 
+/** The examples with 404 and 409 name something that does not exist here. */
+const STATUS_OF_EXAMPLE = {
+  'OPTIONS /publish': 204,
+  'GET /events/:topic/:event_id': 404,
+  'GET /queue/groups': 404,
+  'GET /queue/dead': 404,
+  'PUT /members/:id': 409,
+}
+/** The route has judged the body. */
+const STATUSES_OF_SHAPES = [200, 400, 401, 413, 422]
+
 /** The examples of the API description, so that a new route is tried without a line here. */
 const examples = Object.entries(OPERATIONS).flatMap(([route, operation]) => {
   const [method, template] = route.split(' ')
@@ -79,11 +99,12 @@ const examples = Object.entries(OPERATIONS).flatMap(([route, operation]) => {
   const path = `${filledIn}?${new URLSearchParams(operation.query?.example)}`
   const example = operation.body?.['application/json']?.example
   // It would remove a node.
-  if (route.startsWith('DELETE /members')) return [[route, { method, path: '/members/n9' }]]
-  if (example === undefined) return [[route, { method, path }]]
+  if (route.startsWith('DELETE /members'))
+    return [[route, { method, path: '/members/n9', status: 404 }]]
+  if (example === undefined) return [[route, { method, path, status: STATUS_OF_EXAMPLE[route] }]]
   return Object.entries(SHAPES).map(([shape, text]) => [
     `${route} with ${shape}`,
-    { ...gzipped(post(path, () => text(example))), method },
+    { ...gzipped(post(path, () => text(example))), method, status: STATUSES_OF_SHAPES },
   ])
 })
 
@@ -120,38 +141,53 @@ export const EVENTS: Requests = {
   ),
   'a thousand long topics': { path: '/topics?after=z&limit=1000' },
   ...posts(HOSTILE_REQUESTS),
-  'a zstd frame with a window of 128 MiB': post(
-    '/publish',
-    () =>
-      zstdCompressSync(Buffer.alloc(130_000_000), { params: { [constants.ZSTD_c_windowLog]: 27 } }),
-    { 'content-encoding': 'zstd' },
+  'a zstd frame with a window of 128 MiB': refused(
+    413,
+    post(
+      '/publish',
+      () =>
+        zstdCompressSync(Buffer.alloc(130_000_000), {
+          params: { [constants.ZSTD_c_windowLog]: 27 },
+        }),
+      { 'content-encoding': 'zstd' },
+    ),
   ),
-  'a body in chunks of one byte': {
+  'a body in chunks of one byte': refused(400, {
     ...post('/publish', () => ' '.repeat(300_000)),
     isTrickled: true,
-  },
+  }),
 }
 
 export const REFUSED_LOGS: Requests = posts(HOSTILE_LOGS)
 
 export const LOGS: Requests = {
-  'logs: arrays of 200,000 empty values': logs(() =>
-    withRecords(times(51, field(2, arrayOf(200_000)))),
+  'logs: arrays of 200,000 empty values': refused(
+    413,
+    logs(() => withRecords(times(51, field(2, arrayOf(200_000))))),
   ),
-  'logs: records with many attributes': logs(() =>
-    withRecords(repeated(field(2, pairs(6, 1_000)))),
+  'logs: records with many attributes': refused(
+    413,
+    logs(() => withRecords(repeated(field(2, pairs(6, 1_000))))),
   ),
-  'logs: resources with many attributes': logs(() =>
-    repeated(field(1, field(1, pairs(1, 1_000)), field(2, field(2)))),
+  'logs: resources with many attributes': refused(
+    413,
+    logs(() => repeated(field(1, field(1, pairs(1, 1_000)), field(2, field(2))))),
   ),
-  'logs: scopes with many attributes': logs(() =>
-    field(1, repeated(field(2, field(1, pairs(3, 1_000)), field(2)))),
+  'logs: scopes with many attributes': refused(
+    413,
+    logs(() => field(1, repeated(field(2, field(1, pairs(3, 1_000)), field(2))))),
   ),
-  'logs: a resource for each record': logs(() =>
-    times(790_000, field(1, field(1), field(2, field(2)))),
+  'logs: a resource for each record': refused(
+    413,
+    logs(() => times(790_000, field(1, field(1), field(2, field(2))))),
   ),
-  'logs: control characters': logs(() =>
-    withRecords(repeated(field(2, field(5, field(1, Buffer.from(`€${'\x01'.repeat(100_000)}`)))))),
+  'logs: control characters': refused(
+    413,
+    logs(() =>
+      withRecords(
+        repeated(field(2, field(5, field(1, Buffer.from(`€${'\x01'.repeat(100_000)}`))))),
+      ),
+    ),
   ),
   'logs: as many control characters as fit': logs(() =>
     withRecords(times(54, field(2, field(5, field(1, Buffer.from(`€${'\x01'.repeat(100_000)}`)))))),
@@ -181,7 +217,10 @@ export const LOGS: Requests = {
   'logs in JSON: arrays of empty values': jsonLogs(
     `{"body":{"arrayValue":{"values":[${list(200_000, () => '{}')}]}}}`,
   ),
-  'logs in JSON: short records': jsonLogs('{"body":{"stringValue":"€"},"eventName":"a"}'),
+  'logs in JSON: short records': refused(
+    413,
+    jsonLogs('{"body":{"stringValue":"€"},"eventName":"a"}'),
+  ),
 }
 
 export const OTHERS: Requests = {
@@ -196,41 +235,54 @@ export const OTHERS: Requests = {
       gzipped(post('/publish', (client) => `[${large(8 * round + client, TEXT)}]`)),
     ]),
   ),
-  'webhook: unsigned gzip': gzipped(post('/hooks/code', () => Buffer.alloc(3_000_000))),
-  'webhook: unsigned chunks of one byte': {
+  'webhook: unsigned gzip': refused(
+    401,
+    gzipped(post('/hooks/code', () => Buffer.alloc(3_000_000))),
+  ),
+  'webhook: unsigned chunks of one byte': refused(401, {
     ...post('/hooks/code', () => ' '.repeat(300_000)),
     isTrickled: true,
-  },
+  }),
   'webhook: a third of a million objects': post(
     '/hooks/code',
     (client) => `{"id":${client},"a":[${filled(EVENT_BYTES - 100, () => '{}')}]}`,
     { 'x-token': 's' },
   ),
-  'webhook: control characters': post('/hooks/code', () => '\x01'.repeat(EVENT_BYTES), {
-    'x-token': 's',
-  }),
-
-  'an ack with results that grow in their canonical form': gzipped(
-    post('/queue/ack', (client) => {
-      const payload = `{"b":[${filled(EVENT_BYTES - 100, () => '1e20')}],"a":0}`
-      return `{"topic":"large","token":1,"publish":[${large(client, payload)}]}`
+  'webhook: control characters': refused(
+    413,
+    post('/hooks/code', () => '\x01'.repeat(EVENT_BYTES), {
+      'x-token': 's',
     }),
   ),
-  'one queue event that grows in its canonical form': gzipped(
-    post(
-      '/queue/publish',
-      () => `{"topic":"a","payload":{"b":[${filled(BODY_BYTES - 100, () => '1e20')}],"a":0}}`,
+
+  'an ack with results that grow in their canonical form': refused(
+    409,
+    gzipped(
+      post('/queue/ack', (client) => {
+        const payload = `{"b":[${filled(EVENT_BYTES - 100, () => '1e20')}],"a":0}`
+        return `{"topic":"large","token":1,"publish":[${large(client, payload)}]}`
+      }),
     ),
   ),
-  'a cache value of numbers': gzipped(
-    post('/cache/set', () => `{"key":"a","value":{"a":[${list(99_000, () => '1.0')}]}}`),
+  'one queue event that grows in its canonical form': refused(
+    413,
+    gzipped(
+      post(
+        '/queue/publish',
+        () => `{"topic":"a","payload":{"b":[${filled(BODY_BYTES - 100, () => '1e20')}],"a":0}}`,
+      ),
+    ),
+  ),
+  'a cache value of numbers': refused(
+    413,
+    gzipped(post('/cache/set', () => `{"key":"a","value":{"a":[${list(99_000, () => '1.0')}]}}`)),
   ),
   'the largest cache values': post(
     '/cache/set',
     (client) => `{"key":"${client}","value":${PAYLOADS['small numbers'](65_000)}}`,
   ),
   'a preview of a thousand rules with long exceptions': preview(`${'x'.repeat(30)}.`.repeat(4)),
-  'a preview of a thousand rules with deep exceptions': preview('ab.'.repeat(66)),
+  'a preview of a thousand rules with deep exceptions': refused(422, preview('ab.'.repeat(66))),
   'the largest messages': post('/queue/consume', (client) =>
     JSON.stringify({ topic: 'large', group: `g${client}`, max: 1_000 }),
   ),

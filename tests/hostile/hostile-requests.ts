@@ -12,7 +12,11 @@ export interface HostileRequest {
   readonly path: string
   readonly headers: Readonly<Record<string, string>>
   readonly body: () => string | Uint8Array<ArrayBuffer>
+  /** By default 200. Another status would mean that the request has missed the code that it is built against. */
+  readonly status?: number
 }
+
+export const refused = <Request>(status: number, request: Request) => ({ ...request, status })
 
 /** Repeats what `part` makes, with commas between, up to so many bytes. */
 export function filled(bytes: number, part: (place: number) => string): string {
@@ -89,35 +93,56 @@ export const HOSTILE_REQUESTS: Readonly<Record<string, HostileRequest>> = {
     const text = PAYLOADS['small objects in reverse order']!(EVENT_BYTES)
     return gzipSync(`[${Array.from({ length: 7 }, (_, id) => event(text, id)).join(',')}]`)
   }),
-  'an event with unknown fields': publish(
-    JSON_TYPE,
-    () => `{${filled(EVENT_BYTES, (place) => `"f${place}":0`)}}`,
+  'an event with unknown fields': refused(
+    422,
+    publish(JSON_TYPE, () => `{${filled(EVENT_BYTES, (place) => `"f${place}":0`)}}`),
   ),
-  'unknown fields beside events': publish(
-    JSON_TYPE,
-    () => `{"events":[],${filled(BODY_BYTES, (place) => `"f${place}":0`)}}`,
+  'unknown fields beside events': refused(
+    422,
+    publish(JSON_TYPE, () => `{"events":[],${filled(BODY_BYTES, (place) => `"f${place}":0`)}}`),
   ),
-  'millions of empty objects': publish(JSON_TYPE, () => `[${filled(BODY_BYTES, () => '{}')}]`),
-  'nothing but spaces': publish(JSON_TYPE, () => ' '.repeat(BODY_BYTES)),
-  'nothing but brackets': publish(JSON_TYPE, () => '['.repeat(BODY_BYTES)),
-  'nothing but empty lines': publish(LINES, () => '\n'.repeat(BODY_BYTES)),
-  'a string without an end': publish(JSON_TYPE, () => `{"topic":"${'x'.repeat(BODY_BYTES)}`),
-  'a CloudEvent with a hundred thousand attributes': publish(CLOUD_EVENT, () =>
-    cloudEvent(filled(EVENT_BYTES, (place) => `"a${place}":0`)),
+  'millions of empty objects': refused(
+    413,
+    publish(JSON_TYPE, () => `[${filled(BODY_BYTES, () => '{}')}]`),
+  ),
+  'nothing but spaces': refused(
+    400,
+    publish(JSON_TYPE, () => ' '.repeat(BODY_BYTES)),
+  ),
+  'nothing but brackets': refused(
+    422,
+    publish(JSON_TYPE, () => '['.repeat(BODY_BYTES)),
+  ),
+  'nothing but empty lines': refused(
+    422,
+    publish(LINES, () => '\n'.repeat(BODY_BYTES)),
+  ),
+  'a string without an end': refused(
+    400,
+    publish(JSON_TYPE, () => `{"topic":"${'x'.repeat(BODY_BYTES)}`),
+  ),
+  'a CloudEvent with a hundred thousand attributes': refused(
+    422,
+    publish(CLOUD_EVENT, () => cloudEvent(filled(EVENT_BYTES, (place) => `"a${place}":0`))),
   ),
   'large CloudEvents': publish(CLOUD_EVENTS, () => {
     const data = PAYLOADS['strings that are stored in another form']!(EVENT_BYTES)
     return `[${Array.from({ length: 7 }, (_, id) => cloudEvent(`"data":${data}`, id)).join(',')}]`
   }),
-  'a CloudEvent in headers, with badly ordered data': publish(
-    { ...JSON_TYPE, ...CLOUD_HEADERS },
-    () => PAYLOADS['keys in reverse order']!(BODY_BYTES),
+  'a CloudEvent in headers, with badly ordered data': refused(
+    413,
+    publish({ ...JSON_TYPE, ...CLOUD_HEADERS }, () =>
+      PAYLOADS['keys in reverse order']!(BODY_BYTES),
+    ),
   ),
-  'a CloudEvent in headers, with control characters': publish(
-    { 'content-type': 'text/plain', ...CLOUD_HEADERS },
-    () => '\x01'.repeat(BODY_BYTES),
+  'a CloudEvent in headers, with control characters': refused(
+    413,
+    publish({ 'content-type': 'text/plain', ...CLOUD_HEADERS }, () => '\x01'.repeat(BODY_BYTES)),
   ),
-  'ids that are none': seen(() => `{"ids":[${filled(BODY_BYTES, () => '{}')}]}`),
+  'ids that are none': refused(
+    413,
+    seen(() => `{"ids":[${filled(BODY_BYTES, () => '{}')}]}`),
+  ),
   'ten thousand long ids': seen(() =>
     JSON.stringify({
       ids: Array.from({ length: 10_000 }, (_, id) => ({
@@ -126,10 +151,12 @@ export const HOSTILE_REQUESTS: Readonly<Record<string, HostileRequest>> = {
       })),
     }),
   ),
-  'unknown fields beside ids': seen(
-    () => `{"ids":[],${filled(BODY_BYTES, (place) => `"k${place}":0`)}}`,
+  'unknown fields beside ids': refused(
+    413,
+    seen(() => `{"ids":[],${filled(BODY_BYTES, (place) => `"k${place}":0`)}}`),
   ),
-  'an id that is a deep array': seen(
-    () => `{"ids":[{"topic":${'['.repeat(4e6)}${']'.repeat(4e6)}}]}`,
+  'an id that is a deep array': refused(
+    413,
+    seen(() => `{"ids":[{"topic":${'['.repeat(4e6)}${']'.repeat(4e6)}}]}`),
   ),
 }

@@ -10,12 +10,15 @@ import { beforeAll, describe, expect, test } from 'vitest'
 import { LOOPBACK } from '../../cluster/local/ports.ts'
 import { clusterOfFile, directoryOfFile } from '../fixture.ts'
 import { encode, line, MEDIA_TYPES, requestOf } from '../node/logs/otlp.ts'
+import { rowsOf, volume } from '../volume.ts'
 import { HOSTILE_LOGS } from './hostile-logs.ts'
 import { HOSTILE_REQUESTS, type HostileRequest } from './hostile-requests.ts'
 import { slowness } from './slowness.ts'
 
-/** The interval of heartbeats. */
-const TURN_MS_MAX = 50
+/** The interval of heartbeats. The small volume checks only the responses. */
+const TURN_MS_MAX = volume(Number.POSITIVE_INFINITY, 50)
+const STREAMS = volume(200, 2_000)
+const RECORDS = volume(5_000, 100_000)
 /** The machine may do something else in between, and code that runs for the first time is slow: the best try counts. */
 const TRIES = 5
 /** Long enough for the followers to have applied what the leader has answered. */
@@ -52,7 +55,7 @@ async function longestTurnIn(
   before: () => Promise<unknown> = async () => {},
 ): Promise<number> {
   let best = Number.POSITIVE_INFINITY
-  for (let tried = 0; tried < TRIES && best > TURN_MS_MAX; tried += 1) {
+  for (let tried = 0; tried === 0 || (tried < TRIES && best > TURN_MS_MAX); tried += 1) {
     await before()
     await sleep(AFTERMATH_MS)
     const termsBefore = await terms()
@@ -81,8 +84,23 @@ const publish = (events: unknown): Promise<number> =>
     body: () => JSON.stringify(events),
   })
 
-test.each(Object.entries(HOSTILE_REQUESTS))('%s', async (_, request) => {
-  expect(await longestTurnIn(() => send(request))).toBeLessThanOrEqual(TURN_MS_MAX)
+const REQUESTS = rowsOf(HOSTILE_REQUESTS, [
+  'seven large events of objects in objects',
+  'nothing but brackets',
+  'a CloudEvent with a hundred thousand attributes',
+  'ten thousand long ids',
+])
+const LOGS = rowsOf(HOSTILE_LOGS, [
+  'a body that is cut',
+  'brackets in an unknown field',
+  'labels that are 500,000 levels deep',
+  'a line without an end',
+])
+
+test.each(REQUESTS)('%s', async (_, { status = 200, ...request }) => {
+  const turnMs = await longestTurnIn(async () => expect(await send(request)).toBe(status))
+
+  expect(turnMs).toBeLessThanOrEqual(TURN_MS_MAX)
 })
 
 test('ten thousand events in one request', async () => {
@@ -101,7 +119,7 @@ test('ten thousand events in one request', async () => {
 
 const LEVELS = Array.from({ length: 50 }, (_, level) => `l${level}`)
 
-describe('2,000 streams, each with a pattern of its own', () => {
+describe(`${STREAMS} streams, each with a pattern of its own`, () => {
   const publishes = (events: number) => {
     let batch = 0
     return longestTurnIn(async () => {
@@ -133,7 +151,7 @@ describe('2,000 streams, each with a pattern of its own', () => {
 
     const openingMs = await longestTurnIn(
       async () => {
-        const targets = Array.from({ length: 2_000 }, (_, stream) => patternOf(stream))
+        const targets = Array.from({ length: STREAMS }, (_, stream) => patternOf(stream))
         const opening = targets.map((pattern) => opened(`/subscribe?topic=${pattern}`))
         streams.push(...(await Promise.all(opening)))
       },
@@ -170,7 +188,7 @@ describe('OTLP', () => {
   const lastPosition = async () =>
     Math.max(...[...(await cluster.stats()).values()].map((stats) => stats?.last_position ?? 0))
 
-  test.each(Object.entries(HOSTILE_LOGS))('%s', async (name, { status, ...request }) => {
+  test.each(LOGS)('%s', async (name, { status, ...request }) => {
     const body = request.body()
 
     const turnMs = await longestTurnIn(async () => {
@@ -185,8 +203,8 @@ describe('OTLP', () => {
     await expect.poll(owedBytes).toBe(0)
   })
 
-  test('100,000 records in one request', async () => {
-    const body = encode(requestOf(Array(100_000).fill(line('x'.repeat(150)))), 'protobuf')
+  test(`${RECORDS} records in one request`, async () => {
+    const body = encode(requestOf(Array(RECORDS).fill(line('x'.repeat(150)))), 'protobuf')
     const request = {
       path: '/v1/logs',
       headers: { 'content-type': MEDIA_TYPES.protobuf },
@@ -204,8 +222,12 @@ describe('OTLP', () => {
     )
 
     expect(turnMs).toBeLessThanOrEqual(TURN_MS_MAX)
-    await expect.poll(lastPosition).toBe(before + 100_000)
+    await expect.poll(lastPosition).toBe(before + RECORDS)
   })
+})
+
+test('the meter has noted turns: without it, all of them would seem short', () => {
+  expect(longestTurnMs(0)).toBeGreaterThan(0)
 })
 
 /** Sends a GET, and reads no further than the first bytes of the answer. */

@@ -30,13 +30,14 @@ const REFUSAL = 'HTTP/1.1 503 Service Unavailable\r\ncontent-length: 0\r\nconnec
 
 const run = promisify(execFile)
 
-/** The tests of one language. If its runtime is not installed, they are skipped, and their title says so. */
+/** The tests of one language. If its runtime is not installed, they fail in CI. Elsewhere they are skipped, and their title says so. */
 export async function describeLanguage({ name, file, command, version }: Language): Promise<void> {
   const [runtime, ...args] = command
   const isMissing = await run(runtime, [version]).then(
     () => false,
     () => true,
   )
+  if (isMissing && process.env.CI) throw new Error(`${runtime} is not installed`)
   const title = isMissing ? `${name} (skipped: ${runtime} is not installed)` : name
 
   describe.skipIf(isMissing)(title, () => {
