@@ -3,6 +3,7 @@
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { afterAll, expect, test } from 'vitest'
+import { volume } from '../volume.ts'
 import { bundled, declarationOf, ROOT, SMALL } from './checkout.ts'
 import { reportOf, runHistory } from './history.ts'
 import { closeShells } from './world.ts'
@@ -11,7 +12,7 @@ const setting = { checkout: await bundled(ROOT), patienceMs: 60_000 }
 
 afterAll(closeShells)
 
-test.concurrent.for([12n, 40n, 49n, 139n])(
+test.concurrent.for(volume([12n, 40n], [12n, 40n, 49n, 139n]))(
   'the product agrees with the model in the history of seed %s',
   async (seed, { expect }) => {
     const outcome = await runHistory(seed, setting)

@@ -9,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
 import { Sekali } from '../../client/index.ts'
 import { SlowDisk, slowDiskLacks } from '../../cluster/chaos/slow-disk.ts'
-import { volume } from '../volume.ts'
+import { IS_FULL, volume } from '../volume.ts'
 import { machines } from './hand-made.ts'
 import { program } from './programs.ts'
 import { SteadyLoad } from './steady-load.ts'
@@ -17,7 +17,7 @@ import { SteadyLoad } from './steady-load.ts'
 const ALL = [1, 2, 3]
 const SECRET = 'h'.repeat(32)
 const PER_SECOND = volume(10, 50)
-const SLOW_MS = 1_000 * Number(process.env.SLOW_SECONDS ?? 20)
+const SLOW_MS = 1_000 * Number(process.env.SLOW_SECONDS ?? volume(6, 20))
 /** HAProxy checks every 2 s, and gives a node up after three failures. */
 const NOTICED_MS = 6_000
 const READY_GRACE_MS = 5_000
@@ -172,7 +172,8 @@ test('while every write of all disks takes 2 s, no publish fails, and the leader
   for (const n of ALL) expect((await m.call(n, '/readyz')).status).toBe(200)
 })
 
-test.each([
+// This holds the nodes to a deadline.
+test.runIf(IS_FULL).each([
   ['leader', 4_000],
   ['follower', 4_000],
   ['follower', 12_000],

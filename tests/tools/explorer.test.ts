@@ -7,6 +7,7 @@ import type { Browser, BrowserContextOptions, Page, Route } from 'playwright-cor
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFailed, test, vi } from 'vitest'
 import { hashToken } from '../../node/access/access.ts'
 import { clusterOfFile, directoryOfFile } from '../fixture.ts'
+import { volume } from '../volume.ts'
 import { launchBrowser, openTab, type Tab } from './browser.ts'
 import { checkLooks } from './looks.ts'
 import { type LogEvent, shopLogs } from './shop-logs.ts'
@@ -494,7 +495,7 @@ describe('payloads', () => {
 })
 
 describe.each(['light', 'dark'] as const)('in the %s', (colorScheme) => {
-  test.each([WIDE, NARROW])(
+  test.each(volume([colorScheme === 'light' ? WIDE : NARROW], [WIDE, NARROW]))(
     'at $width px, axe finds no fault and nothing is too wide',
     async (viewport) => {
       const { page, complaints } = await open('/explore', {

@@ -7,6 +7,7 @@ import { promisify } from 'node:util'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { clusterOfFile } from '../fixture.ts'
+import { volume } from '../volume.ts'
 import { launchBrowser, openTab } from './browser.ts'
 import { checkLooks } from './looks.ts'
 
@@ -56,12 +57,14 @@ test('the link that the service prints shows each of its lines once', async () =
   expect(topics.sort()).toEqual(['logs.checkout', 'logs.gateway', 'logs.payments'])
 })
 
-test.each([
+const LOOKS = [
   ['light', WIDE],
   ['dark', WIDE],
   ['light', PHONE],
   ['dark', PHONE],
-] as const)(
+] as const
+
+test.each(volume([LOOKS[1]], LOOKS))(
   'clicks lead from the histogram to the failing host, and to the line before its first error (%s, %o)',
   async (colorScheme, viewport) => {
     const { page, complaints } = await open('/explore', { colorScheme, viewport })

@@ -7,6 +7,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import type { Overview } from '../../client/contract/overview.ts'
 import { startNode, type TestNode } from '../node/harness.ts'
 import { overview, report, node as row } from '../node/page/samples.ts'
+import { volume } from '../volume.ts'
 import { launchBrowser, openTab, type Tab } from './browser.ts'
 
 const ORIGIN = 'http://n2.test'
@@ -111,7 +112,8 @@ describe('every state, light and dark, narrow and wide', () => {
     looks.map((look) => [name, look.colorScheme, look.viewport.width, state, look] as const),
   )
 
-  test.each(cases)(
+  // Every fifth case has another state and another look.
+  test.each(cases.filter((_, place) => place % volume(5, 1) === 0))(
     '%s, %s, %d px: no fault that axe knows of, nothing too wide',
     async (...one) => {
       const [, , width, state, look] = one

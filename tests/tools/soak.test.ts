@@ -7,6 +7,7 @@ import path from 'node:path'
 import { expect } from 'vitest'
 import { leasePorts } from '../../cluster/local/ports.ts'
 import { test } from '../fixture.ts'
+import { IS_FULL, rowsOf } from '../volume.ts'
 
 const CHAOS = path.join(import.meta.dirname, '../../cluster/chaos.ts')
 const NODE_OPTIONS = `--import=${new URL('soak-plant.mjs', import.meta.url)}`
@@ -21,24 +22,26 @@ async function soak(cwd, options, PLANTED = '') {
   )
 }
 
-test('a short soak meets each fault, is clean, and leaves only its page', async ({
-  directory: cwd,
-}) => {
-  const { code, text } = await soak(cwd, '--seconds 100 --rate 100')
+// What a soak meets within its time depends on the speed of the machine.
+test.runIf(IS_FULL)(
+  'a short soak meets each fault, is clean, and leaves only its page',
+  async ({ directory: cwd }) => {
+    const { code, text } = await soak(cwd, '--seconds 100 --rate 100')
 
-  expect(text).toMatch(/^clean so far: /m)
-  expect(text).toMatch(/^not exercised: .*rounds of the scrubber/m)
-  expect(text).toMatch(/kill, \d pause, \d lost-disk, \d partition, \d replace/)
-  for (const what of ['erasures', 'backups', 'searches', 'webhooks', 'comparisons', 'writes'])
-    expect(text).toMatch(new RegExp(`\\d ${what}`))
-  for (const what of ['an expired event', 'new summaries', 'new packs'])
-    expect(text).toMatch(new RegExp(`\\d \\w+ \\w+ ${what}`))
-  expect(code).toBe(0)
-  expect(readFileSync(path.join(cwd, 'soak.html'), 'utf8').match(/points="\d/g)).toHaveLength(9)
-  expect(readdirSync(cwd).filter((name) => name.startsWith('sekali-soak'))).toEqual([])
-})
+    expect(text).toMatch(/^clean so far: /m)
+    expect(text).toMatch(/^not exercised: .*rounds of the scrubber/m)
+    expect(text).toMatch(/kill, \d pause, \d lost-disk, \d partition, \d replace/)
+    for (const what of ['erasures', 'backups', 'searches', 'webhooks', 'comparisons', 'writes'])
+      expect(text).toMatch(new RegExp(`\\d ${what}`))
+    for (const what of ['an expired event', 'new summaries', 'new packs'])
+      expect(text).toMatch(new RegExp(`\\d \\w+ \\w+ ${what}`))
+    expect(code).toBe(0)
+    expect(readFileSync(path.join(cwd, 'soak.html'), 'utf8').match(/points="\d/g)).toHaveLength(9)
+    expect(readdirSync(cwd).filter((name) => name.startsWith('sekali-soak'))).toEqual([])
+  },
+)
 
-test('a planted loss turns it red', async ({ directory: cwd }) => {
+test.runIf(IS_FULL)('a planted loss turns it red', async ({ directory: cwd }) => {
   const { code, text } = await soak(cwd, '--seconds 15 --rate 20', 'loss')
 
   expect(text).toMatch(/^FOUND .*(of otlp has not reached|mark_otlp_\d+_ was found 0 times)/m)
@@ -46,22 +49,27 @@ test('a planted loss turns it red', async ({ directory: cwd }) => {
   expect(code).toBe(1)
 })
 
-test.for([
-  ['erasure', /^FOUND .* n1 shows the erased mark_secrets_\d+_ by its id/m],
-  ['digest', /^FOUND .* the digests at index \d+ differ/m],
-])('a planted bug in the %s turns it red', async ([planted, finding], { directory: cwd }) => {
-  const { code, text } = await soak(cwd, '--seconds 200 --rate 20', planted)
+const FINDINGS = {
+  erasure: /^FOUND .* n1 shows the erased mark_secrets_\d+_ by its id/m,
+  digest: /^FOUND .* the digests at index \d+ differ/m,
+}
 
-  expect(text).toMatch(finding)
-  expect(code).toBe(1)
-})
+test.for(rowsOf(FINDINGS, ['digest']))(
+  'a planted bug in the %s turns it red',
+  async ([planted, finding], { directory: cwd }) => {
+    const { code, text } = await soak(cwd, '--seconds 200 --rate 20', planted)
+
+    expect(text).toMatch(finding)
+    expect(code).toBe(1)
+  },
+)
 
 test('a run under nohup, whose reader has left, still writes its page, in place of an older one', async ({
   directory: cwd,
 }) => {
   const page = path.join(cwd, 'soak.html')
   writeFileSync(page, 'an older result')
-  const given = `--scenario soak --seconds 8 --base-port ${(await leasePorts()).basePort}`
+  const given = `--scenario soak --seconds 8 --rate 20 --base-port ${(await leasePorts()).basePort}`
   const child = spawn(process.execPath, [CHAOS, ...given.split(' ')], { cwd })
 
   await once(child.stdout, 'data')
@@ -73,7 +81,7 @@ test('a run under nohup, whose reader has left, still writes its page, in place 
   expect(readFileSync(page, 'utf8')).toContain('not everything was exercised')
 })
 
-test('a planted leak turns it red', async ({ directory: cwd }) => {
+test.runIf(IS_FULL)('a planted leak turns it red', async ({ directory: cwd }) => {
   const { code, text } = await soak(cwd, '--seconds 30 --rate 20', 'leak')
 
   expect(text).toMatch(/^FOUND .* Anonymous memory .*rises/m)
