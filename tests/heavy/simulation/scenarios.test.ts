@@ -52,7 +52,7 @@ test(`${SCENARIO_SEEDS} seeds of ${SCENARIO_SECONDS} virtual seconds for each of
 }, 300_000)
 
 describe('the zoo', () => {
-  // These are caught within a few seeds. Each CI run hunts a part of the rest.
+  // These are caught within a few seeds. `.ci/run --full zoo` hunts all.
   test.each([
     'a vote is not saved',
     'a repeated proposal is appended again',
