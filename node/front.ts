@@ -12,7 +12,7 @@ import { Reading } from './admission/reading.ts'
 import { Turns } from './admission/turns.ts'
 import type { Node } from './api.ts'
 import { CAPABILITIES } from './capabilities.ts'
-import { expiryOf, readCertificates } from './config/certificates.ts'
+import { expiryOf, readCertificates, refuseExpired } from './config/certificates.ts'
 import { FileWatch } from './config/file-watch.ts'
 import type { Config } from './config/settings.ts'
 import type { Backend } from './group/backend.ts'
@@ -92,8 +92,10 @@ export function openFront(config: Config, around: Around, behind: Behind): Front
   for (const path of Object.values(config.certificates ?? {})) {
     if (path === null) continue
     files.add('TLS_CERT_FILE', path, async () => {
-      certificates = readCertificates(config.certificates!, readText)
-      for (const each of [server, hooksServer]) each.renew(certificates)
+      const next = readCertificates(config.certificates!, readText)
+      refuseExpired(next, certificates!, around.wallMs())
+      for (const each of [server, hooksServer]) each.renew(next)
+      certificates = next
     })
   }
   const opsServer = createApiServer(api, httpApi.ops, OPS_CONNECTIONS_MAX)

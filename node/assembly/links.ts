@@ -5,6 +5,7 @@
 
 import type { TransportNote } from '../../raft/transport/notes.ts'
 import { TcpTransport } from '../../raft/transport/tcp-transport.ts'
+import { linkLimits } from '../config/limits.ts'
 import { admitsPeers } from '../config/relations.ts'
 import {
   decodeClaim,
@@ -188,7 +189,7 @@ export class Links {
       life: this.life,
       random: around.random,
       about: this.clientUrl(config.nodeId)!,
-      limits: { frameBytesMax: config.limits.frameBytesMax },
+      limits: linkLimits(config.limits),
       claim: () => encodeClaim(this.#claim),
       conflictWith: (claim: Uint8Array) =>
         shardConflict(this.#claim, decodeClaim(claim))?.text ?? null,

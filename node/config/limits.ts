@@ -18,7 +18,7 @@ export const LIMITS = {
   subscribersMax: [2_000, 1, 1_000_000],
   /** Several publish requests are put into one log entry, up to about this size. */
   entryBytesTarget: [256 * KIB, KIB, 16 * MIB],
-  /** The largest network message between two nodes. */
+  /** The largest log entry that this node proposes, with its frame. */
   frameBytesMax: [16 * MIB, 256 * KIB, 32 * MIB],
   /** The size of one file of the log. */
   segmentBytes: [16 * MIB, MIB, 1_024 * MIB],
@@ -47,6 +47,15 @@ export const LIMITS = {
 } as const satisfies Record<string, readonly [value: number, min: number, max: number]>
 
 export type Limits = Readonly<Record<keyof typeof LIMITS, number>>
+
+/**
+ * A link carries the largest frame that any setting allows: a peer may have a higher FRAME_BYTES_MAX, and
+ * what was stored under one must still fit a snapshot.
+ */
+export function linkLimits(limits: Limits): { frameBytesMax: number; queueBytesMax: number } {
+  const [, , highest] = LIMITS.frameBytesMax
+  return { frameBytesMax: highest, queueBytesMax: Math.max(highest, 2 * limits.frameBytesMax) }
+}
 
 /** The node adds at most this many bytes of its own to each event and each log entry. */
 export const EVENT_OVERHEAD_BYTES_MAX = 64

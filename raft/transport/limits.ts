@@ -46,7 +46,7 @@ export function checkLimits(limits: TransportLimits): TransportLimits {
   const relations: readonly (readonly [boolean, string])[] = [
     [limits.frameBytesMax >= MESSAGE_BYTES_MAX, `frameBytesMax >= ${MESSAGE_BYTES_MAX}`],
     [limits.frameBytesMax < 2 ** 31, 'frameBytesMax < 2^31'],
-    [limits.queueBytesMax >= 2 * limits.frameBytesMax, 'queueBytesMax >= 2 * frameBytesMax'],
+    [limits.queueBytesMax >= limits.frameBytesMax, 'queueBytesMax >= frameBytesMax'],
     [limits.queueMessagesMax >= 1, 'queueMessagesMax >= 1'],
     [limits.keepaliveMs >= 1, 'keepaliveMs >= 1'],
     [limits.identityHoldMs >= 2 * limits.keepaliveMs, 'identityHoldMs >= 2 * keepaliveMs'],

@@ -1,6 +1,7 @@
 // The client port over https: a certificate of our own authority, one that is renewed, and clients that show theirs.
 
 import { execFileSync } from 'node:child_process'
+import { generateKeyPairSync } from 'node:crypto'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { get, type RequestOptions } from 'node:https'
 import { tmpdir } from 'node:os'
@@ -9,7 +10,7 @@ import type { TLSSocket } from 'node:tls'
 import { beforeAll, expect, onTestFinished, test } from 'vitest'
 import { readClients } from '../../../client/contract/clients-file.ts'
 import { Sekali } from '../../../client/sekali.ts'
-import { readCertificates } from '../../../node/config/certificates.ts'
+import { expiryOf, readCertificates, refuseExpired } from '../../../node/config/certificates.ts'
 import { createApiServer, SERVER_TIMES } from '../../../node/http/server.ts'
 import { startNode } from '../harness.ts'
 
@@ -88,8 +89,43 @@ test('a certificate that our authority signed names the client', async () => {
   expect(await ask('/stats')).toMatchObject({ status: 401 })
 })
 
-test('a key of another certificate is refused', () => {
-  const files = { cert: 'node.pem', key: 'client.key', clientCa: null }
+const half = (name) => pem(name).slice(0, pem(name).length / 2)
+const keyOfAnotherType = () =>
+  generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', format: 'pem' })
 
-  expect(() => readCertificates(files, pem)).toThrow(/key values mismatch/)
+function readWith(changed) {
+  const texts = { cert: pem('node.pem'), key: pem('node.key'), ca: pem('ca.pem'), ...changed }
+  return readCertificates({ cert: 'cert', key: 'key', clientCa: 'ca' }, (name) => texts[name])
+}
+
+test.each([
+  ['an empty certificate', () => ({ cert: '' }), 'TLS_CERT_FILE has no certificate'],
+  ['half a certificate', () => ({ cert: half('node.pem') }), 'TLS_CERT_FILE ends in'],
+  ['half a chain', () => ({ cert: pem('node.pem') + half('ca.pem') }), 'TLS_CERT_FILE ends in'],
+  ['an empty key', () => ({ key: '' }), 'TLS_KEY_FILE has no readable'],
+  ['half a key', () => ({ key: half('node.key') }), 'TLS_KEY_FILE has no readable'],
+  ['the key of another certificate', () => ({ key: pem('client.key') }), 'is not the key'],
+  ['a key of another type', () => ({ key: keyOfAnotherType() }), 'is not the key'],
+  ['an empty list of authorities', () => ({ ca: '' }), 'TLS_CLIENT_CA_FILE has no certificate'],
+  ['half an authority', () => ({ ca: pem('ca.pem') + half('ca.pem') }), 'TLS_CLIENT_CA_FILE ends'],
+])('%s is refused by the name of its setting', (_, changed, message) => {
+  expect(() => readWith(changed())).toThrow(message)
+})
+
+test('one file may have the key, the chain, comments and the line ends of Windows', () => {
+  const all = `# n1\n${pem('node.key')}${pem('node.pem')}${pem('ca.pem')}`.replaceAll('\n', '\r\n')
+
+  expect(expiryOf(readWith({ cert: all, key: all }))).toBe(expiryOf(readWith({})))
+})
+
+test('an expired certificate does not replace one that lasts longer', () => {
+  makeCertificate('lasting', 'n1', '-days 9')
+  const [short, long] = [
+    readWith({}),
+    readWith({ cert: pem('lasting.pem'), key: pem('lasting.key') }),
+  ]
+
+  expect(() => refuseExpired(short, long, expiryOf(short) + 1)).toThrow('expired at')
+  expect(() => refuseExpired(short, long, expiryOf(short))).not.toThrow()
+  expect(() => refuseExpired(short, short, expiryOf(short) + 1)).not.toThrow()
 })
