@@ -28,7 +28,7 @@ export const TEXT_INDEX: IndexKind<number> = {
   headOf: textIndexBytesOf,
 }
 
-/** One call of narrow() looks at so many heads at most. */
+/** One turn looks at so many heads at most. */
 const LOOK_BLOCKS = 16_384
 
 export interface Narrowed {
@@ -51,8 +51,10 @@ export class Summaries {
   readonly fields: BlockIndex<SummaryHead>
   /** Costs more to build, so it follows at the pace of packing. */
   readonly texts: BlockIndex<number>
+  readonly #nextTurn: StateOptions['nextTurn']
 
   constructor(store: SortedStore, { blockPositions, nextTurn }: StateOptions) {
+    this.#nextTurn = nextTurn
     this.blocks = new Blocks(blockPositions)
     this.fields = new BlockIndex(store, this.blocks, SUMMARY, nextTurn)
     this.texts = new BlockIndex(store, this.blocks, TEXT_INDEX, nextTurn)
@@ -75,9 +77,10 @@ export class Summaries {
   }
 
   /** Bounds of the timestamps at these positions. They are infinite if a block has no summary. */
-  timesIn({ from, to }: Span): TimeRange {
+  async timesIn({ from, to }: Span): Promise<TimeRange> {
     let [leastMs, greatestMs] = [Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY]
     for (let block = this.blocks.of(from); from <= to && block <= this.blocks.of(to); block++) {
+      if (block % LOOK_BLOCKS === LOOK_BLOCKS - 1) await this.#nextTurn?.()
       const head = this.fields.headOf(block)
       if (head === undefined) {
         return { leastMs: Number.NEGATIVE_INFINITY, greatestMs: Number.POSITIVE_INFINITY }
