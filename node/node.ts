@@ -105,6 +105,7 @@ async function startParts(assembly: Assembly, probe: StartingProbe) {
   const port = await front.listen()
   if (config.isRescue) around.log.warn('RESCUE=on: this node only reads, from a copy of its files')
   else {
+    storage.database.onDamage((error) => replica.stateDamaged(error))
     upkeep.run().catch(around.onFatal)
     void purging.run()
     void summarizing.run()

@@ -12,6 +12,8 @@ export interface ReplicaOptions<Result> {
   readonly checkpointBytes: number
   readonly chunkBytesMax: number
   readonly beforeChunk?: () => Promise<void>
+  /** While this is false, the peer gets no chunk of the snapshot at `index`, and asks again. */
+  readonly maySendSnapshot?: (peer: NodeId, index: Index) => boolean
   /** Delays entries that were read from the disk for a learner. No commit waits for them. */
   readonly beforeOldEntries?: (task: ReadTask) => Promise<void>
   readonly diskHangTicks: number

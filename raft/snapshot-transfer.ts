@@ -29,6 +29,7 @@ interface UploadOptions {
   readonly stateMachine: StateMachine<unknown>
   readonly chunkBytesMax: number
   readonly beforeChunk?: () => Promise<void>
+  readonly maySendSnapshot?: (peer: NodeId, index: number) => boolean
   readonly onSnapshotRefused?: (peer: NodeId) => void
 }
 
@@ -68,6 +69,8 @@ export class SnapshotUpload {
       const chunk = await this.read(offer.checkpoint, ask.after)
       const isOutdated = chunk.data.length === 0
       if (isOutdated) return await this.#offerAgain({ peer: ask.from, session: ask.session })
+      // After the read, which tells the state machine that the offer is still needed.
+      if (this.#options.maySendSnapshot?.(ask.from, offer.checkpoint.index) === false) return
       const { from, to, term, session, after } = ask
       send({ type: 'Chunk', from: to, to: from, term, session, after, ...chunk })
     } finally {

@@ -10,10 +10,10 @@ import { raftSettings } from '../group/raft-settings.ts'
 import { logStep } from '../group/raft-steps.ts'
 import { Sleeps } from '../group/sleeps.ts'
 import { afterRealTime } from '../group/ticker.ts'
-import { fileWith } from '../leveldb/open-store.ts'
 import { quarantineOf } from '../leveldb/quarantine.ts'
+import type { Verifier } from '../leveldb/sorted-store.ts'
 import { forgetStarts } from '../leveldb/starts.ts'
-import { DamagedValueError, StoreDamagedError } from '../leveldb/store-errors.ts'
+import { DamagedTableError, DamagedValueError } from '../leveldb/store-errors.ts'
 import { ZSTD_IN_THREADS } from '../machine/packs/zstd.ts'
 import { tenantsOf } from '../machine/records/replicated-records.ts'
 import { EventLoopDelay } from '../metrics/event-loop-delay.ts'
@@ -88,11 +88,10 @@ export async function openMember(assembly: Assembly, parts: Around): Promise<Mem
     linked: (peer) => transport.isCalledBy(peer),
     newcomers: () => links.addresses.newcomers(),
     tell: (report) => transport.tell(report),
-    onOutvoted: () =>
-      replica.stateDamaged(new StoreDamagedError('most nodes store other events than this one')),
   })
   view.gossip.attach('clock', backend.quorumClock)
   view.gossip.attach('health', backend.health)
+  group.dispute.join(view.gossip)
   links.serve(group, view)
   const delay = new EventLoopDelay(around.monotonicMs())
   sleeps.start(group, (lateMs, nowMs) => {
@@ -145,7 +144,7 @@ function observers(
     },
     onStateDamaged: (error) => {
       meters.damageFound += 1
-      void reportDamage(error, storage.directories.store, log)
+      void reportDamage(error, storage.database.verifier, log)
     },
     onSnapshotRefused: (peer) => {
       log.error('a peer has refused a snapshot of this node, which now checks its store', { peer })
@@ -160,8 +159,10 @@ function observers(
   } satisfies Partial<GroupOptions>
 }
 
-async function reportDamage(error: unknown, directory: string, log: Log): Promise<void> {
-  const stored = error instanceof DamagedValueError ? error.stored : null
-  const file = stored && (await fileWith(directory, stored))
+async function reportDamage(error: unknown, verifier: Verifier, log: Log): Promise<void> {
+  // Only the tables that can have the key are read.
+  const span = error instanceof DamagedValueError ? { gte: error.key, lte: error.key } : null
+  const found = span === null ? error : await verifier.verifySpan(span).catch((cause) => cause)
+  const file = found instanceof DamagedTableError ? found.file : null
   log.error('the store is damaged and is built again', { file, error: String(error) })
 }

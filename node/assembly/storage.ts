@@ -45,6 +45,6 @@ export async function openStorage(
     ...{ dataDir, stateDirectory: directories.store, logOptions, log, ...config.restore },
     openLinks: (store, onReport) => links.forRestore(store, onReport),
   })
-  const database = await openStore(directories.store, directories.log, around.wallMs())
+  const database = await openStore(directories.store, directories.log, around.wallMs(), config)
   return { directories, log: new LogOnDisk(logOptions), database, quickWrites, isCatchingUp }
 }

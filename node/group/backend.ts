@@ -9,6 +9,7 @@ import { HistoryMachine } from '../backup/index.ts'
 import { withFirstFingerprints } from '../ingest/first-fingerprints.ts'
 import type { EncodedEvents } from '../machine/events/command.ts'
 import type { EntryOutcome, EntryResult, EventReader, StoreStats } from '../machine/events/types.ts'
+import { BASIS_LOG_FORMAT } from '../machine/log-format.ts'
 import type { AddressedOp } from '../machine/records/contract.ts'
 import type { ReplicatedRecords } from '../machine/records/replicated-records.ts'
 import { MEMBERS, MEMBERS_LOG_FORMAT, MembersMachine, type MembersOp } from '../members/index.ts'
@@ -217,11 +218,21 @@ export class Backend implements Api {
     events: EncodedEvents | null,
     deadlineMs: number,
   ): Promise<Done> {
+    const positional = ops.findIndex((op) => this.#options.records.namesPositions(op))
     const refusal =
       this.#readiness.writeRefusal(events !== null) ??
+      (positional === -1 ? null : this.#readiness.doubtRefusal()) ??
       (ops.length === 0 ? null : this.formats.refusal(ops))
     if (refusal !== null) return Promise.reject(refusal)
-    return this.#requests.request(ops, events, deadlineMs)
+    return this.#requests.request(this.#withBasis(ops, positional), events, deadlineMs)
+  }
+
+  /** The ops of a request are atomic, so one basis is enough (machine/basis.ts). */
+  #withBasis(ops: readonly AddressedOp[], place: number): readonly AddressedOp[] {
+    if (place === -1 || this.#options.records.format < BASIS_LOG_FORMAT) return ops
+    const { appliedIndex, lastPosition, digest } = this.events.stats()
+    const [capability, op] = ops[place]!
+    return ops.with(place, [capability, op, [appliedIndex, lastPosition, digest]])
   }
 
   sharedMs(): number {
@@ -338,7 +349,7 @@ export class Backend implements Api {
   }
 
   #refuseIfUnreadable(): void {
-    const refusal = this.readRefusal()
+    const refusal = this.readRefusal() ?? this.#readiness.doubtRefusal()
     if (refusal !== null) throw refusal
   }
 

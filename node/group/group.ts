@@ -9,14 +9,15 @@ import type { Database } from '../leveldb/sorted-store.ts'
 import { DedupStateMachine } from '../machine/dedup-state-machine.ts'
 import type { EntryResult } from '../machine/events/types.ts'
 import type { StateOptions } from '../machine/state-options.ts'
+import { Dispute } from '../peers/dispute.ts'
 import { Backend, type BackendOptions } from './backend.ts'
 import { ChunkPace } from './chunk-pace.ts'
 
 type ForReplica = Omit<
   ReplicaOptions<EntryResult>,
-  'config' | 'stateMachine' | 'beforeChunk' | 'beforeOldEntries' | 'clientsWait'
+  'config' | 'stateMachine' | 'beforeChunk' | 'beforeOldEntries' | 'clientsWait' | 'maySendSnapshot'
 >
-type ForBackend = Omit<BackendOptions, 'replica' | 'events' | 'records'>
+type ForBackend = Omit<BackendOptions, 'replica' | 'events' | 'records' | 'dispute'>
 
 export interface GroupOptions extends ForReplica, ForBackend, Omit<StateOptions, 'monotonicMs'> {
   readonly raft: Omit<RaftConfig, 'id'>
@@ -29,6 +30,7 @@ export interface Group {
   readonly machine: DedupStateMachine
   readonly replica: Replica<EntryResult>
   readonly backend: Backend
+  readonly dispute: Dispute
   tick(ticks?: number): void
 }
 
@@ -40,10 +42,19 @@ export async function openGroup(options: GroupOptions): Promise<Group> {
     replaceFiles: database.replaceFiles,
     dropOlderCopies: database.dropOlderCopies,
     compact: database.compact,
+    verifier: database.verifier,
     isReadable: () => !replica.rebuilding,
     onDamage: (error) => replica.stateDamaged(error),
   })
   let backend: Backend | undefined
+  const dispute: Dispute = new Dispute({
+    ...{ nodeId, monotonicMs, store: machine.maintenance },
+    members: () => backend!.roll.members,
+    voters: () => backend!.voters(),
+    generation: () => machine.generation,
+    isRebuilding: () => replica.rebuilding,
+    onLost: (error) => replica.stateDamaged(error),
+  })
   const isBusy = (): boolean => {
     const { last, commit } = replica.glance()
     return last.index > commit
@@ -54,6 +65,7 @@ export async function openGroup(options: GroupOptions): Promise<Group> {
     config: { ...raft, id: nodeId },
     stateMachine: watched(machine),
     ...(pace && { beforeChunk: () => pace.turn(), beforeOldEntries: (task) => pace.entries(task) }),
+    maySendSnapshot: (peer, index) => dispute.maySendSnapshot(peer, index),
     clientsWait: () => backend?.clientsWait ?? true,
     beforeTurn: () => {
       options.beforeTurn?.()
@@ -64,10 +76,10 @@ export async function openGroup(options: GroupOptions): Promise<Group> {
       options.onTurn?.()
     },
   })
-  backend = new Backend({ ...options, replica, events: machine, records: machine.records })
+  backend = new Backend({ ...options, replica, dispute, events: machine, records: machine.records })
   const tick = (ticks = 1) => {
     replica.tick(ticks)
     backend!.tick()
   }
-  return { machine, replica, backend, tick }
+  return { machine, replica, backend, dispute, tick }
 }

@@ -9,6 +9,7 @@ import type { UnreadyReason } from '../../client/contract/state.ts'
 import { SekaliError } from '../../client/errors.ts'
 import type { Glance } from '../../raft/core/types.ts'
 import type { Replica } from '../../raft/replica.ts'
+import type { Dispute } from '../peers/dispute.ts'
 
 type Source = Pick<Replica<unknown>, 'readIndex' | 'whenApplied' | 'glance' | 'rebuilding'>
 
@@ -19,6 +20,7 @@ export interface ReadinessOptions {
   readonly readyLagEntriesMax: number
   /** This node has an outbound link to the peer. */
   readonly reaches: (peer: string) => boolean
+  readonly dispute?: Pick<Dispute, 'isInDoubt' | 'isOutnumbered'>
   readonly isRescue?: boolean
   /** Given if the node began with an empty disk and has never caught up. Called when it has. */
   readonly onFirstCatchUp?: (() => void) | undefined
@@ -88,10 +90,16 @@ export class Readiness {
   /** Null if what this node has applied may be shown. A first replay passes erased content. */
   readRefusal(): SekaliError | null {
     if (this.#replica.rebuilding) return REBUILDING.error()
+    if (this.#options.dispute?.isOutnumbered) return IN_DOUBT.error()
     const { contestedBy } = this.#replica.glance()
     if (contestedBy !== null) return contested(contestedBy).error()
     if (this.#removedBy !== null) return new SekaliError('no_leader', removedText(this.#removedBy))
     return this.#hasEverCaughtUp ? null : new SekaliError('rebuilding', NEW_NODE)
+  }
+
+  /** Null if this node's positions may decide for others: in an op, or in a backup. */
+  doubtRefusal(): SekaliError | null {
+    return this.#options.dispute?.isInDoubt ? IN_DOUBT.error() : null
   }
 
   /** The first call begins the catch-up. A node's own reports call it twice a second. */
@@ -140,6 +148,7 @@ export class Readiness {
     const obstacles: Obstacle[] = []
     if (this.#options.isRescue) obstacles.push(RESCUE)
     if (this.#replica.rebuilding) obstacles.push(REBUILDING)
+    if (this.#options.dispute?.isOutnumbered) obstacles.push(IN_DOUBT)
     if (contestedBy !== null) obstacles.push(contested(contestedBy))
     if (diskLow && !clusterFull) obstacles.push(DISK_LOW)
     if (this.phase === 'stopping') obstacles.push(STOPPING)
@@ -201,6 +210,10 @@ function obstacle(
 const RESCUE = obstacle('stopping', 'this node runs with RESCUE=on, and only reads')
 const STOPPING = obstacle('stopping', 'this node is stopping')
 const REBUILDING = obstacle('rebuilding', 'this node is building its store again; ask another')
+const IN_DOUBT = obstacle(
+  'behind',
+  'the digests of this node and a peer differ, and they are checking their stores; try again',
+)
 const DISK_LOW = obstacle(
   'behind',
   'the disk of this node has too little room; ask another node',

@@ -34,14 +34,13 @@ export function withChecksum(key: Uint8Array, value: Uint8Array): Uint8Array {
 /** Returns the value without its checksum. Throws a DamagedValueError if the checksum is wrong. */
 export function checked(key: Uint8Array, stored: Uint8Array): Uint8Array {
   const end = stored.length - CHECKSUM_BYTES
-  if (end < 0) throw new DamagedValueError(key, stored, 'has no checksum')
+  if (end < 0) throw new DamagedValueError(key, 'has no checksum')
   const value = stored.subarray(0, end)
   const found = readUint32(stored, end)
   const expected = checksumOf(key, value)
   if (found === expected) return value
   throw new DamagedValueError(
     key,
-    stored,
     `has the checksum ${hex(found)}, but its content needs ${hex(expected)}`,
   )
 }

@@ -1,4 +1,4 @@
-// Reads which tables belong to a LevelDB database, without opening it.
+// Reads which tables belong to a LevelDB database, also while it is open.
 //
 // LevelDB writes a table under its final name and only then adds it to the MANIFEST, so any other
 // `.ldb` file is an unfinished flush or compaction, which the next open deletes.
@@ -6,25 +6,76 @@
 // CURRENT names the MANIFEST. That is a sequence of 32 KiB blocks of fragments (CRC u32, length u16,
 // type u8), which add up to version edits: tagged fields that add and remove tables.
 
-import { readdir, readFile } from 'node:fs/promises'
+import { closeSync, openSync, readFileSync, readSync } from 'node:fs'
+import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Varints } from './varints.ts'
 
+/** In its files, LevelDB appends a sequence number and a type to each key. */
+export const KEY_SUFFIX_BYTES = 8
 const BLOCK_BYTES = 32 * 1024
 const FRAGMENT_HEAD_BYTES = 7
 const FRAGMENT = { full: 1, first: 2, middle: 3, last: 4 } as const
 const TAG = { comparator: 1, log: 2, compactPointer: 5, deletedTable: 6, newTable: 7 } as const
 
-interface Version {
-  readonly tables: Set<number>
-  /** The number of the oldest write-ahead log that is still needed. */
-  log: number
+export interface TableFacts {
+  readonly name: string
+  readonly level: number
+  readonly bytes: number
+  readonly smallest: Uint8Array
+  readonly largest: Uint8Array
 }
 
-/** File names. Empty if the MANIFEST cannot be read: LevelDB reports that itself when it opens. */
+/** A table that only changes its level is both deleted and added. */
+export interface VersionEdit {
+  readonly deleted: string[]
+  readonly added: TableFacts[]
+  /** The oldest write-ahead log that is still needed. */
+  log: string | null
+}
+
+/** Each open of the database begins a new MANIFEST, whose first edit adds all tables. */
+export class Manifest {
+  readonly #file: number
+  readonly #block = Buffer.allocUnsafeSlow(BLOCK_BYTES)
+  #offset = 0
+  #fragments: Buffer[] = []
+
+  constructor(directory: string) {
+    const name = readFileSync(join(directory, 'CURRENT'), 'utf8').trim()
+    this.#file = openSync(join(directory, name), 'r')
+  }
+
+  /** The edits since the last call. A torn last edit is not in force, and is left out. */
+  *newEdits(): Generator<VersionEdit> {
+    for (const block = this.#block; ; ) {
+      const room = BLOCK_BYTES - (this.#offset % BLOCK_BYTES)
+      const bytes = readSync(this.#file, block, 0, room, this.#offset)
+      let at = 0
+      while (at + FRAGMENT_HEAD_BYTES <= bytes) {
+        const type = block[at + FRAGMENT_HEAD_BYTES - 1]
+        const end = at + FRAGMENT_HEAD_BYTES + block.readUInt16LE(at + 4)
+        if (end > bytes) return
+        if (type === FRAGMENT.full || type === FRAGMENT.first) this.#fragments = []
+        this.#fragments.push(Buffer.from(block.subarray(at + FRAGMENT_HEAD_BYTES, end)))
+        this.#offset += end - at
+        at = end
+        const isLast = type === FRAGMENT.full || type === FRAGMENT.last
+        if (isLast) yield editIn(Buffer.concat(this.#fragments))
+      }
+      if (bytes < room) return
+      this.#offset += room - at
+    }
+  }
+
+  close(): void {
+    closeSync(this.#file)
+  }
+}
+
+/** File names. */
 export async function liveTablesIn(directory: string): Promise<string[]> {
-  const version = await versionIn(directory)
-  return Array.from(version?.tables ?? [], (number) => fileName(number, 'ldb'))
+  return [...versionIn(directory).tables.keys()]
 }
 
 /**
@@ -32,66 +83,57 @@ export async function liveTablesIn(directory: string): Promise<string[]> {
  * names. But a write-ahead log is deleted only after a durable edit names a newer one.
  */
 export async function hasLostEdits(directory: string): Promise<boolean> {
-  const version = await versionIn(directory)
-  if (version === null || version.log === 0) return false
+  const { tables, log } = versionIn(directory)
+  if (log === null) return false
   const names = await readdir(directory)
-  if (names.includes(fileName(version.log, 'log'))) return false
-  return names.some(
-    (name) => name.endsWith('.ldb') && !version.tables.has(Number.parseInt(name, 10)),
-  )
+  return !names.includes(log) && names.some((name) => name.endsWith('.ldb') && !tables.has(name))
+}
+
+interface Version {
+  readonly tables: Map<string, TableFacts>
+  log: string | null
+}
+
+/** Empty if the MANIFEST cannot be read: LevelDB reports that itself when it opens. */
+export function versionIn(directory: string): Version {
+  const version: Version = { tables: new Map(), log: null }
+  let manifest: Manifest | undefined
+  try {
+    manifest = new Manifest(directory)
+    for (const { deleted, added, log } of manifest.newEdits()) {
+      for (const name of deleted) version.tables.delete(name)
+      for (const table of added) version.tables.set(table.name, table)
+      version.log = log ?? version.log
+    }
+    return version
+  } catch {
+    return { tables: new Map(), log: null }
+  } finally {
+    manifest?.close()
+  }
 }
 
 const fileName = (number: number, kind: string) => `${String(number).padStart(6, '0')}.${kind}`
 
-async function versionIn(directory: string): Promise<Version | null> {
-  const version: Version = { tables: new Set(), log: 0 }
-  try {
-    const current = await readFile(join(directory, 'CURRENT'), 'utf8')
-    for (const edit of editsIn(await readFile(join(directory, current.trim())))) {
-      applyEdit(edit, version)
-    }
-  } catch {
-    return null
-  }
-  return version
-}
-
-/** A torn last edit was never in force, and is left out. */
-function* editsIn(manifest: Buffer): Generator<Buffer> {
-  let fragments: Buffer[] = []
-  for (let block = 0; block < manifest.length; block += BLOCK_BYTES) {
-    const end = Math.min(block + BLOCK_BYTES, manifest.length)
-    for (let at = block; at + FRAGMENT_HEAD_BYTES <= end; ) {
-      const type = manifest[at + FRAGMENT_HEAD_BYTES - 1]
-      const start = at + FRAGMENT_HEAD_BYTES
-      at = start + manifest.readUInt16LE(at + 4)
-      if (at > end) return
-      if (type === FRAGMENT.full || type === FRAGMENT.first) fragments = []
-      fragments.push(manifest.subarray(start, at))
-      if (type === FRAGMENT.full || type === FRAGMENT.last) yield Buffer.concat(fragments)
-    }
-  }
-}
-
-/** An edit lists its deletions first, so a table that only changes its level stays. */
-function applyEdit(edit: Buffer, version: Version): void {
-  const { tables } = version
-  const fields = new Varints(edit, 0)
-  while (fields.at < edit.length) {
+function editIn(record: Buffer): VersionEdit {
+  const edit: VersionEdit = { deleted: [], added: [], log: null }
+  const fields = new Varints(record, 0)
+  // A copy, because a view would keep a whole slab of Node's buffer pool alive.
+  const key = () => new Uint8Array(fields.nextBytes().subarray(0, -KEY_SUFFIX_BYTES))
+  while (fields.at < record.length) {
     const tag = fields.next()
     if (tag === TAG.comparator) {
-      fields.skipBytes()
+      fields.nextBytes()
       continue
     }
     const first = fields.next() // a level, or the whole value of a counter
-    if (tag === TAG.log) version.log = first
-    else if (tag === TAG.compactPointer) fields.skipBytes()
-    else if (tag === TAG.deletedTable) tables.delete(fields.next())
+    if (tag === TAG.log && first > 0) edit.log = fileName(first, 'log')
+    else if (tag === TAG.compactPointer) fields.nextBytes()
+    else if (tag === TAG.deletedTable) edit.deleted.push(fileName(fields.next(), 'ldb'))
     else if (tag === TAG.newTable) {
-      tables.add(fields.next())
-      fields.next() // size
-      fields.skipBytes() // smallest key
-      fields.skipBytes() // largest key
+      const name = fileName(fields.next(), 'ldb')
+      edit.added.push({ name, level: first, bytes: fields.next(), smallest: key(), largest: key() })
     }
   }
+  return edit
 }

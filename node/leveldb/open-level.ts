@@ -4,19 +4,12 @@ import { existsSync, readdirSync } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { Level } from 'level'
-import { writeUint48 } from '../util/numbers.ts'
 import { CheckedStore } from './checked-store.ts'
 import { checked } from './checksums.ts'
 import { beginConversion } from './conversion.ts'
+import { type LevelStore, levelStore, readingAhead, told } from './level-store.ts'
 import { FORMAT_MARK, FORMAT_VALUE, FORMAT_VERSION, FORMAT_WITH_PACKS } from './marks.ts'
-import { nativeBatchesOf } from './native-batches.ts'
-import {
-  type Database,
-  type KeyRange,
-  nextBatchSize,
-  type SortedStore,
-  type StoreIterator,
-} from './sorted-store.ts'
+import { ALL_KEYS, type Database, type KeyRange } from './sorted-store.ts'
 import {
   isRefusalOfTheSystem,
   StoreDamagedError,
@@ -24,26 +17,30 @@ import {
   StoreLockedError,
   StoreUnusableError,
 } from './store-errors.ts'
+import { TableVerifier } from './table-verifier.ts'
+import { verifiedStore } from './verified-store.ts'
 
-/** Behind a larger value, nothing is read ahead: each reader would hold two of them. */
-const PREFETCHED_BYTES_MAX = 1024 * 1024
 const WRITE_BUFFER_BYTES = 8 * 1024 * 1024
 /** The fewest that LevelDB allows. It maps each open table into memory. */
 const FEWEST_OPEN_FILES = 74
-const SMALLER_KEY_AFTER_BYTES = 1024 * 1024
-const BEFORE_ALL_KEYS = new Uint8Array(0)
-const AFTER_ALL_KEYS = Buffer.from([0xff])
+const AFTER_ALL_KEYS = ALL_KEYS.lte
 const UNUSED_MARK = Buffer.from('munused')
 
-type LevelStore = Level<Uint8Array, Uint8Array> & {
-  compactRange(start: Uint8Array, end: Uint8Array): Promise<void>
-}
-
-export interface OpenedLevel extends Required<Pick<Database, 'makeDurable' | 'compact'>> {
+export interface OpenedLevel
+  extends Required<Pick<Database, 'makeDurable' | 'compact' | 'verifier'>> {
   readonly store: CheckedStore
 }
 
-export async function openLevel(directory: string): Promise<OpenedLevel> {
+export interface LevelOptions {
+  /** For damage that a compaction has read. Later reads of those keys fail, too. */
+  readonly onDamage?: (error: StoreDamagedError) => void
+  readonly needsEvidence?: (key: Uint8Array) => boolean
+}
+
+export async function openLevel(
+  directory: string,
+  options: LevelOptions = {},
+): Promise<OpenedLevel> {
   const exists = existsSync(`${directory}/CURRENT`)
   if (!exists) {
     const oldFiles = existsSync(directory) ? readdirSync(directory).filter(isLevelFile) : []
@@ -52,6 +49,7 @@ export async function openLevel(directory: string): Promise<OpenedLevel> {
     }
   }
 
+  const verifier = new TableVerifier(directory, options.onDamage ?? (() => {}))
   const store = new Level(directory, {
     keyEncoding: 'view',
     valueEncoding: 'view',
@@ -63,136 +61,46 @@ export async function openLevel(directory: string): Promise<OpenedLevel> {
   try {
     await store.open({ createIfMissing: !exists })
   } catch (error) {
+    await verifier.close()
     throw classified(error, directory)
   }
-  const iterators = new Set<Promise<void>>()
-  const raw = {
-    store: withIteratorsThatFreeMemory(store, directory, iterators),
-    makeDurable: () => told(makeDurable(store), directory),
-    async compact({ gte = BEFORE_ALL_KEYS, lte = AFTER_ALL_KEYS }: KeyRange) {
-      // LevelDB keeps all values that an open iterator could still read.
-      await Promise.all(iterators)
-      await told(store.compactRange(gte, lte), directory)
-      // A replaced table that an iterator held meanwhile is deleted only by the next flush.
-      await Promise.all(iterators)
-      await told(store.compactRange(AFTER_ALL_KEYS, AFTER_ALL_KEYS), directory)
-    },
-  }
+  const raw = databaseOf(store, directory, verifier, options)
   try {
+    verifier.start()
     await settleFormat(store, raw, directory, exists)
     return { ...raw, store: await CheckedStore.open(raw) }
   } catch (error) {
-    await store.close()
+    await raw.store.close()
     throw error
   }
 }
 
-/**
- * A LevelDB iterator keeps the values of its last read in memory, even after it is closed. So
- * close() makes a last read of only one value.
- */
-function withIteratorsThatFreeMemory(
-  store: LevelStore,
+function databaseOf(
+  level: LevelStore,
   directory: string,
-  open: Set<Promise<void>>,
-): SortedStore {
-  const lastKeys = new LastKeys()
-  const newBatch = nativeBatchesOf(store)
+  verifier: TableVerifier,
+  { needsEvidence }: LevelOptions,
+): Omit<OpenedLevel, 'store'> & Database {
+  const iterators = new Set<Promise<void>>()
+  const store = verifiedStore(levelStore(level, directory, iterators), verifier, needsEvidence)
   return {
-    getMany: (keys) => told(store.getMany(keys), directory),
-    batch: () => {
-      const batch = newBatch()
-      return {
-        put(key, value) {
-          lastKeys.noteWritten(value.length)
-          batch.put(key, value)
-        },
-        del: (key) => batch.del(key),
-        write({ sync } = { sync: false }) {
-          const last = lastKeys.takeDue()
-          if (last !== null) batch.del(last)
-          return told(batch.write({ sync }), directory)
-        },
-      }
+    verifier,
+    store: {
+      ...store,
+      iterator: (range) => readingAhead(store.iterator(range), range.prefetch === true),
+      close: () => store.close().finally(() => verifier.close()),
     },
-    clear: (range) => told(store.clear(range), directory),
-    close: () => store.close(),
-    iterator(range) {
-      const iterator = store.iterator(range)
-      const { promise: closed, resolve } = Promise.withResolvers<void>()
-      open.add(closed)
-      const close = async (): Promise<void> => {
-        await iterator.close()
-        open.delete(closed)
-        resolve()
-      }
-      const end = range.reverse === true ? range.gte : range.lte
-      const readsLittle = range.limit !== undefined || range.values === false
-      const read = (size: number) => told(iterator.nextv(size), directory)
-      const { next, nextv, idle } = readingAhead(read, range.prefetch === true)
-      if (readsLittle || end === undefined) return { next, nextv, close }
-      const forgetLastValues = async (): Promise<void> => {
-        await idle()
-        iterator.seek(end)
-        await iterator.nextv(1)
-      }
-      return {
-        next,
-        nextv,
-        async close() {
-          await forgetLastValues().catch(() => {})
-          await close()
-        },
-      }
+    makeDurable: () => told(makeDurable(level), directory).then(() => verifier.update()),
+    async compact({ gte = ALL_KEYS.gte, lte = ALL_KEYS.lte }: KeyRange) {
+      // LevelDB keeps all values that an open iterator could still read.
+      await Promise.all(iterators)
+      await verifier.aroundCompaction({ gte, lte }, async () => {
+        await told(level.compactRange(gte, lte), directory)
+        // A replaced table that an iterator held meanwhile is deleted only by the next flush.
+        await Promise.all(iterators)
+        await told(level.compactRange(AFTER_ALL_KEYS, AFTER_ALL_KEYS), directory)
+      })
     },
-  }
-}
-
-/** In place of the binding's next(), which asks for 1,000 pairs at its second call. */
-function readingAhead(
-  read: StoreIterator['nextv'],
-  prefetches: boolean,
-): Omit<StoreIterator, 'close'> & { idle(): Promise<unknown> | undefined } {
-  let ahead: Awaited<ReturnType<typeof read>> = []
-  let prefetched: ReturnType<typeof read> | undefined
-  let size = 1
-  return {
-    async next() {
-      if (ahead.length > 0) return ahead.shift()
-      ahead = await (prefetched ?? read(size))
-      size = nextBatchSize(size, ahead.length)
-      const isLarge = (ahead.at(-1)?.[1]?.length ?? 0) > PREFETCHED_BYTES_MAX
-      prefetched = prefetches && ahead.length > 0 && !isLarge ? read(size) : undefined
-      prefetched?.catch(() => {}) // The next call throws it.
-      return ahead.shift()
-    },
-    nextv: async (wanted) => (ahead.length > 0 ? ahead.splice(0, wanted) : read(wanted)),
-    idle: () => prefetched,
-  }
-}
-
-/**
- * LevelDB compacts a range until no new file of level 0 overlaps what is left of it. Each of these files
- * has keys of all kinds, so while much is written, the compaction would never end, and no checkpoint
- * could begin. What is left begins where the files compacted last have ended. So the last key of each
- * new file must be smaller than those before. Nothing is stored under these keys: to delete them is enough.
- */
-class LastKeys {
-  #bytes = 0
-  #next = 2 ** 48 - 1
-
-  noteWritten(bytes: number): void {
-    this.#bytes += bytes
-  }
-
-  takeDue(): Uint8Array | null {
-    if (this.#bytes < SMALLER_KEY_AFTER_BYTES) return null
-    this.#bytes = 0
-    const key = new Uint8Array(7)
-    key[0] = 0xfe
-    writeUint48(key, 1, this.#next)
-    this.#next -= 1
-    return key
   }
 }
 
@@ -202,7 +110,7 @@ async function settleFormat(
   directory: string,
   exists: boolean,
 ): Promise<void> {
-  const mark = exists ? await told(store.get(FORMAT_MARK), directory) : undefined
+  const [mark] = exists ? await raw.store.getMany([FORMAT_MARK]) : []
   if (mark !== undefined) {
     const isWithoutChecksums = mark.length === 1 && mark[0] === 1
     if (isWithoutChecksums) return beginConversion(raw)
@@ -236,20 +144,6 @@ async function syncDirectory(directory: string): Promise<void> {
 /** A kill while LevelDB creates a database leaves only MANIFEST-000001, which names no data. */
 function isLevelFile(name: string): boolean {
   return name !== 'MANIFEST-000001' && /^(MANIFEST-\d+|\d+\.(ldb|sst|log))$/.test(name)
-}
-
-/** Waits for work of LevelDB. If it fails because of a damaged file, throws a StoreDamagedError. */
-async function told<T>(work: Promise<T>, directory: string): Promise<T> {
-  try {
-    return await work
-  } catch (error) {
-    const { code, message } = error as NodeJS.ErrnoException
-    const isFault = code === 'LEVEL_CORRUPTION' || code === 'LEVEL_IO_ERROR'
-    if (!isFault || isRefusalOfTheSystem(error)) throw error
-    throw new StoreDamagedError(`the store in ${directory} cannot be read: ${message}`, {
-      cause: error,
-    })
-  }
 }
 
 function classified(error: unknown, directory: string): Error {

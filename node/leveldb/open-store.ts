@@ -4,19 +4,22 @@
 // which knows the log and the members, decides whether it can be rebuilt (docs/design.md, rule 9).
 
 import { existsSync } from 'node:fs'
-import { readdir, readFile } from 'node:fs/promises'
+import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { CheckedStore } from './checked-store.ts'
+import { isId } from './key-kinds.ts'
 import { hasLostEdits } from './manifest.ts'
-import { type OpenedLevel, openLevel } from './open-level.ts'
-import { discard, dropOlderCopies, quarantine, quarantineOf } from './quarantine.ts'
+import { type LevelOptions, type OpenedLevel, openLevel } from './open-level.ts'
+import { discard, dropOlderCopies, quarantine } from './quarantine.ts'
 import type { Database } from './sorted-store.ts'
 import { countStart } from './starts.ts'
 import { StoreDamagedError } from './store-errors.ts'
-import { checkTables } from './table-check.ts'
+import { checkTables } from './table-verifier.ts'
 
 export interface FoundStore extends Required<Database> {
   readonly store: CheckedStore
+  /** The listener hears of damage that a compaction has read. */
+  onDamage(listener: (error: StoreDamagedError) => void): void
 }
 
 /** The caller holds the lock of the data directory. */
@@ -24,17 +27,32 @@ export async function openStore(
   directory: string,
   logDirectory: string,
   nowMs: number,
+  { isRescue } = { isRescue: false },
 ): Promise<FoundStore> {
-  let current = await openExisting(directory, logDirectory, nowMs).catch(unreadable)
+  let listener: LevelOptions['onDamage']
+  const options: LevelOptions = {
+    onDamage: (error) => listener?.(error),
+    // A rescue saves what it can, but must not store an event twice.
+    ...(isRescue && { needsEvidence: isId }),
+  }
+  let current = await openExisting(directory, logDirectory, nowMs, options).catch(unreadable)
   const { store } = current
   return {
     store,
     makeDurable: () => current.makeDurable(),
     compact: (range) => current.compact(range),
+    verifier: {
+      verifyKeys: (keys) => current.verifier.verifyKeys(keys),
+      verifySpan: (span) => current.verifier.verifySpan(span),
+      verifyTables: () => current.verifier.verifyTables(),
+    },
+    onDamage: (given) => {
+      listener = given
+    },
     replaceFiles: async (old) => {
       await store.close()
       await (old === 'keep' ? quarantine(directory) : discard(directory))
-      current = await openLevel(directory)
+      current = await openLevel(directory, options)
       store.become(current.store)
     },
     dropOlderCopies: () => dropOlderCopies(directory),
@@ -45,6 +63,7 @@ async function openExisting(
   directory: string,
   logDirectory: string,
   nowMs: number,
+  options: LevelOptions,
 ): Promise<OpenedLevel> {
   const isLost = !existsSync(join(directory, 'CURRENT')) && !(await isEmpty(logDirectory))
   if (isLost) throw new StoreDamagedError(`there is no store in ${directory}`)
@@ -52,27 +71,20 @@ async function openExisting(
     throw new StoreDamagedError(`the MANIFEST in ${directory} has lost its end`)
   }
   await countStart(directory, nowMs, () => checkTables(directory))
-  return openLevel(directory)
+  return openLevel(directory, options)
 }
 
 function unreadable(error: unknown): OpenedLevel {
   if (!(error instanceof StoreDamagedError)) throw error
   const fail = () => Promise.reject(error)
-  return { store: CheckedStore.unreadable(error), makeDurable: fail, compact: fail }
-}
-
-/** Returns the table that contains `bytes`. Tables are not compressed, and each has only a few MB. */
-export async function fileWith(directory: string, bytes: Uint8Array): Promise<string | null> {
-  // The node may move the files aside during the search.
-  for (const place of [directory, quarantineOf(directory)]) {
-    for (const name of await readdir(place).catch(() => [])) {
-      if (!name.endsWith('.ldb')) continue
-      const file = join(place, name)
-      const content = await readFile(file).catch(() => null)
-      if (content?.includes(Buffer.from(bytes))) return file
-    }
+  const verifier = {
+    verifyKeys: fail,
+    verifySpan: fail,
+    async *verifyTables() {
+      yield fail()
+    },
   }
-  return null
+  return { verifier, store: CheckedStore.unreadable(error), makeDurable: fail, compact: fail }
 }
 
 async function isEmpty(directory: string): Promise<boolean> {

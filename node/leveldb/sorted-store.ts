@@ -30,6 +30,18 @@ export interface KeyRange {
   prefetch?: boolean
 }
 
+export type KeySpan = Required<Pick<KeyRange, 'gte' | 'lte'>>
+
+export const ALL_KEYS: KeySpan = { gte: new Uint8Array(0), lte: Uint8Array.of(0xff) }
+
+/** Evidence that the files have hidden no key from a read. Each method throws a StoreDamagedError otherwise. */
+export interface Verifier {
+  verifyKeys(keys: readonly Uint8Array[]): Promise<void>
+  verifySpan(span: KeySpan): Promise<void>
+  /** Reads all files, one with each step. */
+  verifyTables(): AsyncGenerator<void>
+}
+
 export interface StoreIterator {
   next(): Promise<[Uint8Array, Uint8Array] | undefined>
   nextv(size: number): Promise<[Uint8Array, Uint8Array][]>
@@ -42,6 +54,7 @@ export type MakeDurable = () => Promise<void>
 export interface Database {
   readonly store: SortedStore
   readonly makeDurable: MakeDurable
+  readonly verifier?: Verifier
   /** Frees the room of values that were replaced or deleted. */
   readonly compact?: (range: KeyRange) => Promise<void>
   /** Puts new, empty files in the place of damaged ones. `store` then uses the new files. */
@@ -130,4 +143,16 @@ export async function firstOf(
   const first: [Uint8Array, Uint8Array][] = []
   for await (const pairs of batchesOf(store, { ...range, limit })) first.push(...pairs)
   return first
+}
+
+/** For short keys, a loop is several times faster than Buffer.compare(). */
+export function compareKeys(
+  key: Uint8Array,
+  other: Uint8Array,
+  from = 0,
+  to = other.length,
+): number {
+  const common = Math.min(key.length, to - from)
+  for (let i = 0; i < common; i++) if (key[i] !== other[from + i]) return key[i]! - other[from + i]!
+  return key.length - (to - from)
 }

@@ -2,6 +2,7 @@
 // that the node can end with the right exit code (exit-codes.ts).
 
 import { StateDamagedError } from '../../raft/ports.ts'
+import type { KeySpan } from './sorted-store.ts'
 
 class StoreError extends Error {
   override name = this.constructor.name
@@ -16,13 +17,22 @@ export class StoreDamagedError extends StateDamagedError {
 
 export class DamagedValueError extends StoreDamagedError {
   readonly key: Uint8Array
-  /** As the database returned it, with its checksum. */
-  readonly stored: Uint8Array
 
-  constructor(key: Uint8Array, stored: Uint8Array, fault: string) {
+  constructor(key: Uint8Array, fault: string) {
     super(`the value of the key ${shown(key)} ${fault}`)
     this.key = key
-    this.stored = stored
+  }
+}
+
+export class DamagedTableError extends StoreDamagedError {
+  readonly file: string
+  /** Reads of these keys may be wrong. */
+  readonly keys: KeySpan
+
+  constructor(file: string, keys: KeySpan, options?: ErrorOptions) {
+    super(`${file} ${options === undefined ? 'is damaged' : 'cannot be read'}`, options)
+    this.file = file
+    this.keys = keys
   }
 }
 

@@ -20,9 +20,10 @@ export class Varints {
     }
   }
 
-  /** Skips a length-prefixed string. */
-  skipBytes(): void {
+  /** A length-prefixed string. */
+  nextBytes(): Buffer {
     const length = this.next()
     this.at += length
+    return this.#bytes.subarray(this.at - length, this.at)
   }
 }

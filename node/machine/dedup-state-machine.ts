@@ -67,6 +67,7 @@ export class DedupStateMachine extends ReplicatedState implements EventReader {
       ...{ ...options, store, journal, records: this.records },
       appliedIndex: () => this.appliedIndex,
       recordedIndex: () => this.recordedIndex,
+      generation: () => this.generation,
       hasForgotten: () => this.hasForgotten,
       read: (reading) => this.read(reading),
       change: (work) => this.change(work),

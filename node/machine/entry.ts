@@ -6,7 +6,8 @@
 //   3  the time: term u48 · ms since the leader last wrote the time u32 · ms since 1970 u48
 //   4  the new log format after an upgrade: term u48 · format u16
 //
-// An operation is for a lock, the queue or the cache, for example ["locks", {…}].
+// An operation is for a lock, the queue or the cache, for example ["locks", {…}]. One that names
+// positions has its basis as a third element (basis.ts).
 
 import {
   readUint16,

@@ -24,6 +24,8 @@ import { Cuts } from './records/cuts.ts'
 import { Summaries } from './search/summaries.ts'
 import type { StateOptions } from './state-options.ts'
 
+const ORIGINALS_REMEMBERED = 4_096
+
 export class EventJournal {
   readonly emptyState = encodeTotals(EMPTY_TOTALS)
   readonly #store: SortedStore
@@ -31,6 +33,8 @@ export class EventJournal {
   readonly #sweptKeys: number | undefined
   readonly #compact: StateOptions['compact']
   readonly #firstTopics = new FirstTopics()
+  readonly #originals = new Float64Array(ORIGINALS_REMEMBERED)
+  #originalsMet = 0
   #isClosed = false
   #filter = new KeyFilter()
   #writer: EventWriter
@@ -110,11 +114,20 @@ export class EventJournal {
   advance(decision: Decision, mark: Mark): void {
     this.#firstTopics.add(decision.newTopics)
     this.#writer.advance(decision, mark)
+    for (const position of decision.originals)
+      this.#originals[this.#originalsMet++ % ORIGINALS_REMEMBERED] = position
     this.erasures.append(this.cuts)
     if (this.#listeners.length > 0 && decision.topics.length > 0) {
       const topics = decision.topics.map(({ bytes }) => Buffer.from(bytes).toString())
       for (const listener of this.#listeners) listener(topics)
     }
+  }
+
+  /** The positions that the last duplicates have met, the newest first. */
+  recentDuplicates(): number[] {
+    const length = Math.min(this.#originalsMet, ORIGINALS_REMEMBERED)
+    const back = (steps: number) => (this.#originalsMet - 1 - steps) % ORIGINALS_REMEMBERED
+    return [...new Set(Array.from({ length }, (_, steps) => this.#originals[back(steps)]!))]
   }
 
   stored(): Promise<void> {

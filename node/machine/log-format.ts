@@ -3,6 +3,7 @@
 export const FIRST_LOG_FORMAT = 1
 export const MEMBERS_LOG_FORMAT = 4
 export const PACKS_LOG_FORMAT = 5
+export const BASIS_LOG_FORMAT = 6
 
 /**
  * Add 1 if your change writes something that older releases cannot read (see README.md).
@@ -14,5 +15,6 @@ export const PACKS_LOG_FORMAT = 5
  *   Groups of the queue count forgotten messages, and mark the suspects among their messages.
  * - 4: members can change. The names of the last config entry are the voters.
  * - 5: no new entries. It ends the time for a rollback, so nodes pack their stores and index texts.
+ * - 6: an op that names positions carries the digest of the events that it means (basis.ts).
  */
-export const NEWEST_LOG_FORMAT: number = 5
+export const NEWEST_LOG_FORMAT: number = 6

@@ -22,12 +22,13 @@ const HOT_BLOCKS = 1
 const COMPACT_AFTER_BYTES = 128 * 1024 * 1024
 
 /** What the state machine lends to its maintenance. The functions are those of ReplicatedState. */
-export interface Maintained extends Pick<StateOptions, 'compact' | 'purgeStepEvents'> {
+export interface Maintained extends Pick<StateOptions, 'compact' | 'verifier' | 'purgeStepEvents'> {
   readonly store: SortedStore
   readonly journal: EventJournal
   readonly records: ReplicatedRecords
   readonly appliedIndex: () => Index
   readonly recordedIndex: () => Index
+  readonly generation: () => number
   readonly hasForgotten: () => boolean
   readonly read: <T>(reading: (position: number) => Promise<T>) => Promise<T>
   readonly change: <T>(work: (position: number) => Promise<T>) => Promise<T>
@@ -46,7 +47,31 @@ export class Maintenance {
 
   constructor(state: Maintained) {
     this.#state = state
-    this.#scrubber = new Scrubber(state.store, state.records.cuts, state.journal.erasures.index)
+    this.#scrubber = this.#newScrubber()
+  }
+
+  #newScrubber(): Scrubber {
+    const { store, records, journal, verifier } = this.#state
+    return new Scrubber(store, records.cuts, journal.erasures.index, verifier)
+  }
+
+  /**
+   * Begins a round of its own, for a dispute (peers/dispute.ts). Each step first checks the given positions.
+   * The last one returns the number of ids that are stored twice, and all others null.
+   */
+  audit(): (positions: readonly number[]) => Promise<number | null> {
+    const { journal, change, generation } = this.#state
+    const [scrubber, audited, { totals }] = [this.#newScrubber(), generation(), journal]
+    return (positions) =>
+      change(async (last) => {
+        if (generation() !== audited) throw new Error('the audited store has been given up')
+        await scrubber.checkAt(positions.filter((position) => position <= last))
+        return (await scrubber.next(totals)) ? scrubber.doubled : null
+      })
+  }
+
+  recentDuplicates(): number[] {
+    return this.#state.journal.recentDuplicates()
   }
 
   /** Checks the next part of the store, and calls `onTurn` once it has the lock. Returns true at the end of each round. */

@@ -26,6 +26,7 @@ import {
 import type { Database, MakeDurable, SortedStore } from '../leveldb/sorted-store.ts'
 import { ForeignStoreError, StoreDamagedError } from '../leveldb/store-errors.ts'
 import { OneAtATime } from '../util/one-at-a-time.ts'
+import { BasisCheck, basesIn } from './basis.ts'
 import { DigestRing } from './digest-ring.ts'
 import { digestText } from './digest-sum.ts'
 import { type Content, commandsIn, openEntry, type Request } from './entry.ts'
@@ -76,6 +77,8 @@ export class ReplicatedState implements StateMachine<EntryResult> {
   #timesEmptied = 0
   #emptiedWhenVerified = 0
   #recorded: Index = 0
+  /** Of the present apply. */
+  #bases: BasisCheck | null = null
   readonly #changing = new OneAtATime()
   readonly #writing = new OneAtATime()
 
@@ -181,6 +184,9 @@ export class ReplicatedState implements StateMachine<EntryResult> {
 
     const contents = entries.map(({ type, data }) => (type === 'normal' ? openEntry(data) : null))
     if (overtakesSnapshot) await this.#journal.unpackFor(contents.flatMap(commandsIn))
+    const bases = contents.flatMap(basesIn)
+    const digestAt = (index: Index) => this.digestsAt(index)?.events
+    this.#bases = bases.length > 0 ? await BasisCheck.prepare(bases, this.#journal, digestAt) : null
     const step = await this.#emptyAtNextStartIfForeign(
       this.#journal.prepare(contents.flatMap(commandsIn), contents.some(hasOps)),
     )
@@ -312,6 +318,10 @@ export class ReplicatedState implements StateMachine<EntryResult> {
     return this.#index
   }
 
+  get generation(): number {
+    return this.#timesEmptied
+  }
+
   /** The last checkpoint that is in the log. */
   protected get recordedIndex(): Index {
     return this.#recorded
@@ -353,6 +363,7 @@ export class ReplicatedState implements StateMachine<EntryResult> {
     step: Decision,
   ): Promise<readonly (EntryResult | null)[]> {
     return entries.map((entry, place) => {
+      this.#bases?.note(step.totals)
       const applied = this.#decideOne(entry, contents[place]!, step)
       this.#ring.note(entry.index, { events: step.digest, records: this.records.store.digest })
       return applied
@@ -381,7 +392,9 @@ export class ReplicatedState implements StateMachine<EntryResult> {
   }
 
   #carryOut({ ops, command }: Request, step: Decision): Answered<EntryOutcome> {
-    const answers = this.records.carryOut(ops, command === null ? NO_EVENTS : step.look())
+    const answers =
+      this.#bases?.refusal(ops, step.totals) ??
+      this.records.carryOut(ops, command === null ? NO_EVENTS : step.look())
     if (answers instanceof Refusal) {
       if (command !== null) step.skip()
       return answers

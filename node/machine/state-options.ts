@@ -26,6 +26,7 @@ export interface StateOptions {
   readonly replaceFiles?: Database['replaceFiles'] | undefined
   readonly dropOlderCopies?: Database['dropOlderCopies'] | undefined
   readonly compact?: Database['compact'] | undefined
+  readonly verifier?: Database['verifier'] | undefined
   readonly pause?: () => Promise<unknown>
   readonly nextTurn?: () => Promise<void>
   /** Only paces background work. No result depends on it. */

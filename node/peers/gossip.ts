@@ -1,5 +1,5 @@
 // Each node regularly sends a report about itself to its peers. A report has the node's progress and
-// digests, and annexes: addresses, clocks, health and retention watermarks. Raft does not use reports.
+// digests, and annexes: addresses, clocks, health, disputes and retention watermarks. Raft does not use reports.
 
 import type { OverviewNode } from '../../client/contract/overview.ts'
 import { REPORT_BYTES_MAX } from '../../raft/transport/limits.ts'
@@ -12,23 +12,15 @@ export const REPORT_EVERY_MS = 500
 export const REPORT_GAP_MS_MIN = 100
 export const REPORT_FRESH_MS = 4 * REPORT_EVERY_MS
 
-/** If a new database differs again, something else is wrong, and building it again does not help. */
-const OUTVOTED_AGAIN_MS = 600_000
-/** A single voter that differs from its learner may be the one that is wrong. */
-const OUTVOTING_VOTERS_MIN = 2
-
 export interface GossipOptions {
   readonly ownReport: () => Omit<PeerReport, 'annexes'>
   readonly members: () => readonly string[]
-  readonly voters: () => readonly string[]
   readonly digestAt: (index: number) => string | null
   readonly monotonicMs: () => number
   /** The peer has an inbound link. */
   readonly linked: (peer: string) => boolean
   readonly tell: (report: Uint8Array) => void
   readonly log: Pick<Log, 'warn' | 'error'>
-  /** Most nodes store the same, and this one stores something else. */
-  readonly onOutvoted?: () => void
 }
 
 export type PeerFacts = Pick<
@@ -43,7 +35,6 @@ export class Gossip {
   #reportedMs = Number.NEGATIVE_INFINITY
   #askedMs = Number.NEGATIVE_INFINITY
   #hasNews = false
-  #outvotedMs = Number.NEGATIVE_INFINITY
 
   constructor(options: GossipOptions) {
     this.#options = options
@@ -74,7 +65,6 @@ export class Gossip {
     this.#options.tell(this.#report())
     this.#hasNews = false
     this.#reports.keep(this.#options.members())
-    this.#countVotes(nowMs)
   }
 
   hear(peer: string, report: Uint8Array): void {
@@ -129,19 +119,6 @@ export class Gossip {
       roomBytes -= bytesOf(annexes[name])
     }
     return encodeReport(report)
-  }
-
-  /**
-   * Damage can hide an id, so that a repeated event is stored twice. No checksum shows this, but the
-   * digests of the other nodes do. A learner copies from the leader, so its digest is no second opinion.
-   */
-  #countVotes(nowMs: number): void {
-    const voters = this.#options.voters()
-    const against = voters.filter((id) => this.#reports.of(id).check?.verdict === 'differs').length
-    const isOutvoted = against > voters.length / 2 && against >= OUTVOTING_VOTERS_MIN
-    if (!isOutvoted || nowMs - this.#outvotedMs < OUTVOTED_AGAIN_MS) return
-    this.#outvotedMs = nowMs
-    this.#options.onOutvoted?.()
   }
 }
 

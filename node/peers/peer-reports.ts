@@ -44,7 +44,9 @@ export class PeerReports {
       return undefined
     }
     const { lags, annexes, ...report } = decoded
-    this.#heard.set(peer, { ...before, report, lags, atMs: nowMs })
+    // The last comparison was about a store that the peer has given up.
+    const check = report.rebuilding && before.check?.verdict === 'differs' ? null : before.check
+    this.#heard.set(peer, { ...before, report, lags, check, atMs: nowMs })
     return annexes
   }
 

@@ -51,7 +51,7 @@ export class Backlog {
   /** These two are by the version of the cuts, because forgetting changes them. */
   readonly #windows = new Map<string, Promise<Window>>()
   readonly #arrivals = new Map<string, Promise<number | null>>()
-  #totals: { readonly at: number; readonly topics: Promise<readonly TopicTotal[]> } | null = null
+  #totals: { readonly at: string; readonly topics: Promise<readonly TopicTotal[]> } | null = null
 
   constructor(events: Backend['events']) {
     this.#events = events
@@ -145,13 +145,14 @@ export class Backlog {
   #countUpTo(topic: string, position: number): Promise<number> {
     if (position === 0) return Promise.resolve(0)
     const count = () => this.#events.countUpTo(topic, position)
-    return remembered(this.#counts, `${position} ${topic}`, count)
+    return remembered(this.#counts, `${this.#events.generation} ${position} ${topic}`, count)
   }
 
   #topicsAt(position: number): Promise<readonly TopicTotal[]> {
-    if (this.#totals?.at !== position) {
+    const at = `${this.#events.generation} ${position}`
+    if (this.#totals?.at !== at) {
       const topics = this.#readTopics()
-      this.#totals = { at: position, topics }
+      this.#totals = { at, topics }
       topics.catch(() => {
         this.#totals = null
       })

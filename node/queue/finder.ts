@@ -69,6 +69,13 @@ export class Finder {
     return { type: 'stock', group, after, to, matches }
   }
 
+  /** Call this when the store is given up: what was found there may have had wrong positions. */
+  startOver(): void {
+    this.#found = []
+    this.#proposedCount = this.#searchedTo = 0
+    this.#mayHaveMore = true
+  }
+
   proposeAgain(): void {
     this.#proposedCount = 0
   }

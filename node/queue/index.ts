@@ -13,7 +13,7 @@ import { figuresOf } from './figures.ts'
 import { groupRoutes } from './group-routes.ts'
 import { QUEUE_BYTES_MAX } from './limits.ts'
 import { Messages } from './messages.ts'
-import { formatOf } from './ops.ts'
+import { formatOf, namesPositions } from './ops.ts'
 import { QueueMachine } from './queue-machine.ts'
 import { QueueService } from './queue-service.ts'
 import { workerRoutes } from './routes.ts'
@@ -26,6 +26,7 @@ export const queue: Capability & Replicated = {
     create: (records) => new QueueMachine(records),
     bytesMax: QUEUE_BYTES_MAX,
     formatOf,
+    namesPositions,
   },
   tags: { queue: 'Groups of workers share events: each event is worked on once.' },
   open(node) {

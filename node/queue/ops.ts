@@ -26,6 +26,11 @@ export function formatOf({ type }: QueueOp): number {
   return type === 'drop' || type === 'setBase' ? FORMAT_OF_LOSSES : FIRST_LOG_FORMAT
 }
 
+/** A `take` names none, but its node gives the worker its own events for the positions in the result. */
+export function namesPositions({ type }: QueueOp): boolean {
+  return ['setUp', 'stock', 'take', 'drop', 'setBase'].includes(type)
+}
+
 export type Start = 'first' | 'now' | number | `since ${string}`
 
 export interface Settings {

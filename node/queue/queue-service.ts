@@ -61,6 +61,7 @@ export interface AckExtras {
 
 interface ActiveGroup {
   readonly workers: WaitingWorkers
+  readonly finder: Finder
   readonly pattern: TopicPattern
 }
 
@@ -74,7 +75,12 @@ export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNod
     super(QUEUE, QueueMachine, node)
     node.backend.events.onTopics((topics) => this.#noteNewEvents(topics))
     node.backend.countAsWaiting(() => this.waitingWorkers)
+    let { generation } = node.backend.events
     node.backend.onMoved(() => {
+      if (generation !== node.backend.events.generation) {
+        generation = node.backend.events.generation
+        for (const { finder } of this.#activeGroups.values()) finder.startOver()
+      }
       for (const { workers } of this.#activeGroups.values()) if (workers.count > 0) workers.moved()
     })
   }
@@ -201,9 +207,10 @@ export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNod
     const { number, record } = group
     const { machine } = this
     const { backend, onFound, monotonicMs, onFault } = this.node
+    const finder = new Finder(record, (query) => backend.events.page(query), onFound)
     const workers = new WaitingWorkers({
       number,
-      finder: new Finder(record, (query) => backend.events.page(query), onFound),
+      finder,
       group: () => machine.groupAt(number),
       isFull: (group) => machine.isFull(group),
       request: (ops) => backend.request(ops, this.deadline()),
@@ -212,7 +219,7 @@ export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNod
       onFault,
     })
     this.#forgetRemoved()
-    this.#activeGroups.set(number, { workers, pattern: parseTopicPattern(record.topic) })
+    this.#activeGroups.set(number, { workers, finder, pattern: parseTopicPattern(record.topic) })
     this.#workersByTopic.clear()
     return workers
   }

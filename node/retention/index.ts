@@ -40,6 +40,7 @@ export const retention: Capability & Replicated = {
     create: (records) => new RetentionMachine(records),
     bytesMax: RETENTION_BYTES_MAX,
     formatOf,
+    namesPositions: ({ type }: RetentionOp) => type !== 'set' && type !== 'change',
   },
   tags: { retention: 'How long events are kept, and how to forget them.' },
   open(node) {

@@ -206,7 +206,6 @@ async function startNodeIn(
       warn: (cause) => void warnings.push(cause),
       error: (cause) => void warnings.push(cause),
     },
-    onOutvoted: () => void warnings.push('outvoted'),
   })
   view.gossip.attach('health', backend.health)
   clock.onAdvance(() => view.tick())

@@ -54,6 +54,8 @@ export class Decision {
   readonly keys: Uint8Array[] = []
   readonly values: Uint8Array[] = []
   readonly newIds: { readonly id: HashedKey; readonly value: Uint8Array }[] = []
+  /** The positions of the stored events that duplicates have met. */
+  readonly originals: number[] = []
   readonly topics: readonly TouchedTopic[]
   readonly topicCounts: { events: number; bytes: number }[]
   readonly newTopics: TouchedTopic[] = []
@@ -133,6 +135,7 @@ export class Decision {
           positions[place] = position
           flags[place] = differs ? CONFLICT : DUPLICATE
           if (differs) conflicts += 1
+          this.originals.push(position)
           continue
         }
       }

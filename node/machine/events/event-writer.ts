@@ -12,7 +12,7 @@ import { Decision } from './decide.ts'
 import { EventGroups } from './event-groups.ts'
 import type { HashedKey } from './hashed-key.ts'
 import type { KeyFilter } from './key-filter.ts'
-import { entryPosition, keySpaceOf, nameKey, positionsIn } from './keys.ts'
+import { entryPosition, keySpaceOf, nameKey, positionIn, positionsIn } from './keys.ts'
 import { LARGE_GROUP_BYTES, noteGroup } from './large-groups.ts'
 import { readSetOf, type TouchedTopic } from './read-set.ts'
 import { RecentIds } from './recent-ids.ts'
@@ -42,6 +42,7 @@ export class EventWriter {
   readonly #groups: EventGroups
   readonly #recent: RecentIds
   readonly #nextTurn: StateOptions['nextTurn']
+  readonly #verifier: StateOptions['verifier']
   #unwritten: Unwritten | null = null
   #written: Promise<void> = Promise.resolve()
   #totals: Totals
@@ -50,8 +51,9 @@ export class EventWriter {
     store: SortedStore,
     filter: KeyFilter,
     totals: Totals,
-    { recentIdsBytes, nextTurn }: Pick<StateOptions, 'recentIdsBytes' | 'nextTurn'>,
+    { recentIdsBytes, nextTurn, verifier }: StateOptions,
   ) {
+    this.#verifier = verifier
     this.#nextTurn = nextTurn
     this.#recent = new RecentIds(recentIdsBytes)
     this.#store = store
@@ -83,6 +85,12 @@ export class EventWriter {
     if (asked.length > 0) {
       const found = await this.#store.getMany(asked.map((place) => reads.ids[place]!.key))
       for (const [i, place] of asked.entries()) dedup[place] = found[i]
+      // An expired id counts as absent, and damage may hide a newer version of its key.
+      const expired = asked.filter(
+        (_, i) => found[i] && positionIn(found[i]) <= forgottenIds.highest,
+      )
+      if (expired.length > 0 && this.#verifier)
+        await this.#verifier.verifyKeys(expired.map((place) => reads.ids[place]!.key))
       const someAreNew = found.includes(undefined)
       if (someAreNew) void this.#filter.fill(this.#store)
     }

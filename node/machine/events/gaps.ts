@@ -16,7 +16,7 @@ import {
   openCommand,
   SALT_AT,
 } from './command.ts'
-import type { EventGroup } from './event-groups.ts'
+import { type EventGroup, missing } from './event-groups.ts'
 import { entryKey, entryPosition } from './keys.ts'
 import { deletedEvents } from './stripped.ts'
 import { addToDigest, writeDigest } from './totals.ts'
@@ -106,6 +106,10 @@ async function neighboursOf(
     const gap = gapIn(pair)
     if (gap === null || blockOf(gap.firstPosition) !== block) break
     gaps.push(gap)
+  }
+  for (const [place, { firstPosition, cursor }] of gaps.slice(0, -1).entries()) {
+    const next = firstPosition + cursor.count
+    if (gaps[place + 1]!.firstPosition > next) throw missing(next)
   }
   return gaps
 }

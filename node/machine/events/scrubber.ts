@@ -1,9 +1,15 @@
 // Reads the whole database again and again, part by part, to find damage in events that nobody reads.
 //
-// A checksum shows a changed value, but not a missing one. So each event must also be named by its id
+// A checksum shows a changed value, but not a missing one. So a round first verifies the blocks of all
+// tables. Each event must also be named by its id
 // and by its topic, and in the end the digest of all events must be the one that the node shows.
 
-import { batchesOf, type KeyRange, type SortedStore } from '../../leveldb/sorted-store.ts'
+import {
+  batchesOf,
+  type KeyRange,
+  type SortedStore,
+  type Verifier,
+} from '../../leveldb/sorted-store.ts'
 import { StoreDamagedError } from '../../leveldb/store-errors.ts'
 import { type DigestSum, digestText, EMPTY_SUM, sameDigest } from '../digest-sum.ts'
 import type { ErasureIndex } from '../erasures/erasure-index.ts'
@@ -11,13 +17,22 @@ import { IMAGE_KEYS } from '../images.ts'
 import type { Cuts } from '../records/cuts.ts'
 import { Scope } from '../records/scope.ts'
 import { openCommand } from './command.ts'
-import { lacksContent } from './event-groups.ts'
+import { EventGroups, lacksContent } from './event-groups.ts'
 import { gapOver, mayBeginGap } from './gaps.ts'
-import { CONTENT_RANGES, entryKey, entryPosition, nameKey, positionsIn, topicKey } from './keys.ts'
+import {
+  CONTENT_RANGES,
+  entryKey,
+  entryPosition,
+  nameKey,
+  positionIn,
+  positionsIn,
+  topicKey,
+} from './keys.ts'
 import { readSetOf } from './read-set.ts'
 import { addToDigest, type Totals } from './totals.ts'
 
 const PART_BYTES = 256 * 1024
+const PART_TABLES = 8
 /** On a busy node, each read waits for a turn of the event loop. These share one. */
 const CHECKS_AT_ONCE = 64
 const RECORDS: KeyRange = IMAGE_KEYS
@@ -33,6 +48,13 @@ export class Scrubber {
   readonly #store: SortedStore
   readonly #cuts: Cuts
   readonly #erasures: ErasureIndex
+  readonly #verifier: Verifier | undefined
+  /** What is left to verify before the events. Undefined until the round begins. */
+  #tables: AsyncGenerator<void> | null | undefined
+  /** The events of this round whose id has not expired, and yet belongs to a later event, too. */
+  #doubled = new Set<number>()
+  /** Their number in the last round. */
+  doubled = 0
   /** What is left to read after the events. */
   #others = [...OTHERS]
   /** The store when the round began. A round that followed new events might never end. */
@@ -42,7 +64,8 @@ export class Scrubber {
   /** No gap begins before this place and goes on after it. */
   #safePlace = { position: 0, digest: EMPTY_SUM }
 
-  constructor(store: SortedStore, cuts: Cuts, erasures: ErasureIndex) {
+  constructor(store: SortedStore, cuts: Cuts, erasures: ErasureIndex, verifier?: Verifier) {
+    this.#verifier = verifier
     this.#erasures = erasures
     this.#store = store
     this.#cuts = cuts
@@ -56,6 +79,8 @@ export class Scrubber {
   /** Call this when the store has lost its content. */
   restart(): void {
     this.#target = null
+    this.#tables = undefined
+    this.#doubled = new Set()
     this.#others = [...OTHERS]
     this.#position = 0
     this.#digest = EMPTY_SUM
@@ -64,6 +89,7 @@ export class Scrubber {
 
   /** Reads the next part. Returns true if this was the last part of a round. */
   async next(totals: Totals): Promise<boolean> {
+    if (this.#verifier && !(await this.#verifyTables(this.#verifier))) return false
     this.#target ??= totals
     const { position: last, digest } = this.#target
     const range = { gte: entryKey(this.#position + 1), lte: entryKey(last) }
@@ -101,8 +127,25 @@ export class Scrubber {
       throw new StoreDamagedError(`the events have the digest ${found}, not ${digestText(digest)}`)
     }
     if (!(await this.#readOthers())) return false
+    this.doubled = this.#doubled.size
     this.restart()
     return true
+  }
+
+  /** Checks the events at these positions out of turn. */
+  async checkAt(positions: readonly number[]): Promise<void> {
+    const ascending = positions.toSorted((one, other) => one - other)
+    for await (const { firstPosition, cursor } of new EventGroups(this.#store).at(ascending))
+      await this.#check(firstPosition, cursor.bytes)
+  }
+
+  /** Returns true when none is left. */
+  async #verifyTables(verifier: Verifier): Promise<boolean> {
+    if (this.#tables === undefined) this.#tables = verifier.verifyTables()
+    for (let count = 0; this.#tables !== null && count < PART_TABLES; count++) {
+      if ((await this.#tables.next()).done) this.#tables = null
+    }
+    return this.#tables === null
   }
 
   /** Each read compares the checksum. Returns true at the end. */
@@ -133,6 +176,10 @@ export class Scrubber {
       const id = found[idIndexOfEvent[event]!]
       if (id === undefined || ![...positionsIn(id)].includes(position))
         throw new StoreDamagedError(`no id leads to the event at position ${position}`)
+      if (positionIn(id) !== position) {
+        const expiredTo = this.#cuts.ids.upTo(cursor.text(cursor.topicAt, cursor.eventIdAt))
+        if (position > expiredTo) this.#doubled.add(position)
+      }
       if (cursor.isStripped && !cursor.isBorrowed)
         tombstones.push([position, cursor.text(cursor.topicAt, cursor.eventIdAt)])
     }

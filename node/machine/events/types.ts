@@ -104,6 +104,8 @@ export interface Packing {
 }
 
 export interface EventReader {
+  /** Changes when the store is given up. What was read before may have had wrong positions. */
+  readonly generation: number
   stats(): StoreStats
   /**
    * The checksums of all data, right after the log entry `index` was applied. Null if the entry is

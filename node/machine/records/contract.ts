@@ -6,7 +6,10 @@ import type { ErrorCode } from '../../../client/contract/error-codes.ts'
 import type { ErrorFacts } from '../../../client/errors.ts'
 import type { Cuts } from './cuts.ts'
 
-export type AddressedOp = readonly [capability: string, op: unknown]
+export type AddressedOp = readonly [capability: string, op: unknown, basis?: Basis]
+
+/** What the proposer had applied (basis.ts). */
+export type Basis = readonly [index: number, lastPosition: number, digest: string]
 
 /** Two clocks, in ms. Only log entries change them, so they are the same on all nodes. */
 export interface LogTime {

@@ -35,7 +35,7 @@ export class Cuts {
   }
 
   /** Up to there, everything about these events is forgotten, also their ids. */
-  get ids(): Pick<TopicCuts, 'isEmpty' | 'all' | 'upTo' | 'upToFor'> {
+  get ids(): Pick<TopicCuts, 'isEmpty' | 'highest' | 'all' | 'upTo' | 'upToFor'> {
     return this.#ids
   }
 

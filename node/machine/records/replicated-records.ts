@@ -20,6 +20,8 @@ export interface Tenant {
   readonly create: (records: Records<never>) => Machine<never, unknown>
   readonly bytesMax: number
   readonly formatOf?: (op: never) => number
+  /** True if the proposer has derived the op from the positions in its own store (basis.ts). */
+  readonly namesPositions?: (op: never) => boolean
 }
 
 /** The keys are names such as `locks`. The log contains these names, so they must never change. */
@@ -97,6 +99,10 @@ export class ReplicatedRecords {
     return ops.reduce((format, [name, op]) => {
       return Math.max(format, this.#tenants[name]?.formatOf?.(op as never) ?? FIRST_LOG_FORMAT)
     }, FIRST_LOG_FORMAT)
+  }
+
+  namesPositions([name, op]: AddressedOp): boolean {
+    return this.#tenants[name]?.namesPositions?.(op as never) ?? false
   }
 
   machine<Kind extends object>(kind: new (records: never) => Kind): Kind {

@@ -17,7 +17,7 @@ import { RATE_INTERVAL_MS, RateHistory } from './rate-history.ts'
 export const PERIODS_MAX = 64
 
 export interface ClusterViewOptions
-  extends Omit<GossipOptions, 'ownReport' | 'members' | 'voters' | 'digestAt'> {
+  extends Omit<GossipOptions, 'ownReport' | 'members' | 'digestAt'> {
   readonly backend: Pick<
     Backend,
     'standing' | 'events' | 'process' | 'members' | 'voters' | 'quorum' | 'unready'
@@ -44,7 +44,6 @@ export class ClusterView {
       ...options,
       ownReport: () => ({ ...this.#ownReport(), lags: this.#ownLags() }),
       members: () => backend.roll.members,
-      voters: () => backend.voters(),
       digestAt: (index) => backend.events.digestsAt(index)?.events ?? null,
     })
   }

@@ -1,7 +1,6 @@
 // A database that ends the process at each start: its live tables are checked then. What is given up
 // stays on the disk until a replacement is durable.
 
-import { spawnSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -9,11 +8,9 @@ import { beforeEach, expect, onTestFinished, test } from 'vitest'
 import { liveTablesIn } from '../../../node/leveldb/manifest.ts'
 import { openStore } from '../../../node/leveldb/open-store.ts'
 import { forgetStarts } from '../../../node/leveldb/starts.ts'
-import { checkTables, isWhole } from '../../../node/leveldb/table-check.ts'
 import { DedupStateMachine } from '../../../node/machine/dedup-state-machine.ts'
 import { logOf } from '../machine/events/logs.ts'
 
-const ROOT = path.join(import.meta.dirname, '..', '..', '..')
 const HOUR_MS = 3_600_000
 const KEY = 'a-key-of-the-store'
 
@@ -39,24 +36,6 @@ beforeEach(async () => {
   await store.close()
   writeFileSync(path.join(logDirectory, 'segment'), '')
 })
-
-const COMPACTING = `
-  import { openStore } from './node/leveldb/open-store.ts'
-  const [directory, logDirectory, nowMs] = process.argv.slice(1)
-  const { store, compact } = await openStore(directory, logDirectory, Number(nowMs))
-  // Among the other keys, so that their table is written anew
-  const batch = store.batch()
-  batch.put(Buffer.from('${KEY}-5-new'), Buffer.from([1]))
-  await batch.write({ sync: true })
-  await compact({})
-  await store.close()`
-
-/** Opens the database in a process of its own, which LevelDB may end. */
-function compactInProcess() {
-  const parameters = [directory, logDirectory, String(nowMs)]
-  const command = ['--input-type=module', '--eval', COMPACTING, ...parameters]
-  return spawnSync(process.execPath, command, { cwd: ROOT, encoding: 'utf8' })
-}
 
 /** What a start says about the database. Then the process ends at once. */
 async function start(): Promise<string | null> {
@@ -96,14 +75,12 @@ test('after three starts without a clean stop, a damaged table is found and name
   expect(folders()).toEqual(['state'])
 })
 
-test('a key out of order ends the process when LevelDB compacts, but not for ever', () => {
+test('a key out of order fails a compaction before LevelDB can end the process for it', async () => {
   changeKey()
+  const { store, compact } = await openStore(directory, logDirectory, nowMs)
+  onTestFinished(() => store.close())
 
-  const [first, second, third, fourth] = Array.from({ length: 4 }, compactInProcess)
-
-  const signals = [first, second, third].map((ended) => ended!.signal)
-  expect(signals).toEqual(['SIGABRT', 'SIGABRT', 'SIGABRT'])
-  expect(fourth!.stderr).toContain('is damaged')
+  await expect(compact({})).rejects.toThrow(`${tableWithKeys()} is damaged`)
 })
 
 test('a healthy database stays, however often the node was killed while it wrote a table', async () => {
@@ -138,15 +115,6 @@ test('the live tables are those that LevelDB keeps, also if edits span blocks or
   const tables = names.filter((name) => name.endsWith('.ldb'))
   expect(tables.length).toBeGreaterThan(2)
   expect((await liveTablesIn(directory)).sort()).toEqual(tables)
-})
-
-test.each([
-  ['EIO', 'StoreDamagedError'],
-  ['EMFILE', 'Error'],
-])('%s in a live table is a %s', async (code, name) => {
-  const failing = () => Promise.reject(Object.assign(new Error(code), { code }))
-
-  await expect(checkTables(directory, failing)).rejects.toMatchObject({ name })
 })
 
 async function machine() {
@@ -218,27 +186,6 @@ test.each([
     expect(await start()).toBeNull()
     await between()
   }
-})
-
-test('a changed bit is found wherever it is in a table', () => {
-  const table = readFileSync(tableWithKeys())
-  expect(isWhole(table)).toBe(true)
-  // LevelDB itself checks the rest: padding and a magic number.
-  const checkedBytes = table.length - 48
-  const missed: number[] = []
-  for (let at = 0; at < checkedBytes; at += 7) {
-    table[at]! ^= 0x10
-    if (isWhole(table)) missed.push(at)
-    table[at]! ^= 0x10
-  }
-  expect(missed).toEqual([])
-})
-
-test('a truncated table is damaged', () => {
-  const table = readFileSync(tableWithKeys())
-
-  expect(isWhole(table.subarray(0, table.length / 2))).toBe(false)
-  expect(isWhole(table.subarray(0, 10))).toBe(false)
 })
 
 test('a MANIFEST that has lost its end is damage, and the tables that it no longer names stay', async () => {

@@ -203,24 +203,6 @@ describe('digests', () => {
     expect(n2.warnings).toEqual(['a peer stores other events than this node: their digests differ'])
   })
 
-  test('of most nodes count against this one, and one peer alone does not', async () => {
-    const [n1, n2, n3] = await startNodes(3)
-    await n1!.publish(event('1'))
-    await n1!.replica.settle()
-    n1!.clock.advance(REPORT_EVERY_MS)
-    const said = JSON.parse(Buffer.from(n1!.told.at(-1)!).toString())
-    const otherwise = Buffer.from(JSON.stringify({ ...said, digest: 'f'.repeat(32) }))
-
-    n2!.view.gossip.hear('n1', otherwise)
-    n2!.clock.advance(REPORT_EVERY_MS)
-    expect(n2!.warnings).not.toContain('outvoted')
-    n2!.view.gossip.hear('n3', otherwise)
-    n2!.clock.advance(REPORT_EVERY_MS)
-    n2!.clock.advance(REPORT_EVERY_MS)
-    expect(n2!.warnings.filter((cause) => cause === 'outvoted')).toHaveLength(1)
-    expect(n3!.warnings).not.toContain('outvoted')
-  })
-
   test('of an index that is no longer kept are not judged', async () => {
     const [n1, n2] = await pair()
     n2.backend.events.digestsAt = () => null

@@ -19,6 +19,8 @@ import type { Mark } from './marks.ts'
 export interface Observed {
   readonly id: NodeId
   readonly life: number
+  /** Its store has lost keys without a trace, so nothing that it decides is judged. */
+  readonly isUnreliable?: boolean
   /** Null while it is starting or down. */
   status(): Status | null
   stats(): StoreStats | null

@@ -31,11 +31,13 @@ export class EqualStates implements Observer {
   readonly #counters = new Map<Index, string>()
 
   applied(node: Observed, entries: readonly Entry[]): void {
+    if (node.isUnreliable) return
     for (const { index } of entries) this.#compareDigest(node, index)
     this.#compareCounters(node)
   }
 
   restored(node: Observed, index: Index): void {
+    if (node.isUnreliable) return
     this.#compareDigest(node, index)
     this.#compareCounters(node)
   }
@@ -89,10 +91,11 @@ export class DecidesAsTheModel implements Observer {
   }
 
   applied(
-    { id }: Observed,
+    { id, isUnreliable }: Observed,
     entries: readonly Entry[],
     outcomes: readonly (EntryResult | null)[],
   ): void {
+    if (isUnreliable) return
     for (const [i, entry] of entries.entries()) {
       const result = outcomes[i] ?? null
       const outcome = textOf(result)

@@ -12,6 +12,7 @@ import type { Stream } from '../world/stream.ts'
 import { MS, SECOND } from '../world/world.ts'
 import { COPY_FAULTS, TIMED_FAULTS } from './copy-faults.ts'
 import { DIRECTED_FAULTS } from './directed-faults.ts'
+import { KEY_FAULTS } from './key-faults.ts'
 import { MEMBER_FAULTS } from './member-faults.ts'
 
 /** Strikes once; what it breaks it mends by itself, later. */
@@ -75,6 +76,8 @@ export const SCENARIOS = {
   ],
   'bit-flip': ['flip a bit in the log'],
   'bad-disk': ['change values in the store', 'kill the leader'],
+  'damaged-keys': ['damage keys', 'damage keys while another node is away', 'kill the leader'],
+  'lost-keys': ['lose keys without a trace', 'hand over'],
   'old-store': ['have an old store', 'power-cut a node', 'kill the leader'],
   overwrite: ['a tail that nobody else has', 'lie about an overwrite'],
   refill: ['lose the store, then the power'],
@@ -435,8 +438,14 @@ const FAULTS = {
 type DrawnFaultKind = keyof typeof FAULTS
 type DirectedFaultKind = keyof typeof DIRECTED_FAULTS | keyof typeof TIMED_FAULTS
 type MemberFaultKind = keyof typeof MEMBER_FAULTS
+type KeyFaultKind = keyof typeof KEY_FAULTS
 type CopyFaultKind = keyof typeof COPY_FAULTS
-export type FaultKind = DrawnFaultKind | DirectedFaultKind | MemberFaultKind | CopyFaultKind
+export type FaultKind =
+  | DrawnFaultKind
+  | DirectedFaultKind
+  | MemberFaultKind
+  | CopyFaultKind
+  | KeyFaultKind
 
 /** What a seed draws from. Directed faults are left out: they strike where a scenario names them, and change no seed. */
 export const DRAWN_FAULT_KINDS = Object.keys(FAULTS) as readonly DrawnFaultKind[]
@@ -449,12 +458,14 @@ export const FAULT_KINDS: readonly FaultKind[] = [
   ...DRAWN_FAULT_KINDS,
   ...MEMBER_FAULT_KINDS,
   ...COPY_FAULT_KINDS,
+  ...(Object.keys(KEY_FAULTS) as KeyFaultKind[]),
   ...(Object.keys({ ...DIRECTED_FAULTS, ...TIMED_FAULTS }) as DirectedFaultKind[]),
 ]
 
 const ALL_FAULTS: Record<FaultKind, Fault> = {
   ...FAULTS,
   ...DIRECTED_FAULTS,
+  ...KEY_FAULTS,
   ...MEMBER_FAULTS,
   ...COPY_FAULTS,
   ...TIMED_FAULTS,

@@ -57,6 +57,8 @@ export interface Plan {
   readonly sleeps: boolean
   /** Nodes know the log format with which they pack their stores. */
   readonly packs: boolean
+  /** Keys may be damaged. Nodes verify their reads, and compare their digests by gossip. */
+  readonly damagesKeys: boolean
   readonly faults: readonly FaultKind[]
   /** Mean time between two faults. */
   readonly faultEveryUs: number
@@ -118,6 +120,7 @@ export const CALM_PLAN: Omit<Plan, 'seed' | 'members' | 'tickRates'> = {
   shard: null,
   sleeps: false,
   packs: false,
+  damagesKeys: false,
   faults: [],
   faultEveryUs: 1 * SECOND,
   safetyUs: 10 * SECOND,
@@ -141,6 +144,7 @@ export interface Overrides {
   readonly shard?: number
   readonly sleeps?: boolean
   readonly packs?: boolean
+  readonly damagesKeys?: boolean
   /** The mean pause of a client between two requests. */
   readonly thinkUs?: number
 }
@@ -180,6 +184,8 @@ const SCENARIO_LIMITS: Partial<Record<Scenario, Overrides>> = {
   packing: { forgets: true, packs: true },
   'packing-on-full-disks': { forgets: true, packs: true },
   'forgetting-on-full-disks': { forgets: true },
+  'damaged-keys': { damagesKeys: true, forgets: true, packs: true },
+  'lost-keys': { damagesKeys: true, forgets: true, damagedChunks: 0, keepEntries: 0 },
   images: { lockClients: 4 },
   // A write that takes long would make it hard to say what a leader could know when it began.
   upgrade: { isUpgraded: true, calm: ['disk'] },
@@ -196,8 +202,13 @@ const SCENARIO_LIMITS: Partial<Record<Scenario, Overrides>> = {
   'lagging-heir': { shard: 1, calm: ['loss', 'disk', 'skew'] },
 }
 
-/** Planted bugs that name no scenario need no change of members, which costs time, no sleeps and no packs. */
-export const FIXED_MEMBERS: Overrides = { changesMembers: false, sleeps: false, packs: false }
+/** Planted bugs that name no scenario need no change of members, which costs time, no sleeps, packs or damaged keys. */
+export const FIXED_MEMBERS: Overrides = {
+  changesMembers: false,
+  sleeps: false,
+  packs: false,
+  damagesKeys: false,
+}
 
 /** Nothing strikes but what the scenario names, and that often. */
 export const overridesOf = (scenario: Scenario): Overrides => ({
@@ -219,6 +230,7 @@ export function planOf(seed: number, safetySeconds = 60, overrides: Overrides = 
     calm = [],
   } = overrides
   let plan = withChanges(drawPlan(seed, safetySeconds), overrides.changesMembers)
+  plan = withKeyDamage(plan, overrides.damagesKeys)
   if (faults !== undefined) plan = { ...plan, faults }
   if (faultEveryUs !== undefined) plan = { ...plan, faultEveryUs }
   if (messageBytesMax !== undefined) {
@@ -305,6 +317,7 @@ function drawPlan(seed: number, safetySeconds: number): Plan {
     shard: null,
     sleeps: streamsOf(seed).sleeps.chance(0.5),
     packs: seed % 3 !== 0,
+    damagesKeys: false,
     faults,
     faultEveryUs: Math.round(random.logarithmic(0.4 * SECOND, 10 * SECOND)),
     safetyUs: safetySeconds * SECOND,
@@ -319,6 +332,15 @@ function drawPlan(seed: number, safetySeconds: number): Plan {
     recentIdsBytes: random.pick([0, 0, 1_000, 1024 * 1024]),
   }
   return { ...plan, settings, faults: [...faults, ...later, ...drawn(COPY_FAULT_KINDS)], workload }
+}
+
+/** The share of seeds in which keys are damaged. */
+const KEY_DAMAGE_DRAWN = 0.4
+
+function withKeyDamage(plan: Plan, damagesKeys?: boolean): Plan {
+  if (!(damagesKeys ?? streamsOf(plan.seed).keys.chance(KEY_DAMAGE_DRAWN))) return plan
+  const aimed = ['damage keys', 'damage keys while another node is away'] as const
+  return { ...plan, damagesKeys: true, faults: [...plan.faults, ...aimed, ...aimed] }
 }
 
 /** The share of seeds in which members change. */

@@ -67,7 +67,14 @@ export const PUBLISH_LIMITS = {
 }
 const LATENCY_US = 1 * MS
 /** Codes that promise that nothing of the publish is stored. */
-const NOT_STORED = new Set(['no_leader', 'stopping', 'rebuilding', 'disk_full', 'not_held'])
+const NOT_STORED = new Set([
+  'no_leader',
+  'stopping',
+  'rebuilding',
+  'disk_full',
+  'not_held',
+  'behind',
+])
 
 export interface Event extends SentEvent {
   readonly json: string
@@ -333,7 +340,10 @@ export class SimClients implements Observer {
   ): Promise<{ answer: Answer; lastPosition: number }> {
     const { backend, machine, replica } = running
     const deadlineMs = this.#world.nowMs + this.#workload.deadlineMs
-    const told = (answer: Answer) => ({ answer, lastPosition: machine.stats().lastPosition })
+    const told = (answer: Answer) =>
+      node.isUnreliable
+        ? { answer: { type: 'unknown' } as const, lastPosition: 0 }
+        : { answer, lastPosition: machine.stats().lastPosition }
     const refused = { answer: { type: 'refused' } as const, lastPosition: 0 }
     if (request.type === 'publish') {
       const batch = readBody(body!, PUBLISH_LIMITS, this.#world.nowMs)
@@ -347,10 +357,10 @@ export class SimClients implements Observer {
         throw error
       }
     }
-    if (replica.rebuilding) return refused
+    if (replica.rebuilding || node.isUnreliable) return refused
     if (request.consistency === 'linearizable' && !(await backend.linearize(deadlineMs)))
       return refused
-    if (replica.rebuilding || node.running !== running) return refused
+    if (replica.rebuilding || node.isUnreliable || node.running !== running) return refused
     try {
       return told(await readFrom(machine, request, this.forgetting))
     } catch (error) {

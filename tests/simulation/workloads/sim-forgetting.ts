@@ -99,8 +99,12 @@ export class Forgetting implements Observer {
     this.#publishAgainSoon()
     for (const node of this.#nodes) this.#purgeSoon(node)
     const topicAt = (position: number) => this.#events.get(position)!.shown.topic
-    const worker = new SlowWorker(this.#world, this.#nodes, (machine, position) =>
-      this.knownTo(machine)(topicAt(position), position),
+    const worker = new SlowWorker(
+      this.#world,
+      this.#nodes,
+      (machine, position) =>
+        !this.#nodes.some((node) => node.isUnreliable && node.running?.machine === machine) &&
+        this.knownTo(machine)(topicAt(position), position),
     )
     worker.work(() => this.#running).catch((error) => this.#world.fail(error))
   }
@@ -125,6 +129,7 @@ export class Forgetting implements Observer {
     entries: readonly Entry[],
     outcomes: readonly (EntryResult | null)[],
   ): void {
+    if (node.isUnreliable) return
     for (const [place, { type, data }] of entries.entries()) {
       if (type !== 'normal') continue
       const content = openEntry(data)
@@ -134,7 +139,7 @@ export class Forgetting implements Observer {
       for (const [number, { command, ops }] of content.requests.entries()) {
         const answered = (result as Exclude<EntryResult, EntryOutcome>)[number]!
         for (const [name, op] of ops as [string, RetentionOp][]) {
-          if (name === 'retention' && op.type === 'erase')
+          if (name === 'retention' && op.type === 'erase' && !(answered instanceof Refusal))
             this.#noteErasure(op.erasure, entries[place]!.index)
         }
         if (command !== null && !(answered instanceof Refusal))
@@ -212,10 +217,14 @@ export class Forgetting implements Observer {
         to,
       })
     } else {
-      for (const [at] of erasure.events)
+      for (const [at] of erasure.events) {
+        if (!this.#doomed.has(at)) broken('I31', `nobody has asked to erase the event at ${at}`)
         this.#erasedEvents.set(at, Math.min(index, this.#erasedEvents.get(at) ?? index))
+      }
     }
   }
+  /** The positions of the events whose erasure somebody has asked for. */
+  readonly #doomed = new Set<number>()
   readonly #erasedEvents = new Map<number, number>()
   readonly #erasedTopics = new Map<string, { index: number; pattern: TopicPattern; to: number }>()
   /** The highest that any node has had. */
@@ -318,12 +327,16 @@ export class Forgetting implements Observer {
       return service.change({ type: 'change', ...(random.chance(0.5) ? wide : other) })
     }
     if (act < 0.5) return service.forgetTopic(random.pick(['t.1', 't.3', 't.*.x']))
-    const positions = [...this.#events.keys()].filter(() => random.chance(0.02))
+    // Lost ids shift only the newest positions of their node.
+    const mayBeShifted = this.#nodes.some((node) => node.isUnreliable)
+    const shareAt = (at: number) => (mayBeShifted && at > this.#events.size - 10 ? 0.5 : 0.02)
+    const positions = [...this.#events.keys()].filter((at) => random.chance(shareAt(at)))
     const events = positions.map((position) => this.#events.get(position)!.shown)
     const ids = events.filter(
       ({ topic, eventId }) => topic[0] === 't' && topic !== AGED.topic && eventId[0] !== '[',
     )
     if (ids.length === 0) return null
+    for (const { position } of ids) this.#doomed.add(position)
     return service.forgetEvents(ids.map(({ topic, eventId }) => ({ topic, event_id: eventId })))
   }
 

@@ -24,6 +24,7 @@ import { HandsOverWell } from '../checks/sim-handovers.ts'
 import type { Plan } from '../faults/swarm.ts'
 import { Trace } from '../run/trace.ts'
 import { GOOD_DISK } from './log-probe.ts'
+import { SimGossip } from './sim-gossip.ts'
 import { loadedFrom } from './sim-image.ts'
 import { CLEAR, SimNetwork } from './sim-network.ts'
 import { type SimDirectory, SimNode, shownBy } from './sim-node.ts'
@@ -122,6 +123,8 @@ export class SimCluster {
       shard: plan.shard,
       sleeps: plan.sleeps,
       packs: plan.packs,
+      damagesKeys: plan.damagesKeys,
+      gossip: new SimGossip(this.world, this.network, this.machines),
       wallMsOf: (id: NodeId) => this.node(id).wallMs,
       lastApplied: () => this.configs.lastApplied.index,
       isReady: (id: NodeId) => this.node(id).isReady,

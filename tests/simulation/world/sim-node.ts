@@ -11,6 +11,7 @@ import { CheckedStore } from '../../../node/leveldb/checked-store.ts'
 import { beginConversion } from '../../../node/leveldb/conversion.ts'
 import { APPLIED_MARK, decodeAppliedMark, FORMAT_MARK } from '../../../node/leveldb/marks.ts'
 import type { SortedStore } from '../../../node/leveldb/sorted-store.ts'
+import { verifiedStore } from '../../../node/leveldb/verified-store.ts'
 import { locks } from '../../../node/locks/index.ts'
 import type { StoreStats } from '../../../node/machine/events/types.ts'
 import { NEWEST_LOG_FORMAT, PACKS_LOG_FORMAT } from '../../../node/machine/log-format.ts'
@@ -30,6 +31,7 @@ import {
 import { LogDamageError, StateDamagedError } from '../../../raft/ports.ts'
 import { DiskHangError } from '../../../raft/replica.ts'
 import { unpacking } from '../../unpacked.ts'
+import { broken } from '../checks/broken.ts'
 import type { Mark } from '../checks/marks.ts'
 import type { Death, Observed, Observers } from '../checks/observer.ts'
 import { checkWrite } from '../checks/write-checks.ts'
@@ -39,10 +41,11 @@ import { Life } from './life.ts'
 import { type DiskWeather, InjectedFault, LogProbe, logDelayUs } from './log-probe.ts'
 import { probed } from './machine-probe.ts'
 import { peerUrlOf, SimDialling } from './sim-dialling.ts'
+import type { SimGossip } from './sim-gossip.ts'
 import { type SimLogCopy, SimLogDisk } from './sim-log.ts'
 import type { SimNetwork, SimTransport } from './sim-network.ts'
 import { SimSleeps } from './sim-sleeps.ts'
-import { SimStore, SimStoreDisk, type StoreFaults } from './sim-store.ts'
+import { type KeyDamage, SimStore, SimStoreDisk, type StoreFaults } from './sim-store.ts'
 import { MS, type World } from './world.ts'
 
 export interface NodeSettings {
@@ -85,6 +88,8 @@ export interface NodeSurroundings {
   readonly shard: number | null
   readonly sleeps: boolean
   readonly packs: boolean
+  readonly damagesKeys: boolean
+  readonly gossip: SimGossip
   readonly isReady: (id: NodeId) => boolean
   /** The highest index that any node has applied. */
   readonly lastApplied: () => Index
@@ -307,6 +312,18 @@ export class SimNode implements Observed {
     return true
   }
 
+  damageKeys(damage: KeyDamage, kind?: string): boolean {
+    if (!this.storeDisk.damageKeys(this.#around.world.streams.keys, damage, kind)) return false
+    this.hasLost = true
+    if (this.#running !== null) this.#scrub(this.#life, this.#running)
+    return true
+  }
+
+  /** It may decide and respond wrongly until it is rebuilt. No other node may (I31). */
+  get isUnreliable(): boolean {
+    return this.storeDisk.hasTracelessLoss
+  }
+
   /** By another node's, or an older one. The process must be down. */
   replaceStore(store: ReturnType<SimStoreDisk['copy']>): void {
     this.hasLost = true
@@ -323,8 +340,8 @@ export class SimNode implements Observed {
   // ---- Inside ----
 
   async #boot(life: Life): Promise<void> {
-    const { world, network, changes, settings, observers, packs } = this.#around
-    const newest = packs ? NEWEST_LOG_FORMAT : PACKS_LOG_FORMAT - 1
+    const { world, network, changes, settings, observers, packs, damagesKeys } = this.#around
+    const newest = packs || damagesKeys ? NEWEST_LOG_FORMAT : PACKS_LOG_FORMAT - 1
     if (this.logDisk.durable === null) {
       this.#peers = this.peersWhenEmpty()
       this.emptySince = this.#around.lastApplied()
@@ -337,9 +354,24 @@ export class SimNode implements Observed {
       () => disk.chance(0.5),
     )
     const raw = new SimStore(this.storeDisk, carry)
+    const files = {
+      store: damagesKeys ? verifiedStore(raw, raw) : raw,
+      makeDurable: raw.makeDurable,
+    }
     const [format] = await raw.getMany([FORMAT_MARK])
-    if (format?.length === 1) await beginConversion({ store: raw, makeDurable: raw.makeDurable })
-    const store = await CheckedStore.open({ store: raw, makeDurable: raw.makeDurable })
+    let store: CheckedStore
+    let { replaceFiles } = raw
+    try {
+      if (format?.length === 1) await beginConversion(files)
+      store = await CheckedStore.open(files)
+    } catch (error) {
+      if (!(error instanceof StateDamagedError)) throw error
+      store = CheckedStore.unreadable(error)
+    }
+    // As in leveldb/open-store.ts.
+    if (damagesKeys)
+      replaceFiles = () =>
+        raw.replaceFiles().then(async () => store.become(await CheckedStore.open(files)))
     this.store = unpacking(store)
     const log = new LogProbe({
       node: this,
@@ -366,7 +398,7 @@ export class SimNode implements Observed {
       nodeId: this.id,
       peerUrls: new Map(members.map((member) => [member, peerUrlOf(member)])),
       ...dialling?.groupOptions,
-      database: { store, makeDurable: raw.makeDurable, replaceFiles: raw.replaceFiles },
+      database: { ...files, store, replaceFiles, ...(damagesKeys && { verifier: raw }) },
       log,
       transport,
       raft: {
@@ -384,7 +416,8 @@ export class SimNode implements Observed {
       blockPositions: BLOCK_POSITIONS,
       tenants: { ...TENANTS, ...(release === 2 && LATER) },
       // One run in four stays at format 2, as a cluster with LOG_FORMAT_MAX does.
-      newestFormat: release === 1 || (world.seed % 4 === 0 && !changes) ? release : newest,
+      newestFormat:
+        release === 1 || (world.seed % 4 === 0 && !changes && !damagesKeys) ? release : newest,
       newestFormatOf: (peer) => network.newestFormatOf(peer, this.id),
       // No member changes before the format is raised.
       formatKnownForMs: changes === null ? LEVEL_KNOWN_FOR_MS : LEVEL_KNOWN_FOR_MS / 8,
@@ -422,6 +455,8 @@ export class SimNode implements Observed {
       onStateDamaged: (error) => {
         world.trace.note(this.id, 'damage is found', { error: String(error) })
         this.#reached('damage in a store is found')
+        const isIntact = !this.hasLost && this.#around.damagedChunks === 0
+        if (damagesKeys && isIntact) broken('I31', `${this.id} gives up its intact store: ${error}`)
       },
       onTrace: (event) => {
         // Whatever is worth a note may be made of promises: a snapshot that begins, say.
@@ -460,9 +495,17 @@ export class SimNode implements Observed {
     await replica.join()
     if (!life.alive) return
     this.#running = group
+    if (damagesKeys) this.#around.gossip.join(this, group)
     if (format?.length === 1) this.#reached('old data get checksums')
     // An earlier life may have begun it.
-    await store.convert(() => new Promise<void>((next) => life.after(10 * MS, 'conversion', next)))
+    try {
+      await store.convert(
+        () => new Promise<void>((next) => life.after(10 * MS, 'conversion', next)),
+      )
+    } catch (error) {
+      if (!(error instanceof StateDamagedError)) throw error
+      replica.stateDamaged(error)
+    }
     if (this.storeDisk.isDamaged) this.#scrub(life, group)
   }
 
@@ -474,7 +517,11 @@ export class SimNode implements Observed {
       if (!replica.rebuilding) await machine.maintenance.scrub().catch(() => {})
       this.#scrub(life, group)
     }
-    life.after(50 * MS, 'scrub', () => void next())
+    life.after(
+      this.storeDisk.hasDamagedKeys ? KEYS_SCRUBBED_US : 50 * MS,
+      'scrub',
+      () => void next(),
+    )
   }
 
   get wallMs(): number {
@@ -596,6 +643,9 @@ const IMAGE_PAUSE_US = 200 * MS
 /** So few that one stored value can fill a step. */
 const PURGE_STEP_EVENTS = 64
 export const BLOCK_POSITIONS = 16
+
+/** So late that clients meet the damage first. */
+const KEYS_SCRUBBED_US = 8_000 * MS
 
 const REPORT_TICKS = 50
 const REVIEW_TICKS = 4

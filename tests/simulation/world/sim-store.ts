@@ -15,11 +15,14 @@ import {
 } from '../../../node/leveldb/marks.ts'
 import type {
   KeyRange,
+  KeySpan,
   MakeDurable,
   SortedStore,
   StoreBatch,
   StoreIterator,
+  Verifier,
 } from '../../../node/leveldb/sorted-store.ts'
+import { StoreDamagedError } from '../../../node/leveldb/store-errors.ts'
 import type { Stream } from './stream.ts'
 
 interface Change {
@@ -43,6 +46,13 @@ export interface StoreFaults {
 }
 
 export const STORE_FAULTS: StoreFaults = { batchesPerFile: 8, flush: 0.5, middle: 0.1 }
+
+/**
+ * Notes of damaged keys stand behind all keys that a node reads, and so go wherever the files go.
+ * `broken`: the checksum of the key's block shows the damage. `traceless`: nothing does.
+ */
+const NOTE = { broken: '\xffb', traceless: '\xfft' }
+export type KeyDamage = keyof typeof NOTE
 
 /** What stays when the process dies. */
 export class SimStoreDisk {
@@ -143,8 +153,51 @@ export class SimStoreDisk {
   }
   readonly #damaged = new Map<string, Uint8Array>()
 
+  /** Some keys of one kind vanish, or one of their bits flips. Returns false if there is none. */
+  damageKeys(random: Stream, damage: KeyDamage, kind?: string): boolean {
+    const keys = [...this.#durable.keys()].filter((key) => key < '\xff' && this.#now.get(key))
+    const chosen = kind ?? random.pick([...new Set(keys.map((key) => key[0]))])
+    const struck = random.shuffle(keys.filter((key) => key[0] === chosen))
+    // A block shares the prefixes of its keys, so one bit changes up to 32 of them.
+    for (const key of struck.slice(0, random.between(1, 32))) {
+      const value = this.#now.get(key)!
+      const other = textOf(flipped(bytesOf(key), random))
+      const flips = damage === 'broken' && random.chance(0.5) && other < '\xff'
+      this.#rot({ key, value: null })
+      if (flips) this.#rot({ key: other, value })
+      for (const one of flips ? [key, other] : [key]) this.#rot({ key: NOTE[damage] + one, value })
+    }
+    return struck.length > 0
+  }
+
+  /** Many lost keys harm nothing that a node checks, and yet each run must end with equal stores. */
+  revealLoss(): void {
+    if (this.hasTracelessLoss) this.#rot({ key: NOTE.broken, value: new Uint8Array(0) })
+  }
+
+  get hasTracelessLoss(): boolean {
+    return this.#now.lastKey >= NOTE.traceless
+  }
+
+  get hasDamagedKeys(): boolean {
+    return this.#now.lastKey >= NOTE.broken
+  }
+
+  /** What the checksums of the blocks with these keys would show. */
+  verify(gte: string, lte: string): void {
+    if (!this.hasDamagedKeys) return
+    const notes = { gte: bytesOf(NOTE.broken + gte), lte: bytesOf(NOTE.broken + lte), limit: 1 }
+    if (this.#now.range(notes).length > 0) throw new StoreDamagedError('a block is damaged')
+  }
+
+  #rot(change: Change): void {
+    this.#settle([change])
+    this.#now.change(change)
+  }
+
   /** A value that was overwritten or deleted since then does no harm. */
   get isDamaged(): boolean {
+    if (this.hasDamagedKeys) return true
     for (const [key, value] of this.#damaged) if (this.#now.get(key) === value) return true
     return false
   }
@@ -192,7 +245,7 @@ export class SimStoreDisk {
 /** Runs work of the disk: at once or later, and never once its life is over. */
 export type Carry = <T>(work: () => T) => Promise<T>
 
-export class SimStore implements SortedStore {
+export class SimStore implements SortedStore, Verifier {
   readonly #disk: SimStoreDisk
   readonly #carry: Carry
 
@@ -242,6 +295,18 @@ export class SimStore implements SortedStore {
 
   async close(): Promise<void> {}
 
+  async verifyKeys(keys: readonly Uint8Array[]): Promise<void> {
+    for (const key of keys.map(textOf)) this.#disk.verify(key, key)
+  }
+
+  async verifySpan({ gte, lte }: KeySpan): Promise<void> {
+    this.#disk.verify(textOf(gte), textOf(lte))
+  }
+
+  async *verifyTables(): AsyncGenerator<void> {
+    yield this.#disk.verify('', '\xff')
+  }
+
   readonly replaceFiles = (): Promise<void> => this.#carry(() => this.#disk.wipe())
 
   readonly makeDurable: MakeDurable = () =>
@@ -271,6 +336,10 @@ class SortedMap {
 
   get(key: string): Uint8Array | undefined {
     return this.#values.get(key)
+  }
+
+  get lastKey(): string {
+    return this.#keys.at(-1) ?? ''
   }
 
   entries(): Iterable<[string, Uint8Array]> {

@@ -62,6 +62,7 @@ const CONCERNS = [
   'forgetting',
   'members',
   'sleeps',
+  'keys',
 ] as const
 
 export type Streams = { readonly [Concern in (typeof CONCERNS)[number]]: Stream }

@@ -11,7 +11,46 @@ const conversion = (...plant: Parameters<typeof node>): Plant => ({
   scenario: 'old-store',
 })
 
+const damagedKeys = (...plant: Parameters<typeof node>): Plant => ({
+  ...node(...plant),
+  scenario: 'damaged-keys',
+})
+const lostKeys = (...plant: Parameters<typeof node>): Plant => ({
+  ...node(...plant),
+  scenario: 'lost-keys',
+})
+
 export const DAMAGE: readonly Plant[] = [
+  damagedKeys(
+    'leveldb/verified-store.ts',
+    'keys: a damaged id counts as absent',
+    '&& needsEvidence(key),',
+    "&& needsEvidence(key) && key[0] !== 'd'.charCodeAt(0),",
+  ),
+  damagedKeys(
+    'leveldb/verified-store.ts',
+    'keys: the end of a range of the topic index is believed',
+    'needsEvidence(range.gte ?? ALL_KEYS.gte)',
+    "needsEvidence(range.gte ?? ALL_KEYS.gte) && range.gte?.[0] !== 't'.charCodeAt(0)",
+  ),
+  lostKeys(
+    'retention/index.ts',
+    'keys: a node with shifted positions erases by position',
+    "type !== 'set' && type !== 'change'",
+    'false',
+  ),
+  lostKeys(
+    'group/group.ts',
+    'keys: a node whose digest differs sends its snapshot',
+    'dispute.maySendSnapshot(peer, index)',
+    'true',
+  ),
+  damagedKeys(
+    'machine/basis.ts',
+    'keys: a basis from before the last checkpoint is refused after a restart',
+    'if (unknown.size > 0) await check.#readBack(unknown)',
+    '',
+  ),
   disk(
     'leveldb/checksums.ts',
     'a checksum covers the value alone, so two values may change places',

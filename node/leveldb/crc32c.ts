@@ -1,0 +1,33 @@
+// CRC-32C, the checksum of LevelDB's files. Node.js has only zlib's CRC-32, with another polynomial.
+// It takes 16 bytes at a time (slicing-by-16): for blocks of 4 KiB, a native addon is hardly faster.
+
+const SLICES = 16
+const TABLE = new Int32Array(256 * SLICES)
+for (let byte = 0; byte < 256; byte++) {
+  let crc = byte
+  for (let slice = 0; slice < SLICES; slice++) {
+    for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ 0x82f63b78 : crc >>> 1
+    TABLE[256 * slice + byte] = crc
+  }
+}
+
+export function crc32c(bytes: Uint8Array, from: number, to: number): number {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+  let crc = -1
+  let at = from
+  for (; at + SLICES <= to; at += SLICES) {
+    crc =
+      shareOf(view.getInt32(at, true) ^ crc, 3072) ^
+      shareOf(view.getInt32(at + 4, true), 2048) ^
+      shareOf(view.getInt32(at + 8, true), 1024) ^
+      shareOf(view.getInt32(at + 12, true), 0)
+  }
+  for (; at < to; at++) crc = TABLE[(crc ^ bytes[at]!) & 0xff]! ^ (crc >>> 8)
+  return ~crc >>> 0
+}
+
+const shareOf = (word: number, slices: number): number =>
+  TABLE[slices + 768 + (word & 0xff)]! ^
+  TABLE[slices + 512 + ((word >>> 8) & 0xff)]! ^
+  TABLE[slices + 256 + ((word >>> 16) & 0xff)]! ^
+  TABLE[slices + (word >>> 24)]!

@@ -1,0 +1,25 @@
+// What a read must verify, by the first letter of its key (machine/events/keys.ts has the layout).
+// machine/README.md, "Missing keys", gives the reason for each kind.
+
+import type { KeySpan } from './sorted-store.ts'
+
+const kindsOf = (letters: string): ReadonlySet<unknown> => new Set(Buffer.from(letters))
+
+const IDS = kindsOf('d')
+const EVENTS = kindsOf('e')
+const DERIVED = kindsOf('sw')
+const OVERWRITTEN = kindsOf('mpx')
+
+export const isId = (key: Uint8Array): boolean => IDS.has(key[0])
+
+/** A missing event is a hole among the positions, and a missing summary only costs a scan. */
+export const isAbsenceBelieved = (key: Uint8Array): boolean =>
+  !EVENTS.has(key[0]) && !DERIVED.has(key[0])
+
+/** If damage hides the newest version of such a key, a read finds an older one with a good checksum. */
+export const isOverwritten = (key: Uint8Array): boolean => OVERWRITTEN.has(key[0])
+
+export const isDerived = ({ gte, lte }: KeySpan): boolean =>
+  gte[0] === lte[0] && DERIVED.has(gte[0])
+
+export const areEvents = ({ gte, lte }: KeySpan): boolean => gte[0] === lte[0] && EVENTS.has(gte[0])

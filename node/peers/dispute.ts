@@ -1,0 +1,220 @@
+// What a node does when its digest differs from that of a voter (docs/design.md, rule 15).
+//
+// Neither side knows which of them is wrong, so both are *in doubt* and audit their stores. The usual cause
+// is an id that one node has lost, and so has accepted again. The other has just found that id, and names
+// the positions of its recent duplicates: there the audit begins. Only audited stores are counted as votes.
+
+import { z } from 'zod'
+import type { Index } from '../../raft/core/types.ts'
+import { StoreDamagedError } from '../leveldb/store-errors.ts'
+import type { Maintenance } from '../machine/maintenance.ts'
+import type { Annex } from './annex.ts'
+import { type Gossip, REPORT_FRESH_MS } from './gossip.ts'
+
+/** If a new store differs again, something else is wrong, and building it again does not help. */
+const OUTVOTED_AGAIN_MS = 600_000
+/** A single voter that differs from its learner may be the one that is wrong. */
+const OUTVOTING_VOTERS_MIN = 2
+const AUDIT_AGAIN_MS = 10_000
+/** At most 16 bytes each. */
+const LEADS_PER_REPORT = 64
+
+const statementSchema = z.object({
+  /** The nodes whose digest it has found to differ from its own. */
+  differs: z.array(z.string()),
+  /** How many unexpired ids its audit has found at two positions. Null until the audit has ended. */
+  doubled: z.int().nullable(),
+  /** Positions that its opponents should check first. */
+  leads: z.array(z.int().positive()),
+})
+
+export interface DisputeOptions {
+  readonly nodeId: string
+  readonly members: () => readonly string[]
+  readonly voters: () => readonly string[]
+  readonly store: Pick<Maintenance, 'audit' | 'recentDuplicates'>
+  /** Changes when the store is given up. */
+  readonly generation: () => number
+  readonly isRebuilding: () => boolean
+  readonly monotonicMs: () => number
+  readonly onLost: (error: StoreDamagedError) => void
+}
+
+interface Hearing {
+  readonly ownLeads: number[]
+  readonly givenLeads: number[]
+  doubled: number | null
+  auditDueMs: number
+}
+
+export class Dispute implements Annex {
+  readonly #options: DisputeOptions
+  #gossip: Pick<Gossip, 'factsOf'> | null = null
+  readonly #statements = new Map<string, z.infer<typeof statementSchema>>()
+  /** By this node's own comparison. A peer stays here while it is down. */
+  #differing: readonly string[] = []
+  /** Also those that say so: a node that lags cannot compare. */
+  #opponents: readonly string[] = []
+  #hearing: Hearing | null = null
+  #generation = 0
+  /** Comparisons from before were about another store. */
+  #rebuiltMs = Number.NEGATIVE_INFINITY
+  #lostMs = Number.NEGATIVE_INFINITY
+  readonly #offers = new Map<string, { index: Index; sinceMs: number }>()
+
+  constructor(options: DisputeOptions) {
+    this.#options = options
+  }
+
+  join(gossip: Pick<Gossip, 'attach' | 'factsOf'>): void {
+    this.#gossip = gossip
+    gossip.attach('dispute', this)
+  }
+
+  /** A learner copies from the leader, so it casts doubt only on a voter that has no other witness. */
+  get isInDoubt(): boolean {
+    if (this.#hearing?.doubled !== null) return false
+    const voters = this.#options.voters()
+    return voters.length === 1 || this.#opponents.some((peer) => voters.includes(peer))
+  }
+
+  /** Most voters agree with each other, and not with this node. */
+  get isOutnumbered(): boolean {
+    return this.#hearing !== null && this.#areMajority(this.#differing)
+  }
+
+  /**
+   * A copy would repeat any mistake of this node, and then pass for a second witness. So a snapshot waits
+   * until another voter has reported the same events, or has had the time to report others.
+   */
+  maySendSnapshot(receiver: string, index: Index): boolean {
+    const { nodeId, voters, monotonicMs } = this.#options
+    const gossip = this.#gossip
+    if (gossip === null) return true
+    this.#review()
+    if (this.isInDoubt || this.isOutnumbered) return false
+    if (this.#offers.get(receiver)?.index !== index)
+      this.#offers.set(receiver, { index, sinceMs: monotonicMs() })
+    if (monotonicMs() - this.#offers.get(receiver)!.sinceMs >= REPORT_FRESH_MS) return true
+    const checks = voters()
+      .filter((peer) => peer !== nodeId && peer !== receiver)
+      .map((peer) => gossip.factsOf(peer))
+      .filter(({ linked, report }) => linked && report?.rebuilding !== true)
+      .map(({ digest_check }) => digest_check)
+    return (
+      checks.length === 0 || checks.some((one) => one?.verdict === 'equal' && one.index >= index)
+    )
+  }
+
+  own(): unknown {
+    this.#review()
+    if (this.#hearing === null || this.#options.isRebuilding()) return undefined
+    const { doubled, ownLeads } = this.#hearing
+    return { differs: this.#differing, doubled, leads: ownLeads.splice(0, LEADS_PER_REPORT) }
+  }
+
+  hasNews(): boolean {
+    return (this.#hearing?.ownLeads.length ?? 0) > 0
+  }
+
+  heard(peer: string, message: unknown): void {
+    const statement = message === undefined ? undefined : statementSchema.safeParse(message).data
+    if (statement === undefined) this.#statements.delete(peer)
+    else this.#statements.set(peer, statement)
+    this.#review()
+    if (this.#hearing?.doubled === null && this.#opponents.includes(peer))
+      this.#hearing.givenLeads.push(...(statement?.leads ?? []))
+  }
+
+  #review(): void {
+    const { nodeId, members, store, generation, isRebuilding, monotonicMs } = this.#options
+    if (generation() !== this.#generation) this.#reset()
+    if (isRebuilding()) return
+    const peers = members().filter((peer) => peer !== nodeId)
+    this.#differing = peers.filter((peer) => this.#differsFrom(peer))
+    const opponents = peers.filter(
+      (peer) => this.#differing.includes(peer) || this.#accuses(peer, nodeId),
+    )
+    // An audit vouches only for what was stored when it began.
+    if (opponents.some((peer) => !this.#opponents.includes(peer))) {
+      const givenLeads = this.#hearing?.givenLeads ?? []
+      this.#hearing = {
+        ownLeads: store.recentDuplicates(),
+        givenLeads,
+        doubled: null,
+        auditDueMs: 0,
+      }
+    }
+    this.#opponents = opponents
+    if (opponents.length === 0) this.#hearing = null
+    if (this.#hearing === null) return
+    if (this.#hearing.doubled !== null) this.#judge(this.#hearing.doubled)
+    else if (monotonicMs() >= this.#hearing.auditDueMs) void this.#audit(this.#hearing)
+  }
+
+  #reset(): void {
+    this.#generation = this.#options.generation()
+    this.#rebuiltMs = this.#options.monotonicMs()
+    this.#statements.clear()
+    this.#differing = this.#opponents = []
+    this.#hearing = null
+  }
+
+  #differsFrom(peer: string): boolean {
+    const { report, digest_check: check } = this.#gossip!.factsOf(peer)
+    if (check?.verdict !== 'differs' || report?.rebuilding) return false
+    return this.#options.monotonicMs() - check.age_ms > this.#rebuiltMs
+  }
+
+  #accuses(peer: string, other: string): boolean {
+    return this.#statements.get(peer)?.differs.includes(other) ?? false
+  }
+
+  async #audit(hearing: Hearing): Promise<void> {
+    const { store, monotonicMs } = this.#options
+    hearing.auditDueMs = Number.POSITIVE_INFINITY
+    const step = store.audit()
+    try {
+      while (this.#hearing === hearing && hearing.doubled === null)
+        hearing.doubled = await step(hearing.givenLeads.splice(0, LEADS_PER_REPORT))
+    } catch {
+      // Damage has been reported, and begins a rebuild. The node stays in doubt until then.
+      hearing.auditDueMs = monotonicMs() + AUDIT_AGAIN_MS
+    }
+  }
+
+  /**
+   * The copy of a store that has accepted an id twice passes its audit, but has the id at two positions.
+   * So the numbers decide. An id that all nodes have twice counts against none.
+   */
+  #judge(doubled: number): void {
+    const { voters, monotonicMs, onLost } = this.#options
+    if (monotonicMs() - this.#lostMs < OUTVOTED_AGAIN_MS) return
+    const doubledAt = (peer: string): number =>
+      this.#statements.get(peer)?.doubled ?? Number.POSITIVE_INFINITY
+    const better = this.#opponents.find(
+      (peer) => voters().includes(peer) && doubledAt(peer) < doubled,
+    )
+    const asGood = this.#opponents.filter((peer) => doubledAt(peer) === doubled)
+    if (better === undefined && !this.#areMajority(asGood)) return
+    this.#lostMs = monotonicMs()
+    onLost(
+      new StoreDamagedError(
+        better === undefined
+          ? 'most nodes store other events than this one'
+          : `this node stores an event twice that ${better} stores once`,
+      ),
+    )
+  }
+
+  #areMajority(peers: readonly string[]): boolean {
+    const voters = this.#options.voters()
+    const against = peers.filter((peer) => voters.includes(peer))
+    return against.some((peer) => {
+      const { length } = against.filter(
+        (other) => !this.#accuses(peer, other) && !this.#accuses(other, peer),
+      )
+      return length > voters.length / 2 && length >= OUTVOTING_VOTERS_MIN
+    })
+  }
+}

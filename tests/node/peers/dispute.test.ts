@@ -1,0 +1,119 @@
+// Who gives way when digests differ. The node under test is n1, one of three voters.
+
+import { expect, test } from 'vitest'
+import { Dispute } from '../../../node/peers/dispute.ts'
+import { REPORT_FRESH_MS } from '../../../node/peers/gossip.ts'
+
+function scene() {
+  const state = { nowMs: 1_000, generation: 0, lost: [], leads: [], facts: {}, step: null }
+  const dispute = new Dispute({
+    nodeId: 'n1',
+    members: () => ['n1', 'n2', 'n3', 'learner'],
+    voters: () => ['n1', 'n2', 'n3'],
+    store: {
+      recentDuplicates: () => [7, 5],
+      audit: () => (leads) => {
+        state.leads.push(...leads)
+        state.step = Promise.withResolvers()
+        return state.step.promise
+      },
+    },
+    generation: () => state.generation,
+    isRebuilding: () => false,
+    monotonicMs: () => state.nowMs,
+    onLost: ({ message }) => state.lost.push(message),
+  })
+  dispute.join({ attach() {}, factsOf: (peer) => state.facts[peer] ?? { linked: false } })
+  const hear = (peer, verdict, statement = undefined, index = 10) => {
+    state.facts[peer] = { linked: true, report: {}, digest_check: { verdict, index, age_ms: 0 } }
+    dispute.heard(peer, statement && { differs: ['n1'], doubled: null, leads: [], ...statement })
+  }
+  const audit = async (doubled) => {
+    state.step.resolve(doubled)
+    await state.step.promise
+    dispute.own()
+  }
+  return { dispute, state, hear, audit }
+}
+
+test('one differing voter puts a node in doubt until its audit has ended, and does not outvote it', async () => {
+  const { dispute, state, hear, audit } = scene()
+  hear('n2', 'differs', { doubled: 0 })
+  state.nowMs += 10 * REPORT_FRESH_MS
+  expect([dispute.isInDoubt, dispute.maySendSnapshot('n2', 1)]).toEqual([true, false])
+
+  await audit(0)
+
+  expect([dispute.isInDoubt, dispute.maySendSnapshot('n2', 1), state.lost]).toEqual([
+    false,
+    true,
+    [],
+  ])
+})
+
+test('the audit begins at the positions that the opponent names, even if only that one can compare', async () => {
+  const { dispute, state, hear, audit } = scene()
+
+  hear('n2', 'equal', { leads: [3] })
+
+  expect(dispute.own()).toEqual({ differs: [], doubled: null, leads: [7, 5] })
+  await audit(null)
+  expect(state.leads).toEqual([3])
+})
+
+test('a majority stops a node from serving at once, but outvotes it only when all have audited', async () => {
+  const { dispute, state, hear, audit } = scene()
+  hear('n2', 'differs', { doubled: 0 })
+  hear('n3', 'differs', {})
+  await audit(0)
+  expect([dispute.isOutnumbered, state.lost]).toEqual([true, []])
+
+  for (let report = 0; report < 2; report++) hear('n3', 'differs', { doubled: 0 })
+
+  expect(state.lost).toEqual(['most nodes store other events than this one'])
+})
+
+test.each([
+  ['have an id twice', { doubled: 1 }],
+  ['differ from each other', { doubled: 0, differs: ['n1', 'n3'] }],
+  ['run a release without audits', undefined],
+])('two voters that %s outvote nobody', async (_, statement) => {
+  const { state, hear, audit } = scene()
+  for (const peer of ['n2', 'n3']) hear(peer, 'differs', statement)
+
+  await audit(0)
+
+  expect(state.lost).toEqual([])
+})
+
+test('a copy that has an id twice gives way to a single voter that has it once', async () => {
+  const { state, hear, audit } = scene()
+  hear('n2', 'equal')
+  hear('n3', 'differs', { doubled: 0 })
+
+  await audit(1)
+
+  expect(state.lost).toEqual(['this node stores an event twice that n3 stores once'])
+})
+
+test('neither a learner nor a comparison with an earlier store casts doubt on a voter', () => {
+  const { dispute, state, hear } = scene()
+  hear('learner', 'differs', {})
+  expect(dispute.isInDoubt).toBe(false)
+  hear('n2', 'differs', {})
+
+  state.generation += 1
+
+  expect([dispute.own(), dispute.isInDoubt]).toEqual([undefined, false])
+})
+
+test('a snapshot waits until another voter has the same events, but not for ever', () => {
+  const { dispute, state, hear } = scene()
+  hear('n2', 'equal', undefined, 10)
+  hear('learner', 'equal', undefined, 11)
+  expect([10, 11].map((index) => dispute.maySendSnapshot('n3', index))).toEqual([true, false])
+
+  state.nowMs += REPORT_FRESH_MS
+
+  expect(dispute.maySendSnapshot('n3', 11)).toBe(true)
+})

@@ -1,0 +1,42 @@
+// A disk damages or drops keys of any kind. No other node may store anything else because of it (I31).
+
+import type { SimCluster } from '../world/sim-cluster.ts'
+import type { SimNode } from '../world/sim-node.ts'
+import type { KeyDamage } from '../world/sim-store.ts'
+import type { Stream } from '../world/stream.ts'
+import { SECOND } from '../world/world.ts'
+import type { Fault } from './faults.ts'
+
+const AWAY_US_MAX = 3 * SECOND
+const TRACELESS_US = 6 * SECOND
+
+export const KEY_FAULTS = {
+  'damage keys': (cluster, random) => void strike(cluster, random, 'broken', false),
+  'damage keys while another node is away': (cluster, random) =>
+    void strike(cluster, random, 'broken', true),
+  // As bad memory does it, or a compaction whose inputs nobody has verified.
+  'lose keys without a trace': (cluster, random) => {
+    const node = strike(cluster, random, 'traceless', random.chance(0.7))
+    cluster.world.after(TRACELESS_US, 'a loss shows', () => node?.storeDisk.revealLoss())
+  },
+} satisfies Record<string, Fault>
+
+function strike(
+  cluster: SimCluster,
+  random: Stream,
+  damage: KeyDamage,
+  takesAnother: boolean,
+): SimNode | null {
+  const node = (random.chance(0.5) && cluster.leader()) || cluster.anyNode()
+  if (!cluster.maySuffer(node) || node.storeDisk.isDamaged) return null
+  const others = cluster.voters.filter((other) => other !== node)
+  const other = takesAnother && others.length >= 2 ? random.pick(others) : null
+  const losesDisk = other !== null && random.chance(0.5) && cluster.mayForget(other)
+  // Ids are most of the keys of a real store.
+  if (!node.damageKeys(damage, random.chance(0.4) ? 'd' : undefined)) return null
+  if (other === null) return node
+  other.crash('power')
+  if (losesDisk) cluster.forget(other, 'lost', () => other.wipe())
+  cluster.startSoon(other, random.below(AWAY_US_MAX))
+  return node
+}
