@@ -130,7 +130,7 @@ export class Backend implements Api {
   tick(): void {
     const nowMs = this.#options.monotonicMs()
     const { leader, role, term } = this.standing()
-    if (role === 'leader' && !this.#stopping) {
+    if (role === 'leader' && !this.#stopping && !this.#replica.rebuilding) {
       this.#clock.tick(term)
       this.formats.tick(term)
       this.#preferredLeader.tick(term)

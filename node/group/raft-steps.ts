@@ -22,6 +22,7 @@ const LOGGED_STEPS = new Set([
   'transfer',
   'transfer given up',
   'hears no majority',
+  'interim ends',
   'disk stalled, silent',
   'snapshot needed',
   'snapshot offered',

@@ -72,6 +72,8 @@ export class Loan implements Annex {
     const { role, appliedIndex: index } = backend.standing()
     const wants = backend.process().diskLow
     if (role !== 'leader' || monotonicMs() >= this.#wantedUntilMs) return { wants }
+    // An incomplete store would tell the borrower that nothing is forgotten.
+    if (backend.unready().includes('rebuilding')) return { wants }
     this.#moved()
     const all = this.#items()
     const bytesMax = Math.min(LOAN_BYTES_MAX, roomBytes - LOAN_HEAD_BYTES)

@@ -76,8 +76,10 @@ export class Follower {
     const { from, session, prev, entries } = message
     this.leaderCommit = Math.max(this.leaderCommit, message.commit)
     const memoryIsFull = this.#log.waitingBytes > this.#waitingBytesMax
+    // Only a snapshot frees this memory, and such a leader has none of use until it commits.
+    const leaderMustCommit = this.#rebuilding && message.commit < this.#log.applied
     // If the memory is full, ignore new entries. The leader sends them again later.
-    if (memoryIsFull && entries.length > 0) return
+    if (memoryIsFull && !leaderMustCommit && entries.length > 0) return
     if (prev.index < this.#log.commit) return this.acknowledge(from, session, this.#log.commit)
     if (!this.#log.matches(prev)) {
       const hint = this.#lastPossibleMatch(prev)

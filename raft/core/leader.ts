@@ -21,6 +21,8 @@ import { encodePins } from './voters.ts'
 
 export class Leader {
   readonly replication: Replication
+  /** It has no state machine, and only replicates the log that it has (interim.ts). */
+  readonly isInterim: boolean
   readonly #parts: Parts
   readonly #appended = new AppendedProposals()
   readonly #reads = new LeaderReads()
@@ -28,9 +30,10 @@ export class Leader {
   readonly #announcedStores = new Map<NodeId, StoreId>()
   #transfer: { to: NodeId; ticks: number; electionRequested: boolean } | null = null
 
-  constructor(parts: Parts) {
+  constructor(parts: Parts, isInterim: boolean) {
+    this.isInterim = isInterim
     this.#parts = parts
-    this.replication = new Replication(parts)
+    this.replication = new Replication(parts, !isInterim)
     this.#firstIndexOfTerm = parts.log.last.index + 1
     // When this empty entry is committed, all entries before it are committed, too (§5.4.2).
     this.#append({ type: 'noop', proposal: null, data: new Uint8Array(0) })
@@ -46,6 +49,7 @@ export class Leader {
 
   propose(id: ProposalId, oldestPending: number, data: Bytes): Refusal | null {
     if (!this.#appended.isNew(id, oldestPending)) return null
+    if (this.isInterim) return 'noLeader'
     if (this.#transfer !== null) return 'transferring'
     const { log, config } = this.#parts
     // If all earlier entries are committed, the next entry may be larger than the limit.

@@ -270,7 +270,7 @@ export class Raft {
       case 'StateLost':
         invariant(this.#leader === null, 'a leader keeps its state')
         this.#follower.stateLost()
-        // A node without its state must not lead, so it no longer stands for election either.
+        // A node that has its state makes a better leader, so those get their chance first.
         if (this.#roles.role !== 'follower') this.#roles.becomeFollower(null)
         return
       case 'DiskSpace':

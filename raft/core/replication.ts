@@ -29,9 +29,12 @@ const SESSIONS_PER_TERM = 2 ** 20
 const COMMIT_WAITS_TICKS = 2
 /** If the quickest follower stops without a word, clients wait at most so long for another one. */
 const ENTRIES_WAIT_TICKS = 2
+/** A follower that has stored nothing for so many election timeouts is not catching up. */
+const STALLED_TIMEOUTS = 4
 
 export class Replication {
   readonly #parts: Parts
+  readonly #hasState: boolean
   readonly #progress = new Map<NodeId, Progress>()
   #peers: readonly NodeId[] = []
   #newestSession: number
@@ -39,7 +42,8 @@ export class Replication {
   readonly #readTasks: ReadTask[] = []
   readonly #offers: { peer: NodeId; session: Session }[] = []
 
-  constructor(parts: Parts) {
+  constructor(parts: Parts, hasState: boolean) {
+    this.#hasState = hasState
     this.#parts = parts
     this.#newestSession = parts.persistence.term * SESSIONS_PER_TERM
     this.followPeers()
@@ -266,6 +270,9 @@ export class Replication {
   }
 
   #needsSnapshot(peer: NodeId, progress: Progress): void {
+    const { commit, stable } = this.#parts.log
+    // An empty offer would be refused, and hold back the entry that this leader must commit first.
+    if (!this.#hasState || Math.min(commit, stable) === 0) return
     if (progress.diskLow) return
     progress.becomeSnapshot()
     this.#parts.outgoing.note('snapshot needed', { peer, next: progress.next })
@@ -314,6 +321,16 @@ export class Replication {
       if (!this.#isActive(progress)) progress.becomeProbe()
       else if (this.#ticks % this.#parts.config.electionTicks === 0) this.#sendOffer(peer, progress)
     }
+  }
+
+  get isVoterCatchingUp(): boolean {
+    const { config, identities, log } = this.#parts
+    return identities.voters.some((voter) => {
+      const progress = this.#progress.get(voter)
+      if (progress === undefined || progress.match === log.last.index) return false
+      const advances = progress.ticksSinceAdvance < STALLED_TIMEOUTS * config.electionTicks
+      return advances && this.#isActive(progress)
+    })
   }
 
   hearsMajority(): boolean {

@@ -13,6 +13,7 @@ import { Candidacy } from './candidacy.ts'
 import type { RaftConfig } from './config.ts'
 import type { Follower } from './follower.ts'
 import type { Identities } from './identity.ts'
+import { Interim } from './interim.ts'
 import { invitation } from './introductions.ts'
 import { invariant } from './invariant.ts'
 import { Leader } from './leader.ts'
@@ -37,6 +38,7 @@ export class Roles {
   readonly #follower: Follower
   readonly #requests: OwnRequests
   readonly #soleVoter: SoleVoter
+  readonly #interim: Interim
 
   leaderId: NodeId | null = null
   leader: Leader | null = null
@@ -65,6 +67,7 @@ export class Roles {
 
   constructor(parts: Parts, follower: Follower, requests: OwnRequests, soleVoter: SoleVoter) {
     this.#soleVoter = soleVoter
+    this.#interim = new Interim(parts)
     this.#parts = parts
     this.#config = parts.config
     this.#random = new Random(parts.config.seed)
@@ -83,6 +86,7 @@ export class Roles {
 
   tick(): void {
     this.#electionTimer++
+    this.#interim.tick()
     if (this.leader !== null) this.#leaderTick(this.leader)
     else if (this.#candidacy !== null) this.#candidacyTick(this.#candidacy)
     else if (this.#electionTimer >= this.#electionTimeout && this.#soleVoter.mayStand)
@@ -146,7 +150,8 @@ export class Roles {
   }
 
   get #mayLead(): boolean {
-    return this.#identities.counts(this.#config.id) && !this.#follower.rebuilding
+    const isOfUse = !this.#follower.rebuilding || this.#interim.isDue
+    return this.#identities.counts(this.#config.id) && isOfUse
   }
 
   get #mayBeCandidate(): boolean {
@@ -165,6 +170,7 @@ export class Roles {
     this.leaderId = leader
     this.#resetElectionTimer()
     if (leader === null) return
+    this.#interim.leaderKnown()
     this.#metAtStart = null
     this.#candidacyOfTerm = null
     // This node may have forgotten a vote of this term. A vote for the leader binds it until the
@@ -187,6 +193,8 @@ export class Roles {
   }
 
   onPreVote(message: PeerMessage & { type: 'PreVote' }): void {
+    if (this.#follower.rebuilding && this.leaderId === null)
+      this.#interim.candidateSeen(message.from, message.last)
     const granted = this.#grantsPreVote(message)
     // A refusal contains the term of this node, because the other node may not know this term yet.
     const term = granted ? message.term : this.#persistence.term
@@ -313,7 +321,8 @@ export class Roles {
     this.#ticksSinceHeartbeat = 0
     this.#outpacedTicks = 0
     this.#outgoing.note('leader', { last: this.#log.last.index })
-    this.leader = new Leader(this.#parts)
+    this.leader = new Leader(this.#parts, this.#follower.rebuilding)
+    this.#interim.leaderKnown()
     this.#requests.reads.askAgain()
   }
 
@@ -321,6 +330,11 @@ export class Roles {
     leader.tick()
     if (!leader.replication.hearsMajority()) {
       this.#outgoing.note('hears no majority')
+      return this.becomeFollower(null)
+    }
+    if (leader.isInterim && !leader.replication.isVoterCatchingUp) {
+      // It does not know which voters have their state, so an election finds the successor.
+      this.#outgoing.note('interim ends')
       return this.becomeFollower(null)
     }
     if (++this.#ticksSinceHeartbeat >= this.#config.heartbeatTicks) {

@@ -168,8 +168,8 @@ export class Simulation {
     const { nodes, amnesiacs, world } = this.cluster
     const { faults } = world.streams
     // Who forgot needs all others; and a lost store is refilled by whoever holds the rest of the
-    // log. Until it is, that node takes entries and counts, but cannot lead: the others of a
-    // majority may all be behind it.
+    // log. Until it is, that node takes entries and counts, but sends no snapshot: the others of
+    // a majority may all be behind the start of its log.
     if (amnesiacs.length > 0 || nodes.some((node) => node.status()?.standing !== 'member'))
       return nodes
     // A damaged snapshot costs a store as well as any fault does: the node itself empties it.

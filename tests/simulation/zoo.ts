@@ -23,6 +23,7 @@ import { PROPOSALS } from './zoo/proposals.ts'
 import { QUEUE } from './zoo/queue.ts'
 import { READS } from './zoo/reads.ts'
 import { RECORDS } from './zoo/records.ts'
+import { REMEDIES } from './zoo/remedies.ts'
 import { REPLICATION } from './zoo/replication.ts'
 import { RETENTION } from './zoo/retention.ts'
 import { SLEEPS } from './zoo/sleeps.ts'
@@ -54,5 +55,6 @@ export const ZOO: readonly Plant[] = [
   ...MEMBERS,
   ...SLEEPS,
   ...COPIES,
+  ...REMEDIES,
   ...PACKS,
 ]

@@ -14,6 +14,7 @@ import { COPY_FAULTS, TIMED_FAULTS } from './copy-faults.ts'
 import { DIRECTED_FAULTS } from './directed-faults.ts'
 import { KEY_FAULTS } from './key-faults.ts'
 import { MEMBER_FAULTS } from './member-faults.ts'
+import { REMEDY_FAULTS } from './remedy-faults.ts'
 
 /** Strikes once; what it breaks it mends by itself, later. */
 export type Fault = (cluster: SimCluster, random: Stream) => void
@@ -147,6 +148,7 @@ export const SCENARIOS = {
   // Directed faults alone: each leads to one state that the swarm hardly ever reaches.
   'lost-tail': ['a tail that only a follower has'],
   'lagging-heir': ['the preferred leader gets no entries', 'hand over'],
+  'interim-leader': ['only nodes without a store have the newest entry'],
   'late-vote': ['a vote comes late, to a later candidacy'],
   'growing-snapshot': ['a snapshot grows on its way'],
   'next-snapshot': ['a snapshot is offered before the last one is in force'],
@@ -436,7 +438,10 @@ const FAULTS = {
 } satisfies Record<string, Fault>
 
 type DrawnFaultKind = keyof typeof FAULTS
-type DirectedFaultKind = keyof typeof DIRECTED_FAULTS | keyof typeof TIMED_FAULTS
+type DirectedFaultKind =
+  | keyof typeof DIRECTED_FAULTS
+  | keyof typeof TIMED_FAULTS
+  | keyof typeof REMEDY_FAULTS
 type MemberFaultKind = keyof typeof MEMBER_FAULTS
 type KeyFaultKind = keyof typeof KEY_FAULTS
 type CopyFaultKind = keyof typeof COPY_FAULTS
@@ -459,7 +464,11 @@ export const FAULT_KINDS: readonly FaultKind[] = [
   ...MEMBER_FAULT_KINDS,
   ...COPY_FAULT_KINDS,
   ...(Object.keys(KEY_FAULTS) as KeyFaultKind[]),
-  ...(Object.keys({ ...DIRECTED_FAULTS, ...TIMED_FAULTS }) as DirectedFaultKind[]),
+  ...(Object.keys({
+    ...DIRECTED_FAULTS,
+    ...TIMED_FAULTS,
+    ...REMEDY_FAULTS,
+  }) as DirectedFaultKind[]),
 ]
 
 const ALL_FAULTS: Record<FaultKind, Fault> = {
@@ -469,6 +478,7 @@ const ALL_FAULTS: Record<FaultKind, Fault> = {
   ...MEMBER_FAULTS,
   ...COPY_FAULTS,
   ...TIMED_FAULTS,
+  ...REMEDY_FAULTS,
 }
 
 /** Drawn after everything else of a plan, so that earlier seeds keep the rest of what they had. */

@@ -173,6 +173,8 @@ const SCENARIO_LIMITS: Partial<Record<Scenario, Overrides>> = {
   refill: { keepEntries: 100_000 },
   // It never does, so that all who begin anew need a snapshot; of which many a chunk is not what was sent.
   'half-a-snapshot': { keepEntries: 0, damagedChunks: 0.3 },
+  // The log has lost its first entry, but reaches back to a node that has missed a few.
+  'interim-leader': { keepEntries: 10, damagedChunks: 0 },
   cache: { cacheClients: 5 },
   locks: { lockClients: 8 },
   queue: { queueWorkers: 8 },
