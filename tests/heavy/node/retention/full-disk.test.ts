@@ -2,7 +2,7 @@
 
 import { beforeEach, describe, expect, test } from 'vitest'
 import { EVENT_STREAM } from '../../../../node/events/follow/stream-text.ts'
-import { type NodeOptions, startNodes, type TestNode, turnsUntil } from '../../../node/harness.ts'
+import { type NodeOptions, startNode, startNodes, type TestNode, turnsUntil } from '../../../node/harness.ts'
 import {
   changeRule,
   forget,
@@ -117,6 +117,45 @@ test('it also learns what a removed rule has forgotten with its ids', async () =
   await exchangeReports()
 
   expect([await rulesOf(leader), await idsIn(full)]).toEqual([[], ['order']])
+})
+
+async function expireIds() {
+  await changeRule(leader, { topic: 'logs', max_age_sec: 60, max_id_age_sec: 60 })
+  await pass([leader, other], 2 * MINUTE_MS)
+  await exchangeReports()
+  for (const node of [leader, full]) await purge(node)
+}
+
+test('it keeps expired ids, because an entry that it lacks may be a duplicate of one', async () => {
+  await publish(leader, 'logs', 'old')
+  await expireIds()
+  expect(await contentOf(leader)).not.toContain('logsold')
+  expect(await contentOf(full)).toContain('logsold')
+
+  full.replica.resumeApply()
+  await full.replica.settle()
+
+  expect(full.machine.stats()).toMatchObject({
+    duplicates: 1,
+    digest: leader.machine.stats().digest,
+  })
+})
+
+test('a store that is deleted there comes back without the expired ids', async () => {
+  await expireIds()
+  const emptied = await startNode()
+  const { machine } = emptied
+  const offer = leader.machine.offer()
+
+  await machine.empty()
+  for (let at = await machine.beginInstall(offer); !machine.installComplete(); ) {
+    at = await machine.installChunk((await leader.machine.readChunk(offer, at, 1_000_000)).data)
+  }
+  expect(await machine.verifyInstall()).toBe(true)
+  await machine.restore(offer)
+
+  expect(await contentOf(emptied)).not.toContain('logsold')
+  expect(await contentOf(emptied)).toContain('about order')
 })
 
 test('it shows no events while a watermark is too large for a report', async () => {
