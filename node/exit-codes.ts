@@ -38,7 +38,7 @@ const ADVICE: Readonly<Record<number, string>> = {
     'DATA_DIR must be a folder that this user may write to, on a disk with free space.',
   [EXIT.addressInUse]: 'Stop the other program, or choose another port.',
   [EXIT.lastCopyDamaged]:
-    'Its files were left as they are. Keep them, and restore a backup into an empty DATA_DIR (RESTORE_FROM). If it starts with RESCUE=on, take one more backup first.',
+    'Its files were left as they are. Keep them, and restore a backup into an empty DATA_DIR (RESTORE_FROM). If it starts with RESCUE=on, alone or with RESCUE_FROM, take one more backup first.',
   [EXIT.addressMissing]:
     'This machine does not have that address now: check HOST, PEER_HOST, OPS_HOST and HOOKS_HOST, or start again when the network is up.',
 }

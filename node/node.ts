@@ -46,7 +46,7 @@ export async function startNode(given: Config, around: Surroundings): Promise<Ru
     defer(() => probe.close())
     await dropRescueCopy(given.dataDir)
     if (given.isRescue) defer(() => dropRescueCopy(given.dataDir))
-    const dataDir = given.isRescue ? await copyForRescue(given.dataDir) : given.dataDir
+    const dataDir = given.isRescue ? await copyForRescue(given) : given.dataDir
     const assembly = { config: { ...given, dataDir }, around, meters: new Meters(), defer }
     const { port, member, front, removed } = await startParts(assembly, probe)
     const stop = async (): Promise<void> => {
@@ -98,9 +98,11 @@ async function startParts(assembly: Assembly, probe: StartingProbe) {
   defer(() => front.stopWatchingFiles())
 
   await replica.join()
-  await replica.whenApplied(replica.redoneAt, new AbortController().signal)
+  await replica.whenRedone()
   links.checkPeers()
-  if (config.shard !== null && !replica.rebuilding) await refuseMovedTopics(machine, config.shard)
+  // A rescue takes no events, and this check could meet its damage.
+  if (config.shard !== null && !replica.rebuilding && !config.isRescue)
+    await refuseMovedTopics(machine, config.shard)
   await probe.close()
   const port = await front.listen()
   if (config.isRescue) around.log.warn('RESCUE=on: this node only reads, from a copy of its files')

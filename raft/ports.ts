@@ -149,6 +149,8 @@ export interface StateMachine<Result> {
  */
 export class StateDamagedError extends Error {
   override name = 'StateDamagedError'
+  /** An apply() that throws this may have carried out a part of an entry. */
+  readonly leavesPartialState: boolean = false
 }
 
 export class StoreBehindError extends Error {

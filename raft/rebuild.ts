@@ -4,10 +4,12 @@
 //   whole ──damage──▶ damaged ──▶ handingOver ──▶ replaying ─────────▶ whole
 //                        ▲             ├────────▶ awaitingSnapshot ──▶ whole
 //                        └─ unmended ◀─┘ it still leads, and only a leader sends snapshots
+//
+// A rescue has no leader. If its log is compacted, it is `halted` by damage that an apply meets.
 
-import type { Glance, Index } from './core/types.ts'
+import type { Entry, Glance, Index } from './core/types.ts'
 import { namesOf } from './core/voters.ts'
-import { LastCopyError, type StateDamagedError } from './ports.ts'
+import { LastCopyError, StateDamagedError } from './ports.ts'
 import type { ReplicaOptions } from './replica-options.ts'
 
 const REDO_BYTES = 4 * 1024 * 1024
@@ -20,6 +22,8 @@ type State =
   | { readonly name: 'handingOver'; readonly done: () => void }
   /** The state machine is empty. */
   | { readonly name: 'awaitingSnapshot' }
+  /** The state stays readable as it was before the entry that could not be applied. */
+  | { readonly name: 'halted' }
   /** Nobody has a better copy. Everything that is intact can still be read here. */
   | { readonly name: 'unmended'; readonly error: StateDamagedError; ticks: number }
 
@@ -39,6 +43,7 @@ export interface Rebuilt {
 export class Rebuild {
   readonly #options: ReplicaOptions<unknown>
   readonly #replica: Rebuilt
+  readonly #halted = Promise.withResolvers<void>()
   #state: State
   /** Checkpoints up to here describe files that were given up, so they free no log. */
   #replayedTo = -1
@@ -50,7 +55,8 @@ export class Rebuild {
   }
 
   get isUnderWay(): boolean {
-    return this.#state.name !== 'whole' && this.#state.name !== 'unmended'
+    const { name } = this.#state
+    return name !== 'whole' && name !== 'unmended' && name !== 'halted'
   }
 
   get awaitsSnapshot(): boolean {
@@ -91,6 +97,31 @@ export class Rebuild {
       await stateMachine.empty()
     }
     return true
+  }
+
+  /** A rescue with a compacted log has no source for a new state. */
+  get isImpossible(): boolean {
+    return this.#options.isRescue === true && this.#replica.glance().firstIndex > 1
+  }
+
+  /** One by one, so that damage costs no entry before the one that meets it. */
+  async applyUntilDamage(entries: readonly Entry[], apply: (entry: Entry) => Promise<void>) {
+    for (const entry of entries) {
+      if (this.#state.name === 'halted') return
+      try {
+        await apply(entry)
+      } catch (error) {
+        if (!(error instanceof StateDamagedError)) throw error
+        if (error.leavesPartialState) throw new LastCopyError(error)
+        this.#state = { name: 'halted' }
+        this.#options.onRescueHalted?.(entry.index, error)
+        this.#halted.resolve()
+      }
+    }
+  }
+
+  whenHalted(): Promise<void> {
+    return this.#halted.promise
   }
 
   snapshotRestored(): void {

@@ -28,6 +28,8 @@ export interface ReplicaOptions<Result> {
   readonly isRescue?: boolean
   /** A rescue goes on without the entries after `last` that the store had applied. */
   readonly onLostEnd?: (last: Index, applied: Index) => void
+  /** A rescue goes on without the entries from `index` on, because that one has met damage. */
+  readonly onRescueHalted?: (index: Index, error: unknown) => void
   /** The state machine has met damage, and is built again now. */
   readonly onStateDamaged?: (error: unknown) => void
   /**

@@ -195,6 +195,12 @@ export class Replica<Result> {
     return applied
   }
 
+  /** Resolves when the replay after the start is over. In a rescue, damage may end it early. */
+  whenRedone(): Promise<void> {
+    const redone = this.whenApplied(this.redoneAt, new AbortController().signal)
+    return Promise.race([redone, this.#rebuild.whenHalted()])
+  }
+
   status(): Status {
     return this.#raft.status(this.#applied)
   }
@@ -341,7 +347,9 @@ export class Replica<Result> {
   #apply(task: ApplyTask): void {
     const applied = this.#applying.inOrder(async () => {
       try {
-        await this.#applyEntries(task.entries)
+        if (this.#rebuild.isImpossible)
+          await this.#rebuild.applyUntilDamage(task.entries, (entry) => this.#applyEntries([entry]))
+        else await this.#applyEntries(task.entries)
       } catch (error) {
         if (!(error instanceof StateDamagedError)) throw error
         if (!(await this.#rebuild.run(error))) throw error

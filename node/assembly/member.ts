@@ -155,6 +155,15 @@ function observers(
         'the log has lost its tail: those events are missing, and those erasures must be repeated',
         { last, applied },
       ),
+    onRescueHalted: (index, error) =>
+      log.error(
+        'damage stops the rescue before the end of the log: newer events and erasures are missing',
+        {
+          ...{ index, error: String(error) },
+          remedy:
+            'run `sekali backup --local`, restart with RESCUE_FROM set to that folder, and back up again',
+        },
+      ),
     onLogRepair: (note) => log.info('log on disk', { note }),
   } satisfies Partial<GroupOptions>
 }

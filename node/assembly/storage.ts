@@ -7,6 +7,7 @@ import { QuickWrites } from '../../raft/log/quick-writes.ts'
 import { upgradeFromFirstRelease } from '../first-release/upgrade.ts'
 import { type FoundStore, openStore } from '../leveldb/open-store.ts'
 import { observedFiles } from '../operate/metrics/observed.ts'
+import { storeFromBackup } from '../restore/rescue-from.ts'
 import { restoreIfEmpty } from '../restore/restore.ts'
 import type { Assembly } from './assembly.ts'
 import { markIfEmpty } from './catch-up-mark.ts'
@@ -41,8 +42,10 @@ export async function openStorage(
     files: observedFiles(filesOf(process.platform, quickWrites), meters, monotonicMs),
   }
   const isCatchingUp = await markIfEmpty(dataDir, directories.log)
+  const target = { dataDir, stateDirectory: directories.store, logOptions, log, ...config.restore }
+  if (config.rescueFrom !== null) await storeFromBackup(config.rescueFrom, target)
   await restoreIfEmpty({
-    ...{ dataDir, stateDirectory: directories.store, logOptions, log, ...config.restore },
+    ...target,
     openLinks: (store, onReport) => links.forRestore(store, onReport),
   })
   const database = await openStore(directories.store, directories.log, around.wallMs(), config)

@@ -81,6 +81,7 @@ export function brokenRelations(config: Config): string[] {
     !config.restore.forgotten || config.restore.to !== null,
     'RESTORE_FORGOTTEN needs RESTORE_TO, a backup from before the mistake',
   )
+  must(config.rescueFrom === null || config.isRescue, 'RESCUE_FROM needs RESCUE=on')
   must(
     config.ops === null || (config.ops.port !== config.port && config.ops.port !== config.peerPort),
     'OPS_PORT must be another port than those for clients and for peers',

@@ -33,6 +33,7 @@ export function toConfig(
       logFormatMax: values.LOG_FORMAT_MAX,
     },
     isRescue: values.RESCUE === 'on',
+    rescueFrom: values.RESCUE_FROM ?? null,
     advertiseUrl: ADVERTISE_URL ?? null,
     allowedHosts: [
       ...values.ALLOWED_HOSTS,

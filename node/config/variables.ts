@@ -88,6 +88,7 @@ export const VARIABLES = z.object({
   RESTORE_TO: restoreTo.optional(),
   RESTORE_FORGOTTEN: z.enum(['on', 'off'], "must be 'on' or 'off'").default('off'),
   RESCUE: z.enum(['on', 'off'], "must be 'on' or 'off'").default('off'),
+  RESCUE_FROM: z.string().optional(),
   ADVERTISE_URL: plainUrl.optional(),
   ALLOWED_HOSTS: allowedHosts.default([]),
   CORS_ORIGINS: corsOrigins.default([]),

@@ -76,7 +76,9 @@ export function isRefusalOfTheSystem(error: unknown): boolean {
 }
 
 /** The database holds other events than the log. */
-export class ForeignStoreError extends StoreDamagedError {}
+export class ForeignStoreError extends StoreDamagedError {
+  override readonly leavesPartialState = true
+}
 
 export class UnreadableRecordsError extends StoreError {}
 

@@ -24,14 +24,17 @@ const NUMBERS_SKIPPED = 2 ** 32
 const CHUNK_BYTES_MAX = 256 * 1024
 const MEMBERS_HEAD = `["${MEMBERS}",`
 
-export interface Backup {
+export interface SavedState {
   readonly checkpoint: Checkpoint
   /** The log format that the old cluster used. */
   readonly logFormat: number
-  /** What this node tells the other nodes before it has restored the backup. */
-  readonly report: PeerReport
   /** Events, records and erasures: in the form of `StateMachine.installChunk`. */
   chunks(): AsyncIterable<Uint8Array>
+}
+
+export interface Backup extends SavedState {
+  /** What this node tells the other nodes before it has restored the backup. */
+  readonly report: PeerReport
 }
 
 /** Throws a ConfigError if there is no such backup, and a BrokenBackupError if a file is missing. */
@@ -101,6 +104,22 @@ export async function openBackup(wanted: Wanted, log: Pick<Log, 'info' | 'warn'>
           at = next
         }
       }
+    },
+  }
+}
+
+/** Without the changes for a new cluster, so that the log of the old one can continue it. */
+export async function openAsSaved(wanted: Wanted, log: Pick<Log, 'warn'>): Promise<SavedState> {
+  const chosen = await choose(wanted, log)
+  const { state, events } = await filesOf(chosen)
+  const { index, term } = state.summary
+  const checkpoint = { index, term, state: Buffer.from(state.summary.state, 'base64') }
+  return {
+    checkpoint,
+    logFormat: decodeState(checkpoint.state).records.format,
+    async *chunks() {
+      for (const file of events) yield* chosen.catalog.eventsIn(file)
+      yield* state.records
     },
   }
 }

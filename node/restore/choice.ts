@@ -14,9 +14,12 @@ import { ConfigError } from '../config/config.ts'
 import type { Log } from '../util/log.ts'
 
 const POSITIONS_NAMED_MAX = 10
+const SETTING = 'RESTORE_FROM'
 
 export interface Wanted {
   readonly from: string
+  /** The name of `from` in messages. By default RESTORE_FROM. */
+  readonly setting?: string
   /** A position, or the name of a backup. Null for the newest. */
   readonly to: number | string | null
   /** Also restores what was forgotten after this backup. */
@@ -31,10 +34,10 @@ export interface Chosen {
 }
 
 export async function choose(wanted: Wanted, log: Pick<Log, 'warn'>): Promise<Chosen> {
-  const { from, to, shard } = wanted
+  const { from, to, shard, setting = SETTING } = wanted
   const folder = folderOf(wanted)
   const catalog = new Catalog({
-    names: namesIn(folder),
+    names: namesIn(folder, setting),
     read: (name) => createReadStream(join(folder, name)),
     checksumOf: crc32,
   })
@@ -42,7 +45,7 @@ export async function choose(wanted: Wanted, log: Pick<Log, 'warn'>): Promise<Ch
   const { backups } = catalog
   if (backups.length === 0) {
     const whose = shard === null ? '' : ` of shard ${shard.number}`
-    throw new ConfigError([`RESTORE_FROM=${from}: has no backup${whose}`])
+    throw new ConfigError([`${setting}=${from}: has no backup${whose}`])
   }
   const backup = backups.find(({ name, position }) => to === null || to === name || to === position)
   if (backup === undefined) {
@@ -56,11 +59,11 @@ export async function choose(wanted: Wanted, log: Pick<Log, 'warn'>): Promise<Ch
   return { catalog, backup }
 }
 
-function folderOf({ from, shard }: Wanted): string {
-  const shards = namesIn(from).filter((name) => SHARD_FOLDER.test(name))
+function folderOf({ from, shard, setting = SETTING }: Wanted): string {
+  const shards = namesIn(from, setting).filter((name) => SHARD_FOLDER.test(name))
   if (shard === null && shards.length > 0) {
     throw new ConfigError([
-      `RESTORE_FROM=${from}: has the backups of shards (${shards.join(', ')}), but SHARD is not set`,
+      `${setting}=${from}: has the backups of shards (${shards.join(', ')}), but SHARD is not set`,
     ])
   }
   const own = shard && shardFolder(shard.number)
@@ -69,7 +72,11 @@ function folderOf({ from, shard }: Wanted): string {
 }
 
 /** Backups of format 1 do not say their shard. The count may be higher than the backup's: shards can be added. */
-async function checkShard({ from, shard }: Wanted, catalog: Catalog, log: Pick<Log, 'warn'>) {
+async function checkShard(
+  { from, shard, setting = SETTING }: Wanted,
+  catalog: Catalog,
+  log: Pick<Log, 'warn'>,
+) {
   const saved = await catalog.shard()
   if (saved === null) return
   const whose = saved.of === 1 ? 'a cluster without shards' : `shard ${saved.number} of ${saved.of}`
@@ -77,20 +84,20 @@ async function checkShard({ from, shard }: Wanted, catalog: Catalog, log: Pick<L
     if (saved.of > 1) log.warn(`SHARD is not set, and this backup has only ${whose}`, { from })
   } else if (shard.number !== saved.number) {
     throw new ConfigError([
-      `RESTORE_FROM=${from}: has the backup of ${whose}, but this node is shard ${shard.number} of ${shard.of}`,
+      `${setting}=${from}: has the backup of ${whose}, but this node is shard ${shard.number} of ${shard.of}`,
     ])
   } else if (shard.of < saved.of) {
     throw new ConfigError([
-      `RESTORE_FROM=${from}: has the backup of ${whose}. With ${shard.of} shards, the events of the others would be missing: set SHARD=${saved.number}/${saved.of}`,
+      `${setting}=${from}: has the backup of ${whose}. With ${shard.of} shards, the events of the others would be missing: set SHARD=${saved.number}/${saved.of}`,
     ])
   }
 }
 
-function namesIn(folder: string): string[] {
+function namesIn(folder: string, setting: string): string[] {
   try {
     return readdirSync(folder)
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
-    throw new ConfigError([`RESTORE_FROM=${folder}: cannot be read (${code})`])
+    throw new ConfigError([`${setting}=${folder}: cannot be read (${code})`])
   }
 }

@@ -4,6 +4,7 @@
 import { cp, link, mkdir, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ConfigError } from '../config/config.ts'
+import type { Config } from '../config/settings.ts'
 import { liveTablesIn } from '../leveldb/manifest.ts'
 import { CATCH_UP_MARK } from './restore.ts'
 
@@ -12,17 +13,18 @@ const COPY = '.rescue-copy'
 const CONTENT = { recursive: true, dereference: true }
 
 /** Returns the folder to use in place of `dataDir`. The caller holds the lock. */
-export async function copyForRescue(dataDir: string): Promise<string> {
+export async function copyForRescue({ dataDir, rescueFrom }: Config): Promise<string> {
   const names = await readdir(dataDir)
-  if (!names.includes('log') || !names.includes('state')) {
+  if (!names.includes('log') || (rescueFrom === null && !names.includes('state'))) {
     throw new ConfigError([`RESCUE=on needs the folders log and state in ${dataDir}`])
   }
   const copy = join(dataDir, COPY)
-  const tables = new Set(await liveTablesIn(join(dataDir, 'state')))
   await mkdir(join(copy, 'state'), { recursive: true, mode: 0o700 })
   await cp(join(dataDir, 'log'), join(copy, 'log'), CONTENT)
   if (names.includes(CATCH_UP_MARK))
     await cp(join(dataDir, CATCH_UP_MARK), join(copy, CATCH_UP_MARK))
+  if (rescueFrom !== null) return copy
+  const tables = new Set(await liveTablesIn(join(dataDir, 'state')))
   for (const name of await readdir(join(dataDir, 'state'))) {
     if (name === 'starts.json') continue // It would call for the table check.
     const [from, to] = [join(dataDir, 'state', name), join(copy, 'state', name)]

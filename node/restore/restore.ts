@@ -4,7 +4,7 @@
 // All nodes of a new cluster do this with the same files. The number and the names of the nodes may
 // differ from those of the old cluster.
 
-import { readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { BrokenBackupError } from '../../client/contract/backup.ts'
 import { syncDirectory } from '../../raft/log/files.ts'
@@ -16,11 +16,13 @@ import { DedupStateMachine } from '../machine/dedup-state-machine.ts'
 import { tenantsOf } from '../machine/records/replicated-records.ts'
 import type { Log } from '../util/log.ts'
 import { agreeWithPeers, type Links, type OnReport } from './agreement.ts'
-import { type Backup, openBackup } from './backup.ts'
+import { type Backup, openBackup, type SavedState } from './backup.ts'
 import type { Wanted } from './choice.ts'
 
 /** While DATA_DIR has this file, its data are incomplete. The file contains the store id. */
 const MARK = 'restoring'
+/** The mark after a failure. Unlike the mark, it does not condemn data that somebody puts beside it. */
+const FAILED_MARK = '.restore-failed'
 /** See assembly/catch-up-mark.ts. */
 export const CATCH_UP_MARK = 'catching-up'
 
@@ -37,7 +39,9 @@ export interface RestoreOptions extends Omit<Wanted, 'from'> {
 export async function restoreIfEmpty(options: RestoreOptions): Promise<void> {
   const { dataDir, stateDirectory, logOptions, from, openLinks, log } = options
   const mark = join(dataDir, MARK)
-  const names = (await readdir(dataDir)).filter(
+  const failedMark = join(dataDir, FAILED_MARK)
+  const allNames = await readdir(dataDir)
+  const names = allNames.filter(
     (name) => !isNoData(name) && !join(dataDir, name).startsWith(quarantineOf(stateDirectory)),
   )
   const wasInterrupted = names.includes(MARK)
@@ -59,8 +63,11 @@ export async function restoreIfEmpty(options: RestoreOptions): Promise<void> {
 
   const backup = await openBackup({ ...options, from }, log)
   // The other nodes remember the store id from the first connection on. So it must stay the same.
-  const store = (wasInterrupted && (await readFile(mark, 'utf8'))) || logOptions.drawStoreId()
-  await writeFile(mark, store, { flush: true })
+  const hasFailed = allNames.includes(FAILED_MARK)
+  if (hasFailed) await rename(failedMark, mark)
+  const known = wasInterrupted || hasFailed ? await readFile(mark, 'utf8') : ''
+  const store = known || logOptions.drawStoreId()
+  if (known === '') await writeFile(mark, store, { flush: true })
   await syncDirectory(logOptions.files, dataDir)
   await agreeWithPeers(
     {
@@ -79,6 +86,7 @@ export async function restoreIfEmpty(options: RestoreOptions): Promise<void> {
         await beginLog(backup, { ...logOptions, drawStoreId: () => store })
       } catch (error) {
         await dropData()
+        if (logOptions.members.length > 1) await rename(mark, failedMark)
         await removeMark()
         throw error
       }
@@ -88,7 +96,11 @@ export async function restoreIfEmpty(options: RestoreOptions): Promise<void> {
   await removeMark()
 }
 
-async function installState(backup: Backup, directory: string): Promise<void> {
+export async function installState(
+  backup: SavedState,
+  directory: string,
+  whenVerified?: (machine: DedupStateMachine) => Promise<void>,
+): Promise<void> {
   const { store, makeDurable } = await openLevel(directory)
   const tenants = tenantsOf(CAPABILITIES)
   const machine = await DedupStateMachine.open(store, makeDurable, { tenants })
@@ -99,6 +111,7 @@ async function installState(backup: Backup, directory: string): Promise<void> {
     if (!machine.installComplete() || !(await machine.verifyInstall())) {
       throw new BrokenBackupError('the files do not have the events of their summary')
     }
+    await whenVerified?.(machine)
   } finally {
     await machine.close()
   }

@@ -21,4 +21,5 @@ test('a backup is chosen by position or by name, and erasures hold unless one sa
 test('a wrong choice is refused with the way to a right one', () => {
   expect(() => restoreIn({ RESTORE_TO: 'yesterday' })).toThrow('--list')
   expect(() => restoreIn({ RESTORE_FORGOTTEN: 'on' })).toThrow('needs RESTORE_TO')
+  expect(() => restoreIn({ RESCUE_FROM: '/backup' })).toThrow('needs RESCUE=on')
 })

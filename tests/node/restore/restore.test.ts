@@ -7,7 +7,9 @@ import { expect, test, vi } from 'vitest'
 import { FRAME } from '../../../client/contract/backup.ts'
 import { framesOf } from '../../../node/backup/frames.ts'
 import { EXIT, exitCodeOf } from '../../../node/exit-codes.ts'
-import { restoreIfEmpty } from '../../../node/restore/restore.ts'
+import { encodeReport } from '../../../node/peers/report.ts'
+import { openBackup } from '../../../node/restore/backup.ts'
+import { type RestoreOptions, restoreIfEmpty } from '../../../node/restore/restore.ts'
 import { startNode, type TestNode, turnsUntil } from '../harness.ts'
 import { into, newDirectory, started } from './tools.ts'
 
@@ -228,6 +230,37 @@ test('an interrupted restore begins again, under the store id that other nodes m
   expect(restored.machine.stats().lastPosition).toBe(30)
   expect(readdirSync(path.join(dataDir, 'log')).join()).toContain(store)
   expect(readdirSync(dataDir).toSorted()).toEqual(['log', 'state'])
+})
+
+test('a failed restore is repeated under the store id that other nodes may have pinned', async () => {
+  const { folder } = await savedNode()
+  const alone = into(newDirectory(), folder)
+  const { report } = await openBackup({ ...alone, from: folder }, alone.log)
+  const shownStores: string[] = []
+  const options: RestoreOptions = {
+    ...alone,
+    logOptions: { ...alone.logOptions, members: ['n1', 'n2'] },
+    openLinks: (store, onReport) => {
+      shownStores.push(store)
+      return {
+        start: async () => onReport('n2', encodeReport(report)),
+        tell() {},
+        async close() {},
+      }
+    },
+  }
+  const file = path.join(folder, 'events-21-30')
+  const bytes = readFileSync(file)
+  writeFileSync(file, bytes.subarray(0, -1))
+  await expect(restoreIfEmpty(options)).rejects.toThrow('events-21-30')
+  expect(readdirSync(options.dataDir)).toEqual(['.restore-failed'])
+  writeFileSync(file, bytes)
+
+  await restoreIfEmpty(options)
+
+  expect(shownStores[1]).toBe(shownStores[0])
+  expect(readdirSync(options.logOptions.directory).join()).toContain(shownStores[0])
+  expect(readdirSync(options.dataDir).toSorted()).toEqual(['log', 'state'])
 })
 
 test('quarantined stores do not keep a directory from being restored, and stay', async () => {
