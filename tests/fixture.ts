@@ -16,7 +16,7 @@ import { leasePorts, type PortLease, portsOf } from '../cluster/local/ports.ts'
 import { type ClusterOptions, ClusterProcesses } from '../cluster/local/processes.ts'
 
 interface Options
-  extends Partial<Pick<ClusterOptions, 'count' | 'ids' | 'env' | 'envOf' | 'entry'>> {
+  extends Partial<Pick<ClusterOptions, 'count' | 'ids' | 'env' | 'envOf' | 'entry' | 'supervise'>> {
   /** Holds the directories of the nodes. By default a new one. */
   readonly data?: string
   /** By default a new lease. */

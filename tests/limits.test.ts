@@ -34,6 +34,8 @@ const FIXED: Readonly<Record<string, string>> = {
   'different values that it counts': 'COUNTED_VALUES_MAX',
   'peers that have dialled it, and nodes that wait to be added': 'LINKS_MAX',
   'backups that it sends at once': 'BACKUPS_MAX',
+  'events by which it may lag when it proposes an erasure or hands out messages':
+    'BASIS_LAG_EVENTS_MAX',
   'pages that wait to be read': 'PAGES_WAITING_MAX',
   'long searches at once': 'SEARCHES_MAX',
   'time for which a read waits at a new node that has not caught up': 'FIRST_CATCH_UP_MS_MAX',

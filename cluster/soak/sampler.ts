@@ -1,6 +1,6 @@
 // Measures the node that is never restarted, and asks all nodes whether their background jobs are well.
 
-import { readdirSync } from 'node:fs'
+import { readdirSync, readlinkSync } from 'node:fs'
 import { anonymousBytesOf } from '../bench/accounting.ts'
 import type { NodeClient } from '../cli/node-client.ts'
 import type { Deed } from './activity.ts'
@@ -40,7 +40,7 @@ export class Sampler {
     )
     return {
       memory: anonymousBytesOf(this.#pid) / MIB,
-      files: readdirSync(`/proc/${this.#pid}/fd`).length,
+      files: openFilesOf(this.#pid),
       ...(metrics && this.#read(metrics)),
     }
   }
@@ -77,4 +77,15 @@ async function metricsOf(node: NodeClient): Promise<string> {
   const { status, body } = await node.request('GET', '/metrics')
   if (status !== 200) throw new Error(`${node.url}/metrics responded ${status}`)
   return String(body)
+}
+
+/** Without the live tables of the store, which grow with it. A deleted table counts. */
+function openFilesOf(pid: number): number {
+  return readdirSync(`/proc/${pid}/fd`).filter((descriptor) => {
+    try {
+      return !readlinkSync(`/proc/${pid}/fd/${descriptor}`).endsWith('.ldb')
+    } catch {
+      return false // It has just been closed.
+    }
+  }).length
 }

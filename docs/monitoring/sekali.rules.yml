@@ -225,9 +225,10 @@ groups:
           description: >-
             Two nodes have different digests at the same log entry. This must never happen.
           runbook: >-
-            Run `npm run compare`. It shows which node has another digest than the others. Stop
-            this node and keep a copy of its data folder for a bug report. Then start it with an
-            empty folder. It copies all events from the others.
+            The nodes check their stores, and the damaged one rebuilds itself. If the alert
+            stays, run `npm run compare`. It shows which node has another digest than the others.
+            Stop this node and keep a copy of its data folder for a bug report. Then start it with
+            an empty folder. It copies all events from the others.
 
       - alert: SekaliNodeLags
         expr: max by (job, shard, peer) (sekali_raft_peer_lag_entries) > 10000

@@ -213,6 +213,7 @@ const REBUILDING = obstacle('rebuilding', 'this node is building its store again
 const IN_DOUBT = obstacle(
   'behind',
   'the digests of this node and a peer differ, and they are checking their stores; try again',
+  'rebuilding',
 )
 const DISK_LOW = obstacle(
   'behind',

@@ -18,7 +18,7 @@ import { type AddressedOp, type Basis, Refusal } from './records/contract.ts'
 const BASIS_LAG_EVENTS_MAX = 1_000_000
 
 const OTHER_EVENTS = new Refusal(
-  'behind',
+  'rebuilding',
   'this node was far behind or had other events than the cluster, so the request had no effect; try again',
 )
 

@@ -118,19 +118,21 @@ async function changeTables(from: string, to: string): Promise<void> {
 }
 
 test('no read returns a value that has changed in a table', async () => {
-  const range = { gte: Buffer.from('a'), lte: Buffer.from('c') }
+  const range = { gte: Buffer.from('ea'), lte: Buffer.from('ec') }
   const opened = await open()
   const batch = opened.store.batch()
-  for (const key of ['a', 'b', 'c']) batch.put(Buffer.from(key), Buffer.from(`AMOUNT-${key}`))
+  for (const key of ['ea', 'eb', 'ec']) batch.put(Buffer.from(key), Buffer.from(`AMOUNT-${key}`))
+  // It ends the block, so that the marks are in another one.
+  batch.put(Buffer.from('ez'), Buffer.alloc(5_000))
   await batch.write()
   await opened.makeDurable()
   await opened.store.close()
-  await changeTables('AMOUNT-b', 'AMOUNT-9')
+  await changeTables('AMOUNT-eb', 'AMOUNT-99')
 
   const { store } = await open()
-  expect(await store.getMany([Buffer.from('a')])).toEqual([Buffer.from('AMOUNT-a')])
-  await expect(store.getMany([Buffer.from('b')])).rejects.toThrow(DamagedValueError)
-  await expect(lastOf(store, { ...range, lte: Buffer.from('b') })).rejects.toThrow('"b"')
+  expect(await store.getMany([Buffer.from('ea')])).toEqual([Buffer.from('AMOUNT-ea')])
+  await expect(store.getMany([Buffer.from('eb')])).rejects.toThrow(DamagedValueError)
+  await expect(lastOf(store, { ...range, lte: Buffer.from('eb') })).rejects.toThrow('"eb"')
   const pairs = pairsOf(store, range)
   await pairs.next()
   await expect(pairs.next()).rejects.toThrow(DamagedValueError)

@@ -8,7 +8,7 @@ import { logOf, TERM } from './events/logs.ts'
 
 const orders = (...ids) => ids.map((event_id) => [{ topic: 'orders', event_id }])
 const DONE = [{ answers: [null] }]
-const REFUSED = [{ code: 'behind' }]
+const REFUSED = [{ code: 'rebuilding' }]
 
 /** The node means its last event. */
 function erasureBy({ machine }) {

@@ -67,14 +67,7 @@ export const PUBLISH_LIMITS = {
 }
 const LATENCY_US = 1 * MS
 /** Codes that promise that nothing of the publish is stored. */
-const NOT_STORED = new Set([
-  'no_leader',
-  'stopping',
-  'rebuilding',
-  'disk_full',
-  'not_held',
-  'behind',
-])
+const NOT_STORED = new Set(['no_leader', 'stopping', 'rebuilding', 'disk_full', 'not_held'])
 
 export interface Event extends SentEvent {
   readonly json: string
