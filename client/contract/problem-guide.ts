@@ -210,7 +210,7 @@ export const PROBLEM_GUIDE: Readonly<Record<ErrorCode, ProblemGuide>> = {
   ),
   stopping: refused('This node is stopping and takes no more publishes.', AGAIN),
   rebuilding: refused(
-    'This node is building its store again, or it is new and has not caught up yet. It cannot answer until that is done.',
+    'This node is checking or rebuilding its store, or it is new and has not caught up yet. It cannot answer until that is done.',
     'Ask another node. /stats shows how far this one is.',
   ),
   behind: read(

@@ -31,10 +31,12 @@ function refusalOf(env) {
   }
 }
 
+/** It may still wait for peers or for room on its disk, if the settings say so. */
 async function expectStart(newCluster, env) {
-  const cluster = await newCluster({ count: 1, env: textsOf(env) })
-  const { status } = await cluster.clients[0].request('GET', '/events')
-  expect(status).toBe(200)
+  const given = { DISK_RESERVE_BYTES: '', ...textsOf(env) }
+  const cluster = await newCluster({ count: 1, isStarted: false, env: given })
+  cluster.start('n1')
+  await expect.poll(() => cluster.clients[0].stats()).toMatchObject({ unique_processed: 0 })
 }
 
 test.for(Object.entries(RANGES).flatMap(([name, ends]) => ends.map((value) => [name, value])))(
@@ -55,7 +57,6 @@ test.for([
       ...allAt(1),
       ...{ BODY_BYTES_MAX: 25 * MIB, EVENT_BYTES_MAX: 25 * MIB, SUBSCRIBERS_MAX: 999_999 },
       ...{ HEARTBEAT_MS: 7_500, ELECTION_TIMEOUT_MS: 75_000, READY_GRACE_MS: 599_999 },
-      PEER_WAIT_MS: 0,
     },
   ],
 ])('all settings as %s as their relations allow', ([, env], { newCluster }) =>

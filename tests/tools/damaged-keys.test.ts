@@ -127,9 +127,9 @@ test('a flipped key of the topic index neither hides events from a read, nor fro
   expect(await read.call(list(`topic=${topic}`))).toMatchObject({ status: 503 })
   await intact.must('/forget', { topic })
   await expect.poll(() => purging.metric('store_damage_total')).toBe(1)
-  await purging.must(list(''))
+  await purging.must(list('topic=**'))
   await expect.poll(() => purging.metric('retention_unpurged_erasures')).toBe(0)
-  await expectOnAll(cluster, nodes, '', [])
+  await expectOnAll(cluster, nodes, 'topic=**', [])
 })
 
 function flipAnywhere(directory, random) {
