@@ -11,7 +11,15 @@ import { ZOO } from '../../simulation/zoo.ts'
 const SCENARIO_SEEDS = 2
 const SCENARIO_SECONDS = 30
 /** Clients fight over locks, share jobs, keep copies and forget events, and the nodes change their release, while nodes crash. */
-const SCENARIOS = ['locks', 'queue', 'cache', 'upgrade', 'forgetting', 'packing'] as const
+const SCENARIOS = [
+  'locks',
+  'queue',
+  'cache',
+  'upgrade',
+  'forgetting',
+  'packing',
+  'lost-keys',
+] as const
 const SECONDS = 60
 const WORKERS = Math.min(2, availableParallelism())
 

@@ -78,6 +78,7 @@ export const SCENARIOS = {
   'bit-flip': ['flip a bit in the log'],
   'bad-disk': ['change values in the store', 'kill the leader'],
   'damaged-keys': ['damage keys', 'damage keys while another node is away', 'kill the leader'],
+  'forgetting-with-damaged-keys': ['damage keys while another node is away', 'kill a node'],
   'lost-keys': ['lose keys without a trace', 'hand over'],
   'old-store': ['have an old store', 'power-cut a node', 'kill the leader'],
   overwrite: ['a tail that nobody else has', 'lie about an overwrite'],

@@ -32,8 +32,8 @@ function strike(
   const others = cluster.voters.filter((other) => other !== node)
   const other = takesAnother && others.length >= 2 ? random.pick(others) : null
   const losesDisk = other !== null && random.chance(0.5) && cluster.mayForget(other)
-  // Ids are most of the keys of a real store.
-  if (!node.damageKeys(damage, random.chance(0.4) ? 'd' : undefined)) return null
+  // Ids and the topic index are most of the keys of a real store.
+  if (!node.damageKeys(damage, random.pick(['d', 'd', 't', undefined, undefined]))) return null
   if (other === null) return node
   other.crash('power')
   if (losesDisk) cluster.forget(other, 'lost', () => other.wipe())

@@ -186,7 +186,8 @@ const SCENARIO_LIMITS: Partial<Record<Scenario, Overrides>> = {
   packing: { forgets: true, packs: true },
   'packing-on-full-disks': { forgets: true, packs: true },
   'forgetting-on-full-disks': { forgets: true },
-  'damaged-keys': { damagesKeys: true, forgets: true, packs: true },
+  'damaged-keys': { damagesKeys: true, thinkUs: 50 * MS },
+  'forgetting-with-damaged-keys': { damagesKeys: true, forgets: true, packs: true },
   'lost-keys': { damagesKeys: true, forgets: true, damagedChunks: 0, keepEntries: 0 },
   images: { lockClients: 4 },
   // A write that takes long would make it hard to say what a leader could know when it began.

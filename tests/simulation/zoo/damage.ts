@@ -45,7 +45,7 @@ export const DAMAGE: readonly Plant[] = [
     'dispute.maySendSnapshot(peer, index)',
     'true',
   ),
-  damagedKeys(
+  lostKeys(
     'machine/basis.ts',
     'keys: a basis from before the last checkpoint is refused after a restart',
     'if (unknown.size > 0) await check.#readBack(unknown)',
