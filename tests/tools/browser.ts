@@ -3,10 +3,14 @@
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core'
 import { program } from './programs.ts'
 
+/** Playwright's 30 s are too short for a busy machine. */
+const WAIT_MS = 120_000
+
 export function launchBrowser(...args: string[]): Promise<Browser> {
   // Its sandbox needs rights that containers and root do not have; it only ever loads our own pages here.
   return chromium.launch({
-    executablePath: program('chromium', 'chromium'),
+    // The full browser renders its own interface for each context, which costs more than our pages do.
+    executablePath: program('chromium-headless-shell', 'chromium-headless-shell'),
     chromiumSandbox: false,
     args,
   })
@@ -22,6 +26,7 @@ export interface Tab {
 
 export async function openTab(browser: Browser, options: BrowserContextOptions = {}): Promise<Tab> {
   const context = await browser.newContext(options)
+  context.setDefaultTimeout(WAIT_MS)
   const page = await context.newPage()
   const complaints: string[] = []
   const requested: string[] = []
