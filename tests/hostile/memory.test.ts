@@ -101,7 +101,7 @@ const GROUPS = {
     'webhook: unsigned gzip',
     'the largest messages',
     'the largest page',
-    'a stream of everything',
+
     'POST /locks/acquire with millions of objects',
     'GET /backup',
   ]),

@@ -12,7 +12,8 @@ export function launchBrowser(...args: string[]): Promise<Browser> {
     // The full browser renders its own interface for each context, which costs more than our pages do.
     executablePath: program('chromium-headless-shell', 'chromium-headless-shell'),
     chromiumSandbox: false,
-    args,
+    // Without a graphics card, Chromium would emulate one.
+    args: ['--disable-gpu', '--disable-software-rasterizer', ...args],
   })
 }
 
