@@ -25,9 +25,9 @@ const env = {
 
 /** Only for tests that hang. On a busy machine, a good one may need ten times as long as usual. */
 const patience = {
-  testTimeout: 240_000,
-  hookTimeout: 240_000,
-  expect: { poll: { timeout: 60_000 } },
+  testTimeout: 480_000,
+  hookTimeout: 480_000,
+  expect: { poll: { timeout: 120_000 } },
 }
 
 /** Each suite is the folder of its name in tests/. `npm test` has all other files. */

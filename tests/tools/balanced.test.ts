@@ -17,7 +17,7 @@ import { SteadyLoad } from './steady-load.ts'
 const ALL = [1, 2, 3]
 const SECRET = 'h'.repeat(32)
 const PER_SECOND = volume(10, 50)
-const SLOW_MS = 1_000 * Number(process.env.SLOW_SECONDS ?? volume(6, 20))
+const SLOW_MS = 1_000 * Number(process.env.SLOW_SECONDS ?? 20)
 /** HAProxy checks every 2 s, and gives a node up after three failures. */
 const NOTICED_MS = 6_000
 const READY_GRACE_MS = 5_000
@@ -151,28 +151,31 @@ test.each(['leader', 'follower'])(
   },
 )
 
-test('while every write of all disks takes 2 s, no publish fails, and the leader stays', async () => {
-  const { m, nodes, front, leadership } = await balanced()
-  const before = await leadership()
-  const sekali = new Sekali({ nodes: ALL.map(m.url) })
-  onTestFinished(() => sekali.close())
+// The tests with slow disks hold the nodes to deadlines.
+test.runIf(IS_FULL)(
+  'while every write of all disks takes 2 s, no publish fails, and the leader stays',
+  async () => {
+    const { m, nodes, front, leadership } = await balanced()
+    const before = await leadership()
+    const sekali = new Sekali({ nodes: ALL.map(m.url) })
+    onTestFinished(() => sekali.close())
 
-  await slowDown(
-    ALL.map((n) => nodes[n].pid),
-    2_000,
-  )
-  const end = deliveriesTo(front)
-  const load = new SteadyLoad(sekali, PER_SECOND)
-  await sleep(SLOW_MS)
-  const { all, failed } = await end()
-  await load.stop()
+    await slowDown(
+      ALL.map((n) => nodes[n].pid),
+      2_000,
+    )
+    const end = deliveriesTo(front)
+    const load = new SteadyLoad(sekali, PER_SECOND)
+    await sleep(SLOW_MS)
+    const { all, failed } = await end()
+    await load.stop()
 
-  expect([failed, load.failures, await leadership()]).toEqual([[], [], before])
-  expect(all.every(({ tookMs }) => tookMs > 1_000)).toBe(true)
-  for (const n of ALL) expect((await m.call(n, '/readyz')).status).toBe(200)
-})
+    expect([failed, load.failures, await leadership()]).toEqual([[], [], before])
+    expect(all.every(({ tookMs }) => tookMs > 1_000)).toBe(true)
+    for (const n of ALL) expect((await m.call(n, '/readyz')).status).toBe(200)
+  },
+)
 
-// This holds the nodes to a deadline.
 test.runIf(IS_FULL).each([
   ['leader', 4_000],
   ['follower', 4_000],

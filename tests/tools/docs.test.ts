@@ -3,9 +3,10 @@
 
 import { createRequire } from 'node:module'
 import type { Browser } from 'playwright-core'
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { createApiServer } from '../../node/http/server.ts'
 import { startNode } from '../node/harness.ts'
+import { volume } from '../volume.ts'
 import { launchBrowser, openTab } from './browser.ts'
 
 const AXE = createRequire(import.meta.url).resolve('axe-core/axe.min.js')
@@ -20,6 +21,8 @@ beforeAll(async () => {
   browser = await launchBrowser()
 })
 
+afterEach(() => Promise.all(browser.contexts().map((context) => context.close())))
+
 afterAll(() => browser.close())
 
 async function listeningNode(): Promise<string> {
@@ -30,7 +33,7 @@ async function listeningNode(): Promise<string> {
   return `http://127.0.0.1:${port}`
 }
 
-describe.each(LOOKS)('$name', ({ viewport, colorScheme }) => {
+describe.each(volume(LOOKS.slice(1), LOOKS))('$name', ({ viewport, colorScheme }) => {
   test('/docs shows every route, and asks nobody else', async () => {
     const url = await listeningNode()
     const { page, complaints, requested } = await openTab(browser, { viewport, colorScheme })

@@ -6,6 +6,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished } from 'vitest'
+import { Guard } from '../../cluster/local/guard.ts'
 import { nodeProgram } from '../../cluster/local/node-program.ts'
 import { leasePorts, portsOfNode } from '../../cluster/local/ports.ts'
 
@@ -16,14 +17,18 @@ export async function machines() {
   const lease = await leasePorts()
   const directory = mkdtempSync(path.join(tmpdir(), 'sekali-hand-made-'))
   const running = new Set<ReturnType<typeof launch>>()
+  const guard = new Guard(directory)
+  const watch = () => guard.watch([...running].map(({ pid }) => pid))
   onTestFinished(async () => {
     await Promise.all([...running].map((one) => one.stop('SIGKILL')))
     rmSync(directory, { recursive: true })
     lease.release()
+    guard.close()
   })
 
   function launch(args: string[], env = {}) {
-    const child = spawn(process.execPath, args, { env: { ...process.env, ...env } })
+    // Linux shares CPU time by session. Without one of its own, a node starves beside those of other tests.
+    const child = spawn(process.execPath, args, { env: { ...process.env, ...env }, detached: true })
     const ended = once(child, 'close').then(([code, signal]) => code ?? signal)
     const one = {
       ...{ pid: child.pid!, text: '', ended },
@@ -37,6 +42,8 @@ export async function machines() {
     for (const stream of [child.stdout, child.stderr])
       stream.on('data', (data) => (one.text += data))
     running.add(one)
+    watch()
+    child.once('exit', () => running.delete(one) && watch())
     return one
   }
 

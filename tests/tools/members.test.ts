@@ -154,7 +154,7 @@ test.concurrent('`start` grows the data of one node, and remembers who was remov
   expect(existsSync(path.join(directory, 'n1', 'state'))).toBe(true)
 })
 
-test.concurrent('members that lose their disks come back, but never as a cluster of their own', async ({
+test('members that lose their disks come back, but never as a cluster of their own', async ({
   expect,
   directory,
   newCluster,
@@ -194,7 +194,7 @@ test.concurrent('members that lose their disks come back, but never as a cluster
   expect(log).toContain('sekali members add n2')
 })
 
-test.concurrent('nodes find each other although PEERS names only the first, which is gone', async ({
+test('nodes find each other although PEERS names only the first, which is gone', async ({
   expect,
   newCluster,
 }) => {

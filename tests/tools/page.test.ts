@@ -7,6 +7,7 @@ import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { Sekali } from '../../client/index.ts'
 import { clusterOfFile } from '../fixture.ts'
+import { IS_FULL } from '../volume.ts'
 import { launchBrowser, openTab, type Tab } from './browser.ts'
 
 const WIDE = { width: 1_280, height: 900 }
@@ -15,7 +16,8 @@ const WAIT_MS = 60_000
 const TOPICS = ['orders', 'orders.paid', 'billing.invoice', 'system.logs.nginx', 'sensors.hall']
 const { SCREENSHOTS } = process.env
 
-const cluster = await clusterOfFile()
+// The tests name the first leader, so a busy machine must not cause an election.
+const cluster = await clusterOfFile({ env: { ELECTION_TIMEOUT_MS: '3000' } })
 let browser: Browser
 let load: Load
 /** Who led at first; the node that is looked at; the third. */
@@ -32,11 +34,13 @@ beforeAll(async () => {
   load = new Load(cluster.urls)
   await load.until(200)
   tab = await openTab(browser, { viewport: WIDE, colorScheme: 'light' })
-  others = await Promise.all([
-    openTab(browser, { viewport: WIDE, colorScheme: 'dark' }),
-    openTab(browser, { viewport: NARROW, colorScheme: 'light' }),
-    openTab(browser, { viewport: NARROW, colorScheme: 'dark' }),
-  ])
+  const looks = [
+    { viewport: WIDE, colorScheme: 'dark' },
+    { viewport: NARROW, colorScheme: 'light' },
+    { viewport: NARROW, colorScheme: 'dark' },
+  ] as const
+  others =
+    IS_FULL || SCREENSHOTS ? await Promise.all(looks.map((look) => openTab(browser, look))) : []
   for (const { page } of [tab, ...others]) await page.goto(cluster.url(watched))
 })
 

@@ -6,6 +6,7 @@ import path from 'node:path'
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { startNodes } from '../node/harness.ts'
 import { MONITORING } from '../node/operate/metrics/dashboard.ts'
+import { IS_FULL } from '../volume.ts'
 import { program, run } from './programs.ts'
 
 let promtool: string
@@ -60,7 +61,7 @@ describe('the rules', () => {
     expect(code).toBe(0)
   })
 
-  test('alerts that never fire fail their tests, each of them', async () => {
+  test.runIf(IS_FULL)('alerts that never fire fail their tests, each of them', async () => {
     const { alerts } = await names()
     expect(alerts.length).toBeGreaterThan(10)
 
@@ -70,7 +71,7 @@ describe('the rules', () => {
     expect(alerts.filter((alert) => !complainsOf(output, alert))).toEqual([])
   })
 
-  test('alerts that do not wait fail their tests, and only they', async () => {
+  test.runIf(IS_FULL)('alerts that do not wait fail their tests, and only they', async () => {
     const { alerts, waiting } = await names()
     expect(waiting.length).toBeGreaterThan(10)
 
