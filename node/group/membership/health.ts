@@ -58,7 +58,20 @@ export class Health implements Annex {
   troubles(without?: string): ReadonlyMap<string, Trouble> {
     const status = this.#parts.replica.status()
     const troubles = status.role === 'leader' ? this.#judge(status) : this.#believe(status)
-    return new Map([...troubles].filter(([, { from }]) => from === undefined || from !== without))
+    if (without === undefined) return troubles
+    // A verdict names only the first voter that has no link. One that stays may have none either.
+    const witnesses = this.#parts.roll.staying.filter((id) => id !== without && !troubles.has(id))
+    for (const [id, trouble] of troubles) {
+      if (trouble.from !== without) continue
+      const from = witnesses.find((witness) =>
+        witness === status.id
+          ? !this.#options.reaches(id)
+          : this.#told.get(witness)?.unreached.includes(id),
+      )
+      if (from === undefined) troubles.delete(id)
+      else troubles.set(id, { ...trouble, from })
+    }
+    return troubles
   }
 
   quorum(without?: string): Quorum {
