@@ -76,6 +76,8 @@ export interface Backend {
   standing(): Standing
   /** The clock `wall` of all nodes at this moment. Use it for times to live. */
   sharedMs(): number
+  /** Returns the result of `work` only if it does not rest on events that the other voters lack. */
+  witnessed<Result>(work: () => Promise<Result>): Promise<Result>
 
   /**
    * Waits until this node has everything that the cluster stored before this call. Resolves with

@@ -12,7 +12,7 @@ import { Reading } from './admission/reading.ts'
 import { Turns } from './admission/turns.ts'
 import type { Node } from './api.ts'
 import { CAPABILITIES } from './capabilities.ts'
-import { expiryOf, readCertificates, refuseExpired } from './config/certificates.ts'
+import { expiryOf, readCertificates, refuseUntimely } from './config/certificates.ts'
 import { FileWatch } from './config/file-watch.ts'
 import type { Config } from './config/settings.ts'
 import type { Backend } from './group/backend.ts'
@@ -93,7 +93,7 @@ export function openFront(config: Config, around: Around, behind: Behind): Front
     if (path === null) continue
     files.add('TLS_CERT_FILE', path, async () => {
       const next = readCertificates(config.certificates!, readText)
-      refuseExpired(next, certificates!, around.wallMs())
+      refuseUntimely(next, certificates!, around.wallMs())
       for (const each of [server, hooksServer]) each.renew(next)
       certificates = next
     })

@@ -91,7 +91,7 @@ export async function openMember(assembly: Assembly, parts: Around): Promise<Mem
   })
   view.gossip.attach('clock', backend.quorumClock)
   view.gossip.attach('health', backend.health)
-  group.dispute.join(view.gossip)
+  group.compareDigests(view.gossip)
   links.serve(group, view)
   const delay = new EventLoopDelay(around.monotonicMs())
   sleeps.start(group, (lateMs, nowMs) => {

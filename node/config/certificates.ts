@@ -35,12 +35,17 @@ export function readCertificates(
   return found
 }
 
-/** For a renewal. A start takes an expired certificate, because it has no better one. */
-export function refuseExpired(
+/** For a renewal. A start takes such a certificate, because it has no better one. */
+export function refuseUntimely(
   next: ServerCertificates,
   present: ServerCertificates,
   nowMs: number,
 ): void {
+  const startMs = Date.parse(new X509Certificate(next.cert).validFrom)
+  if (startMs > nowMs && next.cert !== present.cert)
+    throw new Error(
+      `the certificate in TLS_CERT_FILE is valid only from ${new Date(startMs).toISOString()}`,
+    )
   const endMs = expiryOf(next)
   if (endMs < nowMs && endMs < expiryOf(present))
     throw new Error(`the certificate in TLS_CERT_FILE expired at ${new Date(endMs).toISOString()}`)

@@ -2,7 +2,7 @@
 
 import { FIRST_HISTORY } from '../../client/contract/headers.ts'
 import type { Member, UnreadyReason } from '../../client/contract/state.ts'
-import type { SekaliError } from '../../client/errors.ts'
+import { SekaliError } from '../../client/errors.ts'
 import type { Replica } from '../../raft/replica.ts'
 import type { Backend as Api, ProcessFacts, Quorum, Reached, Snapshot, Standing } from '../api.ts'
 import { HistoryMachine } from '../backup/index.ts'
@@ -13,6 +13,7 @@ import { BASIS_LOG_FORMAT } from '../machine/log-format.ts'
 import type { AddressedOp } from '../machine/records/contract.ts'
 import type { ReplicatedRecords } from '../machine/records/replicated-records.ts'
 import { MEMBERS, MEMBERS_LOG_FORMAT, MembersMachine, type MembersOp } from '../members/index.ts'
+import { WITNESS_WAIT_MS, type Witnesses } from '../peers/witness.ts'
 import { ClusterClock } from './cluster-clock.ts'
 import { FormatUpgrade, type FormatUpgradeOptions } from './format-upgrade.ts'
 import { AddressBook } from './membership/address-book.ts'
@@ -60,6 +61,7 @@ export interface BackendOptions
   readonly events: EventReader
   readonly records: ReplicatedRecords
   readonly clientUrl: (nodeId: string) => string | null
+  readonly witnesses?: Pick<Witnesses, 'confirm'>
   readonly fsync: boolean
   readonly onLeader?: () => void
 }
@@ -233,6 +235,23 @@ export class Backend implements Api {
     const { appliedIndex, lastPosition, digest } = this.events.stats()
     const [capability, op] = ops[place]!
     return ops.with(place, [capability, op, [appliedIndex, lastPosition, digest]])
+  }
+
+  async witnessed<Result>(work: () => Promise<Result>): Promise<Result> {
+    const { dispute, witnesses, monotonicMs } = this.#options
+    const { generation } = this.events
+    const result = await work()
+    const { appliedIndex } = this.events.stats()
+    const isVoid = (): boolean =>
+      this.events.generation !== generation ||
+      this.#replica.rebuilding ||
+      dispute?.isContested() === true
+    const isSettled = (): boolean => isVoid() || (witnesses?.confirm(appliedIndex) ?? true)
+    await this.#waiters.until(monotonicMs() + WITNESS_WAIT_MS, isSettled)
+    if (!isVoid()) return result
+    const detail =
+      'the store of this node is in doubt, so its peers may have refused the request; repeat it'
+    throw new SekaliError('outcome_unknown', detail)
   }
 
   sharedMs(): number {

@@ -10,6 +10,8 @@ import { DedupStateMachine } from '../machine/dedup-state-machine.ts'
 import type { EntryResult } from '../machine/events/types.ts'
 import type { StateOptions } from '../machine/state-options.ts'
 import { Dispute } from '../peers/dispute.ts'
+import type { Gossip } from '../peers/gossip.ts'
+import { Witnesses } from '../peers/witness.ts'
 import { Backend, type BackendOptions } from './backend.ts'
 import { ChunkPace } from './chunk-pace.ts'
 
@@ -17,7 +19,7 @@ type ForReplica = Omit<
   ReplicaOptions<EntryResult>,
   'config' | 'stateMachine' | 'beforeChunk' | 'beforeOldEntries' | 'clientsWait' | 'maySendSnapshot'
 >
-type ForBackend = Omit<BackendOptions, 'replica' | 'events' | 'records' | 'dispute'>
+type ForBackend = Omit<BackendOptions, 'replica' | 'events' | 'records' | 'dispute' | 'witnesses'>
 
 export interface GroupOptions extends ForReplica, ForBackend, Omit<StateOptions, 'monotonicMs'> {
   readonly raft: Omit<RaftConfig, 'id'>
@@ -30,7 +32,8 @@ export interface Group {
   readonly machine: DedupStateMachine
   readonly replica: Replica<EntryResult>
   readonly backend: Backend
-  readonly dispute: Dispute
+  /** From now on, the node acts on the digests that its peers report. */
+  compareDigests(gossip: Gossip): void
   tick(ticks?: number): void
 }
 
@@ -55,6 +58,12 @@ export async function openGroup(options: GroupOptions): Promise<Group> {
     isRebuilding: () => replica.rebuilding,
     onLost: (error) => replica.stateDamaged(error),
   })
+  const witnesses = new Witnesses({
+    ...{ nodeId, monotonicMs },
+    voters: () => backend!.voters(),
+    appliedIndex: () => machine.appliedIndex,
+    digestAt: (index) => machine.digestsAt(index)?.events,
+  })
   const isBusy = (): boolean => {
     const { last, commit } = replica.glance()
     return last.index > commit
@@ -65,7 +74,8 @@ export async function openGroup(options: GroupOptions): Promise<Group> {
     config: { ...raft, id: nodeId },
     stateMachine: watched(machine),
     ...(pace && { beforeChunk: () => pace.turn(), beforeOldEntries: (task) => pace.entries(task) }),
-    maySendSnapshot: (peer, index) => dispute.maySendSnapshot(peer, index),
+    maySendSnapshot: (peer, index) =>
+      !dispute.isContested() && witnesses.allowSnapshot(peer, index),
     clientsWait: () => backend?.clientsWait ?? true,
     beforeTurn: () => {
       options.beforeTurn?.()
@@ -76,10 +86,18 @@ export async function openGroup(options: GroupOptions): Promise<Group> {
       options.onTurn?.()
     },
   })
-  backend = new Backend({ ...options, replica, dispute, events: machine, records: machine.records })
+  backend = new Backend({
+    ...options,
+    ...{ replica, dispute, witnesses },
+    events: machine,
+    records: machine.records,
+  })
   const tick = (ticks = 1) => {
     replica.tick(ticks)
     backend!.tick()
   }
-  return { machine, replica, backend, dispute, tick }
+  const compareDigests = (gossip: Gossip): void => {
+    for (const part of [dispute, witnesses]) part.join(gossip)
+  }
+  return { machine, replica, backend, compareDigests, tick }
 }

@@ -20,7 +20,7 @@ export interface ReadinessOptions {
   readonly readyLagEntriesMax: number
   /** This node has an outbound link to the peer. */
   readonly reaches: (peer: string) => boolean
-  readonly dispute?: Pick<Dispute, 'isInDoubt' | 'isOutnumbered'>
+  readonly dispute?: Pick<Dispute, 'isInDoubt' | 'isContested' | 'isOutnumbered'>
   readonly isRescue?: boolean
   /** Given if the node began with an empty disk and has never caught up. Called when it has. */
   readonly onFirstCatchUp?: (() => void) | undefined

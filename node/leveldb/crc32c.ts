@@ -1,6 +1,8 @@
 // CRC-32C, the checksum of LevelDB's files. Node.js has only zlib's CRC-32, with another polynomial.
 // It takes 16 bytes at a time (slicing-by-16): for blocks of 4 KiB, a native addon is hardly faster.
 
+/** LevelDB stores a checksum rotated and offset, since a block may itself contain checksums. */
+const CRC_MASK = 0xa282ead8
 const SLICES = 16
 const TABLE = new Int32Array(256 * SLICES)
 for (let byte = 0; byte < 256; byte++) {
@@ -11,7 +13,7 @@ for (let byte = 0; byte < 256; byte++) {
   }
 }
 
-export function crc32c(bytes: Uint8Array, from: number, to: number): number {
+export function maskedCrc32c(bytes: Uint8Array, from: number, to: number): number {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   let crc = -1
   let at = from
@@ -23,7 +25,7 @@ export function crc32c(bytes: Uint8Array, from: number, to: number): number {
       shareOf(view.getInt32(at + 12, true), 0)
   }
   for (; at < to; at++) crc = TABLE[(crc ^ bytes[at]!) & 0xff]! ^ (crc >>> 8)
-  return ~crc >>> 0
+  return (((~crc >>> 15) | (~crc << 17)) + CRC_MASK) >>> 0
 }
 
 const shareOf = (word: number, slices: number): number =>

@@ -9,6 +9,7 @@
 import { closeSync, openSync, readFileSync, readSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
+import { maskedCrc32c } from './crc32c.ts'
 import { Varints } from './varints.ts'
 
 /** In its files, LevelDB appends a sequence number and a type to each key. */
@@ -46,7 +47,7 @@ export class Manifest {
     this.#file = openSync(join(directory, name), 'r')
   }
 
-  /** The edits since the last call. A torn last edit is not in force, and is left out. */
+  /** The edits since the last call, up to a torn or damaged one. */
   *newEdits(): Generator<VersionEdit> {
     for (const block = this.#block; ; ) {
       const room = BLOCK_BYTES - (this.#offset % BLOCK_BYTES)
@@ -56,6 +57,8 @@ export class Manifest {
         const type = block[at + FRAGMENT_HEAD_BYTES - 1]
         const end = at + FRAGMENT_HEAD_BYTES + block.readUInt16LE(at + 4)
         if (end > bytes) return
+        if (block.readUInt32LE(at) !== maskedCrc32c(block, at + FRAGMENT_HEAD_BYTES - 1, end))
+          return
         if (type === FRAGMENT.full || type === FRAGMENT.first) this.#fragments = []
         this.#fragments.push(Buffer.from(block.subarray(at + FRAGMENT_HEAD_BYTES, end)))
         this.#offset += end - at

@@ -5,6 +5,8 @@
 import { closeSync, openSync, readSync } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { join } from 'node:path'
+import { crc32 } from 'node:zlib'
+import { edgesOf, hasIntactKeys } from './data-block.ts'
 import { isDerived } from './key-kinds.ts'
 import type { TableFacts } from './manifest.ts'
 import { compareKeys, type KeySpan } from './sorted-store.ts'
@@ -26,6 +28,8 @@ export class TableFile {
   /** While this is open, the table can be read although LevelDB has deleted it. */
   descriptor: number | null = null
   #index: TableIndex | null = null
+  /** By block, the checksum of the edges of a large one when all of it was verified. */
+  #edges: Map<number, number> | null = null
 
   constructor(directory: string, facts: TableFacts) {
     this.facts = facts
@@ -52,12 +56,16 @@ export class TableFile {
     this.#verifyBlocks(index, Math.max(0, index.blockOf(gte) - 1), last)
   }
 
-  /** Derived values are built again one by one, so by default their blocks do not count. */
-  verifyAll({ withDerived } = { withDerived: false }): void {
+  /** Unless `isStrict`, damage among derived values does not count: those are built again one by one. */
+  verifyAll({ isStrict } = { isStrict: false }): void {
     const index = this.#readIndex()
-    const damaged = this.#damagedAmong(index, 0, index.blocks - 1).filter(
-      (one) => withDerived || !isDerived(one),
+    const found = this.#damagedAmong(
+      index,
+      0,
+      index.blocks - 1,
+      isStrict ? isIntact : hasIntactKeys,
     )
+    const damaged = found.filter((keys) => isStrict || !isDerived(keys))
     if (damaged.length > 0) throw this.#damage(damaged)
   }
 
@@ -79,7 +87,7 @@ export class TableFile {
 
   dropIndex(): void {
     if (cached.tables.delete(this)) cached.bytes -= this.#index!.tail.length
-    this.#index = null
+    this.#index = this.#edges = null
   }
 
   #loadIndex(): TableIndex {
@@ -107,13 +115,25 @@ export class TableFile {
     if (!tail.equals(this.#read(extent))) throw this.#damage()
   }
 
+  /** A small key can stand beside megabytes of events, which only its first read must verify. */
   #verifyBlocks(index: TableIndex, first: number, last: number): void {
-    const damaged = this.#damagedAmong(index, first, last)
-    if (damaged.length > 0) throw this.#damage(damaged)
+    for (let block = first; block <= last; block++) {
+      const edges = edgesOf(index.extentOf(block))
+      const checksum = edges?.reduce((sum, edge) => crc32(this.#read(edge), sum), 0)
+      if (checksum !== undefined && checksum === this.#edges?.get(block)) continue
+      const damaged = this.#damagedAmong(index, block, block)
+      if (damaged.length > 0) throw this.#damage(damaged)
+      if (checksum !== undefined) this.#edges = (this.#edges ?? new Map()).set(block, checksum)
+    }
   }
 
   /** The keys that each damaged block may have had. */
-  #damagedAmong(index: TableIndex, first: number, last: number): KeySpan[] {
+  #damagedAmong(
+    index: TableIndex,
+    first: number,
+    last: number,
+    isSound = hasIntactKeys,
+  ): KeySpan[] {
     const damaged: KeySpan[] = []
     const end = index.extentOf(last)
     let unchecked: Buffer = SCRATCH.subarray(0, 0)
@@ -123,7 +143,7 @@ export class TableFile {
         const ahead = Math.min(READ_BYTES, end.offset + end.bytes - offset)
         unchecked = this.#read({ offset, bytes: Math.max(bytes, ahead) })
       }
-      if (!isIntact(unchecked.subarray(0, bytes))) {
+      if (!isSound(unchecked.subarray(0, bytes))) {
         damaged.push({
           gte: block === 0 ? this.facts.smallest : index.separatorAfter(block - 1),
           lte: block === index.blocks - 1 ? this.facts.largest : index.separatorAfter(block),

@@ -6,16 +6,14 @@
 // and the index, and the metaindex locates the filter. The index has an entry for each data block: its
 // place, and a separator that lies between its last key and the first key of the next block.
 
-import { crc32c } from './crc32c.ts'
+import { maskedCrc32c } from './crc32c.ts'
 import { KEY_SUFFIX_BYTES } from './manifest.ts'
 import { compareKeys } from './sorted-store.ts'
 import { Varints } from './varints.ts'
 
 const FOOTER_BYTES = 48
 const MAGIC = 0xdb4775248b80fb57n
-const TRAILER_BYTES = 5
-/** LevelDB stores a checksum rotated and offset, since a block may itself contain checksums. */
-const CRC_MASK = 0xa282ead8
+export const TRAILER_BYTES = 5
 
 /** Bytes of a file. For a block, they include its trailer. */
 export interface Extent {
@@ -104,8 +102,7 @@ export class TableIndex {
 }
 
 export function isIntact(block: Buffer): boolean {
-  const crc = crc32c(block, 0, block.length - 4)
-  return block.readUInt32LE(block.length - 4) === (((crc >>> 15) | (crc << 17)) + CRC_MASK) >>> 0
+  return block.readUInt32LE(block.length - 4) === maskedCrc32c(block, 0, block.length - 4)
 }
 
 /** A binary search. Returns `count` if the condition holds for no place below it. */

@@ -180,6 +180,6 @@ export async function checkTables(directory: string): Promise<void> {
   for (const facts of versionIn(directory).tables.values()) {
     const table = new TableFile(directory, facts)
     await table.prefetch()
-    table.verifyAll({ withDerived: true })
+    table.verifyAll({ isStrict: true })
   }
 }

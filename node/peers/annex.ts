@@ -5,6 +5,8 @@ export interface Annex {
   own(roomBytes: number): unknown
   /** True if the next report should not wait for its turn. */
   hasNews?(): boolean
+  /** The same, if a client waits for it. It is asked at each tick. */
+  isUrgent?(): boolean
   /** `message` is undefined if the peer runs a release without this annex. */
   heard(peer: string, message: unknown): void
 }

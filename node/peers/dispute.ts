@@ -5,11 +5,10 @@
 // the positions of its recent duplicates: there the audit begins. Only audited stores are counted as votes.
 
 import { z } from 'zod'
-import type { Index } from '../../raft/core/types.ts'
 import { StoreDamagedError } from '../leveldb/store-errors.ts'
 import type { Maintenance } from '../machine/maintenance.ts'
 import type { Annex } from './annex.ts'
-import { type Gossip, REPORT_FRESH_MS } from './gossip.ts'
+import type { Gossip } from './gossip.ts'
 
 /** If a new store differs again, something else is wrong, and building it again does not help. */
 const OUTVOTED_AGAIN_MS = 600_000
@@ -60,7 +59,6 @@ export class Dispute implements Annex {
   /** Comparisons from before were about another store. */
   #rebuiltMs = Number.NEGATIVE_INFINITY
   #lostMs = Number.NEGATIVE_INFINITY
-  readonly #offers = new Map<string, { index: Index; sinceMs: number }>()
 
   constructor(options: DisputeOptions) {
     this.#options = options
@@ -71,11 +69,20 @@ export class Dispute implements Annex {
     gossip.attach('dispute', this)
   }
 
-  /** A learner copies from the leader, so it casts doubt only on a voter that has no other witness. */
+  /**
+   * A learner copies from the leader, so it casts doubt only on a voter that has no other witness. Voters
+   * that are down cannot give way, and must not stop a majority that agrees for the time of its audit.
+   */
   get isInDoubt(): boolean {
     if (this.#hearing?.doubled !== null) return false
     const voters = this.#options.voters()
-    return voters.length === 1 || this.#opponents.some((peer) => voters.includes(peer))
+    const opponents = this.#opponents.filter((peer) => voters.length === 1 || voters.includes(peer))
+    const isPresent = (peer: string): boolean => this.#gossip!.factsOf(peer).fresh
+    if (opponents.length === 0 || opponents.some(isPresent)) return opponents.length > 0
+    const agrees = (peer: string): boolean =>
+      peer === this.#options.nodeId ||
+      (isPresent(peer) && this.#gossip!.factsOf(peer).digest_check?.verdict === 'equal')
+    return voters.filter(agrees).length <= voters.length / 2
   }
 
   /** Most voters agree with each other, and not with this node. */
@@ -83,27 +90,10 @@ export class Dispute implements Annex {
     return this.#hearing !== null && this.#areMajority(this.#differing)
   }
 
-  /**
-   * A copy would repeat any mistake of this node, and then pass for a second witness. So a snapshot waits
-   * until another voter has reported the same events, or has had the time to report others.
-   */
-  maySendSnapshot(receiver: string, index: Index): boolean {
-    const { nodeId, voters, monotonicMs } = this.#options
-    const gossip = this.#gossip
-    if (gossip === null) return true
-    this.#review()
-    if (this.isInDoubt || this.isOutnumbered) return false
-    if (this.#offers.get(receiver)?.index !== index)
-      this.#offers.set(receiver, { index, sinceMs: monotonicMs() })
-    if (monotonicMs() - this.#offers.get(receiver)!.sinceMs >= REPORT_FRESH_MS) return true
-    const checks = voters()
-      .filter((peer) => peer !== nodeId && peer !== receiver)
-      .map((peer) => gossip.factsOf(peer))
-      .filter(({ linked, report }) => linked && report?.rebuilding !== true)
-      .map(({ digest_check }) => digest_check)
-    return (
-      checks.length === 0 || checks.some((one) => one?.verdict === 'equal' && one.index >= index)
-    )
+  /** By the newest reports: nothing that this node has derived from its store may count for others. */
+  isContested(): boolean {
+    if (this.#gossip !== null) this.#review()
+    return this.isInDoubt || this.isOutnumbered
   }
 
   own(): unknown {

@@ -101,6 +101,7 @@ export class Gossip {
   }
 
   #isDue(nowMs: number): boolean {
+    for (const annex of this.#annexes.values()) if (annex.isUrgent?.()) return true
     const sinceMs = nowMs - this.#reportedMs
     if (sinceMs < REPORT_GAP_MS_MIN) return false
     if (sinceMs >= REPORT_EVERY_MS || this.#hasNews) return true

@@ -27,8 +27,9 @@ export function formatOf({ type }: QueueOp): number {
 }
 
 /** A `take` names none, but its node gives the worker its own events for the positions in the result. */
-export function namesPositions({ type }: QueueOp): boolean {
-  return ['setUp', 'stock', 'take', 'drop', 'setBase'].includes(type)
+export function namesPositions(op: QueueOp): boolean {
+  if ('positions' in op) return op.positions !== undefined
+  return ['setUp', 'stock', 'take', 'setBase'].includes(op.type)
 }
 
 export type Start = 'first' | 'now' | number | `since ${string}`

@@ -124,14 +124,14 @@ export function retentionRoutes(node: Node, service: RetentionService, loan: Loa
         const { ids = [], topic } = c.req.valid('json')
         if (topic !== undefined) {
           c.get('caller').needShard(topic, 'topic')
-          const to = await service.forgetTopic(topic)
+          const to = await node.backend.witnessed(() => service.forgetTopic(topic))
           await node.backend.events.flush()
           return c.json<ForgetAnswer>({ topic, forgotten_to: to })
         }
         for (const [index, id] of ids.entries()) {
           if ('topic' in id) c.get('caller').needShard(id.topic, 'topic', index)
         }
-        const positions = await service.forgetEvents(ids)
+        const positions = await node.backend.witnessed(() => service.forgetEvents(ids))
         await node.backend.events.flush()
         const results = ids.map((id, place) => ({ ...id, position: positions[place]! }))
         return c.json<ForgetAnswer>({ results })

@@ -103,10 +103,10 @@ test('an id that has vanished without a trace is found by the digests, with only
   for (const id of ['n1', 'n2']) cluster.start(id)
 
   await intact.must('/publish', orders('paid-4710', 'erase-me', 'keep-me'))
-  await damaged.call('/forget', { ids: orders('erase-me') })
+  // Only the first success counts.
+  await damaged.must('/forget', { ids: orders('erase-me') })
 
   await expect.poll(damaged.output).toContain('no id leads to the event at position 2')
-  await damaged.must('/forget', { ids: orders('erase-me') })
   await expectOnAll(cluster, nodes, 'topic=orders', ['2:paid-4710', '4:keep-me'])
   expect(await intact.metric('store_damage_total')).toBe(0)
 })

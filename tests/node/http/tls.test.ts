@@ -10,7 +10,7 @@ import type { TLSSocket } from 'node:tls'
 import { beforeAll, expect, onTestFinished, test } from 'vitest'
 import { readClients } from '../../../client/contract/clients-file.ts'
 import { Sekali } from '../../../client/sekali.ts'
-import { expiryOf, readCertificates, refuseExpired } from '../../../node/config/certificates.ts'
+import { expiryOf, readCertificates, refuseUntimely } from '../../../node/config/certificates.ts'
 import { createApiServer, SERVER_TIMES } from '../../../node/http/server.ts'
 import { startNode } from '../harness.ts'
 
@@ -118,14 +118,15 @@ test('one file may have the key, the chain, comments and the line ends of Window
   expect(expiryOf(readWith({ cert: all, key: all }))).toBe(expiryOf(readWith({})))
 })
 
-test('an expired certificate does not replace one that lasts longer', () => {
+test('a certificate that is expired or not yet valid does not replace a better one', () => {
   makeCertificate('lasting', 'n1', '-days 9')
   const [short, long] = [
     readWith({}),
     readWith({ cert: pem('lasting.pem'), key: pem('lasting.key') }),
   ]
 
-  expect(() => refuseExpired(short, long, expiryOf(short) + 1)).toThrow('expired at')
-  expect(() => refuseExpired(short, long, expiryOf(short))).not.toThrow()
-  expect(() => refuseExpired(short, short, expiryOf(short) + 1)).not.toThrow()
+  expect(() => refuseUntimely(short, long, expiryOf(short) + 1)).toThrow('expired at')
+  expect(() => refuseUntimely(long, short, 0)).toThrow('valid only from')
+  expect(() => refuseUntimely(short, long, expiryOf(short))).not.toThrow()
+  expect(() => refuseUntimely(short, short, expiryOf(short) + 1)).not.toThrow()
 })

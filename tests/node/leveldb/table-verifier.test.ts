@@ -182,3 +182,44 @@ test.each([
 
   await expect(checkTables(directory)).rejects.toThrow(`${file} ${message}`)
 })
+
+test('a damaged summary does not fail the keys that share its block', async () => {
+  const { directory, addTable, store, verifier } = await open()
+  const batch = store.batch()
+  batch.put(bytes('w1'), bytes('a summary'))
+  await batch.write()
+  await addTable(['t-topic', 'x-erasure'])
+
+  flipLastOf(directory, 'a summary')
+
+  expect(await firstOf(store, { gte: bytes('t'), lte: bytes('u') }, 9)).toHaveLength(1)
+  expect(await Array.fromAsync(verifier.verifyTables())).toHaveLength(1)
+})
+
+test('later reads verify the keys beside a large event, but not that event again', async () => {
+  const { directory, addTable, store } = await open()
+  const batch = store.batch()
+  batch.put(bytes('e1'), bytes(['', 'middle', ''].join('x'.repeat(50_000))))
+  await batch.write()
+  await addTable(['d-paid-4710'])
+  const ids = () => firstOf(store, { gte: bytes('d'), lte: bytes('e') }, 9)
+  await ids()
+
+  flipLastOf(directory, 'middle')
+  expect(await ids()).toHaveLength(1)
+
+  flipLastOf(directory, 'paid-4710\x01')
+  await expect(ids()).rejects.toThrow(DamagedTableError)
+})
+
+test('an edit of the MANIFEST with a flipped bit is not believed', async () => {
+  const { directory, addTable, store } = await open()
+  await addTable(['d-a'])
+  await store.close()
+  const file = path.join(directory, readFileSync(path.join(directory, 'CURRENT'), 'utf8').trim())
+
+  flipBit(file, 8 * readFileSync(file).indexOf('d-a'))
+
+  expect(versionIn(directory).tables.size).toBe(0)
+  await expect(openLevel(directory)).rejects.toThrow('does not open')
+})

@@ -3,6 +3,7 @@
 import { expect, test } from 'vitest'
 import { encodeRequests } from '../../../node/machine/entry.ts'
 import { idKey } from '../../../node/machine/events/keys.ts'
+import { namesPositions } from '../../../node/queue/ops.ts'
 import { ForgettingNode } from './events/forgetting-node.ts'
 import { logOf, TERM } from './events/logs.ts'
 
@@ -72,3 +73,13 @@ test('every node refuses it once later ids have expired, whether it has deleted 
 
   expect(await resultsOf(node.log, erasure)).toMatchObject([REFUSED, REFUSED, REFUSED])
 })
+
+test.each(['ack', 'nack', 'redrive'])(
+  'a queue op %s needs a basis if it has positions, which may come from ids',
+  (type) => {
+    expect([[7], undefined].map((positions) => namesPositions({ type, positions }))).toEqual([
+      true,
+      false,
+    ])
+  },
+)

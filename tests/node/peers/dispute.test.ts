@@ -3,6 +3,7 @@
 import { expect, test } from 'vitest'
 import { Dispute } from '../../../node/peers/dispute.ts'
 import { REPORT_FRESH_MS } from '../../../node/peers/gossip.ts'
+import { Witnesses } from '../../../node/peers/witness.ts'
 
 function scene() {
   const state = { nowMs: 1_000, generation: 0, lost: [], leads: [], facts: {}, step: null }
@@ -25,7 +26,12 @@ function scene() {
   })
   dispute.join({ attach() {}, factsOf: (peer) => state.facts[peer] ?? { linked: false } })
   const hear = (peer, verdict, statement = undefined, index = 10) => {
-    state.facts[peer] = { linked: true, report: {}, digest_check: { verdict, index, age_ms: 0 } }
+    state.facts[peer] = {
+      linked: true,
+      fresh: true,
+      report: {},
+      digest_check: { verdict, index, age_ms: 0 },
+    }
     dispute.heard(peer, statement && { differs: ['n1'], doubled: null, leads: [], ...statement })
   }
   const audit = async (doubled) => {
@@ -40,15 +46,11 @@ test('one differing voter puts a node in doubt until its audit has ended, and do
   const { dispute, state, hear, audit } = scene()
   hear('n2', 'differs', { doubled: 0 })
   state.nowMs += 10 * REPORT_FRESH_MS
-  expect([dispute.isInDoubt, dispute.maySendSnapshot('n2', 1)]).toEqual([true, false])
+  expect(dispute.isContested()).toBe(true)
 
   await audit(0)
 
-  expect([dispute.isInDoubt, dispute.maySendSnapshot('n2', 1), state.lost]).toEqual([
-    false,
-    true,
-    [],
-  ])
+  expect([dispute.isContested(), state.lost]).toEqual([false, []])
 })
 
 test('the audit begins at the positions that the opponent names, even if only that one can compare', async () => {
@@ -107,13 +109,35 @@ test('neither a learner nor a comparison with an earlier store casts doubt on a 
   expect([dispute.own(), dispute.isInDoubt]).toEqual([undefined, false])
 })
 
-test('a snapshot waits until another voter has the same events, but not for ever', () => {
+test('an opponent that is down stops only a node that has no majority', () => {
   const { dispute, state, hear } = scene()
+  hear('n2', 'differs', {})
+  state.facts.n2.fresh = false
+  expect(dispute.isContested()).toBe(true)
+
+  hear('n3', 'equal')
+
+  expect(dispute.isContested()).toBe(false)
+})
+
+test('a snapshot waits until another voter has the same events, asks for that, and does not wait for ever', () => {
+  const { state, hear } = scene()
+  const witnesses = new Witnesses({
+    ...{ nodeId: 'n1', voters: () => ['n1', 'n2', 'n3'], appliedIndex: () => 12 },
+    digestAt: (index) => (index <= 11 ? 'earlier' : 'later'),
+    monotonicMs: () => state.nowMs,
+  })
+  witnesses.join({ attach() {}, factsOf: (peer) => state.facts[peer] })
   hear('n2', 'equal', undefined, 10)
-  hear('learner', 'equal', undefined, 11)
-  expect([10, 11].map((index) => dispute.maySendSnapshot('n3', index))).toEqual([true, false])
+  hear('learner', 'equal', undefined, 12)
+  expect([10, 11, 12].map((index) => witnesses.allowSnapshot('n3', index))).toEqual([
+    true,
+    true,
+    false,
+  ])
+  expect([witnesses.isUrgent(), witnesses.own(), witnesses.isUrgent()]).toEqual([true, 12, false])
 
   state.nowMs += REPORT_FRESH_MS
 
-  expect(dispute.maySendSnapshot('n3', 11)).toBe(true)
+  expect(witnesses.allowSnapshot('n3', 12)).toBe(true)
 })

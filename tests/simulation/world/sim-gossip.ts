@@ -30,7 +30,7 @@ export class SimGossip {
       linked: (peer) => this.#network.linked(peer, node.id),
       tell: (report) => this.#tell(node, report),
     })
-    group.dispute.join(gossip)
+    group.compareDigests(gossip)
     this.#gossips.set(group, gossip)
     const { process } = node
     const tick = () => {

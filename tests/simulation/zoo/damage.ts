@@ -42,7 +42,7 @@ export const DAMAGE: readonly Plant[] = [
   lostKeys(
     'group/group.ts',
     'keys: a node whose digest differs sends its snapshot',
-    'dispute.maySendSnapshot(peer, index)',
+    '!dispute.isContested() && witnesses.allowSnapshot(peer, index)',
     'true',
   ),
   lostKeys(
