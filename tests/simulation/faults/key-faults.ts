@@ -31,7 +31,8 @@ function strike(
   if (!cluster.maySuffer(node) || node.storeDisk.isDamaged) return null
   const others = cluster.voters.filter((other) => other !== node)
   const other = takesAnother && others.length >= 2 ? random.pick(others) : null
-  const losesDisk = other !== null && random.chance(0.5) && cluster.mayForget(other)
+  const losesDisk =
+    other !== null && random.chance(0.5) && cluster.mayForget(other) && haveEqualLogs(cluster)
   // Ids and the topic index are most of the keys of a real store.
   if (!node.damageKeys(damage, random.pick(['d', 'd', 't', undefined, undefined]))) return null
   if (other === null) return node
@@ -39,4 +40,10 @@ function strike(
   if (losesDisk) cluster.forget(other, 'lost', () => other.wipe())
   cluster.startSoon(other, random.below(AWAY_US_MAX))
   return node
+}
+
+/** If the only intact store is behind all compacted logs, it takes an operator (docs/monitoring/README.md). */
+function haveEqualLogs({ voters, memories }: SimCluster): boolean {
+  const logs = voters.map(({ id }) => memories.of(id))
+  return new Set(logs.map((log) => `${log.last} ${log.termAt(log.last)}`)).size === 1
 }
