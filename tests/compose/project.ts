@@ -21,6 +21,8 @@ export type Service = (typeof SERVICES)[number]
 const WAIT_MS_MAX = 60_000
 const POLL_MS = 100
 const COMMAND_MS_MAX = 540_000
+/** In seconds. A busy engine needs more than the default of 60 to delete an image. */
+const COMPOSE_HTTP_TIMEOUT = String(COMMAND_MS_MAX / 1_000)
 
 const execute = promisify(execFile)
 
@@ -85,7 +87,7 @@ export class ComposeProject {
     const { stdout } = await execute('docker', ['compose', '-p', this.name, ...parameters], {
       cwd: ROOT,
       timeout: COMMAND_MS_MAX,
-      env: { ...process.env, PORT_PREFIX: String(this.#portPrefix), ...env },
+      env: { ...process.env, COMPOSE_HTTP_TIMEOUT, PORT_PREFIX: String(this.#portPrefix), ...env },
     })
     return stdout
   }
