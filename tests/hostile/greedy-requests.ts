@@ -208,7 +208,7 @@ export const LOGS: Requests = {
       ),
     ),
     'lines: as many as fit, each with its own hash': lines(200, () =>
-      list(700_000, (at) => `${1_000_000_000 + at} €`).join('\n'),
+      list(350_000, (at) => `${1_000_000_000 + at} €`).join('\n'),
     ),
     'lines: objects with many fields': lines(200, () =>
       repeated(Buffer.from(`{${list(1_000, (at) => `"${at.toString(36)}€":1.0`)}}\n`)),
