@@ -1,5 +1,5 @@
 // What a read must verify, by the first letter of its key (machine/events/keys.ts has the layout).
-// machine/README.md, "Missing keys", gives the reason for each kind.
+// node/machine/README.md, "Missing keys", gives the reason for each kind.
 
 import type { KeySpan } from './sorted-store.ts'
 

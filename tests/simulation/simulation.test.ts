@@ -4,6 +4,7 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { COPY_FAULT_KINDS, DRAWN_FAULT_KINDS, MEMBER_FAULT_KINDS } from './faults/faults.ts'
+import { KEY_FAULT_KINDS } from './faults/key-faults.ts'
 import { planOf } from './faults/swarm.ts'
 import { hunt } from './run/run-zoo.ts'
 import { editsOf, ZOO } from './zoo.ts'
@@ -12,7 +13,7 @@ test('no seed draws a fault that only scenarios name: it would give every seed a
   const drawn = Array.from({ length: 500 }, (_, seed) => planOf(seed).faults).flat()
 
   expect(new Set(drawn)).toEqual(
-    new Set([...DRAWN_FAULT_KINDS, ...MEMBER_FAULT_KINDS, ...COPY_FAULT_KINDS]),
+    new Set([...DRAWN_FAULT_KINDS, ...MEMBER_FAULT_KINDS, ...COPY_FAULT_KINDS, ...KEY_FAULT_KINDS]),
   )
 })
 

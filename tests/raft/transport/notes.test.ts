@@ -70,7 +70,7 @@ describe('limits', () => {
 
   test.each([
     ['frameBytesMax', { frameBytesMax: 1_000 }],
-    ['queueBytesMax', { queueBytesMax: DEFAULT_LIMITS.frameBytesMax }],
+    ['queueBytesMax', { queueBytesMax: DEFAULT_LIMITS.frameBytesMax - 1 }],
     ['identityHoldMs', { identityHoldMs: 0 }],
     ['linkSilenceMs', { linkSilenceMs: 500 }],
     ['redialMaxMs', { redialMaxMs: 1 }],

@@ -21,6 +21,9 @@ export const KEY_FAULTS = {
   },
 } satisfies Record<string, Fault>
 
+/** What a seed draws. A traceless loss needs a scenario whose other faults leave a witness. */
+export const KEY_FAULT_KINDS = ['damage keys', 'damage keys while another node is away'] as const
+
 function strike(
   cluster: SimCluster,
   random: Stream,

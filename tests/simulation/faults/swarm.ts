@@ -22,6 +22,7 @@ import {
   SCENARIOS,
   type Scenario,
 } from './faults.ts'
+import { KEY_FAULT_KINDS } from './key-faults.ts'
 
 export interface Plan {
   readonly seed: number
@@ -342,8 +343,11 @@ const KEY_DAMAGE_DRAWN = 0.4
 
 function withKeyDamage(plan: Plan, damagesKeys?: boolean): Plan {
   if (!(damagesKeys ?? streamsOf(plan.seed).keys.chance(KEY_DAMAGE_DRAWN))) return plan
-  const aimed = ['damage keys', 'damage keys while another node is away'] as const
-  return { ...plan, damagesKeys: true, faults: [...plan.faults, ...aimed, ...aimed] }
+  return {
+    ...plan,
+    damagesKeys: true,
+    faults: [...plan.faults, ...KEY_FAULT_KINDS, ...KEY_FAULT_KINDS],
+  }
 }
 
 /** The share of seeds in which members change. */
