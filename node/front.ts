@@ -12,7 +12,12 @@ import { Reading } from './admission/reading.ts'
 import { Turns } from './admission/turns.ts'
 import type { Node } from './api.ts'
 import { CAPABILITIES } from './capabilities.ts'
-import { expiryOf, readCertificates, refuseUntimely } from './config/certificates.ts'
+import {
+  expiryOf,
+  readCertificates,
+  refuseUntimely,
+  type ServerCertificates,
+} from './config/certificates.ts'
 import { FileWatch } from './config/file-watch.ts'
 import type { Config } from './config/settings.ts'
 import type { Backend } from './group/backend.ts'
@@ -89,15 +94,11 @@ export function openFront(config: Config, around: Around, behind: Behind): Front
     times,
     certificates,
   )
-  for (const path of Object.values(config.certificates ?? {})) {
-    if (path === null) continue
-    files.add('TLS_CERT_FILE', path, async () => {
-      const next = readCertificates(config.certificates!, readText)
-      refuseUntimely(next, certificates!, around.wallMs())
-      for (const each of [server, hooksServer]) each.renew(next)
-      certificates = next
-    })
-  }
+  watchCertificates(config, files, (next) => {
+    refuseUntimely(next, certificates!, around.wallMs())
+    for (const each of [server, hooksServer]) each.renew(next)
+    certificates = next
+  })
   const opsServer = createApiServer(api, httpApi.ops, OPS_CONNECTIONS_MAX)
   return {
     listen: async () => {
@@ -116,6 +117,17 @@ export function openFront(config: Config, around: Around, behind: Behind): Front
       await Promise.all([server, opsServer, hooksServer].map((each) => each.close(graceMs)))
     },
     stopWatchingFiles: () => files.close(),
+  }
+}
+
+function watchCertificates(
+  { certificates }: Config,
+  files: FileWatch,
+  renew: (next: ServerCertificates) => void,
+): void {
+  for (const path of Object.values(certificates ?? {})) {
+    if (path === null) continue
+    files.add('TLS_CERT_FILE', path, async () => renew(readCertificates(certificates!, readText)))
   }
 }
 

@@ -342,6 +342,7 @@ export class SimCluster {
     this.#keptDown.clear()
     for (const node of this.nodes) {
       node.setDiskLow(false)
+      node.storeDisk.dropDamagedTextIndexes()
       node.correctShard()
       if (!core.includes(node)) this.#leaveBroken(node)
       else {

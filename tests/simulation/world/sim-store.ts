@@ -153,6 +153,12 @@ export class SimStoreDisk {
   }
   readonly #damaged = new Map<string, Uint8Array>()
 
+  /** Only a search for a text would meet these, and drop them. No simulated client makes one. */
+  dropDamagedTextIndexes(): void {
+    for (const [key, value] of this.#damaged)
+      if (key[0] === 'w' && this.#now.get(key) === value) this.#rot({ key, value: null })
+  }
+
   /** Some keys of one kind vanish, or one of their bits flips. Returns false if there is none. */
   damageKeys(random: Stream, damage: KeyDamage, kind?: string): boolean {
     const keys = [...this.#durable.keys()].filter((key) => key < '\xff' && this.#now.get(key))
