@@ -247,10 +247,10 @@ export class Backend implements Api {
       this.#replica.rebuilding ||
       dispute?.isContested() === true
     const isSettled = (): boolean => isVoid() || (witnesses?.confirm(appliedIndex) ?? true)
-    await this.#waiters.until(monotonicMs() + WITNESS_WAIT_MS, isSettled)
-    if (!isVoid()) return result
+    const hasSettled = await this.#waiters.until(monotonicMs() + WITNESS_WAIT_MS, isSettled)
+    if (!isVoid() && (hasSettled || !this.#stopping)) return result
     const detail =
-      'the store of this node is in doubt, so its peers may have refused the request; repeat it'
+      'no peer has confirmed the events of this node, so they may have refused the request; repeat it'
     throw new SekaliError('outcome_unknown', detail)
   }
 

@@ -8,7 +8,7 @@ const TABLE = new Int32Array(256 * SLICES)
 for (let byte = 0; byte < 256; byte++) {
   let crc = byte
   for (let slice = 0; slice < SLICES; slice++) {
-    for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ 0x82f63b78 : crc >>> 1
+    for (let bit = 0; bit < 8; bit++) crc = shifted(crc)
     TABLE[256 * slice + byte] = crc
   }
 }
@@ -26,6 +26,26 @@ export function maskedCrc32c(bytes: Uint8Array, from: number, to: number): numbe
   }
   for (; at < to; at++) crc = TABLE[(crc ^ bytes[at]!) & 0xff]! ^ (crc >>> 8)
   return (((~crc >>> 15) | (~crc << 17)) + CRC_MASK) >>> 0
+}
+
+/**
+ * The number of the one bit that would explain a wrong checksum, or null. A CRC is linear, so what a
+ * flip changes in it depends only on the distance from the end.
+ */
+export function flippedBitIn(bytes: Uint8Array, stored: number): number | null {
+  const rotated = (maskedCrc32c(bytes, 0, bytes.length) - CRC_MASK) ^ (stored - CRC_MASK)
+  const syndrome = (rotated >>> 17) | (rotated << 15)
+  for (
+    let bit = 8 * bytes.length - 1, change = shifted(1);
+    bit >= 0;
+    bit--, change = shifted(change)
+  )
+    if (change === syndrome) return bit
+  return null
+}
+
+function shifted(crc: number): number {
+  return crc & 1 ? (crc >>> 1) ^ 0x82f63b78 : crc >>> 1
 }
 
 const shareOf = (word: number, slices: number): number =>

@@ -175,17 +175,18 @@ export class Dispute implements Annex {
 
   /**
    * The copy of a store that has accepted an id twice passes its audit, but has the id at two positions.
-   * So the numbers decide. An id that all nodes have twice counts against none.
+   * So the numbers decide. An id that all nodes have twice counts against none. A peer's word alone
+   * is not enough: it may be about an earlier disk of this node.
    */
   #judge(doubled: number): void {
     const { voters, monotonicMs, onLost } = this.#options
     if (monotonicMs() - this.#lostMs < OUTVOTED_AGAIN_MS) return
     const doubledAt = (peer: string): number =>
       this.#statements.get(peer)?.doubled ?? Number.POSITIVE_INFINITY
-    const better = this.#opponents.find(
+    const better = this.#differing.find(
       (peer) => voters().includes(peer) && doubledAt(peer) < doubled,
     )
-    const asGood = this.#opponents.filter((peer) => doubledAt(peer) === doubled)
+    const asGood = this.#differing.filter((peer) => doubledAt(peer) === doubled)
     if (better === undefined && !this.#areMajority(asGood)) return
     this.#lostMs = monotonicMs()
     onLost(

@@ -44,8 +44,9 @@ export class PeerReports {
       return undefined
     }
     const { lags, annexes, ...report } = decoded
-    // The last comparison was about a store that the peer has given up.
-    const check = report.rebuilding && before.check?.verdict === 'differs' ? null : before.check
+    // The last comparison may have been about a store that the peer has given up or lost.
+    const isSetBack = report.rebuilding || report.applied_index < (before.check?.index ?? 0)
+    const check = isSetBack && before.check?.verdict === 'differs' ? null : before.check
     this.#heard.set(peer, { ...before, report, lags, check, atMs: nowMs })
     return annexes
   }

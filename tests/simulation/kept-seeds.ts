@@ -25,7 +25,9 @@ export function runKept(kept: KeptSeed): Promise<SeedResult> {
     sleeps = false,
     packs = false,
   } = kept
-  const overrides = scenario ? overridesOf(scenario) : { changesMembers, sleeps, packs }
+  const overrides = scenario
+    ? overridesOf(scenario)
+    : { changesMembers, sleeps, packs, damagesKeys: false }
   return runSeed({ seed, seconds, overrides })
 }
 

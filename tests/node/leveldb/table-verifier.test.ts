@@ -14,11 +14,13 @@ import {
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { hasIntactKeys } from '../../../node/leveldb/data-block.ts'
 import { versionIn } from '../../../node/leveldb/manifest.ts'
 import { openLevel } from '../../../node/leveldb/open-level.ts'
 import { firstOf, lastOf } from '../../../node/leveldb/sorted-store.ts'
 import { DamagedTableError } from '../../../node/leveldb/store-errors.ts'
 import { TableFile } from '../../../node/leveldb/table-file.ts'
+import { TableIndex } from '../../../node/leveldb/table-index.ts'
 import { checkTables } from '../../../node/leveldb/table-verifier.ts'
 import { flipBit, flipLastOf, tablesIn } from '../../bit-flips.ts'
 
@@ -222,4 +224,22 @@ test('an edit of the MANIFEST with a flipped bit is not believed', async () => {
 
   expect(versionIn(directory).tables.size).toBe(0)
   await expect(openLevel(directory)).rejects.toThrow('does not open')
+})
+
+test('of all bits of a block, only those in the value of a summary are excused', async () => {
+  const { directory, addTable } = await open()
+  await addTable(['r1', 's1', 't-topic', 'x-erasure'])
+  const table = readFileSync(tablesIn(directory)[0])
+  const read = ({ offset, bytes }) => table.subarray(offset, offset + bytes)
+  const block = read(TableIndex.read(read, table.length).extentOf(0))
+  const excused = []
+
+  for (let bit = 0; bit < 8 * block.length; bit++) {
+    block[bit >> 3] ^= 1 << (bit & 7)
+    if (hasIntactKeys(block)) excused.push(bit)
+    block[bit >> 3] ^= 1 << (bit & 7)
+  }
+
+  const first = 8 * block.indexOf('value', block.indexOf('s1'))
+  expect(excused).toEqual(Array.from({ length: 8 * ('value'.length + 4) }, (_, n) => first + n))
 })

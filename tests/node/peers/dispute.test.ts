@@ -141,3 +141,12 @@ test('a snapshot waits until another voter has the same events, asks for that, a
 
   expect(witnesses.allowSnapshot('n3', 12)).toBe(true)
 })
+
+test('a node with a new disk is not outvoted by what its peers say of the old one', async () => {
+  const { state, hear, audit } = scene()
+  for (const peer of ['n2', 'n3']) hear(peer, undefined, { doubled: 0 })
+
+  await audit(0)
+
+  expect(state.lost).toEqual([])
+})
