@@ -17,7 +17,7 @@ const TOPICS = ['orders', 'orders.paid', 'billing.invoice', 'system.logs.nginx',
 const { SCREENSHOTS } = process.env
 
 // The tests name the first leader, so a busy machine must not cause an election.
-const cluster = await clusterOfFile({ env: { ELECTION_TIMEOUT_MS: '3000' } })
+const cluster = await clusterOfFile({ env: { ELECTION_TIMEOUT_MS: '1250' } })
 let browser: Browser
 let load: Load
 /** Who led at first; the node that is looked at; the third. */
