@@ -2,7 +2,13 @@
 
 import { beforeEach, describe, expect, test } from 'vitest'
 import { EVENT_STREAM } from '../../../../node/events/follow/stream-text.ts'
-import { type NodeOptions, startNode, startNodes, type TestNode, turnsUntil } from '../../../node/harness.ts'
+import {
+  type NodeOptions,
+  startNode,
+  startNodes,
+  type TestNode,
+  turnsUntil,
+} from '../../../node/harness.ts'
 import {
   changeRule,
   forget,
