@@ -212,7 +212,7 @@ test('a rescue outlives a backup that meets damage, spares a linked log, and lea
   await rescue.cluster.stopAll()
   expect(contentOf(folder)).toEqual(before)
 
-  await run('copy', { SCRUB_DAYS: '0' })
+  expect(runUntilItEnds(folder).status).toBe(10)
   expect(readdirSync(folder)).toEqual(['.lock', 'log', 'state'])
 })
 
