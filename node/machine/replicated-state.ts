@@ -336,8 +336,9 @@ export class ReplicatedState implements StateMachine<EntryResult> {
     const { isReadable = () => true, onDamage } = this.#options
     const emptied = this.#timesEmptied
     const { position } = this.#journal
+    const wasReadable = isReadable()
     const [ended] = await Promise.allSettled([this.stored().then(() => reading(position))])
-    if (emptied !== this.#timesEmptied || !isReadable()) {
+    if (emptied !== this.#timesEmptied || !wasReadable || !isReadable()) {
       throw new SekaliError('rebuilding', 'this node is building its store again; ask another')
     }
     if (ended.status === 'fulfilled') return ended.value
