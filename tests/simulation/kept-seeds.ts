@@ -373,4 +373,11 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
       'A node came back empty to a cluster whose single founder had been removed, and was killed during its snapshot. It took ' +
       'that founder for itself, and refused to start as the last copy.',
   },
+  {
+    seed: 25,
+    seconds: 10,
+    scenario: 'lost-keys',
+    story:
+      'A leader had lost the events on both sides of the place that a follower asked for. It sent an empty chunk, and the intact follower gave up its store.',
+  },
 ]

@@ -10,12 +10,11 @@
 // in the middle of one, the chunk begins before it.
 
 import { crc32 } from 'node:zlib'
-import { pairsOf, type SortedStore } from '../../leveldb/sorted-store.ts'
+import { lastOf, pairsOf, type SortedStore } from '../../leveldb/sorted-store.ts'
 import { StoreDamagedError } from '../../leveldb/store-errors.ts'
 import { readUint32, readUint48, writeUint32, writeUint48 } from '../../util/numbers.ts'
 import { FORM_OF_STRIPPED } from '../entry.ts'
 import { type EventCursor, MalformedCommandError, openCommand } from './command.ts'
-import { endsAt } from './content.ts'
 import { gapOver } from './gaps.ts'
 import { entryKey, entryPosition } from './keys.ts'
 import { stripped } from './stripped.ts'
@@ -51,8 +50,10 @@ export async function readChunk(
     // The reader has only the first events of those for which one gap stands now.
     const gap = await gapOver(store, after + 1)
     if (gap !== null) return readChunk(store, gap.firstPosition - 1, last, bytesMax)
-    const isValidRequest = await endsAt(store, after)
-    if (isValidRequest) throw new StoreDamagedError(`no value begins at position ${after + 1}`)
+    // An empty chunk costs the reader its store. So its position must be seen to lie inside a value here.
+    const found = await lastOf(store, { gte: entryKey(0), lte: entryKey(after) })
+    const isInside = found && entryPosition(found[0]) + openCommand(found[1]).count > after + 1
+    if (!isInside) throw new StoreDamagedError(`no value begins at position ${after + 1}`)
   }
   return { next, data: Buffer.concat(parts) }
 }
