@@ -380,4 +380,10 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     story:
       'A leader had lost the events on both sides of the place that a follower asked for. It sent an empty chunk, and the intact follower gave up its store.',
   },
+  {
+    seed: 104,
+    scenario: 'lost-keys',
+    story:
+      'A lost key of the topic index lowered the count in a tombstone, and a snapshot copied it.',
+  },
 ]

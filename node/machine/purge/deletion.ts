@@ -139,21 +139,26 @@ export class Deletion {
     const byName = topicsIn(groups, pattern)
     const topics = [...byName.values()].filter((topic) => topic !== null)
     const lastKeys = topics.map(({ bytes, groups }) => topicKey(bytes, groups.at(-1)!))
-    const states = await this.#store.getMany(lastKeys)
+    // The counts behind a lost key may be too low, and snapshots would copy them with the tombstone.
+    const earlierKeys = topics.flatMap(({ bytes, groups }) =>
+      groups.slice(0, -1).map((first) => topicKey(bytes, first)),
+    )
+    const keys = [...lastKeys, ...earlierKeys]
+    const states = await this.#store.getMany(keys)
+    if (states.includes(undefined)) throw missing(topicPosition(keys[states.indexOf(undefined)]!))
     const earlierGroups = await Promise.all(topics.map((topic) => this.#groupBefore(topic)))
     const values = await this.#readSome(earlierGroups.filter((first) => first !== null))
     /** Groups from earlier steps, each with an event that was the last one of its topic until now. */
     const earlier = new Map<number, Set<Topic>>()
     for (const [place, topic] of topics.entries()) {
       const { text, bytes, groups, last } = topic
-      const [state, before] = [states[place], earlierGroups[place]!]
+      const [state, before] = [states[place]!, earlierGroups[place]!]
       if (before !== null && !values.has(before)) {
         byName.set(Buffer.from(bytes).toString('latin1'), null)
         changes.isPartial = true
         continue
       }
       const lastGroup = groups.at(-1)!
-      if (state === undefined) throw missing(lastGroup)
       topic.totals = topicState(state)
       changes.names.push([bytes, last])
       for (const group of groups.slice(0, -1)) changes.indexes.push(topicKey(bytes, group))
