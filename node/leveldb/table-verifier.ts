@@ -19,7 +19,7 @@ const TURN_MS = 5
  * Under load, most inputs of compactions were written moments ago, and come from the page cache instead
  * of the disk. So tables that young are verified only at this rate, which takes under 1% of a core.
  */
-const YOUNG = { ms: 30_000, bytesPerMs: (2 * MIB) / 1_000, burstBytes: 32 * MIB }
+const YOUNG = { ms: 30_000, bytesPerMs: MIB / 2_000, burstBytes: 16 * MIB }
 
 export class TableVerifier implements Verifier {
   readonly #live: LiveTables

@@ -61,7 +61,7 @@ export class ReplicatedState implements StateMachine<EntryResult> {
   readonly #pause: (() => Promise<unknown>) | undefined
   readonly #images: Images
   readonly #options: StateOptions
-  readonly #offered = new WeakMap<Checkpoint, Offered>()
+  readonly #offered = new WeakMap<Checkpoint, Offered & { emptied: number }>()
   readonly #emptyCheckpoint: Checkpoint
 
   #shownApplied: EntryId
@@ -238,7 +238,11 @@ export class ReplicatedState implements StateMachine<EntryResult> {
   offer(): Checkpoint {
     const offer = this.#present()
     const erasures = this.#journal.erasures.count
-    this.#offered.set(offer, { records: this.records.store.lines(), erasures })
+    this.#offered.set(offer, {
+      records: this.records.store.lines(),
+      erasures,
+      emptied: this.#timesEmptied,
+    })
     return offer
   }
 
@@ -252,8 +256,16 @@ export class ReplicatedState implements StateMachine<EntryResult> {
     const emptied = this.#timesEmptied
     try {
       await this.stored()
-      return await readOffer(this.#journal, offer, this.#offered.get(offer), after, bytesMax)
+      const read = () => readOffer(this.#journal, offer, this.#offered.get(offer), after, bytesMax)
+      const { ended } = this.#journal.purge.deletions
+      const chunk = await read()
+      // A pack can be newer than the iterator that led to it. The chunk would then lack deleted events, and
+      // also the later tombstone that has their count.
+      return this.#journal.purge.deletions.begun === ended ? chunk : await this.#changing.run(read)
     } catch (error) {
+      // An offer of an earlier store is outdated, and proves nothing against this one.
+      if ((this.#offered.get(offer)?.emptied ?? emptied) < emptied)
+        return { next: after, data: new Uint8Array(0) }
       if (emptied === this.#timesEmptied) throw error
       throw new StoreDamagedError('the store was emptied while it was read')
     }

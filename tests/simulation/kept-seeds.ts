@@ -384,6 +384,6 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     seed: 104,
     scenario: 'lost-keys',
     story:
-      'A lost key of the topic index lowered the count in a tombstone, and a snapshot copied it.',
+      'A chunk had a pack from after a deletion and a group from before it, so the copy counted too few events of a topic.',
   },
 ]

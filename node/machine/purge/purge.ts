@@ -81,6 +81,8 @@ interface ErasuresTask {
 type Task = SpanTask | PositionsTask | ErasuresTask
 
 export class Purge {
+  /** Counts the steps that delete events whole, so that a reader can tell whether one ran beside it. */
+  readonly deletions = { begun: 0, ended: 0 }
   readonly #store: SortedStore
   readonly #packs: Packs
   readonly #makeDurable: MakeDurable
@@ -175,9 +177,14 @@ export class Purge {
     this.#bytes ??= 0
     const isBehind = this.#isBehind(task, state.cuts)
     const pace = { isBehind, eventsMax: state.stepEvents }
-    if (task.type === 'span') await this.#stepOfSpan(task, pace, state.betweenEntries)
-    else if (task.type === 'positions') await this.#stepOfPositions(task, pace)
-    else await this.#planErasures(task)
+    if (task.type === 'span' && task.fate === 'deleted') this.deletions.begun += 1
+    try {
+      if (task.type === 'span') await this.#stepOfSpan(task, pace, state.betweenEntries)
+      else if (task.type === 'positions') await this.#stepOfPositions(task, pace)
+      else await this.#planErasures(task)
+    } finally {
+      this.deletions.ended = this.deletions.begun
+    }
     return isBehind ? 'behind' : 'more'
   }
 
