@@ -72,14 +72,19 @@ export const COMMANDS = /** @type {const} */ ({
     },
   },
   publish: {
-    summary: 'publishes events: made-up ones, the lines of a file, or NDJSON',
+    summary: 'publishes events: made-up ones, the lines of files, or NDJSON',
+    operand: 'lines',
     options: {
       events: ['N', 'how many made-up events (1000)'],
       duplicate: ['SHARE', 'share of repeats among them, 0 to 1 (0.2; or DUP_RATE)'],
       topics: ['N|A,B,…', 'how many topics, or their names (8; or TOPIC)'],
       sources: ['N', 'how many sources (50)'],
       seed: ['N', 'the same seed gives the same events (random)'],
-      lines: ['FILE|-', 'publish a log file, one event per line'],
+      lines: [
+        'FILE|-',
+        'publish log files, one event per line; also a folder or a quoted glob, and repeatedly',
+        'many',
+      ],
       parse: 'with --lines: take time, level and fields from each line, and join stack traces',
       zone: [
         'ZONE',
@@ -90,10 +95,13 @@ export const COMMANDS = /** @type {const} */ ({
         "with --parse: the format of the times, such as '%d/%m/%Y %H:%M:%S'",
       ],
       'dry-run': 'with --parse: show the first records, and publish nothing',
-      follow: 'with --lines FILE: continue when the file grows',
+      follow: 'with --lines FILE: continue when files grow, are rotated or appear',
       complete: 'with --lines FILE: publish the last line, too, if it has no newline',
       emptied: 'with --lines FILE: the file was emptied, and has the same lines again',
-      topic: ['NAME', 'with --lines: topic of the lines (logs; or TOPIC)'],
+      topic: [
+        'NAME',
+        'with --lines: topic of the lines (logs, or logs.CONTAINER for a pod; or TOPIC)',
+      ],
       source: ['NAME', 'with --lines: source of the lines (none)'],
       'file-id': ['NAME', 'with --lines: name of the file inside the ids (its inode number)'],
       ndjson: ['FILE|-', 'publish events, one JSON object per line'],

@@ -1,4 +1,4 @@
-// `sekali publish`: publishes made-up events, the lines of a file, or NDJSON. Each event has an id,
+// `sekali publish`: publishes made-up events, the lines of files, or NDJSON. Each event has an id,
 // so it is stored once, even if you run the command again.
 //
 // This file reads the command line and the environment, and shows the progress. Exit code 0:
@@ -21,9 +21,9 @@ import { Display } from './publish/display.ts'
 import { dryRun } from './publish/dry-run.ts'
 import { type Input, lineInput, ndjsonInput, untilStopped } from './publish/input.ts'
 import { PublishLedger } from './publish/ledger.ts'
+import type { DestinationOptions } from './publish/lines/destination.ts'
 import { finalTable } from './publish/progress.ts'
 import { Publisher } from './publish/publisher.ts'
-import { LineStore } from './publish/stored-lines.ts'
 import { syntheticEvents } from './publish/synthetic.ts'
 
 const INTERRUPTED = 130
@@ -67,11 +67,21 @@ async function main(values: Options): Promise<number> {
       complaints.retrying(retry)
     },
   })
-  const input = await openInput(values, env, stop, { sekali, tell: (text) => display.print(text) })
+  const input = await openInput(values, env, stop, {
+    sekali,
+    nodes: shards.join(';'),
+    tell: (text) => display.print(text),
+  })
   const ledger = values.ledger === undefined ? null : new PublishLedger(values.ledger, Date.now)
-  const publisher = new Publisher({ sekali, ledger, now: () => performance.now(), sleep })
+  const publisher = new Publisher({
+    sekali,
+    ledger,
+    now: () => performance.now(),
+    sleep,
+    onFailure: (failure) => display.fail(failure),
+  })
   const { tally } = publisher
-  const display = new Display(tally, input)
+  const display: Display = new Display(tally, input)
   try {
     await publisher.run(input.source, rate)
   } finally {
@@ -80,12 +90,9 @@ async function main(values: Options): Promise<number> {
     ledger?.close()
     stop.release()
   }
-  const { errors, failures } = tally
-  for (const { place, reason } of failures) say(`${place}: ${reason}`)
-  if (errors > failures.length) say(`and ${errors - failures.length} more`)
   say(...(input.notes?.() ?? []))
   print(...linesOf(finalTable({ tally, elapsedMs: display.elapsedMs() })))
-  if (errors > 0) return 1
+  if (tally.errors > 0) return 1
   return stop.isAsked() && !values.follow ? INTERRUPTED : 0
 }
 
@@ -108,19 +115,23 @@ async function openInput(
   values: Options,
   env: NodeJS.ProcessEnv,
   stop: StopWish,
-  { sekali, tell }: { readonly sekali: Sekali | null; tell(text: string): void },
+  cluster: Pick<DestinationOptions, 'sekali' | 'nodes' | 'tell'>,
 ): Promise<Input> {
   if (values.ndjson !== undefined) return ndjsonInput(values.ndjson, stop)
   if (values.lines === undefined) return syntheticInput(values, env, stop)
-  const topic = values.topic ?? env.TOPIC ?? 'logs'
-  refuseFault(values.topic === undefined ? 'TOPIC' : '--topic', topicFault(topic))
+  const topic = values.topic ?? env.TOPIC ?? null
+  if (topic !== null)
+    refuseFault(values.topic === undefined ? 'TOPIC' : '--topic', topicFault(topic))
   const source = values.source ?? ''
   refuseFault('--source', textFault(source))
-  const store = sekali && new LineStore(sekali, topic)
-  const options = { topic, source, fileId: values['file-id'] ?? null, store, tell }
-  const { lines: path, follow, complete, emptied } = values
+  const options = { ...cluster, topic, source, fileId: values['file-id'] ?? null }
+  const { lines, follow, complete, emptied } = values
   const parsing = { isDryRun: values['dry-run'], times: values.parse ? timesOf(values) : undefined }
-  return lineInput({ path, follow, complete, emptied, ...parsing }, options, stop)
+  return lineInput(
+    { paths: [...new Set(lines)], follow, complete, emptied, ...parsing },
+    options,
+    stop,
+  )
 }
 
 function timesOf({ zone, 'time-format': written }: Options): TimeOptions {
@@ -128,7 +139,7 @@ function timesOf({ zone, 'time-format': written }: Options): TimeOptions {
     throw new UsageError(`--zone ${JSON.stringify(zone)} ${ZONE_FAULT}`)
   const format = written === undefined ? undefined : parseTimeFormat(written)
   if (typeof format === 'string') throw new UsageError(`--time-format ${format}`)
-  return { zone: new TimeZone(zone), format, nowMs: Date.now }
+  return { zone: new TimeZone(zone), isZoneGuessed: zone === undefined, format, nowMs: Date.now }
 }
 
 function syntheticInput(values: Options, env: NodeJS.ProcessEnv, stop: StopWish): Input {
@@ -172,10 +183,10 @@ function refuseMixture(values: Options): void {
   const forParse = (['zone', 'time-format', 'dry-run'] as const).find((name) => values[name])
   if (forParse !== undefined && !values.parse) throw new UsageError(`--${forParse} needs --parse`)
   if (values['dry-run'] && values.follow) throw new UsageError('use either --dry-run or --follow')
-  if (values.follow && (values.lines === undefined || values.lines === '-')) {
+  if (values.follow && (values.lines === undefined || values.lines.includes('-'))) {
     throw new UsageError('--follow needs --lines FILE')
   }
-  if (values.emptied && (values.lines ?? '-') === '-') {
+  if (values.emptied && (values.lines ?? ['-']).includes('-')) {
     throw new UsageError('--emptied needs --lines FILE')
   }
   if (values.complete && (values.lines === undefined || values.follow)) {

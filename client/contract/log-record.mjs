@@ -1,47 +1,39 @@
 // Reads any payload as a log record: its level, its message and its host. It changes nothing that is
 // stored, so it holds for events of every release and from every sender.
 //
-// This is JavaScript without imports, because the explorer loads it as it is. The node applies it to
+// This is JavaScript, because the explorer loads it as it is. The node applies it to
 // stored bytes in node/machine/search/record-bytes.ts.
 
-/** In ascending order. */
-export const LEVELS = /** @type {const} */ (['trace', 'debug', 'info', 'warn', 'error', 'fatal'])
+import { LEVELS, levelAt, levelInText, levelNamed } from './log-level.mjs'
 
-/** @typedef {(typeof LEVELS)[number]} Level */
+export { LEVELS, levelNamed }
 
-/** @type {ReadonlyMap<string, Level>} */
-export const LEVEL_WORDS = new Map(
-  [
-    'trace trc verbose vrb finest finer silly',
-    'debug dbg dbug fine',
-    'info inf information informational notice',
-    'warn wrn warning',
-    'error err eror severe',
-    'fatal ftl crit critical alert emerg emergency panic dpanic',
-  ].flatMap((words, rank) => words.split(' ').map((word) => [word, levelAt(rank)])),
-)
-const WORD_LENGTH_MAX = 16
-/** Syslog counts from 0, an emergency, to 7. */
-const SYSLOG_RANKS = [5, 5, 5, 4, 3, 2, 2, 1]
+/** @typedef {import('./log-level.mjs').Level} Level */
 
-// Of several fields, the first one with a usable value counts.
+// Of several fields, the first one with a usable value counts. Python's 40 is an error, and pino's a warning.
 export const LEVEL_FIELDS = [
-  ...['severity', 'level', 'levelname', 'log.level', 'level_name', 'severity_text'],
-  ...['loglevel', 'lvl', '@l', 'PRIORITY'],
+  ...['severity', 'levelname', 'level', 'log.level', 'level_name', 'severity_text'],
+  ...['loglevel', 'lvl', '@l', 'PRIORITY', 'LogLevel', 'Level', '@level', 'error_severity'],
 ]
 /** Beside `text`, a `body` is base64. Beside other fields, `line` is the whole text that they were parsed from. */
-export const MESSAGE_FIELDS = ['message', 'msg', '_msg', 'MESSAGE', 'text', 'body', 'log', 'line']
-const HOST_FIELDS = ['host.name', 'hostname', 'host']
+const MESSAGE_FIELDS = [
+  ...['message', 'msg', '_msg', 'MESSAGE', 'Message', '@message', '@m', '@mt'],
+  ...['RenderedMessage', 'MessageTemplate', 'text', 'body', 'log', 'line'],
+]
+const HOST_FIELDS = ['host.name', 'hostname', 'host', '_HOSTNAME']
+/** Serilog's compact format has one of these, and leaves out the level info. */
+const CLEF_FIELDS = ['@mt', '@m']
+const NUMBER_FIELDS = ['severity_number']
 
 // The objects that may have these fields. '' is the payload itself, `data` that of a CloudEvent, and
 // `fields` what the node has decoded from `body`.
-const LEVEL_PLACES = ['', 'fields', 'attributes', 'data']
-const MESSAGE_PLACES = ['fields', '', 'data']
-const HOST_PLACES = ['resource', '', 'fields', 'attributes', 'data']
+const LEVEL_PLACES = ['', 'fields', 'attributes', 'data', 'body']
+const MESSAGE_PLACES = ['fields', '', 'data', 'body', 'attributes']
+const HOST_PLACES = ['resource', '', 'fields', 'attributes', 'data', 'body']
 
 /** For each reading, all keys that it looks at. Without the others, a payload reads the same. */
 export const KEYS = {
-  level: keysOf(LEVEL_PLACES, ['severity_number', ...LEVEL_FIELDS]),
+  statedLevel: keysOf(LEVEL_PLACES, [...NUMBER_FIELDS, ...LEVEL_FIELDS, ...CLEF_FIELDS]),
   message: keysOf(MESSAGE_PLACES, MESSAGE_FIELDS),
   host: keysOf(HOST_PLACES, HOST_FIELDS),
 }
@@ -50,12 +42,38 @@ export const KEYS = {
  * @param {unknown} payload
  * @returns {Level | undefined}
  */
-export function levelOf(payload) {
-  // OpenTelemetry has four numbers for each level.
-  const number = member(payload, 'severity_number')
-  if (typeof number === 'number' && number >= 1 && number <= 24) return levelAt((number - 1) / 4)
-  return first(payload, LEVEL_PLACES, LEVEL_FIELDS, levelNamed)
+export function levelOf(payload, message = () => messageOf(payload)) {
+  return statedLevelOf(payload) ?? (isLog(payload) ? levelInText(message() ?? '') : undefined)
 }
+
+/**
+ * As `publish --lines` and the routes for logs store one. In any other event, a text has no level.
+ * @param {unknown} payload
+ */
+const isLog = (payload) =>
+  member(payload, 'line') !== undefined ||
+  (member(payload, 'body') !== undefined && member(payload, 'attributes') !== undefined)
+
+/**
+ * The level that a field names.
+ * @param {unknown} payload
+ * @returns {Level | undefined}
+ */
+export function statedLevelOf(payload) {
+  return (
+    levelNumbered(member(payload, 'severity_number')) ??
+    first(payload, LEVEL_PLACES, LEVEL_FIELDS, levelNamed) ??
+    first(payload, LEVEL_PLACES, NUMBER_FIELDS, levelNumbered) ??
+    (first(payload, LEVEL_PLACES, CLEF_FIELDS, textOf) === undefined ? undefined : 'info')
+  )
+}
+
+/**
+ * OpenTelemetry has four numbers for each level.
+ * @param {unknown} number
+ */
+const levelNumbered = (number) =>
+  typeof number === 'number' && number >= 1 && number <= 24 ? levelAt((number - 1) / 4) : undefined
 
 /** @param {unknown} payload */
 export const messageOf = (payload) => first(payload, MESSAGE_PLACES, MESSAGE_FIELDS, textOf)
@@ -68,24 +86,6 @@ export const hostOf = (payload, source) =>
   first(payload, HOST_PLACES, HOST_FIELDS, textOf) ?? textOf(source)
 
 /**
- * @param {unknown} value a word in any case, or a number of pino or syslog
- * @returns {Level | undefined}
- */
-export function levelNamed(value) {
-  if (typeof value === 'number') {
-    const rank = value >= 10 && value <= 60 ? value / 10 - 1 : SYSLOG_RANKS[value]
-    return rank === undefined ? undefined : levelAt(rank)
-  }
-  if (typeof value !== 'string' || value.length > WORD_LENGTH_MAX) return undefined
-  const word = value.toLowerCase()
-  return (
-    LEVEL_WORDS.get(word) ??
-    // OpenTelemetry has ERROR2 to ERROR4.
-    (/^\d\d?$/.test(word) ? levelNamed(Number(word)) : LEVEL_WORDS.get(word.replace(/[2-4]$/, '')))
-  )
-}
-
-/**
  * @template Found
  * @param {unknown} payload
  * @param {readonly string[]} places
@@ -95,7 +95,7 @@ export function levelNamed(value) {
 function first(payload, places, fields, read) {
   for (const place of places) {
     const object = place === '' ? payload : member(payload, place)
-    if (object === undefined) continue
+    if (typeof object !== 'object') continue
     for (const field of fields) {
       const found = read(member(object, field) ?? nested(object, field))
       if (found !== undefined) return found
@@ -126,11 +126,6 @@ function member(object, key) {
 /** @param {unknown} value */
 function textOf(value) {
   return typeof value === 'string' && value !== '' ? value : undefined
-}
-
-/** @param {number} rank */
-function levelAt(rank) {
-  return /** @type {Level} */ (LEVELS[Math.floor(rank)])
 }
 
 /**

@@ -1,57 +1,37 @@
-// What the text of a log line says beside its time: its level, and its fields if it is logfmt.
+// The fields of a log line that is no JSON: logfmt, access logs, and the durations of PostgreSQL.
 
-import { LEVEL_WORDS, type Level, levelNamed } from './log-record.mjs'
+/** The Common Log Format of nginx and Apache, perhaps behind a virtual host; or uvicorn's. */
+const BEFORE_REQUEST =
+  /^(?:(?:\S{1,255} )?(\S{1,255}) \S{1,64} \S{1,255} \[[^\]]{20,32}\]|\[[^\]]{20,32}\]|[A-Z]{4,8}: {1,8}(\S{1,64}):\d{1,5} -) "/
+const REQUEST = /^([A-Z]{1,16}) ([^\s?]+)/
+const RESPONSE = /" ([1-5]\d\d)(?: (\d{1,15}))?(?: |$)/g
+const DURATION = /LOG: {2}duration: (\d{1,12}\.\d{3}) ms/
 
-/** Further on, a word such as ERROR is part of the message. */
-const LEVEL_CHARACTERS_MAX = 160
-
-/** The priority of syslog, and the letter of glog and of logcat. */
-const CODE = /^(?:<(\d{1,3})>|([IWEF])\d{4,8} |\d\d-\d\d [\d:.]{8,18} [\d ]{0,16}([VDIWEF])[ /])/
-const LETTERS: Readonly<Record<string, Level>> = {
-  ...{ V: 'trace', D: 'debug', I: 'info' },
-  ...{ W: 'warn', E: 'error', F: 'fatal' },
-}
-const WORD = new RegExp(
-  String.raw`(?<![\w/-])(?:${[...LEVEL_WORDS.keys()].join('|')})(?![\w/=-])`,
-  'gi',
-)
-/** The others are also words of prose: "Alert sent", "fine: 20 EUR". */
-const USUAL_WORD = /^(?:trace|debug|info|notice|warn|warning|error|fatal|panic)$/i
-
-/** The first word that stands out as a level: in capitals, in brackets, before a colon, or after the time. */
-export function levelInText(line: string): Level | undefined {
-  const head = headOf(line, LEVEL_CHARACTERS_MAX)
-  const [, priority, glog, logcat] = CODE.exec(head) ?? []
-  if (priority !== undefined) return levelNamed(Number(priority) % 8)
-  const letter = glog ?? logcat
-  if (letter !== undefined) return LETTERS[letter]
-
-  WORD.lastIndex = 0
-  for (let match = WORD.exec(head); match !== null; match = WORD.exec(head)) {
-    const [word] = match
-    const [before, next] = [head.slice(0, match.index), head[WORD.lastIndex] ?? '']
-    const standsOut =
-      word === word.toUpperCase() ||
-      (/[[<|:]$/.test(before) && /[\]>|]/.test(next)) ||
-      /level(?:=|="|": ?")$/.test(before) ||
-      (USUAL_WORD.test(word) && (next === ':' || !/[a-z]/.test(before)))
-    if (standsOut) return levelNamed(word)
+export function fieldsInText(line: string): Record<string, string | number> | null {
+  const before = line.includes('" ') ? BEFORE_REQUEST.exec(line) : null
+  if (before === null) {
+    const duration = DURATION.exec(line)
+    return duration && { duration_ms: Number(duration[1]) }
   }
-  return undefined
+  RESPONSE.lastIndex = before[0].length
+  let response = RESPONSE.exec(line)
+  // Apache escapes a quote within the request.
+  while (response !== null && line[response.index - 1] === '\\') response = RESPONSE.exec(line)
+  if (response === null) return null
+  const request = REQUEST.exec(line.slice(before[0].length, response.index))
+  const fields: Record<string, string | number> = request
+    ? { method: request[1]!, path: request[2]! }
+    : {}
+  const client = before[1] ?? before[2]
+  fields.status = Number(response[1])
+  if (response[2] !== undefined) fields.bytes = Number(response[2])
+  if (client !== undefined) fields.client = client
+  return fields
 }
-
-/** The beginning of a line, without the colours of a terminal and the no-break spaces of a web page. */
-export function headOf(line: string, characters: number): string {
-  const head = line.slice(0, characters).replaceAll('\xa0', ' ')
-  return head.includes(ESCAPE) ? head.replaceAll(COLOUR, '') : head
-}
-
-const ESCAPE = '\x1b'
-const COLOUR = new RegExp(`${ESCAPE}\\[[\\d;]{0,20}m`, 'g')
 
 const PAIR = /([\w.@/-]+)=(?:("[^"\\]*(?:\\.[^"\\]*)*")|([^\s"]*))(?: +|$)/y
 
-/** Null unless the whole line is two or more `key=value`. */
+/** Null unless the whole line is two or more `key=value`. Fingerprints depend on it: see node/logs/identity.ts. */
 export function logfmtFields(line: string): [key: string, value: string][] | null {
   const fields: [string, string][] = []
   for (PAIR.lastIndex = 0; PAIR.lastIndex < line.length; ) {

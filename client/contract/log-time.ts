@@ -1,8 +1,11 @@
 // Finds the time of a log line: near the start of its text, or in one of its fields. Times are in
 // nanoseconds since 1970, and 0n stands for none, as in OTLP.
+//
+// With `dedup=line`, the ids of /v1/lines depend on what this finds for a `forIds` reader. So a new format
+// must not apply to such a reader.
 
-import { levelNamed } from './log-record.mjs'
-import { headOf } from './log-text.ts'
+import { isObject } from './is-object.ts'
+import { headOf, levelNamed } from './log-level.mjs'
 import {
   ACCESS_LOG_FORMAT,
   AMBIGUOUS_FORMAT,
@@ -11,6 +14,7 @@ import {
   MONTHS,
 } from './time-formats.ts'
 import { offsetMsOf, type TimeZone } from './time-zone.ts'
+import { offsetBehind } from './time-zone-names.ts'
 
 /** The first one with a time counts. */
 export const TIME_FIELDS = [
@@ -20,6 +24,7 @@ export const TIME_FIELDS = [
 
 /** Further on, a time is part of the message. */
 const TIME_CHARACTERS_MAX = 200
+const FIELD_DEPTH_MAX = 3
 const TOKENS_BEFORE_MAX = 4
 /** Ten digits could be anything, so only a short label may precede them. */
 const EPOCH_AT_MAX = 16
@@ -44,27 +49,45 @@ export interface TimeOptions {
   readonly zone: TimeZone
   /** From parseTimeFormat(). In text, it replaces the known formats. */
   readonly format?: RegExp | undefined
+  /** The known formats still count where `format` does not match. */
+  readonly isFormatOptional?: boolean
   readonly nowMs: () => number
+  /** Nobody has said that the times are in `zone`. */
+  readonly isZoneGuessed?: boolean
+  /** The fixed reading of node/logs/identity.ts, which also ignores the names of zones. */
+  readonly forIds?: Words
+}
+
+interface Words {
+  headOf(line: string, characters: number): string
+  levelNamed(word: string): string | undefined
 }
 
 /** For the lines of one file or request, in their order. */
 export class TimeReader {
   /** The first date that was not read, because its day and month could be swapped. */
   ambiguous: string | undefined
+  /** The first name of a zone that was not read, because several zones have it. */
+  ambiguousZone: string | undefined
+  /** For the last time that was found. */
+  hasGuessedZone = false
+  /** The last date. Among lines with dates, ten digits are just a number. */
+  previousMs = 0
   readonly #options: TimeOptions
-  #previousMs = 0
-  /** Among lines with dates, ten digits are just a number. */
-  #hasDates = false
+  readonly #words: Words
 
   constructor(options: TimeOptions) {
     this.#options = options
+    this.#words = options.forIds ?? { headOf, levelNamed }
   }
 
   inText(line: string): bigint {
-    const head = headOf(line, TIME_CHARACTERS_MAX)
+    const head = this.#words.headOf(line, TIME_CHARACTERS_MAX)
     if (head.startsWith('{"')) return this.inField(IN_BROKEN_JSON.exec(head)?.[1])
-    const { format } = this.#options
-    const timeNs = this.#timeOf(format ? format.exec(head)?.groups : this.#known(head))
+    const { format, isFormatOptional } = this.#options
+    const timeNs = this.#timeOf(
+      format?.exec(head) ?? (format && !isFormatOptional ? null : this.#known(head)),
+    )
     if (timeNs !== 0n) return timeNs
     const [, quoted, bare] = IN_BROKEN_LOGFMT.exec(head) ?? []
     return this.inField(quoted ?? bare)
@@ -74,48 +97,62 @@ export class TimeReader {
   inField(value: unknown): bigint {
     if (typeof value !== 'string' && typeof value !== 'number') return 0n
     const text = String(value).slice(0, TIME_CHARACTERS_MAX)
-    const given = this.#options.format?.exec(text)?.groups
-    if (given === undefined && EPOCH_FIELD.test(text)) return epochNs(text)
+    const given = this.#options.format?.exec(text) ?? null
+    this.hasGuessedZone = false
+    if (given === null && EPOCH_FIELD.test(text)) return epochNs(text)
     return this.#timeOf(given ?? this.#dateAt(text, 0))
   }
 
+  /** The first value with the given format, whatever its field is called. */
+  byFormatAmong(value: unknown, depth = 0): bigint {
+    const { format } = this.#options
+    if (format === undefined || depth > FIELD_DEPTH_MAX) return 0n
+    if (typeof value !== 'object')
+      return this.#timeOf(format.exec(String(value).slice(0, TIME_CHARACTERS_MAX)))
+    for (const inner of isObject(value) ? Object.values(value) : []) {
+      const timeNs = this.byFormatAmong(inner, depth + 1)
+      if (timeNs !== 0n) return timeNs
+    }
+    return 0n
+  }
+
   /** Levels, hosts, pids and brackets may precede it. After a word, it is part of a message. */
-  #known(head: string): Parts | undefined {
+  #known(head: string): RegExpExecArray | null {
     for (let [at, tokens] = [0, 0]; tokens <= TOKENS_BEFORE_MAX; tokens++) {
       const start = at + matchAt(OPENING, head, at)![0].length
-      const parts =
+      const match =
         this.#dateAt(head, start) ??
-        (this.#hasDates || start > EPOCH_AT_MAX
-          ? undefined
-          : matchAt(EPOCH_FORMAT, head, start)?.groups)
-      if (parts !== undefined) return parts
+        (this.previousMs > 0 || start > EPOCH_AT_MAX ? null : matchAt(EPOCH_FORMAT, head, start))
+      if (match !== null) return match
       const [token, bare = ''] = matchAt(TOKEN, head, at) ?? []
-      const isWord = /[a-z]/.test(bare) && !/\d/.test(bare) && !levelNamed(bare.replace(/:$/, ''))
+      const isWord =
+        /[a-z]/.test(bare) && !/\d/.test(bare) && !this.#words.levelNamed(bare.replace(/:$/, ''))
       if (token === undefined || isWord) break
       at += token.length
     }
-    return ACCESS_LOG_FORMAT.exec(head)?.groups
+    return ACCESS_LOG_FORMAT.exec(head)
   }
 
-  #dateAt(text: string, at: number): Parts | undefined {
+  #dateAt(text: string, at: number): RegExpExecArray | null {
     for (const format of KNOWN_FORMATS) {
       const match = matchAt(format, text, at)
-      if (match !== null) return match.groups
+      if (match !== null) return match
     }
     this.ambiguous ??= matchAt(AMBIGUOUS_FORMAT, text, at)?.[0]
-    return undefined
+    return null
   }
 
-  #timeOf(parts: Parts | undefined): bigint {
-    if (parts === undefined) return 0n
+  #timeOf(match: RegExpExecArray | null): bigint {
+    if (match === null) return 0n
+    const parts: Parts = match.groups!
+    this.hasGuessedZone = false
     const { s, Y, y, f = '', L = '0' } = parts
     if (s !== undefined) return epochNs(s)
     // As in POSIX, 69 is 1969.
     const year = Number(Y ?? (y === undefined ? 0 : `${y < '69' ? 20 : 19}${y}`))
-    const atMs = year === 0 ? this.#latestMs(parts) : this.#instantMs(parts, year)
+    const atMs = year === 0 ? this.#latestMs(parts) : this.#instantMs(parts, year, match)
     if (!(atMs > 0)) return 0n
-    this.#hasDates = true
-    this.#previousMs = atMs
+    this.previousMs = atMs
     return BigInt(atMs + Number(L)) * NS_PER_MS + BigInt(f.padEnd(9, '0'))
   }
 
@@ -131,14 +168,27 @@ export class TimeReader {
   }
 
   /** In whole seconds. NaN if the month has no such day. */
-  #instantMs({ m, b, d, H = '0', M = '0', S = '0', p, z }: Parts, year: number): number {
+  #instantMs(
+    { m, b, d, H = '0', M = '0', S = '0', p, z }: Parts,
+    year: number,
+    match?: RegExpExecArray,
+  ): number {
     const month = b === undefined ? Number(m) - 1 : MONTHS.indexOf(b.toLowerCase())
     const dayMs = Date.UTC(year, month, Number(d))
     if (Number(d) > 28 && dayMs >= Date.UTC(year, month + 1)) return Number.NaN
     const hour = p === undefined ? Number(H) : (Number(H) % 12) + (/p/i.test(p) ? 12 : 0)
     const wallMs = dayMs + 1_000 * (60 * (60 * hour + Number(M)) + Number(S))
     if (z !== undefined) return wallMs - offsetMsOf(z)
-    return this.#options.zone.instantMs(wallMs, this.#previousMs)
+    const { zone, forIds, isZoneGuessed = false } = this.#options
+    const localMs = zone.instantMs(wallMs, this.previousMs)
+    // Without a year, this is syslog, and what follows is a host.
+    const rest =
+      match && !forIds ? (match.groups!.N ?? match.input.slice(match.index + match[0].length)) : ''
+    const named = offsetBehind(rest, wallMs - localMs)
+    if (typeof named === 'number') return wallMs - named
+    this.ambiguousZone ??= named
+    this.hasGuessedZone = isZoneGuessed
+    return localMs
   }
 }
 

@@ -27,6 +27,10 @@ export const logsQuerySchema = z.object({
 const field = (description: string) =>
   z.string().min(1).max(NAME_CODE_POINTS_MAX).optional().meta({ description })
 
+export const lokiQuerySchema = logsQuerySchema.extend({
+  service: field('The label that names the service, and so the topic, such as `container_name`.'),
+})
+
 export const linesQuerySchema = logsQuerySchema.extend({
   time: field(
     'The field with the time. By default `time`, `timestamp`, `ts`, `date` and the like.',

@@ -37,9 +37,9 @@ function compiled(pattern: string, flags: string): RegExp {
   return new RegExp(String.raw`(?<!\d)${source}(?!\d)`, flags)
 }
 
-/** After a space, `-12` is more likely a number than an offset. */
+/** After a space, `-12` is more likely a number than an offset: time-zone-names.ts decides that. */
 const ZONE = String.raw`(?:(?: (?![+-]\d\d(?!:?[034][05])))?%z)?`
-/** Not any capitals, because syslog has a host there. The name itself says too little to be used. */
+/** Not any capitals, because syslog has a host there. */
 const ZONE_NAME = '(?:[CEMPW][DES]T|[CEW]EST|[BIJK]ST|A[CEW][DS]T|MSK|WIB|WITA?)'
 const CLOCK = `%H:%M(?::%S(?:[.,]%f)?)?(?: %p)?${ZONE}`
 const ACCESS_LOG = `%d/%b/%Y[: ]${CLOCK}`
@@ -47,8 +47,8 @@ const ACCESS_LOG = `%d/%b/%Y[: ]${CLOCK}`
 /** Each is sticky. */
 export const KNOWN_FORMATS: readonly RegExp[] = [
   `%Y[-/.]%m[-/.]%d(?:[T_\t]| {1,2})${CLOCK}`, // RFC 3339, log4j, nginx, Go, CRI
-  `%a %b {1,2}%d ${CLOCK}(?:(?: [A-Z]{3,4})? %Y(?![^ \\]:]))?`, // Apache's errors, date(1)
-  `%b {1,2}%d ${CLOCK}(?:(?: ${ZONE_NAME})? %Y(?![^ \\]:]))?`, // syslog
+  `%a %b {1,2}%d ${CLOCK}(?:(?<N> [A-Z]{3,4})? %Y(?![^ \\]:]))?`, // Apache's errors, date(1)
+  `%b {1,2}%d ${CLOCK}(?:(?<N> ${ZONE_NAME})? %Y(?![^ \\]:]))?`, // syslog
   ACCESS_LOG,
   `(?:%a, )?%d[- ]%b[- ]%Y ${CLOCK}`, // Tomcat, PHP, Redis, RFC 2822
   `%b %d,? %Y,? ${CLOCK}`, // java.util.logging

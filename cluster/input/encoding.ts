@@ -52,7 +52,7 @@ export function encodingOf(head: Buffer, isWhole: boolean): Found | null {
   return utf16WithoutMark(sample) ?? (isText(sample) ? 'utf-8' : NO_TEXT)
 }
 
-const NO_TEXT: Unreadable = { unreadable: 'is not a text file' }
+export const NO_TEXT: Unreadable = { unreadable: 'is not a text file' }
 
 /** Western text in UTF-16 has a zero in every other byte, which no other text has. */
 function utf16WithoutMark(sample: Buffer): Encoding | null {

@@ -6,7 +6,6 @@ import { open } from 'node:fs/promises'
 import { CommandError } from '../cli/args.ts'
 import { DamagedError } from './byte-reader.ts'
 import { encodingOf } from './encoding.ts'
-import { Recoder } from './recoder.ts'
 import { unpacked } from './unpack.ts'
 
 export interface InputFile {
@@ -18,19 +17,14 @@ export interface InputFile {
   text(): AsyncGenerator<Buffer>
   /** Only if text() is not called. */
   close(): Promise<void>
-  /** How many bytes of the file have been read. */
-  bytesRead(): number
   /** How much has been read, from 0 to 1. Null if nobody knows how long it is. */
   share(): number | null
-  /** True if a program may be writing its last line at this moment. Known after the reading. */
-  mayGrow(): boolean
 }
 
 /** `path`: `-` means standard input. `stopped`: ends the reading, even while the input is silent. */
 export async function openInput(path: string, stopped?: Promise<unknown>): Promise<InputFile> {
   const name = path === '-' ? 'standard input' : path
   let isStopped = false
-  let isPacked = false
   let read = 0
   try {
     const file = path === '-' ? null : await open(path)
@@ -56,9 +50,7 @@ export async function openInput(path: string, stopped?: Promise<unknown>): Promi
       async *text() {
         const source = chunks()
         try {
-          yield* textOf(source, name, () => {
-            isPacked = true
-          })
+          yield* textOf(source, name)
         } catch (error) {
           if (!isStopped) throw explained(error, name)
         } finally {
@@ -67,16 +59,14 @@ export async function openInput(path: string, stopped?: Promise<unknown>): Promi
         }
       },
       close: async () => file?.close(),
-      bytesRead: () => read,
       share: () => (stat.isFile() ? read / Number(stat.size) : null),
-      mayGrow: () => file !== null && stat.isFile() && !isPacked,
     }
   } catch (error) {
     throw explained(error, name)
   }
 }
 
-function explained(error: unknown, name: string): unknown {
+export function explained(error: unknown, name: string): unknown {
   const damaged = (how: string) => new CommandError(`${name} is damaged or incomplete (${how})`)
   if (error instanceof DamagedError) return damaged(error.message)
   const { code } = error as NodeJS.ErrnoException
@@ -86,10 +76,9 @@ function explained(error: unknown, name: string): unknown {
     : new CommandError(`${name} cannot be read (${code})`)
 }
 
-async function* textOf(
+export async function* textOf(
   chunks: AsyncGenerator<Buffer>,
   name: string,
-  onPacked: () => void,
 ): AsyncGenerator<Buffer> {
   let head = Buffer.alloc(0)
   let encoding: ReturnType<typeof encodingOf> = null
@@ -104,10 +93,12 @@ async function* textOf(
     yield* chunks
   }
   if (encoding === 'gzip' || encoding === 'zstd') {
-    onPacked()
-    return yield* textOf(unpacked(all(), encoding), name, onPacked)
+    return yield* textOf(unpacked(all(), encoding), name)
   }
-  const recoder = new Recoder(name)
-  for await (const chunk of all()) yield recoder.push(chunk)
-  yield recoder.end()
+  if (typeof encoding === 'object') throw new CommandError(`${name} ${encoding.unreadable}`)
+  // UTF-8 stays exactly as it is, because the ids of lines depend on each byte.
+  if (encoding === 'utf-8') return yield* all()
+  const decoder = new TextDecoder(encoding)
+  for await (const chunk of all()) yield Buffer.from(decoder.decode(chunk, { stream: true }))
+  yield Buffer.from(decoder.decode())
 }

@@ -14,20 +14,34 @@ export interface RawLine {
   readonly bytes: Buffer
   /** The length of the whole line, without its newline. */
   readonly length: number
+  /** So many zeros stand before `bytes`, and count in `length`. */
+  readonly zeros?: number
+}
+
+interface SplitOptions {
+  /** Zeros at the start of a line are no text: a file system has filled them in, after a truncation or a power cut. */
+  readonly skipsZeros?: boolean
+  /** The first line, if the stream begins within a file. */
+  readonly from?: Pick<RawLine, 'number' | 'offset'>
 }
 
 const NEWLINE = 0x0a
 
 export class LineSplitter {
   readonly #lineBytesMax: number
-  #number = 1
+  readonly #skipsZeros: boolean
+  #zeros = 0
+  #number: number
   /** Where the present line begins, which is not complete yet. */
-  #offset = 0
+  #offset: number
   #parts: Buffer[] = []
   #kept = 0
   #length = 0
 
-  constructor(lineBytesMax: number) {
+  constructor(lineBytesMax: number, { skipsZeros = false, from }: SplitOptions = {}) {
+    this.#skipsZeros = skipsZeros
+    this.#number = from?.number ?? 1
+    this.#offset = from?.offset ?? 0
     this.#lineBytesMax = lineBytesMax
   }
 
@@ -48,15 +62,19 @@ export class LineSplitter {
 
   /** The last line, if it has no newline. After that, a new stream can begin. */
   end(): RawLine | null {
-    const line = this.#length === 0 ? null : this.#finish(0)
+    const line = this.#finish(0)
     this.#number = 1
     this.#offset = 0
-    return line
+    return line.length === line.zeros ? null : line
   }
 
   #take(part: Buffer): void {
     this.#length += part.length
-    const wanted = part.subarray(0, this.#lineBytesMax - this.#kept)
+    let zeros = 0
+    if (this.#skipsZeros && this.#kept === 0)
+      while (zeros < part.length && part[zeros] === 0) zeros++
+    this.#zeros += zeros
+    const wanted = part.subarray(zeros, zeros + this.#lineBytesMax - this.#kept)
     if (wanted.length === 0) return
     // The bytes are copied, because the memory of the chunk may be used again.
     this.#parts.push(Buffer.from(wanted))
@@ -69,11 +87,13 @@ export class LineSplitter {
       offset: this.#offset,
       bytes: this.#parts.length === 1 ? this.#parts[0]! : Buffer.concat(this.#parts),
       length: this.#length,
+      zeros: this.#zeros,
     }
     this.#number += 1
     this.#offset += this.#length + newlineBytes
     this.#parts = []
     this.#kept = 0
+    this.#zeros = 0
     this.#length = 0
     return line
   }

@@ -10,7 +10,7 @@ const SHOWN = 10
 export async function dryRun(source: Source): Promise<number> {
   let [shown, errors] = [0, 0]
   const take = (item: SourceItem): void => {
-    if (item.type === 'barrier') item.next(true).forEach(take)
+    if (item.type === 'barrier') item.next().forEach(take)
     else if (item.type === 'bad' && ++errors <= SHOWN) say(`${item.place}: ${item.reason}`)
     else if (item.type === 'event' && ++shown <= SHOWN) {
       const { timestamp = 'the time of the publish', payload } = item.event

@@ -1,25 +1,24 @@
-// Opens the input of `sekali publish`: the lines of a file or stream, or events as JSON.
+// Opens the input of `sekali publish`: the lines of files or a stream, or events as JSON.
 //
 // It also says how much has been read, and ends early when the user wants to stop.
 
+import { statSync } from 'node:fs'
+import { performance } from 'node:perf_hooks'
 import type { TimeOptions } from '../../client/contract/log-time.ts'
+import { SekaliError } from '../../client/errors.ts'
+import { CommandError, UsageError } from '../cli/args.ts'
 import type { StopWish } from '../cli/signals.ts'
-import { type InputFile, openInput } from '../input/file.ts'
-import { Recoder } from '../input/recoder.ts'
-import { type LineOptions, lineEvents } from './line-events.ts'
-import { LineParser } from './line-parser.ts'
-import { Lives } from './lives.ts'
+import { openInput } from '../input/file.ts'
+import { Follower } from './files/follow.ts'
+import { Once, type OnceOptions } from './files/once.ts'
+import { closedFolders, kindOf, matchesOf } from './files/patterns.ts'
+import { Destination, type DestinationOptions } from './lines/destination.ts'
+import { streamEvents } from './lines/stream.ts'
 import { ndjsonEvents } from './ndjson-events.ts'
-import type { Source } from './outgoing.ts'
-import { Rotation } from './rotation.ts'
-import { type TailPart, tail } from './tail.ts'
+import type { Source, SourceItem } from './outgoing.ts'
 
-/** With --follow, the file is checked so often. */
-const FOLLOW_MS = 250
-/** A record of a stream waits so long for its next line. */
-const PAUSE_MS = 500
-/** The id of a stream that has no inode number and no name from the user. */
-const STREAM_ID = 'stdin'
+/** So many notes are remembered, so that each is told once. */
+const NOTES_KEPT = 10_000
 
 export interface Input {
   readonly source: Source
@@ -31,60 +30,90 @@ export interface Input {
   readonly notes?: () => readonly string[]
 }
 
-export interface LinesWanted {
-  readonly path: string
-  /** Continue when the file grows. */
+export interface LinesWanted extends OnceOptions {
+  /** Files, folders and globs, or one stream. */
+  readonly paths: readonly string[]
+  /** Continue when the files grow. */
   readonly follow: boolean
-  /** Nobody writes to the file any more. So its last line is whole, also without a newline. */
-  readonly complete: boolean
-  /** The file was emptied since the last time; see lives.ts. */
-  readonly emptied: boolean
-  /** It leaves no trace. */
-  readonly isDryRun?: boolean
   /** Only with `--parse`. */
   readonly times?: TimeOptions | undefined
+  readonly clock?: { readonly startedMs: number; nowMs(): number }
+}
+
+/** It goes on evenly when the system's clock is set. */
+const CLOCK = {
+  startedMs: performance.timeOrigin,
+  nowMs: () => performance.timeOrigin + performance.now(),
 }
 
 export async function lineInput(
-  { path, follow, complete, emptied, isDryRun, times }: LinesWanted,
-  options: Pick<LineOptions, 'topic' | 'source' | 'fileId' | 'store'> & {
-    tell(text: string): void
-  },
+  wanted: LinesWanted,
+  options: DestinationOptions,
   stop: StopWish,
 ): Promise<Input> {
-  const { topic, fileId, store, tell } = options
-  const file = await openInput(path, stop.asked)
-  const wait = async (): Promise<boolean> => {
-    await stop.sleep(FOLLOW_MS)
-    return !stop.isAsked()
+  const { paths, follow, times, clock = CLOCK } = wanted
+  const kinds = paths.map(kindOf)
+  const hasMany = paths.length > 1 || kinds[0] === 'folder' || kinds[0] === 'glob'
+  if (hasMany && options.fileId !== null)
+    throw new UsageError('--file-id names one file, so it needs one --lines FILE')
+  if (hasMany && kinds.includes('stream'))
+    throw new UsageError('standard input or a pipe must be the only --lines')
+  const destination = new Destination({ ...options, tell: eachOnce(options.tell) }, times, hasMany)
+  const input = { events: null, notes: () => destination.findings.summary(times !== undefined) }
+
+  const only = hasMany ? null : await openInput(paths[0]!, stop.asked)
+  // The files of /proc have the size 0, and a here-document has no name.
+  if (only !== null && (kinds[0] === 'stream' || (!follow && isVirtual(paths[0]!)))) {
+    return { ...input, source: itemsOf(streamEvents(only, destination), stop), share: only.share }
   }
-  const isFollowed = follow && file.id !== null
-  if (isFollowed) await file.close()
-  const rotation = isFollowed ? new Rotation(path, topic, tell) : null
-  const parts = rotation ? recoded(tail(path, wait, rotation), path) : partsOf(file, complete)
-  const isPlain = path !== '-' && file.id !== null && fileId === null
-  const lives = isPlain && !isDryRun ? new Lives(path, { emptied }) : null
-  const parser = times && new LineParser({ ...times, isLive: isFollowed || file.id === null })
-  async function joins(): Promise<boolean> {
-    if (parser === undefined) return false
-    if ((await store?.mayRead()) !== false) return true
-    tell(`this client may not read ${topic}, so each line of a stack trace is an event of its own`)
-    return false
+  await only?.close()
+  if (follow) {
+    const batches = new Follower({ ...wanted, ...clock }, destination).batches(stop)
+    return { ...input, source: itemsOf(batches, stop, true), share: () => null }
   }
-  const paused = parser && file.id === null ? withPauses(parts) : parts
-  const lines = async (): Promise<Source> =>
-    lineEvents(paused, file.id ?? STREAM_ID, {
-      ...options,
-      parser,
-      lives,
-      rotation,
-      joins: await joins(),
-    })
-  return {
-    source: untilStopped(lines, stop),
-    events: null,
-    share: isFollowed ? () => null : file.share,
-    notes: () => [...(parser?.summary() ?? []), ...(lives?.note ? [lives.note] : [])],
+  const once = new Once(wanted, destination)
+  async function* batches(): AsyncGenerator<SourceItem[]> {
+    const faults: SourceItem[] = []
+    const complain = (place: string, reason: string): void =>
+      void faults.push({ type: 'bad', place, reason })
+    const matches = matchesOf(paths, complain)
+    for (const folder of closedFolders(paths)) complain(folder, 'cannot be read (EACCES)')
+    yield faults
+    yield* once.batches(matches)
+  }
+  return { ...input, source: itemsOf(batches(), stop), share: once.share }
+}
+
+function isVirtual(path: string): boolean {
+  const { size, nlink } = statSync(path)
+  return size === 0 || nlink === 0
+}
+
+function eachOnce(tell: (text: string) => void): (text: string) => void {
+  const told = new Set<string>()
+  return (text) => {
+    if (told.size === NOTES_KEPT) told.clear()
+    if (!told.has(text)) tell(text)
+    told.add(text)
+  }
+}
+
+/** A stop ends the batch that it interrupts, and with it the source. `windsUp`: otherwise, the source ends by itself. */
+async function* itemsOf(
+  batches: AsyncIterable<readonly SourceItem[]>,
+  stop: StopWish,
+  windsUp = false,
+): Source {
+  try {
+    for await (const items of batches) {
+      const isWindingUp = windsUp && stop.isAsked()
+      for (const item of items) {
+        if (stop.isAsked() && !isWindingUp) return
+        yield item
+      }
+    }
+  } catch (error) {
+    throw error instanceof SekaliError ? new CommandError(`${error.code}: ${error.message}`) : error
   }
 }
 
@@ -95,44 +124,9 @@ export async function ndjsonInput(path: string, stop: StopWish): Promise<Input> 
 }
 
 /** Passes the events on until the source ends or the user stops the command. */
-export async function* untilStopped(
-  source: Source | (() => Promise<Source>),
-  stop: StopWish,
-): Source {
-  for await (const item of typeof source === 'function' ? await source() : source) {
+export async function* untilStopped(source: Source, stop: StopWish): Source {
+  for await (const item of source) {
     if (stop.isAsked()) return
     yield item
-  }
-}
-
-async function* partsOf(file: InputFile, complete: boolean): AsyncGenerator<TailPart> {
-  for await (const bytes of file.text()) yield { type: 'bytes', bytes }
-  yield { type: 'end', read: file.bytesRead(), mayGrow: file.mayGrow() && !complete }
-}
-
-async function* withPauses(parts: AsyncGenerator<TailPart>): AsyncGenerator<TailPart> {
-  for (;;) {
-    const next = parts.next()
-    const { promise: pause, resolve } = Promise.withResolvers<null>()
-    const timer = setTimeout(resolve, PAUSE_MS, null)
-    const isSilent = (await Promise.race([next, pause]).finally(() => clearTimeout(timer))) === null
-    if (isSilent) yield { type: 'pause' }
-    const { done, value } = await next
-    if (done) return
-    yield value
-  }
-}
-
-async function* recoded(parts: AsyncIterable<TailPart>, path: string): AsyncGenerator<TailPart> {
-  let recoder = new Recoder(path)
-  for await (const part of parts) {
-    if (part.type === 'bytes') yield { type: 'bytes', bytes: recoder.push(part.bytes) }
-    else {
-      if (part.type === 'open') {
-        yield { type: 'bytes', bytes: recoder.end() }
-        recoder = new Recoder(path)
-      }
-      yield part
-    }
   }
 }

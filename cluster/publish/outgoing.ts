@@ -3,7 +3,6 @@
 import type { Event } from '../../client/contract/event.ts'
 import type { SekaliError } from '../../client/errors.ts'
 import type { Published } from '../../client/sdk/base/outcome.ts'
-import type { Parsed } from './line-parser.ts'
 
 export interface OutgoingEvent {
   readonly type: 'event'
@@ -27,27 +26,14 @@ interface Stored {
   readonly count: number
 }
 
-/** Waits for the outcomes of all earlier events. `areStored`: none of them has failed. */
+/** Waits for the outcomes of all earlier events. */
 interface Barrier {
   readonly type: 'barrier'
-  readonly next: (areStored: boolean) => readonly SourceItem[]
+  readonly next: () => readonly SourceItem[]
 }
 
 export type SourceItem = OutgoingEvent | BadInput | Stored | Barrier
 export type Source = AsyncIterable<SourceItem> | Iterable<SourceItem>
 
-/** A line of a log file. */
-export interface Line {
-  readonly id: string
-  readonly number: number
-  readonly bytes: Buffer
-  /** Without the newline. Bytes that are not UTF-8 are U+FFFD. */
-  readonly text: string
-  readonly isUtf8: boolean
-  /** The file has grown by it since this machine last read the file. */
-  readonly isNew: boolean
-  /** Only with `--parse`. */
-  readonly parsed: Parsed | undefined
-  /** Why it is not published, unless the cluster has it. */
-  readonly fault: string | undefined
-}
+/** The source goes on only when all its events have their outcomes. */
+export const BARRIER: Barrier = { type: 'barrier', next: () => [] }

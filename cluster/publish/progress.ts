@@ -5,7 +5,8 @@ import type { Tally } from './publisher.ts'
 
 export interface Progress {
   readonly tally: Tally
-  readonly elapsedMs: number
+  /** Events a second, at present. */
+  readonly rate: number
   /** How many events there will be. Null if nobody knows. */
   readonly total: number | null
   /** How much of the input has been read, from 0 to 1. Null if its end is not known. */
@@ -19,9 +20,8 @@ export function settledCount(tally: Tally): number {
   return tally.accepted + tally.duplicates
 }
 
-export function progressLine({ tally, elapsedMs, total, share }: Progress): string {
+export function progressLine({ tally, rate, total, share }: Progress): string {
   const settled = settledCount(tally)
-  const rate = elapsedMs <= 0 ? 0 : (1000 * settled) / elapsedMs
   const facts = [
     total === null ? grouped(settled) : `${grouped(settled)} / ${grouped(total)}`,
     `${grouped(rate)}/s`,
@@ -40,7 +40,7 @@ export function bar(share: number): string {
   return `[${'█'.repeat(full)}${'·'.repeat(BAR_CELLS - full)}]`
 }
 
-export function finalTable({ tally, elapsedMs }: Pick<Progress, 'tally' | 'elapsedMs'>): string {
+export function finalTable({ tally, elapsedMs }: { tally: Tally; elapsedMs: number }): string {
   const settled = settledCount(tally)
   const rate = elapsedMs <= 0 ? 0 : (1000 * settled) / elapsedMs
   return table([

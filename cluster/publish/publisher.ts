@@ -16,9 +16,10 @@ export interface PublisherPorts {
   /** A clock for measuring. Only differences matter. */
   now(): number
   sleep(ms: number): Promise<void>
+  readonly onFailure?: ((failure: Failure) => void) | undefined
 }
 
-interface Failure {
+export interface Failure {
   readonly place: string
   readonly reason: string
 }
@@ -51,7 +52,6 @@ export class Publisher {
    * sent.
    */
   #broken: { readonly error: unknown } | null = null
-  #hasFailedEvents = false
 
   constructor(ports: PublisherPorts) {
     this.#ports = ports
@@ -67,6 +67,7 @@ export class Publisher {
     for await (const item of source) {
       if (item.type !== 'event') {
         if (item.type === 'barrier') await Promise.all(this.#underWay)
+        if (this.#broken !== null) break
         this.#start(item)
         continue
       }
@@ -93,8 +94,7 @@ export class Publisher {
     let next: readonly SourceItem[] = []
     if (item.type === 'bad') this.#fail(item.place, item.reason)
     else if (item.type === 'stored') this.tally.duplicates += item.count
-    else if (item.type === 'barrier')
-      next = item.next(!this.#hasFailedEvents && this.#broken === null)
+    else if (item.type === 'barrier') next = item.next()
     else {
       try {
         const outcome = await this.#publish(item)
@@ -102,7 +102,6 @@ export class Publisher {
         else if (outcome instanceof SekaliError) throw outcome
       } catch (error) {
         if (!(error instanceof SekaliError)) throw error
-        this.#hasFailedEvents = true
         this.#fail(item.place, `${error.code}: ${error.message}`)
       }
     }
@@ -132,6 +131,7 @@ export class Publisher {
 
   #fail(place: string, reason: string): void {
     this.tally.errors += 1
+    this.#ports.onFailure?.({ place, reason })
     if (this.tally.failures.length < FAILURES_KEPT) this.tally.failures.push({ place, reason })
   }
 }

@@ -28,6 +28,8 @@ export interface MadeEvent {
    * digits, or a key beyond U+FFFF, which sorts differently in UTF-8.
    */
   readonly canonical: string | null
+  /** Is stored instead of `payload` if it fits, under the fingerprint of `payload`. */
+  readonly stored: string | null
 }
 
 /** Requests share it, which is safe because `append` is synchronous. */
@@ -46,12 +48,13 @@ export class BatchWriter {
   }
 
   /**
-   * Returns the size of the event, or 0 if it exceeds `bytesMax` and is left out. `decoded`: a last member
-   * for the payload, if it fits. It only restates the others, so it is no part of the fingerprint.
+   * Returns the size of the event, or 0 if it exceeds `bytesMax` and is left out. `decoded`: last members
+   * for the payload, each behind a comma, if they fit. They are no part of the fingerprint.
    */
   append(event: MadeEvent, id: string, bytesMax: number, decoded = ''): number {
-    const { topic, source, timestamp, payload } = event
-    const texts = id.length + timestamp.length + payload.length + decoded.length + 1
+    const { topic, source, timestamp, payload, stored } = event
+    const texts =
+      id.length + timestamp.length + Math.max(payload.length, stored?.length ?? 0) + decoded.length
     const out = this.#roomFor(
       EVENT_HEAD_BYTES + topic.length + source.length + UTF8_BYTES_MAX * texts,
     )
@@ -63,8 +66,11 @@ export class BatchWriter {
     let end = payloadAt + out.write(payload, payloadAt)
     if (end - start > bytesMax) return 0
     const digest = this.#fingerprint(event, payloadAt, end)
-    if (decoded !== '' && end - start + 1 + Buffer.byteLength(decoded) <= bytesMax) {
-      end += out.write(`,${decoded}}`, end - 1) - 1
+    if (stored !== null && fits(stored, bytesMax - (payloadAt - start))) {
+      end = payloadAt + out.write(stored, payloadAt)
+    }
+    if (decoded !== '' && fits(decoded, bytesMax - (end - start))) {
+      end += out.write(`${decoded}}`, end - 1) - 1
     }
 
     writeEventHead(out, start, end - start, KEY_SPACE_TOPIC, [
@@ -100,3 +106,6 @@ export class BatchWriter {
     return this.#out
   }
 }
+
+const fits = (text: string, bytes: number): boolean =>
+  UTF8_BYTES_MAX * text.length <= bytes || Buffer.byteLength(text) <= bytes

@@ -38,6 +38,20 @@ export interface Scope {
   attributes: string
 }
 
+/** What is stored of a record. Neither its id nor its fingerprint depends on it. */
+export interface Reading {
+  timeNs: bigint
+  severityNumber: number
+  /** JSON, like `attributes`. */
+  readonly body: string
+  readonly attributes: string
+  /** Further members of the payload, each behind a comma. They are left out if the event has no room. */
+  readonly decoded: string
+}
+
+export const severityOf = (level: Level | undefined): number =>
+  level === undefined ? 0 : 4 * LEVELS.indexOf(level) + 1
+
 /** As in protobuf, 0 and '' mean that a field is not set. */
 export class LogRecord {
   timeNs = 0n
@@ -55,6 +69,8 @@ export class LogRecord {
   /** Hex, like `spanId`. */
   traceId = ''
   spanId = ''
+  /** Of a line. The body of OTLP is read only when its event is written, which saves memory. */
+  reading: Reading | null = null
 
   setAttributes(attributes: Attributes): void {
     this.attributes = attributes.json
@@ -62,7 +78,7 @@ export class LogRecord {
   }
 
   setLevel(level: Level | undefined): void {
-    this.severityNumber = level === undefined ? 0 : 4 * LEVELS.indexOf(level) + 1
+    this.severityNumber = severityOf(level)
   }
 
   setUid(uid: string): void {
@@ -72,11 +88,15 @@ export class LogRecord {
 }
 
 /** The fields that the sender has named, by their paths. */
-export type FieldNames = Partial<Record<'time' | 'message' | 'id', string | undefined>>
+export type FieldNames = Partial<Record<'time' | 'message' | 'id' | 'service', string | undefined>>
 
 export interface Decoding {
   readonly limits: ValueLimits
   readonly times: TimeReader
+  /** For the time that identifies a record. */
+  readonly idTimes: TimeReader
+  /** Otherwise, an id depends only on whether its record has a time. */
+  readonly hasTimeInIds: boolean
   readonly names: FieldNames
   /** Called for each part that is kept, as it is decoded. It throws to end a request that unfolds too far. */
   readonly count: (part: LogRecord | Scope | Resource | Unfit) => void

@@ -4,7 +4,7 @@ import { NAME_CODE_POINTS_MAX } from '../../client/contract/limits.ts'
 import { timestampOf } from '../../client/contract/log-time.ts'
 import type { MadeEvent } from '../ingest/batch-writer.ts'
 import { Part } from '../ingest/part.ts'
-import type { LogRecord, Resource, Scope } from './decoded.ts'
+import type { LogRecord, Reading, Resource, Scope } from './decoded.ts'
 import { SEVERITY_NAMES } from './severity.ts'
 import { quoted } from './values.ts'
 
@@ -36,14 +36,17 @@ export class EventMaker {
   }
 
   /** `isCanonical`: no value of the request keeps its sorted JSON from being the canonical form. */
-  make(record: LogRecord, isCanonical: boolean): MadeEvent {
-    const { severityNumber, body, attributes } = record
-    const timeNs = record.timeNs || record.observedTimeNs
-    const severity =
-      optional('severity', record.severityText || (SEVERITY_NAMES[severityNumber] ?? '')) +
-      (severityNumber === 0 ? '' : `,"severity_number":${severityNumber}`)
+  make(record: LogRecord, reading: Reading | null, isCanonical: boolean): MadeEvent {
+    const { severityNumber, severityText, body, attributes } = record
+    const timeNs = reading?.timeNs || record.timeNs || record.observedTimeNs
+    const severity = severityMembers(severityNumber, severityText)
     const origin = optional('event_name', record.eventName) + this.#origin
     const trace = traceMember('span_id', record.spanId) + traceMember('trace_id', record.traceId)
+    const differs =
+      reading !== null &&
+      (reading.severityNumber !== severityNumber ||
+        reading.body !== body ||
+        reading.attributes !== attributes)
     return {
       topic: this.#topic,
       source: this.#source,
@@ -52,9 +55,16 @@ export class EventMaker {
       canonical: isCanonical
         ? `{"attributes":${attributes},"body":${body}${origin}${severity}${trace}}`
         : null,
+      stored: differs
+        ? `{"body":${reading.body}${severityMembers(reading.severityNumber, severityText)},"attributes":${reading.attributes}${origin}${trace}}`
+        : null,
     }
   }
 }
+
+const severityMembers = (number: number, text: string): string =>
+  optional('severity', text || (SEVERITY_NAMES[number] ?? '')) +
+  (number === 0 ? '' : `,"severity_number":${number}`)
 
 /** One level for each service, so that `logs.*` matches them all, and no name is a pattern. */
 function topicOf(service: string): string {

@@ -9,17 +9,18 @@ import type { Dedup } from '../../client/contract/logs.ts'
 import { TimeZone } from '../../client/contract/time-zone.ts'
 import { SekaliError } from '../../client/errors.ts'
 import type { Reader } from '../admission/reading.ts'
-import { BatchWriter, type MadeEvent } from '../ingest/batch-writer.ts'
+import { BatchWriter } from '../ingest/batch-writer.ts'
 import { type Decoding, type FieldNames, LogRecord, type ResourceLogs } from './decoded.ts'
-import { decodedBody } from './decoders/line-record.ts'
 import { decodeJsonLines, decodeLines } from './decoders/lines.ts'
 import { decodeLokiJson, decodeLokiProtobuf } from './decoders/loki.ts'
 import { decodeOtlpJson } from './decoders/otlp-json.ts'
 import { decodeOtlpProtobuf } from './decoders/otlp-protobuf.ts'
 import { EventMaker } from './event-maker.ts'
+import { headOf, levelNamed } from './identity-levels.ts'
+import { readingOfBody } from './reading.ts'
 import { RecordIds } from './record-ids.ts'
 import { unsnappy } from './snappy.ts'
-import { Unfit, ValueLimits } from './values.ts'
+import { quoted, Unfit, ValueLimits } from './values.ts'
 
 /** A batch ends before it exceeds this size, unless it has only one event. */
 const BATCH_BYTES_TARGET = 256 * 1024
@@ -50,6 +51,8 @@ export interface Settings extends FieldNames {
   readonly topic?: string | undefined
   readonly dedup?: Dedup | undefined
   readonly zone?: string | undefined
+  /** Loki's header X-Scope-OrgID. */
+  readonly tenant?: string | undefined
 }
 
 export interface LogsOptions extends Settings {
@@ -81,13 +84,19 @@ export const LOGS_READER: Reader<LogsOptions, ReadLogs> = {
 
 /** Throws `batch_too_large` if the events exceed `unfoldedBytesMax`. */
 function readLogs(sent: Uint8Array, options: LogsOptions): ReadLogs {
-  const { format, zone = 'UTC', receivedAtMs, unfoldedBytesMax } = options
+  const { format, zone, dedup, receivedAtMs, unfoldedBytesMax } = options
   const body = format === 'loki-snappy' ? unsnappy(sent) : sent
   const limits = new ValueLimits(options.limits.eventBytesMax)
-  const times = new TimeReader({ zone: new TimeZone(zone), nowMs: () => receivedAtMs })
-  const count = counter(unfoldedBytesMax, body.length)
-  const decoded = DECODERS[format](body, { limits, times, names: options, count })
-  return new Batcher(new RecordIds(body, options.dedup), options, limits).batch(decoded)
+  const clock = { zone: new TimeZone(zone ?? 'UTC'), nowMs: () => receivedAtMs }
+  const decoding = {
+    ...{ limits, names: options, count: counter(unfoldedBytesMax, body.length) },
+    times: new TimeReader({ ...clock, isZoneGuessed: zone === undefined }),
+    idTimes: new TimeReader({ ...clock, forIds: { headOf, levelNamed } }),
+    hasTimeInIds: dedup === 'line',
+  }
+  return new Batcher(new RecordIds(body, dedup), options, decoding).batch(
+    DECODERS[format](body, decoding),
+  )
 }
 
 /**
@@ -98,7 +107,7 @@ function counter(bytesMax: number, bodyBytes: number): Decoding['count'] {
   let [bytes, text, scopes] = [0, 0, 0]
   return (part) => {
     const least = leastBytesOf(part)
-    bytes += least
+    bytes += least + addedBytesOf(part)
     text += Math.max(0, least - EVENT_BYTES_MIN)
     if (bytes > bytesMax || (text > USUAL_GROWTH_MAX * bodyBytes && 2 * text > bytesMax))
       throw unfoldsTooFar(bytesMax)
@@ -114,21 +123,23 @@ class Batcher {
   readonly #batches: { count: number; size: number }[] = []
   readonly #rejected: Rejected = { count: 0, reason: '' }
   readonly #options: LogsOptions
-  readonly #values: ValueLimits
+  readonly #decoding: Decoding
+  readonly #tenant: string
   readonly #ids: RecordIds
   /** Of the record in the request, over all resources and scopes. */
   #index = 0
   #bytes = 0
 
-  constructor(ids: RecordIds, options: LogsOptions, values: ValueLimits) {
+  constructor(ids: RecordIds, options: LogsOptions, decoding: Decoding) {
     this.#options = options
-    this.#values = values
+    this.#decoding = decoding
+    this.#tenant = options.tenant ? `,"tenant":${quoted(options.tenant)}` : ''
     this.#ids = ids
   }
 
   batch(decoded: readonly ResourceLogs[]): ReadLogs {
     const { topic = null, receivedAtMs } = this.#options
-    const { isCanonical } = this.#values
+    const { isCanonical } = this.#decoding.limits
     const writer = new BatchWriter(this.#estimate(decoded))
     const arrival = new Date(receivedAtMs).toISOString()
     for (const { resource, scopes } of decoded) {
@@ -140,7 +151,7 @@ class Batcher {
           maker.setScope(scope)
           for (const record of records) {
             if (record instanceof Unfit) this.#reject(record)
-            else this.#append(writer, maker.make(record, isCanonical), record)
+            else this.#append(writer, maker, record, isCanonical)
           }
         }
       }
@@ -156,8 +167,8 @@ class Batcher {
     for (const { resource, scopes } of decoded) {
       for (const { scope, records } of scopes) {
         if (resource instanceof Unfit || scope instanceof Unfit) continue
-        const shared = leastBytesOf(resource) + leastBytesOf(scope)
-        for (const record of records) bytes += leastBytesOf(record) + shared
+        const shared = leastBytesOf(resource) + leastBytesOf(scope) + this.#tenant.length
+        for (const record of records) bytes += leastBytesOf(record) + addedBytesOf(record) + shared
         count += records.length
       }
     }
@@ -170,13 +181,15 @@ class Batcher {
     )
   }
 
-  #append(writer: BatchWriter, event: MadeEvent, record: LogRecord): void {
+  #append(writer: BatchWriter, maker: EventMaker, record: LogRecord, isCanonical: boolean): void {
     const { unfoldedBytesMax, limits } = this.#options
+    const reading = record.reading ?? readingOfBody(record, this.#decoding)
+    const event = maker.make(record, reading, isCanonical)
     const id = this.#ids.of(record, this.#index, event.payload)
     const bytesMax = limits.eventBytesMax - JSON_OVERHEAD_BYTES
-    const size = writer.append(event, id, bytesMax, decodedBody(record, this.#values))
+    const size = writer.append(event, id, bytesMax, (reading?.decoded ?? '') + this.#tenant)
     if (size === 0) {
-      this.#reject(this.#values.tooLarge)
+      this.#reject(this.#decoding.limits.tooLarge)
       return
     }
     this.#index += 1
@@ -204,6 +217,9 @@ function leastBytesOf(part: Parameters<Decoding['count']>[0]): number {
   if (part instanceof LogRecord) return EVENT_BYTES_MIN + part.body.length + part.attributes.length
   return part.attributes.length + ('name' in part ? part.name.length + part.version.length : 0)
 }
+
+const addedBytesOf = (part: object): number =>
+  part instanceof LogRecord ? (part.reading?.decoded.length ?? 0) : 0
 
 const unfoldsTooFar = (value: number): SekaliError =>
   new SekaliError(

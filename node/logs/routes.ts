@@ -1,6 +1,6 @@
 // The routes for logs, and their descriptions.
 
-import { Hono } from 'hono'
+import { type Context, Hono } from 'hono'
 import { z } from 'zod'
 import {
   linesQuerySchema,
@@ -8,6 +8,7 @@ import {
   logsRequestSchema,
   logsResponseSchema,
   lokiPushSchema,
+  lokiQuerySchema,
   rpcStatusSchema,
 } from '../../client/contract/logs.ts'
 import { SekaliError } from '../../client/errors.ts'
@@ -134,16 +135,17 @@ const ready = route('nothing', {
 })
 
 export function logsRoutes({ backend }: Pick<Node, 'backend'>, receiver: Receiver): Hono<Env> {
-  const settings = query(logsQuerySchema)
+  const settings = query(lokiQuerySchema)
+  const tenantOf = (c: Context) => ({ tenant: c.req.header('x-scope-orgid') })
   return new Hono<Env>()
-    .post('/v1/logs', errorsAsStatus, exportLogs, settings, (c) =>
-      receiver.receive(c, OTLP, c.req.valid('query')),
+    .post('/v1/logs', errorsAsStatus, exportLogs, query(logsQuerySchema), (c) =>
+      receiver.receive(c, OTLP, { ...c.req.valid('query'), ...tenantOf(c) }),
     )
     .post('/loki/api/v1/push', errorsAsStatus, pushLogs, settings, (c) =>
-      receiver.receive(c, LOKI, c.req.valid('query')),
+      receiver.receive(c, LOKI, { ...c.req.valid('query'), ...tenantOf(c) }),
     )
     .post('/dedup-line/loki/api/v1/push', errorsAsStatus, pushLogsByLine, settings, (c) =>
-      receiver.receive(c, LOKI, { dedup: 'line', ...c.req.valid('query') }),
+      receiver.receive(c, LOKI, { dedup: 'line', ...c.req.valid('query'), ...tenantOf(c) }),
     )
     .post('/v1/lines', errorsAsStatus, storeLines, query(linesQuerySchema), (c) =>
       receiver.receive(c, LINES, c.req.valid('query')),

@@ -13,8 +13,8 @@ import { parseTimeFormat } from '../../client/contract/time-formats.ts'
 import { TimeZone } from '../../client/contract/time-zone.ts'
 import { CommandError } from '../../cluster/cli/args.ts'
 import { jsonRecords } from '../../cluster/input/records.ts'
-import { lineEvents } from '../../cluster/publish/line-events.ts'
-import { LineParser } from '../../cluster/publish/line-parser.ts'
+import { Destination } from '../../cluster/publish/lines/destination.ts'
+import { streamEvents } from '../../cluster/publish/lines/stream.ts'
 import { SET_READER } from '../../node/cache/bodies.ts'
 import { filtersOf } from '../../node/events/handlers/filters.ts'
 import { SEEN_READER } from '../../node/events/read-seen.ts'
@@ -353,14 +353,18 @@ export const TARGETS: Readonly<Record<string, Target>> = {
     // Each line costs a hash, so 8 MiB of empty lines would take minutes.
     bytesMax: 2 * MIB,
     parse: async (bytes) => {
-      const parser = new LineParser({
-        zone: new TimeZone('Europe/Berlin'),
-        nowMs: Date.now,
-        isLive: false,
-      })
-      const parts = chunksOf(bytes).map((chunk) => ({ type: 'bytes', bytes: chunk }))
-      const settings = { topic: 'a', source: '', fileId: null, parser, joins: true }
-      for await (const _ of lineEvents(parts, '1', settings));
+      const times = { zone: new TimeZone('Europe/Berlin'), nowMs: Date.now }
+      const destination = new Destination(
+        { topic: 'a', source: '', fileId: null, tell() {} },
+        times,
+        false,
+      )
+      for await (const items of streamEvents(
+        { id: '1', text: () => chunksOf(bytes) },
+        destination,
+      )) {
+        for (const { event } of items) JSON.parse(event?.payload.json ?? '{}')
+      }
     },
     refusal: CommandError,
   },

@@ -7,14 +7,13 @@ import { runInNewContext } from 'node:vm'
 import { check } from 'recheck'
 import ts from 'typescript'
 import { expect, test } from 'vitest'
-import { LEVEL_WORDS } from '../../client/contract/log-record.mjs'
 import { ACCESS_LOG_FORMAT, KNOWN_FORMATS } from '../../client/contract/time-formats.ts'
 
 const ROOT = path.join(import.meta.dirname, '../..')
 /** Its expression is made of a query: at most 48 literal bytes, without a quantifier. */
 const BUILT_FROM_INPUT = 'node/machine/search/needle.ts'
 /** Imported constants and parameters for which `name` cannot stand. */
-const KNOWN = { LEVEL_WORDS, flags: '' }
+const KNOWN = { flags: '' }
 /** A function makes these, so its source does not show them. */
 const COMPILED = [...KNOWN_FORMATS, ACCESS_LOG_FORMAT].map((expression) => ({
   place: 'time-formats.ts',

@@ -1,5 +1,7 @@
 // Decodes the body of POST /v1/lines: lines of JSON, logfmt or plain text, or JSON objects in any layout.
 
+import { hash } from 'node:crypto'
+import { type LogLine, readLine, timeOfLine } from '../../../client/contract/log-line.ts'
 import { TIME_FIELDS } from '../../../client/contract/log-time.ts'
 import {
   type Decode,
@@ -9,6 +11,8 @@ import {
   NO_RESOURCE,
   type ResourceLogs,
 } from '../decoded.ts'
+import { type Line, lineOf, recordOf } from '../identity.ts'
+import { readingOfLine } from '../reading.ts'
 import { type Attributes, FIELD_LEVEL, quoted, Unfit, type ValueLimits } from '../values.ts'
 import {
   JsonReader,
@@ -20,7 +24,6 @@ import {
   textOf,
   UTF8,
 } from './json-reader.ts'
-import { type Line, lineOf, recordOf } from './line-record.ts'
 import { readObject } from './plain-json.ts'
 
 const PIECE_BYTES = 32 * 1024
@@ -92,6 +95,9 @@ class Records {
   readonly #decoding: Decoding
   readonly #messageKey: string | undefined
   #previousNs = 0n
+  #previousIdNs = 0n
+  /** Where only the better reading finds a time, a hash of the line that has it stands for it in ids. */
+  #datedLine = 0n
 
   constructor(decoding: Decoding) {
     const { message } = decoding.names
@@ -110,21 +116,30 @@ class Records {
   }
 
   #recordOf(line: Line): LogRecord {
-    const { limits, names } = this.#decoding
-    const timeNs = this.#timeOf(line) || this.#previousNs
+    const { limits, names, times, hasTimeInIds } = this.#decoding
+    const read = readLine(line.text)
+    const named = names.time === undefined ? null : namedIn(line, read, names.time, limits)
+    const ownNs = named === null ? timeOfLine(read, times) : times.inField(named)
+    const timeNs = ownNs || this.#previousNs
+    const idNs = timeNs === 0n || hasTimeInIds ? this.#idTimeOf(line) || this.#previousIdNs : timeNs
     const id = line.fields && names.id && textAt(line.fields, names.id, limits)
     const message = line.fields && names.message && textAt(line.fields, names.message, limits)
     const isNamed = message || line.fields?.has(this.#messageKey ?? '')
-    const record = recordOf(line, { messageKey: isNamed ? this.#messageKey : undefined })
+    const context = { messageKey: isNamed ? this.#messageKey : undefined }
+    const record = recordOf(line, context)
     if (message && record.body === 'null') record.body = quoted(message)
     if (id) record.setUid(id)
-    record.timeNs = timeNs
+    if (idNs === 0n && ownNs !== 0n) this.#datedLine = BigInt(`0x${hash('sha256', line.text)}`)
+    record.timeNs = idNs || this.#datedLine
+    record.reading = readingOfLine(record, line, read, context, limits)
+    record.reading.timeNs = timeNs || idNs
     this.#previousNs = timeNs
+    this.#previousIdNs = idNs
     return record
   }
 
-  #timeOf({ text, fields }: Line): bigint {
-    const { limits, names, times } = this.#decoding
+  #idTimeOf({ text, fields }: Line): bigint {
+    const { limits, names, idTimes: times } = this.#decoding
     if (fields === null) return times.inText(text)
     if (names.time !== undefined) return times.inField(textAt(fields, names.time, limits))
     for (const key of TIME_KEYS) {
@@ -133,6 +148,13 @@ class Records {
     }
     return 0n
   }
+}
+
+/** The value of a field. Null if the line has no fields, or a wrapper has its time. */
+function namedIn(line: Line, read: LogLine, path: string, limits: ValueLimits): string | null {
+  const isHidden = read.format !== 'text' && !read.wrapper?.stamp
+  const fields = line.fields ?? (isHidden ? lineOf(read.text, limits).fields : null)
+  return fields && textAt(fields, path, limits)
 }
 
 /** The string or number at a path such as `event.id`, or ''. A dot steps into an object, or is part of a key. */

@@ -2,6 +2,7 @@
 // its resource, and the structured metadata of an entry are attributes.
 
 import { WireType } from '@bufbuild/protobuf/wire'
+import { readLine, timeOfLine } from '../../../client/contract/log-line.ts'
 import { unescaped } from '../../../client/contract/log-text.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import {
@@ -11,6 +12,8 @@ import {
   type LogRecord,
   type ResourceLogs,
 } from '../decoded.ts'
+import { levelAmong, lineOf, recordOf } from '../identity.ts'
+import { readingOfLine } from '../reading.ts'
 import {
   Attributes,
   FIELD_LEVEL,
@@ -20,11 +23,11 @@ import {
   type ValueLimits,
 } from '../values.ts'
 import { type JsonReader, QUOTE, readJson } from './json-reader.ts'
-import { levelAmong, lineOf, recordOf } from './line-record.ts'
 import { readObject } from './plain-json.ts'
 import { END, type Fields, ProtobufReader } from './protobuf-reader.ts'
 
 const WHAT = 'a push for Loki'
+/** They give the topic, which is a part of each id. So further labels count only if `?service=` names them. */
 const SERVICE_LABELS = ['service_name', 'service', 'app', 'job']
 const SOURCE_LABELS = ['host', 'hostname', 'instance']
 const LABEL = /[{,] ?"?([^\s=,{}"]+)"?="([^"\\]*(?:\\.[^"\\]*)*)"(?=[,}])/y
@@ -39,8 +42,10 @@ class Streams {
   labels: Attributes | Unfit = NO_ATTRIBUTES
   #records: (LogRecord | Unfit)[] = []
   readonly #count: Decoding['count']
+  readonly #serviceLabels: readonly string[]
 
-  constructor({ count }: Decoding) {
+  constructor({ count, names: { service } }: Decoding) {
+    this.#serviceLabels = service === undefined ? SERVICE_LABELS : [service, ...SERVICE_LABELS]
     this.#count = count
   }
 
@@ -55,20 +60,23 @@ class Streams {
     if (records.length === 0) return
     this.#records = []
     const level = labels instanceof Unfit ? undefined : levelAmong(labels)
-    for (const record of level ? records : [])
-      if (!(record instanceof Unfit)) record.setLevel(level)
-    const resource = labels instanceof Unfit ? labels : resourceOf(labels)
+    for (const record of level ? records : []) {
+      if (record instanceof Unfit) continue
+      record.setLevel(level)
+      record.reading!.severityNumber = record.severityNumber
+    }
+    const resource = labels instanceof Unfit ? labels : resourceOf(labels, this.#serviceLabels)
     this.#count(resource)
     this.#count(NO_SCOPE)
     this.all.push({ resource, scopes: [{ scope: NO_SCOPE, records }] })
   }
 }
 
-function resourceOf(labels: Attributes) {
+function resourceOf(labels: Attributes, serviceLabels: readonly string[]) {
   // winston-loki without labels sends job="undefined".
   const first = (names: readonly string[]): string =>
     names.map((name) => labels.name(name)).find((value) => value && value !== 'undefined') ?? ''
-  return { attributes: labels.json, service: first(SERVICE_LABELS), source: first(SOURCE_LABELS) }
+  return { attributes: labels.json, service: first(serviceLabels), source: first(SOURCE_LABELS) }
 }
 
 /** Of `{a="b", c="d"}`. winston-loki escapes nothing, so a text that does not parse is kept whole, too. */
@@ -86,12 +94,16 @@ function labelsOf(text: string, limits: ValueLimits): Attributes {
 
 function entryOf(
   timeNs: bigint,
-  line: string,
+  text: string,
   metadata: Attributes | undefined,
-  limits: ValueLimits,
+  { limits, times }: Decoding,
 ) {
-  const record = recordOf(lineOf(line, limits), { metadata })
+  const line = lineOf(text, limits)
+  const read = readLine(text)
+  const record = recordOf(line, { metadata })
   record.timeNs = timeNs > 0n && timeNs < 2n ** 64n ? timeNs : 0n
+  record.reading = readingOfLine(record, line, read, { metadata }, limits)
+  record.reading.timeNs ||= timeOfLine(read, times)
   return record
 }
 
@@ -110,7 +122,7 @@ export const decodeLokiProtobuf: Decode = (body, decoding) => {
     while (reader.next(REQUEST, bodyEnd) !== END) {
       const end = reader.end()
       for (let field = reader.next(PAIR, end); field !== END; field = reader.next(PAIR, end)) {
-        if (field === 2) streams.add(reader.orUnfit((end) => protobufEntry(reader, end, limits)))
+        if (field === 2) streams.add(reader.orUnfit((end) => protobufEntry(reader, end, decoding)))
         else streams.labels = reader.orUnfit((end) => labelsOf(reader.text('utf8', end), limits))
       }
       streams.endStream()
@@ -119,7 +131,8 @@ export const decodeLokiProtobuf: Decode = (body, decoding) => {
   })
 }
 
-function protobufEntry(reader: ProtobufReader, end: number, limits: ValueLimits): LogRecord {
+function protobufEntry(reader: ProtobufReader, end: number, decoding: Decoding): LogRecord {
+  const { limits } = decoding
   const { wire } = reader
   let [timeNs, line] = [0n, '']
   let metadata: Attributes | undefined
@@ -139,7 +152,7 @@ function protobufEntry(reader: ProtobufReader, end: number, limits: ValueLimits)
       limits.set(metadata, label[0]!, label[1]!)
     }
   }
-  return entryOf(timeNs, line, metadata, limits)
+  return entryOf(timeNs, line, metadata, decoding)
 }
 
 export const decodeLokiJson: Decode = (body, decoding) =>
@@ -216,11 +229,12 @@ function writtenEntry(
   time: string,
   line: string,
   metadata: Attributes | undefined,
-  { limits, times }: Decoding,
+  decoding: Decoding,
 ): LogRecord {
-  const timeNs = times.inField(time)
-  if (timeNs !== 0n || NO_TIME.test(time)) return entryOf(timeNs, line, metadata, limits)
+  const { limits, idTimes } = decoding
+  const timeNs = idTimes.inField(time)
+  if (timeNs !== 0n || NO_TIME.test(time)) return entryOf(timeNs, line, metadata, decoding)
   const attributes = metadata ?? new Attributes()
   limits.set(attributes, '"invalid_timestamp"', quoted(limits.fitting(time)))
-  return entryOf(0n, line, attributes, limits)
+  return entryOf(0n, line, attributes, decoding)
 }

@@ -23,7 +23,8 @@ import {
   scratchOf,
 } from './json-bytes.ts'
 
-export const levelAt = (event: EventCursor): Level | undefined => levelOf(LEVEL.of(event))
+export const levelAt = (event: EventCursor): Level | undefined =>
+  levelOf(LEVEL.of(event), () => messageAt(event))
 
 export const messageAt = (event: EventCursor): string | undefined => messageOf(MESSAGE.of(event))
 
@@ -37,7 +38,7 @@ export function levelAndHostAt(event: EventCursor): {
 } {
   const payload = LEVEL_AND_HOST.of(event)
   const source = event.text(event.sourceAt, event.timestampAt)
-  return { level: levelOf(payload), host: hostOf(payload, source) }
+  return { level: levelOf(payload, () => messageAt(event)), host: hostOf(payload, source) }
 }
 
 /** The most keys that the reading follows, as in `data.log.level`. */
@@ -49,9 +50,12 @@ const scratch = scratchOf(16 * 1024)
 class Projection {
   /** By their length. They are ASCII. */
   readonly #byLength: Partial<Record<number, string[]>>
+  readonly #unread: readonly string[]
 
-  constructor(keys: readonly string[]) {
-    this.#byLength = Object.groupBy(keys, (key) => key.length)
+  /** `unread`: keys whose texts are long and not needed. They become null. */
+  constructor(keys: readonly string[], unread = NONE) {
+    this.#byLength = Object.groupBy(new Set([...keys, ...unread]), (key) => key.length)
+    this.#unread = unread
   }
 
   of(event: EventCursor): object {
@@ -80,7 +84,7 @@ class Projection {
         at = this.#fill(inner, event, valueAt, depth + 1)
       } else {
         at = endOfValue(bytes, valueAt, end)
-        if (key !== undefined && at < end) object[key] = valueAt
+        if (key !== undefined && at < end) object[key] = this.#unread.includes(key) ? null : valueAt
       }
       at = nextToken(bytes, at)
     }
@@ -119,7 +123,8 @@ function parseValues(object: Record<string, unknown>, event: EventCursor): void 
 }
 
 const NONE: readonly string[] = []
-const LEVEL = new Projection(KEYS.level)
+const TEXTS = ['body', 'line', 'log']
+const LEVEL = new Projection(KEYS.statedLevel, TEXTS)
 const MESSAGE = new Projection(KEYS.message)
-const HOST = new Projection(KEYS.host)
-const LEVEL_AND_HOST = new Projection([...KEYS.level, ...KEYS.host])
+const HOST = new Projection(KEYS.host, TEXTS)
+const LEVEL_AND_HOST = new Projection([...KEYS.statedLevel, ...KEYS.host], TEXTS)

@@ -16,7 +16,7 @@ import { mayContain, placesOfText, type TextTokens } from './text-index.ts'
 import type { Places } from './text-quarters.ts'
 import { addFieldTokens, addTopicTokens, hostToken, sourceToken } from './tokens.ts'
 
-const VERSION = 3
+const VERSION = 4
 const LEVELS_AT = 19
 const LEVEL_BYTES = 4
 const NAMES_AT = LEVELS_AT + LEVELS.length * LEVEL_BYTES

@@ -1,8 +1,9 @@
 // One reading of level, message and host, however a sender spells and places them.
 
 import { expect, test } from 'vitest'
+import { levelInText } from '../../../client/contract/log-level.mjs'
 import { hostOf, levelOf, messageOf } from '../../../client/contract/log-record.mjs'
-import { levelInText, logfmtFields } from '../../../client/contract/log-text.ts'
+import { logfmtFields } from '../../../client/contract/log-text.ts'
 
 test.each([
   [{ severity: '50', severity_number: 17 }, 'error'],

@@ -25,7 +25,7 @@ afterEach(() => {
 })
 
 const STOP = { asked: new Promise<void>(() => {}), isAsked: () => false, sleep: async () => {} }
-const OPTIONS = { topic: 'logs', source: '', fileId: null }
+const OPTIONS = { topic: 'logs', source: '', fileId: null, tell() {} }
 
 interface Item {
   readonly type: string
@@ -46,7 +46,7 @@ async function linesOf(
   items: Item[] = [],
 ): Promise<Item[]> {
   writeFileSync(file, content)
-  const wanted = { path: file, follow: false, complete, emptied: false }
+  const wanted = { paths: [file], follow: false, complete, emptied: false }
   const { source } = await lineInput(wanted, OPTIONS, STOP as never)
   return all(source, items)
 }
@@ -102,7 +102,7 @@ describe('the lines of a text', () => {
   test('keep the ids that they had in earlier releases', async () => {
     const ids = async (text: string) => {
       writeFileSync(file, text)
-      const wanted = { path: file, follow: false, complete: false, emptied: false }
+      const wanted = { paths: [file], follow: false, complete: false, emptied: false }
       const { source } = await lineInput(wanted, { ...OPTIONS, fileId: 'app' }, STOP as never)
       return (await all(source)).map(({ event }) => event?.event_id)
     }

@@ -1,21 +1,11 @@
-// Log lines as events: where lines begin and end, how their ids are made, and how a growing file is
-// read.
+// Log lines as events: where lines begin and end, and how their ids are made.
 
-import {
-  appendFileSync,
-  mkdtempSync,
-  renameSync,
-  rmSync,
-  truncateSync,
-  writeFileSync,
-} from 'node:fs'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { LineSplitter, type RawLine } from '../../../cluster/input/lines.ts'
-import { LINE_BYTES_MAX, LineIds, lineEvents } from '../../../cluster/publish/line-events.ts'
+import { Destination } from '../../../cluster/publish/lines/destination.ts'
+import { LINE_BYTES_MAX, LineIds } from '../../../cluster/publish/lines/line.ts'
+import { streamEvents } from '../../../cluster/publish/lines/stream.ts'
 import type { OutgoingEvent, SourceItem } from '../../../cluster/publish/outgoing.ts'
-import { type TailPart, tail } from '../../../cluster/publish/tail.ts'
 import fc from '../../properties.ts'
 
 const OPTIONS = { topic: 'logs', source: '', fileId: null }
@@ -27,16 +17,15 @@ function split(chunks: readonly (string | Buffer)[], lineBytesMax = 1_000): RawL
   return last === null ? lines : [...lines, last]
 }
 
-async function itemsOf(parts: readonly TailPart[], fileId = '7'): Promise<SourceItem[]> {
-  async function* source(): AsyncGenerator<TailPart> {
-    yield* parts
-  }
-  const items: SourceItem[] = []
-  for await (const item of lineEvents(source(), fileId, OPTIONS)) items.push(item)
-  return items
+async function itemsOf(chunks: readonly Buffer[], id = '7'): Promise<SourceItem[]> {
+  const batches = streamEvents(
+    { id, text: () => chunks },
+    new Destination(OPTIONS, undefined, false),
+  )
+  return (await Array.fromAsync(batches)).flat()
 }
 
-const bytes = (text: string | Buffer): TailPart => ({ type: 'bytes', bytes: Buffer.from(text) })
+const bytes = (text: string | Buffer) => Buffer.from(text)
 
 async function idsOf(text: string | Buffer, fileId?: string): Promise<string[]> {
   const items = await itemsOf([bytes(text)], fileId)
@@ -112,6 +101,12 @@ describe('the id of a line', () => {
     expect(await idsOf('a\nlast')).toEqual(await idsOf('a\nlast\n'))
   })
 
+  test.each([3, LINE_BYTES_MAX + 3])('counts the %i zeros before its text', async (zeros) => {
+    const text = `${'\0'.repeat(zeros)}a\n`
+
+    expect(await idsOf(text)).toEqual([new LineIds('7').next(split([text], LINE_BYTES_MAX)[0])])
+  })
+
   test('keeps too long lines apart by their length', () => {
     const [one] = split(['x'.repeat(50)], 10)
     const [two] = split(['x'.repeat(51)], 10)
@@ -155,111 +150,5 @@ describe('the payload of a line', () => {
       { type: 'bad', place: 'line 1', reason: expect.stringContaining('too long') },
       { type: 'event', place: 'line 2' },
     ])
-  })
-})
-
-describe('following a file', () => {
-  let directory: string
-  let file: string
-
-  beforeEach(() => {
-    directory = mkdtempSync(path.join(tmpdir(), 'sekali-tail-'))
-    file = path.join(directory, 'app.log')
-  })
-
-  afterEach(() => rmSync(directory, { recursive: true, force: true }))
-
-  /**
-   * Each time all of the file has been read, the next step changes the file. After the last step,
-   * the reading ends.
-   */
-  async function follow(steps: readonly (() => void)[]): Promise<string> {
-    const left = [...steps]
-    const wait = async (): Promise<boolean> => {
-      const step = left.shift()
-      step?.()
-      return step !== undefined
-    }
-    let text = ''
-    for await (const part of tail(file, wait)) {
-      if (part.type === 'bytes') text += part.bytes.toString()
-      else if (part.type === 'open' && text !== '') text += '<restart>'
-    }
-    return text
-  }
-
-  test('reads what is appended', async () => {
-    writeFileSync(file, 'one\n')
-
-    expect(await follow([() => appendFileSync(file, 'two\n')])).toBe('one\ntwo\n')
-  })
-
-  test('begins anew when the file is cut to nothing', async () => {
-    writeFileSync(file, 'one\n')
-
-    const text = await follow([() => truncateSync(file, 0), () => appendFileSync(file, 'two\n')])
-
-    expect(text).toBe('one\n<restart>two\n')
-  })
-
-  test('begins anew when the file was cut and has grown past the old place meanwhile', async () => {
-    writeFileSync(file, 'one\n')
-
-    expect(await follow([() => writeFileSync(file, 'something longer\n')])).toBe(
-      'one\n<restart>something longer\n',
-    )
-  })
-
-  test('reads the old file as long as the new one is empty, since the program still writes there', async () => {
-    writeFileSync(file, 'one\n')
-
-    const text = await follow([
-      () => {
-        renameSync(file, `${file}.1`)
-        writeFileSync(file, '')
-      },
-      () => appendFileSync(`${file}.1`, 'late\n'),
-      () => appendFileSync(file, 'new\n'),
-    ])
-
-    expect(text).toBe('one\nlate\n<restart>new\n')
-  })
-
-  test('reads the rest of a renamed file before its successor', async () => {
-    writeFileSync(file, 'one\n')
-
-    const text = await follow([
-      () => {
-        appendFileSync(file, 'late\n')
-        renameSync(file, `${file}.1`)
-      },
-      () => writeFileSync(file, 'new\n'),
-    ])
-
-    expect(text).toBe('one\nlate\n<restart>new\n')
-  })
-
-  test('waits with a half written line, and ships it whole', async () => {
-    const items = await itemsOf([
-      bytes('half'),
-      { type: 'idle', read: 0 },
-      bytes(' whole\nagain half'),
-      { type: 'idle', read: 0 },
-    ])
-
-    expect(items).toMatchObject([{ event: { payload: { line: 'half whole' } } }])
-  })
-
-  test('ships the last line of a file that was replaced, though it has no newline', async () => {
-    const items = await itemsOf([
-      bytes('a\nend'),
-      { type: 'idle', read: 0 },
-      { type: 'open', file: { id: '8' } },
-      bytes('a\n'),
-    ])
-
-    const events = items.filter((item) => item.type === 'event')
-    expect(events.map(({ event }) => event.payload?.line)).toEqual(['a', 'end', 'a'])
-    expect(events[2]?.event.event_id).not.toBe(events[0]?.event.event_id)
   })
 })

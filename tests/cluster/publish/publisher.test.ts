@@ -198,10 +198,10 @@ describe('figures', () => {
   test('progress tells what is settled, how fast, and how long it will take', async () => {
     const { tally } = await run(items('a', 'b', 'a'))
 
-    expect(progressLine({ tally, elapsedMs: 500, total: 30, share: null })).toBe(
+    expect(progressLine({ tally, rate: 6, total: 30, share: null })).toBe(
       '3 / 30 · 6/s · 4.5 s left',
     )
-    expect(progressLine({ tally, elapsedMs: 0, total: null, share: null })).toBe('3 · 0/s')
+    expect(progressLine({ tally, rate: 0, total: null, share: null })).toBe('3 · 0/s')
   })
 
   test('the final table adds up', async () => {

@@ -1,28 +1,15 @@
 // `publish --lines --parse`, with real files and nodes in this process: what a record is, and that each line
 // is in exactly one event, however the file grows and the command is interrupted.
 
-import {
-  appendFileSync,
-  copyFileSync,
-  mkdtempSync,
-  renameSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs'
+import { appendFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import { parseTimeFormat } from '../../../../client/contract/time-formats.ts'
-import { TimeZone } from '../../../../client/contract/time-zone.ts'
-import { SekaliError } from '../../../../client/errors.ts'
 import { PAYLOADS_AS_TEXT } from '../../../../cluster/cli/payload-text.ts'
-import { lineInput } from '../../../../cluster/publish/input.ts'
-import { LineIds } from '../../../../cluster/publish/line-events.ts'
-import { Publisher } from '../../../../cluster/publish/publisher.ts'
-import { RECORD_LINES_MAX } from '../../../../cluster/publish/records.ts'
-import { LineStore } from '../../../../cluster/publish/stored-lines.ts'
+import { LineIds } from '../../../../cluster/publish/lines/line.ts'
+import { RECORD_LINES_MAX } from '../../../../cluster/publish/lines/records.ts'
 import { start } from '../../../client/sdk/cluster.ts'
+import { idle, refusing, ship } from '../../../cluster/publish/shipper.ts'
 import { reachNewestFormat } from '../../../node/harness.ts'
 import { forget } from '../../../node/retention/tools.ts'
 import fc from '../../../properties.ts'
@@ -50,69 +37,11 @@ async function world() {
   const [node] = nodes
   const sekali = client({ ...PAYLOADS_AS_TEXT, inOrder: true })
 
-  /** With `steps`, it follows the file, and takes one of them at each look. `through` may spoil calls. */
-  async function publish({
-    parse = true,
-    format,
-    steps,
-    topic = 'logs',
-    fileId = null,
-    through = {},
-  } = {}) {
-    const left = [...(steps ?? [])]
-    let isAsked = false
-    const stop = {
-      asked: new Promise(() => {}),
-      isAsked: () => isAsked,
-      sleep: async () => {
-        isAsked = left.length === 0
-        await left.shift()?.()
-      },
-    }
-    const calls = { ready: Promise.resolve(), ...through }
-    for (const name of ['publish', 'seen', 'get']) calls[name] ??= sekali[name].bind(sekali)
-    const told: string[] = []
-    const times = {
-      zone: new TimeZone('UTC'),
-      format: format && parseTimeFormat(format),
-      nowMs: Date.now,
-    }
-    const input = await lineInput(
-      {
-        path: file,
-        follow: steps !== undefined,
-        complete: false,
-        emptied: false,
-        times: parse ? times : undefined,
-      },
-      {
-        topic,
-        source: '',
-        fileId,
-        store: new LineStore(calls, topic),
-        tell: (text) => told.push(text),
-      },
-      stop,
-    )
-    const publisher = new Publisher({
-      sekali: calls,
-      ledger: null,
-      now: () => 0,
-      sleep: async () => {},
-    })
-    await publisher.run(input.source, null)
-    return { ...publisher.tally, notes: [...told, ...input.notes()].join('\n') }
-  }
-
+  const publish = (options?: object) => ship(sekali, [file], options)
   const events = async (query = 'topic=logs') =>
     (await node.request(`/events?limit=1000&${query}`)).body.events
   const lines = async (query?: string) => (await events(query)).map(({ payload }) => payload.line)
   return { node, sekali, publish, events, lines }
-}
-
-const idle = () => {}
-const refusing = (code) => async () => {
-  throw new SekaliError(code, 'on purpose')
 }
 
 describe('a record', () => {
@@ -373,96 +302,3 @@ test('each line is in exactly one event, with two commands that stop, fail and a
     { numRuns: 25 },
   )
 })
-
-describe('files that were rotated while nobody followed', () => {
-  /** Waits until the file system's clock, which orders the files, has moved. */
-  function rotate(...names: string[]): void {
-    for (const [place, name] of [...names.entries()].reverse())
-      renameSync(
-        place === 0 ? file : path.join(directory, names[place - 1]),
-        path.join(directory, name),
-      )
-    const born = (name: string) => statSync(name, { bigint: true }).ctimeNs
-    do {
-      rmSync(file, { force: true })
-      writeFileSync(file, '')
-    } while (born(file) <= born(path.join(directory, names[0])))
-  }
-
-  test('are published first, and no other file is', async () => {
-    const { publish, lines } = await world()
-    write(head('a'))
-    await publish({ steps: [idle] })
-    write('\tb')
-    rotate('app.log.1')
-    write(head('c'))
-    for (const other of ['app.log.bak', 'app.log.3.gz', 'app-2.log', 'apple.log.1'])
-      writeFileSync(path.join(directory, other), 'other\n')
-    rotate('app.log.1', 'app.log.2')
-    write(head('d'))
-
-    await publish({ steps: Array(3).fill(idle) })
-    const again = await publish({ steps: [idle] })
-
-    expect(await lines()).toEqual([head('a'), '\tb', head('c'), head('d')])
-    expect(again.duplicates).toBe(1)
-  })
-
-  test('are read again after an event of theirs has failed', async () => {
-    const { publish, lines } = await world()
-    write(head('a'))
-    const steps = [() => rotate('app.log.1'), () => write(head('b')), idle]
-
-    await publish({ steps, through: { publish: refusing('no_leader') } })
-    await publish({ steps: [idle, idle] })
-
-    expect(await lines()).toEqual([head('a'), head('b')])
-  })
-
-  test('are missed aloud if they are gone', async () => {
-    const { publish } = await world()
-    write(head('a'))
-    await publish({ steps: [idle] })
-    rotate('app.log.1')
-    rmSync(`${file}.1`)
-
-    const { notes } = await publish({ steps: [] })
-
-    expect(notes).toMatch(/the old file is gone or compressed.* --file-id \d+/)
-  })
-})
-
-test.each([false, true])(
-  'a copy from copytruncate is not taken for a rotated file (restart: %s)',
-  async (restarts) => {
-    const { publish, lines } = await world()
-    const probe = path.join(directory, 'probe')
-    /** The clock of a file system is coarse. */
-    const tick = () => {
-      const nowNs = () => {
-        writeFileSync(probe, 'x')
-        return statSync(probe, { bigint: true }).mtimeNs
-      }
-      for (const fromNs = nowNs(); nowNs() === fromNs; );
-    }
-    const copyAndEmpty = () => {
-      tick()
-      copyFileSync(file, `${file}.1`)
-      tick()
-      writeFileSync(file, `${head('b')}\n`)
-    }
-    const replace = () => {
-      renameSync(file, path.join(directory, 'deleted'))
-      write(head('c'))
-    }
-    write(head('a'))
-
-    await publish({ steps: [copyAndEmpty, idle, ...(restarts ? [] : [replace, idle])] })
-    if (restarts) {
-      replace()
-      await publish({ steps: [idle, idle] })
-    }
-
-    expect(await lines()).toEqual(['a', 'b', 'c'].map(head))
-  },
-)

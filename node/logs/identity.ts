@@ -1,15 +1,16 @@
-// Makes a log record of a line. If the line is a JSON object or logfmt, its message becomes the body,
-// and its other fields become attributes. Where that would lose a value, the line itself is the body.
+// The record that identifies a line of /v1/lines or Loki: its payload gives the fingerprint, and with
+// `dedup=line` the id. If the line is a JSON object or logfmt, its message is the body, and its other
+// fields are attributes. Where that would lose a value, the line itself is the body.
+//
+// This reading never changes, because a retry must be a duplicate at a node of any release. What a better
+// reading finds belongs in reading.ts. tests/node/logs/identity.test.ts has the hashes.
 
-import {
-  LEVEL_FIELDS,
-  type Level,
-  levelNamed,
-  levelOf,
-  MESSAGE_FIELDS,
-} from '../../../client/contract/log-record.mjs'
-import { levelInText, logfmtFields } from '../../../client/contract/log-text.ts'
-import { LogRecord } from '../decoded.ts'
+import type { Level } from '../../client/contract/log-level.mjs'
+import { logfmtFields } from '../../client/contract/log-text.ts'
+import { LogRecord } from './decoded.ts'
+import { JsonReader, Malformed, OPEN_BRACE } from './decoders/json-reader.ts'
+import { readObject } from './decoders/plain-json.ts'
+import { levelInText, levelNamed } from './identity-levels.ts'
 import {
   Attributes,
   FIELD_LEVEL,
@@ -17,12 +18,15 @@ import {
   quoted,
   Unfit,
   type ValueLimits,
-} from '../values.ts'
-import { JsonReader, Malformed, OPEN_BRACE } from './json-reader.ts'
-import { readObject } from './plain-json.ts'
+} from './values.ts'
 
-const LEVEL_KEYS = LEVEL_FIELDS.map(quoted)
-const MESSAGE_KEYS = MESSAGE_FIELDS.map(quoted)
+const LEVEL_KEYS = [
+  ...['severity', 'level', 'levelname', 'log.level', 'level_name', 'severity_text'],
+  ...['loglevel', 'lvl', '@l', 'PRIORITY'],
+].map(quoted)
+const MESSAGE_KEYS = ['message', 'msg', '_msg', 'MESSAGE', 'text', 'body', 'log', 'line'].map(
+  quoted,
+)
 
 export interface Line {
   readonly text: string
@@ -52,7 +56,7 @@ export function lineOf(text: string, limits: ValueLimits): Line {
   return { text, fields: null, hasRepeatedKey: false }
 }
 
-interface Context {
+export interface Context {
   /** Attributes that came beside the line. */
   readonly metadata?: Attributes | undefined
   /** As JSON. By default, the usual ones. */
@@ -99,15 +103,5 @@ export function levelAmong(attributes: Attributes): Level | undefined {
   }
   // The Elastic Common Schema has {"log":{"level":"info"}}.
   const log = attributes.get('"log"')
-  return log?.startsWith('{') ? levelOf({ log: JSON.parse(log) }) : undefined
-}
-
-/** A member that has what base64 or the escapes of JSON in a string would hide from a search, or ''. */
-export function decodedBody({ body, hasBytes }: LogRecord, limits: ValueLimits): string {
-  if (!(hasBytes || body.startsWith('"{')) || !limits.fits(body)) return ''
-  const text = hasBytes ? Buffer.from(body, 'base64').toString() : JSON.parse(body)
-  const fields = text.startsWith('{') ? lineOf(text, limits).fields : null
-  if (fields !== null) return `"fields":${fields.json}`
-  // Text has no zero bytes, and an image has many.
-  return hasBytes && text !== '' && !text.includes('\0') ? `"text":${quoted(text)}` : ''
+  return log?.startsWith('{') ? levelNamed(JSON.parse(log).level) : undefined
 }

@@ -1,0 +1,125 @@
+// `--follow`: looks for new files, gives each log its turn, and saves checkpoints.
+
+import path from 'node:path'
+import type { StopWish } from '../../cli/signals.ts'
+import type { Destination } from '../lines/destination.ts'
+import { BARRIER, type SourceItem } from '../outgoing.ts'
+import type { FamilyOptions } from './family.ts'
+import { Listing } from './listing.ts'
+import { closedFolders, type Match, matchesOf } from './patterns.ts'
+import { Registry } from './registry.ts'
+import { nameFor, recall, remember, stateDirectory } from './state-files.ts'
+import { Tails } from './tails.ts'
+
+const POLL_MS = 250
+export const CHECKPOINT_EVERY_MS = 10_000
+export const DISCOVER_EVERY_MS = 2_000
+/** In a large tree, the search for new files takes at most this share of the time. */
+const DISCOVERY_SHARE_MAX = 0.05
+const CLOSED_FOLDERS_EVERY_MS = 60_000
+
+export interface FollowOptions {
+  readonly paths: readonly string[]
+  readonly emptied: boolean
+  readonly nowMs: () => number
+  readonly startedMs: number
+}
+
+/** A restart also finishes the logs that its patterns no longer match, because only rotated files are left. */
+interface Memory {
+  readonly sinceMs: number
+  readonly matches: readonly Match[]
+}
+
+export class Follower {
+  readonly #options: FollowOptions
+  readonly #destination: Destination
+  readonly #families = new Map<string, Tails>()
+  /** By pattern, so that a further one changes nothing for the others. */
+  readonly #memories = new Map<string, Memory>()
+  readonly #dueMs = { discovery: 0, folders: 0, checkpoint: 0 }
+
+  constructor(options: FollowOptions, destination: Destination) {
+    this.#options = options
+    this.#destination = destination
+  }
+
+  async *batches(stop: StopWish): AsyncGenerator<readonly SourceItem[]> {
+    const { paths, nowMs } = this.#options
+    const { tell } = this.#destination.options
+    try {
+      while (!stop.isAsked()) {
+        if (this.#isDue('discovery', DISCOVER_EVERY_MS)) {
+          const fromMs = nowMs()
+          for (const pattern of paths) this.#discover(pattern)
+          this.#dueMs.discovery = Math.max(
+            this.#dueMs.discovery,
+            fromMs + (nowMs() - fromMs) / DISCOVERY_SHARE_MAX,
+          )
+        }
+        if (this.#isDue('folders', CLOSED_FOLDERS_EVERY_MS)) {
+          for (const folder of closedFolders(paths)) tell(`${folder} cannot be read (EACCES)`)
+        }
+        const listing = new Listing()
+        let hasMore = false
+        for (const [folder, tails] of this.#families) {
+          if (stop.isAsked()) break
+          if (yield* tails.turn(listing)) hasMore = true
+          if (tails.isOver) this.#families.delete(folder)
+        }
+        if (this.#isDue('checkpoint', CHECKPOINT_EVERY_MS)) yield* this.#checkpoint()
+        if (!hasMore) await stop.sleep(POLL_MS)
+      }
+      for (const tails of this.#families.values()) yield* tails.flush()
+      yield* this.#checkpoint()
+    } finally {
+      for (const tails of this.#families.values()) tails.close()
+    }
+  }
+
+  *#checkpoint(): Generator<readonly SourceItem[]> {
+    yield [BARRIER]
+    for (const tails of this.#families.values()) tails.save()
+  }
+
+  #isDue(job: 'discovery' | 'folders' | 'checkpoint', everyMs: number): boolean {
+    const nowMs = this.#options.nowMs()
+    if (nowMs < this.#dueMs[job]) return false
+    this.#dueMs[job] = nowMs + everyMs
+    return true
+  }
+
+  #discover(pattern: string): void {
+    const destination = this.#destination
+    const { tell, topic } = destination.options
+    const file = path.join(stateDirectory(), 'patterns', nameFor(path.resolve(pattern), topic))
+    const known = this.#memories.get(pattern)
+    const { sinceMs, matches: earlier } = known ??
+      recall<Memory>(file) ?? { sinceMs: this.#options.startedMs, matches: [] }
+    const tailsOf = (match: Match): Tails | undefined =>
+      this.#families.get(Registry.folderOf(match, destination))
+    const complain = (what: string, why: string): void => {
+      // A log is missing for a moment while it is rotated.
+      if (what !== pattern || earlier.length === 0) tell(`${what} ${why}`)
+    }
+    const matches = new Map(matchesOf([pattern], complain).map((match) => [match.realPath, match]))
+    for (const match of earlier.filter(({ realPath }) => !matches.has(realPath))) {
+      if (!known || tailsOf(match)?.family.matches.has(path.basename(match.realPath)))
+        matches.set(match.realPath, match)
+    }
+    const memory = { sinceMs, matches: [...matches.values()] }
+    const isSame =
+      known &&
+      matches.size === earlier.length &&
+      earlier.every(({ realPath }) => matches.has(realPath))
+    const fault = isSame ? null : remember(file, memory, true)
+    if (fault !== null) tell(fault)
+    this.#memories.set(pattern, memory)
+    const options: FamilyOptions = { ...this.#options, destination, sinceMs }
+    for (const match of memory.matches) {
+      const folder = Registry.folderOf(match, destination)
+      if (!this.#families.has(folder)) this.#families.set(folder, new Tails(match, options))
+      this.#families.get(folder)!.family.add(match)
+    }
+  }
+}

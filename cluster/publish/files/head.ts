@@ -1,0 +1,46 @@
+// The first lines of a log file. They identify it when it has been copied or compressed.
+
+import { crc32 } from 'node:zlib'
+import type { RawLine } from '../../input/lines.ts'
+import { LineCursor, type LogFile } from './log-file.ts'
+
+export const HEAD_LINES_MAX = 100
+
+export interface Head {
+  readonly first: RawLine
+  /** Of each line. */
+  readonly checksums: readonly number[]
+  /** False while the first line has no newline. */
+  readonly isWhole: boolean
+  /** The index of the first line with a time of day, which no other run of the program would write. Else -1. */
+  readonly timeAt: number
+  readonly isBinary: boolean
+}
+
+const TIME = /\d:\d\d:\d\d|\b1\d{9}/
+/** Records of fixed size, as in wtmp, have zeros between their texts. */
+const ZERO_RUNS_MAX = 3
+
+/** Null for a file without text. */
+export async function headOf(file: LogFile): Promise<Head | null> {
+  const cursor = new LineCursor(file)
+  const checksums: number[] = []
+  let [first, timeAt]: [RawLine | undefined, number] = [undefined, -1]
+  while (checksums.length < HEAD_LINES_MAX) {
+    const lines = await cursor.nextLines()
+    if (lines.length === 0) break
+    first ??= lines[0]
+    for (const { bytes } of lines.slice(0, HEAD_LINES_MAX - checksums.length)) {
+      if (timeAt === -1 && TIME.test(bytes.toString('latin1'))) timeAt = checksums.length
+      checksums.push(crc32(bytes))
+    }
+  }
+  const [isWhole, last] = [first !== undefined, cursor.end()]
+  first ??= last ?? undefined
+  if (first === undefined) return null
+  const isBinary = first.bytes.toString('latin1', 0, 4_096).split(/\0+/).length > ZERO_RUNS_MAX + 1
+  return { first, checksums: isWhole ? checksums : [crc32(first.bytes)], isWhole, timeAt, isBinary }
+}
+
+export const beginsWith = (checksums: readonly number[], start: readonly number[]): boolean =>
+  start.every((checksum, at) => checksums[at] === checksum)

@@ -1,0 +1,86 @@
+// What a directory says about its files, which come and go while it is read.
+
+import { type BigIntStats, lstatSync, readdirSync, statSync } from 'node:fs'
+import path from 'node:path'
+import { familyOf } from './names.ts'
+
+export interface FileInfo {
+  readonly name: string
+  /** The inode number and the time of creation: a new file may get the number of a deleted one. */
+  readonly key: string
+  readonly size: number
+  /** 0 if the system does not say it. */
+  readonly bornMs: number
+  readonly changedMs: number
+  /** It differs after each write. */
+  readonly version: string
+}
+
+/** Old systems do not know when a file was created, and answer with the time of its last change. */
+const KNOWS_BIRTH = (() => {
+  const { birthtimeNs, ctimeNs } = statSync(process.execPath, { bigint: true })
+  return birthtimeNs !== ctimeNs
+})()
+
+export function bornAt({ birthtimeNs }: BigIntStats): string | null {
+  return KNOWS_BIRTH && birthtimeNs > 0n ? String(birthtimeNs) : null
+}
+
+export function infoOf(name: string, stat: BigIntStats): FileInfo {
+  const born = bornAt(stat)
+  return {
+    name,
+    key: `${stat.ino}-${born}`,
+    size: Number(stat.size),
+    bornMs: Number(born) / 1e6,
+    changedMs: Number(stat.mtimeNs) / 1e6,
+    version: `${stat.size}-${stat.mtimeNs}`,
+  }
+}
+
+/** Those of the names that are regular files, the oldest first. */
+export function filesIn(
+  directory: string,
+  names: Iterable<string> = namesIn(directory),
+): FileInfo[] {
+  return [...names]
+    .flatMap((name) => {
+      const stat = orElse(null, () =>
+        lstatSync(path.join(directory, name), { bigint: true, throwIfNoEntry: false }),
+      )
+      return stat?.isFile() ? [infoOf(name, stat)] : []
+    })
+    .sort(byAge)
+}
+
+/** Within one tick of the file system's clock, `app.log.2` is older than `app.log.1`. */
+export const byAge = (one: FileInfo, other: FileInfo): number =>
+  one.changedMs - other.changedMs || (one.name > other.name ? -1 : 1)
+
+export const namesIn = (directory: string): string[] => orElse([], () => readdirSync(directory))
+
+/** Looks at each directory once, for all of its logs. */
+export class Listing {
+  readonly #families = new Map<string, Map<string, string[]>>()
+  readonly #changedMs = new Map<string, number>()
+
+  namesOf(directory: string, family: string): string[] {
+    const families = this.#families.get(directory) ?? Map.groupBy(namesIn(directory), familyOf)
+    this.#families.set(directory, families)
+    return families.get(family) ?? []
+  }
+
+  changedMs(directory: string): number {
+    const changedMs = this.#changedMs.get(directory) ?? orElse(0, () => statSync(directory).mtimeMs)
+    this.#changedMs.set(directory, changedMs)
+    return changedMs
+  }
+}
+
+export function orElse<Value, Other>(other: Other, read: () => Value): Value | Other {
+  try {
+    return read()
+  } catch {
+    return other
+  }
+}

@@ -1,0 +1,283 @@
+// Gives each file of one family the id from which the ids of its lines are made. A renamed file is known
+// by its inode, and a copy, compressed or not, by its first lines: it takes the id of its original.
+//
+// Invariant: an entry has a file's id and first lines before any of these lines is sent. A wrong match
+// can cost only equal first lines, but a missed one doubles the whole file.
+
+import { rmdirSync, rmSync } from 'node:fs'
+import path from 'node:path'
+import { DEFAULT_TOPIC, type Destination } from '../lines/destination.ts'
+import { LineIds } from '../lines/line.ts'
+import type { Checkpoint } from '../lines/line-events.ts'
+import { beginsWith, type Head, headOf } from './head.ts'
+import { type FileInfo, filesIn, namesIn, orElse } from './listing.ts'
+import type { Lives } from './lives.ts'
+import { LogFile } from './log-file.ts'
+import { familyOf, logName, originOf, unpackedName } from './names.ts'
+import type { Match } from './patterns.ts'
+import { nameFor, recall, remember, stateDirectory } from './state-files.ts'
+
+/** One life of one file. */
+export interface Entry extends Pick<FileInfo, 'key' | 'bornMs'> {
+  /** As lives.ts calls it. Null for a copy. */
+  readonly life: string | null
+  readonly fileId: string
+  readonly topic: string
+  readonly createdMs: number
+  /** The name under which the program has written these lines. */
+  readonly log: string
+  /** The file's own name, when it was last seen. */
+  name: string
+  head: number[]
+  /** No event has a line behind this offset as its rest. */
+  joinedTo: number
+  checkpoint?: (Checkpoint & { readonly scope: string }) | undefined
+  /** Whether a follower must still publish lines of it. `skipped`: it was rotated before the first start. */
+  status: 'published' | 'followed' | 'finished' | 'skipped'
+  /** Of the file, when it was finished or skipped. */
+  version?: string
+  isEmptied?: boolean
+  /** Another file has all lines that were read from this one. */
+  isCopied?: boolean
+  goneAtMs?: number | undefined
+}
+
+export interface Original {
+  readonly entry: Entry
+  /** Its own file still has the lines, so the copy may be only half written. */
+  readonly isThere: boolean
+}
+
+/** Workers that start in the same second may write a few equal lines. */
+const UNMISTAKABLE_LINES = 20
+/** Of files that are gone, so many entries wait for a copy to appear. */
+const GONE_ENTRIES_MAX = 100
+
+export function topicOf({ path: file }: Match, { options }: Destination): string {
+  const { container } = originOf(file)
+  return (
+    options.topic ?? (container === undefined ? DEFAULT_TOPIC : `${DEFAULT_TOPIC}.${container}`)
+  )
+}
+
+export class Registry {
+  readonly directory: string
+  readonly family: string
+  readonly #topic: string
+  readonly #folder: string
+  readonly #destination: Destination
+  readonly #entries = new Map<string, Entry>()
+
+  constructor(match: Match, destination: Destination) {
+    this.directory = path.dirname(match.realPath)
+    this.family = familyOf(path.basename(match.realPath))
+    this.#topic = topicOf(match, destination)
+    this.#destination = destination
+    this.#folder = Registry.folderOf(match, destination)
+    this.load()
+  }
+
+  static folderOf(match: Match, destination: Destination): string {
+    const { dir, base } = path.parse(match.realPath)
+    const name = nameFor(
+      dir,
+      familyOf(base),
+      topicOf(match, destination),
+      destination.options.fileId,
+    )
+    return path.join(stateDirectory(), 'files', name)
+  }
+
+  get entries(): Entry[] {
+    return [...this.#entries.values()]
+  }
+
+  /** Adds the entries that other commands have made. */
+  load(): void {
+    for (const name of namesIn(this.#folder)) {
+      const isKnown = name.startsWith('.') || this.#entries.has(name)
+      const entry = isKnown ? null : recall<Entry>(path.join(this.#folder, name))
+      if (entry !== null) this.#entries.set(name, entry)
+    }
+  }
+
+  save(entry: Entry, change: Partial<Entry> = {}): Entry {
+    const name = nameOf(Object.assign(entry, change))
+    const fault = remember(path.join(this.#folder, name), entry, !this.#entries.has(name))
+    this.#entries.set(name, entry)
+    if (fault !== null) this.#destination.options.tell(fault)
+    return entry
+  }
+
+  remove(entry: Entry): void {
+    this.#entries.delete(nameOf(entry))
+    orElse(null, () => {
+      rmSync(path.join(this.#folder, nameOf(entry)))
+      if (this.#entries.size === 0) rmdirSync(this.#folder)
+    })
+  }
+
+  prune(): void {
+    if (this.#entries.size <= GONE_ENTRIES_MAX) return
+    const keys = new Set(filesIn(this.directory).map(({ key }) => key))
+    const gone = this.entries.filter(({ key, isEmptied }) => isEmptied || !keys.has(key))
+    gone.sort((one, other) => other.createdMs - one.createdMs)
+    for (const entry of gone.slice(GONE_ENTRIES_MAX)) this.remove(entry)
+  }
+
+  /** The entry of this very file, unless it has other lines by now. */
+  own({ key }: FileInfo, head: Head | null): Entry | undefined {
+    const lives = this.entries.filter((entry) => entry.key === key && !entry.isEmptied)
+    for (const entry of lives) {
+      if (!beginsWith(head?.checksums ?? [], entry.head)) this.save(entry, { isEmptied: true })
+    }
+    return lives.findLast(({ isEmptied }) => !isEmptied)
+  }
+
+  /** Of a file without an entry. */
+  async originalOf(file: FileInfo, head: Head): Promise<Original | undefined> {
+    const { name } = file
+    const logs = [unpackedName(name), logName(name), this.family].filter((log) => log !== name)
+    const shared = (entry: Entry): number => Math.min(entry.head.length, head.checksums.length)
+    const alike = this.entries
+      .filter(
+        (entry) =>
+          logs.includes(entry.log) || (entry.name !== name && entry.name === unpackedName(name)),
+      )
+      .filter((entry) => areAlike(entry.head, head.checksums))
+      .sort(
+        (a, b) =>
+          shared(b) - shared(a) ||
+          Number(!!a.isCopied) - Number(!!b.isCopied) ||
+          a.createdMs - b.createdMs,
+      )
+    for (const entry of alike) {
+      const original = { entry, isThere: (await this.find(entry)) !== undefined }
+      if (isCopy(file, head, shared(entry), original)) return original
+    }
+    return undefined
+  }
+
+  /** The file that still has the lines of this entry, whatever it is called by now. */
+  async find(entry: Entry): Promise<FileInfo | undefined> {
+    const isIt = ({ key }: FileInfo): boolean => key === entry.key
+    if (entry.isEmptied) return undefined
+    const info =
+      filesIn(this.directory, [entry.name]).find(isIt) ?? filesIn(this.directory).find(isIt)
+    const file = info && orElse(null, () => new LogFile(path.join(this.directory, info.name)))
+    if (!file) return info
+    await headOf(file)
+      .then(
+        (head) => this.own(file.info, head),
+        () => {},
+      )
+      .finally(() => file.close())
+    return entry.isEmptied ? undefined : info
+  }
+
+  /** Whether a file such as `app.1.log` begins like `app.log`. If it is a copy, that is about to be emptied. */
+  isLikeItsLog({ name }: FileInfo, { checksums }: Head): boolean {
+    return (
+      name !== this.family &&
+      this.entries.some(
+        (entry) =>
+          entry.name === this.family && !entry.isEmptied && areAlike(entry.head, checksums),
+      )
+    )
+  }
+
+  addCopy(info: FileInfo, head: Head, original: Entry): Entry {
+    const { fileId, topic, log, joinedTo, checkpoint } = original
+    const copy = this.save(entryOf(info, head, { fileId, topic, log, life: null }), {
+      joinedTo,
+      checkpoint,
+    })
+    this.save(original, { isCopied: true })
+    return copy
+  }
+
+  /** For a file that is no copy. `log`: the name under which it was written. */
+  async enter(info: FileInfo, head: Head, lives: Lives, log: string): Promise<Entry> {
+    const { key, name } = info
+    const own = this.own(info, head)
+    const isKnown = lives.isKnown()
+    const seen = { name, head: [...head.checksums] }
+    // The number of a device, by which lives are kept, may change at a reboot.
+    if (own !== undefined && (own.life === null || !lives.hasMemory())) return this.save(own, seen)
+
+    const ended = this.entries.filter(
+      (one) => one.key === key && one.isEmptied && one.head[0] === head.checksums[0],
+    )
+    const life = lives.begin(
+      head.first.bytes,
+      ended.map((one) => one.life),
+    )
+    if (own?.life === life) return this.save(own, seen)
+    if (own !== undefined) this.save(own, { isEmptied: true })
+    const ids = await this.#idsOf(life, head, isKnown)
+    return this.save(entryOf(info, head, { ...ids, life, log }))
+  }
+
+  async #idsOf(
+    life: string,
+    { first }: Head,
+    isKnown: boolean,
+  ): Promise<Pick<Entry, 'fileId' | 'topic'>> {
+    const destination = this.#destination
+    const { source, fileId, topic: named } = destination.options
+    // The file of a pod stays in the default topic if it has begun there.
+    const firstId = new LineIds(fileId ?? life).next(first)
+    const hasBegun =
+      named === null &&
+      this.#topic !== DEFAULT_TOPIC &&
+      (await destination.has(DEFAULT_TOPIC, firstId))
+    const topic = hasBegun ? DEFAULT_TOPIC : this.#topic
+    if (fileId !== null || source === '' || isKnown) return { topic, fileId: fileId ?? life }
+    // Machines that were made from one image give their files the same inode numbers.
+    const stored = await destination.sourceOf(topic, life, first)
+    return { topic, fileId: stored && stored !== source ? `${life}@${source}` : life }
+  }
+}
+
+export function entryOf(
+  { key, bornMs, name }: FileInfo,
+  { checksums }: Head,
+  names: Pick<Entry, 'life' | 'fileId' | 'topic' | 'log'>,
+): Entry {
+  return {
+    ...names,
+    key,
+    bornMs,
+    name,
+    head: [...checksums],
+    joinedTo: 0,
+    status: 'published',
+    createdMs: Date.now(),
+  }
+}
+
+const areAlike = (one: readonly number[], other: readonly number[]): boolean =>
+  beginsWith(one, other) || beginsWith(other, one)
+
+const nameOf = ({ key, life, head }: Entry): string => nameFor(key, life, head[0])
+
+/** Without times, another run of the program may have written the same lines. Then a rotation must explain the copy. */
+function isCopy(
+  file: FileInfo,
+  head: Head,
+  sharedLines: number,
+  { entry, isThere }: Original,
+): boolean {
+  const isRotated = logName(file.name) === entry.log
+  const sharesTime = head.timeAt !== -1 && head.timeAt < sharedLines
+  if (sharesTime && (isRotated || sharedLines >= UNMISTAKABLE_LINES)) return true
+  const isPacking = unpackedName(file.name) !== file.name && unpackedName(entry.name) === entry.name
+  if (!isThere) return !entry.isCopied && (isPacking || entry.name === entry.log)
+  if (isPacking && unpackedName(file.name) === entry.name) return true
+  return (
+    isRotated &&
+    entry.name === entry.log &&
+    file.bornMs > entry.bornMs &&
+    file.changedMs > entry.bornMs
+  )
+}

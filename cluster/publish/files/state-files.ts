@@ -1,0 +1,53 @@
+// The small files in which `sekali publish` remembers what it has read. They hold no text of a log.
+
+import { hash } from 'node:crypto'
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { homedir } from 'node:os'
+import path from 'node:path'
+import { replaceFile } from '../../cli/durable.ts'
+import { orElse } from './listing.ts'
+
+export function stateDirectory(): string {
+  const { XDG_STATE_HOME } = process.env
+  return path.resolve(
+    XDG_STATE_HOME || path.join(homedir(), '.local', 'state'),
+    'sekali',
+    'published',
+  )
+}
+
+export const nameFor = (...parts: readonly unknown[]): string =>
+  hash('sha256', parts.join('\n')).slice(0, 32)
+
+/** Null if the file is missing or damaged. */
+export function recall<Value>(file: string): Value | null {
+  return orElse(null, () => {
+    const [checksum, json = ''] = readFileSync(file, 'utf8').split('\n')
+    if (checksum !== nameFor(json)) return null
+    return JSON.parse(json, (key, value) => (key.endsWith('Ns') ? BigInt(value) : value))
+  })
+}
+
+/** Returns what the user must know if that fails. `isDurable`: it is synced, at the cost of milliseconds. */
+export function remember(file: string, value: object, isDurable: boolean): string | null {
+  const json = JSON.stringify(value, (_, inner) =>
+    typeof inner === 'bigint' ? String(inner) : inner,
+  )
+  const text = `${nameFor(json)}\n${json}\n`
+  try {
+    mkdirSync(path.dirname(file), { recursive: true, mode: 0o700 })
+    if (isDurable) replaceFile(file, text)
+    else {
+      const next = path.join(path.dirname(file), `.next-${process.pid}`)
+      writeFileSync(next, text)
+      renameSync(next, file)
+    }
+    return null
+  } catch (error) {
+    return cannotRemember((error as NodeJS.ErrnoException).code)
+  }
+}
+
+export const cannotRemember = (cause: string | undefined): string =>
+  `${stateDirectory()} cannot be written (${cause}). So the first lines of a new file may be taken for ` +
+  'duplicates, and a restart may miss or double a rotated file. Set XDG_STATE_HOME to another directory'

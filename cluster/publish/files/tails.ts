@@ -1,0 +1,212 @@
+// Reads on in the open files of one family, and closes those that are rotated and quiet.
+
+import { BARRIER, type SourceItem } from '../outgoing.ts'
+import { Family, type FamilyOptions } from './family.ts'
+import { byAge, type FileInfo, Listing } from './listing.ts'
+import { refusalOf } from './opening.ts'
+import type { Match } from './patterns.ts'
+import type { Shipment } from './shipment.ts'
+
+/** Of 64 KiB each. Then it is the turn of the next file. */
+const TURN_CHUNKS_MAX = 16
+const LIST_EVERY_MS = 1_000
+/** A file that could not be read, or had no line, is tried again so often. */
+const RETRY_MS = 5_000
+/** A rotated file is closed when it has been quiet for so long, and opened again if it grows. */
+export const ROTATED_QUIET_MS = 5_000
+/** A file that was deleted, or moved to another directory, cannot be opened again. */
+export const DELETED_QUIET_MS = 60_000
+/** For files such as `app-2026-03-04.log`, which are never renamed. */
+const DATED_QUIET_MS = 86_400_000
+
+interface Tail {
+  readonly shipment: Shipment
+  grownMs: number
+  hasCaughtUp: boolean
+}
+
+type Batches<Result = void> = AsyncGenerator<readonly SourceItem[], Result>
+
+export class Tails {
+  readonly family: Family
+  readonly #options: FamilyOptions
+  /** The oldest first. */
+  #tails: Tail[] = []
+  /** By key: the files that are not tried again while they have this version, or until then. */
+  readonly #resting = new Map<
+    string,
+    { version: string | null; untilMs: number; isReported: boolean }
+  >()
+  #listedMs = Number.NEGATIVE_INFINITY
+  #directoryChangedMs = 0
+
+  constructor(match: Match, options: FamilyOptions) {
+    this.#options = options
+    this.family = new Family(match, options)
+  }
+
+  get isOver(): boolean {
+    return this.#tails.length === 0 && this.family.matches.size === 0
+  }
+
+  /** Returns true if there is more to read. */
+  async *turn(listing: Listing): Batches<boolean> {
+    const isDue = this.#options.nowMs() - this.#listedMs >= LIST_EVERY_MS
+    const changedMs = listing.changedMs(this.family.registry.directory)
+    if (isDue || changedMs !== this.#directoryChangedMs) yield* this.#scan(listing)
+    this.#directoryChangedMs = changedMs
+    let hasMore = false
+    for (const tail of this.#tails) {
+      try {
+        if (!(yield* this.#read(tail))) continue
+        // The rest of a rotated file comes before the lines of its successor.
+        if (!tail.hasCaughtUp) return true
+        hasMore = true
+      } catch (error) {
+        yield await tail.shipment.end('left')
+        this.#close(tail)
+        yield this.#refusal(error, tail.shipment.file.info)
+      }
+    }
+    return hasMore
+  }
+
+  /** Sends the records that wait for their next line. */
+  async *flush(): Batches {
+    for (const { shipment } of this.#tails) yield await shipment.end('left')
+  }
+
+  /** Only behind a barrier. */
+  save(): void {
+    for (const { shipment } of this.#tails) shipment.save()
+  }
+
+  close(): void {
+    for (const tail of this.#tails) this.#close(tail)
+  }
+
+  async *#scan(listing: Listing): Batches {
+    const { family } = this
+    const nowMs = this.#options.nowMs()
+    const open = new Set(this.#tails.map(({ shipment }) => shipment.entry.key))
+    const found: Tail[] = []
+    let isKnown = true
+    this.#listedMs = nowMs
+    for (const info of family.list(listing)) {
+      const rest = this.#resting.get(info.key)
+      if (
+        open.has(info.key) ||
+        (rest && nowMs < rest.untilMs && (rest.version ?? info.version) === info.version)
+      )
+        continue
+      try {
+        const shipment = await family.open(info)
+        if (shipment === 'later') isKnown = false
+        else if (shipment === null)
+          this.#resting.set(info.key, {
+            version: info.version,
+            untilMs: nowMs + RETRY_MS,
+            isReported: false,
+          })
+        else found.push({ shipment, grownMs: nowMs, hasCaughtUp: false })
+      } catch (error) {
+        const isPassing =
+          / (?:cannot be read \(ENOENT|is damaged or incomplete)/.test(String(error)) &&
+          !family.isSettled(info)
+        if (isPassing) isKnown = false
+        else yield this.#refusal(error, info)
+      }
+    }
+    const isLog = ({ shipment: { entry } }: Tail): number => Number(entry.name === entry.log)
+    found.sort((one, other) => byAge(one.shipment.file.info, other.shipment.file.info))
+    this.#tails = [...this.#tails, ...found].sort((one, other) => isLog(one) - isLog(other))
+    const keys = new Set(family.files.map(({ key }) => key))
+    for (const key of this.#resting.keys()) if (!keys.has(key)) this.#resting.delete(key)
+    if (
+      isKnown &&
+      (await family.account(new Set(this.#tails.map(({ shipment }) => shipment.entry))))
+    ) {
+      yield* this.#scan(new Listing())
+    }
+  }
+
+  /** Returns true if there is more to read. */
+  async *#read(tail: Tail): Batches<boolean> {
+    const { shipment } = tail
+    const { file, entry } = shipment
+    // It is taken before the last read, so that a later write changes it.
+    const quiet = this.#isQuiet(tail) ? file.presentInfo() : null
+    for (let chunks = 0; chunks < TURN_CHUNKS_MAX; chunks++) {
+      const items = entry.isEmptied ? 'emptied' : await shipment.next()
+      if (items === 'emptied') {
+        yield* this.#emptied(tail)
+        return true
+      }
+      if (items === 'end') {
+        tail.hasCaughtUp = true
+        if (quiet !== null && (chunks === 0 || file.isPacked)) yield* this.#finish(tail, quiet)
+        else yield shipment.pause()
+        return false
+      }
+      tail.grownMs = this.#options.nowMs()
+      yield items
+    }
+    return true
+  }
+
+  #isQuiet({ shipment: { file, entry }, grownMs }: Tail): boolean {
+    const nowMs = this.#options.nowMs()
+    if (file.isPacked || nowMs - grownMs < ROTATED_QUIET_MS) return file.isPacked
+    const { files, registry } = this.family
+    const own = files.find(({ key }) => key === entry.key)
+    const log = files.find(({ name }) => name === entry.log)
+    if (own !== undefined && own === log)
+      return own.name !== registry.family && nowMs - own.changedMs > DATED_QUIET_MS
+    // Until the program opens the new file, it writes to the old one, perhaps half a line at a time.
+    if (entry.life !== null && log?.size === 0) return false
+    return (own !== undefined && log !== undefined) || nowMs - grownMs >= DELETED_QUIET_MS
+  }
+
+  async *#finish(tail: Tail, { key, version }: FileInfo): Batches {
+    const { shipment } = tail
+    yield [...(await shipment.end('published')), BARRIER]
+    shipment.save()
+    // Only a restart sends failed events again.
+    if (shipment.hasFailed)
+      this.#resting.set(key, { version, untilMs: Number.POSITIVE_INFINITY, isReported: true })
+    else this.family.registry.save(shipment.entry, { status: 'finished', version })
+    this.#close(tail)
+  }
+
+  async *#emptied(tail: Tail): Batches {
+    const { shipment } = tail
+    this.family.registry.save(shipment.entry, { isEmptied: true })
+    yield [...(await shipment.end('left')), BARRIER]
+    shipment.save()
+    this.#tails = this.#tails.filter((other) => other !== tail)
+    try {
+      yield* this.#scan(new Listing())
+      // A copy has the rest of a line that was only half read.
+      if (!shipment.entry.isCopied) yield await shipment.end('published')
+    } finally {
+      shipment.close()
+    }
+  }
+
+  #close(tail: Tail): void {
+    if (this.#tails.includes(tail)) tail.shipment.close()
+    this.#tails = this.#tails.filter((other) => other !== tail)
+  }
+
+  #refusal(error: unknown, { key, name, version }: FileInfo): SourceItem[] {
+    const items = refusalOf(error, this.family.matchOf(name), this.#options.destination)
+    const { isReported = false } = this.#resting.get(key) ?? {}
+    // Finding the damage again would take a pass over the whole file.
+    const isLasting = / is damaged or incomplete/.test(String(error))
+    const rest = isLasting
+      ? { version, untilMs: Number.POSITIVE_INFINITY }
+      : { version: null, untilMs: this.#options.nowMs() + RETRY_MS }
+    this.#resting.set(key, { ...rest, isReported: true })
+    return isReported ? [] : items
+  }
+}

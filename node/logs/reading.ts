@@ -1,0 +1,104 @@
+// Adds to a record what the reader of lines finds beyond its identity: a better level and time, and what
+// wrappers, base64 or the escapes of JSON in a string would hide from a search.
+
+import { type Level, levelInText } from '../../client/contract/log-level.mjs'
+import {
+  type LogLine,
+  layersOf,
+  levelOfLine,
+  readLine,
+  timeOfShipped,
+} from '../../client/contract/log-line.ts'
+import { statedLevelOf } from '../../client/contract/log-record.mjs'
+import { type Decoding, type LogRecord, type Reading, severityOf } from './decoded.ts'
+import { type Context, type Line, levelAmong, lineOf, recordOf } from './identity.ts'
+import { Attributes, NO_ATTRIBUTES, quoted, type ValueLimits } from './values.ts'
+
+/** For a line of /v1/lines or Loki. `record`: its identity. */
+export function readingOfLine(
+  record: LogRecord,
+  line: Line,
+  read: LogLine,
+  context: Context,
+  limits: ValueLimits,
+): Reading {
+  const level = levelAmong(context.metadata ?? NO_ATTRIBUTES) ?? levelOfLine(read)
+  // Only its colours or its final line feed have hidden its fields.
+  const wasHidden = line.fields === null && read.format !== 'text' && read.wrapper === null
+  const { body, attributes } = wasHidden ? recordOf(lineOf(read.text, limits), context) : record
+  // The attributes have the fields of the outermost layer.
+  const within =
+    read.format === 'text' || read.wrapper !== null ? read : (read.inner ?? jsonIn(body))
+  // A message that the sender has named may have the level.
+  const severityNumber = severityOf(level) || (context.messageKey ? record.severityNumber : 0)
+  const decoded = within === null ? '' : membersOf(within, body, undefined, limits)
+  return { timeNs: record.timeNs, severityNumber, body, attributes, decoded }
+}
+
+const jsonIn = (body: string): LogLine | null =>
+  body.startsWith('"{') ? readLine(JSON.parse(body)) : null
+
+/** For a record of OTLP. Null if its body is no text. */
+export function readingOfBody(record: LogRecord, { limits, times }: Decoding): Reading | null {
+  const { body, attributes, hasBytes, severityNumber, observedTimeNs } = record
+  if (!body.startsWith('"') || !limits.fits(body)) return null
+  const text = hasBytes ? Buffer.from(body, 'base64').toString() : unquoted(body)
+  // Text has no zero bytes, and an image has many.
+  if (text === '' || (hasBytes && text.includes('\0'))) return null
+  const read = readLine(text)
+  const isPlain = read.fields === null && read.wrapper === null
+  let decoded = isPlain
+    ? ''
+    : membersOf(read, body, severityNumber ? undefined : hiddenLevelOf(read, text), limits)
+  if (
+    hasBytes &&
+    read.wrapper?.isReadable !== false &&
+    (read.format !== 'json' || decoded === '')
+  ) {
+    decoded += `,"text":${quoted(text)}`
+  }
+  const timeNs = record.timeNs || timeOfShipped(read, observedTimeNs, times)
+  return { timeNs, severityNumber, body, attributes, decoded }
+}
+
+const unquoted = (json: string): string =>
+  json.includes('\\') ? JSON.parse(json) : json.slice(1, -1)
+
+/** The level, unless a search finds it by itself. */
+function hiddenLevelOf(read: LogLine, text: string): Level | undefined {
+  const level = levelOfLine(read)
+  return level === (read.format === 'text' ? levelInText(text) : statedLevelOf(read.fields))
+    ? undefined
+    : level
+}
+
+function membersOf(
+  read: LogLine,
+  body: string,
+  level: Level | undefined,
+  limits: ValueLimits,
+): string {
+  if (read.fields === null && read.wrapper === null) return ''
+  const isWrappedText = read.format === 'text' && read.wrapper?.isReadable === false
+  const text = isWrappedText ? quoted(read.text) : ''
+  const fields = read.format === 'json' ? merged(read, level, limits) : flat(read, level)
+  return (
+    (fields === '{}' ? '' : `,"fields":${fields}`) +
+    (body.startsWith(text.slice(0, -1)) ? '' : `,"text":${text}`)
+  )
+}
+
+const flat = ({ wrapper, fields }: LogLine, level: Level | undefined): string =>
+  JSON.stringify(
+    wrapper === null && level === undefined ? fields : { level, ...wrapper?.fields, ...fields },
+  )
+
+/** Numbers keep their digits, and a layer that is too deep for an event is left out. */
+function merged(read: LogLine, level: Level | undefined, limits: ValueLimits): string {
+  const all = new Attributes(level && [['"level"', `"${level}"`]])
+  for (const layer of layersOf(read)) {
+    const fields = limits.fits(layer) ? lineOf(layer, limits).fields : null
+    for (const [key, value] of fields ?? []) all.set(key, value)
+  }
+  return all.json
+}
