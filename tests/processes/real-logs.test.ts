@@ -8,6 +8,7 @@ import { beforeAll, describe, expect, test } from 'vitest'
 import { levelOf } from '../../client/contract/log-record.mjs'
 import { clusterOfFile, directoryOfFile } from '../fixture.ts'
 import { type Line, type LogRecord, SAMPLES } from '../log-samples/samples.ts'
+import { IS_FULL } from '../volume.ts'
 
 const SEKALI = path.join(import.meta.dirname, '../../cluster/sekali.mjs')
 /** A printed time may lack its fraction, and its line needs a moment to come. Records are 3 s apart. */
@@ -54,7 +55,7 @@ const FILES = SAMPLES.flatMap(({ zone, program, records: all }) =>
       const neededZone = !isWrapped && records.some(({ time }) => time === 'local') ? zone : ''
       const file = path.join(directory, 'log', neededZone || 'any', `${name}.log`)
       const textOf = ({ lines }: LogRecord): string => lines.map(wrap).join('\n')
-      return { name, file, records, isWrapped, neededZone, textOf }
+      return { name, file, zone, records, isWrapped, neededZone, textOf }
     })
   }),
 )
@@ -83,7 +84,7 @@ beforeAll(async () => {
   }
 })
 
-describe.for(FILES)('$name', ({ name, file, records, isWrapped, neededZone, textOf }) => {
+describe.for(FILES)('$name', ({ name, file, zone, records, isWrapped, neededZone, textOf }) => {
   const queries = [
     ...new Set(records.flatMap(({ terms }) => terms)),
     'level:>=error',
@@ -115,15 +116,15 @@ describe.for(FILES)('$name', ({ name, file, records, isWrapped, neededZone, text
   })
 
   const singles = records.filter(({ lines }) => lines.length === 1)
-  if (singles.length === 0) return
+  if (singles.length === 0 || (isWrapped && zone !== 'UTC' && !IS_FULL)) return
 
   test('the three routes read each single line as --parse does', async () => {
     const parsed = await shipped()
     for (const [route, bodyOf] of Object.entries(BODIES)) {
       const topic = `${name}.${path.basename(route)}`
       const isLines = route === '/v1/lines'
-      const zone = isLines && neededZone ? `&zone=${neededZone}` : ''
-      const response = await fetch(`${cluster.urls[0]}${route}?topic=${topic}${zone}`, {
+      const told = isLines && neededZone ? `&zone=${neededZone}` : ''
+      const response = await fetch(`${cluster.urls[0]}${route}?topic=${topic}${told}`, {
         method: 'POST',
         headers: { 'content-type': isLines ? 'text/plain' : 'application/json' },
         body: bodyOf(singles.map(textOf)),
