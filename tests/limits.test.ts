@@ -43,7 +43,8 @@ const FIXED: Readonly<Record<string, string>> = {
   'its events together, each with its resource': 'LOGS_UNFOLDED_BYTES_MAX',
   'its scopes, or streams of Loki, that have records': 'LOGS_SCOPES_MAX',
   'a pause in its body, or the commit of 256 KiB of its events': 'LOGS_STALL_MS_MAX',
-  'time for its whole body': 'LOGS_BODY_MS_MAX',
+  'the lowest rate of its body, as it is sent': 'LOGS_BYTES_PER_SECOND_MIN',
+  'time by which it may fall behind': 'LOGS_BEHIND_MS_MAX',
   'the start of a line in which its time is looked for': 'TIME_CHARACTERS_MAX',
   'the same for its level': 'LEVEL_CHARACTERS_MAX',
   'lines of a record that `publish --parse` joins': 'RECORD_LINES_MAX',
@@ -140,7 +141,7 @@ function fixedLimits(): Map<string, number> {
   )
   const text = files.map((file) => readFileSync(path.join(ROOT, file), 'utf8')).join('\n')
   const constant =
-    /^(?:export )?const ([A-Z_]+_MAX) = ([\d_]+(?: \* [\w ]+)*)$|^ {2}(jsonDepthMax): (\d+),$/gm
+    /^(?:export )?const ([A-Z_]+_M(?:AX|IN)) = ([\d_]+(?: \* [\w ]+)*)$|^ {2}(jsonDepthMax): (\d+),$/gm
   return new Map(
     [...text.matchAll(constant)].map(([, name, value, depthName, depth]) => [
       name ?? depthName!,

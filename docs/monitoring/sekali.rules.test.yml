@@ -529,6 +529,23 @@ tests:
         eval_time: 20m
         exp_samples: []
 
+  # SekaliLogsTooSlow: tries that fail again and again, at any node; not a single one
+  - interval: 15s
+    input_series:
+      - { series: 'sekali_logs_slow_bodies_total{job="sekali", instance="n1"}', values: '0x3 1x7 2x80' }
+      - { series: 'sekali_logs_slow_bodies_total{job="sekali", instance="n2"}', values: '0x11 1x80' }
+    promql_expr_test:
+      - expr: ALERTS{alertname="SekaliLogsTooSlow", alertstate="firing"}
+        eval_time: 2m
+        exp_samples: []
+      - expr: ALERTS{alertname="SekaliLogsTooSlow", alertstate="firing"}
+        eval_time: 4m
+        exp_samples:
+          - { labels: 'ALERTS{alertname="SekaliLogsTooSlow", alertstate="firing", job="sekali", severity="warning"}', value: 1 }
+      - expr: ALERTS{alertname="SekaliLogsTooSlow", alertstate="firing"}
+        eval_time: 20m
+        exp_samples: []
+
   # SekaliCertificateEnds: less than 7 days are left (the time of these tests begins at 0)
   - interval: 15s
     input_series:

@@ -387,6 +387,17 @@ groups:
             raise LOGS_BODY_BYTES_MAX. rejected: raise EVENT_BYTES_MAX. conflict: make log.record.uid unique. wrong_host:
             add the name to ALLOWED_HOSTS. Otherwise, check the exporter's URL, token, protocol and compression.
 
+      - alert: SekaliLogsTooSlow
+        expr: sum by (job, shard) (increase(sekali_logs_slow_bodies_total[15m])) >= 3
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Requests with logs do not arrive in time.'
+          description: 'Their sender retries, but on a slow link each try fails alike, until it drops the batch.'
+          runbook: >-
+            The node logs each as request_timeout. Have the sender compress, and send smaller batches and fewer at once.
+            If the connection ended before the body did, raise the timeout of the sender or its proxy.
+
       - alert: SekaliCertificateEnds
         expr: sekali_certificate_expiry_timestamp_seconds - time() < 7 * 24 * 3600
         labels:

@@ -3,7 +3,7 @@
 //
 // `c.req.json()` and the like have no limit, and would block the node while they read a large body.
 
-import type { IncomingHttpHeaders } from 'node:http'
+import type { IncomingHttpHeaders, IncomingMessage } from 'node:http'
 import type { Readable } from 'node:stream'
 import { SekaliError } from '../../client/errors.ts'
 import { free, type RequestMemory } from '../admission/memory.ts'
@@ -17,6 +17,9 @@ import { UnpackingSlots } from './unpacking-slots.ts'
 const EMPTY: Uint8Array = Buffer.alloc(0)
 /** For the process, like the threads of zlib. */
 const SLOTS = new UnpackingSlots()
+
+/** Requests whose route ends a slow body itself. The server's timeout spares them until their answer. */
+export const TIMED_BY_ROUTE = new WeakSet<IncomingMessage>()
 
 interface Unread {
   readonly headers: IncomingHttpHeaders

@@ -16,6 +16,7 @@ import {
   rawRefusal,
   refusedByAdapter,
 } from './before-routes.ts'
+import { TIMED_BY_ROUTE } from './body.ts'
 import type { Env } from './env.ts'
 import { RepeatedRequests } from './repeated.ts'
 
@@ -99,11 +100,7 @@ export function createApiServer(
   server.maxHeadersCount = HEADERS_COUNT_MAX
   server.on('checkContinue', listener)
   server.on('checkExpectation', listener)
-  server.on('clientError', (error: ParserFault, socket: Socket) => {
-    const begun = unanswered.unfinished(socket) ?? repeated.unfinishedHead(socket)
-    if (socket.writable && unanswered.mayAnswer(socket)) socket.write(rawRefusal(api, error, begun))
-    socket.destroySoon()
-  })
+  server.on('clientError', refuser(api, unanswered, repeated))
   const drain = (): void => {
     closing = true
     unanswered.forEach(endConnectionWith)
@@ -130,6 +127,17 @@ function responder(api: Node, app: Hono<Env>) {
   return (incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> => {
     current = incoming
     return respond(incoming, outgoing)
+  }
+}
+
+function refuser(api: Node, unanswered: Unanswered, repeated: RepeatedRequests) {
+  return (error: ParserFault, socket: Socket): void => {
+    // node:http reports this once for a request. If the route then answers before the body has
+    // ended, Hono's adapter closes the connection.
+    if (error.code === 'ERR_HTTP_REQUEST_TIMEOUT' && unanswered.isTimedByRoute(socket)) return
+    const begun = unanswered.unfinished(socket) ?? repeated.unfinishedHead(socket)
+    if (socket.writable && unanswered.mayAnswer(socket)) socket.write(rawRefusal(api, error, begun))
+    socket.destroySoon()
   }
 }
 
@@ -215,6 +223,12 @@ class Unanswered {
   unfinished(socket: Socket): IncomingMessage | null {
     const last = this.#bySocket.get(socket)?.last
     return last?.complete === false ? last : null
+  }
+
+  /** Not behind another request, whose answer could hold back the route's refusal for ever. */
+  isTimedByRoute(socket: Socket): boolean {
+    const owed = this.#bySocket.get(socket)
+    return owed?.count === 1 && !owed.last.complete && TIMED_BY_ROUTE.has(owed.last)
   }
 
   /**

@@ -6,7 +6,7 @@ import { SekaliError } from '../../client/errors.ts'
 import { free, RequestMemory } from '../admission/memory.ts'
 import { READ_HERE_BYTES_MAX } from '../admission/reading.ts'
 import type { Node } from '../api.ts'
-import { bodyTooLarge, readBody } from '../http/body.ts'
+import { bodyTooLarge, readBody, TIMED_BY_ROUTE } from '../http/body.ts'
 import type { Env } from '../http/env.ts'
 import { Deadline } from '../ingest/deadline.ts'
 import { ingest } from '../ingest/ingest.ts'
@@ -21,8 +21,10 @@ import type { Tally } from './tally.ts'
  * OpenTelemetry's SDKs give all tries of a batch 10 s together, so a try must fail early.
  */
 const LOGS_STALL_MS_MAX = 2_500
-/** Below the timeout of the HTTP server, whose 408 would make the sender drop the batch. */
-const LOGS_BODY_MS_MAX = 15_000
+/** A retry of a large body is no faster, so the limit is a rate. With the size, it bounds the time. */
+const LOGS_BYTES_PER_SECOND_MIN = 32 * 1024
+/** How far a body may fall behind that rate. */
+const LOGS_BEHIND_MS_MAX = 15_000
 /** About 10 ms of work. A small body that unfolds further is decoded in the other thread, too. */
 const UNFOLD_HERE_BYTES_MAX = 512 * 1024
 
@@ -69,10 +71,16 @@ export class Receiver {
 
   async #body(env: Env['Bindings'], format: Format, deadline: Deadline): Promise<Body> {
     const { memory, limits, monotonicMs } = this.#node
-    const lastMs = monotonicMs() + LOGS_BODY_MS_MAX
-    const advanced = (): void =>
-      deadline.move(Math.min(monotonicMs() + LOGS_STALL_MS_MAX, lastMs), slowBody)
-    advanced()
+    let dueMs = Number.POSITIVE_INFINITY
+    const advanced = ({ length }: { length: number }): void => {
+      const nowMs = monotonicMs()
+      const earnedMs = (1_000 * length) / LOGS_BYTES_PER_SECOND_MIN
+      // A fast start earns no time, or a trickle could hold its megabytes for minutes.
+      dueMs = Math.min(dueMs + earnedMs, nowMs + LOGS_BEHIND_MS_MAX)
+      deadline.move(Math.min(nowMs + LOGS_STALL_MS_MAX, dueMs), slowBody)
+    }
+    advanced({ length: 0 })
+    TIMED_BY_ROUTE.add(env.incoming)
     env.incoming.on('data', advanced).once('end', () => deadline.lift())
     // A body is held packed and unpacked. One that can never fit would be retried for ever.
     const bodyBytesMax = Math.min(limits.logsBodyBytesMax, Math.floor(memory.bytesMax / 2))
@@ -120,4 +128,7 @@ function batchesOf({ bytes, batches }: ReadLogs): EncodedEvents[] {
 }
 
 const slowBody = (): SekaliError =>
-  new SekaliError('request_timeout', 'the body arrives too slowly')
+  new SekaliError(
+    'request_timeout',
+    `the body has stalled, or arrives at less than ${LOGS_BYTES_PER_SECOND_MIN} bytes a second`,
+  )

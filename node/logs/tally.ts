@@ -23,6 +23,7 @@ export class Tally {
   /** Of the requests that got a 200. */
   readonly #records = { accepted: 0, duplicate: 0, conflict: 0, rejected: 0 }
   readonly #refusals = new Map(REASONS.map((reason) => [reason, 0]))
+  #slowBodies = 0
 
   constructor({ log, requests }: Pick<Node, 'log' | 'requests'>) {
     this.#log = log
@@ -46,8 +47,11 @@ export class Tally {
 
   #refused(refused: Refused): void {
     const { method, path, status, code, error } = refused
-    if (status >= 500 || !isForLogs(refused)) return
-    this.#refusals.set(code, (this.#refusals.get(code) ?? 0) + 1)
+    // Its sender retries, but on a slow link each try ends alike.
+    const isSlow = status >= 500 && code === 'request_timeout'
+    if ((status >= 500 && !isSlow) || !isForLogs(refused)) return
+    if (isSlow) this.#slowBodies += 1
+    else this.#refusals.set(code, (this.#refusals.get(code) ?? 0) + 1)
     const facts = {
       method: showInput(method),
       path: showInput(path),
@@ -61,6 +65,10 @@ export class Tally {
       sekali_logs_records_total: counter(
         'Records that this node acknowledged, in any protocol for logs. Rejected ones were too large or deep, and conflicts had the uid of another record: both are lost.',
         () => by('outcome', Object.entries(this.#records), (entry) => entry),
+      ),
+      sekali_logs_slow_bodies_total: counter(
+        'Requests with logs whose body stalled, arrived too slowly, or was given up by its sender.',
+        () => this.#slowBodies,
       ),
       sekali_logs_refusals_total: counter(
         'Requests with logs that this node refused for good. Their exporters drop them.',
