@@ -42,7 +42,7 @@ export function parseCommand<Options extends Command['options']>(
       help: { type: 'boolean', short: 'h' },
     }
   for (const [name, option] of Object.entries(options))
-    types[name] = { type: typeOf(option), multiple: option[2] === 'many' }
+    types[name] = { type: typeOf(option), multiple: typeOf(option) === 'string' }
   if (types.context !== undefined) types.context.short = 'C'
   let given: Record<string, unknown>
   let loose: string[]
@@ -59,13 +59,13 @@ export function parseCommand<Options extends Command['options']>(
     throw new UsageError(firstSentence(error instanceof Error ? error.message : String(error)))
   }
   if (given.help === true) return null
-  if (parameters.filter((one) => /^--query(?:=|$)/.test(one)).length > 1) {
-    throw new UsageError("there can be one --query; put all terms into it, as in --query 'a b'")
+  for (const [name, all] of Object.entries(given)) {
+    if (Array.isArray(all) && options[name]![2] !== 'many') given[name] = onlyValue(name, all)
   }
   for (const [place, value] of loose.entries()) {
     const name = operands[place]
     const last = operands.at(-1)!
-    if (place >= operands.length - 1 && types[last]!.multiple) {
+    if (place >= operands.length - 1 && options[last]![2] === 'many') {
       given = { ...given, [last]: [...((given[last] as string[] | undefined) ?? []), value] }
       continue
     }
@@ -78,6 +78,13 @@ export function parseCommand<Options extends Command['options']>(
     return [name, typeOf(option) === 'boolean' ? given[name] === true : given[name]]
   })
   return Object.fromEntries(values)
+}
+
+/** To let the last value win would drop the others in silence. */
+function onlyValue(name: string, values: readonly string[]): string | undefined {
+  if (new Set(values).size === 1) return values[0]
+  const advice = name === 'query' ? "; put all terms into it, as in --query 'a b'" : ''
+  throw new UsageError(`there can be one --${name}${advice}`)
 }
 
 function typeOf(option: Option): 'boolean' | 'string' {

@@ -177,7 +177,8 @@ test.each([
   [['--waits', '5m'], '--waits must be a whole number from 1 to 43200, not "5m"'],
   [['--order', 'key'], '--order must be one of none, topic, source'],
 ])('a wrong option is refused at the start, by its name: %#', async (wrong, message) => {
-  const good = ['orders', '--url', RECEIVER, '--secret-file', file('good', SECRET)]
+  const good = { '--url': RECEIVER, '--secret-file': file('good', SECRET) }
+  const options = Object.entries({ ...good, [wrong[0]!]: wrong[1]! }).flat()
 
-  expect(await push(...good, ...wrong).ended).toEqual([2, expect.stringContaining(message)])
+  expect(await push('orders', ...options).ended).toEqual([2, expect.stringContaining(message)])
 })

@@ -28,6 +28,7 @@ describe('options', () => {
   test.each([
     ['an unknown one', ['--event', '5'], /--event/],
     ['a word that belongs to none', ['5'], /'5'/],
+    ['one with two values', ['--events', '5', '--events=6'], /there can be one --events/],
     ['one without its value', ['--events'], /--events/],
     ['a value where none is taken', ['--fresh=yes'], /--fresh/],
   ])('%s is refused in one line that names it', (_, parameters, name) => {
@@ -51,6 +52,12 @@ describe('options', () => {
     expect(() => parseCommand(command, ['a', 'b'])).toThrow('there can be one TOPIC')
     expect(() => parseCommand(command, ['a', '--topic', 'b'])).toThrow('there can be one TOPIC')
     expect(helpText('test', command)).toMatch(/\[--topic\] TOPIC +which\n/)
+  })
+
+  test('one may be repeated with the same value', () => {
+    const twice = ['--fresh', '--events', '5', '--fresh', '--events=5']
+
+    expect(parseCommand(COMMAND, twice)).toEqual({ events: '5', fresh: true })
   })
 
   test('a second query is refused, because it would replace the first', () => {
