@@ -6,6 +6,7 @@
 import { fstatSync } from 'node:fs'
 import { PAGE_LIMIT_MAX } from '../client/contract/limits.ts'
 import { asPlainText, queryFault } from '../client/contract/query.mjs'
+import { notesAbout } from '../client/contract/query-notes.mjs'
 import type { Sort } from '../client/contract/read.ts'
 import { SekaliError } from '../client/errors.ts'
 import { type EventsQuery, Sekali } from '../client/sekali.ts'
@@ -29,8 +30,8 @@ interface Output {
   readonly format: 'json' | 'text'
   /** So many events before and after each match. */
   readonly context: number
-  /** Is said before the first event. */
-  readonly note?: string
+  /** Are said before the first event. */
+  readonly notes?: readonly string[]
 }
 
 interface Printed {
@@ -72,11 +73,12 @@ async function main(values: ValuesOf<'search'>): Promise<number> {
 
   try {
     const query = { ...filters, ...(sort === 'time' && { sort }) }
-    let printed = fault === null ? await print(sekali, query, output) : NOTHING
+    const notes = notesAbout(q ?? '')
+    let printed = fault === null ? await print(sekali, query, { ...output, notes }) : NOTHING
     const plain = q === undefined ? null : asPlainText(q)
     if (printed.found === 0 && plain !== null) {
       const note = `--query ${fault?.message ?? 'matches no event'}; these have it as plain text`
-      printed = await print(sekali, { ...query, q: plain }, { ...output, note })
+      printed = await print(sekali, { ...query, q: plain }, { ...output, notes: [note] })
     }
     if (printed.found > 0) {
       if (!printed.isComplete && values.limit === undefined)
@@ -87,7 +89,7 @@ async function main(values: ValuesOf<'search'>): Promise<number> {
       throw new UsageError(`--query ${fault.message}. No event has it as plain text either`)
     const hints = [...(await hintsFromFields(sekali, filters)), ...hintsFor(filters)]
     if (isOneShard) hints.push('The other shards were not searched.')
-    for (const hint of ['No event was found.', ...hints]) say(hint)
+    for (const hint of ['No event was found.', ...notes, ...hints]) say(hint)
     return EXIT.nothing
   } finally {
     await sekali.close()
@@ -118,7 +120,7 @@ function sortOf(text: string | undefined, context: number): Sort {
 }
 
 async function print(sekali: Sekali, filters: EventsQuery, output: Output): Promise<Printed> {
-  const { limit, format, context, note } = output
+  const { limit, format, context, notes = [] } = output
   const progress = new SearchProgress(screen)
   const runs = new Runs(sekali, context)
   const pageSize = Math.min(limit, PAGE_LIMIT_MAX)
@@ -134,7 +136,7 @@ async function print(sekali: Sekali, filters: EventsQuery, output: Output): Prom
   try {
     for await (const { events, next } of sekali.eventsPages(query)) {
       const shown = events.slice(0, limit - found)
-      if (found === 0 && shown.length > 0 && note !== undefined) say(note)
+      if (found === 0 && shown.length > 0) for (const note of notes) say(note)
       found += shown.length
       if (next !== null) progress.reached(next, found)
       if (context === 0) await write(shown.map((event) => ({ event, isMatch: true })))

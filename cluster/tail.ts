@@ -5,7 +5,9 @@
 // error. So it works in a pipe: it prints only as fast as the next program reads, and it ends with
 // that program.
 
+import { jsonWithoutColours } from '../client/contract/colours.mjs'
 import type { StoredEvent } from '../client/contract/event.ts'
+import { notesAbout } from '../client/contract/query-notes.mjs'
 import { SekaliError } from '../client/errors.ts'
 import { lossText } from '../client/sdk/base/forgotten.ts'
 import { Sekali } from '../client/sekali.ts'
@@ -29,6 +31,7 @@ async function main(values: ValuesOf<'tail'>): Promise<number> {
       '--until needs --existing: an event with an early timestamp can come at any time',
     )
   }
+  say(...notesAbout(filters.q ?? ''))
   const after = startOf(values)
   const count =
     values.count === undefined ? null : wholeNumber('--count', values.count, { ...NUMBERS, min: 1 })
@@ -86,5 +89,6 @@ function startOf(values: ValuesOf<'tail'>): number | string | undefined {
 }
 
 function line({ position, topic, event_id, payload }: StoredEvent): string {
-  return `${position}  ${topic}  ${event_id}  ${(payload as unknown as PayloadText).json}`
+  const json = jsonWithoutColours((payload as unknown as PayloadText).json)
+  return `${position}  ${topic}  ${event_id}  ${json}`
 }

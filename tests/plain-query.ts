@@ -31,6 +31,25 @@ function valuesIn(value, path = null) {
   return path === null ? inner : [[path, value], ...inner]
 }
 
+/** A text sees colour codes only if it asks for one. */
+export const seenBy = (wanted: string, text: string): string =>
+  wanted.includes('\x1b')
+    ? text
+    : text.replaceAll(new RegExp(`(${'\x1b'}|\\\\u001[bB])\\[[0-9;:]*[mK]`, 'g'), '')
+
+/** Without the keys in the copy of a line. It knows only bare lines of JSON. */
+function withCopyParsed(payload) {
+  const [name] = Object.keys(payload)
+  const fields = { line: payload, body: payload.fields }[name]
+  try {
+    const copy = JSON.parse(payload[name], keepLiterals as never)
+    const isExtracted = isObject(copy) && Object.keys(copy).every((key) => key in fields)
+    return fields && isExtracted ? { ...payload, [name]: copy } : payload
+  } catch {
+    return payload
+  }
+}
+
 /** `json` is the text of the payload. */
 export function readEvent({ topic, source = '' }, json: string) {
   const [payload, parsed] = [JSON.parse(json, keepLiterals as never), JSON.parse(json)]
@@ -45,6 +64,7 @@ export function readEvent({ topic, source = '' }, json: string) {
   return {
     ...{ topic, source, level, host },
     values: [...valuesIn(payload), ...inPlaces],
+    said: valuesIn(withCopyParsed(payload)),
     listed: [...own, ...listed],
   }
 }
@@ -92,9 +112,15 @@ export function plainHolds(query, event): boolean {
   if (all) return all.every((inner) => plainHolds(inner, event))
   if (any) return any.some((inner) => plainHolds(inner, event))
   if (not) return !plainHolds(not, event)
+  if (query.pair) {
+    const [path, value] = query.pair
+    const either = [{ text: `${path}=${value}` }, { path, test: { is: '=', value } }]
+    return plainHolds({ any: either }, event)
+  }
   if (text) {
-    const has = (value) => textOf(value).toLowerCase().includes(text.toLowerCase())
-    return event.values.some(([, value]) => isScalar(value) && has(value))
+    const has = (value) => seenBy(text, textOf(value)).toLowerCase().includes(text.toLowerCase())
+    const values = /[="]/.test(text) ? event.values : event.said
+    return values.some(([, value]) => isScalar(value) && has(value))
   }
   if (level) {
     const [own, wanted] = [event.level, level].map((one) => LEVELS.indexOf(one))
@@ -117,6 +143,7 @@ export function queryText(query): string {
   const inner = (one) => (one.any || (one.all && !any) ? `(${queryText(one)})` : queryText(one))
   if (all || any) return (all ?? any).map(inner).join(any ? ' OR ' : query.word)
   if (not) return (/^[\d-]/.test(inner(not)) ? 'NOT ' : query.word) + inner(not)
+  if (query.pair) return query.pair.join('=')
   if (text) return word(text)
   if (level) return `level:${query.is}${level}`
   const isBare = /^[a-z][\w.]*$/.test(path) && !['level', 'host', 'topic', 'source'].includes(path)
@@ -132,7 +159,11 @@ export function queries({ texts, paths, values, names }) {
       { weight: 4, arbitrary: fc.record({ is: of(['=', '=', 'prefix', '*']), value: of(all) }) },
       fc.record({ is: of(Object.keys(COMPARISONS)), value: of(['1', '0.01', '-1', '5e2']) }),
     )
+  const bare = (all, form) => of(all.filter((one) => form.test(one)))
   const term = fc.oneof(
+    fc.record({
+      pair: fc.tuple(bare(paths, /^(?!level|host)[a-z][\w.]*$/), bare(values, /^[\w.:]+$/)),
+    }),
     fc.record({ text: of(texts.filter(Boolean)) }),
     fc.record({ path: of(paths.filter(Boolean)), test: test(values) }),
     fc.record({ path: of(paths.filter(Boolean)), test: test(values) }),

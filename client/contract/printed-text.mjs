@@ -1,20 +1,20 @@
-// Takes apart what the command or the explorer has printed of an event. They join keys and values with the
-// punctuation of JSON, with dots, `=` or two spaces, and they escape and shorten them.
+// Takes apart what the command or the explorer has printed of an event: between its columns, and where
+// they have shortened a text or replaced a character.
 //
-// Invariant: each part of such a text is within one key or value of its event.
+// Invariant: each part stands unbroken in one of the forms that node/machine/search/printed.ts knows.
+
+import { CODE_REST } from './colours.mjs'
 
 const BETWEEN = new RegExp(
   [
-    // The explorer does not escape a backslash, so one may stand before an escape or an index.
-    String.raw`\\\\u0000|\\\[\d{1,7}\]`,
-    String.raw`\\(?:u\{[\da-fA-F]{1,6}\}|u[\da-fA-F]{4}|x[\da-fA-F]{2}|.?)`,
-    // The index in a path such as `items[0].sku` is in no key.
-    String.raw`\[\d{1,7}\]`,
-    String.raw`["{}[\],=…\p{Cc}\p{Cs}\ufffd]`,
+    String.raw`(?:\x1b|\\{1,2}u001[bB]|\\u\{1b\})${CODE_REST}`,
+    String.raw`\\u\{[\da-fA-F]{1,6}\}|\\u0000`,
+    String.raw`[…\p{Cc}\p{Cs}\ufffd]`,
     String.raw`\s\s`,
-    String.raw`(?<!\d)\.|\.(?!\d)`,
+    // `--json` moves the payload to the end of the event.
+    ',(?="(?:payload|received_at)":)|(?<=[}])[}](?=\\s*$)',
   ].join('|'),
-  'su',
+  'u',
 )
 
 /**
@@ -22,7 +22,13 @@ const BETWEEN = new RegExp(
  * @returns {string[]} without repeats
  */
 export function printedParts(text) {
-  // Behind the quote that ends a key, JSON has a colon.
-  const parts = text.split(BETWEEN).map((part) => part.replace(/^[\s:]+/, '').trimEnd())
-  return [...new Set(parts)].filter((part) => part !== '')
+  const parts = text.split(BETWEEN).map((part) =>
+    part
+      .trim()
+      // JavaScript prints keys that are integers first, so another member may be the last one.
+      .replace(/,$/, '')
+      .replace(/^"([^"]*)"$/, '$1')
+      .trim(),
+  )
+  return [...new Set(parts)].filter((part) => /[^\s"{}[\],:=.\\]/.test(part))
 }

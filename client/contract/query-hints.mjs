@@ -20,8 +20,6 @@ export function hintsAbout(query, { fields, sampled }) {
     if (term.isNegated || !('test' in term)) return []
     const path = term.type === 'field' ? term.path : term.type
     const name = names.includes(path) ? path : path.replace(PLACE, '')
-    const foreign = foreignSyntaxIn(name, term.test)
-    if (foreign !== null) return foreign
     if (name === 'level' && term.test.is !== 'present')
       return `The levels are ${LEVELS.join(', ')}.`
     const field = fields.find((known) => known.name === name)
@@ -39,22 +37,6 @@ export function hintsAbout(query, { fields, sampled }) {
     return `A value must match whole, and in its case. ${pathText(name)} has values such as ${shown.join(', ')}.${level}`
   })
   return [...new Set(hints)]
-}
-
-/**
- * Other query languages, and patterns of topics, give a meaning to what is an ordinary value here.
- * @param {string} name
- * @param {import('./query.mjs').Test} test
- */
-function foreignSyntaxIn(name, test) {
-  if (test.is === 'present') return null
-  const field = pathText(name)
-  if (/^\([^)]*$/.test(test.value)) {
-    return `Each value needs the name of its field, as in (${field}:a OR ${field}:b).`
-  }
-  return test.value.includes('*')
-    ? `Only one * at the end of a value is a wildcard, as in ${field}:abc*.`
-    : null
 }
 
 /**

@@ -19,12 +19,13 @@ export const FIELDS_LISTED_MAX = 200
  * @typedef {'<' | '<=' | '>' | '>='} Comparison
  * @typedef {{ is: '=' | 'prefix' | Comparison, value: string } | { is: 'present' }} Test
  *
- * @typedef {{ type: 'text', text: string }
+ * @typedef {{ type: 'text', text: string, or?: Query }
  *   | { type: 'printed', parts: readonly string[] }
  *   | { type: 'level', levels: readonly Level[] }
  *   | { type: 'host' | 'topic' | 'source', test: Test }
  *   | { type: 'field', path: string, test: Test }} Term
  * `topic` and `source` hold for that of the event, and for a field of this name.
+ * A text such as `status=500` may stand in a line or name a field. It also holds if its `or` does.
  *
  * @typedef {{ type: 'and' | 'or', of: readonly Query[] } | { type: 'not', of: readonly [Query] }} Operation
  * @typedef {(Term | Operation) & { from: number, to: number }} Query with its place in the text.
@@ -52,6 +53,12 @@ const WORD = /\S*/y
 const SPACE = /\s*/y
 /** Not the rest of `https://…`, `C:\…`, `fe80::1` or `arn:aws:…`. A URL as the value is fine. */
 const VALUE = /^(?:(?!\/\/|\\)[^:]+|[a-z][a-z\d+]*:\/\/.+)$/s
+/** A field as other tools write it: `status>=500`, `user="Siti A"`, `peer:db1:5432`. */
+const PAIR =
+  /^([\p{L}_@$][\p{L}\p{N}_@$.-]*)(:(?!\/\/)|[!=]?=|[<>]=?)("(?:[^"\\]|\\.)*"\*?|[^"()=][^"()]*)$/su
+const QUOTED_PAIR = /[\p{L}_@$][\p{L}\p{N}_@$.-]*[!=]?="(?:[^"\\]|\\.)*"\*?(?=[\s)]|$)/suy
+/** Lucene's. A brace excludes its bound. */
+const RANGE = /^([^:]+):([[{])([\w.*-]+) TO ([\w.*-]+)([\]}])(?=[\s)]|$)/
 const NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?$/
 
 /** As JSON spells one. */
@@ -172,12 +179,17 @@ class Parser {
       if (parts.length === 0) throw new QueryError('has quotes without a text', from + 2)
       return { type: 'printed', parts }
     }
-    const [path, word] = [this.#peek(PATH), this.#word()]
+    const path = this.#peek(PATH)
+    const range = path === '' ? null : RANGE.exec(this.#text.slice(from))
+    const word = range?.[0] ?? (this.#quotedPair() || this.#word())
     const value = word.slice(path.length + 1)
-    if (path === '' || !(value.startsWith('"') || VALUE.test(value))) {
+    if (range || path === '' || !(value.startsWith('"') || VALUE.test(value))) {
       this.#at += word.length
-      const text = word.replace(/^\*/, '').replace(/\*$/, '')
-      return word === '*' ? { type: 'and', of: [] } : { type: 'text', text: text || word }
+      if (word === '*') return { type: 'and', of: [] }
+      const text = word.replace(/^\*/, '').replace(/\*$/, '') || word
+      const own = range ? rangeAsTerms(range) : pairAsTerms(word)
+      if (own === null || queryFault(own) !== null) return { type: 'text', text }
+      return { type: 'text', text, or: placed(parseQuery(own), from, this.#at) }
     }
     this.#at += path.length + 1
     const test = this.#test()
@@ -186,6 +198,12 @@ class Parser {
     const isOwn = path === 'host' || path === 'topic' || path === 'source'
     this.#numeric(test, from)
     return isOwn ? { type: path, test } : { type: 'field', path, test }
+  }
+
+  /** Outside parentheses, a `)` behind the quote belongs to the word. */
+  #quotedPair() {
+    const pair = this.#peek(QUOTED_PAIR)
+    return this.#parentheses === 0 && this.#text[this.#at + pair.length] === ')' ? '' : pair
   }
 
   /** @returns {Test} */
@@ -263,6 +281,33 @@ class Parser {
   }
 }
 
+/**
+ * @param {string} word
+ * @returns {string | null} the same in our own syntax, which has no further PAIR
+ */
+function pairAsTerms(word) {
+  const [, path, sign = '', written = ''] = PAIR.exec(word) ?? []
+  if (path === undefined || /^[<>]/.test(written)) return null
+  if (/[<>]/.test(sign)) return written.includes(':') ? null : `${path}:${sign}${written}`
+  const bare = written.replace(/\*$/, '')
+  const value =
+    bare === '' || bare.startsWith('"') ? written : quote(bare) + written.slice(bare.length)
+  return sign === '!=' ? `${path}:* -${path}:${value}` : `${path}:${value}`
+}
+
+/** @param {RegExpExecArray} range */
+function rangeAsTerms([, path, open, low, high, close]) {
+  const above = low === '*' ? '*' : `>${open === '[' ? '=' : ''}${low}`
+  const below = high === '*' ? '*' : `<${close === ']' ? '=' : ''}${high}`
+  return `${path}:${above} ${path}:${below}`
+}
+
+/** @type {(query: Query, from: number, to: number) => Query} */
+function placed(query, from, to) {
+  if ('of' in query) for (const inner of query.of) placed(inner, from, to)
+  return Object.assign(query, { from, to })
+}
+
 const unitOf = (/** @type {string} */ hex) => String.fromCharCode(Number.parseInt(hex, 16))
 
 /**
@@ -297,6 +342,7 @@ function levelsOf(test, from) {
  * @returns {Generator<Term & { isNegated: boolean }>}
  */
 export function* termsOf(query, isNegated = false) {
+  if (query.type === 'text' && query.or) yield* termsOf(query.or, isNegated)
   if (!('of' in query)) return yield { ...query, isNegated }
   for (const inner of query.of) yield* termsOf(inner, isNegated !== (query.type === 'not'))
 }
@@ -327,21 +373,18 @@ export function quote(text) {
 
 /**
  * The query for a second try: it finds the event from which this text was copied, whatever its syntax
- * and length. Of a long text it keeps the longest parts.
+ * and length. Of a text that is too long for a query, it keeps the beginnings of the longest parts.
  * @param {string} text
  * @returns {string | null} null if the text has nothing to search for
  */
 export function asPlainText(text) {
   const longestFirst = printedParts(text).sort((one, other) => other.length - one.length)
-  const chosen = /** @type {string[]} */ ([])
-  let room = QUERY_LENGTH_MAX - '*:""'.length
-  for (const part of longestFirst) {
-    const start = part.slice(0, QUERY_LENGTH_MAX / 4).replace(/\p{Cs}$/u, '')
-    if (chosen.length === QUERY_TERMS_MAX || start.length > room) continue
-    chosen.push(start)
-    room -= start.length + 2
+  const chosen = longestFirst.slice(0, QUERY_TERMS_MAX)
+  for (let length = QUERY_LENGTH_MAX; ; length = Math.floor(length * 0.9)) {
+    const starts = chosen.map((part) => part.slice(0, length).replace(/\p{Cs}$/u, '')).join('  ')
+    const query = `*:${quote(starts)}`
+    if (query.length <= QUERY_LENGTH_MAX) return printedParts(starts).length === 0 ? null : query
   }
-  return chosen.length === 0 ? null : `*:"${chosen.join('  ')}"`
 }
 
 /**

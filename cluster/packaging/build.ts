@@ -29,8 +29,9 @@ function buildClient(): void {
       'client/index.ts',
       'client/sdk/platform/web.ts',
       'client/sdk/outbox/web.ts',
-      // The explorer loads it, and the SDK imports the other modules that it loads.
+      // The explorer loads these, and the SDK imports the other modules that it loads.
       'client/contract/query-hints.mjs',
+      'client/contract/query-notes.mjs',
     ],
     'client',
     CLIENT,

@@ -1,15 +1,17 @@
 // An event as one line of text. Two spaces separate its columns, so that it can be pasted as a query (printed-text.mjs).
 
+import { jsonWithoutColours } from '../../client/contract/colours.mjs'
 import type { StoredEvent } from '../../client/contract/event.ts'
 import { hostOf, levelOf, messageOf } from '../../client/contract/log-record.mjs'
 import { parseExactly } from '../cli/exact-json.ts'
 import type { PayloadText } from '../cli/payload-text.ts'
 
 /** What `publish --lines` adds to the fields that a line has itself. */
-const OF_LINE = /^(?:line|line_base64|line_extracted|level)$/
+const OF_LINE =
+  /^(?:line|line_base64|line_extracted|level|host|file|namespace|pod|container|stream)$/
 
 export function lineOf({ timestamp, topic, source, payload }: StoredEvent): string {
-  const columns = columnsOf((payload as unknown as PayloadText).json, source)
+  const columns = columnsOf(jsonWithoutColours((payload as unknown as PayloadText).json), source)
   return [timestamp, topic, ...columns].filter(Boolean).join('  ')
 }
 
@@ -19,11 +21,25 @@ function columnsOf(json: string, source: string | undefined): (string | undefine
   const payload = parseExactly(json) as Record<string, unknown>
   const { line, line_base64: base64, body, attributes, resource } = payload
   if (typeof body === 'string' && attributes !== undefined && resource !== undefined) {
-    const fields = JSON.stringify(payload.fields ?? attributes)
+    const fields = fieldsText(payload.fields ?? attributes)
     const level = levelOf(payload)?.toUpperCase()
     return [hostOf(payload, source), level, messageOf(payload), fields === '{}' ? '' : fields]
   }
   const text = String(line ?? Buffer.from(String(base64 ?? ''), 'base64'))
-  const saysAll = Object.keys(payload).every((key) => OF_LINE.test(key) || text.includes(key))
-  return [source, saysAll ? text : json]
+  const saysAll = Object.entries(payload).every(
+    ([key, value]) =>
+      OF_LINE.test(key) ||
+      text.includes(key) ||
+      text.includes(typeof value === 'string' ? value : JSON.stringify(value)),
+  )
+  if (!saysAll) return [source, json]
+  const { host } = payload
+  const isNews = typeof host === 'string' && host !== source && !text.includes(host)
+  return [source, isNews ? host : undefined, text]
+}
+
+/** JavaScript moves keys that are integers to the front. Each member is then a column, so that their order does not count. */
+function fieldsText(fields: unknown): string {
+  const json = JSON.stringify(fields)
+  return /[{,]"\d+":/.test(json) ? JSON.stringify(fields, null, 1).replaceAll(/\n */g, '  ') : json
 }

@@ -8,6 +8,7 @@ import { ClientsFileError, readClients } from '../../client/contract/clients-fil
 import { HooksFileError, readHooks } from '../../client/contract/hooks-file.ts'
 import { REQUEST_LIMITS as limits } from '../../client/contract/limits.ts'
 import { asPlainText, parseQuery, queryFault, termsOf } from '../../client/contract/query.mjs'
+import { notesAbout } from '../../client/contract/query-notes.mjs'
 import { eventsQuerySchema } from '../../client/contract/read.ts'
 import { parseTimeFormat } from '../../client/contract/time-formats.ts'
 import { TimeZone } from '../../client/contract/time-zone.ts'
@@ -267,9 +268,11 @@ export const TARGETS: Readonly<Record<string, Target>> = {
   query: {
     samples: [
       'level:>=warn -path:/a* (host:"w \\"1" OR NOT f(x)) "a b": 1.5 ms:<=500 *:"{a.b[0]=1.2\\u0041}"',
+      'a!="b c" ms>=5 n:[1 TO *} peer:db:54* or {app="x"}',
     ],
     bytesMax: HEAD_BYTES,
     parse(bytes) {
+      notesAbout(String(bytes))
       const plain = asPlainText(String(bytes))
       if (plain !== null) parseQuery(plain)
       if (queryFault(String(bytes)) === null) new EventFilter({ query: parseQuery(String(bytes)) })

@@ -218,6 +218,8 @@ test('search asks by a query, shows context, tries pasted text again, and says w
     code: 1,
     out: '',
   })
+  expect(await search('--query', '"status=2026"')).toMatchObject({ code: 1, out: '' })
+  expect((await search('--query', 'calm or idle')).err).toContain('"or" was read as text.')
   expect(await search('--query', '(failed')).toMatchObject({
     ...{ code: 2, out: '' },
     err: expect.stringContaining('has a ( that is not closed, at character 1'),

@@ -1,16 +1,19 @@
-// Compiles `q`, `contains` and `where` into one tree, whose leaves each read a payload at most once.
+// Compiles `q`, `contains` and `where` into one tree, whose leaves each take linear time in a payload.
 
+import { hasEscape } from '../../../client/contract/colours.mjs'
 import { LEVELS } from '../../../client/contract/log-record.mjs'
 import { foldCase, type Query, type Term, termsOf } from '../../../client/contract/query.mjs'
 import type { EventCursor } from '../events/command.ts'
 import { eventJson } from '../events/event-json.ts'
 import type { Filters } from '../events/types.ts'
+import { EventTexts } from './event-texts.ts'
 import { FieldFilter, textTest } from './field-filter.ts'
+import { copyAsJson, valuesUpToCopy } from './line-copy.ts'
 import { Needle } from './needle.ts'
+import { PrintedText } from './printed.ts'
 import { hostAt, levelAt } from './record-bytes.ts'
 import type { Need } from './summary.ts'
 import { textTokensOf } from './text-index.ts'
-import { Texts, type TextsOptions } from './texts.ts'
 import { hostToken, sourceToken, topicToken } from './tokens.ts'
 
 export interface Leaf {
@@ -45,7 +48,8 @@ export function conditionOf({ contains = [], where = [], query }: Filters): Cond
 function compiled(whole: Query): Condition {
   const hasCase = (text: string): boolean => caselessRuns(text).length > 1
   const beyondAscii = [...termsOf(whole)].some((term) => term.type === 'text' && hasCase(term.text))
-  const values = new EventTexts({ withKeys: false, fold: beyondAscii ? 'all' : 'ascii' })
+  const options = { withKeys: false, fold: beyondAscii ? 'all' : 'ascii' } as const
+  const [values, copy] = [new EventTexts(options), new EventTexts(options, copyAsJson)]
   const shown = new EventTexts({ withKeys: true, fold: 'none' }, eventJson)
   const compile = (query: Query): Condition => {
     if ('of' in query) return { type: query.type, of: query.of.map(compile) }
@@ -54,13 +58,27 @@ function compiled(whole: Query): Condition {
     }
     if (query.type !== 'text') return fieldCondition(query)
     const longest = caselessRuns(query.text).reduce((a, b) => (b.length > a.length ? b : a))
-    return leaf({
+    const text = leaf({
       needle: needleFor(longest),
       need: textNeed(query.text),
-      holds: values.having(query.text),
+      holds: inValues(query.text, values, copy),
     })
+    return query.or ? { type: 'or', of: [compile(query.or), text] } : text
   }
   return compile(whole)
+}
+
+/** The copy of a line is parsed only if no other value has the text. */
+function inValues(text: string, values: EventTexts, copy: EventTexts): Leaf['holds'] {
+  const has = values.having(text)
+  // Such a text asks for the line as it was written.
+  if (/[="]/.test(text) || hasEscape(text)) return has
+  const copyHas = copy.having(text)
+  return (event, position) => {
+    const skipped = valuesUpToCopy(event)
+    if (has(event, position, skipped)) return true
+    return skipped > 0 && has(event, position) && copyHas(event, position)
+  }
 }
 
 function fieldCondition(term: Exclude<Term, { type: 'text' | 'printed' }>): Condition {
@@ -110,12 +128,17 @@ function fieldLeaf(filter: FieldFilter): Condition {
 /** A level is printed by its name, whatever the payload calls it. */
 function printedLeaf(part: string, shown: EventTexts): Condition {
   const isLevel = LEVEL_NAMES.split(/\W/).includes(part)
-  const isStored = !(isLevel || ADDED.includes(part) || /^[\d:.TZ-]+$/.test(part))
-  const has = shown.having(part)
+  const printed = new PrintedText(part)
+  const stored = printed.words.find((word) => !ADDED.includes(word) && !/^[\d:.TZ-]+$/.test(word))
+  const words = printed.words.map((word) => shown.having(word))
+  const isOneWord = printed.words[0] === part
   return leaf({
-    needle: isStored ? needleFor(part) : null,
-    holds: (event, position) =>
-      (isLevel && levelAt(event) === part.toLowerCase()) || has(event, position),
+    needle: isLevel ? null : needleFor(stored ?? ''),
+    holds(event, position) {
+      if (isLevel && levelAt(event) === part.toLowerCase()) return true
+      if (!words.every((has) => has(event, position))) return false
+      return isOneWord || printed.isIn(eventJson(event, position))
+    },
   })
 }
 
@@ -140,32 +163,6 @@ function caselessRuns(text: string): string[] {
     else runs[runs.length - 1] += character
   }
   return runs
-}
-
-/** Reads an event once for all texts that are wanted of it. */
-class EventTexts {
-  readonly #texts: Texts
-  readonly #render: typeof eventJson | undefined
-  #position = 0
-
-  /** Without `render`, it reads the payload. */
-  constructor(options: TextsOptions, render?: typeof eventJson) {
-    this.#texts = new Texts(options)
-    this.#render = render
-  }
-
-  having(text: string): Leaf['holds'] {
-    const wanted = this.#texts.wanted(text)
-    return (event, position) => {
-      if (position !== this.#position) {
-        const json = this.#render?.(event, position)
-        if (json === undefined) this.#texts.read(event.bytes, event.payloadAt, event.end)
-        else this.#texts.read(json, 0, json.length)
-        this.#position = position
-      }
-      return this.#texts.has(wanted)
-    }
-  }
 }
 
 export function leavesOf(condition: Condition): Leaf[] {

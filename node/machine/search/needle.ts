@@ -34,6 +34,7 @@ export class Needle {
     while (overlapsOf(sought) > OVERLAPS_MAX) sought = sought.subarray(1)
     this.#expression = new RegExp(sought.toString('hex').replace(/../g, '\\x$&'), 'gi')
     this.#length = sought.length
+    // Each colour code has this escape, too, so a text that one interrupts is not missed.
     const escapes = new Set([Buffer.byteLength(text) === text.length ? '\\u00' : '\\u'])
     for (const character of text) {
       const written = character === '/' ? '\\/' : JSON.stringify(character).slice(1, -1)

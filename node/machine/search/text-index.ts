@@ -1,5 +1,5 @@
 // Which texts the payloads of a block may contain, as two Bloom filters over their keys and values,
-// without escapes and in lower case:
+// without escapes and in lower case, both with and without their colour codes:
 //
 //   version u8 · major version of Unicode u8 · end of trigrams u32 · end of minimizers u32 · bitmap · trigrams · minimizers · quarters
 //
@@ -19,7 +19,7 @@ import { type Places, placesIn, QuartersBuilder } from './text-quarters.ts'
 import { Texts } from './texts.ts'
 import type { TokenSink } from './tokens.ts'
 
-const VERSION = 2
+const VERSION = 3
 /** A newer Node.js may give a letter a lower case, and then builds the index again. */
 const UNICODE = Number.parseInt(process.versions.unicode ?? '0', 10)
 const TRIGRAMS_END_AT = 2
@@ -54,6 +54,8 @@ interface Kinds<T> {
 export type TextTokens = Kinds<readonly number[]>
 
 const FOLDED = { withKeys: true, fold: 'all' } as const
+const COLOURED = { ...FOLDED, withColours: true }
+const ESCAPE = 0x1b
 const queries = new Texts(FOLDED)
 
 export class TextIndexBuilder {
@@ -62,7 +64,8 @@ export class TextIndexBuilder {
     minimizers: new BloomBuilder(FILTER.tokensMax),
   }
   readonly #quarters: QuartersBuilder
-  #texts = new Texts(FOLDED)
+  #texts = new Texts(COLOURED)
+  #uncoloured = new Texts(FOLDED)
   #bytes = 0
 
   constructor(blockPositions: number) {
@@ -72,8 +75,9 @@ export class TextIndexBuilder {
   begin(): void {
     for (const filter of Object.values(this.#filters)) filter.clear()
     this.#quarters.begin()
-    // Its buffer has grown to the largest payload.
-    this.#texts = new Texts(FOLDED)
+    // Their buffers have grown to the largest payload.
+    this.#texts = new Texts(COLOURED)
+    this.#uncoloured = new Texts(FOLDED)
     this.#bytes = 0
   }
 
@@ -87,6 +91,10 @@ export class TextIndexBuilder {
     this.#texts.read(bytes, payloadAt, end)
     const { folded } = this.#texts
     addTokens(folded, 0, folded.length, IN_TEXT, this.#filters)
+    if (!folded.includes(ESCAPE) && !folded.includes('\\u001b')) return
+    this.#uncoloured.read(bytes, payloadAt, end)
+    const plain = this.#uncoloured.folded
+    addTokens(plain, 0, plain.length, IN_TEXT, this.#filters)
   }
 
   finish(): Uint8Array {

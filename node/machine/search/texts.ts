@@ -1,8 +1,10 @@
 // The keys and values of a JSON text without their escapes, in one buffer that is searched for several texts.
 
 import { foldCase } from '../../../client/contract/query.mjs'
+import { copyUncoloured } from './colour-bytes.ts'
 import { foldToStart } from './fold-bytes.ts'
 import { COLON, copyUnescaped, endOfString, isPunctuation, QUOTE } from './json-bytes.ts'
+import { Matcher } from './matcher.ts'
 
 /** Is in no UTF-8 text, so no match spans two keys or values. */
 const SEPARATOR = 0xff
@@ -18,6 +20,7 @@ const LOWER = Uint8Array.from({ length: 256 }, (_, byte) =>
 
 export interface TextsOptions {
   readonly withKeys: boolean
+  readonly withColours?: boolean
   /** Which letters match in any case. */
   readonly fold: 'none' | 'ascii' | 'all'
 }
@@ -45,7 +48,8 @@ export class Texts {
   }
 
   read(bytes: Uint8Array, from: number, to: number): void {
-    const { withKeys, fold } = this.#options
+    const { withKeys, withColours, fold } = this.#options
+    const copy = withColours ? copyUnescaped : copyUncoloured
     // In lower case, a letter of two bytes can have three.
     const start = fold === 'all' ? (to - from) >> 1 : 0
     const room = start + to - from
@@ -58,14 +62,21 @@ export class Texts {
       if (byte !== QUOTE) continue
       const first = at + 1
       at = endOfString(bytes, first, to)
-      if (withKeys || !isKeyEnd(bytes, at)) end = copyUnescaped(bytes, first, at, out, end)
+      if (withKeys || !isKeyEnd(bytes, at)) end = copy(bytes, first, at, out, end)
     }
     if (fold === 'ascii') lowerAscii(out, end)
     this.#length = fold === 'all' ? foldToStart(out, start, end) : end
   }
 
-  has(text: Buffer): boolean {
-    return includes(this.#buffer.subarray(0, this.#length), text)
+  /** `skipped`: so many of the first texts that are not empty do not count. */
+  has(text: Buffer, skipped = 0): boolean {
+    const [buffer, length] = [this.#buffer, this.#length]
+    let from = 0
+    for (let left = skipped; left > 0; left--) {
+      while (from < length && buffer[from] === SEPARATOR) from++
+      while (from < length && buffer[from] !== SEPARATOR) from++
+    }
+    return includes(buffer.subarray(from, length), text)
   }
 }
 
@@ -82,17 +93,6 @@ function lowerAscii(bytes: Buffer, length: number): void {
 function includes(bytes: Buffer, text: Buffer): boolean {
   if (text.length <= INCLUDES_BYTES_MAX) return bytes.includes(text)
   if (!bytes.includes(text.subarray(-INCLUDES_BYTES_MAX))) return false
-  // Knuth-Morris-Pratt. `borders[i]`: the longest proper prefix that is a suffix of text[0..i].
-  const borders = new Uint16Array(text.length)
-  const extended = (length: number, byte: number): number => {
-    let matched = length
-    while (matched > 0 && text[matched] !== byte) matched = borders[matched - 1]!
-    return text[matched] === byte ? matched + 1 : 0
-  }
-  for (let i = 1; i < text.length; i++) borders[i] = extended(borders[i - 1]!, text[i]!)
-  let matched = 0
-  for (let at = 0; at < bytes.length && matched < text.length; at++) {
-    matched = extended(matched, bytes[at]!)
-  }
-  return matched === text.length
+  const matcher = new Matcher(text)
+  return matcher.isFound(matcher.steps(0, bytes))
 }

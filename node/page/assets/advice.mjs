@@ -1,6 +1,7 @@
 // Says what has become of a query that found nothing as it was written: the second try, the place where it
-// does not parse, or the reasons and a way out.
+// does not parse, or the reasons and a way out. It also shows the notes about the syntax of other tools.
 
+import { notesAbout } from '../../../client/contract/query-notes.mjs'
 import { button, byId, element, setText } from './dom.mjs'
 
 /** @typedef {import('./search.mjs').Search} Search */
@@ -22,7 +23,7 @@ let explained = /** @type {Search | null} */ (null)
 export function showAdvice(search, go) {
   const { query, q, fault, reasons, isSettled } = search
   const why = 'Nothing matches this as a query, so it was searched again as plain text.'
-  setText(notice, q === query.q ? '' : why)
+  setText(notice, q === query.q ? notesAbout(q).join(' ') : why)
   advice.hidden = !isSettled || !search.isEmpty
   place.hidden = !isSettled || fault === null
   if (advice.hidden || explained === search) return

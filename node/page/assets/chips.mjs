@@ -26,7 +26,7 @@ export function showChips(q, source, go) {
   }
   const terms = clausesOf(q).map(({ text, isNegated, tree }) => {
     const [kind, value] =
-      tree.type === 'text'
+      tree.type === 'text' && !tree.or
         ? [isNegated ? 'without' : 'contains', tree.text]
         : tree.type === 'printed'
           ? [isNegated ? 'without the plain text' : 'plain text', tree.parts.join(' · ')]

@@ -70,7 +70,7 @@ function enclosable(q, node) {
     return parts.join('') + q.slice(starts.at(-1), node.to)
   }
   if (text.startsWith('(') || !/[()]/.test(text)) return text
-  if (node.type === 'text') return quote(node.text)
+  if (node.type === 'text') return node.or ? text : quote(node.text)
   if (!('test' in node) || !('value' in node.test) || /[<>]/.test(node.test.is)) return text
   const path = node.type === 'field' ? node.path : node.type
   const name = text.startsWith('"') ? quote(path) : pathText(path)

@@ -1,6 +1,7 @@
 // Turns a payload into what a row shows: a flat list of fields, and a preview. Every result is bounded,
 // whatever the size of the payload, and is written so that printed-text.mjs can take it apart again.
 
+import { withoutColours } from '../../../client/contract/colours.mjs'
 import {
   hostOf,
   LEVEL_FIELDS,
@@ -145,7 +146,7 @@ export function previewOf({ payload, source }, sought) {
   return { level, host: host && oneLine(cut(host)), message: head && cut(head), others, trace }
 }
 
-const linesOf = (/** @type {string} */ text) => text.trim().split(LINE_BREAK)
+const linesOf = (/** @type {string} */ text) => withoutColours(text).trim().split(LINE_BREAK)
 const oneLine = (/** @type {string} */ text) => text.replaceAll(/[\r\n]+/g, '…')
 
 /**
@@ -167,4 +168,5 @@ const namesLevel = ({ path, text }, level) =>
 
 /** @type {(field: Field, sought: Sought) => boolean} */
 const isMatched = ({ path, name, text }, sought) =>
-  sought.names.some((one) => one === name || one === path) || matchesIn(text, sought).length > 0
+  sought.names.some((one) => one === name || one === path) ||
+  matchesIn(withoutColours(text), sought).length > 0

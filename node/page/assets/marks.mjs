@@ -1,5 +1,6 @@
 // Where the texts of a query occur in what a row shows, and excerpts that keep those places.
 
+import { withoutColours } from '../../../client/contract/colours.mjs'
 import { foldCase, parseQuery, queryFault, termsOf } from '../../../client/contract/query.mjs'
 
 /** @typedef {{ texts: readonly string[], names: readonly string[] }} Sought `texts` are case-folded */
@@ -21,7 +22,11 @@ export function soughtBy(q) {
   if (queryFault(q) !== null) return NOTHING
   const terms = [...termsOf(parseQuery(q))].filter(({ isNegated }) => !isNegated)
   const texts = terms.flatMap((term) => {
-    if (term.type === 'printed') return term.parts.filter(({ length }) => length >= PART_LENGTH_MIN)
+    if (term.type === 'printed') {
+      // Keys and values are marked one by one.
+      const words = term.parts.flatMap((part) => [part, ...part.split(/["=]/)])
+      return [...new Set(words)].filter(({ length }) => length >= PART_LENGTH_MIN)
+    }
     return term.type === 'text' ? [term.text] : []
   })
   const names = terms.flatMap((term) => (term.type === 'field' ? [term.path] : []))
@@ -29,11 +34,12 @@ export function soughtBy(q) {
 }
 
 /**
- * At most `max` characters of the text, around the first match if the cut would hide it.
- * @param {string} text
+ * At most `max` characters of the text without its colours, around the first match if the cut would hide it.
+ * @param {string} coloured
  * @param {number} max
  */
-export function excerpt(text, max, sought = NOTHING) {
+export function excerpt(coloured, max, sought = NOTHING) {
+  const text = withoutColours(coloured)
   if (text.length <= max) return copyable(text)
   const [[at, end] = [0, 0]] = matchesIn(text, sought)
   const start = end <= max / 2 ? 0 : Math.max(0, at - LEAD)

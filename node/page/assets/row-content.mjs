@@ -1,5 +1,6 @@
 // An unfolded row: the fields of its payload and its envelope. A click on a value narrows the query to it.
 
+import { jsonWithoutColours } from '../../../client/contract/colours.mjs'
 import { fieldTerm } from '../../../client/contract/query.mjs'
 import { button, element } from './dom.mjs'
 import { chosenFields, termOf } from './fields.mjs'
@@ -70,7 +71,7 @@ function jsonOf(event) {
     element('summary', { class: 'json-title' }, 'JSON'),
   )
   const unfold = () => {
-    const text = JSON.stringify(event.payload ?? {}, null, 2)
+    const text = jsonWithoutColours(JSON.stringify(event.payload ?? {}, null, 2))
     details.append(element('pre', { tabindex: 0 }, excerpt(text, JSON_TEXT_MAX)))
   }
   details.addEventListener('toggle', unfold, { once: true })

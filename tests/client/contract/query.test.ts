@@ -46,7 +46,7 @@ test.each([
   ['level:<info', 'level trace,debug'],
   ['level:audit', '.level = audit'],
   ['host:web-* topic:a.b source:"x y"', 'and(host prefix web-, topic = a.b, source = x y)'],
-  ['*:"{\\"a\\":1}  b c"', 'printed a,1,b c'],
+  ['*:"{\\"a\\":1}  b c"', 'printed {"a":1},b c'],
 ])('%j is %s', (text, meaning) => {
   expect(shown(parseQuery(text))).toBe(meaning)
 })
@@ -128,9 +128,6 @@ test.each([
   ['colour:red', 'No event has the field colour.'],
   ['host:Web1', 'A value must match whole, and in its case. host has values such as "web-1".'],
   ['level:loud', 'The levels are trace, debug, info, warn, error, fatal.'],
-  ['host:(db OR web-1)', 'Each value needs the name of its field, as in (host:a OR host:b).'],
-  ['topic:shop.**', 'Only one * at the end of a value is a wildcard, as in topic:abc*.'],
-  ['host:*-1', 'Only one * at the end of a value is a wildcard, as in host:abc*.'],
   [
     'event_id:7',
     'event_id is not in the payload. *:"TEXT" also finds the id and the times of an event.',

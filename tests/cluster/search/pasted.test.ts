@@ -70,6 +70,17 @@ async function search(node, pasted: string): Promise<number[]> {
 }
 
 test.each([
+  [{ line: '\x1b[31mERROR\x1b[0m failed' }, 'ERROR failed'],
+  [{ msg: '\x1b[31mERROR\x1b[0m failed' }, '{"msg":"ERROR failed"}'],
+  [{ line: 'GET /a 502', method: 'GET', status: 502, host: 'h', file: '/b' }, 'h  GET /a 502'],
+  [{ line: 'paid', order: 7 }, '{"line":"paid","order":7}'],
+])('%j is printed as %s', (payload, printed) => {
+  const event = payloads.parseEvent(JSON.stringify({ topic: 't', payload }))
+
+  expect(lineOf(event)).toBe(`t  ${printed}`)
+})
+
+test.each([
   ['line', () => logLines().map((line) => JSON.stringify({ line }))],
   [
     'JSON payload',
@@ -93,6 +104,7 @@ test.each([
     const forms = [
       printed,
       json,
+      payloads.stringifyEvent(event),
       ...(kind === 'line' ? [printed.slice(printed.indexOf('web-1  ') + 7)] : []),
     ]
     for (const form of forms)

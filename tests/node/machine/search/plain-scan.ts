@@ -7,7 +7,7 @@ import type { Filters } from '../../../../node/machine/events/types.ts'
 import { Blocks, blockIn } from '../../../../node/machine/search/blocks.ts'
 import { SUMMARY, TEXT_INDEX } from '../../../../node/machine/search/summaries.ts'
 import { TopicPattern } from '../../../../node/util/topic-pattern.ts'
-import { plainHolds, readEvent } from '../../../plain-query.ts'
+import { plainHolds, readEvent, seenBy } from '../../../plain-query.ts'
 import { unpacking } from '../../../unpacked.ts'
 
 class Literal {
@@ -68,7 +68,9 @@ export function plainMatch(
     (filters.q === undefined || plainHolds(filters.q, event.read)) &&
     sinceMs <= atMs &&
     atMs < untilMs &&
-    contains.every((wanted) => event.texts.some((text) => text.includes(lower(wanted)))) &&
+    contains.every((wanted) =>
+      event.texts.some((text) => seenBy(wanted, text).includes(lower(wanted))),
+    ) &&
     where.every((filter) => {
       const [, path, wanted] = /^([^:]*):(.*)$/s.exec(filter)!
       return event.fields.some(([own, value]) => own === path && equals(value, wanted!))

@@ -43,6 +43,16 @@ test('no escape and no letter case hides a part of a key or a value', () => {
   fc.assert(property, { numRuns: 1_000 })
 })
 
+test.each(['\x1b', '\\u001B'])(
+  'a text passes with and without colours that begin with %j',
+  (start) => {
+    const line = `${start}[31mERROR${start}[0m payment failed`
+    const index = indexOf([JSON.stringify({ line })])
+
+    expect([passes(index, 'ERROR payment'), passes(index, line)]).toEqual([true, true])
+  },
+)
+
 test('a block of hexadecimal ids, which has every trigram, excludes other ids', () => {
   const ids = Array.from({ length: 2_000 }, (_, i) => hash('sha256', `${i}`).slice(0, 32))
   const index = indexOf(ids.slice(0, 1_000).map((id) => `{"id":"${id}"}`))

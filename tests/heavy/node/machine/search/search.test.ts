@@ -40,6 +40,7 @@ const TEXTS = [
   'k:n',
   '{"k":1}',
   '\u0001',
+  'E\x1b[31mRR\x1b[0mOR',
 ]
 const LITERALS = [
   ...[
@@ -67,7 +68,7 @@ const SPELLINGS = [
   (text: string) =>
     `"${Array.from({ length: text.length }, (_, i) => `\\u${unit(text, i).toUpperCase()}`).join('')}"`,
   (text: string) =>
-    JSON.stringify(text).replace(/[bB\u0080-\uffff]/g, (one) => `\\u${unit(one, 0)}`),
+    JSON.stringify(text).replace(/(?<!\\u001)[bB\u0080-\uffff]/g, (one) => `\\u${unit(one, 0)}`),
 ]
 const spelling = fc.constantFrom(...SPELLINGS)
 const space = fc.constantFrom('', '', ' ', '\n\t')
@@ -95,7 +96,13 @@ const event = fc.record({
   topic: fc.constantFrom(...TOPICS),
   source: fc.constantFrom('', 's', 't', 'Ab'),
   atMs: second,
-  payload,
+  payload: fc.oneof(
+    { weight: 8, arbitrary: payload },
+    // GET /fields lists no long values.
+    payload
+      .filter(({ length }) => length < 60)
+      .map((json) => `{"body":${JSON.stringify(json)},"fields":${json}}`),
+  ),
 })
 const topic = fc.constantFrom(...TOPICS, 'a.*', '*.b', '**', 'a.**', '/a/>', '*')
 const pick = fc.nat()
