@@ -23,21 +23,34 @@ export interface LogLine {
   readonly inner: LogLine | null
 }
 
-export function readLine(written: string, isInner = false): LogLine {
+interface Reading {
+  /** Spares a node the exceptions of JSON.parse, which cost ten times as much as a line. */
+  readonly isJson?: (text: string) => boolean
+  readonly isInner?: boolean
+}
+
+export function readLine(written: string, reading: Reading = {}): LogLine {
   const line = withoutNewline(written)
   const prefix = line.startsWith('{') ? null : prefixOf(line)
-  const read = readContent(prefix?.content ?? line, prefix, isInner)
+  const read = readContent(prefix?.content ?? line, prefix, reading)
   const docker = read.format === 'json' ? dockerWrapperOf(line, read.fields!) : null
-  return docker === null ? read : readContent(docker.content, docker, isInner)
+  return docker === null ? read : readContent(docker.content, docker, reading)
 }
 
 /** Of a line that is unwrapped already. */
-export function readContent(content: string, wrapper: Wrapper | null, isInner = false): LogLine {
+export function readContent(
+  content: string,
+  wrapper: Wrapper | null,
+  reading: Reading = {},
+): LogLine {
   const text = uncoloured(content)
-  const object = objectIn(text)
+  const object = objectIn(text, reading)
   if (object !== null) {
-    const shipped = isInner ? undefined : shippedLineIn(object)
-    const inner = typeof shipped === 'string' ? readLine(shipped.toWellFormed(), true) : null
+    const shipped = reading.isInner ? undefined : shippedLineIn(object)
+    const inner =
+      typeof shipped === 'string'
+        ? readLine(shipped.toWellFormed(), { ...reading, isInner: true })
+        : null
     return { text, wrapper, format: 'json', fields: object, inner }
   }
   const pairs = logfmtFields(text)
@@ -46,17 +59,12 @@ export function readContent(content: string, wrapper: Wrapper | null, isInner = 
     : { text, wrapper, format: 'logfmt', fields: Object.fromEntries(pairs), inner: null }
 }
 
-function objectIn(text: string): Fields | null {
+function objectIn(text: string, { isJson }: Reading): Fields | null {
   if (!/^[ \t]*\{\s*["}]/.test(text) || !text.trimEnd().endsWith('}')) return null
-  // The stack of a SyntaxError would cost ten times as much as the line.
-  const { stackTraceLimit } = Error
-  Error.stackTraceLimit = 0
   try {
-    return JSON.parse(text)
+    return isJson?.(text) === false ? null : JSON.parse(text)
   } catch {
     return null
-  } finally {
-    Error.stackTraceLimit = stackTraceLimit
   }
 }
 

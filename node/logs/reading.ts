@@ -14,6 +14,15 @@ import { type Decoding, type LogRecord, type Reading, severityOf } from './decod
 import { type Context, type Line, levelAmong, lineOf, recordOf } from './identity.ts'
 import { Attributes, NO_ATTRIBUTES, quoted, type ValueLimits } from './values.ts'
 
+/** `line`: the same text, if its identity is read already. */
+export function readText(text: string, limits: ValueLimits, line?: Line): LogLine {
+  const isJson = (json: string): boolean =>
+    json === line?.text
+      ? line.fields !== null
+      : limits.fits(json) && lineOf(json, limits).fields !== null
+  return readLine(text, { isJson })
+}
+
 /** For a line of /v1/lines or Loki. `record`: its identity. */
 export function readingOfLine(
   record: LogRecord,
@@ -28,15 +37,15 @@ export function readingOfLine(
   const { body, attributes } = wasHidden ? recordOf(lineOf(read.text, limits), context) : record
   // The attributes have the fields of the outermost layer.
   const within =
-    read.format === 'text' || read.wrapper !== null ? read : (read.inner ?? jsonIn(body))
+    read.format === 'text' || read.wrapper !== null ? read : (read.inner ?? jsonIn(body, limits))
   // A message that the sender has named may have the level.
   const severityNumber = severityOf(level) || (context.messageKey ? record.severityNumber : 0)
   const decoded = within === null ? '' : membersOf(within, body, undefined, limits)
   return { timeNs: record.timeNs, severityNumber, body, attributes, decoded }
 }
 
-const jsonIn = (body: string): LogLine | null =>
-  body.startsWith('"{') ? readLine(JSON.parse(body)) : null
+const jsonIn = (body: string, limits: ValueLimits): LogLine | null =>
+  body.startsWith('"{') ? readText(JSON.parse(body), limits) : null
 
 /** For a record of OTLP. Null if its body is no text. */
 export function readingOfBody(record: LogRecord, { limits, times }: Decoding): Reading | null {
@@ -45,7 +54,7 @@ export function readingOfBody(record: LogRecord, { limits, times }: Decoding): R
   const text = hasBytes ? Buffer.from(body, 'base64').toString() : unquoted(body)
   // Text has no zero bytes, and an image has many.
   if (text === '' || (hasBytes && text.includes('\0'))) return null
-  const read = readLine(text)
+  const read = readText(text, limits)
   const isPlain = read.fields === null && read.wrapper === null
   let decoded = isPlain
     ? ''

@@ -49,6 +49,10 @@ export class LogFile {
     return this.encoding === 'gzip' || this.encoding === 'zstd'
   }
 
+  isLinked(): boolean {
+    return fstatSync(this.descriptor).nlink > 0
+  }
+
   presentInfo(): FileInfo {
     return infoOf(this.info.name, fstatSync(this.descriptor, { bigint: true }))
   }

@@ -63,7 +63,7 @@ export class Shipment {
     const items = await this.#events!.add(lines)
     const joinedTo = Math.max(entry.joinedTo, this.#events!.joinedTo)
     const outgrowsCopy =
-      entry.isCopied && this.bytesRead > this.file.info.size && entry.name === entry.log
+      entry.isCopied && this.bytesRead > this.file.info.size && this.file.isLinked()
     if (outgrowsCopy) entry.isCopied = false
     if (entry.head.length > known || joinedTo > entry.joinedTo || outgrowsCopy)
       registry?.save(entry, { joinedTo })
@@ -73,14 +73,16 @@ export class Shipment {
   }
 
   pause(): SourceItem[] {
-    const items = this.#events?.pause() ?? []
-    // The last record of a rotated file does not wait, so that it comes before the lines of the next file.
-    return this.entry.name === this.entry.log ? items : [...items, ...(this.#events?.pause() ?? [])]
+    return this.#events?.pause() ?? []
+  }
+
+  flush(): SourceItem[] {
+    return this.#events?.flush() ?? []
   }
 
   /** `last`: what becomes of a last line without a newline. */
-  async end(last: 'published' | 'reported' | 'left'): Promise<SourceItem[]> {
-    const line = last === 'left' ? null : this.#cursor.end()
+  async end(last: 'published' | 'reported'): Promise<SourceItem[]> {
+    const line = this.#cursor.end()
     return (await this.#events?.end(line, last === 'reported')) ?? []
   }
 

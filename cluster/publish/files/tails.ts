@@ -63,7 +63,7 @@ export class Tails {
         if (!tail.hasCaughtUp) return true
         hasMore = true
       } catch (error) {
-        yield await tail.shipment.end('left')
+        yield tail.shipment.flush()
         this.#close(tail)
         yield this.#refusal(error, tail.shipment.file.info)
       }
@@ -73,7 +73,7 @@ export class Tails {
 
   /** Sends the records that wait for their next line. */
   async *flush(): Batches {
-    for (const { shipment } of this.#tails) yield await shipment.end('left')
+    for (const { shipment } of this.#tails) yield shipment.flush()
   }
 
   /** Only behind a barrier. */
@@ -145,13 +145,20 @@ export class Tails {
       if (items === 'end') {
         tail.hasCaughtUp = true
         if (quiet !== null && (chunks === 0 || file.isPacked)) yield* this.#finish(tail, quiet)
-        else yield shipment.pause()
+        else yield [...shipment.pause(), ...(this.#isReplaced(tail) ? shipment.pause() : [])]
         return false
       }
       tail.grownMs = this.#options.nowMs()
       yield items
     }
     return true
+  }
+
+  /** Then its last record does not wait, and comes before the lines of the next file. */
+  #isReplaced({ shipment: { entry } }: Tail): boolean {
+    return this.family.files.some(
+      ({ name, key, size }) => name === entry.log && key !== entry.key && size > 0,
+    )
   }
 
   #isQuiet({ shipment: { file, entry }, grownMs }: Tail): boolean {
@@ -181,7 +188,7 @@ export class Tails {
   async *#emptied(tail: Tail): Batches {
     const { shipment } = tail
     this.family.registry.save(shipment.entry, { isEmptied: true })
-    yield [...(await shipment.end('left')), BARRIER]
+    yield [...shipment.flush(), BARRIER]
     shipment.save()
     this.#tails = this.#tails.filter((other) => other !== tail)
     try {

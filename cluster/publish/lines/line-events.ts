@@ -99,6 +99,13 @@ export class LineEvents {
     return items
   }
 
+  /** Sends the records that wait for their next line. */
+  flush(): SourceItem[] {
+    const items: SourceItem[] = []
+    this.#records.flush(items)
+    return items
+  }
+
   /** An event may not be stored. */
   get hasFailed(): boolean {
     return this.#records.hasFailed

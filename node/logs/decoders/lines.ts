@@ -1,7 +1,7 @@
 // Decodes the body of POST /v1/lines: lines of JSON, logfmt or plain text, or JSON objects in any layout.
 
 import { hash } from 'node:crypto'
-import { type LogLine, readLine, timeOfLine } from '../../../client/contract/log-line.ts'
+import { type LogLine, timeOfLine } from '../../../client/contract/log-line.ts'
 import { TIME_FIELDS } from '../../../client/contract/log-time.ts'
 import {
   type Decode,
@@ -12,7 +12,7 @@ import {
   type ResourceLogs,
 } from '../decoded.ts'
 import { type Line, lineOf, recordOf } from '../identity.ts'
-import { readingOfLine } from '../reading.ts'
+import { readingOfLine, readText } from '../reading.ts'
 import { type Attributes, FIELD_LEVEL, quoted, Unfit, type ValueLimits } from '../values.ts'
 import {
   JsonReader,
@@ -117,7 +117,7 @@ class Records {
 
   #recordOf(line: Line): LogRecord {
     const { limits, names, times, hasTimeInIds } = this.#decoding
-    const read = readLine(line.text)
+    const read = readText(line.text, limits, line)
     const named = names.time === undefined ? null : namedIn(line, read, names.time, limits)
     const ownNs = named === null ? timeOfLine(read, times) : times.inField(named)
     const timeNs = ownNs || this.#previousNs

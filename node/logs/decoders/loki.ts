@@ -2,7 +2,7 @@
 // its resource, and the structured metadata of an entry are attributes.
 
 import { WireType } from '@bufbuild/protobuf/wire'
-import { readLine, timeOfLine } from '../../../client/contract/log-line.ts'
+import { timeOfLine } from '../../../client/contract/log-line.ts'
 import { unescaped } from '../../../client/contract/log-text.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import {
@@ -13,7 +13,7 @@ import {
   type ResourceLogs,
 } from '../decoded.ts'
 import { levelAmong, lineOf, recordOf } from '../identity.ts'
-import { readingOfLine } from '../reading.ts'
+import { readingOfLine, readText } from '../reading.ts'
 import {
   Attributes,
   FIELD_LEVEL,
@@ -99,7 +99,7 @@ function entryOf(
   { limits, times }: Decoding,
 ) {
   const line = lineOf(text, limits)
-  const read = readLine(text)
+  const read = readText(text, limits, line)
   const record = recordOf(line, { metadata })
   record.timeNs = timeNs > 0n && timeNs < 2n ** 64n ? timeNs : 0n
   record.reading = readingOfLine(record, line, read, { metadata }, limits)
