@@ -48,6 +48,9 @@ const FIXED: Readonly<Record<string, string>> = {
   'the start of a line in which its time is looked for': 'TIME_CHARACTERS_MAX',
   'the same for its level': 'LEVEL_CHARACTERS_MAX',
   'lines of a record that `publish --parse` joins': 'RECORD_LINES_MAX',
+  'fragments of one line of a container': 'FRAGMENTS_BYTES_MAX',
+  'lines of other streams between two lines of a record': 'INTERRUPTION_LINES_MAX',
+  "lines of an exception's message, before its first frame": 'MESSAGE_LINES_MAX',
   'bytes of such a record': 'JOINED_BYTES_MAX',
   'first lines of a pipe or a followed file that `--time-format` does not match':
     'LIVE_LINES_WITHOUT_TIME_MAX',
