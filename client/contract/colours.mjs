@@ -9,7 +9,7 @@ export const CODE_REST = String.raw`\[[\d;:]*[mK]`
 /** A line of JSON, such as Docker's, spells the character out. */
 const ESCAPE = new RegExp(`(?:${'\x1b'}|\\\\u001[bB])`)
 const CODE = new RegExp(ESCAPE.source + CODE_REST, 'g')
-const JSON_STRING = /"[^"\\]*(?:\\.[^"\\]*)*"/g
+const JSON_STRING = /"[^"\\]*(?:\\.[^"\\]*)*"?/g
 
 export const hasEscape = (/** @type {string} */ text) => ESCAPE.test(text)
 

@@ -83,7 +83,7 @@ export function levelInText(text) {
   const head = headOf(line, LEVEL_CHARACTERS_MAX)
   const level = markedLevel(head)
   if (isAtLeast(level, 'error')) return level
-  if (CRASH.test(head)) return 'error'
+  if (!/^\d/.test(head) && CRASH.test(head)) return 'error'
   if ((level ?? 'info') === 'info' && SERVER_ERROR.test(line)) return 'error'
   return level ?? (CRASH_WITHIN.test(head) ? 'error' : undefined)
 }

@@ -56,7 +56,17 @@ export function readContent(
   const pairs = logfmtFields(text)
   return pairs === null
     ? { text, wrapper, format: 'text', fields: fieldsInText(text), inner: null }
-    : { text, wrapper, format: 'logfmt', fields: Object.fromEntries(pairs), inner: null }
+    : { text, wrapper, format: 'logfmt', fields: objectOf(pairs), inner: null }
+}
+
+/** Several times faster than Object.fromEntries(), which only `__proto__` needs. */
+function objectOf(pairs: readonly (readonly [string, string])[]): Fields {
+  const object: Record<string, string> = {}
+  for (const pair of pairs) {
+    if (pair[0] === '__proto__') return Object.fromEntries(pairs)
+    object[pair[0]] = pair[1]
+  }
+  return object
 }
 
 function objectIn(text: string, { isJson }: Reading): Fields | null {

@@ -32,17 +32,29 @@ export function fieldsInText(line: string): Record<string, string | number> | nu
 const PAIR = /([\w.@/-]+)=(?:("[^"\\]*(?:\\.[^"\\]*)*")|([^\s"]*))(?: +|$)/y
 
 /** Null unless the whole line is two or more `key=value`. Fingerprints depend on it: see node/logs/identity.ts. */
-export function logfmtFields(line: string): [key: string, value: string][] | null {
+export function logfmtFields(line: string): readonly Pair[] | null {
+  if (!line.includes('=')) return null
+  if (line !== last.line) last = { line, pairs: pairsOf(line) }
+  return last.pairs
+}
+
+type Pair = readonly [key: string, value: string]
+
+/** A node reads each line twice in a row: for its identity, and for what it says. */
+let last: { readonly line: string; readonly pairs: Pair[] | null } = { line: '', pairs: null }
+
+function pairsOf(line: string): Pair[] | null {
   const fields: [string, string][] = []
   for (PAIR.lastIndex = 0; PAIR.lastIndex < line.length; ) {
-    const [, key, quoted, bare] = PAIR.exec(line) ?? []
-    if (key === undefined) return null
-    fields.push([key, bare ?? unquoted(quoted!)])
+    const match = PAIR.exec(line)
+    if (match === null) return null
+    fields.push([match[1]!, match[3] ?? unquoted(match[2]!)])
   }
   return fields.length > 1 ? fields : null
 }
 
-const unquoted = (quoted: string): string => unescaped(quoted.slice(1, -1))
+const unquoted = (quoted: string): string =>
+  quoted.includes('\\') ? unescaped(quoted.slice(1, -1)) : quoted.slice(1, -1).toWellFormed()
 
 /** Resolves the escapes of JSON. Any other backslash stays, and half a surrogate pair becomes U+FFFD. */
 export const unescaped = (text: string): string =>

@@ -38,7 +38,7 @@ const OF_VALUE = [
   [/^=/, FIELD],
   [/^['`“]/, QUOTES],
   [/&&|,$/, 'All terms must hold, so a space between them is enough.'],
-  [/\*.|^~|^\d(?:xx|\?\?)$|^\/.*[|^$+\\[.].*\/$/i, WILDCARD],
+  [/\*.|^~|^\d(?:xx|\?\?)$|^\/[^|^$+\\[.]*[|^$+\\[.].*\/$/i, WILDCARD],
 ]
 
 /** @type {Habits} */

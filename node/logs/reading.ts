@@ -1,7 +1,7 @@
 // Adds to a record what the reader of lines finds beyond its identity: a better level and time, and what
 // wrappers, base64 or the escapes of JSON in a string would hide from a search.
 
-import { type Level, levelInText } from '../../client/contract/log-level.mjs'
+import type { Level } from '../../client/contract/log-level.mjs'
 import {
   type LogLine,
   layersOf,
@@ -54,11 +54,15 @@ export function readingOfBody(record: LogRecord, { limits, times }: Decoding): R
   const text = hasBytes ? Buffer.from(body, 'base64').toString() : unquoted(body)
   // Text has no zero bytes, and an image has many.
   if (text === '' || (hasBytes && text.includes('\0'))) return null
-  const read = readText(text, limits)
+  const line = text.startsWith('{') ? lineOf(text, limits) : undefined
+  const read = readText(text, limits, line)
   const isPlain = read.fields === null && read.wrapper === null
-  let decoded = isPlain
-    ? ''
-    : membersOf(read, body, severityNumber ? undefined : hiddenLevelOf(read, text), limits)
+  const level = isPlain || severityNumber !== 0 ? undefined : hiddenLevelOf(read)
+  const isAsParsed = read.wrapper === null && read.inner === null && level === undefined
+  let decoded =
+    isAsParsed && line?.fields
+      ? `,"fields":${line.fields.json}`
+      : membersOf(read, body, level, limits)
   if (
     hasBytes &&
     read.wrapper?.isReadable !== false &&
@@ -73,12 +77,10 @@ export function readingOfBody(record: LogRecord, { limits, times }: Decoding): R
 const unquoted = (json: string): string =>
   json.includes('\\') ? JSON.parse(json) : json.slice(1, -1)
 
-/** The level, unless a search finds it by itself. */
-function hiddenLevelOf(read: LogLine, text: string): Level | undefined {
+/** The level, unless a field states it. */
+function hiddenLevelOf(read: LogLine): Level | undefined {
   const level = levelOfLine(read)
-  return level === (read.format === 'text' ? levelInText(text) : statedLevelOf(read.fields))
-    ? undefined
-    : level
+  return read.format !== 'text' && level === statedLevelOf(read.fields) ? undefined : level
 }
 
 function membersOf(

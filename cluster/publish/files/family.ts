@@ -189,7 +189,7 @@ export class Family {
     const isKnown = own !== undefined || lives.isKnown()
     const original = isKnown ? undefined : await registry.originalOf(info, head)
     const mayBeHalf =
-      original?.isThere || (!isKnown && !original && registry.isLikeItsLog(info, head))
+      original?.isThere || (!isKnown && !original && (await registry.isLikeItsLog(info, head)))
     if (
       mayBeHalf &&
       !this.isSettled(info) &&
@@ -198,7 +198,7 @@ export class Family {
       return 'later'
     let entry: Entry
     if (original && (log !== undefined || !original.isThere))
-      entry = registry.addCopy(info, head, original.entry)
+      entry = registry.addCopy(info, head, original)
     else if (log === undefined && !(own && this.matches.has(own.log))) return null
     else if (this.#old?.isWanting && !isKnown && log !== name && !this.#isHistory(info)) {
       this.#old.isWanting = false

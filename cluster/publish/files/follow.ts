@@ -12,8 +12,8 @@ import { nameFor, recall, remember, stateDirectory } from './state-files.ts'
 import { Tails } from './tails.ts'
 
 const POLL_MS = 250
-export const CHECKPOINT_EVERY_MS = 10_000
-export const DISCOVER_EVERY_MS = 2_000
+const CHECKPOINT_EVERY_MS = 10_000
+const DISCOVER_EVERY_MS = 2_000
 /** In a large tree, the search for new files takes at most this share of the time. */
 const DISCOVERY_SHARE_MAX = 0.05
 const CLOSED_FOLDERS_EVERY_MS = 60_000

@@ -3,21 +3,27 @@
 import type { Origin } from '../lines/payload.ts'
 
 const PACKING = /\.(?:gz|zst|xz|bz2|zip)$/
-/** `app.log.1`, `app.log-20260304`, `app.log.2026-03-04_10`. */
-const SUFFIX = /(?<=.)[._-]\d[\dT:._-]{0,40}$/
-/** `app.1.log`, `app-2026-03-04T10-00-00.000.log`. But `worker-2.log` is no rotated file. */
-const INFIX = /(?<=.)[._-]\d[\dT:._-]{0,40}(?=\.[a-z]{1,8}$)/
+const EXTENSION = /\.[a-z]{1,8}$/
+
+/** Without the number or date at its end: `.1`, `-20260304`, `.2026-03-04_10`. */
+function unnumbered(name: string): string {
+  let from = name.length
+  while (from > 1 && '0123456789T:._-'.includes(name[from - 1]!)) from--
+  const at = name.slice(from).search(/[._-]\d/)
+  return at === -1 ? name : name.slice(0, from + at)
+}
 
 export const unpackedName = (name: string): string => name.replace(PACKING, '')
 
 /** `app.log` for `app.log.2.gz`. */
-export const logName = (name: string): string => unpackedName(name).replace(SUFFIX, '')
+export const logName = (name: string): string => unnumbered(unpackedName(name))
 
-/** Files of one directory with the same family may be copies of each other. */
-export const familyOf = (name: string): string =>
-  logName(name)
-    .replace(/(?<=.)\.(?:old|bak)$/, '')
-    .replace(INFIX, '')
+/** Files of one family may be copies of each other, as `app.1.log` of `app.log`, or not, as `worker-2.log`. */
+export function familyOf(name: string): string {
+  const log = logName(name).replace(/(?<=.)\.(?:old|bak)$/, '')
+  const at = log.search(EXTENSION)
+  return at === -1 ? log : unnumbered(log.slice(0, at)) + log.slice(at)
+}
 
 /** The same for all files that one rule of rotation has named. */
 export const patternOf = (name: string): string => unpackedName(name).replaceAll(/\d+/g, '0')

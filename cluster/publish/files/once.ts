@@ -117,7 +117,7 @@ export class Once {
     const isKnown = registry.own(info, head) !== undefined || lives.isKnown()
     const original = isKnown ? undefined : await registry.originalOf(info, head)
     const entry = original
-      ? registry.addCopy(info, head, original.entry)
+      ? registry.addCopy(info, head, original)
       : await registry.enter(info, head, lives, log)
     return new Shipment({ ...common, entry, registry, path: pathOf(entry.log) })
   }

@@ -164,34 +164,37 @@ export class Registry {
     if (entry.isEmptied) return undefined
     const info =
       filesIn(this.directory, [entry.name]).find(isIt) ?? filesIn(this.directory).find(isIt)
-    const file = info && orElse(null, () => new LogFile(path.join(this.directory, info.name)))
-    if (!file) return info
-    await headOf(file)
-      .then(
-        (head) => this.own(file.info, head),
-        () => {},
-      )
-      .finally(() => file.close())
+    if (info !== undefined) await this.#look(info.name)
     return entry.isEmptied ? undefined : info
   }
 
-  /** Whether a file such as `app.1.log` begins like `app.log`. If it is a copy, that is about to be emptied. */
-  isLikeItsLog({ name }: FileInfo, { checksums }: Head): boolean {
-    return (
-      name !== this.family &&
-      this.entries.some(
-        (entry) =>
-          entry.name === this.family && !entry.isEmptied && areAlike(entry.head, checksums),
-      )
-    )
+  /** Whether its log begins alike at this moment. Then it may be a copy of a life that has no entry yet. */
+  async isLikeItsLog({ name }: FileInfo, { checksums }: Head): Promise<boolean> {
+    for (const log of filesIn(this.directory, new Set([logName(name), this.family]))) {
+      const head = log.name === name ? null : await this.#look(log.name)
+      if (head !== null && areAlike(head.checksums, checksums)) return true
+    }
+    return false
   }
 
-  addCopy(info: FileInfo, head: Head, original: Entry): Entry {
+  /** Notes if the file was emptied. Null if it cannot be read, which whoever publishes it reports. */
+  async #look(name: string): Promise<Head | null> {
+    const file = orElse(null, () => new LogFile(path.join(this.directory, name)))
+    if (file === null) return null
+    const head = await headOf(file).catch(() => undefined)
+    file.close()
+    if (head !== undefined) this.own(file.info, head)
+    return head ?? null
+  }
+
+  addCopy(info: FileInfo, head: Head, { entry: original, isThere }: Original): Entry {
     const { fileId, topic, log, joinedTo, checkpoint } = original
     const copy = this.save(entryOf(info, head, { fileId, topic, log, life: null }), {
       joinedTo,
       checkpoint,
     })
+    // The copy shows how the original went on, so no later file with the same banner is taken for it.
+    if (!isThere && copy.head.length > original.head.length) original.head = [...copy.head]
     this.save(original, { isCopied: true })
     return copy
   }

@@ -13,9 +13,9 @@ const LIST_EVERY_MS = 1_000
 /** A file that could not be read, or had no line, is tried again so often. */
 const RETRY_MS = 5_000
 /** A rotated file is closed when it has been quiet for so long, and opened again if it grows. */
-export const ROTATED_QUIET_MS = 5_000
+const ROTATED_QUIET_MS = 5_000
 /** A file that was deleted, or moved to another directory, cannot be opened again. */
-export const DELETED_QUIET_MS = 60_000
+const DELETED_QUIET_MS = 60_000
 /** For files such as `app-2026-03-04.log`, which are never renamed. */
 const DATED_QUIET_MS = 86_400_000
 
@@ -88,7 +88,9 @@ export class Tails {
   async *#scan(listing: Listing): Batches {
     const { family } = this
     const nowMs = this.#options.nowMs()
-    const open = new Set(this.#tails.map(({ shipment }) => shipment.entry.key))
+    const open = new Set(
+      this.#tails.flatMap(({ shipment: { entry } }) => (entry.isEmptied ? [] : entry.key)),
+    )
     const found: Tail[] = []
     let isKnown = true
     this.#listedMs = nowMs

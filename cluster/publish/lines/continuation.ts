@@ -39,7 +39,7 @@ export interface Seen {
 }
 
 /** An exception without frames must not swallow the log. */
-export const MESSAGE_LINES_MAX = 20
+const MESSAGE_LINES_MAX = 20
 
 const POSTGRES = /^[^[]{0,48}\[(\d{1,9})[\]-][^:]{0,140}[A-Z]{3}: {2}/
 const POSTGRES_DETAIL = /[ :](?:DETAIL|HINT|STATEMENT|CONTEXT|QUERY|LOCATION): {2}/

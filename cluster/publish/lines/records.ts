@@ -17,7 +17,7 @@ import { type LineStore, Rest } from './stored-lines.ts'
 export const RECORD_LINES_MAX = 1_000
 const JOINED_BYTES_MAX = 128 * 1024
 /** For the fragments of one line. Its event has it twice: as it is wrapped, and as text or fields. */
-export const FRAGMENTS_BYTES_MAX = 448 * 1024
+const FRAGMENTS_BYTES_MAX = 448 * 1024
 /** A record waits for one pause of its input, but a fragment for so many. */
 export const FRAGMENT_PAUSES_MAX = 20
 /** So many records of other streams wait behind one that may still go on. */

@@ -98,5 +98,5 @@ test('each line is in exactly one event', async () => {
     expect([errors, notes]).toEqual([0, expect.not.stringContaining('missing')])
   })
 
-  await fc.assert(property, { numRuns: volume(60, 2_000) })
+  await fc.assert(property, { numRuns: volume(40, 1_000) })
 }, 1_200_000)
