@@ -9,7 +9,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { SlowDisk, slowDiskLacks } from '../../cluster/chaos/slow-disk.ts'
 import { clusterOfFile, directoryOfFile } from '../fixture.ts'
 import { dashboardQueries, MONITORING, metricsIn } from '../node/operate/metrics/dashboard.ts'
-import { volume } from '../volume.ts'
+import { IS_FULL, volume } from '../volume.ts'
 import { type Alert, Prometheus } from './prometheus.ts'
 
 const SCRAPE_SECONDS = 1
@@ -172,6 +172,7 @@ describe('an alert fires', () => {
 
   test('when a disk is slow: SekaliDiskSlow', async ({ skip }) => {
     const lacks = await slowDiskLacks()
+    if (IS_FULL) expect(lacks).toBeNull()
     skip(lacks !== null, lacks ?? '')
     const syncs = (part: string) =>
       `increase(sekali_log_fsync_duration_seconds_${part}{instance="${instance(PAUSED_NODE)}"}[5s])`

@@ -1,10 +1,10 @@
-// Every effect of the script is a crash point; `npm test` takes each so-manieth, all of them are taken by
-// CRASH_POINT_STRIDE=1.
+// Every effect of the script is a crash point. The full volume takes all of them.
 
 import { describe, expect, test } from 'vitest'
 import { CRASH_MODES, runCrashPoint } from '../../simulation/faults/crash-points.ts'
+import { volume } from '../../volume.ts'
 
-const STRIDE = Number(process.env.CRASH_POINT_STRIDE ?? 80)
+const STRIDE = volume(80, 1)
 
 describe('a scripted run, struck at an effect', () => {
   test.each(CRASH_MODES)(
@@ -19,6 +19,6 @@ describe('a scripted run, struck at an effect', () => {
       expect(effects).toBeGreaterThan(500)
       expect(broken).toEqual([])
     },
-    900_000,
+    volume(900_000, 7_200_000),
   )
 })

@@ -1,9 +1,9 @@
 // Images of records: right at each checkpoint, whatever happened before, and never much larger than the records.
 
-import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Images } from '../../../node/machine/images.ts'
 import { RecordStore } from '../../../node/machine/records/record-store.ts'
+import fc from '../../properties.ts'
 import { contentsOf, JournalStore } from './events/journal-store.ts'
 
 /** Names that JSON must escape, and some that begin alike. */

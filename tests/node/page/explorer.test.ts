@@ -1,7 +1,6 @@
 // The explorer's pure parts: its address, its intervals, and what a row
 // shows of a payload. tests/tools/explorer.test.ts has the whole page in a browser.
 
-import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { parseExactly } from '../../../node/page/assets/ask.mjs'
 import { Facets } from '../../../node/page/assets/facets.mjs'
@@ -14,6 +13,7 @@ import {
   readQuery,
 } from '../../../node/page/assets/query.mjs'
 import { sumOf, Tally } from '../../../node/page/assets/tally.mjs'
+import fc from '../../properties.ts'
 
 describe('the address', () => {
   test('of a whole event names its topic, for the rights, and its id', () => {

@@ -1,11 +1,11 @@
 // What the explorer does to the text of its search field: the edits of a click, completion, and the second try.
 
-import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { parseQuery, queryFault } from '../../../client/contract/query.mjs'
 import { queryFor, suggestionsFor, wordAt } from '../../../node/page/assets/completion.mjs'
 import { narrowed, toggled } from '../../../node/page/assets/edits.mjs'
 import { plainQuery } from '../../../node/page/assets/second-try.mjs'
+import fc from '../../properties.ts'
 
 describe('a click', () => {
   test.each([

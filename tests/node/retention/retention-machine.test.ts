@@ -1,6 +1,5 @@
 // Who decides what is forgotten: one op at a time, and again after a restart.
 
-import fc from 'fast-check'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { type Records, Refusal } from '../../../node/machine/records/contract.ts'
 import type { RetentionOp } from '../../../node/retention/ops.ts'
@@ -9,6 +8,7 @@ import {
   type RetentionRecord,
   type RetentionResult,
 } from '../../../node/retention/retention-machine.ts'
+import fc from '../../properties.ts'
 import { Trial } from '../machine/records/trial.ts'
 
 let machine: RetentionMachine

@@ -1,6 +1,5 @@
 // The store of records: time, requests, digest, room and watchers.
 
-import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { digestText } from '../../../../node/machine/digest-sum.ts'
 import {
@@ -11,6 +10,7 @@ import {
 } from '../../../../node/machine/records/contract.ts'
 import { RecordStore } from '../../../../node/machine/records/record-store.ts'
 import { ReplicatedRecords } from '../../../../node/machine/records/replicated-records.ts'
+import fc from '../../../properties.ts'
 import { Trial } from './trial.ts'
 
 type Op = { take: string; ttlMs: number } | { drop: string }
