@@ -19,6 +19,13 @@ export const NODE_FLAGS = [
   '--expose-gc',
 ]
 
+/** `publish --follow` runs on every machine, and its heap is small. By default, V8 would take 200 MB for garbage. */
+export const FOLLOWER_FLAGS = [
+  '--max-semi-space-size=2',
+  '--heap-growing-percent=20',
+  '--v8-pool-size=1',
+]
+
 /**
  * glibc gives each thread a heap of its own, and a node's buffers pass from thread to thread. With one
  * heap, a leader under load needs 20 to 40 MB less, at the same speed.
@@ -36,10 +43,10 @@ export const NODE_ENVIRONMENT = {
  * Replaces this process by itself with these flags. The pid stays, so a supervisor's signals and
  * the exit code need no relay. The user's own flags come last, and win.
  */
-export function restartWithNodeFlags() {
+export function restartWithNodeFlags(flags = NODE_FLAGS) {
   const { execPath, execArgv, argv, env } = process
   // The IPC channel of a forked process would not survive.
-  if (NODE_FLAGS.every((flag) => execArgv.includes(flag)) || process.channel !== undefined) return
-  const command = [execPath, ...NODE_FLAGS, ...execArgv, ...argv.slice(1)]
+  if (flags.every((flag) => execArgv.includes(flag)) || process.channel !== undefined) return
+  const command = [execPath, ...flags, ...execArgv, ...argv.slice(1)]
   process.execve?.(execPath, command, { ...NODE_ENVIRONMENT, ...env })
 }

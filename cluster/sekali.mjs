@@ -8,7 +8,12 @@ import { spawn } from 'node:child_process'
 import module from 'node:module'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { COMMANDS, helpText } from './commands.mjs'
-import { NODE_ENVIRONMENT, NODE_FLAGS, restartWithNodeFlags } from './node-flags.mjs'
+import {
+  FOLLOWER_FLAGS,
+  NODE_ENVIRONMENT,
+  NODE_FLAGS,
+  restartWithNodeFlags,
+} from './node-flags.mjs'
 import { IS_WINDOWS, notOnWindows } from './node-version.mjs'
 import { orExplain, programFile, setUp } from './setup.mjs'
 
@@ -34,6 +39,8 @@ if (name === undefined || name === '--help' || name === '-h' || name === 'help')
   const runsNode = name === 'node' && parameters.length === 0
   if (node === process.execPath) {
     if (runsNode) restartWithNodeFlags()
+    if (name === 'publish' && parameters.includes('--follow') && !IS_WINDOWS)
+      restartWithNodeFlags(FOLLOWER_FLAGS)
     // Node.js keeps what it has compiled, so the next command starts in half the time.
     module.enableCompileCache?.()
     // The package has JavaScript. With this, errors still name the lines of the TypeScript.

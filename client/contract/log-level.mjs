@@ -85,6 +85,7 @@ export function levelInText(text) {
   if (isAtLeast(level, 'error')) return level
   if (!/^\d/.test(head) && CRASH.test(head)) return 'error'
   if ((level ?? 'info') === 'info' && SERVER_ERROR.test(line)) return 'error'
+  if (head.includes(GO_SERVER_PANIC)) return 'error'
   return level ?? (CRASH_WITHIN.test(head) ? 'error' : undefined)
 }
 
@@ -119,13 +120,15 @@ export const CRASH = new RegExp(
   `^(?:${[
     String.raw`(?<python>(?: {2}\+ Exception Group )?Traceback \(most recent call last\):)`,
     String.raw`(?<go>panic: |fatal error: |runtime: goroutine stack exceeds|unexpected fault address|SIG[A-Z]{3,4}: |goroutine \d{1,19} \[)`,
-    String.raw`(?<node>(?:node:[\w/]{1,80}|\[(?:eval|stdin)\]|<anonymous_script>|(?:/|file:|[A-Z]:\\)[^:]{1,150}\.[cm]?[jt]sx?):\d{1,7}$)`,
-    String.raw`(?<uncaught>Exception (?:in thread|ignored in)|Unhandled [eE]xception[.:]|Fatal Python error: |PHP Fatal error: |thread '[^']{0,80}' (?:\(\d{1,9}\) )?panicked|<--- Last few GCs|[^\s:]{1,150}\.rb:\d{1,7}:in )`,
+    String.raw`(?<node>(?:node:[\w/]{1,80}|\[(?:eval|stdin)\]|<anonymous_script>|(?:/|file:|[A-Z]:\\)[^:]{1,150}(?:\.[cm]?[jt]sx?|bin/[\w-]{1,40})):\d{1,7}$)`,
+    String.raw`(?<uncaught>Exception (?:in thread|ignored in)|Unhandled [eE]xception[.:]|Fatal Python error: |PHP Fatal error: |thread '[^']{0,80}' (?:\(\d{1,9}\) )?panicked|<--- Last few GCs|----- Native stack trace|[^\s:]{1,150}\.rb:\d{1,7}:in )`,
     String.raw`(?<thrown>(?:Uncaught )?\[?[\w$.]{0,120}(?:Exception|Error|Throwable)(?:$|: | \[\w))`,
     '(?<signal>Segmentation fault|Aborted \\(core|Killed$|terminate called )',
   ].join('|')})`,
 )
-const CRASH_WITHIN = /http2?: panic serving |: segfault at |Out of memory: Kill|\(core dumped\)/
+/** Go's HTTP server logs this at the level info. */
+export const GO_SERVER_PANIC = ': panic serving '
+const CRASH_WITHIN = /: segfault at |Out of memory: Kill|\(core dumped\)/
 
 /**
  * The beginning of a line, without the colours of a terminal and the no-break spaces of a web page.

@@ -4,7 +4,7 @@
 // No id and no fingerprint depends on what it finds (node/logs/identity.ts), so it may always get better.
 
 import { isObject } from './is-object.ts'
-import { LEVEL_MARKS, type Level, levelInText, uncoloured } from './log-level.mjs'
+import { GO_SERVER_PANIC, LEVEL_MARKS, type Level, levelInText, uncoloured } from './log-level.mjs'
 import { messageOf, statedLevelOf } from './log-record.mjs'
 import { fieldsInText, logfmtFields } from './log-text.ts'
 import { TIME_FIELDS, type TimeReader } from './log-time.ts'
@@ -99,6 +99,8 @@ export function levelOfLine({ text, format, fields, inner }: LogLine): Level | u
     return status >= 500 ? 'error' : (levelInText(text.slice(0, text.indexOf('"'))) ?? 'info')
   }
   const stated = statedLevelOf(fields)
+  if (stated === 'info' && typeof fields.msg === 'string' && fields.msg.includes(GO_SERVER_PANIC))
+    return 'error'
   // To journald, all that a service prints is info.
   if (inner !== null && (stated ?? 'info') === 'info') return levelOfLine(inner) ?? stated
   return (
@@ -107,6 +109,10 @@ export function levelOfLine({ text, format, fields, inner }: LogLine): Level | u
     levelInText(messageOf(fields) ?? (format === 'json' ? '' : text))
   )
 }
+
+/** For a level that the reader has found. `severity` outranks the line's own `level`. */
+export const levelKeyBeside = (fields: Fields | null): string =>
+  fields !== null && 'level' in fields ? 'severity' : 'level'
 
 const levelOfMongo = ({ t, s }: Fields): Level | undefined =>
   isObject(t) && typeof s === 'string' ? LEVEL_MARKS[s.charAt(0)] : undefined

@@ -23,7 +23,7 @@ const CRI = new RegExp(`^(${RFC_3339}) (stdout|stderr) ([FP])(?: |$)`)
 const STAMP = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{9}Z)(?: |$)/
 const COMPOSE = /^([a-z][\w.-]{0,99})( {1,64})\|(?: |$)/
 const SYSLOG = new RegExp(
-  String.raw`^([A-Z][a-z]{2} [ \d]\d [\d:.]{8,15}|${RFC_3339}) ([\w.-]{1,64}) (([\w./@()-]{1,64})\[\d{1,9}\]):(?: |$)`,
+  String.raw`^([A-Z][a-z]{2} [ \d]\d [\d:.]{8,15}|${RFC_3339}) ([\w.-]{1,64}) (([\w./@()-]{1,64})(?:\[\d{1,9}\])?):(?: |$)`,
 )
 
 /** Null for a line without a prefix. */
@@ -35,7 +35,7 @@ export function prefixOf(coloured: string): Wrapper | null {
 
   const line = uncoloured(coloured)
   const syslog = SYSLOG.exec(line)
-  if (syslog !== null && levelNamed(syslog[2]) === undefined) {
+  if (syslog !== null && isOfSyslog(syslog)) {
     const [prefix, stamp = '', host = '', process, program = ''] = syslog
     // This is how rsyslog writes a tab.
     const content = line.slice(prefix.length).replace(/^#011/, '\t')
@@ -56,6 +56,12 @@ export function prefixOf(coloured: string): Wrapper | null {
     container,
     isCompose ? { container } : {},
   )
+}
+
+/** Without a pid, only the stamps of rsyslog tell it from the `TIME logger word:` of any program. */
+function isOfSyslog([, stamp = '', host, process, program]: RegExpExecArray): boolean {
+  if (levelNamed(host) ?? levelNamed(program)) return false
+  return process !== program || /^[A-Z]|\.\d{6}[+-]/.test(stamp)
 }
 
 /** Of a line of Docker's json-file driver. Null for any other object. */

@@ -11,7 +11,7 @@ import type { StopWish } from '../cli/signals.ts'
 import { openInput } from '../input/file.ts'
 import { Follower } from './files/follow.ts'
 import { Once, type OnceOptions } from './files/once.ts'
-import { closedFolders, kindOf, matchesOf } from './files/patterns.ts'
+import { closedFolders, kindOf, linkedFolders, matchesOf } from './files/patterns.ts'
 import { Destination, type DestinationOptions } from './lines/destination.ts'
 import { streamEvents } from './lines/stream.ts'
 import { ndjsonEvents } from './ndjson-events.ts'
@@ -78,6 +78,7 @@ export async function lineInput(
       void faults.push({ type: 'bad', place, reason })
     const matches = matchesOf(paths, complain)
     for (const folder of closedFolders(paths)) complain(folder, 'cannot be read (EACCES)')
+    for (const note of linkedFolders(paths)) options.tell(note)
     yield faults
     yield* once.batches(matches)
   }

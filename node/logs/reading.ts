@@ -5,6 +5,7 @@ import type { Level } from '../../client/contract/log-level.mjs'
 import {
   type LogLine,
   layersOf,
+  levelKeyBeside,
   levelOfLine,
   readLine,
   timeOfShipped,
@@ -101,12 +102,14 @@ function membersOf(
 
 const flat = ({ wrapper, fields }: LogLine, level: Level | undefined): string =>
   JSON.stringify(
-    wrapper === null && level === undefined ? fields : { level, ...wrapper?.fields, ...fields },
+    wrapper === null && level === undefined
+      ? fields
+      : { [levelKeyBeside(fields)]: level, ...wrapper?.fields, ...fields },
   )
 
 /** Numbers keep their digits, and a layer that is too deep for an event is left out. */
 function merged(read: LogLine, level: Level | undefined, limits: ValueLimits): string {
-  const all = new Attributes(level && [['"level"', `"${level}"`]])
+  const all = new Attributes(level && [[quoted(levelKeyBeside(read.fields)), `"${level}"`]])
   for (const layer of layersOf(read)) {
     const fields = limits.fits(layer) ? lineOf(layer, limits).fields : null
     for (const [key, value] of fields ?? []) all.set(key, value)

@@ -5,7 +5,7 @@ import path from 'node:path'
 import { CommandError } from '../../cli/args.ts'
 import type { Destination } from '../lines/destination.ts'
 import type { Head } from './head.ts'
-import { type FileInfo, filesIn, type Listing } from './listing.ts'
+import { type FileInfo, filesIn, type Listing, namesIn } from './listing.ts'
 import { Lives } from './lives.ts'
 import type { LogFile } from './log-file.ts'
 import { logName, patternOf, unpackedName } from './names.ts'
@@ -46,13 +46,28 @@ export class Family {
 
   constructor(match: Match, options: FamilyOptions) {
     this.#options = options
-    this.registry = new Registry(match, options.destination)
+    this.registry = Registry.of(match, options.destination)
   }
 
   add(match: Match): void {
     const name = path.basename(match.realPath)
     if (!this.matches.has(name)) this.#old ??= oldFollowerOf(match, this.#options.destination)
+    const other = this.matches.has(name)
+      ? undefined
+      : [...this.matches].findLast(([, known]) => known.path === match.path)
+    if (other !== undefined) this.#addBetween(name, other[0], match)
     this.matches.set(name, match)
+  }
+
+  /** A link, as that of rotatelogs, may have led to further files while nobody looked. */
+  #addBetween(one: string, other: string, link: Match): void {
+    const { directory } = this.registry
+    const order = (name: string, end: string): number =>
+      name.localeCompare(end, 'en', { numeric: true })
+    for (const name of namesIn(directory)) {
+      if (patternOf(name) !== patternOf(one) || order(name, one) * order(name, other) >= 0) continue
+      this.matches.set(name, { ...link, realPath: path.join(directory, name), isNamed: false })
+    }
   }
 
   /** Returns the files that may have unpublished lines. A log comes before its copies, so that they can be recognised. */
@@ -182,7 +197,9 @@ export class Family {
     const { registry } = this
     const { name } = info
     const own = registry.own(info, head)
-    const log = this.#logOf(name)
+    const log =
+      this.#logOf(name) ??
+      (info.key.startsWith(`${this.#old?.inode}-`) ? this.#old?.log : undefined)
     if (head === null || (!head.isWhole && !isPacked && log === name)) return null
     if (!head.isWhole && !isPacked && !this.isSettled(info)) return 'later'
 
@@ -198,9 +215,14 @@ export class Family {
       return 'later'
     let entry: Entry
     if (original && (log !== undefined || !original.isThere))
-      entry = registry.addCopy(info, head, original)
-    else if (log === undefined && !(own && this.matches.has(own.log))) return null
-    else if (this.#old?.isWanting && !isKnown && log !== name && !this.#isHistory(info)) {
+      entry = registry.addCopy(info, head, original, log)
+    else if (log === undefined && !(own && this.matches.has(own.log))) return this.#passedOver(info)
+    else if (
+      this.#old?.isWanting &&
+      !isKnown &&
+      log !== name &&
+      info.changedMs >= this.#old.sinceMs
+    ) {
       this.#old.isWanting = false
       const { fileId, topic } = this.#old
       entry = registry.save(entryOf(info, head, { fileId, topic, life: null, log: log! }))
@@ -238,6 +260,12 @@ export class Family {
     return this.registry.entries.filter(
       ({ log, name }) => this.matches.has(log) || this.matches.has(name),
     )
+  }
+
+  #passedOver(info: FileInfo): null {
+    const note = `${this.matchOf(info.name).path} is not published. If it is a rotated file, let --lines match it`
+    if (!this.#isHistory(info)) this.#options.destination.options.tell(note)
+    return null
   }
 
   #skipped(name: string): null {

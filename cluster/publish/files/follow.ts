@@ -6,7 +6,7 @@ import type { Destination } from '../lines/destination.ts'
 import { BARRIER, type SourceItem } from '../outgoing.ts'
 import type { FamilyOptions } from './family.ts'
 import { Listing } from './listing.ts'
-import { closedFolders, type Match, matchesOf } from './patterns.ts'
+import { closedFolders, linkedFolders, type Match, matchesOf } from './patterns.ts'
 import { Registry } from './registry.ts'
 import { nameFor, recall, remember, stateDirectory } from './state-files.ts'
 import { Tails } from './tails.ts'
@@ -17,6 +17,7 @@ const DISCOVER_EVERY_MS = 2_000
 /** In a large tree, the search for new files takes at most this share of the time. */
 const DISCOVERY_SHARE_MAX = 0.05
 const CLOSED_FOLDERS_EVERY_MS = 60_000
+const HELD_UP_MS = 10_000
 
 export interface FollowOptions {
   readonly paths: readonly string[]
@@ -47,19 +48,16 @@ export class Follower {
   async *batches(stop: StopWish): AsyncGenerator<readonly SourceItem[]> {
     const { paths, nowMs } = this.#options
     const { tell } = this.#destination.options
+    // An outage holds up the loop, and by its end a new log may have only rotated names.
+    const discovering = setInterval(() => this.#discoverIfDue(), POLL_MS).unref()
     try {
       while (!stop.isAsked()) {
-        if (this.#isDue('discovery', DISCOVER_EVERY_MS)) {
-          const fromMs = nowMs()
-          for (const pattern of paths) this.#discover(pattern)
-          this.#dueMs.discovery = Math.max(
-            this.#dueMs.discovery,
-            fromMs + (nowMs() - fromMs) / DISCOVERY_SHARE_MAX,
-          )
-        }
+        this.#discoverIfDue()
         if (this.#isDue('folders', CLOSED_FOLDERS_EVERY_MS)) {
+          for (const note of linkedFolders(paths)) tell(note)
           for (const folder of closedFolders(paths)) tell(`${folder} cannot be read (EACCES)`)
         }
+        const fromMs = nowMs()
         const listing = new Listing()
         let hasMore = false
         for (const [folder, tails] of this.#families) {
@@ -68,13 +66,26 @@ export class Follower {
           if (tails.isOver) this.#families.delete(folder)
         }
         if (this.#isDue('checkpoint', CHECKPOINT_EVERY_MS)) yield* this.#checkpoint()
+        if (nowMs() - fromMs > HELD_UP_MS) tell(heldUp(nowMs() - fromMs))
         if (!hasMore) await stop.sleep(POLL_MS)
       }
       for (const tails of this.#families.values()) yield* tails.flush()
       yield* this.#checkpoint()
     } finally {
+      clearInterval(discovering)
       for (const tails of this.#families.values()) tails.close()
     }
+  }
+
+  #discoverIfDue(): void {
+    const { paths, nowMs } = this.#options
+    if (!this.#isDue('discovery', DISCOVER_EVERY_MS)) return
+    const fromMs = nowMs()
+    for (const pattern of paths) this.#discover(pattern)
+    this.#dueMs.discovery = Math.max(
+      this.#dueMs.discovery,
+      fromMs + (nowMs() - fromMs) / DISCOVERY_SHARE_MAX,
+    )
   }
 
   *#checkpoint(): Generator<readonly SourceItem[]> {
@@ -123,3 +134,6 @@ export class Follower {
     }
   }
 }
+
+const heldUp = (ms: number): string =>
+  `reading was held up for ${Math.round(ms / 1_000)} s. A file that was both created and deleted in that time is not published`

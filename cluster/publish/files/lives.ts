@@ -10,9 +10,9 @@ import { type BigIntStats, fstatSync, mkdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { replaceFile } from '../../cli/durable.ts'
 import { FileLock, LEASE_MS } from '../../cli/file-lock.ts'
-import { bornAt, orElse } from './listing.ts'
+import { bornAt, namesIn, orElse } from './listing.ts'
 import type { LogFile } from './log-file.ts'
-import { cannotRemember, stateDirectory } from './state-files.ts'
+import { cannotRemember, overwrite, stateDirectory } from './state-files.ts'
 
 interface Memory {
   /** It becomes a part of the ids. Empty unless an earlier life of the file began in the same way. */
@@ -137,9 +137,14 @@ export class Lives {
       const stat = this.#stat()
       const known = recall(stat)
       const memory = next(known, stat)
+      // Any other change that a power cut undoes gives the file the same name again.
+      const isSame =
+        known === null
+          ? memory.life === ''
+          : isSameLife(known, memory) && known.born === memory.born
+      const write = isSame ? overwrite : replaceFile
       const json = JSON.stringify(memory)
-      if (lock !== null && json !== JSON.stringify(known))
-        this.#writing(() => replaceFile(file, json))
+      if (lock !== null && json !== JSON.stringify(known)) this.#writing(() => write(file, json))
       return memory
     } finally {
       lock?.release()
@@ -160,6 +165,17 @@ export class Lives {
 export function lastLifeOf(dev: bigint, ino: bigint): { life: string; changedNs: string } | null {
   const memory = recall({ dev, ino })
   return memory && { life: nameOf(ino, memory), changedNs: memory.changed }
+}
+
+/** The first life of a file that began with such a line had its bare inode number as its name. */
+export function inodesByFirstLine(): Map<string, string> {
+  const inodes = new Map<string, string>()
+  for (const name of namesIn(stateDirectory())) {
+    const [, dev, ino] = /^(\d+)-(\d+)\.json$/.exec(name) ?? []
+    const memory = dev && ino ? recall({ dev: BigInt(dev), ino: BigInt(ino) }) : null
+    for (const line of memory?.firstLines ?? []) inodes.set(line, ino!)
+  }
+  return inodes
 }
 
 type Inode = Pick<BigIntStats, 'dev' | 'ino'>

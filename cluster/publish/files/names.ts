@@ -9,7 +9,7 @@ const EXTENSION = /\.[a-z]{1,8}$/
 function unnumbered(name: string): string {
   let from = name.length
   while (from > 1 && '0123456789T:._-'.includes(name[from - 1]!)) from--
-  const at = name.slice(from).search(/[._-]\d/)
+  const at = name.slice(from).search(/[._-]{1,2}\d/)
   return at === -1 ? name : name.slice(0, from + at)
 }
 
@@ -20,7 +20,7 @@ export const logName = (name: string): string => unnumbered(unpackedName(name))
 
 /** Files of one family may be copies of each other, as `app.1.log` of `app.log`, or not, as `worker-2.log`. */
 export function familyOf(name: string): string {
-  const log = logName(name).replace(/(?<=.)\.(?:old|bak)$/, '')
+  const log = logName(name).replace(/(?<=.)\.(?:old|bak|backup)$/, '')
   const at = log.search(EXTENSION)
   return at === -1 ? log : unnumbered(log.slice(0, at)) + log.slice(at)
 }

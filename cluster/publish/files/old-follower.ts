@@ -10,6 +10,7 @@ import { nameFor, stateDirectory } from './state-files.ts'
 
 export interface OldFollower {
   readonly log: string
+  readonly inode: string
   readonly topic: string
   readonly fileId: string
   /** When its file was last written, as far as it has seen. */
@@ -29,6 +30,7 @@ export function oldFollowerOf(match: Match, { options }: Destination): OldFollow
       lastLifeOf(statSync(dir, { bigint: true }).dev, BigInt(id)) ?? {}
     return {
       ...{ log, topic, fileId: options.fileId ?? life, sinceMs: Number(changedNs) / 1e6 },
+      inode: id,
       isWanting: true,
       forget: () => orElse(undefined, () => rmSync(file)),
     }

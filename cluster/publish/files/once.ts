@@ -51,7 +51,7 @@ export class Once {
       Registry.folderOf(match, this.#destination),
     ).values()) {
       const isStateless = this.#options.isDryRun || this.#destination.options.fileId !== null
-      const registry = isStateless ? null : new Registry(family[0]!.match, this.#destination)
+      const registry = isStateless ? null : Registry.of(family[0]!.match, this.#destination)
       family.sort((one, other) => (one.info && other.info ? byAge(one.info, other.info) : 0))
       for (const { match, info } of family) {
         try {
@@ -117,7 +117,7 @@ export class Once {
     const isKnown = registry.own(info, head) !== undefined || lives.isKnown()
     const original = isKnown ? undefined : await registry.originalOf(info, head)
     const entry = original
-      ? registry.addCopy(info, head, original)
+      ? registry.addCopy(info, head, original, log)
       : await registry.enter(info, head, lives, log)
     return new Shipment({ ...common, entry, registry, path: pathOf(entry.log) })
   }

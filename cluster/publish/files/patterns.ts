@@ -38,7 +38,9 @@ export function matchesOf(
     const cwd = kind === 'folder' ? pattern : '.'
     const names = isNamed
       ? [pattern]
-      : globSync(kind === 'folder' ? '**/*' : pattern, { cwd }).sort()
+      : globSync(kind === 'folder' ? '**/*' : pattern, {
+          cwd: orElse(cwd, () => realpathSync(cwd)),
+        }).sort()
     let count = 0
     for (const file of names.map((name) => path.resolve(cwd, name))) {
       try {
@@ -48,6 +50,7 @@ export function matchesOf(
         if (!matches.has(realPath)) matches.set(realPath, { path: file, realPath, isNamed })
       } catch (error) {
         const { code } = error as NodeJS.ErrnoException
+        if (file.includes('\ufffd')) complain(file, 'has a name that is not UTF-8; rename it')
         // Unless it is a broken link, the file was rotated or deleted in this moment.
         if (isNamed || code !== 'ENOENT' || isLink(file))
           complain(isNamed ? pattern : file, `cannot be read (${code})`)
@@ -59,6 +62,23 @@ export function matchesOf(
 }
 
 const isLink = (file: string): boolean => orElse(false, () => lstatSync(file).isSymbolicLink())
+
+/** A recursive glob does not enter a link to a folder. Returns a note for each. */
+export function linkedFolders(patterns: readonly string[]): string[] {
+  return patterns.flatMap((pattern) => {
+    const isFolder = kindOf(pattern) === 'folder'
+    if (!isFolder && !pattern.includes('**')) return []
+    const cwd = isFolder ? pattern : '.'
+    return globSync(`${isFolder ? '' : pattern.split('**')[0]}**/*`, { cwd })
+      .map((name) => path.resolve(cwd, name))
+      .filter((link) => isLink(link) && kindOf(link) === 'folder')
+      .filter((link) => !patterns.some((other) => path.resolve(other).startsWith(link)))
+      .map(
+        (link) =>
+          `${link} is a link to a folder, which is not searched; give it a --lines of its own`,
+      )
+  })
+}
 
 /** A glob passes over these in silence. */
 export function closedFolders(patterns: readonly string[]): string[] {

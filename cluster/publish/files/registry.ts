@@ -4,14 +4,16 @@
 // Invariant: an entry has a file's id and first lines before any of these lines is sent. A wrong match
 // can cost only equal first lines, but a missed one doubles the whole file.
 
+import { hash } from 'node:crypto'
 import { rmdirSync, rmSync } from 'node:fs'
 import path from 'node:path'
 import { DEFAULT_TOPIC, type Destination } from '../lines/destination.ts'
 import { LineIds } from '../lines/line.ts'
 import type { Checkpoint } from '../lines/line-events.ts'
+import { FirstLine } from './first-lines.ts'
 import { beginsWith, type Head, headOf } from './head.ts'
 import { type FileInfo, filesIn, namesIn, orElse } from './listing.ts'
-import type { Lives } from './lives.ts'
+import { inodesByFirstLine, type Lives } from './lives.ts'
 import { LogFile } from './log-file.ts'
 import { familyOf, logName, originOf, unpackedName } from './names.ts'
 import type { Match } from './patterns.ts'
@@ -44,6 +46,7 @@ export interface Entry extends Pick<FileInfo, 'key' | 'bornMs'> {
 
 export interface Original {
   readonly entry: Entry
+  readonly registry: Registry
   /** Its own file still has the lines, so the copy may be only half written. */
   readonly isThere: boolean
 }
@@ -60,15 +63,38 @@ export function topicOf({ path: file }: Match, { options }: Destination): string
   )
 }
 
+interface Shared {
+  readonly open: Map<string, WeakRef<Registry>>
+  inodes?: ReadonlyMap<string, string>
+}
+
+const SHARED = new WeakMap<Destination, Shared>()
+
+function sharedBy(destination: Destination): Shared {
+  if (!SHARED.has(destination)) SHARED.set(destination, { open: new Map() })
+  return SHARED.get(destination)!
+}
+
 export class Registry {
   readonly directory: string
   readonly family: string
   readonly #topic: string
   readonly #folder: string
+  readonly #match: Match
   readonly #destination: Destination
   readonly #entries = new Map<string, Entry>()
 
-  constructor(match: Match, destination: Destination) {
+  /** One for each family, so that no two overwrite each other's entries. */
+  static of(match: Match, destination: Destination): Registry {
+    const { open } = sharedBy(destination)
+    const folder = Registry.folderOf(match, destination)
+    const registry = open.get(folder)?.deref() ?? new Registry(match, destination)
+    open.set(folder, new WeakRef(registry))
+    return registry
+  }
+
+  private constructor(match: Match, destination: Destination) {
+    this.#match = match
     this.directory = path.dirname(match.realPath)
     this.family = familyOf(path.basename(match.realPath))
     this.#topic = topicOf(match, destination)
@@ -103,14 +129,23 @@ export class Registry {
 
   save(entry: Entry, change: Partial<Entry> = {}): Entry {
     const name = nameOf(Object.assign(entry, change))
-    const fault = remember(path.join(this.#folder, name), entry, !this.#entries.has(name))
+    const fault = remember(
+      path.join(this.#folder, name),
+      entry,
+      entry.life !== null && !this.#entries.has(name),
+    )
+    const unlisted = this.#entries.has(name)
+      ? null
+      : new FirstLine(this.#topic, entry.head[0]!).add(this.#folder, this.#match)
     this.#entries.set(name, entry)
-    if (fault !== null) this.#destination.options.tell(fault)
+    for (const note of [fault, unlisted]) if (note !== null) this.#destination.options.tell(note)
     return entry
   }
 
   remove(entry: Entry): void {
     this.#entries.delete(nameOf(entry))
+    if (!this.entries.some(({ head }) => head[0] === entry.head[0]))
+      new FirstLine(this.#topic, entry.head[0]!).remove(this.#folder)
     orElse(null, () => {
       rmSync(path.join(this.#folder, nameOf(entry)))
       if (this.#entries.size === 0) rmdirSync(this.#folder)
@@ -129,7 +164,8 @@ export class Registry {
   own({ key }: FileInfo, head: Head | null): Entry | undefined {
     const lives = this.entries.filter((entry) => entry.key === key && !entry.isEmptied)
     for (const entry of lives) {
-      if (!beginsWith(head?.checksums ?? [], entry.head)) this.save(entry, { isEmptied: true })
+      if (!beginsWith(head?.checksums ?? [], entry.head))
+        this.save(entry, { isEmptied: true, name: entry.log })
     }
     return lives.findLast(({ isEmptied }) => !isEmptied)
   }
@@ -152,10 +188,43 @@ export class Registry {
           a.createdMs - b.createdMs,
       )
     for (const entry of alike) {
-      const original = { entry, isThere: (await this.find(entry)) !== undefined }
+      const original = { entry, registry: this, isThere: (await this.find(entry)) !== undefined }
       if (isCopy(file, head, shared(entry), original)) return original
     }
+    return head.timeAt === -1 ? undefined : this.#originalElsewhere(file, head)
+  }
+
+  /** No name suggests it, so the file must have all lines that are known of it, and their time. */
+  async #originalElsewhere({ key, name }: FileInfo, head: Head): Promise<Original | undefined> {
+    const isPacked = unpackedName(name) !== name
+    const linesMin = Math.max(head.timeAt + 1, Math.min(2, isPacked ? head.checksums.length : 2))
+    for (const match of new FirstLine(this.#topic, head.checksums[0]!).matches()) {
+      const registry = Registry.of(match, this.#destination)
+      for (const entry of registry.entries) {
+        if (
+          entry.key === key ||
+          entry.head.length < linesMin ||
+          !beginsWith(head.checksums, entry.head)
+        )
+          continue
+        const isThere = (await registry.find(entry)) !== undefined
+        const isUnmistakable =
+          (name !== this.family || entry.name !== registry.family) &&
+          entry.head.length >= UNMISTAKABLE_LINES
+        if (!isThere || isUnmistakable || (isPacked && entry.head.length > 1))
+          return { entry, registry, isThere }
+      }
+    }
     return undefined
+  }
+
+  /** Of a rotated file without an original. Release be81193 has kept only the first line for each inode. */
+  #inodeOf({ name }: FileInfo, { first, timeAt, checksums }: Head): string | undefined {
+    if (name === this.family || timeAt !== 0) return undefined
+    if (new FirstLine(this.#topic, checksums[0]!).matches().length > 0) return undefined
+    const shared = sharedBy(this.#destination)
+    shared.inodes ??= inodesByFirstLine()
+    return shared.inodes.get(hash('sha256', first.bytes).slice(0, 32))
   }
 
   /** The file that still has the lines of this entry, whatever it is called by now. */
@@ -187,15 +256,21 @@ export class Registry {
     return head ?? null
   }
 
-  addCopy(info: FileInfo, head: Head, { entry: original, isThere }: Original): Entry {
-    const { fileId, topic, log, joinedTo, checkpoint } = original
+  addCopy(
+    info: FileInfo,
+    head: Head,
+    { entry: original, registry, isThere }: Original,
+    ownLog?: string,
+  ): Entry {
+    const { fileId, topic, joinedTo, checkpoint } = original
+    const log = registry === this ? original.log : (ownLog ?? info.name)
     const copy = this.save(entryOf(info, head, { fileId, topic, log, life: null }), {
       joinedTo,
       checkpoint,
     })
     // The copy shows how the original went on, so no later file with the same banner is taken for it.
     if (!isThere && copy.head.length > original.head.length) original.head = [...copy.head]
-    this.save(original, { isCopied: true })
+    registry.save(original, { isCopied: true })
     return copy
   }
 
@@ -208,6 +283,7 @@ export class Registry {
     // The number of a device, by which lives are kept, may change at a reboot.
     if (own !== undefined && (own.life === null || !lives.hasMemory())) return this.save(own, seen)
 
+    const inode = own || isKnown ? undefined : this.#inodeOf(info, head)
     const ended = this.entries.filter(
       (one) => one.key === key && one.isEmptied && one.head[0] === head.checksums[0],
     )
@@ -216,8 +292,8 @@ export class Registry {
       ended.map((one) => one.life),
     )
     if (own?.life === life) return this.save(own, seen)
-    if (own !== undefined) this.save(own, { isEmptied: true })
-    const ids = await this.#idsOf(life, head, isKnown)
+    if (own !== undefined) this.save(own, { isEmptied: true, name: own.log })
+    const ids = await this.#idsOf(inode ?? life, head, isKnown || inode !== undefined)
     return this.save(entryOf(info, head, { ...ids, life, log }))
   }
 

@@ -1,7 +1,15 @@
 // The small files in which `sekali publish` remembers what it has read. They hold no text of a log.
 
 import { hash } from 'node:crypto'
-import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import {
+  closeSync,
+  constants,
+  fstatSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  writeFileSync,
+} from 'node:fs'
 import { homedir } from 'node:os'
 import path from 'node:path'
 import { replaceFile } from '../../cli/durable.ts'
@@ -37,14 +45,21 @@ export function remember(file: string, value: object, isDurable: boolean): strin
   try {
     mkdirSync(path.dirname(file), { recursive: true, mode: 0o700 })
     if (isDurable) replaceFile(file, text)
-    else {
-      const next = path.join(path.dirname(file), `.next-${process.pid}`)
-      writeFileSync(next, text)
-      renameSync(next, file)
-    }
+    else overwrite(file, text)
     return null
   } catch (error) {
     return cannotRemember((error as NodeJS.ErrnoException).code)
+  }
+}
+
+/** With one write, which no kill can tear. A rename or a truncation would make ext4 wait for the disk. */
+export function overwrite(file: string, text: string): void {
+  const descriptor = openSync(file, constants.O_WRONLY | constants.O_CREAT)
+  try {
+    const spare = fstatSync(descriptor).size - Buffer.byteLength(text)
+    writeFileSync(descriptor, text + ' '.repeat(Math.max(0, spare)))
+  } finally {
+    closeSync(descriptor)
   }
 }
 

@@ -2,7 +2,7 @@
 
 import { BARRIER, type SourceItem } from '../outgoing.ts'
 import { Family, type FamilyOptions } from './family.ts'
-import { byAge, type FileInfo, Listing } from './listing.ts'
+import { byAge, type FileInfo, filesIn, Listing } from './listing.ts'
 import { refusalOf } from './opening.ts'
 import type { Match } from './patterns.ts'
 import type { Shipment } from './shipment.ts'
@@ -12,6 +12,8 @@ const TURN_CHUNKS_MAX = 16
 const LIST_EVERY_MS = 1_000
 /** A file that could not be read, or had no line, is tried again so often. */
 const RETRY_MS = 5_000
+/** A file with failed events is read again so often. */
+const RESEND_MS = 60_000
 /** A rotated file is closed when it has been quiet for so long, and opened again if it grows. */
 const ROTATED_QUIET_MS = 5_000
 /** A file that was deleted, or moved to another directory, cannot be opened again. */
@@ -21,6 +23,7 @@ const DATED_QUIET_MS = 86_400_000
 
 interface Tail {
   readonly shipment: Shipment
+  readonly openedMs: number
   grownMs: number
   hasCaughtUp: boolean
 }
@@ -78,7 +81,18 @@ export class Tails {
 
   /** Only behind a barrier. */
   save(): void {
-    for (const { shipment } of this.#tails) shipment.save()
+    const nowMs = this.#options.nowMs()
+    for (const tail of this.#tails) {
+      const { shipment } = tail
+      shipment.save()
+      const isListed = () =>
+        filesIn(this.family.registry.directory, [shipment.entry.name])[0]?.key ===
+        shipment.entry.key
+      if (!shipment.hasFailed || nowMs - tail.openedMs < RESEND_MS || !isListed()) continue
+      // The next scan opens it at its checkpoint.
+      this.#close(tail)
+      this.#listedMs = Number.NEGATIVE_INFINITY
+    }
   }
 
   close(): void {
@@ -110,7 +124,7 @@ export class Tails {
             untilMs: nowMs + RETRY_MS,
             isReported: false,
           })
-        else found.push({ shipment, grownMs: nowMs, hasCaughtUp: false })
+        else found.push({ shipment, openedMs: nowMs, grownMs: nowMs, hasCaughtUp: false })
       } catch (error) {
         const isPassing =
           / (?:cannot be read \(ENOENT|is damaged or incomplete)/.test(String(error)) &&
@@ -180,9 +194,12 @@ export class Tails {
     const { shipment } = tail
     yield [...(await shipment.end('published')), BARRIER]
     shipment.save()
-    // Only a restart sends failed events again.
     if (shipment.hasFailed)
-      this.#resting.set(key, { version, untilMs: Number.POSITIVE_INFINITY, isReported: true })
+      this.#resting.set(key, {
+        version,
+        untilMs: this.#options.nowMs() + RESEND_MS,
+        isReported: true,
+      })
     else this.family.registry.save(shipment.entry, { status: 'finished', version })
     this.#close(tail)
   }

@@ -50,7 +50,7 @@ const PYTHON_FRAME = /^ {2}File "/
 const CLOSING = /^[\]})]/
 const CAUSE = /^(?:Caused by|Suppressed|Wrapped by|Stack trace|stack backtrace):|^\.\.\. \d/
 const IN_TRACE =
-  /^(?:Emitted 'error' event|--- End of |PHP {1,3}(?:Stack trace:|\d)|Next \S{1,99}: )/
+  /^(?:Emitted 'error' event|--- End of |----- JavaScript stack|\d{1,3}: \S|PHP {1,3}(?:Stack trace:|\d)|Next \S{1,99}: )/
 const LAST_OF_CRASH = /^(?:Node\.js v\d|exit status \d|note: (?:run with|Some details))/
 const PYTHON_CHAIN = /^(?:During handling of the above|The above exception was the direct)/
 /** Of SQLAlchemy and psycopg. */
@@ -110,8 +110,16 @@ function expectedAfter(record: Shape, line: Seen): Expecting | null {
   if (pid !== undefined && isDetailOf(pid, text)) return expecting
   if (expecting === 'level') return /^\p{Lu}{4,13}: /u.test(text) ? 'indented' : null
   const isIndented = /^(?:\s|$)/.test(text)
-  if (!isIndented && (line.hasTime || line.hasFields)) return null
-  if (expecting === 'source') return 'exception'
+  if (expecting === 'source' && !line.hasTime) return 'exception'
+  if (!isIndented && (line.hasTime || line.hasFields)) {
+    // The message of an exception may begin with a date, or be JSON.
+    const isMessage = line.hasTime
+      ? CRASH.test(text) && expecting === 'pythonFrames'
+      : line.level === undefined &&
+        (expecting === 'message' || expecting === 'exception') &&
+        text.startsWith('{')
+    if (!isMessage) return null
+  }
   if (text.trim() === '') return expecting
   if (expecting === 'nothing') return null
   if (expecting === 'indented') return afterMessage(record, line, isIndented)

@@ -142,7 +142,10 @@ export class LineParser {
   check(): void {
     const { lines, times, ambiguous } = this.#counts
     const { format, isFormatOptional, isLive } = this.#options
-    if (ambiguous > times && (times <= 0 || !this.#isChecked)) throw new CommandError(this.#doubt)
+    // One message with a date in it must not stop a followed file for good.
+    const isUsual = !isLive || (2 * ambiguous > lines && lines >= LIVE_LINES_WITHOUT_TIME_MAX)
+    if (ambiguous > times && ((times <= 0 && isUsual) || !this.#isChecked))
+      throw new CommandError(this.#doubt)
     if (
       format &&
       !isFormatOptional &&

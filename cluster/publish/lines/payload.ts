@@ -4,6 +4,7 @@
 import {
   type LogLine,
   layersOf,
+  levelKeyBeside,
   levelOfLine,
   readContent,
 } from '../../../client/contract/log-line.ts'
@@ -34,7 +35,8 @@ export function payloadOf(lines: readonly Line[], origin: Origin): Payload {
   if (contents !== null && read.format === 'text') payload.log = contents.join('\n')
   const { fields, json } = fieldsOf(read)
   const level = (read === first.read ? undefined : levelOfLine(read)) ?? lines.at(-1)!.parsed!.level
-  if (level !== undefined && statedLevelOf(fields) !== level) add(payload, fields, 'level', level)
+  if (level !== undefined && statedLevelOf(fields) !== level)
+    add(payload, fields, levelKeyBeside(fields), level)
   for (const name in wrapper?.fields) add(payload, fields, name, wrapper.fields[name]!)
   for (const name in origin) add(payload, fields, name, origin[name]!)
   const members = json.slice(1, -1).trim()
@@ -47,7 +49,7 @@ export function payloadOf(lines: readonly Line[], origin: Origin): Payload {
 function add(payload: Payload, fields: Payload, name: string, value: string): void {
   if (name === 'host' && (payload.host ?? hostOf(fields)) !== undefined) return
   if (name in fields || name in payload) {
-    const place = name === 'level' || 'resource' in fields ? 'fields' : 'resource'
+    const place = name === 'severity' || 'resource' in fields ? 'fields' : 'resource'
     if (!(place in fields)) payload[place] = { ...(payload[place] as object), [name]: value }
   } else payload[name] = value
 }

@@ -144,3 +144,17 @@ test('a client that may not read is told to name its stream, which helps', async
   ])
   expect(await pipe(cluster, 'web-2', 'web-2')).toMatchObject({ accepted: 1, errors: 0 })
 })
+
+test.each(['app', 'app/**/*.log'])(
+  'a link to a folder is named, and --lines %s reads it',
+  async (own) => {
+    const { at, writeTo, publish, lines } = machine()
+    writeTo('../data/deep/a.log', 'a')
+    fs.symlinkSync(at('../data'), at('app'))
+
+    expect((await publish({ paths: ['**/*.log'] })).notes).toContain('give it a --lines of its own')
+    await publish({ paths: [own] })
+
+    expect(lines()).toEqual(['a'])
+  },
+)

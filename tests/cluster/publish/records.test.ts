@@ -188,3 +188,12 @@ test('a file adds nothing, however another release has cut its records', async (
       expect(await publish({ topic, fileId: 'app', steps }), topic).toMatchObject({ sent: 0 })
   }
 })
+
+test('an ambiguous date in a later message does not stop a follower', async () => {
+  const { write, publish, lines } = machine()
+  write('INFO: up')
+
+  await publish({ steps: [() => write('INFO: 03/04/2026 10:00:00 booked', 'ERROR: a')] })
+
+  expect(lines()).toHaveLength(3)
+})

@@ -3,7 +3,7 @@
 import fs from 'node:fs'
 import path from 'node:path'
 import { gzipSync } from 'node:zlib'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { nameFor } from '../../../cluster/publish/files/state-files.ts'
 import { dated, idle, kill, machine, refusing, textOf, waiting } from './shipper.ts'
 
@@ -68,7 +68,8 @@ test('files that were rotated while nobody followed are published first, and no 
   compress(`${file}.9`)
   write(dated('d'))
 
-  await publish({ steps: waiting(3), startedMs: tick() })
+  const second = await publish({ steps: waiting(3), startedMs: tick() })
+  expect(second.notes).toContain('app-2.log is not published')
   expect(lines()).toEqual([dated('a'), '\tb', dated('c'), dated('d')])
 
   expect(first.notes).toContain("name them, as in --lines 'app.log.*'")
@@ -239,4 +240,77 @@ describe('zeros', () => {
     expect(await publish()).toMatchObject({ errors: 0 })
     expect(lines()).toEqual(['a', 'bb', 'c'])
   })
+})
+
+test.each([
+  'api-80__2026-03-04.log',
+  'api-80-2026-03-04.0.log.gz',
+  'old/api-80.log.1.gz',
+  'api-80.log',
+])('a copy that is called %s is recognised by its lines', async (name) => {
+  const { at, writeTo, publish, lines } = machine()
+  const written = ['a', 'b', 'c'].map((text) => dated(text))
+  const rotate = () => {
+    writeTo('old/next', ...written)
+    if (name.endsWith('.gz')) fs.writeFileSync(at('old/next'), gzipSync(textOf(written)))
+    fs.rmSync(at('api-80.log'))
+    fs.renameSync(at('old/next'), at(name))
+  }
+  writeTo('api-80.log', ...written.slice(0, 2))
+
+  await publish({ paths: ['.'], steps: [rotate, ...waiting(5)] })
+
+  expect(lines()).toEqual(written)
+})
+
+test('a file that be81193 has published adds nothing when it is compressed', async () => {
+  const { file, state, write, publish } = machine()
+  write(dated('a'))
+  await publish()
+  for (const name of ['files', 'first-lines'])
+    fs.rmSync(path.join(state, 'sekali/published', name), { recursive: true })
+  ROTATIONS['copied, emptied and compressed'](file)
+
+  expect(await publish({ paths: ['.'] })).toMatchObject({ sent: 0, duplicates: 1 })
+})
+
+test('a link has moved on twice while nobody followed it', async () => {
+  const { file, at, writeTo, publish, lines } = machine()
+  for (const day of [8, 9, 10, 11]) writeTo(`day-${day}.log`, `${day}`)
+
+  for (const day of [9, 11]) {
+    fs.rmSync(file, { force: true })
+    fs.symlinkSync(at(`day-${day}.log`), file)
+    await publish({ steps: [idle] })
+  }
+
+  expect(lines().sort()).toEqual(['10', '11', '9'])
+})
+
+test('a line that has failed is sent again without a restart', async () => {
+  const { cluster, write, publish, lines } = machine()
+  let calls = 0
+  const flaky = (event) => (calls++ === 0 ? refusing('no_leader')() : cluster.publish(event))
+  write('a', 'b')
+
+  await publish({ steps: waiting(65), through: { publish: flaky } })
+
+  expect(lines()).toEqual(['b', 'a'])
+})
+
+test('a log that appears and is rotated during an outage is published', async ({
+  onTestFinished,
+}) => {
+  const { at, writeTo, publish, lines } = machine()
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] })
+  onTestFinished(() => vi.useRealTimers())
+  const outage = () => {
+    writeTo('job.log', 'a')
+    vi.advanceTimersToNextTimer()
+    fs.renameSync(at('job.log'), at('job.log.1'))
+  }
+
+  await publish({ paths: ['*.log'], steps: [idle, outage, idle] })
+
+  expect(lines()).toEqual(['a'])
 })

@@ -62,6 +62,9 @@ export const SAMPLES = [
   ],
   ['2026/03/04 10:00:00 http: panic serving 10.0.0.7:80: nil map', 'error'],
   ['2026-03-04 10:00:00 parity error corrected', undefined],
+  [json({ time: TIME, level: 'INFO', msg: 'http: panic serving 10.0.0.7:80: a' }), 'error'],
+  [`time=${TIME} level=INFO msg="http: panic serving 10.0.0.7:80: a"`, 'error'],
+  ['Mar  4 10:00:00 web-1 shop: /srv/bin/www:7', 'error'],
 ]
 
 export const BODIES = {

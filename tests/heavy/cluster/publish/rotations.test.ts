@@ -66,6 +66,12 @@ const history = fc.record({
   ...{ hasTimes: fc.boolean(), hasBanner: fc.boolean(), isWrapped: fc.boolean() },
 })
 
+const EMPTIED_AND_RENAMED = {
+  actions: [['copytruncate'], ['create']],
+  runs: [{ gaps: [1], arriving: 1 }],
+  paths: ['app.log'],
+}
+
 test('each line is in exactly one event', async () => {
   const property = fc.asyncProperty(history, async ({ runs, paths, ...program }) => {
     const [world, written] = [machine(), []]
@@ -98,5 +104,5 @@ test('each line is in exactly one event', async () => {
     expect([errors, notes]).toEqual([0, expect.not.stringContaining('missing')])
   })
 
-  await fc.assert(property, { numRuns: volume(40, 1_000) })
+  await fc.assert(property, { numRuns: volume(40, 1_000), examples: [[EMPTIED_AND_RENAMED]] })
 }, 1_200_000)
