@@ -83,7 +83,7 @@ export function levelInText(text) {
   const head = headOf(line, LEVEL_CHARACTERS_MAX)
   const level = markedLevel(head)
   if (isAtLeast(level, 'error')) return level
-  if (!/^\d/.test(head) && CRASH.test(head)) return 'error'
+  if (!/^\d{4}[-/]/.test(head) && CRASH.test(head)) return 'error'
   if ((level ?? 'info') === 'info' && SERVER_ERROR.test(line)) return 'error'
   if (head.includes(GO_SERVER_PANIC)) return 'error'
   return level ?? (CRASH_WITHIN.test(head) ? 'error' : undefined)

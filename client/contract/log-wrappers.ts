@@ -60,8 +60,9 @@ export function prefixOf(coloured: string): Wrapper | null {
 
 /** Without a pid, only the stamps of rsyslog tell it from the `TIME logger word:` of any program. */
 function isOfSyslog([, stamp = '', host, process, program]: RegExpExecArray): boolean {
-  if (levelNamed(host) ?? levelNamed(program)) return false
-  return process !== program || /^[A-Z]|\.\d{6}[+-]/.test(stamp)
+  if (levelNamed(host) !== undefined) return false
+  const areNames = !/[A-Z]/.test(`${host}${program}`) && levelNamed(program) === undefined
+  return process !== program || (areNames && /^[A-Z]|\.\d{6}[+-]/.test(stamp))
 }
 
 /** Of a line of Docker's json-file driver. Null for any other object. */

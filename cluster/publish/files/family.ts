@@ -64,8 +64,14 @@ export class Family {
     const { directory } = this.registry
     const order = (name: string, end: string): number =>
       name.localeCompare(end, 'en', { numeric: true })
-    for (const name of namesIn(directory)) {
-      if (patternOf(name) !== patternOf(one) || order(name, one) * order(name, other) >= 0) continue
+    const files = filesIn(
+      directory,
+      namesIn(directory).filter((name) => patternOf(name) === patternOf(one)),
+    )
+    const [from, to] = files.filter(({ name }) => name === one || name === other)
+    for (const { name, changedMs } of files) {
+      const isInTime = from && to && from.changedMs < changedMs && changedMs < to.changedMs
+      if (!isInTime && order(name, one) * order(name, other) >= 0) continue
       this.matches.set(name, { ...link, realPath: path.join(directory, name), isNamed: false })
     }
   }
@@ -166,7 +172,12 @@ export class Family {
     const keys = new Set(this.files.map(({ key }) => key))
     for (const entry of this.#ownEntries()) {
       if (reading.has(entry) || (keys.has(entry.key) && !entry.isEmptied)) continue
-      if (entry.goneAtMs === undefined) {
+      // Its copy knows all that it knew, and the next life of its file has a name.
+      const hasNext = () =>
+        registry.entries.some(({ key, isEmptied }) => key === entry.key && !isEmptied)
+      if (entry.isCopied && entry.goneAtMs !== undefined && (!entry.isEmptied || hasNext()))
+        registry.remove(entry)
+      else if (entry.goneAtMs === undefined) {
         const isMissed = entry.status === 'followed' && !entry.isCopied
         const found = isMissed ? await registry.find(entry) : undefined
         registry.save(entry, found ? { name: found.name } : { goneAtMs: nowMs })

@@ -17,7 +17,7 @@ const DISCOVER_EVERY_MS = 2_000
 /** In a large tree, the search for new files takes at most this share of the time. */
 const DISCOVERY_SHARE_MAX = 0.05
 const CLOSED_FOLDERS_EVERY_MS = 60_000
-const HELD_UP_MS = 10_000
+const HELD_UP_MS = 5_000
 
 export interface FollowOptions {
   readonly paths: readonly string[]

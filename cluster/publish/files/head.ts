@@ -12,12 +12,14 @@ export interface Head {
   readonly checksums: readonly number[]
   /** False while the first line has no newline. */
   readonly isWhole: boolean
-  /** The index of the first line with a time of day, which no other run of the program would write. Else -1. */
+  /** The index of the first line with a time of day, or -1. */
   readonly timeAt: number
+  /** So many lines have two different times, which no other run would write; one may be in a banner. */
+  readonly uniqueLines: number
   readonly isBinary: boolean
 }
 
-const TIME = /\d:\d\d:\d\d|\b1\d{9}/
+const TIME = /\d:\d\d:\d\d(?:[.,]\d{1,9})?|\b1[6-9]\d{8,17}/
 /** Records of fixed size, as in wtmp, have zeros between their texts. */
 const ZERO_RUNS_MAX = 3
 
@@ -26,12 +28,16 @@ export async function headOf(file: LogFile): Promise<Head | null> {
   const cursor = new LineCursor(file)
   const checksums: number[] = []
   let [first, timeAt]: [RawLine | undefined, number] = [undefined, -1]
+  let [firstTime, uniqueLines]: [string | undefined, number] = [undefined, Number.POSITIVE_INFINITY]
   while (checksums.length < HEAD_LINES_MAX) {
     const lines = await cursor.nextLines()
     if (lines.length === 0) break
     first ??= lines[0]
     for (const { bytes } of lines.slice(0, HEAD_LINES_MAX - checksums.length)) {
-      if (timeAt === -1 && TIME.test(bytes.toString('latin1'))) timeAt = checksums.length
+      const time =
+        checksums.length < uniqueLines ? TIME.exec(bytes.toString('latin1'))?.[0] : undefined
+      if (time !== undefined && timeAt === -1) [firstTime, timeAt] = [time, checksums.length]
+      if (time !== undefined && time !== firstTime) uniqueLines = checksums.length + 1
       checksums.push(crc32(bytes))
     }
   }
@@ -39,7 +45,14 @@ export async function headOf(file: LogFile): Promise<Head | null> {
   first ??= last ?? undefined
   if (first === undefined) return null
   const isBinary = first.bytes.toString('latin1', 0, 4_096).split(/\0+/).length > ZERO_RUNS_MAX + 1
-  return { first, checksums: isWhole ? checksums : [crc32(first.bytes)], isWhole, timeAt, isBinary }
+  return {
+    first,
+    checksums: isWhole ? checksums : [crc32(first.bytes)],
+    isWhole,
+    timeAt,
+    uniqueLines,
+    isBinary,
+  }
 }
 
 export const beginsWith = (checksums: readonly number[], start: readonly number[]): boolean =>

@@ -25,6 +25,14 @@ export function familyOf(name: string): string {
   return at === -1 ? log : unnumbered(log.slice(0, at)) + log.slice(at)
 }
 
+/** As `api-80_2026-03-04.log` is after `api-80.log`. */
+export function isNamedAfter(name: string, log: string): boolean {
+  const stem = log.replace(EXTENSION, '')
+  return (
+    name.startsWith(log) || (name.startsWith(stem) && /^[._-]{1,2}\d/.test(name.slice(stem.length)))
+  )
+}
+
 /** The same for all files that one rule of rotation has named. */
 export const patternOf = (name: string): string => unpackedName(name).replaceAll(/\d+/g, '0')
 

@@ -15,7 +15,7 @@ import { beginsWith, type Head, headOf } from './head.ts'
 import { type FileInfo, filesIn, namesIn, orElse } from './listing.ts'
 import { inodesByFirstLine, type Lives } from './lives.ts'
 import { LogFile } from './log-file.ts'
-import { familyOf, logName, originOf, unpackedName } from './names.ts'
+import { familyOf, isNamedAfter, logName, originOf, unpackedName } from './names.ts'
 import type { Match } from './patterns.ts'
 import { nameFor, recall, remember, stateDirectory } from './state-files.ts'
 
@@ -194,33 +194,35 @@ export class Registry {
     return head.timeAt === -1 ? undefined : this.#originalElsewhere(file, head)
   }
 
-  /** No name suggests it, so the file must have all lines that are known of it, and their time. */
+  /** The family does not explain it, so the file must have all lines that are known of the original, and their time. */
   async #originalElsewhere({ key, name }: FileInfo, head: Head): Promise<Original | undefined> {
-    const isPacked = unpackedName(name) !== name
-    const linesMin = Math.max(head.timeAt + 1, Math.min(2, isPacked ? head.checksums.length : 2))
     for (const match of new FirstLine(this.#topic, head.checksums[0]!).matches()) {
       const registry = Registry.of(match, this.#destination)
+      const isBelow = (this.directory + path.sep).startsWith(registry.directory + path.sep)
       for (const entry of registry.entries) {
-        if (
-          entry.key === key ||
-          entry.head.length < linesMin ||
-          !beginsWith(head.checksums, entry.head)
-        )
+        const { length } = entry.head
+        if (entry.key === key || length <= head.timeAt || !beginsWith(head.checksums, entry.head))
           continue
+        const isUnique = length >= head.uniqueLines
+        const isKin = isBelow && name !== entry.name && isNamedAfter(name, entry.log)
+        if (!isUnique && !(isKin && name !== entry.log)) continue
         const isThere = (await registry.find(entry)) !== undefined
-        const isUnmistakable =
-          (name !== this.family || entry.name !== registry.family) &&
-          entry.head.length >= UNMISTAKABLE_LINES
-        if (!isThere || isUnmistakable || (isPacked && entry.head.length > 1))
-          return { entry, registry, isThere }
+        const isBeside =
+          isKin && isUnique && (isPacking(name, entry) || length >= UNMISTAKABLE_LINES)
+        if (isThere ? isBeside : !entry.isCopied) return { entry, registry, isThere }
       }
     }
     return undefined
   }
 
   /** Of a rotated file without an original. Release be81193 has kept only the first line for each inode. */
-  #inodeOf({ name }: FileInfo, { first, timeAt, checksums }: Head): string | undefined {
-    if (name === this.family || timeAt !== 0) return undefined
+  #inodeOf(
+    { name }: FileInfo,
+    { first, timeAt, checksums }: Head,
+    log: string,
+  ): string | undefined {
+    const isRotated = unpackedName(name) !== name || (logName(name) !== name && log !== name)
+    if (!isRotated || timeAt !== 0) return undefined
     if (new FirstLine(this.#topic, checksums[0]!).matches().length > 0) return undefined
     const shared = sharedBy(this.#destination)
     shared.inodes ??= inodesByFirstLine()
@@ -283,7 +285,7 @@ export class Registry {
     // The number of a device, by which lives are kept, may change at a reboot.
     if (own !== undefined && (own.life === null || !lives.hasMemory())) return this.save(own, seen)
 
-    const inode = own || isKnown ? undefined : this.#inodeOf(info, head)
+    const inode = own || isKnown ? undefined : this.#inodeOf(info, head, log)
     const ended = this.entries.filter(
       (one) => one.key === key && one.isEmptied && one.head[0] === head.checksums[0],
     )
@@ -338,6 +340,9 @@ export function entryOf(
 const areAlike = (one: readonly number[], other: readonly number[]): boolean =>
   beginsWith(one, other) || beginsWith(other, one)
 
+const isPacking = (name: string, original: Entry): boolean =>
+  unpackedName(name) !== name && unpackedName(original.name) === original.name
+
 const nameOf = ({ key, life, head }: Entry): string => nameFor(key, life, head[0])
 
 /** Without times, another run of the program may have written the same lines. Then a rotation must explain the copy. */
@@ -349,10 +354,10 @@ function isCopy(
 ): boolean {
   const isRotated = logName(file.name) === entry.log
   const sharesTime = head.timeAt !== -1 && head.timeAt < sharedLines
-  if (sharesTime && (isRotated || sharedLines >= UNMISTAKABLE_LINES)) return true
-  const isPacking = unpackedName(file.name) !== file.name && unpackedName(entry.name) === entry.name
-  if (!isThere) return !entry.isCopied && (isPacking || entry.name === entry.log)
-  if (isPacking && unpackedName(file.name) === entry.name) return true
+  if (sharesTime && (isRotated || sharedLines >= Math.max(UNMISTAKABLE_LINES, head.uniqueLines)))
+    return true
+  if (!isThere) return !entry.isCopied && (isPacking(file.name, entry) || entry.name === entry.log)
+  if (isPacking(file.name, entry) && unpackedName(file.name) === entry.name) return true
   return (
     isRotated &&
     entry.name === entry.log &&

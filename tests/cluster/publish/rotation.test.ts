@@ -249,7 +249,7 @@ test.each([
   'api-80.log',
 ])('a copy that is called %s is recognised by its lines', async (name) => {
   const { at, writeTo, publish, lines } = machine()
-  const written = ['a', 'b', 'c'].map((text) => dated(text))
+  const written = [1, 2, 3].map((second) => `2026-03-04 10:00:0${second} a`)
   const rotate = () => {
     writeTo('old/next', ...written)
     if (name.endsWith('.gz')) fs.writeFileSync(at('old/next'), gzipSync(textOf(written)))
@@ -313,4 +313,23 @@ test('a log that appears and is rotated during an outage is published', async ({
   await publish({ paths: ['*.log'], steps: [idle, outage, idle] })
 
   expect(lines()).toEqual(['a'])
+})
+
+test('runs, workers and hosts that write equal lines with a time are no copies of each other', async () => {
+  const { file, at, write, writeTo, publish, lines, tick } = machine()
+  const banner = ['built 2026-01-02 03:04:05', ...Array(24).fill('setting')]
+  for (const name of ['worker.log', 'worker-1.log', 'worker-2.log']) writeTo(name, ...banner)
+  for (const host of 'ab') {
+    writeTo(`${host}/cron.log.1`, '2026-03-04 10:00:00 begun', '2026-03-04 10:00:01 done')
+    compress(at(`${host}/cron.log.1`))
+  }
+
+  for (const _ of [1, 2]) {
+    tick()
+    write(...banner)
+    await publish({ paths: ['.'] })
+    fs.rmSync(file)
+  }
+
+  expect(lines()).toHaveLength(5 * banner.length + 4)
 })
