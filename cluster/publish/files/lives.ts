@@ -130,8 +130,10 @@ export class Lives {
   #update(next: (known: Memory | null, stat: BigIntStats) => Memory): Memory {
     const file = fileFor(this.#stat())
     const lock = this.#writing(() => {
-      mkdirSync(stateDirectory(), { recursive: true, mode: 0o700 })
-      return FileLock.take(stateDirectory(), path.basename(file), { patienceMs: 2 * LEASE_MS })
+      // A lock lists its directory, so that has nothing else.
+      const locks = path.join(stateDirectory(), 'locks')
+      mkdirSync(locks, { recursive: true, mode: 0o700 })
+      return FileLock.take(locks, path.basename(file), { patienceMs: 2 * LEASE_MS })
     })
     try {
       const stat = this.#stat()

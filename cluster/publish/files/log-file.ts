@@ -154,7 +154,11 @@ export class LineCursor {
       return 'emptied'
     if (wanted === 0) return 'end'
     this.bytesRead += wanted
-    this.#overlap = Buffer.from(bytes.subarray(-OVERLAP_BYTES))
+    // Not from the pool, of which each file would keep a slab alive.
+    this.#overlap = Buffer.alloc(
+      Math.min(OVERLAP_BYTES, bytes.length),
+      bytes.subarray(-OVERLAP_BYTES),
+    )
     const chunk = bytes.subarray(length)
     return this.#decoder === null
       ? chunk

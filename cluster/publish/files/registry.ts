@@ -81,6 +81,8 @@ export class Registry {
   readonly #topic: string
   readonly #folder: string
   readonly #match: Match
+  /** Their first lines could not be noted, as on a full disk. */
+  readonly #unlisted = new WeakSet<Entry>()
   readonly #destination: Destination
   readonly #entries = new Map<string, Entry>()
 
@@ -134,10 +136,12 @@ export class Registry {
       entry,
       entry.life !== null && !this.#entries.has(name),
     )
-    const unlisted = this.#entries.has(name)
-      ? null
-      : new FirstLine(this.#topic, entry.head[0]!).add(this.#folder, this.#match)
+    const unlisted =
+      this.#entries.has(name) && !this.#unlisted.delete(entry)
+        ? null
+        : new FirstLine(this.#topic, entry.head[0]!).add(this.#folder, this.#match)
     this.#entries.set(name, entry)
+    if (unlisted !== null) this.#unlisted.add(entry)
     for (const note of [fault, unlisted]) if (note !== null) this.#destination.options.tell(note)
     return entry
   }
