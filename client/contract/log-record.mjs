@@ -24,6 +24,11 @@ const HOST_FIELDS = ['host.name', 'hostname', 'host', '_HOSTNAME']
 /** Serilog's compact format has one of these, and leaves out the level info. */
 const CLEF_FIELDS = ['@mt', '@m']
 const NUMBER_FIELDS = ['severity_number']
+const PATHS = new Map(
+  [...LEVEL_FIELDS, ...HOST_FIELDS]
+    .filter((field) => field.includes('.'))
+    .map((field) => [field, field.split('.')]),
+)
 
 // The objects that may have these fields. '' is the payload itself, `data` that of a CloudEvent, and
 // `fields` what the node has decoded from `body`.
@@ -110,8 +115,8 @@ function first(payload, places, fields, read) {
  * @param {string} field
  */
 function nested(object, field) {
-  const dot = field.indexOf('.')
-  return dot === -1 ? undefined : member(member(object, field.slice(0, dot)), field.slice(dot + 1))
+  const path = PATHS.get(field)
+  return path?.reduce(member, object)
 }
 
 /**

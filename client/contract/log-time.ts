@@ -40,6 +40,8 @@ const IN_BROKEN_LOGFMT = new RegExp(
 const EPOCH_FIELD = /^[12]\d{9}(?:\d{3}){0,3}(?:\.\d+)?$/
 /** A line that is ahead by less is not a year old: its clock or its zone is wrong. */
 const AHEAD_MS_MAX = 86_400_000
+const IN_UTC = /^[\d-]{10}T[\d:]{8}(?:\.\d{1,9})?Z$/
+const SECOND_CHARACTERS = '2026-03-04T10:00:00'.length
 const NS_PER_MS = 1_000_000n
 
 type Parts = Partial<Record<string, string>>
@@ -75,6 +77,8 @@ export class TimeReader {
   previousMs = 0
   readonly #options: TimeOptions
   readonly #words: Words
+  /** Most fields share their second with the one before. */
+  #second = { text: '', atMs: 0 }
 
   constructor(options: TimeOptions) {
     this.#options = options
@@ -100,7 +104,18 @@ export class TimeReader {
     const given = this.#options.format?.exec(text) ?? null
     this.hasGuessedZone = false
     if (given === null && EPOCH_FIELD.test(text)) return epochNs(text)
-    return this.#timeOf(given ?? this.#dateAt(text, 0))
+    if (given !== null || !IN_UTC.test(text)) return this.#timeOf(given ?? this.#dateAt(text, 0))
+    const second = text.slice(0, SECOND_CHARACTERS)
+    if (second !== this.#second.text || this.previousMs !== this.#second.atMs) {
+      const timeNs = this.#timeOf(this.#dateAt(text, 0))
+      const isWhole = timeNs !== 0n && timestampOf(timeNs).startsWith(second)
+      if (isWhole && !this.#options.forIds) this.#second = { text: second, atMs: this.previousMs }
+      return timeNs
+    }
+    return (
+      BigInt(this.previousMs) * NS_PER_MS +
+      BigInt(text.slice(SECOND_CHARACTERS + 1, -1).padEnd(9, '0'))
+    )
   }
 
   /** The first value with the given format, whatever its field is called. */
@@ -134,6 +149,8 @@ export class TimeReader {
   }
 
   #dateAt(text: string, at: number): RegExpExecArray | null {
+    // Every format begins with a digit or a letter.
+    if (text.charAt(at) < '0') return null
     for (const format of KNOWN_FORMATS) {
       const match = matchAt(format, text, at)
       if (match !== null) return match

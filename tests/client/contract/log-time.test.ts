@@ -146,3 +146,12 @@ test('a zone is a name or an offset', () => {
 test('a year may follow the name of a zone', () => {
   expect(shown(reader('CET').inText('Mar  4 11:00:00 CET 2024 a'))).toBe('2024-03-04T10:00:00.000Z')
 })
+
+test('fields of the same second keep their fractions', () => {
+  const times = reader('Asia/Jakarta')
+  const fields = ['00.100', '00.123456', '01.000', '00.000000007'].map(
+    (end) => `2026-03-04T10:00:${end}Z`,
+  )
+
+  expect(fields.map((field) => shown(times.inField(field)))).toEqual(fields)
+})
