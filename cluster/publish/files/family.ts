@@ -70,8 +70,13 @@ export class Family {
     )
     const [from, to] = files.filter(({ name }) => name === one || name === other)
     for (const { name, changedMs } of files) {
-      const isInTime = from && to && from.changedMs < changedMs && changedMs < to.changedMs
-      if (!isInTime && order(name, one) * order(name, other) >= 0) continue
+      const isInTime = from && to && from.changedMs < changedMs && changedMs <= to.changedMs
+      if (
+        name === one ||
+        name === other ||
+        (!isInTime && order(name, one) * order(name, other) > 0)
+      )
+        continue
       this.matches.set(name, { ...link, realPath: path.join(directory, name), isNamed: false })
     }
   }
@@ -175,7 +180,20 @@ export class Family {
       // Its copy knows all that it knew, and the next life of its file has a name.
       const hasNext = () =>
         registry.entries.some(({ key, isEmptied }) => key === entry.key && !isEmptied)
-      if (entry.isCopied && entry.goneAtMs !== undefined && (!entry.isEmptied || hasNext()))
+      const hasCopy = () =>
+        registry.entries.some(
+          ({ key, fileId, head }) =>
+            key !== entry.key &&
+            keys.has(key) &&
+            fileId === entry.fileId &&
+            head[0] === entry.head[0],
+        )
+      if (
+        entry.isCopied &&
+        hasCopy() &&
+        entry.goneAtMs !== undefined &&
+        (!entry.isEmptied || hasNext())
+      )
         registry.remove(entry)
       else if (entry.goneAtMs === undefined) {
         const isMissed = entry.status === 'followed' && !entry.isCopied

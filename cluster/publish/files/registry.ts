@@ -208,8 +208,10 @@ export class Registry {
         if (entry.key === key || length <= head.timeAt || !beginsWith(head.checksums, entry.head))
           continue
         const isUnique = length >= head.uniqueLines
-        const isKin = isBelow && name !== entry.name && isNamedAfter(name, entry.log)
-        if (!isUnique && !(isKin && name !== entry.log)) continue
+        const isLong = isUnique && length >= UNMISTAKABLE_LINES
+        const isRotated = name !== entry.name && isNamedAfter(name, entry.log)
+        const isKin = isRotated && (isBelow || (isLong && entry.name === entry.log))
+        if (!(isUnique ? isLong || isBelow || isRotated : isKin && name !== entry.log)) continue
         const isThere = (await registry.find(entry)) !== undefined
         const isBeside =
           isKin && isUnique && (isPacking(name, entry) || length >= UNMISTAKABLE_LINES)
@@ -226,11 +228,13 @@ export class Registry {
     log: string,
   ): string | undefined {
     const isRotated = unpackedName(name) !== name || (logName(name) !== name && log !== name)
-    if (!isRotated || timeAt !== 0) return undefined
+    if (name === this.family || timeAt !== 0) return undefined
     if (new FirstLine(this.#topic, checksums[0]!).matches().length > 0) return undefined
     const shared = sharedBy(this.#destination)
     shared.inodes ??= inodesByFirstLine()
-    return shared.inodes.get(hash('sha256', first.bytes).slice(0, 32))
+    const inode = shared.inodes.get(hash('sha256', first.bytes).slice(0, 32))
+    const isOfLog = filesIn(this.directory, [this.family])[0]?.key.startsWith(`${inode}-`)
+    return isRotated || isOfLog ? inode : undefined
   }
 
   /** The file that still has the lines of this entry, whatever it is called by now. */

@@ -333,3 +333,18 @@ test('runs, workers and hosts that write equal lines with a time are no copies o
 
   expect(lines()).toHaveLength(5 * banner.length + 4)
 })
+
+test.each([
+  [25, Array.from({ length: 25 }, (_, number) => dated(number))],
+  [4, ['[0:00:00] start', '[0:00:01] failed']],
+])('a file is replaced by an equal one, which gives %i events', async (count, written) => {
+  const { file, at, writeTo, publish, lines } = machine()
+
+  for (const _ of [1, 2]) {
+    writeTo('next', ...written)
+    fs.renameSync(at('next'), file)
+    await publish()
+  }
+
+  expect(lines()).toHaveLength(count)
+})
