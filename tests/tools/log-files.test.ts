@@ -3,6 +3,7 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { appendFileSync, renameSync, writeFileSync } from 'node:fs'
+import { hostname } from 'node:os'
 import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
@@ -63,8 +64,8 @@ test('a dry run shows the records and stores nothing; a search then finds them b
     '2026-03-04 17:05',
   )
   expect(found.out.split('\n')).toEqual([
-    `2026-03-04T10:02:00.000Z  shop  ${json}`,
-    '2026-03-04T10:01:00.500Z  shop  2026-03-04 17:01:00,5 ERROR a\\u{a}\tat b',
+    `2026-03-04T10:02:00.000Z  shop  ${hostname()}  ${json}`,
+    `2026-03-04T10:01:00.500Z  shop  ${hostname()}  2026-03-04 17:01:00,5 ERROR a\\u{a}\tat b`,
     '',
   ])
   expect(await run('search', '--where', 'severity:ERROR')).toMatchObject({
