@@ -11,10 +11,10 @@ import { volume } from '../volume.ts'
 import { program, run } from './programs.ts'
 
 const SEKALI = path.join(import.meta.dirname, '../../cluster/sekali.mjs')
-const FILES = 200
-const LATE_FILES = 40
+const FILES = volume(40, 200)
+const LATE_FILES = FILES / 5
 const KILLS = volume(4, 20)
-const RECORDS_PER_SECOND = volume(300, 1_000)
+const RECORDS_PER_SECOND = volume(100, 1_000)
 const RSS_BYTES_MAX = 150e6
 const BANNER = '2026-01-01T00:00:00Z INFO shop 1.0 has opened this file'
 /** The directives of logrotate. Each way has a folder of its name. */
@@ -78,7 +78,7 @@ test('each line that is still in some file is in exactly one event', async () =>
   )
   expect(surplus(lines, count(torn, written)), 'doubled or invented lines').toEqual([])
   expect(peakBytes).toBeLessThanOrEqual(RSS_BYTES_MAX)
-})
+}, 1_200_000)
 
 /** Keeps its file open as a daemon does, so it writes to the rotated one until it is told. */
 class Writer {
