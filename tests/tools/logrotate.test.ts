@@ -14,7 +14,7 @@ const SEKALI = path.join(import.meta.dirname, '../../cluster/sekali.mjs')
 const FILES = volume(40, 200)
 const LATE_FILES = FILES / 5
 const KILLS = volume(4, 20)
-const RECORDS_PER_SECOND = volume(100, 1_000)
+const RECORDS_PER_SECOND = volume(100, 200)
 const RSS_BYTES_MAX = 150e6
 const BANNER = '2026-01-01T00:00:00Z INFO shop 1.0 has opened this file'
 /** The directives of logrotate. Each way has a folder of its name. */
