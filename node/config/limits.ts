@@ -3,6 +3,7 @@
 
 import { REQUEST_LIMITS } from '../../client/contract/limits.ts'
 import { LOGS_BODY_BYTES_DEFAULT } from '../../client/contract/logs.ts'
+import { ID_FILTER_BYTES_DEFAULT } from '../machine/ids/key-filter.ts'
 
 const KIB = 1024
 const MIB = 1024 * KIB
@@ -26,6 +27,8 @@ export const LIMITS = {
   logKeepBytes: [64 * MIB, 0, 65_536 * MIB],
   /** The node makes a checkpoint after this many bytes of new log entries. */
   checkpointBytes: [8 * MIB, MIB, 4_096 * MIB],
+  /** The Bloom filter of ids needs 2.5 bytes for each id that is in no run. */
+  idFilterBytesMax: [ID_FILTER_BYTES_DEFAULT, MIB, 2_048 * MIB],
   /** If a node must still apply more log entries than this, it reports that it is not ready. */
   readyLagEntriesMax: [1_000, 1, 1e9],
   heartbeatMs: [50, 1, 60_000],

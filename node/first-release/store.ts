@@ -2,7 +2,7 @@
 
 import { Level } from 'level'
 import { type Checkpoint, type EntryId, ORIGIN } from '../../raft/core/types.ts'
-import { APPLIED_MARK, encodeAppliedMark } from '../leveldb/marks.ts'
+import { APPLIED_MARK, encodeAppliedMark, FORMAT_VERSION } from '../leveldb/marks.ts'
 import { openLevel } from '../leveldb/open-level.ts'
 import { isRefusalOfTheSystem, StoreLockedError } from '../leveldb/store-errors.ts'
 import { added, EMPTY_SUM, sameDigest } from '../machine/digest-sum.ts'
@@ -67,7 +67,7 @@ export async function convertStore(
 ): Promise<Uint8Array> {
   const state = checkpoint === null ? NO_EVENTS : readOldState(checkpoint.state)
   const { store, makeDurable } = await openLevel(directory)
-  const journal = new EventJournal({ store, makeDurable }, false)
+  const journal = new EventJournal({ store, makeDurable }, FORMAT_VERSION)
   const tell = (events: number): void => {
     log.info('converting the data of the first release', { events, of: state.position })
   }

@@ -10,6 +10,8 @@ export const FORMAT_MARK = Buffer.from('mformat')
 export const FORMAT_VERSION = 2
 /** A store gets this number with its first pack, which older releases would take for damage. */
 export const FORMAT_WITH_PACKS = 3
+/** With runs of ids and a saved filter. Older releases would accept duplicates, and let the filter go stale. */
+export const FORMAT_WITH_RUNS = 4
 /** Releases of format 1 read only the first byte, and refuse the store. */
 export const FORMAT_VALUE = withChecksum(FORMAT_MARK, Uint8Array.of(FORMAT_VERSION)).slice()
 /** The last key that has a checksum. The mark is there only while old data are converted. */
@@ -22,7 +24,7 @@ export interface StoreMarks {
   readonly applied: EntryId
   readonly install: InstallMark | null
   readonly refilling: boolean
-  readonly hasPacks: boolean
+  readonly format: number
   /** If a mark cannot be read, nobody knows what the store has. */
   readonly damage: StoreDamagedError | null
 }
@@ -40,7 +42,7 @@ export async function readMarks(store: SortedStore): Promise<StoreMarks> {
     applied: applied === undefined ? ORIGIN : decodeAppliedMark(applied),
     install: install === undefined ? null : decodeInstallMark(install),
     refilling: refill !== undefined,
-    hasPacks: format?.[0] === FORMAT_WITH_PACKS,
+    format: format?.[0] ?? FORMAT_VERSION,
   }
 }
 

@@ -46,7 +46,7 @@ export class DedupStateMachine extends ReplicatedState implements EventReader {
   ): Promise<DedupStateMachine> {
     const marks = await readMarks(store)
     const database = { store, makeDurable }
-    const journal = new EventJournal(database, marks.hasPacks, options)
+    const journal = new EventJournal(database, marks.format, options)
     return new DedupStateMachine(database, marks, journal, options)
   }
 

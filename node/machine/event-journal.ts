@@ -2,6 +2,7 @@
 // A `state` sums up all events to a position: the position itself, a digest and counters.
 
 import { SekaliError } from '../../client/errors.ts'
+import { FORMAT_WITH_RUNS } from '../leveldb/marks.ts'
 import type { Database, SortedStore } from '../leveldb/sorted-store.ts'
 import { TimeSlices } from '../util/time-slices.ts'
 import type { DigestSum } from './digest-sum.ts'
@@ -12,10 +13,11 @@ import type { Decision } from './events/decide.ts'
 import { EventWriter, type Mark } from './events/event-writer.ts'
 import { FirstTopics } from './events/first-topics.ts'
 import { Install } from './events/install.ts'
-import { KeyFilter } from './events/key-filter.ts'
 import { CONTENT_RANGES } from './events/keys.ts'
 import { type Chunk, readChunk } from './events/snapshot-chunk.ts'
 import { decodeTotals, EMPTY_TOTALS, encodeTotals, type Totals } from './events/totals.ts'
+import { KeyFilter } from './ids/key-filter.ts'
+import { RUNS_LOG_FORMAT } from './log-format.ts'
 import { Packs } from './packs/packs.ts'
 import { ZSTD_IN_PLACE } from './packs/zstd.ts'
 import { Purge } from './purge/purge.ts'
@@ -36,7 +38,8 @@ export class EventJournal {
   readonly #originals = new Float64Array(ORIGINALS_REMEMBERED)
   #originalsMet = 0
   #isClosed = false
-  #filter = new KeyFilter()
+  #filter: KeyFilter
+  readonly #database: Database
   #writer: EventWriter
   readonly #slices: TimeSlices
   readonly #listeners: ((topics: readonly string[]) => void)[] = []
@@ -49,10 +52,12 @@ export class EventJournal {
   /** What is forgotten. The records know it. */
   cuts = new Cuts()
 
-  constructor(database: Database, hasPacks: boolean, options: StateOptions = {}) {
+  constructor(database: Database, storeFormat: number, options: StateOptions = {}) {
     const { sweptKeys, compact, zstd = ZSTD_IN_PLACE } = options
     const { makeDurable } = database
-    this.packs = new Packs(database, hasPacks, zstd)
+    this.packs = new Packs(database, storeFormat, zstd)
+    this.#database = database
+    this.#filter = new KeyFilter(options)
     const { store } = this.packs
     this.#compact = compact
     this.#sweptKeys = sweptKeys
@@ -65,13 +70,13 @@ export class EventJournal {
       { packs: this.packs, makeDurable },
       this.erasures,
       this.summaries,
-      (ids) => {
-        this.sweep.noteDeleted(ids)
+      (keys, batch) => {
+        this.sweep.noteDeleted(keys, batch)
         this.#writer.forgetRecentIds()
       },
     )
     this.sweep = new Sweep(store, this.#filter, sweptKeys)
-    this.#writer = new EventWriter(store, this.#filter, EMPTY_TOTALS, options)
+    this.#writer = new EventWriter(this.packs, this.#filter, EMPTY_TOTALS, options)
   }
 
   get totals(): Totals {
@@ -94,12 +99,34 @@ export class EventJournal {
     return this.totals.digest
   }
 
+  get filter(): Pick<KeyFilter, 'mayHold' | 'size'> {
+    return this.#filter
+  }
+
+  get isFilterUnsaved(): boolean {
+    return this.packs.format.has(FORMAT_WITH_RUNS) && this.#filter.isSaveDue
+  }
+
+  async saveFilter(position: number): Promise<void> {
+    if (this.isFilterUnsaved) await this.#filter.save(this.#database, position)
+  }
+
+  /** Call this before events are written. The store gets runs once no older release can open it. */
+  async followLogFormat(logFormat: number): Promise<void> {
+    const { format } = this.packs
+    if (logFormat >= RUNS_LOG_FORMAT && !format.has(FORMAT_WITH_RUNS))
+      await format.raise(FORMAT_WITH_RUNS)
+  }
+
   positionIn(state: Uint8Array): number {
     return decodeTotals(state).position
   }
 
   /** For commands whose events a snapshot has brought already, and which are now written once more. */
-  unpackFor(commands: readonly Uint8Array[]): Promise<void> {
+  async unpackFor(commands: readonly Uint8Array[]): Promise<void> {
+    // The snapshot has added members to runs, which a remembered value would overwrite.
+    await this.#writer.stored()
+    this.#writer.forgetRecentIds()
     const events = commands.reduce((sum, command) => sum + openCommand(command).count, 0)
     return this.packs.unpackAbove(this.position, this.position + events)
   }
@@ -151,7 +178,8 @@ export class EventJournal {
     await this.#firstTopics.load(this.#store, totals.position)
     await this.purge.begin(totals.position, erasures)
     await this.erasures.load(this.cuts, erasures, this.purge.erased)
-    this.#writer = new EventWriter(this.#store, this.#filter, totals, this.#options)
+    if (this.packs.format.has(FORMAT_WITH_RUNS)) await this.#filter.load(this.#store)
+    this.#writer = new EventWriter(this.packs, this.#filter, totals, this.#options)
   }
 
   /** If a crash interrupts this or clear(), the caller must call the same method at the next start. */
@@ -167,9 +195,10 @@ export class EventJournal {
   async clear(): Promise<void> {
     this.#filter.abandon()
     await clearContent(this.#store)
-    this.#filter = new KeyFilter()
+    this.#filter = new KeyFilter(this.#options)
     this.sweep = new Sweep(this.#store, this.#filter, this.#sweptKeys)
     await this.goTo(this.emptyState, 0)
+    await this.packs.format.reset()
   }
 
   close(): void {
@@ -189,6 +218,6 @@ export class EventJournal {
   }
 
   install(state: Uint8Array): Install {
-    return new Install(this.packs, this.#filter, this.totals, state)
+    return new Install(this.packs, this.#filter, this.totals, state, this.#options)
   }
 }

@@ -4,6 +4,7 @@ export const FIRST_LOG_FORMAT = 1
 export const MEMBERS_LOG_FORMAT = 4
 export const PACKS_LOG_FORMAT = 5
 export const BASIS_LOG_FORMAT = 6
+export const RUNS_LOG_FORMAT = 7
 
 /**
  * Add 1 if your change writes something that older releases cannot read (see README.md).
@@ -16,5 +17,6 @@ export const BASIS_LOG_FORMAT = 6
  * - 4: members can change. The names of the last config entry are the voters.
  * - 5: no new entries. It ends the time for a rollback, so nodes pack their stores and index texts.
  * - 6: an op that names positions carries the digest of the events that it means (basis.ts).
+ * - 7: no new entries. Nodes store ids in runs, and save their filter of ids (ids/).
  */
-export const NEWEST_LOG_FORMAT: number = 6
+export const NEWEST_LOG_FORMAT: number = 7

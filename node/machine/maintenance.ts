@@ -52,7 +52,8 @@ export class Maintenance {
 
   #newScrubber(): Scrubber {
     const { store, records, journal, verifier } = this.#state
-    return new Scrubber(store, records.cuts, journal.erasures.index, verifier)
+    const mayHold = (key: Uint8Array): boolean => journal.filter.mayHold(key)
+    return new Scrubber(store, records.cuts, journal.erasures.index, mayHold, verifier)
   }
 
   /**
@@ -218,6 +219,14 @@ export class Maintenance {
     const { records, appliedIndex, recordedIndex, hasForgotten } = this.#state
     if (!hasForgotten() || appliedIndex() <= recordedIndex()) return false
     records.store.expunges += 1
+    return true
+  }
+
+  /** Saves a part of the filter of ids. Returns false if there was nothing to do. */
+  async saveFilter(): Promise<boolean> {
+    const { journal, change } = this.#state
+    if (!journal.isFilterUnsaved) return false
+    await change((position) => journal.saveFilter(position))
     return true
   }
 

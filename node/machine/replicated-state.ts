@@ -184,6 +184,7 @@ export class ReplicatedState implements StateMachine<EntryResult> {
 
     const contents = entries.map(({ type, data }) => (type === 'normal' ? openEntry(data) : null))
     if (overtakesSnapshot) await this.#journal.unpackFor(contents.flatMap(commandsIn))
+    await this.#journal.followLogFormat(this.records.format)
     const bases = contents.flatMap(basesIn)
     const digestAt = (index: Index) => this.digestsAt(index)?.events
     this.#bases = bases.length > 0 ? await BasisCheck.prepare(bases, this.#journal, digestAt) : null
@@ -287,6 +288,7 @@ export class ReplicatedState implements StateMachine<EntryResult> {
     const install = this.#install
     this.#mark = { phase: 'receiving', offer: install.offer }
     const mark = { key: INSTALL_MARK, value: encodeInstallMark(this.#mark) }
+    await this.#journal.followLogFormat(decodeState(install.offer.state).records.format)
     await this.betweenEntries(() => install.add(data, mark))
     return install.position
   }

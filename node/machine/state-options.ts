@@ -9,6 +9,13 @@ export interface StateOptions {
   readonly tenants?: Tenants
   readonly digestsNoted?: number | undefined
   readonly recentIdsBytes?: number | undefined
+  readonly idFilterBytesMax?: number | undefined
+  /** After so many new keys, the filter of ids is saved. By default, it depends on the filter's size. */
+  readonly filterSavedAfter?: number | undefined
+  /** The fewest ids of one group that form a run (ids/runs.ts). With Infinity, each id keeps its own key. */
+  readonly runIdsMin?: number | undefined
+  /** A group with a run is packed as it is written if it has so many bytes. */
+  readonly packedAtOnceBytes?: number | undefined
   /** How many keys one step of the sweep reads (machine/purge/sweep.ts). */
   readonly sweptKeys?: number | undefined
   /** The most events in one step of the purge. */

@@ -2,6 +2,7 @@
 // snapshot has not arrived completely. Another node then sends the deleted events again.
 
 import { lastOf, type SortedStore } from '../../leveldb/sorted-store.ts'
+import { idsIn, removeIds } from '../ids/stored-ids.ts'
 import type { Packs } from '../packs/packs.ts'
 import { openCommand } from './command.ts'
 import {
@@ -12,7 +13,6 @@ import {
   positionIn,
   returnedKey,
   topicKey,
-  withoutEvents,
 } from './keys.ts'
 import { readSetOf } from './read-set.ts'
 
@@ -23,15 +23,14 @@ export async function clearContent(store: SortedStore): Promise<void> {
 export async function dropAbove(packs: Packs, position: number): Promise<void> {
   const { store } = packs
   for await (const groups of packs.toDeleteAbove(position)) {
-    const { ids, topics } = readSetOf([...groups.values()].map(openCommand))
+    const { topics } = readSetOf([...groups.values()].map(openCommand))
     const names = topics.map((topic) => nameKey(topic.bytes))
-    const values = await store.getMany(ids.map(({ key }) => key))
     const firsts = await store.getMany([...names])
     const batch = store.batch()
-    ids.forEach(({ key: id }, i) => {
-      const earlier = values[i] && withoutEvents(values[i], (other) => other > position)
-      if (earlier === null) batch.del(id)
-      else if (earlier !== undefined) batch.put(id, earlier)
+    await removeIds(store, batch, {
+      events: [...groups].flatMap(([first, value]) => idsIn(first, value)),
+      isGone: (other) => other > position,
+      mayShareKey: (_, isInRun) => !isInRun,
     })
     names.forEach((name, i) => {
       const first = firsts[i]

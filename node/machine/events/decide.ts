@@ -5,8 +5,8 @@
 // So only the records say what is forgotten.
 
 import { ForeignStoreError } from '../../leveldb/store-errors.ts'
-import { writeUint48 } from '../../util/numbers.ts'
 import type { DigestSum } from '../digest-sum.ts'
+import { extentsOf, membersIn, NO_RUN, type Runs } from '../ids/runs.ts'
 import type { RequestEvents } from '../records/contract.ts'
 import type { Cuts } from '../records/cuts.ts'
 import {
@@ -21,6 +21,7 @@ import type { HashedKey } from './hashed-key.ts'
 import {
   DEDUP_FINGERPRINT_AT,
   DEDUP_VALUE_BYTES,
+  dedupValueOf,
   entryKey,
   keySpaceOf,
   nameKey,
@@ -39,6 +40,8 @@ import { ACCEPTED, CONFLICT, DUPLICATE, type EntryOutcome } from './types.ts'
 
 export interface View {
   readonly dedup: readonly (Uint8Array | undefined)[]
+  readonly runs: Runs
+  readonly runIdsMin: number
   readonly topicCounts: readonly TopicCount[]
   /**
    * By position. The id of a CloudEvent does not contain its topic. Null if nobody needs this, because
@@ -47,6 +50,8 @@ export interface View {
   readonly topicsOfCloudEvents: Map<number, string> | null
 }
 
+/** A duplicate in a run reads its whole group, within apply. */
+const RUN_GROUP_BYTES_MAX = 1024 * 1024
 const NONE = new Uint8Array(0)
 
 export class Decision {
@@ -54,6 +59,10 @@ export class Decision {
   readonly keys: Uint8Array[] = []
   readonly values: Uint8Array[] = []
   readonly newIds: { readonly id: HashedKey; readonly value: Uint8Array }[] = []
+  /** Where in `values` the groups with runs are. */
+  readonly groupsWithRuns: number[] = []
+  /** Without those that a snapshot brings as deleted. */
+  eventsStored = 0
   /** The positions of the stored events that duplicates have met. */
   readonly originals: number[] = []
   readonly topics: readonly TouchedTopic[]
@@ -66,6 +75,9 @@ export class Decision {
   #commandIndex = 0
   #eventIndex = 0
   readonly #known: (Uint8Array | undefined)[]
+  readonly #view: View
+  /** By run, the new ids of the present group that may join it. */
+  readonly #candidates = new Map<number, number[]>()
   readonly #topicsOfCloudEvents: View['topicsOfCloudEvents']
   readonly #forgottenIds: Cuts['ids']
   readonly #lastInCommand: Float64Array
@@ -84,6 +96,7 @@ export class Decision {
     this.#topicsBefore = before.topics
     this.topicCounts = view.topicCounts.map(({ events, bytes }) => ({ events, bytes }))
     this.#known = [...view.dedup]
+    this.#view = view
     this.#topicsOfCloudEvents = view.topicsOfCloudEvents
     this.#forgottenIds = forgottenIds
     this.#lastInCommand = new Float64Array(reads.topics.length)
@@ -155,7 +168,7 @@ export class Decision {
     let digest = this.totals.digest
     if (count > 0) {
       const value = count === cursor.count ? cursor.bytes : partOf(cursor.bytes, acceptedExtents)
-      this.#put(entryKey(first), value)
+      this.#putGroup(first, value)
       for (const topic of touchedTopics) this.#indexTopic(topic, first)
       digest = addToDigest(digest, first, value)
     }
@@ -178,7 +191,7 @@ export class Decision {
       this.#accept(cursor, before + cursor.seen, touchedTopics)
     }
     cursor.rewind()
-    this.#put(entryKey(before + 1), cursor.bytes)
+    this.#putGroup(before + 1, cursor.bytes)
     for (const topic of touchedTopics) this.#indexTopic(topic, before + 1)
     this.totals = {
       ...this.totals,
@@ -189,23 +202,56 @@ export class Decision {
   }
 
   #accept(cursor: EventCursor, position: number, touched: number[]): void {
-    const value = new Uint8Array(DEDUP_VALUE_BYTES)
+    const value = dedupValueOf(position, cursor)
     const dedup = this.#reads.idIndexOfEvent[this.#eventIndex]!
-    const id = this.#reads.ids[dedup]!
     const known = this.#known[dedup]
-    writeDedupValue(value, position, cursor)
     // After a restart, the node may have to decide again about an entry between the two events.
     const earlier = known?.subarray(newestUpTo(known, position - 1)) ?? NONE
     const all = earlier.length === 0 ? value : joined([value, earlier])
     if (earlier.length > 0) {
       for (const one of [position, positionIn(earlier)]) this.#put(returnedKey(one), NONE)
     }
-    this.newIds.push({ id, value: all })
-    this.#put(id.key, all)
+    const run = known === undefined ? this.#view.runs.runOf[dedup]! : NO_RUN
+    if (run === NO_RUN) this.#putId(this.#reads.ids[dedup]!, all)
+    else if (this.#candidates.has(run)) this.#candidates.get(run)!.push(dedup)
+    else this.#candidates.set(run, [dedup])
+    this.eventsStored += 1
     this.#known[dedup] = all
     const topic = this.#reads.topicIndexOfEvent[this.#eventIndex]!
     if (cursor.isCloudEvent) this.#topicsOfCloudEvents?.set(position, this.#textOf(topic))
     this.#countForTopic(topic, position, cursor, touched)
+  }
+
+  #putGroup(first: number, value: Uint8Array): void {
+    let hasRun = false
+    for (const [run, ids] of this.#candidates) {
+      const formsRun = ids.length >= this.#view.runIdsMin && value.length <= RUN_GROUP_BYTES_MAX
+      if (formsRun) this.#putRun(run, ids, first)
+      else for (const id of ids) this.#putId(this.#reads.ids[id]!, this.#known[id]!)
+      hasRun ||= formsRun
+    }
+    if (this.#candidates.size > 0) this.#candidates.clear()
+    if (hasRun) this.groupsWithRuns.push(this.values.length)
+    this.#put(entryKey(first), value)
+  }
+
+  /** Later members stay: they may be of a complete snapshot, which the log has not reached yet. */
+  #putRun(run: number, ids: readonly number[], first: number): void {
+    const { runs } = this.#view
+    const members = membersIn(runs.values[run])
+    for (const id of ids) {
+      const position = positionIn(this.#known[id]!)
+      const stored = members.get(runs.memberOf[id]!) ?? position
+      if (stored >= first && stored !== position) throw foreign(position)
+      members.set(runs.memberOf[id]!, position)
+    }
+    runs.values[run] = extentsOf(members)
+    this.#putId(runs.keys[run]!, runs.values[run])
+  }
+
+  #putId(id: HashedKey, value: Uint8Array): void {
+    this.newIds.push({ id, value })
+    this.#put(id.key, value)
   }
 
   #isIdForgotten(event: number, position: number): boolean {
@@ -255,15 +301,11 @@ export class Decision {
 
 function refuseOther(known: Uint8Array, at: number, position: number, cursor: EventCursor): void {
   if (positionIn(known, at) === position && sameFingerprint(known, at, cursor)) return
-  throw new ForeignStoreError(`the store holds something else at position ${position}`)
+  throw foreign(position)
 }
 
-function writeDedupValue(value: Uint8Array, position: number, cursor: EventCursor): void {
-  writeUint48(value, 0, position)
-  for (let i = 0; i < FINGERPRINT_BYTES; i++) {
-    value[DEDUP_FINGERPRINT_AT + i] = cursor.bytes[cursor.start + FINGERPRINT_AT + i]!
-  }
-}
+const foreign = (position: number): ForeignStoreError =>
+  new ForeignStoreError(`the store holds something else at position ${position}`)
 
 function sameFingerprint(dedupValue: Uint8Array, at: number, cursor: EventCursor): boolean {
   for (let i = 0; i < FINGERPRINT_BYTES; i++) {

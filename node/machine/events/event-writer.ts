@@ -4,14 +4,19 @@
 // A write wakes another thread, which costs more than a small log entry itself. So decisions wait in
 // memory, and share the write that stored() begins. A crash loses nothing: the entries are in the log.
 
+import { isRun } from '../../leveldb/key-kinds.ts'
+import { FORMAT_WITH_RUNS } from '../../leveldb/marks.ts'
 import type { SortedStore, StoreBatch } from '../../leveldb/sorted-store.ts'
+import type { KeyFilter } from '../ids/key-filter.ts'
+import { Runs } from '../ids/runs.ts'
+import { addMembers, membersUpTo } from '../ids/stored-ids.ts'
+import type { Packs } from '../packs/packs.ts'
 import { Cuts } from '../records/cuts.ts'
 import type { StateOptions } from '../state-options.ts'
 import { type EventCursor, KEY_SPACE_SOURCE } from './command.ts'
 import { Decision } from './decide.ts'
 import { EventGroups } from './event-groups.ts'
 import type { HashedKey } from './hashed-key.ts'
-import type { KeyFilter } from './key-filter.ts'
 import { entryPosition, keySpaceOf, nameKey, positionIn, positionsIn } from './keys.ts'
 import { LARGE_GROUP_BYTES, noteGroup } from './large-groups.ts'
 import { readSetOf, type TouchedTopic } from './read-set.ts'
@@ -22,6 +27,12 @@ import type { Totals } from './totals.ts'
 const NOTHING_FORGOTTEN = new Cuts().ids
 /** About 20 ms with the longest names. An entry can have 30,000 keys. */
 const PUTS_A_TURN = 4_096
+const RUN_IDS_MIN = 4
+/**
+ * Log records are a tenth of their size in a pack, and LevelDB writes each byte about ten times. A smaller
+ * group compresses better with its neighbours, later.
+ */
+const PACKED_AT_ONCE_BYTES = 64 * 1024
 
 /** A metadata key that is written in the same batch as the events. */
 export interface Mark {
@@ -32,11 +43,16 @@ export interface Mark {
 interface Unwritten {
   readonly batch: StoreBatch
   readonly decisions: Decision[]
+  /** Of the new keys of ids, for the journal of the filter. */
+  readonly hashes: number[]
   readonly mark: Mark
 }
 
 export class EventWriter {
   readonly #store: SortedStore
+  readonly #packs: Packs
+  readonly #runIdsMin: number
+  readonly #packedAtOnceBytes: number
   readonly #filter: KeyFilter
   readonly #counts: TopicCounts
   readonly #groups: EventGroups
@@ -48,11 +64,15 @@ export class EventWriter {
   #totals: Totals
 
   constructor(
-    store: SortedStore,
+    packs: Packs,
     filter: KeyFilter,
     totals: Totals,
-    { recentIdsBytes, nextTurn, verifier }: StateOptions,
+    { recentIdsBytes, nextTurn, verifier, runIdsMin, packedAtOnceBytes }: StateOptions,
   ) {
+    const { store } = packs
+    this.#packs = packs
+    this.#runIdsMin = runIdsMin ?? RUN_IDS_MIN
+    this.#packedAtOnceBytes = packedAtOnceBytes ?? PACKED_AT_ONCE_BYTES
     this.#verifier = verifier
     this.#nextTurn = nextTurn
     this.#recent = new RecentIds(recentIdsBytes)
@@ -76,29 +96,44 @@ export class EventWriter {
     const reads = readSetOf(commands)
     const unknown = this.#counts.unknown(reads.topics)
     if (unknown.length > 0) await this.#learn(unknown)
-    const dedup = reads.ids.map((id) => this.#recent.get(id))
-    const asked: number[] = []
-    for (let place = 0; place < dedup.length; place++) {
-      if (dedup[place] === undefined && this.#filter.mayHold(reads.ids[place]!.key))
-        asked.push(place)
-    }
-    if (asked.length > 0) {
-      const found = await this.#store.getMany(asked.map((place) => reads.ids[place]!.key))
-      for (const [i, place] of asked.entries()) dedup[place] = found[i]
-      // An expired id counts as absent, and damage may hide a newer version of its key.
-      const expired = asked.filter(
-        (_, i) => found[i] && positionIn(found[i]) <= forgottenIds.highest,
-      )
-      if (expired.length > 0 && this.#verifier)
-        await this.#verifier.verifyKeys(expired.map((place) => reads.ids[place]!.key))
-      const someAreNew = found.includes(undefined)
-      if (someAreNew) void this.#filter.fill(this.#store)
+    const runs = new Runs(reads.ids)
+    const dedup = await this.#read(reads.ids.concat(runs.keys), forgottenIds.highest)
+    runs.values = dedup.splice(reads.ids.length)
+    const members = membersUpTo(runs, this.#totals.position)
+    if (members.size > 0) {
+      await this.stored()
+      await addMembers(this.#groups, members, reads.ids, dedup)
     }
 
     const topicCounts = reads.topics.map((topic) => this.#counts.of(topic))
     const topicsOfCloudEvents = mayForgetIds ? await this.#topicsOf(reads.ids, dedup) : null
-    const view = { dedup, topicCounts, topicsOfCloudEvents }
+    const runIdsMin = this.#hasRuns ? this.#runIdsMin : Number.POSITIVE_INFINITY
+    const view = { dedup, runs, runIdsMin, topicCounts, topicsOfCloudEvents }
     return new Decision(commands, reads, view, this.#totals, forgottenIds)
+  }
+
+  get #hasRuns(): boolean {
+    return this.#packs.format.has(FORMAT_WITH_RUNS)
+  }
+
+  async #read(ids: readonly HashedKey[], expiredTo: number): Promise<(Uint8Array | undefined)[]> {
+    const values = ids.map((id) => this.#recent.get(id))
+    const asked: number[] = []
+    for (let place = 0; place < values.length; place++) {
+      if (values[place] === undefined && this.#filter.mayHold(ids[place]!.key)) asked.push(place)
+    }
+    if (asked.length === 0) return values
+    const keys = asked.map((place) => ids[place]!.key)
+    const found = await this.#store.getMany(keys)
+    for (const [i, place] of asked.entries()) values[place] = found[i]
+    // An expired id counts as absent, and damage may hide a newer version of its key.
+    const expired = keys.filter(
+      (key, i) => found[i] && !isRun(key) && positionIn(found[i]) <= expiredTo,
+    )
+    if (expired.length > 0) await this.#verifier?.verifyKeys(expired)
+    const someAreNew = found.includes(undefined)
+    if (someAreNew) void this.#filter.fill(this.#store)
+    return values
   }
 
   async #learn(topics: readonly TouchedTopic[]): Promise<void> {
@@ -125,14 +160,15 @@ export class EventWriter {
   }
 
   advance(decision: Decision, mark: Mark): void {
+    const hashes = this.#unwritten?.hashes ?? []
     for (const { id, value } of decision.newIds) {
-      this.#filter.add(id.key)
+      this.#filter.add(id.key, hashes)
       this.#recent.set(id, value)
     }
     const batch = this.#unwritten?.batch ?? this.#store.batch()
     const decisions = this.#unwritten?.decisions ?? []
     decisions.push(decision)
-    this.#unwritten = { batch, decisions, mark }
+    this.#unwritten = { batch, decisions, hashes, mark }
 
     this.#counts.advance(decision.topics, decision.topicCounts)
     this.#totals = decision.totals
@@ -141,10 +177,13 @@ export class EventWriter {
   /** Writes all decisions so far. After a write has failed, this always rejects. */
   stored(): Promise<void> {
     if (this.#unwritten === null) return this.#written
-    const { batch, decisions, mark } = this.#unwritten
+    const { batch, decisions, hashes, mark } = this.#unwritten
+    const { position } = this.#totals
     this.#unwritten = null
     const written = this.#written.then(async () => {
-      for (const { keys, values } of decisions.splice(0)) {
+      for (const decision of decisions.splice(0)) {
+        if (decision.groupsWithRuns.length > 0) await this.#packLarge(decision)
+        const { keys, values } = decision
         for (let i = 0; i < keys.length; i++) {
           if (i % PUTS_A_TURN === PUTS_A_TURN - 1) await this.#nextTurn?.()
           batch.put(keys[i]!, values[i]!)
@@ -153,12 +192,23 @@ export class EventWriter {
           if (length >= LARGE_GROUP_BYTES) noteGroup(this.#store, entryPosition(keys[i]!), length)
         }
       }
+      if (this.#hasRuns) this.#filter.journal(batch, position, hashes)
       batch.put(mark.key, mark.value)
       await batch.write()
       if (this.#written === written && this.#unwritten === null) this.#recent.trim()
     })
     this.#written = written
     return written
+  }
+
+  /** Each alone: a pack without pointers can take the place of its plain group in any order of writes. */
+  async #packLarge({ keys, values, groupsWithRuns }: Decision): Promise<void> {
+    const large = groupsWithRuns.filter((place) => values[place]!.length >= this.#packedAtOnceBytes)
+    await Promise.all(
+      large.map(async (place) => {
+        values[place] = await this.#packs.packedAlone(entryPosition(keys[place]!), values[place]!)
+      }),
+    )
   }
 
   /** Call this when somebody else has changed ids in the database, after stored(). */

@@ -3,13 +3,14 @@
 
 import { ForeignStoreError } from '../../leveldb/store-errors.ts'
 import { EMPTY_SUM, sameDigest, sumOf } from '../digest-sum.ts'
+import type { KeyFilter } from '../ids/key-filter.ts'
 import type { Packs } from '../packs/packs.ts'
+import type { StateOptions } from '../state-options.ts'
 import { type EventCursor, MalformedCommandError } from './command.ts'
 import type { Decision } from './decide.ts'
 import { EventGroups } from './event-groups.ts'
 import { EventWriter, type Mark } from './event-writer.ts'
 import { isGap, shareOf, withoutFirst } from './gaps.ts'
-import type { KeyFilter } from './key-filter.ts'
 import { chunkAfter, chunkValues } from './snapshot-chunk.ts'
 import { decodeTotals, type Totals } from './totals.ts'
 
@@ -23,10 +24,16 @@ export class Install {
   readonly #start: number
   readonly #groups: EventGroups
 
-  constructor(packs: Packs, filter: KeyFilter, from: Totals, state: Uint8Array) {
+  constructor(
+    packs: Packs,
+    filter: KeyFilter,
+    from: Totals,
+    state: Uint8Array,
+    { runIdsMin }: StateOptions,
+  ) {
     const { store } = packs
     this.#packs = packs
-    this.#writer = new EventWriter(store, filter, from, { recentIdsBytes: 0 })
+    this.#writer = new EventWriter(packs, filter, from, { recentIdsBytes: 0, runIdsMin })
     this.#target = decodeTotals(state)
     this.#start = from.position
     this.#groups = new EventGroups(store)
@@ -61,6 +68,8 @@ export class Install {
       this.#writer.advance(decision, mark)
     }
     await this.#writer.stored()
+    // The purge may change them before the next chunk.
+    this.#writer.forgetRecentIds()
   }
 
   /** True if the whole snapshot has arrived, and its checksum is correct. */
@@ -81,7 +90,7 @@ export class Install {
       if (values.length === 0) return null
       const decision = await this.#writer.prepare(values)
       for (const _ of values) decision.take()
-      this.#hasGaps ||= decision.newIds.length < decision.totals.position - this.position
+      this.#hasGaps ||= decision.eventsStored < decision.totals.position - this.position
       return decision
     } catch (error) {
       if (error instanceof MalformedCommandError || error instanceof ForeignStoreError) return null

@@ -7,6 +7,7 @@
 //   d · 0 · topic · event_id   → position of this event · a hash of its content (16 bytes). If the id was
 //                                forgotten and has come again, the same for its earlier events follows
 //   d · 1 · source · id        → the same for a CloudEvent
+//   d · 2 · …                  → a run of ids, which then have no keys of their own (ids/runs.ts)
 //   n · topic                  → position of the first event of this topic
 //   r · position               → nothing: an earlier or later event has the same id, because the id was forgotten
 //                                between them. So the value `d` of this id may be about both
@@ -18,12 +19,12 @@
 //
 // Positions and counts have 6 bytes, and the 0 or 1 after `d` has one byte. In `t` and `d`, the
 // length of the topic or source (2 bytes) comes before its text. The database also has keys that
-// begin with `m` (leveldb/marks.ts), `a` (machine/images.ts), `s` or `w` (machine/search/) or `x`
-// (machine/erasures/).
+// begin with `m` (leveldb/marks.ts), `a` (machine/images.ts), `s` or `w` (machine/search/), `x`
+// (machine/erasures/), or `F`, `G` or `H` (ids/saved-filter.ts).
 
 import { readUint48, writeUint16, writeUint48 } from '../../util/numbers.ts'
 import { ERASURE_KEYS } from '../erasures/erasure-log.ts'
-import { FINGERPRINT_BYTES, joined } from './command.ts'
+import { type EventCursor, FINGERPRINT_AT, FINGERPRINT_BYTES, joined } from './command.ts'
 
 const DEDUP = 0x64
 const ENTRY = 0x65
@@ -35,6 +36,7 @@ const TOPIC = 0x74
 const POSITION_BYTES = 6
 
 export const CONTENT_RANGES = {
+  filter: { gte: Buffer.from('F'), lte: Buffer.from('I') },
   dedup: prefixRange(DEDUP),
   entry: prefixRange(ENTRY),
   gap: prefixRange(GAP),
@@ -102,6 +104,15 @@ export function keySpaceOf(idKey: Uint8Array): number {
 
 export const DEDUP_VALUE_BYTES = POSITION_BYTES + FINGERPRINT_BYTES
 export const DEDUP_FINGERPRINT_AT = POSITION_BYTES
+
+/** For the event at the cursor. */
+export function dedupValueOf(position: number, { bytes, start }: EventCursor): Uint8Array {
+  const value = new Uint8Array(DEDUP_VALUE_BYTES)
+  writeUint48(value, 0, position)
+  for (let i = 0; i < FINGERPRINT_BYTES; i++)
+    value[DEDUP_FINGERPRINT_AT + i] = bytes[start + FINGERPRINT_AT + i]!
+  return value
+}
 
 export function positionIn(dedupOrNameValue: Uint8Array, at = 0): number {
   return readUint48(dedupOrNameValue, at)

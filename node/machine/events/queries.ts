@@ -4,6 +4,7 @@ import type { TopicsPage } from '../../../client/contract/read.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import { lastOf, pairsOf, type SortedStore } from '../../leveldb/sorted-store.ts'
 import type { ErasureLog } from '../erasures/erasure-log.ts'
+import { positionsOfIds } from '../ids/stored-ids.ts'
 import type { Cuts } from '../records/cuts.ts'
 import { Scope } from '../records/scope.ts'
 import { Scan, type Visit } from '../search/scan.ts'
@@ -19,16 +20,7 @@ import {
   type Span,
 } from './event-groups.ts'
 import { eventJson } from './event-json.ts'
-import {
-  CONTENT_RANGES,
-  idKey,
-  nameIn,
-  nameKey,
-  newestUpTo,
-  positionIn,
-  topicKey,
-  topicState,
-} from './keys.ts'
+import { CONTENT_RANGES, idKey, nameIn, nameKey, positionIn, topicKey, topicState } from './keys.ts'
 import { topicStateAt } from './topic-counts.ts'
 import type { EventBlock, EventId, Page, PageQuery, RenderEvent, TimeRange } from './types.ts'
 
@@ -170,12 +162,13 @@ export class StoreQueries {
         ? idKey(KEY_SPACE_SOURCE, id.source, id.id)
         : idKey(KEY_SPACE_TOPIC, id.topic, id.event_id),
     )
-    const found = await this.#store.getMany(keys)
-    const positions = found.map((value, i) => {
-      const at = value === undefined ? 0 : newestUpTo(value, last)
-      const isFound = value !== undefined && at < value.length && isWellFormed(ids[i]!)
-      return isFound ? positionIn(value, at) : null
-    })
+    const found = await positionsOfIds(
+      this.#store,
+      keys.map((key) => ({ key })),
+    )
+    const positions = found.map((all, i) =>
+      isWellFormed(ids[i]!) ? (all.find((position) => position <= last) ?? null) : null,
+    )
     return this.#cuts.ids.isEmpty ? positions : this.#withoutForgotten(ids, positions)
   }
 

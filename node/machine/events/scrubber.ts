@@ -13,21 +13,14 @@ import {
 import { StoreDamagedError } from '../../leveldb/store-errors.ts'
 import { type DigestSum, digestText, EMPTY_SUM, sameDigest } from '../digest-sum.ts'
 import type { ErasureIndex } from '../erasures/erasure-index.ts'
+import { idsIn, type PlacedId, readRuns } from '../ids/stored-ids.ts'
 import { IMAGE_KEYS } from '../images.ts'
 import type { Cuts } from '../records/cuts.ts'
 import { Scope } from '../records/scope.ts'
-import { openCommand } from './command.ts'
+import { type EventCursor, openCommand } from './command.ts'
 import { EventGroups, lacksContent } from './event-groups.ts'
 import { gapOver, mayBeginGap } from './gaps.ts'
-import {
-  CONTENT_RANGES,
-  entryKey,
-  entryPosition,
-  nameKey,
-  positionIn,
-  positionsIn,
-  topicKey,
-} from './keys.ts'
+import { CONTENT_RANGES, entryKey, entryPosition, nameKey, positionsIn, topicKey } from './keys.ts'
 import { readSetOf } from './read-set.ts'
 import { addToDigest, type Totals } from './totals.ts'
 
@@ -38,6 +31,7 @@ const CHECKS_AT_ONCE = 64
 const RECORDS: KeyRange = IMAGE_KEYS
 const OTHERS = [
   RECORDS,
+  CONTENT_RANGES.filter,
   CONTENT_RANGES.gap,
   CONTENT_RANGES.purged,
   CONTENT_RANGES.returned,
@@ -48,6 +42,7 @@ export class Scrubber {
   readonly #store: SortedStore
   readonly #cuts: Cuts
   readonly #erasures: ErasureIndex
+  readonly #mayHold: (idKey: Uint8Array) => boolean
   readonly #verifier: Verifier | undefined
   /** What is left to verify before the events. Undefined until the round begins. */
   #tables: AsyncGenerator<void> | null | undefined
@@ -64,7 +59,14 @@ export class Scrubber {
   /** No gap begins before this place and goes on after it. */
   #safePlace = { position: 0, digest: EMPTY_SUM }
 
-  constructor(store: SortedStore, cuts: Cuts, erasures: ErasureIndex, verifier?: Verifier) {
+  constructor(
+    store: SortedStore,
+    cuts: Cuts,
+    erasures: ErasureIndex,
+    mayHold: (idKey: Uint8Array) => boolean,
+    verifier?: Verifier,
+  ) {
+    this.#mayHold = mayHold
     this.#verifier = verifier
     this.#erasures = erasures
     this.#store = store
@@ -167,25 +169,39 @@ export class Scrubber {
 
   async #check(first: number, value: Uint8Array): Promise<void> {
     const cursor = openCommand(value)
-    const { ids, idIndexOfEvent, topics } = readSetOf([cursor])
+    const { topics } = readSetOf([cursor])
     const names = topics.flatMap(({ bytes }) => [nameKey(bytes), topicKey(bytes, first)])
-    const found = await this.#store.getMany([...ids.map(({ key }) => key), ...names])
+    const own = await this.#outsideRuns(idsIn(first, value))
+    const found = await this.#store.getMany([...own.map(({ key }) => key), ...names])
     const tombstones: (readonly [position: number, topic: string])[] = []
-    for (let event = 0; cursor.next(); event += 1) {
+    for (let place = 0; cursor.next(); ) {
       const position = first + cursor.seen - 1
-      const id = found[idIndexOfEvent[event]!]
-      if (id === undefined || ![...positionsIn(id)].includes(position))
-        throw new StoreDamagedError(`no id leads to the event at position ${position}`)
-      if (positionIn(id) !== position) {
-        const expiredTo = this.#cuts.ids.upTo(cursor.text(cursor.topicAt, cursor.eventIdAt))
-        if (position > expiredTo) this.#doubled.add(position)
-      }
+      if (own[place]?.position === position) this.#checkId(own[place]!, found[place++], cursor)
       if (cursor.isStripped && !cursor.isBorrowed)
         tombstones.push([position, cursor.text(cursor.topicAt, cursor.eventIdAt)])
     }
     await this.#checkStripped(tombstones.filter(([at, topic]) => !this.#cuts.has(topic, at)))
     if (found.includes(undefined))
       throw new StoreDamagedError(`no topic leads to the events from position ${first} on`)
+  }
+
+  async #outsideRuns(ids: readonly PlacedId[]): Promise<PlacedId[]> {
+    const runs = await readRuns(this.#store, ids)
+    runs.values = runs.values.map((run, i) => (this.#mayHold(runs.keys[i]!.key) ? run : undefined))
+    return ids.filter(({ position }, id) => runs.positionOf(id) !== position)
+  }
+
+  /** An id that the filter lacks is as lost as one without a key. */
+  #checkId({ key, position }: PlacedId, value: Uint8Array | undefined, event: EventCursor): void {
+    const positions = value !== undefined && this.#mayHold(key) ? [...positionsIn(value)] : []
+    if (!positions.includes(position))
+      throw new StoreDamagedError(`no id leads to the event at position ${position}`)
+    if (positions.length === 1) return
+    const expiredTo = this.#cuts.ids.upTo(event.text(event.topicAt, event.eventIdAt))
+    for (const earlier of positions.slice(1)) {
+      const isOfThisTopic = earlier === position || !event.isCloudEvent
+      if (isOfThisTopic && earlier > expiredTo) this.#doubled.add(earlier)
+    }
   }
 
   /** The digest does not show this: a stripped value adds to it what the whole one did. */

@@ -8,7 +8,7 @@
 //   and keep a later one that has packed its result.
 // - Calls for applied events never overlap. Those for a snapshot touch only the keys above them.
 
-import { FORMAT_MARK, FORMAT_WITH_PACKS } from '../../leveldb/marks.ts'
+import { FORMAT_WITH_PACKS } from '../../leveldb/marks.ts'
 import {
   batchesOf,
   type Database,
@@ -19,6 +19,7 @@ import {
   type StoreBatch,
 } from '../../leveldb/sorted-store.ts'
 import { DamagedValueError } from '../../leveldb/store-errors.ts'
+import { StoreFormat } from '../../leveldb/store-format.ts'
 import { CONTENT_RANGES, entryKey, entryPosition, isEntryKey, PACKED_KEY } from '../events/keys.ts'
 import {
   contentBytesOf,
@@ -69,19 +70,23 @@ const AT_START: PackProgress = {
 export class Packs {
   /** For all others. */
   readonly store: UnpackingStore
+  readonly format: StoreFormat
   readonly #raw: SortedStore
   readonly #zstd: Zstd
   readonly #makeDurable: MakeDurable
   #progress = AT_START
-  /** False only if there are none. */
-  #hasPacks: boolean
 
-  constructor({ store: raw, makeDurable }: Database, hasPacks: boolean, zstd: Zstd) {
+  constructor({ store: raw, makeDurable }: Database, format: number, zstd: Zstd) {
     this.#makeDurable = makeDurable
-    this.#hasPacks = hasPacks
+    this.format = new StoreFormat(raw, format)
     this.store = new UnpackingStore(raw, zstd)
     this.#raw = raw
     this.#zstd = zstd
+  }
+
+  /** False only if there are none. */
+  get #hasPacks(): boolean {
+    return this.format.has(FORMAT_WITH_PACKS)
   }
 
   get progress(): PackProgress {
@@ -103,7 +108,7 @@ export class Packs {
   /** Packs the next groups that begin up to this position. */
   async packUpTo(last: number): Promise<void> {
     if (this.#progress.to === 0) await this.#makeDurable()
-    this.#hasPacks = true
+    await this.format.raise(FORMAT_WITH_PACKS)
     const { found, to } = await this.#nextPass(last)
     const values = new Map<number, Uint8Array>()
     for (const run of plainRuns(found)) {
@@ -115,9 +120,7 @@ export class Packs {
       if (values.has(at)) progress.uncompactedBytes += old.length
     }
     if (progress.uncompactedBytes === 0) progress.compactedTo = to
-    const batch = this.#raw.batch()
-    batch.put(FORMAT_MARK, Uint8Array.of(FORMAT_WITH_PACKS))
-    await this.#write(batch, values, progress)
+    await this.#write(this.#raw.batch(), values, progress)
   }
 
   /** Call this when the groups up to there are compacted. */
@@ -134,9 +137,14 @@ export class Packs {
       if (isEntryKey(key)) places.set(entryPosition(key), place)
     const groups = new Map([...places].map(([at, place]) => [at, values[place]!]))
     for (const [at, value] of await packed(groups, this.#zstd)) values[places.get(at)!] = value
-    this.#hasPacks = true
-    keys.push(FORMAT_MARK)
-    values.push(Uint8Array.of(FORMAT_WITH_PACKS))
+    await this.format.raise(FORMAT_WITH_PACKS)
+  }
+
+  /** What to store for a new group. If packing fails, the group stays plain, and the background job reports why. */
+  async packedAlone(position: number, value: Uint8Array): Promise<Uint8Array> {
+    if (isPacked(value)) return value
+    const stored = await packed(new Map([[position, value]]), this.#zstd).catch(() => null)
+    return stored?.get(position) ?? value
   }
 
   /** Packed groups stay packed, so a purge never needs the room of their neighbours' plain values. */

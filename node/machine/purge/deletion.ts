@@ -24,11 +24,11 @@ import {
   topicKey,
   topicPosition,
   topicState,
-  withoutEvents,
 } from '../events/keys.ts'
 import { countToFetch, noteGroup } from '../events/large-groups.ts'
 import { idKeyOf } from '../events/read-set.ts'
 import { stripped } from '../events/stripped.ts'
+import { removeIds } from '../ids/stored-ids.ts'
 import type { Replacement } from '../packs/packs.ts'
 import type { TopicMatcher } from '../records/scope.ts'
 
@@ -43,7 +43,8 @@ export type BetweenEntries = <T>(work: () => Promise<T>) => Promise<T>
 /** Prepares the new values of groups, by their first positions. The result writes them with a batch. */
 export type Rewrite = (entries: ReadonlyMap<number, Uint8Array>) => Promise<Replacement['write']>
 
-export type OnDeletedIds = (count: number) => void
+/** Is called before the batch that deletes so many keys of ids is written. */
+export type OnDeletedIds = (keys: number, batch: StoreBatch) => void
 
 interface Topic {
   readonly text: string
@@ -112,7 +113,6 @@ export class Deletion {
       // Later writes rely on this one: a power cut must not undo it and leave them. The next step rewrites
       // some of these groups, and an id that comes again gets no mark if its old event is gone.
       await write(batch, { sync: true })
-      this.#onDeletedIds(changes.ids.size)
     })
     return { reached: changes.isPartial ? null : reached, bytes }
   }
@@ -220,15 +220,14 @@ export class Deletion {
   async #batchOf(changes: Changes, known: Index, span: Span): Promise<StoreBatch> {
     const { entries, ids, indexes, names } = changes
     const batch = this.#store.batch()
-    const shared = await this.#sharedIds(ids, span)
-    const values = await this.#store.getMany(shared.map((position) => ids.get(position)!))
-    for (const key of ids.values()) batch.del(key)
-    for (const [place, position] of shared.entries()) {
-      const value = values[place]
-      const left = value && withoutEvents(value, (other) => ids.has(other))
-      if (left) batch.put(ids.get(position)!, left)
-      batch.del(returnedKey(position))
-    }
+    const shared = new Set(await this.#sharedIds(ids, span))
+    const keys = await removeIds(this.#store, batch, {
+      events: [...ids].map(([position, key]) => ({ key, position })),
+      isGone: (position) => ids.has(position),
+      mayShareKey: (position) => shared.has(position),
+    })
+    this.#onDeletedIds(keys, batch)
+    for (const position of shared) batch.del(returnedKey(position))
     for (const key of indexes) batch.del(key)
     for (const [topic, last] of names) batch.put(nameKey(topic), positionValue(last))
     for (const [first, value] of entries) {

@@ -5,9 +5,9 @@
 // Bloom filter cannot forget a key. So when more than half of the ids are deleted, a round goes through
 // all indexes: it reads the keys that are left, for a new filter, and has each part compacted.
 
-import type { KeyRange, SortedStore } from '../../leveldb/sorted-store.ts'
-import { type KeyFilter, keysIn } from '../events/key-filter.ts'
+import type { KeyRange, SortedStore, StoreBatch } from '../../leveldb/sorted-store.ts'
 import { CONTENT_RANGES } from '../events/keys.ts'
+import { type KeyFilter, keysIn } from '../ids/key-filter.ts'
 
 /** About 20 MB. A whole round at once would halve the speed of publishing for a minute. */
 const PART_KEYS = 400_000
@@ -22,8 +22,6 @@ export class Sweep {
   readonly #store: SortedStore
   readonly #filter: KeyFilter
   readonly #partKeys: number
-  /** Since the last round has begun. */
-  #deleted = 0
   /** What is left of this round. */
   #ranges: (typeof IDS)[] = []
 
@@ -38,12 +36,11 @@ export class Sweep {
   }
 
   /** Call this while nobody writes: an id must be in the store, or be added to the filter later. */
-  noteDeleted(ids: number): void {
-    this.#deleted += ids
-    const { keys, isComplete } = this.#filter
-    const isWorthIt = keys >= PARTS_MIN * this.#partKeys && this.#deleted > keys / 2
-    if (!isWorthIt || !isComplete || this.isUnderWay) return
-    this.#deleted = 0
+  noteDeleted(ids: number, batch?: StoreBatch): void {
+    this.#filter.countDeleted(ids, batch)
+    const { keys, deleted } = this.#filter.size
+    const isWorthIt = keys >= PARTS_MIN * this.#partKeys && deleted > keys / 2
+    if (!isWorthIt || !this.#filter.isComplete || this.isUnderWay) return
     this.#ranges = [IDS, OTHERS]
     this.#filter.beginRenewal()
   }

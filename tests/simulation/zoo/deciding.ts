@@ -10,7 +10,7 @@ export const DECIDING: readonly Plant[] = [
     '',
   ),
   node(
-    'machine/events/key-filter.ts',
+    'machine/ids/key-filter.ts',
     'the filter rules out what it has not read yet',
     'if (!this.#complete) return true',
     '',

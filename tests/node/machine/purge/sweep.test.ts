@@ -3,8 +3,8 @@
 
 import { expect, test } from 'vitest'
 import type { KeyRange } from '../../../../node/leveldb/sorted-store.ts'
-import { KeyFilter } from '../../../../node/machine/events/key-filter.ts'
 import { idKey, topicKey } from '../../../../node/machine/events/keys.ts'
+import { KeyFilter } from '../../../../node/machine/ids/key-filter.ts'
 import { Sweep } from '../../../../node/machine/purge/sweep.ts'
 import { ForgettingNode } from '../events/forgetting-node.ts'
 import { JournalStore } from '../events/journal-store.ts'

@@ -2,9 +2,8 @@
 
 import { MemoryLevel } from 'memory-level'
 import { describe, expect, test } from 'vitest'
-
-import { KeyFilter } from '../../../../node/machine/events/key-filter.ts'
 import { idKey } from '../../../../node/machine/events/keys.ts'
+import { KeyFilter } from '../../../../node/machine/ids/key-filter.ts'
 
 const key = (n: number) => idKey(0, `topic-${n % 7}`, `event-${n}`)
 
