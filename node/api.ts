@@ -220,6 +220,8 @@ interface Instruments {
   scrub(): ScrubReport
   /** A capability may add its own. */
   readonly jobs: JobReport[]
+  /** How much publishers are slowed down, from 0 to 1. */
+  readonly pressure: () => number
   peerNotes(): { readonly [Type in TransportNoteType]?: number }
 }
 

@@ -83,7 +83,7 @@ async function startParts(assembly: Assembly, probe: StartingProbe) {
   const pendingBytes = (): number => front.memory.bytes
   const background: Background = await openBackground(assembly, storage, member, pendingBytes)
   const { replica, machine, backend, view } = member
-  const { upkeep, purging, summarizing, packing, diskReserveBytes } = background
+  const { upkeep, reports, diskReserveBytes } = background
   const front = openFront(config, around, {
     ...{ backend, view, meters },
     instruments: {
@@ -91,7 +91,8 @@ async function startParts(assembly: Assembly, probe: StartingProbe) {
       diskUsage: diskUsageOf(storage.directories, around.monotonicMs),
       diskReserveBytes,
       scrub: () => upkeep.report(),
-      jobs: [upkeep.health, purging.purge, purging.sweep, summarizing.health, packing.health],
+      jobs: reports,
+      pressure: () => backend.throttle.pressure,
       peerNotes: () => member.transport.stats().notes,
     },
   })
@@ -108,10 +109,7 @@ async function startParts(assembly: Assembly, probe: StartingProbe) {
   if (config.isRescue) around.log.warn('RESCUE=on: this node only reads, from a copy of its files')
   else {
     storage.database.onDamage((error) => replica.stateDamaged(error))
-    upkeep.run().catch(around.onFatal)
-    void purging.run()
-    void summarizing.run()
-    void packing.run()
+    background.start()
   }
   // Nothing can end process 1 of a container from inside while its main thread hangs.
   if (process.pid !== 1) {

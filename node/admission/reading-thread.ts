@@ -17,7 +17,7 @@ async function read({ id, module, name, body, options }: Task): Promise<void> {
   let done: Done
   try {
     const readers: Readonly<Record<string, Reader<unknown, unknown>>> = await import(module)
-    done = { id, result: readers[name]!.read(body, options) }
+    done = { id, result: await readers[name]!.read(body, options) }
   } catch (error) {
     done =
       error instanceof SekaliError

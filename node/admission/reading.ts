@@ -38,12 +38,12 @@ export interface Refusal {
 }
 
 export class Reading {
-  readonly #turns: Turns
+  readonly #turns: Pick<Turns, 'run'>
   readonly #tasks = new Map<number, (done: Done) => void>()
   #thread: Worker | null = null
   #lastId = 0
 
-  constructor(turns: Turns) {
+  constructor(turns: Pick<Turns, 'run'>) {
     this.#turns = turns
   }
 

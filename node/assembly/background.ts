@@ -4,30 +4,30 @@ import { existsSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { watchDirectory } from '../background/data-directory.ts'
 import { type DiskReserve, watchDiskSpace } from '../background/disk-space.ts'
+import type { JobReport } from '../background/job-health.ts'
+import { jobsOf } from '../background/jobs.ts'
 import { Load } from '../background/pace.ts'
-import { Packing } from '../background/packing.ts'
-import { Purging } from '../background/purging.ts'
+import { Scheduler } from '../background/scheduler.ts'
 import { openScrubMark } from '../background/scrub-mark.ts'
-import { Summarizing } from '../background/summarizing.ts'
 import { Upkeep } from '../background/upkeep.ts'
 import type { Group } from '../group/group.ts'
+import { afterRealTime } from '../group/ticker.ts'
 import { quarantineOf } from '../leveldb/quarantine.ts'
 import type { Assembly } from './assembly.ts'
 import type { Storage } from './storage.ts'
 
 export interface Background {
   readonly upkeep: Upkeep
-  readonly purging: Purging
-  readonly summarizing: Summarizing
-  readonly packing: Packing
+  readonly reports: JobReport[]
+  readonly start: () => void
   readonly diskReserveBytes: number
 }
 
-/** The watches begin at once, the jobs with their run(). */
+/** The watches begin at once, the jobs with start(). */
 export async function openBackground(
   { config, around, defer }: Assembly,
   { directories, database }: Storage,
-  { replica, machine }: Group,
+  { replica, machine, backend }: Group,
   pendingBytes: () => number,
 ): Promise<Background> {
   const { log, monotonicMs, wallMs } = around
@@ -47,9 +47,6 @@ export async function openBackground(
     mark: await openScrubMark(directories.store, wallMs()),
     onDamage: (error) => replica.stateDamaged(error),
   })
-  defer(() => upkeep.stop())
-  const purging = new Purging({ ...shared, checkpoint: () => replica.checkpoint() })
-  defer(() => purging.stop())
 
   const quarantine = quarantineOf(directories.store)
   const reportDisk = ({ isLow, bytes: reserveBytes }: DiskReserve, freeBytes: number) => {
@@ -62,9 +59,15 @@ export async function openBackground(
   defer(() => disk.stop())
   const watch = await watchDirectory(directories.log, around.onFatal)
   defer(() => clearInterval(watch))
-  const summarizing = new Summarizing({ ...shared, isDiskLow: () => disk.reserve.isLow })
-  defer(() => summarizing.stop())
-  const packing = new Packing({ ...shared, disk: disk.reserve, pendingBytes })
-  defer(() => packing.stop())
-  return { upkeep, purging, summarizing, packing, diskReserveBytes: disk.reserve.bytes }
+  const checkpoint = () => replica.checkpoint()
+  const jobs = [upkeep, ...jobsOf({ ...shared, checkpoint, disk: disk.reserve, pendingBytes })]
+  const scheduler = new Scheduler(jobs, { load, monotonicMs, after: afterRealTime })
+  defer(() => scheduler.stop())
+  backend.throttle.ownPressure = () => scheduler.pressure
+  const start = (): void => {
+    upkeep.convert().catch(around.onFatal)
+    scheduler.start()
+  }
+  const reports = jobs.map(({ health }) => health)
+  return { upkeep, reports, start, diskReserveBytes: disk.reserve.bytes }
 }

@@ -23,6 +23,7 @@ import type { Log } from '../util/log.ts'
 import type { Assembly } from './assembly.ts'
 import { removeMark } from './catch-up-mark.ts'
 import type { Links } from './links.ts'
+import { PassThread } from './pass-thread.ts'
 import type { Storage } from './storage.ts'
 
 const PAUSE_WITHIN_CHECKPOINT_MS = 10
@@ -52,6 +53,8 @@ export async function openMember(assembly: Assembly, parts: Around): Promise<Mem
     )
   const seed = Math.floor(around.random() * Number.MAX_SAFE_INTEGER)
   const sleeps = new Sleeps({ ...settings, monotonicMs: around.monotonicMs, after: afterRealTime })
+  const passThread = new PassThread()
+  defer(() => passThread.close())
   const group: Group = await openGroup({
     ...{ ...around, ...config.limits, ...settings },
     ...observers(assembly, parts, () => sleeps.afterTurn()),
@@ -74,6 +77,7 @@ export async function openMember(assembly: Assembly, parts: Around): Promise<Mem
     schedule: setImmediate,
     sleep,
     nextTurn,
+    passInThread: passThread.run,
     zstd: ZSTD_IN_THREADS,
     pause: () => sleep(PAUSE_WITHIN_CHECKPOINT_MS),
   })

@@ -16,11 +16,16 @@ export interface JobReport {
   readonly name: string
   readonly errors: number
   readonly isOverdue: boolean
+  /** In events. Null for a job that counts none. */
+  readonly backlog: number | null
 }
 
 export class JobHealth implements JobReport {
   readonly name: string
   errors = 0
+  backlog: number | null = null
+  /** Its backlog grows although publishers are slowed down as far as they can be. */
+  isOverwhelmed = false
   readonly #around: JobSurroundings
   readonly #dueWithinMs: number
   #advancedMs: number
@@ -34,7 +39,7 @@ export class JobHealth implements JobReport {
   }
 
   get isOverdue(): boolean {
-    return this.#around.monotonicMs() - this.#advancedMs > this.#dueWithinMs
+    return this.isOverwhelmed || this.#around.monotonicMs() - this.#advancedMs > this.#dueWithinMs
   }
 
   advanced(agoMs = 0): void {

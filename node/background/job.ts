@@ -1,41 +1,26 @@
-// A background job that repeats one step until the node stops. A step that fails is tried again.
+// What a background job tells the scheduler (scheduler.ts). A job has no loop and no share of time of its own.
 
-import { JobHealth, type JobSurroundings } from './job-health.ts'
+import type { JobHealth } from './job-health.ts'
 
-const RETRY_MS = 10_000
-const STALLED_AFTER_MS = 600_000
+/** Without a step that gets further for so long, a job is overdue. */
+export const STALLED_AFTER_MS = 600_000
 
-export interface JobOptions extends JobSurroundings {
-  readonly sleep: (ms: number) => Promise<unknown>
+/** All times are monotonic. */
+export interface Offer {
+  /** The next step is of no use before this time. */
+  readonly startMs: number
+  /** From this time on, the job is late, and shares a larger budget. */
+  readonly deadlineMs: number
+  /** The events that wait for it. Absent while it cannot work, because publishers would wait in vain. */
+  readonly backlog?: number | undefined
+  /** It must not pause, whatever its backlog. */
+  readonly isUrgent?: boolean
 }
 
-export abstract class Job {
+export interface Job {
   readonly health: JobHealth
-  readonly #sleep: JobOptions['sleep']
-  #isStopped = false
-
-  constructor(name: string, options: JobOptions) {
-    this.health = new JobHealth(name, STALLED_AFTER_MS, options)
-    this.#sleep = options.sleep
-  }
-
-  stop(): void {
-    this.#isStopped = true
-  }
-
-  async run(): Promise<void> {
-    while (!this.#isStopped) {
-      let pauseMs = RETRY_MS
-      try {
-        pauseMs = await this.step()
-        this.health.advanced()
-      } catch (error) {
-        if (!this.#isStopped) this.health.failed(error)
-      }
-      await this.#sleep(pauseMs)
-    }
-  }
-
-  /** Returns how long to wait before the next step. */
-  protected abstract step(): Promise<number>
+  /** Called often, also during a step. */
+  offer(): Offer
+  /** A step that fails is tried again. */
+  step(): Promise<void>
 }

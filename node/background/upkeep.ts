@@ -3,18 +3,17 @@
 
 import type { CheckedStore } from '../leveldb/checked-store.ts'
 import { StoreDamagedError } from '../leveldb/store-errors.ts'
+import type { Job, Offer } from './job.ts'
 import { JobHealth, type JobSurroundings } from './job-health.ts'
 import { type Duty, type Load, pauseAfter } from './pace.ts'
 import type { ScrubMark } from './scrub-mark.ts'
 
 /** Writes wait for a step of the conversion. So fewer than one publish in a hundred may meet one. */
 const PAUSE_IN_CONVERSION_MS = 1_000
+/** How fast a round may run ahead of its schedule, also on an idle node. */
 const URGENT: Duty = { cycle: 0.02 }
-/** For a round that is behind its schedule. */
-const LATE: Duty = { cycle: 0.2 }
 /** The parts of a round are spread over this span of its time, which leaves slack at the end. */
 const SCHEDULE = { from: 0.1, to: 0.8 }
-const SLEEP_MS_MAX = 1_000
 /** The longest that load delays a part of an urgent round. */
 const WAIT_FOR_CLIENTS_MS = 1_000
 const DAY_MS = 86_400_000
@@ -37,14 +36,15 @@ export interface ScrubReport {
   readonly progress: number
 }
 
-export class Upkeep {
+export class Upkeep implements Job {
   readonly health: JobHealth
   readonly #options: UpkeepOptions
   #roundStartMs: number
   /** A start discards the round, but not its deadline. So the first round has only the time that is left. */
   #roundMs: number
   #lastEndMs: number | null = null
-  #stopped = false
+  #isConverted = false
+  #restedMs = Number.NEGATIVE_INFINITY
   /** The first round after a start is as fast as the scrubber may be. */
   #isUrgent = true
 
@@ -66,12 +66,19 @@ export class Upkeep {
     this.#isUrgent = true
   }
 
-  stop(): void {
-    this.#stopped = true
+  /** No load delays a part beyond the schedule. */
+  offer(): Offer {
+    const { machine, load, days } = this.#options
+    const share = SCHEDULE.from + machine.scrubbed * (SCHEDULE.to - SCHEDULE.from)
+    const deadlineMs = this.#roundStartMs + share * this.#roundMs
+    if (days === 0 || !this.#isConverted) return { startMs: Number.POSITIVE_INFINITY, deadlineMs }
+    const urgentMs = this.#restedMs + (load.isBusy ? WAIT_FOR_CLIENTS_MS : 0)
+    return { startMs: this.#isUrgent ? Math.min(urgentMs, deadlineMs) : deadlineMs, deadlineMs }
   }
 
-  async run(): Promise<void> {
-    const { store, days, sleep, onDamage } = this.#options
+  /** The scrubber begins after this. */
+  async convert(): Promise<void> {
+    const { store, sleep, onDamage } = this.#options
     try {
       await store.convert(() => sleep(PAUSE_IN_CONVERSION_MS))
     } catch (error) {
@@ -79,42 +86,24 @@ export class Upkeep {
       if (!(error instanceof StoreDamagedError)) throw error
       onDamage(error)
     }
-    while (days > 0 && !this.#stopped) await this.#scrub()
+    this.#isConverted = true
   }
 
-  /** Reads one part, and waits until the next is due. No load delays a part beyond the schedule. */
-  async #scrub(): Promise<void> {
-    const { machine, load, days, wallMs, monotonicMs, sleep } = this.#options
+  async step(): Promise<void> {
+    const { machine, days, wallMs, monotonicMs } = this.#options
     let startMs = monotonicMs()
     // The wait for another job's lock is no work, and earns no pause.
-    const onTurn = () => {
+    const hasEnded = await machine.scrub(() => {
       startMs = monotonicMs()
-    }
-    try {
-      if (await machine.scrub(onTurn)) {
-        this.#lastEndMs = wallMs()
-        this.#roundStartMs = monotonicMs()
-        this.#roundMs = days * DAY_MS
-        this.#isUrgent = false
-        this.health.advanced()
-        await this.#options.mark?.write(this.#lastEndMs)
-      }
-    } catch (error) {
-      if (this.#stopped) return
-      this.health.failed(error)
-      await sleep(SLEEP_MS_MAX)
-      return
-    }
+    })
     const endMs = monotonicMs()
-    const after = (duty: Duty) => endMs + pauseAfter(endMs - startMs, duty)
-    const share = SCHEDULE.from + machine.scrubbed * (SCHEDULE.to - SCHEDULE.from)
-    const scheduledMs = this.#roundStartMs + share * this.#roundMs
-    while (!this.#stopped) {
-      const urgentMs = after(URGENT) + (load.isBusy ? WAIT_FOR_CLIENTS_MS : 0)
-      const dueMs = this.#isUrgent ? Math.min(urgentMs, scheduledMs) : scheduledMs
-      const leftMs = Math.max(dueMs, after(LATE)) - monotonicMs()
-      if (leftMs <= 0) return
-      await sleep(Math.min(Math.ceil(leftMs), SLEEP_MS_MAX))
-    }
+    this.#restedMs = endMs + pauseAfter(endMs - startMs, URGENT)
+    if (!hasEnded) return
+    this.#lastEndMs = wallMs()
+    this.#roundStartMs = endMs
+    this.#roundMs = days * DAY_MS
+    this.#isUrgent = false
+    this.health.advanced()
+    await this.#options.mark?.write(this.#lastEndMs)
   }
 }

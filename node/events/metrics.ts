@@ -29,6 +29,10 @@ export function metricsOfSearch({ backend, pages, lane }: EventsApi): Metrics {
         ]
       },
     ),
+    sekali_id_filter_fill_ratio: gauge(
+      'How full the filter of ids is. Above 1, new ids need more reads; raise ID_FILTER_BYTES_MAX.',
+      () => backend.events.idFilterFill,
+    ),
     sekali_pack_pending_blocks: gauge(
       'Blocks of 1,024 events that wait to be packed, or for their text index.',
       () => backend.events.packing().pendingBlocks,

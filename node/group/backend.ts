@@ -26,6 +26,7 @@ import { QuorumClock, type QuorumClockOptions } from './quorum-clock.ts'
 import { Readiness, type ReadinessOptions } from './readiness.ts'
 import { type Done, RequestQueue, type RequestQueueOptions } from './request-queue.ts'
 import { snapshotOf } from './snapshot.ts'
+import { Throttle, type ThrottleOptions } from './throttle.ts'
 import { Waiters } from './waiters.ts'
 
 export type Consensus = Pick<
@@ -55,6 +56,7 @@ export interface BackendOptions
     Omit<PreferredLeaderOptions, 'staying'>,
     RollOptions,
     HealthOptions,
+    ThrottleOptions,
     ReconcilerOptions,
     ReadinessOptions {
   readonly replica: Consensus
@@ -72,6 +74,7 @@ export class Backend implements Api {
   readonly quorumClock: QuorumClock
   readonly roll: Roll
   readonly health: Health
+  readonly throttle: Throttle
   readonly #options: BackendOptions
   readonly #replica: Consensus
   readonly #waiters = new Waiters()
@@ -108,6 +111,7 @@ export class Backend implements Api {
     const wishes = options.records.machine(MembersMachine)
     const roll = new Roll(options, replica, wishes)
     this.roll = roll
+    this.throttle = new Throttle(options, () => roll.voters)
     const clock = new QuorumClock({ ...options, voters: () => roll.voters })
     this.quorumClock = clock
     this.#requests = new RequestQueue({ ...options, proposer, clock, waiters: this.#waiters })
@@ -205,6 +209,9 @@ export class Backend implements Api {
     deadlineMs: number,
     ops: readonly AddressedOp[] = [],
   ): Promise<{ answers: readonly unknown[]; outcome: EntryOutcome }> {
+    // Ops may name a lease, which must not run out meanwhile.
+    const turnMs = ops.length > 0 ? null : this.throttle.turnOf(batch.count, deadlineMs)
+    if (turnMs !== null) await this.#waiters.until(turnMs, () => this.#stopping)
     const needsLook = batch.rounded !== undefined && !this.#replica.rebuilding
     const events = needsLook ? await withFirstFingerprints(batch, this.events) : batch
     const { answers, outcome } = await this.#ask(ops, events, deadlineMs)

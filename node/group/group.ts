@@ -32,7 +32,7 @@ export interface Group {
   readonly machine: DedupStateMachine
   readonly replica: Replica<EntryResult>
   readonly backend: Backend
-  /** From now on, the node acts on the digests that its peers report. */
+  /** From now on, the node acts on the digests and backlogs that its peers report. */
   compareDigests(gossip: Gossip): void
   tick(ticks?: number): void
 }
@@ -98,6 +98,7 @@ export async function openGroup(options: GroupOptions): Promise<Group> {
   }
   const compareDigests = (gossip: Gossip): void => {
     for (const part of [dispute, witnesses]) part.join(gossip)
+    gossip.attach('pressure', backend!.throttle)
   }
   return { machine, replica, backend, compareDigests, tick }
 }

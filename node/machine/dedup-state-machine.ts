@@ -128,6 +128,11 @@ export class DedupStateMachine extends ReplicatedState implements EventReader {
     return super.empty(options).then(() => this.maintenance.storeWasEmptied())
   }
 
+  get idFilterFill(): number {
+    const { keys, keysMax } = this.#journal.filter.size
+    return keys / keysMax
+  }
+
   summaries(): { built: number; pending: number } {
     return this.maintenance.summaries()
   }

@@ -5,6 +5,8 @@ import { SekaliError } from '../../client/errors.ts'
 import { FORMAT_WITH_RUNS } from '../leveldb/marks.ts'
 import type { Database, SortedStore } from '../leveldb/sorted-store.ts'
 import { TimeSlices } from '../util/time-slices.ts'
+import { ColdBlocks } from './cold/cold-blocks.ts'
+import { Pass } from './cold/pass.ts'
 import type { DigestSum } from './digest-sum.ts'
 import { ErasureLog } from './erasures/erasure-log.ts'
 import { openCommand } from './events/command.ts'
@@ -47,6 +49,7 @@ export class EventJournal {
   readonly packs: Packs
   readonly erasures: ErasureLog
   readonly summaries: Summaries
+  readonly cold: ColdBlocks
   readonly purge: Purge
   sweep: Sweep
   /** What is forgotten. The records know it. */
@@ -66,6 +69,11 @@ export class EventJournal {
     this.#store = store
     this.erasures = new ErasureLog(store)
     this.summaries = new Summaries(store, { ...options, nextTurn: () => this.#nextTurn() })
+    const pass = options.passInThread ?? new Pass(zstd, () => this.#nextTurn()).run
+    this.cold = new ColdBlocks(this.packs, this.summaries, (stored, task) => {
+      this.#refuseIfClosed()
+      return pass(stored, task)
+    })
     this.purge = new Purge(
       { packs: this.packs, makeDurable },
       this.erasures,
@@ -209,6 +217,10 @@ export class EventJournal {
   /** The summary of a block of large events takes longer than a stop may. */
   async #nextTurn(): Promise<void> {
     await this.#slices.yieldIfOver()
+    this.#refuseIfClosed()
+  }
+
+  #refuseIfClosed(): void {
     if (this.#isClosed) throw new SekaliError('stopping', 'this node stops')
   }
 

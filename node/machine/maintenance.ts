@@ -11,13 +11,12 @@ import { PACKS_LOG_FORMAT } from './log-format.ts'
 import type { PurgeStep } from './purge/purge.ts'
 import type { ReplicatedRecords } from './records/replicated-records.ts'
 import { Scope } from './records/scope.ts'
+import type { IndexName } from './search/summaries.ts'
 import type { StateOptions } from './state-options.ts'
 
 const ALL_TOPICS = new Scope('**')
 /** An older release can open a store below this log format, and its purge would leave summaries behind. */
 const FORMAT_OF_SUMMARIES = 3
-/** So many whole blocks stay plain, for the readers that follow new events. */
-const HOT_BLOCKS = 1
 /** While clients publish, each compaction first rewrites about 40 MB of new data. */
 const COMPACT_AFTER_BYTES = 128 * 1024 * 1024
 
@@ -97,13 +96,28 @@ export class Maintenance {
 
   /** Loads or builds the next summaries of blocks. Returns false if there was nothing to do. */
   async summarize({ mayWrite } = { mayWrite: true }): Promise<boolean> {
+    if (this.#state.records.format < FORMAT_OF_SUMMARIES) return false
+    if (await this.#loadIndexes()) return true
+    return mayWrite && this.summaries().pending > 0 && this.#workOnBlocks(['fields'], false)
+  }
+
+  /** Returns false if they are all loaded. */
+  async #loadIndexes(): Promise<boolean> {
+    const { fields, texts } = this.#state.journal.summaries
+    const unloaded = (this.mayPack ? [fields, texts] : [fields]).find((index) => !index.isLoaded)
+    if (unloaded !== undefined) await this.#state.change(() => unloaded.loadSome())
+    return unloaded !== undefined
+  }
+
+  #workOnBlocks(indexes: readonly IndexName[], mayPack: boolean): Promise<boolean> {
     const { journal, records, change } = this.#state
-    const { fields, texts } = journal.summaries
-    if (records.format < FORMAT_OF_SUMMARIES) return false
-    const indexes = records.format < PACKS_LOG_FORMAT ? [fields] : [fields, texts]
-    const unloaded = indexes.find((index) => !index.isLoaded)
-    if (unloaded === undefined && (!mayWrite || this.summaries().pending === 0)) return false
-    return change((last) => (unloaded ?? fields).next(records.cuts.upToFor(ALL_TOPICS), last))
+    return change((last) =>
+      journal.cold.next({ indexes, mayPack, last, forgottenTo: records.cuts.upToFor(ALL_TOPICS) }),
+    )
+  }
+
+  get mayPack(): boolean {
+    return this.#state.records.format >= PACKS_LOG_FORMAT
   }
 
   summaries(): { built: number; pending: number } {
@@ -112,39 +126,36 @@ export class Maintenance {
   }
 
   /**
-   * Indexes the texts of some blocks and packs them, or frees the room of those that are packed. Returns false if
+   * Indexes and packs some blocks, or frees the room of those that are packed. Returns false if
    * there was nothing to do. `compactsNow`: even a little room is worth a compaction.
    */
   async pack({ compactsNow = true, mayGrow = true } = {}): Promise<boolean> {
-    const { journal, records, change } = this.#state
-    const { packs, summaries } = journal
-    if (records.format < PACKS_LOG_FORMAT) return false
+    const { packs } = this.#state.journal
+    if (!this.mayPack) return false
     if (packs.progress.uncompactedBytes > (compactsNow ? 0 : COMPACT_AFTER_BYTES))
       return this.#compactPacked().then(() => true)
     if (!mayGrow || this.packing().pendingBlocks === 0) return false
-    await change(async (last) => {
-      await summaries.texts.next(records.cuts.upToFor(ALL_TOPICS), last)
-      // Behind the index, which so reads groups that are still plain.
-      if (this.#blocksToPack(last) > summaries.texts.unvisited(last))
-        await packs.packUpTo(summaries.blocks.lastIn(this.#coldBlocks(last) - 1))
-    })
+    if (!(await this.#loadIndexes())) await this.#workOnBlocks(['fields', 'texts'], true)
     return true
   }
 
   packing(): Packing {
-    const { packs, summaries, position } = this.#state.journal
+    const { packs, cold, summaries, position } = this.#state.journal
     const { logicalBytes, storedBytes } = packs.progress
-    const pendingBlocks = Math.max(this.#blocksToPack(position), summaries.texts.pending(position))
+    const unindexed = [summaries.fields, summaries.texts].map((index) => index.pending(position))
+    const pendingBlocks = Math.max(cold.unpacked(position), ...unindexed)
     return { logicalBytes, storedBytes, pendingBlocks }
   }
 
-  #coldBlocks(last: number): number {
-    return this.#state.journal.summaries.blocks.of(last + 1) - HOT_BLOCKS
+  /** In events. Undefined while nothing may be packed. */
+  packBacklog(): number | undefined {
+    const { size } = this.#state.journal.summaries.blocks
+    return this.mayPack ? this.packing().pendingBlocks * size : undefined
   }
 
-  #blocksToPack(last: number): number {
-    const { packs, summaries } = this.#state.journal
-    return this.#coldBlocks(last) - summaries.blocks.of(packs.progress.to + 1)
+  purgeBacklog(): number {
+    const { journal, records } = this.#state
+    return journal.purge.backlog(records.cuts)
   }
 
   async #compactPacked(): Promise<void> {
@@ -231,12 +242,12 @@ export class Maintenance {
   }
 
   /** Frees the room of some deleted ids. Returns false if there was nothing to do. */
-  async sweep(pause?: () => Promise<unknown>): Promise<boolean> {
+  async sweep(): Promise<boolean> {
     const { journal, read, compact } = this.#state
     const { sweep } = journal
     if (!sweep.isUnderWay) return false
-    const part = await read(() => sweep.next(pause))
-    await read(async () => compact?.(part))
+    const part = await read(() => sweep.next())
+    if (part !== null) await read(async () => compact?.(part))
     return true
   }
 

@@ -2,6 +2,7 @@
 
 import type { Database } from '../leveldb/sorted-store.ts'
 import type { StoreDamagedError } from '../leveldb/store-errors.ts'
+import type { RunPass } from './cold/pass.ts'
 import type { Zstd } from './packs/zstd.ts'
 import type { Tenants } from './records/replicated-records.ts'
 
@@ -24,6 +25,7 @@ export interface StateOptions {
   readonly blockPositions?: number | undefined
   /** By default, it runs on the main thread. */
   readonly zstd?: Zstd
+  readonly passInThread?: RunPass
   readonly newestFormat?: number | undefined
   readonly onFault?: (error: unknown) => void
   /** A read has met damage. */

@@ -141,6 +141,8 @@ export interface EventReader {
   /** Blocks that have a summary, and those that wait for one. */
   summaries(): { readonly built: number; readonly pending: number }
   packing(): Packing
+  /** The keys in the filter of ids, as a share of those that its memory is meant for. */
+  readonly idFilterFill: number
   /** Up to this position, this node has deleted the content of forgotten events. */
   purgedTo(pattern: string): number
   /** How many events this topic has up to this position. It takes as long for many as for few. */

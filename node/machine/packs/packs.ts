@@ -13,6 +13,7 @@ import {
   batchesOf,
   type Database,
   type KeyRange,
+  lastOf,
   type MakeDurable,
   pairsOf,
   type SortedStore,
@@ -36,7 +37,7 @@ import { isPackOf, lostPack, UnpackingStore } from './unpacking-store.ts'
 import type { Zstd } from './zstd.ts'
 
 const PASS_MAX = { bytes: 5 * 1024 * 1024, groups: 8_000 }
-const READ_BYTES = 1024 * 1024
+const READ_BYTES = 512 * 1024
 
 export interface PackProgress {
   /** All groups that begin up to this position were looked at. */
@@ -54,6 +55,13 @@ export interface Replacement {
   readonly bytes: number
   /** Adds them to the batch, and writes it. */
   write(batch: StoreBatch, options?: { readonly sync: true }): Promise<void>
+}
+
+interface ReadSpan {
+  readonly from: number
+  readonly last: number
+  readonly bytes: number
+  readonly blocks: { of(position: number): number }
 }
 
 interface OpenPack {
@@ -105,17 +113,39 @@ export class Packs {
     this.store.dropCache()
   }
 
-  /** Packs the next groups that begin up to this position. */
-  async packUpTo(last: number): Promise<void> {
+  /**
+   * The groups from a position on, as they are stored, after the pack of the first one. It ends before the first
+   * block that begins after `bytes` of events. `to`: it has all groups that begin up to there.
+   */
+  async read(wanted: ReadSpan): Promise<{ stored: Values; to: number; bytes: number }> {
+    const { from, last, blocks } = wanted
+    const [key, first] = (await lastOf(this.#raw, { gte: entryKey(0), lte: entryKey(from) })) ?? []
+    const found = key === undefined ? from : entryPosition(key)
+    const start = first && isPacked(first) ? packPositionOf(found, first) : found
+    const range = { gte: entryKey(start), lte: entryKey(last), highWaterMarkBytes: READ_BYTES }
+    const stored = new Map<number, Uint8Array>()
+    let [bytes, block] = [0, blocks.of(from)]
+    for await (const pairs of batchesOf(this.#raw, range)) {
+      for (const [key, value] of pairs) {
+        const at = entryPosition(key)
+        const isFull = bytes >= PASS_MAX.bytes || stored.size >= PASS_MAX.groups
+        const isEnough = bytes >= wanted.bytes && blocks.of(at) > block
+        if (at > from && (isFull || isEnough)) return { stored, to: at - 1, bytes }
+        stored.set(at, value)
+        bytes += isPack(value) ? contentBytesOf(value) : value.length
+        block = blocks.of(at)
+      }
+    }
+    return { stored, to: last, bytes }
+  }
+
+  /** Puts `values` in the place of their groups. `found` has all that begin after the progress, up to `to`. */
+  async advance(found: Values, values: Values, to: number): Promise<void> {
     if (this.#progress.to === 0) await this.#makeDurable()
     await this.format.raise(FORMAT_WITH_PACKS)
-    const { found, to } = await this.#nextPass(last)
-    const values = new Map<number, Uint8Array>()
-    for (const run of plainRuns(found)) {
-      for (const [at, value] of await packed(run, this.#zstd)) values.set(at, value)
-    }
     let progress = { ...this.#progress, to }
     for (const [at, old] of found) {
+      if (at <= this.#progress.to) continue
       progress = counted(progress, at, values.get(at) ?? old, 1)
       if (values.has(at)) progress.uncompactedBytes += old.length
     }
@@ -224,21 +254,6 @@ export class Packs {
     return { at, pack, groups: await unpacked(at, pack, this.#zstd) }
   }
 
-  async #nextPass(last: number): Promise<{ found: Values; to: number }> {
-    const found = new Map<number, Uint8Array>()
-    const range = { gte: entryKey(this.#progress.to + 1), lte: entryKey(last) }
-    let bytes = 0
-    for await (const pairs of batchesOf(this.#raw, { ...range, highWaterMarkBytes: READ_BYTES })) {
-      for (const [key, stored] of pairs) {
-        const to = entryPosition(key)
-        found.set(to, stored)
-        bytes += stored.length
-        if (bytes >= PASS_MAX.bytes || found.size >= PASS_MAX.groups) return { found, to }
-      }
-    }
-    return { found, to: last }
-  }
-
   async #write(
     batch: StoreBatch,
     values: Values,
@@ -266,17 +281,4 @@ function counted(
     logicalBytes: progress.logicalBytes + sign * contentBytesOf(stored),
     storedBytes: progress.storedBytes + sign * stored.length,
   }
-}
-
-/** No pack may enclose another. */
-function* plainRuns(found: Values): Generator<Values> {
-  let run = new Map<number, Uint8Array>()
-  for (const [at, stored] of found) {
-    if (!isPacked(stored)) run.set(at, stored)
-    else if (run.size > 0) {
-      yield run
-      run = new Map()
-    }
-  }
-  yield run
 }

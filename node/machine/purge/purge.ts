@@ -123,6 +123,15 @@ export class Purge {
     return Math.max(contents.get(scope) ?? 0, ids.get(scope) ?? 0)
   }
 
+  /** The most positions by which it is behind the watermark of a rule. */
+  backlog(cuts: Cuts): number {
+    let most = 0
+    for (const [scope, to] of cuts.all()) most = Math.max(most, to - this.placeOf(scope))
+    for (const [scope, to] of cuts.ids.all())
+      most = Math.max(most, to - (this.#progress.ids.get(scope) ?? 0))
+    return most
+  }
+
   /** The number of the last erasure that is purged. */
   get erased(): number {
     return this.#progress.erased

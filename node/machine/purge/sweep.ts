@@ -11,6 +11,7 @@ import { type KeyFilter, keysIn } from '../ids/key-filter.ts'
 
 /** About 20 MB. A whole round at once would halve the speed of publishing for a minute. */
 const PART_KEYS = 400_000
+const STEP_KEYS = 40_000
 /** Fewer ids are not worth the work. */
 const PARTS_MIN = 3
 
@@ -24,6 +25,8 @@ export class Sweep {
   readonly #partKeys: number
   /** What is left of this round. */
   #ranges: (typeof IDS)[] = []
+  /** What is read of the present part. */
+  #part: { readonly gte: Uint8Array; keys: number } | null = null
 
   constructor(store: SortedStore, filter: KeyFilter, partKeys = PART_KEYS) {
     this.#store = store
@@ -45,23 +48,26 @@ export class Sweep {
     this.#filter.beginRenewal()
   }
 
-  /** Reads the next part of the round, and returns it, to be compacted. */
-  async next(pause?: () => Promise<unknown>): Promise<KeyRange> {
-    const range = this.#ranges[0]!
-    const areIds = range.lte === IDS.lte
-    let read = 0
-    for await (const keys of keysIn(this.#store, range, this.#partKeys)) {
+  /** Reads the next keys of the round. At the end of a part, it returns that, to be compacted. */
+  async next(): Promise<KeyRange | null> {
+    const { gte, lte } = this.#ranges[0]!
+    const areIds = lte === IDS.lte
+    this.#part ??= { gte, keys: 0 }
+    const part = this.#part
+    const keysMax = Math.min(part.keys + STEP_KEYS, this.#partKeys)
+    for await (const keys of keysIn(this.#store, { gte, lte }, this.#partKeys)) {
       if (areIds) this.#filter.keep(keys)
-      read += keys.length
-      if (read >= this.#partKeys) {
-        const last = keys.at(-1)!
-        this.#ranges[0] = { gte: last, lte: range.lte }
-        return { gte: range.gte, lte: last }
-      }
-      await pause?.()
+      part.keys += keys.length
+      if (part.keys < keysMax) continue
+      const last = keys.at(-1)!
+      this.#ranges[0] = { gte: last, lte }
+      if (part.keys < this.#partKeys) return null
+      this.#part = null
+      return { gte: part.gte, lte: last }
     }
     if (areIds) this.#filter.endRenewal()
     this.#ranges.shift()
-    return range
+    this.#part = null
+    return { gte: part.gte, lte }
   }
 }

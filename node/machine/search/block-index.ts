@@ -1,23 +1,19 @@
-// One derived value for each block of events: loads them, builds those that are missing, and drops them.
+// One derived value for each block of events: loads them, names those that are missing, and drops them.
 // They are local and optional: no digest, snapshot or backup has them, and a search scans a block without one.
 //
 // Invariants:
 // - Only a block that is wholly applied has a value.
 // - A write that takes content out of a block deletes its value, and their compaction covers both.
 //   Otherwise a Bloom filter could confirm a guess about a forgotten value.
-// - next() never runs beside such a write.
+// - No value is built beside such a write.
 
 import { firstOf, type SortedStore, type StoreBatch } from '../../leveldb/sorted-store.ts'
 import { DamagedValueError } from '../../leveldb/store-errors.ts'
-import { EventGroups } from '../events/event-groups.ts'
 import { type BlockKeys, type Blocks, blockIn } from './blocks.ts'
-import { type BlockBuilder, type Run, RunSummarizer } from './summarize-run.ts'
+import type { BlockBuilder, Run } from './summarize-run.ts'
 
 const LOADED_AT_ONCE = 128
 const RUN_BLOCKS_MAX = 16_384
-const STEP_BYTES = 4 * 1024 * 1024
-/** A run opens an iterator and writes a batch, however little it reads. */
-const RUN_BYTES_MIN = 128 * 1024
 
 export interface IndexKind<Head> {
   readonly keys: BlockKeys
@@ -30,25 +26,17 @@ export class BlockIndex<Head> {
   readonly #store: SortedStore
   readonly #blocks: Blocks
   readonly #kind: IndexKind<Head>
-  readonly #nextTurn: (() => Promise<void>) | undefined
   readonly #heads = new Map<number, Head>()
   /** Blocks below #unvisited whose value was dropped. */
   readonly #stale = new Set<number>()
   #unvisited = 0
   /** The first block whose stored value is not loaded yet. Null when all are. */
   #unloaded: number | null = 0
-  #summarizer: RunSummarizer | null = null
 
-  constructor(
-    store: SortedStore,
-    blocks: Blocks,
-    kind: IndexKind<Head>,
-    nextTurn?: () => Promise<void>,
-  ) {
+  constructor(store: SortedStore, blocks: Blocks, kind: IndexKind<Head>) {
     this.#store = store
     this.#blocks = blocks
     this.#kind = kind
-    this.#nextTurn = nextTurn
   }
 
   headOf(block: number): Head | undefined {
@@ -63,47 +51,16 @@ export class BlockIndex<Head> {
     return this.#unloaded === null
   }
 
-  /** How many whole blocks up to this position next() has yet to look at. */
+  /** How many whole blocks up to this position have yet to be looked at. */
   pending(last: number): number {
-    return this.#stale.size + this.unvisited(last)
+    return this.#stale.size + Math.max(0, this.#blocks.of(last + 1) - this.#unvisited)
   }
 
-  /** The same without those that it must build again. */
-  unvisited(last: number): number {
-    return Math.max(0, this.#blocks.of(last + 1) - this.#unvisited)
-  }
-
-  /**
-   * Loads or builds some values, for the whole blocks up to `last`. No search reads the events up to
-   * `forgottenTo`. Returns false if there was nothing to do.
-   */
-  async next(forgottenTo: number, last: number): Promise<boolean> {
-    if (this.#unloaded !== null) return this.#load(this.#unloaded).then(() => true)
-    const [first, end] = [this.#blocks.of(forgottenTo + 1), this.#blocks.of(last + 1)]
-    this.#unvisited = Math.max(this.#unvisited, Math.min(first, end))
-    // Under steady load each step finds new blocks. With one run a step, stale ones would wait for ever.
-    let bytes = 0
-    while (bytes < STEP_BYTES) {
-      const run = this.#nextRun(first, end)
-      if (run === null) break
-      bytes += Math.max(RUN_BYTES_MIN, await this.#build(run, STEP_BYTES - bytes))
-    }
-    return bytes > 0
-  }
-
-  /** Returns the bytes that it has read. */
-  async #build(run: Run, bytesMax: number): Promise<number> {
-    this.#summarizer ??= new RunSummarizer(
-      new EventGroups(this.#store),
-      this.#blocks,
-      this.#kind.newBuilder(this.#blocks),
-      this.#nextTurn,
-    )
-    const { built, next, bytes } = await this.#summarizer.summarize(run, bytesMax)
-    await this.#save(built)
-    for (let block = run.first; block < next; block++) this.#stale.delete(block)
-    this.#unvisited = Math.max(this.#unvisited, next)
-    return bytes
+  /** Call this when the blocks from `first` up to `next` are built, and these values are stored. */
+  built(first: number, next: number, values: Iterable<readonly [number, Uint8Array]>): void {
+    for (const [block, value] of values) this.#remember(block, value)
+    for (let block = first; block < next; block++) this.#stale.delete(block)
+    if (first <= this.#unvisited) this.#unvisited = Math.max(this.#unvisited, next)
   }
 
   /** Of the blocks with these positions, for a compaction. */
@@ -150,7 +107,9 @@ export class BlockIndex<Head> {
   }
 
   /** New blocks come first: most searches are for recent events. */
-  #nextRun(readable: number, end: number): Run | null {
+  nextRun(forgottenTo: number, last: number): Run | null {
+    const [readable, end] = [this.#blocks.of(forgottenTo + 1), this.#blocks.of(last + 1)]
+    this.#unvisited = Math.max(this.#unvisited, Math.min(readable, end))
     while (this.#unvisited < end && this.#heads.has(this.#unvisited)) this.#unvisited += 1
     const isNew = (block: number) => block < end && !this.#heads.has(block)
     if (this.#unvisited < end) return runOf(this.#unvisited, isNew)
@@ -161,8 +120,9 @@ export class BlockIndex<Head> {
     return null
   }
 
-  async #load(from: number): Promise<void> {
-    const range = this.#kind.keys.range(from)
+  async loadSome(): Promise<void> {
+    if (this.#unloaded === null) return
+    const range = this.#kind.keys.range(this.#unloaded)
     try {
       const pairs = await firstOf(this.#store, range, LOADED_AT_ONCE)
       for (const [key, value] of pairs) this.#remember(blockIn(key), value)
@@ -173,14 +133,6 @@ export class BlockIndex<Head> {
       batch.del((error as DamagedValueError).key)
       await batch.write()
     }
-  }
-
-  async #save(built: ReadonlyMap<number, Uint8Array>): Promise<void> {
-    if (built.size === 0) return
-    const batch = this.#store.batch()
-    for (const [block, value] of built) batch.put(this.#kind.keys.of(block), value)
-    await batch.write()
-    for (const [block, value] of built) this.#remember(block, value)
   }
 
   #remember(block: number, value: Uint8Array): void {

@@ -7,6 +7,7 @@ import type { TimeRange } from '../events/types.ts'
 import type { StateOptions } from '../state-options.ts'
 import { BlockIndex, type IndexKind } from './block-index.ts'
 import { Blocks, SUMMARY_KEYS, TEXT_INDEX_KEYS } from './blocks.ts'
+import type { Summarized } from './summarize-run.ts'
 import {
   headOf,
   mayMatch,
@@ -27,6 +28,8 @@ export const TEXT_INDEX: IndexKind<number> = {
   newBuilder: (blocks) => new TextIndexBuilder(blocks.size),
   headOf: textIndexBytesOf,
 }
+export const INDEX_KINDS = { fields: SUMMARY, texts: TEXT_INDEX }
+export type IndexName = keyof typeof INDEX_KINDS
 
 /** One turn looks at so many heads at most. */
 const LOOK_BLOCKS = 16_384
@@ -49,15 +52,32 @@ interface Width {
 export class Summaries {
   readonly blocks: Blocks
   readonly fields: BlockIndex<SummaryHead>
-  /** Costs more to build, so it follows at the pace of packing. */
   readonly texts: BlockIndex<number>
+  readonly #store: SortedStore
   readonly #nextTurn: StateOptions['nextTurn']
 
   constructor(store: SortedStore, { blockPositions, nextTurn }: StateOptions) {
     this.#nextTurn = nextTurn
     this.blocks = new Blocks(blockPositions)
-    this.fields = new BlockIndex(store, this.blocks, SUMMARY, nextTurn)
-    this.texts = new BlockIndex(store, this.blocks, TEXT_INDEX, nextTurn)
+    this.fields = new BlockIndex(store, this.blocks, SUMMARY)
+    this.texts = new BlockIndex(store, this.blocks, TEXT_INDEX)
+    this.#store = store
+  }
+
+  /** `first`: the block at which the run began. */
+  async save(
+    names: readonly IndexName[],
+    first: number,
+    { built, next }: Summarized,
+  ): Promise<void> {
+    const all = names.map((name, place) => {
+      return { name, values: [...built].map(([block, own]) => [block, own[place]!] as const) }
+    })
+    const batch = this.#store.batch()
+    for (const { name, values } of all)
+      for (const [block, value] of values) batch.put(INDEX_KINDS[name].keys.of(block), value)
+    await batch.write()
+    for (const { name, values } of all) this[name].built(first, next, values)
   }
 
   /** Of the blocks with these positions, for a compaction. */

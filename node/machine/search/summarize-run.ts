@@ -1,11 +1,9 @@
-// Builds the summaries of consecutive blocks in one pass. On a busy node each read of the store waits for
-// a turn of the event loop, so with one iterator for each block, the summaries would fall behind for good.
+// Builds the indexes of consecutive blocks from their groups, all kinds in one pass.
 
 import type { EventCursor } from '../events/command.ts'
-import type { EventGroups } from '../events/event-groups.ts'
+import { type EventGroup, missing } from '../events/event-groups.ts'
 import type { Blocks } from './blocks.ts'
 
-const READ_BYTES = 1024 * 1024
 /** After so many bytes, other work may have a turn. They take less than a millisecond. */
 const TURN_BYTES = 16 * 1024
 
@@ -23,63 +21,75 @@ export interface Run {
 }
 
 export interface Summarized {
-  /** A block whose events are all deleted gets none: it would outlive them for ever. */
-  readonly built: ReadonlyMap<number, Uint8Array>
+  /** By block, one value of each builder. A block whose events are all deleted gets none: it would outlive them. */
+  readonly built: ReadonlyMap<number, readonly Uint8Array[]>
   /** The first block that is left. */
   readonly next: number
-  /** Of the groups that it has read. */
-  readonly bytes: number
+  /** The first position that is left. */
+  readonly due: number
 }
 
 export class RunSummarizer {
-  readonly #groups: EventGroups
   readonly #blocks: Blocks
-  readonly #builder: BlockBuilder
+  readonly #builders: readonly BlockBuilder[]
   readonly #nextTurn: (() => Promise<void>) | undefined
+  readonly #last: number
+  #built = new Map<number, Uint8Array[]>()
+  #block: number
+  #due: number
+  #hasEvents = false
+  #turnBytes = 0
 
   constructor(
-    groups: EventGroups,
+    { first, last }: Run,
     blocks: Blocks,
-    builder: BlockBuilder,
+    builders: readonly BlockBuilder[],
     nextTurn?: () => Promise<void>,
   ) {
-    this.#groups = groups
     this.#blocks = blocks
-    this.#builder = builder
+    this.#builders = builders
     this.#nextTurn = nextTurn
+    this.#block = first
+    this.#due = blocks.firstIn(first)
+    this.#last = blocks.lastIn(last)
+    for (const builder of builders) builder.begin()
   }
 
-  /** Ends with the first whole block after `bytesMax`. */
-  async summarize({ first, last }: Run, bytesMax: number): Promise<Summarized> {
-    const [blocks, builder] = [this.#blocks, this.#builder]
-    const [from, to] = [blocks.firstIn(first), blocks.lastIn(last)]
-    const built = new Map<number, Uint8Array>()
-    let [block, hasEvents, bytes, turnBytes] = [first, false, 0, 0]
-    const moveTo = (position: number): void => {
-      if (position <= blocks.lastIn(block)) return
-      if (hasEvents) built.set(block, builder.finish())
-      builder.begin()
-      hasEvents = false
-      block = blocks.of(position)
+  /** It skips the events that it has had. */
+  async add({ firstPosition, cursor }: EventGroup): Promise<void> {
+    if (firstPosition > this.#due) throw missing(this.#due)
+    const end = Math.min(firstPosition + cursor.count, this.#last + 1)
+    if (end <= this.#due) return
+    while (cursor.next()) {
+      const position = firstPosition + cursor.seen - 1
+      if (position < this.#due || position >= end) continue
+      this.#moveTo(position)
+      const place = position - this.#blocks.firstIn(this.#block)
+      for (const builder of this.#builders) builder.add(cursor, place)
+      this.#hasEvents = true
+      this.#turnBytes += cursor.end - cursor.start
+      if (this.#turnBytes < TURN_BYTES) continue
+      this.#turnBytes = 0
+      await this.#nextTurn?.()
     }
-    builder.begin()
-    const span = { from, to, descending: false, readBytes: READ_BYTES }
-    for await (const { firstPosition, cursor } of this.#groups.all(span)) {
-      while (cursor.next()) {
-        const position = firstPosition + cursor.seen - 1
-        if (position < from || position > to) continue
-        moveTo(position)
-        builder.add(cursor, position - blocks.firstIn(block))
-        hasEvents = true
-        turnBytes += cursor.end - cursor.start
-        if (turnBytes < TURN_BYTES) continue
-        turnBytes = 0
-        await this.#nextTurn?.()
-      }
-      moveTo(Math.min(firstPosition + cursor.count, to + 1))
-      bytes += cursor.bytes.length
-      if (bytes >= bytesMax && block > first) break
+    this.#moveTo(end)
+    this.#due = end
+  }
+
+  take(): Summarized {
+    const built = this.#built
+    this.#built = new Map()
+    return { built, next: this.#block, due: this.#due }
+  }
+
+  #moveTo(position: number): void {
+    if (position <= this.#blocks.lastIn(this.#block)) return
+    if (this.#hasEvents) {
+      const values = this.#builders.map((builder) => builder.finish())
+      this.#built.set(this.#block, values)
+      for (const builder of this.#builders) builder.begin()
     }
-    return { built, next: block, bytes }
+    this.#hasEvents = false
+    this.#block = this.#blocks.of(position)
   }
 }
