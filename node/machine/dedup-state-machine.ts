@@ -9,7 +9,6 @@ import type { Database, MakeDurable, SortedStore } from '../leveldb/sorted-store
 import { digestText } from './digest-sum.ts'
 import { EventJournal } from './event-journal.ts'
 import { StoreQueries } from './events/queries.ts'
-import type { Chunk } from './events/snapshot-chunk.ts'
 import { Survey } from './events/survey.ts'
 import type { Totals } from './events/totals.ts'
 import type {
@@ -28,8 +27,6 @@ import type { Cuts } from './records/cuts.ts'
 import type { Scope } from './records/scope.ts'
 import { ReplicatedState } from './replicated-state.ts'
 import type { StateOptions } from './state-options.ts'
-
-const NOTHING = new Uint8Array(0)
 
 export class DedupStateMachine extends ReplicatedState implements EventReader {
   readonly maintenance: Maintenance
@@ -139,14 +136,6 @@ export class DedupStateMachine extends ReplicatedState implements EventReader {
 
   packing(): Packing {
     return this.maintenance.packing()
-  }
-
-  override async readChunk(offer: Checkpoint, after: number, bytesMax: number): Promise<Chunk> {
-    this.maintenance.offerIsRead(offer.index)
-    const chunk = await super.readChunk(offer, after, bytesMax)
-    // The records of the snapshot would not know why something is missing.
-    const isOutdated = offer.index < this.#journal.purge.touchedIndex
-    return isOutdated ? { next: after, data: NOTHING } : chunk
   }
 
   /** What is deleted whole is missing in an older state, too. */

@@ -14,7 +14,7 @@ import type { ErasureLog } from './erasures/erasure-log.ts'
 import type { EventJournal } from './event-journal.ts'
 import type { Mark } from './events/event-writer.ts'
 import type { Install as EventInstall } from './events/install.ts'
-import type { Chunk } from './events/snapshot-chunk.ts'
+import { type Chunk, lacksContent } from './events/snapshot-chunk.ts'
 import { linesIn, nextPart } from './images.ts'
 import { PACKS_LOG_FORMAT } from './log-format.ts'
 import type { RecordLine } from './records/record-store.ts'
@@ -129,7 +129,12 @@ export async function readOffer(
 ): Promise<Chunk> {
   const { events } = decodeState(offer.state)
   const position = journal.positionIn(events)
-  if (after < position) return journal.readChunk(after, events, bytesMax)
+  if (after < position) {
+    const chunk = await journal.readChunk(after, events, bytesMax)
+    // The records of this offer may not know why the content is missing. Whole events fit any offer.
+    const isOutdated = offer.index < journal.purge.touchedIndex && lacksContent(chunk.data)
+    return isOutdated ? { next: after, data: new Uint8Array(0) } : chunk
+  }
   const erased = after - position - records.length
   const [lines, from] =
     erased < 0

@@ -37,8 +37,6 @@ export interface Maintained extends Pick<StateOptions, 'compact' | 'verifier' | 
 export class Maintenance {
   readonly #state: Maintained
   readonly #scrubber: Scrubber
-  /** Since the purge has last looked. */
-  #oldestOfferRead: Index = Number.POSITIVE_INFINITY
   /** `dueAt`: the images are compacted once the log has a checkpoint from there on. */
   #images: { expunges: number; dueAt: Index | null } = { expunges: 0, dueAt: 0 }
   /** Under steady erasures the purge is never done, so the images also get a turn after each compaction. */
@@ -183,12 +181,10 @@ export class Maintenance {
         cuts: records.cuts,
         applied: state.appliedIndex(),
         recorded: state.recordedIndex(),
-        offered: this.#oldestOfferRead,
         stepEvents: state.purgeStepEvents,
         betweenEntries: state.betweenEntries,
       }),
     )
-    if (step === 'busy' || step === 'done') this.#oldestOfferRead = Number.POSITIVE_INFINITY
     if (step === 'done') {
       this.#planImages()
       return this.#purgeImages()
@@ -249,11 +245,6 @@ export class Maintenance {
     const part = await read(() => sweep.next())
     if (part !== null) await read(async () => compact?.(part))
     return true
-  }
-
-  /** The purge must leave what this snapshot needs. */
-  offerIsRead(index: Index): void {
-    this.#oldestOfferRead = Math.min(this.#oldestOfferRead, index)
   }
 
   storeWasEmptied(): void {

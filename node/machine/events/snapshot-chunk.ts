@@ -78,6 +78,10 @@ export function strippedChunk(
   return hasChanged ? Buffer.concat([data.subarray(0, HEAD_BYTES), ...parts]) : null
 }
 
+export function lacksContent(data: Uint8Array): boolean {
+  return chunkValues(data).some(({ bytes }) => bytes[0] === FORM_OF_STRIPPED)
+}
+
 function checksumOf(value: Uint8Array): Uint8Array {
   return value[0] === FORM_OF_STRIPPED ? uint32(crc32(value)) : NO_CHECKSUM
 }

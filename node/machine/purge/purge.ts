@@ -3,8 +3,8 @@
 // them whole.
 //
 // It touches only what was forgotten before the last checkpoint in the log. Otherwise, the node could
-// start again with records that do not know yet why the content is missing. For the same reason, it waits
-// while another node or a backup reads a snapshot with older records.
+// start again with records that do not know yet why the content is missing. It never waits for a snapshot
+// or a backup: a reader that it overtakes goes on with newer records (`touchedIndex`).
 
 import type { Index } from '../../../raft/core/types.ts'
 import {
@@ -36,20 +36,17 @@ const COMPACT_AFTER_BYTES = 64 * 1024 * 1024
 /**
  * - done: nothing is left to purge.
  * - checkpoint: the log needs a new checkpoint first.
- * - busy: somebody reads an older snapshot.
  * - behind: there is much more to purge, so do not pause.
  * - compact: the room of stripped events can be freed now.
  * - rest: all that was planned is purged, and more was forgotten meanwhile.
  */
-export type PurgeStep = 'done' | 'checkpoint' | 'busy' | 'more' | 'behind' | 'compact' | 'rest'
+export type PurgeStep = 'done' | 'checkpoint' | 'more' | 'behind' | 'compact' | 'rest'
 
 export interface PurgeState {
   readonly cuts: Cuts
   readonly applied: Index
   /** The last checkpoint that is in the log. */
   readonly recorded: Index
-  /** The oldest snapshot that somebody reads now. */
-  readonly offered: Index
   readonly betweenEntries: BetweenEntries
   readonly stepEvents?: number | undefined
 }
@@ -181,7 +178,6 @@ export class Purge {
     if ((this.#bytes ?? 0) >= COMPACT_AFTER_BYTES) return 'compact'
     if (task === undefined) return this.#bytes === null ? 'done' : 'compact'
     if (state.recorded < this.#plannedIndex) return 'checkpoint'
-    if (state.offered < this.#plannedIndex) return 'busy'
     this.#touchedIndex = this.#plannedIndex
     this.#bytes ??= 0
     const isBehind = this.#isBehind(task, state.cuts)

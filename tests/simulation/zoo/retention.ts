@@ -63,19 +63,12 @@ export const RETENTION: readonly Plant[] = [
     'this.#levelsMax = tail === null ? fixed.length : Number.POSITIVE_INFINITY',
     'this.#levelsMax = Number.POSITIVE_INFINITY',
   ),
-  {
-    ...forgetting(
-      'machine/purge/purge.ts',
-      'it deletes what somebody who reads an older snapshot still needs',
-      "if (state.offered < this.#plannedIndex) return 'busy'",
-      '',
-    ),
-    also: {
-      file: 'node/machine/dedup-state-machine.ts',
-      find: 'offer.index < this.#journal.purge.touchedIndex',
-      put: 'false',
-    },
-  },
+  forgetting(
+    'machine/install.ts',
+    'it deletes what somebody who reads an older snapshot still needs',
+    'offer.index < journal.purge.touchedIndex',
+    'false',
+  ),
   forgetting(
     'machine/purge/purge.ts',
     'it strips what the last checkpoint does not know to be forgotten',

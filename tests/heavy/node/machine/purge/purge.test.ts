@@ -98,18 +98,17 @@ test('waits for a checkpoint that knows what is forgotten', async () => {
   expect(await node.machine.maintenance.purge()).toBe('more')
 })
 
-test('waits while somebody reads an older snapshot, which would not know why something is missing', async () => {
+test('waits for no reader of an older snapshot, which ends only where content is missing', async () => {
   const offer = node.machine.offer()
-  const read = () => node.machine.readChunk(offer, 0, 100)
-  await node.ask({ type: 'forgetTopic', topic: '**', to: 5 })
-  expect((await read()).next).toBe(3)
+  const read = (after: number) => node.machine.readChunk(offer, after, 100)
+  await node.ask({ type: 'forgetTopic', topic: '**', to: 3 })
   await node.record()
+  expect((await read(0)).next).toBe(3)
 
-  expect(await node.machine.maintenance.purge()).toBe('busy')
-  await read()
-  expect(await node.machine.maintenance.purge()).toBe('busy')
   expect(await node.machine.maintenance.purge()).toBe('more')
-  expect(await read()).toEqual({ next: 0, data: new Uint8Array(0) })
+  await node.purge()
+  expect(await read(0)).toEqual({ next: 0, data: new Uint8Array(0) })
+  expect((await read(3)).next).toBeGreaterThan(3)
 })
 
 test('another node gets what is left, and then knows as much', async () => {
