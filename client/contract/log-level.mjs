@@ -135,8 +135,10 @@ const CRASH_WITHIN = /: segfault at |Out of memory: Kill|\(core dumped\)/
  * @param {string} line
  * @param {number} characters
  */
-export const headOf = (line, characters) =>
-  uncoloured(line.slice(0, characters).replaceAll('\xa0', ' '))
+export function headOf(line, characters) {
+  const head = line.slice(0, characters)
+  return uncoloured(head.includes('\xa0') ? head.replaceAll('\xa0', ' ') : head)
+}
 
 /** @param {string} text */
 export const uncoloured = (text) => (text.includes(ESCAPE) ? text.replaceAll(COLOUR, '') : text)

@@ -24,8 +24,8 @@ export interface LogLine {
 }
 
 interface Reading {
-  /** Spares a node the exceptions of JSON.parse, which cost ten times as much as a line. */
-  readonly isJson?: (text: string) => boolean
+  /** Instead of JSON.parse, whose exceptions cost ten times as much as a line. Null for what is no JSON. */
+  readonly parse?: (text: string) => Fields | null
   readonly isInner?: boolean
 }
 
@@ -69,10 +69,10 @@ function objectOf(pairs: readonly (readonly [string, string])[]): Fields {
   return object
 }
 
-function objectIn(text: string, { isJson }: Reading): Fields | null {
+function objectIn(text: string, { parse = JSON.parse }: Reading): Fields | null {
   if (!/^[ \t]*\{\s*["}]/.test(text) || !text.trimEnd().endsWith('}')) return null
   try {
-    return isJson?.(text) === false ? null : JSON.parse(text)
+    return parse(text)
   } catch {
     return null
   }

@@ -42,6 +42,7 @@ const EPOCH_FIELD = /^[12]\d{9}(?:\d{3}){0,3}(?:\.\d+)?$/
 const AHEAD_MS_MAX = 86_400_000
 const IN_UTC = /^[\d-]{10}T[\d:]{8}(?:\.\d{1,9})?Z$/
 const SECOND_CHARACTERS = '2026-03-04T10:00:00'.length
+const NS_DIGITS = 19
 const NS_PER_MS = 1_000_000n
 
 type Parts = Partial<Record<string, string>>
@@ -78,7 +79,7 @@ export class TimeReader {
   readonly #options: TimeOptions
   readonly #words: Words
   /** Most fields share their second with the one before. */
-  #second = { text: '', atMs: 0 }
+  #second = { text: '', atMs: Number.NaN, atNs: 0n }
 
   constructor(options: TimeOptions) {
     this.#options = options
@@ -103,19 +104,22 @@ export class TimeReader {
     const text = String(value).slice(0, TIME_CHARACTERS_MAX)
     const given = this.#options.format?.exec(text) ?? null
     this.hasGuessedZone = false
-    if (given === null && EPOCH_FIELD.test(text)) return epochNs(text)
-    if (given !== null || !IN_UTC.test(text)) return this.#timeOf(given ?? this.#dateAt(text, 0))
-    const second = text.slice(0, SECOND_CHARACTERS)
-    if (second !== this.#second.text || this.previousMs !== this.#second.atMs) {
+    if (given !== null) return this.#timeOf(given)
+    if (!IN_UTC.test(text))
+      return EPOCH_FIELD.test(text) ? epochNs(text) : this.#timeOf(this.#dateAt(text, 0))
+    if (text.indexOf(this.#second.text) !== 0 || this.previousMs !== this.#second.atMs) {
       const timeNs = this.#timeOf(this.#dateAt(text, 0))
+      const second = text.slice(0, SECOND_CHARACTERS)
       const isWhole = timeNs !== 0n && timestampOf(timeNs).startsWith(second)
-      if (isWhole && !this.#options.forIds) this.#second = { text: second, atMs: this.previousMs }
+      if (isWhole && !this.#options.forIds)
+        this.#second = {
+          text: second,
+          atMs: this.previousMs,
+          atNs: BigInt(this.previousMs) * NS_PER_MS,
+        }
       return timeNs
     }
-    return (
-      BigInt(this.previousMs) * NS_PER_MS +
-      BigInt(text.slice(SECOND_CHARACTERS + 1, -1).padEnd(9, '0'))
-    )
+    return this.#second.atNs + fractionNs(text, SECOND_CHARACTERS + 1, text.length - 1)
   }
 
   /** The first value with the given format, whatever its field is called. */
@@ -133,8 +137,8 @@ export class TimeReader {
 
   /** Levels, hosts, pids and brackets may precede it. After a word, it is part of a message. */
   #known(head: string): RegExpExecArray | null {
-    for (let [at, tokens] = [0, 0]; tokens <= TOKENS_BEFORE_MAX; tokens++) {
-      const start = at + matchAt(OPENING, head, at)![0].length
+    for (let at = 0, tokens = 0; tokens <= TOKENS_BEFORE_MAX; tokens++) {
+      const start = endOf(OPENING, head, at)
       const match =
         this.#dateAt(head, start) ??
         (this.previousMs > 0 || start > EPOCH_AT_MAX ? null : matchAt(EPOCH_FORMAT, head, start))
@@ -170,7 +174,7 @@ export class TimeReader {
     const atMs = year === 0 ? this.#latestMs(parts) : this.#instantMs(parts, year, match)
     if (!(atMs > 0)) return 0n
     this.previousMs = atMs
-    return BigInt(atMs + Number(L)) * NS_PER_MS + BigInt(f.padEnd(9, '0'))
+    return BigInt(atMs + Number(L)) * NS_PER_MS + fractionNs(f, 0, f.length)
   }
 
   /** In the latest year that has this day, and in which it is not in the future. */
@@ -214,14 +218,31 @@ function matchAt(sticky: RegExp, text: string, at: number): RegExpExecArray | nu
   return sticky.exec(text)
 }
 
+/** For a pattern that matches everywhere. */
+function endOf(sticky: RegExp, text: string, at: number): number {
+  sticky.lastIndex = at
+  sticky.test(text)
+  return sticky.lastIndex
+}
+
+/** Of the decimals of a second. BigInt() takes several times as long for a text as for a number. */
+function fractionNs(text: string, from: number, to: number): bigint {
+  let ns = 0
+  for (let at = from; at < from + 9; at++) ns = 10 * ns + (at < to ? text.charCodeAt(at) - 0x30 : 0)
+  return BigInt(ns)
+}
+
 /** The number of its digits tells the unit. */
 function epochNs(text: string): bigint {
+  if (text.length === NS_DIGITS && !text.includes('.')) return BigInt(text)
   const [whole = '', fraction = ''] = text.split('.')
   const decimals = whole.length <= 11 ? 9 : whole.length <= 14 ? 6 : whole.length <= 17 ? 3 : 0
   return BigInt(whole + fraction.padEnd(decimals, '0').slice(0, decimals))
 }
 
 const NS_PER_SECOND = 1_000_000_000n
+
+const MILLISECONDS = Array.from({ length: 1_000 }, (_, ms) => `${String(ms).padStart(3, '0')}Z`)
 
 /** Most lines share their second with the line before, and toISOString() is slow. */
 const last = { second: -1n, text: '' }
@@ -234,6 +255,8 @@ export function timestampOf(timeNs: bigint): string {
     last.text = new Date(Number(second) * 1_000).toISOString().slice(0, -'000Z'.length)
   }
   const ns = Number(timeNs % NS_PER_SECOND)
-  const decimals = ns % 1_000_000 === 0 ? 3 : ns % 1_000 === 0 ? 6 : 9
-  return `${last.text}${String(ns).padStart(9, '0').slice(0, decimals)}Z`
+  if (ns % 1_000_000 === 0) return last.text + MILLISECONDS[ns / 1_000_000]
+  return `${last.text}${String(ns)
+    .padStart(9, '0')
+    .slice(0, ns % 1_000 === 0 ? 6 : 9)}Z`
 }

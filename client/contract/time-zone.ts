@@ -60,6 +60,7 @@ export function isTimeZone(name: string): boolean {
 
 /** Of `+07:00`, `-0530` or `+07`. Any other text, such as `Z`, is UTC. */
 export function offsetMsOf(text: string): number {
+  if (text === 'Z' || text === '+0000') return 0
   const [, sign, hours = 0, minutes = 0] = /([+-])(\d\d):?(\d\d)?/.exec(text) ?? []
   return (sign === '-' ? -60_000 : 60_000) * (60 * Number(hours) + Number(minutes))
 }

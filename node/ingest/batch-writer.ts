@@ -62,13 +62,12 @@ export class BatchWriter {
     const idAt = copy(topic.bytes, topic.start, topic.end, out, start + EVENT_HEAD_BYTES)
     const idBytes = out.write(id, idAt)
     const timestampAt = copy(source.bytes, source.start, source.end, out, idAt + idBytes)
-    const payloadAt = timestampAt + out.write(timestamp, timestampAt, 'latin1')
-    let end = payloadAt + out.write(payload, payloadAt)
-    if (end - start > bytesMax) return 0
-    const digest = this.#fingerprint(event, payloadAt, end)
-    if (stored !== null && fits(stored, bytesMax - (payloadAt - start))) {
-      end = payloadAt + out.write(stored, payloadAt)
-    }
+    const payloadAt = timestampAt + timestamp.length
+    const roomBytes = bytesMax - (payloadAt - start)
+    if (!fits(payload, roomBytes)) return 0
+    const digest = this.#fingerprint(event, payloadAt)
+    const json = stored !== null && fits(stored, roomBytes) ? stored : payload
+    let end = timestampAt + out.write(timestamp + json, timestampAt)
     if (decoded !== '' && fits(decoded, bytesMax - (end - start))) {
       end += out.write(`${decoded}}`, end - 1) - 1
     }
@@ -85,13 +84,14 @@ export class BatchWriter {
     return end - start
   }
 
-  #fingerprint({ topic, source, canonical }: MadeEvent, from: number, to: number): string {
-    const end = CANONICAL_AT + to - from
-    if (canonical !== null && end <= SHARED_SCRATCH.length) {
-      SHARED_SCRATCH.write(canonical, CANONICAL_AT)
+  /** It may use the output from `spareAt` on. */
+  #fingerprint({ topic, source, canonical, payload }: MadeEvent, spareAt: number): string {
+    if (canonical !== null && fits(canonical, SHARED_SCRATCH.length - CANONICAL_AT)) {
+      const end = CANONICAL_AT + SHARED_SCRATCH.write(canonical, CANONICAL_AT)
       return fingerprintOf(topic, source, SHARED_SCRATCH, end)
     }
-    const json = new JsonScanner(this.#out.subarray(from, to), to - from)
+    const bytes = this.#out.write(payload, spareAt)
+    const json = new JsonScanner(this.#out.subarray(spareAt, spareAt + bytes), bytes)
     json.value(0)
     return fingerprintOf(topic, source, json.out, json.outEnd)
   }

@@ -11,7 +11,12 @@ import type { Part } from './part.ts'
  */
 export function fingerprintOf(topic: Part, source: Part, scratch: Buffer, end: number): string {
   const start = prepend(topic, scratch, prepend(source, scratch, CANONICAL_AT))
-  return hash('sha256', scratch.subarray(start, end), 'binary')
+  // subarray() makes a Buffer, which takes twice as long.
+  return hash(
+    'sha256',
+    new Uint8Array(scratch.buffer, scratch.byteOffset + start, end - start),
+    'binary',
+  )
 }
 
 function prepend({ bytes, start, end, length }: Part, scratch: Buffer, before: number): number {

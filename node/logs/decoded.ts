@@ -52,6 +52,8 @@ export interface Reading {
 export const severityOf = (level: Level | undefined): number =>
   level === undefined ? 0 : 4 * LEVELS.indexOf(level) + 1
 
+const UID_KEY = '"log.record.uid"'
+
 /** As in protobuf, 0 and '' mean that a field is not set. */
 export class LogRecord {
   timeNs = 0n
@@ -72,9 +74,10 @@ export class LogRecord {
   /** Of a line. The body of OTLP is read only when its event is written, which saves memory. */
   reading: Reading | null = null
 
-  setAttributes(attributes: Attributes): void {
-    this.attributes = attributes.json
-    this.setUid(attributes.text('"log.record.uid"'))
+  /** `bodyKey`: that of the one which has become the body. */
+  setAttributes(attributes: Attributes, bodyKey = ''): void {
+    this.attributes = attributes.jsonWithout(bodyKey)
+    this.setUid(bodyKey === UID_KEY ? '' : attributes.text(UID_KEY))
   }
 
   setLevel(level: Level | undefined): void {

@@ -63,8 +63,16 @@ export class EventMaker {
 }
 
 const severityMembers = (number: number, text: string): string =>
-  optional('severity', text || (SEVERITY_NAMES[number] ?? '')) +
-  (number === 0 ? '' : `,"severity_number":${number}`)
+  (text === '' || text === SEVERITY_NAMES[number] ? USUAL_SEVERITIES[number] : undefined) ??
+  severityJson(number, text)
+
+const severityJson = (number: number, text: string): string =>
+  [
+    optional('severity', text || (SEVERITY_NAMES[number] ?? '')),
+    number === 0 ? '' : `,"severity_number":${number}`,
+  ].join('')
+
+const USUAL_SEVERITIES = SEVERITY_NAMES.map((name, number) => severityJson(number, name))
 
 /** One level for each service, so that `logs.*` matches them all, and no name is a pattern. */
 function topicOf(service: string): string {
@@ -77,9 +85,10 @@ function cut(name: string): string {
   return [...name.slice(0, 2 * NAME_CODE_POINTS_MAX)].slice(0, NAME_CODE_POINTS_MAX).join('')
 }
 
-const optional = (name: string, text: string): string =>
-  text === '' ? '' : `,"${name}":${quoted(text)}`
+function optional(name: string, text: string): string {
+  return text === '' ? '' : `,"${name}":${quoted(text)}`
+}
 
 /** An id of zeros means that there is none. */
 const traceMember = (name: string, id: string): string =>
-  /[^0]/.test(id) ? optional(name, id) : ''
+  id !== '' && /[^0]/.test(id) ? optional(name, id) : ''

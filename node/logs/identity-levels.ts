@@ -12,6 +12,7 @@ const NAMES = [
   'fatal|ftl|crit|critical|alert|emerg|emergency|panic|dpanic',
 ]
 const WORDS = new Map(NAMES.flatMap((words, rank) => words.split('|').map((word) => [word, rank])))
+const CAPITALS = new Map([...WORDS].map(([word, rank]) => [word.toUpperCase(), levelAt(rank)]))
 const SYSLOG_RANKS = [5, 5, 5, 4, 3, 2, 2, 1]
 
 export function levelNamed(value: unknown): Level | undefined {
@@ -42,17 +43,17 @@ const USUAL_WORD = /^(?:trace|debug|info|notice|warn|warning|error|fatal|panic)$
 
 export function levelInText(line: string): Level | undefined {
   const head = headOf(line, LEVEL_CHARACTERS_MAX)
-  const [, priority, glog, logcat] = CODE.exec(head) ?? []
-  if (priority !== undefined) return levelNamed(Number(priority) % 8)
-  const letter = glog ?? logcat
+  const code = CODE.exec(head)
+  if (code?.[1] !== undefined) return levelNamed(Number(code[1]) % 8)
+  const letter = code?.[2] ?? code?.[3]
   if (letter !== undefined) return LETTERS[letter]
 
   WORD.lastIndex = 0
   for (let match = WORD.exec(head); match !== null; match = WORD.exec(head)) {
-    const [word] = match
+    const word = match[0]
+    if (CAPITALS.has(word)) return CAPITALS.get(word)
     const [before, next] = [head.slice(0, match.index), head[WORD.lastIndex] ?? '']
     const standsOut =
-      word === word.toUpperCase() ||
       (/[[<|:]$/.test(before) && /[\]>|]/.test(next)) ||
       /level(?:=|="|": ?")$/.test(before) ||
       (USUAL_WORD.test(word) && (next === ':' || !/[a-z]/.test(before)))
@@ -62,7 +63,8 @@ export function levelInText(line: string): Level | undefined {
 }
 
 export function headOf(line: string, characters: number): string {
-  const head = line.slice(0, characters).replaceAll('\xa0', ' ')
+  const start = line.slice(0, characters)
+  const head = start.includes('\xa0') ? start.replaceAll('\xa0', ' ') : start
   return head.includes(ESCAPE) ? head.replaceAll(COLOUR, '') : head
 }
 

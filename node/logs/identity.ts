@@ -12,7 +12,7 @@ import { JsonReader, Malformed, OPEN_BRACE } from './decoders/json-reader.ts'
 import { readObject } from './decoders/plain-json.ts'
 import { levelInText, levelNamed } from './identity-levels.ts'
 import {
-  Attributes,
+  type Attributes,
   FIELD_LEVEL,
   NO_ATTRIBUTES,
   quoted,
@@ -46,7 +46,7 @@ export function lineOf(text: string, limits: ValueLimits): Line {
     }
     const pairs = logfmtFields(text)
     if (pairs !== null) {
-      const fields = new Attributes()
+      const fields = limits.newAttributes()
       for (const [key, value] of pairs) limits.set(fields, quoted(key), quoted(value))
       return { text, fields, hasRepeatedKey: fields.size < pairs.length }
     }
@@ -63,7 +63,7 @@ export interface Context {
   readonly messageKey?: string | undefined
 }
 
-/** It uses up the fields of the line. */
+/** It adds the metadata to the fields of the line. */
 export function recordOf(line: Line, { metadata = NO_ATTRIBUTES, messageKey }: Context): LogRecord {
   const { text, fields } = line
   const record = new LogRecord()
@@ -78,8 +78,7 @@ export function recordOf(line: Line, { metadata = NO_ATTRIBUTES, messageKey }: C
     record.body = fields.get(key) ?? 'null'
     // A shipper may have wrapped a line of a file: {"log":"ERROR no route"}.
     if (!record.body.startsWith('"{')) level ??= levelInText(fields.text(key))
-    fields.delete(key)
-    record.setAttributes(fields)
+    record.setAttributes(fields, key)
   }
   record.setLevel(level)
   return record
@@ -87,7 +86,7 @@ export function recordOf(line: Line, { metadata = NO_ATTRIBUTES, messageKey }: C
 
 /** False if the two disagree. Metadata is always text, so "7" there agrees with 7. */
 function merge(fields: Attributes, metadata: Attributes): boolean {
-  for (const [key, value] of metadata) {
+  for (const [key, value] of metadata.entries()) {
     const own = fields.get(key)
     if (own === undefined) fields.set(key, value)
     else if (own !== value && quoted(own) !== value) return false

@@ -13,15 +13,16 @@ import {
 import { statedLevelOf } from '../../client/contract/log-record.mjs'
 import { type Decoding, type LogRecord, type Reading, severityOf } from './decoded.ts'
 import { type Context, type Line, levelAmong, lineOf, recordOf } from './identity.ts'
-import { Attributes, NO_ATTRIBUTES, quoted, type ValueLimits } from './values.ts'
+import { NO_ATTRIBUTES, quoted, unquoted, type ValueLimits } from './values.ts'
 
 /** `line`: the same text, if its identity is read already. */
 export function readText(text: string, limits: ValueLimits, line?: Line): LogLine {
-  const isJson = (json: string): boolean =>
-    json === line?.text
-      ? line.fields !== null
-      : limits.fits(json) && lineOf(json, limits).fields !== null
-  return readLine(text, { isJson })
+  const parse = (json: string): LogLine['fields'] => {
+    const own = json === line?.text ? line : limits.fits(json) ? lineOf(json, limits) : null
+    if (!own?.fields) return null
+    return (json.includes('\\') ? null : own.fields.flatObject) ?? JSON.parse(json)
+  }
+  return readLine(text, { parse })
 }
 
 /** For a line of /v1/lines or Loki. `record`: its identity. */
@@ -75,9 +76,6 @@ export function readingOfBody(record: LogRecord, { limits, times }: Decoding): R
   return { timeNs, severityNumber, body, attributes, decoded }
 }
 
-const unquoted = (json: string): string =>
-  json.includes('\\') ? JSON.parse(json) : json.slice(1, -1)
-
 /** The level, unless a field states it. */
 function hiddenLevelOf(read: LogLine): Level | undefined {
   const level = levelOfLine(read)
@@ -96,7 +94,7 @@ function membersOf(
   const fields = read.format === 'json' ? merged(read, level, limits) : flat(read, level)
   return (
     (fields === '{}' ? '' : `,"fields":${fields}`) +
-    (body.startsWith(text.slice(0, -1)) ? '' : `,"text":${text}`)
+    (text === '' || body.startsWith(text.slice(0, -1)) ? '' : `,"text":${text}`)
   )
 }
 
@@ -109,10 +107,11 @@ const flat = ({ wrapper, fields }: LogLine, level: Level | undefined): string =>
 
 /** Numbers keep their digits, and a layer that is too deep for an event is left out. */
 function merged(read: LogLine, level: Level | undefined, limits: ValueLimits): string {
-  const all = new Attributes(level && [[quoted(levelKeyBeside(read.fields)), `"${level}"`]])
+  const all = limits.newAttributes()
+  if (level) all.set(quoted(levelKeyBeside(read.fields)), `"${level}"`)
   for (const layer of layersOf(read)) {
     const fields = limits.fits(layer) ? lineOf(layer, limits).fields : null
-    for (const [key, value] of fields ?? []) all.set(key, value)
+    for (const [key, value] of fields?.entries() ?? []) all.set(key, value)
   }
   return all.json
 }

@@ -5,6 +5,7 @@
 // which takes ten times its length.
 
 import { REQUEST_LIMITS } from '../../client/contract/limits.ts'
+import { Keys } from './keys.ts'
 
 /** Why a record cannot be stored. It is thrown, but is no Error: a stack trace for each costs too much. */
 export class Unfit {
@@ -19,14 +20,71 @@ export class Unfit {
 export const FIELD_LEVEL = 2
 
 /** Keys and values are JSON text. Of two equal keys the last one counts. */
-export class Attributes extends Map<string, string> {
+export class Attributes {
   characters = 0
+  keys: Keys
+  /** By the places of their keys. */
+  readonly #values: string[] = []
+
+  constructor(keys = new Keys()) {
+    this.keys = keys
+  }
+
+  get size(): number {
+    return this.#values.length
+  }
+
+  has(key: string): boolean {
+    return this.get(key) !== undefined
+  }
+
+  get(key: string): string | undefined {
+    const place = this.size === 0 ? undefined : this.keys.placeOf(key)
+    return place === undefined ? undefined : this.#values[place]
+  }
+
+  set(key: string, value: string): void {
+    const longer = this.keys.with(key)
+    if (longer === null) this.#values[this.keys.placeOf(key)!] = value
+    else {
+      this.keys = longer
+      this.#values.push(value)
+    }
+  }
+
+  entries(): [key: string, value: string][] {
+    return this.#values.map((value, place) => [this.keys.list[place]!, value])
+  }
 
   /** With sorted keys, which the fingerprint of an event needs. */
   get json(): string {
-    const members = sorted([...this.keys()])
-    for (let at = 0; at < members.length; at++) members[at] += `:${this.get(members[at]!)}`
-    return `{${members.join()}}`
+    return this.jsonWithout('')
+  }
+
+  jsonWithout(key: string): string {
+    const { list, order, labels } = this.keys
+    const omitted = key === '' ? -1 : this.keys.placeOf(key)
+    let json = ''
+    for (const place of order) {
+      if (place === omitted) continue
+      json += json === '' ? `{${list[place]}:` : (labels?.[place] ?? `,${list[place]}:`)
+      json += this.#values[place]!
+    }
+    return json === '' ? '{}' : [json, '}'].join('')
+  }
+
+  /** What JSON.parse would return, if no value has an escape. Null for a nested value, or the key `__proto__`. */
+  get flatObject(): Record<string, unknown> | null {
+    const { names } = this.keys
+    const object: Record<string, unknown> = {}
+    for (let place = 0; place < names.length; place++) {
+      const value = this.#values[place]!
+      const first = value[0]!
+      if (first === '{' || first === '[' || names[place] === '__proto__') return null
+      object[names[place]!] =
+        first === '"' ? value.slice(1, -1) : first > '9' ? WORDS[value] : Number(value)
+    }
+    return object
   }
 
   /** A string or a number, as a name. Anything else is ''. */
@@ -38,7 +96,7 @@ export class Attributes extends Map<string, string> {
   text(key: string): string {
     const value = this.get(key)
     if (value === undefined) return ''
-    if (value.startsWith('"')) return value.includes('\\') ? JSON.parse(value) : value.slice(1, -1)
+    if (value.startsWith('"')) return unquoted(value)
     return /^-?\d/.test(value) ? value : ''
   }
 }
@@ -53,29 +111,19 @@ export class Items {
   }
 }
 
-const INSERTION_SORT_MAX = 16
-
-/** For a few keys, a loop is several times faster than sort(). */
-function sorted(keys: string[]): string[] {
-  if (keys.length > INSERTION_SORT_MAX) return keys.sort()
-  for (let next = 1; next < keys.length; next++) {
-    const key = keys[next]!
-    let hole = next
-    for (; hole > 0 && keys[hole - 1]! > key; hole--) keys[hole] = keys[hole - 1]!
-    keys[hole] = key
-  }
-  return keys
-}
+const WORDS: Readonly<Record<string, unknown>> = { true: true, false: false, null: null }
 
 /** Shared, so never changed. */
 export const NO_ATTRIBUTES = new Attributes()
 
 const EXACT_DIGITS_MAX = 15
-const SURROGATE = /[\ud800-\udfff]/
 const NEEDS_ESCAPE = /[^ !#-[\]-\uffff]/
 
 export const quoted = (text: string): string =>
   NEEDS_ESCAPE.test(text) ? JSON.stringify(text) : `"${text}"`
+
+export const unquoted = (json: string): string =>
+  json.includes('\\') ? JSON.parse(json) : json.slice(1, -1)
 
 export const doubleJson = (value: number): string =>
   Number.isFinite(value) ? String(value) : `"${value}"`
@@ -87,12 +135,17 @@ export class ValueLimits {
   readonly tooLarge: Unfit
   readonly #tooDeep = new Unfit(`is nested deeper than ${REQUEST_LIMITS.jsonDepthMax} levels`)
   readonly #bytesMax: number
+  readonly #keys = Keys.shared()
 
   constructor(eventBytesMax: number) {
     this.#bytesMax = eventBytesMax
     this.tooLarge = new Unfit(
       `takes more than ${eventBytesMax} bytes (EVENT_BYTES_MAX) with its resource and scope`,
     )
+  }
+
+  newAttributes(): Attributes {
+    return new Attributes(this.#keys)
   }
 
   /** Before an array or object at this level. */
@@ -129,9 +182,9 @@ export class ValueLimits {
 
   /** `key` is JSON, too. */
   set(attributes: Attributes, key: string, value: string): void {
-    if (SURROGATE.test(key)) this.isCanonical = false
+    attributes.set(key, value)
+    if (attributes.keys.hasSurrogate) this.isCanonical = false
     attributes.characters += key.length + value.length
     if (attributes.characters > this.#bytesMax) throw this.tooLarge
-    attributes.set(key, value)
   }
 }

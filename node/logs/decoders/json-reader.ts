@@ -2,12 +2,14 @@
 // hundreds of megabytes from 20 MiB of brackets before anything could be refused.
 
 import { SekaliError } from '../../../client/errors.ts'
-import { Unfit } from '../values.ts'
+import { quoted, Unfit, type ValueLimits } from '../values.ts'
 
 const SPACE = /[ \t\r\n]*/y
 /** A string without escapes. */
 export const PLAIN = String.raw`"[ !#-[\]-\uffff]*"`
 const PLAIN_STRING = new RegExp(PLAIN, 'y')
+/** As JSON.stringify writes it. The bound spares the stack of the matcher. */
+const USUAL_STRING = /"[ !#-[\]-\uffff]*(?:\\["\\bfnrt][ !#-[\]-\uffff]*){0,256}"/y
 const ESCAPE = /\\(?:["\\/bfnrt]|u[\da-fA-F]{4})/y
 const LITERAL = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null/y
 export const QUOTE = 0x22
@@ -74,6 +76,7 @@ export class JsonReader {
 
   /** The code of the next character that is no white space, or NaN at the end. */
   peek(): number {
+    if (this.at >= this.#text.length) return Number.NaN
     const code = this.#text.charCodeAt(this.at)
     if (code > 0x20) return code
     this.#match(SPACE)
@@ -143,6 +146,7 @@ export class JsonReader {
     const text = this.#text
     const start = this.at
     if (this.#match(PLAIN_STRING)) return text.slice(start + 1, this.at - 1)
+    if (this.#match(USUAL_STRING)) return JSON.parse(this.since(start))
 
     let end = start + 1
     // JSON.parse would throw an Error, whose stack trace costs more than all other work on a line.
@@ -154,6 +158,16 @@ export class JsonReader {
     }
     this.at = end + 1
     return (JSON.parse(text.slice(start, this.at)) as string).toWellFormed()
+  }
+
+  /** A string as JSON. Throws Unfit. */
+  quoted(limits: ValueLimits): string {
+    this.peek()
+    const start = this.at
+    const written = this.#match(USUAL_STRING) ? this.since(start) : null
+    if (written !== null && limits.fits(written)) return written
+    this.at = start
+    return quoted(limits.fitting(this.string()))
   }
 
   /** The content of a string, or a number or boolean as it is written. */

@@ -60,7 +60,7 @@ export const decodeLines: Decode = (body, decoding) => {
   const { limits } = decoding
   const records = new Records(decoding)
   for (const piece of piecesOf(body)) {
-    for (const [line] of piece.matchAll(/[^\r\n]+/g)) {
+    for (const line of linesOf(piece)) {
       if (line.trim() !== '')
         records.add(limits.fits(line) ? lineOf(line, limits) : limits.tooLarge)
     }
@@ -76,6 +76,11 @@ function* piecesOf(body: Uint8Array): Generator<string> {
     if (end === -1) end = body.length
     yield UTF8.decode(body.subarray(start, end))
   }
+}
+
+function* linesOf(piece: string): Generator<string> {
+  if (piece.includes('\r')) for (const [line] of piece.matchAll(/[^\r\n]+/g)) yield line
+  else yield* piece.split('\n')
 }
 
 /** Whether the text has nothing but arrays and objects, as far as their tokens tell. */

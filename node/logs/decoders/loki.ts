@@ -15,7 +15,7 @@ import {
 import { levelAmong, lineOf, recordOf } from '../identity.ts'
 import { readingOfLine, readText } from '../reading.ts'
 import {
-  Attributes,
+  type Attributes,
   FIELD_LEVEL,
   NO_ATTRIBUTES,
   quoted,
@@ -34,6 +34,7 @@ const LABEL = /[{,] ?"?([^\s=,{}"]+)"?="([^"\\]*(?:\\.[^"\\]*)*)"(?=[,}])/y
 /** Go writes an empty map as null, and PHP and Lua as an empty array. */
 const NO_METADATA = /\s*(?:null|\[\s*\])/y
 const NO_TIME = /^(?:0|null)?$/
+const TIME_NS_END = 2n ** 64n
 const NO_SCOPE = emptyScope()
 
 /** Gathers the streams of one request. Their labels may come after their entries. */
@@ -81,7 +82,7 @@ function resourceOf(labels: Attributes, serviceLabels: readonly string[]) {
 
 /** Of `{a="b", c="d"}`. winston-loki escapes nothing, so a text that does not parse is kept whole, too. */
 function labelsOf(text: string, limits: ValueLimits): Attributes {
-  const labels = new Attributes()
+  const labels = limits.newAttributes()
   let at = 0
   LABEL.lastIndex = 0
   for (let match = LABEL.exec(text); match !== null; match = LABEL.exec(text)) {
@@ -101,7 +102,7 @@ function entryOf(
   const line = lineOf(text, limits)
   const read = readText(text, limits, line)
   const record = recordOf(line, { metadata })
-  record.timeNs = timeNs > 0n && timeNs < 2n ** 64n ? timeNs : 0n
+  record.timeNs = timeNs > 0n && timeNs < TIME_NS_END ? timeNs : 0n
   record.reading = readingOfLine(record, line, read, { metadata }, limits)
   record.reading.timeNs ||= timeOfLine(read, times)
   return record
@@ -148,7 +149,7 @@ function protobufEntry(reader: ProtobufReader, end: number, decoding: Decoding):
       for (let part = reader.next(PAIR, to); part !== END; part = reader.next(PAIR, to)) {
         label[part - 1] = reader.quoted()
       }
-      metadata ??= new Attributes()
+      metadata ??= limits.newAttributes()
       limits.set(metadata, label[0]!, label[1]!)
     }
   }
@@ -234,7 +235,7 @@ function writtenEntry(
   const { limits, idTimes } = decoding
   const timeNs = idTimes.inField(time)
   if (timeNs !== 0n || NO_TIME.test(time)) return entryOf(timeNs, line, metadata, decoding)
-  const attributes = metadata ?? new Attributes()
+  const attributes = metadata ?? limits.newAttributes()
   limits.set(attributes, '"invalid_timestamp"', quoted(limits.fitting(time)))
   return entryOf(0n, line, attributes, decoding)
 }

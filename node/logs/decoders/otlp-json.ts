@@ -15,7 +15,7 @@ import {
 } from '../decoded.ts'
 import { SEVERITY_NAMES } from '../severity.ts'
 import {
-  Attributes,
+  type Attributes,
   doubleJson,
   FIELD_LEVEL,
   Items,
@@ -27,6 +27,7 @@ import { type JsonReader, PLAIN, readJson } from './json-reader.ts'
 
 const FIELD_NAME_LENGTH_MAX = 32
 const INTEGER = /^-?\d{1,20}$/
+const USUAL_TIME = /"(\d{19})"/y
 const DOUBLE = /^(?:-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?|NaN|-?Infinity)$/
 
 /** A string, a short integer or a boolean, as exporters write them. One match is faster than ten tokens. */
@@ -139,7 +140,7 @@ class JsonDecoder {
     let json = 'null'
     for (let kind = this.#first(); kind !== null; kind = this.#next()) {
       if (record !== undefined) record.hasBytes = kind === 'bytesValue'
-      if (kind === 'stringValue' || kind === 'bytesValue') json = quoted(this.#text())
+      if (kind === 'stringValue' || kind === 'bytesValue') json = this.#json.quoted(this.#limits)
       else if (kind === 'boolValue') json = this.#scalar(/^(?:true|false)$/, 'true or false')
       else if (kind === 'intValue') json = this.#integer()
       else if (kind === 'doubleValue') json = doubleJson(Number(this.#scalar(DOUBLE, 'a number')))
@@ -176,7 +177,7 @@ class JsonDecoder {
   }
 
   #keyValues(level: number): Attributes {
-    const attributes = new Attributes()
+    const attributes = this.#limits.newAttributes()
     for (let more = this.#json.firstItem(); more; more = this.#json.nextItem()) {
       const usual = this.#json.take(USUAL_KEY_VALUE)
       if (usual !== null) {
@@ -204,6 +205,8 @@ class JsonDecoder {
   }
 
   #time(): bigint {
+    const usual = this.#json.take(USUAL_TIME)
+    if (usual !== null) return BigInt(usual[1]!)
     const text = this.#scalar(DOUBLE, 'nanoseconds since 1970')
     const rounded = Math.round(Number(text))
     // A time that no fixed64 holds counts as absent, so that it does not cost the whole batch.

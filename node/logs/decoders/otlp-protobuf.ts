@@ -13,7 +13,7 @@ import {
   type ScopeLogs,
 } from '../decoded.ts'
 import {
-  Attributes,
+  type Attributes,
   doubleJson,
   FIELD_LEVEL,
   Items,
@@ -98,7 +98,7 @@ class ProtobufDecoder {
       if (field === 1) scope.name = this.#in.text()
       else if (field === 2) scope.version = this.#in.text()
       else {
-        attributes ??= new Attributes()
+        attributes ??= this.#limits.newAttributes()
         this.#keyValue(attributes, FIELD_LEVEL + 1)
       }
     }
@@ -120,7 +120,7 @@ class ProtobufDecoder {
       else if (field === 3) record.severityText = this.#in.text()
       else if (field === 5) record.body = this.#value(this.#in.end(), FIELD_LEVEL, record)
       else if (field === 6) {
-        attributes ??= new Attributes()
+        attributes ??= this.#limits.newAttributes()
         this.#keyValue(attributes, FIELD_LEVEL)
       } else if (field === 9) record.traceId = this.#in.text('hex')
       else if (field === 10) record.spanId = this.#in.text('hex')
@@ -164,7 +164,7 @@ class ProtobufDecoder {
   #keyValues(end: number, level: number): Attributes {
     this.#limits.enter(level)
     if (this.#in.wire.pos === end) return NO_ATTRIBUTES
-    const attributes = new Attributes()
+    const attributes = this.#limits.newAttributes()
     while (this.#in.next(LIST, end) !== END) this.#keyValue(attributes, level)
     return attributes
   }

@@ -1,7 +1,7 @@
 // Reads any JSON object into the form that OTLP's attributes have: sorted keys, and numbers with all
 // their digits.
 
-import { Attributes, Items, quoted, type ValueLimits } from '../values.ts'
+import { type Attributes, Items, quoted, type ValueLimits } from '../values.ts'
 import {
   CLOSE_BRACE,
   type JsonReader,
@@ -11,30 +11,37 @@ import {
   QUOTE,
 } from './json-reader.ts'
 
-/** With a plain string, a short integer or a word, and what ends it. One match is faster than five tokens. */
-const USUAL_MEMBER = new RegExp(
-  String.raw` ?(${PLAIN}): ?(${PLAIN}|0|-?[1-9]\d{0,13}|true|false|null)([,}])`,
+/** With a plain string, a short integer or a word. */
+const USUAL_MEMBER = String.raw` ?(${PLAIN}): ?(${PLAIN}|0|-?[1-9]\d{0,13}|true|false|null)(?=[,}])`
+const RUN_MEMBERS_MAX = 12
+/** Starting a match costs more than matching a member, so one match takes a run of them. */
+const USUAL_MEMBERS = new RegExp(
+  Array(RUN_MEMBERS_MAX).fill(USUAL_MEMBER).join('(?:,') + ')?'.repeat(RUN_MEMBERS_MAX - 1),
   'y',
 )
 
 /** `level`: that of the object in the payload. Throws Unfit or Malformed. */
 export function readObject(json: JsonReader, limits: ValueLimits, level: number): Attributes {
   limits.enter(level)
-  const object = new Attributes()
+  const object = limits.newAttributes()
   json.expect(OPEN_BRACE)
-  for (let [more, count] = [!json.takes(CLOSE_BRACE), 1]; more; count++) {
-    const usual = json.take(USUAL_MEMBER)
-    if (usual === null) limits.set(object, quoted(json.key()), readValue(json, limits, level + 1))
-    else limits.set(object, usual[1]!, usual[2]!)
-    if (object.size < count) json.hasRepeatedKey = true
-    more = usual === null ? json.nextMember() : usual[3] === ','
+  let count = 0
+  for (let more = !json.takes(CLOSE_BRACE); more; more = json.nextMember()) {
+    const run = json.take(USUAL_MEMBERS) ?? [
+      '',
+      quoted(json.key()),
+      readValue(json, limits, level + 1),
+    ]
+    for (let at = 1; at < run.length && run[at] !== undefined; at += 2, count++)
+      limits.set(object, run[at]!, run[at + 1]!)
   }
+  if (object.size < count) json.hasRepeatedKey = true
   return object
 }
 
 function readValue(json: JsonReader, limits: ValueLimits, level: number): string {
   const next = json.peek()
-  if (next === QUOTE) return quoted(limits.fitting(json.string()))
+  if (next === QUOTE) return json.quoted(limits)
   if (next === OPEN_BRACE) return readObject(json, limits, level).json
   if (next !== OPEN_BRACKET) return limits.literal(json.scalar())
   limits.enter(level)
