@@ -6,10 +6,9 @@
 import type { Job, Offer } from './job.ts'
 import { type Duty, type Load, pauseAfter } from './pace.ts'
 
-const BUDGETS = {
-  timely: { cycle: 0.05, pauseMsMax: 5_000 },
-  late: { cycle: 0.25, pauseMsMax: 1_000 },
-} satisfies Record<string, Duty>
+const TIMELY: Duty = { cycle: 0.05, pauseMsMax: 5_000 }
+const LATE: Duty = { cycle: 0.25, pauseMsMax: 1_000 }
+const BUDGETS = { timely: TIMELY, late: LATE }
 /** In events. From `behind`, a job does not pause. From `slow` up to `max`, the pressure rises from 0 to 1. */
 export const BACKLOG = { behind: 1_500_000, slow: 2_000_000, max: 3_000_000 }
 /** An inherited backlog must shrink by `max` in this time, whatever is published. */

@@ -182,6 +182,7 @@ export class EventJournal {
   async goTo(state: Uint8Array, erasures: number): Promise<void> {
     const totals = decodeTotals(state)
     await this.packs.load()
+    this.packs.durableTo = totals.position
     await this.summaries.dropAbove(totals.position)
     await this.#firstTopics.load(this.#store, totals.position)
     await this.purge.begin(totals.position, erasures)

@@ -217,6 +217,7 @@ export class ReplicatedState implements StateMachine<EntryResult> {
 
   async checkpoint(): Promise<Checkpoint | null> {
     const checkpoint = this.#present()
+    const { position, packs } = this.#journal
     const image = this.#images.next(this.records.store)
     const emptied = this.#timesEmptied
     try {
@@ -224,6 +225,7 @@ export class ReplicatedState implements StateMachine<EntryResult> {
       await this.#images.write(checkpoint.index, image, this.#pause)
       await this.#makeDurable()
       if (emptied !== this.#timesEmptied) return null
+      packs.durableTo = position
       if (this.#refilling) {
         await this.#setRefilling(false)
         // If a power cut brought the mark back, the next start would empty the store without need.

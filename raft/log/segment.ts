@@ -162,5 +162,6 @@ export class SpareSegment {
   }
 }
 
-const ZEROS = Buffer.alloc(1024 * 1024)
-const AWAITED_FILL_BYTES_MAX = 16 * ZEROS.length
+/** Linux may cache one write as one folio, and each append then dirties all of it. */
+const ZEROS = Buffer.alloc(256 * 1024)
+const AWAITED_FILL_BYTES_MAX = 16 * 1024 * 1024

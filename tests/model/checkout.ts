@@ -18,12 +18,20 @@ export const SMALL: Readonly<Record<string, Readonly<Record<string, string | num
   'node/machine/search/blocks.ts': { BLOCK_POSITIONS: 4 },
   // Larger: at its real share, the Bloom filter of so small a block would let every query pass.
   'node/machine/search/summary.ts': { FIELDS: '{ tokensMax: 131072, bytesPerToken: 2, share: 1 }' },
-  'node/background/summarizing.ts': { 'GENTLE: Duty': '{ cycle: 0.5, pauseMsMax: 20 }' },
-  'node/background/packing.ts': {
-    'GENTLE: Duty': '{ cycle: 0.3, pauseMsMax: 50 }',
-    LOOK_EVERY_MS: 100,
-    GATHER_MS: 100,
+  'node/background/scheduler.ts': {
+    'TIMELY: Duty': '{ cycle: 0.3, pauseMsMax: 50 }',
+    BACKLOG: '{ behind: 100, slow: 200, max: 2000 }',
   },
+  'node/background/packing.ts': { LOOK_EVERY_MS: 100 },
+  'node/background/chore.ts': { LOOK_EVERY_MS: 200 },
+  // A thread would run the source without these values.
+  'node/assembly/member.ts': { passThread: '{ close() {} }' },
+  'node/machine/events/event-writer.ts': {
+    // One node keeps a key for each id, and all must give the same results.
+    RUN_IDS_MIN: "process.env.NODE_ID?.endsWith('2') ? Infinity : 2",
+    PACKED_AT_ONCE_BYTES: 2_048,
+  },
+  'node/machine/ids/key-filter.ts': { SAVE_AFTER: '{ hashes: 100, hashesPerByte: 0 }' },
   'node/machine/packs/pack.ts': { PACK_BYTES: 16_384 },
   'node/machine/maintenance.ts': { COMPACT_AFTER_BYTES: 262_144 },
   'node/machine/purge/erasure-plan.ts': {

@@ -72,7 +72,12 @@ export class Simulation {
     if (plan.lockClients > 0) this.cluster.observers.push(this.lockClients)
     if (plan.queueWorkers > 0) this.cluster.observers.push(this.queueWorkers)
     if (plan.forgets) {
-      this.clients.forgetting = new Forgetting(world, nodes, plan.forgets === 'by lasting rules')
+      this.clients.forgetting = new Forgetting(
+        world,
+        nodes,
+        plan.forgets === 'by lasting rules',
+        plan.logs !== false,
+      )
       this.cluster.observers.push(this.clients.forgetting)
     }
     if (plan.lockClients > 0) this.cluster.observers.push(new TimeMovesByEntries(world, nodes))
@@ -92,7 +97,7 @@ export class Simulation {
     this.lockClients.start(plan.lockClients)
     if (plan.queueWorkers > 0) this.queueWorkers.start(plan.queueWorkers)
     this.clients.forgetting?.start()
-    if (plan.packs) startPacking(cluster, () => this.#safety)
+    if (plan.packs && !plan.logs) startPacking(cluster, () => this.#safety)
     if (plan.isUpgraded) this.upgrades.start()
     this.operator?.start()
     this.#strikeSoon()

@@ -26,6 +26,7 @@ import { RECORDS } from './zoo/records.ts'
 import { REMEDIES } from './zoo/remedies.ts'
 import { REPLICATION } from './zoo/replication.ts'
 import { RETENTION } from './zoo/retention.ts'
+import { RUNS } from './zoo/runs.ts'
 import { SLEEPS } from './zoo/sleeps.ts'
 import { SNAPSHOTS } from './zoo/snapshots.ts'
 import { STORE_IDS } from './zoo/store-ids.ts'
@@ -57,4 +58,5 @@ export const ZOO: readonly Plant[] = [
   ...COPIES,
   ...REMEDIES,
   ...PACKS,
+  ...RUNS,
 ]

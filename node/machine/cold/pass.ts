@@ -3,7 +3,15 @@
 
 import { StoreDamagedError } from '../../leveldb/store-errors.ts'
 import { openCommand } from '../events/command.ts'
-import { isPack, isPacked, packed, packIdOf, unpacked, type Values } from '../packs/pack.ts'
+import {
+  isPack,
+  isPacked,
+  packed,
+  packIdOf,
+  release,
+  unpacked,
+  type Values,
+} from '../packs/pack.ts'
 import { lostPack } from '../packs/unpacking-store.ts'
 import { ZSTD_IN_PLACE, type Zstd } from '../packs/zstd.ts'
 import { Blocks } from '../search/blocks.ts'
@@ -62,6 +70,7 @@ export class Pass {
     if (this.#summarizer === null) throw new Error('the thread has lost the start of this block')
     let open: { id: number; groups: Values } | undefined
     for (const [at, value] of stored) {
+      if (isPack(value) && open) release(open.groups.values().next().value!)
       if (isPack(value))
         open = { id: packIdOf(value), groups: await unpacked(at, value, this.#zstd) }
       const inPack = open?.id === packIdOf(value) ? open.groups.get(at) : undefined

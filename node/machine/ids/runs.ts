@@ -13,7 +13,7 @@
 import { KEY_SPACE_RUN } from '../../leveldb/key-kinds.ts'
 import { readUint16, readUint48, writeUint16, writeUint48 } from '../../util/numbers.ts'
 import { KEY_SPACE_TOPIC } from '../events/command.ts'
-import { type HashedKey, hashed, KeyList } from '../events/hashed-key.ts'
+import { type HashedKey, hashed, isKeyAt, KeyList } from '../events/hashed-key.ts'
 import { DEDUP_HEAD_BYTES, keySpaceOf } from '../events/keys.ts'
 
 /** As in logs/record-ids.ts. Other ids keep their fingerprints in their keys, and their duplicates read no event. */
@@ -38,11 +38,14 @@ export class Runs {
 
   constructor(ids: readonly Pick<HashedKey, 'key'>[]) {
     const stems = new KeyList()
+    let last: { stem: Uint8Array; run: number } = { stem: EMPTY, run: NO_RUN }
     for (const { key } of ids) {
       const end = stemEndOf(key)
+      if (end < key.length && (end !== last.stem.length || !isKeyAt(last.stem, key, 0)))
+        last = { stem: key.subarray(0, end), run: stems.numberOfRange(key, 0, end) }
       let member = 0
       for (let at = end; at < key.length; at++) member = 10 * member + key[at]! - ZERO
-      this.runOf.push(end === key.length ? NO_RUN : stems.numberOfRange(key, 0, end))
+      this.runOf.push(end === key.length ? NO_RUN : last.run)
       this.memberOf.push(member)
     }
     this.keys = stems.keys.map(({ key }) => hashed(Buffer.from(key).fill(KEY_SPACE_RUN, 1, 2)))

@@ -72,7 +72,16 @@ async function storedFormOf(members: Values, zstd: Zstd): Promise<[number, Uint8
   const again = await unpacked(first, pack, zstd).catch(() => null)
   if (again === null || !areEqual(members, again))
     throw new Error(`the new pack at position ${first} does not unpack to its events`)
+  release(again.get(first)!)
   return positions.map((at) => [at, at === first ? pack : pointerTo(pack, at - first)])
+}
+
+/**
+ * Frees the buffer of a content, through any view of it. A stream of zstd would keep it until a major
+ * collection, and under load such buffers would cause several of those in a second.
+ */
+export function release({ buffer }: Uint8Array): void {
+  if (buffer.byteLength > 2 * Buffer.poolSize) (buffer as ArrayBuffer).transfer(0)
 }
 
 /** The values share one buffer. */
@@ -156,6 +165,7 @@ async function packOf(first: number, members: Values, zstd: Zstd): Promise<Uint8
     copyFingerprint(ZEROS, 0, source, place)
   }
   const pack = joined([head, await zstd.compress(content)])
+  release(content)
   pack[0] = FORM_OF_PACK
   writeUint32(pack, SIZE_AT, bytes)
   writeUint32(pack, EVENTS_AT, places.length)

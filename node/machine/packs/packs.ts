@@ -64,6 +64,13 @@ interface ReadSpan {
   readonly blocks: { of(position: number): number }
 }
 
+interface ReadPart {
+  readonly stored: Values
+  /** It has all groups that begin up to there. */
+  readonly to: number
+  readonly bytes: number
+}
+
 interface OpenPack {
   readonly at: number
   readonly pack: Uint8Array
@@ -79,6 +86,8 @@ export class Packs {
   /** For all others. */
   readonly store: UnpackingStore
   readonly format: StoreFormat
+  /** No power cut can take the groups up to this position. */
+  durableTo = 0
   readonly #raw: SortedStore
   readonly #zstd: Zstd
   readonly #makeDurable: MakeDurable
@@ -114,14 +123,17 @@ export class Packs {
   }
 
   /**
-   * The groups from a position on, as they are stored, after the pack of the first one. It ends before the first
-   * block that begins after `bytes` of events. `to`: it has all groups that begin up to there.
+   * The groups from a position on, as they are stored, each after its pack. It ends before the first
+   * block that begins after `bytes` of events.
    */
-  async read(wanted: ReadSpan): Promise<{ stored: Values; to: number; bytes: number }> {
+  async read(wanted: ReadSpan): Promise<ReadPart> {
+    const before = { gte: entryKey(0), lte: entryKey(wanted.from), values: false }
+    const [key] = (await lastOf(this.#raw, before)) ?? []
+    return this.#readFrom(key === undefined ? wanted.from : entryPosition(key), wanted)
+  }
+
+  async #readFrom(start: number, wanted: ReadSpan): Promise<ReadPart> {
     const { from, last, blocks } = wanted
-    const [key, first] = (await lastOf(this.#raw, { gte: entryKey(0), lte: entryKey(from) })) ?? []
-    const found = key === undefined ? from : entryPosition(key)
-    const start = first && isPacked(first) ? packPositionOf(found, first) : found
     const range = { gte: entryKey(start), lte: entryKey(last), highWaterMarkBytes: READ_BYTES }
     const stored = new Map<number, Uint8Array>()
     let [bytes, block] = [0, blocks.of(from)]
@@ -131,6 +143,8 @@ export class Packs {
         const isFull = bytes >= PASS_MAX.bytes || stored.size >= PASS_MAX.groups
         const isEnough = bytes >= wanted.bytes && blocks.of(at) > block
         if (at > from && (isFull || isEnough)) return { stored, to: at - 1, bytes }
+        const packAt = isPacked(value) ? packPositionOf(at, value) : at
+        if (packAt < start) return this.#readFrom(packAt, wanted)
         stored.set(at, value)
         bytes += isPack(value) ? contentBytesOf(value) : value.length
         block = blocks.of(at)
@@ -144,13 +158,16 @@ export class Packs {
     if (this.#progress.to === 0) await this.#makeDurable()
     await this.format.raise(FORMAT_WITH_PACKS)
     let progress = { ...this.#progress, to }
+    const batch = this.#raw.batch()
     for (const [at, old] of found) {
-      if (at <= this.#progress.to) continue
+      if (at <= this.#progress.to || at > to) continue
+      // A power cut must not take a new pack, and leave its count.
+      if (at > this.durableTo && isPack(old)) batch.put(entryKey(at), old)
       progress = counted(progress, at, values.get(at) ?? old, 1)
       if (values.has(at)) progress.uncompactedBytes += old.length
     }
     if (progress.uncompactedBytes === 0) progress.compactedTo = to
-    await this.#write(this.#raw.batch(), values, progress)
+    await this.#write(batch, values, progress)
   }
 
   /** Call this when the groups up to there are compacted. */

@@ -47,7 +47,10 @@ export class BloomBuilder {
   /** Each token once. */
   distinct(): Int32Array {
     const sorted = this.between(0).toSorted()
-    return sorted.filter((token, place) => token !== sorted[place - 1])
+    let count = Math.min(1, sorted.length)
+    for (let place = 1; place < sorted.length; place++)
+      if (sorted[place] !== sorted[count - 1]) sorted[count++] = sorted[place]!
+    return sorted.subarray(0, count)
   }
 
   /** With too many tokens, a filter without bytes, which excludes nothing. */

@@ -118,8 +118,28 @@ function parseValues(object: Record<string, unknown>, event: EventCursor): void 
     if (typeof at !== 'number') parseValues(at as Record<string, unknown>, event)
     else if (bytes[at] === OPEN_BRACKET) object[key] = []
     else if (bytes[at] === OPEN_BRACE) object[key] = {}
-    else object[key] = JSON.parse(event.text(at, endOfValue(bytes, at, end)))
+    else object[key] = scalarAt(event, at, endOfValue(bytes, at, end))
   }
+}
+
+/** Levels and hosts repeat, so short values are parsed once. Direct-mapped, by their length and last bytes. */
+const RECENT = { slots: 256, bytesMax: 64 }
+const recent: ({ json: string; value: unknown } | undefined)[] = new Array(RECENT.slots)
+
+function scalarAt(event: EventCursor, from: number, to: number): unknown {
+  const { bytes } = event
+  const length = to - from
+  if (length > RECENT.bytesMax) return JSON.parse(event.text(from, to))
+  const slot = (31 * length + 7 * bytes[to - 2]! + bytes[to - 1]!) % RECENT.slots
+  const known = recent[slot]
+  if (known?.json.length === length) {
+    let same = 0
+    while (same < length && known.json.charCodeAt(same) === bytes[from + same]) same++
+    if (same === length) return known.value
+  }
+  const value = JSON.parse(event.text(from, to))
+  recent[slot] = { json: event.text(from, to, 'latin1'), value }
+  return value
 }
 
 const NONE: readonly string[] = []

@@ -2,6 +2,7 @@
 
 import { expect, test } from 'vitest'
 import { Packing } from '../../../node/background/packing.ts'
+import { Clock } from './clock.ts'
 
 const STEP_MS = 20
 const RESERVE = 2 ** 30
@@ -13,53 +14,43 @@ async function dutyOf({
   freeBytes = 100 * RESERVE,
   heldAt = (_ms) => 0,
   calls = [],
-  pendingAt = (_ms) => 1_000_000,
+  pendingAt = (_ms) => 100,
   runMs = RUN_MS,
 }) {
-  let [nowMs, workMs] = [0, 0]
+  const clock = new Clock()
+  let workMs = 0
   const job = new Packing({
     machine: {
       async pack({ compactsNow, mayGrow }) {
         calls.push({ compactsNow, mayGrow })
-        if (pendingAt(nowMs) === 0 && !compactsNow) return false
-        nowMs += STEP_MS
+        if (pendingAt(clock.nowMs) === 0 && !compactsNow) return false
+        await clock.sleep(STEP_MS)
         workMs += STEP_MS
         return true
       },
-      packing: () => ({ pendingBlocks: pendingAt(nowMs) }),
+      packBacklog: () => 1_024 * pendingAt(clock.nowMs),
     },
-    pendingBytes: () => heldAt(nowMs),
+    pendingBytes: () => heldAt(clock.nowMs),
     load: { isBusy },
     disk: { bytes: RESERVE, freeBytes, isLow: freeBytes < RESERVE },
-    monotonicMs: () => nowMs,
+    monotonicMs: clock.monotonicMs,
     log: { error: expect.fail },
-    async sleep(ms) {
-      nowMs += ms
-      if (nowMs >= runMs) job.stop()
-    },
   })
-  await job.run()
-  return workMs / nowMs
+  await clock.run([job], { isBusy }, runMs)
+  return workMs / clock.nowMs
 }
 
 test('an idle node packs without a pause', async () => {
   expect(await dutyOf({ isBusy: false })).toBe(1)
 })
 
-test('beside clients, old data get a small share, however much there is', async () => {
-  expect(await dutyOf({})).toBeLessThan(0.03)
+test('beside clients, it takes little time from a burst, and more from lasting load', async () => {
+  expect(await dutyOf({ runMs: 14_000 })).toBeLessThan(0.06)
+  expect(await dutyOf({})).toBeGreaterThan(0.2)
 })
 
 test('a backlog that keeps growing gets most of the time', async () => {
   expect(await dutyOf({ pendingAt: (ms) => 1 + ms })).toBeGreaterThan(0.7)
-})
-
-test('beside clients, new blocks gather before they are packed', async () => {
-  expect(await dutyOf({ pendingAt: (ms) => ms, runMs: 29_000 })).toBe(0)
-})
-
-test('a backlog from before the start must shrink, or each restart would add to it', async () => {
-  expect(await dutyOf({ pendingAt: () => 4_000, runMs: 3_000_000 })).toBeGreaterThan(0.2)
 })
 
 test('a quiet node does not compact after each block', async () => {
@@ -80,7 +71,7 @@ test.each([
 })
 
 test('it leaves the memory to large requests', async () => {
-  expect(await dutyOf({ isBusy: false, heldAt: () => 20_000_000 })).toBeLessThan(0.001)
+  expect(await dutyOf({ isBusy: false, heldAt: () => 20_000_000, runMs: 14_000 })).toBe(0)
 })
 
 test.each([

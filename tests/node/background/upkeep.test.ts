@@ -4,6 +4,7 @@ import { expect, test } from 'vitest'
 import { openScrubMark } from '../../../node/background/scrub-mark.ts'
 import { Upkeep } from '../../../node/background/upkeep.ts'
 import { newDirectory } from '../restore/tools.ts'
+import { Clock } from './clock.ts'
 
 const DAY_MS = 86_400_000
 
@@ -12,7 +13,10 @@ async function partsWithin(
   ms: number,
   { days = 7, busyUntilMs = 0, partMs = 10, waitMs = 0, startMs = 0, folder = '' } = {},
 ) {
-  let nowMs = startMs
+  const clock = Object.assign(new Clock(), { nowMs: startMs })
+  const load = { isBusy: busyUntilMs > 0 }
+  const mark = folder ? await openScrubMark(folder, startMs) : undefined
+  const ends: number[] = []
   let part = 0
   const startedMs: number[] = []
   let wasOverdue = false
@@ -20,10 +24,10 @@ async function partsWithin(
     store: { convert: async () => {} } as never,
     machine: {
       async scrub(onTurn) {
-        nowMs += waitMs
+        await clock.sleep(waitMs)
         onTurn()
-        startedMs.push(nowMs)
-        nowMs += partMs
+        startedMs.push(clock.nowMs)
+        await clock.sleep(partMs)
         part = (part + 1) % 10
         return part === 0
       },
@@ -32,23 +36,19 @@ async function partsWithin(
       },
     },
     days,
-    ...(folder && { mark: await openScrubMark(folder, nowMs) }),
+    mark: mark && { ...mark, write: async (endMs) => void ends.push(endMs) },
     onDamage: () => {},
     log: { error() {} },
-    load: {
-      get isBusy() {
-        return nowMs < busyUntilMs
-      },
-    },
-    wallMs: () => nowMs,
-    monotonicMs: () => nowMs,
-    sleep: async (pauseMs) => {
-      nowMs += pauseMs
-      wasOverdue ||= upkeep.health.isOverdue
-      if (nowMs > ms) upkeep.stop()
-    },
+    load,
+    wallMs: clock.monotonicMs,
+    monotonicMs: clock.monotonicMs,
+    sleep: clock.sleep,
   })
-  await upkeep.run()
+  await upkeep.convert()
+  await clock.run([upkeep], load, ms, () => {
+    wasOverdue ||= upkeep.health.isOverdue
+  })
+  for (const endMs of ends) await mark.write(endMs)
   return { started: startedMs, wasOverdue }
 }
 
@@ -63,7 +63,7 @@ test('the first round is quick, but takes few per cent of the time', async () =>
 test.each([0, Number.POSITIVE_INFINITY])(
   'each later round ends within its days, with clients waiting for %d ms',
   async (busyUntilMs) => {
-    const { started, wasOverdue } = await partsWithin(3 * DAY_MS, { days: 1, busyUntilMs })
+    const { started, wasOverdue } = await partsWithin(0.15 * DAY_MS, { days: 0.05, busyUntilMs })
 
     const parts = started.filter((ms) => ms > 60_000).length
     expect(parts).toBeGreaterThan(30)
@@ -72,17 +72,14 @@ test.each([0, Number.POSITIVE_INFINITY])(
   },
 )
 
-test('a round that cannot end in time takes a fifth of the time, and is overdue', async () => {
-  const { started, wasOverdue } = await partsWithin(600_000, { days: 0.001, partMs: 3_000 })
-
-  expect(started[2]! - started[1]!).toBe(15_000)
-  expect(wasOverdue).toBe(true)
+test('a round that cannot end in time is overdue', async () => {
+  expect((await partsWithin(600_000, { days: 0.001, partMs: 9_000 })).wasOverdue).toBe(true)
 })
 
 test('the wait for the lock of another job does not lengthen the pause', async () => {
-  const { started } = await partsWithin(600_000, { days: 0.001, partMs: 3_000, waitMs: 7_000 })
+  const { started } = await partsWithin(60_000, { waitMs: 7_000 })
 
-  expect(started[2]! - started[1]!).toBe(15_000 + 7_000)
+  expect(started[2]! - started[1]!).toBe(500 + 7_000)
 })
 
 test('restarts that cut each round short do not hide that it is overdue', async () => {

@@ -9,16 +9,16 @@ import { entryPosition, positionsIn } from '../../../node/machine/events/keys.ts
 import type { SimNode } from '../world/sim-node.ts'
 import { broken } from './broken.ts'
 import { plainContentOf } from './pack-checks.ts'
+import { withoutRuns } from './run-checks.ts'
 
 /**
  * Marks of the store, images of records, which each node writes at checkpoints of its own, and how far it has
  * purged, packed and indexed. A node marks an id that has come again (`r`) only if it has not deleted the earlier event yet.
  */
-const OWN = ['m', 'a', 'p', 'g', 'r', 'w']
+const OWN = ['m', 'a', 'p', 'g', 'r', 's', 'w', 'F', 'G', 'H']
 
 /** Nodes that have converged. */
 export async function equalStores(nodes: readonly SimNode[]): Promise<void> {
-  for (const node of nodes) checkReturned(node)
   const [first, ...others] = await Promise.all(
     nodes.map(async (node) => ({ id: node.id, content: await contentOf(node) })),
   )
@@ -38,14 +38,14 @@ export async function equalStores(nodes: readonly SimNode[]): Promise<void> {
 }
 
 /** Without its mark, a deletion would take the id of a later event along. And no mark outlives its event. */
-function checkReturned({ id, storeDisk }: SimNode): void {
+function checkReturned(id: string, content: ReadonlyMap<string, Uint8Array>): void {
   const marked = new Set<number>()
   const known = new Set<number>()
   const shared: number[] = []
-  for (const [key, stored] of storeDisk.content.entries()) {
+  for (const [key, stored] of content) {
     if (key[0] === 'r') marked.add(entryPosition(Buffer.from(key, 'latin1')))
     if (key[0] !== 'd') continue
-    const positions = [...positionsIn(stored.subarray(0, -4))]
+    const positions = [...positionsIn(stored)]
     for (const position of positions) known.add(position)
     if (positions.length > 1) shared.push(...positions)
   }
@@ -59,7 +59,9 @@ function checkReturned({ id, storeDisk }: SimNode): void {
 async function contentOf(node: SimNode): Promise<ReadonlyMap<string, Uint8Array>> {
   const content = new Map<string, Uint8Array>()
   let gap = { key: '', next: 0, share: EMPTY_SUM }
-  for (const [key, value] of await plainContentOf(node)) {
+  const plain = withoutRuns(node.id, await plainContentOf(node))
+  checkReturned(node.id, plain)
+  for (const [key, value] of plain) {
     if (OWN.includes(key[0]!)) continue
     const cursor = key[0] === 'e' ? openCommand(value) : null
     if (cursor === null || !isGap(cursor)) {

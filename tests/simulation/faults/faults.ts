@@ -100,6 +100,9 @@ export const SCENARIOS = {
   'lasting-rules': ['hand over', 'break a connection'],
   'forgetting-on-full-disks': FULL_DISK_FAULTS,
   'packing-without-power': ['power-cut a node', 'power-cut the leader'],
+  runs: FORGETTING_FAULTS,
+  'runs-without-power': ['power-cut a node', 'power-cut the leader'],
+  flood: [],
   packing: FORGETTING_FAULTS,
   'packing-on-full-disks': FULL_DISK_FAULTS,
   images: [

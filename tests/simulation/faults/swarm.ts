@@ -8,6 +8,7 @@ import type { NodeId } from '../../../raft/core/types.ts'
 import type { Workload } from '../workloads/sim-clients.ts'
 import type { Changes } from '../workloads/sim-operator.ts'
 import { type DiskWeather, GOOD_DISK } from '../world/log-probe.ts'
+import type { Logs } from '../world/sim-background.ts'
 import { CLEAR, type NetworkWeather } from '../world/sim-network.ts'
 import type { NodeSettings } from '../world/sim-node.ts'
 import { STORE_FAULTS, type StoreFaults } from '../world/sim-store.ts'
@@ -58,6 +59,8 @@ export interface Plan {
   readonly sleeps: boolean
   /** Nodes know the log format with which they pack their stores. */
   readonly packs: boolean
+  /** Clients send the ids of log records, which form runs, and nodes have the production scheduler. */
+  readonly logs: Logs
   /** Keys may be damaged. Nodes verify their reads, and compare their digests by gossip. */
   readonly damagesKeys: boolean
   readonly faults: readonly FaultKind[]
@@ -121,6 +124,7 @@ export const CALM_PLAN: Omit<Plan, 'seed' | 'members' | 'tickRates'> = {
   shard: null,
   sleeps: false,
   packs: false,
+  logs: false,
   damagesKeys: false,
   faults: [],
   faultEveryUs: 1 * SECOND,
@@ -145,6 +149,7 @@ export interface Overrides {
   readonly shard?: number
   readonly sleeps?: boolean
   readonly packs?: boolean
+  readonly logs?: Logs
   readonly damagesKeys?: boolean
   /** The mean pause of a client between two requests. */
   readonly thinkUs?: number
@@ -163,6 +168,8 @@ export const CALMS = [
   'sleeps',
 ] as const
 export type Calm = (typeof CALMS)[number]
+
+const FLOOD = { clients: 6, thinkUs: 100 * MS, ids: 1e9, reads: 0 }
 
 const SCENARIO_FAULT_EVERY_US = 2 * SECOND
 
@@ -184,6 +191,9 @@ const SCENARIO_LIMITS: Partial<Record<Scenario, Overrides>> = {
   forgetting: { forgets: true },
   'lasting-rules': { forgets: 'by lasting rules' },
   'packing-without-power': { packs: true },
+  runs: { forgets: true, logs: true },
+  'runs-without-power': { logs: true, thinkUs: 50 * MS },
+  flood: { logs: 'flood', calm: ['disk', 'loss', 'reorder', 'skew', 'clients'] },
   packing: { forgets: true, packs: true },
   'packing-on-full-disks': { forgets: true, packs: true },
   'forgetting-on-full-disks': { forgets: true },
@@ -252,6 +262,9 @@ export function planOf(seed: number, safetySeconds = 60, overrides: Overrides = 
   if (shard !== undefined) plan = { ...plan, shard }
   const { sleeps = plan.sleeps, packs = plan.packs, thinkUs = plan.workload.thinkUs } = overrides
   plan = { ...plan, sleeps, packs, workload: { ...plan.workload, thinkUs } }
+  const logs = overrides.logs ?? (overrides.packs === undefined && seed % 3 === 2)
+  const flood = logs === 'flood' && FLOOD
+  if (logs) plan = { ...plan, logs, workload: { ...plan.workload, logs: true, ...flood } }
   return calm.reduce((calmer, what) => calmed(calmer, what), plan)
 }
 
@@ -321,6 +334,7 @@ function drawPlan(seed: number, safetySeconds: number): Plan {
     shard: null,
     sleeps: streamsOf(seed).sleeps.chance(0.5),
     packs: seed % 3 !== 0,
+    logs: false,
     damagesKeys: false,
     faults,
     faultEveryUs: Math.round(random.logarithmic(0.4 * SECOND, 10 * SECOND)),

@@ -44,6 +44,8 @@ export interface Workload {
   readonly topics: number
   /** Different event ids in each topic. */
   readonly ids: number
+  /** Most requests have the ids of log records. */
+  readonly logs?: true
   readonly batchMax: number
   /** Bytes of padding in a payload, at most. */
   readonly paddingMax: number
@@ -67,7 +69,14 @@ export const PUBLISH_LIMITS = {
 }
 const LATENCY_US = 1 * MS
 /** Codes that promise that nothing of the publish is stored. */
-const NOT_STORED = new Set(['no_leader', 'stopping', 'rebuilding', 'disk_full', 'not_held'])
+const NOT_STORED = new Set([
+  'no_leader',
+  'stopping',
+  'rebuilding',
+  'disk_full',
+  'not_held',
+  'overloaded',
+])
 
 export interface Event extends SentEvent {
   readonly json: string
@@ -240,17 +249,20 @@ export class SimClients implements Observer {
   #draw(): readonly Event[] {
     const { batchMax, otherContent, paddingMax } = this.#workload
     const random = this.#random
-    const count = random.chance(0.7) ? 1 : random.between(1, batchMax)
-    const events = Array.from({ length: count }, () => {
-      const eventId = `e${random.below(this.#workload.ids)}`
-      const topic = this.#topic()
+    const { logs, ids } = this.#workload
+    const records = logs && random.chance(0.8) ? recordIdsOf(random, ids) : null
+    const count = records?.length ?? (random.chance(0.7) ? 1 : random.between(1, batchMax))
+    let topic = ''
+    const events = Array.from({ length: count }, (_, place) => {
+      const eventId = records?.[place] ?? `e${random.below(ids)}`
+      if (records === null || place === 0 || random.chance(0.2)) topic = this.#topic()
       const variant = random.chance(otherContent) ? random.between(1, 3) : 0
       const padding = 'x'.repeat((topic.length * 7 + eventId.length * 13) % (paddingMax + 1))
       const payload = { variant, padding }
       const source = variant === 2 ? 'elsewhere' : 'here'
       return { topic, eventId, source, payload }
     })
-    const asCloudEvents = isCloudEventId(events[0]!.eventId)
+    const asCloudEvents = records === null && isCloudEventId(events[0]!.eventId)
     return events.map(({ topic, eventId, source, payload }) =>
       asCloudEvents
         ? cloudEventOf(topic, eventId, payload)
@@ -401,6 +413,16 @@ export class SimClients implements Observer {
       run()
     })
   }
+}
+
+/** A part of a log request, which skips some records. Some cross the end of a run, and some are not canonical. */
+export function recordIdsOf(random: Stream, ids: number): string[] {
+  const hash = `${random.below(Math.ceil(ids / 20))}`.padStart(32, 'a')
+  let index = random.pick([0, 0, 0, 994]) + random.below(6)
+  return Array.from({ length: random.between(1, 8) }, () => {
+    index += random.chance(0.1) ? 2 : 1
+    return `${hash}-${random.chance(0.05) ? '0' : ''}${index - 1}`
+  })
 }
 
 export function eventOf(topic: string, eventId: string, source: string, payload: object): Event {

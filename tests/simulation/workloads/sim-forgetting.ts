@@ -34,7 +34,7 @@ import type { Observed, Observer } from '../checks/observer.ts'
 import { BLOCK_POSITIONS, type SimNode } from '../world/sim-node.ts'
 import type { Stream } from '../world/stream.ts'
 import { MS, SECOND, type World } from '../world/world.ts'
-import { eventOf, PUBLISH_LIMITS, shownIn } from './sim-clients.ts'
+import { eventOf, PUBLISH_LIMITS, recordIdsOf, shownIn } from './sim-clients.ts'
 import { cloudEventOf, readBody } from './sim-cloud-events.ts'
 import { Connections } from './sim-connections.ts'
 import { SlowWorker } from './sim-slow-worker.ts'
@@ -74,9 +74,11 @@ export class Forgetting implements Observer {
   readonly #events = new Map<number, { readonly shown: ShownEvent; readonly atMs: number }>()
   readonly #byId = new Map<string, ShownEvent>()
   readonly #rulesLast: boolean
+  readonly #hasLogs: boolean
   #running = false
 
-  constructor(world: World, nodes: readonly SimNode[], rulesLast: boolean) {
+  constructor(world: World, nodes: readonly SimNode[], rulesLast: boolean, hasLogs = false) {
+    this.#hasLogs = hasLogs
     this.#rulesLast = rulesLast
     this.#world = world
     this.#nodes = nodes
@@ -296,7 +298,9 @@ export class Forgetting implements Observer {
       const { json } = isCloudEvent
         ? cloudEventOf(topic, `["again","${id}"]`, {})
         : eventOf(topic, id, 'again', { variant: this.#random.below(2) })
-      void this.#connections.ask((service) => service.publish(`[${json}]`), DEADLINE_MS)
+      const records = this.#hasLogs && !isCloudEvent ? recordIdsOf(this.#random, AGAIN_IDS) : []
+      const all = [json, ...records.map((one) => eventOf(topic, one, 'again', {}).json)]
+      void this.#connections.ask((service) => service.publish(`[${all}]`), DEADLINE_MS)
       this.#publishAgainSoon()
     })
   }

@@ -123,6 +123,7 @@ export class SimCluster {
       shard: plan.shard,
       sleeps: plan.sleeps,
       packs: plan.packs,
+      logs: plan.logs,
       damagesKeys: plan.damagesKeys,
       gossip: new SimGossip(this.world, this.network, this.machines),
       wallMsOf: (id: NodeId) => this.node(id).wallMs,

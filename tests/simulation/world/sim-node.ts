@@ -40,6 +40,7 @@ import { LATER } from './later.ts'
 import { Life } from './life.ts'
 import { type DiskWeather, InjectedFault, LogProbe, logDelayUs } from './log-probe.ts'
 import { probed } from './machine-probe.ts'
+import { type Logs, optionsForLogs, startBackground } from './sim-background.ts'
 import { peerUrlOf, SimDialling } from './sim-dialling.ts'
 import type { SimGossip } from './sim-gossip.ts'
 import { type SimLogCopy, SimLogDisk } from './sim-log.ts'
@@ -88,6 +89,7 @@ export interface NodeSurroundings {
   readonly shard: number | null
   readonly sleeps: boolean
   readonly packs: boolean
+  readonly logs: Logs
   readonly damagesKeys: boolean
   readonly gossip: SimGossip
   readonly isReady: (id: NodeId) => boolean
@@ -340,8 +342,8 @@ export class SimNode implements Observed {
   // ---- Inside ----
 
   async #boot(life: Life): Promise<void> {
-    const { world, network, changes, settings, observers, packs, damagesKeys } = this.#around
-    const newest = packs || damagesKeys ? NEWEST_LOG_FORMAT : PACKS_LOG_FORMAT - 1
+    const { world, network, changes, settings, observers, packs, logs, damagesKeys } = this.#around
+    const newest = packs || logs || damagesKeys ? NEWEST_LOG_FORMAT : PACKS_LOG_FORMAT - 1
     if (this.logDisk.durable === null) {
       this.#peers = this.peersWhenEmpty()
       this.emptySince = this.#around.lastApplied()
@@ -411,13 +413,16 @@ export class SimNode implements Observed {
       chunkBytesMax: settings.chunkBytesMax,
       diskHangTicks: settings.diskHangTicks,
       recentIdsBytes: settings.recentIdsBytes,
+      ...(logs && optionsForLogs(this.id, logs, life)),
       digestsNoted: DIGESTS_NOTED,
       purgeStepEvents: PURGE_STEP_EVENTS,
       blockPositions: BLOCK_POSITIONS,
       tenants: { ...TENANTS, ...(release === 2 && LATER) },
       // One run in four stays at format 2, as a cluster with LOG_FORMAT_MAX does.
       newestFormat:
-        release === 1 || (world.seed % 4 === 0 && !changes && !damagesKeys) ? release : newest,
+        release === 1 || (world.seed % 4 === 0 && !changes && !damagesKeys && !logs)
+          ? release
+          : newest,
       newestFormatOf: (peer) => network.newestFormatOf(peer, this.id),
       // No member changes before the format is raised.
       formatKnownForMs: changes === null ? LEVEL_KNOWN_FOR_MS : LEVEL_KNOWN_FOR_MS / 8,
@@ -456,7 +461,8 @@ export class SimNode implements Observed {
         world.trace.note(this.id, 'damage is found', { error: String(error) })
         this.#reached('damage in a store is found')
         const isIntact = !this.hasLost && this.#around.damagedChunks === 0
-        if (damagesKeys && isIntact) broken('I31', `${this.id} gives up its intact store: ${error}`)
+        if ((damagesKeys || logs) && isIntact)
+          broken('I31', `${this.id} gives up its intact store: ${error}`)
       },
       onTrace: (event) => {
         // Whatever is worth a note may be made of promises: a snapshot that begins, say.
@@ -495,7 +501,12 @@ export class SimNode implements Observed {
     await replica.join()
     if (!life.alive) return
     this.#running = group
-    if (damagesKeys) this.#around.gossip.join(this, group)
+    if (logs)
+      replica.whenRedone().then(
+        () => startBackground(this.id, logs, group, life, world),
+        () => {},
+      )
+    if (damagesKeys || logs === 'flood') this.#around.gossip.join(this, group)
     if (format?.length === 1) this.#reached('old data get checksums')
     // An earlier life may have begun it.
     try {

@@ -79,7 +79,7 @@ export class SimStoreDisk {
   }
 
   get hasPacks(): boolean {
-    return this.#now.get(FORMAT_MARK.toString())?.[0] === FORMAT_WITH_PACKS
+    return this.#now.get(FORMAT_MARK.toString())?.[0] >= FORMAT_WITH_PACKS
   }
 
   /** What a power cut can take. */
@@ -153,10 +153,10 @@ export class SimStoreDisk {
   }
   readonly #damaged = new Map<string, Uint8Array>()
 
-  /** Only a search for a text would meet these, and drop them. No simulated client makes one. */
+  /** Only a search would meet these, and drop them. No simulated client makes one. */
   dropDamagedTextIndexes(): void {
     for (const [key, value] of this.#damaged)
-      if (key[0] === 'w' && this.#now.get(key) === value) this.#rot({ key, value: null })
+      if ('sw'.includes(key[0]!) && this.#now.get(key) === value) this.#rot({ key, value: null })
   }
 
   /** Some keys of one kind vanish, or one of their bits flips. Returns false if there is none. */
@@ -267,7 +267,7 @@ export class SimStore implements SortedStore, Verifier {
   batch(): StoreBatch {
     const changes: Change[] = []
     return {
-      put: (key, value) => changes.push({ key: textOf(key), value: value.slice() }),
+      put: (key, value) => changes.push({ key: textOf(key), value: Uint8Array.from(value) }),
       del: (key) => changes.push({ key: textOf(key), value: null }),
       write: (options) => this.#carry(() => this.#disk.write(changes, options?.sync)),
     }

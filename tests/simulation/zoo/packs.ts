@@ -39,10 +39,10 @@ export const PACKS: readonly Plant[] = [
     '',
   ),
   packing(
-    'machine/packs/packs.ts',
-    'a snapshot packs without giving the store its new format',
-    'keys.push(FORMAT_MARK)',
-    'return',
+    'leveldb/store-format.ts',
+    'a store gets packs without its new format',
+    'batch.put(FORMAT_MARK, Uint8Array.of(format))',
+    '',
   ),
   packing(
     'machine/search/summaries.ts',

@@ -8,9 +8,9 @@ import { pairsOf, type SortedStore } from '../../../../node/leveldb/sorted-store
 import type { DedupStateMachine } from '../../../../node/machine/dedup-state-machine.ts'
 import { digestText } from '../../../../node/machine/digest-sum.ts'
 import { type EventCursor, openCommand } from '../../../../node/machine/events/command.ts'
-import { entryKey, entryPosition, positionsIn } from '../../../../node/machine/events/keys.ts'
-import { readSetOf } from '../../../../node/machine/events/read-set.ts'
+import { entryKey, entryPosition } from '../../../../node/machine/events/keys.ts'
 import { addToDigest, EMPTY_TOTALS } from '../../../../node/machine/events/totals.ts'
+import { idsIn, positionsOfIds } from '../../../../node/machine/ids/stored-ids.ts'
 
 /** How many faults are described. After that, the scan continues without describing more. */
 const FAULTS_MAX = 10
@@ -65,14 +65,11 @@ async function checkDedupKeys(
   first: number,
   fault: (text: string) => void,
 ): Promise<void> {
-  const { ids, idIndexOfEvent } = readSetOf([cursor])
-  const found = await store.getMany(ids.map(({ key }) => key))
-  for (let event = 0; cursor.next(); event += 1) {
-    const value = found[idIndexOfEvent[event]!]
-    const position = first + cursor.seen - 1
-    if (value === undefined) fault(`position ${position} has no dedup key`)
-    else if (![...positionsIn(value)].includes(position)) {
-      fault(`the dedup key of position ${position} names ${[...positionsIn(value)]}`)
-    }
+  const ids = idsIn(first, cursor.bytes)
+  for (const [place, found] of (await positionsOfIds(store, ids)).entries()) {
+    const { position } = ids[place]!
+    if (found.length === 0) fault(`position ${position} has no dedup key`)
+    else if (!found.includes(position))
+      fault(`the dedup key of position ${position} names ${found}`)
   }
 }

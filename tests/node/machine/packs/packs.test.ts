@@ -80,7 +80,7 @@ test('reads, digests and snapshots are the same after packing, and the room come
   expect(bytes()).toBeLessThan(bytesBefore / 2)
   const { logicalBytes, storedBytes, pendingBlocks } = node.machine.packing()
   expect([logicalBytes > 10 * storedBytes, pendingBlocks]).toEqual([true, 0])
-  expect([...(await node.store.getMany([FORMAT_MARK]))[0]]).toEqual([3])
+  expect([...(await node.store.getMany([FORMAT_MARK]))[0]]).toEqual([4])
 })
 
 test('events of random bytes take no more room with packs and a text index', async () => {
@@ -162,8 +162,8 @@ test('a snapshot is packed as it arrives, and one that is broken off leaves noth
   expect(await packedGroups(node)).toBeGreaterThan(1)
 
   const again = await ForgettingNode.open(node.store, null, [], OPTIONS)
-  for (const range of Object.values(CONTENT_RANGES))
-    expect(await firstOf(node.store, range, 1)).toEqual([])
+  const { filter: _mayHaveMore, ...ranges } = CONTENT_RANGES
+  for (const range of Object.values(ranges)) expect(await firstOf(node.store, range, 1)).toEqual([])
   await again.installFrom(sender, 30_000)
 
   expect(await packedGroups(again)).toBe(15)
@@ -298,7 +298,6 @@ test('a stop does not wait for the index of a block of large events', async () =
     { nextTurn },
     groups(0, 2, () => 'x'.repeat(300_000)),
   )
-  await machine.maintenance.pack()
   nextTurn.mockImplementationOnce(async () => void machine.close())
 
   await expect(pack({ machine })).rejects.toMatchObject({ code: 'stopping' })

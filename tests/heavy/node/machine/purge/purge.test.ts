@@ -238,7 +238,7 @@ test('the search by age gets past any amount of events that a fast clock has sta
 
 test('the events of an abandoned snapshot are compacted away, since no purge will find them', async () => {
   const store = new JournalStore()
-  const journal = new EventJournal({ store, makeDurable: store.makeDurable }, false, {
+  const journal = new EventJournal({ store, makeDurable: store.makeDurable }, 2, {
     compact: store.compact,
   })
 

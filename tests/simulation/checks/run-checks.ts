@@ -1,0 +1,33 @@
+// A store's ids as a node without runs would have them. No member of a run outlives its event.
+
+import { isRun } from '../../../node/leveldb/key-kinds.ts'
+import { FORMAT_WITH_RUNS } from '../../../node/leveldb/marks.ts'
+import { openCommand } from '../../../node/machine/events/command.ts'
+import { dedupValueOf, entryPosition, positionsIn } from '../../../node/machine/events/keys.ts'
+import { membersIn } from '../../../node/machine/ids/runs.ts'
+import { broken } from './broken.ts'
+
+export function withoutRuns(id: string, content: Map<string, Uint8Array>): Map<string, Uint8Array> {
+  const values = new Map<number, Uint8Array>()
+  const runs = [...content].filter(([key]) => isRun(Buffer.from(key, 'latin1')))
+  if (runs.length === 0) return content
+  if (content.get('mformat')?.[0] !== FORMAT_WITH_RUNS)
+    broken('I12', `an older release would open the runs of ${id}`)
+  for (const [key, value] of content) {
+    if (key[0] !== 'e') continue
+    const before = entryPosition(Buffer.from(key, 'latin1')) - 1
+    for (const cursor = openCommand(value); cursor.next(); )
+      values.set(before + cursor.seen, dedupValueOf(before + cursor.seen, cursor))
+  }
+  for (const [run, extents] of runs) {
+    content.delete(run)
+    for (const [member, position] of membersIn(extents)) {
+      const key = `d\0${run.slice(2)}${`${member}`.padStart(run.endsWith('-') ? 1 : 3, '0')}`
+      const own = content.get(key) ?? new Uint8Array(0)
+      const value = values.get(position)
+      if (value === undefined) broken('retention', `${id} keeps the id of ${position} in a run`)
+      if (![...positionsIn(own)].includes(position)) content.set(key, Buffer.concat([own, value]))
+    }
+  }
+  return content
+}

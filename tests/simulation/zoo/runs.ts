@@ -1,0 +1,77 @@
+// Zoo: runs of ids, the saved filter, and the scheduler.
+
+import { node, type Plant } from './plant.ts'
+
+const hunted =
+  (scenario: Plant['scenario']) =>
+  (...plant: Parameters<typeof node>): Plant => ({ ...node(...plant), scenario })
+const [runs, withoutPower, flood] = [hunted('runs'), hunted('runs-without-power'), hunted('flood')]
+
+export const RUNS: readonly Plant[] = [
+  withoutPower(
+    'machine/events/decide.ts',
+    'runs: the second part of a request replaces the run of the first',
+    'membersIn(runs.values[run])',
+    'membersIn()',
+  ),
+  withoutPower(
+    'machine/ids/runs.ts',
+    'runs: an extent goes on across the events of another request',
+    ' && last.position + last.count === position',
+    '',
+  ),
+  withoutPower(
+    'machine/ids/runs.ts',
+    'runs: a suffix with a leading zero counts as its number',
+    'if (key[digitsAt] === ZERO && digitsAt + 1 < length) return length',
+    '',
+  ),
+  withoutPower(
+    'machine/ids/stored-ids.ts',
+    'runs: a redo reads the event of a member that a power cut has taken',
+    'position !== undefined && position <= last',
+    'position !== undefined',
+  ),
+  runs(
+    'machine/ids/stored-ids.ts',
+    'runs: one expired id takes its whole run along',
+    'left.size === 0 ? null : extentsOf(left)',
+    'null',
+  ),
+  runs(
+    'machine/ids/stored-ids.ts',
+    'runs: an expired member hides the id that has returned',
+    'if (own === undefined) return value',
+    'if (position > 0) return value',
+  ),
+  runs(
+    'machine/event-journal.ts',
+    'runs: a remembered run brings back the members that the purge has deleted',
+    'this.sweep.noteDeleted(keys, batch)\n        this.#writer.forgetRecentIds()',
+    '',
+  ),
+  withoutPower(
+    'machine/ids/saved-filter.ts',
+    'runs: a saved filter lacks the ids that came after it',
+    'batch.put(journalKey(position), value)',
+    '',
+  ),
+  withoutPower(
+    'machine/ids/saved-filter.ts',
+    'runs: a save deletes the journal of the ids that came during it',
+    'lte: journalKey(position) })',
+    'lte: journalKey(2 ** 48 - 1) })',
+  ),
+  flood(
+    'group/throttle.ts',
+    'backlog: only the node that is behind slows its publishers down',
+    'highest = Math.max(highest, pressure)',
+    'void pressure',
+  ),
+  flood(
+    'background/scheduler.ts',
+    'backlog: all growth counts as inherited',
+    '(growth > slow ? 0 : growth)',
+    'Math.min(0, growth)',
+  ),
+]
