@@ -36,6 +36,8 @@ const FIXED: Readonly<Record<string, string>> = {
   'backups that it sends at once': 'BACKUPS_MAX',
   'events by which it may lag when it proposes an erasure or hands out messages':
     'BASIS_LAG_EVENTS_MAX',
+  'events by which packing or the purge may fall behind': 'BACKLOG_EVENTS_MAX',
+  'events a second to which it then slows batches down at most': 'THROTTLED_EVENTS_PER_SECOND_MIN',
   'pages that wait to be read': 'PAGES_WAITING_MAX',
   'long searches at once': 'SEARCHES_MAX',
   'time for which a read waits at a new node that has not caught up': 'FIRST_CATCH_UP_MS_MAX',

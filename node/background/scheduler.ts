@@ -9,8 +9,9 @@ import { type Duty, type Load, pauseAfter } from './pace.ts'
 const TIMELY: Duty = { cycle: 0.05, pauseMsMax: 5_000 }
 const LATE: Duty = { cycle: 0.25, pauseMsMax: 1_000 }
 const BUDGETS = { timely: TIMELY, late: LATE }
+const BACKLOG_EVENTS_MAX = 3_000_000
 /** In events. From `behind`, a job does not pause. From `slow` up to `max`, the pressure rises from 0 to 1. */
-export const BACKLOG = { behind: 1_500_000, slow: 2_000_000, max: 3_000_000 }
+export const BACKLOG = { behind: 1_500_000, slow: 2_000_000, max: BACKLOG_EVENTS_MAX }
 /** An inherited backlog must shrink by `max` in this time, whatever is published. */
 const SHRINK_MS = 600_000
 /** A longer step mostly waits, as for a compaction, and lets the next job begin. */

@@ -5,8 +5,10 @@ import { SekaliError } from '../../client/errors.ts'
 import type { Annex } from '../peers/annex.ts'
 import { REPORT_FRESH_MS } from '../peers/gossip.ts'
 
-/** `eventsPerSecMin`: at full pressure. Smaller requests than `batchMin` cannot outrun a job, and never wait. */
-export const THROTTLE = { eventsPerSecMin: 5_000, batchMin: 16 }
+/** At full pressure, for each node. */
+const THROTTLED_EVENTS_PER_SECOND_MIN = 5_000
+/** Smaller requests than `batchMin` cannot outrun a job, and never wait. */
+export const THROTTLE = { eventsPerSecMin: THROTTLED_EVENTS_PER_SECOND_MIN, batchMin: 16 }
 
 export interface ThrottleOptions {
   readonly monotonicMs: () => number

@@ -36,8 +36,8 @@ export const RETENTION: readonly Plant[] = [
   forgetting(
     'machine/event-journal.ts',
     'an id that is deleted stays among the recent ones',
-    'this.#writer.forgetRecentIds()',
-    '',
+    'batch)\n        this.#writer.forgetRecentIds()',
+    'batch)',
   ),
   forgetting(
     'queue/messages.ts',

@@ -81,8 +81,8 @@ export const SNAPSHOTS: readonly Plant[] = [
   node(
     'machine/event-journal.ts',
     'a start that goes on from a checkpoint counts one duplicate more',
-    'new EventWriter(this.#store, this.#filter, totals,',
-    'new EventWriter(this.#store, this.#filter, { ...totals, duplicates: totals.duplicates + Math.min(totals.position, 1) },',
+    'new EventWriter(this.packs, this.#filter, totals,',
+    'new EventWriter(this.packs, this.#filter, { ...totals, duplicates: totals.duplicates + Math.min(totals.position, 1) },',
   ),
   node(
     'machine/replicated-state.ts',
