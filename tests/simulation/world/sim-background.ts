@@ -50,11 +50,14 @@ export function startBackground(id: string, logs: Logs, group: Group, life: Life
     pendingBytes: () => 0,
     disk: { bytes: 0, freeBytes: Number.POSITIVE_INFINITY, isLow: false, isPacking: false },
   }).filter(({ health }) => health.name !== 'purge')
+  /** What was published before the cluster had the log format for packs. */
+  let inherited: number | undefined
   const after = (ms, run) => {
     let isCancelled = false
     life.after(ms * MS, 'scheduler', () => {
-      const backlog = machine.maintenance.packBacklog() ?? 0
-      if (logs === 'flood' && backlog > BACKLOG.max + OVERSHOOT)
+      const backlog = machine.maintenance.packBacklog()
+      inherited ??= backlog
+      if (logs === 'flood' && backlog > inherited + BACKLOG.max + OVERSHOOT)
         broken('backlog', `${backlog} events wait to be packed at ${id}`)
       if (!isCancelled) run()
     })

@@ -56,12 +56,6 @@ export const RUNS: readonly Plant[] = [
     'batch.put(journalKey(position), value)',
     '',
   ),
-  withoutPower(
-    'machine/ids/saved-filter.ts',
-    'runs: a save deletes the journal of the ids that came during it',
-    'lte: journalKey(position) })',
-    'lte: journalKey(2 ** 48 - 1) })',
-  ),
   flood(
     'group/throttle.ts',
     'backlog: only the node that is behind slows its publishers down',

@@ -95,12 +95,14 @@ test('the log may overtake a complete snapshot in the middle of a run', async ()
   expect(await accepted(node, records(0, 15))).toBe(0)
 })
 
-const SAVING = { filterSavedAfter: 1, runIdsMin: Number.POSITIVE_INFINITY }
+const SAVING = { filterSavedAfter: 1_000, runIdsMin: Number.POSITIVE_INFINITY }
 
 async function withSavedFilter() {
   const node = await opened(SAVING)
   await node.publish(records(0, 5_000))
   await expect.poll(() => node.machine.maintenance.saveFilter()).toBe(true)
+  // Both tables are written before these ids come, so only the journal has them.
+  await node.machine.maintenance.saveFilter()
   await node.publish(records(5_000, 10))
   while (await node.machine.maintenance.saveFilter());
   await node.publish(records(5_010, 10))
