@@ -169,7 +169,7 @@ export const CALMS = [
 ] as const
 export type Calm = (typeof CALMS)[number]
 
-const FLOOD = { clients: 6, thinkUs: 100 * MS, ids: 1e9, reads: 0 }
+const FLOOD = { clients: 5, thinkUs: 100 * MS, ids: 1e9, batchMax: 1, reads: 0 }
 
 const SCENARIO_FAULT_EVERY_US = 2 * SECOND
 
@@ -265,6 +265,8 @@ export function planOf(seed: number, safetySeconds = 60, overrides: Overrides = 
   const logs = overrides.logs ?? (overrides.packs === undefined && seed % 3 === 2)
   const flood = logs === 'flood' && FLOOD
   if (logs) plan = { ...plan, logs, workload: { ...plan.workload, logs: true, ...flood } }
+  // A node that catches up in one leap has inherited its backlog.
+  if (flood) plan = { ...plan, settings: CALM_PLAN.settings, keepEntries: CALM_PLAN.keepEntries }
   return calm.reduce((calmer, what) => calmed(calmer, what), plan)
 }
 
