@@ -35,8 +35,8 @@ interface Slot {
   /** Null unless its last step has failed. */
   retryMs: number | null
   backlog: number
-  /** The part of the backlog that publishers have to wait for. */
-  debt: number
+  /** The part of the backlog that publishers need not wait for. */
+  inherited: number
 }
 
 export class Scheduler {
@@ -57,7 +57,7 @@ export class Scheduler {
     this.#marks = options.backlog ?? BACKLOG
     this.#lookedMs = options.monotonicMs()
     this.#slots = new Set(
-      jobs.map((job) => ({ job, running: null, retryMs: null, backlog: 0, debt: 0 })),
+      jobs.map((job) => ({ job, running: null, retryMs: null, backlog: 0, inherited: 0 })),
     )
   }
 
@@ -131,17 +131,17 @@ export class Scheduler {
    * but they must leave the job the time to shrink it.
    */
   #pressureOf(slot: Slot, { backlog }: Offer, nowMs: number): number {
-    const { slow, max } = this.#marks
+    const { behind, slow, max } = this.#marks
     const { health } = slot.job
     health.isOverwhelmed = false
     if (backlog === undefined || slot.retryMs !== null) return 0
-    const growth = backlog - slot.backlog
-    const interest = backlog > slow ? (max * (nowMs - this.#lookedMs)) / SHRINK_MS : 0
-    const debt = slot.debt + interest + (growth > slow ? 0 : growth)
-    slot.debt = Math.max(0, Math.min(debt, backlog, max))
+    const hasLeapt = backlog - slot.backlog > slow
+    const left = slot.inherited - (max * (nowMs - this.#lookedMs)) / SHRINK_MS
+    slot.inherited = Math.max(0, hasLeapt ? backlog - slow : Math.min(left, backlog - behind))
     slot.backlog = backlog
+    const pressure = (backlog - slot.inherited - slow) / (max - slow)
     health.backlog = backlog
-    health.isOverwhelmed = slot.debt === max
-    return Math.max(0, (slot.debt - slow) / (max - slow))
+    health.isOverwhelmed = pressure >= 1
+    return Math.max(0, Math.min(pressure, 1))
   }
 }

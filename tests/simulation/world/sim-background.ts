@@ -19,7 +19,7 @@ const PACKS_SLOWLY = 'n2'
 const SLOW_EVENT_US = 25 * MS
 const BACKLOG = { behind: 200, slow: 400, max: 800 }
 /** What is in flight when the pressure rises, and what the slowest publishers add during one step. */
-const OVERSHOOT = 300
+const OVERSHOOT = 500
 
 export function optionsForLogs(id: string, logs: Logs, life: Life) {
   const { run } = new Pass()

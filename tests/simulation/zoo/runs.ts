@@ -65,7 +65,7 @@ export const RUNS: readonly Plant[] = [
   flood(
     'background/scheduler.ts',
     'backlog: all growth counts as inherited',
-    '(growth > slow ? 0 : growth)',
-    'Math.min(0, growth)',
+    'backlog - slot.backlog > slow',
+    'backlog > slot.backlog',
   ),
 ]
