@@ -4,6 +4,9 @@
 import path from 'node:path'
 import { CommandError } from '../../cli/args.ts'
 import type { Destination } from '../lines/destination.ts'
+import { addCopy, isLikeItsLog, originalOf } from './copies.ts'
+import { type Entry, entryOf } from './entry.ts'
+import { enter } from './file-ids.ts'
 import type { Head } from './head.ts'
 import { type FileInfo, filesIn, type Listing, namesIn } from './listing.ts'
 import { Lives } from './lives.ts'
@@ -12,7 +15,7 @@ import { logName, patternOf, unpackedName } from './names.ts'
 import { type OldFollower, oldFollowerOf } from './old-follower.ts'
 import { openLog } from './opening.ts'
 import type { Match } from './patterns.ts'
-import { type Entry, entryOf, Registry } from './registry.ts'
+import { Registry } from './registry.ts'
 import { Shipment } from './shipment.ts'
 
 export interface FamilyOptions {
@@ -233,9 +236,9 @@ export class Family {
     if (!head.isWhole && !isPacked && !this.isSettled(info)) return 'later'
 
     const isKnown = own !== undefined || lives.isKnown()
-    const original = isKnown ? undefined : await registry.originalOf(info, head)
+    const original = isKnown ? undefined : await originalOf(registry, info, head)
     const mayBeHalf =
-      original?.isThere || (!isKnown && !original && (await registry.isLikeItsLog(info, head)))
+      original?.isThere || (!isKnown && !original && (await isLikeItsLog(registry, info, head)))
     if (
       mayBeHalf &&
       !this.isSettled(info) &&
@@ -244,7 +247,7 @@ export class Family {
       return 'later'
     let entry: Entry
     if (original && (log !== undefined || !original.isThere))
-      entry = registry.addCopy(info, head, original, log)
+      entry = addCopy(registry, info, head, original, log)
     else if (log === undefined && !(own && this.matches.has(own.log))) return this.#passedOver(info)
     else if (
       this.#old?.isWanting &&
@@ -255,7 +258,7 @@ export class Family {
       this.#old.isWanting = false
       const { fileId, topic } = this.#old
       entry = registry.save(entryOf(info, head, { fileId, topic, life: null, log: log! }))
-    } else entry = await registry.enter(info, head, lives, log ?? name)
+    } else entry = await enter(registry, info, head, lives, log ?? name)
 
     const isNeverFollowed =
       entry.status !== 'followed' &&

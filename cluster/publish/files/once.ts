@@ -7,6 +7,9 @@ import { SekaliError } from '../../../client/errors.ts'
 import { CommandError } from '../../cli/args.ts'
 import type { Destination } from '../lines/destination.ts'
 import type { SourceItem } from '../outgoing.ts'
+import { addCopy, originalOf } from './copies.ts'
+import { entryOf } from './entry.ts'
+import { enter } from './file-ids.ts'
 import type { Head } from './head.ts'
 import { byAge, filesIn } from './listing.ts'
 import { Lives } from './lives.ts'
@@ -14,7 +17,7 @@ import type { LogFile } from './log-file.ts'
 import { logName, unpackedName } from './names.ts'
 import { openLog, refusalOf } from './opening.ts'
 import type { Match } from './patterns.ts'
-import { entryOf, Registry, topicOf } from './registry.ts'
+import { Registry, topicOf } from './registry.ts'
 import { Shipment } from './shipment.ts'
 
 export interface OnceOptions {
@@ -115,10 +118,10 @@ export class Once {
       return new Shipment({ ...common, entry, registry, path: pathOf(log) })
     }
     const isKnown = registry.own(info, head) !== undefined || lives.isKnown()
-    const original = isKnown ? undefined : await registry.originalOf(info, head)
+    const original = isKnown ? undefined : await originalOf(registry, info, head)
     const entry = original
-      ? registry.addCopy(info, head, original, log)
-      : await registry.enter(info, head, lives, log)
+      ? addCopy(registry, info, head, original, log)
+      : await enter(registry, info, head, lives, log)
     return new Shipment({ ...common, entry, registry, path: pathOf(entry.log) })
   }
 }

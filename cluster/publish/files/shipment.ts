@@ -8,11 +8,12 @@ import type { Destination } from '../lines/destination.ts'
 import { LineIds } from '../lines/line.ts'
 import type { LineEvents } from '../lines/line-events.ts'
 import type { SourceItem } from '../outgoing.ts'
+import type { Entry } from './entry.ts'
 import { HEAD_LINES_MAX } from './head.ts'
 import type { Lives } from './lives.ts'
 import { LineCursor, type LogFile } from './log-file.ts'
 import { originOf } from './names.ts'
-import type { Entry, Registry } from './registry.ts'
+import type { Registry } from './registry.ts'
 
 export interface ShipmentOptions {
   readonly file: LogFile

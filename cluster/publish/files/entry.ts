@@ -1,0 +1,47 @@
+// What is remembered of a file between two runs.
+
+import type { Checkpoint } from '../lines/line-events.ts'
+import type { Head } from './head.ts'
+import type { FileInfo } from './listing.ts'
+
+/** One life of one file. */
+export interface Entry extends Pick<FileInfo, 'key' | 'bornMs'> {
+  /** As lives.ts calls it. Null for a copy. */
+  readonly life: string | null
+  readonly fileId: string
+  readonly topic: string
+  readonly createdMs: number
+  /** The name under which the program has written these lines. */
+  readonly log: string
+  /** The file's own name, when it was last seen. */
+  name: string
+  head: number[]
+  /** No event has a line behind this offset as its rest. */
+  joinedTo: number
+  checkpoint?: (Checkpoint & { readonly scope: string }) | undefined
+  /** Whether a follower must still publish lines of it. `skipped`: it was rotated before the first start. */
+  status: 'published' | 'followed' | 'finished' | 'skipped'
+  /** Of the file, when it was finished or skipped. */
+  version?: string
+  isEmptied?: boolean
+  /** Another file has all lines that were read from this one. */
+  isCopied?: boolean
+  goneAtMs?: number | undefined
+}
+
+export function entryOf(
+  { key, bornMs, name }: FileInfo,
+  { checksums }: Head,
+  names: Pick<Entry, 'life' | 'fileId' | 'topic' | 'log'>,
+): Entry {
+  return {
+    ...names,
+    key,
+    bornMs,
+    name,
+    head: [...checksums],
+    joinedTo: 0,
+    status: 'published',
+    createdMs: Date.now(),
+  }
+}

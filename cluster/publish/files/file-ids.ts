@@ -1,0 +1,83 @@
+// Gives a file that is no copy the id from which the ids of its lines are made.
+
+import { hash } from 'node:crypto'
+import { DEFAULT_TOPIC, type Destination } from '../lines/destination.ts'
+import { LineIds } from '../lines/line.ts'
+import { type Entry, entryOf } from './entry.ts'
+import { FirstLine } from './first-lines.ts'
+import type { Head } from './head.ts'
+import { type FileInfo, filesIn } from './listing.ts'
+import { inodesByFirstLine, type Lives } from './lives.ts'
+import { logName, unpackedName } from './names.ts'
+import type { Registry } from './registry.ts'
+
+/** Read once for each command. */
+const INODES = new WeakMap<Destination, ReadonlyMap<string, string>>()
+
+/** `log`: the name under which it was written. */
+export async function enter(
+  registry: Registry,
+  info: FileInfo,
+  head: Head,
+  lives: Lives,
+  log: string,
+): Promise<Entry> {
+  const { key, name } = info
+  const own = registry.own(info, head)
+  const isKnown = lives.isKnown()
+  const seen = { name, head: [...head.checksums] }
+  // The number of a device, by which lives are kept, may change at a reboot.
+  if (own !== undefined && (own.life === null || !lives.hasMemory()))
+    return registry.save(own, seen)
+
+  const inode = own || isKnown ? undefined : inodeOf(registry, info, head, log)
+  const ended = registry.entries.filter(
+    (one) => one.key === key && one.isEmptied && one.head[0] === head.checksums[0],
+  )
+  const life = lives.begin(
+    head.first.bytes,
+    ended.map((one) => one.life),
+  )
+  if (own?.life === life) return registry.save(own, seen)
+  if (own !== undefined) registry.save(own, { isEmptied: true, name: own.log })
+  const ids = await idsOf(registry, inode ?? life, head, isKnown || inode !== undefined)
+  return registry.save(entryOf(info, head, { ...ids, life, log }))
+}
+
+async function idsOf(
+  registry: Registry,
+  life: string,
+  { first }: Head,
+  isKnown: boolean,
+): Promise<Pick<Entry, 'fileId' | 'topic'>> {
+  const { destination } = registry
+  const { source, fileId, topic: named } = destination.options
+  // The file of a pod stays in the default topic if it has begun there.
+  const firstId = new LineIds(fileId ?? life).next(first)
+  const hasBegun =
+    named === null &&
+    registry.topic !== DEFAULT_TOPIC &&
+    (await destination.has(DEFAULT_TOPIC, firstId))
+  const topic = hasBegun ? DEFAULT_TOPIC : registry.topic
+  if (fileId !== null || source === '' || isKnown) return { topic, fileId: fileId ?? life }
+  // Machines that were made from one image give their files the same inode numbers.
+  const stored = await destination.sourceOf(topic, life, first)
+  return { topic, fileId: stored && stored !== source ? `${life}@${source}` : life }
+}
+
+/** Of a rotated file without an original. Release be81193 has kept only the first line for each inode. */
+function inodeOf(
+  registry: Registry,
+  { name }: FileInfo,
+  { first, timeAt, checksums }: Head,
+  log: string,
+): string | undefined {
+  const isRotated = unpackedName(name) !== name || (logName(name) !== name && log !== name)
+  if (name === registry.family || timeAt !== 0) return undefined
+  if (new FirstLine(registry.topic, checksums[0]!).matches().length > 0) return undefined
+  const inodes = INODES.get(registry.destination) ?? inodesByFirstLine()
+  INODES.set(registry.destination, inodes)
+  const inode = inodes.get(hash('sha256', first.bytes).slice(0, 32))
+  const isOfLog = filesIn(registry.directory, [registry.family])[0]?.key.startsWith(`${inode}-`)
+  return isRotated || isOfLog ? inode : undefined
+}
