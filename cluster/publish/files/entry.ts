@@ -23,6 +23,8 @@ export interface Entry extends Pick<FileInfo, 'key' | 'bornMs'> {
   status: 'published' | 'followed' | 'finished' | 'skipped'
   /** Of the file, when it was finished or skipped. */
   version?: string
+  /** A hash of the addresses of the cluster that has all its lines. */
+  finishedFor?: string
   isEmptied?: boolean
   /** Another file has all lines that were read from this one. */
   isCopied?: boolean

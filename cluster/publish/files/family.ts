@@ -8,7 +8,7 @@ import { addCopy, isLikeItsLog, originalOf } from './copies.ts'
 import { type Entry, entryOf } from './entry.ts'
 import { enter } from './file-ids.ts'
 import type { Head } from './head.ts'
-import { type FileInfo, filesIn, type Listing, namesIn } from './listing.ts'
+import { type FileInfo, filesIn, isClosed, type Listing, namesIn } from './listing.ts'
 import { Lives } from './lives.ts'
 import type { LogFile } from './log-file.ts'
 import { logName, patternOf, unpackedName } from './names.ts'
@@ -17,6 +17,7 @@ import { openLog } from './opening.ts'
 import type { Match } from './patterns.ts'
 import { Registry } from './registry.ts'
 import { Shipment } from './shipment.ts'
+import { nameFor } from './state-files.ts'
 
 export interface FamilyOptions {
   readonly destination: Destination
@@ -45,10 +46,14 @@ export class Family {
     string,
     { readonly version: string; readonly sinceMs: number; readonly foundMs: number }
   >()
+  /** Since when the file of each is gone with lines that may be unread. Its copy may yet be found elsewhere. */
+  readonly #missed = new Map<Entry, number>()
+  readonly #cluster: string
   #old: OldFollower | null = null
 
   constructor(match: Match, options: FamilyOptions) {
     this.#options = options
+    this.#cluster = nameFor(options.destination.options.nodes)
     this.registry = Registry.of(match, options.destination)
   }
 
@@ -109,6 +114,9 @@ export class Family {
       if (entry === undefined)
         return [name, logName(name), registry.family].some((log) => this.matches.has(log))
       if (entry.name !== name || entry.goneAtMs) registry.save(entry, { name, goneAtMs: undefined })
+      this.#missed.delete(entry)
+      if (entry.status === 'finished' && (entry.finishedFor ?? this.#cluster) !== this.#cluster)
+        this.#options.destination.options.tell(OF_OTHER_NODES)
       const isDone =
         entry.status === 'finished' || (entry.status === 'skipped' && !this.matches.has(name))
       return !(isDone && entry.version === version)
@@ -176,6 +184,7 @@ export class Family {
   /** When every listed file is known. Returns true if it has found a file under an unexpected name. */
   async account(reading: ReadonlySet<Entry>): Promise<boolean> {
     const { registry } = this
+    if (this.files.length === 0 && isClosed(registry.directory)) return false
     const nowMs = this.#options.nowMs()
     const keys = new Set(this.files.map(({ key }) => key))
     for (const entry of this.#ownEntries()) {
@@ -183,17 +192,9 @@ export class Family {
       // Its copy knows all that it knew, and the next life of its file has a name.
       const hasNext = () =>
         registry.entries.some(({ key, isEmptied }) => key === entry.key && !isEmptied)
-      const hasCopy = () =>
-        registry.entries.some(
-          ({ key, fileId, head }) =>
-            key !== entry.key &&
-            keys.has(key) &&
-            fileId === entry.fileId &&
-            head[0] === entry.head[0],
-        )
       if (
         entry.isCopied &&
-        hasCopy() &&
+        this.#copiesOf(entry).length > 0 &&
         entry.goneAtMs !== undefined &&
         (!entry.isEmptied || hasNext())
       )
@@ -201,10 +202,12 @@ export class Family {
       else if (entry.goneAtMs === undefined) {
         const isMissed = entry.status === 'followed' && !entry.isCopied
         const found = isMissed ? await registry.find(entry) : undefined
-        registry.save(entry, found ? { name: found.name } : { goneAtMs: nowMs })
-        if (found) return true
-        if (isMissed) this.#tellMissed(entry.log, entry.fileId)
-        registry.prune()
+        if (found) {
+          registry.save(entry, { name: found.name })
+          return true
+        }
+        if (isMissed) this.#missed.set(entry, this.#missed.get(entry) ?? nowMs)
+        else this.#noteGone(entry)
       } else if (nowMs - entry.goneAtMs > GONE_MS_MAX) registry.remove(entry)
     }
     const old = this.#old
@@ -219,6 +222,38 @@ export class Family {
     for (const [name, { isNamed }] of this.matches)
       if (!isNamed && !used.has(name)) this.matches.delete(name)
     return false
+  }
+
+  finish(entry: Entry, version: string): void {
+    this.registry.save(entry, { status: 'finished', version, finishedFor: this.#cluster })
+  }
+
+  /** Tells of the files that were gone before `searchedMs`, when all folders were searched. */
+  giveUp(searchedMs: number): void {
+    for (const [entry, sinceMs] of this.#missed) {
+      if (sinceMs >= searchedMs) continue
+      // Another command may have entered the copy.
+      const isCopied = entry.isCopied || this.#copiesOf(entry).some((copy) => covers(copy, entry))
+      if (!isCopied) this.#tellMissed(entry.log, entry.fileId)
+      this.#noteGone(entry, { isCopied })
+    }
+  }
+
+  #noteGone(entry: Entry, change: Partial<Entry> = {}): void {
+    this.#missed.delete(entry)
+    this.registry.save(entry, { ...change, goneAtMs: this.#options.nowMs() })
+    this.registry.prune()
+  }
+
+  /** Among the listed files. */
+  #copiesOf(entry: Entry): Entry[] {
+    return this.registry.entries.filter(
+      ({ key, fileId, head }) =>
+        key !== entry.key &&
+        fileId === entry.fileId &&
+        head[0] === entry.head[0] &&
+        this.files.some((file) => file.key === key),
+    )
   }
 
   async #entryOf(
@@ -313,8 +348,16 @@ export class Family {
   }
 }
 
+/** False for a copy that its original has outgrown. */
+const covers = (copy: Entry, { head, checkpoint }: Entry): boolean =>
+  copy.head.length >= head.length && (copy.checkpoint?.readTo ?? 0) >= (checkpoint?.readTo ?? 0)
+
 const shellWord = (text: string): string =>
   /^[\w@.-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`
+
+const OF_OTHER_NODES =
+  'rotated files that were sent to other --nodes are not sent again. If this is another cluster, publish them once ' +
+  'without --follow; followers for different clusters each need their own XDG_STATE_HOME'
 
 const OF_HISTORY =
   "files that were rotated before the first start of this command are not published; to add them, name them, as in --lines 'app.log.*'"

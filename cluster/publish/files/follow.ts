@@ -38,6 +38,10 @@ export class Follower {
   readonly #families = new Map<string, Tails>()
   /** By pattern, so that a further one changes nothing for the others. */
   readonly #memories = new Map<string, Memory>()
+  /** By file: those that are yet to be written. */
+  readonly #unsaved = new Map<string, Memory>()
+  /** When the last two searches began. The files that the earlier one has found have had their turn. */
+  #discoveredMs = { earlier: 0, last: 0 }
   readonly #dueMs = { discovery: 0, folders: 0, checkpoint: 0 }
 
   constructor(options: FollowOptions, destination: Destination) {
@@ -58,6 +62,7 @@ export class Follower {
           for (const folder of closedFolders(paths)) tell(`${folder} cannot be read (EACCES)`)
         }
         const fromMs = nowMs()
+        const searchedMs = this.#discoveredMs.earlier
         const listing = new Listing()
         let hasMore = false
         for (const [folder, tails] of this.#families) {
@@ -65,11 +70,15 @@ export class Follower {
           if (yield* tails.turn(listing)) hasMore = true
           if (tails.isOver) this.#families.delete(folder)
         }
+        for (const { family } of this.#families.values()) family.giveUp(searchedMs)
         if (this.#isDue('checkpoint', CHECKPOINT_EVERY_MS)) yield* this.#checkpoint()
         if (nowMs() - fromMs > HELD_UP_MS) tell(heldUp(nowMs() - fromMs))
         if (!hasMore) await stop.sleep(POLL_MS)
       }
-      for (const tails of this.#families.values()) yield* tails.flush()
+      for (const tails of this.#families.values()) {
+        tails.family.giveUp(Number.POSITIVE_INFINITY)
+        yield* tails.flush()
+      }
       yield* this.#checkpoint()
     } finally {
       clearInterval(discovering)
@@ -81,6 +90,7 @@ export class Follower {
     const { paths, nowMs } = this.#options
     if (!this.#isDue('discovery', DISCOVER_EVERY_MS)) return
     const fromMs = nowMs()
+    this.#discoveredMs = { earlier: this.#discoveredMs.last, last: fromMs }
     for (const pattern of paths) this.#discover(pattern)
     this.#dueMs.discovery = Math.max(
       this.#dueMs.discovery,
@@ -91,6 +101,16 @@ export class Follower {
   *#checkpoint(): Generator<readonly SourceItem[]> {
     yield [BARRIER]
     for (const tails of this.#families.values()) tails.save()
+    for (const [file, memory] of this.#unsaved) this.#remember(file, memory)
+  }
+
+  #remember(file: string, memory: Memory): void {
+    const fault = remember(file, memory, true)
+    if (fault === null) this.#unsaved.delete(file)
+    else {
+      this.#unsaved.set(file, memory)
+      this.#destination.options.tell(fault)
+    }
   }
 
   #isDue(job: 'discovery' | 'folders' | 'checkpoint', everyMs: number): boolean {
@@ -123,8 +143,7 @@ export class Follower {
       known &&
       matches.size === earlier.length &&
       earlier.every(({ realPath }) => matches.has(realPath))
-    const fault = isSame ? null : remember(file, memory, true)
-    if (fault !== null) tell(fault)
+    if (!isSame) this.#remember(file, memory)
     this.#memories.set(pattern, memory)
     const options: FamilyOptions = { ...this.#options, destination, sinceMs }
     for (const match of memory.matches) {

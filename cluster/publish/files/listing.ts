@@ -1,6 +1,6 @@
 // What a directory says about its files, which come and go while it is read.
 
-import { type BigIntStats, lstatSync, readdirSync, statSync } from 'node:fs'
+import { type BigIntStats, lstatSync, opendirSync, readdirSync, statSync } from 'node:fs'
 import path from 'node:path'
 import { familyOf } from './names.ts'
 
@@ -58,6 +58,17 @@ export const byAge = (one: FileInfo, other: FileInfo): number =>
   one.changedMs - other.changedMs || (one.name > other.name ? -1 : 1)
 
 export const namesIn = (directory: string): string[] => orElse([], () => readdirSync(directory))
+
+/** It is there, but says nothing about its files. */
+export function isClosed(directory: string): boolean {
+  try {
+    // The dot needs the right to search it, too. Unlike access(), this heeds CAP_DAC_READ_SEARCH.
+    opendirSync(`${directory}${path.sep}.`).closeSync()
+    return false
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'EACCES'
+  }
+}
 
 /** Looks at each directory once, for all of its logs. */
 export class Listing {

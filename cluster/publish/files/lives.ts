@@ -44,6 +44,8 @@ export class Lives {
   readonly #file: LogFile
   readonly #options: LivesOptions
   #present: Memory | null = null
+  /** As JSON, the stored memory that could not be replaced, as on a full disk. */
+  #stale: string | undefined
 
   constructor(file: LogFile, options: LivesOptions) {
     this.#file = file
@@ -96,15 +98,20 @@ export class Lives {
   }
 
   /** Called when so many bytes of the file have been read. */
-  read(size: number): void {
+  read(bytes: number): void {
     const memory = this.#present
-    if (memory === null || size <= memory.size) return
+    if (memory === null || (bytes <= memory.size && this.#stale === undefined)) return
+    const size = Math.max(bytes, memory.size)
     const [end, stat] = [this.#endAt(size), this.#stat()]
     // If it was emptied since, the memory must go on showing that.
     if (stat.size < size || this.#isNew(memory, stat)) return
     const now = { ...memory, changed: String(stat.mtimeNs), size, end }
     this.#present = now
-    this.#update((known) => (known === null || isSameLife(known, now) ? now : known))
+    this.#update((known) =>
+      known === null || isSameLife(known, now) || JSON.stringify(known) === this.#stale
+        ? now
+        : known,
+    )
   }
 
   #isNew({ born, size, end }: Memory, stat: BigIntStats): boolean {
@@ -145,8 +152,10 @@ export class Lives {
           ? memory.life === ''
           : isSameLife(known, memory) && known.born === memory.born
       const write = isSame ? overwrite : replaceFile
-      const json = JSON.stringify(memory)
-      if (lock !== null && json !== JSON.stringify(known)) this.#writing(() => write(file, json))
+      const [json, stored] = [JSON.stringify(memory), JSON.stringify(known)]
+      const isStored =
+        json === stored || (lock !== null && this.#writing(() => write(file, json)) !== null)
+      this.#stale = isStored ? undefined : stored
       return memory
     } finally {
       lock?.release()

@@ -28,18 +28,20 @@ export async function openLog(match: Match): Promise<{ file: LogFile; head: Head
   }
 }
 
-/** Throws if this is the only file of the command. A binary file that was merely found is no error. */
+/** Throws if this is the only file of the command, unless the fault `mayPass`. A binary file that was merely found is no error. */
 export function refusalOf(
   error: unknown,
   { path: place, isNamed }: Match,
   destination: Destination,
+  mayPass = false,
 ): SourceItem[] {
   const cause =
     error instanceof SekaliError
       ? new CommandError(`${error.code}: ${error.message}`)
       : explained(error, place)
   const isForAll = error instanceof SekaliError && error.code === 'unauthenticated'
-  if (isForAll || !(cause instanceof CommandError) || (isNamed && !destination.hasMany)) throw cause
+  if (isForAll || !(cause instanceof CommandError) || (isNamed && !destination.hasMany && !mayPass))
+    throw cause
   const reason = cause.message.replace(`${place} `, '')
   if (isNamed || reason !== NO_TEXT.unreadable) return [{ type: 'bad', place, reason }]
   destination.options.tell(`${place} ${reason}, and is skipped`)

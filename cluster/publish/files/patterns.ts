@@ -1,8 +1,8 @@
 // Finds the files that the values of `--lines` name: each is a file, a folder or a glob.
 
-import { accessSync, constants, globSync, lstatSync, realpathSync, statSync } from 'node:fs'
+import { globSync, lstatSync, realpathSync, statSync } from 'node:fs'
 import path from 'node:path'
-import { orElse } from './listing.ts'
+import { isClosed, orElse } from './listing.ts'
 import { stateDirectory } from './state-files.ts'
 
 export interface Match {
@@ -63,15 +63,24 @@ export function matchesOf(
 
 const isLink = (file: string): boolean => orElse(false, () => lstatSync(file).isSymbolicLink())
 
-/** A recursive glob does not enter a link to a folder. Returns a note for each. */
+const realFolder = (folder: string): string =>
+  path.join(
+    orElse(folder, () => realpathSync(folder)),
+    path.sep,
+  )
+
+/** A recursive glob does not enter a link to a folder. Returns a note for each that leads out of its tree. */
 export function linkedFolders(patterns: readonly string[]): string[] {
   return patterns.flatMap((pattern) => {
     const isFolder = kindOf(pattern) === 'folder'
     if (!isFolder && !pattern.includes('**')) return []
     const cwd = isFolder ? pattern : '.'
+    const top = realFolder(isFolder ? pattern : pattern.split('**')[0]!)
     return globSync(`${isFolder ? '' : pattern.split('**')[0]}**/*`, { cwd })
       .map((name) => path.resolve(cwd, name))
-      .filter((link) => isLink(link) && kindOf(link) === 'folder')
+      .filter(
+        (link) => isLink(link) && kindOf(link) === 'folder' && !realFolder(link).startsWith(top),
+      )
       .filter((link) => !patterns.some((other) => path.resolve(other).startsWith(link)))
       .map(
         (link) =>
@@ -95,9 +104,5 @@ export function closedFolders(patterns: readonly string[]): string[] {
       return isListed ? globSync(parts.slice(0, at + 1).join(path.sep)) : []
     })
   })
-  return [...new Set(folders)].filter(
-    (folder) =>
-      kindOf(folder) === 'folder' &&
-      orElse(true, () => accessSync(folder, constants.R_OK | constants.X_OK)),
-  )
+  return [...new Set(folders)].filter((folder) => kindOf(folder) === 'folder' && isClosed(folder))
 }

@@ -33,8 +33,8 @@ export class Registry {
   readonly destination: Destination
   readonly #folder: string
   readonly #match: Match
-  /** Their first lines could not be noted, as on a full disk. */
-  readonly #unlisted = new WeakSet<Entry>()
+  /** They could not be written, as on a full disk. */
+  readonly #unsaved = new Set<Entry>()
   readonly #entries = new Map<string, Entry>()
 
   /** One for each family, so that no two overwrite each other's entries. */
@@ -83,22 +83,26 @@ export class Registry {
 
   save(entry: Entry, change: Partial<Entry> = {}): Entry {
     const name = nameOf(Object.assign(entry, change))
-    const fault = remember(
-      path.join(this.#folder, name),
-      entry,
-      entry.life !== null && !this.#entries.has(name),
-    )
-    const unlisted =
-      this.#entries.has(name) && !this.#unlisted.delete(entry)
-        ? null
-        : new FirstLine(this.topic, entry.head[0]!).add(this.#folder, this.#match)
+    const isNew = this.#unsaved.delete(entry) || !this.#entries.has(name)
+    const fault = remember(path.join(this.#folder, name), entry, isNew && entry.life !== null)
+    const unlisted = isNew
+      ? new FirstLine(this.topic, entry.head[0]!).add(this.#folder, this.#match)
+      : null
     this.#entries.set(name, entry)
-    if (unlisted !== null) this.#unlisted.add(entry)
-    for (const note of [fault, unlisted]) if (note !== null) this.destination.options.tell(note)
+    const note = fault ?? unlisted
+    if (note !== null) {
+      this.#unsaved.add(entry)
+      this.destination.options.tell(note)
+    }
     return entry
   }
 
+  saveAgain(): void {
+    for (const entry of [...this.#unsaved]) this.save(entry)
+  }
+
   remove(entry: Entry): void {
+    this.#unsaved.delete(entry)
     this.#entries.delete(nameOf(entry))
     if (!this.entries.some(({ head }) => head[0] === entry.head[0]))
       new FirstLine(this.topic, entry.head[0]!).remove(this.#folder)

@@ -15,10 +15,11 @@ import path from 'node:path'
 import { replaceFile } from '../../cli/durable.ts'
 import { orElse } from './listing.ts'
 
+/** A user without an entry in /etc/passwd may have no home. */
 export function stateDirectory(): string {
   const { XDG_STATE_HOME } = process.env
   return path.resolve(
-    XDG_STATE_HOME || path.join(homedir(), '.local', 'state'),
+    XDG_STATE_HOME || path.join(orElse(path.sep, homedir), '.local', 'state'),
     'sekali',
     'published',
   )

@@ -30,6 +30,9 @@ interface Tail {
 
 type Batches<Result = void> = AsyncGenerator<readonly SourceItem[], Result>
 
+/** logrotate creates a file first, and then gives it its owner and mode. */
+const isDenied = (error: unknown): boolean => String(error).includes('EACCES')
+
 export class Tails {
   readonly family: Family
   readonly #options: FamilyOptions
@@ -82,6 +85,7 @@ export class Tails {
   /** Only behind a barrier. */
   save(): void {
     const nowMs = this.#options.nowMs()
+    this.family.registry.saveAgain()
     for (const tail of this.#tails) {
       const { shipment } = tail
       shipment.save()
@@ -127,7 +131,8 @@ export class Tails {
         else found.push({ shipment, openedMs: nowMs, grownMs: nowMs, hasCaughtUp: false })
       } catch (error) {
         const isPassing =
-          / (?:cannot be read \(ENOENT|is damaged or incomplete)/.test(String(error)) &&
+          (/ (?:cannot be read \(ENOENT|is damaged or incomplete)/.test(String(error)) ||
+            (isDenied(error) && info.size === 0)) &&
           !family.isSettled(info)
         if (isPassing) isKnown = false
         else yield this.#refusal(error, info)
@@ -200,7 +205,7 @@ export class Tails {
         untilMs: this.#options.nowMs() + RESEND_MS,
         isReported: true,
       })
-    else this.family.registry.save(shipment.entry, { status: 'finished', version })
+    else this.family.finish(shipment.entry, version)
     this.#close(tail)
   }
 
@@ -225,7 +230,12 @@ export class Tails {
   }
 
   #refusal(error: unknown, { key, name, version }: FileInfo): SourceItem[] {
-    const items = refusalOf(error, this.family.matchOf(name), this.#options.destination)
+    const items = refusalOf(
+      error,
+      this.family.matchOf(name),
+      this.#options.destination,
+      isDenied(error),
+    )
     const { isReported = false } = this.#resting.get(key) ?? {}
     // Finding the damage again would take a pass over the whole file.
     const isLasting = / is damaged or incomplete/.test(String(error))

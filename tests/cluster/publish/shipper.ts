@@ -69,7 +69,7 @@ export async function ship(sekali, paths, options = {}) {
     complete = false,
     emptied = false,
   } = options
-  const { topic = null, source = '', fileId = null } = options
+  const { topic = null, source = '', fileId = null, nodes } = options
   const left = [...(steps ?? [])]
   let [isAsked, nowMs] = [false, Date.now()]
   const stop = {
@@ -100,7 +100,7 @@ export async function ship(sekali, paths, options = {}) {
       clock,
       times: parse ? times : undefined,
     },
-    { topic, source, fileId, sekali: calls, tell: (text) => told.push(text) },
+    { topic, source, fileId, nodes, sekali: calls, tell: (text) => told.push(text) },
     stop,
   )
   const publisher = new Publisher({
