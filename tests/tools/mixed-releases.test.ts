@@ -1,27 +1,32 @@
-// A rolling upgrade from the last release without packs, whose code comes from this clone's history. Nobody packs while an
-// old node is a member, and the old release refuses a store with packs.
+// Rolling upgrades from releases whose code comes from this clone's history. 415e360 is the last one without packs: nobody
+// packs while such a node is a member, and it refuses a store with packs. be81193 reads less from a log line.
 
 import { once } from 'node:events'
-import { symlinkSync, writeFileSync } from 'node:fs'
+import { readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { expect } from 'vitest'
 import { nodeProgram } from '../../cluster/local/node-program.ts'
-import { compare } from '../cluster/load.ts'
+import { compare, run } from '../cluster/load.ts'
 import { test } from '../fixture.ts'
-import { checkOut } from '../released/releases.ts'
+import { checkOut, fileOf } from '../released/releases.ts'
 
 const RELEASE = '415e360'
+const ROOT = path.join(import.meta.dirname, '../..')
+
+async function clusterOf(release, directory, newCluster) {
+  const file = (name) => path.join(directory, name)
+  checkOut(release, directory)
+  symlinkSync(path.join(ROOT, 'node_modules'), file('node_modules'))
+  writeFileSync(file('entry.mjs'), 'await import(process.env.PROGRAM)')
+  const [OLD, NEW] = [{ PROGRAM: file('node/main.ts') }, { PROGRAM: nodeProgram() }]
+  return { OLD, NEW, cluster: await newCluster({ entry: file('entry.mjs'), env: OLD }) }
+}
 
 test(`nodes of ${RELEASE} share the cluster until the last one is upgraded`, async ({
   directory,
   newCluster,
 }) => {
-  const file = (name) => path.join(directory, name)
-  checkOut(RELEASE, directory)
-  symlinkSync(path.join(import.meta.dirname, '../../node_modules'), file('node_modules'))
-  writeFileSync(file('entry.mjs'), 'await import(process.env.PROGRAM)')
-  const [OLD, NEW] = [{ PROGRAM: file('node/main.ts') }, { PROGRAM: nodeProgram() }]
-  const cluster = await newCluster({ entry: file('entry.mjs'), env: OLD })
+  const { cluster, OLD, NEW } = await clusterOf(RELEASE, directory, newCluster)
   const sekali = cluster.client()
   const get = async (url, route) => (await fetch(url + route)).json()
   const packing = async () => {
@@ -61,3 +66,51 @@ test(`nodes of ${RELEASE} share the cluster until the last one is upgraded`, asy
   await cluster.waitForAll()
   expect(await compare(cluster.urls)).toMatchObject({ code: 0 })
 }, 400_000)
+
+test('the logs that be81193 has stored add no event and no conflict at any step of an upgrade', async ({
+  directory,
+  newCluster,
+}) => {
+  const { cluster, NEW } = await clusterOf('be81193', directory, newCluster)
+  const { requests, files } = JSON.parse(readFileSync(fileOf('be81193', 'logs.json'), 'utf8'))
+  for (const { name, latin1 } of files) writeFileSync(path.join(directory, name), latin1, 'latin1')
+  const send = async (url) => {
+    for (const { route, headers, text, base64 } of requests) {
+      const request = {
+        method: 'POST',
+        headers: { 'content-type': 'application/json', ...headers },
+        body: text ?? Buffer.from(base64, 'base64'),
+      }
+      await expect
+        .poll(async () => (await fetch(url + route, request)).ok, { timeout: 30_000 })
+        .toBe(true)
+    }
+  }
+  const ship = async (root) => {
+    const command = [
+      path.join(root, 'cluster/publish.ts'),
+      '--nodes',
+      cluster.urls.join(),
+      '--parse',
+    ]
+    const options = { cwd: directory, env: { ...process.env, XDG_STATE_HOME: directory } }
+    for (const { name, args } of files)
+      await run(process.execPath, [...command, '--lines', name, ...args], options)
+  }
+  const stats = async () =>
+    (await fetch(`${cluster.url('n1')}/stats?consistency=linearizable`)).json()
+  await send(cluster.url('n1'))
+  await ship(directory)
+  const { last_position, conflicts } = await stats()
+  expect(last_position).toBeGreaterThan(requests.length + files.length)
+
+  for (const id of ['n1', 'n2', 'n3']) {
+    await cluster.stop(id)
+    cluster.start(id, NEW)
+    await cluster.waitForAll()
+    await Promise.all([...cluster.urls.map(send), ship(id === 'n2' ? directory : ROOT)])
+
+    expect(await stats(), id).toMatchObject({ last_position, conflicts })
+  }
+  expect(conflicts).toBe(0)
+}, 200_000)
