@@ -79,3 +79,9 @@ test('a message is done when its command has ended, although it left a program b
   expect(errors).toBe('begun\n1 of 1 messages are done\n')
   process.kill(pid) // fails if the program has ended
 })
+
+test('`tail` says how it reads the syntax of another tool, apart from the events', async () => {
+  const shown = await run('tail', 'noted', '--existing', '--query', 'a or b')
+
+  expect(shown).toMatchObject({ output: '', errors: expect.stringContaining('in capitals') })
+})

@@ -2,7 +2,11 @@
 
 import fs from 'node:fs'
 import { gzipSync } from 'node:zlib'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { Family } from '../../../../cluster/publish/files/family.ts'
+import { Registry } from '../../../../cluster/publish/files/registry.ts'
+import { Records } from '../../../../cluster/publish/lines/records.ts'
+import { LineStore, Rest } from '../../../../cluster/publish/lines/stored-lines.ts'
 import { dated, kill, machine, refusing, waiting } from '../../../cluster/publish/shipper.ts'
 import fc from '../../../properties.ts'
 import { volume } from '../../../volume.ts'
@@ -72,37 +76,64 @@ const EMPTIED_AND_RENAMED = {
   paths: ['app.log'],
 }
 
+const property = fc.asyncProperty(history, async ({ runs, paths, ...program }) => {
+  const [world, written] = [machine(), []]
+  const log = life(world, program, written)
+  const advance = (steps) => () => Array.from({ length: steps }, () => log.next())
+
+  for (let {
+    gaps: [before, ...gaps],
+    isKilled,
+    arriving,
+  } of runs) {
+    advance(before)()
+    const publish = (event) =>
+      arriving-- > 0 ? world.cluster.publish(event) : refusing('outcome_unknown')()
+    await world.publish({
+      paths,
+      steps: [...gaps.map(advance), ...(isKilled ? [kill] : [])],
+      through: { publish },
+    })
+  }
+  Array.from(log)
+  const { notes, errors } = await world.publish({ paths, steps: waiting(9) })
+
+  expect(
+    world
+      .lines()
+      .flatMap((text) => text.split('\n'))
+      .sort(),
+  ).toEqual(written.sort())
+  expect([errors, notes]).toEqual([0, expect.not.stringContaining('missing')])
+})
+
 test('each line is in exactly one event', async () => {
-  const property = fc.asyncProperty(history, async ({ runs, paths, ...program }) => {
-    const [world, written] = [machine(), []]
-    const log = life(world, program, written)
-    const advance = (steps) => () => Array.from({ length: steps }, () => log.next())
-
-    for (let {
-      gaps: [before, ...gaps],
-      isKilled,
-      arriving,
-    } of runs) {
-      advance(before)()
-      const publish = (event) =>
-        arriving-- > 0 ? world.cluster.publish(event) : refusing('outcome_unknown')()
-      await world.publish({
-        paths,
-        steps: [...gaps.map(advance), ...(isKilled ? [kill] : [])],
-        through: { publish },
-      })
-    }
-    Array.from(log)
-    const { notes, errors } = await world.publish({ paths, steps: waiting(9) })
-
-    expect(
-      world
-        .lines()
-        .flatMap((text) => text.split('\n'))
-        .sort(),
-    ).toEqual(written.sort())
-    expect([errors, notes]).toEqual([0, expect.not.stringContaining('missing')])
-  })
-
   await fc.assert(property, { numRuns: volume(40, 1_000), examples: [[EMPTIED_AND_RENAMED]] })
 }, 1_200_000)
+
+const PLANTS = {
+  'a restart forgets the files': () => vi.spyOn(Registry.prototype, 'load').mockReturnValue(),
+  'a half-written copy is read': () =>
+    vi.spyOn(Family.prototype, 'isSettled').mockReturnValue(true),
+  'a checkpoint passes failed events': () =>
+    vi.spyOn(Records.prototype, 'hasFailed', 'get').mockReturnValue(false),
+  'a stored event counts as one line': () =>
+    vi.spyOn(LineStore.prototype, 'restOf').mockResolvedValue(new Rest()),
+}
+
+test.each(Object.keys(PLANTS))(
+  'the model finds the planted bug that %s',
+  async (bug) => {
+    const planted = PLANTS[bug]()
+    onTestFinished(() => planted.mockRestore())
+
+    const { errorInstance } = await fc.check(property, {
+      seed: 1,
+      numRuns: 200,
+      endOnFailure: true,
+    })
+
+    expect(errorInstance?.name).toBe('AssertionError')
+  },
+  300_000,
+)
