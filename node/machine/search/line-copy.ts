@@ -4,6 +4,7 @@
 import { withoutColours } from '../../../client/contract/colours.mjs'
 import { isObject } from '../../../client/contract/is-object.ts'
 import { logfmtFields } from '../../../client/contract/log-text.ts'
+import { prefixOf } from '../../../client/contract/log-wrappers.ts'
 import type { EventCursor } from '../events/command.ts'
 import { CLOSE_BRACE, endOfString, OPEN_BRACE } from './json-bytes.ts'
 
@@ -13,14 +14,11 @@ const BASE64 = Buffer.from('{"line_base64":"')
 const EQUALS = 0x3d
 const SPACE = 0x20
 
-/** Of CRI, where P marks a fragment, and of `docker compose logs`. */
-const PREFIX =
-  /^(?:\d{4}-\S{15,30} std(?:out|err) ([FP]) ?|(?:[\w.-]+ +\| )?(?:\d{4}-\S{15,30}Z )?)/
 const DOCKER_LOG = /^\{"log":"[^"\\]*(?:\\.[^"\\]*)*"/
 /** The longest prefix, and the first key. */
-const FIRST_WORDS = 4
+const FIRST_WORDS = 6
 /** The last byte of each prefix, and of a colour code behind it. */
-const PREFIX_ENDS = new Set(Buffer.from('FP|Zm'))
+const PREFIX_ENDS = new Set(Buffer.from('FP|Z:m'))
 /** Parsing cannot pause, and takes several times as long as the walk of any other term. */
 const PAYLOAD_BYTES_MAX = 256 * 1024
 
@@ -70,7 +68,7 @@ export function copyAsJson(event: EventCursor): Uint8Array | null {
 const listOf = (text: string, jsons: readonly string[]): Uint8Array =>
   Buffer.from(`[${JSON.stringify(text)},${jsons.join()}]`)
 
-/** What the program has written, and as JSON what the runtime of its container has added. */
+/** What the program has written, and as JSON what syslog or the runtime of its container has added. */
 function unwrapped(copy: string): { text: string; wrappers: string[] } {
   const wrappers: string[] = []
   let isDocker = true
@@ -83,9 +81,10 @@ function unwrapped(copy: string): { text: string; wrappers: string[] } {
     }
     isDocker = false
     const plain = withoutColours(line)
-    const [prefix, tag] = PREFIX.exec(plain)!
-    if (prefix !== '') wrappers.push(JSON.stringify(prefix))
-    return plain.slice(prefix.length) + (tag === 'P' ? '' : '\n')
+    const wrapper = prefixOf(plain)
+    if (wrapper === null) return `${plain}\n`
+    wrappers.push(JSON.stringify(plain.slice(0, plain.length - wrapper.content.length)))
+    return wrapper.content + (wrapper.isPartial ? '' : '\n')
   })
   return { text: contents.join('').replace(/\n$/, ''), wrappers }
 }

@@ -93,6 +93,7 @@ describe('the copy of a line', () => {
       ...[text, cri(text), docker(`${text}\n`), `web-1  | ${text}`].map(inLine),
       inLine(`${cri(text.slice(0, 8), 'P')}\n${cri(text.slice(8))}`),
       inLine(`${docker(text.slice(0, 8))}\n${docker(`${text.slice(8)}\n`)}`),
+      inLine(`Mar  4 10:00:00 web-1 shop[7]: ${text}`),
       { line_base64: 'AA==', ...inLine(text) },
       { body: text, fields },
     ]),
