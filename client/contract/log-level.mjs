@@ -3,6 +3,8 @@
 // This is JavaScript, because the explorer loads it as it is. Summaries store what it finds, so a change
 // needs a new VERSION in node/machine/search/summary.ts.
 
+import { uncoloured } from './colours.mjs'
+
 /** In ascending order. */
 export const LEVELS = /** @type {const} */ (['trace', 'debug', 'info', 'warn', 'error', 'fatal'])
 
@@ -139,9 +141,3 @@ export function headOf(line, characters) {
   const head = line.slice(0, characters)
   return uncoloured(head.includes('\xa0') ? head.replaceAll('\xa0', ' ') : head)
 }
-
-/** @param {string} text */
-export const uncoloured = (text) => (text.includes(ESCAPE) ? text.replaceAll(COLOUR, '') : text)
-
-const ESCAPE = '\x1b'
-const COLOUR = new RegExp(`${ESCAPE}\\[[\\d;:]{0,48}[mK]`, 'g')

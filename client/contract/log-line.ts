@@ -3,8 +3,9 @@
 //
 // No id and no fingerprint depends on what it finds (node/logs/identity.ts), so it may always get better.
 
+import { uncoloured } from './colours.mjs'
 import { isObject } from './is-object.ts'
-import { GO_SERVER_PANIC, LEVEL_MARKS, type Level, levelInText, uncoloured } from './log-level.mjs'
+import { GO_SERVER_PANIC, LEVEL_MARKS, type Level, levelInText } from './log-level.mjs'
 import { messageOf, statedLevelOf } from './log-record.mjs'
 import { fieldsInText, logfmtFields } from './log-text.ts'
 import { TIME_FIELDS, type TimeReader } from './log-time.ts'

@@ -1,7 +1,8 @@
 // What stands around a program's line: the stamps of container runtimes, and the prefixes of
 // `docker compose logs` and of syslog.
 
-import { levelNamed, uncoloured } from './log-level.mjs'
+import { uncoloured } from './colours.mjs'
+import { levelNamed } from './log-level.mjs'
 
 export interface Wrapper {
   /** The line of the program. */
@@ -59,11 +60,16 @@ export function prefixOf(coloured: string): Wrapper | null {
 }
 
 /** Without a pid, only the stamps of rsyslog tell it from the `TIME logger word:` of any program. */
-function isOfSyslog([, stamp = '', host, process, program]: RegExpExecArray): boolean {
+function isOfSyslog([, stamp = '', host = '', process, program = '']: RegExpExecArray): boolean {
   if (levelNamed(host) !== undefined) return false
-  const areNames = !/[A-Z]/.test(`${host}${program}`) && levelNamed(program) === undefined
-  return process !== program || (areNames && /^[A-Z]|\.\d{6}[+-]/.test(stamp))
+  if (process !== program) return true
+  if (levelNamed(program) !== undefined || !/^[A-Z]|\.\d{6}[+-]/.test(stamp)) return false
+  if (/(?:Error|Exception)$/.test(program)) return false
+  return MACHINE.test(host) || !(/[A-Z]/.test(host) || /^[A-Z][a-z]+$/.test(program))
 }
+
+/** Unlike `Connection` in `Connection failed:`, no sentence begins with such a name. */
+const MACHINE = /^(?!Thread-|Process-)[A-Za-z][A-Za-z.]*(?:\d|-[A-Z\d])/
 
 /** Of a line of Docker's json-file driver. Null for any other object. */
 export function dockerWrapperOf(line: string, object: Record<string, unknown>): Wrapper | null {

@@ -15,6 +15,9 @@ export type Expecting =
   /** The line of source that Node.js quotes, and then its exception. */
   | 'source'
   | 'exception'
+  /** The same behind a path without an extension, which only the caret under the source shows to be a crash. */
+  | 'possibleSource'
+  | 'caret'
   /** More of an exception's message, or its first frame. */
   | 'message'
   | 'frames'
@@ -46,6 +49,7 @@ const POSTGRES_DETAIL = /[ :](?:DETAIL|HINT|STATEMENT|CONTEXT|QUERY|LOCATION): {
 const JAVA_HEADER = /^\S{3,5} \d\d, \d{4} [\d:]{7,8}\s[AP]M [\w$.]{1,200}(?: [\w$<>]{1,200})?$/
 const LEADING_WORD = /^\s{0,16}(?:\[(\w{3,8}) ?\]|([A-Z]{3,8})\b)/
 const FRAME = /^(?:\s{1,16}at [^:(]{0,300}[:(]|\tfrom |#\d{1,4} )/
+const SCRIPT = /^(?:file:\/\/)?(?:\/[^/:\s]{1,80}){0,16}\/[\w-]{1,40}:\d{1,7}$/
 const PYTHON_FRAME = /^ {2}File "/
 const CLOSING = /^[\]})]/
 const CAUSE = /^(?:Caused by|Suppressed|Wrapped by|Stack trace|stack backtrace):|^\.\.\. \d/
@@ -56,6 +60,9 @@ const PYTHON_CHAIN = /^(?:During handling of the above|The above exception was t
 /** Of SQLAlchemy and psycopg. */
 const PYTHON_DETAIL =
   /^(?:\[(?:SQL|parameters):|\(Background on|(?:DETAIL|HINT|CONTEXT|LINE \d{1,9}):)/
+/** Lists, the diffs of unittest, and the messages of configparser, PyYAML and httpx. */
+const PYTHON_MESSAGE =
+  /^(?:[-+?*] |['"]|file: '|expected |found |could not find |For more information )/
 const GO_START = /^(?:goroutine \d|runtime stack:)/
 const GO_FRAME =
   /^(?:created by |panic\(|\.\.\.\d{0,9} ?\w|\w{2,6} {1,6}0x|[\w/~%-]{1,200}\.[^\s(]{0,300}(?:\(|$))/
@@ -75,6 +82,7 @@ export function shapeOf({ text, level, hasTime, hasFields }: Seen): Shape {
   if (hasTime) return JAVA_HEADER.test(text) ? shape('level') : shape('indented')
   // Python reports a syntax error without a first line.
   if (PYTHON_FRAME.test(text)) return shape('pythonFrames', 'error')
+  if (level === undefined && SCRIPT.test(text)) return shape('possibleSource')
   return shape((isAtLeast(level, 'error') && afterCrash(text)) || 'indented')
 }
 
@@ -93,7 +101,7 @@ function afterCrash(text: string): Expecting | null {
 export function continued(record: Shape, line: Seen): Shape | null {
   const expecting = expectedAfter(record, line)
   if (expecting === null) return null
-  const isTrace = expecting !== 'indented' && expecting !== 'nothing' && expecting !== 'level'
+  const isTrace = !['indented', 'nothing', 'level', 'caret'].includes(expecting)
   const level =
     record.expecting === 'level' ? line.level : (record.level ?? (isTrace ? 'error' : undefined))
   return {
@@ -109,6 +117,8 @@ function expectedAfter(record: Shape, line: Seen): Expecting | null {
   const { text } = line
   if (pid !== undefined && isDetailOf(pid, text)) return expecting
   if (expecting === 'level') return /^\p{Lu}{4,13}: /u.test(text) ? 'indented' : null
+  if (expecting === 'possibleSource') return mayBeSource(line) ? 'caret' : null
+  if (expecting === 'caret') return /^\^+$/.test(text.trim()) ? 'exception' : null
   const isIndented = /^(?:\s|$)/.test(text)
   if (expecting === 'source' && !line.hasTime) return 'exception'
   if (!isIndented && (line.hasTime || line.hasFields)) {
@@ -125,6 +135,13 @@ function expectedAfter(record: Shape, line: Seen): Expecting | null {
   if (expecting === 'indented') return afterMessage(record, line, isIndented)
   return isIndented && !CRASH.test(text) ? indentedInTrace(expecting, text) : inTrace(record, line)
 }
+
+const mayBeSource = ({ text, hasTime, hasFields }: Seen): boolean =>
+  !hasTime &&
+  !hasFields &&
+  /^\s|[(=;]|^(?:throw|import) /.test(text) &&
+  leadingLevelOf(text) === undefined &&
+  !CRASH.test(text)
 
 function isDetailOf(pid: string, text: string): boolean {
   const match = POSTGRES.exec(text)
@@ -157,10 +174,13 @@ function inTrace({ expecting, waited }: Shape, { text, level }: Seen): Expecting
   if (LAST_OF_CRASH.test(text)) return 'nothing'
   if (expecting === 'pythonFrames') {
     if (leadingLevelOf(text) !== undefined || (crash && !crash.thrown)) return null
-    return / validation errors?\b/.test(text) ? 'message' : 'pythonEnd'
+    return / validation errors?\b|:$/.test(text) ? 'message' : 'pythonEnd'
   }
   if (PYTHON_CHAIN.test(text) || CAUSE.test(text)) return 'message'
-  if (expecting === 'pythonEnd') return PYTHON_DETAIL.test(text) ? expecting : null
+  if (expecting === 'pythonEnd')
+    return PYTHON_DETAIL.test(text) || (level === undefined && PYTHON_MESSAGE.test(text))
+      ? expecting
+      : null
   if (GO_START.test(text)) return 'goFrames'
   if (expecting === 'goFrames') return GO_FRAME.test(text) && !crash ? expecting : null
   if (IN_TRACE.test(text) || FRAME.test(text)) return 'frames'

@@ -57,6 +57,46 @@ test.each([
     'a message of several lines',
     ['warn', dated('a', 'WARN'), 'java.io.IOException: b', 'c', '\tat D.e(D.java:1)'],
   ],
+  [
+    'a crash of a Node.js script without an extension',
+    [
+      'error',
+      '/srv/server:1',
+      'throw new Error("no cart")',
+      '^',
+      '',
+      'Error: no cart',
+      '    at Object.<anonymous> (/srv/server:1:7)',
+      '',
+      'Node.js v24.21.0',
+    ],
+    [NONE, 'restarted'],
+  ],
+  [
+    'the counts of grep',
+    [NONE, '/var/log/syslog:12'],
+    [NONE, '/var/log/messages:0'],
+    ['error', 'ERROR: f(x)'],
+  ],
+  [
+    'messages of Python with several lines',
+    ...[
+      [
+        'configparser.MissingSectionHeaderError: File contains no section headers.',
+        "file: '<string>', line: 1",
+        "'a'",
+      ],
+      [
+        'yaml.parser.ParserError: while parsing a flow sequence',
+        '  in "<unicode string>", line 1, column 4:',
+        "expected ',' or ']', but got ':'",
+        '  in "<unicode string>", line 2, column 2:',
+      ],
+      ["AssertionError: 'a\\nb' != 'a\\nc'", '  a', '- b+ c'],
+      ['ValueError: bad settings:', 'port is missing', '- host is empty'],
+    ].map((message) => ['error', ...TRACEBACK.slice(0, 2), ...message]),
+    ['info', 'INFO: up'],
+  ],
   ['errors of a script', ['error', 'Error: a'], ['error', 'Error: b'], [NONE, 'done']],
   [
     'the console of .NET',
@@ -81,6 +121,28 @@ test.each([
   expect(events().map(({ payload }) => [levelOf(payload), ...payload.line.split('\n')])).toEqual(
     records,
   )
+})
+
+test.each([
+  ['web-1 CRON', 'CRON'],
+  ['debian NetworkManager', 'NetworkManager'],
+  ['DESKTOP-AB12 kernel', 'kernel'],
+  ['Web1 Shop', 'Shop'],
+  ...[
+    'Connection failed',
+    'Re-sync failed',
+    'main Started',
+    'Thread-1 pay',
+    'web-1 KeyError',
+    'web-1 ERROR',
+  ].map((words) => [words, NONE]),
+])('behind a stamp of syslog, "%s:" names the program %s', async (words, program) => {
+  const { write, publish, events } = machine()
+  write(`Mar  4 10:00:00 ${words}: a`)
+
+  await publish()
+
+  expect(events()[0].payload.program).toBe(program)
 })
 
 test('a trace stays whole between the lines of another stream', async () => {
