@@ -37,6 +37,8 @@ export interface Call<Value> {
   readonly needsLeader?: boolean
   /** How much longer the node may take for its answer. */
   readonly waitMs?: number | undefined
+  /** After so many tries without an answer in time, the call ends as at its deadline. */
+  readonly timeoutsMax?: number | undefined
   /** True if the answer is a stream without an end. A healthy node begins it at once. */
   readonly streams?: boolean
   /** Returns the value in an answer with status 200, or null if this is no answer to the call. */
@@ -162,6 +164,7 @@ export class Caller {
       if (span.leftMs() <= 0) break
       const value = await this.#try(call, span, tries)
       if (value !== null) return value
+      if (tries.timeouts === call.timeoutsMax) break
     }
     throw tries.givenUp()
   }

@@ -23,6 +23,8 @@ const REQUESTS_MAX = 2
 /** Calls share only small requests, so that none of them waits long for the events of others. */
 const SHARED_EVENTS_MAX = 1_000
 const SHARED_BYTES_MAX = 1024 * 1024
+/** A node waits 30 s for a body, so on a slow link a longer try does not help, but a smaller request does. */
+const SLOW_LINK = { timeouts: 3, divisor: 8, sharedBytesMin: 32 * 1024 }
 
 /** What a sender needs of the connection. */
 export type Channel = Pick<Connection, 'caller' | 'ports' | 'payloads'>
@@ -52,6 +54,8 @@ export class Sender {
   /** The limits of one request. They become smaller when a node or a proxy refuses a request. */
   #eventsMax = REQUEST_LIMITS.batchEventsMax
   #bytesMax = REQUEST_LIMITS.bodyBytesMax
+  /** For several calls together. It shrinks after timeouts, and doubles with each answer in time. */
+  #linkBytesMax = Number.POSITIVE_INFINITY
 
   constructor(connection: Channel, { requestsMax = REQUESTS_MAX, ifHeld }: SenderOptions = {}) {
     this.#connection = connection
@@ -140,6 +144,7 @@ export class Sender {
     for (const publish of publishes) {
       const events = publish.events.slice(publish.results.length)
       const end = events.findIndex(isBeyond)
+      if (shares.length > 0 && bytes > this.#linkBytesMax) break
       if (end === -1) shares.push({ publish, events })
       else if (shares.length === 0) return [{ publish, events: events.slice(0, end) }]
       else break
@@ -163,8 +168,11 @@ export class Sender {
       if (waiting === 0) span.abort(new Error('nobody waits for this request'))
     }
     for (const publish of publishes) publish.onEnd = ended
+    const bytes = bodyBytes(events)
+    const canShrink = shares.length > 1 && bytes > SLOW_LINK.sharedBytesMin
     const call: Call<readonly PublishResult[]> = {
       ...{ method: 'POST', path: this.#path, writes: true, needsLeader: true },
+      timeoutsMax: canShrink ? SLOW_LINK.timeouts : undefined,
       body: `{"events":[${events.map(({ json }) => json).join(',')}]}`,
       read: (json) => {
         const { results } = publishAnswerSchema.safeParse(json).data ?? {}
@@ -175,6 +183,7 @@ export class Sender {
       const results = await this.#connection.caller.call(call, span, tries)
       for (const publish of publishes) publish.onEnd = null
       this.#tries = null
+      if (tries.timeouts === 0) this.#linkBytesMax *= 2
       let place = 0
       for (const share of shares) {
         share.publish.answered(results.slice(place, place + share.events.length))
@@ -182,11 +191,13 @@ export class Sender {
       }
     } catch (error) {
       if (!(error instanceof SekaliError)) for (const publish of publishes) publish.reject(error)
+      else if (tries.timeouts === call.timeoutsMax)
+        this.#linkBytesMax = Math.max(SLOW_LINK.sharedBytesMin, bytes / SLOW_LINK.divisor)
       else if (error.retryable) for (const publish of publishes) publish.gaveUp(null)
       else if (events.length === 1) return blame(shares, error)
       else if (error.code === 'batch_too_large') this.#eventsMax = Math.floor(events.length / 2)
       else if (error.code === 'body_too_large') {
-        this.#bytesMax = (bodyBytes([]) + bodyBytes(events)) / 2
+        this.#bytesMax = (bodyBytes([]) + bytes) / 2
       } else return blame(shares, error)
     }
     return null
