@@ -88,6 +88,24 @@ export async function isLikeItsLog(
   return false
 }
 
+/** Whether another family has taken over this file, which may be compressed by now. */
+export function hasMoved(home: Registry, gone: Entry): boolean {
+  const { key, fileId, head, createdMs } = gone
+  return new FirstLine(home.topic, head[0]!)
+    .matches()
+    .map((match) => Registry.of(match, home.destination))
+    .flatMap((registry) => (registry === home ? [] : registry.entries))
+    .filter(
+      (entry) =>
+        entry.fileId === fileId && entry.head[0] === head[0] && entry.createdMs >= createdMs,
+    )
+    .some((entry) => entry.key === key || covers(entry, gone))
+}
+
+/** False for a copy that its original has outgrown. */
+export const covers = (copy: Entry, { head, checkpoint }: Entry): boolean =>
+  copy.head.length >= head.length && (copy.checkpoint?.readTo ?? 0) >= (checkpoint?.readTo ?? 0)
+
 export function addCopy(
   home: Registry,
   info: FileInfo,

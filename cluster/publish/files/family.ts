@@ -4,7 +4,7 @@
 import path from 'node:path'
 import { CommandError } from '../../cli/args.ts'
 import type { Destination } from '../lines/destination.ts'
-import { addCopy, isLikeItsLog, originalOf } from './copies.ts'
+import { addCopy, covers, hasMoved, isLikeItsLog, originalOf } from './copies.ts'
 import { type Entry, entryOf } from './entry.ts'
 import { enter } from './file-ids.ts'
 import type { Head } from './head.ts'
@@ -234,7 +234,7 @@ export class Family {
       if (sinceMs >= searchedMs) continue
       // Another command may have entered the copy.
       const isCopied = entry.isCopied || this.#copiesOf(entry).some((copy) => covers(copy, entry))
-      if (!isCopied) this.#tellMissed(entry.log, entry.fileId)
+      if (!isCopied && !hasMoved(this.registry, entry)) this.#tellMissed(entry.log, entry.fileId)
       this.#noteGone(entry, { isCopied })
     }
   }
@@ -347,10 +347,6 @@ export class Family {
     )
   }
 }
-
-/** False for a copy that its original has outgrown. */
-const covers = (copy: Entry, { head, checkpoint }: Entry): boolean =>
-  copy.head.length >= head.length && (copy.checkpoint?.readTo ?? 0) >= (checkpoint?.readTo ?? 0)
 
 const shellWord = (text: string): string =>
   /^[\w@.-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`

@@ -6,7 +6,7 @@ import { crc32 } from 'node:zlib'
 import type { RawLine } from '../../input/lines.ts'
 import type { Destination } from '../lines/destination.ts'
 import { LineIds } from '../lines/line.ts'
-import type { LineEvents } from '../lines/line-events.ts'
+import type { Checkpoint, LineEvents } from '../lines/line-events.ts'
 import type { SourceItem } from '../outgoing.ts'
 import type { Entry } from './entry.ts'
 import { HEAD_LINES_MAX } from './head.ts'
@@ -26,6 +26,9 @@ export interface ShipmentOptions {
   readonly path: string
   readonly follows: boolean
 }
+
+/** Those that this run has made or verified. If their ids expire, a rotated copy must not bring the whole log back. */
+const TRUSTED = new WeakSet<Checkpoint>()
 
 export class Shipment {
   readonly file: LogFile
@@ -92,7 +95,9 @@ export class Shipment {
     const { entry, registry, lives, follows } = this.#options
     const checkpoint = follows ? this.#events?.checkpoint() : undefined
     if (checkpoint !== undefined && checkpoint.id !== entry.checkpoint?.id) {
-      registry?.save(entry, { checkpoint: { ...checkpoint, scope: this.#scope } })
+      const scoped = { ...checkpoint, scope: this.#scope }
+      TRUSTED.add(scoped)
+      registry?.save(entry, { checkpoint: scoped })
     }
     if (!entry.isEmptied) lives.read(this.bytesRead)
   }
@@ -110,8 +115,9 @@ export class Shipment {
     let lines: RawLine[] = []
     if (
       checkpoint?.scope === this.#scope &&
-      (await destination.has(topic, checkpoint.storedId)) !== false
+      (TRUSTED.has(checkpoint) || (await destination.has(topic, checkpoint.storedId)) !== false)
     ) {
+      TRUSTED.add(checkpoint)
       const cursor = new LineCursor(file, checkpoint)
       const found = await cursor.nextLines()
       if (found[0] && new LineIds(fileId, checkpoint.chain).next(found[0]) === checkpoint.id) {

@@ -10,7 +10,7 @@ import {
   readFileSync,
   writeFileSync,
 } from 'node:fs'
-import { homedir } from 'node:os'
+import os from 'node:os'
 import path from 'node:path'
 import { replaceFile } from '../../cli/durable.ts'
 import { orElse } from './listing.ts'
@@ -19,7 +19,7 @@ import { orElse } from './listing.ts'
 export function stateDirectory(): string {
   const { XDG_STATE_HOME } = process.env
   return path.resolve(
-    XDG_STATE_HOME || path.join(orElse(path.sep, homedir), '.local', 'state'),
+    XDG_STATE_HOME || path.join(orElse(path.sep, os.homedir), '.local', 'state'),
     'sekali',
     'published',
   )

@@ -1,7 +1,10 @@
 // A follower lacks rights or room for a while, or shares its state with another one.
 
 import fs from 'node:fs'
-import { expect, onTestFinished, test } from 'vitest'
+import os from 'node:os'
+import { gzipSync } from 'node:zlib'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { stateDirectory } from '../../../cluster/publish/files/state-files.ts'
 import { idle, MapCluster, machine, ship, waiting } from './shipper.ts'
 
 const LINES = [0, 1, 2, 3].map((second) => `2026-03-04 10:00:0${second} INFO a`)
@@ -37,6 +40,47 @@ test.each([0, 1])('a copy in another folder is not called missing, after %i s', 
   })
 
   expect([lines(), told]).toEqual([[A, B, C], []])
+})
+
+test('a file that was moved to another folder between two runs is not called missing', async () => {
+  const { file, at, write, publish, lines } = machine()
+  write(A)
+  await publish({ paths: ['.'], steps: [] })
+  write(B)
+  fs.mkdirSync(at('old'))
+  fs.renameSync(file, at('old/app.log.1'))
+
+  const { told } = await publish({ paths: ['.'], steps: waiting(8) })
+
+  expect([lines(), told]).toEqual([[A, B], []])
+})
+
+test('a restart does not miss a file that was moved to another folder and compressed there', async () => {
+  const { file, at, write, publish } = machine()
+  const moved = at('old/app.log.1')
+  write(A, B)
+  fs.mkdirSync(at('old'))
+  const compress = () => {
+    fs.writeFileSync(`${moved}.gz`, gzipSync(fs.readFileSync(moved)))
+    fs.rmSync(moved)
+  }
+  await publish({
+    paths: ['.'],
+    steps: [() => fs.renameSync(file, moved), ...waiting(3), compress, ...waiting(8)],
+  })
+
+  expect(await publish({ paths: ['.'], steps: waiting(8) })).toMatchObject({ sent: 0, told: [] })
+})
+
+test('a rotation brings back at most the last record of a log whose ids have expired', async () => {
+  const { cluster, file, write, publish, lines } = machine()
+  write(A, B, C)
+
+  await publish({
+    steps: [...waiting(12), () => cluster.stored.clear(), () => copyTruncate(file), ...waiting(3)],
+  })
+
+  expect(lines().filter((line) => line !== C)).toEqual([])
 })
 
 test('a copy that another follower has entered is not called missing', async () => {
@@ -105,6 +149,17 @@ test('state that could not be written is written as soon as it can be', async ()
   await publish({ startedMs: tick(), steps: waiting(3) })
 
   expect(lines()).toEqual([A, B, C])
+})
+
+test('a user without a home has a state directory', () => {
+  machine()
+  vi.stubEnv('XDG_STATE_HOME', '')
+  const homedir = vi.spyOn(os, 'homedir').mockImplementation(() => {
+    throw new Error('ENOENT')
+  })
+  onTestFinished(() => homedir.mockRestore())
+
+  expect(stateDirectory()).toBe('/.local/state/sekali/published')
 })
 
 test('a link back into the tree needs no --lines of its own', async () => {
