@@ -1,3 +1,5 @@
+// The members of JSON objects, as identities and the reader of lines get them.
+
 import { expect, test } from 'vitest'
 import { lineOf } from '../../../node/logs/identity.ts'
 import { readText } from '../../../node/logs/reading.ts'
