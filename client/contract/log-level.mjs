@@ -36,6 +36,8 @@ export function levelNamed(value) {
     return rank === undefined ? undefined : levelAt(rank)
   }
   if (typeof value !== 'string' || value.length > WORD_LENGTH_MAX) return undefined
+  const usual = WORDS.get(value)
+  if (usual !== undefined) return usual
   const word = value.toLowerCase()
   return (
     WORDS.get(word) ??

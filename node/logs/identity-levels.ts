@@ -24,6 +24,8 @@ function rankOf(value: unknown): number | undefined {
   if (typeof value === 'number')
     return value >= 10 && value <= 60 ? value / 10 - 1 : SYSLOG_RANKS[value]
   if (typeof value !== 'string' || value.length > 16) return undefined
+  const usual = WORDS.get(value)
+  if (usual !== undefined) return usual
   const word = value.toLowerCase()
   return (
     WORDS.get(word) ??

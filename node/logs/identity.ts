@@ -86,6 +86,7 @@ export function recordOf(line: Line, { metadata = NO_ATTRIBUTES, messageKey }: C
 
 /** False if the two disagree. Metadata is always text, so "7" there agrees with 7. */
 function merge(fields: Attributes, metadata: Attributes): boolean {
+  if (metadata.size === 0) return true
   for (const [key, value] of metadata.entries()) {
     const own = fields.get(key)
     if (own === undefined) fields.set(key, value)

@@ -98,12 +98,13 @@ function membersOf(
   )
 }
 
-const flat = ({ wrapper, fields }: LogLine, level: Level | undefined): string =>
-  JSON.stringify(
-    wrapper === null && level === undefined
-      ? fields
-      : { [levelKeyBeside(fields)]: level, ...wrapper?.fields, ...fields },
-  )
+function flat({ wrapper, format, fields }: LogLine, level: Level | undefined): string {
+  if (wrapper === null && level === undefined) return JSON.stringify(fields)
+  // The fields of a known server have no level, and a spread would cost more than the JSON.
+  if (wrapper === null && format === 'text')
+    return `{"level":"${level}",${JSON.stringify(fields).slice(1)}`
+  return JSON.stringify({ [levelKeyBeside(fields)]: level, ...wrapper?.fields, ...fields })
+}
 
 /** Numbers keep their digits, and a layer that is too deep for an event is left out. */
 function merged(read: LogLine, level: Level | undefined, limits: ValueLimits): string {

@@ -9,7 +9,8 @@ const SPACE = /[ \t\r\n]*/y
 export const PLAIN = String.raw`"[ !#-[\]-\uffff]*"`
 const PLAIN_STRING = new RegExp(PLAIN, 'y')
 /** As JSON.stringify writes it. The bound spares the stack of the matcher. */
-const USUAL_STRING = /"[ !#-[\]-\uffff]*(?:\\["\\bfnrt][ !#-[\]-\uffff]*){0,256}"/y
+export const USUAL = String.raw`"[ !#-[\]-\uffff]*(?:\\["\\bfnrt][ !#-[\]-\uffff]*){0,256}"`
+const USUAL_STRING = new RegExp(USUAL, 'y')
 const ESCAPE = /\\(?:["\\/bfnrt]|u[\da-fA-F]{4})/y
 const LITERAL = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null/y
 export const QUOTE = 0x22

@@ -23,7 +23,7 @@ import {
   quoted,
   type ValueLimits,
 } from '../values.ts'
-import { type JsonReader, PLAIN, readJson } from './json-reader.ts'
+import { type JsonReader, PLAIN, readJson, USUAL } from './json-reader.ts'
 
 const FIELD_NAME_LENGTH_MAX = 32
 const INTEGER = /^-?\d{1,20}$/
@@ -36,6 +36,8 @@ const USUAL_KEY_VALUE = new RegExp(
     String.raw`intValue":("?)(0|-?[1-9]\d{0,13})\3|boolValue":(true|false))\}\}`,
   'y',
 )
+
+const USUAL_TEXT = new RegExp(String.raw`\{"stringValue":(${USUAL})\}`, 'y')
 
 export const decodeOtlpJson: Decode = (body, decoding) =>
   readJson(body, 'OTLP logs', (json) => new JsonDecoder(json, decoding).request())
@@ -137,6 +139,12 @@ class JsonDecoder {
 
   /** `record`: the one whose body this is. */
   #value(level: number, record?: LogRecord): string {
+    const usual = this.#json.take(USUAL_TEXT)?.[1]
+    if (usual !== undefined) {
+      if (record !== undefined) record.hasBytes = false
+      if (!this.#limits.fits(usual)) this.#limits.fitting(JSON.parse(usual))
+      return usual
+    }
     let json = 'null'
     for (let kind = this.#first(); kind !== null; kind = this.#next()) {
       if (record !== undefined) record.hasBytes = kind === 'bytesValue'
