@@ -61,7 +61,8 @@ export async function openBackground(
   defer(() => clearInterval(watch))
   const checkpoint = () => replica.checkpoint()
   const jobs = [upkeep, ...jobsOf({ ...shared, checkpoint, disk: disk.reserve, pendingBytes })]
-  const scheduler = new Scheduler(jobs, { load, monotonicMs, after: afterRealTime })
+  const lastPosition = (): number => machine.stats().lastPosition
+  const scheduler = new Scheduler(jobs, { load, lastPosition, monotonicMs, after: afterRealTime })
   defer(() => scheduler.stop())
   backend.throttle.ownPressure = () => scheduler.pressure
   const start = (): void => {

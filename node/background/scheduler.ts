@@ -7,13 +7,13 @@ import type { Job, Offer } from './job.ts'
 import { type Duty, type Load, pauseAfter } from './pace.ts'
 
 const TIMELY: Duty = { cycle: 0.05, pauseMsMax: 5_000 }
-const LATE: Duty = { cycle: 0.25, pauseMsMax: 1_000 }
+const LATE: Duty = { cycle: 0.25, pauseMsMax: 2_000 }
 const BUDGETS = { timely: TIMELY, late: LATE }
 const BACKLOG_EVENTS_MAX = 3_000_000
 /** In events. From `behind`, a job does not pause. From `slow` up to `max`, the pressure rises from 0 to 1. */
 export const BACKLOG = { behind: 1_500_000, slow: 2_000_000, max: BACKLOG_EVENTS_MAX }
-/** An inherited backlog must shrink by `max` in this time, whatever is published. */
-const SHRINK_MS = 600_000
+/** For each new event, an inherited backlog must shrink by so many. */
+const SHRINK_PER_EVENT = 0.1
 /** A longer step mostly waits, as for a compaction, and lets the next job begin. */
 const TURN_MS_MAX = 1_000
 const LOOK_EVERY_MS = 1_000
@@ -21,6 +21,7 @@ const RETRY_MS = 10_000
 
 export interface SchedulerOptions {
   readonly load: Pick<Load, 'isBusy'>
+  readonly lastPosition: () => number
   readonly monotonicMs: () => number
   /** Returns what cancels the call. */
   readonly after: (ms: number, run: () => void) => () => void
@@ -48,14 +49,14 @@ export class Scheduler {
   readonly #slots: Set<Slot>
   /** Until then, the budget is used up. */
   readonly #spentMs: Record<Budget, number> = { timely: 0, late: 0 }
-  #lookedMs: number
+  #position: number
   #cancel = (): void => {}
   #isStopped = false
 
   constructor(jobs: readonly Job[], options: SchedulerOptions) {
     this.#options = options
     this.#marks = options.backlog ?? BACKLOG
-    this.#lookedMs = options.monotonicMs()
+    this.#position = options.lastPosition()
     this.#slots = new Set(
       jobs.map((job) => ({ job, running: null, retryMs: null, backlog: 0, inherited: 0 })),
     )
@@ -79,17 +80,18 @@ export class Scheduler {
   #look(): void {
     const nowMs = this.#options.monotonicMs()
     let nextMs = nowMs + LOOK_EVERY_MS
+    const published = Math.max(0, this.#options.lastPosition() - this.#position)
+    this.#position = this.#options.lastPosition()
     this.pressure = 0
     for (const slot of [...this.#slots]) {
       const offer = slot.job.offer()
-      this.pressure = Math.max(this.pressure, this.#pressureOf(slot, offer, nowMs))
+      this.pressure = Math.max(this.pressure, this.#pressureOf(slot, offer, published))
       if (slot.running !== null) continue
       const budget = this.#budgetOf(offer, nowMs)
       const dueMs = Math.max(offer.startMs, slot.retryMs ?? 0, budget ? this.#freeMs(budget) : 0)
       if (dueMs <= nowMs) void this.#step(slot, budget, nowMs)
       else nextMs = Math.min(nextMs, dueMs)
     }
-    this.#lookedMs = nowMs
     this.#lookIn(nextMs - nowMs)
   }
 
@@ -130,13 +132,13 @@ export class Scheduler {
    * An upgrade, a snapshot or a new rule can bring a month of work at once. Publishers do not wait for that,
    * but they must leave the job the time to shrink it.
    */
-  #pressureOf(slot: Slot, { backlog }: Offer, nowMs: number): number {
+  #pressureOf(slot: Slot, { backlog }: Offer, published: number): number {
     const { behind, slow, max } = this.#marks
     const { health } = slot.job
     health.isOverwhelmed = false
     if (backlog === undefined || slot.retryMs !== null) return 0
     const hasLeapt = backlog - slot.backlog > slow
-    const left = slot.inherited - (max * (nowMs - this.#lookedMs)) / SHRINK_MS
+    const left = slot.inherited - published * SHRINK_PER_EVENT
     slot.inherited = Math.max(0, hasLeapt ? backlog - slow : Math.min(left, backlog - behind))
     slot.backlog = backlog
     const pressure = (backlog - slot.inherited - slow) / (max - slow)

@@ -145,10 +145,11 @@ export class Maintenance {
     return { logicalBytes, storedBytes, pendingBlocks }
   }
 
-  /** In events. Undefined while nothing may be packed. */
+  /** In events. Undefined while nothing may be packed, and while all blocks seem to lack their indexes. */
   packBacklog(): number | undefined {
-    const { size } = this.#state.journal.summaries.blocks
-    return this.mayPack ? this.packing().pendingBlocks * size : undefined
+    const { blocks, fields, texts } = this.#state.journal.summaries
+    const isKnown = this.mayPack && fields.isLoaded && texts.isLoaded
+    return isKnown ? this.packing().pendingBlocks * blocks.size : undefined
   }
 
   purgeBacklog(): number {

@@ -26,6 +26,7 @@ export interface StateOptions {
   /** By default, it runs on the main thread. */
   readonly zstd?: Zstd
   readonly passInThread?: RunPass
+  readonly isRescue?: boolean
   readonly newestFormat?: number | undefined
   readonly onFault?: (error: unknown) => void
   /** A read has met damage. */

@@ -61,6 +61,8 @@ export class Decision {
   readonly newIds: { readonly id: HashedKey; readonly value: Uint8Array }[] = []
   /** Where in `values` the groups with runs are. */
   readonly groupsWithRuns: number[] = []
+  /** So many of `newIds` replace a run. */
+  runsExtended = 0
   /** Without those that a snapshot brings as deleted. */
   eventsStored = 0
   /** The positions of the stored events that duplicates have met. */
@@ -238,6 +240,7 @@ export class Decision {
   /** Later members stay: they may be of a complete snapshot, which the log has not reached yet. */
   #putRun(run: number, ids: readonly number[], first: number): void {
     const { runs } = this.#view
+    if (runs.values[run] !== undefined) this.runsExtended += 1
     const members = membersIn(runs.values[run])
     for (const id of ids) {
       const position = positionIn(this.#known[id]!)

@@ -7,9 +7,10 @@
 import { isRun } from '../../leveldb/key-kinds.ts'
 import { FORMAT_WITH_RUNS } from '../../leveldb/marks.ts'
 import type { SortedStore, StoreBatch } from '../../leveldb/sorted-store.ts'
+import { StoreDamagedError } from '../../leveldb/store-errors.ts'
 import type { KeyFilter } from '../ids/key-filter.ts'
 import { Runs } from '../ids/runs.ts'
-import { addMembers, membersUpTo } from '../ids/stored-ids.ts'
+import { addMembers, addUnread, membersUpTo } from '../ids/stored-ids.ts'
 import type { Packs } from '../packs/packs.ts'
 import { Cuts } from '../records/cuts.ts'
 import type { StateOptions } from '../state-options.ts'
@@ -50,6 +51,7 @@ interface Unwritten {
 
 export class EventWriter {
   readonly #store: SortedStore
+  readonly #isRescue: boolean
   readonly #packs: Packs
   readonly #runIdsMin: number
   readonly #packedAtOnceBytes: number
@@ -67,10 +69,11 @@ export class EventWriter {
     packs: Packs,
     filter: KeyFilter,
     totals: Totals,
-    { recentIdsBytes, nextTurn, verifier, runIdsMin, packedAtOnceBytes }: StateOptions,
+    { recentIdsBytes, nextTurn, verifier, runIdsMin, packedAtOnceBytes, isRescue }: StateOptions,
   ) {
     const { store } = packs
     this.#packs = packs
+    this.#isRescue = isRescue === true
     this.#runIdsMin = runIdsMin ?? RUN_IDS_MIN
     this.#packedAtOnceBytes = packedAtOnceBytes ?? PACKED_AT_ONCE_BYTES
     this.#verifier = verifier
@@ -102,7 +105,10 @@ export class EventWriter {
     const members = membersUpTo(runs, this.#totals.position)
     if (members.size > 0) {
       await this.stored()
-      await addMembers(this.#groups, members, reads.ids, dedup)
+      await addMembers(this.#groups, members, reads.ids, dedup).catch((error) => {
+        if (!this.#isRescue || !(error instanceof StoreDamagedError)) throw error
+        addUnread(members, dedup)
+      })
     }
 
     const topicCounts = reads.topics.map((topic) => this.#counts.of(topic))
@@ -165,6 +171,7 @@ export class EventWriter {
       this.#filter.add(id.key, hashes)
       this.#recent.set(id, value)
     }
+    this.#filter.countDeleted(decision.runsExtended)
     const batch = this.#unwritten?.batch ?? this.#store.batch()
     const decisions = this.#unwritten?.decisions ?? []
     decisions.push(decision)

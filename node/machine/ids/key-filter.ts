@@ -25,6 +25,8 @@ export class KeyFilter {
   #saving: { readonly tables: FilterTables; readonly steps: AsyncGenerator<void> } | null = null
   /** The work that a save would spare the next start, in hashes. */
   #unsaved = 0
+  /** A save has begun and not ended, or the tables are new ones. */
+  #needsSave = false
 
   constructor({ idFilterBytesMax = ID_FILTER_BYTES_DEFAULT, filterSavedAfter }: StateOptions = {}) {
     this.#tables = new FilterTables(idFilterBytesMax)
@@ -99,7 +101,7 @@ export class KeyFilter {
 
   get isSaveDue(): boolean {
     const after = Math.max(SAVE_AFTER.hashes, this.#tables.bytes * SAVE_AFTER.hashesPerByte)
-    return this.#complete && (this.#saving !== null || this.#unsaved >= (this.#saveAfter ?? after))
+    return this.#complete && (this.#needsSave || this.#unsaved >= (this.#saveAfter ?? after))
   }
 
   /** Takes one step of a save. All later writes of keys must call journal(). */
@@ -109,12 +111,15 @@ export class KeyFilter {
       const [tables, isUpdate] = [this.#tables, this.#saved === this.#tables]
       this.#saving = { tables, steps: saveFilter(database, tables, { position, isUpdate }) }
       this.#unsaved = 0
+      this.#needsSave = true
     }
     const saving = this.#saving
     // A step that fails ends its generator, which must not count as saved.
     this.#saving = null
-    if ((await saving.steps.next()).done) this.#saved = saving.tables
-    else this.#saving = saving
+    if ((await saving.steps.next()).done) {
+      this.#saved = saving.tables
+      this.#needsSave = saving.tables !== this.#tables
+    } else this.#saving = saving
   }
 
   /** After endRenewal(), the filter has only the keys that were added or kept from now on. */
@@ -129,7 +134,7 @@ export class KeyFilter {
   endRenewal(): void {
     this.#tables = this.#successor!
     this.#successor = null
-    this.#unsaved = Number.POSITIVE_INFINITY
+    this.#needsSave = true
   }
 
   abandon(): void {

@@ -2,7 +2,7 @@
 //
 //   F · 0                       → the head, in JSON: the version, the bound of memory, and the tables' sizes
 //   F · 1 · table u8 · at u32   → a part of a table
-//   G · position u48            → the journal: the hashes, 8 bytes each, of the keys that one write has added
+//   G · position u48 · CRC-32   → the journal: the hashes, 8 bytes each, of the keys that one write has added
 //   H                           → how many of the filter's keys are deleted, u48
 //
 // Invariant: while there is a head, each key `d` is in the tables or in the journal. A key and its journal
@@ -11,6 +11,7 @@
 // These keys sort before all others, so that the compactions of new events do not rewrite the tables.
 
 import { endianness } from 'node:os'
+import { crc32 } from 'node:zlib'
 import {
   batchesOf,
   type Database,
@@ -50,7 +51,8 @@ function partKey(table: number, at: number): Uint8Array {
 export function putHashes(batch: StoreBatch, position: number, hashes: readonly number[]): number {
   const value = Buffer.allocUnsafe(4 * hashes.length)
   for (let place = 0; place < hashes.length; place++) writeUint32(value, 4 * place, hashes[place]!)
-  batch.put(journalKey(position), value)
+  // A replay groups its writes differently. Its entry must not replace a longer one that ends here, too.
+  batch.put(Buffer.concat([journalKey(position), positionValue(crc32(value))]), value)
   return ENTRY_WEIGHT + value.length / HASH_BYTES
 }
 
@@ -111,7 +113,7 @@ export async function* saveFilter(
     batch.put(HEAD_KEY, Buffer.from(JSON.stringify(head)))
     putDeleted(batch, filter)
   }, true)
-  await store.clear({ gte: JOURNAL, lte: journalKey(position) })
+  await store.clear({ gte: JOURNAL, lte: journalKey(position + 1) })
 }
 
 function* partsOf({ tables }: FilterTables): Generator<[key: Uint8Array, part: Uint8Array]> {

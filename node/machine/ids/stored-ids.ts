@@ -2,9 +2,15 @@
 
 import type { SortedStore, StoreBatch } from '../../leveldb/sorted-store.ts'
 import { StoreDamagedError } from '../../leveldb/store-errors.ts'
-import { joined, openCommand } from '../events/command.ts'
+import { FINGERPRINT_BYTES, joined, openCommand } from '../events/command.ts'
 import type { EventGroups } from '../events/event-groups.ts'
-import { dedupValueOf, newestUpTo, positionsIn, withoutEvents } from '../events/keys.ts'
+import {
+  dedupValueOf,
+  newestUpTo,
+  positionsIn,
+  positionValue,
+  withoutEvents,
+} from '../events/keys.ts'
 import { idKeyOf } from '../events/read-set.ts'
 import { extentsOf, membersIn, Runs } from './runs.ts'
 
@@ -74,6 +80,17 @@ export async function addMembers(
         throw new StoreDamagedError(`a run of ids leads to another event at position ${position}`)
       values[id] = merged(values[id], position, dedupValueOf(position, cursor))
     }
+  }
+}
+
+/** For a rescue, which must get past a damaged group. Without their fingerprints, duplicates count as conflicts. */
+export function addUnread(
+  members: ReadonlyMap<number, number>,
+  values: (Uint8Array | undefined)[],
+): void {
+  for (const [position, id] of members) {
+    const value = joined([positionValue(position), new Uint8Array(FINGERPRINT_BYTES)])
+    values[id] = merged(values[id], position, value)
   }
 }
 

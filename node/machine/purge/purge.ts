@@ -120,13 +120,13 @@ export class Purge {
     return Math.max(contents.get(scope) ?? 0, ids.get(scope) ?? 0)
   }
 
-  /** The most positions by which it is behind the watermark of a rule. */
+  /** The positions by which it is behind the watermarks of rules. As their mean, it falls with work on any of them. */
   backlog(cuts: Cuts): number {
-    let most = 0
-    for (const [scope, to] of cuts.all()) most = Math.max(most, to - this.placeOf(scope))
-    for (const [scope, to] of cuts.ids.all())
-      most = Math.max(most, to - (this.#progress.ids.get(scope) ?? 0))
-    return most
+    const lags = [
+      ...[...cuts.all()].map(([scope, to]) => to - this.placeOf(scope)),
+      ...[...cuts.ids.all()].map(([scope, to]) => to - (this.#progress.ids.get(scope) ?? 0)),
+    ]
+    return Math.ceil(lags.reduce((sum, lag) => sum + Math.max(0, lag) / lags.length, 0))
   }
 
   /** The number of the last erasure that is purged. */

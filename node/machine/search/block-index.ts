@@ -126,6 +126,7 @@ export class BlockIndex<Head> {
     try {
       const pairs = await firstOf(this.#store, range, LOADED_AT_ONCE)
       for (const [key, value] of pairs) this.#remember(blockIn(key), value)
+      while (this.#heads.has(this.#unvisited)) this.#unvisited += 1
       this.#unloaded = pairs.length < LOADED_AT_ONCE ? null : blockIn(pairs.at(-1)![0]) + 1
     } catch (error) {
       damagedBlockOf(error)

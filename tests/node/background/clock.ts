@@ -4,6 +4,7 @@ import { Scheduler } from '../../../node/background/scheduler.ts'
 
 export class Clock {
   nowMs = 0
+  lastPosition = () => 0
   scheduler: Scheduler
   readonly #timers = new Set<{ atMs: number; run: () => void }>()
   readonly monotonicMs = () => this.nowMs

@@ -51,6 +51,7 @@ test('a step that hangs holds up no other job', async () => {
 async function flooded({ wanted = 200_000, speed = 50_000, inherited = 0, fails = false }) {
   const clock = new Clock()
   const seen = { backlog: inherited, most: 0, published: 0 }
+  clock.lastPosition = () => seen.published
   const work = () => {
     if (fails) throw new Error('no further')
     seen.backlog = Math.max(0, seen.backlog - (speed * STEP_MS) / 1_000)
@@ -82,6 +83,7 @@ test('a month of inherited work delays nobody who leaves the job time, and shrin
   const inherited = 260_000_000
 
   expect((await flooded({ inherited, wanted: 40_000 })).perSec).toBeCloseTo(40_000, -2)
+  expect((await flooded({ inherited, wanted: 100, speed: 200 })).health.isOverdue).toBe(false)
   expect((await flooded({ inherited })).backlog).toBeLessThan(inherited)
 })
 

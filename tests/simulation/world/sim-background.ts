@@ -65,7 +65,14 @@ export function startBackground(id: string, logs: Logs, group: Group, life: Life
       isCancelled = true
     }
   }
-  const scheduler = new Scheduler(jobs, { load, monotonicMs, after, backlog: BACKLOG })
+  const lastPosition = () => machine.stats().lastPosition
+  const scheduler = new Scheduler(jobs, {
+    load,
+    lastPosition,
+    monotonicMs,
+    after,
+    backlog: BACKLOG,
+  })
   backend.throttle.ownPressure = () => scheduler.pressure
   scheduler.start()
 }

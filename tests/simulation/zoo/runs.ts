@@ -53,7 +53,7 @@ export const RUNS: readonly Plant[] = [
   withoutPower(
     'machine/ids/saved-filter.ts',
     'runs: a saved filter lacks the ids that came after it',
-    'batch.put(journalKey(position), value)',
+    'batch.put(Buffer.concat([journalKey(position), positionValue(crc32(value))]), value)',
     '',
   ),
   flood(

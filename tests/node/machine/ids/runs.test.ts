@@ -95,6 +95,26 @@ test('the log may overtake a complete snapshot in the middle of a run', async ()
   expect(await accepted(node, records(0, 15))).toBe(0)
 })
 
+test('a rescue gets past duplicates of a damaged group', async () => {
+  const before = await opened()
+  await before.publish(records(0, 10), records(10, 10))
+  const node = await restarted(before, { isRescue: true })
+
+  await write(node, entryKey(1), null)
+
+  expect(await accepted(node, records(0, 25))).toBe(5)
+})
+
+test('the keys of runs that came in several parts are swept, too', async () => {
+  const node = await opened({ sweptKeys: 1 })
+  for (const first of [0, 5, 10, 1_000, 1_005, 1_010]) await node.publish(records(first, 5))
+
+  await node.forgetIds('logs', 30)
+  await node.purge()
+
+  expect(await node.machine.maintenance.sweep()).toBe(true)
+})
+
 const SAVING = { filterSavedAfter: 1_000, runIdsMin: Number.POSITIVE_INFINITY }
 
 async function withSavedFilter() {
@@ -117,6 +137,22 @@ test('after a restart, a saved filter knows all ids, and new ones are not looked
 
   expect(reads.mock.calls.flat(2).length).toBeLessThan(5)
   expect(await accepted(node, records(0, 5_020))).toBe(0)
+})
+
+test('a log that overtakes a snapshot, and loses a write, takes no id out of the journal', async () => {
+  const [sender, node] = [await withSavedFilter(), await withSavedFilter()]
+  await sender.publish(records(7_000, 5), records(7_005, 5))
+  const restore = vi.spyOn(node.machine, 'restore').mockResolvedValueOnce()
+  await sender.raise()
+  await node.installFrom(sender, 30_000)
+  const log = [...node.log]
+  for (const entry of sender.log.slice(-3, -1)) await node.apply(entry)
+
+  let writes = 0
+  const store = await node.store.crashed(() => ++writes > 1)
+  const again = await ForgettingNode.open(store, restore.mock.calls[0][0], log, SAVING)
+
+  expect([writes, await accepted(again, records(7_000, 10))]).toEqual([2, 0])
 })
 
 test('a saved filter that lacks a part is not used, and the scrubber finds a lost journal', async () => {

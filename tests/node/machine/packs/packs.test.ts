@@ -83,6 +83,15 @@ test('reads, digests and snapshots are the same after packing, and the room come
   expect([...(await node.store.getMany([FORMAT_MARK]))[0]]).toEqual([4])
 })
 
+test('a restart of a packed store shows no backlog while it loads its indexes', async () => {
+  const before = await pack(await filled())
+  const node = await ForgettingNode.open(before.store, await before.record(), before.log, OPTIONS)
+  const { maintenance } = node.machine
+
+  do expect(maintenance.packBacklog() ?? 0).toBe(0)
+  while (await maintenance.pack())
+})
+
 test('events of random bytes take no more room with packs and a text index', async () => {
   const random = (number) =>
     hash('shake256', `${number}`, { outputLength: 3_000, outputEncoding: 'base64' })
