@@ -39,11 +39,18 @@ export function payloadOf(lines: readonly Line[], origin: Origin): Payload {
     add(payload, fields, levelKeyBeside(fields), level)
   for (const name in wrapper?.fields) add(payload, fields, name, wrapper.fields[name]!)
   for (const name in origin) add(payload, fields, name, origin[name]!)
-  const members = json.slice(1, -1).trim()
+  const members = wellFormed(json).slice(1, -1).trim()
   return members === ''
     ? payload
     : (new PayloadText(`${JSON.stringify(payload).slice(0, -1)},${members}}`) as never)
 }
+
+/** It also matches what must stay: an escaped backslash, and a whole pair. */
+const HALF_PAIR = /\\(?:\\|ud[89ab]..\\ud[c-f]..|(ud[89a-f]..))/gi
+
+/** A logger that cuts a text may leave half a surrogate pair, which no event can have. */
+const wellFormed = (json: string): string =>
+  json.includes('\\u') ? json.replace(HALF_PAIR, (all, half) => (half ? '\ufffd' : all)) : json
 
 /** The line's own field keeps its name. A query also looks for ours in `resource`. */
 function add(payload: Payload, fields: Payload, name: string, value: string): void {

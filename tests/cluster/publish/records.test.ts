@@ -259,3 +259,17 @@ test('an ambiguous date in a later message does not stop a follower', async () =
 
   expect(lines()).toHaveLength(3)
 })
+
+test.each([
+  [String.raw`{"msg":"cut \ud83d","n":1}`, { msg: 'cut \ufffd', n: 1 }],
+  [String.raw`{"\uDC00":"\uD83D\uD83D\uDE00"}`, { '\ufffd': '\ufffd😀' }],
+  [String.raw`{"msg":"\\ud83d\ude00"}`, { msg: '\\ud83d\ufffd' }],
+  [String.raw`{"line":"\udc00"}`, { line_extracted: '\ufffd' }],
+])('half a surrogate pair is replaced in the fields of %s', async (line, fields) => {
+  const { write, publish, events } = machine()
+  write(line)
+
+  await publish()
+
+  expect(events()).toMatchObject([{ payload: { line, ...fields } }])
+})
