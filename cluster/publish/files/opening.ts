@@ -1,5 +1,7 @@
 // Opens a log file, or says why it cannot be published. One such file holds up no other.
 
+import fs from 'node:fs'
+import { devNull } from 'node:os'
 import path from 'node:path'
 import { SekaliError } from '../../../client/errors.ts'
 import { CommandError } from '../../cli/args.ts'
@@ -10,13 +12,17 @@ import type { SourceItem } from '../outgoing.ts'
 import { type Head, headOf } from './head.ts'
 import { LogFile } from './log-file.ts'
 import type { Match } from './patterns.ts'
+import { descriptorAdvice } from './state-files.ts'
 
 /** Indexed by user id, these can have terabytes of zeros. */
 const SPARSE_TABLES = ['lastlog', 'faillog', 'tallylog']
+/** For connections, listings and state. A log whose state cannot be read may get other ids, and be stored twice. */
+const SPARE_DESCRIPTORS = 16
 
 export async function openLog(match: Match): Promise<{ file: LogFile; head: Head | null }> {
   const noText = (): Error => new CommandError(`${match.path} ${NO_TEXT.unreadable}`)
   if (!match.isNamed && SPARSE_TABLES.includes(path.basename(match.realPath))) throw noText()
+  requireDescriptors(match)
   const file = new LogFile(match.realPath, match.path)
   try {
     const head = await headOf(file)
@@ -25,6 +31,19 @@ export async function openLog(match: Match): Promise<{ file: LogFile; head: Head
   } catch (error) {
     file.close()
     throw error
+  }
+}
+
+function requireDescriptors(match: Match): void {
+  const spares: number[] = []
+  try {
+    while (spares.length < SPARE_DESCRIPTORS) spares.push(fs.openSync(devNull, 'r'))
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException
+    const advice = descriptorAdvice(code)
+    if (advice) throw new CommandError(`${match.path} cannot be read (${code}). ${advice}`)
+  } finally {
+    for (const spare of spares) fs.closeSync(spare)
   }
 }
 

@@ -66,4 +66,13 @@ export function overwrite(file: string, text: string): void {
 
 export const cannotRemember = (cause: string | undefined): string =>
   `${stateDirectory()} cannot be written (${cause}). So the first lines of a new file may be taken for ` +
-  'duplicates, and a restart may miss or double a rotated file. Set XDG_STATE_HOME to another directory'
+  'duplicates, and a restart may miss or double a rotated file. ' +
+  (descriptorAdvice(cause) ?? 'Set XDG_STATE_HOME to another directory')
+
+/** Undefined unless the cause is a lack of file descriptors. */
+export function descriptorAdvice(cause: string | undefined): string | undefined {
+  if (cause === 'ENFILE') return "Raise the system's limit of open files"
+  if (cause === 'EMFILE')
+    return 'Raise the limit of open files (ulimit -n, or LimitNOFILE in systemd)'
+  return undefined
+}

@@ -4,7 +4,7 @@ import fs from 'node:fs'
 import os from 'node:os'
 import { gzipSync } from 'node:zlib'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { stateDirectory } from '../../../cluster/publish/files/state-files.ts'
+import { cannotRemember, stateDirectory } from '../../../cluster/publish/files/state-files.ts'
 import { idle, MapCluster, machine, ship, waiting } from './shipper.ts'
 
 const LINES = [0, 1, 2, 3].map((second) => `2026-03-04 10:00:0${second} INFO a`)
@@ -168,4 +168,33 @@ test('a link back into the tree needs no --lines of its own', async () => {
   fs.symlinkSync('..', at('a/up'))
 
   expect(await publish({ paths: ['**/*.log'] })).toMatchObject({ sent: 1, told: [] })
+})
+
+test('a log waits rather than take the descriptors that its state needs', async () => {
+  const { write, publish, lines } = machine()
+  write(A)
+  const { openSync } = fs
+  let left = 1
+  const open = vi.spyOn(fs, 'openSync').mockImplementation((file, ...rest) => {
+    if (file === os.devNull && left-- <= 0) throw Object.assign(new Error(), { code: 'EMFILE' })
+    return openSync(file, ...rest)
+  })
+  onTestFinished(() => open.mockRestore())
+  const free = () => {
+    expect(lines()).toEqual([])
+    open.mockRestore()
+  }
+
+  const { failures } = await publish({ paths: ['.'], steps: [...waiting(3), free, ...waiting(6)] })
+
+  expect(failures).toMatchObject([{ reason: expect.stringContaining('ulimit -n') }])
+  expect(lines()).toEqual([A])
+})
+
+test.each([
+  ['EMFILE', 'limit of open files'],
+  ['ENFILE', 'limit of open files'],
+  ['ENOSPC', 'XDG_STATE_HOME'],
+])('the advice for %s names the %s', (cause, advice) => {
+  expect(cannotRemember(cause)).toContain(advice)
 })
