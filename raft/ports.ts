@@ -95,6 +95,11 @@ export interface StateMachine<Result> {
    * apply all later entries again. Throws a StoreBehindError if the database has lost that state.
    */
   redoFrom(checkpoint: Checkpoint | null): Promise<void>
+  /**
+   * In the place of empty() at a start. True if the state is empty already, and has a part of the
+   * snapshot that is to replace it.
+   */
+  resumeRebuild?(): Promise<boolean>
   /** `isAheadOfLog`: the state has applied entries that the log has lost. */
   empty(options?: { isAheadOfLog: boolean }): Promise<void>
   /** Returns one result for each entry. It is null for entries of Raft itself. */
@@ -133,6 +138,8 @@ export interface StateMachine<Result> {
    */
   beginInstall(offer: Checkpoint, sender?: NodeId): Promise<number>
   installChunk(data: Bytes): Promise<number>
+  /** Frees the room of a part that arrived before the start, unless its transfer has resumed. */
+  dropSavedInstall?(): Promise<void>
   installComplete(): boolean
   /**
    * Checks the received snapshot, and makes it durable. Returns false if the checksum is wrong.

@@ -62,14 +62,24 @@ export async function redo(
       // An empty log beside a used store has been lost.
       if (isAlone && (loaded.base.index > 0 || lastIndex === 0)) throw lastCopy(error)
       if (error instanceof StateDamagedError) onStateDamaged?.(error)
+      const awaitsSnapshot = error instanceof StoreBehindError && loaded.base.index > 0
+      if (!awaitsSnapshot || !(await resumesRebuild(stateMachine))) await stateMachine.empty()
     }
-    await stateMachine.empty()
   }
   const commit = isRescue ? lastIndex : (checkpoint?.index ?? 0)
   if (loaded.base.index > 0) return { checkpoint, entries, commit, lostEnd, rebuilding: true }
   if (!lostEnd) await stateMachine.redoFrom(null)
   const all = await readAll(log, 1, lastIndex)
   return { checkpoint: null, entries: all, commit, lostEnd, rebuilding: false }
+}
+
+async function resumesRebuild(stateMachine: StateMachine<unknown>): Promise<boolean> {
+  try {
+    return (await stateMachine.resumeRebuild?.()) === true
+  } catch (error) {
+    if (error instanceof StateDamagedError || error instanceof StoreBehindError) return false
+    throw error
+  }
 }
 
 /** Suspect at each start: otherwise, nodes that all lost their logs would found a new cluster. */

@@ -235,7 +235,7 @@ export class Replica<Result> {
 
   setDiskLow(low: boolean): void {
     this.#input({ type: 'DiskSpace', low })
-    if (low) this.#download.giveUp()
+    if (low) this.#fatalIfRejected(this.#download.yieldRoom())
   }
 
   transferLeadership(to?: NodeId): boolean {
@@ -424,9 +424,11 @@ export class Replica<Result> {
   }
 
   #maybeCheckpoint(): void {
-    if (this.#download.busy || this.rebuilding) return
+    if (this.rebuilding) return
     const { log, checkpointBytes } = this.#options
-    if (!this.#isCheckpointDue && log.bytesSinceCheckpoint() < checkpointBytes) return
+    // A restart that had entries to apply again would drop what has arrived of a snapshot.
+    const isDue = this.#isCheckpointDue || this.#download.busy
+    if (!isDue && log.bytesSinceCheckpoint() < checkpointBytes) return
     if (!this.#checkpoints.mayTake) return
     this.#isCheckpointDue = false
     this.#mendIfRejected(this.#checkpoints.take())

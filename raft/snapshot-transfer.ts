@@ -153,6 +153,12 @@ export class SnapshotDownload {
     this.#options.ended(null)
   }
 
+  /** For a low disk. What has arrived waits for more room, but a restart without it frees that part. */
+  yieldRoom(): Promise<void> {
+    this.giveUp()
+    return this.#inOrderFor(null, async () => this.#options.stateMachine.dropSavedInstall?.())
+  }
+
   tick(): void {
     if (this.#install === null || this.#ownSteps > 0) return
     if (++this.#ticksSinceAsked < this.#options.askAgainTicks) return
@@ -160,7 +166,7 @@ export class SnapshotDownload {
     else this.giveUp()
   }
 
-  #inOrderFor(install: Install, work: () => Promise<void>): Promise<void> {
+  #inOrderFor(install: Install | null, work: () => Promise<void>): Promise<void> {
     this.#ownSteps += 1
     const step = this.#options.inApplyOrder(async () => {
       try {

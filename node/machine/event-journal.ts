@@ -16,6 +16,7 @@ import { EventWriter, type Mark } from './events/event-writer.ts'
 import { FirstTopics } from './events/first-topics.ts'
 import { Install } from './events/install.ts'
 import { CONTENT_RANGES } from './events/keys.ts'
+import type { ResumePoint } from './events/resume-point.ts'
 import { type Chunk, readChunk } from './events/snapshot-chunk.ts'
 import { decodeTotals, EMPTY_TOTALS, encodeTotals, type Totals } from './events/totals.ts'
 import { KeyFilter } from './ids/key-filter.ts'
@@ -230,7 +231,7 @@ export class EventJournal {
     return readChunk(this.#store, after, this.positionIn(state), bytesMax)
   }
 
-  install(state: Uint8Array): Install {
-    return new Install(this.packs, this.#filter, this.totals, state, this.#options)
+  install(state: Uint8Array, from: ResumePoint): Install {
+    return new Install(this.packs, this.#filter, from, state, this.#options)
   }
 }

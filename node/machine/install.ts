@@ -7,6 +7,7 @@
 
 import { crc32 } from 'node:zlib'
 import type { Checkpoint } from '../../raft/core/types.ts'
+import type { MakeDurable } from '../leveldb/sorted-store.ts'
 import { readUint32, readUint48, writeUint32, writeUint48 } from '../util/numbers.ts'
 import { added, type DigestSum, EMPTY_SUM, sameDigest } from './digest-sum.ts'
 import { type ErasureTotals, erasureTotalsIn, NO_ERASURES, withLine } from './erasures/erasure.ts'
@@ -14,13 +15,17 @@ import type { ErasureLog } from './erasures/erasure-log.ts'
 import type { EventJournal } from './event-journal.ts'
 import type { Mark } from './events/event-writer.ts'
 import type { Install as EventInstall } from './events/install.ts'
+import { leadsTo, pointAt, type ResumePoint } from './events/resume-point.ts'
 import { type Chunk, lacksContent } from './events/snapshot-chunk.ts'
+import { encodeTotals } from './events/totals.ts'
 import { linesIn, nextPart } from './images.ts'
 import { PACKS_LOG_FORMAT } from './log-format.ts'
 import type { RecordLine } from './records/record-store.ts'
 import { decodeState, type State } from './state.ts'
 
 const HEAD_BYTES = 10
+/** A crash costs a transfer at most so many bytes of chunks. Each save flushes the memtable. */
+const UNSAVED_BYTES_MAX = 64 * 1024 * 1024
 
 export class Install {
   sender: string
@@ -33,17 +38,42 @@ export class Install {
   readonly #erasureLog: ErasureLog
   /** What the records promise, once they are all there, and what has arrived. */
   #erasures: Record<'due' | 'received', ErasureTotals> = { due: NO_ERASURES, received: NO_ERASURES }
+  #durable: ResumePoint | null
+  #unsavedBytes = 0
 
-  constructor(journal: EventJournal, offer: Checkpoint, sender: string) {
+  /** The events up to `from` are durable, and the store has none above it. */
+  constructor(
+    journal: EventJournal,
+    offer: Checkpoint,
+    sender: string,
+    from: ResumePoint | null = null,
+  ) {
+    this.#durable = from
     this.#erasureLog = journal.erasures
     this.sender = sender
     this.#offer = offer
     this.#target = decodeState(offer.state)
-    this.#events = journal.install(this.#target.events)
+    this.#events = journal.install(this.#target.events, from ?? pointAt(journal.totals))
   }
 
   get offer(): Checkpoint {
     return this.#offer
+  }
+
+  get point(): ResumePoint | null {
+    return this.#events.point
+  }
+
+  /** The point for the mark of the next chunk. A power cut can keep that mark and lose any earlier write. */
+  async durablePoint(
+    makeDurable: MakeDurable,
+    unsavedBytesMax = UNSAVED_BYTES_MAX,
+  ): Promise<ResumePoint | null> {
+    if (this.#unsavedBytes < unsavedBytesMax) return this.#durable
+    await makeDurable()
+    this.#unsavedBytes = 0
+    this.#durable = this.point ?? this.#durable
+    return this.#durable
   }
 
   get lines(): readonly string[] {
@@ -65,7 +95,7 @@ export class Install {
 
   retarget(offer: Checkpoint, sender: string): boolean {
     const target = decodeState(offer.state)
-    if (!this.#events.retarget(target.events, sender === this.sender)) return false
+    if (!this.#events.retarget(target.events, offer.index, sender === this.sender)) return false
     this.sender = sender
     if (offer.index !== this.#offer.index) {
       this.#dropLines()
@@ -78,7 +108,8 @@ export class Install {
 
   async add(data: Uint8Array, mark: Mark): Promise<void> {
     const mayPack = this.#target.records.format >= PACKS_LOG_FORMAT
-    if (!this.#events.complete) return this.#events.add(data, mark, mayPack)
+    this.#unsavedBytes += data.length
+    if (!this.#events.complete) return this.#events.add(data, this.#offer.index, mark, mayPack)
     if (this.complete || !this.#isOfThisOffer(data)) return
     if (this.#hasRecords) return this.#addErasures(linesOfChunk(data))
     const lines = linesOfChunk(data)
@@ -111,6 +142,21 @@ export class Install {
     if (data.length <= HEAD_BYTES || readUint32(data, 0) !== crc32(data.subarray(4))) return false
     return readUint48(data, 4) === this.#offer.index
   }
+}
+
+/** As much of an earlier transfer as this offer can continue. Null if that is nothing. */
+export async function usablePart(
+  journal: EventJournal,
+  point: ResumePoint | null,
+  offer: Checkpoint,
+): Promise<ResumePoint | null> {
+  if (point?.start !== journal.position) return null
+  const position = journal.positionIn(decodeState(offer.state).events)
+  const part = [point, { ...point, reached: point.safe }].find((one) =>
+    leadsTo(one, offer.index, position),
+  )
+  if (part === undefined || part.reached.totals.position === part.start) return null
+  return (await journal.endsAt(encodeTotals(part.reached.totals))) ? part : null
 }
 
 /** What a snapshot has beside its events. */

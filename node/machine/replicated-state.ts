@@ -33,10 +33,11 @@ import { type Content, commandsIn, openEntry, type Request } from './entry.ts'
 import { erasureTotalsIn } from './erasures/erasure.ts'
 import type { EventJournal } from './event-journal.ts'
 import type { Decision } from './events/decide.ts'
+import { type ResumePoint, receivingMark, resumePointIn } from './events/resume-point.ts'
 import type { Chunk } from './events/snapshot-chunk.ts'
 import type { EntryOutcome, EntryResult } from './events/types.ts'
 import { Images, isImageOf } from './images.ts'
-import { Install, type Offered, readOffer } from './install.ts'
+import { Install, type Offered, readOffer, usablePart } from './install.ts'
 import { NO_EVENTS, Refusal } from './records/contract.ts'
 import { ReplicatedRecords } from './records/replicated-records.ts'
 import type { Answered, Digests } from './results.ts'
@@ -131,15 +132,23 @@ export class ReplicatedState implements StateMachine<EntryResult> {
     this.#install = null
     const { packs } = this.#journal
     await this.#changing.run(() => packs.load())
+    // A part of a snapshot stays for the next offer, unless an entry is applied first.
+    const mayResume = resumePointIn(this.#mark)?.start === position
     // The node has sometimes died before it could use a complete snapshot. Then it does not need that one.
-    if (this.#mark !== null && !this.#verified(start)) {
+    if (this.#mark !== null && !this.#verified(start) && !mayResume) {
       await this.#changing.run(() => this.#dropUnchecked(position))
     }
     // The log writes the later groups again, one by one.
-    await this.#changing.run(() => packs.unpackAbove(position))
+    if (!mayResume) await this.#changing.run(() => packs.unpackAbove(position))
     await this.#images.deleteAfter(start.index)
     await this.#changing.run(() => this.#goTo(start, lines))
     this.#recorded = start.index
+  }
+
+  async resumeRebuild(): Promise<boolean> {
+    if (!this.#refilling || resumePointIn(this.#mark)?.start !== 0) return false
+    await this.redoFrom(null)
+    return true
   }
 
   empty({ isAheadOfLog } = { isAheadOfLog: false }): Promise<void> {
@@ -278,9 +287,14 @@ export class ReplicatedState implements StateMachine<EntryResult> {
     await this.stored()
     if (this.#install?.retarget(offer, sender) !== true) {
       const { position } = this.#journal
+      const arrived = this.#install === null ? resumePointIn(this.#mark) : this.#install.point
+      this.#install = null
+      const point = await usablePart(this.#journal, arrived, offer)
       // Also events from before a restart: the snapshot would not replace those that it has deleted.
-      await this.#changing.run(() => this.#dropUnchecked(position))
-      this.#install = new Install(this.#journal, offer, sender)
+      await this.#changing.run(() =>
+        point === null ? this.#dropUnchecked(position) : this.#rewind(offer, point),
+      )
+      this.#install = new Install(this.#journal, offer, sender, point)
     }
     return this.#install!.position
   }
@@ -288,11 +302,17 @@ export class ReplicatedState implements StateMachine<EntryResult> {
   async installChunk(data: Uint8Array): Promise<number> {
     if (this.#install === null) return this.#journal.position
     const install = this.#install
-    this.#mark = { phase: 'receiving', offer: install.offer }
+    const point = await install.durablePoint(this.#makeDurable, this.#options.unsavedBytesMax)
+    this.#mark = receivingMark(install.offer, point)
     const mark = { key: INSTALL_MARK, value: encodeInstallMark(this.#mark) }
     await this.#journal.followLogFormat(decodeState(install.offer.state).records.format)
     await this.betweenEntries(() => install.add(data, mark))
     return install.position
+  }
+
+  async dropSavedInstall(): Promise<void> {
+    if (this.#install !== null || resumePointIn(this.#mark) === null) return
+    await this.#changing.run(() => this.#dropUnchecked(this.#journal.position))
   }
 
   installComplete(): boolean {
@@ -327,6 +347,9 @@ export class ReplicatedState implements StateMachine<EntryResult> {
     this.#journal.close()
     await this.#changing.done
     await this.stored().catch(() => {}) // The next start applies the entries again.
+    const point = this.#mark?.phase === 'receiving' ? this.#install?.point : null
+    // If this fails, the transfer resumes at an earlier point.
+    if (point) await this.#savePoint(this.#mark!.offer, point).catch(() => {})
     await this.#store.close()
   }
 
@@ -496,7 +519,21 @@ export class ReplicatedState implements StateMachine<EntryResult> {
     this.#install = isStillUseful ? new Install(this.#journal, offer, sender) : null
   }
 
+  async #savePoint(offer: Checkpoint, point: ResumePoint): Promise<void> {
+    await this.#makeDurable()
+    await this.#setMark(receivingMark(offer, point))
+  }
+
+  async #rewind(offer: Checkpoint, point: ResumePoint): Promise<void> {
+    await this.#savePoint(offer, point)
+    await this.#journal.dropAbove(point.reached.totals.position)
+    await this.#makeDurable()
+  }
+
   async #dropUnchecked(position: number): Promise<void> {
+    // First, or a crash could leave a resume point without its events.
+    if (resumePointIn(this.#mark) !== null)
+      await this.#setMark(receivingMark(this.#mark!.offer, null))
     await this.#journal.dropAbove(position)
     await this.#makeDurable()
     await this.#setMark(null)

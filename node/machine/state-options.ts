@@ -21,6 +21,8 @@ export interface StateOptions {
   readonly sweptKeys?: number | undefined
   /** The most events in one step of the purge. */
   readonly purgeStepEvents?: number | undefined
+  /** The most bytes of a snapshot that a crash makes this node fetch again. */
+  readonly unsavedBytesMax?: number | undefined
   /** The events that one summary covers. Always the same for one store. */
   readonly blockPositions?: number | undefined
   /** By default, it runs on the main thread. */

@@ -157,3 +157,18 @@ test('a node that knows only a founder which has since left is not the only vote
 
   expect(found).toMatchObject({ lostEnd: true, rebuilding: true })
 })
+
+test.each([
+  ['is kept', async () => true, []],
+  ['is emptied if it cannot be read', () => Promise.reject(new StoreBehindError()), ['empty']],
+])('a store with a part of the snapshot that rebuilds it %s', async (_, resumeRebuild, done) => {
+  const { disk, log: first } = await logOf()
+  const checkpoint = checkpointAt(5, 1)
+  await first.append({ hardState: null, identity: null, checkpoint, base: true, entries: [] })
+  const log = disk.open('n1', MEMBERS)
+  const store = { ...storeThatShows(ORIGIN), resumeRebuild }
+
+  const { rebuilding } = await redo(log, store, await log.load(), AS_N1)
+
+  expect([rebuilding, store.done]).toEqual([true, done])
+})

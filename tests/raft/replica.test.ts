@@ -423,3 +423,33 @@ test('a snapshot for another node is offered only after the earlier entries are 
   await settled()
   expect(last('SnapshotOffer')).toMatchObject({ to: 'n2', checkpoint: { index: 1 } })
 })
+
+test('a follower takes a checkpoint when a snapshot begins, so that a restart replays nothing', async () => {
+  const { replica, stateMachine, transport } = await world(['n1', 'n2', 'n3'])
+  const events = transport.events!
+  const from = { from: 'n2', to: 'n1', term: 1 }
+  const data = new Uint8Array(0)
+  const entries = [{ index: 1, term: 1, type: 'noop', proposal: null, data } as const]
+  events.met('n2', STORE)
+  events.message({ ...from, term: 0, type: 'Remembered', pinned: STORE, seen: null, commit: 0 })
+  events.message({ ...from, type: 'Append', session: 1, prev: ORIGIN, entries, commit: 1 })
+  const checkpoints = async (): Promise<number> => {
+    await settled()
+    replica.tick()
+    await settled()
+    return stateMachine.checkpoints
+  }
+  expect(await checkpoints()).toBe(0)
+
+  const checkpoint = { index: 9, term: 1, state: data }
+  events.message({
+    ...from,
+    type: 'SnapshotOffer',
+    session: 1,
+    checkpoint,
+    pins: [],
+    configIndex: 0,
+  })
+
+  expect([await checkpoints(), await checkpoints()]).toEqual([1, 1])
+})

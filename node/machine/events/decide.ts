@@ -63,8 +63,6 @@ export class Decision {
   readonly groupsWithRuns: number[] = []
   /** So many of `newIds` replace a run. */
   runsExtended = 0
-  /** Without those that a snapshot brings as deleted. */
-  eventsStored = 0
   /** The positions of the stored events that duplicates have met. */
   readonly originals: number[] = []
   readonly topics: readonly TouchedTopic[]
@@ -217,7 +215,6 @@ export class Decision {
     if (run === NO_RUN) this.#putId(this.#reads.ids[dedup]!, all)
     else if (this.#candidates.has(run)) this.#candidates.get(run)!.push(dedup)
     else this.#candidates.set(run, [dedup])
-    this.eventsStored += 1
     this.#known[dedup] = all
     const topic = this.#reads.topicIndexOfEvent[this.#eventIndex]!
     if (cursor.isCloudEvent) this.#topicsOfCloudEvents?.set(position, this.#textOf(topic))

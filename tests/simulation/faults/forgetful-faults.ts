@@ -166,7 +166,7 @@ export const FORGETFUL_FAULTS = {
         scene.at(0.1 * random.float(), () => {
           // Another damaged chunk would empty the store, and hide what the first half has left.
           damage(0)
-          follower.crash('kill')
+          follower.crash(random.pick(['kill', 'power']))
           scene.start(follower, random.float())
         }),
     )

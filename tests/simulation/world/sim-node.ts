@@ -415,6 +415,7 @@ export class SimNode implements Observed {
       recentIdsBytes: settings.recentIdsBytes,
       ...(logs && optionsForLogs(this.id, logs, life)),
       digestsNoted: DIGESTS_NOTED,
+      unsavedBytesMax: settings.chunkBytesMax,
       purgeStepEvents: PURGE_STEP_EVENTS,
       blockPositions: BLOCK_POSITIONS,
       tenants: { ...TENANTS, ...(release === 2 && LATER) },
