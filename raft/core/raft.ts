@@ -301,8 +301,8 @@ export class Raft {
     }
     if (task.checkpoint !== null) {
       if (task.base) this.#restore = task.checkpoint
-      const keepsFrom = this.#leader?.replication.keepsFrom ?? Number.MAX_SAFE_INTEGER
-      this.#removeBefore = Math.min(task.checkpoint.index + 1, keepsFrom)
+      // An offer pins nothing: a follower that ends behind the log gets a second snapshot.
+      this.#removeBefore = task.checkpoint.index + 1
     }
     this.#roles.countOwnVote()
     this.#leader?.maybeCommit()

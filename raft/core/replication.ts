@@ -214,7 +214,7 @@ export class Replication {
     progress.resume()
     progress.diskLow = diskLow
     progress.clientsWait = clientsWait
-    // It cannot store the snapshot, so the log need not be kept for it.
+    // It cannot store the snapshot, and gets a newer offer when it has room.
     if (diskLow && progress.state === 'snapshot') progress.becomeProbe()
     if (this.#getsNoEntries(progress)) return true
     // Entries may be lost on the way. The answer to an empty message shows which ones are missing.
@@ -302,22 +302,13 @@ export class Replication {
     this.#parts.outgoing.send(peer, { type: 'SnapshotOffer', ...content })
   }
 
-  get keepsFrom(): Index {
-    let from = Number.MAX_SAFE_INTEGER
-    for (const progress of this.#progress.values())
-      if (progress.state === 'snapshot' && progress.offeredSnapshot !== null)
-        from = Math.min(from, progress.offeredSnapshot.index + 1)
-    return from
-  }
-
   tick(): void {
     this.#ticks++
     for (const [peer, progress] of this.#progress) {
       progress.tick()
       progress.lag.tick(progress.match, this.#parts.log.commit)
       if (progress.state !== 'snapshot') continue
-      // The log must not grow for a follower that does not answer. For others, an offer may be
-      // lost.
+      // A silent follower gets a newer offer when it is back. For others, an offer may be lost.
       if (!this.#isActive(progress)) progress.becomeProbe()
       else if (this.#ticks % this.#parts.config.electionTicks === 0) this.#sendOffer(peer, progress)
     }

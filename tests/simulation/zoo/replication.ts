@@ -147,7 +147,7 @@ export const REPLICATION: readonly Plant[] = [
   core(
     'raft.ts',
     'segments are deleted above the checkpoint',
-    'Math.min(task.checkpoint.index + 1, keepsFrom)',
-    'Math.min(this.#log.commit + 1, keepsFrom)',
+    'this.#removeBefore = task.checkpoint.index + 1',
+    'this.#removeBefore = this.#log.commit + 1',
   ),
 ]

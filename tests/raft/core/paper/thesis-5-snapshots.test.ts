@@ -55,7 +55,7 @@ describe('compaction', () => {
     expect(network.get('n2').texts).toEqual(['a', 'b'])
   })
 
-  test('§5 the log above an offer on its way is kept until the follower has it', () => {
+  test('§5 an offer on its way keeps no log, and a second snapshot brings the rest', () => {
     const network = lagging()
     network.get('n3').slowInstall = true
     network.heal()
@@ -66,11 +66,12 @@ describe('compaction', () => {
     network.get('n1').takeCheckpoint()
     network.deliver()
 
-    expect(network.get('n1').status.firstIndex).toBe(6)
+    expect(network.get('n1').status.firstIndex).toBe(9)
+    network.get('n3').slowInstall = false
     network.get('n3').finishInstall()
     network.tick(3)
     expect(network.get('n3').texts).toEqual([...TEXTS, 'd', 'e', 'f'])
-    expect(ofType(network.delivered, 'SnapshotOffer')).toHaveLength(1)
+    expect(ofType(network.delivered, 'SnapshotOffer')).toHaveLength(2)
   })
 })
 

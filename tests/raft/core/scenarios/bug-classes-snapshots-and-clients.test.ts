@@ -101,7 +101,7 @@ test('a log compacted again and again while a snapshot is on its way: at most tw
   network.get('n3').finishInstall()
   network.tick(5)
   expect(network.get('n3').texts).toHaveLength(32)
-  expect(network.get('n3').readies.filter((ready) => ready.install !== null)).toHaveLength(1)
+  expect(network.get('n3').readies.filter((ready) => ready.install !== null)).toHaveLength(2)
 })
 
 test('a transfer that was given up is offered again', () => {

@@ -140,7 +140,7 @@ test('a snapshot at the very last index returns to replicating', () => {
   `)
 })
 
-test('an older snapshot is taken if it reconnects to the log', () => {
+test('an older snapshot is taken, and a newer one leads from it to the log', () => {
   play(`
     campaign n1
     isolate n3
@@ -153,7 +153,7 @@ test('an older snapshot is taken if it reconnects to the log', () => {
     checkpoint n1
     fast install n3
     tick 3
-    = said 1 SnapshotOffer n1>n3
+    = said 2 SnapshotOffer n1>n3
     = n3 texts a b c d e
   `)
 })
