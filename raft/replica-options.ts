@@ -1,8 +1,9 @@
 // What a member of a Raft cluster (replica.ts) needs to run.
 
 import type { RaftConfig } from './core/config.ts'
-import type { Index, NodeId, ReadTask, TraceEvent } from './core/types.ts'
+import type { Checkpoint, Index, NodeId, ReadTask, TraceEvent } from './core/types.ts'
 import type { LogStorage, StateMachine, Transport } from './ports.ts'
+import type { Chunk, StreamOptions } from './snapshot-stream.ts'
 
 export interface ReplicaOptions<Result> {
   readonly config: RaftConfig
@@ -11,7 +12,10 @@ export interface ReplicaOptions<Result> {
   readonly stateMachine: StateMachine<Result>
   readonly checkpointBytes: number
   readonly chunkBytesMax: number
-  readonly beforeChunk?: () => Promise<void>
+  /** Without it, snapshots travel in whole chunks, one at a time. */
+  readonly stream?: StreamOptions
+  /** Delays a chunk that was read for a follower or a backup. */
+  readonly beforeChunk?: (offer: Checkpoint, after: number, chunk: Chunk) => Promise<void>
   /** While this is false, the peer gets no chunk of the snapshot at `index`, and asks again. */
   readonly maySendSnapshot?: (peer: NodeId, index: Index) => boolean
   /** Delays entries that were read from the disk for a learner. No commit waits for them. */

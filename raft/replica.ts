@@ -42,6 +42,8 @@ export class DiskHangError extends Error {
 }
 
 const CLIENTS_GONE_TICKS = 5
+/** A deposed leader serves its offer until nobody has asked for so many election timeouts. */
+const OFFER_IDLE_TIMEOUTS_MAX = 20
 
 export class Replica<Result> {
   readonly #options: ReplicaOptions<Result>
@@ -99,6 +101,7 @@ export class Replica<Result> {
     this.#upload = new SnapshotUpload(options, (lacking) => this.#offerSnapshot(lacking))
     this.#download = new SnapshotDownload({
       stateMachine: options.stateMachine,
+      stream: options.stream,
       self: options.config.id,
       send: (message) => options.transport.send(message),
       askAgainTicks: options.config.electionTicks,
@@ -155,6 +158,7 @@ export class Replica<Result> {
         this.#fatal(new DiskHangError('a write to the log has not returned; the disk hangs'))
       this.#rebuild.tick()
     }
+    if (!this.#upload.isIdle) this.#mendIfRejected(this.#upload.tick(ticks, this.#isAbandoned))
     this.#mendIfRejected(this.#applying.tick(ticks))
     this.#maybeCheckpoint()
     this.#applying.goOn()
@@ -284,6 +288,9 @@ export class Replica<Result> {
     const send = (answer: BulkMessage) => this.#options.transport.send(answer)
     if (message.type === 'ChunkAsk') this.#mendIfRejected(this.#upload.asked(message, send))
     else if (message.type === 'Chunk') this.#fatalIfRejected(this.#download.chunk(message))
+    else if (message.type === 'PiecesAsk')
+      this.#mendIfRejected(this.#upload.askedForPieces(message, send))
+    else if (message.type === 'Piece') this.#fatalIfRejected(this.#download.piece(message))
     else this.#input(message)
   }
 
@@ -401,6 +408,10 @@ export class Replica<Result> {
       this.#input({ type: 'OfferReady', peer, session, checkpoint })
     })
   }
+
+  readonly #isAbandoned = (peer: NodeId, ticksSinceAsked: number): boolean =>
+    ticksSinceAsked > OFFER_IDLE_TIMEOUTS_MAX * this.#options.config.electionTicks &&
+    !this.status().peers.some(({ node, state }) => node === peer && state === 'snapshot')
 
   #appliedTo(applied: Index): void {
     this.#applied = applied

@@ -10,28 +10,34 @@
 //           entries that were deleted
 //   driver  offer()        ─SnapshotOffer──▶   core    checks that it needs the snapshot
 //                                              driver  beginInstall()
-//   driver  readChunk()    ◀──────ChunkAsk──   driver  asks for the data that are missing
-//                          ─Chunk──────────▶   driver  installChunk(), and asks for the next data
+//   driver  readChunk()    ◀─────PiecesAsk──   driver  asks for the data that are missing
+//                          ─Piece──────────▶   driver  installChunk(), and asks for more
 //                                              driver  verifyInstall(): compares checksums
 //                                              core    saves that the log begins after the snapshot
 //   core    sends entries  ◀──────AppendOk──   driver  restore(): the snapshot is the state now
 //           again
 //
-// The leader writes no snapshot file. It creates each chunk when the follower asks for it. After an
-// interruption, the follower asks only for the data that it still needs.
+// The leader writes no snapshot file. It reads the chunks as the follower takes them, and streams
+// them (snapshot-stream.ts). With a node of an older release, each ChunkAsk gets one whole Chunk.
+// After an interruption, the follower asks only for the data that it still needs.
 
-import type { BulkMessage, Bytes, Checkpoint, NodeId, Ready, Session } from './core/types.ts'
+import type { BulkMessage, Checkpoint, NodeId, Ready, Session } from './core/types.ts'
 import { StateDamagedError, type StateMachine } from './ports.ts'
+import type { ReplicaOptions } from './replica-options.ts'
+import { type Chunk, PieceReceiver, PieceSender, type StreamOptions } from './snapshot-stream.ts'
 
 type Send = (message: BulkMessage) => void
+type PiecesAsk = BulkMessage & { type: 'PiecesAsk' }
 
-interface UploadOptions {
-  readonly stateMachine: StateMachine<unknown>
-  readonly chunkBytesMax: number
-  readonly beforeChunk?: () => Promise<void>
-  readonly maySendSnapshot?: (peer: NodeId, index: number) => boolean
-  readonly onSnapshotRefused?: (peer: NodeId) => void
-}
+type UploadOptions = Pick<
+  ReplicaOptions<unknown>,
+  | 'stateMachine'
+  | 'chunkBytesMax'
+  | 'stream'
+  | 'beforeChunk'
+  | 'maySendSnapshot'
+  | 'onSnapshotRefused'
+>
 
 type OfferAgain = (lacking: Ready['offers'][number]) => Promise<void>
 
@@ -40,6 +46,10 @@ interface Offer {
   readonly checkpoint: Checkpoint
   after: number
   busy: boolean
+  /** The newest of this session. No stream begins twice: its pieces could differ. */
+  stream: number
+  sender: PieceSender | null
+  ticksSinceAsked: number
 }
 
 export class SnapshotUpload {
@@ -54,23 +64,89 @@ export class SnapshotUpload {
 
   offer(peer: NodeId, session: Session): Checkpoint {
     const checkpoint = this.#options.stateMachine.offer()
-    this.#offers.set(peer, { session, checkpoint, after: 0, busy: false })
+    const last = this.#offers.get(peer)
+    const { stream, sender } = last?.session === session ? last : { stream: 0, sender: null }
+    this.#offers.set(peer, {
+      ...{ session, checkpoint, after: 0, busy: false, stream, ticksSinceAsked: 0 },
+      // The follower takes the same index for the same offer, and goes on with its stream.
+      sender: last?.checkpoint.index === checkpoint.index ? sender : null,
+    })
     return checkpoint
+  }
+
+  get isIdle(): boolean {
+    return this.#offers.size === 0
+  }
+
+  /** An offer holds old records and unsent pieces, so it goes when `isAbandoned` says so. */
+  async tick(
+    ticks: number,
+    isAbandoned: (peer: NodeId, ticksSinceAsked: number) => boolean,
+  ): Promise<void> {
+    for (const [peer, offer] of this.#offers) {
+      offer.ticksSinceAsked += ticks
+      if (isAbandoned(peer, offer.ticksSinceAsked)) this.#offers.delete(peer)
+    }
+    await Promise.all([...this.#offers.values()].map(({ sender }) => sender?.pump()))
+  }
+
+  async askedForPieces(ask: PiecesAsk, send: Send): Promise<void> {
+    const { stream, onSnapshotRefused } = this.#options
+    const offer = this.#offers.get(ask.from)
+    if (offer?.session !== ask.session || offer.checkpoint.index !== ask.index || !stream) return
+    offer.ticksSinceAsked = 0
+    if (ask.stream > offer.stream && ask.received === 0) {
+      if (ask.refused) onSnapshotRefused?.(ask.from)
+      offer.stream = ask.stream
+      offer.sender = this.#senderFor(ask, offer.checkpoint, stream, send)
+    }
+    if (ask.stream !== offer.stream) return
+    offer.sender?.asked(ask)
+    await offer.sender?.pump()
+  }
+
+  #senderFor(
+    ask: PiecesAsk,
+    checkpoint: Checkpoint,
+    options: StreamOptions,
+    send: Send,
+  ): PieceSender {
+    const { from: peer, to: from, term, session, stream } = ask
+    const isCurrent = (): boolean => this.#offers.get(peer)?.sender === sender
+    const maySend = (): boolean => isCurrent() && this.#maySend(peer, checkpoint)
+    const sender: PieceSender = new PieceSender(
+      {
+        pieceBytesMax: options.pieceBytesMax,
+        read: async (after) => {
+          if (!maySend()) return 'later'
+          const { next, data } = await this.read(checkpoint, after)
+          if (data.length === 0) return 'outdated'
+          const compressed = await options.compress(data)
+          return maySend() ? { next, data: compressed } : 'later'
+        },
+        send: (piece) => send({ type: 'Piece', from, to: peer, term, session, stream, ...piece }),
+        offerAgain: async () => {
+          if (isCurrent()) await this.#offerAgain({ peer, session })
+        },
+      },
+      ask.after,
+    )
+    return sender
   }
 
   async asked(ask: BulkMessage & { type: 'ChunkAsk' }, send: Send): Promise<void> {
     const offer = this.#offers.get(ask.from)
     if (offer === undefined || offer.session !== ask.session || offer.busy) return
     offer.busy = true
+    offer.ticksSinceAsked = 0
     const beginsAgain = ask.after < offer.after
     if (beginsAgain) this.#options.onSnapshotRefused?.(ask.from)
     offer.after = ask.after
     try {
-      const chunk = await this.read(offer.checkpoint, ask.after)
+      const chunk = await this.read(offer.checkpoint, ask.after, this.#options.chunkBytesMax)
       const isOutdated = chunk.data.length === 0
       if (isOutdated) return await this.#offerAgain({ peer: ask.from, session: ask.session })
-      // After the read, which tells the state machine that the offer is still needed.
-      if (this.#options.maySendSnapshot?.(ask.from, offer.checkpoint.index) === false) return
+      if (!this.#maySend(ask.from, offer.checkpoint)) return
       const { from, to, term, session, after } = ask
       send({ type: 'Chunk', from: to, to: from, term, session, after, ...chunk })
     } finally {
@@ -78,10 +154,19 @@ export class SnapshotUpload {
     }
   }
 
-  async read(offer: Checkpoint, after: number): Promise<{ next: number; data: Bytes }> {
-    const { beforeChunk, stateMachine, chunkBytesMax } = this.#options
-    if (beforeChunk !== undefined) await beforeChunk()
-    return stateMachine.readChunk(offer, after, chunkBytesMax)
+  async read(
+    offer: Checkpoint,
+    after: number,
+    bytesMax = (this.#options.stream ?? this.#options).chunkBytesMax,
+  ): Promise<Chunk> {
+    const { beforeChunk, stateMachine } = this.#options
+    const chunk = await stateMachine.readChunk(offer, after, bytesMax)
+    if (beforeChunk !== undefined) await beforeChunk(offer, after, chunk)
+    return chunk
+  }
+
+  #maySend(peer: NodeId, { index }: Checkpoint): boolean {
+    return this.#options.maySendSnapshot?.(peer, index) !== false
   }
 }
 
@@ -91,6 +176,7 @@ type Install = NonNullable<Ready['install']>
 
 interface DownloadOptions {
   readonly stateMachine: StateMachine<unknown>
+  readonly stream?: StreamOptions | undefined
   readonly self: NodeId
   readonly send: Send
   readonly askAgainTicks: number
@@ -103,6 +189,11 @@ interface DownloadOptions {
 export class SnapshotDownload {
   readonly #options: DownloadOptions
   #install: Install | null = null
+  /** Null until the next ask begins a stream, and for a sender that knows none. */
+  #receiver: PieceReceiver | null = null
+  #streams = 0
+  /** Its snapshot had a wrong digest, and no piece has shown yet that it knows. */
+  #refusedSender: NodeId | null = null
   #lastReceived = 0
   #ticksSinceAsked = 0
   #asksUnanswered = 0
@@ -119,12 +210,10 @@ export class SnapshotDownload {
 
   begin(install: Install): Promise<void> {
     this.#install = install
+    this.#receiver = null
     this.#asksUnanswered = 0
     return this.#inOrderFor(install, async () => {
-      this.#lastReceived = await this.#options.stateMachine.beginInstall(
-        install.checkpoint,
-        install.from,
-      )
+      await this.#beginInstall(install)
       await this.#askOrFinish(install)
     })
   }
@@ -134,13 +223,43 @@ export class SnapshotDownload {
     if (install === null || message.from !== install.from) return Promise.resolve()
     if (message.session !== install.session) return Promise.resolve()
     return this.#inOrderFor(install, async () => {
-      if (message.after !== this.#lastReceived) return
-      const reached = await this.#options.stateMachine.installChunk(message.data)
-      if (reached === this.#lastReceived) return this.giveUp()
-      this.#asksUnanswered = 0
-      this.#lastReceived = reached
-      await this.#askOrFinish(install)
+      if (message.after === this.#lastReceived) await this.#installChunk(install, message)
     })
+  }
+
+  async piece(message: BulkMessage & { type: 'Piece' }): Promise<void> {
+    const [install, receiver] = [this.#install, this.#receiver]
+    if (message.from !== install?.from || message.session !== install.session) return
+    if (message.stream !== receiver?.stream) return
+    const chunks = receiver.add(message)
+    if (chunks === null) return
+    this.#asksUnanswered = 0
+    this.#refusedSender = null
+    this.#ask(install)
+    const installNext = async (): Promise<void> => {
+      if (this.#receiver !== receiver) return
+      const { next, data: compressed } = receiver.take()
+      const data = await this.#options.stream!.expand(compressed)
+      if (this.#install !== install) return
+      if (data === null) this.giveUp()
+      else await this.#installChunk(install, { next, data })
+    }
+    await Promise.all(Array.from({ length: chunks }, () => this.#inOrderFor(install, installNext)))
+  }
+
+  async #beginInstall({ checkpoint, from }: Install): Promise<void> {
+    this.#lastReceived = await this.#options.stateMachine.beginInstall(checkpoint, from)
+  }
+
+  async #installChunk(install: Install, { next, data }: Chunk): Promise<void> {
+    const reached = await this.#options.stateMachine.installChunk(data)
+    if (this.#install !== install) return
+    if (reached === this.#lastReceived) return this.giveUp()
+    // The chunks in flight do not follow this position.
+    if (reached !== next) this.#receiver = null
+    this.#asksUnanswered = 0
+    this.#lastReceived = reached
+    await this.#askOrFinish(install)
   }
 
   applied(index: number): void {
@@ -150,19 +269,21 @@ export class SnapshotDownload {
   giveUp(): void {
     if (this.#install === null) return
     this.#install = null
+    this.#receiver = null
     this.#options.ended(null)
   }
 
-  /** For a low disk. What has arrived waits for more room, but a restart without it frees that part. */
+  /** For a low disk. What has arrived waits for room; a restart without room deletes it. */
   yieldRoom(): Promise<void> {
     this.giveUp()
     return this.#inOrderFor(null, async () => this.#options.stateMachine.dropSavedInstall?.())
   }
 
   tick(): void {
+    this.#receiver?.tick()
     if (this.#install === null || this.#ownSteps > 0) return
     if (++this.#ticksSinceAsked < this.#options.askAgainTicks) return
-    if (++this.#asksUnanswered <= ASKS_UNANSWERED_MAX) this.#ask(this.#install)
+    if (++this.#asksUnanswered <= ASKS_UNANSWERED_MAX) this.#ask(this.#install, true)
     else this.giveUp()
   }
 
@@ -186,29 +307,36 @@ export class SnapshotDownload {
 
   async #askOrFinish(install: Install): Promise<void> {
     while (this.#options.stateMachine.installComplete()) {
+      this.#receiver = null
       if (await this.#options.stateMachine.verifyInstall()) {
         if (this.#install !== install) return
         this.#install = null
         this.#options.ended(install.checkpoint)
         return
       }
+      this.#refusedSender = install.from
       const error = new StateDamagedError(`the digest of the snapshot of ${install.from} is wrong`)
       // A part of the data was here before. So nobody knows yet which of the two nodes is wrong.
       if (this.#options.readable()) throw error
       this.#options.refused(error)
       await this.#options.stateMachine.empty()
-      this.#lastReceived = await this.#options.stateMachine.beginInstall(
-        install.checkpoint,
-        install.from,
-      )
+      await this.#beginInstall(install)
     }
-    this.#ask(install)
+    if (this.#install === install) this.#ask(install)
   }
 
-  #ask({ from, session, checkpoint }: Install): void {
+  #ask({ from, session, checkpoint }: Install, again = false): void {
     this.#ticksSinceAsked = 0
-    const { self, send } = this.#options
-    const { term } = checkpoint
-    send({ type: 'ChunkAsk', from: self, to: from, term, session, after: this.#lastReceived })
+    const { self, send, stream, askAgainTicks } = this.#options
+    const { term, index } = checkpoint
+    const ask = { from: self, to: from, term, session, after: this.#lastReceived }
+    if (stream?.isKnownTo(from) !== true) {
+      this.#receiver = null
+      return send({ type: 'ChunkAsk', ...ask })
+    }
+    this.#receiver ??= new PieceReceiver(++this.#streams, askAgainTicks)
+    const { stream: number, window } = this.#receiver
+    const refused = this.#refusedSender === from
+    send({ type: 'PiecesAsk', ...ask, ...window, index, stream: number, again, refused })
   }
 }

@@ -14,10 +14,11 @@ import type { Gossip } from '../peers/gossip.ts'
 import { Witnesses } from '../peers/witness.ts'
 import { Backend, type BackendOptions } from './backend.ts'
 import { ChunkPace } from './chunk-pace.ts'
+import { type TransferOptions, transferOptions } from './transfer-options.ts'
 
 type ForReplica = Omit<
   ReplicaOptions<EntryResult>,
-  'config' | 'stateMachine' | 'beforeChunk' | 'beforeOldEntries' | 'clientsWait' | 'maySendSnapshot'
+  'config' | 'stateMachine' | keyof TransferOptions | 'clientsWait' | 'maySendSnapshot'
 >
 type ForBackend = Omit<BackendOptions, 'replica' | 'events' | 'records' | 'dispute' | 'witnesses'>
 
@@ -68,12 +69,14 @@ export async function openGroup(options: GroupOptions): Promise<Group> {
     const { last, commit } = replica.glance()
     return last.index > commit
   }
-  const pace = sleep === undefined ? null : new ChunkPace({ isBusy, monotonicMs, sleep })
+  const lastPosition = (): number => machine.stats().lastPosition
+  const pace =
+    sleep === undefined ? null : new ChunkPace({ isBusy, lastPosition, monotonicMs, sleep })
   const replica: Replica<EntryResult> = await Replica.open<EntryResult>({
     ...options,
     config: { ...raft, id: nodeId },
     stateMachine: watched(machine),
-    ...(pace && { beforeChunk: () => pace.turn(), beforeOldEntries: (task) => pace.entries(task) }),
+    ...transferOptions(options, pace),
     maySendSnapshot: (peer, index) =>
       !dispute.isContested() && witnesses.allowSnapshot(peer, index),
     clientsWait: () => backend?.clientsWait ?? true,

@@ -4,6 +4,7 @@ export const FIRST_LOG_FORMAT = 1
 export const MEMBERS_LOG_FORMAT = 4
 export const PACKS_LOG_FORMAT = 5
 export const BASIS_LOG_FORMAT = 6
+export const COMPRESSED_COPIES_LOG_FORMAT = 6
 export const RUNS_LOG_FORMAT = 7
 
 /**
@@ -17,6 +18,7 @@ export const RUNS_LOG_FORMAT = 7
  * - 4: members can change. The names of the last config entry are the voters.
  * - 5: no new entries. It ends the time for a rollback, so nodes pack their stores and index texts.
  * - 6: an op that names positions carries the digest of the events that it means (basis.ts).
+ *   Snapshots are streamed between nodes that know it, and backups are compressed once it is in use.
  * - 7: no new entries. Nodes store ids in runs, and save their filter of ids (ids/).
  */
 export const NEWEST_LOG_FORMAT: number = 7

@@ -176,6 +176,32 @@ export type BulkMessage = Envelope &
         readonly next: number
         readonly data: Bytes
       }
+    | {
+        readonly type: 'PiecesAsk'
+        readonly session: Session
+        /** Of the offer. */
+        readonly index: Index
+        /** A higher number begins a new stream at `after`. */
+        readonly stream: number
+        /** The items that are installed. */
+        readonly after: number
+        /** The window: the first piece that is missing, and the first that may not be sent yet. */
+        readonly received: number
+        readonly upTo: number
+        /** Nothing has arrived for an election timeout. */
+        readonly again: boolean
+        /** The last snapshot of this sender had a wrong digest. */
+        readonly refused: boolean
+      }
+    | {
+        readonly type: 'Piece'
+        readonly session: Session
+        readonly stream: number
+        readonly number: number
+        /** As in `Chunk`. Null unless this piece ends its chunk. */
+        readonly next: number | null
+        readonly data: Bytes
+      }
   )
 
 export type WireMessage = PeerMessage | BulkMessage

@@ -91,10 +91,21 @@ const MESSAGES: {
     store: orNull(store),
     configIndex: count,
   }),
+  PiecesAsk: group({
+    session: count,
+    index: count,
+    stream: count,
+    after: count,
+    received: count,
+    upTo: count,
+    again: flag,
+    refused: flag,
+  }),
+  Piece: group({ session: count, stream: count, number: count, next: orNull(count), data: bytes }),
 }
 const TYPES = Object.keys(MESSAGES) as MessageType[]
 
-const LARGE: ReadonlySet<MessageType> = new Set(['Append', 'Propose', 'Chunk'])
+const LARGE: ReadonlySet<MessageType> = new Set(['Append', 'Propose', 'Chunk', 'Piece'])
 
 export function encodeMessage(message: WireMessage, frameBytesMax: number): Buffer | null {
   const { type, from, to, term } = message

@@ -13,6 +13,7 @@ export function laneOf(message: WireMessage): Lane {
     case 'Propose':
     case 'Chunk':
     case 'ChunkAsk':
+    case 'Piece':
       return 'ordered'
     default:
       return 'urgent'

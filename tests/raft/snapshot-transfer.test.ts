@@ -37,12 +37,12 @@ function sending(beforeChunk = async () => {}) {
   return { sender, reads, sent, refusedBy, lacking, send }
 }
 
-test('a chunk is read when it may be, and asked twice meanwhile it is read once', async () => {
+test('a chunk is sent when it may be, and asked twice meanwhile it is read once', async () => {
   const turn = Promise.withResolvers<void>()
   const { sender, reads, sent, send } = sending(() => turn.promise)
   const first = sender.asked(ask(3), send)
   await sender.asked(ask(3), send)
-  expect(reads).toEqual([])
+  expect(sent).toEqual([])
 
   turn.resolve()
   await first

@@ -5,9 +5,10 @@ import { CHUNK_PAUSE_MS, ChunkPace } from '../../../node/group/chunk-pace.ts'
 
 function world() {
   const slept: number[] = []
-  const at = { nowMs: 1_000, busy: true }
+  const at = { nowMs: 1_000, busy: true, position: 0 }
   const pace = new ChunkPace({
     isBusy: () => at.busy,
+    lastPosition: () => at.position,
     monotonicMs: () => at.nowMs,
     sleep: async (ms) => slept.push(ms),
   })
@@ -55,4 +56,17 @@ test('a learner gets old entries with pauses, but without when the log grows fas
   await read(2_000, 2)
 
   expect(slept).toHaveLength(3)
+})
+
+test.each([
+  [100, 100],
+  [50_000, 10],
+])('beside %i new events a second, a megabyte of 2,000 events takes %i ms', async (rate, ms) => {
+  const { at, pace, slept } = world()
+  await pace.chunk(1e6, 2_000)
+  at.nowMs += 1_000
+  at.position += rate
+  for (let chunk = 0; chunk < 2; chunk++) await pace.chunk(1e6, 2_000)
+
+  expect(slept).toEqual([ms])
 })

@@ -78,6 +78,13 @@ export const SAMPLES: {
       seen: { term: 3, match: last },
       commit: 6,
     },
+    PiecesAsk: {
+      type: 'PiecesAsk',
+      ...envelope,
+      ...{ session: 4, index: 7, stream: 1, after: 100 },
+      ...{ received: 2, upTo: 5, again: true, refused: false },
+    },
+    Piece: { type: 'Piece', ...envelope, session: 4, stream: 1, number: 2, next: null, data },
     ChunkAsk: { type: 'ChunkAsk', ...envelope, session: 4, after: 100 },
     Chunk: { type: 'Chunk', ...envelope, session: 4, after: 100, next: 200, data },
   }
@@ -151,6 +158,11 @@ const bodies: { readonly [Type in WireMessage['type']]: Record<string, fc.Arbitr
     seen: fc.option(fc.record({ term: count, match: entryId })),
     commit: count,
   },
+  PiecesAsk: {
+    ...{ session: count, index: count, stream: count, after: count },
+    ...{ received: count, upTo: count, again: fc.boolean(), refused: fc.boolean() },
+  },
+  Piece: { session: count, stream: count, number: count, next: fc.option(count), data: bytes },
   ChunkAsk: { session: count, after: count },
   Chunk: { session: count, after: count, next: count, data: bytes },
 }

@@ -71,6 +71,7 @@ describe('queue', () => {
       'Chunk',
       'ChunkAsk',
       'Commit',
+      'Piece',
       'Propose',
     ])
   })

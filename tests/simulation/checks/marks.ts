@@ -212,6 +212,7 @@ export class Marks implements Observer {
         if (message.index === null) this.hit('a read is refused by a node that does not lead')
         else this.hit('a read is confirmed for a follower')
         return
+      case 'PiecesAsk':
       case 'ChunkAsk':
         if (message.after > 0) this.hit('a snapshot comes in several chunks')
     }

@@ -506,7 +506,7 @@ export class SimTransport implements Transport {
 
   /** `store`: of the link that it comes on, null if a stranger's. A paused process may wake to another one. */
   receive(message: WireMessage, store: StoreId | null): void {
-    const bulk = message.type === 'Chunk' || message.type === 'ChunkAsk'
+    const bulk = ['Chunk', 'ChunkAsk', 'Piece', 'PiecesAsk'].includes(message.type)
     this.enter(() => {
       const fits = store === null || this.#shown.get(message.from) === store
       if (!this.#closed && fits) this.#events?.message(message)
