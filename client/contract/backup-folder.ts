@@ -13,6 +13,7 @@
 import {
   BrokenBackupError,
   type Checksum,
+  eventsOf,
   FRAME,
   type Frame,
   framesIn,
@@ -23,6 +24,7 @@ import {
   type Summary,
   valuesIn,
 } from './backup.ts'
+import type { Decompress } from './compressed-chunk.ts'
 
 const EVENTS = /^events-([1-9]\d*)-([1-9]\d*)(?:-([0-9a-f]{8})(?:-after-([0-9a-f]{8}))?)?$/
 export const STATE_NAME = /^state-(0|[1-9]\d*)(?:-(\d+)-(\d+)-[0-9a-f]{8})?$/
@@ -34,6 +36,7 @@ export interface BackupFiles {
   readonly names: readonly string[]
   readonly read: (name: string) => AsyncIterable<Uint8Array>
   readonly checksumOf: Checksum
+  readonly decompress: Decompress
 }
 
 export interface EventsFile {
@@ -222,9 +225,13 @@ export class Catalog {
     }
   }
 
-  async *#framesOf(name: string): AsyncGenerator<Frame> {
+  /** Compressed events come as plain ones. */
+  async *#framesOf(name: string): AsyncGenerator<Omit<Frame, 'bytes'>> {
     try {
-      yield* framesIn(this.#files.read(name), this.#files.checksumOf)
+      for await (const frame of framesIn(this.#files.read(name), this.#files.checksumOf)) {
+        const content = await eventsOf(frame, this.#files.decompress)
+        yield content === null ? frame : { kind: FRAME.events, content }
+      }
     } catch (error) {
       const { code, message } = error as Error & { code?: string }
       if (code === 'ENOENT') throw new BrokenBackupError(`the file ${name} is missing`)

@@ -7,11 +7,13 @@
 //   kind 2    records (locks, queue and cache), for the node that restores them
 //   kind 3    a summary of all of it, as JSON. It comes last, so a stream without it is incomplete
 //   kind 4    a label, as JSON. Only in files, where it comes first
+//   kind 5    events as in kind 1, compressed (compressed-chunk.ts). Only in format 3
 //
 // All numbers are big-endian. A value is a list of events as the nodes store it. The number of its
 // events is the u32 at byte 23.
 
 import { z } from 'zod'
+import { CHUNK_BYTES_MAX, type Decompress, expandedChunk, viewOf } from './compressed-chunk.ts'
 import { freshnessQuerySchema } from './read.ts'
 
 export const BACKUP_MEDIA_TYPE = 'application/octet-stream'
@@ -22,11 +24,13 @@ export const BACKUP_MEDIA_TYPE = 'application/octet-stream'
  */
 export const CLUSTER_HEADER = 'sekali-cluster'
 
-export const FRAME = { events: 1, records: 2, summary: 3, label: 4 } as const
+/** In a request of GET /backup: the newest format that the client reads. Without it, that is 2. */
+export const FORMAT_HEADER = 'sekali-backup-format'
+export const COMPRESSED_FORMAT = 3
+
+export const FRAME = { events: 1, records: 2, summary: 3, label: 4, compressedEvents: 5 } as const
 
 const FRAME_HEAD_BYTES = 9
-/** If the size of a frame is damaged, the reader must not wait for billions of bytes. */
-const FRAME_BYTES_MAX = 256 * 1024 * 1024
 const POSITION_BYTES = 6
 const EVENTS_IN_VALUE_AT = 23
 
@@ -64,8 +68,8 @@ export const summarySchema = z.object({
 export type Summary = z.infer<typeof summarySchema>
 
 const labelSchema = z.object({
-  /** The format of the folder. */
-  version: z.literal(2),
+  /** The newest format among the files of this backup. */
+  version: z.literal([2, COMPRESSED_FORMAT]),
   /** When the summary arrived, by the clock of the command. The backup has nothing later. */
   saved_at: z.iso.datetime(),
   /** The id of the last file of events. Empty if there is none, or if it has format 1. */
@@ -110,7 +114,7 @@ export async function* framesIn(
       const held = joined(pieces, length)
       pieces = [held]
       const size = viewOf(held).getUint32(0)
-      if (size > FRAME_BYTES_MAX) throw new BrokenBackupError('a frame has an impossible size')
+      if (size > CHUNK_BYTES_MAX) throw new BrokenBackupError('a frame has an impossible size')
       wanted = FRAME_HEAD_BYTES + size
       if (length < wanted) break
       const bytes = held.subarray(0, wanted)
@@ -124,6 +128,17 @@ export async function* framesIn(
     }
   }
   if (length > 0) throw new BrokenBackupError('it ends within a frame')
+}
+
+/** The content of a frame with events, as kind 1 has it. Null for any other frame. */
+export async function eventsOf(
+  { kind, content }: Frame,
+  decompress: Decompress,
+): Promise<Uint8Array | null> {
+  if (kind !== FRAME.compressedEvents) return kind === FRAME.events ? content : null
+  const events = await expandedChunk(content, decompress)
+  if (events === null) throw new BrokenBackupError('a frame cannot be decompressed')
+  return events
 }
 
 export const readSummary = (content: Uint8Array): Summary => read(summarySchema, content)
@@ -154,9 +169,6 @@ export function* valuesIn(content: Uint8Array): Generator<StoredValue> {
     yield { first, last, value: content.subarray(start, at) }
   }
 }
-
-const viewOf = ({ buffer, byteOffset, length }: Uint8Array): DataView =>
-  new DataView(buffer, byteOffset, length)
 
 function joined(pieces: readonly Uint8Array[], length: number): Uint8Array {
   if (pieces.length === 1) return pieces[0]!

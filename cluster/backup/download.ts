@@ -9,6 +9,9 @@ import { crc32 } from 'node:zlib'
 import {
   BrokenBackupError,
   CLUSTER_HEADER,
+  COMPRESSED_FORMAT,
+  eventsOf,
+  FORMAT_HEADER,
   FRAME,
   framesIn,
   readSummary,
@@ -18,6 +21,7 @@ import { FIRST_HISTORY, HEADERS } from '../../client/contract/headers.ts'
 import { problemSchema } from '../../client/contract/problem.ts'
 import { CommandError } from '../cli/args.ts'
 import { tokenOf } from '../cli/nodes.ts'
+import { decompress } from './decompress.ts'
 import { BaseDroppedError, type Increment } from './increment.ts'
 import { type Consistency, type Origin, OtherHistoryError, refuseStranger } from './lineage.ts'
 
@@ -107,10 +111,15 @@ async function from(
 }
 
 async function receive(answer: IncomingMessage, increment: Increment) {
+  const { socket } = answer
   const frames: Uint8Array[] = []
   for await (const frame of framesIn(answer, crc32)) {
-    if (frame.kind === FRAME.events) await writing(increment.write(await increment.take(frame)))
-    else frames.push(frame.bytes)
+    // The node is not silent while this command reads old files or waits for its disk.
+    socket.setTimeout(0)
+    const events = await eventsOf(frame, decompress)
+    if (events === null) frames.push(frame.bytes)
+    else await writing(increment.write(await increment.take(frame, events)))
+    socket.setTimeout(SILENCE_MS_MAX)
     if (frame.kind === FRAME.summary) return { summary: readSummary(frame.content), frames }
   }
   throw new BrokenBackupError('the stream ended too early')
@@ -133,7 +142,10 @@ function originIn(headers: IncomingHttpHeaders): Origin {
 /** Not fetch(): it fails if a node ends while the disk is slower than the network. */
 async function get(url: string): Promise<IncomingMessage> {
   const token = tokenOf()
-  const headers = token === undefined ? {} : { authorization: `Bearer ${token}` }
+  const headers = {
+    [FORMAT_HEADER]: COMPRESSED_FORMAT,
+    ...(token !== undefined && { authorization: `Bearer ${token}` }),
+  }
   // The global agent would ask the proxy of NODE_USE_ENV_PROXY.
   const options = { headers, timeout: SILENCE_MS_MAX, agent: false }
   const request = (url.startsWith('https:') ? https : http).get(url, options)

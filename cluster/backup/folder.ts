@@ -12,6 +12,7 @@ import { crc32 } from 'node:zlib'
 import { Catalog } from '../../client/contract/backup-folder.ts'
 import { syncDirectory } from '../cli/durable.ts'
 import { FileLock, LockedError } from '../cli/file-lock.ts'
+import { decompress } from './decompress.ts'
 
 const UNFINISHED = 'unfinished-'
 const OWNER_ONLY = 0o600
@@ -21,6 +22,7 @@ export function catalogOf(directory: string): Catalog {
     names: readdirSync(directory),
     read: (name) => createReadStream(path.join(directory, name)),
     checksumOf: crc32,
+    decompress,
   })
 }
 

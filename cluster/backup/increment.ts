@@ -6,8 +6,10 @@
 import { crc32 } from 'node:zlib'
 import {
   BrokenBackupError,
+  COMPRESSED_FORMAT,
   FRAME,
   type Frame,
+  type Label,
   type Summary,
   sealFrame,
   valuesIn,
@@ -32,6 +34,7 @@ export class Increment {
   #draft: Draft | null = null
   /** False if no other node may continue after the events so far. */
   isResumable = true
+  #isCompressed = false
 
   constructor(folder: BackupFolder, { base, known }: Survey) {
     this.#folder = folder
@@ -48,6 +51,11 @@ export class Increment {
     return this.#sum.position
   }
 
+  /** An older release restores the backup as long as none of its files is compressed. */
+  get format(): Label['version'] {
+    return this.#isCompressed ? COMPRESSED_FORMAT : (this.base?.label?.version ?? 2)
+  }
+
   /** Null without new events. */
   get draft(): Draft | null {
     return this.#draft
@@ -58,10 +66,12 @@ export class Increment {
     this.#draft = null
     this.#sum = new EventsSum(this.base?.summary ?? null)
     this.isResumable = true
+    this.#isCompressed = false
   }
 
-  /** Returns the bytes for write(). */
-  async take({ content, bytes }: Frame): Promise<Uint8Array> {
+  /** Returns the bytes for write(). `content`: the events of the frame. */
+  async take({ kind, bytes }: Frame, content: Uint8Array): Promise<Uint8Array> {
+    this.#isCompressed ||= kind === FRAME.compressedEvents
     // A later event of their topic counts the deleted ones, but not at a node that has purged less.
     if (hasDeletedEvents(content)) this.isResumable = false
     const gap = gapOver(content, this.position)

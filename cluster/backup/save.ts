@@ -87,14 +87,14 @@ async function confirm(folder: BackupFolder, { backup: { name } }: Base): Promis
 
 async function keep(
   folder: BackupFolder,
-  { base, draft: events, after }: Increment,
+  { base, draft: events, after, format }: Increment,
   { summary, frames }: Downloaded,
   { shard, consistency }: SaveOptions,
 ): Promise<string> {
   const id = drawId()
   const previousId = base?.label?.events_id ?? ''
   const label: Label = {
-    ...{ version: 2, saved_at: new Date().toISOString() },
+    ...{ version: format, saved_at: new Date().toISOString() },
     events_id: events === null ? previousId : id,
     shard: { number: shard.number, of: shard.of },
     local: consistency === 'local',

@@ -6,14 +6,16 @@
 
 import { crc32 } from 'node:zlib'
 import { FRAME, type Summary, sealFrame } from '../../client/contract/backup.ts'
+import { type Compress, compressedChunk } from '../../client/contract/compressed-chunk.ts'
 import type { Checkpoint } from '../../raft/core/types.ts'
 import type { Snapshot } from '../api.ts'
 
-/** `after`: the last event that is left out. */
+/** `after`: the last event that is left out. `compress`: null for a backup of format 2. */
 export async function* framesOf(
   first: Snapshot,
   after: number,
   renew: () => Promise<Snapshot>,
+  compress: Compress | null = null,
 ): AsyncGenerator<Uint8Array> {
   let at = after
   for (let snapshot = first; at <= snapshot.position; snapshot = await renew()) {
@@ -24,7 +26,9 @@ export async function* framesOf(
       isOutdated ||= chunk?.wasStripped ?? true
       if (chunk === null) break
       if (chunk.next === at) throw rebuilding()
-      yield sealFrame(FRAME.events, chunk.data, crc32)
+      yield compress === null
+        ? sealFrame(FRAME.events, chunk.data, crc32)
+        : sealFrame(FRAME.compressedEvents, await compressedChunk(chunk.data, compress), crc32)
       at = chunk.next
     }
     const records = isOutdated ? null : await snapshot.records()

@@ -6,6 +6,8 @@ import {
   BACKUP_MEDIA_TYPE,
   backupQuerySchema,
   CLUSTER_HEADER,
+  COMPRESSED_FORMAT,
+  FORMAT_HEADER,
 } from '../../client/contract/backup.ts'
 import { SekaliError } from '../../client/errors.ts'
 import type { Node, Snapshot } from '../api.ts'
@@ -13,6 +15,8 @@ import type { Env } from '../http/env.ts'
 import { badParameter } from '../http/query.ts'
 import { query, route } from '../http/route.ts'
 import { waitUntilFresh } from '../http/wait.ts'
+import { COMPRESSED_COPIES_LOG_FORMAT } from '../machine/log-format.ts'
+import { ZSTD_IN_THREADS } from '../machine/packs/zstd.ts'
 import { framesOf } from './frames.ts'
 import { identify } from './history.ts'
 
@@ -30,7 +34,7 @@ export function backupRoutes(node: Node) {
         'For `sekali backup`, which checks the stream and writes it into a folder. The stream has all events after ' +
         '`after`, then all locks, the queue and the cache, and at its end a summary. It has no content that ' +
         'was forgotten before the request. It also needs the right ' +
-        '`read` for `**`.',
+        '`read` for `**`. With the header `Sekali-Backup-Format: 3`, the events may come compressed.',
       answers: {
         200: {
           description: 'Frames, as client/contract/backup.ts describes them.',
@@ -64,7 +68,12 @@ export function backupRoutes(node: Node) {
       if (!(await canBeginAfter(after, snapshot))) {
         throw badParameter('after', 'is not the end of a backup of this cluster')
       }
-      const all = framesOf(snapshot, after, () => node.backend.snapshot())
+      // While a rollback is possible, the last release must be able to restore the backup.
+      const mayCompress =
+        Number(c.req.header(FORMAT_HEADER)) >= COMPRESSED_FORMAT &&
+        node.backend.process().log_format >= COMPRESSED_COPIES_LOG_FORMAT
+      const compress = mayCompress ? ZSTD_IN_THREADS.compress : null
+      const all = framesOf(snapshot, after, () => node.backend.snapshot(), compress)
       const frames = ReadableStream.from(untilFailure(all, node))
       return new Response(frames, { headers: { 'content-type': BACKUP_MEDIA_TYPE } })
     },

@@ -11,6 +11,7 @@ import {
   shardFolder,
 } from '../../client/contract/backup-folder.ts'
 import { ConfigError } from '../config/config.ts'
+import { ZSTD_IN_THREADS } from '../machine/packs/zstd.ts'
 import type { Log } from '../util/log.ts'
 
 const POSITIONS_NAMED_MAX = 10
@@ -40,6 +41,7 @@ export async function choose(wanted: Wanted, log: Pick<Log, 'warn'>): Promise<Ch
     names: namesIn(folder, setting),
     read: (name) => createReadStream(join(folder, name)),
     checksumOf: crc32,
+    decompress: ZSTD_IN_THREADS.decompress,
   })
   await catalog.settleOrder()
   const { backups } = catalog

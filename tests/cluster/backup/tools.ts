@@ -12,6 +12,7 @@ import { createApiServer } from '../../../node/http/server.ts'
 import type { RetentionOp } from '../../../node/retention/ops.ts'
 import { type NodeOptions, startNodes, type TestNode, turnsUntil } from '../../node/harness.ts'
 import { newDirectory } from '../../node/restore/tools.ts'
+import { unpackedText } from '../../unpacked.ts'
 
 export interface Served extends TestNode {
   readonly url: string
@@ -159,7 +160,7 @@ export function fileIn(folder: string, start: string): string {
 }
 
 export function filesWith(folder: string, text: string): string[] {
-  return readdirSync(folder).filter((name) => readFileSync(path.join(folder, name)).includes(text))
+  return readdirSync(folder).filter((name) => unpackedText(path.join(folder, name)).includes(text))
 }
 
 export const DAMAGE: Readonly<Record<string, (file: string) => void>> = {
