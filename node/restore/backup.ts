@@ -28,8 +28,12 @@ export interface SavedState {
   readonly checkpoint: Checkpoint
   /** The log format that the old cluster used. */
   readonly logFormat: number
-  /** Events, records and erasures: in the form of `StateMachine.installChunk`. */
-  chunks(): AsyncIterable<Uint8Array>
+  /** The last event. */
+  readonly position: number
+  /** The records, and then the erasures. */
+  readonly lines: readonly string[]
+  /** As the folder has them, in the form of `StateMachine.installChunk`. */
+  events(): AsyncIterable<Uint8Array>
 }
 
 export interface Backup extends SavedState {
@@ -91,18 +95,13 @@ export async function openBackup(wanted: Wanted, log: Pick<Log, 'info' | 'warn'>
       state_digest: digestText(totals.digest),
       ...{ uptime_seconds: 0, lags: [] },
     },
-    async *chunks() {
+    position,
+    lines: [...lines, ...retention.erasures],
+    async *events() {
       try {
         for (const file of events) yield* catalog.eventsIn(file)
       } catch (error) {
         await advise(error)
-      }
-      for (const part of [lines, retention.erasures]) {
-        for (let at = 0; at < part.length; ) {
-          const { next, data } = chunkOfRecords(checkpoint, part, at, CHUNK_BYTES_MAX)
-          yield data
-          at = next
-        }
       }
     },
   }
@@ -117,10 +116,23 @@ export async function openAsSaved(wanted: Wanted, log: Pick<Log, 'warn'>): Promi
   return {
     checkpoint,
     logFormat: decodeState(checkpoint.state).records.format,
-    async *chunks() {
+    position: chosen.backup.position,
+    lines: linesOf(state.records),
+    async *events() {
       for (const file of events) yield* chosen.catalog.eventsIn(file)
-      yield* state.records
     },
+  }
+}
+
+/** No chunk has both records and erasures. */
+export function* chunksOfLines({ checkpoint, lines }: SavedState): Generator<Uint8Array> {
+  const { count } = decodeState(checkpoint.state).records
+  for (const part of [lines.slice(0, count), lines.slice(count)]) {
+    for (let at = 0; at < part.length; ) {
+      const { next, data } = chunkOfRecords(checkpoint, part, at, CHUNK_BYTES_MAX)
+      yield data
+      at = next
+    }
   }
 }
 

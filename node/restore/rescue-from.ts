@@ -21,7 +21,7 @@ type Options = Pick<RestoreOptions, 'stateDirectory' | 'logOptions' | 'shard' | 
 
 /** Leaves a store and a log with a common checkpoint. Both are in the rescue's disposable copy. */
 export async function storeFromBackup(from: string, options: Options): Promise<void> {
-  const { stateDirectory, logOptions, shard } = options
+  const { logOptions, shard } = options
   const refusal = (reason: string) => new ConfigError([`RESCUE_FROM=${from}: ${reason}`])
   const wanted = { from, setting: 'RESCUE_FROM', to: null, forgotten: false, shard }
   const backup = await openAsSaved(wanted, options.log)
@@ -34,7 +34,7 @@ export async function storeFromBackup(from: string, options: Options): Promise<v
     const { checkpoint } = loaded
     // The log is complete then, and the start replays all of it.
     if (checkpoint === null) return
-    await installState(backup, stateDirectory, async (machine) => {
+    await installState(backup, options, async (machine) => {
       await machine.restore(saved)
       await replay(log, checkpoint.index, machine)
       if (!(await hasEventsOf(checkpoint, machine)))

@@ -13,11 +13,14 @@ import { CAPABILITIES } from '../capabilities.ts'
 import { openLevel } from '../leveldb/open-level.ts'
 import { quarantineOf } from '../leveldb/quarantine.ts'
 import { DedupStateMachine } from '../machine/dedup-state-machine.ts'
+import { ZSTD_IN_THREADS } from '../machine/packs/zstd.ts'
 import { tenantsOf } from '../machine/records/replicated-records.ts'
 import type { Log } from '../util/log.ts'
 import { agreeWithPeers, type Links, type OnReport } from './agreement.ts'
-import { type Backup, openBackup, type SavedState } from './backup.ts'
+import { type Backup, chunksOfLines, openBackup, type SavedState } from './backup.ts'
 import type { Wanted } from './choice.ts'
+import { logProgress } from './progress.ts'
+import { purgedEvents } from './purged-events.ts'
 
 /** While DATA_DIR has this file, its data are incomplete. The file contains the store id. */
 const MARK = 'restoring'
@@ -82,7 +85,7 @@ export async function restoreIfEmpty(options: RestoreOptions): Promise<void> {
         return
       }
       try {
-        await installState(backup, stateDirectory)
+        await installState(backup, options)
         await beginLog(backup, { ...logOptions, drawStoreId: () => store })
       } catch (error) {
         await dropData()
@@ -98,16 +101,21 @@ export async function restoreIfEmpty(options: RestoreOptions): Promise<void> {
 
 export async function installState(
   backup: SavedState,
-  directory: string,
+  { stateDirectory, log }: Pick<RestoreOptions, 'stateDirectory' | 'log'>,
   whenVerified?: (machine: DedupStateMachine) => Promise<void>,
 ): Promise<void> {
-  const { store, makeDurable } = await openLevel(directory)
+  const { store, makeDurable } = await openLevel(stateDirectory)
   const tenants = tenantsOf(CAPABILITIES)
-  const machine = await DedupStateMachine.open(store, makeDurable, { tenants })
+  const machine = await DedupStateMachine.open(store, makeDurable, {
+    tenants,
+    zstd: ZSTD_IN_THREADS,
+  })
   try {
     machine.records.mustKnow(backup.logFormat)
     await machine.beginInstall(backup.checkpoint)
-    for await (const chunk of backup.chunks()) await machine.installChunk(chunk)
+    for await (const chunk of purgedEvents(backup, logProgress(log)))
+      await machine.installChunk(chunk)
+    for (const chunk of chunksOfLines(backup)) await machine.installChunk(chunk)
     if (!machine.installComplete() || !(await machine.verifyInstall())) {
       throw new BrokenBackupError('the files do not have the events of their summary')
     }

@@ -73,11 +73,16 @@ export async function joinGaps(
     if (newest === undefined) continue
     done = newest.firstPosition
     if (gaps.length === 1) continue
-    const count = gaps.reduce((sum, { cursor }) => sum + cursor.count, 0)
-    const share = gaps.reduce<DigestSum>((sum, gap) => sumOf(sum, shareOf(gap)), EMPTY_SUM)
     for (const { firstPosition } of gaps) batch.del(entryKey(firstPosition))
-    batch.put(entryKey(gaps[0]!.firstPosition), gapLike(newest.cursor, count, share))
+    batch.put(entryKey(gaps[0]!.firstPosition), oneGapFor(gaps))
   }
+}
+
+/** `gaps`: neighbours, of which only the first may begin a gap. */
+export function oneGapFor(gaps: readonly EventGroup[]): Uint8Array {
+  const count = gaps.reduce((sum, { cursor }) => sum + cursor.count, 0)
+  const share = gaps.reduce<DigestSum>((sum, gap) => sumOf(sum, shareOf(gap)), EMPTY_SUM)
+  return gapLike(gaps.at(-1)!.cursor, count, share)
 }
 
 function gapLike({ bytes }: EventCursor, count: number, share: DigestSum): Uint8Array {

@@ -15,6 +15,7 @@ import { StoreDamagedError } from '../../leveldb/store-errors.ts'
 import { readUint32, readUint48, writeUint32, writeUint48 } from '../../util/numbers.ts'
 import { FORM_OF_STRIPPED } from '../entry.ts'
 import { type EventCursor, MalformedCommandError, openCommand } from './command.ts'
+import type { EventGroup } from './event-groups.ts'
 import { gapOver } from './gaps.ts'
 import { entryKey, entryPosition } from './keys.ts'
 import { stripped } from './stripped.ts'
@@ -63,19 +64,31 @@ export function strippedChunk(
   data: Uint8Array,
   isForgotten: (topic: string, position: number) => boolean,
 ): Uint8Array | null {
-  let first = chunkAfter(data) + 1
   let hasChanged = false
-  const parts = chunkValues(data).flatMap((cursor) => {
-    const changed = stripped(cursor, first, (position) =>
+  const values = chunkGroups(data).map(({ firstPosition, cursor }) => {
+    const changed = stripped(cursor, firstPosition, (position) =>
       isForgotten(cursor.text(cursor.topicAt, cursor.eventIdAt), position) ? 'stripped' : 'stays',
     )
-    first += cursor.count
     hasChanged ||= changed !== null
-    const value = changed ?? cursor.bytes
+    return changed ?? cursor.bytes
+  })
+  return hasChanged ? chunkOf(chunkAfter(data), values) : null
+}
+
+export function chunkOf(after: number, values: readonly Uint8Array[]): Uint8Array {
+  const parts = values.flatMap((value) => {
     const checksum = checksumOf(value)
     return [uint32(value.length + checksum.length), value, checksum]
   })
-  return hasChanged ? Buffer.concat([data.subarray(0, HEAD_BYTES), ...parts]) : null
+  return Buffer.concat([chunkHead(after), ...parts])
+}
+
+export function chunkGroups(data: Uint8Array): EventGroup[] {
+  let next = chunkAfter(data) + 1
+  return chunkValues(data).map((cursor) => {
+    next += cursor.count
+    return { firstPosition: next - cursor.count, cursor }
+  })
 }
 
 export function lacksContent(data: Uint8Array): boolean {
