@@ -6,6 +6,7 @@ import { folderOf, shardFoldersIn } from './backup/layout.ts'
 import { type Listed, listBackups } from './backup/list.ts'
 import { explained, type Saved, saveInto } from './backup/save.ts'
 import { CommandError, runCommand, UsageError, type ValuesOf } from './cli/args.ts'
+import { CopyDisplay } from './cli/copy-display.ts'
 import { grouped, table } from './cli/format.ts'
 import { prefixOf, scopeOf } from './cli/shards.ts'
 import { linesOf, print, say } from './cli/terminal.ts'
@@ -18,6 +19,8 @@ interface Target {
   readonly prefix: string
   readonly isAlone: boolean
 }
+
+const display = new CopyDisplay()
 
 await runCommand('backup', async (values) => {
   const { dir } = values
@@ -57,6 +60,7 @@ async function save(dir: string, target: Target, { local, check }: Values): Prom
     const folder = await folderOf(dir, shard, isAlone)
     const saved = await saveInto(folder, {
       ...{ nodes, shard, consistency: local ? 'local' : 'linearizable', checkAll: check },
+      onProgress: (progress) => display.show(`${prefix}backup`, progress),
       onDamage(damage, intact) {
         wasDamaged = true
         const good =
@@ -65,7 +69,7 @@ async function save(dir: string, target: Target, { local, check }: Values): Prom
             : `The last good backup is ${intact}; RESTORE_TO=${intact} restores it`
         warn(`${prefix}${folder}: ${damage}. ${good}. Saving the rest again now`)
       },
-    })
+    }).finally(() => display.clear())
     print(`${prefix}${folder}: ${described(saved, local)}`)
     if (wasDamaged)
       warn(`${prefix}the new backup needs no damaged file, and the next one builds on it`)

@@ -286,7 +286,7 @@ export const COMMANDS = /** @type {const} */ ({
       id: ['ID', 'the NODE_ID; a removed one can never be used again'],
       wait: [
         'SECONDS',
-        'for the node to connect (15), and for the cluster to come to rest (120); 0 does not wait',
+        'for the node to connect (15), and for the cluster to come to rest (120, or as long as a copy advances); 0 does not wait',
       ],
       nodes: NODES,
       shard: SHARD,

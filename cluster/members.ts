@@ -9,6 +9,7 @@ import { Tries } from '../client/sdk/call/caller.ts'
 import { Connection } from '../client/sdk/call/connection.ts'
 import { systemPorts } from '../client/sdk/call/ports.ts'
 import { CommandError, decimalNumber, runCommand, UsageError, type ValuesOf } from './cli/args.ts'
+import { CopyDisplay } from './cli/copy-display.ts'
 import {
   hasCaughtUp,
   isAtRest,
@@ -42,6 +43,8 @@ interface Change {
 
 type Print = (line: string) => void
 
+const display = new CopyDisplay()
+
 class Members {
   readonly #connection: Connection
   readonly #print: Print
@@ -60,7 +63,10 @@ class Members {
       complaints.retrying(retry)
     }
     this.#connection = new Connection({ nodes, token, onRetry }, systemPorts({ token }))
-    this.#print = print
+    this.#print = (line) => {
+      display.clear()
+      print(line)
+    }
   }
 
   async show(): Promise<void> {
@@ -75,7 +81,8 @@ class Members {
     if (waitMs === 0) return this.show()
 
     const goesOn = `the change is stored, and the cluster goes on with it`
-    const untilMs = performance.now() + (waitMs ?? REST_MS)
+    let untilMs = performance.now() + (waitMs ?? REST_MS)
+    let copiedTo = 0
     const noticeMs = performance.now() + NOTICE_MS
     let isTold = false
     let willExit = action === 'remove' && before.node_id === id && !stored.voters.includes(id)
@@ -87,6 +94,13 @@ class Members {
       if (cluster === null) {
         const open = 'ask another node with --nodes to confirm that the others are at rest'
         return this.#print(`${id} is no voter any more, and has gone; ${open}`)
+      }
+      const copy = cluster.members.find(({ node_id }) => node_id === id)?.copy
+      if (copy !== undefined) {
+        display.show(id, copy)
+        // A copy takes as long as the store is large, so the default limits only the time without progress.
+        if (waitMs === null && copy.position > copiedTo) untilMs = performance.now() + REST_MS
+        copiedTo = Math.max(copiedTo, copy.position)
       }
       willExit = action === 'remove' && isRetired(cluster, id)
       const isDone =
@@ -194,6 +208,7 @@ await runCommand('members', async (values) => {
       await (change === null ? members.show() : members.change(change))
       return 0
     } finally {
+      display.clear()
       await members.close()
     }
   })

@@ -32,6 +32,8 @@ export interface Node {
   readonly view: {
     overview(): Omit<Overview, 'control_url'>
     readonly gossip: Pick<Gossip, 'attach'>
+    /** Undefined unless this member receives a snapshot. */
+    copyOf(id: string): Member['copy']
     waiting(): readonly WaitingNode[]
     /** Empty nodes with the id of a member, but another address. */
     duplicates(): readonly WaitingNode[]

@@ -233,6 +233,10 @@ export class Replica<Result> {
     return this.#rebuild.isUnderWay
   }
 
+  get isDownloading(): boolean {
+    return this.#download.busy
+  }
+
   get idle(): boolean {
     return this.#appendTicks === null && !this.#turnDue
   }

@@ -5,6 +5,7 @@
 // need not agree.
 
 import { z } from 'zod'
+import { copyProgressSchema } from './copy-progress.ts'
 import {
   countFields,
   digestSchema,
@@ -31,6 +32,7 @@ export const nodeReportSchema = z
     digest: digestSchema.meta({ description: 'At applied_index.' }),
     state_digest: digestSchema.optional().meta({ description: 'Older releases do not tell it.' }),
     fsync: z.boolean(),
+    copy: copyProgressSchema.optional(),
     packed: z.object({ logical_bytes: count, stored_bytes: count }).optional().meta({
       description:
         'Its packed events: their size as they were published, and compressed. Older releases do not pack.',

@@ -4,6 +4,7 @@
 // applied_index. Values that a node counts for itself are under `node`.
 
 import { z } from 'zod'
+import { copyProgressSchema } from './copy-progress.ts'
 import { freshnessQuerySchema } from './read.ts'
 import { shardSchema } from './shards.ts'
 
@@ -180,6 +181,7 @@ export const memberSchema = z
     /** Nodes of older versions do not have this field. All their members are voters. */
     membership: membershipSchema.optional(),
     ...healthFields,
+    copy: copyProgressSchema.optional(),
   })
   .meta({ id: 'Member' })
 

@@ -112,6 +112,7 @@ async function from(
 
 async function receive(answer: IncomingMessage, increment: Increment) {
   const { socket } = answer
+  const last = originIn(answer.headers).position
   const frames: Uint8Array[] = []
   for await (const frame of framesIn(answer, crc32)) {
     // The node is not silent while this command reads old files or waits for its disk.
@@ -119,6 +120,7 @@ async function receive(answer: IncomingMessage, increment: Increment) {
     const events = await eventsOf(frame, decompress)
     if (events === null) frames.push(frame.bytes)
     else await writing(increment.write(await increment.take(frame, events)))
+    if (events !== null) increment.tellProgress(last)
     socket.setTimeout(SILENCE_MS_MAX)
     if (frame.kind === FRAME.summary) return { summary: readSummary(frame.content), frames }
   }

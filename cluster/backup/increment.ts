@@ -15,6 +15,7 @@ import {
   valuesIn,
 } from '../../client/contract/backup.ts'
 import { orDamage } from '../../client/contract/backup-folder.ts'
+import { CopyMeter, type CopyProgress } from '../../client/contract/copy-progress.ts'
 import { EventsSum, shareOf } from './events-sum.ts'
 import type { BackupFolder, Draft } from './folder.ts'
 import { gapOver, hasDeletedEvents, isGap, withoutKnown } from './gap.ts'
@@ -26,9 +27,14 @@ export class BaseDroppedError extends Error {
   override readonly name = 'BaseDroppedError'
 }
 
+/** It counts the events of this run, from the last backup on. */
+export type OnProgress = (progress: CopyProgress) => void
+
 export class Increment {
   readonly known: Summary | null
   readonly #folder: BackupFolder
+  readonly #meter = new CopyMeter()
+  readonly #onProgress: OnProgress | undefined
   base: Base | null
   #sum: EventsSum
   #draft: Draft | null = null
@@ -36,7 +42,8 @@ export class Increment {
   isResumable = true
   #isCompressed = false
 
-  constructor(folder: BackupFolder, { base, known }: Survey) {
+  constructor(folder: BackupFolder, { base, known }: Survey, onProgress?: OnProgress) {
+    this.#onProgress = onProgress
     this.#folder = folder
     this.base = base
     this.known = known
@@ -87,6 +94,12 @@ export class Increment {
   async write(bytes: Uint8Array): Promise<void> {
     this.#draft ??= await this.#folder.draft()
     await this.#draft.handle.writeFile(bytes)
+  }
+
+  /** `last`: the newest event of the node. */
+  tellProgress(last: number): void {
+    const { position, after } = this
+    this.#onProgress?.(this.#meter.note(position - after, last - after, performance.now()))
   }
 
   mustAddUpTo({ position, digest }: Summary): void {

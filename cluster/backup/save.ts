@@ -16,7 +16,7 @@ import { syncDirectory } from '../cli/durable.ts'
 import { LockedError } from '../cli/file-lock.ts'
 import { type Downloaded, download } from './download.ts'
 import { BackupFolder, drawId } from './folder.ts'
-import { Increment } from './increment.ts'
+import { Increment, type OnProgress } from './increment.ts'
 import { type Consistency, OtherHistoryError } from './lineage.ts'
 import { type Base, type Survey, survey } from './survey.ts'
 
@@ -32,6 +32,7 @@ export interface SaveOptions {
   readonly checkAll: boolean
   /** Called before the download if the newest backup is broken. `intact`: the last good one. */
   readonly onDamage: (damage: string, intact: string | null) => void
+  readonly onProgress?: OnProgress
 }
 
 export interface Saved extends Pick<Downloaded, 'url' | 'isOlder'>, Pick<Survey, 'unread'> {
@@ -53,7 +54,7 @@ export async function saveInto(dir: string, options: SaveOptions): Promise<Saved
 async function save(folder: BackupFolder, options: SaveOptions): Promise<Saved> {
   const found = await survey(folder, options.checkAll)
   if (found.damage !== null) options.onDamage(found.damage, found.base?.backup.name ?? null)
-  const increment = new Increment(folder, found)
+  const increment = new Increment(folder, found, options.onProgress)
   const downloaded = await download(options.nodes, options.consistency, increment)
   const { url, isOlder, summary } = downloaded
   const { base, after, position } = increment

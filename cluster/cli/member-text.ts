@@ -3,6 +3,7 @@
 import { votersFor } from '../../client/contract/members.ts'
 import type { Overview } from '../../client/contract/overview.ts'
 import type { Cluster, Member, MemberHealth, Membership } from '../../client/contract/state.ts'
+import { copyText } from './copy-display.ts'
 
 const NUMBERS = ['no', 'one', 'two', 'three', 'four', 'five', 'six', 'seven', 'eight', 'nine']
 const counted = (count: number, noun: string): string =>
@@ -34,7 +35,8 @@ function troubleOf(member: Member, { node_id }: Cluster): string[] {
   const { unreachable_from: from, peer_url } = member
   const health = healthOf(member)
   if (health === 'healthy' || health === 'no_leader') return []
-  if (health !== 'unreachable') return [health]
+  if (health !== 'unreachable')
+    return [member.copy ? `${health}, ${copyText(member.copy)}` : health]
   // The address is the one that the responding node dials.
   return [`${from} cannot reach it${from === node_id && peer_url ? ` at ${peer_url}` : ''}`]
 }

@@ -90,6 +90,7 @@ export async function openMember(assembly: Assembly, parts: Around): Promise<Mem
   const view = new ClusterView({
     ...{ backend, monotonicMs: around.monotonicMs, log: around.log, redoneAt: replica.redoneAt },
     linked: (peer) => transport.isCalledBy(peer),
+    copiedTo: () => (replica.isDownloading ? machine.copiedTo : null),
     newcomers: () => links.addresses.newcomers(),
     tell: (report) => transport.tell(report),
   })

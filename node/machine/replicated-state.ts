@@ -315,6 +315,11 @@ export class ReplicatedState implements StateMachine<EntryResult> {
     await this.#changing.run(() => this.#dropUnchecked(this.#journal.position))
   }
 
+  /** The last event of a snapshot that has arrived. Null while none is on its way. */
+  get copiedTo(): number | null {
+    return this.#install?.point?.reached.totals.position ?? null
+  }
+
   installComplete(): boolean {
     return this.#install?.complete === true
   }

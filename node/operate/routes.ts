@@ -96,7 +96,10 @@ export function operateRoutes(node: Node) {
           commit_index: commitIndex,
           applied_index: appliedIndex,
           log_format,
-          members: [...backend.members(), ...node.view.waiting().map(waitingMember)],
+          members: [
+            ...backend.members().map((one) => ({ ...one, copy: node.view.copyOf(one.node_id) })),
+            ...node.view.waiting().map(waitingMember),
+          ],
           may_fail: mayFail,
           copies,
           voters_min: votersMin,

@@ -1,6 +1,7 @@
 // What this node knows about the whole cluster, for GET /overview and the status page: the reports of
 // its peers, the recent leaders, and the rate of events.
 
+import { CopyMeter, type CopyProgress } from '../../../client/contract/copy-progress.ts'
 import type {
   Leadership,
   NodeReport,
@@ -29,6 +30,8 @@ export interface ClusterViewOptions
    * page must not count them.
    */
   readonly redoneAt: number
+  /** The last event that has arrived of a snapshot, or null without one. */
+  readonly copiedTo?: () => number | null
 }
 
 export class ClusterView {
@@ -36,6 +39,7 @@ export class ClusterView {
   readonly #options: ClusterViewOptions
   readonly #periods: (Omit<Leadership, 'age_ms'> & { readonly sinceMs: number })[] = []
   readonly #rates = new RateHistory()
+  #copyMeter: CopyMeter | null = null
 
   constructor(options: ClusterViewOptions) {
     this.#options = options
@@ -73,6 +77,25 @@ export class ClusterView {
     return newcomers().filter(
       ({ node_id: id }) => !roll.members.includes(id) && !roll.isRemoved(id),
     )
+  }
+
+  copyOf(id: string): CopyProgress | undefined {
+    if (id === this.#options.backend.standing().nodeId) return this.#ownCopy()
+    const { fresh, report } = this.gossip.factsOf(id)
+    return fresh ? report?.copy : undefined
+  }
+
+  /** Towards the newest event of the cluster, because further snapshots follow a long one. */
+  #ownCopy(): CopyProgress | undefined {
+    const { backend, copiedTo, monotonicMs } = this.#options
+    const position = copiedTo?.() ?? null
+    if (position === null) this.#copyMeter = null
+    const { role, leader } = backend.standing()
+    if (position === null || leader === null || role === 'leader') return undefined
+    const last = this.gossip.factsOf(leader.node_id).report?.last_position ?? 0
+    if (last === 0) return undefined
+    this.#copyMeter ??= new CopyMeter()
+    return this.#copyMeter.note(position, last, monotonicMs())
   }
 
   duplicates(): readonly WaitingNode[] {
@@ -154,6 +177,7 @@ export class ClusterView {
       state_digest: backend.events.stats().stateDigest,
       standing: backend.process().standing,
       rebuilding: unready.includes('rebuilding'),
+      copy: this.#ownCopy(),
       ready: unready.length === 0,
       packed: { logical_bytes: logicalBytes, stored_bytes: storedBytes },
     }

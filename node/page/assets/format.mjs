@@ -91,3 +91,9 @@ export function webUrl(url) {
   const { protocol, href } = new URL(url)
   return protocol === 'http:' || protocol === 'https:' ? href : null
 }
+
+/** @param {import('../../../client/contract/copy-progress.ts').CopyProgress} copy */
+export function copied({ position, last_position, seconds_left }) {
+  const left = seconds_left === null ? '' : `, with ${coarseSpan(1_000 * seconds_left)} left`
+  return `has copied ${Math.floor((100 * position) / last_position)} % of the events${left}`
+}

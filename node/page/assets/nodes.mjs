@@ -3,7 +3,7 @@
 
 import { showControl } from './control.mjs'
 import { element, reconcile, setAttributes, setText } from './dom.mjs'
-import { coarseSpan, shortDigest, size, webUrl, whole } from './format.mjs'
+import { coarseSpan, copied, shortDigest, size, webUrl, whole } from './format.mjs'
 
 /**
  * @typedef {import('../../../client/contract/overview.ts').OverviewNode} OverviewNode
@@ -148,6 +148,7 @@ function troubleOf({ report, linked, membership }, fresh, ageMs) {
         : `No answer for ${coarseSpan(ageMs ?? 0)}`
     return `${what}. These values are from its last report.`
   }
+  if (report.copy) return `It ${copied(report.copy)}.`
   if (report.rebuilding)
     return 'It is loading its data again. Until this is done, it answers no reads.'
   if (report.standing === 'suspect' && membership !== 'learner') {

@@ -2,7 +2,7 @@
 // than the page knows. For example, it says that all nodes have the same data only if their data
 // were compared.
 
-import { coarseSpan, list, span, whole } from './format.mjs'
+import { coarseSpan, copied, list, span, whole } from './format.mjs'
 import { leaderlessMs, periodsOf } from './periods.mjs'
 
 /**
@@ -154,6 +154,7 @@ function whyNotReady({ node_id, report, membership, health, unreachable_from }) 
   if (health === 'unreachable') return `${unreachable_from} cannot reach ${node_id}`
   if (membership === 'leaving') return `${node_id} is leaving`
   if (report === null) return `${node_id} sends no reports`
+  if (report.copy) return `${node_id} ${copied(report.copy)}`
   if (report.rebuilding) return `${node_id} is loading its data again`
   if (membership === 'learner') return report.ready ? null : `${node_id} is catching up`
   if (report.standing === 'suspect') return `${node_id} has lost data and may not vote yet`

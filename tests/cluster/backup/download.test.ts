@@ -48,6 +48,21 @@ test.each(Object.keys(CUTS))('a node that fails %s is followed by another one', 
   expect(await shown(await restored(folder))).toHaveLength(3)
 })
 
+test('progress counts the events that the folder lacks', async () => {
+  const [node, folder] = [await servedNode(), newFolder()]
+  await publish(node, 'a')
+  await backup(node, folder)
+  await publish(node, 'a', 2)
+  inSmallChunks(node)
+  const told: string[] = []
+
+  await backup(node, folder, {
+    onProgress: (one) => told.push(`${one.position}/${one.last_position}`),
+  })
+
+  expect(told).toEqual(['1/2', '2/2'])
+})
+
 test('if no node gets further, all of them are named, and the folder stays empty', async () => {
   const [node, folder] = [await servedNode(), newFolder()]
   await publish(node, 'a', 3)

@@ -104,6 +104,10 @@ describe('judge', () => {
       { standing: 'forming' as const },
       'n1 is the leader in term 3; n3 is new and may not vote yet.',
     ],
+    [
+      { copy: { position: 25, last_position: 100, seconds_left: 90 } },
+      'n1 is the leader in term 3; n3 has copied 25 % of the events, with 1 min 30 s left.',
+    ],
     [{ rebuilding: true }, 'n1 is the leader in term 3; n3 is loading its data again.'],
   ])('a node that is no full member: %j', (change, headline) => {
     const nodes = [node('n1'), node('n2'), node('n3', { report: report(change) })]
