@@ -386,4 +386,10 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     story:
       'A chunk had a pack from after a deletion and a group from before it, so the copy counted too few events of a topic.',
   },
+  {
+    seed: 6,
+    seconds: 20,
+    scenario: 'resumed-snapshot',
+    story: 'A snapshot resumes after power cuts at both of its ends.',
+  },
 ]

@@ -66,6 +66,7 @@ export const MARKS = [
   'a power cut leaves a store with holes',
   'a store is redone from nothing after a loss',
   'a store is refilled by a peer',
+  'a snapshot resumes after a restart',
   'damage in a store is found',
   'old data get checksums',
   'a node meets a suspect',

@@ -165,6 +165,7 @@ export const SCENARIOS = {
   'only-a-witness': ['set back, and only a witness is left'],
   'forgotten-vote': ['a vote is forgotten while the old leader sleeps'],
   'replaced-store': ['a dead link shows a store that was replaced'],
+  'resumed-snapshot': ['a snapshot is interrupted again and again'],
   'half-a-snapshot': ['die with half a snapshot'],
   'long-full-disk': ['disks are full for long while clients publish'],
 } satisfies Record<string, readonly FaultKind[]>

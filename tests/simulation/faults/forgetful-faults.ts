@@ -149,6 +149,30 @@ export const FORGETFUL_FAULTS = {
     cluster.later(2 * SECOND, 'all acknowledge', () => watch.end())
   },
 
+  'a snapshot is interrupted again and again': directed(40, (scene) => {
+    const { cluster, random, follower } = scene
+    const interrupt = (timesLeft: number): void => {
+      let piecesLeft = random.between(3, 30)
+      const strike = (): void => {
+        const victim = random.chance(0.7) ? follower : cluster.leader()
+        if (victim?.down === null) {
+          victim.crash(random.pick(['kill', 'power', 'power']))
+          scene.start(victim, random.float())
+        }
+        if (timesLeft > 1) interrupt(timesLeft - 1)
+      }
+      scene.whenArrives(
+        ({ type, to }) => type === 'Piece' && to === follower.id && --piecesLeft === 0,
+        strike,
+      )
+    }
+    scene.leaveBehind(() => {
+      if (random.chance(0.3) && cluster.maySuffer(follower)) follower.loseStore()
+      scene.start(follower, 15 * random.float())
+      interrupt(6)
+    })
+  }),
+
   'die with half a snapshot': directed(4, (scene) => {
     const { cluster, random, follower } = scene
     if (!cluster.mayForget(follower)) return

@@ -140,6 +140,7 @@ export interface Overrides {
   readonly messageBytesMax?: number
   /** Of every node. */
   readonly keepEntries?: number
+  readonly chunkBytesMax?: number
   readonly damagedChunks?: number
   readonly cacheClients?: number
   readonly lockClients?: number
@@ -181,6 +182,14 @@ const SCENARIO_LIMITS: Partial<Record<Scenario, Overrides>> = {
   refill: { keepEntries: 100_000 },
   // It never does, so that all who begin anew need a snapshot; of which many a chunk is not what was sent.
   'half-a-snapshot': { keepEntries: 0, damagedChunks: 0.3 },
+  'resumed-snapshot': {
+    keepEntries: 0,
+    damagedChunks: 0,
+    chunkBytesMax: 300,
+    logs: true,
+    forgets: true,
+    packs: true,
+  },
   // The log has lost its first entry, but reaches back to a node that has missed a few.
   'interim-leader': { keepEntries: 10, damagedChunks: 0 },
   cache: { cacheClients: 5 },
@@ -251,6 +260,8 @@ export function planOf(seed: number, safetySeconds = 60, overrides: Overrides = 
     const raft = { ...plan.settings.raft, messageBytesMax }
     plan = { ...plan, settings: { ...plan.settings, raft } }
   }
+  const { chunkBytesMax = plan.settings.chunkBytesMax } = overrides
+  plan = { ...plan, settings: { ...plan.settings, chunkBytesMax } }
   if (keepEntries !== undefined)
     plan = { ...plan, keepEntries: plan.keepEntries.map(() => keepEntries) }
   if (damagedChunks !== undefined) plan = { ...plan, damagedChunks }

@@ -12,6 +12,7 @@ export function probed(
   lacksStore: () => boolean,
 ): StateMachine<EntryResult> {
   const { world, observers } = around
+  let hasBegun = false
   return new Proxy(machine, {
     get: (target, property) => {
       const value = Reflect.get(target, property, target)
@@ -46,6 +47,11 @@ export function probed(
       if (property === 'beginInstall' || property === 'verifyInstall' || property === 'empty')
         return async (...given: unknown[]) => {
           const answer = await value.apply(target, given)
+          if (property === 'beginInstall' && !hasBegun) {
+            hasBegun = true
+            if (answer > (node.running?.machine.stats().lastPosition ?? answer))
+              observers.reached('a snapshot resumes after a restart')
+          }
           if (answer === false) observers.reached('a snapshot does not verify')
           world.trace.note(node.id, `store: ${property}`, { answer: String(answer) })
           return answer

@@ -2,7 +2,29 @@
 
 import { core, node, type Plant, raft } from './plant.ts'
 
+const resumed = (plant: Plant): Plant => ({
+  ...plant,
+  bug: `resume: ${plant.bug}`,
+  scenario: 'resumed-snapshot',
+})
+
 export const SNAPSHOTS: readonly Plant[] = [
+  resumed(
+    node(
+      'machine/install.ts',
+      'the point is saved before its events are durable',
+      'await makeDurable()',
+      '',
+    ),
+  ),
+  resumed(
+    node(
+      'machine/replicated-state.ts',
+      'the events behind the point stay',
+      'await this.#journal.dropAbove(point.reached.totals.position)',
+      '',
+    ),
+  ),
   {
     ...node(
       'machine/replicated-state.ts',
