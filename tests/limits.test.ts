@@ -34,6 +34,12 @@ const FIXED: Readonly<Record<string, string>> = {
   'different values that it counts': 'COUNTED_VALUES_MAX',
   'peers that have dialled it, and nodes that wait to be added': 'LINKS_MAX',
   'backups that it sends at once': 'BACKUPS_MAX',
+  'pieces of a snapshot in flight to one node': 'WINDOW_PIECES_MAX',
+  'a piece of a snapshot': 'SNAPSHOT_PIECE_BYTES_MAX',
+  'retries for a piece, one in each election timeout': 'ASKS_UNANSWERED_MAX',
+  'election timeouts for which it keeps a snapshot that nobody needs': 'OFFER_IDLE_TIMEOUTS_MAX',
+  'received events of a snapshot that a crash can cost': 'UNSAVED_BYTES_MAX',
+  'topics whose expired ids a restore leaves out': 'EXPIRED_TOPICS_MAX',
   'events by which it may lag when it proposes an erasure or hands out messages':
     'BASIS_LAG_EVENTS_MAX',
   'events by which packing or the purge may fall behind': 'BACKLOG_EVENTS_MAX',
@@ -139,7 +145,11 @@ function settingValue(setting: string): number {
 /** The limits of nodes and requests, by their names, wherever the code has them. */
 function fixedLimits(): Map<string, number> {
   const files = globSync(
-    ['{node,client/contract,cluster/publish}/**/*.{ts,mjs}', 'raft/transport/limits.ts'],
+    [
+      '{node,client/contract,cluster/publish}/**/*.{ts,mjs}',
+      'raft/*.ts',
+      'raft/transport/limits.ts',
+    ],
     {
       cwd: ROOT,
     },
