@@ -166,6 +166,7 @@ export const SCENARIOS = {
   'forgotten-vote': ['a vote is forgotten while the old leader sleeps'],
   'replaced-store': ['a dead link shows a store that was replaced'],
   'resumed-snapshot': ['a snapshot is interrupted again and again'],
+  'overtaken-snapshot': ['the purge overtakes a snapshot'],
   'half-a-snapshot': ['die with half a snapshot'],
   'long-full-disk': ['disks are full for long while clients publish'],
 } satisfies Record<string, readonly FaultKind[]>

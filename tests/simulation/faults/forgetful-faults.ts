@@ -4,6 +4,7 @@
 // They keep to the world's rules (faults.ts): whatever a node forgets, somebody who remembers tells it before it can
 // promise anything to one who does not. Hence none begins when the time for faults is nearly over.
 
+import type { Group } from '../../../node/group/group.ts'
 import type { NodeId } from '../../../raft/core/types.ts'
 import type { SimNode } from '../world/sim-node.ts'
 import { SECOND } from '../world/world.ts'
@@ -173,6 +174,35 @@ export const FORGETFUL_FAULTS = {
     })
   }),
 
+  'the purge overtakes a snapshot': directed(30, (scene) => {
+    // Nothing newer follows the snapshot, so its own records must explain each tombstone to the scrubber.
+    const { follower } = scene
+    let phase: 'offered' | 'sent' | 'installed' = 'offered'
+    scene.leaveBehind(() => {
+      scene.watch({
+        sent: (_, message) => {
+          const { type, to } = message
+          const isNewer = to === follower.id && (type === 'Append' || type === 'SnapshotOffer')
+          if (phase === 'offered' && type === 'PiecesAsk') scene.hold(message)
+          if (phase === 'installed' && isNewer) scene.hold(message)
+        },
+        writing: (node, { base }) => {
+          if (node !== follower || !base) return
+          phase = 'installed'
+          scene.at(1, () => {
+            const { process, running } = follower
+            // Damage is reported by the node itself.
+            if (running !== null) process.enter(() => void scrubRound(running).catch(() => {}))
+          })
+        },
+      })
+      scene.start(follower, 4)
+      scene.at(14, () => {
+        if (phase === 'offered') phase = 'sent'
+      })
+    })
+  }),
+
   'die with half a snapshot': directed(4, (scene) => {
     const { cluster, random, follower } = scene
     if (!cluster.mayForget(follower)) return
@@ -197,3 +227,7 @@ export const FORGETFUL_FAULTS = {
     )
   }),
 } satisfies Record<string, Fault>
+
+async function scrubRound({ machine }: Group): Promise<void> {
+  while (!(await machine.maintenance.scrub()));
+}

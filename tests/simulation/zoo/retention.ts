@@ -63,12 +63,15 @@ export const RETENTION: readonly Plant[] = [
     'this.#levelsMax = tail === null ? fixed.length : Number.POSITIVE_INFINITY',
     'this.#levelsMax = Number.POSITIVE_INFINITY',
   ),
-  forgetting(
-    'machine/install.ts',
-    'it deletes what somebody who reads an older snapshot still needs',
-    'offer.index < journal.purge.touchedIndex',
-    'false',
-  ),
+  {
+    ...node(
+      'machine/install.ts',
+      'it deletes what somebody who reads an older snapshot still needs',
+      'offer.index < journal.purge.touchedIndex',
+      'false',
+    ),
+    scenario: 'overtaken-snapshot',
+  },
   forgetting(
     'machine/purge/purge.ts',
     'it strips what the last checkpoint does not know to be forgotten',
