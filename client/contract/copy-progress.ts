@@ -10,11 +10,9 @@ export const copyProgressSchema = z
     last_position: count.meta({
       description: 'The last event that is to arrive, as far as is known.',
     }),
-    seconds_left: count
-      .nullable()
-      .meta({
-        description: 'At the recent pace. Null at first, and while the rest does not shrink.',
-      }),
+    seconds_left: count.nullable().meta({
+      description: 'At the recent pace. Null at first, and while the rest does not shrink.',
+    }),
   })
   .meta({ id: 'CopyProgress', description: 'Only while the node receives a snapshot.' })
 
