@@ -4,7 +4,6 @@
 import type { SortedStore, StoreBatch } from '../../leveldb/sorted-store.ts'
 import type { Span } from '../events/event-groups.ts'
 import type { TimeRange } from '../events/types.ts'
-import type { StateOptions } from '../state-options.ts'
 import { BlockIndex, type IndexKind } from './block-index.ts'
 import { Blocks, SUMMARY_KEYS, TEXT_INDEX_KEYS } from './blocks.ts'
 import type { Summarized } from './summarize-run.ts'
@@ -49,14 +48,19 @@ interface Width {
   readonly bytes: number
 }
 
+interface SummariesOptions {
+  readonly blockPositions?: number | undefined
+  readonly nextTurn?: () => Promise<void>
+}
+
 export class Summaries {
   readonly blocks: Blocks
   readonly fields: BlockIndex<SummaryHead>
   readonly texts: BlockIndex<number>
   readonly #store: SortedStore
-  readonly #nextTurn: StateOptions['nextTurn']
+  readonly #nextTurn: SummariesOptions['nextTurn']
 
-  constructor(store: SortedStore, { blockPositions, nextTurn }: StateOptions) {
+  constructor(store: SortedStore, { blockPositions, nextTurn }: SummariesOptions) {
     this.#nextTurn = nextTurn
     this.blocks = new Blocks(blockPositions)
     this.fields = new BlockIndex(store, this.blocks, SUMMARY)

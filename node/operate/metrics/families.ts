@@ -177,21 +177,7 @@ export function metricsOfNode(node: Node): Metrics {
         return lastEndMs === null ? [] : lastEndMs / 1_000
       },
     ),
-    sekali_background_overdue: gauge(
-      '1 if the scrubber has finished no round within SCRUB_DAYS, or another job has got no further for ten minutes, or falls behind the slowest publishers.',
-      () => by('task', instruments.jobs, ({ name, isOverdue }) => [name, isOverdue]),
-    ),
-    sekali_background_backlog_events: gauge('Events that wait to be packed or purged.', () => {
-      const counting = instruments.jobs.filter(({ backlog }) => backlog !== null)
-      return by('task', counting, ({ name, backlog }) => [name, backlog!])
-    }),
-    sekali_publish_pressure_ratio: gauge(
-      'How much this node slows batches down for the backlog of a voter, from 0 to 1.',
-      () => instruments.pressure(),
-    ),
-    sekali_background_errors_total: counter('Failed steps of background work.', () =>
-      by('task', instruments.jobs, ({ name, errors }) => [name, errors]),
-    ),
+    ...backgroundMetrics(instruments),
     sekali_clock_offset_seconds: gauge(
       "This node's time of day minus the median of all nodes.",
       () => backend.process().clockOffsetMs / 1_000,
@@ -261,6 +247,26 @@ export function metricsOfNode(node: Node): Metrics {
     nodejs_external_memory_bytes: gauge(
       'Memory of buffers and other objects outside the heap.',
       () => process.memoryUsage().external,
+    ),
+  }
+}
+
+function backgroundMetrics(instruments: Node['instruments']): Metrics {
+  return {
+    sekali_background_overdue: gauge(
+      '1 if the scrubber has finished no round within SCRUB_DAYS, or another job has got no further for ten minutes, or falls behind the slowest publishers.',
+      () => by('task', instruments.jobs, ({ name, isOverdue }) => [name, isOverdue]),
+    ),
+    sekali_background_backlog_events: gauge('Events that wait to be packed or purged.', () => {
+      const counting = instruments.jobs.filter(({ backlog }) => backlog !== null)
+      return by('task', counting, ({ name, backlog }) => [name, backlog!])
+    }),
+    sekali_publish_pressure_ratio: gauge(
+      'How much this node slows batches down for the backlog of a voter, from 0 to 1.',
+      () => instruments.pressure(),
+    ),
+    sekali_background_errors_total: counter('Failed steps of background work.', () =>
+      by('task', instruments.jobs, ({ name, errors }) => [name, errors]),
     ),
   }
 }
