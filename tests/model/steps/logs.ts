@@ -2,6 +2,7 @@
 
 import { hash } from 'node:crypto'
 import { appendFileSync } from 'node:fs'
+import { hostname } from 'node:os'
 import path from 'node:path'
 import { LOKI_PATH, LOKI_TYPES, pushOf } from '../../node/logs/loki.ts'
 import {
@@ -87,10 +88,12 @@ class LogFile {
   readonly topic: string
   readonly name: string
   readonly drafts: Draft[] = []
+  readonly path: string
   #chain: string
   #offset = 0
 
-  constructor(topic: string, name: string) {
+  constructor(topic: string, name: string, directory: string) {
+    this.path = path.join(directory, name)
     this.topic = topic
     this.name = name
     this.#chain = hash('sha256', name)
@@ -103,7 +106,12 @@ class LogFile {
       this.#offset += text.length + 1
       return `${this.#offset - text.length - 1}-${this.#chain.slice(0, 32)}`
     })
-    const payload = JSON.stringify({ line: lines.join('\n'), level: 'error' })
+    const payload = JSON.stringify({
+      line: lines.join('\n'),
+      level: 'error',
+      host: hostname(),
+      file: this.path,
+    })
     this.drafts.push({ topic: this.topic, id: ids[0]!, isCloudEvent: false, payload })
     return `${lines.join('\n')}\n`
   }
@@ -151,7 +159,7 @@ export const SHIPPER_STEPS: Kinds = {
       await world.disarm()
       let file = filesOf.get(model)
       if (file === undefined || !isRemembered(model, file))
-        file = new LogFile(topic, `${++model.serial}.log`)
+        file = new LogFile(topic, `${++model.serial}.log`, world.directory)
       filesOf.set(model, file)
       const known = file.drafts.length
       const last = model
@@ -170,11 +178,10 @@ export const SHIPPER_STEPS: Kinds = {
           ...Array(left % 3).fill(`\tat <<${serial}>>`),
         ])
       }
-      const place = path.join(world.directory, file.name)
-      appendFileSync(place, text)
+      appendFileSync(file.path, text)
       const parameters = [
         '--lines',
-        place,
+        file.path,
         '--parse',
         '--file-id',
         file.name,
