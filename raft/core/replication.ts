@@ -31,6 +31,8 @@ const COMMIT_WAITS_TICKS = 2
 const ENTRIES_WAIT_TICKS = 2
 /** A follower that has stored nothing for so many election timeouts is not catching up. */
 const STALLED_TIMEOUTS = 4
+/** On a slow link, heartbeats wait behind the snapshot, and a new offer would discard the chunk on its way. */
+const OFFER_SILENT_TIMEOUTS_MAX = 10
 
 export class Replication {
   readonly #parts: Parts
@@ -303,14 +305,16 @@ export class Replication {
   }
 
   tick(): void {
+    const { electionTicks } = this.#parts.config
     this.#ticks++
     for (const [peer, progress] of this.#progress) {
       progress.tick()
       progress.lag.tick(progress.match, this.#parts.log.commit)
       if (progress.state !== 'snapshot') continue
       // A silent follower gets a newer offer when it is back. For others, an offer may be lost.
-      if (!this.#isActive(progress)) progress.becomeProbe()
-      else if (this.#ticks % this.#parts.config.electionTicks === 0) this.#sendOffer(peer, progress)
+      if (progress.ticksSinceHeard >= OFFER_SILENT_TIMEOUTS_MAX * electionTicks)
+        progress.becomeProbe()
+      else if (this.#ticks % electionTicks === 0) this.#sendOffer(peer, progress)
     }
   }
 

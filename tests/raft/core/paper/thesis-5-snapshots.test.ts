@@ -284,6 +284,20 @@ describe('offering a snapshot', () => {
     expect(network.get('n3').texts).toEqual(TEXTS)
   })
 
+  test('§5 heartbeats that are held up on a slow link lead to no new offer', () => {
+    const network = lagging()
+    network.get('n3').slowInstall = true
+    network.heal()
+    network.tick(3)
+    network.hold = (m) => m.to === 'n3'
+    network.propose('n1', 'd')
+    network.tick(40)
+    network.release()
+    network.tick(5)
+
+    expect(network.get('n3').installing).toMatchObject({ index: 5 })
+  })
+
   test('§5 one that was lost is repeated', () => {
     const network = lagging()
     network.hold = (m) => m.type === 'SnapshotOffer'
