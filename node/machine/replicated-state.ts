@@ -266,6 +266,9 @@ export class ReplicatedState implements StateMachine<EntryResult> {
 
   async readChunk(offer: Checkpoint, after: number, bytesMax: number): Promise<Chunk> {
     const emptied = this.#timesEmptied
+    // An offer of an earlier store is outdated: this one may lack events, or come from a peer that has purged more.
+    if ((this.#offered.get(offer)?.emptied ?? emptied) < emptied)
+      return { next: after, data: new Uint8Array(0) }
     try {
       await this.stored()
       const read = () => readOffer(this.#journal, offer, this.#offered.get(offer), after, bytesMax)
@@ -275,9 +278,6 @@ export class ReplicatedState implements StateMachine<EntryResult> {
       // also the later tombstone that has their count.
       return this.#journal.purge.deletions.begun === ended ? chunk : await this.#changing.run(read)
     } catch (error) {
-      // An offer of an earlier store is outdated, and proves nothing against this one.
-      if ((this.#offered.get(offer)?.emptied ?? emptied) < emptied)
-        return { next: after, data: new Uint8Array(0) }
       if (emptied === this.#timesEmptied) throw error
       throw new StoreDamagedError('the store was emptied while it was read')
     }

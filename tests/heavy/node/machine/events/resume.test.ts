@@ -143,6 +143,15 @@ test('an offer that does not know why content is missing continues nothing', asy
   expect(await resumesAt(older)).toBe(0)
 })
 
+test('an offer is outdated when a peer that has purged more has filled its store again', async () => {
+  const older = other.machine.offer()
+  await expireIds()
+  await other.machine.empty()
+  await other.installFrom(sender)
+
+  expect((await other.machine.readChunk(older, 0, 1_000)).data).toHaveLength(0)
+})
+
 test('a gap that overtakes the transfer costs only the events of its block', async () => {
   const block = 65_536
   const filler = Array.from({ length: block }, (_, id) => ({ ...event('c', id), payload: {} }))
