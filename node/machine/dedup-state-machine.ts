@@ -65,6 +65,7 @@ export class DedupStateMachine extends ReplicatedState implements EventReader {
       appliedIndex: () => this.appliedIndex,
       recordedIndex: () => this.recordedIndex,
       generation: () => this.generation,
+      hasInstall: () => this.hasInstall,
       hasForgotten: () => this.hasForgotten,
       read: (reading) => this.read(reading),
       change: (work) => this.change(work),

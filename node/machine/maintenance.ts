@@ -28,6 +28,7 @@ export interface Maintained extends Pick<StateOptions, 'compact' | 'verifier' | 
   readonly appliedIndex: () => Index
   readonly recordedIndex: () => Index
   readonly generation: () => number
+  readonly hasInstall: () => boolean
   readonly hasForgotten: () => boolean
   readonly read: <T>(reading: (position: number) => Promise<T>) => Promise<T>
   readonly change: <T>(work: (position: number) => Promise<T>) => Promise<T>
@@ -232,8 +233,9 @@ export class Maintenance {
 
   /** Saves a part of the filter of ids. Returns false if there was nothing to do. */
   async saveFilter(): Promise<boolean> {
-    const { journal, change } = this.#state
-    if (!journal.isFilterUnsaved) return false
+    const { journal, change, hasInstall } = this.#state
+    // The journal of a snapshot would outlast the save, and a start would count its ids twice.
+    if (!journal.isFilterUnsaved || hasInstall()) return false
     await change((position) => journal.saveFilter(position))
     return true
   }

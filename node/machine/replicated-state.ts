@@ -366,6 +366,11 @@ export class ReplicatedState implements StateMachine<EntryResult> {
     return this.#timesEmptied
   }
 
+  /** The store has events of a snapshot that is not in use yet. */
+  protected get hasInstall(): boolean {
+    return this.#mark !== null
+  }
+
   /** The last checkpoint that is in the log. */
   protected get recordedIndex(): Index {
     return this.#recorded

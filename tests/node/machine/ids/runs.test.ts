@@ -155,6 +155,20 @@ test('a log that overtakes a snapshot, and loses a write, takes no id out of the
   expect([writes, await accepted(again, records(7_000, 10))]).toEqual([2, 0])
 })
 
+test('the ids of a snapshot count once in the filter after a restart', async () => {
+  const [sender, node] = [await withSavedFilter(), await withSavedFilter()]
+  await sender.publish(records(7_000, 1_000))
+  const save = async () => {
+    while (await node.machine.maintenance.saveFilter());
+  }
+  const verify = node.machine.verifyInstall.bind(node.machine)
+  node.machine.verifyInstall = () => save().then(verify)
+  await node.installFrom(sender)
+  await save()
+
+  expect((await restarted(node, SAVING)).machine.idFilterFill).toBe(node.machine.idFilterFill)
+})
+
 test('a saved filter that lacks a part is not used, and the scrubber finds a lost journal', async () => {
   const node = await withSavedFilter()
   const keys = (await firstOf(node.store, CONTENT_RANGES.filter, 99)).map(([key]) => key)
