@@ -100,7 +100,7 @@ class Members {
         display.show(id, copy)
         // A copy takes as long as the store is large, so the default limits only the time without progress.
         if (waitMs === null && copy.position > copiedTo) untilMs = performance.now() + REST_MS
-        copiedTo = Math.max(copiedTo, copy.position)
+        copiedTo = copy.position
       }
       willExit = action === 'remove' && isRetired(cluster, id)
       const isDone =
