@@ -31,7 +31,10 @@ const COMMIT_WAITS_TICKS = 2
 const ENTRIES_WAIT_TICKS = 2
 /** A follower that has stored nothing for so many election timeouts is not catching up. */
 const STALLED_TIMEOUTS = 4
-/** On a slow link, heartbeats wait behind the snapshot, and a new offer would discard the chunk on its way. */
+/**
+ * On a slow link, heartbeats wait behind the snapshot, and a new offer would discard the chunk on
+ * its way.
+ */
 const OFFER_SILENT_TIMEOUTS_MAX = 10
 
 export class Replication {
