@@ -14,7 +14,7 @@ import {
   StoreLockedError,
   UnreadableRecordsError,
 } from './leveldb/store-errors.ts'
-import { UnknownVersionError } from './machine/entry.ts'
+import { UnknownVersionError } from './machine/formats/entry.ts'
 
 export const EXIT = {
   ok: 0,

@@ -15,7 +15,7 @@ import {
   shardMark,
 } from '../config/shard.ts'
 import type { Group } from '../group/group.ts'
-import { FIRST_LOG_FORMAT, NEWEST_LOG_FORMAT } from '../machine/log-format.ts'
+import { FIRST_LOG_FORMAT, NEWEST_LOG_FORMAT } from '../machine/formats/log-format.ts'
 import type { ClusterView } from '../operate/overview/cluster-view.ts'
 import { PeerAddresses } from '../peers/peer-addresses.ts'
 import { decodeReport, encodeReport } from '../peers/report.ts'

@@ -3,7 +3,7 @@
 import { Reading } from '../admission/reading.ts'
 import { StoreDamagedError } from '../leveldb/store-errors.ts'
 import { PASS_READER, type RunPass } from '../machine/cold/pass.ts'
-import { joined } from '../machine/events/command.ts'
+import { joined } from '../machine/formats/command.ts'
 
 /** A thread takes about 20 MB, and its start as long as ten blocks. */
 const IDLE_MS = 60_000

@@ -4,7 +4,7 @@
 import type { TopicsPage } from '../../client/contract/read.ts'
 import { type Shard, Shards } from '../../client/contract/shards.ts'
 import { topicLevels } from '../../client/contract/topic.ts'
-import type { EventReader } from '../machine/events/types.ts'
+import type { EventReader } from '../machine/queries/types.ts'
 import { ConfigError } from './config.ts'
 import { placesText } from './shard.ts'
 

@@ -12,19 +12,13 @@ import { Pages } from './search/pages.ts'
 import { searchRoutes } from './search/routes.ts'
 
 export type { Admission } from '../admission/admission.ts'
-export { type EncodedEvents, receivedAtMsOf } from '../machine/events/command.ts'
-export { messageJson } from '../machine/events/event-json.ts'
-export { eventKey } from '../machine/events/event-key.ts'
-export { PAGE_BYTES_MAX } from '../machine/events/queries.ts'
 export type { Expired, Survey } from '../machine/events/survey.ts'
-export type {
-  EntryOutcome,
-  EntryResult,
-  EventReader,
-  Page,
-  PageQuery,
-  RenderEvent,
-} from '../machine/events/types.ts'
+export { type EncodedEvents, receivedAtMsOf } from '../machine/formats/command.ts'
+export { messageJson } from '../machine/formats/event-json.ts'
+export { eventKey } from '../machine/formats/event-key.ts'
+export type { EntryOutcome, EntryResult } from '../machine/formats/results.ts'
+export { PAGE_BYTES_MAX } from '../machine/queries/queries.ts'
+export type { EventReader, Page, PageQuery, RenderEvent } from '../machine/queries/types.ts'
 
 interface OpenedEvents extends Opened {
   readonly subscribers: Subscribers

@@ -18,7 +18,7 @@ import {
   encodeCommand,
   MalformedCommandError,
   SALT_BYTES,
-} from '../machine/events/command.ts'
+} from '../machine/formats/command.ts'
 import { readUint32, readUint48, writeUint48 } from '../util/numbers.ts'
 
 const VERSION_OF_EVENTS = 1

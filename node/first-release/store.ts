@@ -7,9 +7,9 @@ import { openLevel } from '../leveldb/open-level.ts'
 import { isRefusalOfTheSystem, StoreLockedError } from '../leveldb/store-errors.ts'
 import { added, EMPTY_SUM, sameDigest } from '../machine/digest-sum.ts'
 import { EventJournal } from '../machine/event-journal.ts'
-import { EMPTY_TOTALS, encodeTotals } from '../machine/events/totals.ts'
-import { FIRST_LOG_FORMAT } from '../machine/log-format.ts'
-import { encodeState, type RecordTotals } from '../machine/state.ts'
+import { FIRST_LOG_FORMAT } from '../machine/formats/log-format.ts'
+import { encodeState, type RecordTotals } from '../machine/formats/state.ts'
+import { EMPTY_TOTALS, encodeTotals } from '../machine/formats/totals.ts'
 import type { Log } from '../util/log.ts'
 import {
   newCommand,

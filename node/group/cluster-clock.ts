@@ -2,7 +2,7 @@
 // writes them into the log, and every node follows.
 
 import type { Standing } from '../api.ts'
-import { type ClockEntry, encodeClockEntry } from '../machine/entry.ts'
+import { type ClockEntry, encodeClockEntry } from '../machine/formats/entry.ts'
 import type { ReplicatedRecords } from '../machine/records/replicated-records.ts'
 
 const CLOCK_ENTRY_EVERY_MS = 250

@@ -2,7 +2,7 @@
 // work any more. So the switch happens only when all nodes have had the new release for a minute.
 
 import { SekaliError } from '../../client/errors.ts'
-import { encodeRaise } from '../machine/entry.ts'
+import { encodeRaise } from '../machine/formats/entry.ts'
 import type { AddressedOp } from '../machine/records/contract.ts'
 import type { ReplicatedRecords } from '../machine/records/replicated-records.ts'
 

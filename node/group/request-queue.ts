@@ -4,12 +4,15 @@
 import { SekaliError } from '../../client/errors.ts'
 import type { Proposal } from '../../raft/replica.ts'
 import { OutcomeUnknownError } from '../../raft/waiting-calls.ts'
-import { encodeRequests } from '../machine/entry.ts'
-import { COMMAND_HEAD_BYTES, type EncodedEvents, encodeCommand } from '../machine/events/command.ts'
-import type { EntryOutcome, EntryResult } from '../machine/events/types.ts'
+import {
+  COMMAND_HEAD_BYTES,
+  type EncodedEvents,
+  encodeCommand,
+} from '../machine/formats/command.ts'
+import { encodeRequests } from '../machine/formats/entry.ts'
+import type { Answered, EntryOutcome, EntryResult } from '../machine/formats/results.ts'
 import type { AddressedOp } from '../machine/records/contract.ts'
 import { Refusal } from '../machine/records/contract.ts'
-import type { Answered } from '../machine/results.ts'
 import type { QuorumClock } from './quorum-clock.ts'
 import type { Waiters } from './waiters.ts'
 

@@ -8,10 +8,10 @@ import type { Snapshot } from '../api.ts'
 import { added, differenceOf, digestText, hashOf } from '../machine/digest-sum.ts'
 import { erasureTotalsIn } from '../machine/erasures/erasure.ts'
 import { strippedChunk } from '../machine/events/snapshot-chunk.ts'
-import { decodeTotals } from '../machine/events/totals.ts'
-import type { EventReader } from '../machine/events/types.ts'
+import { decodeState, encodeState } from '../machine/formats/state.ts'
+import { decodeTotals } from '../machine/formats/totals.ts'
 import { chunkOfRecords, linesOfChunk } from '../machine/install.ts'
-import { decodeState, encodeState } from '../machine/state.ts'
+import type { EventReader } from '../machine/queries/types.ts'
 import { withoutQuotes } from '../queue/index.ts'
 
 type Source = Pick<Replica<unknown>, 'offer' | 'readChunk'>

@@ -2,10 +2,10 @@
 
 import { compressedChunk, expandedChunk } from '../../client/contract/compressed-chunk.ts'
 import type { ReplicaOptions } from '../../raft/replica-options.ts'
-import { decodeTotals } from '../machine/events/totals.ts'
-import { COMPRESSED_COPIES_LOG_FORMAT } from '../machine/log-format.ts'
+import { COMPRESSED_COPIES_LOG_FORMAT } from '../machine/formats/log-format.ts'
+import { decodeState } from '../machine/formats/state.ts'
+import { decodeTotals } from '../machine/formats/totals.ts'
 import { ZSTD_IN_PLACE, type Zstd } from '../machine/packs/zstd.ts'
-import { decodeState } from '../machine/state.ts'
 import type { ChunkPace } from './chunk-pace.ts'
 
 /** A chunk in pieces need not fit a frame. A larger one compresses better, and shares one read and one write. */

@@ -14,7 +14,11 @@ import { bodyTooLarge } from '../http/body.ts'
 import { codingOf, unpacked } from '../http/codings.ts'
 import { eventTooLarge } from '../ingest/faults.ts'
 import { type PublishOptions, readPublish } from '../ingest/read-publish.ts'
-import { type EncodedEvents, FINGERPRINT_AT, FINGERPRINT_BYTES } from '../machine/events/command.ts'
+import {
+  type EncodedEvents,
+  FINGERPRINT_AT,
+  FINGERPRINT_BYTES,
+} from '../machine/formats/command.ts'
 import { type Content, contentOf, textOrNothing, unwrapped, utf8Of } from './content.ts'
 import { type Header, type Place, senderOf } from './senders.ts'
 import { verify } from './verify.ts'

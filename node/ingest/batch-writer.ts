@@ -8,7 +8,7 @@ import {
   FINGERPRINT_BYTES,
   KEY_SPACE_TOPIC,
   writeEventHead,
-} from '../machine/events/command.ts'
+} from '../machine/formats/command.ts'
 import { fingerprintOf } from './fingerprint.ts'
 import { CANONICAL_AT, copy, JsonScanner } from './json-scanner.ts'
 import type { Part } from './part.ts'

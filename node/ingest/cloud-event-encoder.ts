@@ -11,7 +11,7 @@ import {
   type EncodedEvents,
   FINGERPRINT_BYTES,
   KEY_SPACE_SOURCE,
-} from '../machine/events/command.ts'
+} from '../machine/formats/command.ts'
 import { showInput } from '../util/show-input.ts'
 import { Encoder, type PublishLimits } from './encoder.ts'
 import { invalidEvent } from './faults.ts'

@@ -10,7 +10,7 @@ import {
   FINGERPRINT_BYTES,
   type RoundedFingerprint,
   writeEventHead,
-} from '../machine/events/command.ts'
+} from '../machine/formats/command.ts'
 import { eventTooLarge, invalidEvent } from './faults.ts'
 import { copy, JsonScanner } from './json-scanner.ts'
 import type { Parts } from './part.ts'

@@ -6,7 +6,7 @@
 import { asInstant, INSTANT_FAULT } from '../../client/contract/instant.ts'
 import { NAME_CODE_POINTS_MAX } from '../../client/contract/limits.ts'
 import { textFault } from '../../client/contract/topic.ts'
-import { FINGERPRINT_BYTES, KEY_SPACE_TOPIC } from '../machine/events/command.ts'
+import { FINGERPRINT_BYTES, KEY_SPACE_TOPIC } from '../machine/formats/command.ts'
 import { showInput } from '../util/show-input.ts'
 import { instantOf } from '../util/timestamp.ts'
 import { Encoder, type PublishLimits } from './encoder.ts'

@@ -9,8 +9,8 @@ import {
   EventCursor,
   FINGERPRINT_AT,
   FINGERPRINT_BYTES,
-} from '../machine/events/command.ts'
-import type { EventReader } from '../machine/events/types.ts'
+} from '../machine/formats/command.ts'
+import type { EventReader } from '../machine/queries/types.ts'
 import { readCloudEvents } from './read-cloud-events.ts'
 import { readPublish } from './read-publish.ts'
 

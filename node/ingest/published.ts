@@ -3,8 +3,8 @@
 
 import type { Caller } from '../access/caller.ts'
 import { nextTurn } from '../admission/turns.ts'
-import { type EncodedEvents, EventCursor } from '../machine/events/command.ts'
-import { ACCEPTED, CONFLICT, type EntryOutcome } from '../machine/events/types.ts'
+import { type EncodedEvents, EventCursor } from '../machine/formats/command.ts'
+import { ACCEPTED, CONFLICT, type EntryOutcome } from '../machine/formats/results.ts'
 
 export interface PublishedId {
   readonly topic: string

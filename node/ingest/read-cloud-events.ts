@@ -6,7 +6,7 @@
 
 import { isUtf8 } from 'node:buffer'
 import type { Reader } from '../admission/reading.ts'
-import type { EncodedEvents } from '../machine/events/command.ts'
+import type { EncodedEvents } from '../machine/formats/command.ts'
 import { CloudEventEncoder, type CloudEventsOptions } from './cloud-event-encoder.ts'
 import { eventTooLarge } from './faults.ts'
 import { JsonScanner, startOf } from './json-scanner.ts'

@@ -3,7 +3,7 @@
 
 import { SekaliError } from '../../client/errors.ts'
 import type { Reader } from '../admission/reading.ts'
-import type { EncodedEvents } from '../machine/events/command.ts'
+import type { EncodedEvents } from '../machine/formats/command.ts'
 import { showInput } from '../util/show-input.ts'
 import type { PublishLimits } from './encoder.ts'
 import { EventEncoder } from './event-encoder.ts'

@@ -8,7 +8,7 @@ import {
   joined,
   KEY_SPACE_TOPIC,
   writeEventHead,
-} from '../machine/events/command.ts'
+} from '../machine/formats/command.ts'
 
 /** For a batch of one event. `idOf` gets its id, and its fingerprint in hex. */
 export function renamed(

@@ -1,4 +1,4 @@
-// What a read must verify, by the first letter of its key (machine/events/keys.ts has the layout).
+// What a read must verify, by the first letter of its key (machine/formats/keys.ts has the layout).
 // node/machine/README.md, "Missing keys", gives the reason for each kind.
 
 import type { KeySpan } from './sorted-store.ts'

@@ -4,7 +4,7 @@
 import type { ErrorCode } from '../../client/contract/error-codes.ts'
 import type { Node } from '../api.ts'
 import type { Ingested } from '../ingest/ingest.ts'
-import { CONFLICT } from '../machine/events/types.ts'
+import { CONFLICT } from '../machine/formats/results.ts'
 import { by, counter, type Metrics } from '../metrics/family.ts'
 import type { Refused } from '../metrics/request-meter.ts'
 import { showInput } from '../util/show-input.ts'

@@ -7,11 +7,11 @@
 
 import type { Index } from '../../raft/core/types.ts'
 import { differenceOf, digestText } from './digest-sum.ts'
-import type { Content } from './entry.ts'
 import type { EventJournal } from './event-journal.ts'
-import { EventGroups } from './events/event-groups.ts'
-import { shareOf } from './events/gaps.ts'
-import type { Totals } from './events/totals.ts'
+import type { Content } from './formats/entry.ts'
+import { EventGroups } from './formats/event-groups.ts'
+import { shareOf } from './formats/gaps.ts'
+import type { Totals } from './formats/totals.ts'
 import { type AddressedOp, type Basis, Refusal } from './records/contract.ts'
 
 /** Part of the log format. It bounds what a node reads to find an earlier digest. */

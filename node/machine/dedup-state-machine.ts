@@ -7,10 +7,13 @@ import { StoreBehindError } from '../../raft/ports.ts'
 import { readMarks, type StoreMarks } from '../leveldb/marks.ts'
 import type { Database, MakeDurable, SortedStore } from '../leveldb/sorted-store.ts'
 import { digestText } from './digest-sum.ts'
+import type { Cuts } from './erasures/cuts.ts'
+import type { Scope } from './erasures/scope.ts'
 import { EventJournal } from './event-journal.ts'
-import { StoreQueries } from './events/queries.ts'
 import { Survey } from './events/survey.ts'
-import type { Totals } from './events/totals.ts'
+import type { Totals } from './formats/totals.ts'
+import { Maintenance } from './maintenance.ts'
+import { StoreQueries } from './queries/queries.ts'
 import type {
   EventBlock,
   EventId,
@@ -21,10 +24,7 @@ import type {
   RenderEvent,
   StoreStats,
   TimeRange,
-} from './events/types.ts'
-import { Maintenance } from './maintenance.ts'
-import type { Cuts } from './records/cuts.ts'
-import type { Scope } from './records/scope.ts'
+} from './queries/types.ts'
 import { ReplicatedState } from './replicated-state.ts'
 import type { StateOptions } from './state-options.ts'
 

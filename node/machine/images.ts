@@ -12,8 +12,8 @@ import type { Checkpoint, Index } from '../../raft/core/types.ts'
 import { pairsOf, type SortedStore } from '../leveldb/sorted-store.ts'
 import { readUint48, writeUint32, writeUint48 } from '../util/numbers.ts'
 import { added, EMPTY_SUM, sameDigest } from './digest-sum.ts'
+import { decodeState } from './formats/state.ts'
 import type { RecordLine, RecordStore } from './records/record-store.ts'
-import { decodeState } from './state.ts'
 
 const IMAGE = 0x61
 export const IMAGE_KEYS = { gte: Uint8Array.of(IMAGE), lte: Uint8Array.of(IMAGE + 1) }

@@ -17,11 +17,11 @@ import type { Mark } from './events/event-writer.ts'
 import type { Install as EventInstall } from './events/install.ts'
 import { leadsTo, pointAt, type ResumePoint } from './events/resume-point.ts'
 import { type Chunk, lacksContent } from './events/snapshot-chunk.ts'
-import { encodeTotals } from './events/totals.ts'
+import { PACKS_LOG_FORMAT } from './formats/log-format.ts'
+import { decodeState, type State } from './formats/state.ts'
+import { encodeTotals } from './formats/totals.ts'
 import { linesIn, nextPart } from './images.ts'
-import { PACKS_LOG_FORMAT } from './log-format.ts'
 import type { RecordLine } from './records/record-store.ts'
-import { decodeState, type State } from './state.ts'
 
 const HEAD_BYTES = 10
 /** A crash costs a transfer at most so many bytes of chunks. Each save flushes the memtable. */

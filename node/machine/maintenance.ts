@@ -3,14 +3,14 @@
 
 import type { Index } from '../../raft/core/types.ts'
 import { prepareCompaction, type SortedStore } from '../leveldb/sorted-store.ts'
+import { Scope } from './erasures/scope.ts'
 import type { EventJournal } from './event-journal.ts'
 import { Scrubber } from './events/scrubber.ts'
-import type { Packing } from './events/types.ts'
+import { PACKS_LOG_FORMAT } from './formats/log-format.ts'
 import { IMAGE_KEYS } from './images.ts'
-import { PACKS_LOG_FORMAT } from './log-format.ts'
 import type { PurgeStep } from './purge/purge.ts'
+import type { Packing } from './queries/types.ts'
 import type { ReplicatedRecords } from './records/replicated-records.ts'
-import { Scope } from './records/scope.ts'
 import type { IndexName } from './search/summaries.ts'
 import type { StateOptions } from './state-options.ts'
 

@@ -3,7 +3,7 @@
 
 import type { Backend } from '../api.ts'
 import { type RenderEvent, receivedAtMsOf } from '../events/index.ts'
-import { Scope } from '../machine/records/scope.ts'
+import { Scope } from '../machine/erasures/scope.ts'
 import { parseTopicPattern, TopicPattern } from '../util/topic-pattern.ts'
 import type { GroupRecord } from './bundle.ts'
 import { BACKLOG_READ_MAX } from './limits.ts'

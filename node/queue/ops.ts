@@ -2,7 +2,7 @@
 // old commands, so never remove a field (see node/machine/README.md).
 
 import type { WorkOrder } from '../../client/contract/queue.ts'
-import { FIRST_LOG_FORMAT } from '../machine/log-format.ts'
+import { FIRST_LOG_FORMAT } from '../machine/formats/log-format.ts'
 
 export const QUEUE = 'queue'
 

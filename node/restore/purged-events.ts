@@ -5,15 +5,15 @@
 // keeps its share of the digest, which is computed from the bytes of the folder, so those are still verified.
 
 import { CAPABILITIES } from '../capabilities.ts'
+import type { Cuts } from '../machine/erasures/cuts.ts'
 import { erasureIn, isErasureLine } from '../machine/erasures/erasure.ts'
-import { type EventCursor, openCommand } from '../machine/events/command.ts'
-import type { EventGroup } from '../machine/events/event-groups.ts'
-import { isGap, mayBeginGap, oneGapFor } from '../machine/events/gaps.ts'
 import { chunkAfter, chunkGroups, chunkOf } from '../machine/events/snapshot-chunk.ts'
-import { stripped, topicTotalsIn } from '../machine/events/stripped.ts'
-import type { Cuts } from '../machine/records/cuts.ts'
+import { type EventCursor, openCommand } from '../machine/formats/command.ts'
+import type { EventGroup } from '../machine/formats/event-groups.ts'
+import { isGap, mayBeginGap, oneGapFor } from '../machine/formats/gaps.ts'
+import { decodeState } from '../machine/formats/state.ts'
+import { stripped, topicTotalsIn } from '../machine/formats/stripped.ts'
 import { ReplicatedRecords, tenantsOf } from '../machine/records/replicated-records.ts'
-import { decodeState } from '../machine/state.ts'
 import type { SavedState } from './backup.ts'
 
 /** Each takes about 200 bytes of memory. Further topics keep their expired ids until the node purges them. */

@@ -14,7 +14,7 @@ import {
   TOTALS_KEY,
   withLine,
 } from '../machine/erasures/erasure.ts'
-import { hasExceptions } from '../machine/records/scope.ts'
+import { hasExceptions } from '../machine/erasures/scope.ts'
 import { ELECTORATE, EVENT, type TopicRecord } from './retention-machine.ts'
 
 export interface RestoredRetention {

@@ -6,6 +6,7 @@
 // The voters are those at the vote's place in the log, whatever its node knew when it cast the vote.
 
 import { RETENTION_RULES_MAX } from '../../client/contract/retention.ts'
+import { Cuts } from '../machine/erasures/cuts.ts'
 import {
   ERASURE_LOG_FORMAT,
   type Erasure,
@@ -15,9 +16,8 @@ import {
   TOTALS_KEY,
   withLine,
 } from '../machine/erasures/erasure.ts'
+import { Scope, scopeText } from '../machine/erasures/scope.ts'
 import { type Machine, type Records, Refusal } from '../machine/records/contract.ts'
-import { Cuts } from '../machine/records/cuts.ts'
-import { Scope, scopeText } from '../machine/records/scope.ts'
 import type {
   ChangeRule,
   ForgetEvents,

@@ -15,7 +15,7 @@ export const SMALL: Readonly<Record<string, Readonly<Record<string, string | num
   'node/events/follow/subscribers.ts': { PAGE_EVENTS_MAX: 50, PAGE_SCAN_MAX: 100 },
   'node/events/search/pages.ts': { QUICK_MS: 0, PAGE_MS_MAX: 4 },
   'node/events/search/search.ts': { STEP_EVENTS: 250 },
-  'node/machine/search/blocks.ts': { BLOCK_POSITIONS: 4 },
+  'node/machine/columns/blocks.ts': { BLOCK_POSITIONS: 4 },
   // Larger: at its real share, the Bloom filter of so small a block would let every query pass.
   'node/machine/search/summary.ts': { FIELDS: '{ tokensMax: 131072, bytesPerToken: 2, share: 1 }' },
   'node/background/scheduler.ts': {
@@ -39,11 +39,11 @@ export const SMALL: Readonly<Record<string, Readonly<Record<string, string | num
     TOPICS_MAX: 2,
     VALUES_OF_TOPIC_MAX: 4,
   },
-  'node/machine/events/event-groups.ts': {
+  'node/machine/formats/event-groups.ts': {
     STEP_MAX: '{ groups: 32, events: 1600, bytes: 262144 }',
   },
   'node/machine/purge/deletion.ts': { EARLIER: '{ bytesMax: 1, groupsAtOnce: 2 }' },
-  'node/machine/events/gaps.ts': { GAP_EVENTS_MAX: 2_500 },
+  'node/machine/formats/gaps.ts': { GAP_EVENTS_MAX: 2_500 },
   'node/machine/purge/purge.ts': { COMPACT_AFTER_BYTES: 262_144 },
   'node/machine/events/survey.ts': { STEP_BYTES: 65_536 },
   'node/machine/purge/sweep.ts': { PART_KEYS: 100 },

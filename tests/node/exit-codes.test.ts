@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest'
 import { EXIT, exitCodeOf } from '../../node/exit-codes.ts'
 import { StoreLockedError, UnreadableRecordsError } from '../../node/leveldb/store-errors.ts'
-import { UnknownVersionError } from '../../node/machine/entry.ts'
+import { UnknownVersionError } from '../../node/machine/formats/entry.ts'
 import { InvariantError } from '../../raft/core/invariant.ts'
 import { FoundedAnewError } from '../../raft/core/sole-voter.ts'
 import { LastCopyError, LogDamageError } from '../../raft/ports.ts'

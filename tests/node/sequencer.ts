@@ -6,7 +6,7 @@
 
 import type { Backend, Consensus } from '../../node/group/backend.ts'
 import type { DedupStateMachine } from '../../node/machine/dedup-state-machine.ts'
-import type { EntryResult } from '../../node/machine/events/types.ts'
+import type { EntryResult } from '../../node/machine/formats/results.ts'
 import type { Checkpoint, Entry, Glance, ProposalId, Status } from '../../raft/core/types.ts'
 import { encodePins } from '../../raft/core/voters.ts'
 import type { Proposal } from '../../raft/replica.ts'

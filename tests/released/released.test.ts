@@ -4,7 +4,7 @@
 import { readdirSync } from 'node:fs'
 import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { NEWEST_LOG_FORMAT } from '../../node/machine/log-format.ts'
+import { NEWEST_LOG_FORMAT } from '../../node/machine/formats/log-format.ts'
 import { test } from '../fixture.ts'
 import { plainEvent, plainMatch } from '../node/machine/search/plain-scan.ts'
 import { volume } from '../volume.ts'

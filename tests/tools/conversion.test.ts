@@ -4,7 +4,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect } from 'vitest'
-import { NEWEST_LOG_FORMAT, PACKS_LOG_FORMAT } from '../../node/machine/log-format.ts'
+import { NEWEST_LOG_FORMAT, PACKS_LOG_FORMAT } from '../../node/machine/formats/log-format.ts'
 import { test } from '../fixture.ts'
 import { bundled, ROOT } from '../model/checkout.ts'
 import { streamsOf } from '../simulation/world/stream.ts'

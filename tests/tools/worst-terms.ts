@@ -5,9 +5,9 @@ import { REQUEST_LIMITS } from '../../client/contract/limits.ts'
 import { KEYS } from '../../client/contract/log-record.mjs'
 import { parseQuery } from '../../client/contract/query.mjs'
 import { readPublish } from '../../node/ingest/read-publish.ts'
-import { EventCursor } from '../../node/machine/events/command.ts'
+import { EventCursor } from '../../node/machine/formats/command.ts'
+import { FieldCounts } from '../../node/machine/queries/field-counts.ts'
 import { EventFilter } from '../../node/machine/search/event-filter.ts'
-import { FieldCounts } from '../../node/machine/search/field-counts.ts'
 
 const BYTES = REQUEST_LIMITS.eventBytesMax - 2_000
 const RUNS = 3

@@ -1,8 +1,8 @@
 // Finds out whether a reader has missed forgotten events: those of a rule, or of a topic or pattern
 // that somebody has asked to forget. Events that were forgotten one by one are not announced.
 
-import type { EventReader } from '../../machine/events/types.ts'
-import { Scope } from '../../machine/records/scope.ts'
+import { Scope } from '../../machine/erasures/scope.ts'
+import type { EventReader } from '../../machine/queries/types.ts'
 
 const TOPICS_REMEMBERED_MAX = 10_000
 

@@ -1,7 +1,7 @@
 // The types for clients that follow events. `Wanted` says which events a client wants, and `Sink`
 // receives them.
 
-import type { Filters } from '../../machine/events/types.ts'
+import type { Filters } from '../../machine/search/filters.ts'
 import type { EventFormat } from './stream-text.ts'
 
 export interface Sink {

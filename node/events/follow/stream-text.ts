@@ -1,9 +1,9 @@
 // Writes events for clients that follow them with Server-Sent Events. An event must be one line of
 // text. Otherwise the client would lose everything after the first line.
 
-import type { EventCursor } from '../../machine/events/command.ts'
-import { cloudEventJson, eventJson } from '../../machine/events/event-json.ts'
-import type { RenderEvent } from '../../machine/events/types.ts'
+import type { EventCursor } from '../../machine/formats/command.ts'
+import { cloudEventJson, eventJson } from '../../machine/formats/event-json.ts'
+import type { RenderEvent } from '../../machine/queries/types.ts'
 
 export interface EventFormat {
   readonly name: string

@@ -1,7 +1,7 @@
 // Finds out which channels want an event, by the topic of the event. A channel is a group of
 // clients that follow the same topics.
 
-import type { EventCursor } from '../../machine/events/command.ts'
+import type { EventCursor } from '../../machine/formats/command.ts'
 import { levelsOf } from '../../util/topic-pattern.ts'
 import type { Channel } from './channel.ts'
 

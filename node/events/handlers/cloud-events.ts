@@ -14,7 +14,7 @@ import type { Env } from '../../http/env.ts'
 import type { HotRequest } from '../../http/hot.ts'
 import { badParameter } from '../../http/query.ts'
 import { CLOUD_EVENT_DATA_READER, CLOUD_EVENTS_READER } from '../../ingest/read-cloud-events.ts'
-import type { EncodedEvents } from '../../machine/events/command.ts'
+import type { EncodedEvents } from '../../machine/formats/command.ts'
 import { showInput } from '../../util/show-input.ts'
 import type { EventsApi, PublishQuery } from '../needs.ts'
 

@@ -1,7 +1,7 @@
 // Turns the filter parameters of a request into those of the store.
 
 import { parseQuery } from '../../../client/contract/query.mjs'
-import type { Filters } from '../../machine/events/types.ts'
+import type { Filters } from '../../machine/search/filters.ts'
 import { instantOfText } from '../../util/timestamp.ts'
 
 interface FilterParameters extends Omit<Filters, 'sinceMs' | 'untilMs' | 'query'> {

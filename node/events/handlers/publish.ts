@@ -15,7 +15,7 @@ import { type Intake, ingest } from '../../ingest/ingest.ts'
 import { type PublishedId, resultsText } from '../../ingest/published.ts'
 import { PUBLISH_READER, type PublishOptions } from '../../ingest/read-publish.ts'
 import { mustHold } from '../../locks/index.ts'
-import type { EntryOutcome } from '../../machine/events/types.ts'
+import type { EntryOutcome } from '../../machine/formats/results.ts'
 import type { EventsApi, PublishQuery } from '../needs.ts'
 import { cloudEventsReader, type ReadBatch } from './cloud-events.ts'
 

@@ -7,9 +7,9 @@
 // could take them all. Then #thinning rises instead, which picks single positions by their ranks.
 
 import type { Fields } from '../../../client/contract/search.ts'
-import type { EventCursor } from '../../machine/events/command.ts'
-import type { Filters } from '../../machine/events/types.ts'
-import { FieldCounts } from '../../machine/search/field-counts.ts'
+import type { EventCursor } from '../../machine/formats/command.ts'
+import { FieldCounts } from '../../machine/queries/field-counts.ts'
+import type { Filters } from '../../machine/search/filters.ts'
 import { SEARCH_HOLDS_BYTES_MAX, type Search, type SearchReader, STEP_EVENTS } from './search.ts'
 
 const SAMPLE_EVENTS_MAX = 4_096

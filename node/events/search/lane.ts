@@ -8,7 +8,7 @@ import { setTimeout } from 'node:timers/promises'
 import { termsOf } from '../../../client/contract/query.mjs'
 import { nextTurn } from '../../admission/turns.ts'
 import { type Duty, type Load, pauseAfter } from '../../background/pace.ts'
-import type { Filters } from '../../machine/events/types.ts'
+import type { Filters } from '../../machine/search/filters.ts'
 
 const SEARCH: Duty = { cycle: 0.5, pauseMsMax: 25 }
 const GATHER_MS = 20

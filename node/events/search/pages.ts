@@ -5,7 +5,7 @@
 import { SekaliError } from '../../../client/errors.ts'
 import { nextTurn } from '../../admission/turns.ts'
 import type { Node } from '../../api.ts'
-import type { EventReader, Page, PageQuery } from '../../machine/events/types.ts'
+import type { EventReader, Page, PageQuery } from '../../machine/queries/types.ts'
 import { laneAccount, type SearchLane } from './lane.ts'
 import { PositionPage } from './position-page.ts'
 import { SEARCH_HOLDS_BYTES_MAX, type Search, type SearchReader } from './search.ts'

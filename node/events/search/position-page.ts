@@ -1,7 +1,7 @@
 // A page in the order of positions, which grows step by step.
 
-import { PAGE_BYTES_MAX } from '../../machine/events/queries.ts'
-import type { Page, PageQuery } from '../../machine/events/types.ts'
+import { PAGE_BYTES_MAX } from '../../machine/queries/queries.ts'
+import type { Page, PageQuery } from '../../machine/queries/types.ts'
 import { type Search, type SearchReader, STEP_EVENTS } from './search.ts'
 
 export class PositionPage implements Search<Page> {

@@ -1,6 +1,6 @@
 // What pages.ts runs: a read of stored events in short steps, which has a result after any of them.
 
-import type { EventReader, PageQuery } from '../../machine/events/types.ts'
+import type { EventReader, PageQuery } from '../../machine/queries/types.ts'
 
 /** The most stored events that one step looks at. */
 export const STEP_EVENTS = 40_000

@@ -6,9 +6,10 @@
 // A cursor carries just this state, so a scan that takes too long goes on in the next request, at any node.
 
 import { cursorText, type Key, type TimeCursor } from '../../../client/contract/time-cursor.mjs'
-import type { EventCursor } from '../../machine/events/command.ts'
-import type { Filters, PageQuery, RenderEvent } from '../../machine/events/types.ts'
+import type { EventCursor } from '../../machine/formats/command.ts'
+import type { PageQuery, RenderEvent } from '../../machine/queries/types.ts'
 import { EventFilter } from '../../machine/search/event-filter.ts'
+import type { Filters } from '../../machine/search/filters.ts'
 import { instantOf, instantOfText } from '../../util/timestamp.ts'
 import { SEARCH_HOLDS_BYTES_MAX, type Search, type SearchReader, STEP_EVENTS } from './search.ts'
 

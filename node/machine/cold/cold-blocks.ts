@@ -1,6 +1,6 @@
 // Chooses the blocks that lack an index or a pack, reads them once, and stores what pass.ts makes of them.
 
-import { missing } from '../events/event-groups.ts'
+import { missing } from '../formats/event-groups.ts'
 import type { Packs } from '../packs/packs.ts'
 import type { IndexName, Summaries } from '../search/summaries.ts'
 import type { Run } from '../search/summarize-run.ts'

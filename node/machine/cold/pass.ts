@@ -2,7 +2,8 @@
 // It touches no store, so a node runs it in a worker thread, and a simulation in place.
 
 import { StoreDamagedError } from '../../leveldb/store-errors.ts'
-import { openCommand } from '../events/command.ts'
+import { Blocks } from '../columns/blocks.ts'
+import { openCommand } from '../formats/command.ts'
 import {
   isPack,
   isPacked,
@@ -14,7 +15,6 @@ import {
 } from '../packs/pack.ts'
 import { lostPack } from '../packs/unpacking-store.ts'
 import { ZSTD_IN_PLACE, type Zstd } from '../packs/zstd.ts'
-import { Blocks } from '../search/blocks.ts'
 import { INDEX_KINDS, type IndexName } from '../search/summaries.ts'
 import {
   type BlockBuilder,

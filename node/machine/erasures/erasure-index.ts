@@ -15,8 +15,8 @@ import {
 } from '../../leveldb/sorted-store.ts'
 import { readUint48, writeUint48 } from '../../util/numbers.ts'
 import { levelsOf, TopicPattern } from '../../util/topic-pattern.ts'
-import { Scope } from '../records/scope.ts'
 import type { ErasedEvent, Erasure, TopicErasure } from './erasure.ts'
+import { Scope } from './scope.ts'
 
 const POSITION_BYTES = 6
 const PAGE_POSITIONS = 256

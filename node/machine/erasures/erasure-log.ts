@@ -7,7 +7,7 @@
 import { batchesOf, type KeyRange, type SortedStore } from '../../leveldb/sorted-store.ts'
 import { StoreDamagedError } from '../../leveldb/store-errors.ts'
 import { readUint48, writeUint48 } from '../../util/numbers.ts'
-import type { Cuts } from '../records/cuts.ts'
+import type { Cuts } from './cuts.ts'
 import { type Erasure, erasureIn, lineOf } from './erasure.ts'
 import { ErasureIndex } from './erasure-index.ts'
 import { ErasureSet } from './erasure-set.ts'

@@ -1,7 +1,7 @@
 // Some erasures in memory, for the question whether one of them covers an event.
 
-import { TopicCuts } from '../records/topic-cuts.ts'
 import type { Erasure } from './erasure.ts'
+import { TopicCuts } from './topic-cuts.ts'
 
 export class ErasureSet {
   /** By position, the number of the erasure. */

@@ -2,9 +2,7 @@
 // snapshot has not arrived completely. Another node then sends the deleted events again.
 
 import { lastOf, type SortedStore } from '../../leveldb/sorted-store.ts'
-import { idsIn, removeIds } from '../ids/stored-ids.ts'
-import type { Packs } from '../packs/packs.ts'
-import { openCommand } from './command.ts'
+import { openCommand } from '../formats/command.ts'
 import {
   CONTENT_RANGES,
   entryKey,
@@ -13,8 +11,10 @@ import {
   positionIn,
   returnedKey,
   topicKey,
-} from './keys.ts'
-import { readSetOf } from './read-set.ts'
+} from '../formats/keys.ts'
+import { readSetOf } from '../formats/read-set.ts'
+import { idsIn, removeIds } from '../ids/stored-ids.ts'
+import type { Packs } from '../packs/packs.ts'
 
 export async function clearContent(store: SortedStore): Promise<void> {
   for (const range of Object.values(CONTENT_RANGES)) await store.clear(range)

@@ -6,9 +6,7 @@
 
 import { ForeignStoreError } from '../../leveldb/store-errors.ts'
 import type { DigestSum } from '../digest-sum.ts'
-import { extentsOf, membersIn, NO_RUN, type Runs } from '../ids/runs.ts'
-import type { RequestEvents } from '../records/contract.ts'
-import type { Cuts } from '../records/cuts.ts'
+import type { Cuts } from '../erasures/cuts.ts'
 import {
   type EventCursor,
   FINGERPRINT_AT,
@@ -16,8 +14,8 @@ import {
   joined,
   KEY_SPACE_SOURCE,
   partOf,
-} from './command.ts'
-import type { HashedKey } from './hashed-key.ts'
+} from '../formats/command.ts'
+import type { HashedKey } from '../formats/hashed-key.ts'
 import {
   DEDUP_FINGERPRINT_AT,
   DEDUP_VALUE_BYTES,
@@ -32,11 +30,13 @@ import {
   type TopicCount,
   topicKey,
   topicValue,
-} from './keys.ts'
-import type { ReadSet, TouchedTopic } from './read-set.ts'
-import { topicTotalsIn } from './stripped.ts'
-import { addToDigest, encodeTotals, type Totals } from './totals.ts'
-import { ACCEPTED, CONFLICT, DUPLICATE, type EntryOutcome } from './types.ts'
+} from '../formats/keys.ts'
+import type { ReadSet, TouchedTopic } from '../formats/read-set.ts'
+import { ACCEPTED, CONFLICT, DUPLICATE, type EntryOutcome } from '../formats/results.ts'
+import { topicTotalsIn } from '../formats/stripped.ts'
+import { addToDigest, encodeTotals, type Totals } from '../formats/totals.ts'
+import { extentsOf, membersIn, NO_RUN, type Runs } from '../ids/runs.ts'
+import type { RequestEvents } from '../records/contract.ts'
 
 export interface View {
   readonly dedup: readonly (Uint8Array | undefined)[]

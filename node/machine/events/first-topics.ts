@@ -1,8 +1,8 @@
 // Keeps 1,000 topics in memory for GET /stats: the first ones in alphabetical order.
 
 import { pairsOf, type SortedStore } from '../../leveldb/sorted-store.ts'
-import { CONTENT_RANGES, nameIn, positionIn } from './keys.ts'
-import type { TouchedTopic } from './read-set.ts'
+import { CONTENT_RANGES, nameIn, positionIn } from '../formats/keys.ts'
+import type { TouchedTopic } from '../formats/read-set.ts'
 
 const TOPICS_SHOWN_MAX = 1_000
 

@@ -4,18 +4,18 @@
 import type { Index } from '../../../raft/core/types.ts'
 import { ForeignStoreError } from '../../leveldb/store-errors.ts'
 import { EMPTY_SUM, sameDigest, sumOf } from '../digest-sum.ts'
-import { FORM_OF_STRIPPED } from '../entry.ts'
+import { type EventCursor, MalformedCommandError } from '../formats/command.ts'
+import { FORM_OF_STRIPPED } from '../formats/entry.ts'
+import { EventGroups } from '../formats/event-groups.ts'
+import { isGap, mayBeginGap, shareOf, withoutFirst } from '../formats/gaps.ts'
+import { decodeTotals, type Totals } from '../formats/totals.ts'
 import type { KeyFilter } from '../ids/key-filter.ts'
 import type { Packs } from '../packs/packs.ts'
 import type { StateOptions } from '../state-options.ts'
-import { type EventCursor, MalformedCommandError } from './command.ts'
 import type { Decision } from './decide.ts'
-import { EventGroups } from './event-groups.ts'
 import { EventWriter, type Mark } from './event-writer.ts'
-import { isGap, mayBeginGap, shareOf, withoutFirst } from './gaps.ts'
 import { leadsTo, type ResumePoint } from './resume-point.ts'
 import { chunkAfter, chunkValues } from './snapshot-chunk.ts'
-import { decodeTotals, type Totals } from './totals.ts'
 
 export class Install {
   readonly #writer: EventWriter

@@ -4,9 +4,9 @@
 import { firstOf, lastOf, type SortedStore } from '../../leveldb/sorted-store.ts'
 import type { ErasedEvent } from '../erasures/erasure.ts'
 import type { ErasureIndex } from '../erasures/erasure-index.ts'
-import { Scope } from '../records/scope.ts'
-import { EventGroups, positionsIn } from './event-groups.ts'
-import { CONTENT_RANGES, topicIn, topicKey, topicPosition, topicState } from './keys.ts'
+import { Scope } from '../erasures/scope.ts'
+import { EventGroups, positionsIn } from '../formats/event-groups.ts'
+import { CONTENT_RANGES, topicIn, topicKey, topicPosition, topicState } from '../formats/keys.ts'
 
 /** Keys of the index in one read: many while topics are small, few while one topic fills a read. */
 const KEYS_AT_ONCE = { min: 8, max: 2_048 }

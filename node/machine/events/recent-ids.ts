@@ -5,7 +5,7 @@
 // collector would copy all of them.
 
 import { readUint32, writeUint32 } from '../../util/numbers.ts'
-import { type HashedKey, isKeyAt } from './hashed-key.ts'
+import { type HashedKey, isKeyAt } from '../formats/hashed-key.ts'
 
 /** About 25,000 ids. */
 const RECENT_IDS_BYTES = 2 * 1024 * 1024

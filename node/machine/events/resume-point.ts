@@ -6,7 +6,7 @@
 
 import type { Checkpoint, Index } from '../../../raft/core/types.ts'
 import type { InstallMark } from '../../leveldb/marks.ts'
-import type { Totals } from './totals.ts'
+import type { Totals } from '../formats/totals.ts'
 
 /** The end of a stored value. */
 export interface Boundary {

@@ -12,17 +12,24 @@ import {
 } from '../../leveldb/sorted-store.ts'
 import { StoreDamagedError } from '../../leveldb/store-errors.ts'
 import { type DigestSum, digestText, EMPTY_SUM, sameDigest } from '../digest-sum.ts'
+import type { Cuts } from '../erasures/cuts.ts'
 import type { ErasureIndex } from '../erasures/erasure-index.ts'
+import { Scope } from '../erasures/scope.ts'
+import { type EventCursor, openCommand } from '../formats/command.ts'
+import { EventGroups, lacksContent } from '../formats/event-groups.ts'
+import { gapOver, mayBeginGap } from '../formats/gaps.ts'
+import {
+  CONTENT_RANGES,
+  entryKey,
+  entryPosition,
+  nameKey,
+  positionsIn,
+  topicKey,
+} from '../formats/keys.ts'
+import { readSetOf } from '../formats/read-set.ts'
+import { addToDigest, type Totals } from '../formats/totals.ts'
 import { idsIn, type PlacedId, readRuns } from '../ids/stored-ids.ts'
 import { IMAGE_KEYS } from '../images.ts'
-import type { Cuts } from '../records/cuts.ts'
-import { Scope } from '../records/scope.ts'
-import { type EventCursor, openCommand } from './command.ts'
-import { EventGroups, lacksContent } from './event-groups.ts'
-import { gapOver, mayBeginGap } from './gaps.ts'
-import { CONTENT_RANGES, entryKey, entryPosition, nameKey, positionsIn, topicKey } from './keys.ts'
-import { readSetOf } from './read-set.ts'
-import { addToDigest, type Totals } from './totals.ts'
 
 const PART_BYTES = 256 * 1024
 const PART_TABLES = 8

@@ -13,12 +13,12 @@ import { crc32 } from 'node:zlib'
 import { lastOf, pairsOf, type SortedStore } from '../../leveldb/sorted-store.ts'
 import { StoreDamagedError } from '../../leveldb/store-errors.ts'
 import { readUint32, readUint48, writeUint32, writeUint48 } from '../../util/numbers.ts'
-import { FORM_OF_STRIPPED } from '../entry.ts'
-import { type EventCursor, MalformedCommandError, openCommand } from './command.ts'
-import type { EventGroup } from './event-groups.ts'
-import { gapOver } from './gaps.ts'
-import { entryKey, entryPosition } from './keys.ts'
-import { stripped } from './stripped.ts'
+import { type EventCursor, MalformedCommandError, openCommand } from '../formats/command.ts'
+import { FORM_OF_STRIPPED } from '../formats/entry.ts'
+import type { EventGroup } from '../formats/event-groups.ts'
+import { gapOver } from '../formats/gaps.ts'
+import { entryKey, entryPosition } from '../formats/keys.ts'
+import { stripped } from '../formats/stripped.ts'
 
 const HEAD_BYTES = 6
 const NO_CHECKSUM = new Uint8Array(0)

@@ -5,16 +5,16 @@
 // on the way, a size rule would delete another event for it.
 
 import type { SortedStore } from '../../leveldb/sorted-store.ts'
-import { FORM_OF_EVENTS } from '../entry.ts'
+import type { Cuts } from '../erasures/cuts.ts'
 import type { ErasureIndex } from '../erasures/erasure-index.ts'
 import type { ErasureSet } from '../erasures/erasure-set.ts'
-import type { Cuts } from '../records/cuts.ts'
-import type { Scope } from '../records/scope.ts'
-import { TopicCuts } from '../records/topic-cuts.ts'
-import { COMMAND_HEAD_BYTES, receivedAtMsOf } from './command.ts'
-import { type EventGroup, EventGroups } from './event-groups.ts'
+import type { Scope } from '../erasures/scope.ts'
+import { TopicCuts } from '../erasures/topic-cuts.ts'
+import { COMMAND_HEAD_BYTES, receivedAtMsOf } from '../formats/command.ts'
+import { FORM_OF_EVENTS } from '../formats/entry.ts'
+import { type EventGroup, EventGroups } from '../formats/event-groups.ts'
+import type { TopicCount } from '../formats/keys.ts'
 import { keptBytes } from './kept-bytes.ts'
-import type { TopicCount } from './keys.ts'
 
 const STEP_BYTES = 16 * 1024 * 1024
 /** Clocks differ a little. An event from further in the future was received by a wrong clock. */

@@ -3,8 +3,14 @@
 
 import { lastOf, type SortedStore } from '../../leveldb/sorted-store.ts'
 import { StoreDamagedError } from '../../leveldb/store-errors.ts'
-import { positionIn, type TopicCount, type TopicState, topicKey, topicState } from './keys.ts'
-import type { TouchedTopic } from './read-set.ts'
+import {
+  positionIn,
+  type TopicCount,
+  type TopicState,
+  topicKey,
+  topicState,
+} from '../formats/keys.ts'
+import type { TouchedTopic } from '../formats/read-set.ts'
 
 const TOPICS_REMEMBERED_MAX = 20_000
 const NONE: TopicCount = { events: 0, bytes: 0 }

@@ -3,7 +3,7 @@
 
 import type { Database, KeyRange, SortedStore, StoreBatch } from '../../leveldb/sorted-store.ts'
 import { StoreDamagedError } from '../../leveldb/store-errors.ts'
-import { CONTENT_RANGES } from '../events/keys.ts'
+import { CONTENT_RANGES } from '../formats/keys.ts'
 import type { StateOptions } from '../state-options.ts'
 import { FilterTables, hashOfKey } from './filter-tables.ts'
 import { putDeleted, putHashes, readFilter, saveFilter } from './saved-filter.ts'

@@ -12,9 +12,9 @@
 
 import { KEY_SPACE_RUN } from '../../leveldb/key-kinds.ts'
 import { readUint16, readUint48, writeUint16, writeUint48 } from '../../util/numbers.ts'
-import { KEY_SPACE_TOPIC } from '../events/command.ts'
-import { type HashedKey, hashed, isKeyAt, KeyList } from '../events/hashed-key.ts'
-import { DEDUP_HEAD_BYTES, keySpaceOf } from '../events/keys.ts'
+import { KEY_SPACE_TOPIC } from '../formats/command.ts'
+import { type HashedKey, hashed, isKeyAt, KeyList } from '../formats/hashed-key.ts'
+import { DEDUP_HEAD_BYTES, keySpaceOf } from '../formats/keys.ts'
 
 /** As in logs/record-ids.ts. Other ids keep their fingerprints in their keys, and their duplicates read no event. */
 const HASH_LENGTH = 32

@@ -19,7 +19,7 @@ import {
   type StoreBatch,
 } from '../../leveldb/sorted-store.ts'
 import { readUint32, writeUint32 } from '../../util/numbers.ts'
-import { CONTENT_RANGES, positionIn, positionValue } from '../events/keys.ts'
+import { CONTENT_RANGES, positionIn, positionValue } from '../formats/keys.ts'
 import { FilterTables } from './filter-tables.ts'
 
 const VERSION = `1 ${endianness()}`

@@ -1,17 +1,17 @@
-// Reads and deletes ids in both of their forms: under a key of their own (events/keys.ts), or in a run (runs.ts).
+// Reads and deletes ids in both of their forms: under a key of their own (formats/keys.ts), or in a run (runs.ts).
 
 import type { SortedStore, StoreBatch } from '../../leveldb/sorted-store.ts'
 import { StoreDamagedError } from '../../leveldb/store-errors.ts'
-import { FINGERPRINT_BYTES, joined, openCommand } from '../events/command.ts'
-import type { EventGroups } from '../events/event-groups.ts'
+import { FINGERPRINT_BYTES, joined, openCommand } from '../formats/command.ts'
+import type { EventGroups } from '../formats/event-groups.ts'
 import {
   dedupValueOf,
   newestUpTo,
   positionsIn,
   positionValue,
   withoutEvents,
-} from '../events/keys.ts'
-import { idKeyOf } from '../events/read-set.ts'
+} from '../formats/keys.ts'
+import { idKeyOf } from '../formats/read-set.ts'
 import { extentsOf, membersIn, Runs } from './runs.ts'
 
 interface Id {

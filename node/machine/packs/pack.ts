@@ -1,9 +1,9 @@
-// The stored form of packed groups of events. Each group keeps its key `e` (events/keys.ts). The first
+// The stored form of packed groups of events. Each group keeps its key `e` (formats/keys.ts). The first
 // group of a pack has the pack as its value, and each other one a pointer to it:
 //
 //   pack:     6 · id u32 · size of the content u32 · events u32 · their fingerprints · the content as a zstd frame
 //   pointer:  7 · id u32 · distance u16
-//   content:  for each group: distance u16 · size u32 · its value (events/command.ts)
+//   content:  for each group: distance u16 · size u32 · its value (formats/command.ts)
 //
 // A distance is the group's first position less that of the pack. The id is the CRC-32 of all that follows it,
 // so a pointer never leads into another version of its pack.
@@ -13,9 +13,9 @@
 import { crc32 } from 'node:zlib'
 import { StoreDamagedError } from '../../leveldb/store-errors.ts'
 import { readUint16, readUint32, writeUint16, writeUint32 } from '../../util/numbers.ts'
-import { FORM_OF_PACK, FORM_OF_POINTER } from '../entry.ts'
-import { FINGERPRINT_AT, FINGERPRINT_BYTES, joined, openCommand } from '../events/command.ts'
-import { isGap } from '../events/gaps.ts'
+import { FINGERPRINT_AT, FINGERPRINT_BYTES, joined, openCommand } from '../formats/command.ts'
+import { FORM_OF_PACK, FORM_OF_POINTER } from '../formats/entry.ts'
+import { isGap } from '../formats/gaps.ts'
 import type { Zstd } from './zstd.ts'
 
 /** A read of one event unpacks its whole pack. Only a single group makes a larger one. */

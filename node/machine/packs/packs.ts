@@ -21,7 +21,7 @@ import {
 } from '../../leveldb/sorted-store.ts'
 import { DamagedValueError } from '../../leveldb/store-errors.ts'
 import { StoreFormat } from '../../leveldb/store-format.ts'
-import { CONTENT_RANGES, entryKey, entryPosition, isEntryKey, PACKED_KEY } from '../events/keys.ts'
+import { CONTENT_RANGES, entryKey, entryPosition, isEntryKey, PACKED_KEY } from '../formats/keys.ts'
 import {
   contentBytesOf,
   DISTANCE_MAX,

@@ -8,7 +8,7 @@ import type {
   StoreIterator,
 } from '../../leveldb/sorted-store.ts'
 import { StoreDamagedError } from '../../leveldb/store-errors.ts'
-import { entryKey, entryPosition, isEntryKey } from '../events/keys.ts'
+import { entryKey, entryPosition, isEntryKey } from '../formats/keys.ts'
 import {
   contentBytesOf,
   isPack,

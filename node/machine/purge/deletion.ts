@@ -3,15 +3,16 @@
 
 import type { Index } from '../../../raft/core/types.ts'
 import { lastOf, pairsOf, type SortedStore, type StoreBatch } from '../../leveldb/sorted-store.ts'
-import { type EventCursor, openCommand } from '../events/command.ts'
+import type { TopicMatcher } from '../erasures/scope.ts'
+import { type EventCursor, openCommand } from '../formats/command.ts'
 import {
   type EventGroup,
   EventGroups,
   heldBytes,
   missing,
   type StepSpan,
-} from '../events/event-groups.ts'
-import { isGap, joinGaps } from '../events/gaps.ts'
+} from '../formats/event-groups.ts'
+import { isGap, joinGaps } from '../formats/gaps.ts'
 import {
   entryKey,
   entryPosition,
@@ -24,13 +25,12 @@ import {
   topicKey,
   topicPosition,
   topicState,
-} from '../events/keys.ts'
-import { countToFetch, noteGroup } from '../events/large-groups.ts'
-import { idKeyOf } from '../events/read-set.ts'
-import { stripped } from '../events/stripped.ts'
+} from '../formats/keys.ts'
+import { countToFetch, noteGroup } from '../formats/large-groups.ts'
+import { idKeyOf } from '../formats/read-set.ts'
+import { stripped } from '../formats/stripped.ts'
 import { removeIds } from '../ids/stored-ids.ts'
 import type { Replacement } from '../packs/packs.ts'
-import type { TopicMatcher } from '../records/scope.ts'
 
 const TOPICS_REMEMBERED_MAX = 20_000
 /** Each topic may have its earlier event in another pack, which the step must hold and write again. */

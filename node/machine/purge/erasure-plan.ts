@@ -8,7 +8,7 @@ import { TopicPattern } from '../../util/topic-pattern.ts'
 import { erasureIn, type TopicErasure } from '../erasures/erasure.ts'
 import type { ErasureLog } from '../erasures/erasure-log.ts'
 import { ErasureSet } from '../erasures/erasure-set.ts'
-import { nameIn, nameKey, topicKey, topicPosition } from '../events/keys.ts'
+import { nameIn, nameKey, topicKey, topicPosition } from '../formats/keys.ts'
 
 /** Bounds of one plan. Each topic costs a seek. */
 const POSITIONS_MAX = 20_000

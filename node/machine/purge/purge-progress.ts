@@ -4,7 +4,7 @@
 // after a crash, a step finds nothing left to change, but the old content is still in a table.
 
 import type { SortedStore, StoreBatch } from '../../leveldb/sorted-store.ts'
-import { PURGED_KEY, UNCOMPACTED_KEY } from '../events/keys.ts'
+import { PURGED_KEY, UNCOMPACTED_KEY } from '../formats/keys.ts'
 
 /**
  * While clients publish, each compaction first rewrites about 40 MB of new data. So events that are this

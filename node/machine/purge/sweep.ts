@@ -6,7 +6,7 @@
 // all indexes: it reads the keys that are left, for a new filter, and has each part compacted.
 
 import type { KeyRange, SortedStore, StoreBatch } from '../../leveldb/sorted-store.ts'
-import { CONTENT_RANGES } from '../events/keys.ts'
+import { CONTENT_RANGES } from '../formats/keys.ts'
 import { type KeyFilter, keysIn } from '../ids/key-filter.ts'
 
 /** About 20 MB. A whole round at once would halve the speed of publishing for a minute. */

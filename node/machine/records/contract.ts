@@ -4,7 +4,7 @@
 
 import type { ErrorCode } from '../../../client/contract/error-codes.ts'
 import type { ErrorFacts } from '../../../client/errors.ts'
-import type { Cuts } from './cuts.ts'
+import type { Cuts } from '../erasures/cuts.ts'
 
 export type AddressedOp = readonly [capability: string, op: unknown, basis?: Basis]
 

@@ -4,7 +4,7 @@
 import { ChurnMap } from '../../util/churn-map.ts'
 import { Heap } from '../../util/heap.ts'
 import { type DigestSum, differenceOf, EMPTY_SUM, hashOf, sumOf } from '../digest-sum.ts'
-import { FIRST_LOG_FORMAT } from '../log-format.ts'
+import { FIRST_LOG_FORMAT } from '../formats/log-format.ts'
 import type { Due, LogTime, Records } from './contract.ts'
 
 /** A line of JSON. The text of a record is large, so `toString()` makes it when it is needed. */

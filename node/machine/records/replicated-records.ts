@@ -2,9 +2,10 @@
 // the log, so that a lock ends at the same log entry on every node.
 
 import { UnreadableRecordsError } from '../../leveldb/store-errors.ts'
-import { type ClockEntry, UnknownVersionError } from '../entry.ts'
-import { FIRST_LOG_FORMAT, MEMBERS_LOG_FORMAT, NEWEST_LOG_FORMAT } from '../log-format.ts'
-import type { RecordTotals } from '../state.ts'
+import { Cuts } from '../erasures/cuts.ts'
+import { type ClockEntry, UnknownVersionError } from '../formats/entry.ts'
+import { FIRST_LOG_FORMAT, MEMBERS_LOG_FORMAT, NEWEST_LOG_FORMAT } from '../formats/log-format.ts'
+import type { RecordTotals } from '../formats/state.ts'
 import {
   type AddressedOp,
   type LogTime,
@@ -13,7 +14,6 @@ import {
   Refusal,
   type RequestEvents,
 } from './contract.ts'
-import { Cuts } from './cuts.ts'
 import { RecordStore } from './record-store.ts'
 
 export interface Tenant {

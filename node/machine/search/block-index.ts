@@ -9,7 +9,7 @@
 
 import { firstOf, type SortedStore, type StoreBatch } from '../../leveldb/sorted-store.ts'
 import { DamagedValueError } from '../../leveldb/store-errors.ts'
-import { type BlockKeys, type Blocks, blockIn } from './blocks.ts'
+import { type BlockKeys, type Blocks, blockIn } from '../columns/blocks.ts'
 import type { BlockBuilder, Run } from './summarize-run.ts'
 
 const LOADED_AT_ONCE = 128

@@ -2,8 +2,7 @@
 
 import { instantOf } from '../../util/timestamp.ts'
 import { parseTopicPattern, type TopicPattern } from '../../util/topic-pattern.ts'
-import type { EventCursor } from '../events/command.ts'
-import type { Filters } from '../events/types.ts'
+import type { EventCursor } from '../formats/command.ts'
 import {
   type Condition,
   conditionOf,
@@ -13,6 +12,7 @@ import {
   mayHold,
   needOf,
 } from './conditions.ts'
+import type { Filters } from './filters.ts'
 import { Needle } from './needle.ts'
 import { type Probe, probeOf } from './summary.ts'
 import { patternTokens, sourceToken } from './tokens.ts'

@@ -1,7 +1,7 @@
 // Reads an event once for all texts that are wanted of it.
 
 import { hasEscape } from '../../../client/contract/colours.mjs'
-import type { EventCursor } from '../events/command.ts'
+import type { EventCursor } from '../formats/command.ts'
 import { Texts, type TextsOptions } from './texts.ts'
 
 /** The JSON to read. Null stands for the payload. */

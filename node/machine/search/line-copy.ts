@@ -5,7 +5,7 @@ import { withoutColours } from '../../../client/contract/colours.mjs'
 import { isObject } from '../../../client/contract/is-object.ts'
 import { logfmtFields } from '../../../client/contract/log-text.ts'
 import { prefixOf } from '../../../client/contract/log-wrappers.ts'
-import type { EventCursor } from '../events/command.ts'
+import type { EventCursor } from '../formats/command.ts'
 import { CLOSE_BRACE, endOfString, OPEN_BRACE } from './json-bytes.ts'
 
 const LINE = Buffer.from('{"line":"')

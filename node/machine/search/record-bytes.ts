@@ -10,7 +10,7 @@ import {
   levelOf,
   messageOf,
 } from '../../../client/contract/log-record.mjs'
-import type { EventCursor } from '../events/command.ts'
+import type { EventCursor } from '../formats/command.ts'
 import {
   BACKSLASH,
   CLOSE_BRACE,

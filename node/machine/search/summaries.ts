@@ -2,10 +2,10 @@
 // text index (text-index.ts). A search leaves out the blocks that cannot match.
 
 import type { SortedStore, StoreBatch } from '../../leveldb/sorted-store.ts'
-import type { Span } from '../events/event-groups.ts'
-import type { TimeRange } from '../events/types.ts'
+import { Blocks, SUMMARY_KEYS, TEXT_INDEX_KEYS } from '../columns/blocks.ts'
+import type { Span } from '../formats/event-groups.ts'
+import type { TimeRange } from '../queries/types.ts'
 import { BlockIndex, type IndexKind } from './block-index.ts'
-import { Blocks, SUMMARY_KEYS, TEXT_INDEX_KEYS } from './blocks.ts'
 import type { Summarized } from './summarize-run.ts'
 import {
   headOf,

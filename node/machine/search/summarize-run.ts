@@ -1,8 +1,8 @@
 // Builds the indexes of consecutive blocks from their groups, all kinds in one pass.
 
-import type { EventCursor } from '../events/command.ts'
-import { type EventGroup, missing } from '../events/event-groups.ts'
-import type { Blocks } from './blocks.ts'
+import type { Blocks } from '../columns/blocks.ts'
+import type { EventCursor } from '../formats/command.ts'
+import { type EventGroup, missing } from '../formats/event-groups.ts'
 
 /** After so many bytes, other work may have a turn. They take less than a millisecond. */
 const TURN_BYTES = 16 * 1024

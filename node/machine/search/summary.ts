@@ -9,7 +9,7 @@
 import { LEVELS } from '../../../client/contract/log-record.mjs'
 import { readUint16, writeUint16 } from '../../util/numbers.ts'
 import { instantOf } from '../../util/timestamp.ts'
-import type { EventCursor } from '../events/command.ts'
+import type { EventCursor } from '../formats/command.ts'
 import { BloomBuilder, mayHave } from './bloom.ts'
 import { levelAndHostAt } from './record-bytes.ts'
 import { mayContain, placesOfText, type TextTokens } from './text-index.ts'

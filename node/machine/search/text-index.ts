@@ -12,7 +12,7 @@
 // Invariant: a token depends only on the bytes of its window, so a text has all tokens of its substrings.
 
 import { readUint32, writeUint32 } from '../../util/numbers.ts'
-import type { EventCursor } from '../events/command.ts'
+import type { EventCursor } from '../formats/command.ts'
 import { BloomBuilder, bloomOf, mayHave } from './bloom.ts'
 import { BACKSLASH, QUOTE } from './json-bytes.ts'
 import { type Places, placesIn, QuartersBuilder } from './text-quarters.ts'

@@ -6,7 +6,7 @@
 // The filters are crude: they are asked only in blocks that have all tokens of a text.
 
 import { readUint16, writeUint16 } from '../../util/numbers.ts'
-import type { EventCursor } from '../events/command.ts'
+import type { EventCursor } from '../formats/command.ts'
 import { addTo, type BloomBuilder, mayHave } from './bloom.ts'
 
 const QUARTERS = 4

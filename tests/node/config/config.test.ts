@@ -7,7 +7,7 @@ import { entryBytesMax } from '../../../node/config/relations.ts'
 import type { Config } from '../../../node/config/settings.ts'
 import { readCloudEvents } from '../../../node/ingest/read-cloud-events.ts'
 import { readPublish } from '../../../node/ingest/read-publish.ts'
-import { encodeCommand } from '../../../node/machine/events/command.ts'
+import { encodeCommand } from '../../../node/machine/formats/command.ts'
 import { DEFAULT_LIMITS } from '../../../raft/transport/limits.ts'
 
 const PEERS = 'n1=http://127.0.0.1:9001,n2=http://127.0.0.1:9002,n3=http://127.0.0.1:9003'

@@ -5,7 +5,7 @@ import { Memory } from '../../../node/admission/memory.ts'
 import { Turns } from '../../../node/admission/turns.ts'
 import { SearchLane } from '../../../node/events/search/lane.ts'
 import { Pages } from '../../../node/events/search/pages.ts'
-import type { EventReader, PageQuery } from '../../../node/machine/events/types.ts'
+import type { EventReader, PageQuery } from '../../../node/machine/queries/types.ts'
 import { startNode } from '../harness.ts'
 
 const QUERY: PageQuery = { limit: 10, order: 'asc' }

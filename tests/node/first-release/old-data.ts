@@ -4,7 +4,7 @@
 import { join } from 'node:path'
 import { Level } from 'level'
 import { added, type DigestSum, EMPTY_SUM } from '../../../node/machine/digest-sum.ts'
-import { COMMAND_HEAD_BYTES } from '../../../node/machine/events/command.ts'
+import { COMMAND_HEAD_BYTES } from '../../../node/machine/formats/command.ts'
 import type { Entry } from '../../../raft/core/types.ts'
 import { realFiles } from '../../../raft/log/files.ts'
 import { LogOnDisk } from '../../../raft/log/log-on-disk.ts'

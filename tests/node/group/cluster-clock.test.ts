@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest'
 import { ClusterClock } from '../../../node/group/cluster-clock.ts'
-import { openEntry } from '../../../node/machine/entry.ts'
+import { openEntry } from '../../../node/machine/formats/entry.ts'
 import { ManualClock } from '../manual-clock.ts'
 
 const TERM = 1

@@ -2,7 +2,7 @@
 // test alone.
 
 import { expect, test } from 'vitest'
-import { UnknownVersionError } from '../../../node/machine/entry.ts'
+import { UnknownVersionError } from '../../../node/machine/formats/entry.ts'
 import type { AddressedOp } from '../../../node/machine/records/contract.ts'
 import type { Tenants } from '../../../node/machine/records/replicated-records.ts'
 import { PUBLISH_DEADLINE_MS, startNode, startNodes, type TestNode } from '../harness.ts'

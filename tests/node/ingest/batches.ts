@@ -1,7 +1,7 @@
 // Bodies of a publish, read as a node does, with small limits.
 
 import { type PublishOptions, readPublish } from '../../../node/ingest/read-publish.ts'
-import { EventCursor, FINGERPRINT_AT } from '../../../node/machine/events/command.ts'
+import { EventCursor, FINGERPRINT_AT } from '../../../node/machine/formats/command.ts'
 
 const RECEIVED_AT_MS = Date.UTC(2026, 0, 2, 3, 4, 5, 678)
 export const LIMITS = { batchEventsMax: 5, eventBytesMax: 4_096 }

@@ -4,7 +4,7 @@
 import { describe, expect, test } from 'vitest'
 import { readCloudEvents } from '../../../node/ingest/read-cloud-events.ts'
 import { readPublish } from '../../../node/ingest/read-publish.ts'
-import { type EncodedEvents, FINGERPRINT_AT } from '../../../node/machine/events/command.ts'
+import { type EncodedEvents, FINGERPRINT_AT } from '../../../node/machine/formats/command.ts'
 import { startNode, type TestNode } from '../harness.ts'
 
 const LIMITS = { batchEventsMax: 10, eventBytesMax: 4_096, bodyBytesMax: 8_192 }

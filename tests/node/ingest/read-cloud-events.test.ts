@@ -4,12 +4,12 @@
 import { expect, test } from 'vitest'
 import { SekaliError } from '../../../client/errors.ts'
 import { readCloudEventData, readCloudEvents } from '../../../node/ingest/read-cloud-events.ts'
-import type { EncodedEvents } from '../../../node/machine/events/command.ts'
+import type { EncodedEvents } from '../../../node/machine/formats/command.ts'
 import {
   EventCursor,
   FINGERPRINT_AT,
   FINGERPRINT_BYTES,
-} from '../../../node/machine/events/command.ts'
+} from '../../../node/machine/formats/command.ts'
 import fc from '../../properties.ts'
 
 const OPTIONS = {

@@ -7,7 +7,7 @@ import { REQUEST_LIMITS } from '../../../client/contract/limits.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import { readPublish } from '../../../node/ingest/read-publish.ts'
 import { LOGS_READER, type LogsOptions } from '../../../node/logs/read-logs.ts'
-import { EventCursor } from '../../../node/machine/events/command.ts'
+import { EventCursor } from '../../../node/machine/formats/command.ts'
 import fc from '../../properties.ts'
 import {
   type AnyValue,

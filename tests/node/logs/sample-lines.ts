@@ -5,7 +5,7 @@ import {
   EventCursor,
   FINGERPRINT_AT,
   FINGERPRINT_BYTES,
-} from '../../../node/machine/events/command.ts'
+} from '../../../node/machine/formats/command.ts'
 
 export const TIME = '2026-03-04T10:00:00.000Z'
 const CRI = '2026-03-04T10:00:00Z stderr F'

@@ -1,8 +1,8 @@
 // An erasure counts only at nodes that have the events which its proposer meant.
 
 import { expect, test } from 'vitest'
-import { encodeRequests } from '../../../node/machine/entry.ts'
-import { idKey } from '../../../node/machine/events/keys.ts'
+import { encodeRequests } from '../../../node/machine/formats/entry.ts'
+import { idKey } from '../../../node/machine/formats/keys.ts'
 import { namesPositions } from '../../../node/queue/ops.ts'
 import { ForgettingNode } from './events/forgetting-node.ts'
 import { logOf, TERM } from './events/logs.ts'

@@ -8,8 +8,8 @@ import {
   encodeRequests,
   openEntry,
   UnknownVersionError,
-} from '../../../node/machine/entry.ts'
-import { decodeState, encodeState } from '../../../node/machine/state.ts'
+} from '../../../node/machine/formats/entry.ts'
+import { decodeState, encodeState } from '../../../node/machine/formats/state.ts'
 
 const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString('hex')
 const plain = (text: string) => text.replaceAll(' ', '')

@@ -3,7 +3,7 @@
 
 import { expect, test } from 'vitest'
 import { DedupStateMachine } from '../../../node/machine/dedup-state-machine.ts'
-import { encodeClockEntry, encodeRequests } from '../../../node/machine/entry.ts'
+import { encodeClockEntry, encodeRequests } from '../../../node/machine/formats/entry.ts'
 import type { Tenants } from '../../../node/machine/records/replicated-records.ts'
 import type { Checkpoint, Entry } from '../../../raft/core/types.ts'
 import { StoreBehindError } from '../../../raft/ports.ts'

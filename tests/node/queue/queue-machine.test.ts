@@ -2,7 +2,7 @@
 // in queue-properties.test.ts.
 
 import { describe, expect, test } from 'vitest'
-import { NEWEST_LOG_FORMAT } from '../../../node/machine/log-format.ts'
+import { NEWEST_LOG_FORMAT } from '../../../node/machine/formats/log-format.ts'
 import { NO_EVENTS, type Records } from '../../../node/machine/records/contract.ts'
 import { ReplicatedRecords } from '../../../node/machine/records/replicated-records.ts'
 import { deadAfter } from '../../../node/queue/dead-list.ts'

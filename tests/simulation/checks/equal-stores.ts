@@ -3,9 +3,9 @@
 // what nobody has asked for yet: a key that a damaged snapshot left behind, a topic's count that was added twice.
 
 import { digestText, EMPTY_SUM, sumOf } from '../../../node/machine/digest-sum.ts'
-import { IS_BORROWED, KEY_SPACE_AT, openCommand } from '../../../node/machine/events/command.ts'
-import { isGap, shareOf } from '../../../node/machine/events/gaps.ts'
-import { entryPosition, positionsIn } from '../../../node/machine/events/keys.ts'
+import { IS_BORROWED, KEY_SPACE_AT, openCommand } from '../../../node/machine/formats/command.ts'
+import { isGap, shareOf } from '../../../node/machine/formats/gaps.ts'
+import { entryPosition, positionsIn } from '../../../node/machine/formats/keys.ts'
 import type { SimNode } from '../world/sim-node.ts'
 import { broken } from './broken.ts'
 import { plainContentOf } from './pack-checks.ts'

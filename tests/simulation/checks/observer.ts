@@ -1,7 +1,8 @@
 // What can be seen of a cluster while it runs. Checkers implement the parts that they judge by; the simulation calls.
 
-import { openEntry } from '../../../node/machine/entry.ts'
-import type { EntryResult, StoreStats } from '../../../node/machine/events/types.ts'
+import { openEntry } from '../../../node/machine/formats/entry.ts'
+import type { EntryResult } from '../../../node/machine/formats/results.ts'
+import type { StoreStats } from '../../../node/machine/queries/types.ts'
 import type {
   Entry,
   Glance,

@@ -1,7 +1,7 @@
 // A store's content without its packing, and what packs must be: each of their groups leads to them, and
 // the node's figures are their sums. A group that no key leads to would be out of the purge's reach.
 
-import { entryKey, entryPosition } from '../../../node/machine/events/keys.ts'
+import { entryKey, entryPosition } from '../../../node/machine/formats/keys.ts'
 import {
   contentBytesOf,
   isPack,

@@ -1,9 +1,9 @@
 // Follows the queue entry by entry, as the first node that applies them, and compares what the log
 // decided with what must hold.
 
-import { openEntry } from '../../../node/machine/entry.ts'
+import { openEntry } from '../../../node/machine/formats/entry.ts'
+import type { Answered } from '../../../node/machine/formats/results.ts'
 import { Refusal } from '../../../node/machine/records/contract.ts'
-import type { Answered } from '../../../node/machine/results.ts'
 import type { Ended, QueueAnswer, QueueOp, Returned, Taken } from '../../../node/queue/ops.ts'
 import { QUEUE } from '../../../node/queue/ops.ts'
 import type { QueueMachine } from '../../../node/queue/queue-machine.ts'

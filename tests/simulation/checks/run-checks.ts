@@ -2,8 +2,8 @@
 
 import { isRun } from '../../../node/leveldb/key-kinds.ts'
 import { FORMAT_WITH_RUNS } from '../../../node/leveldb/marks.ts'
-import { openCommand } from '../../../node/machine/events/command.ts'
-import { dedupValueOf, entryPosition, positionsIn } from '../../../node/machine/events/keys.ts'
+import { openCommand } from '../../../node/machine/formats/command.ts'
+import { dedupValueOf, entryPosition, positionsIn } from '../../../node/machine/formats/keys.ts'
 import { membersIn } from '../../../node/machine/ids/runs.ts'
 import { broken } from './broken.ts'
 

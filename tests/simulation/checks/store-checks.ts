@@ -1,25 +1,25 @@
 // What state machines owe each other: the same decisions and the same counters, whoever applies an entry and how often.
 // The invariants of raft/README.md that look at stores; equal-stores.ts compares them byte for byte at the end.
 
-import { openEntry } from '../../../node/machine/entry.ts'
 import {
   KEY_SPACE_AT,
   KEY_SPACE_SOURCE,
   openCommand,
-} from '../../../node/machine/events/command.ts'
+} from '../../../node/machine/formats/command.ts'
+import { openEntry } from '../../../node/machine/formats/entry.ts'
+import type { Answered } from '../../../node/machine/formats/results.ts'
 import {
   ACCEPTED,
   CONFLICT,
   DUPLICATE,
   type EntryOutcome,
   type EntryResult,
-} from '../../../node/machine/events/types.ts'
+} from '../../../node/machine/formats/results.ts'
 import { NO_EVENTS, Refusal } from '../../../node/machine/records/contract.ts'
 import {
   ReplicatedRecords,
   type Tenants,
 } from '../../../node/machine/records/replicated-records.ts'
-import type { Answered } from '../../../node/machine/results.ts'
 import type { Entry, Index, NodeId } from '../../../raft/core/types.ts'
 import { decodePins } from '../../../raft/core/voters.ts'
 import { broken } from './broken.ts'

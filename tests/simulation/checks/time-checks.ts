@@ -1,7 +1,7 @@
 // Replicated time: it moves only by clock entries of the term that they stand in, and one clock
 // entry at a time.
 
-import { type ClockEntry, openEntry } from '../../../node/machine/entry.ts'
+import { type ClockEntry, openEntry } from '../../../node/machine/formats/entry.ts'
 import type { Entry, Index } from '../../../raft/core/types.ts'
 import type { LogWrite } from '../../../raft/ports.ts'
 import type { SimNode } from '../world/sim-node.ts'

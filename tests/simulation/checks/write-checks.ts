@@ -2,13 +2,13 @@
 // would show only after a rare power cut, or much later.
 
 import { INSTALL_MARK } from '../../../node/leveldb/marks.ts'
-import { openCommand } from '../../../node/machine/events/command.ts'
+import { openCommand } from '../../../node/machine/formats/command.ts'
 import {
   CONTENT_RANGES,
   entryPosition,
   PURGED_KEY,
   UNCOMPACTED_KEY,
-} from '../../../node/machine/events/keys.ts'
+} from '../../../node/machine/formats/keys.ts'
 import { isPacked } from '../../../node/machine/packs/pack.ts'
 import type { Batch, SimStoreDisk } from '../world/sim-store.ts'
 import { broken } from './broken.ts'

@@ -15,13 +15,9 @@ import type {
 import type { Ledger } from '../../../cluster/ledger/ledger.ts'
 import { ledgerId } from '../../../cluster/ledger/wire.ts'
 import type { Group } from '../../../node/group/group.ts'
-import type { EncodedEvents } from '../../../node/machine/events/command.ts'
-import {
-  ACCEPTED,
-  CONFLICT,
-  type EntryOutcome,
-  type StoreStats,
-} from '../../../node/machine/events/types.ts'
+import type { EncodedEvents } from '../../../node/machine/formats/command.ts'
+import { ACCEPTED, CONFLICT, type EntryOutcome } from '../../../node/machine/formats/results.ts'
+import type { StoreStats } from '../../../node/machine/queries/types.ts'
 import { broken } from '../checks/broken.ts'
 import type { Mark } from '../checks/marks.ts'
 import type { Observed, Observer } from '../checks/observer.ts'

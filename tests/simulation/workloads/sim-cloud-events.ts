@@ -10,7 +10,7 @@ import type { Group } from '../../../node/group/group.ts'
 import type { CloudEventsOptions } from '../../../node/ingest/cloud-event-encoder.ts'
 import { readCloudEvents } from '../../../node/ingest/read-cloud-events.ts'
 import { readPublish } from '../../../node/ingest/read-publish.ts'
-import type { EncodedEvents } from '../../../node/machine/events/command.ts'
+import type { EncodedEvents } from '../../../node/machine/formats/command.ts'
 import { eventAt as eventOf } from '../../node/machine/events/open-machine.ts'
 import type { Event } from './sim-clients.ts'
 

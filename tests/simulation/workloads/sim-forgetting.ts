@@ -10,17 +10,17 @@
 import { SekaliError } from '../../../client/errors.ts'
 import type { ShownEvent } from '../../../cluster/ledger/history.ts'
 import type { Group } from '../../../node/group/group.ts'
-import { openEntry } from '../../../node/machine/entry.ts'
 import type { Erasure } from '../../../node/machine/erasures/erasure.ts'
-import { openCommand, receivedAtMsOf } from '../../../node/machine/events/command.ts'
-import { eventJson } from '../../../node/machine/events/event-json.ts'
+import { TopicCuts } from '../../../node/machine/erasures/topic-cuts.ts'
+import { openCommand, receivedAtMsOf } from '../../../node/machine/formats/command.ts'
+import { openEntry } from '../../../node/machine/formats/entry.ts'
+import { eventJson } from '../../../node/machine/formats/event-json.ts'
 import {
   ACCEPTED,
   type EntryOutcome,
   type EntryResult,
-} from '../../../node/machine/events/types.ts'
+} from '../../../node/machine/formats/results.ts'
 import { Refusal } from '../../../node/machine/records/contract.ts'
-import { TopicCuts } from '../../../node/machine/records/topic-cuts.ts'
 import { Keeper } from '../../../node/retention/keeper.ts'
 import { Loan } from '../../../node/retention/loan.ts'
 import type { RetentionOp } from '../../../node/retention/ops.ts'

@@ -5,7 +5,7 @@
 // it while a node runs the older release, unless that node has only just come back with it.
 
 import { SekaliError } from '../../../client/errors.ts'
-import { openEntry } from '../../../node/machine/entry.ts'
+import { openEntry } from '../../../node/machine/formats/entry.ts'
 import type { Entry } from '../../../raft/core/types.ts'
 import type { LogWrite } from '../../../raft/ports.ts'
 import { broken } from '../checks/broken.ts'

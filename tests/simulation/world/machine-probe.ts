@@ -1,6 +1,6 @@
 // Shows the observers what a node's state machine does, and damages the chunks that it reads.
 
-import type { EntryResult } from '../../../node/machine/events/types.ts'
+import type { EntryResult } from '../../../node/machine/formats/results.ts'
 import { type StateMachine, StoreBehindError } from '../../../raft/ports.ts'
 import { broken } from '../checks/broken.ts'
 import type { NodeSurroundings, SimNode } from './sim-node.ts'

@@ -40,7 +40,7 @@ export const DECIDING: readonly Plant[] = [
     'if (known !== undefined && at < known.length && positionIn(known, at) >= next - 50) {',
   ),
   node(
-    'machine/events/command.ts',
+    'machine/formats/command.ts',
     'time is read when an entry is applied, not when it was made',
     'const head = new Uint8Array(command.subarray(0, COMMAND_HEAD_BYTES))',
     'const head = new Uint8Array(command.subarray(0, COMMAND_HEAD_BYTES))\n  writeUint48(head, 1, Math.floor(performance.now() * 1000))',

@@ -98,13 +98,13 @@ export const RETENTION: readonly Plant[] = [
     '',
   ),
   forgetting(
-    'machine/events/totals.ts',
+    'machine/formats/totals.ts',
     'what a stripped value adds to the digest is computed anew',
     'if (value[0] === FORM_OF_STRIPPED) return',
     'if (value[0] === 0) return',
   ),
   forgetting(
-    'machine/events/queries.ts',
+    'machine/queries/queries.ts',
     'a page shows events that are forgotten',
     'if (isForgotten(cursor, position)) return true',
     '',
@@ -116,7 +116,7 @@ export const RETENTION: readonly Plant[] = [
     'false',
   ),
   forgetting(
-    'machine/records/scope.ts',
+    'machine/erasures/scope.ts',
     'a rule ignores its exceptions',
     '!this.except.some((one) => one.matches(topic))',
     'true',
@@ -140,7 +140,7 @@ export const RETENTION: readonly Plant[] = [
     'cuts.unpurged.after(this.#erasures.count)',
   ),
   forgetting(
-    'machine/events/event-groups.ts',
+    'machine/formats/event-groups.ts',
     'the purge of a topic begins with a value that ends before its span',
     'if (firsts[i]! + cursor.count > span.from) yield',
     'yield',

@@ -80,7 +80,7 @@ export const SNAPSHOTS: readonly Plant[] = [
     scenario: 'next-snapshot',
   },
   node(
-    'machine/events/totals.ts',
+    'machine/formats/totals.ts',
     'a checkpoint does not hold the counters',
     'writeUint48(bytes, 7, totals.duplicates)',
     'writeUint48(bytes, 7, 0)',
@@ -138,7 +138,7 @@ export const SNAPSHOTS: readonly Plant[] = [
   },
   {
     ...node(
-      'machine/state.ts',
+      'machine/formats/state.ts',
       'a checkpoint does not hold the time that has passed',
       'writeUint48(bytes, 3, records.now.run)',
       'writeUint48(bytes, 3, 0)',

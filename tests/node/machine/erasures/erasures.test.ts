@@ -2,8 +2,8 @@
 
 import { expect, test } from 'vitest'
 import { ErasureIndex } from '../../../../node/machine/erasures/erasure-index.ts'
-import { entryKey } from '../../../../node/machine/events/keys.ts'
-import { Scope } from '../../../../node/machine/records/scope.ts'
+import { Scope } from '../../../../node/machine/erasures/scope.ts'
+import { entryKey } from '../../../../node/machine/formats/keys.ts'
 import fc from '../../../properties.ts'
 import { ForgettingNode } from '../events/forgetting-node.ts'
 import { JournalStore } from '../events/journal-store.ts'

@@ -4,7 +4,6 @@ import { createHash } from 'node:crypto'
 import { describe, expect, test } from 'vitest'
 import { readCloudEvents } from '../../../../node/ingest/read-cloud-events.ts'
 import { readPublish } from '../../../../node/ingest/read-publish.ts'
-import { UnknownVersionError } from '../../../../node/machine/entry.ts'
 import {
   COMMAND_HEAD_BYTES,
   type EventCursor,
@@ -12,7 +11,8 @@ import {
   MalformedCommandError,
   openCommand,
   receivedAtMsOf,
-} from '../../../../node/machine/events/command.ts'
+} from '../../../../node/machine/formats/command.ts'
+import { UnknownVersionError } from '../../../../node/machine/formats/entry.ts'
 import { readUint48, writeUint48 } from '../../../../node/util/numbers.ts'
 import fc from '../../../properties.ts'
 

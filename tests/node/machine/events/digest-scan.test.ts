@@ -3,7 +3,7 @@
 import { beforeEach, expect, test } from 'vitest'
 import { lastOf } from '../../../../node/leveldb/sorted-store.ts'
 import { DedupStateMachine } from '../../../../node/machine/dedup-state-machine.ts'
-import { entryKey, entryPosition, idKey } from '../../../../node/machine/events/keys.ts'
+import { entryKey, entryPosition, idKey } from '../../../../node/machine/formats/keys.ts'
 import { StoreBehindError } from '../../../../raft/ports.ts'
 import { scanDigest } from './digest-scan.ts'
 import { JournalStore } from './journal-store.ts'

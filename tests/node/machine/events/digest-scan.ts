@@ -7,9 +7,9 @@
 import { pairsOf, type SortedStore } from '../../../../node/leveldb/sorted-store.ts'
 import type { DedupStateMachine } from '../../../../node/machine/dedup-state-machine.ts'
 import { digestText } from '../../../../node/machine/digest-sum.ts'
-import { type EventCursor, openCommand } from '../../../../node/machine/events/command.ts'
-import { entryKey, entryPosition } from '../../../../node/machine/events/keys.ts'
-import { addToDigest, EMPTY_TOTALS } from '../../../../node/machine/events/totals.ts'
+import { type EventCursor, openCommand } from '../../../../node/machine/formats/command.ts'
+import { entryKey, entryPosition } from '../../../../node/machine/formats/keys.ts'
+import { addToDigest, EMPTY_TOTALS } from '../../../../node/machine/formats/totals.ts'
 import { idsIn, positionsOfIds } from '../../../../node/machine/ids/stored-ids.ts'
 
 /** How many faults are described. After that, the scan continues without describing more. */

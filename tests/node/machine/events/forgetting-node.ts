@@ -1,8 +1,8 @@
 // A state machine with rules of retention, and the log that leads to it.
 
 import { DedupStateMachine } from '../../../../node/machine/dedup-state-machine.ts'
-import { encodeRaise, encodeRequests } from '../../../../node/machine/entry.ts'
-import { NEWEST_LOG_FORMAT } from '../../../../node/machine/log-format.ts'
+import { encodeRaise, encodeRequests } from '../../../../node/machine/formats/entry.ts'
+import { NEWEST_LOG_FORMAT } from '../../../../node/machine/formats/log-format.ts'
 import type { StateOptions } from '../../../../node/machine/state-options.ts'
 import { retention } from '../../../../node/retention/index.ts'
 import type { RetentionOp } from '../../../../node/retention/ops.ts'

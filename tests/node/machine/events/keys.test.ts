@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest'
 import { lastOf, pairsOf } from '../../../../node/leveldb/sorted-store.ts'
 import { DedupStateMachine } from '../../../../node/machine/dedup-state-machine.ts'
-import { COMMAND_HEAD_BYTES } from '../../../../node/machine/events/command.ts'
+import { COMMAND_HEAD_BYTES } from '../../../../node/machine/formats/command.ts'
 import {
   CONTENT_RANGES,
   entryKey,
@@ -13,7 +13,7 @@ import {
   topicKey,
   topicState,
   topicValue,
-} from '../../../../node/machine/events/keys.ts'
+} from '../../../../node/machine/formats/keys.ts'
 import { JournalStore } from './journal-store.ts'
 import { logOf } from './logs.ts'
 

@@ -6,7 +6,7 @@ import {
   type EncodedEvents,
   encodeCommand,
   SALT_BYTES,
-} from '../../../../node/machine/events/command.ts'
+} from '../../../../node/machine/formats/command.ts'
 import type { Entry } from '../../../../raft/core/types.ts'
 import fc from '../../../properties.ts'
 

@@ -4,7 +4,7 @@
 import { MemoryLevel } from 'memory-level'
 import { openLevel } from '../../../../node/leveldb/open-level.ts'
 import { DedupStateMachine } from '../../../../node/machine/dedup-state-machine.ts'
-import type { EventReader } from '../../../../node/machine/events/types.ts'
+import type { EventReader } from '../../../../node/machine/queries/types.ts'
 import type { Tenants } from '../../../../node/machine/records/replicated-records.ts'
 
 export async function openMachine(

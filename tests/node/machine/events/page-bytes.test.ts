@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest'
 import { DedupStateMachine } from '../../../../node/machine/dedup-state-machine.ts'
-import { PAGE_BYTES_MAX } from '../../../../node/machine/events/queries.ts'
+import { PAGE_BYTES_MAX } from '../../../../node/machine/queries/queries.ts'
 import { JournalStore } from './journal-store.ts'
 import { logOf } from './logs.ts'
 

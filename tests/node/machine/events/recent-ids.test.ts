@@ -1,8 +1,8 @@
 // The tables of ids in memory, compared with a Map.
 
 import { expect, test } from 'vitest'
-import { hashed, KeyList } from '../../../../node/machine/events/hashed-key.ts'
 import { RecentIds } from '../../../../node/machine/events/recent-ids.ts'
+import { hashed, KeyList } from '../../../../node/machine/formats/hashed-key.ts'
 import fc from '../../../properties.ts'
 
 /** With only a few hashes, most keys want the same place. */

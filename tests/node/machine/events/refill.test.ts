@@ -3,7 +3,7 @@
 import { describe, expect, test } from 'vitest'
 import { readPublish } from '../../../../node/ingest/read-publish.ts'
 import { DedupStateMachine } from '../../../../node/machine/dedup-state-machine.ts'
-import { encodeCommand } from '../../../../node/machine/events/command.ts'
+import { encodeCommand } from '../../../../node/machine/formats/command.ts'
 import type { Entry } from '../../../../raft/core/types.ts'
 import { StoreBehindError } from '../../../../raft/ports.ts'
 import { SimStore, SimStoreDisk } from '../../../simulation/world/sim-store.ts'

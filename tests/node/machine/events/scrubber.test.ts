@@ -3,7 +3,7 @@
 
 import { beforeEach, expect, test } from 'vitest'
 import { DedupStateMachine } from '../../../../node/machine/dedup-state-machine.ts'
-import { entryKey, idKey, nameKey, positionValue } from '../../../../node/machine/events/keys.ts'
+import { entryKey, idKey, nameKey, positionValue } from '../../../../node/machine/formats/keys.ts'
 import { ForgettingNode } from './forgetting-node.ts'
 import { JournalStore } from './journal-store.ts'
 import { logOf } from './logs.ts'

@@ -4,12 +4,9 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { ForeignStoreError } from '../../../../node/leveldb/store-errors.ts'
 import type { DedupStateMachine } from '../../../../node/machine/dedup-state-machine.ts'
-import { eventJson } from '../../../../node/machine/events/event-json.ts'
-import {
-  CONFLICT,
-  type EntryResult,
-  type PageQuery,
-} from '../../../../node/machine/events/types.ts'
+import { eventJson } from '../../../../node/machine/formats/event-json.ts'
+import { CONFLICT, type EntryResult } from '../../../../node/machine/formats/results.ts'
+import type { PageQuery } from '../../../../node/machine/queries/types.ts'
 import type { Checkpoint } from '../../../../raft/core/types.ts'
 import { StoreBehindError } from '../../../../raft/ports.ts'
 import { logOf, TERM, type TestEntry, type TestEvent } from './logs.ts'

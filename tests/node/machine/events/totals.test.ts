@@ -10,7 +10,7 @@ import {
   decodeTotals,
   EMPTY_TOTALS,
   encodeTotals,
-} from '../../../../node/machine/events/totals.ts'
+} from '../../../../node/machine/formats/totals.ts'
 import fc from '../../../properties.ts'
 
 const limb = fc.integer({ min: 0, max: 2 ** 32 - 1 })

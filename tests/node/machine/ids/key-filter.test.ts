@@ -2,7 +2,7 @@
 
 import { MemoryLevel } from 'memory-level'
 import { describe, expect, test } from 'vitest'
-import { idKey } from '../../../../node/machine/events/keys.ts'
+import { idKey } from '../../../../node/machine/formats/keys.ts'
 import { KeyFilter } from '../../../../node/machine/ids/key-filter.ts'
 
 const key = (n: number) => idKey(0, `topic-${n % 7}`, `event-${n}`)

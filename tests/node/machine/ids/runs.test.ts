@@ -3,7 +3,7 @@
 import { expect, test, vi } from 'vitest'
 import { FORMAT_MARK } from '../../../../node/leveldb/marks.ts'
 import { firstOf } from '../../../../node/leveldb/sorted-store.ts'
-import { CONTENT_RANGES, entryKey } from '../../../../node/machine/events/keys.ts'
+import { CONTENT_RANGES, entryKey } from '../../../../node/machine/formats/keys.ts'
 import { extentsOf } from '../../../../node/machine/ids/runs.ts'
 import { isPack } from '../../../../node/machine/packs/pack.ts'
 import fc from '../../../properties.ts'

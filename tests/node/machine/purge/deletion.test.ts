@@ -2,9 +2,9 @@
 // not. All of them must give the same answers.
 
 import { beforeEach, expect, test } from 'vitest'
-import { entryKey } from '../../../../node/machine/events/keys.ts'
+import { SUMMARY_KEYS, TEXT_INDEX_KEYS } from '../../../../node/machine/columns/blocks.ts'
+import { entryKey } from '../../../../node/machine/formats/keys.ts'
 import { IMAGE_KEYS } from '../../../../node/machine/images.ts'
-import { SUMMARY_KEYS, TEXT_INDEX_KEYS } from '../../../../node/machine/search/blocks.ts'
 import { ForgettingNode } from '../events/forgetting-node.ts'
 import { contentsOf } from '../events/journal-store.ts'
 import type { TestEvent } from '../events/logs.ts'

@@ -3,7 +3,7 @@
 
 import { expect, test } from 'vitest'
 import type { KeyRange } from '../../../../node/leveldb/sorted-store.ts'
-import { idKey, topicKey } from '../../../../node/machine/events/keys.ts'
+import { idKey, topicKey } from '../../../../node/machine/formats/keys.ts'
 import { KeyFilter } from '../../../../node/machine/ids/key-filter.ts'
 import { Sweep } from '../../../../node/machine/purge/sweep.ts'
 import { ForgettingNode } from '../events/forgetting-node.ts'

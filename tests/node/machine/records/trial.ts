@@ -6,7 +6,7 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { digestText } from '../../../../node/machine/digest-sum.ts'
-import { NEWEST_LOG_FORMAT } from '../../../../node/machine/log-format.ts'
+import { NEWEST_LOG_FORMAT } from '../../../../node/machine/formats/log-format.ts'
 import {
   type LogTime,
   type Machine,

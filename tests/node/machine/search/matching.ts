@@ -3,7 +3,7 @@
 import { REQUEST_LIMITS as limits } from '../../../../client/contract/limits.ts'
 import { parseQuery } from '../../../../client/contract/query.mjs'
 import { readPublish } from '../../../../node/ingest/read-publish.ts'
-import { EventCursor } from '../../../../node/machine/events/command.ts'
+import { EventCursor } from '../../../../node/machine/formats/command.ts'
 import { EventFilter } from '../../../../node/machine/search/event-filter.ts'
 
 export function finderOf(payload: object): (q: string) => boolean {

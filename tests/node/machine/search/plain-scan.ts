@@ -2,9 +2,9 @@
 
 import { digitsOf } from '../../../../client/contract/digits.ts'
 import { pairsOf, type SortedStore } from '../../../../node/leveldb/sorted-store.ts'
-import { EventGroups, positionsIn } from '../../../../node/machine/events/event-groups.ts'
-import type { Filters } from '../../../../node/machine/events/types.ts'
-import { Blocks, blockIn } from '../../../../node/machine/search/blocks.ts'
+import { Blocks, blockIn } from '../../../../node/machine/columns/blocks.ts'
+import { EventGroups, positionsIn } from '../../../../node/machine/formats/event-groups.ts'
+import type { Filters } from '../../../../node/machine/search/filters.ts'
 import { SUMMARY, TEXT_INDEX } from '../../../../node/machine/search/summaries.ts'
 import { TopicPattern } from '../../../../node/util/topic-pattern.ts'
 import { plainHolds, readEvent, seenBy } from '../../../plain-query.ts'

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { REQUEST_LIMITS } from '../../../../client/contract/limits.ts'
 import { hostOf, KEYS, levelOf, messageOf } from '../../../../client/contract/log-record.mjs'
 import { readPublish } from '../../../../node/ingest/read-publish.ts'
-import { EventCursor } from '../../../../node/machine/events/command.ts'
+import { EventCursor } from '../../../../node/machine/formats/command.ts'
 import { hostAt, levelAt, messageAt } from '../../../../node/machine/search/record-bytes.ts'
 import fc from '../../../properties.ts'
 

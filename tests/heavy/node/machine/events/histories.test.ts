@@ -2,8 +2,9 @@
 
 import { describe, expect, test } from 'vitest'
 import { DedupStateMachine } from '../../../../../node/machine/dedup-state-machine.ts'
-import { UnknownVersionError } from '../../../../../node/machine/entry.ts'
-import type { EntryResult, PageQuery } from '../../../../../node/machine/events/types.ts'
+import { UnknownVersionError } from '../../../../../node/machine/formats/entry.ts'
+import type { EntryResult } from '../../../../../node/machine/formats/results.ts'
+import type { PageQuery } from '../../../../../node/machine/queries/types.ts'
 import type { Checkpoint, Entry } from '../../../../../raft/core/types.ts'
 import { scanDigest } from '../../../../node/machine/events/digest-scan.ts'
 import { contentsOf, JournalStore } from '../../../../node/machine/events/journal-store.ts'

@@ -24,7 +24,7 @@ import {
   writeUint32,
   writeUint48,
 } from '../../util/numbers.ts'
-import { FORM_OF_EVENTS, FORM_OF_STRIPPED, UnknownVersionError } from '../entry.ts'
+import { FORM_OF_EVENTS, FORM_OF_STRIPPED, UnknownVersionError } from './entry.ts'
 
 export const SALT_AT = 7
 export const SALT_BYTES = 16

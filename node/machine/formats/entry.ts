@@ -1,7 +1,7 @@
 // Translates between a log entry and its bytes. The first byte says what follows. u16, u32 and u48
 // are big-endian numbers of 16, 32 and 48 bits.
 //
-//   1  only events (machine/events/command.ts describes their format)
+//   1  only events (machine/formats/command.ts describes their format)
 //   2  requests, each with: size u32 · operations (JSON) · size u32 · events
 //   3  the time: term u48 · ms since the leader last wrote the time u32 · ms since 1970 u48
 //   4  the new log format after an upgrade: term u48 · format u16
@@ -16,8 +16,8 @@ import {
   writeUint16,
   writeUint32,
   writeUint48,
-} from '../util/numbers.ts'
-import type { AddressedOp } from './records/contract.ts'
+} from '../../util/numbers.ts'
+import type { AddressedOp } from '../records/contract.ts'
 
 export const FORM_OF_EVENTS = 1
 const FORM_OF_REQUESTS = 2

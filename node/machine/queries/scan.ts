@@ -1,11 +1,11 @@
 // One bounded step of a search: skips the blocks that cannot match, and visits the matches in the others.
 
-import type { EventCursor } from '../events/command.ts'
-import type { EventGroup, EventGroups, Span } from '../events/event-groups.ts'
-import { isGap } from '../events/gaps.ts'
-import type { PageQuery } from '../events/types.ts'
-import { EventFilter } from './event-filter.ts'
-import type { Narrowed, Summaries } from './summaries.ts'
+import type { EventCursor } from '../formats/command.ts'
+import type { EventGroup, EventGroups, Span } from '../formats/event-groups.ts'
+import { isGap } from '../formats/gaps.ts'
+import { EventFilter } from '../search/event-filter.ts'
+import type { Narrowed, Summaries } from '../search/summaries.ts'
+import type { PageQuery } from './types.ts'
 
 /** What one step reads, the part of one group that it takes, and what it tests without a pause. All are divided by the passes over a payload. */
 const STEP_BYTES = 8 * 1024 * 1024

@@ -3,7 +3,7 @@
 
 import { type KeyRange, lastOf, pairsOf, type SortedStore } from '../../leveldb/sorted-store.ts'
 import { StoreDamagedError } from '../../leveldb/store-errors.ts'
-import type { TopicMatcher } from '../records/scope.ts'
+import type { TopicMatcher } from '../erasures/scope.ts'
 import { type EventCursor, openCommand } from './command.ts'
 import { entryKey, entryPosition, topicKey, topicPosition } from './keys.ts'
 import { countToFetch, LARGE_GROUP_BYTES, noteGroup } from './large-groups.ts'

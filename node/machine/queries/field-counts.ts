@@ -2,8 +2,8 @@
 
 import { FIELDS_LISTED_MAX } from '../../../client/contract/limits.ts'
 import type { Fields } from '../../../client/contract/search.ts'
-import type { EventCursor } from '../events/command.ts'
-import { PLACES } from './field-filter.ts'
+import type { EventCursor } from '../formats/command.ts'
+import { PLACES } from '../search/field-filter.ts'
 import {
   BACKSLASH,
   CLOSE_BRACE,
@@ -14,8 +14,8 @@ import {
   OPEN_BRACE,
   OPEN_BRACKET,
   QUOTE,
-} from './json-bytes.ts'
-import { levelAndHostAt } from './record-bytes.ts'
+} from '../search/json-bytes.ts'
+import { levelAndHostAt } from '../search/record-bytes.ts'
 
 /** A longer name is not listed. A longer value counts for its field, but is not listed. */
 const FIELD_TEXT_BYTES_MAX = 256

@@ -13,7 +13,6 @@
 
 import { readUint48, writeUint32, writeUint48 } from '../../util/numbers.ts'
 import { EMPTY_SUM } from '../digest-sum.ts'
-import { FORM_OF_STRIPPED } from '../entry.ts'
 import {
   COMMAND_HEAD_BYTES,
   DELETED,
@@ -30,6 +29,7 @@ import {
   SALT_AT,
   writeEventHead,
 } from './command.ts'
+import { FORM_OF_STRIPPED } from './entry.ts'
 import type { TopicCount } from './keys.ts'
 import { addToDigest, writeDigest } from './totals.ts'
 

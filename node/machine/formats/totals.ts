@@ -4,8 +4,8 @@
 import { StoreFormatError } from '../../leveldb/store-errors.ts'
 import { readUint32, readUint48, writeUint32, writeUint48 } from '../../util/numbers.ts'
 import { added, type DigestSum, EMPTY_SUM, sumOf } from '../digest-sum.ts'
-import { FORM_OF_STRIPPED } from '../entry.ts'
 import { SALT_AT } from './command.ts'
+import { FORM_OF_STRIPPED } from './entry.ts'
 import { entryKey } from './keys.ts'
 
 export interface Totals {

@@ -1,43 +1,17 @@
-// Types for reading stored events, and for what happened to each published event.
+// Types for reading stored events.
 
-import type { Query } from '../../../client/contract/query.mjs'
 import type { SeenRequest, TopicsPage } from '../../../client/contract/read.ts'
 import type { Index } from '../../../raft/core/types.ts'
-import type { Cuts } from '../records/cuts.ts'
-import type { Scope } from '../records/scope.ts'
-import type { Applied, Digests } from '../results.ts'
-import type { EventCursor } from './command.ts'
-import type { Survey } from './survey.ts'
+import type { Cuts } from '../erasures/cuts.ts'
+import type { Scope } from '../erasures/scope.ts'
+import type { Survey } from '../events/survey.ts'
+import type { EventCursor } from '../formats/command.ts'
+import type { Digests } from '../formats/results.ts'
+import type { Filters } from '../search/filters.ts'
 
 export type EventId = SeenRequest['ids'][number]
 
-export const ACCEPTED = 0
-export const DUPLICATE = 1
-export const CONFLICT = 2
-
-export interface EntryOutcome {
-  readonly count: number
-  readonly positions: Float64Array
-  readonly flags: Uint8Array
-  readonly accepted: number
-}
-
-export type EntryResult = Applied<EntryOutcome>
-
 export type RenderEvent = (cursor: EventCursor, position: number) => Uint8Array
-
-/** All must hold. */
-export interface Filters {
-  /** A topic, or a pattern such as `orders.*`. */
-  readonly topic?: string | undefined
-  readonly source?: string | undefined
-  readonly sinceMs?: number | undefined
-  readonly untilMs?: number | undefined
-  readonly contains?: readonly string[] | undefined
-  /** Each is PATH:VALUE. */
-  readonly where?: readonly string[] | undefined
-  readonly query?: Query | undefined
-}
 
 export interface PageQuery extends Filters {
   /** With an `eventId`, also set `topic`. For a CloudEvent, set `source` instead of `topic`. */

@@ -11,7 +11,7 @@
 //   16     checksum of the records
 //   rest   summary of the events
 
-import { StoreFormatError } from '../leveldb/store-errors.ts'
+import { StoreFormatError } from '../../leveldb/store-errors.ts'
 import {
   readUint16,
   readUint32,
@@ -19,9 +19,9 @@ import {
   writeUint16,
   writeUint32,
   writeUint48,
-} from '../util/numbers.ts'
-import type { DigestSum } from './digest-sum.ts'
-import type { LogTime } from './records/contract.ts'
+} from '../../util/numbers.ts'
+import type { DigestSum } from '../digest-sum.ts'
+import type { LogTime } from '../records/contract.ts'
 
 export interface RecordTotals {
   readonly format: number

@@ -1,8 +1,8 @@
 // What a node keeps in memory of all that the cluster has forgotten. An event is forgotten if has() says
 // so, or if it is a tombstone: an erasure leaves the memory once it is purged (erasures/erasure-log.ts).
 
-import type { Erasure } from '../erasures/erasure.ts'
-import { ErasureSet } from '../erasures/erasure-set.ts'
+import type { Erasure } from './erasure.ts'
+import { ErasureSet } from './erasure-set.ts'
 import type { Scope } from './scope.ts'
 import { TopicCuts } from './topic-cuts.ts'
 

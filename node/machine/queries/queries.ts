@@ -3,13 +3,11 @@
 import type { TopicsPage } from '../../../client/contract/read.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import { lastOf, pairsOf, type SortedStore } from '../../leveldb/sorted-store.ts'
+import type { Cuts } from '../erasures/cuts.ts'
 import type { ErasureLog } from '../erasures/erasure-log.ts'
-import { positionsOfIds } from '../ids/stored-ids.ts'
-import type { Cuts } from '../records/cuts.ts'
-import { Scope } from '../records/scope.ts'
-import { Scan, type Visit } from '../search/scan.ts'
-import type { Summaries } from '../search/summaries.ts'
-import { type EventCursor, KEY_SPACE_SOURCE, KEY_SPACE_TOPIC } from './command.ts'
+import { Scope } from '../erasures/scope.ts'
+import { topicStateAt } from '../events/topic-counts.ts'
+import { type EventCursor, KEY_SPACE_SOURCE, KEY_SPACE_TOPIC } from '../formats/command.ts'
 import {
   type EventGroup,
   EventGroups,
@@ -18,10 +16,20 @@ import {
   positionsIn,
   READ_TOGETHER_DISTANCE_MAX,
   type Span,
-} from './event-groups.ts'
-import { eventJson } from './event-json.ts'
-import { CONTENT_RANGES, idKey, nameIn, nameKey, positionIn, topicKey, topicState } from './keys.ts'
-import { topicStateAt } from './topic-counts.ts'
+} from '../formats/event-groups.ts'
+import { eventJson } from '../formats/event-json.ts'
+import {
+  CONTENT_RANGES,
+  idKey,
+  nameIn,
+  nameKey,
+  positionIn,
+  topicKey,
+  topicState,
+} from '../formats/keys.ts'
+import { positionsOfIds } from '../ids/stored-ids.ts'
+import type { Summaries } from '../search/summaries.ts'
+import { Scan, type Visit } from './scan.ts'
 import type { EventBlock, EventId, Page, PageQuery, RenderEvent, TimeRange } from './types.ts'
 
 export const PAGE_BYTES_MAX = 8 * 1024 * 1024
