@@ -26,13 +26,20 @@ export const ORDER: Readonly<Record<string, string>> = {
   node:
     'util/ leveldb/ machine/ config/ peers/ first-release/ background/ access/ admission/ metrics/ api.ts http/ ' +
     'ingest/ backup/ locks/ events/ logs/ cache/ queue/ members/ operate/ retention/ hooks/ page/ capabilities.ts group/ restore/ assembly/ ./',
+  'node/machine':
+    'digest-sum.ts erasures/ records/contract.ts formats/ records/ packs/ state-options.ts ids/ events/ search/ columns/ cold/ purge/ queries/ ./',
   cluster:
     'commands.mjs node-flags.mjs node-version.mjs setup.mjs packaging/ cli/ input/ compare/ backup/ local/ ledger/ publish/ search/ chaos/ bench/ soak/ ./',
 }
 
-const PLACES = Object.entries(ORDER).flatMap(([top, line]) =>
-  line.split(' ').map((place) => `${top}/${place.replace('./', '')}`),
-)
+function placesIn(folder: string): string[] {
+  return ORDER[folder]!.split(' ').flatMap((place) => {
+    const inner = `${folder}/${place.slice(0, -1)}`
+    return inner in ORDER ? placesIn(inner) : `${folder}/${place.replace('./', '')}`
+  })
+}
+
+const PLACES = ['raft', 'client', 'node', 'cluster'].flatMap(placesIn)
 
 const COMPUTED_NAME = 'a computed name'
 const CONTRACT = ['client/contract/', 'client/errors.ts']

@@ -1,7 +1,7 @@
 // The levels of log records: their names, and how the text of a line shows one.
 //
-// This is JavaScript, because the explorer loads it as it is. Summaries store what it finds, so a change
-// needs a new VERSION in node/machine/search/summary.ts.
+// This is JavaScript, because the explorer loads it as it is. Columns store what it finds, so a change
+// needs a new VERSION in node/machine/columns/head.ts.
 
 import { uncoloured } from './colours.mjs'
 

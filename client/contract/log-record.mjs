@@ -36,6 +36,11 @@ const LEVEL_PLACES = ['', 'fields', 'attributes', 'data', 'body']
 const MESSAGE_PLACES = ['fields', '', 'data', 'body', 'attributes']
 const HOST_PLACES = ['resource', '', 'fields', 'attributes', 'data', 'body']
 
+/** The message is the first of these strings that is not empty. */
+export const MESSAGE_PATHS = MESSAGE_PLACES.flatMap((place) =>
+  MESSAGE_FIELDS.map((field) => (place === '' ? [field] : [place, field])),
+)
+
 /** For each reading, all keys that it looks at. Without the others, a payload reads the same. */
 export const KEYS = {
   statedLevel: keysOf(LEVEL_PLACES, [...NUMBER_FIELDS, ...LEVEL_FIELDS, ...CLEF_FIELDS]),

@@ -237,10 +237,7 @@ class Parser {
   #quoted() {
     const quoted = this.#take(QUOTED)
     if (quoted === '') throw new QueryError('has a quote that is not closed', this.#at)
-    return quoted
-      .slice(1, -1)
-      .replaceAll(/\\(?:(["\\])|u([\da-fA-F]{4}))/g, (_, same, code) => same ?? unitOf(code))
-      .toWellFormed()
+    return unquoted(quoted)
   }
 
   /** Up to the next space, or to a `)` that closes one of the query: `(a OR f(x))` has the word `f(x)`. */
@@ -308,6 +305,14 @@ function placed(query, from, to) {
   return Object.assign(query, { from, to })
 }
 
+/** @param {string} quoted */
+function unquoted(quoted) {
+  return quoted
+    .slice(1, -1)
+    .replaceAll(/\\(?:(["\\])|u([\da-fA-F]{4}))/g, (_, same, code) => same ?? unitOf(code))
+    .toWellFormed()
+}
+
 const unitOf = (/** @type {string} */ hex) => String.fromCharCode(Number.parseInt(hex, 16))
 
 /**
@@ -361,6 +366,20 @@ export function fieldTerm(name, value) {
 /** @param {string} name */
 export const pathText = (name) =>
   /^[\p{L}_@$][\p{L}\p{N}_@$.-]*$/u.test(name) ? name : quote(name)
+
+/**
+ * Reads the field at the start of a text, as pathText() writes it. In quotes, no name has a special meaning.
+ * @param {string} text
+ * @returns {{ name: string, isQuoted: boolean, rest: string } | null}
+ */
+export function fieldAtStartOf(text) {
+  const isQuoted = text.startsWith('"')
+  const sticky = isQuoted ? QUOTED : PATH
+  sticky.lastIndex = 0
+  const [written = ''] = sticky.exec(`${text}:`) ?? []
+  const name = isQuoted ? unquoted(written) : written
+  return name === '' ? null : { name, isQuoted, rest: text.slice(written.length) }
+}
 
 /** @param {string} text */
 export function quote(text) {

@@ -4,7 +4,7 @@ import { z } from 'zod'
 import { writtenTimestampSchema } from './event.ts'
 import { FIELD_VALUES_DEFAULT, FIELD_VALUES_MAX, FILTER_LENGTH_MAX, FILTERS_MAX } from './limits.ts'
 import { LEVELS } from './log-record.mjs'
-import { queryFault } from './query.mjs'
+import { fieldAtStartOf, queryFault } from './query.mjs'
 
 function repeatable(isValid: (text: string) => boolean, fault: string, example: string) {
   const filter = z
@@ -35,6 +35,18 @@ export const filterShape = {
     description:
       'PATH:VALUE, split at the first colon. The field of the payload equals the value as a string, or as the number, true, false or null that it spells. A dot steps into an object, or is part of a key. Repeatable: all must hold.',
   }),
+  pattern: z
+    .string()
+    .max(FILTER_LENGTH_MAX, `has more than ${FILTER_LENGTH_MAX} characters`)
+    .refine(
+      (text) => fieldAtStartOf(text)?.rest.startsWith(':'),
+      'needs FIELD:PATTERN, such as pattern=path:/orders/<*>',
+    )
+    .optional()
+    .meta({
+      description:
+        'FIELD:PATTERN. Only the events that GET /histogram counts under this value with by=FIELD and mask=true.',
+    }),
   q: z
     .string()
     .superRefine((text, context) => {
@@ -70,6 +82,30 @@ const next = z.string().min(1).nullable().meta({
     'The search goes from the newest position down, and has reached this one. Send it as `after`, and add the counts. Null at the end.',
 })
 
+function fieldName(example: string) {
+  return z
+    .string()
+    .max(FILTER_LENGTH_MAX, `has more than ${FILTER_LENGTH_MAX} characters`)
+    .refine(
+      (text) => fieldAtStartOf(text)?.rest === '',
+      `needs one field as a query names it, such as ${example}`,
+    )
+    .optional()
+}
+
+export const aggregationShape = {
+  by: fieldName('by=status or by="user name"').meta({
+    description:
+      'Also counts each value of this field by itself. `level`, `host` and `message` are those of a log record.',
+  }),
+  of: fieldName('of=ms').meta({
+    description: 'Adds the sum, the extremes and percentiles of this numeric field to each group.',
+  }),
+  mask: z.boolean().optional().meta({
+    description: 'Groups by the pattern of the value: words with digits, and ids, become <*>.',
+  }),
+}
+
 export const histogramFilterShape = {
   ...filterShape,
   since: writtenTimestampSchema.meta({
@@ -88,11 +124,48 @@ export const histogramFilterShape = {
       description:
         'The length of an interval: milliseconds, or 30s, 5m, 1h, 1d. By default a sixtieth of the range.',
     }),
-  by: z.literal('level').optional().meta({ description: 'Also counts each level by itself.' }),
+  ...aggregationShape,
   after,
 }
 
-const counts = z.array(z.int().nonnegative())
+const count = z.int().nonnegative()
+const counts = z.array(count)
+const statistic = z.number().nullable().optional()
+
+const sketchSchema = z
+  .object({ sum: z.number(), min: z.number(), max: z.number(), keys: z.array(z.int()), counts })
+  .meta({
+    id: 'Sketch',
+    description:
+      'A DDSketch. The key of x is sign(x) × (40000 + ceil(log |x| / log 1.02)). To merge sketches, add the counts of equal keys.',
+  })
+
+export type SketchJson = z.infer<typeof sketchSchema>
+
+const seriesSchema = z.object({
+  count,
+  without_number: count
+    .optional()
+    .meta({ description: 'With `of`: events that have no number there.' }),
+  ...{ sum: z.number().optional(), min: statistic, max: statistic },
+  ...{ p50: statistic, p95: statistic, p99: statistic },
+  counts,
+  sketches: z
+    .array(sketchSchema.nullable())
+    .optional()
+    .meta({ description: 'With `of`: the numbers of each interval.' }),
+})
+
+export type Series = z.infer<typeof seriesSchema>
+
+const groupSchema = z.object({
+  value: z.string().nullable().meta({ description: 'Null for the events without the field.' }),
+  example: z
+    .string()
+    .optional()
+    .meta({ description: 'With `mask`: a value that has this pattern.' }),
+  ...seriesSchema.shape,
+})
 
 export const histogramSchema = z
   .object({
@@ -109,6 +182,15 @@ export const histogramSchema = z
       .meta({
         description: 'With by=level: the same counts for each level that occurs.',
       }),
+    groups: z
+      .array(groupSchema)
+      .optional()
+      .meta({ description: 'With `of`, or any `by` but `level`. The largest group comes first.' }),
+    cut: z
+      .boolean()
+      .optional()
+      .meta({ description: 'If true, there were too many values, and `other` has the rest.' }),
+    other: seriesSchema.optional(),
     next,
     last_position: z.int().nonnegative().meta({ description: 'The newest event of this node.' }),
   })
@@ -123,8 +205,6 @@ export const fieldsFilterShape = {
   }),
   after,
 }
-
-const count = z.int().nonnegative()
 
 export const fieldsSchema = z
   .object({

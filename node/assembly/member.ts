@@ -23,8 +23,8 @@ import type { Log } from '../util/log.ts'
 import type { Assembly } from './assembly.ts'
 import { removeMark } from './catch-up-mark.ts'
 import type { Links } from './links.ts'
-import { PassThread } from './pass-thread.ts'
 import type { Storage } from './storage.ts'
+import { StoreThreads } from './store-threads.ts'
 
 const PAUSE_WITHIN_CHECKPOINT_MS = 10
 const ROLE_CHANGES = new Set(['leader', 'follower', 'candidate', 'preCandidate'])
@@ -53,8 +53,8 @@ export async function openMember(assembly: Assembly, parts: Around): Promise<Mem
     )
   const seed = Math.floor(around.random() * Number.MAX_SAFE_INTEGER)
   const sleeps = new Sleeps({ ...settings, monotonicMs: around.monotonicMs, after: afterRealTime })
-  const passThread = new PassThread()
-  defer(() => passThread.close())
+  const threads = new StoreThreads()
+  defer(() => threads.close())
   const group: Group = await openGroup({
     ...{ ...around, ...config.limits, ...settings },
     ...observers(assembly, parts, () => sleeps.afterTurn()),
@@ -77,7 +77,8 @@ export async function openMember(assembly: Assembly, parts: Around): Promise<Mem
     schedule: setImmediate,
     sleep,
     nextTurn,
-    passInThread: passThread.run,
+    passInThread: threads.pass,
+    selectInThread: threads.select,
     zstd: ZSTD_IN_THREADS,
     pause: () => sleep(PAUSE_WITHIN_CHECKPOINT_MS),
   })

@@ -11,10 +11,7 @@ export function jobsOf(options: PackingOptions & PurgingOptions & { machine: Mai
   return [
     new Purging(options),
     new Chore('sweep', options, () => machine.sweep()),
-    // It loads the summaries. Where blocks are packed, that pass builds them, too.
-    new Chore('summarize', options, () =>
-      machine.summarize({ mayWrite: !disk.isLow && !machine.mayPack }),
-    ),
+    new Chore('summarize', options, () => machine.loadCatalog()),
     new Packing(options),
     new Chore('filter', options, async () => !disk.isLow && machine.saveFilter()),
   ]

@@ -18,7 +18,7 @@ const WORK_BYTES = 256 * 1024 * 1024
 const PENDING_BYTES_MAX = 16 * 1024 * 1024
 
 export interface PackingOptions extends JobSurroundings {
-  readonly machine: Pick<Maintenance, 'pack' | 'packBacklog'>
+  readonly machine: Pick<Maintenance, 'pack' | 'packing' | 'packBacklog'>
   readonly load: Pick<Load, 'isBusy'>
   /** Of the requests and unsent responses that this node holds. */
   readonly pendingBytes: () => number
@@ -54,11 +54,11 @@ export class Packing implements Job {
   async step(): Promise<void> {
     const { machine, load, disk, monotonicMs } = this.#options
     const startMs = monotonicMs()
-    const isAtRest = machine.packBacklog() === 0 && !load.isBusy
+    const isAtRest = machine.packing().pendingBlocks === 0 && !load.isBusy
     const mayCompact = isAtRest && startMs - this.#compactedMs >= SMALL_COMPACTION_EVERY_MS
     const hasWorked = disk.freeBytes >= PACKING_STEP_BYTES && (await this.#pack(mayCompact))
     if (hasWorked && mayCompact) this.#compactedMs = startMs
-    if (!hasWorked || machine.packBacklog() === 0) this.#doneMs = monotonicMs()
+    if (!hasWorked || machine.packing().pendingBlocks === 0) this.#doneMs = monotonicMs()
     if (!hasWorked) this.#startMs = this.#doneMs + LOOK_EVERY_MS
     this.health.advanced()
   }
@@ -67,7 +67,11 @@ export class Packing implements Job {
     const { machine, disk } = this.#options
     disk.isPacking = true
     return machine
-      .pack({ compactsNow: this.#isTight || mayCompact, mayGrow: this.#mayGrow })
+      .pack({
+        compactsNow: this.#isTight || mayCompact,
+        mayGrow: this.#mayGrow,
+        isTight: this.#isTight,
+      })
       .finally(() => {
         disk.isPacking = false
       })

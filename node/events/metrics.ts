@@ -12,7 +12,7 @@ export function metricsOfSearch({ backend, pages, lane }: EventsApi): Metrics {
       () => lane.ms / 1_000,
     ),
     sekali_search_blocks: gauge(
-      'Blocks of 1,024 events: with a summary, or waiting for one. Every search scans those that wait.',
+      'Blocks of 1,024 events: with columns, or waiting for them. Every search scans those that wait.',
       () =>
         Object.entries(backend.events.summaries()).map(([summary, value]) => ({
           labels: { summary },
@@ -34,7 +34,7 @@ export function metricsOfSearch({ backend, pages, lane }: EventsApi): Metrics {
       () => backend.events.idFilterFill,
     ),
     sekali_pack_pending_blocks: gauge(
-      'Blocks of 1,024 events that wait to be packed, or for their text index.',
+      'Blocks of 1,024 events that wait to be packed, or for their columns.',
       () => backend.events.packing().pendingBlocks,
     ),
   }

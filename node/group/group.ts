@@ -6,9 +6,9 @@ import type { StateMachine } from '../../raft/ports.ts'
 import { Replica } from '../../raft/replica.ts'
 import type { ReplicaOptions } from '../../raft/replica-options.ts'
 import type { Database } from '../leveldb/sorted-store.ts'
+import type { MachineOptions } from '../machine/dedup-state-machine.ts'
 import { DedupStateMachine } from '../machine/dedup-state-machine.ts'
 import type { EntryResult } from '../machine/formats/results.ts'
-import type { StateOptions } from '../machine/state-options.ts'
 import { Dispute } from '../peers/dispute.ts'
 import type { Gossip } from '../peers/gossip.ts'
 import { Witnesses } from '../peers/witness.ts'
@@ -22,7 +22,7 @@ type ForReplica = Omit<
 >
 type ForBackend = Omit<BackendOptions, 'replica' | 'events' | 'records' | 'dispute' | 'witnesses'>
 
-export interface GroupOptions extends ForReplica, ForBackend, Omit<StateOptions, 'monotonicMs'> {
+export interface GroupOptions extends ForReplica, ForBackend, Omit<MachineOptions, 'monotonicMs'> {
   readonly raft: Omit<RaftConfig, 'id'>
   readonly database: Database
   readonly watched?: (machine: StateMachine<EntryResult>) => StateMachine<EntryResult>

@@ -7,6 +7,7 @@ import { SekaliError } from '../../client/errors.ts'
 import { showInput } from '../util/show-input.ts'
 
 const PARAMETERS_MAX = 64
+const BOOLEANS = new Map([true, false].map((value) => [String(value), value]))
 
 export function readDecimal(text: string, min: number, max: number): number | null {
   const value = /^(0|[1-9]\d{0,15})$/.test(text) ? Number(text) : Number.NaN
@@ -75,7 +76,8 @@ export function queryReader<Schema extends z.ZodObject>(
       const { type, anyOf } = known.get(name)!
       const isInteger = (anyOf?.[0]?.type ?? type) === 'integer'
       const number = isInteger ? readDecimal(texts[0]!, 0, Number.MAX_SAFE_INTEGER) : null
-      given[name] = type === 'array' ? texts : (number ?? texts[0])
+      const boolean = type === 'boolean' ? BOOLEANS.get(texts[0]!) : null
+      given[name] = type === 'array' ? texts : (number ?? boolean ?? texts[0])
     }
     const { data, error } = schema.safeParse(given)
     if (data !== undefined) return data

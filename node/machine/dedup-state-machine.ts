@@ -6,14 +6,16 @@ import { type Checkpoint, ORIGIN } from '../../raft/core/types.ts'
 import { StoreBehindError } from '../../raft/ports.ts'
 import { readMarks, type StoreMarks } from '../leveldb/marks.ts'
 import type { Database, MakeDurable, SortedStore } from '../leveldb/sorted-store.ts'
+import type { TimeRange } from './columns/head.ts'
 import { digestText } from './digest-sum.ts'
 import type { Cuts } from './erasures/cuts.ts'
 import type { Scope } from './erasures/scope.ts'
-import { EventJournal } from './event-journal.ts'
+import { EventJournal, type JournalOptions } from './event-journal.ts'
 import { Survey } from './events/survey.ts'
 import type { Totals } from './formats/totals.ts'
 import { Maintenance } from './maintenance.ts'
 import { StoreQueries } from './queries/queries.ts'
+import type { RunSelect } from './queries/select.ts'
 import type {
   EventBlock,
   EventId,
@@ -22,11 +24,15 @@ import type {
   Page,
   PageQuery,
   RenderEvent,
+  ScanQuery,
   StoreStats,
-  TimeRange,
+  Visitor,
 } from './queries/types.ts'
 import { ReplicatedState } from './replicated-state.ts'
-import type { StateOptions } from './state-options.ts'
+
+export interface MachineOptions extends JournalOptions {
+  readonly selectInThread?: RunSelect
+}
 
 export class DedupStateMachine extends ReplicatedState implements EventReader {
   readonly maintenance: Maintenance
@@ -39,7 +45,7 @@ export class DedupStateMachine extends ReplicatedState implements EventReader {
   static async open(
     store: SortedStore,
     makeDurable: MakeDurable,
-    options?: StateOptions,
+    options?: MachineOptions,
   ): Promise<DedupStateMachine> {
     const marks = await readMarks(store)
     const database = { store, makeDurable }
@@ -51,14 +57,18 @@ export class DedupStateMachine extends ReplicatedState implements EventReader {
     database: Database,
     marks: StoreMarks,
     journal: EventJournal,
-    options?: StateOptions,
+    options?: MachineOptions,
   ) {
     super(database, marks, journal, options)
     this.#journal = journal
     journal.cuts = this.records.cuts
     const { store } = journal.packs
     const { cuts } = this.records
-    this.#queries = new StoreQueries(store, cuts, journal.erasures, journal.summaries)
+    this.#queries = new StoreQueries(store, journal.erasures, {
+      cuts,
+      segments: journal.segments,
+      selectInThread: options?.selectInThread,
+    })
     this.#store = store
     this.maintenance = new Maintenance({
       ...{ ...options, store, journal, records: this.records },
@@ -92,6 +102,10 @@ export class DedupStateMachine extends ReplicatedState implements EventReader {
       }
     }
     return this.#stats
+  }
+
+  scan(query: ScanQuery, visitor: Visitor): Promise<number | null> {
+    return this.read((position) => this.#queries.scan(query, visitor, position))
   }
 
   page(query: PageQuery): Promise<Page> {

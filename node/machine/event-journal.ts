@@ -6,7 +6,9 @@ import { FORMAT_WITH_RUNS } from '../leveldb/marks.ts'
 import type { Database, SortedStore } from '../leveldb/sorted-store.ts'
 import { TimeSlices } from '../util/time-slices.ts'
 import { ColdBlocks } from './cold/cold-blocks.ts'
-import { Pass } from './cold/pass.ts'
+import { Pass, type RunPass } from './cold/pass.ts'
+import { Blocks } from './columns/blocks.ts'
+import { Segments } from './columns/segments.ts'
 import type { DigestSum } from './digest-sum.ts'
 import { Cuts } from './erasures/cuts.ts'
 import { ErasureLog } from './erasures/erasure-log.ts'
@@ -26,10 +28,13 @@ import { Packs } from './packs/packs.ts'
 import { ZSTD_IN_PLACE } from './packs/zstd.ts'
 import { Purge } from './purge/purge.ts'
 import { Sweep } from './purge/sweep.ts'
-import { Summaries } from './search/summaries.ts'
 import type { StateOptions } from './state-options.ts'
 
 const ORIGINALS_REMEMBERED = 4_096
+
+export interface JournalOptions extends StateOptions {
+  readonly passInThread?: RunPass
+}
 
 export class EventJournal {
   readonly emptyState = encodeTotals(EMPTY_TOTALS)
@@ -49,14 +54,14 @@ export class EventJournal {
 
   readonly packs: Packs
   readonly erasures: ErasureLog
-  readonly summaries: Summaries
+  readonly segments: Segments
   readonly cold: ColdBlocks
   readonly purge: Purge
   sweep: Sweep
   /** What is forgotten. The records know it. */
   cuts = new Cuts()
 
-  constructor(database: Database, storeFormat: number, options: StateOptions = {}) {
+  constructor(database: Database, storeFormat: number, options: JournalOptions = {}) {
     const { sweptKeys, compact, zstd = ZSTD_IN_PLACE } = options
     const { makeDurable } = database
     this.packs = new Packs(database, storeFormat, zstd)
@@ -69,16 +74,16 @@ export class EventJournal {
     this.#slices = new TimeSlices(options)
     this.#store = store
     this.erasures = new ErasureLog(store)
-    this.summaries = new Summaries(store, { ...options, nextTurn: () => this.#nextTurn() })
+    this.segments = new Segments(store, new Blocks(options.blockPositions, options.spanBlocks))
     const pass = options.passInThread ?? new Pass(zstd, () => this.#nextTurn()).run
-    this.cold = new ColdBlocks(this.packs, this.summaries, (stored, task) => {
+    this.cold = new ColdBlocks(this.packs, this.segments, (stored, task) => {
       this.#refuseIfClosed()
       return pass(stored, task)
     })
     this.purge = new Purge(
       { packs: this.packs, makeDurable },
       this.erasures,
-      this.summaries,
+      this.segments,
       (keys, batch) => {
         this.sweep.noteDeleted(keys, batch)
         this.#writer.forgetRecentIds()
@@ -184,7 +189,7 @@ export class EventJournal {
     const totals = decodeTotals(state)
     await this.packs.load()
     this.packs.durableTo = totals.position
-    await this.summaries.dropAbove(totals.position)
+    await this.segments.dropAbove(totals.position)
     await this.#firstTopics.load(this.#store, totals.position)
     await this.purge.begin(totals.position, erasures)
     await this.erasures.load(this.cuts, erasures, this.purge.erased)
@@ -194,12 +199,12 @@ export class EventJournal {
 
   /** If a crash interrupts this or clear(), the caller must call the same method at the next start. */
   async dropAbove(position: number): Promise<void> {
-    await this.summaries.dropAbove(position)
+    await this.segments.dropAbove(position)
     await dropAbove(this.packs, position)
     // These events can come back as tombstones. The purge then has nothing to strip, and compacts nothing.
     const { gte } = this.packs.keysOf(position + 1, position + 1)
     await this.#compact?.({ gte, lte: CONTENT_RANGES.entry.lte })
-    for (const keys of this.summaries.keysOf(position + 1)) await this.#compact?.(keys)
+    for (const keys of this.segments.keysOf(position + 1)) await this.#compact?.(keys)
   }
 
   async clear(): Promise<void> {
@@ -216,7 +221,7 @@ export class EventJournal {
     this.#filter.abandon()
   }
 
-  /** The summary of a block of large events takes longer than a stop may. */
+  /** Building a segment can take longer than a stop may. */
   async #nextTurn(): Promise<void> {
     await this.#slices.yieldIfOver()
     this.#refuseIfClosed()

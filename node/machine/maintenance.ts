@@ -1,22 +1,20 @@
-// The work on stored events that each node does by itself, beside the log: purge, sweep, scrub, block
-// summaries and packing. None of it changes a result of apply. node/background/ decides when a step runs.
+// The work on stored events that each node does by itself, beside the log: purge, sweep, scrub,
+// columns and packing. None of it changes a result of apply. node/background/ decides when a step runs.
 
 import type { Index } from '../../raft/core/types.ts'
 import { prepareCompaction, type SortedStore } from '../leveldb/sorted-store.ts'
+import type { ColdWork } from './cold/cold-blocks.ts'
 import { Scope } from './erasures/scope.ts'
 import type { EventJournal } from './event-journal.ts'
 import { Scrubber } from './events/scrubber.ts'
-import { PACKS_LOG_FORMAT } from './formats/log-format.ts'
+import { COLUMNS_LOG_FORMAT, PACKS_LOG_FORMAT } from './formats/log-format.ts'
 import { IMAGE_KEYS } from './images.ts'
 import type { PurgeStep } from './purge/purge.ts'
 import type { Packing } from './queries/types.ts'
 import type { ReplicatedRecords } from './records/replicated-records.ts'
-import type { IndexName } from './search/summaries.ts'
 import type { StateOptions } from './state-options.ts'
 
 const ALL_TOPICS = new Scope('**')
-/** An older release can open a store below this log format, and its purge would leave summaries behind. */
-const FORMAT_OF_SUMMARIES = 3
 /** While clients publish, each compaction first rewrites about 40 MB of new data. */
 const COMPACT_AFTER_BYTES = 128 * 1024 * 1024
 
@@ -93,26 +91,17 @@ export class Maintenance {
     return this.#scrubber.progress
   }
 
-  /** Loads or builds the next summaries of blocks. Returns false if there was nothing to do. */
-  async summarize({ mayWrite } = { mayWrite: true }): Promise<boolean> {
-    if (this.#state.records.format < FORMAT_OF_SUMMARIES) return false
-    if (await this.#loadIndexes()) return true
-    return mayWrite && this.summaries().pending > 0 && this.#workOnBlocks(['fields'], false)
+  /** Loads a part of the catalog of segments. Returns false if it is complete. */
+  async loadCatalog(): Promise<boolean> {
+    const { segments } = this.#state.journal
+    if (segments.isLoaded || !this.#coldWork().mayIndex) return false
+    await this.#state.change(() => segments.loadSome())
+    return true
   }
 
-  /** Returns false if they are all loaded. */
-  async #loadIndexes(): Promise<boolean> {
-    const { fields, texts } = this.#state.journal.summaries
-    const unloaded = (this.mayPack ? [fields, texts] : [fields]).find((index) => !index.isLoaded)
-    if (unloaded !== undefined) await this.#state.change(() => unloaded.loadSome())
-    return unloaded !== undefined
-  }
-
-  #workOnBlocks(indexes: readonly IndexName[], mayPack: boolean): Promise<boolean> {
-    const { journal, records, change } = this.#state
-    return change((last) =>
-      journal.cold.next({ indexes, mayPack, last, forgottenTo: records.cuts.upToFor(ALL_TOPICS) }),
-    )
+  #coldWork(last: number = this.#state.journal.position): ColdWork {
+    const { format, cuts } = this.#state.records
+    return { last, mayIndex: format >= COLUMNS_LOG_FORMAT, forgottenTo: cuts.upToFor(ALL_TOPICS) }
   }
 
   get mayPack(): boolean {
@@ -120,37 +109,53 @@ export class Maintenance {
   }
 
   summaries(): { built: number; pending: number } {
-    const { summaries, position } = this.#state.journal
-    return { built: summaries.fields.count, pending: summaries.fields.pending(position) }
+    const { segments, cold } = this.#state.journal
+    const built = Math.floor(segments.catalog.size / segments.blocks.size)
+    return { built, pending: cold.unindexed(this.#coldWork()) }
   }
 
   /**
    * Indexes and packs some blocks, or frees the room of those that are packed. Returns false if
    * there was nothing to do. `compactsNow`: even a little room is worth a compaction.
    */
-  async pack({ compactsNow = true, mayGrow = true } = {}): Promise<boolean> {
-    const { packs } = this.#state.journal
+  async pack({ compactsNow = true, mayGrow = true, isTight = false } = {}): Promise<boolean> {
+    const { journal, records, change } = this.#state
     if (!this.mayPack) return false
-    if (packs.progress.uncompactedBytes > (compactsNow ? 0 : COMPACT_AFTER_BYTES))
+    if (journal.packs.progress.uncompactedBytes > (compactsNow ? 0 : COMPACT_AFTER_BYTES))
       return this.#compactPacked().then(() => true)
     if (!mayGrow || this.packing().pendingBlocks === 0) return false
-    if (!(await this.#loadIndexes())) await this.#workOnBlocks(['fields', 'texts'], true)
+    if (await this.loadCatalog()) return true
+    await change(async (last) => {
+      const work = this.#coldWork(last)
+      // No older release may open a store with columns: its purge would leave them behind.
+      await journal.followLogFormat(records.format)
+      await journal.cold.next({
+        ...work,
+        isTight,
+        mayIndex: work.mayIndex && journal.segments.isLoaded,
+      })
+    })
     return true
   }
 
   packing(): Packing {
-    const { packs, cold, summaries, position } = this.#state.journal
+    const [{ packs, cold }, work] = [this.#state.journal, this.#coldWork()]
     const { logicalBytes, storedBytes } = packs.progress
-    const unindexed = [summaries.fields, summaries.texts].map((index) => index.pending(position))
-    const pendingBlocks = Math.max(cold.unpacked(position), ...unindexed)
-    return { logicalBytes, storedBytes, pendingBlocks }
+    const unindexed = work.mayIndex ? cold.unindexed(work) : 0
+    return {
+      logicalBytes,
+      storedBytes,
+      pendingBlocks: Math.max(cold.unpacked(work.last), unindexed),
+    }
   }
 
-  /** In events. Undefined while nothing may be packed, and while all blocks seem to lack their indexes. */
+  /**
+   * In events. Undefined while nothing may be packed. New events get their columns with their packs. Those
+   * that an erasure or an upgrade has left without columns take no room, so publishers do not wait for them.
+   */
   packBacklog(): number | undefined {
-    const { blocks, fields, texts } = this.#state.journal.summaries
-    const isKnown = this.mayPack && fields.isLoaded && texts.isLoaded
-    return isKnown ? this.packing().pendingBlocks * blocks.size : undefined
+    const { cold, segments, position } = this.#state.journal
+    return this.mayPack ? cold.unpacked(position) * segments.blocks.size : undefined
   }
 
   purgeBacklog(): number {

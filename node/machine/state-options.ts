@@ -2,7 +2,6 @@
 
 import type { Database } from '../leveldb/sorted-store.ts'
 import type { StoreDamagedError } from '../leveldb/store-errors.ts'
-import type { RunPass } from './cold/pass.ts'
 import type { Zstd } from './packs/zstd.ts'
 import type { Tenants } from './records/replicated-records.ts'
 
@@ -23,11 +22,11 @@ export interface StateOptions {
   readonly purgeStepEvents?: number | undefined
   /** The most bytes of a snapshot that a crash makes this node fetch again. */
   readonly unsavedBytesMax?: number | undefined
-  /** The events that one summary covers. Always the same for one store. */
+  /** The sizes in columns/blocks.ts. They are always the same for one store. */
   readonly blockPositions?: number | undefined
+  readonly spanBlocks?: number | undefined
   /** By default, it runs on the main thread. */
   readonly zstd?: Zstd
-  readonly passInThread?: RunPass
   readonly isRescue?: boolean
   readonly newestFormat?: number | undefined
   readonly onFault?: (error: unknown) => void

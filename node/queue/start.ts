@@ -42,13 +42,12 @@ export async function positionFor(
   // Also for a group that exists: it may be removed before the op is applied, which then creates it.
   const query = { topic, sinceMs: instantOfText(start.since), upTo, scanMax: STEP_EVENTS }
   let first = upTo + 1
-  const render = (_: unknown, position: number): Uint8Array => {
+  const event = (_: unknown, position: number): 'stop' => {
     first = position
-    return new Uint8Array(0)
+    return 'stop'
   }
   for (let after: number | null = 0; after !== null && first > upTo; ) {
-    after = (await api.backend.events.page({ ...query, after, order: 'asc', limit: 1, render }))
-      .next
+    after = await api.backend.events.scan({ ...query, after, order: 'asc' }, { event })
   }
   return first - 1
 }

@@ -27,11 +27,10 @@ import { readCloudEventData, readCloudEvents } from '../../node/ingest/read-clou
 import { readPublish } from '../../node/ingest/read-publish.ts'
 import { LOGS_READER } from '../../node/logs/read-logs.ts'
 import { unsnappy } from '../../node/logs/snappy.ts'
+import { SegmentBuilder } from '../../node/machine/columns/builder.ts'
 import { EventCursor } from '../../node/machine/formats/command.ts'
 import { FieldCounts } from '../../node/machine/queries/field-counts.ts'
 import { EventFilter } from '../../node/machine/search/event-filter.ts'
-import { SummaryBuilder } from '../../node/machine/search/summary.ts'
-import { TextIndexBuilder } from '../../node/machine/search/text-index.ts'
 import { wordAt } from '../../node/page/assets/completion.mjs'
 import { toggled } from '../../node/page/assets/edits.mjs'
 import { plainQuery } from '../../node/page/assets/second-try.mjs'
@@ -128,16 +127,14 @@ const readQuery = queryReader(eventsQuerySchema)
 const QUERY =
   '?topic=a.*&where=status:504&where=a.id:1.0e1&contains=%C3%A9/a&since=2025-01-01T00:00:00.5Z&limit=10&q=level:%3E=warn+host:a+(%C3%89+OR+-a.id:%3E1)+status:5*+*:%22a++504%22'
 
-/** Stores an event, summarizes it, and tries each filter of the query by itself. */
+/** Stores an event, builds its columns, and tries each filter of the query by itself. */
 function search(event: Buffer, query: string): void {
   const { bytes, count } = readPublish(event, { ...options, format: 'json' })
   const cursor = new EventCursor(bytes, 0, count)
   cursor.next()
-  for (const builder of builders) {
-    builder.begin()
-    builder.add(cursor, 0)
-    builder.finish()
-  }
+  const builder = new SegmentBuilder()
+  builder.add(cursor, 0)
+  builder.finish(1, false)
   new FieldCounts().add(cursor.copy(16 * 1024))
   const { where = [], contains = [], query: q, ...others } = filtersOf(readQuery(query))
   const each = [
@@ -151,7 +148,6 @@ function search(event: Buffer, query: string): void {
     if (filter.anyMayMatch()) filter.matches(cursor, 1)
   }
 }
-const builders = [new SummaryBuilder(), new TextIndexBuilder(1_024)]
 
 /** From, to and term. */
 const ENVELOPE = '\xa2n1,\xa2n2,\x03'

@@ -64,6 +64,8 @@ describe('a planted violation is caught', () => {
   test.each([
     ['raft/core/a.ts', "import { x } from '../ports.ts'", 'imports raft/ports.ts'],
     ['raft/core/a.ts', "import type { x } from '../ports.ts'", 'imports raft/ports.ts'],
+    ['node/machine/packs/a.ts', "import '../columns/b.ts'", 'imports node/machine/columns/b.ts'],
+    ['node/machine/search/a.ts', "import '../queries/b.ts'", 'imports node/machine/queries/b.ts'],
     ['raft/core/a.ts', "import { x } from 'node:fs'", 'imports node:fs'],
     ['raft/core/a.ts', "export * from 'undici'", 'imports undici'],
     ['raft/core/a.ts', "type X = import('undici').Pool", 'imports undici'],

@@ -16,8 +16,8 @@ export const SMALL: Readonly<Record<string, Readonly<Record<string, string | num
   'node/events/search/pages.ts': { QUICK_MS: 0, PAGE_MS_MAX: 4 },
   'node/events/search/search.ts': { STEP_EVENTS: 250 },
   'node/machine/columns/blocks.ts': { BLOCK_POSITIONS: 4 },
-  // Larger: at its real share, the Bloom filter of so small a block would let every query pass.
-  'node/machine/search/summary.ts': { FIELDS: '{ tokensMax: 131072, bytesPerToken: 2, share: 1 }' },
+  'node/machine/columns/layout.ts': { PAGE_BYTES: 512 },
+  'node/machine/columns/builder.ts': { SEGMENT_CELLS_MAX: 600 },
   'node/background/scheduler.ts': {
     'TIMELY: Duty': '{ cycle: 0.3, pauseMsMax: 50 }',
     BACKLOG: '{ behind: 100, slow: 200, max: 2000 }',
@@ -25,7 +25,7 @@ export const SMALL: Readonly<Record<string, Readonly<Record<string, string | num
   'node/background/packing.ts': { LOOK_EVERY_MS: 100 },
   'node/background/chore.ts': { LOOK_EVERY_MS: 200 },
   // A thread would run the source without these values.
-  'node/assembly/member.ts': { passThread: '{ close() {} }' },
+  'node/assembly/member.ts': { threads: '{ close() {} }' },
   'node/machine/events/event-writer.ts': {
     // One node keeps a key for each id, and all must give the same results.
     RUN_IDS_MIN: "process.env.NODE_ID?.endsWith('2') ? Infinity : 2",

@@ -21,7 +21,7 @@ const PADDING = 'x'.repeat(8_000)
 const SIGNS = {
   table: /Level-0 table #\d+: started/,
   compaction: /Compacting \d+@/,
-  // Packing compacts events, too, but no summaries.
+  // Packing compacts events, too, but no columns.
   purge: /Manual compaction at level-\d from 's/,
 }
 const MOMENTS = ['start', 'publishing', 'table', 'compaction', 'purge'] as const

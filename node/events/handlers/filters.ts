@@ -16,6 +16,7 @@ export function filtersOf({
   source,
   contains,
   where,
+  pattern,
   q,
   since,
   until,
@@ -24,5 +25,5 @@ export function filtersOf({
     text === undefined ? text : instantOfText(text),
   )
   const query = q === undefined ? q : parseQuery(q)
-  return { topic, source, contains, where, query, sinceMs, untilMs }
+  return { topic, source, contains, where, pattern, query, sinceMs, untilMs }
 }

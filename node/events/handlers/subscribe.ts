@@ -56,9 +56,14 @@ export async function subscribe(
   const format = wantsCloudEvents(c) ? CLOUD_EVENT_STREAM : EVENT_STREAM
   const { outgoing } = c.env
   const stream = new EventStream(outgoing, api.memory, () => caller.stillMay('read', topic ?? '**'))
-  const isFiltered = [query.source, query.since, query.contains, query.where, query.q].some(
-    (one) => one !== undefined,
-  )
+  const isFiltered = [
+    query.source,
+    query.since,
+    query.contains,
+    query.where,
+    query.pattern,
+    query.q,
+  ].some((one) => one !== undefined)
   const filters = isFiltered ? filtersOf(query) : undefined
   const subscription = api.subscribers.add({ topic, after, format, filters }, stream)
   const closeStream = openStream(caller, subscription)

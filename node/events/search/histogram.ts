@@ -1,4 +1,4 @@
-// GET /histogram: counts the matching events of each interval, from the newest position down.
+// GET /histogram: counts the matching events of each interval and group, from the newest position down.
 
 import type { Context } from 'hono'
 import type { z } from 'zod'
@@ -11,11 +11,9 @@ import { refuseOtherHistory } from '../../backup/index.ts'
 import type { Env } from '../../http/env.ts'
 import { badParameter } from '../../http/query.ts'
 import { waitUntilFresh } from '../../http/wait.ts'
-import type { EventCursor } from '../../machine/formats/command.ts'
-import { levelAt } from '../../machine/search/record-bytes.ts'
-import { instantOf } from '../../util/timestamp.ts'
 import { filtersOf } from '../handlers/filters.ts'
 import type { EventsApi } from '../needs.ts'
+import { Counting } from './counting.ts'
 
 const INTERVALS_DEFAULT = 60
 
@@ -27,30 +25,23 @@ export async function histogram(
   const filters = filtersOf(query)
   const sinceMs = filters.sinceMs!
   const { stepMs, intervals } = intervalsOf(filters.untilMs! - sinceMs, query.step)
+  const { by, of, mask } = query
+  if (mask && by === undefined) throw badParameter('mask', 'needs a field, such as by=message')
   c.get('caller').need('read', query.topic ?? '**', 'topic')
   refuseOtherHistory(api, query.history, query.after ?? 0)
   await waitUntilFresh(api, query, query.after)
-  const zeros = (): number[] => new Array<number>(intervals).fill(0)
-  const counts = zeros()
-  const byLevel: Histogram['by_level'] = query.by && {}
-  const count = (event: EventCursor): null => {
-    const sinceStartMs = instantOf(event.bytes, event.timestampAt, event.payloadAt) - sinceMs
-    const interval = Math.min(Math.floor(sinceStartMs / stepMs), intervals - 1)
-    counts[interval]! += 1
-    if (byLevel === undefined) return null
-    const level = levelAt(event) ?? 'none'
-    byLevel[level] ??= zeros()
-    byLevel[level][interval]! += 1
-    return null
-  }
   const { lastPosition } = api.backend.events.stats()
-  const { next } = await api.pages.read(
-    { ...filters, after: query.after, upTo: lastPosition, order: 'desc', limit: 1, render: count },
+  const aggregation = { sinceMs, stepMs, intervals, by, of, mask }
+  const { groups, next } = await api.pages.run(
+    (reader) => new Counting(reader, filters, aggregation, query.after ?? lastPosition + 1),
     () => c.env.outgoing.closed,
   )
+  const { counts, ...grouped } = groups.toJSON()
+  const byLevel = grouped.groups.map((group) => [group.value ?? 'none', group.counts])
   return c.json<Histogram>({
     ...{ since: asInstant(query.since)!, until: asInstant(query.until)!, step_ms: stepMs, counts },
-    ...(byLevel && { by_level: byLevel }),
+    ...(by === 'level' && { by_level: Object.fromEntries(byLevel) }),
+    ...((of !== undefined || (by ?? 'level') !== 'level') && grouped),
     next: next === null ? null : String(next),
     last_position: lastPosition,
   })

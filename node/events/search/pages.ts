@@ -79,7 +79,7 @@ export class Pages {
       turns,
       lastPosition: events.stats().lastPosition,
       page: (query) => events.page({ ...query, turns }),
-      at: (positions, render) => events.at(positions, render),
+      scan: (query, visitor) => events.scan({ ...query, turns }, visitor),
       timesIn: (from, to) => events.timesIn(from, to),
     }
   }

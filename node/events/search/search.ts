@@ -16,7 +16,7 @@ export interface Search<Result> {
   result(): Result | Promise<Result>
 }
 
-export interface SearchReader extends Pick<EventReader, 'page' | 'at' | 'timesIn'> {
+export interface SearchReader extends Pick<EventReader, 'page' | 'scan' | 'timesIn'> {
   /** When the search began. */
   readonly lastPosition: number
   readonly turns: NonNullable<PageQuery['turns']>

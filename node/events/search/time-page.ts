@@ -1,5 +1,5 @@
 // A page of `sort=time`. It scans by position and keeps the best matches. Once it has a page of them, only a
-// better timestamp can matter, and the summaries skip all blocks that have none. In logs that arrive roughly
+// better timestamp can matter, and the scan skips all segments that have none. In logs that arrive roughly
 // in order, that is nearly all.
 //
 // Invariant: #found has every match at the scanned positions that lies behind #after, up to #upTo.
@@ -8,7 +8,6 @@
 import { cursorText, type Key, type TimeCursor } from '../../../client/contract/time-cursor.mjs'
 import type { EventCursor } from '../../machine/formats/command.ts'
 import type { PageQuery, RenderEvent } from '../../machine/queries/types.ts'
-import { EventFilter } from '../../machine/search/event-filter.ts'
 import type { Filters } from '../../machine/search/filters.ts'
 import { instantOf, instantOfText } from '../../util/timestamp.ts'
 import { SEARCH_HOLDS_BYTES_MAX, type Search, type SearchReader, STEP_EVENTS } from './search.ts'
@@ -18,7 +17,6 @@ export const CURSOR_POSITIONS_MAX = 200
 /** A page has at most this much, or one event. It is less than a search may hold, so that the scan goes on. */
 const TIME_PAGE_BYTES_MAX = 1024 * 1024
 const STEP_GROWTH = 4
-const NOTHING = new Uint8Array(0)
 
 export interface TimeQuery extends Filters, Pick<PageQuery, 'eventId' | 'limit' | 'order'> {
   readonly cursor: TimeCursor
@@ -66,15 +64,14 @@ export class TimePage implements Search<TimePageResult> {
 
   async step(): Promise<void> {
     await this.#readFoundAgain()
-    const { next } = await this.#reader.page({
+    const query = {
       ...this.#query,
       ...this.#times(),
       after: this.#reached,
       upTo: this.#reader.lastPosition,
-      limit: 1,
       scanMax: this.#stepEvents,
-      render: this.#offer,
-    })
+    }
+    const next = await this.#reader.scan(query, { event: this.#offer })
     this.#keepBest(this.#query.limit)
     this.#stepEvents = Math.min(STEP_EVENTS, STEP_GROWTH * this.#stepEvents)
     if (next === null) this.isDone = true
@@ -105,12 +102,8 @@ export class TimePage implements Search<TimePageResult> {
   /** A cursor comes from outside, so its positions must pass the filters, which include the caller's right. */
   async #readFoundAgain(): Promise<void> {
     if (this.#unread.length === 0) return
-    const filter = new EventFilter({ topic: this.#query.topic })
-    await this.#reader.at(this.#unread, (event, position) => {
-      filter.begin(event.bytes.subarray(0, event.end), event.start)
-      if (filter.matches(event, position)) this.#offer(event, position)
-      return NOTHING
-    })
+    const query = { topic: this.#query.topic, positions: this.#unread, order: 'asc' } as const
+    await this.#reader.scan(query, { event: this.#offer })
     this.#unread = []
   }
 
@@ -125,11 +118,11 @@ export class TimePage implements Search<TimePageResult> {
     }
   }
 
-  readonly #offer = (event: EventCursor, position: number): null => {
+  readonly #offer = (event: EventCursor, position: number): 'go on' => {
     const { bytes, timestampAt, payloadAt } = event
     const key = { ms: instantOf(bytes, timestampAt, payloadAt), position }
-    if (this.#after !== null && this.#compare(key, this.#after) <= 0) return null
-    if (this.#upTo !== null && this.#compare(key, this.#upTo) > 0) return null
+    if (this.#after !== null && this.#compare(key, this.#after) <= 0) return 'go on'
+    if (this.#upTo !== null && this.#compare(key, this.#upTo) > 0) return 'go on'
     const timestamp = event.text(timestampAt, payloadAt)
     const found = { ...key, timestamp, event: this.#query.render(event, position) }
     this.#found.push(found)
@@ -137,7 +130,7 @@ export class TimePage implements Search<TimePageResult> {
     const { limit } = this.#query
     if (this.#found.length >= 2 * limit || this.bytes >= SEARCH_HOLDS_BYTES_MAX)
       this.#keepBest(limit)
-    return null
+    return 'go on'
   }
 
   /** Sorts them, too. */

@@ -1,10 +1,10 @@
-// Chooses the blocks that lack an index or a pack, reads them once, and stores what pass.ts makes of them.
+// Chooses the blocks that lack columns or a pack, reads them once, and stores what pass.ts makes of them.
 
+import { type Extent, sizeOf } from '../columns/blocks.ts'
+import type { Segments } from '../columns/segments.ts'
 import { missing } from '../formats/event-groups.ts'
 import type { Packs } from '../packs/packs.ts'
-import type { IndexName, Summaries } from '../search/summaries.ts'
-import type { Run } from '../search/summarize-run.ts'
-import type { PassTask, RunPass } from './pass.ts'
+import type { RunPass, SegmentTask } from './pass.ts'
 
 /** So many whole blocks stay plain, for the readers that follow new events. */
 const HOT_BLOCKS = 1
@@ -13,8 +13,9 @@ const STEP_BYTES = 4 * 1024 * 1024
 const RUN_BYTES_MIN = 128 * 1024
 
 export interface ColdWork {
-  readonly indexes: readonly IndexName[]
-  readonly mayPack: boolean
+  readonly mayIndex: boolean
+  /** On a full disk, the packs of a whole segment must not wait for one compaction. */
+  readonly isTight?: boolean
   /** No search reads the events up to there. */
   readonly forgottenTo: number
   readonly last: number
@@ -22,74 +23,97 @@ export interface ColdWork {
 
 export class ColdBlocks {
   readonly #packs: Packs
-  readonly #summaries: Summaries
+  readonly #segments: Segments
   readonly #pass: RunPass
+  /** New blocks and old holes take turns, so that steady publishes and steady erasures starve neither. */
+  #isTurnOfHoles = true
+  /** Old holes are filled in rounds, the newest first. This round has come down to there. */
+  #filledFrom = Infinity
 
-  constructor(packs: Packs, summaries: Summaries, pass: RunPass) {
+  constructor(packs: Packs, segments: Segments, pass: RunPass) {
     this.#packs = packs
-    this.#summaries = summaries
+    this.#segments = segments
     this.#pass = pass
   }
 
   /** How many cold blocks up to this position wait for their packs. */
   unpacked(last: number): number {
-    const { blocks } = this.#summaries
-    return blocks.of(last + 1) - HOT_BLOCKS - blocks.of(this.#packs.progress.to + 1)
+    const { blocks } = this.#segments
+    return Math.max(0, blocks.of(last + 1) - HOT_BLOCKS - blocks.of(this.#packs.progress.to + 1))
   }
 
-  /** The indexes must be loaded. Returns false if there was nothing to do. */
-  async next(work: ColdWork): Promise<boolean> {
-    // Under steady load each step finds new blocks. With one run a step, stale ones would wait for ever.
-    let bytes = 0
-    while (bytes < STEP_BYTES) {
-      const read = await this.#nextRun(work, STEP_BYTES - bytes)
-      if (read === null) break
-      bytes += Math.max(RUN_BYTES_MIN, read)
+  /** How many whole blocks wait for their columns. */
+  unindexed(work: ColdWork): number {
+    const positions = this.#holes(work).reduce((sum, hole) => sum + sizeOf(hole), 0)
+    return Math.ceil(positions / this.#segments.blocks.size)
+  }
+
+  /** The catalog must be loaded. */
+  async next(work: ColdWork): Promise<void> {
+    for (let bytes = 0, idleTurns = 0; bytes < STEP_BYTES && idleTurns < 2; ) {
+      this.#isTurnOfHoles = !this.#isTurnOfHoles
+      const read = await (this.#isTurnOfHoles ? this.#fillHole(work) : this.#advance(work))
+      idleTurns = read === null ? idleTurns + 1 : 0
+      if (read !== null) bytes += Math.max(RUN_BYTES_MIN, read)
     }
-    return bytes > 0
   }
 
-  /** Returns the bytes that it has read. */
-  async #nextRun(work: ColdWork, bytes: number): Promise<number | null> {
-    const { blocks } = this.#summaries
-    const { indexes, mayPack, forgottenTo, last } = work
-    const runs = indexes.map((name) => this.#summaries[name].nextRun(forgottenTo, last))
-    const run = runs.find((one) => one !== null) ?? null
+  #holes({ forgottenTo, last }: ColdWork): Extent[] {
+    const { catalog, blocks } = this.#segments
+    return catalog.holesIn({ from: forgottenTo + 1, to: blocks.wholeTo(last) }, last)
+  }
+
+  /** Goes on where packing has ended. */
+  #advance(work: ColdWork): Promise<number> | null {
+    const { blocks } = this.#segments
     const unpacked = this.#packs.progress.to + 1
-    const coldTo = mayPack ? blocks.lastIn(blocks.of(last + 1) - HOT_BLOCKS - 1) : 0
-    if (unpacked > coldTo)
-      return run && this.#carryOut(run, blocks.firstIn(run.first), 0, work, bytes)
-    const isNear = run !== null && unpacked >= blocks.firstIn(run.first - HOT_BLOCKS)
-    if (!isNear) return this.#carryOut(null, unpacked, coldTo, work, bytes)
-    return this.#carryOut(run, Math.min(unpacked, blocks.firstIn(run.first)), coldTo, work, bytes)
+    const coldTo = blocks.wholeTo(work.last) - HOT_BLOCKS * blocks.size
+    const hole = work.mayIndex ? this.#holes(work).find(({ to }) => to >= unpacked) : undefined
+    if (hole === undefined) return unpacked > coldTo ? null : this.#carryOut(null, unpacked, coldTo)
+    const from = Math.max(hole.from, blocks.spanOf(unpacked).from)
+    const isFar = from > unpacked + HOT_BLOCKS * blocks.size
+    if (unpacked <= coldTo && (isFar || work.isTight))
+      return this.#carryOut(null, unpacked, isFar ? Math.min(coldTo, from - 1) : coldTo)
+    return this.#carryOut(this.#taskFor({ ...hole, from }, work), Math.min(from, unpacked), coldTo)
   }
 
-  /** Ends with the first whole block after `bytesMax`. */
-  async #carryOut(
-    run: Run | null,
-    start: number,
-    coldTo: number,
-    { indexes }: ColdWork,
-    bytesMax: number,
-  ): Promise<number> {
-    const [packs, { blocks }] = [this.#packs, this.#summaries]
-    const last = run === null ? coldTo : blocks.lastIn(run.last)
+  /** Indexes packed events, as after an upgrade or a purge. */
+  async #fillHole(work: ColdWork): Promise<number | null> {
+    const { blocks } = this.#segments
+    const packedTo = this.#packs.progress.to
+    const before = blocks.spanOf(packedTo + 1).from - 1
+    const holes = (work.mayIndex ? this.#holes(work) : [])
+      .map(({ from, to }) => ({ from, to: to > packedTo ? before : to }))
+      .filter(({ from, to }) => from <= to)
+    if (holes.every(({ from }) => from >= this.#filledFrom)) this.#filledFrom = Infinity
+    const hole = holes.findLast(({ from }) => from < this.#filledFrom)
+    if (hole === undefined) return null
+    const from = Math.max(hole.from, blocks.spanOf(Math.min(hole.to, this.#filledFrom - 1)).from)
+    const task = this.#taskFor({ ...hole, from }, work)
+    const bytes = await this.#carryOut(task, from, 0)
+    if (this.#segments.catalog.holesIn(task).length === 0) this.#filledFrom = from
+    return bytes
+  }
+
+  #taskFor({ from, to }: Extent, { last }: ColdWork): SegmentTask {
+    const span = this.#segments.blocks.spanOf(from)
+    return { from, to: Math.min(to, span.to), openSpanSize: span.to > last ? sizeOf(span) : 0 }
+  }
+
+  /** Builds one segment, and packs what it reads up to `coldTo`. Returns the bytes that it has read. */
+  async #carryOut(task: SegmentTask | null, start: number, coldTo: number): Promise<number> {
+    const [packs, { blocks }] = [this.#packs, this.#segments]
+    const last = task?.to ?? coldTo
     for (let from = start, bytes = 0; ; ) {
-      const part = await packs.read({ from, last, bytes: bytesMax, blocks })
+      const part = await packs.read({ from, last, bytes: STEP_BYTES, blocks })
       const pack = { from: packs.progress.to + 1, to: Math.min(coldTo, part.to) }
-      const task: PassTask = {
-        ...{ indexes, pack, blockPositions: blocks.size },
-        run: from === start ? run : 'goes on',
-      }
-      const { summarized, packed } = await this.#pass(part.stored, task)
+      const segment = from === start ? task : 'goes on'
+      const { built, packed } = await this.#pass(part.stored, { pack, segment })
       if (pack.from <= pack.to) await packs.advance(part.stored, packed, pack.to)
       bytes += part.bytes
-      if (run === null || summarized === null) return bytes
-      if (summarized.due <= part.to) throw missing(summarized.due)
-      if (summarized.next > run.first) {
-        await this.#summaries.save(indexes, run.first, summarized)
-        return bytes
-      }
+      if (built !== null) await this.#segments.save(built)
+      if (built !== null || task === null) return bytes
+      if (part.to === last) throw missing(last)
       from = part.to + 1
     }
   }

@@ -1,15 +1,27 @@
-// Positions in blocks of a fixed size, and the keys of what is derived from a block: a letter · its number, u48.
+// Positions in blocks, which are indexed and packed once they are whole, and blocks in spans.
 
-import { readUint48, writeUint48 } from '../../util/numbers.ts'
-
-/** Part of the stored format: another size needs a new VERSION in summary.ts and text-index.ts. */
+/** Both are part of the stored format (keys.ts). A span has at most 65,536 positions, so a row is a u16. */
 const BLOCK_POSITIONS = 1_024
+const SPAN_BLOCKS = 64
+
+/** Both ends are included. */
+export interface Extent {
+  readonly from: number
+  readonly to: number
+}
+
+export const overlap = (one: Extent, other: Extent): boolean =>
+  one.from <= other.to && other.from <= one.to
+
+export const sizeOf = ({ from, to }: Extent): number => to - from + 1
 
 export class Blocks {
   readonly size: number
+  readonly spanSize: number
 
-  constructor(size: number = BLOCK_POSITIONS) {
+  constructor(size: number = BLOCK_POSITIONS, spanBlocks: number = SPAN_BLOCKS) {
     this.size = size
+    this.spanSize = size * spanBlocks
   }
 
   of(position: number): number {
@@ -20,33 +32,13 @@ export class Blocks {
     return block * this.size + 1
   }
 
-  lastIn(block: number): number {
-    return (block + 1) * this.size
+  /** The end of the last whole block up to this position. */
+  wholeTo(position: number): number {
+    return position - (position % this.size)
   }
-}
 
-export interface BlockKeys {
-  of(block: number): Uint8Array
-  /** Without `last`, up to the end. */
-  range(first: number, last?: number): { gte: Uint8Array; lte: Uint8Array }
-}
-
-export const SUMMARY_KEYS = blockKeys('s')
-export const TEXT_INDEX_KEYS = blockKeys('w')
-
-export const blockIn = (key: Uint8Array): number => readUint48(key, 1)
-
-function blockKeys(letter: string): BlockKeys {
-  const prefix = letter.charCodeAt(0)
-  const of = (block: number): Uint8Array => {
-    const key = Buffer.allocUnsafe(7)
-    key[0] = prefix
-    writeUint48(key, 1, block)
-    return key
-  }
-  const end = Buffer.of(prefix + 1)
-  return {
-    of,
-    range: (first, last) => ({ gte: of(first), lte: last === undefined ? end : of(last) }),
+  spanOf(position: number): Extent {
+    const from = position - ((position - 1) % this.spanSize)
+    return { from, to: from + this.spanSize - 1 }
   }
 }

@@ -8,6 +8,12 @@ import { TopicCuts } from './topic-cuts.ts'
 
 export type IsForgotten = (topic: string, position: number) => boolean
 
+/** What has() is true for, as plain data for another thread. */
+export interface Hidden {
+  readonly cuts: readonly (readonly [scope: string, to: number])[]
+  readonly positions: readonly number[]
+}
+
 export class Cuts {
   readonly #contents = new TopicCuts()
   readonly #ids = new TopicCuts()
@@ -81,6 +87,15 @@ export class Cuts {
 
   has(topic: string, position: number): boolean {
     return this.#isLogged(topic, position) || position <= this.borrowed.upTo(topic)
+  }
+
+  hiddenIn(from: number, to: number): Hidden {
+    const cuts = [...this.#contents.all(), ...this.borrowed.all(), ...this.unpurged.cuts()]
+    const positions = [...this.#single.keys(), ...this.unpurged.positions()]
+    return {
+      cuts: cuts.filter(([, cut]) => cut >= from),
+      positions: positions.filter((position) => from <= position && position <= to),
+    }
   }
 
   /** For a read that begins now: has() without what is borrowed. Null if nothing is to be hidden. */

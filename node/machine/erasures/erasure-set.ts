@@ -23,6 +23,14 @@ export class ErasureSet {
     return this.#events.has(position) || position <= this.#cuts.upTo(topic)
   }
 
+  positions(): Iterable<number> {
+    return this.#events.keys()
+  }
+
+  cuts(): Iterable<readonly [scope: string, to: number]> {
+    return this.#cuts.all()
+  }
+
   /** A copy with the erasures that have a higher number. */
   after(last: number): ErasureSet {
     const later = new ErasureSet()

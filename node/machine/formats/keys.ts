@@ -19,7 +19,7 @@
 //
 // Positions and counts have 6 bytes, and the 0 or 1 after `d` has one byte. In `t` and `d`, the
 // length of the topic or source (2 bytes) comes before its text. The database also has keys that
-// begin with `m` (leveldb/marks.ts), `a` (machine/images.ts), `s` or `w` (machine/search/), `x`
+// begin with `m` (leveldb/marks.ts), `a` (machine/images.ts), `s` or `w` (machine/columns/), `x`
 // (machine/erasures/), or `F`, `G` or `H` (ids/saved-filter.ts).
 
 import { readUint48, writeUint16, writeUint48 } from '../../util/numbers.ts'

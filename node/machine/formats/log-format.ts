@@ -6,6 +6,7 @@ export const PACKS_LOG_FORMAT = 5
 export const BASIS_LOG_FORMAT = 6
 export const COMPRESSED_COPIES_LOG_FORMAT = 6
 export const RUNS_LOG_FORMAT = 7
+export const COLUMNS_LOG_FORMAT = 7
 
 /**
  * Add 1 if your change writes something that older releases cannot read (see README.md).
@@ -16,9 +17,9 @@ export const RUNS_LOG_FORMAT = 7
  *   can have exceptions, be paused, and be changed by itself.
  *   Groups of the queue count forgotten messages, and mark the suspects among their messages.
  * - 4: members can change. The names of the last config entry are the voters.
- * - 5: no new entries. It ends the time for a rollback, so nodes pack their stores and index texts.
+ * - 5: no new entries. It ends the time for a rollback, so nodes pack their stores.
  * - 6: an op that names positions carries the digest of the events that it means (basis.ts).
  *   Snapshots are streamed between nodes that know it, and backups are compressed once it is in use.
- * - 7: no new entries. Nodes store ids in runs, and save their filter of ids (ids/).
+ * - 7: no new entries. Nodes store ids in runs, save their filter of ids (ids/), and build columns.
  */
 export const NEWEST_LOG_FORMAT: number = 7

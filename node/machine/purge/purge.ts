@@ -13,6 +13,7 @@ import {
   prepareCompaction,
   type SortedStore,
 } from '../../leveldb/sorted-store.ts'
+import type { Segments } from '../columns/segments.ts'
 import type { Cuts, IsForgotten } from '../erasures/cuts.ts'
 import type { ErasureLog } from '../erasures/erasure-log.ts'
 import { Scope } from '../erasures/scope.ts'
@@ -21,7 +22,6 @@ import { EventGroups, type Step, type StepSpan } from '../formats/event-groups.t
 import { PURGED_IDS_KEY, positionIn, positionValue } from '../formats/keys.ts'
 import { type Fate, stripped } from '../formats/stripped.ts'
 import type { Packs } from '../packs/packs.ts'
-import type { Summaries } from '../search/summaries.ts'
 import { type BetweenEntries, Deletion, type OnDeletedIds, type Rewrite } from './deletion.ts'
 import { planErasures } from './erasure-plan.ts'
 import { PurgeProgress } from './purge-progress.ts'
@@ -84,7 +84,7 @@ export class Purge {
   readonly #packs: Packs
   readonly #makeDurable: MakeDurable
   readonly #erasures: ErasureLog
-  readonly #summaries: Summaries
+  readonly #segments: Segments
   readonly #groups: EventGroups
   readonly #onDeletedIds: OnDeletedIds
   #deletion: Deletion
@@ -101,7 +101,7 @@ export class Purge {
   constructor(
     { packs, makeDurable }: { packs: Packs; makeDurable: MakeDurable },
     erasures: ErasureLog,
-    summaries: Summaries,
+    segments: Segments,
     onDeletedIds: OnDeletedIds,
   ) {
     const { store } = packs
@@ -109,7 +109,7 @@ export class Purge {
     this.#packs = packs
     this.#makeDurable = makeDurable
     this.#erasures = erasures
-    this.#summaries = summaries
+    this.#segments = segments
     this.#groups = new EventGroups(store)
     this.#onDeletedIds = onDeletedIds
     this.#deletion = new Deletion(store, onDeletedIds)
@@ -197,7 +197,7 @@ export class Purge {
   async toCompact(): Promise<readonly KeyRange[]> {
     const ranges = this.#progress.uncompacted.flatMap(([from, to]) => [
       this.#packs.keysOf(from, to),
-      ...this.#summaries.keysOf(from, to),
+      ...this.#segments.keysOf(from, to),
     ])
     await prepareCompaction(this.#store, ranges)
     return ranges
@@ -313,16 +313,19 @@ export class Purge {
     return step
   }
 
-  /** The one place where stored events lose content. Their summaries go in the same write. */
+  /** The one place where stored events lose content. Their segments go in the same write. */
   readonly #rewrite: Rewrite = async (entries) => {
     const replacement = await this.#packs.replacing(entries)
-    const spans = [...entries].map(
-      ([first, value]) => [first, first + openCommand(value).count - 1] as const,
-    )
+    const extents = [...entries].map(([from, value]) => ({
+      from,
+      to: from + openCommand(value).count - 1,
+    }))
+    const dropSegments = await this.#segments.dropping(extents)
     this.#bytes! += replacement.bytes
     return (batch, options) => {
-      this.#summaries.drop(batch, spans)
-      for (const position of spans.flat()) this.#progress.noteChanged(position)
+      dropSegments(batch)
+      for (const position of extents.flatMap(({ from, to }) => [from, to]))
+        this.#progress.noteChanged(position)
       this.#progress.saveUncompacted(batch)
       return replacement.write(batch, options)
     }

@@ -5,7 +5,6 @@ import type { Fields } from '../../../client/contract/search.ts'
 import type { EventCursor } from '../formats/command.ts'
 import { PLACES } from '../search/field-filter.ts'
 import {
-  BACKSLASH,
   CLOSE_BRACE,
   CLOSE_BRACKET,
   endOfString,
@@ -13,7 +12,7 @@ import {
   nextToken,
   OPEN_BRACE,
   OPEN_BRACKET,
-  QUOTE,
+  scalarText,
 } from '../search/json-bytes.ts'
 import { levelAndHostAt } from '../search/record-bytes.ts'
 
@@ -55,10 +54,10 @@ export class FieldCounts {
   commonest(valuesMax: number, weight: number): Fields['fields'] {
     return first(this.#fields, FIELDS_LISTED_MAX).map(([name, { count, values }]) => ({
       name,
-      count: count * weight,
+      count: Math.round(count * weight),
       values: first(values, valuesMax).map(([value, { count }]) => ({
         value,
-        count: count * weight,
+        count: Math.round(count * weight),
       })),
     }))
   }
@@ -128,13 +127,9 @@ export class FieldCounts {
 
 /** Of a JSON string or literal. Null if it is too long. */
 function textAt(event: EventCursor, from: number, to: number): string | null {
-  const { bytes } = event
-  if (to - from > FIELD_TEXT_BYTES_MAX + 2) return null
-  if (bytes[from] !== QUOTE) return event.text(from, to)
-  for (let at = from; at < to; at++) {
-    if (bytes[at] === BACKSLASH) return JSON.parse(event.text(from, to)).toWellFormed()
-  }
-  return event.text(from + 1, to - 1)
+  return to - from > FIELD_TEXT_BYTES_MAX + 2
+    ? null
+    : scalarText(event.bytes, from, to).toWellFormed()
 }
 
 /** The commonest first, and then by name. It does not sort thousands of ids that each occur once. */

@@ -3,6 +3,7 @@
 import type { TopicsPage } from '../../../client/contract/read.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import { lastOf, pairsOf, type SortedStore } from '../../leveldb/sorted-store.ts'
+import type { TimeRange } from '../columns/head.ts'
 import type { Cuts } from '../erasures/cuts.ts'
 import type { ErasureLog } from '../erasures/erasure-log.ts'
 import { Scope } from '../erasures/scope.ts'
@@ -28,9 +29,16 @@ import {
   topicState,
 } from '../formats/keys.ts'
 import { positionsOfIds } from '../ids/stored-ids.ts'
-import type { Summaries } from '../search/summaries.ts'
-import { Scan, type Visit } from './scan.ts'
-import type { EventBlock, EventId, Page, PageQuery, RenderEvent, TimeRange } from './types.ts'
+import { Scan, type Scanned } from './scan.ts'
+import type {
+  EventBlock,
+  EventId,
+  Page,
+  PageQuery,
+  RenderEvent,
+  ScanQuery,
+  Visitor,
+} from './types.ts'
 
 export const PAGE_BYTES_MAX = 8 * 1024 * 1024
 /** The topic of a CloudEvent is in its group, which can have megabytes. */
@@ -42,65 +50,59 @@ export class StoreQueries {
   readonly #groups: EventGroups
   readonly #cuts: Cuts
   readonly #erasures: ErasureLog
-  readonly #summaries: Summaries
+  readonly #scanned: Scanned
 
-  constructor(store: SortedStore, cuts: Cuts, erasures: ErasureLog, summaries: Summaries) {
-    this.#summaries = summaries
+  constructor(store: SortedStore, erasures: ErasureLog, others: Omit<Scanned, 'groups'>) {
     this.#erasures = erasures
     this.#store = store
     this.#groups = new EventGroups(store)
-    this.#cuts = cuts
+    this.#cuts = others.cuts
+    this.#scanned = { ...others, groups: this.#groups }
   }
 
-  async page(query: PageQuery, stored: number): Promise<Page> {
+  async scan(query: ScanQuery, visitor: Visitor, stored: number): Promise<number | null> {
+    const isForgotten = this.#hiding()
     const last = Math.min(stored, query.upTo ?? stored)
     const descending = query.order === 'desc'
     const after = query.after ?? (descending ? last + 1 : 0)
-    const span: Span = descending
-      ? { from: 1, to: Math.min(last, after - 1), descending }
-      : { from: after + 1, to: last, descending }
-    const { events, next } = await this.#pageOf(query, span)
-    const end = descending ? span.from : Math.max(last, after)
-    return { events, next, reached: next ?? end }
-  }
-
-  async #pageOf(query: PageQuery, searched: Span): Promise<Omit<Page, 'reached'>> {
-    const { render = eventJson, bytesMax = PAGE_BYTES_MAX, limit } = query
-    const { descending } = searched
-    const isForgotten = this.#hiding()
+    const [from, to] = descending ? [1, Math.min(last, after - 1)] : [after + 1, last]
     // Everything up to there is forgotten. It may be millions of events, so the search leaves them out.
-    const forgottenTo = await this.forgottenTo(new Scope(query.topic ?? '**'), searched.from)
-    let span = { ...searched, from: Math.max(searched.from, forgottenTo + 1) }
+    const forgottenTo = await this.forgottenTo(new Scope(query.topic ?? '**'), from)
+    let span = { from: Math.max(from, forgottenTo + 1), to, descending }
     if (query.eventId !== undefined) {
       const position = await this.#positionOf(query, span)
-      if (position === null) return { events: [], next: null }
+      if (position === null) return null
       span = { from: position, to: position, descending }
     }
+    const event: Visitor['event'] = (cursor, position) =>
+      isForgotten(cursor, position) ? 'go on' : visitor.event(cursor, position)
+    const reached = await new Scan(this.#scanned, query, { ...visitor, event }).run(span)
+    return reached === (descending ? span.from : span.to) ? null : reached
+  }
 
+  async page(query: PageQuery, stored: number): Promise<Page> {
+    const { render = eventJson, bytesMax = PAGE_BYTES_MAX, limit, upTo = stored, after = 0 } = query
     const events: Uint8Array[] = []
     let [lastTaken, bytes, isFull] = [0, 0, false]
-    const take: Visit = (cursor, position) => {
-      if (isForgotten(cursor, position)) return true
-      const event = events.length < limit ? render(cursor, position) : undefined
-      if (event === null) return true
-      bytes += event?.length ?? 0
-      isFull = event === undefined || (bytes > bytesMax && events.length > 0)
-      if (isFull) return false
-      events.push(event!)
+    const event: Visitor['event'] = (cursor, position) => {
+      const json = events.length < limit ? render(cursor, position) : undefined
+      bytes += json?.length ?? 0
+      isFull = json === undefined || (bytes > bytesMax && events.length > 0)
+      if (isFull) return 'stop'
+      events.push(json!)
       lastTaken = position
       if (query.endsWhenFull) isFull = events.length === limit || bytes >= bytesMax
-      else if (events.length === limit) scan.endSoon()
-      return !isFull
+      return isFull ? 'stop' : events.length === limit ? 'end soon' : 'go on'
     }
-    const scan = new Scan(this.#groups, this.#summaries, query, take)
-    const reached = await scan.run(span)
-    if (!isFull && reached === (descending ? span.from : span.to)) return { events, next: null }
-    return { events, next: isFull || events.length === limit ? lastTaken : reached }
+    const scannedTo = await this.scan(query, { event }, stored)
+    const next = isFull || (scannedTo !== null && events.length === limit) ? lastTaken : scannedTo
+    const end = query.order === 'desc' ? 1 : Math.max(Math.min(stored, upTo), after)
+    return { events, next, reached: next ?? end }
   }
 
   async timesIn(from: number, to: number): Promise<TimeRange> {
     const forgottenTo = await this.forgottenTo(new Scope('**'), from)
-    return this.#summaries.timesIn({ from: Math.max(from, forgottenTo + 1), to, descending: false })
+    return this.#scanned.segments.catalog.timesIn({ from: Math.max(from, forgottenTo + 1), to })
   }
 
   async block(after: number, bytesMax: number, last: number): Promise<EventBlock | null> {
@@ -263,7 +265,7 @@ export class StoreQueries {
     }
   }
 
-  async #positionOf({ topic, source, eventId }: PageQuery, span: Span): Promise<number | null> {
+  async #positionOf({ topic, source, eventId }: ScanQuery, span: Span): Promise<number | null> {
     const id =
       topic === undefined ? { source: source!, id: eventId! } : { topic, event_id: eventId! }
     const [position = null] = await this.positionsOf([id], span.to)

@@ -2,39 +2,57 @@
 
 import type { SeenRequest, TopicsPage } from '../../../client/contract/read.ts'
 import type { Index } from '../../../raft/core/types.ts'
+import type { TimeRange } from '../columns/head.ts'
 import type { Cuts } from '../erasures/cuts.ts'
 import type { Scope } from '../erasures/scope.ts'
 import type { Survey } from '../events/survey.ts'
 import type { EventCursor } from '../formats/command.ts'
 import type { Digests } from '../formats/results.ts'
 import type { Filters } from '../search/filters.ts'
+import type { Selection, SelectTask } from './select.ts'
 
 export type EventId = SeenRequest['ids'][number]
 
 export type RenderEvent = (cursor: EventCursor, position: number) => Uint8Array
 
-export interface PageQuery extends Filters {
+export interface ScanQuery extends Filters {
   /** With an `eventId`, also set `topic`. For a CloudEvent, set `source` instead of `topic`. */
   readonly eventId?: string | undefined
   readonly after?: number | undefined
-  readonly limit: number
+  /** Only these, which are ascending. */
+  readonly positions?: readonly number[]
+  /** About so many matches are wanted. */
+  readonly limit?: number
   readonly order: 'asc' | 'desc'
   /**
-   * Makes the read one short step, which looks at this many stored events at most; skipped blocks do not
-   * count. So the page can have few events, or none.
+   * Makes the read one short step, which looks at this many stored events at most; those that columns decide
+   * do not count. So the page can have few events, or none.
    */
   readonly scanMax?: number
   readonly upTo?: number
+  /** Delays long work while this turn of the event loop is used up. */
+  readonly turns?: { run<T>(work: () => T): Promise<T> }
+}
+
+export interface Visitor {
+  /** Gets the matches in the order of the scan. It must not keep the cursor. */
+  event(cursor: EventCursor, position: number): 'go on' | 'end soon' | 'stop'
+  /** For a visitor that needs no events: it then gets only those that columns cannot decide, and must take all. */
+  readonly fold?: {
+    query(): NonNullable<SelectTask['fold']>
+    add(selection: Selection): 'go on' | 'stop'
+  }
+}
+
+export interface PageQuery extends ScanQuery {
+  readonly limit: number
   readonly bytesMax?: number
   /**
-   * A full page ends without a look ahead. How far that look gets depends on the summaries and sizes of
+   * A full page ends without a look ahead. How far that look gets depends on the columns and sizes of
    * all topics, so `next` would tell about those that the reader may not read.
    */
   readonly endsWhenFull?: boolean
-  /** With null, the event takes no place in the page. */
-  readonly render?: (...found: Parameters<RenderEvent>) => Uint8Array | null
-  /** Delays long work while this turn of the event loop is used up. */
-  readonly turns?: { run<T>(work: () => T): Promise<T> }
+  readonly render?: RenderEvent
 }
 
 export interface Page {
@@ -42,11 +60,6 @@ export interface Page {
   readonly next: number | null
   /** The position at which this query ended. To read new events later, use it as `after`. */
   readonly reached: number
-}
-
-export interface TimeRange {
-  readonly leastMs: number
-  readonly greatestMs: number
 }
 
 export interface EventBlock {
@@ -73,7 +86,7 @@ export interface Packing {
   /** The size of the events that are packed, and what their packs take. */
   readonly logicalBytes: number
   readonly storedBytes: number
-  /** Cold blocks that wait to be packed, or for their text index. */
+  /** Cold blocks that wait to be packed, or for their columns. */
   readonly pendingBlocks: number
 }
 
@@ -86,6 +99,8 @@ export interface EventReader {
    * too old, or not applied yet.
    */
   digestsAt(index: Index): Digests | null
+  /** Returns the `after` of the next step, or null at the end. */
+  scan(query: ScanQuery, visitor: Visitor): Promise<number | null>
   page(query: PageQuery): Promise<Page>
   /** Bounds of the timestamps of all events from `from` to `to`. They may be infinite. */
   timesIn(from: number, to: number): Promise<TimeRange>
@@ -112,7 +127,7 @@ export interface EventReader {
   /** The next erasures after the number `after`, up to `last`, as they are stored. */
   erasureLines(after: number, last: number, bytesMax: number): Promise<string[]>
   survey(): Survey
-  /** Blocks that have a summary, and those that wait for one. */
+  /** Blocks that have columns, and those that wait for them. */
   summaries(): { readonly built: number; readonly pending: number }
   packing(): Packing
   /** The keys in the filter of ids, as a share of those that its memory is meant for. */

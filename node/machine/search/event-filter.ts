@@ -1,25 +1,16 @@
-// The filters of one query, for single events and as a probe for summaries. Cheap tests come first.
+// The filters of one query, for single events. Cheap tests come first.
 
 import { instantOf } from '../../util/timestamp.ts'
 import { parseTopicPattern, type TopicPattern } from '../../util/topic-pattern.ts'
 import type { EventCursor } from '../formats/command.ts'
-import {
-  type Condition,
-  conditionOf,
-  evaluate,
-  type Leaf,
-  leavesOf,
-  mayHold,
-  needOf,
-} from './conditions.ts'
+import { type Condition, conditionOf, evaluate, leavesOf, mayHold } from './conditions.ts'
 import type { Filters } from './filters.ts'
+import type { Leaf } from './leaves.ts'
 import { Needle } from './needle.ts'
-import { type Probe, probeOf } from './summary.ts'
-import { patternTokens, sourceToken } from './tokens.ts'
 
 export class EventFilter {
-  /** Null if no summary could help. */
-  readonly probe: Probe | null
+  /** False if it asks at most for one topic. */
+  readonly isSelective: boolean
   /** Set if the topic is no pattern. The store has an index for that. */
   readonly topic: Buffer | null
   readonly #pattern: TopicPattern | null
@@ -51,11 +42,7 @@ export class EventFilter {
     this.#needles = [this.#level, ...this.#leaves.map(({ needle }) => needle)].filter(
       (one) => one !== null,
     )
-    const names = [...patternTokens(pattern), ...(this.#source ? [sourceToken(this.#source)] : [])]
-    const need = needOf(this.#condition)
-    const helps = isTimed || need !== null || names.length > (pattern.exact ? 1 : 0)
-    const all = [...names.map((name) => ({ name })), need]
-    this.probe = helps ? probeOf(sinceMs, untilMs, { all }) : null
+    this.isSelective = isTimed || this.passes > 0 || this.#pattern !== null || this.#source !== null
   }
 
   /** How many times a payload may be walked. */

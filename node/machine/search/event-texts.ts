@@ -2,6 +2,7 @@
 
 import { hasEscape } from '../../../client/contract/colours.mjs'
 import type { EventCursor } from '../formats/command.ts'
+import type { ValueTest } from './column.ts'
 import { Texts, type TextsOptions } from './texts.ts'
 
 /** The JSON to read. Null stands for the payload. */
@@ -19,6 +20,16 @@ export class EventTexts {
     this.#options = options
     this.#texts = new Texts(options)
     this.#render = render
+  }
+
+  /** The same test for any JSON value. */
+  inJson(text: string): ValueTest {
+    const texts = new Texts({ ...this.#options, withColours: hasEscape(text) })
+    const wanted = texts.wanted(text)
+    return (bytes, from, to) => {
+      texts.read(bytes, from, to)
+      return texts.has(wanted)
+    }
   }
 
   /** `skipped` is that of Texts#has. */

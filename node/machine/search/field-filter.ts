@@ -2,6 +2,7 @@
 
 import { digitsOf } from '../../../client/contract/digits.ts'
 import { isNumber, type Test } from '../../../client/contract/query.mjs'
+import type { ValueTest } from './column.ts'
 import {
   BACKSLASH,
   CLOSE_BRACE,
@@ -18,7 +19,7 @@ import {
   scratchOf,
 } from './json-bytes.ts'
 import { rankOf, turningRank, writtenExponentOf } from './number-rank.ts'
-import { fieldTokens, isNumberStart, numberToken } from './tokens.ts'
+import { isNumberStart, numberToken } from './tokens.ts'
 
 /** The objects whose fields a query finds as if they were at the top. */
 export const PLACES = ['attributes', 'resource', 'data', 'fields'] as const
@@ -35,27 +36,21 @@ const scratch = scratchOf(32 * 1024)
 
 type Comparison = Exclude<Test, { is: 'present' }>
 
-/** Gets the place of one JSON value. */
-type ValueTest = (bytes: Uint8Array, from: number, to: number) => boolean
-
 export class FieldFilter {
-  /** A matching field has one of them. Null if summaries cannot tell. */
-  readonly tokens: readonly number[] | null
-  /** A text that each matching payload contains. A number has many spellings, so its key stands in. */
-  readonly needle: string
+  readonly passes: ValueTest
   readonly #path: Buffer
-  readonly #passes: ValueTest
   readonly #isWide: boolean
 
   /** `wide` is the reading of a query, which also looks into arrays and PLACES. `where` does not. */
-  constructor(path: string, test: Test, reading: 'exact' | 'wide') {
-    const value = test.is === '=' || test.is === 'prefix' ? test.value : ''
-    const asNumber = test.is === '=' && isNumber(value)
+  constructor(path: string, test: Test | ValueTest, reading: 'exact' | 'wide') {
+    this.passes = typeof test === 'function' ? test : valueTest(test)
     this.#path = Buffer.from(path)
-    this.#passes = valueTest(test)
     this.#isWide = reading === 'wide'
-    this.tokens = test.is === '=' ? fieldTokens(this.#path, Buffer.from(value), asNumber) : null
-    this.needle = asNumber || value === '' ? path.slice(path.lastIndexOf('.') + 1) : value
+  }
+
+  holdsFor(json: string): boolean {
+    const bytes = Buffer.from(json)
+    return this.holds(bytes, 0, bytes.length)
   }
 
   holds(bytes: Uint8Array, from: number, to: number): boolean {
@@ -96,7 +91,7 @@ export class FieldFilter {
     const isWhole = reached === path.length
     const stepsIn = !isWhole && reached !== NOWHERE && path[reached] === DOT
     if (stepsIn && bytes[from] === OPEN_BRACE) return this.#inObject(bytes, from, to, reached + 1)
-    if (isWhole && this.#passes === isPresent) return FOUND
+    if (isWhole && this.passes === isPresent) return FOUND
     if ((isWhole || stepsIn) && this.#isWide && bytes[from] === OPEN_BRACKET) {
       let at = nextToken(bytes, from + 1)
       while (at < to && bytes[at] !== CLOSE_BRACKET) {
@@ -108,9 +103,12 @@ export class FieldFilter {
     }
     const end = endOfValue(bytes, from, to)
     const isScalar = bytes[from] === QUOTE || !isPunctuation(bytes[from]!)
-    return isWhole && isScalar && this.#passes(bytes, from, end) ? FOUND : end
+    return isWhole && isScalar && this.passes(bytes, from, end) ? FOUND : end
   }
 }
+
+/** It is in the payload however keys split the path. */
+export const lastKeyOf = (path: string): string => path.slice(path.lastIndexOf('.') + 1)
 
 const isPresent: ValueTest = () => true
 
@@ -171,7 +169,7 @@ function equalTo(text: string): ValueTest {
   const value = Buffer.from(text)
   const rank = rankOf(value, 0, value.length)
   const isExact = rank % 2 === 0
-  const token = numberToken(0, value, 0, value.length)
+  const token = numberToken(value, 0, value.length)
   const exponent = writtenExponentOf(value, 0, value.length)
   const digits = digitsOf(text)
   return (bytes, from, to) => {
@@ -184,9 +182,7 @@ function equalTo(text: string): ValueTest {
     const other = writtenExponentOf(bytes, from, to)
     const roundingMax = Math.min(Math.abs(exponent), Math.abs(other)) * ROUNDING_SHARE_MAX
     if (Math.abs(exponent - other) > value.length + to - from + roundingMax) return false
-    return (
-      numberToken(0, bytes, from, to) === token && digitsOf(numberIn(bytes, from, to)) === digits
-    )
+    return numberToken(bytes, from, to) === token && digitsOf(numberIn(bytes, from, to)) === digits
   }
 }
 

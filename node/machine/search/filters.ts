@@ -12,5 +12,7 @@ export interface Filters {
   readonly contains?: readonly string[] | undefined
   /** Each is PATH:VALUE. */
   readonly where?: readonly string[] | undefined
+  /** FIELD:PATTERN. */
+  readonly pattern?: string | undefined
   readonly query?: Query | undefined
 }

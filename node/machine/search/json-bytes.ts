@@ -90,6 +90,16 @@ export function copyUnescaped(
   return written
 }
 
+/** The content of a string, or the spelling of any other scalar. */
+export function scalarText(bytes: Uint8Array, from: number, to: number): string {
+  const buffer = Buffer.isBuffer(bytes)
+    ? bytes
+    : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+  if (bytes[from] !== QUOTE) return buffer.toString('latin1', from, to)
+  const content = buffer.toString('utf8', from + 1, to - 1)
+  return content.includes('\\') ? JSON.parse(`"${content}"`) : content
+}
+
 /** As UTF-8. Returns its end. */
 export function writeCodePoint(point: number, out: Uint8Array, outAt: number): number {
   let at = outAt

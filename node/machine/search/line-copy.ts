@@ -6,12 +6,13 @@ import { isObject } from '../../../client/contract/is-object.ts'
 import { logfmtFields } from '../../../client/contract/log-text.ts'
 import { prefixOf } from '../../../client/contract/log-wrappers.ts'
 import type { EventCursor } from '../formats/command.ts'
-import { CLOSE_BRACE, endOfString, OPEN_BRACE } from './json-bytes.ts'
+import { BACKSLASH, CLOSE_BRACE, endOfString, OPEN_BRACE } from './json-bytes.ts'
 
 const LINE = Buffer.from('{"line":"')
 const BODY = Buffer.from('{"body":"')
 const BASE64 = Buffer.from('{"line_base64":"')
 const EQUALS = 0x3d
+const LOWER_U = 0x75
 const SPACE = 0x20
 
 const DOCKER_LOG = /^\{"log":"[^"\\]*(?:\\.[^"\\]*)*"/
@@ -39,6 +40,15 @@ export function valuesUpToCopy({ bytes, payloadAt, end }: EventCursor): number {
     return bytes[endOfString(bytes, from, end) + 1] === CLOSE_BRACE ? 0 : 1
   }
   return 0
+}
+
+/** False only if this JSON string is no line of JSON or logfmt. */
+export function mayHaveKeys(bytes: Uint8Array, from: number, to: number): boolean {
+  for (let at = from; at < to; at++) {
+    if (bytes[at] === EQUALS || bytes[at] === OPEN_BRACE) return true
+    if (bytes[at] === BACKSLASH && bytes[at + 1] === LOWER_U) return true
+  }
+  return false
 }
 
 function begins(bytes: Uint8Array, from: number, start: Uint8Array): boolean {

@@ -21,6 +21,7 @@ export class Needle {
   /** For bytes as Latin-1 characters. V8 searches for it three times as fast as we could fold the case. */
   readonly #expression: RegExp
   readonly #length: number
+  readonly #isWhole: boolean
   readonly #escapes: readonly Buffer[]
   #group: Buffer = Buffer.alloc(0)
   #window = ''
@@ -34,6 +35,8 @@ export class Needle {
     while (overlapsOf(sought) > OVERLAPS_MAX) sought = sought.subarray(1)
     this.#expression = new RegExp(sought.toString('hex').replace(/../g, '\\x$&'), 'gi')
     this.#length = sought.length
+    // Beyond ASCII, the expression also folds bytes that are no letters.
+    this.#isWhole = sought.toString('latin1') === text
     // Each colour code has this escape, too, so a text that one interrupts is not missed.
     const escapes = new Set([Buffer.byteLength(text) === text.length ? '\\u00' : '\\u'])
     for (const character of text) {
@@ -65,6 +68,11 @@ export class Needle {
       if (places[i]! < to) return true
     }
     return false
+  }
+
+  /** Right after mayBeIn(): true if it has found the whole text, as it is written, before `to`. */
+  isBefore(to: number): boolean {
+    return this.#isWhole && this.#textAt + this.#length <= to
   }
 
   #find(from: number): number {

@@ -1,6 +1,6 @@
 // The level, the message and the host of a stored event, as client/contract/log-record.mjs reads them.
 //
-// Parsing whole payloads would be too slow for a scan or a summary. So this parses only the members
+// Parsing whole payloads would be too slow for a scan or for columns. So this parses only the members
 // whose keys the reading looks at, and hands these to it.
 
 import {
@@ -30,6 +30,14 @@ export const messageAt = (event: EventCursor): string | undefined => messageOf(M
 
 export const hostAt = (event: EventCursor): string | undefined =>
   hostOf(HOST.of(event), event.text(event.sourceAt, event.timestampAt))
+
+/** What has a column of its own, beside the fields of the payload. */
+export const NAMES = {
+  topic: (event: EventCursor): string => event.text(event.topicAt, event.eventIdAt),
+  source: (event: EventCursor): string => event.text(event.sourceAt, event.timestampAt),
+  level: levelAt,
+  host: hostAt,
+}
 
 /** In one walk of the payload. */
 export function levelAndHostAt(event: EventCursor): {

@@ -1,88 +1,203 @@
-// The 32-bit tokens that the Bloom filters of a summary hold. Events and queries get theirs here.
-// Invariant: an event that matches a query has one of the tokens that the query asks for.
-// They are stored, so a change needs a new VERSION in summary.ts.
+// The 32-bit tokens by which a search skips pages. Texts count without escapes and in lower case, both with and
+// without their colour codes.
+//
+// - Words are trigrams. Those of numerals alone are in nearly every page, and are left out.
+// - Ids are all that is rare: any five digits in a row; the middle of an IPv4 address, from the digit before its
+//   first dot to the one behind its third; of any 12 bytes within an id their minimizer, the least hash of the
+//   five 8-grams, which neighbours mostly share; and each number or short value as a whole.
+//
+// Invariant: a token of a text depends only on the bytes of its window, so a text has all tokens of its
+// substrings. They are stored, so a change needs a new VERSION in columns/head.ts.
 
-import type { TopicPattern } from '../../util/topic-pattern.ts'
+import { isNumber } from '../../../client/contract/query.mjs'
 import {
   BACKSLASH,
-  CLOSE_BRACE,
-  CLOSE_BRACKET,
   COLON,
-  COMMA,
   copyUnescaped,
   DOT,
-  endOfLiteral,
-  endOfString,
+  endOfValue,
   isPunctuation,
-  OPEN_BRACE,
-  OPEN_BRACKET,
   QUOTE,
-  scratchOf,
 } from './json-bytes.ts'
+import { Texts } from './texts.ts'
 
-const SLASH = 0x2f
+const ESCAPE = 0x1b
+const SPACE = 0x20
 const MINUS = 0x2d
 const ZERO = 0x30
 const NINE = 0x39
 const LOWER_E = 0x65
 
-const SEED = { source: 1, topic: 2, level: 3, key: 1_000, host: 1_001 }
+const [DIGITS, GRAM, WINDOW] = [5, 8, 12]
+const WHOLE_BYTES_MAX = 64
+/** Each may cost a read in every segment. */
+const PROBED_MAX = { words: 16, ids: 3 }
+
+export const TOKEN_KINDS = ['words', 'ids'] as const
+export type ByKind<T> = Readonly<Record<(typeof TOKEN_KINDS)[number], T>>
+export type Tokens = ByKind<readonly number[]>
 
 export interface TokenSink {
   add(token: number): void
 }
 
-/** One step of FNV-1a. The Bloom filter mixes the result. */
-const mix = (hash: number, byte: number): number => Math.imul(hash ^ byte, 0x01000193)
+const [IS_TEXT, IS_OF_ID, IS_DIGIT, IS_NUMERAL, IS_UNFOLDED] = [1, 2, 4, 8, 16]
+/** For the output of Texts, which has 0xff between two values. */
+const IN_TEXT = Uint8Array.from({ length: 256 }, (_, byte) =>
+  [/[^"\xff]/, /[\w-]/, /\d/, /[\da-f.: -]/i].reduce(
+    (flags, kind, bit) => flags | (Number(kind.test(String.fromCharCode(byte))) << bit),
+    0,
+  ),
+)
+const IN_JSON = IN_TEXT.map((flags, byte) =>
+  byte === BACKSLASH || byte > 0x7f ? IS_UNFOLDED : flags,
+)
+const LOWER = IN_TEXT.map((_, byte) => (byte >= 0x41 && byte <= 0x5a ? byte | 0x20 : byte))
 
-const start = (seed: number): number => Math.imul(seed + 1, 0x9e3779b1)
+export const isNumeral = (byte: number): boolean => (IN_TEXT[byte]! & IS_NUMERAL) !== 0
 
-function hashOf(seed: number, bytes: Uint8Array, from = 0, to = bytes.length): number {
-  let hash = seed
-  for (let at = from; at < to; at++) hash = mix(hash, bytes[at]!)
-  return hash
-}
+const FOLDED = { withKeys: true, fold: 'all' } as const
+const queries = new Texts(FOLDED)
 
-export const sourceToken = (bytes: Uint8Array, from?: number, to?: number): number =>
-  hashOf(start(SEED.source), bytes, from, to)
+export class Tokenizer {
+  readonly #sinks: ByKind<TokenSink>
+  readonly #coloured = new Texts({ ...FOLDED, withColours: true })
+  readonly #uncoloured = new Texts(FOLDED)
+  /** `\u0041` is the longest spelling of a byte. */
+  readonly #unescaped = Buffer.allocUnsafe(6 * WHOLE_BYTES_MAX + 2)
 
-export const topicToken = (bytes: Uint8Array, from?: number, to?: number): number =>
-  hashOf(start(SEED.topic), bytes, from, to)
+  constructor(sinks: ByKind<TokenSink>) {
+    this.#sinks = sinks
+  }
 
-export const hostToken = (host: Uint8Array): number => hashOf(start(SEED.host), host)
+  /** Of any JSON value. */
+  add(json: Uint8Array, from: number, to: number): void {
+    this.#addTexts(json, from, to)
+    if (beginsScalar(json[from]!)) return void this.#addScalar(json, from, to)
+    for (let at = from; at < to; at++) {
+      if (!beginsScalar(json[at]!)) continue
+      const end = endOfValue(json, at, to)
+      if (json[end] !== COLON) this.#addScalar(json, at, end)
+      at = end
+    }
+  }
 
-/** The whole topic, and each level with its number, for patterns. */
-export function addTopicTokens(bytes: Uint8Array, from: number, to: number, sink: TokenSink): void {
-  sink.add(topicToken(bytes, from, to))
-  let level = 0
-  let hash = start(SEED.level)
-  for (let at = bytes[from] === SLASH ? from + 1 : from; at <= to; at++) {
-    if (at < to && bytes[at] !== DOT && bytes[at] !== SLASH) hash = mix(hash, bytes[at]!)
-    else {
-      sink.add(hash)
-      hash = start(SEED.level + ++level)
+  #addTexts(json: Uint8Array, from: number, to: number): void {
+    // Most values are ASCII without escapes, and are read as they are stored.
+    if (addTextTokens(json, from, to, IN_JSON, this.#sinks)) return
+    for (const texts of [this.#coloured, this.#uncoloured]) {
+      texts.read(json, from, to)
+      const { folded } = texts
+      addTextTokens(folded, 0, folded.length, IN_TEXT, this.#sinks)
+      if (!folded.includes(ESCAPE) && !folded.includes('\\u001b')) return
+    }
+  }
+
+  #addScalar(json: Uint8Array, from: number, to: number): void {
+    const [{ ids }, text] = [this.#sinks, this.#unescaped]
+    if (isNumberStart(json[from]!)) ids.add(numberToken(json, from, to))
+    else if (to - from <= text.length) {
+      const quotes = json[from] === QUOTE ? 1 : 0
+      addWholeToken(text, copyUnescaped(json, from + quotes, to - quotes, text, 0), ids)
     }
   }
 }
 
-/** A matching topic has all of them. */
-export function patternTokens({ exact, text, fixed }: TopicPattern): number[] {
-  if (exact) return [topicToken(Buffer.from(text))]
-  return fixed.flatMap((name, level) =>
-    name === '*' ? [] : [hashOf(start(SEED.level + level), Buffer.from(name))],
-  )
+const beginsScalar = (byte: number): boolean => byte === QUOTE || !isPunctuation(byte)
+
+/** A key or value that contains this text, in any case, has them all. */
+export function textTokensOf(text: string): Tokens {
+  const found = { words: new Set<number>(), ids: new Set<number>() }
+  const folded = queries.wanted(text)
+  addTextTokens(folded, 0, folded.length, IN_TEXT, found)
+  // From the end, because ids often share their beginnings.
+  const spread = (tokens: ReadonlySet<number>, most: number): number[] =>
+    [...tokens].reverse().filter((_, place) => place % Math.ceil(tokens.size / most) === 0)
+  return { words: spread(found.words, PROBED_MAX.words), ids: spread(found.ids, PROBED_MAX.ids) }
 }
 
-/** Only what follows the last dot: that is the same however keys split a path. */
-function keyHash(bytes: Uint8Array, from: number, to: number): number {
-  let last = to
-  while (last > from && bytes[last - 1] !== DOT) last--
-  return start(hashOf(start(SEED.key), bytes, last, to))
+/** A scalar that equals this value has all tokens of one of these. */
+export function valueTokensOf(value: string): Tokens[] {
+  const [bytes, { words, ids }, whole] = [
+    Buffer.from(value),
+    textTokensOf(value),
+    new Set<number>(),
+  ]
+  addWholeToken(bytes, bytes.length, whole)
+  const asText = { words, ids: whole.size > 0 ? [...whole] : ids }
+  return isNumber(value)
+    ? [asText, { words: [], ids: [numberToken(bytes, 0, bytes.length)] }]
+    : [asText]
 }
+
+/** Messages and long ids have enough other tokens. */
+function addWholeToken(text: Uint8Array, length: number, ids: TokenSink): void {
+  if (length > WHOLE_BYTES_MAX) return
+  let hash = start(0)
+  for (let at = 0, idLength = 0; at < length; at++) {
+    idLength = IN_TEXT[text[at]!]! & IS_OF_ID ? idLength + 1 : 0
+    if (idLength === WINDOW || text[at] === SPACE) return
+    hash = mix(hash, text[at]!)
+  }
+  ids.add(hash)
+}
+
+const hashes = new Int32Array(WINDOW - GRAM + 1)
+
+/** Returns false at the first byte that must be unescaped or folded. */
+function addTextTokens(
+  bytes: Uint8Array,
+  from: number,
+  to: number,
+  kinds: Uint8Array,
+  { words, ids }: ByKind<TokenSink>,
+): boolean {
+  // The last eight bytes.
+  let older = 0
+  let newer = 0
+  // The flags of the last two.
+  let second = 0
+  let third = 0
+  let digits = 0
+  let idLength = 0
+  for (let at = from; at < to; at++) {
+    const flags = kinds[bytes[at]!]!
+    if (flags === IS_UNFOLDED) return false
+    older = (older << 8) | (newer >>> 24)
+    newer = (newer << 8) | LOWER[bytes[at]!]!
+    if ((flags & second & third & (IS_TEXT | IS_NUMERAL)) === IS_TEXT) words.add(newer & 0xffffff)
+    third = second
+    second = flags
+    if (bytes[at] === DOT && digits > 0) addAddressToken(bytes, at - 1, to, ids)
+    digits = flags & IS_DIGIT ? digits + 1 : 0
+    idLength = flags & IS_OF_ID ? idLength + 1 : 0
+    if (digits >= DIGITS) ids.add(newer ^ ((older & 0xf) << 4))
+    if (idLength < GRAM) continue
+    const mixed = Math.imul(older, 0x9e3779b1)
+    hashes[idLength % (WINDOW - GRAM + 1)] = Math.imul(mixed ^ (mixed >>> 15) ^ newer, 0x85ebca6b)
+    if (idLength >= WINDOW)
+      ids.add(Math.min(hashes[0]!, hashes[1]!, hashes[2]!, hashes[3]!, hashes[4]!))
+  }
+  return true
+}
+
+function addAddressToken(bytes: Uint8Array, from: number, to: number, ids: TokenSink): void {
+  for (let at = from, dots = 0, hash = start(1); at < to; at++) {
+    hash = mix(hash, bytes[at]!)
+    if (bytes[at] === DOT) dots++
+    else if (bytes[at]! < ZERO || bytes[at]! > NINE) return
+    else if (dots >= 3) return void ids.add(hash)
+  }
+}
+
+/** One step of FNV-1a. The Bloom filter mixes the result. */
+export const mix = (hash: number, byte: number): number => Math.imul(hash ^ byte, 0x01000193)
+
+const start = (seed: number): number => Math.imul(seed + 1, 0x9e3779b1)
 
 /** The same for equal numbers, such as 120.50 and 1.205e2: sign, significant digits, exponent. */
-export function numberToken(seed: number, bytes: Uint8Array, from: number, to: number): number {
-  let hash = mix(seed, bytes[from] === MINUS ? MINUS : 0)
+export function numberToken(bytes: Uint8Array, from: number, to: number): number {
+  let hash = mix(start(2), bytes[from] === MINUS ? MINUS : 0)
   let [zeros, exponent, isFraction, isZero] = [0, 0, false, true]
   let at = bytes[from] === MINUS ? from + 1 : from
   for (; at < to && (bytes[at]! | 0x20) !== LOWER_E; at++) {
@@ -97,7 +212,7 @@ export function numberToken(seed: number, bytes: Uint8Array, from: number, to: n
       isZero = false
     }
   }
-  if (isZero) return seed
+  if (isZero) return start(2)
   const sign = bytes[at + 1] === MINUS ? -1 : 1
   let written = 0 // modulo 2^32, like the sum below
   for (at++; at < to; at++) if (bytes[at]! >= ZERO) written = (written * 10 + bytes[at]! - ZERO) | 0
@@ -106,55 +221,3 @@ export function numberToken(seed: number, bytes: Uint8Array, from: number, to: n
 
 export const isNumberStart = (byte: number): boolean =>
   byte === MINUS || (byte >= ZERO && byte <= NINE)
-
-/** A matching field has one of them. */
-export function fieldTokens(path: Uint8Array, value: Uint8Array, isNumber: boolean): number[] {
-  const key = keyHash(path, 0, path.length)
-  return [hashOf(key, value), ...(isNumber ? [numberToken(key, value, 0, value.length)] : [])]
-}
-
-const scratch = scratchOf(16 * 1024)
-
-/** One token for each scalar, with its key. The elements of an array have the key of the array. */
-export function addFieldTokens(bytes: Uint8Array, from: number, to: number, sink: TokenSink): void {
-  let key = 0
-  let isValue = false
-  /** For each open array its key, and null for each open object. */
-  const open: (number | null)[] = []
-  for (let at = from; at < to; ) {
-    const byte = bytes[at]!
-    if (byte === QUOTE) {
-      // Each string is hashed in the pass that finds its end. A key's dot starts the hash again.
-      const first = ++at
-      let hash = isValue ? key : start(SEED.key)
-      for (; at < to && bytes[at] !== QUOTE && bytes[at] !== BACKSLASH; at++) {
-        hash = !isValue && bytes[at] === DOT ? start(SEED.key) : mix(hash, bytes[at]!)
-      }
-      if (!isValue) hash = start(hash)
-      if (bytes[at] === BACKSLASH) {
-        at = endOfString(bytes, at, to)
-        const text = scratch(at - first)
-        const length = copyUnescaped(bytes, first, at, text, 0)
-        hash = isValue ? hashOf(key, text, 0, length) : keyHash(text, 0, length)
-      }
-      if (isValue) sink.add(hash)
-      else key = hash
-      isValue = false
-      at++
-    } else if (isPunctuation(byte)) {
-      if (byte === COLON) isValue = true
-      else if (byte === CLOSE_BRACE || byte === CLOSE_BRACKET) open.pop()
-      else if (byte === COMMA || byte === OPEN_BRACE || byte === OPEN_BRACKET) {
-        if (byte !== COMMA) open.push(byte === OPEN_BRACKET ? key : null)
-        const arrayKey = open[open.length - 1] ?? null
-        isValue = arrayKey !== null
-        key = arrayKey ?? key
-      }
-      at++
-    } else {
-      const end = endOfLiteral(bytes, at, to)
-      if (isValue) sink.add((isNumberStart(byte) ? numberToken : hashOf)(key, bytes, at, end))
-      at = end
-    }
-  }
-}

@@ -28,10 +28,10 @@ import { RetentionMachine } from '../../../node/retention/retention-machine.ts'
 import { RetentionService } from '../../../node/retention/retention-service.ts'
 import { TopicPattern } from '../../../node/util/topic-pattern.ts'
 import type { Entry } from '../../../raft/core/types.ts'
-import { wrongSummaries } from '../../node/machine/search/plain-scan.ts'
+import { wrongSegments } from '../../node/machine/columns/wrong-segments.ts'
 import { broken } from '../checks/broken.ts'
 import type { Observed, Observer } from '../checks/observer.ts'
-import { BLOCK_POSITIONS, type SimNode } from '../world/sim-node.ts'
+import { BLOCK_SIZES, type SimNode } from '../world/sim-node.ts'
 import type { Stream } from '../world/stream.ts'
 import { MS, SECOND, type World } from '../world/world.ts'
 import { eventOf, PUBLISH_LIMITS, recordIdsOf, shownIn } from './sim-clients.ts'
@@ -361,10 +361,10 @@ export class Forgetting implements Observer {
       this.#hearLoans(node, running)
       if (this.#running) await this.#keeperOf(node, running).tick()
       const { version } = running.machine.cuts
-      await running.machine.maintenance.summarize()
+      await running.machine.maintenance.loadCatalog()
       const step = await running.machine.maintenance.purge()
       if (step === 'done' && !this.#running && this.#purged.get(running) !== version) {
-        await this.#checkSummaries(node)
+        await this.#checkColumns(node)
       }
       if (step === 'done') this.#purged.set(running, version)
       if (step === 'checkpoint') await running.replica.checkpoint()
@@ -374,10 +374,10 @@ export class Forgetting implements Observer {
     this.#purging.delete(running)
   }
 
-  async #checkSummaries({ id, store }: SimNode): Promise<void> {
+  async #checkColumns({ id, store }: SimNode): Promise<void> {
     // The scrubber finds a damaged store, and the node then replaces it.
-    const [block] = await wrongSummaries(store!, BLOCK_POSITIONS).catch(() => [])
-    if (block !== undefined) broken('retention', `${id} keeps an old summary of block ${block}`)
+    const [wrong] = await wrongSegments(store!, BLOCK_SIZES).catch(() => [])
+    if (wrong !== undefined) broken('retention', `${id} keeps old columns of ${wrong}`)
   }
 
   /** What the reports of its peers would tell it, while some disk is low. */

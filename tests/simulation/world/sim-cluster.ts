@@ -343,7 +343,7 @@ export class SimCluster {
     this.#keptDown.clear()
     for (const node of this.nodes) {
       node.setDiskLow(false)
-      node.storeDisk.dropDamagedTextIndexes()
+      node.storeDisk.dropDamagedColumns()
       node.correctShard()
       if (!core.includes(node)) this.#leaveBroken(node)
       else {

@@ -417,7 +417,7 @@ export class SimNode implements Observed {
       digestsNoted: DIGESTS_NOTED,
       unsavedBytesMax: settings.chunkBytesMax,
       purgeStepEvents: PURGE_STEP_EVENTS,
-      blockPositions: BLOCK_POSITIONS,
+      ...BLOCK_SIZES,
       tenants: { ...TENANTS, ...(release === 2 && LATER) },
       // One run in four stays at format 2, as a cluster with LOG_FORMAT_MAX does.
       newestFormat:
@@ -654,7 +654,7 @@ const IMAGE_PAUSE_US = 200 * MS
 
 /** So few that one stored value can fill a step. */
 const PURGE_STEP_EVENTS = 64
-export const BLOCK_POSITIONS = 16
+export const BLOCK_SIZES = { blockPositions: 16, spanBlocks: 6 }
 
 /** So late that clients meet the damage first. */
 const KEYS_SCRUBBED_US = 8_000 * MS

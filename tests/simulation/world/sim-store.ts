@@ -154,7 +154,7 @@ export class SimStoreDisk {
   readonly #damaged = new Map<string, Uint8Array>()
 
   /** Only a search would meet these, and drop them. No simulated client makes one. */
-  dropDamagedTextIndexes(): void {
+  dropDamagedColumns(): void {
     for (const [key, value] of this.#damaged)
       if ('sw'.includes(key[0]!) && this.#now.get(key) === value) this.#rot({ key, value: null })
   }

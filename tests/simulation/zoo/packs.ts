@@ -44,10 +44,11 @@ export const PACKS: readonly Plant[] = [
     'batch.put(FORMAT_MARK, Uint8Array.of(format))',
     '',
   ),
+  packing('machine/purge/purge.ts', 'columns outlive their purge', 'dropSegments(batch)', ''),
   packing(
-    'machine/search/summaries.ts',
-    'the text index of a block outlives its purge',
-    'this.texts.drop(batch, groups)',
-    '',
+    'machine/columns/segments.ts',
+    'the purge deletes the heads of columns, and leaves their pages',
+    'for (const key of keys) batch.del(key)',
+    'for (const key of keys) if (key[0] === 0x73) batch.del(key)',
   ),
 ]

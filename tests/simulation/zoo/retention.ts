@@ -92,12 +92,6 @@ export const RETENTION: readonly Plant[] = [
     "return 'stripped'",
   ),
   forgetting(
-    'machine/purge/purge.ts',
-    'the summary of a block outlives its purge',
-    'this.#summaries.drop(batch, spans)',
-    '',
-  ),
-  forgetting(
     'machine/formats/totals.ts',
     'what a stripped value adds to the digest is computed anew',
     'if (value[0] === FORM_OF_STRIPPED) return',

@@ -33,7 +33,7 @@ async function store(own, { content, padBytes }) {
     if (batch in own) events[50] = eventOf('shop', `${batch}`, own[batch])
     await node.publish(events)
   }
-  while (await node.machine.maintenance.summarize());
+  while (await node.machine.maintenance.pack());
   const topic = `clinic.${content.level}`
   const tokens = [
     (await send(node, 'POST', '/queue/consume', { topic })).body.token,

@@ -9,7 +9,6 @@ import { CheckedStore } from '../../../../node/leveldb/checked-store.ts'
 import { FORMAT_MARK } from '../../../../node/leveldb/marks.ts'
 import { openLevel } from '../../../../node/leveldb/open-level.ts'
 import { firstOf } from '../../../../node/leveldb/sorted-store.ts'
-import { TEXT_INDEX_KEYS } from '../../../../node/machine/columns/blocks.ts'
 import { CONTENT_RANGES, entryKey, PACKED_KEY } from '../../../../node/machine/formats/keys.ts'
 import { isPacked } from '../../../../node/machine/packs/pack.ts'
 import { Packs } from '../../../../node/machine/packs/packs.ts'
@@ -115,23 +114,19 @@ test('nothing is packed or indexed while a rollback is possible', async () => {
 })
 
 test.each(['erased', 'expired'])(
-  'an event that is %s stays in its pack and its index until the purge, and is in no file afterwards',
+  'an event that is %s stays in its pack until the purge, and is in no file afterwards',
   async (how) => {
     const { node, files } = await onDisk()
     await pack(node)
-    const [index] = await node.store.getMany([TEXT_INDEX_KEYS.of(5)])
-    const traces = () =>
-      ['TOP-SECRET', Buffer.from(index).toString('latin1')].map((trace) =>
-        files().some((file) => unpackedText(file).includes(trace)),
-      )
+    const isOnDisk = () => files().some((file) => unpackedText(file).includes('TOP-SECRET'))
     await (how === 'erased' ? node.ask(ERASE) : node.forgetIds('people', SECRET_AT))
     await node.store.compact({})
-    expect(traces()).toEqual([true, true])
+    expect(isOnDisk()).toBe(true)
 
     await node.purge()
     await pack(node)
 
-    expect(traces()).toEqual([false, false])
+    expect(isOnDisk()).toBe(false)
     expect(await packedGroups(node)).toBe(13)
   },
 )
@@ -281,7 +276,7 @@ test('a start that finds the progress of packing damaged counts the packs again'
   expect(again.machine.packing()).toEqual(node.machine.packing())
 })
 
-test('requests get turns while a summary is built, but not more often than the clock asks', async () => {
+test('requests get turns while columns are built, but not more often than the clock asks', async () => {
   const turnsIf = async (msPerLook) => {
     const nextTurn = vi.fn(async () => {})
     let nowMs = 0
@@ -292,7 +287,7 @@ test('requests get turns while a summary is built, but not more often than the c
     const events = groups(0, 2, () => 'x'.repeat(20_000))
     const { machine } = await filled(undefined, { nextTurn, monotonicMs }, events)
     nextTurn.mockClear()
-    while (await machine.maintenance.summarize());
+    while (await machine.maintenance.pack());
     expect(machine.summaries()).toEqual({ built: 1, pending: 0 })
     return nextTurn.mock.calls.length
   }

@@ -2,7 +2,8 @@
 // not. All of them must give the same answers.
 
 import { beforeEach, expect, test } from 'vitest'
-import { SUMMARY_KEYS, TEXT_INDEX_KEYS } from '../../../../node/machine/columns/blocks.ts'
+import { Blocks } from '../../../../node/machine/columns/blocks.ts'
+import { keyRanges } from '../../../../node/machine/columns/keys.ts'
 import { entryKey } from '../../../../node/machine/formats/keys.ts'
 import { IMAGE_KEYS } from '../../../../node/machine/images.ts'
 import { ForgettingNode } from '../events/forgetting-node.ts'
@@ -116,7 +117,7 @@ test('many steps share one compaction, which covers all that they have deleted',
   await node.purge()
 
   const all = { gte: entryKey(1), lte: entryKey(LAST + 25_000) }
-  const once = [all, SUMMARY_KEYS.range(0, 24), TEXT_INDEX_KEYS.range(0, 24)]
+  const once = [all, ...keyRanges(new Blocks(), 1, 65_536)]
   expect(node.store.compacted.filter((range) => range !== IMAGE_KEYS)).toEqual([...once, ...once])
 })
 

@@ -1,14 +1,9 @@
-// What a search must return, computed the slow way; and what the summaries of a store must be.
+// What a search must return, computed the slow way.
 
 import { digitsOf } from '../../../../client/contract/digits.ts'
-import { pairsOf, type SortedStore } from '../../../../node/leveldb/sorted-store.ts'
-import { Blocks, blockIn } from '../../../../node/machine/columns/blocks.ts'
-import { EventGroups, positionsIn } from '../../../../node/machine/formats/event-groups.ts'
 import type { Filters } from '../../../../node/machine/search/filters.ts'
-import { SUMMARY, TEXT_INDEX } from '../../../../node/machine/search/summaries.ts'
 import { TopicPattern } from '../../../../node/util/topic-pattern.ts'
 import { plainHolds, readEvent, seenBy } from '../../../plain-query.ts'
-import { unpacking } from '../../../unpacked.ts'
 
 class Literal {
   readonly text: string
@@ -76,30 +71,4 @@ export function plainMatch(
       return event.fields.some(([own, value]) => own === path && equals(value, wanted!))
     })
   )
-}
-
-/** By the size of a block. Builders take long to allocate. */
-const kinds = new Map()
-const newKinds = (blocks) =>
-  [SUMMARY, TEXT_INDEX].map(({ keys, newBuilder }) => ({ keys, builder: newBuilder(blocks) }))
-
-/** The blocks whose stored summary or text index is not that of the events which they hold now. */
-export async function wrongSummaries(
-  store: SortedStore,
-  blockPositions: number,
-): Promise<number[]> {
-  const blocks = new Blocks(blockPositions)
-  const wrong: number[] = []
-  if (!kinds.has(blocks.size)) kinds.set(blocks.size, newKinds(blocks))
-  for (const { keys, builder } of kinds.get(blocks.size))
-    for await (const [key, stored] of pairsOf(store, keys.range(0))) {
-      const block = blockIn(key)
-      const span = { from: blocks.firstIn(block), to: blocks.lastIn(block), descending: false }
-      const groups = await Array.fromAsync(new EventGroups(unpacking(store)).all(span))
-      builder.begin()
-      for (const group of groups)
-        for (const at of positionsIn(group, span)) builder.add(group.cursor, at - span.from)
-      if (Buffer.compare(builder.finish(), stored) !== 0) wrong.push(block)
-    }
-  return wrong
 }

@@ -3,7 +3,8 @@
 
 import { beforeEach, expect, test, vi } from 'vitest'
 import { nextTurn } from '../../../../../node/admission/turns.ts'
-import { SUMMARY_KEYS, TEXT_INDEX_KEYS } from '../../../../../node/machine/columns/blocks.ts'
+import { Blocks } from '../../../../../node/machine/columns/blocks.ts'
+import { keyRanges } from '../../../../../node/machine/columns/keys.ts'
 import { Scope } from '../../../../../node/machine/erasures/scope.ts'
 import { EventJournal } from '../../../../../node/machine/event-journal.ts'
 import { openCommand } from '../../../../../node/machine/formats/command.ts'
@@ -246,8 +247,7 @@ test('the events of an abandoned snapshot are compacted away, since no purge wil
 
   expect(store.compacted).toEqual([
     { gte: entryKey(5), lte: CONTENT_RANGES.entry.lte },
-    SUMMARY_KEYS.range(1),
-    TEXT_INDEX_KEYS.range(1),
+    ...keyRanges(new Blocks(), 1),
   ])
 })
 

@@ -1,0 +1,88 @@
+// Which positions have a segment, and which wait for one. It takes about 100 bytes for a segment.
+
+import { type Blocks, type Extent, sizeOf } from './blocks.ts'
+import { NO_TIMES, type Summary, type TimeRange } from './head.ts'
+
+export interface Segment extends Extent, Summary {}
+
+export class Catalog {
+  readonly #blocks: Blocks
+  /** Ascending, and without overlaps. */
+  readonly #segments: Segment[] = []
+
+  constructor(blocks: Blocks) {
+    this.#blocks = blocks
+  }
+
+  /** How many positions have a segment. */
+  get size(): number {
+    return this.#segments.reduce((sum, segment) => sum + sizeOf(segment), 0)
+  }
+
+  /** False once it is removed, even if another one has its positions. */
+  has(segment: Segment): boolean {
+    return this.#segments[this.#placeOf(segment.from)] === segment
+  }
+
+  add({ from, to }: Extent, { leastMs, greatestMs, bytes, isProvisional }: Summary): void {
+    this.remove({ from, to })
+    this.#segments.splice(this.#placeOf(from), 0, {
+      from,
+      to,
+      leastMs,
+      greatestMs,
+      bytes,
+      isProvisional,
+    })
+  }
+
+  /** Each segment that has one of these positions. */
+  remove(extent: Extent): void {
+    this.#segments.splice(this.#placeOf(extent.from), [...this.within(extent)].length)
+  }
+
+  *within({ from, to }: Extent, descending = false): Generator<Segment> {
+    const segments = this.#segments
+    let place = this.#placeOf(descending ? to : from)
+    if (descending && (segments[place]?.from ?? Infinity) > to) place -= 1
+    for (; from <= to; place += descending ? -1 : 1) {
+      const segment = segments[place]
+      if (segment === undefined || segment.from > to || segment.to < from) return
+      yield segment
+    }
+  }
+
+  /** Ascending. Provisional segments of the spans up to `wholeTo` count as missing. */
+  holesIn({ from, to }: Extent, wholeTo = 0): Extent[] {
+    const holes: Extent[] = []
+    let due = from
+    for (const segment of this.within({ from, to })) {
+      if (segment.isProvisional && this.#blocks.spanOf(segment.from).to <= wholeTo) continue
+      if (due < segment.from) holes.push({ from: due, to: segment.from - 1 })
+      due = segment.to + 1
+    }
+    return due <= to ? [...holes, { from: due, to }] : holes
+  }
+
+  /** Infinite if a position has no segment. */
+  timesIn(extent: Extent): TimeRange {
+    if (this.holesIn(extent).length > 0) return { leastMs: -Infinity, greatestMs: Infinity }
+    let { leastMs, greatestMs } = NO_TIMES
+    for (const segment of this.within(extent)) {
+      leastMs = Math.min(leastMs, segment.leastMs)
+      greatestMs = Math.max(greatestMs, segment.greatestMs)
+    }
+    return { leastMs, greatestMs }
+  }
+
+  /** Of the first segment that ends at this position or later. */
+  #placeOf(position: number): number {
+    let [low, high] = [0, this.#segments.length]
+    while (low < high) {
+      const middle = (low + high) >> 1
+      if (this.#segments[middle]!.to < position) low = middle + 1
+      else high = middle
+    }
+    return low
+  }
+}

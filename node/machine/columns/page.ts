@@ -1,0 +1,93 @@
+// A page has some of the distinct values of a column, and an entry for each time that a row has one of them.
+// Its two frames are unpacked separately, and a blind page has only the first:
+//
+//   entries:     count · values · runs of rows (distance from the last row · length) · codes
+//   dictionary:  values · their lengths · their JSON, as the events spell it
+//
+// Codes count in the order in which the values first occur. A code is a byte, or with more than 256 values a
+// varint: its distance from the next unused code, so that new values cost nothing.
+
+import type { Frames, Writer } from './frames.ts'
+
+export const PAGE_VALUES_MAX = 65_536
+const BYTE_CODES = 256
+
+export interface Entries {
+  /** Ascending. A row repeats if its event has an array. */
+  readonly rows: Uint16Array
+  readonly codes: Uint16Array
+  /** The number of distinct codes. */
+  readonly values: number
+}
+
+export interface Dictionary {
+  readonly bytes: Buffer
+  /** By code, with the end of the last value behind them. */
+  readonly starts: Int32Array
+}
+
+export function entriesFrame(writer: Writer, { rows, codes, values }: Entries): Uint8Array {
+  writer.varint(rows.length)
+  writer.varint(values)
+  for (let first = 0, end = 1, last = 0; first < rows.length; first = end++) {
+    while (end < rows.length && rows[end] === rows[end - 1]! + 1) end++
+    writer.varint(rows[first]! - last)
+    writer.varint(end - first)
+    last = rows[end - 1]!
+  }
+  for (let entry = 0, unused = 0; values > 1 && entry < codes.length; entry++) {
+    if (values <= BYTE_CODES) writer.byte(codes[entry]!)
+    else writer.varint(unused - codes[entry]!)
+    if (codes[entry] === unused) unused++
+  }
+  return writer.takeFrame()
+}
+
+/** `values`: places in `all`. */
+export function dictionaryFrame(writer: Writer, all: Dictionary, values: Int32Array): Uint8Array {
+  const { bytes, starts } = all
+  writer.varint(values.length)
+  for (const value of values) writer.varint(starts[value + 1]! - starts[value]!)
+  for (const value of values) writer.copy(bytes, starts[value], starts[value + 1])
+  return writer.takeFrame()
+}
+
+export class Page {
+  readonly #stored: Uint8Array
+  readonly #frames: Frames
+  #entries: Entries | undefined
+  #dictionary: Dictionary | undefined
+
+  constructor(stored: Uint8Array, frames: Frames) {
+    this.#stored = stored
+    this.#frames = frames
+  }
+
+  entries(): Entries {
+    if (this.#entries !== undefined) return this.#entries
+    const reader = this.#frames.open(this.#stored)
+    const [count, values] = [reader.varint(), reader.varint()]
+    const [rows, codes] = [new Uint16Array(count), new Uint16Array(count)]
+    for (let entry = 0, row = 1; entry < count; ) {
+      row += reader.varint() - 1
+      for (const end = entry + reader.varint(); entry < end; ) rows[entry++] = row++
+    }
+    if (values <= BYTE_CODES) codes.set(reader.take(count))
+    for (let entry = 0, unused = 0; values > BYTE_CODES && entry < count; entry++) {
+      const distance = reader.varint()
+      codes[entry] = distance === 0 ? unused++ : unused - distance
+    }
+    this.#entries = { rows, codes, values }
+    return this.#entries
+  }
+
+  dictionary(): Dictionary {
+    if (this.#dictionary !== undefined) return this.#dictionary
+    const reader = this.#frames.open(this.#stored, 1)
+    const starts = new Int32Array(reader.varint() + 1)
+    for (let code = 1; code < starts.length; code++)
+      starts[code] = starts[code - 1]! + reader.varint()
+    this.#dictionary = { bytes: reader.take(starts.at(-1)!), starts }
+    return this.#dictionary
+  }
+}

@@ -1,0 +1,121 @@
+// Counts matches by interval and group: one event at a time, or all sure rows of a segment.
+
+import { type Group, Groups } from '../../../client/contract/groups.mjs'
+import { bucketOf } from '../../../client/contract/sketch.mjs'
+import { instantOf } from '../../util/timestamp.ts'
+import type { EventCursor } from '../formats/command.ts'
+import { type Field, Grouping, type Key, numberField } from '../search/grouping.ts'
+import { type ByRow, keysByRow, textsByRow } from './column-values.ts'
+import { type Mask, UNSURE, YES } from './mask.ts'
+import type { ColumnReader, SegmentView } from './segment-view.ts'
+
+export interface AggregationQuery {
+  readonly sinceMs: number
+  readonly stepMs: number
+  readonly intervals: number
+  /** Fields, as a query names them. */
+  readonly by?: string | undefined
+  readonly of?: string | undefined
+  readonly mask?: boolean | undefined
+  /** The values that have a group already. They must not land in `other`, or their counts would be too low. */
+  readonly known?: readonly (string | null)[]
+}
+
+export class Aggregation {
+  readonly groups: Groups
+  readonly #query: AggregationQuery
+  readonly #by: Grouping | null
+  readonly #of: (Field & ColumnReader) | null
+
+  constructor({ sinceMs, stepMs, intervals, by, of, mask = false, known = [] }: AggregationQuery) {
+    const numbers = of === undefined ? null : numberField(of)
+    this.#query = { sinceMs, stepMs, intervals, by, of, mask }
+    this.#by = by === undefined ? null : new Grouping(by, mask)
+    this.#of = numbers && { ...numbers, testOf: numbers.sourceOf }
+    this.groups = new Groups(intervals, numbers !== null)
+    for (const value of known) this.groups.of(value)
+  }
+
+  /** For an aggregation whose groups will be merged into these. */
+  get rest(): AggregationQuery {
+    return { ...this.#query, known: [...this.groups.byValue.keys()] }
+  }
+
+  get readers(): ColumnReader[] {
+    return [this.#by, this.#of].filter((reader) => reader !== null)
+  }
+
+  /** An event with several values counts in the group of each. Of several numbers, the first one counts. */
+  add(event: EventCursor): void {
+    const interval = this.#intervalOf(instantOf(event.bytes, event.timestampAt, event.payloadAt))
+    const keys = this.#by?.keysOf(event) ?? []
+    const number = this.#of?.textsOf(event)[0]
+    this.groups.counts[interval]! += 1
+    for (const group of keys.length > 1
+      ? new Set(keys.map(this.#groupOf))
+      : [this.#groupOf(keys[0])]) {
+      group.counts[interval]! += 1
+      if (number !== undefined) group.sketchAt(interval).add(Number(number))
+    }
+  }
+
+  needsTimes({ head }: SegmentView): boolean {
+    return this.#intervalOf(head.leastMs) !== this.#intervalOf(head.greatestMs)
+  }
+
+  /** Marks the rows that it cannot count as UNSURE. Returns what counts those that are YES by then. */
+  prepare(view: SegmentView, mask: Mask): () => void {
+    const [by, of, { sinceMs }] = [this.#by, this.#of, this.#query]
+    const times = this.needsTimes(view) ? view.times() : null
+    for (let row = 0; times !== null && !Number.isInteger(sinceMs) && row < times.length; row++) {
+      if (this.#intervalOf(times[row]!) !== this.#intervalOf(times[row]! + 1)) mask[row]! &= UNSURE
+    }
+    const keys = by
+      ? keysByRow(view, view.candidatesOf(by), by, mask)
+      : { places: new Int32Array(view.rows), values: [undefined] }
+    const numbers = of && textsByRow(view, view.candidatesOf(of), of, mask)
+    return () => this.#count(mask, times ?? this.#intervalOf(view.head.leastMs), keys, numbers)
+  }
+
+  /** `when`: the time of each row, or the interval of all. */
+  #count(
+    mask: Mask,
+    when: Float64Array | number,
+    keys: ByRow<Key>,
+    texts: ByRow<string> | null,
+  ): void {
+    const groups = keys.values.map((): Group | null => null)
+    const numbers = Float64Array.from(texts?.values ?? [], Number)
+    const [buckets, { counts }, { places }] = [
+      Int32Array.from(numbers, bucketOf),
+      this.groups,
+      keys,
+    ]
+    for (let row = 0; row < mask.length; row++) {
+      if (mask[row] !== YES) continue
+      const interval = typeof when === 'number' ? when : this.#intervalOf(when[row]!)
+      const place = places[row]!
+      groups[place] ??= this.#groupOf(keys.values[place])
+      const group = groups[place]
+      counts[interval]! += 1
+      group.counts[interval]! += 1
+      const number = texts === null ? 0 : texts.places[row]!
+      if (number > 0) group.sketchAt(interval).add(numbers[number]!, buckets[number])
+    }
+  }
+
+  /** Rounding first gives an event and its row the same interval, however far away `sinceMs` is. */
+  #intervalOf(ms: number): number {
+    const { sinceMs, stepMs, intervals } = this.#query
+    const wholeMs = Math.floor(ms)
+    const wholeSinceMs = Math.floor(sinceMs)
+    const sinceStartMs = wholeMs - wholeSinceMs - (ms - wholeMs < sinceMs - wholeSinceMs ? 1 : 0)
+    return Math.max(0, Math.min(Math.floor(sinceStartMs / stepMs), intervals - 1)) | 0
+  }
+
+  readonly #groupOf = (key: Key | undefined): Group => {
+    const group = this.groups.of(key?.value ?? null)
+    if (key?.example !== undefined) group.example ??= structuredClone(key.example)
+    return group
+  }
+}

@@ -1,0 +1,183 @@
+// The terms of a search. Each says side by side how it tests an event, in linear time, and how it tests a column.
+
+import { hasEscape } from '../../../client/contract/colours.mjs'
+import { LEVELS } from '../../../client/contract/log-record.mjs'
+import { fieldAtStartOf, foldCase, isNumber, type Test } from '../../../client/contract/query.mjs'
+import type { EventCursor } from '../formats/command.ts'
+import { eventJson } from '../formats/event-json.ts'
+import type { Column, ColumnTest } from './column.ts'
+import type { EventTexts } from './event-texts.ts'
+import { FieldFilter, lastKeyOf, textTest } from './field-filter.ts'
+import { Grouping } from './grouping.ts'
+import { scalarText } from './json-bytes.ts'
+import { valuesUpToCopy } from './line-copy.ts'
+import { Needle } from './needle.ts'
+import { PrintedText } from './printed.ts'
+import { levelAt, NAMES } from './record-bytes.ts'
+import { textTokensOf, valueTokensOf } from './tokens.ts'
+
+export interface Leaf {
+  /** Is in the stored bytes of each event for which it holds. */
+  readonly needle: Needle | null
+  holds(event: EventCursor, position: number): boolean
+  /** Null if the column does not matter. */
+  testOf(column: Column): ColumnTest | null
+  /** It holds for the events of this group. Its tests then only choose the pages to read. */
+  readonly group?: { readonly grouping: Grouping; readonly value: string }
+}
+
+/** What an event shows although it is not in its stored bytes, apart from numbers and times. */
+const ADDED = 'position topic event_id timestamp source payload received_at cloudevent true'
+const LEVEL_NAMES = `${LEVELS} ${LEVELS.join().toUpperCase()}`
+
+/** No time or position has such a character, and no id that lacks a column. */
+const OF_WORD = /[g-su-y\P{ASCII}]/iu
+
+const isOfPayload = ({ kind, shape }: Column): boolean => shape !== '' || kind === 'opaque'
+
+export function fieldLeaf(path: string, test: Test, reading: 'exact' | 'wide'): Leaf {
+  const filter = new FieldFilter(path, test, reading)
+  const reach = test.is === 'present' ? filter : new FieldFilter(path, () => true, reading)
+  const value = test.is === '=' || test.is === 'prefix' ? test.value : ''
+  // A number has many spellings.
+  const needle = test.is === '=' && isNumber(value) ? null : needleFor(value)
+  return {
+    needle: needle ?? needleFor(lastKeyOf(path)),
+    holds: ({ bytes, payloadAt, end }) => filter.holds(bytes, payloadAt, end),
+    testOf({ kind, shape }) {
+      if (kind !== 'opaque' && !reach.holdsFor(shape)) return null
+      const need = test.is === '=' ? valueTokensOf(value) : [textTokensOf(value)]
+      if (kind !== 'opaque')
+        return test.is === 'present' ? {} : { passes: filter.passes, need, needle }
+      const key = textTokensOf(lastKeyOf(path)).words
+      return {
+        isUnsure: true,
+        need: need.map(({ words, ids }) => ({ words: [...words, ...key], ids })),
+      }
+    },
+  }
+}
+
+export function nameLeaf(kind: keyof typeof NAMES, isWanted: (name: string) => boolean): Leaf {
+  const test: ColumnTest = { passes: (bytes, from, to) => isWanted(scalarText(bytes, from, to)) }
+  return {
+    needle: null,
+    holds(event) {
+      const name = NAMES[kind](event)
+      return name !== undefined && isWanted(name)
+    },
+    testOf: (column) => (column.kind === kind ? test : null),
+  }
+}
+
+export function nameTestLeaf(kind: keyof typeof NAMES, test: Test): Leaf {
+  const needle = test.is === '=' || test.is === 'prefix' ? needleFor(test.value) : null
+  return { ...nameLeaf(kind, textTest(test)), needle }
+}
+
+/** For keys and values. */
+export function containsLeaf(text: string, texts: EventTexts): Leaf {
+  const test = textTestOf(text, text, texts)
+  return {
+    needle: test.needle,
+    holds: texts.having(text),
+    testOf: (column) => (isOfPayload(column) ? withKeys(column, test) : null),
+  }
+}
+
+/** For values alone. The copy of a line is parsed only if no other value has the text. */
+export function wordLeaf(text: string, values: EventTexts, copy: EventTexts): Leaf {
+  const test = textTestOf(text, longestOf(caselessRuns(text)), values)
+  const [has, copyHas] = [values.having(text), copy.having(text)]
+  const isForLineAsWritten = /[="]/.test(text) || hasEscape(text)
+  return {
+    needle: test.needle,
+    holds(event, position) {
+      const skipped = isForLineAsWritten ? 0 : valuesUpToCopy(event)
+      if (has(event, position, skipped)) return true
+      return skipped > 0 && has(event, position) && copyHas(event, position)
+    },
+    testOf: (column) =>
+      isOfPayload(column)
+        ? { ...test, isUnsure: column.kind === 'copy' && !isForLineAsWritten }
+        : null,
+  }
+}
+
+/** A level is printed by its name, whatever the payload calls it. */
+export function printedLeaf(part: string, shown: EventTexts): Leaf {
+  const isLevel = LEVEL_NAMES.split(/\W/).includes(part)
+  const printed = new PrintedText(part)
+  const stored = printed.words.filter(
+    (word) => !isLevel && !ADDED.includes(word) && !/^[\d:.TZ-]+$/.test(word),
+  )
+  const words = printed.words.map((word) => shown.having(word))
+  const isOneWord = printed.words[0] === part
+  const inColumns = stored.find((word) => OF_WORD.test(word))
+  const test = inColumns === undefined ? null : textTestOf(inColumns, inColumns, shown)
+  return {
+    needle: needleFor(stored[0] ?? ''),
+    holds(event, position) {
+      if (isLevel && levelAt(event) === part.toLowerCase()) return true
+      if (!words.every((has) => has(event, position))) return false
+      return isOneWord || printed.isIn(eventJson(event, position))
+    },
+    testOf(column) {
+      if (test !== null) return { ...withKeys(column, test), isUnsure: true }
+      return column.kind === 'topic' ? { isUnsure: true } : null
+    },
+  }
+}
+
+/** `filter` is FIELD:PATTERN. Masking is slow, so a first leaf looks for a word of the pattern. */
+export function patternLeaves(filter: string): Leaf[] {
+  const { rest } = fieldAtStartOf(filter)!
+  const [grouping, value] = [new Grouping(filter.slice(0, -rest.length), true), rest.slice(1)]
+  const holds: Leaf['holds'] = (event) => grouping.keysOf(event).some((key) => key.value === value)
+  const word = longestOf(value.split(/[^A-Za-z ]+/)).trim()
+  const hasWord = { need: [textTokensOf(word)], needle: needleFor(word) }
+  return [
+    { needle: null, holds: () => true, testOf: (column) => grouping.testOf(column) && hasWord },
+    {
+      needle: null,
+      holds,
+      testOf: (column) => grouping.testOf(column),
+      group: { grouping, value },
+    },
+  ]
+}
+
+type TextTest = Required<Omit<ColumnTest, 'isUnsure'>>
+
+/** `sought`: the part of the text that a needle can find. */
+function textTestOf(text: string, sought: string, texts: EventTexts): TextTest {
+  // JSON itself has quotes, and white space in empty objects and arrays.
+  const isNeedleEnough = sought === text && !text.includes('"') && /[^\s[\]{}]/.test(text)
+  return {
+    passes: texts.inJson(text),
+    need: [textTokensOf(text)],
+    needle: needleFor(sought),
+    isNeedleEnough,
+  }
+}
+
+function withKeys({ shape }: Column, test: TextTest): ColumnTest {
+  const keys = Buffer.from(shape)
+  return test.passes(keys, 0, keys.length) ? {} : test
+}
+
+const needleFor = (text: string): Needle | null => (text === '' ? null : new Needle(text))
+
+const longestOf = (texts: readonly string[]): string =>
+  texts.reduce((a, b) => (b.length > a.length ? b : a))
+
+/** The parts between the letters beyond ASCII that have another case. A Needle finds each in any case. */
+export function caselessRuns(text: string): string[] {
+  const runs = ['']
+  for (const character of text) {
+    const isCased = foldCase(character) !== character || character.toUpperCase() !== character
+    if (isCased && character > '\x7f') runs.push('')
+    else runs[runs.length - 1] += character
+  }
+  return runs
+}
