@@ -1,0 +1,136 @@
+"""The client for asyncio."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
+from contextlib import asynccontextmanager
+from datetime import datetime
+from ssl import SSLContext
+from types import EllipsisType
+from typing import TYPE_CHECKING, Any
+
+import httpx
+
+from ._lease import Lock
+from ._lock import LOCK_TTL_SECONDS, Hold
+from ._models import Event, Message, Published, StoredEvent, new_id
+from ._on_asyncio import OnAsyncio
+from ._publish import publish
+from ._read import EventsOptions, Follower, FollowOptions, Reader
+from ._results import Results
+from ._router import Router
+from ._settings import ATTEMPT_SECONDS, TIMEOUT_SECONDS, Nodes, Settings
+from ._work import Worker, WorkOptions
+
+if TYPE_CHECKING:
+    from typing_extensions import Self, Unpack
+
+# Each publish in flight takes a connection, and a large gather() would exhaust the descriptors.
+PUBLISHES_MAX = 32
+
+
+class AsyncSekali:
+    """A client for one event loop. It takes the same arguments as Sekali."""
+
+    def __init__(
+        self,
+        nodes: Nodes | None = None,
+        *,
+        token: str | None = None,
+        timeout: float = TIMEOUT_SECONDS,
+        attempt_timeout: float = ATTEMPT_SECONDS,
+        verify: SSLContext | bool = True,
+        transport: httpx.AsyncBaseTransport | None = None,
+    ) -> None:
+        settings = Settings(nodes, token, timeout, attempt_timeout)
+        self._runtime = OnAsyncio(verify, transport)
+        self._router = Router(self._runtime, settings)
+        self._publishes = asyncio.Semaphore(PUBLISHES_MAX)
+
+    async def publish(
+        self,
+        topic: str,
+        payload: dict[str, Any] | None = None,
+        *,
+        event_id: str | EllipsisType = ...,
+        source: str | None = None,
+        timestamp: datetime | str | None = None,
+        if_held: Lock | None = None,
+    ) -> Published:
+        """Stores an event once for its topic and id. Without an id, one is generated."""
+        event_id = new_id() if event_id is ... else event_id
+        event = Event(topic, payload, event_id=event_id, source=source, timestamp=timestamp)
+        return (await self.publish_many([event], if_held=if_held))[0]
+
+    async def publish_many(
+        self, events: Iterable[Event], *, if_held: Lock | None = None
+    ) -> list[Published]:
+        """Stores a batch, and returns its results in order."""
+        async with self._publishes:
+            return await publish(self._router, events, if_held)
+
+    async def get(self, topic: str, event_id: str) -> StoredEvent | None:
+        """Returns the event, or None if it was never stored or is forgotten."""
+        found = [event async for event in self.events(topic, event_id=event_id)]
+        return found[0] if found else None
+
+    def events(
+        self, topic: str = "**", **options: Unpack[EventsOptions]
+    ) -> AsyncIterator[StoredEvent]:
+        """Iterates over the stored events that match a topic or pattern, and all filters."""
+        return _iterate(Reader(self._router, topic, options))
+
+    def follow(
+        self, topic: str = "**", **options: Unpack[FollowOptions]
+    ) -> AsyncIterator[StoredEvent]:
+        """Iterates without end over new events, or over all from `after` or `since`."""
+        return _iterate(Follower(self._router, topic, options))
+
+    async def work(
+        self,
+        topic: str,
+        handler: Callable[[Message], Awaitable[Results]],
+        **options: Unpack[WorkOptions],
+    ) -> None:
+        """Handles messages until `stop` is set, and stores the events that `handler` returns."""
+        await Worker(self._router, topic, handler, **options).run()
+
+    @asynccontextmanager
+    async def lock(
+        self,
+        resource: str,
+        *,
+        wait: float | None = None,
+        ttl: float = LOCK_TTL_SECONDS,
+        shared: bool = False,
+        on_lost: Callable[[], object] | None = None,
+    ) -> AsyncIterator[Lock]:
+        """Holds and renews a lock for a block, whose end raises LeaseLost if it was lost.
+
+        Raises Locked after `wait` seconds. By default it waits until the lock is free.
+        """
+        hold = Hold(self._router, resource, ttl, shared)
+        lease = await hold.acquire(wait, on_lost)
+        try:
+            yield lease
+            lease.check()
+        finally:
+            await hold.release()
+
+    async def aclose(self) -> None:
+        """Closes the connections. Calls that are still running fail, so stop workers first."""
+        self._runtime.closed = True
+        await self._runtime.transport.aclose()
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.aclose()
+
+
+async def _iterate(reader: Reader) -> AsyncIterator[StoredEvent]:
+    while reader.has_more:
+        for event in await reader.next_page():
+            yield event

@@ -1,0 +1,93 @@
+"""The exceptions, and which response becomes which."""
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from ._models import Event, Published
+
+
+class SekaliError(Exception):
+    """A failed call. `code` is stable, and `facts` has details such as `index` and `field`."""
+
+    retryable = False
+    """Whether the same call may succeed later."""
+    events: Sequence[Event] = ()
+    """The events of a failed publish, with their ids. It is safe to publish them again."""
+    results: Sequence[Published | None] = ()
+    """The result of each of these events, where one is known."""
+
+    def __init__(self, code: str, detail: str, facts: Mapping[str, Any] | None = None) -> None:
+        super().__init__(code, detail)
+        self.code = code
+        self.detail = detail
+        self.facts = dict(facts or {})
+
+    def __str__(self) -> str:
+        return f"{self.code}: {self.detail}"
+
+
+class OutcomeUnknown(SekaliError):
+    """The write may have taken effect. Repeat it with the same ids."""
+
+    retryable = True
+
+
+class Unavailable(SekaliError):
+    """No node took the request in time, and it had no effect."""
+
+    retryable = True
+
+
+class Locked(SekaliError):
+    """The lock did not become free in time."""
+
+    retryable = True
+
+
+class InvalidRequest(SekaliError, ValueError):
+    """An event or argument is malformed or too large."""
+
+
+class AccessDenied(SekaliError):
+    """The token is missing or wrong, or lacks a right."""
+
+
+class LeaseLost(SekaliError):
+    """Another client may have the lock or message."""
+
+
+class PositionError(SekaliError):
+    """The position belongs to another cluster, or to events that a restore has lost."""
+
+
+class ShardError(SekaliError):
+    """The call does not fit into one shard, or the lists of nodes do not match the shards."""
+
+
+class ResultError(SekaliError):
+    """A result of a handler was not stored."""
+
+
+_BY_CODE: dict[str, type[SekaliError]] = {
+    "outcome_unknown": OutcomeUnknown,
+    "locked": Locked,
+    "not_held": LeaseLost,
+    "position_ahead": PositionError,
+    "history_changed": PositionError,
+    "other_shard": ShardError,
+}
+_BY_STATUS: dict[int, type[SekaliError]] = {
+    **dict.fromkeys((400, 413, 414, 415, 422, 431), InvalidRequest),
+    **dict.fromkeys((401, 403), AccessDenied),
+    **dict.fromkeys((408, 429, 503), Unavailable),
+}
+
+
+def error_of(url: str, status: int, body: Any) -> SekaliError:
+    if isinstance(body, dict) and isinstance(body.get("code"), str) and "detail" in body:
+        other = OutcomeUnknown if status >= 500 else SekaliError
+        kind = _BY_CODE.get(body["code"]) or _BY_STATUS.get(status, other)
+        return kind(body["code"], body["detail"], body)
+    # A proxy may have passed the request on before it failed.
+    kind = _BY_STATUS.get(status, SekaliError) if 300 <= status < 500 else OutcomeUnknown
+    return kind("bad_response", f"{url} responded with {status}, but not as a node of sekali")

@@ -1,0 +1,80 @@
+"""The values that a program gives and gets."""
+
+from __future__ import annotations
+
+import os
+import time
+from dataclasses import KW_ONLY, dataclass, field
+from datetime import datetime
+from typing import TYPE_CHECKING, Any, Literal
+
+if TYPE_CHECKING:
+    from ._lease import Lease
+
+
+def new_id() -> str:
+    """Ids ascend for the store's sake. They have no state, so a fork cannot repeat one."""
+    return f"{time.time_ns():016x}{os.urandom(8).hex()}"
+
+
+class GeneratedId(str):
+    """An id that the program has not chosen, so a worker may replace it with a stable one."""
+
+    __slots__ = ()
+
+
+@dataclass(slots=True)
+class Event:
+    """An event to publish. It has its id from the start, so publishing it twice stores it once."""
+
+    topic: str
+    payload: dict[str, Any] | None = None
+    _: KW_ONLY
+    event_id: str = field(default_factory=lambda: GeneratedId(new_id()))
+    source: str | None = None
+    timestamp: datetime | str | None = None
+
+
+@dataclass(slots=True)
+class Published:
+    """The result of publishing one event."""
+
+    topic: str
+    event_id: str
+    outcome: Literal["accepted", "duplicate"]
+    position: int
+    conflict: bool
+    """The stored event has other content, and this one was discarded."""
+    maybe_own: bool
+    """This duplicate may have been stored by an earlier attempt of the same call."""
+
+
+@dataclass(slots=True)
+class _Stored:
+    topic: str
+    event_id: str
+    payload: dict[str, Any]
+    position: int
+    source: str
+    timestamp: str
+    received_at: str
+
+
+STORED_FIELDS = tuple(_Stored.__annotations__)
+
+
+@dataclass(slots=True)
+class StoredEvent(_Stored):
+    """An event as it is read. To resume after it, save `position` and `history`."""
+
+    history: str
+    cloudevent: bool
+
+
+@dataclass(slots=True)
+class Message(_Stored):
+    """An event as a worker gets it. `key` is its idempotency key for other systems."""
+
+    key: str
+    deliveries: int
+    lease: Lease = field(repr=False)

@@ -1,0 +1,88 @@
+"""The runtime that blocks: none of its coroutines ever suspends."""
+
+import inspect
+import os
+import queue
+import threading
+import time
+from collections.abc import Callable, Coroutine
+from contextlib import closing
+from ssl import SSLContext
+from typing import Any, cast
+
+import httpx
+
+from ._runtime import POOL, Channel, Runtime, T, Task
+
+
+def run(work: Coroutine[Any, Any, T]) -> T:
+    try:
+        work.send(None)
+    except StopIteration as end:
+        return cast(T, end.value)
+    raise AssertionError("a coroutine has awaited something other than its runtime")
+
+
+class OnThreads(Runtime):
+    def __init__(self, verify: SSLContext | bool, transport: httpx.BaseTransport | None) -> None:
+        context = httpx.create_ssl_context(verify=verify) if transport is None else verify
+        self._connect: Callable[[], httpx.BaseTransport] = lambda: (
+            transport or httpx.HTTPTransport(verify=context, limits=POOL)
+        )
+        # A child that used its parent's connections would read its parent's responses.
+        self._by_process = {os.getpid(): self._connect()}
+        # Sockets import this codec at first use, and a fork amid an import can hang the child.
+        "".encode("idna")
+
+    def disconnect(self) -> None:
+        if transport := self._by_process.pop(os.getpid(), None):
+            transport.close()
+
+    async def send(self, request: httpx.Request) -> httpx.Response:
+        pid = os.getpid()
+        transport = self._by_process.get(pid) or self._by_process.setdefault(pid, self._connect())
+        with closing(transport.handle_request(request)) as response:
+            response.read()
+        return response
+
+    async def sleep(self, seconds: float) -> None:
+        time.sleep(seconds)
+
+    async def invoke(self, function: Callable[..., Any], *arguments: object) -> Any:
+        value = function(*arguments)
+        if inspect.iscoroutine(value):
+            value.close()
+            raise TypeError("an async function needs AsyncSekali")
+        return value
+
+    def spawn(self, work: Coroutine[Any, Any, None]) -> Task:
+        return _Task(work)
+
+    def channel(self) -> Channel[Any]:
+        return _Channel()
+
+
+class _Task:
+    def __init__(self, work: Coroutine[Any, Any, None]) -> None:
+        self._thread = threading.Thread(target=run, args=(work,), name="sekali", daemon=True)
+        self._thread.start()
+
+    def cancel(self) -> None:
+        """A thread cannot be interrupted, so it finishes its work."""
+
+    async def join(self) -> None:
+        self._thread.join()
+
+
+class _Channel:
+    def __init__(self) -> None:
+        self._items: queue.SimpleQueue[Any] = queue.SimpleQueue()
+
+    def put(self, item: Any) -> None:
+        self._items.put(item)
+
+    async def get(self, seconds: float | None = None) -> Any:
+        try:
+            return self._items.get(timeout=seconds)
+        except queue.Empty:
+            return None

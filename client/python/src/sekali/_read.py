@@ -1,0 +1,118 @@
+"""Reads events page by page. A cursor holds at every node, so a failover skips and repeats none."""
+
+import logging
+from collections.abc import Callable, Mapping, Sequence
+from datetime import datetime
+from typing import Any, Literal, TypedDict
+
+from ._errors import Unavailable
+from ._models import STORED_FIELDS, StoredEvent
+from ._router import Router
+from ._wire import encode, time_text, without_none
+
+PAGE_EVENTS_MAX = 1_000
+FOLLOW_POLL_SECONDS = 5
+
+log = logging.getLogger("sekali")
+
+
+class FollowOptions(TypedDict, total=False):
+    after: int
+    history: str
+    source: str | None
+    since: datetime | str | None
+    q: str | None
+    contains: str | Sequence[str] | None
+    where: Mapping[str, str | int | float | bool | None] | None
+    page_size: int
+    on_forgotten: Callable[[int], object] | None
+
+
+class EventsOptions(FollowOptions, total=False):
+    until: datetime | str | None
+    event_id: str
+    order: Literal["asc", "desc"]
+    sort: Literal["position", "time"]
+    consistency: Literal["local", "linearizable"]
+
+
+class Reader:
+    _options: type = EventsOptions
+
+    def __init__(self, router: Router, topic: str, options: Mapping[str, Any]) -> None:
+        if unknown := options.keys() - self._options.__annotations__.keys():
+            raise TypeError(f"unexpected keyword argument {min(unknown)!r}")
+        # To ignore a missing value would skip the stored events, or return another event.
+        for name in ("after", "event_id"):
+            if name in options and options[name] is None:
+                raise TypeError(f"{name} must not be None")
+        query = dict(options)
+        self._on_forgotten = query.pop("on_forgotten", None) or self._warn
+        query["limit"] = query.pop("page_size", PAGE_EVENTS_MAX)
+        query["where"] = _conditions(query.get("where") or {})
+        query.update(since=time_text(query.get("since")), until=time_text(query.get("until")))
+        if not isinstance(query.get("contains"), str | None):
+            query["contains"] = list(query["contains"])
+        self._query = without_none(topic=topic, **query)
+        self._router = router
+        self._topic = topic
+        self._forgotten_to = 0
+        self.has_more = True
+
+    async def next_page(self) -> list[StoredEvent]:
+        cluster = await self._router.cluster_of(self._topic)
+        return await self._page({"min_position": cluster.position})
+
+    async def _page(self, extra: dict[str, Any], wait: float = 0) -> list[StoredEvent]:
+        cluster = await self._router.cluster_of(self._topic)
+        reply = await cluster.call("GET /events", query=self._query | extra, wait=wait)
+        await self._router.cluster_of(self._topic)  # The cluster may have become a shard.
+        page = reply.body
+        if "after" in self._query and page.get("forgotten_to", 0) > self._forgotten_to:
+            self._forgotten_to = page["forgotten_to"]
+            await cluster.runtime.invoke(self._on_forgotten, self._forgotten_to)
+        self._query.update(after=page["next"], history=reply.history)
+        self.has_more = page["next"] is not None
+        return [
+            StoredEvent(
+                **{name: event[name] for name in STORED_FIELDS},
+                history=reply.history,
+                cloudevent="cloudevent" in event,
+            )
+            for event in page["events"]
+        ]
+
+    def _warn(self, position: int) -> None:
+        log.warning("events of %s up to position %d were forgotten unread", self._topic, position)
+
+
+class Follower(Reader):
+    _options = FollowOptions
+
+    async def next_page(self) -> list[StoredEvent]:
+        # A node that is cut off fails a linearizable read. Otherwise it would only look idle.
+        fresh: dict[str, Any] = {"consistency": "linearizable"}
+        if "after" not in self._query and "since" not in self._query:
+            # A failure is raised here: to begin later would skip the events in between.
+            cluster = await self._router.cluster_of(self._topic)
+            newest = fresh | {"topic": self._topic, "order": "desc", "limit": 1}
+            reply = await cluster.call("GET /events", query=newest)
+            self._query.update(after=reply.position, history=reply.history)
+        try:
+            poll = fresh | {"wait": FOLLOW_POLL_SECONDS * 1_000}
+            return await self._page(poll, FOLLOW_POLL_SECONDS)
+        except Unavailable as error:
+            log.warning("still trying to follow %s: %s", self._topic, error)
+            return []
+
+
+def _conditions(where: Mapping[str, object]) -> list[str]:
+    if not isinstance(where, Mapping) or not all(
+        isinstance(path, str) and ":" not in path and isinstance(value, str | int | float | None)
+        for path, value in where.items()
+    ):
+        raise TypeError("where must map paths without a colon to a str, a number, a bool or None")
+    return [
+        f"{path}:{value if isinstance(value, str) else encode(value).decode()}"
+        for path, value in where.items()
+    ]

@@ -1,0 +1,58 @@
+"""Stores what a handler has returned, and acknowledges its message.
+
+Results of the message's shard go into the ack, atomically. Others are published before it, and
+their stable ids deduplicate them after a redelivery.
+"""
+
+from dataclasses import replace
+from hashlib import sha256
+
+from ._errors import InvalidRequest, ResultError, SekaliError
+from ._models import Event, GeneratedId, Message
+from ._publish import publish
+from ._router import Router
+from ._wire import NAME_LENGTH_MAX, event_fields, without_none
+
+Results = Event | list[Event] | tuple[Event, ...] | None
+
+
+def result_events(returned: object, group: str, message: Message) -> list[Event]:
+    """The default ids are those of the TypeScript client, so that both can share a group."""
+    events = []
+    for index, event in enumerate(returned if isinstance(returned, list | tuple) else [returned]):
+        if event is None:
+            continue
+        if not isinstance(event, Event):
+            detail = f"a handler must return sekali.Event or None, not {type(event).__name__}"
+            raise ResultError("result_refused", detail)
+        if isinstance(event.event_id, GeneratedId):
+            rest = f"/{message.key}/{index}"
+            fits = len(group + rest) <= NAME_LENGTH_MAX
+            prefix = group if fits else sha256(group.encode()).hexdigest()
+            event = replace(event, event_id=prefix + rest)
+        events.append(event)
+    return events
+
+
+async def acknowledge(
+    router: Router, names: dict[str, str], message: Message, events: list[Event]
+) -> list[str]:
+    """Returns the ids of results that conflict with a stored event. It is safe to repeat."""
+    cluster = message.lease._cluster
+    here: list[Event] = []
+    elsewhere: list[Event] = []
+    try:
+        for event in events:
+            (here if await router.cluster_of(event.topic) is cluster else elsewhere).append(event)
+        results = without_none(publish=[event_fields(event) for event in here] or None)
+        conflicts = [each.event_id for each in await publish(router, elsewhere) if each.conflict]
+        body = {**names, **results, "token": message.lease.token, "positions": [message.position]}
+        ack = (await cluster.call("POST /queue/ack", body)).body
+    except SekaliError as error:
+        is_misplaced = error.code in ("forbidden", "other_shard", "spans_shards")
+        if events and (is_misplaced or isinstance(error, InvalidRequest)):
+            raise ResultError("result_refused", f"the result cannot be stored: {error}") from error
+        raise
+    if not ack["acked"]:
+        message.lease.check()  # While the lease holds, only an earlier attempt can have done it.
+    return conflicts + [each["event_id"] for each in ack.get("results", ()) if "conflict" in each]

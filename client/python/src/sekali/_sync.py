@@ -1,0 +1,128 @@
+"""The blocking client."""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
+from datetime import datetime
+from ssl import SSLContext
+from types import EllipsisType
+from typing import TYPE_CHECKING, Any
+
+import httpx
+
+from ._lease import Lock
+from ._lock import LOCK_TTL_SECONDS, Hold
+from ._models import Event, Message, Published, StoredEvent, new_id
+from ._on_threads import OnThreads, run
+from ._publish import publish
+from ._read import EventsOptions, Follower, FollowOptions, Reader
+from ._results import Results
+from ._router import Router
+from ._settings import ATTEMPT_SECONDS, TIMEOUT_SECONDS, Nodes, Settings
+from ._work import Worker, WorkOptions
+
+if TYPE_CHECKING:
+    from typing_extensions import Self, Unpack
+
+
+class Sekali:
+    """A client that threads can share, and that survives a fork.
+
+    `nodes` and `token` default to SEKALI_NODES and SEKALI_TOKEN. `timeout` is the seconds for a
+    request with all its retries, and `attempt_timeout` those after which a silent node is left.
+    """
+
+    def __init__(
+        self,
+        nodes: Nodes | None = None,
+        *,
+        token: str | None = None,
+        timeout: float = TIMEOUT_SECONDS,
+        attempt_timeout: float = ATTEMPT_SECONDS,
+        verify: SSLContext | bool = True,
+        transport: httpx.BaseTransport | None = None,
+    ) -> None:
+        settings = Settings(nodes, token, timeout, attempt_timeout)
+        self._runtime = OnThreads(verify, transport)
+        self._router = Router(self._runtime, settings)
+
+    def publish(
+        self,
+        topic: str,
+        payload: dict[str, Any] | None = None,
+        *,
+        event_id: str | EllipsisType = ...,
+        source: str | None = None,
+        timestamp: datetime | str | None = None,
+        if_held: Lock | None = None,
+    ) -> Published:
+        """Stores an event once for its topic and id. Without an id, one is generated."""
+        event_id = new_id() if event_id is ... else event_id
+        event = Event(topic, payload, event_id=event_id, source=source, timestamp=timestamp)
+        return self.publish_many([event], if_held=if_held)[0]
+
+    def publish_many(
+        self, events: Iterable[Event], *, if_held: Lock | None = None
+    ) -> list[Published]:
+        """Stores a batch, and returns its results in order."""
+        return run(publish(self._router, events, if_held))
+
+    def get(self, topic: str, event_id: str) -> StoredEvent | None:
+        """Returns the event, or None if it was never stored or is forgotten."""
+        return next(self.events(topic, event_id=event_id), None)
+
+    def events(self, topic: str = "**", **options: Unpack[EventsOptions]) -> Iterator[StoredEvent]:
+        """Iterates over the stored events that match a topic or pattern, and all filters."""
+        return _iterate(Reader(self._router, topic, options))
+
+    def follow(self, topic: str = "**", **options: Unpack[FollowOptions]) -> Iterator[StoredEvent]:
+        """Iterates without end over new events, or over all from `after` or `since`."""
+        return _iterate(Follower(self._router, topic, options))
+
+    def work(
+        self, topic: str, handler: Callable[[Message], Results], **options: Unpack[WorkOptions]
+    ) -> None:
+        """Handles messages until `stop` is set, and stores the events that `handler` returns."""
+        if inspect.iscoroutinefunction(handler):
+            raise TypeError("an async handler needs AsyncSekali")
+        run(Worker(self._router, topic, handler, **options).run())
+
+    @contextmanager
+    def lock(
+        self,
+        resource: str,
+        *,
+        wait: float | None = None,
+        ttl: float = LOCK_TTL_SECONDS,
+        shared: bool = False,
+        on_lost: Callable[[], object] | None = None,
+    ) -> Iterator[Lock]:
+        """Holds and renews a lock for a block, whose end raises LeaseLost if it was lost.
+
+        Raises Locked after `wait` seconds. By default it waits until the lock is free.
+        """
+        hold = Hold(self._router, resource, ttl, shared)
+        lease = run(hold.acquire(wait, on_lost))
+        try:
+            yield lease
+            lease.check()
+        finally:
+            run(hold.release())
+
+    def close(self) -> None:
+        """Closes the connections. Calls that are still running fail, so stop workers first."""
+        self._runtime.closed = True
+        self._runtime.disconnect()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+
+def _iterate(reader: Reader) -> Iterator[StoredEvent]:
+    while reader.has_more:
+        yield from run(reader.next_page())
