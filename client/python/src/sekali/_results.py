@@ -47,12 +47,14 @@ async def acknowledge(
         results = without_none(publish=[event_fields(event) for event in here] or None)
         conflicts = [each.event_id for each in await publish(router, elsewhere) if each.conflict]
         body = {**names, **results, "token": message.lease.token, "positions": [message.position]}
+        # An ack ends the lease, so a loss that is noticed during it proves nothing.
+        is_late = message.lease.lost
         ack = (await cluster.call("POST /queue/ack", body)).body
     except SekaliError as error:
         is_misplaced = error.code in ("forbidden", "other_shard", "spans_shards")
         if events and (is_misplaced or isinstance(error, InvalidRequest)):
             raise ResultError("result_refused", f"the result cannot be stored: {error}") from error
         raise
-    if not ack["acked"]:
-        message.lease.check()  # While the lease holds, only an earlier attempt can have done it.
+    if is_late and not ack["acked"]:
+        message.lease.check()
     return conflicts + [each["event_id"] for each in ack.get("results", ()) if "conflict" in each]
