@@ -1,0 +1,130 @@
+"""The handler for `logging`."""
+
+import json
+import logging
+import socket
+import threading
+from contextlib import closing
+from subprocess import PIPE
+
+import httpx
+import pytest
+import sekali
+
+from fakes import NODES, LosesFirstResponse, ok, problem
+from support import PATIENCE_SECONDS, PROGRAMS, python
+
+
+def logger_of(handler):
+    logger = logging.Logger("shop")
+    logger.addHandler(handler)
+    return logger
+
+
+def stored(client, topic, **filters):
+    return [each.payload for each in client.events(topic, consistency="linearizable", **filters)]
+
+
+def test_equal_lines_are_all_kept_and_a_retry_is_stored_once(client, nodes, topic):
+    transport = LosesFirstResponse("/publish")
+    with closing(sekali.LogHandler(nodes, topic=topic, transport=transport)) as handler:
+        record = logging.makeLogRecord({"msg": "same"})
+        for _ in range(2_500):
+            handler.handle(record)
+
+    assert (len(stored(client, topic)), handler.dropped, transport.due) == (2_500, 0, set())
+
+
+def test_extra_and_exceptions_become_fields_that_a_search_finds(client, nodes, topic):
+    extra = {"id": 2**64 + 1, "host": "db", "ratio": float("nan"), "long": "x" * 2_000_000}
+    with closing(sekali.LogHandler(nodes, topic=topic)) as handler:
+        try:
+            raise ValueError("no card")
+        except ValueError:
+            logger_of(handler).exception("file %s failed", "a\udc80", extra=extra)
+
+    [found] = stored(client, topic, q="level:>=error exception.type:ValueError")
+    assert found["message"] == r"file a\udc80 failed"
+    assert (found["id"], found["extra_host"], found["ratio"]) == (2**64 + 1, "db", "nan")
+    assert 'raise ValueError("no card")' in found["exception"]["stacktrace"]
+    assert "[1934464 characters cut]" in found["long"]
+
+
+def test_a_bad_record_costs_only_itself(client, nodes, topic, capsys):
+    with closing(sekali.LogHandler(nodes, topic=topic)) as handler:
+        log = logger_of(handler)
+        log.info("a")
+        log.info("deep", extra={"x": json.loads("[" * 80 + "]" * 80)})
+        log.info("%d", "no number")
+        log.info("b")
+
+    assert [each["message"] for each in stored(client, topic)] == ["a", "b"]
+    assert handler.dropped == 2
+    assert "invalid_event" in capsys.readouterr().err
+
+
+def test_a_hanging_node_blocks_nobody_and_the_overflow_is_counted(capsys):
+    entered, thawed, sent = threading.Event(), threading.Event(), []
+
+    def respond(request):
+        entered.set()
+        thawed.wait()
+        sent.extend(int(each["payload"]["message"]) for each in json.loads(request.content))
+        return ok()
+
+    options = {"transport": httpx.MockTransport(respond), "buffer_bytes": 10_000}
+    with closing(sekali.LogHandler(NODES, topic="logs", **options)) as handler:
+        for n in range(1_000):
+            logger_of(handler).info("%03d", n)
+            assert entered.wait(PATIENCE_SECONDS)
+        thawed.set()
+
+    assert 10 < len(sent) < 100
+    assert sent == list(range(1_000 - handler.dropped))
+    assert f"dropped {handler.dropped} log records" in capsys.readouterr().err
+
+
+def test_a_wrong_token_is_reported(capsys):
+    transport = httpx.MockTransport(lambda _: problem(401, "unauthenticated"))
+    with closing(sekali.LogHandler(NODES, topic="logs", transport=transport)) as handler:
+        logger_of(handler).info("a")
+
+    assert handler.dropped == 1
+    assert "unauthenticated" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("method", ["os.fork", "fork", "forkserver", "spawn"])
+def test_each_process_flushes_its_records_and_none_about_requests(client, nodes, topic, method):
+    with python(nodes, PROGRAMS / "forks.py", method, topic) as program:
+        assert program.wait() == 0
+
+    assert sorted(each["message"] for each in stored(client, topic)) == ["after", "before", "child"]
+
+
+def test_the_handler_outlives_a_new_configuration_without_delaying_it(client, nodes, topic):
+    code = f"""
+import logging.config
+handler = {{"class": "sekali.LogHandler", "topic": "{topic}", "flush_timeout": 3600}}
+logging.config.dictConfig(dict(version=1, handlers=dict(h=handler), root=dict(handlers=["h"])))
+logging.error("before")
+logging.config.dictConfig(dict(version=1, disable_existing_loggers=False))
+logging.error("after")
+"""
+    with python(nodes, "-c", code) as program:
+        assert program.wait(PATIENCE_SECONDS) == 0
+
+    assert [each["message"] for each in stored(client, topic)] == ["before", "after"]
+
+
+def test_a_program_exits_while_its_node_is_silent_and_says_what_it_drops():
+    code = """
+import logging, sekali
+logging.getLogger().addHandler(sekali.LogHandler(topic="logs", flush_timeout=0.2))
+logging.error("a")
+logging.error("b")
+"""
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        url = f"http://127.0.0.1:{silent.getsockname()[1]}"
+        with python([url], "-c", code, stderr=PIPE) as program:
+            assert program.communicate()[1].count("dropped 2 log records") == 1
+            assert program.returncode == 0
