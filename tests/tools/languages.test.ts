@@ -19,6 +19,7 @@ await describeLanguage({
   file: 'publish.go',
   command: ['go', 'run'],
   version: 'version',
+  call: /publish\(`.+`\)/,
 })
 
 describe('a client generated from /openapi.json publishes and reads', {

@@ -22,6 +22,8 @@ export interface Language {
   readonly command: readonly [runtime: string, ...args: string[]]
   /** Asks the runtime whether it is there. */
   readonly version: string
+  /** Finds the statement that publishes, in a program that remembers its node. */
+  readonly call?: RegExp
 }
 
 type Fault = 'answer lost' | 'answer cut' | 'refused'
@@ -31,7 +33,13 @@ const REFUSAL = 'HTTP/1.1 503 Service Unavailable\r\ncontent-length: 0\r\nconnec
 const run = promisify(execFile)
 
 /** The tests of one language. If its runtime is not installed, they fail in CI. Elsewhere they are skipped, and their title says so. */
-export async function describeLanguage({ name, file, command, version }: Language): Promise<void> {
+export async function describeLanguage({
+  name,
+  file,
+  command,
+  version,
+  call,
+}: Language): Promise<void> {
   const [runtime, ...args] = command
   const isMissing = await run(runtime, [version]).then(
     () => false,
@@ -64,6 +72,18 @@ export async function describeLanguage({ name, file, command, version }: Languag
 
       expect(failed).toMatchObject({ stderr: expect.stringContaining('invalid_event') })
       expect((await node.request('/stats')).body.node.requests).toBe(1)
+    })
+
+    if (call === undefined) return
+    test('the next call begins at the node that has worked', async () => {
+      const [first, second] = [await startNode(), await startNode()]
+      const [failsOnce, works] = [await listen(first, ['refused']), await listen(second, [])]
+      const twice = (code: string) => code.replace(works, failsOnce).replace(call, '$&\n$&')
+
+      await run(runtime, [...args, written(file, works, twice)])
+
+      expect((await first.request('/stats')).body.received).toBe(0)
+      expect((await second.request('/stats')).body.received).toBe(2)
     })
   })
 }

@@ -6,9 +6,17 @@ import { describeLanguage } from './language.ts'
 /** Without its optimizing compiler, Java needs half as much CPU time for such a short program. */
 const QUICK_JAVA = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC']
 
-for (const [name, file, ...command] of [
-  ['Python', 'publish.py', 'python3'],
-  ['Java', 'Publish.java', 'java', ...QUICK_JAVA],
-  ['bash and curl', 'publish.sh', 'bash'],
-] as const)
-  await describeLanguage({ name, file, command, version: '--version' })
+await describeLanguage({
+  name: 'Java',
+  file: 'Publish.java',
+  command: ['java', ...QUICK_JAVA],
+  version: '--version',
+  call: /System\.out\.println[^;]+;/,
+})
+
+await describeLanguage({
+  name: 'bash and curl',
+  file: 'publish.sh',
+  command: ['bash'],
+  version: '--version',
+})

@@ -43,7 +43,7 @@ export interface Page {
 /** The README comes first: its commands expect an empty cluster. */
 export function pages(): readonly Page[] {
   const docs = globSync('docs/**/*.md', { cwd: ROOT }).sort()
-  const more = ['CONTRIBUTING.md', 'client/README.md', 'raft/README.md']
+  const more = ['CONTRIBUTING.md', 'client/README.md', 'client/python/README.md', 'raft/README.md']
   return ['README.md', ...docs, ...more].map(read)
 }
 
