@@ -27,7 +27,7 @@ export const ORDER: Readonly<Record<string, string>> = {
     'util/ leveldb/ machine/ config/ peers/ first-release/ background/ access/ admission/ metrics/ api.ts http/ ' +
     'ingest/ backup/ locks/ events/ logs/ cache/ queue/ members/ operate/ retention/ hooks/ page/ capabilities.ts group/ restore/ assembly/ ./',
   'node/machine':
-    'digest-sum.ts erasures/ records/contract.ts formats/ records/ packs/ state-options.ts ids/ events/ search/ columns/ cold/ purge/ queries/ ./',
+    'digest-sum.ts erasures/ records/contract.ts formats/ records/ images.ts packs/ state-options.ts ids/ events/ search/ columns/ cold/ purge/ queries/ ./',
   cluster:
     'commands.mjs node-flags.mjs node-version.mjs setup.mjs packaging/ cli/ input/ compare/ backup/ local/ ledger/ publish/ search/ chaos/ bench/ soak/ ./',
 }

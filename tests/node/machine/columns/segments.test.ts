@@ -1,19 +1,20 @@
-// Summaries spare reads, leave nothing of forgotten values, and may be missing or damaged.
+// Segments spare reads, leave nothing of forgotten values, and may be missing or damaged.
 
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { Counting } from '../../../../node/events/search/counting.ts'
 import { CheckedStore } from '../../../../node/leveldb/checked-store.ts'
 import { openLevel } from '../../../../node/leveldb/open-level.ts'
-import { firstOf } from '../../../../node/leveldb/sorted-store.ts'
-import { SUMMARY_KEYS } from '../../../../node/machine/columns/blocks.ts'
+import { Segments } from '../../../../node/machine/columns/segments.ts'
 import { EventGroups } from '../../../../node/machine/formats/event-groups.ts'
+import { unpackedText } from '../../../unpacked.ts'
 import { ForgettingNode } from '../events/forgetting-node.ts'
 import { JournalStore } from '../events/journal-store.ts'
+import { storedSegments, wrongSegments } from './wrong-segments.ts'
 
-const { of: summaryKey, range: summaryKeys } = SUMMARY_KEYS
-const OPTIONS = { blockPositions: 10 }
+const OPTIONS = { blockPositions: 10, spanBlocks: 5 }
 const RARE = 57
 const event = (number: number) => ({
   topic: number === RARE ? 'logs.billing.error' : `logs.web${number % 3}.info`,
@@ -26,17 +27,18 @@ const event = (number: number) => ({
   },
 })
 const numbers = (from: number, count: number) => Array.from({ length: count }, (_, i) => from + i)
-const summarize = async ({ machine }: ForgettingNode) => {
-  while (await machine.maintenance.summarize());
+const index = async ({ machine }: ForgettingNode) => {
+  while (await machine.maintenance.pack());
 }
-const stored = (store) => firstOf(store, summaryKeys(0), 1_000)
+const stored = async (store) => [...(await storedSegments(store, OPTIONS)).keys()]
+const ERASE = { type: 'erase', erasure: { topic: 'logs.billing.error', from: 0, to: RARE } }
 
 /** Positions 1 to 105, in groups of seven. */
 async function filled(store = new JournalStore(), options = {}) {
   const node = await ForgettingNode.open(store, null, [], { ...OPTIONS, ...options })
   await node.raise()
   await node.publish(...numbers(0, 15).map((group) => numbers(1 + 7 * group, 7).map(event)))
-  await summarize(node)
+  await index(node)
   return node
 }
 
@@ -48,151 +50,180 @@ async function find({ machine }: ForgettingNode, filters) {
   return { found: events.map((json) => JSON.parse(String(json)).position), read }
 }
 
-const ONE_BLOCK = { found: [RARE], read: ['51-60', '101-105'] }
+async function count({ machine }: ForgettingNode, filters = {}): Promise<number> {
+  const counting = new Counting(machine, filters, { sinceMs: 0, stepMs: 1e9, intervals: 1 }, 1e9)
+  while (!counting.isDone) await counting.step()
+  return counting.result().groups.counts[0]
+}
+
+const ONE_EVENT = { found: [RARE], read: ['57-57', '101-105'] }
 const BY_CARD = { where: [`user.card:${4_000 + RARE}`] }
 
 test.each([
   { topic: 'logs.*.error' },
   { source: 'rare' },
   { sinceMs: 57_000, untilMs: 57_001 },
+  { query: { type: 'level', levels: ['error', 'fatal'] } },
+  { contains: ['4057'] },
+  { contains: ['ÉCHEC de'] },
   BY_CARD,
-])('%j reads one block, and the unfinished one', async (filters) => {
-  expect(await find(await filled(), filters)).toEqual(ONE_BLOCK)
+])('%j reads its match, and the unfinished block', async (filters) => {
+  expect(await find(await filled(), filters)).toEqual(ONE_EVENT)
 })
 
-test.each([
-  ['4057', '51-60'],
-  ['b7e2-91c04d5f', '51-60'],
-  ['ÉCHEC de', '57-60'],
-])('the text %s reads only the positions %s, once there is a text index', async (text, read) => {
+test('new blocks get small segments at once, which become one when their span is whole', async () => {
   const node = await filled()
-  while (await node.machine.maintenance.pack());
+  const publish = (from, length) =>
+    node.publish(numbers(from, length).map(event)).then(() => index(node))
 
-  expect(await find(node, { contains: [text] })).toEqual({ found: [RARE], read: [read, '101-105'] })
+  await publish(106, 10)
+  await publish(116, 10)
+  expect(await stored(node.store)).toEqual(['1-50', '51-100', '101-110', '111-120'])
+  await publish(126, 40)
+  expect(await stored(node.store)).toEqual(['1-50', '51-100', '101-150', '151-160'])
 })
 
-test('a rare level reads only the part of its block that has it', async () => {
-  const query = { type: 'level', levels: ['error', 'fatal'] }
-
-  expect(await find(await filled(), { query })).toEqual({
-    found: [RARE],
-    read: ['57-57', '101-105'],
-  })
-})
-
-test('a restart loads the summaries up to its checkpoint, and builds the others again', async () => {
+test('a restart loads the segments up to its checkpoint, and builds the others again', async () => {
   const before = await filled()
   const checkpoint = await before.record()
   await before.publish(numbers(106, 20).map(event))
-  await summarize(before)
+  await index(before)
 
   const node = await ForgettingNode.open(before.store, checkpoint, before.log.slice(0, -1), OPTIONS)
-  while (await node.machine.maintenance.summarize({ mayWrite: false }));
+  while (await node.machine.maintenance.loadCatalog());
 
-  expect(await stored(node.store)).toHaveLength(10)
-  expect(await find(node, BY_CARD)).toEqual(ONE_BLOCK)
+  expect(await stored(node.store)).toEqual(['1-50', '51-100'])
+  expect(await find(node, BY_CARD)).toEqual(ONE_EVENT)
   await node.apply(before.log.at(-1)!)
-  expect(await node.machine.maintenance.summarize({ mayWrite: false })).toBe(false)
-  await summarize(node)
+  await index(node)
   expect(node.machine.summaries()).toEqual({ built: 12, pending: 0 })
 })
 
-test('none is written while an older release could open the store and purge past them', async () => {
+test('the indexes of an older release stay while it could return, except for purged events', async () => {
   const node = await ForgettingNode.open(undefined, null, [], OPTIONS)
-  await node.publish(numbers(1, 30).map(event))
+  await node.raise(5)
+  await node.publish(...numbers(0, 7).map((group) => numbers(1 + 10 * group, 10).map(event)))
+  const batch = node.store.batch()
+  for (const letter of Buffer.from('sw'))
+    for (const block of [0, 4, 5, 6])
+      batch.put(Buffer.of(letter, 0, 0, 0, 0, 0, block), Buffer.of(3))
+  await batch.write()
 
-  await summarize(node)
-  expect(await stored(node.store)).toEqual([])
+  await node.ask(ERASE)
+  await node.purge()
+  await index(node)
+  expect(await stored(node.store)).toEqual(['1-10', '41-50', '61-70'])
 
   await node.raise()
-  await summarize(node)
-  expect(await stored(node.store)).toHaveLength(3)
+  await index(node)
+  expect(await stored(node.store)).toEqual(['1-50', '51-70'])
 })
 
-test('blocks of deleted events keep no summary', async () => {
+test('deleted events keep no segment', async () => {
   const node = await filled()
   await node.forgetIds('logs.**', 98)
   await node.purge()
-  await summarize(node)
+  await index(node)
 
-  // The last event of each topic stays as a tombstone: 57, and 96 to 98.
-  expect(node.machine.summaries().built).toBeLessThanOrEqual(4)
-  expect(await stored(node.store)).toHaveLength(node.machine.summaries().built)
+  // The last event of each topic stays as a tombstone.
+  expect(await stored(node.store)).toEqual(['57-100'])
+  expect([await count(node), node.machine.summaries().pending]).toEqual([7, 0])
 })
 
-test.each(['summarize', 'pack'] as const)(
-  'a step of %s builds erased blocks again, although it finds a new one, too',
-  async (step) => {
+test('one step builds purged segments again beside new ones, and publishers do not wait for them', async () => {
+  const node = await filled()
+  const { maintenance } = node.machine
+  await node.ask({ type: 'erase', erasure: { topic: 'logs.web0.info', from: 0, to: 12 } }, ERASE)
+  await node.purge()
+  await node.publish(numbers(106, 10).map(event))
+  expect([maintenance.packing().pendingBlocks, maintenance.packBacklog()]).toEqual([11, 10])
+
+  await maintenance.pack()
+
+  expect(maintenance.packing().pendingBlocks).toBe(0)
+})
+
+test.each([1, 2, 3])(
+  'a count is right if a purge and a rebuild come before its read %i',
+  async (at) => {
     const node = await filled()
-    const { maintenance } = node.machine
-    const pending = () =>
-      step === 'pack' ? maintenance.packing().pendingBlocks : maintenance.summaries().pending
-    while (await maintenance.pack());
-    await node.ask(
-      { type: 'erase', erasure: { topic: 'logs.web0.info', from: 0, to: 12 } },
-      { type: 'erase', erasure: { topic: 'logs.billing.error', from: 0, to: RARE } },
-    )
-    await node.purge()
-    await node.publish(numbers(106, 10).map(event))
-    expect(pending()).toBe(5)
+    await node.ask(ERASE)
+    const { read } = Segments.prototype
+    const reads = vi.spyOn(Segments.prototype, 'read').mockImplementation(async function (wanted) {
+      if (reads.mock.calls.length === at) await node.purge().then(() => index(node))
+      return read.call(this, wanted)
+    })
+    onTestFinished(() => reads.mockRestore())
 
-    await maintenance[step]()
-
-    expect(pending()).toBe(0)
+    expect(await count(node, { contains: ['40', 'card'] })).toBe(98)
+    expect(reads.mock.calls.length).toBeGreaterThan(at)
   },
 )
 
-test.each(['a search', 'a start'])(
-  'a damaged summary that %s meets is built again',
-  async (who) => {
-    const raw = new JournalStore()
-    const checked = await CheckedStore.open({ store: raw, makeDurable: raw.makeDurable })
-    const store = Object.assign(checked, { makeDurable: raw.makeDurable }) as never
-    let node = await filled(store)
-    const [before, checkpoint] = [await stored(store), await node.record()]
-    const batch = raw.batch()
-    batch.put(summaryKey(5), Buffer.alloc(60, 1))
-    await batch.write()
+test.each([
+  ['a search', 'damaged head'],
+  ['a start', 'damaged head'],
+  ['a search', 'damaged part'],
+  ['a search', 'missing part'],
+])('%s that meets a %s has its segment built again', async (who, what) => {
+  const raw = new JournalStore()
+  const checked = await CheckedStore.open({ store: raw, makeDurable: raw.makeDurable })
+  const store = Object.assign(checked, { makeDurable: raw.makeDurable }) as never
+  let node = await filled(store)
+  const [before, checkpoint] = [await storedSegments(store, OPTIONS), await node.record()]
+  const { key } = before.get('51-100').at(what.endsWith('head') ? 0 : -1)
+  const batch = raw.batch()
+  if (what.startsWith('missing')) batch.del(key)
+  else batch.put(key, Buffer.alloc(60, 1))
+  await batch.write()
 
-    if (who === 'a start') node = await ForgettingNode.open(store, checkpoint, node.log, OPTIONS)
-    expect((await find(node, BY_CARD)).found).toEqual([RARE])
-    await summarize(node)
+  if (who === 'a start') node = await ForgettingNode.open(store, checkpoint, node.log, OPTIONS)
+  expect((await find(node, BY_CARD)).found).toEqual([RARE])
+  await index(node)
 
-    expect(await stored(store)).toEqual(before)
-    expect(await find(node, BY_CARD)).toEqual(ONE_BLOCK)
-  },
-)
+  expect(await storedSegments(store, OPTIONS)).toEqual(before)
+  expect(await find(node, BY_CARD)).toEqual(ONE_EVENT)
+})
 
-test.each(['erased', 'expired', 'sent again as a tombstone'])(
-  'no file of LevelDB has the summary of an event that was %s',
+test.each(['erased', 'erased after a restart', 'expired', 'sent again as a tombstone'])(
+  'an event that was %s is in no dictionary, head or filter of any file, but only after the purge',
   async (how) => {
-    const directory = mkdtempSync(path.join(tmpdir(), 'sekali-summaries-'))
+    const directory = mkdtempSync(path.join(tmpdir(), 'sekali-segments-'))
     const { store, ...database } = await openLevel(directory)
     onTestFinished(() => store.close().then(() => rmSync(directory, { recursive: true })))
     let node = await filled(Object.assign(store, database) as never)
-    const [summary] = await store.getMany([summaryKey(5)])
-    const isOnDisk = () =>
-      readdirSync(directory).some((file) =>
-        readFileSync(path.join(directory, file)).includes(summary!),
-      )
+    const parts = (await storedSegments(store, OPTIONS))
+      .get('51-100')
+      .map(({ value }) => Buffer.from(value))
+    const dictionary = parts.find((part) => part.includes('91C04D5FA'))
+    const traces = [
+      '91C04D5FA',
+      '{\\"note\\"',
+      ...[dictionary, ...parts.slice(-2)].map((part) => part.toString('latin1')),
+    ]
+    const onDisk = () => {
+      const files = readdirSync(directory).map((file) => path.join(directory, file))
+      return traces.filter((trace) => files.some((file) => unpackedText(file).includes(trace)))
+    }
+    if (how.endsWith('restart'))
+      node = await ForgettingNode.open(node.store, await node.record(), node.log, OPTIONS)
+    const forgets = how.endsWith('tombstone') ? await filled() : node
+    await (how === 'expired' ? forgets.forgetIds('logs.billing.error', RARE) : forgets.ask(ERASE))
     await database.compact({})
-    expect(isOnDisk()).toBe(true)
+    expect([onDisk(), await count(forgets)]).toEqual([traces, 104])
 
-    const forgets = how === 'sent again as a tombstone' ? await filled() : node
-    if (how === 'expired') await forgets.forgetIds('logs.billing.error', RARE)
-    else
-      await forgets.ask({
-        type: 'erase',
-        erasure: { topic: 'logs.billing.error', from: 0, to: RARE },
-      })
     await forgets.purge()
     if (forgets !== node) {
       node = await ForgettingNode.open(node.store, null, [], OPTIONS)
       expect(await node.installFrom(forgets, 10_000)).toBe(true)
     }
-    await summarize(node)
+    await index(node)
 
-    expect(isOnDisk()).toBe(false)
+    expect([onDisk(), await count(node), await wrongSegments(store, OPTIONS)]).toEqual([
+      [],
+      104,
+      [],
+    ])
     expect(await find(node, BY_CARD)).toEqual({ found: [], read: ['101-105'] })
   },
 )

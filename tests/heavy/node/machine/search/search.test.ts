@@ -3,23 +3,21 @@
 import { expect, test } from 'vitest'
 import { asPlainText, parseQuery } from '../../../../../client/contract/query.mjs'
 import { readCursor } from '../../../../../client/contract/time-cursor.mjs'
+import { Counting } from '../../../../../node/events/search/counting.ts'
 import { FieldSample } from '../../../../../node/events/search/field-sample.ts'
 import { TimePage } from '../../../../../node/events/search/time-page.ts'
 import { readPublish } from '../../../../../node/ingest/read-publish.ts'
 import { encodeCommand } from '../../../../../node/machine/formats/command.ts'
 import { eventJson } from '../../../../../node/machine/formats/event-json.ts'
 import { Needle } from '../../../../../node/machine/search/needle.ts'
+import { storedSegments, wrongSegments } from '../../../../node/machine/columns/wrong-segments.ts'
 import { ForgettingNode } from '../../../../node/machine/events/forgetting-node.ts'
 import { TERM } from '../../../../node/machine/events/logs.ts'
-import {
-  plainEvent,
-  plainMatch,
-  wrongSummaries,
-} from '../../../../node/machine/search/plain-scan.ts'
+import { plainEvent, plainMatch } from '../../../../node/machine/search/plain-scan.ts'
 import { plainFields, queries as plainQueries, queryText } from '../../../../plain-query.ts'
 import fc from '../../../../properties.ts'
 
-const OPTIONS = { blockPositions: 4, purgeStepEvents: 32 }
+const OPTIONS = { blockPositions: 2, spanBlocks: 10, purgeStepEvents: 32 }
 const LIMITS = { batchEventsMax: 100, eventBytesMax: 100_000, bodyBytesMax: 1_000_000 }
 const TOPICS = ['a', 'a.b', 'a/c', '/a/b', 'x.b', 'é.b']
 const KEYS = ['k', 'K', 'n', 'k.n', 'n.', '', 'é', 'q"', 'data', 'level', 'host']
@@ -112,8 +110,8 @@ const step = fc.oneof(
     weight: 6,
     arbitrary: fc.record({ publish: fc.array(event, { minLength: 1, maxLength: 11 }) }),
   },
-  { weight: 4, arbitrary: fc.record({ summarize: fc.integer({ min: 1, max: 3 }) }) },
-  { weight: 4, arbitrary: fc.record({ pack: fc.integer({ min: 1, max: 4 }) }) },
+  fc.record({ damage: pick }),
+  { weight: 6, arbitrary: fc.record({ pack: fc.integer({ min: 1, max: 4 }) }) },
   { weight: 2, arbitrary: fc.record({ purge: fc.integer({ min: 1, max: 12 }) }) },
   fc.record({ erase: topic, pick }),
   fc.record({ eraseOne: pick }),
@@ -182,7 +180,7 @@ class History {
     const { machine } = node
     const to = step.pick % (machine.stats().lastPosition + 1)
     if (step.publish) await this.#publish(step.publish)
-    for (let i = 0; i < step.summarize; i++) await machine.maintenance.summarize()
+    if ('damage' in step) await this.#losePart(step.damage)
     for (let i = 0; i < step.pack; i++) await machine.maintenance.pack()
     for (let i = 0; i < step.purge; i++) {
       if ((await machine.maintenance.purge()) === 'checkpoint')
@@ -213,6 +211,13 @@ class History {
 
   async all() {
     return (await this.node.machine.page({ limit: 10_000, order: 'asc' })).events.map(plainEvent)
+  }
+
+  async #losePart(pick: number) {
+    const parts = [...(await storedSegments(this.node.store, OPTIONS)).values()].flat()
+    const batch = this.node.store.batch()
+    if (parts.length > 0) batch.del(parts[pick % parts.length].key)
+    await batch.write()
   }
 
   async #eraseOne(pick: number) {
@@ -246,7 +251,8 @@ function readerOf({ machine }: ForgettingNode, { scanMax }) {
     lastPosition: machine.stats().lastPosition,
     turns: { run: async (work) => work() },
     page: (query) => machine.page({ ...query, scanMax }),
-    at: (positions, render) => machine.at(positions, render),
+    scan: (query, visitor) =>
+      machine.scan({ ...query, scanMax: query.scanMax && scanMax }, visitor),
     timesIn: (from, to) => machine.timesIn(from, to),
   }
 }
@@ -281,6 +287,31 @@ async function fieldsOf(node: ForgettingNode, query) {
   return sample.result()
 }
 
+/** By the second, the events with each value of the field `k`. */
+async function countsOf(node: ForgettingNode, query) {
+  const byK = { sinceMs: 0, stepMs: 1_000, intervals: 21, by: 'k' }
+  const counting = new Counting(readerOf(node, query), filtersOf(query), byK, 1e9)
+  while (!counting.isDone) await counting.step()
+  return new Map(
+    counting
+      .result()
+      .groups.toJSON()
+      .groups.map(({ value, counts }) => [value, counts]),
+  )
+}
+
+function plainCounts(events) {
+  const counts = new Map()
+  for (const { read, timestamp } of events) {
+    const values = read.listed.filter(([name]) => name === 'k').map(([, value]) => value)
+    for (const value of values.length === 0 ? [null] : new Set(values)) {
+      if (!counts.has(value)) counts.set(value, new Array(21).fill(0))
+      counts.get(value)[Date.parse(timestamp) / 1_000] += 1
+    }
+  }
+  return counts
+}
+
 function sorted(events, { sort, order }): number[] {
   const ms = (event) => (sort === 'time' ? Date.parse(event.timestamp) : 0)
   const positions = events.toSorted((one, other) => ms(one) - ms(other)).map((one) => one.position)
@@ -302,7 +333,7 @@ const queriesFor = (event) => [
   ),
 ]
 
-test('a search equals a plain scan, and a summary is that of what its block holds', async () => {
+test('a search equals a plain scan, and columns are those of what their positions hold', async () => {
   const seen = { matches: 0, byLanguage: 0, summaries: 0 }
   const steps = fc.array(step, { minLength: 8, maxLength: 30 })
   const queries = fc.array(fc.oneof(query, languageQuery), { minLength: 16, maxLength: 16 })
@@ -321,6 +352,7 @@ test('a search equals a plain scan, and a summary is that of what its block hold
         const name = `${JSON.stringify(query)} ${query.q ? queryText(query.q) : ''}`
         expect(await search(history.node, query), name).toEqual(sorted(expected, query))
         seen[query.q ? 'byLanguage' : 'matches'] += expected.length
+        expect(await countsOf(history.node, query), name).toEqual(plainCounts(expected))
         if (query.sort !== 'time') continue
         const fields = plainFields(expected.map(({ read }) => read))
         expect(await fieldsOf(history.node, query), name).toMatchObject({
@@ -335,11 +367,10 @@ test('a search equals a plain scan, and a summary is that of what its block hold
     await check()
 
     await history.node.purge()
-    while (await history.node.machine.maintenance.summarize());
     while (await history.node.machine.maintenance.pack());
 
     await check()
-    expect(await wrongSummaries(history.node.store, OPTIONS.blockPositions)).toEqual([])
+    expect(await wrongSegments(history.node.store, OPTIONS)).toEqual([])
     seen.summaries += history.node.machine.summaries().built
   })
   await fc.assert(property, { numRuns: Number(process.env.SEARCH_RUNS ?? 60) })
