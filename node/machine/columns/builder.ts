@@ -3,7 +3,7 @@
 import { instantOf } from '../../util/timestamp.ts'
 import type { EventCursor } from '../formats/command.ts'
 import type { ColumnKind } from '../search/column.ts'
-import { levelAndHostAt } from '../search/record-bytes.ts'
+import { type LevelAndHost, levelAndHostAt, statesLevelOrHost } from '../search/record-bytes.ts'
 import { isNumeral } from '../search/tokens.ts'
 import { Cells } from './cells.ts'
 import { encodeColumns } from './encode.ts'
@@ -25,6 +25,9 @@ export class SegmentBuilder {
   readonly #times = new TimesBuilder()
   /** By column, the numbers of its values. */
   readonly #names = KINDS.map(() => new Map<string, number>())
+  /** By column. */
+  readonly #statesLevelOrHost = KINDS.map(() => true)
+  #last: { readonly read: LevelAndHost; readonly first: number; readonly end: number } | null = null
   #bytes = 0
 
   /** `cells`: those of a finished builder, whose memory this one takes over. */
@@ -52,18 +55,19 @@ export class SegmentBuilder {
     const { bytes, start, topicAt, eventIdAt, sourceAt, timestampAt, payloadAt, end } = event
     const topic = event.text(topicAt, eventIdAt)
     const instantMs = instantOf(bytes, timestampAt, payloadAt)
-    const { level, host } = levelAndHostAt(event)
     this.#bytes += end - start
     this.#times.add(row, instantMs)
     this.#addName(TOPIC, row, topic)
+    const first = this.#cells.count
     this.#addName(SOURCE, row, event.text(sourceAt, timestampAt))
+    const isShredded = this.#shredder.add(event, row, topic)
+    const { level, host } = isShredded ? this.#levelAndHostOf(event, first) : levelAndHostAt(event)
     if (level !== undefined) this.#addName(LEVEL, row, level)
     if (host !== undefined) this.#addName(HOST, row, host)
     if (hasWords(bytes, eventIdAt, sourceAt))
       this.#cells.add(row, this.#intern(ID, event.text(eventIdAt, sourceAt)))
     if (Number.isNaN(instantMs)) this.#addName(ID, row, event.text(timestampAt, payloadAt))
-    if (!this.#shredder.add(event, row, topic))
-      this.#cells.add(row, this.#cells.intern(OPAQUE, bytes, payloadAt, end))
+    if (!isShredded) this.#cells.add(row, this.#cells.intern(OPAQUE, bytes, payloadAt, end))
   }
 
   /** Returns its parts. */
@@ -79,6 +83,22 @@ export class SegmentBuilder {
       ...directory,
     }
     return [encodeHead(head), this.#times.finish(rows), ...parts]
+  }
+
+  /** Reading them takes a third of the time, and neighbours mostly agree. The event has the cells from `first` on. */
+  #levelAndHostOf(event: EventCursor, first: number): LevelAndHost {
+    const { count, valueAt, columnOf, columns } = this.#cells
+    const last = this.#last
+    const states = this.#statesLevelOrHost
+    while (states.length < columns.length) states.push(statesLevelOrHost(columns[states.length]!))
+    let isAlike = last?.read.dependsOnMessage === false && last.end - last.first === count - first
+    for (let cell = first; isAlike && cell < count; cell++) {
+      const own = valueAt[cell]!
+      const other = valueAt[cell - first + last!.first]!
+      isAlike = own === other || (columnOf[own] === columnOf[other] && !states[columnOf[own]!])
+    }
+    if (!isAlike) this.#last = { read: levelAndHostAt(event), first, end: count }
+    return this.#last!.read
   }
 
   #addName(column: number, row: number, name: string): void {

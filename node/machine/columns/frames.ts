@@ -19,11 +19,6 @@ export class Writer {
     return this.bytes.subarray(0, this.length)
   }
 
-  byte(byte: number): void {
-    this.#reserve(1)
-    this.bytes[this.length++] = byte
-  }
-
   /** A safe integer that is not negative. */
   varint(number: number): void {
     this.#reserve(VARINT_BYTES_MAX)

@@ -29,18 +29,24 @@ export interface Dictionary {
 export function entriesFrame(writer: Writer, { rows, codes, values }: Entries): Uint8Array {
   writer.varint(rows.length)
   writer.varint(values)
-  for (let first = 0, end = 1, last = 0; first < rows.length; first = end++) {
-    while (end < rows.length && rows[end] === rows[end - 1]! + 1) end++
+  for (let first = 0, end = 0, last = 0; first < rows.length; first = end) {
+    end = endOfRun(rows, first)
     writer.varint(rows[first]! - last)
     writer.varint(end - first)
     last = rows[end - 1]!
   }
-  for (let entry = 0, unused = 0; values > 1 && entry < codes.length; entry++) {
-    if (values <= BYTE_CODES) writer.byte(codes[entry]!)
-    else writer.varint(unused - codes[entry]!)
+  if (values > 1 && values <= BYTE_CODES) writer.copy(new Uint8Array(codes))
+  for (let entry = 0, unused = 0; values > BYTE_CODES && entry < codes.length; entry++) {
+    writer.varint(unused - codes[entry]!)
     if (codes[entry] === unused) unused++
   }
   return writer.takeFrame()
+}
+
+function endOfRun(rows: Uint16Array, first: number): number {
+  let end = first + 1
+  while (end < rows.length && rows[end] === rows[end - 1]! + 1) end++
+  return end
 }
 
 /** `values`: places in `all`. */

@@ -31,7 +31,7 @@ export class TimesBuilder {
   }
 
   #skipTo(row: number): void {
-    for (; this.#rows < row; this.#rows++) this.#writer.byte(0)
+    for (; this.#rows < row; this.#rows++) this.#writer.varint(0)
   }
 }
 

@@ -11,6 +11,7 @@ import {
   messageOf,
 } from '../../../client/contract/log-record.mjs'
 import type { EventCursor } from '../formats/command.ts'
+import type { Column } from './column.ts'
 import {
   BACKSLASH,
   CLOSE_BRACE,
@@ -39,15 +40,28 @@ export const NAMES = {
   host: hostAt,
 }
 
-/** In one walk of the payload. */
-export function levelAndHostAt(event: EventCursor): {
-  level: Level | undefined
-  host: string | undefined
-} {
-  const payload = LEVEL_AND_HOST.of(event)
-  const source = event.text(event.sourceAt, event.timestampAt)
-  return { level: levelOf(payload, () => messageAt(event)), host: hostOf(payload, source) }
+export interface LevelAndHost {
+  readonly level: Level | undefined
+  readonly host: string | undefined
+  /** If false, both follow from the source, the payload's keys, and the values for which statesLevelOrHost(). */
+  readonly dependsOnMessage: boolean
 }
+
+/** In one walk of the payload. */
+export function levelAndHostAt(event: EventCursor): LevelAndHost {
+  const payload = LEVEL_AND_HOST.of(event)
+  let dependsOnMessage = false
+  const level = levelOf(payload, () => {
+    dependsOnMessage = true
+    return messageAt(event)
+  })
+  return { level, host: hostOf(payload, NAMES.source(event)), dependsOnMessage }
+}
+
+export const statesLevelOrHost = ({ shape }: Column): boolean =>
+  [...KEYS.statedLevel, ...KEYS.host].some(
+    (key) => !TEXTS.includes(key) && shape.includes(`"${key}":""`),
+  )
 
 /** The most keys that the reading follows, as in `data.log.level`. */
 const DEPTH_MAX = 3

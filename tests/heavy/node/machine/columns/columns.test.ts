@@ -178,3 +178,17 @@ test.each([
   expect(stored.byColumns({ where: ['status:502'] })).toMatchObject({ sure: [length], unsure: [] })
   expect(stored.byColumns({ where: [`u${length - 1}_0:active`] }).all).toEqual([length - 1])
 })
+
+test.each([
+  (text) => ({ payload: { level: text, hostname: text } }),
+  (text) => ({ payload: { data: { log: { level: text } }, resource: { host: { name: text } } } }),
+  (text) => ({ payload: { line: `[${text}] x` }, source: text }),
+  (text) => ({ payload: { line: `[${text}] x`, host: 'error' } }),
+])('neighbours with the same keys have levels and hosts of their own: %#', (eventOf) => {
+  const stored = new InMemory(['info', 'info', 'error', 'info'].map(eventOf))
+
+  for (const query of ['level:error', 'host:error'].map(parseQuery)) {
+    expect(stored.byEvents({ query })).toContain(2)
+    expect(stored.byColumns({ query }).sure).toEqual(stored.byEvents({ query }))
+  }
+})
