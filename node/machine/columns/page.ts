@@ -7,10 +7,14 @@
 // Codes count in the order in which the values first occur. A code is a byte, or with more than 256 values a
 // varint: its distance from the next unused code, so that new values cost nothing.
 
-import type { Frames, Writer } from './frames.ts'
+import { borrow } from './arena.ts'
+import type { Frames, Reader, Writer } from './frames.ts'
 
 export const PAGE_VALUES_MAX = 65_536
 const BYTE_CODES = 256
+const ALL_ROWS = new Uint16Array(65_536).map((_, row) => row)
+/** Below it, a loop is faster than a native copy. */
+const COPIED_ROWS_MIN = 64
 
 export interface Entries {
   /** Ascending. A row repeats if its event has an array. */
@@ -73,17 +77,7 @@ export class Page {
     if (this.#entries !== undefined) return this.#entries
     const reader = this.#frames.open(this.#stored)
     const [count, values] = [reader.varint(), reader.varint()]
-    const [rows, codes] = [new Uint16Array(count), new Uint16Array(count)]
-    for (let entry = 0, row = 1; entry < count; ) {
-      row += reader.varint() - 1
-      for (const end = entry + reader.varint(); entry < end; ) rows[entry++] = row++
-    }
-    if (values <= BYTE_CODES) codes.set(reader.take(count))
-    for (let entry = 0, unused = 0; values > BYTE_CODES && entry < count; entry++) {
-      const distance = reader.varint()
-      codes[entry] = distance === 0 ? unused++ : unused - distance
-    }
-    this.#entries = { rows, codes, values }
+    this.#entries = { rows: rowsIn(reader, count), codes: codesIn(reader, count, values), values }
     return this.#entries
   }
 
@@ -96,4 +90,30 @@ export class Page {
     this.#dictionary = { bytes: reader.take(starts.at(-1)!), starts }
     return this.#dictionary
   }
+}
+
+function rowsIn(reader: Reader, count: number): Uint16Array {
+  const rows = borrow(Uint16Array, count)
+  for (let entry = 0, last = 0; entry < count; ) {
+    const first = last + reader.varint()
+    const length = reader.varint()
+    if (length >= COPIED_ROWS_MIN) rows.set(ALL_ROWS.subarray(first, first + length), entry)
+    else for (let step = 0; step < length; step++) rows[entry + step] = first + step
+    entry += length
+    last = first + length - 1
+  }
+  return rows
+}
+
+function codesIn(reader: Reader, count: number, values: number): Uint16Array {
+  const codes = borrow(Uint16Array, count)
+  if (values === 1) codes.fill(0)
+  else if (values <= BYTE_CODES) codes.set(reader.take(count))
+  else {
+    for (let entry = 0, unused = 0; entry < count; entry++) {
+      const distance = reader.varint()
+      codes[entry] = distance === 0 ? unused++ : unused - distance
+    }
+  }
+  return codes
 }

@@ -1,6 +1,7 @@
 // The timestamps of a segment, rounded down to milliseconds. Each row has one varint: 0 if it has no time,
 // else one more than the zigzag code of its distance from the last time.
 
+import { borrow } from './arena.ts'
 import { type Reader, Writer } from './frames.ts'
 import { NO_TIMES } from './head.ts'
 
@@ -36,11 +37,19 @@ export class TimesBuilder {
 }
 
 /** A row without a time gets NaN. */
-export function decodeTimes(reader: Reader, times: Float64Array): Float64Array {
-  for (let row = 0, ms = 0; row < times.length; row++) {
-    const code = reader.varint()
-    ms += code & 1 ? (code - 1) / 2 : -code / 2
-    times[row] = code === 0 ? Number.NaN : ms
+export function decodeTimes(reader: Reader, rows: number): Float64Array {
+  const [times, { bytes }] = [borrow(Float64Array, rows), reader]
+  for (let row = 0, ms = 0, at = 0; row < rows; row++) {
+    const byte = bytes[at]!
+    if (byte < 0x80) {
+      ms += byte & 1 ? byte >> 1 : 0 - (byte >> 1)
+      at += 1
+    } else {
+      reader.at = at
+      ms += Math.floor(reader.varint() / 2) * (byte & 1 ? 1 : -1)
+      at = reader.at
+    }
+    times[row] = byte === 0 ? Number.NaN : ms
   }
   return times
 }

@@ -5,8 +5,8 @@ import { bucketOf } from '../../../client/contract/sketch.mjs'
 import { instantOf } from '../../util/timestamp.ts'
 import type { EventCursor } from '../formats/command.ts'
 import { type Field, Grouping, type Key, numberField } from '../search/grouping.ts'
-import { type ByRow, keysByRow, textsByRow } from './column-values.ts'
-import { type Mask, UNSURE, YES } from './mask.ts'
+import { type ByRow, keysByRow, NONE, noValues, textsByRow } from './column-values.ts'
+import { type Mask, nextYes, UNSURE, YES } from './mask.ts'
 import type { ColumnReader, SegmentView } from './segment-view.ts'
 
 export interface AggregationQuery {
@@ -70,9 +70,7 @@ export class Aggregation {
     for (let row = 0; times !== null && !Number.isInteger(sinceMs) && row < times.length; row++) {
       if (this.#intervalOf(times[row]!) !== this.#intervalOf(times[row]! + 1)) mask[row]! &= UNSURE
     }
-    const keys = by
-      ? keysByRow(view, view.candidatesOf(by), by, mask)
-      : { places: new Int32Array(view.rows), values: [undefined] }
+    const keys = by ? keysByRow(view, view.candidatesOf(by), by, mask) : noValues(view)
     const numbers = of && textsByRow(view, view.candidatesOf(of), of, mask)
     return () => this.#count(mask, times ?? this.#intervalOf(view.head.leastMs), keys, numbers)
   }
@@ -84,23 +82,30 @@ export class Aggregation {
     keys: ByRow<Key>,
     texts: ByRow<string> | null,
   ): void {
-    const groups = keys.values.map((): Group | null => null)
-    const numbers = Float64Array.from(texts?.values ?? [], Number)
-    const [buckets, { counts }, { places }] = [
-      Int32Array.from(numbers, bucketOf),
-      this.groups,
-      keys,
-    ]
-    for (let row = 0; row < mask.length; row++) {
-      if (mask[row] !== YES) continue
-      const interval = typeof when === 'number' ? when : this.#intervalOf(when[row]!)
+    const { places, values } = keys
+    const groups = new Array<Group | null>(values.length + 1).fill(null)
+    const numbers = new Float64Array(texts?.values.map(Number) ?? [])
+    const [buckets, words] = [new Int32Array(numbers.map(bucketOf)), new Int32Array(mask.buffer)]
+    const { sinceMs, stepMs } = this.#query
+    // Neighbours mostly share their group and their interval, and are counted together.
+    for (let row = nextYes(mask, words, 0); row < mask.length; ) {
       const place = places[row]!
-      groups[place] ??= this.#groupOf(keys.values[place])
-      const group = groups[place]
-      counts[interval]! += 1
-      group.counts[interval]! += 1
-      const number = texts === null ? 0 : texts.places[row]!
-      if (number > 0) group.sketchAt(interval).add(numbers[number]!, buckets[number])
+      const interval = typeof when === 'number' ? when : this.#intervalOf(when[row]!)
+      const startMs = Math.ceil(sinceMs) + interval * stepMs
+      const end =
+        typeof when === 'number'
+          ? endOfRun(mask, places, row)
+          : endOfTimedRun(mask, places, row, when, startMs, startMs + stepMs)
+      groups[place + 1] ??= this.#groupOf(place === NONE ? undefined : values[place])
+      const group = groups[place + 1]!
+      this.groups.counts[interval]! += end - row
+      group.counts[interval]! += end - row
+      for (; texts !== null && row < end; row++) {
+        const at = texts.places[row]!
+        if (at !== NONE && !Number.isNaN(numbers[at]))
+          group.sketchAt(interval).add(numbers[at]!, buckets[at])
+      }
+      row = nextYes(mask, words, end)
     }
   }
 
@@ -118,4 +123,34 @@ export class Aggregation {
     if (key?.example !== undefined) group.example ??= structuredClone(key.example)
     return group
   }
+}
+
+function endOfRun(mask: Mask, places: Int32Array, first: number): number {
+  const { length } = mask
+  const place = places[first]
+  let end = first + 1
+  while (end < length && mask[end] === YES && places[end] === place) end++
+  return end
+}
+
+function endOfTimedRun(
+  mask: Mask,
+  places: Int32Array,
+  first: number,
+  times: Float64Array,
+  sinceMs: number,
+  untilMs: number,
+): number {
+  const { length } = mask
+  const place = places[first]
+  let end = first + 1
+  while (
+    end < length &&
+    mask[end] === YES &&
+    places[end] === place &&
+    times[end]! >= sinceMs &&
+    times[end]! < untilMs
+  )
+    end++
+  return end
 }

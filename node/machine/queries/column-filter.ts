@@ -2,7 +2,7 @@
 
 import { parseTopicPattern } from '../../util/topic-pattern.ts'
 import type { Extent } from '../columns/blocks.ts'
-import type { Page } from '../columns/page.ts'
+import type { Entries, Page } from '../columns/page.ts'
 import type { Hidden } from '../erasures/cuts.ts'
 import { TopicCuts } from '../erasures/topic-cuts.ts'
 import type { ColumnTest } from '../search/column.ts'
@@ -125,11 +125,17 @@ function leafMask(view: SegmentView, leaf: Leaf, within: Mask): Mask {
     const verdicts =
       isBlind || !(test.passes || test.needle) ? null : verdictsOf(page, test, verdict)
     if (verdicts?.includes(verdict) === false) continue
-    const { rows, codes } = page.entries()
-    for (let entry = 0; entry < rows.length; entry++)
-      mask[rows[entry]!]! |= verdicts === null ? verdict : verdicts[codes[entry]!]!
+    const entries = page.entries()
+    mark(mask, entries, verdicts ?? new Uint8Array(entries.values).fill(verdict))
   }
   return and(mask, within)
+}
+
+function mark(mask: Mask, { rows, codes }: Entries, verdicts: Uint8Array): void {
+  for (let entry = 0, { length } = rows; entry < length; entry++) {
+    const verdict = verdicts[codes[entry]!]!
+    if (verdict !== NO) mask[rows[entry]!]! |= verdict
+  }
 }
 
 /** By code. */

@@ -10,14 +10,29 @@ const LOW_BITS = 0x01010101
 export const newMask = (rows: number): Mask =>
   new Uint8Array(new ArrayBuffer(4 * Math.ceil(rows / 4)), 0, rows)
 
-export const isEmpty = (mask: Mask): boolean =>
-  firstRow(mask, YES) === -1 && firstRow(mask, UNSURE) === -1
+export const isEmpty = (mask: Mask): boolean => !has(mask, YES) && !has(mask, UNSURE)
+
+/** The length of the mask if there is none. Rows that are NO are passed four at a time. */
+export function nextYes(mask: Mask, words: Int32Array, from: number): number {
+  const { length } = mask
+  let row = from
+  while (row < length && mask[row] !== YES) row = words[row >> 2] === 0 ? (row | 3) + 1 : row + 1
+  return Math.min(row, length)
+}
 
 /** Buffer has the faster search. */
-export const firstRow = (mask: Mask, verdict: number): number =>
-  Buffer.prototype.indexOf.call(mask, verdict)
+export const has = (mask: Mask, verdict: number): boolean =>
+  Buffer.prototype.indexOf.call(mask, verdict) !== -1
 
-/** These three change their first argument. */
+export function countYes(mask: Mask): number {
+  const words = new Int32Array(mask.buffer)
+  let count = 0
+  for (let at = 0, { length } = words; at < length; at++)
+    count += Math.imul((words[at]! >> 1) & LOW_BITS, LOW_BITS) >> 24
+  return count
+}
+
+/** These three change their first argument. After not(), only and() clears the bytes behind the last row. */
 export function and(mask: Mask, other: Mask): Mask {
   const [words, others] = [new Int32Array(mask.buffer), new Int32Array(other.buffer)]
   for (let at = 0; at < words.length; at++) words[at]! &= others[at]!

@@ -1,5 +1,6 @@
 // One segment as a query reads it: which of its parts the query needs, and those parts once they have arrived.
 
+import { returnAll } from '../columns/arena.ts'
 import { type Extent, sizeOf } from '../columns/blocks.ts'
 import type { Frames } from '../columns/frames.ts'
 import {
@@ -51,9 +52,6 @@ export class ColumnTests {
     return tests
   }
 }
-
-/** One segment is evaluated at a time. */
-let sharedTimes = new Float64Array(0)
 
 export class SegmentView implements Extent {
   readonly from: number
@@ -111,11 +109,7 @@ export class SegmentView implements Extent {
   }
 
   times(): Float64Array {
-    if (sharedTimes.length < this.rows) sharedTimes = new Float64Array(this.rows)
-    this.#times ??= decodeTimes(
-      this.#frames.open(this.parts.get(TIMES_PART)!),
-      sharedTimes.subarray(0, this.rows),
-    )
+    this.#times ??= decodeTimes(this.#frames.open(this.parts.get(TIMES_PART)!), this.rows)
     return this.#times
   }
 
@@ -123,6 +117,7 @@ export class SegmentView implements Extent {
     this.parts.clear()
     this.#pages.clear()
     this.#frames.release()
+    returnAll()
   }
 
   #mayMeet(need: Need, [part, , flags]: PageHead): boolean {

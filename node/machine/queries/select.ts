@@ -10,7 +10,7 @@ import type { Span } from '../formats/event-groups.ts'
 import type { Filters } from '../search/filters.ts'
 import { Aggregation, type AggregationQuery } from './aggregation.ts'
 import { ColumnFilter } from './column-filter.ts'
-import { firstRow, isEmpty, type Mask, NO, UNSURE, YES } from './mask.ts'
+import { countYes, has, isEmpty, type Mask, NO, UNSURE, YES } from './mask.ts'
 import { ColumnTests, SegmentView } from './segment-view.ts'
 
 /** Stored bytes of pages that are read together. */
@@ -139,14 +139,14 @@ export class Select {
     const stoppedAt = this.#chooseReads(view, mask)
     count?.()
     if (this.#task.fold === 'masks')
-      this.#masks.push({ from: view.from, mask, count: countOf(mask) })
+      this.#masks.push({ from: view.from, mask, count: countYes(mask) })
     return stoppedAt
   }
 
   /** If there is too much to read, it clears the rest of the mask, and returns the last position before that. */
   #chooseReads({ from, rows, head }: SegmentView, mask: Mask): number | null {
     const { fold, max, span } = this.#task
-    if (fold !== undefined && firstRow(mask, UNSURE) === -1) return null
+    if (fold !== undefined && !has(mask, UNSURE)) return null
     const shareOfEvent = Math.max(1 / max.events, head.bytes / rows / max.bytes)
     for (let done = 0, last = -1; done < rows; done++) {
       const row = span.descending ? rows - 1 - done : done
@@ -171,10 +171,4 @@ function* load(wanted: ReadonlyMap<SegmentView, ReadonlySet<number>>): Selecting
   if (all.length === 0) return
   const found = yield all.map(({ view, part }) => [view.from, part])
   for (const [place, { view, part }] of all.entries()) view.parts.set(part, found[place]!)
-}
-
-function countOf(mask: Mask): number {
-  let count = 0
-  for (let row = 0; row < mask.length; row++) count += mask[row]! >> 1
-  return count
 }
