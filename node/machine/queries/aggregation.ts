@@ -21,6 +21,19 @@ export interface AggregationQuery {
   readonly known?: readonly (string | null)[]
 }
 
+/** Of one segment. */
+interface Rows {
+  readonly mask: Mask
+  readonly words: Int32Array
+  readonly keys: ByRow<Key>
+  /** By one more than the place of a key. A value gets its group only when a match has it. */
+  readonly groups: (Group | null)[]
+  readonly numberPlaces: Int32Array | null
+  /** These two are by the place of a number. */
+  readonly numbers: Float64Array
+  readonly buckets: Int32Array
+}
+
 export class Aggregation {
   readonly groups: Groups
   readonly #query: AggregationQuery
@@ -71,40 +84,48 @@ export class Aggregation {
       if (this.#intervalOf(times[row]!) !== this.#intervalOf(times[row]! + 1)) mask[row]! &= UNSURE
     }
     const keys = by ? keysByRow(view, view.candidatesOf(by), by, mask) : noValues(view)
-    const numbers = of && textsByRow(view, view.candidatesOf(of), of, mask)
-    return () => this.#count(mask, times ?? this.#intervalOf(view.head.leastMs), keys, numbers)
+    const texts = of && textsByRow(view, view.candidatesOf(of), of, mask)
+    const numbers = new Float64Array(texts?.values.map(Number) ?? [])
+    const rows: Rows = {
+      mask,
+      words: new Int32Array(mask.buffer),
+      keys,
+      groups: new Array(keys.values.length + 1).fill(null),
+      numberPlaces: texts?.places ?? null,
+      numbers,
+      buckets: new Int32Array(numbers.map(bucketOf)),
+    }
+    return () =>
+      times === null
+        ? this.#count(rows, 0, view.rows, this.#intervalOf(view.head.leastMs))
+        : this.#countByTime(rows, times)
   }
 
-  /** `when`: the time of each row, or the interval of all. */
-  #count(
-    mask: Mask,
-    when: Float64Array | number,
-    keys: ByRow<Key>,
-    texts: ByRow<string> | null,
-  ): void {
-    const { places, values } = keys
-    const groups = new Array<Group | null>(values.length + 1).fill(null)
-    const numbers = new Float64Array(texts?.values.map(Number) ?? [])
-    const [buckets, words] = [new Int32Array(numbers.map(bucketOf)), new Int32Array(mask.buffer)]
+  #countByTime(rows: Rows, times: Float64Array): void {
     const { sinceMs, stepMs } = this.#query
-    // Neighbours mostly share their group and their interval, and are counted together.
-    for (let row = nextYes(mask, words, 0); row < mask.length; ) {
-      const place = places[row]!
-      const interval = typeof when === 'number' ? when : this.#intervalOf(when[row]!)
+    for (let row = nextYes(rows.mask, rows.words, 0); row < times.length; ) {
+      const interval = this.#intervalOf(times[row]!)
       const startMs = Math.ceil(sinceMs) + interval * stepMs
-      const end =
-        typeof when === 'number'
-          ? endOfRun(mask, places, row)
-          : endOfTimedRun(mask, places, row, when, startMs, startMs + stepMs)
-      groups[place + 1] ??= this.#groupOf(place === NONE ? undefined : values[place])
+      const end = endOfInterval(times, row, startMs, startMs + stepMs)
+      this.#count(rows, row, end, interval)
+      row = nextYes(rows.mask, rows.words, end)
+    }
+  }
+
+  /** Neighbours mostly share their group, and are counted together. */
+  #count(rows: Rows, from: number, to: number, interval: number): void {
+    const { mask, words, keys, groups } = rows
+    const { places } = keys
+    const { counts } = this.groups
+    for (let row = nextYes(mask, words, from); row < to; ) {
+      const place = places[row]!
+      let end = row + 1
+      while (end < to && mask[end] === YES && places[end] === place) end++
+      groups[place + 1] ??= this.#groupOf(place === NONE ? undefined : keys.values[place])
       const group = groups[place + 1]!
-      this.groups.counts[interval]! += end - row
+      counts[interval]! += end - row
       group.counts[interval]! += end - row
-      for (; texts !== null && row < end; row++) {
-        const at = texts.places[row]!
-        if (at !== NONE && !Number.isNaN(numbers[at]))
-          group.sketchAt(interval).add(numbers[at]!, buckets[at])
-      }
+      if (rows.numberPlaces !== null) addNumbers(rows, row, end, group, interval)
       row = nextYes(mask, words, end)
     }
   }
@@ -125,32 +146,28 @@ export class Aggregation {
   }
 }
 
-function endOfRun(mask: Mask, places: Int32Array, first: number): number {
-  const { length } = mask
-  const place = places[first]
-  let end = first + 1
-  while (end < length && mask[end] === YES && places[end] === place) end++
-  return end
+function addNumbers(
+  { numberPlaces, numbers, buckets }: Rows,
+  from: number,
+  to: number,
+  group: Group,
+  interval: number,
+): void {
+  for (let row = from; row < to; row++) {
+    const at = numberPlaces![row]!
+    if (at !== NONE && !Number.isNaN(numbers[at]))
+      group.sketchAt(interval).add(numbers[at]!, buckets[at])
+  }
 }
 
-function endOfTimedRun(
-  mask: Mask,
-  places: Int32Array,
-  first: number,
+function endOfInterval(
   times: Float64Array,
+  first: number,
   sinceMs: number,
   untilMs: number,
 ): number {
-  const { length } = mask
-  const place = places[first]
   let end = first + 1
-  while (
-    end < length &&
-    mask[end] === YES &&
-    places[end] === place &&
-    times[end]! >= sinceMs &&
-    times[end]! < untilMs
-  )
+  for (const { length } = times; end < length && times[end]! >= sinceMs && times[end]! < untilMs; )
     end++
   return end
 }
