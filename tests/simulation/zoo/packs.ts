@@ -46,6 +46,18 @@ export const PACKS: readonly Plant[] = [
   ),
   packing('machine/purge/purge.ts', 'columns outlive their purge', 'dropSegments(batch)', ''),
   packing(
+    'machine/queries/column-filter.ts',
+    'columns count events that wait for their purge',
+    'this.#hide(view, mask)',
+    '',
+  ),
+  packing(
+    'machine/columns/builder.ts',
+    'columns count tombstones',
+    'isDense: count === rows',
+    'isDense: true',
+  ),
+  packing(
     'machine/columns/segments.ts',
     'the purge deletes the heads of columns, and leaves their pages',
     'for (const key of keys) batch.del(key)',
