@@ -28,10 +28,10 @@ export function hasIntactKeys(block: Buffer): boolean {
   if (bit === null) return false
   const repaired = Buffer.from(block)
   repaired[bit >>> 3]! ^= 1 << (bit & 7)
-  return isInSummary(repaired, bit >>> 3)
+  return isInDerivedValue(repaired, bit >>> 3)
 }
 
-function isInSummary(block: Buffer, at: number): boolean {
+function isInDerivedValue(block: Buffer, at: number): boolean {
   const countAt = block.length - TRAILER_BYTES - 4
   if (at >= countAt - 4 * block.readUInt32LE(countAt)) return false
   let kind = block.subarray(0, 0)

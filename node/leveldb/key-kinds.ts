@@ -18,7 +18,7 @@ export const isRun = (key: Uint8Array): boolean => key[0] === 0x64 && key[1] ===
 /** Or of their saved filter. */
 export const isId = (key: Uint8Array): boolean => IDS.has(key[0])
 
-/** A missing event is a hole among the positions, and a missing summary only costs a scan. */
+/** A missing event is a hole among the positions, and a missing column only costs a scan. */
 export const isAbsenceBelieved = (key: Uint8Array): boolean =>
   !EVENTS.has(key[0]) && !DERIVED.has(key[0])
 

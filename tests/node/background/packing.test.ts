@@ -28,6 +28,7 @@ async function dutyOf({
         workMs += STEP_MS
         return true
       },
+      packing: () => ({ pendingBlocks: pendingAt(clock.nowMs) }),
       packBacklog: () => 1_024 * pendingAt(clock.nowMs),
     },
     pendingBytes: () => heldAt(clock.nowMs),

@@ -100,8 +100,8 @@ export const RETENTION: readonly Plant[] = [
   forgetting(
     'machine/queries/queries.ts',
     'a page shows events that are forgotten',
-    'if (isForgotten(cursor, position)) return true',
-    '',
+    "isForgotten(cursor, position) ? 'go on' :",
+    "cursor.isStripped ? 'go on' :",
   ),
   forgetting(
     'group/quorum-clock.ts',
