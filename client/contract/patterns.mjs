@@ -1,5 +1,6 @@
 // The pattern of a text, which texts share if they differ only in numbers and ids, and the exception of a record.
 // Patterns are not stored, and depend on no other text, so all pages, nodes and shards agree on them.
+// Invariant: each run of letters and spaces in a pattern occurs in the text or the type. The filter relies on it.
 //
 // This is JavaScript, because the explorer loads it as it is.
 
@@ -11,9 +12,20 @@ export const PLACEHOLDER = '<*>'
 const GROUP_VALUE_LENGTH_MAX = 300
 const TYPE_LENGTH_MAX = 120
 
-const WORD = /[\p{L}\p{N}_%-]+/gu
+/** Without Thai, Chinese, Japanese and Korean, in which a number can touch a whole sentence. */
+const WORD = /(?:[\w%-]|[^\P{L}A-Za-z\u0e00-\u0e7f\u3040-\ud7af])+/gu
 const VARIES = /\d|^[a-f-]{8,}$/i
 const ADDRESS = /(?<![\w.+-])[\w.+-]{1,64}@[\w-]{1,63}\.[\w.-]{1,190}/g
+const TOKEN_LENGTH_MIN = 16
+/** Such a key says that its value is an id, even one without digits. */
+const NAMED_ID =
+  /((?:\b|_)(?:id|user|username|token|session)=["']?|[a-z]I[dD]=["']?)[\p{L}.<*>_-]+/gu
+/** The rest of a host name that has a number. */
+const DOMAIN =
+  /<\*>(?:\.[a-z-]{1,63}){0,5}\.(?:com|net|org|edu|gov|internal|local)(?:\.[a-z]{2})?(?![\w-]|\.\w)/g
+/** Programs choose these by the size of the number. */
+const UNIT =
+  /<\*> (?:[kKMGT]i?B|B|[nµum]?s|sec|min|(?:byte|second|minute|hour|day)s?)(?![\p{L}=_-])/gu
 const DATE_WORD =
   /\b(?:(?:Mon|Tue|Wed|Thu|Fri|Sat|Sun),? )?(?:(?:Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)[ /]{1,2})?<\*>/g
 const NEIGHBOURS = /<\*>(?:[ .,:/+]{1,2}<\*>)+/g
@@ -41,13 +53,27 @@ export function patternOf(text, exception) {
   const line = firstLineOf(text)
   const pattern = shortened(
     (line.includes('@') ? line.replace(ADDRESS, PLACEHOLDER) : line)
-      .replace(WORD, (word) => (VARIES.test(word) ? PLACEHOLDER : word))
+      .replace(WORD, (word) => (VARIES.test(word) || isToken(word) ? PLACEHOLDER : word))
+      .replace(NAMED_ID, `$1${PLACEHOLDER}`)
+      .replace(DOMAIN, PLACEHOLDER)
+      .replace(UNIT, PLACEHOLDER)
       .replace(DATE_WORD, PLACEHOLDER)
       .replace(NEIGHBOURS, PLACEHOLDER),
   )
   return exception === undefined || pattern.includes(exception)
     ? pattern
     : `${pattern} (${exception})`
+}
+
+/**
+ * One random id of 21 characters in 35 has no digit. About half of its letters are capitals, unlike those of a name.
+ * @param {string} word
+ */
+function isToken(word) {
+  if (word.length < TOKEN_LENGTH_MIN) return false
+  const capitals = word.replace(/[^A-Z]/g, '').length
+  const humps = word.match(/[a-z][A-Z]/g)?.length ?? 0
+  return humps >= 3 && 3 * capitals >= word.length
 }
 
 const PLACES = [[], ['fields'], ['attributes'], ['data']]
@@ -72,10 +98,13 @@ const TRACE_FIELDS = [
   ...['exc_info', 'stack', 'stack_trace', 'stacktrace', 'traceback', '@x'],
 ]
 const TRACEBACK = 'Traceback (most recent call last):'
-/** The first line behind the frames, which are indented. */
-const RAISED = /\n([A-Za-z_][\w.]{0,119})(?=:|\r?\n|$)/
+/** The first line behind the frames, which are indented. In a group of exceptions, it follows a bar. */
+const RAISED = /\n(?: {2,40}\| )?([A-Za-z_][\w.<>]{0,119})(?=:|\r?\n|$)/
 const THROWN =
   /^[ \t]{0,8}(?:Uncaught |Exception in thread "[^"\n]{0,80}" )?([\w$.]{0,110}(?:Exception|Error|Throwable))(?=$|:| [[(])/m
+/** A class of any name, if a frame follows. */
+const BEFORE_FRAME =
+  /^(?:Exception in thread "[^"\n]{0,80}" )?((?:[a-z]\w{0,30}\.){0,8}[A-Z][\w$]{0,60})(?:: .{0,500})?\r?\n[ \t]{1,8}at /m
 
 /**
  * Python prints the exception that counts last, and other runtimes first.
@@ -84,7 +113,9 @@ const THROWN =
 function typeIn(trace) {
   const text = uncoloured(trace)
   const at = text.lastIndexOf(TRACEBACK)
-  return (at === -1 ? THROWN.exec(text) : RAISED.exec(text.slice(at)))?.[1]
+  return (
+    at === -1 ? (THROWN.exec(text) ?? BEFORE_FRAME.exec(text)) : RAISED.exec(text.slice(at))
+  )?.[1]
 }
 
 /** @typedef {{ path: readonly string[], read: (text: string) => string | undefined }} Source */

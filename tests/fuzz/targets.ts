@@ -7,6 +7,7 @@ import { snappyCompressor } from 'hysnappy'
 import { ClientsFileError, readClients } from '../../client/contract/clients-file.ts'
 import { HooksFileError, readHooks } from '../../client/contract/hooks-file.ts'
 import { REQUEST_LIMITS as limits } from '../../client/contract/limits.ts'
+import { exceptionOf, patternOf } from '../../client/contract/patterns.mjs'
 import { asPlainText, parseQuery, queryFault, termsOf } from '../../client/contract/query.mjs'
 import { notesAbout } from '../../client/contract/query-notes.mjs'
 import { eventsQuerySchema } from '../../client/contract/read.ts'
@@ -373,6 +374,14 @@ export const TARGETS: Readonly<Record<string, Target>> = {
       }
     },
     refusal: CommandError,
+  },
+  pattern: {
+    samples: [
+      'Sun Dec 4 user=a a@b.co h-1.example.net 5 KB\nshop.Declined: no\n\tat Shop.pay',
+      'Traceback (most recent call last):\n  File "a"\n  | KeyError: 1',
+    ],
+    bytesMax: 1024 * 1024,
+    parse: (bytes) => patternOf(String(bytes), exceptionOf({ msg: String(bytes) })),
   },
   'time-format': {
     samples: ['[%d/%b/%Y  %T.%f %p %z] %%'],
