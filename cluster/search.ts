@@ -19,7 +19,7 @@ import { scopeOf } from './cli/shards.ts'
 import { endWithReader, printEvents } from './cli/terminal.ts'
 import { type Row, Runs } from './search/context.ts'
 import { hintsFor, hintsFromFields } from './search/hints.ts'
-import { lineOf } from './search/line.ts'
+import { lineOf, unfoldedLinesOf } from './search/line.ts'
 import { SearchProgress } from './search/progress.ts'
 
 const LIMIT_DEFAULT = 100
@@ -156,6 +156,8 @@ function linesOf(rows: readonly Row[], format: Output['format']): string[] {
   if (format === 'json') return rows.map(({ event }) => payloads.stringifyEvent(event))
   return rows.flatMap(({ event, isMatch, isSeparated }) => [
     ...(isSeparated ? ['--'] : []),
-    (isMatch ? '' : '  ') + lineOf(event),
+    ...(process.stdout.isTTY ? unfoldedLinesOf(event) : [lineOf(event)]).map(
+      (line) => (isMatch ? '' : '  ') + line,
+    ),
   ])
 }

@@ -15,6 +15,29 @@ export function lineOf({ timestamp, topic, source, payload }: StoredEvent): stri
   return [timestamp, topic, ...columns].filter(Boolean).join('  ')
 }
 
+/** For a terminal: a stack trace keeps its lines. They are indented, so that none can pass for an event. */
+export function unfoldedLinesOf(event: StoredEvent): string[] {
+  return lineOf(event)
+    .replaceAll(QUOTED, unfolded)
+    .split(/\r?\n/)
+    .filter((line) => line.trim() !== '')
+    .map((line, place) => (place === 0 ? line : `    ${line}`))
+}
+
+/** The closing quote is optional, so that no attempt fails after a long way. */
+const QUOTED = /"[^"\\]*(?:\\.[^"\\]*)*"?/gs
+
+/** A string of JSON or logfmt is a trace if it has an indented line. */
+function unfolded(quoted: string): string {
+  if (!/\\n(?: |\\t)/.test(quoted)) return quoted
+  try {
+    const text: string = JSON.parse(quoted)
+    return text.includes('\n') ? `"\n${text}\n"` : quoted
+  } catch {
+    return quoted
+  }
+}
+
 /** A line of a log file reads as it did there, and a log record by its parts. Any other payload stays JSON. */
 function columnsOf(json: string, source: string | undefined): (string | undefined)[] {
   if (!/^\{"(?:line|line_base64|body)":"/.test(json)) return [source, json]
