@@ -20,12 +20,16 @@ import { CACHE_OPTIONS, type CacheCalls as Cache, type CacheOptions } from './sd
 import { CALL_OPTIONS, type CallOptions, Connection } from './sdk/call/connection.ts'
 import { type Ports, systemPorts } from './sdk/call/ports.ts'
 import {
+  COUNT_OPTIONS,
+  type CountedGroup,
+  type CountQuery,
   type EventCounts,
   type EventsQuery,
   FIELDS_OPTIONS,
   type FieldCounts,
   type FieldsQuery,
   type FollowedEvent,
+  type GroupCounts,
   HISTOGRAM_OPTIONS,
   type HistogramQuery,
   PUBLISH_OPTIONS,
@@ -39,6 +43,7 @@ import {
 import type { Lock, LockOptions } from './sdk/locks/locks.ts'
 import { Pusher } from './sdk/push/push.ts'
 import type { PushOptions } from './sdk/push/push-options.ts'
+import { countOf } from './sdk/read/count.ts'
 import { fieldsOf, histogramOf } from './sdk/read/counts.ts'
 import type { FollowQuery } from './sdk/read/follow.ts'
 import type { RetentionCalls as Retention } from './sdk/retention/retention.ts'
@@ -50,11 +55,14 @@ import type { WorkerCalls as Worker } from './sdk/work/work.ts'
 import type { KeyedHandler, WorkOptions } from './sdk/work/work-options.ts'
 
 export type {
+  CountedGroup,
+  CountQuery,
   EventCounts,
   EventsQuery,
   FieldCounts,
   FieldsQuery,
   FollowedEvent,
+  GroupCounts,
   HistogramQuery,
   PublishOptions,
   ReadOptions,
@@ -301,6 +309,23 @@ export class Sekali {
     // Fixed here, so that all pages and shards count the same intervals.
     const until = new Date(this.#connection.ports.wallMs())
     return histogramOf(await this.#target.connectionsFor(query.topic), { until, ...query })
+  }
+
+  /**
+   * Counts the matching events by the values or patterns of a field, with percentiles of another.
+   *
+   * @example
+   * ```ts
+   * const { groups } = await sekali.count({ q: 'status:>=500', by: 'path', mask: true, of: 'ms' })
+   * for (const { value, count, p95 } of groups) console.log(value, count, p95)
+   * ```
+   */
+  async count(given: CountQuery = {}): Promise<GroupCounts> {
+    const query = checked('count()', given, COUNT_OPTIONS)
+    if (query.stepMs && !query.since) throw new TypeError('count() needs since for stepMs')
+    if (query.mask && !query.by) throw new TypeError("count() needs by for mask, such as 'message'")
+    const end = query.since && { until: new Date(this.#connection.ports.wallMs()) }
+    return countOf(await this.#target.connectionsFor(query.topic), { ...end, ...query })
   }
 
   /**

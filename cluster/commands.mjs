@@ -20,12 +20,13 @@ const NODES = /** @type {const} */ ([
 /** For commands whose job can concern several shards; see shards.ts. */
 const SHARD = /** @type {const} */ (['N', 'only this shard (all that the job concerns)'])
 
-/** Of `search` and `tail`; see filters.ts. */
+/** Of `search`, `count` and `tail`; see filters.ts. */
 const FILTERS = /** @type {const} */ ({
   topic: ['TOPIC', "a topic, or a pattern such as 'orders.**' (all)"],
   contains: ['TEXT', 'the payload has this text, in upper or lower case; may be repeated', 'many'],
   where: ['PATH:VALUE', 'a field has this value: http.status:500; may be repeated', 'many'],
   query: ['QUERY', "such as 'level:>=warn -path:/health* (timeout OR ms:>=500)'"],
+  pattern: ['FIELD:PATTERN', "a pattern that `count --mask` has shown: 'path:/orders/<*>'"],
   source: ['NAME', 'only events of this source'],
   since: ['TIME', 'only events whose timestamp is at this time or later'],
   until: ['TIME', 'only events whose timestamp is before this time'],
@@ -148,6 +149,21 @@ export const COMMANDS = /** @type {const} */ ({
       json: 'whole events, one JSON object per line',
     },
     notes: `${TIMES}\nAll filters must hold. Exits like grep: 0 if it found an event, 1 if none, 2 if it failed.`,
+  },
+  count: {
+    summary: 'counts stored events by field, pattern and time, with percentiles',
+    operand: 'contains',
+    options: {
+      ...FILTERS,
+      by: ['FIELD', 'one row for each value of this field, or of `message`'],
+      of: ['FIELD', 'also the sum, extremes and percentiles of this numeric field'],
+      mask: 'group by the pattern of --by (message); with --since, mark the new ones',
+      step: ['DURATION', 'with --since: one row for each interval, such as 5m or 1h'],
+      nodes: NODES,
+      shard: SHARD,
+      json: 'one JSON object for each group',
+    },
+    notes: `${TIMES}\nA pattern is new if the range of the same length before --since lacks it.`,
   },
   work: {
     summary: 'runs a command for each event that no worker of its group has finished',

@@ -142,6 +142,8 @@ const sketchSchema = z
 
 export type SketchJson = z.infer<typeof sketchSchema>
 
+export const STATISTICS = ['sum', 'min', 'max', 'p50', 'p95', 'p99'] as const
+
 const seriesSchema = z.object({
   count,
   without_number: count

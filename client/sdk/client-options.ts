@@ -12,7 +12,7 @@ import {
   type Sort,
   type TopicsPage,
 } from '../contract/read.ts'
-import type { Fields, Histogram } from '../contract/search.ts'
+import type { Fields, Histogram, Series } from '../contract/search.ts'
 import { SHARDS_MAX } from '../contract/shards.ts'
 import { TIME_CURSOR } from '../contract/time-cursor.mjs'
 import type { RefusedError } from '../publisher.ts'
@@ -158,6 +158,49 @@ export interface EventCounts {
   readonly counts: readonly number[]
   /** With `by: 'level'`: the same for each level that occurs. */
   readonly by_level?: NonNullable<Histogram['by_level']>
+}
+
+export interface CountQuery extends ReadOptions, Filters {
+  /** By default now, or no end if there is no `since` either. */
+  readonly until?: Time
+  /** A field as a query names it, or `message`. Each of its values is a group. */
+  readonly by?: string
+  /** A numeric field. Each group gets its sum, its extremes, and percentiles within 1 %. */
+  readonly of?: string
+  /** Groups by the pattern of `by`: words with digits, and ids, become `<*>`. */
+  readonly mask?: boolean
+  /** Also counts each interval of this length. It needs `since`. */
+  readonly stepMs?: number
+}
+
+export const COUNT_OPTIONS: Rules<CountQuery> = {
+  ...HISTOGRAM_OPTIONS,
+  by: text,
+  of: text,
+  mask: flag,
+}
+
+type Numbers = Readonly<Omit<Series, 'counts' | 'sketches'>>
+
+export interface CountedGroup extends Numbers {
+  /** Null for the events without the field, and for all events without `by`. */
+  readonly value: string | null
+  /** With `mask`: a value that has this pattern. */
+  readonly example?: string
+  /** With `mask` and `since`: the range of the same length before lacks it. Null if that range was cut. */
+  readonly new?: boolean | null
+  /** With `stepMs`. */
+  readonly intervals?: readonly (Numbers & { readonly since: string })[]
+}
+
+export interface GroupCounts {
+  /** All matching events. It is always exact. */
+  readonly count: number
+  /** The largest first. */
+  readonly groups: readonly CountedGroup[]
+  /** If true, there were too many values: the groups' counts are lower bounds, and `other` has the rest. */
+  readonly cut: boolean
+  readonly other?: Omit<CountedGroup, 'value'>
 }
 
 export interface FieldsQuery extends ReadOptions, Filters {

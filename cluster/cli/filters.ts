@@ -1,14 +1,14 @@
-// Reads the options with which `search`, `tail` and `work` choose events.
+// Reads the options with which `search`, `count`, `tail` and `work` choose events.
 
 import { asInstant, isInstant } from '../../client/contract/instant.ts'
 
-import { queryFault } from '../../client/contract/query.mjs'
+import { fieldAtStartOf, queryFault } from '../../client/contract/query.mjs'
 import { patternFault } from '../../client/contract/topic.ts'
 import { UsageError, type ValuesOf } from './args.ts'
 
 type FilterValues = Pick<
   ValuesOf<'search'>,
-  'topic' | 'source' | 'contains' | 'where' | 'query' | 'since' | 'until'
+  'topic' | 'source' | 'contains' | 'where' | 'query' | 'pattern' | 'since' | 'until'
 >
 
 const UNIT_MS = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 }
@@ -16,7 +16,7 @@ const LOCAL_TIME = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(:\d\d(?:\.\d+)?)?)?$/
 
 /** In the form that the client takes. */
 export function filtersOf(values: FilterValues, nowMs: number) {
-  const { topic, source, contains, where, query: q } = values
+  const { topic, source, contains, where, pattern, query: q } = values
   const fault = topic === undefined ? null : patternFault(topic)
   if (fault !== null) throw new UsageError(`--topic ${fault}`)
   if (contains?.includes('')) throw new UsageError('the text to search for is empty')
@@ -24,6 +24,11 @@ export function filtersOf(values: FilterValues, nowMs: number) {
   if (wrong !== undefined) {
     throw new UsageError(
       `--where must be PATH:VALUE, such as http.status:500, not ${JSON.stringify(wrong)}`,
+    )
+  }
+  if (pattern !== undefined && !fieldAtStartOf(pattern)?.rest.startsWith(':')) {
+    throw new UsageError(
+      `--pattern must be FIELD:PATTERN, such as 'message:order <*> failed', not ${JSON.stringify(pattern)}`,
     )
   }
   const wrongQuery = q === undefined ? null : queryFault(q)
@@ -38,6 +43,7 @@ export function filtersOf(values: FilterValues, nowMs: number) {
     ...(source !== undefined && { source }),
     ...(contains !== undefined && { contains }),
     ...(where !== undefined && { where }),
+    ...(pattern !== undefined && { pattern }),
     ...(q !== undefined && { q }),
     ...(since !== undefined && { since }),
     ...(until !== undefined && { until }),

@@ -1,4 +1,4 @@
-// The filters that events(), follow(), histogram() and fields() share, and their form as query parameters.
+// The filters that all searches share, and their form as query parameters.
 
 import { isObject } from '../../contract/is-object.ts'
 import { SekaliError } from '../../errors.ts'
@@ -26,6 +26,8 @@ export interface Filters {
   readonly where?: Readonly<Record<string, FieldValue>> | readonly string[]
   /** A query, such as `level:>=warn -path:/health* (timeout OR ms:>=500)`. */
   readonly q?: string
+  /** A field and one of its patterns, as count() gives them with `mask`: `path:/orders/<*>`. */
+  readonly pattern?: string
 }
 
 const isText = (value: unknown): boolean => typeof value === 'string' && value !== ''
@@ -44,6 +46,7 @@ export const FILTER_OPTIONS: Rules<Filters> = {
   source: text,
   since: time,
   q: text,
+  pattern: text,
   contains: {
     must: 'a text that is not empty, or a list of such texts',
     holds: (value) => [value].flat().every(isText),
@@ -68,7 +71,7 @@ export const timeText = (value: Time): string =>
   typeof value === 'string' ? value : value.toISOString()
 
 export function filterQuery(filters: Filters & { readonly until?: Time }) {
-  const { topic, source, since, until, contains, q, where = [] } = filters
+  const { topic, source, since, until, contains, q, pattern, where = [] } = filters
   return {
     topic,
     source,
@@ -76,6 +79,7 @@ export function filterQuery(filters: Filters & { readonly until?: Time }) {
     until: until && timeText(until),
     contains,
     q,
+    pattern,
     where: Array.isArray(where)
       ? (where as readonly string[])
       : Object.entries(where).map(([path, value]) => `${path}:${value}`),

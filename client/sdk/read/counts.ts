@@ -3,7 +3,12 @@
 
 import type { z } from 'zod'
 import { FIELD_VALUES_DEFAULT, FIELD_VALUES_MAX, FIELDS_LISTED_MAX } from '../../contract/limits.ts'
-import { fieldsSchema, histogramSchema } from '../../contract/search.ts'
+import {
+  type Fields,
+  fieldsSchema,
+  type Histogram,
+  histogramSchema,
+} from '../../contract/search.ts'
 import { SekaliError } from '../../errors.ts'
 import { explainUnknownFilter, filterQuery, needsUpgrade } from '../base/filters.ts'
 import type { Connection, Query } from '../call/connection.ts'
@@ -15,7 +20,10 @@ export async function histogramOf(
   query: HistogramQuery,
 ): Promise<EventCounts> {
   const own = { step: query.stepMs, by: query.by }
-  const parts = await responsesOf(connections, 'histogram', histogramSchema, query, own)
+  const parts: Histogram[] = []
+  await eachResponse(connections, 'histogram', histogramSchema, query, own, (part) =>
+    parts.push(part),
+  )
   const { since, until, step_ms } = parts[0]!
   const byLevel: EventCounts['by_level'] & object = {}
   for (const [level, counts] of parts.flatMap(({ by_level = {} }) => Object.entries(by_level))) {
@@ -35,7 +43,8 @@ export async function fieldsOf(
 ): Promise<FieldCounts> {
   // A value that is common in all parts together may be less so in each.
   const own = { limit: FIELD_VALUES_MAX }
-  const parts = await responsesOf(connections, 'fields', fieldsSchema, query, own)
+  const parts: Fields[] = []
+  await eachResponse(connections, 'fields', fieldsSchema, query, own, (part) => parts.push(part))
   const all = parts.flatMap(({ fields }) => fields)
   const isCut =
     parts.some(({ fields }) => fields.length === FIELDS_LISTED_MAX) ||
@@ -75,32 +84,33 @@ function commonest<Item extends { readonly count: number }>(
 }
 
 /** If one shard fails, the others stop searching. */
-async function responsesOf<Schema extends z.ZodType<{ next: string | null }>>(
+export async function eachResponse<Schema extends z.ZodType<{ next: string | null }>>(
   connections: readonly Connection[],
   route: 'histogram' | 'fields',
   schema: Schema,
   query: FieldsQuery,
   own: Query,
-): Promise<z.output<Schema>[]> {
+  take: (response: z.output<Schema>) => void,
+): Promise<void> {
   const ending = new AbortController()
   const signal = AbortSignal.any([ending.signal, ...(query.signal ? [query.signal] : [])])
   const explain = (error: unknown): never => {
     if (!(error instanceof SekaliError && error.status === 404)) explainUnknownFilter(error)
     throw needsUpgrade(error, route === 'fields' ? 'counts of fields' : 'histograms')
   }
-  const allOf = async (connection: Connection): Promise<z.output<Schema>[]> => {
-    const responses: z.output<Schema>[] = []
+  const allOf = async (connection: Connection): Promise<void> => {
+    let after: string | null | undefined
     do {
-      const after = responses.at(-1)?.next
       const wanted = read(
         connection,
         { ...filterQuery(query), ...own, after },
         { ...query, signal },
       )
-      responses.push(await connection.ask(`GET /${route}`, schema, wanted).catch(explain))
+      const response = await connection.ask(`GET /${route}`, schema, wanted).catch(explain)
       connection.caller.shardCheck.need(query.topic)
-    } while (responses.at(-1)!.next !== null)
-    return responses
+      take(response)
+      after = response.next
+    } while (after !== null)
   }
-  return (await Promise.all(connections.map(allOf)).finally(() => ending.abort())).flat()
+  await Promise.all(connections.map(allOf)).finally(() => ending.abort())
 }
