@@ -7,6 +7,7 @@ import { Losses } from './follow/losses.ts'
 import { Subscribers } from './follow/subscribers.ts'
 import { metricsOfEvents, metricsOfSearch } from './metrics.ts'
 import { eventsRoutes } from './routes.ts'
+import { scrapeRoutes } from './scrape/routes.ts'
 import { SearchLane } from './search/lane.ts'
 import { Pages } from './search/pages.ts'
 import { searchRoutes } from './search/routes.ts'
@@ -56,7 +57,7 @@ export const events: Capability<OpenedEvents> = {
     }
     return {
       subscribers,
-      routes: eventsRoutes(api).route('/', searchRoutes(api)),
+      routes: eventsRoutes(api).route('/', searchRoutes(api)).route('/', scrapeRoutes(api)),
       metrics: { ...metricsOfEvents(api), ...metricsOfSearch(api) },
       close: () => subscribers.close(),
     }

@@ -4,7 +4,7 @@
 import { type Handler, Hono } from 'hono'
 import { z } from 'zod'
 import type { Metrics } from '../metrics/family.ts'
-import { metricsText } from '../metrics/text.ts'
+import { metricsText, PROMETHEUS_TEXT } from '../metrics/text.ts'
 import { prefers } from './accept.ts'
 import { answerJson } from './answer.ts'
 import type { Env } from './env.ts'
@@ -14,7 +14,6 @@ import { docsFile, docsPage } from './pages/docs.ts'
 import { problemPage, problemsPage } from './pages/problems.ts'
 import { route } from './route.ts'
 
-const TEXT = 'text/plain; version=0.0.4; charset=utf-8'
 const OPEN_METRICS = 'application/openmetrics-text; version=1.0.0; charset=utf-8'
 
 const page: Readonly<Record<number, Answer>> = {
@@ -124,7 +123,7 @@ export function aboutRoutes(described: () => readonly Described[], metrics: Metr
           ? c.body(`${await metricsText(metrics, '')}# EOF\n`, 200, {
               'content-type': OPEN_METRICS,
             })
-          : c.body(await metricsText(metrics, '_total'), 200, { 'content-type': TEXT })
+          : c.body(await metricsText(metrics, '_total'), 200, { 'content-type': PROMETHEUS_TEXT })
       },
     )
 }

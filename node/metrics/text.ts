@@ -3,6 +3,8 @@
 import { SekaliError } from '../../client/errors.ts'
 import type { Metrics, Sample } from './family.ts'
 
+export const PROMETHEUS_TEXT = 'text/plain; version=0.0.4; charset=utf-8'
+
 export async function metricsText(metrics: Metrics, endOfCounters: '' | '_total'): Promise<string> {
   let text = ''
   for (const [name, { type, help, read }] of Object.entries(metrics)) {
@@ -45,6 +47,9 @@ function linesOf(
 }
 
 function line(name: string, labels: Sample['labels'] = {}, value: number): string {
-  const pairs = Object.entries(labels).map(([label, text]) => `${label}=${JSON.stringify(text)}`)
+  const pairs = Object.entries(labels).map(([label, text]) => `${label}="${escaped(text)}"`)
   return `${name}${pairs.length === 0 ? '' : `{${pairs}}`} ${value}\n`
 }
+
+/** The format has only these three escapes. Another one, such as JSON's for a tab, is a syntax error. */
+const escaped = (text: string): string => text.replaceAll(/["\\]/g, '\\$&').replaceAll('\n', '\\n')

@@ -64,6 +64,8 @@ async function responsesOf({ node, tokens }) {
       `/events?${filter}&since=2026-01-01T00:00:02Z&limit=1`,
       ...['asc', 'desc'].map((order) => `/events?${filter}&sort=time&order=${order}&limit=1`),
       `/histogram?${filter}&${RANGE}&by=level`,
+      `/histogram?${filter}&${RANGE}&by=email&mask=true`,
+      `/metrics/search?${filter}&by=topic`,
       `/fields?${filter}`,
     ]),
   ].filter((path) => !/^\/(openapi|docs|problems)/.test(path))

@@ -1,0 +1,88 @@
+// The topics of a pattern, and when the newest event of each was received. Forgotten events do not count.
+
+import { SekaliError } from '../../../client/errors.ts'
+import { receivedAtMsOf } from '../../machine/formats/command.ts'
+import type { Page, RenderEvent } from '../../machine/queries/types.ts'
+import { TopicPattern } from '../../util/topic-pattern.ts'
+import type { EventsApi } from '../needs.ts'
+
+const SCRAPE_TOPICS_MAX = 2_000
+const TOPICS_AT_ONCE = 32
+const REMEMBERED_MAX = 20_000
+
+/** In milliseconds. Null if the topic has no event. */
+export type ArrivalByTopic = ReadonlyMap<string, number | null>
+
+const render: RenderEvent = ({ bytes }) => Buffer.from(String(receivedAtMsOf(bytes)))
+
+export class Arrivals {
+  readonly #api: EventsApi
+  /** By the last position of a topic. Without it, each scrape would unpack a block for each quiet topic. */
+  #known = new Map<number, number | null>()
+  #version = ''
+
+  constructor(api: EventsApi) {
+    this.#api = api
+  }
+
+  async of(topics: string, refuseIfLate: () => void): Promise<ArrivalByTopic> {
+    const { generation, cuts } = this.#api.backend.events
+    const version = `${generation} ${cuts.version}`
+    if (version !== this.#version || this.#known.size > REMEMBERED_MAX) this.#known = new Map()
+    this.#version = version
+    const [known, pattern] = [this.#known, new TopicPattern(topics)]
+    const arrivals = new Map<string, number | null>(pattern.exact ? [[topics, null]] : [])
+    for (const [topic, last] of await this.#lastPositions(pattern, refuseIfLate)) {
+      if (!known.has(last)) known.set(last, await this.#read(topic, last, refuseIfLate))
+      arrivals.set(topic, known.get(last)!)
+    }
+    return arrivals
+  }
+
+  async #lastPositions(
+    pattern: TopicPattern,
+    refuseIfLate: () => void,
+  ): Promise<Map<string, number>> {
+    // Names are sorted by their bytes, and all matches begin with this.
+    const prefix = (pattern.exact ? /^[!-~]*/ : /^(?:\/?[\w-]+)?/).exec(pattern.text)![0]
+    const found = new Map<string, number>()
+    let after = prefix === '' ? null : justBefore(prefix)
+    do {
+      refuseIfLate()
+      const { topics, next } = await this.#api.backend.events.topics(after, TOPICS_AT_ONCE)
+      for (const { topic, last_position } of topics)
+        if (pattern.matches(topic)) found.set(topic, last_position)
+      if (found.size > SCRAPE_TOPICS_MAX) {
+        throw new SekaliError('bad_parameter', 'topic matches too many topics for a scrape', {
+          field: 'topic',
+          limit: { name: 'scrapeTopicsMax', value: SCRAPE_TOPICS_MAX },
+        })
+      }
+      after = pattern.exact && found.size > 0 ? null : next
+    } while (after !== null && after.slice(0, prefix.length) <= prefix)
+    return found
+  }
+
+  async #read(topic: string, last: number, refuseIfLate: () => void): Promise<number | null> {
+    const { backend, pages } = this.#api
+    refuseIfLate()
+    let [time] = await backend.events.at([last], render)
+    for (let after: number | null = last; !time?.length && after !== null; ) {
+      refuseIfLate()
+      const page: Page = await pages.read({
+        topic,
+        after,
+        order: 'desc',
+        limit: 1,
+        endsWhenFull: true,
+        render,
+      })
+      time = page.events[0]
+      after = page.next
+    }
+    return time?.length ? Number(Buffer.from(time).toString()) : null
+  }
+}
+
+const justBefore = (ascii: string): string =>
+  ascii.slice(0, -1) + String.fromCodePoint(ascii.charCodeAt(ascii.length - 1) - 1, 0x10ffff)
