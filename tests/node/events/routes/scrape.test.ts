@@ -1,6 +1,6 @@
 // GET /metrics/search. tests/tools/log-alerts.test.ts has it read by Prometheus.
 
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { reachNewestFormat, startNode, startNodes, turnsUntil } from '../../harness.ts'
 import { forget } from '../../retention/tools.ts'
 
@@ -96,6 +96,21 @@ test('too many groups or topics fail the scrape', async () => {
     const { body } = await node.request(`/metrics/search?${query}`)
     expect(body).toMatchObject({ status: 400, field, limit: { value: 2_000 } })
   }
+})
+
+test.each([
+  [5, 'sekali_search_events 5\n'],
+  [20, 'scrapeMsMax'],
+])('a count that takes %i pages of a second is complete, or fails', async (pages, text) => {
+  const node = await startNode()
+  for (const event of eventsOf(Array(pages).fill({}))) await node.publish(event)
+  const scan = node.machine.scan.bind(node.machine)
+  vi.spyOn(node.machine, 'scan').mockImplementation((query, visitor) => {
+    node.clock.advance(1_000)
+    return scan({ ...query, scanMax: 1 }, visitor)
+  })
+
+  expect((await node.request('/metrics/search')).text).toContain(text)
 })
 
 test('a node that lags fails the scrape', async () => {
