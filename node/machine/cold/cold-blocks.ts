@@ -50,6 +50,8 @@ export class ColdBlocks {
 
   /** The catalog must be loaded. */
   async next(work: ColdWork): Promise<void> {
+    const { catalog, blocks } = this.#segments
+    catalog.remove({ from: 1, to: blocks.spanOf(work.forgottenTo + 1).from - 1 })
     for (let bytes = 0, idleTurns = 0; bytes < STEP_BYTES && idleTurns < 2; ) {
       this.#isTurnOfHoles = !this.#isTurnOfHoles
       const read = await (this.#isTurnOfHoles ? this.#fillHole(work) : this.#advance(work))

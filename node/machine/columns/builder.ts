@@ -12,7 +12,7 @@ import { Shredder } from './shredder.ts'
 import { TimesBuilder } from './times.ts'
 
 /** A segment ends early at any of these. They bound the memory and the time that building it takes. */
-const SEGMENT_MAX = { bytes: 48 * 1024 * 1024, valueBytes: 15 * 1024 * 1024, values: 500_000 }
+const SEGMENT_MAX = { bytes: 48 * 1024 * 1024, valueBytes: 20 * 1024 * 1024, values: 500_000 }
 const SEGMENT_CELLS_MAX = 2_000_000
 
 /** In the order of their columns. */

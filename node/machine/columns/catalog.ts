@@ -3,7 +3,10 @@
 import { type Blocks, type Extent, sizeOf } from './blocks.ts'
 import { NO_TIMES, type Summary, type TimeRange } from './head.ts'
 
-export interface Segment extends Extent, Summary {}
+export interface Segment extends Extent, Summary {
+  /** Its parts are gone. Its times still bound its events, so a search of another time need not scan them. */
+  isStale: boolean
+}
 
 export class Catalog {
   readonly #blocks: Blocks
@@ -16,12 +19,12 @@ export class Catalog {
 
   /** How many positions have a segment. */
   get size(): number {
-    return this.#segments.reduce((sum, segment) => sum + sizeOf(segment), 0)
+    return this.#segments.reduce((sum, segment) => sum + (segment.isStale ? 0 : sizeOf(segment)), 0)
   }
 
-  /** False once it is removed, even if another one has its positions. */
+  /** False once it is stale or removed, even if another one has its positions. */
   has(segment: Segment): boolean {
-    return this.#segments[this.#placeOf(segment.from)] === segment
+    return this.#segments[this.#placeOf(segment.from)] === segment && !segment.isStale
   }
 
   add({ from, to }: Extent, { leastMs, greatestMs, bytes, isProvisional }: Summary): void {
@@ -33,12 +36,17 @@ export class Catalog {
       greatestMs,
       bytes,
       isProvisional,
+      isStale: false,
     })
   }
 
   /** Each segment that has one of these positions. */
   remove(extent: Extent): void {
     this.#segments.splice(this.#placeOf(extent.from), [...this.within(extent)].length)
+  }
+
+  markStale(extent: Extent): void {
+    for (const segment of this.within(extent)) segment.isStale = true
   }
 
   *within({ from, to }: Extent, descending = false): Generator<Segment> {
@@ -52,11 +60,12 @@ export class Catalog {
     }
   }
 
-  /** Ascending. Provisional segments of the spans up to `wholeTo` count as missing. */
+  /** Ascending. Stale segments, and provisional ones of the spans up to `wholeTo`, count as missing. */
   holesIn({ from, to }: Extent, wholeTo = 0): Extent[] {
     const holes: Extent[] = []
     let due = from
     for (const segment of this.within({ from, to })) {
+      if (segment.isStale) continue
       if (segment.isProvisional && this.#blocks.spanOf(segment.from).to <= wholeTo) continue
       if (due < segment.from) holes.push({ from: due, to: segment.from - 1 })
       due = segment.to + 1
@@ -66,13 +75,14 @@ export class Catalog {
 
   /** Infinite if a position has no segment. */
   timesIn(extent: Extent): TimeRange {
-    if (this.holesIn(extent).length > 0) return { leastMs: -Infinity, greatestMs: Infinity }
-    let { leastMs, greatestMs } = NO_TIMES
+    let [{ leastMs, greatestMs }, due] = [NO_TIMES, extent.from]
     for (const segment of this.within(extent)) {
+      if (segment.from > due) break
       leastMs = Math.min(leastMs, segment.leastMs)
       greatestMs = Math.max(greatestMs, segment.greatestMs)
+      due = segment.to + 1
     }
-    return { leastMs, greatestMs }
+    return due > extent.to ? { leastMs, greatestMs } : { leastMs: -Infinity, greatestMs: Infinity }
   }
 
   /** Of the first segment that ends at this position or later. */

@@ -6,7 +6,7 @@
 // - A write that takes content out of an event deletes its segment, and their compaction covers both.
 //   The keys to delete come from the store, because the catalog lacks damaged and outdated segments.
 // - No segment is built beside such a write, and all writes are synced, so a power cut brings none back.
-// - A segment leaves the catalog before its keys change, so a query never mixes the parts of two.
+// - A segment becomes stale before its keys change, so a query never mixes the parts of two.
 
 import {
   batchesOf,
@@ -78,17 +78,17 @@ export class Segments {
     )
   }
 
-  /** Null if one of the segments is gone or damaged. The catalog then lacks it. */
+  /** Null if one of the segments is gone or damaged. It is then stale. */
   async read(wanted: readonly (readonly [Segment, part: number])[]): Promise<Uint8Array[] | null> {
     const { catalog, blocks } = this
     const keys = wanted.map(([segment, part]) => partKey(blocks, segment, part))
     const found = await this.#store.getMany(keys).catch((error) => {
-      catalog.remove(extentIn(blocks, damagedKeyOf(error)))
+      catalog.markStale(extentIn(blocks, damagedKeyOf(error)))
       return null
     })
     if (found === null || !wanted.every(([segment]) => catalog.has(segment))) return null
     if (found.every((value) => value !== undefined)) return found
-    catalog.remove(wanted[found.indexOf(undefined)]![0])
+    catalog.markStale(wanted[found.indexOf(undefined)]![0])
     return null
   }
 
@@ -106,7 +106,7 @@ export class Segments {
       }
     }
     return (batch) => {
-      for (const extent of extents) this.catalog.remove(extent)
+      for (const extent of extents) this.catalog.markStale(extent)
       for (const key of keys) batch.del(key)
     }
   }

@@ -121,6 +121,9 @@ function leafMask(view: SegmentView, leaf: Leaf, within: Mask): Mask {
   }
   for (const { part, test, isBlind } of candidates) {
     const page = view.page(part)
+    // The copy of a line mostly has a text where one of its fields has it, too.
+    if (test.isUnsure && page.entries().rows.every((row) => mask[row] !== NO || within[row] === NO))
+      continue
     const verdict = test.isUnsure || (isBlind && test.passes) ? UNSURE : YES
     const verdicts =
       isBlind || !(test.passes || test.needle) ? null : verdictsOf(page, test, verdict)

@@ -73,9 +73,13 @@ export class Scan {
       if (reached === null && from <= before && before <= to)
         return { part: upTo(before), segments: null }
       if ((reached !== null && reached !== before) || segments.length === width) break
-      reached = endOf(segment, span)
       const isOutside = segment.greatestMs < sinceMs! || segment.leastMs >= untilMs!
-      if (segment.bytes > 0 && !isOutside) segments.push(segment)
+      if (segment.bytes > 0 && !isOutside) {
+        if (segment.isStale && reached !== null) break
+        if (segment.isStale) return { part: upTo(endOf(segment, span)), segments: null }
+        segments.push(segment)
+      }
+      reached = endOf(segment, span)
     }
     return reached === null ? { part: span, segments: null } : { part: upTo(reached), segments }
   }

@@ -15,7 +15,7 @@ import { Page } from '../columns/page.ts'
 import { decodeTimes } from '../columns/times.ts'
 import { mayHave, partitionOf } from '../columns/token-filter.ts'
 import type { Column, ColumnTest, Need } from '../search/column.ts'
-import { TOKEN_KINDS } from '../search/tokens.ts'
+import { TOKEN_KINDS, type Tokens } from '../search/tokens.ts'
 
 /** A leaf, a grouping or a field. */
 export interface ColumnReader {
@@ -63,6 +63,7 @@ export class SegmentView implements Extent {
   texts = 0
   readonly #frames: Frames
   readonly #tested = new Map<ColumnReader, (readonly [ColumnHead, ColumnTest])[]>()
+  readonly #candidates = new Map<ColumnReader, Candidate[]>()
   readonly #pages = new Map<number, Page>()
   #times: Float64Array | undefined
 
@@ -90,16 +91,18 @@ export class SegmentView implements Extent {
     return parts
   }
 
-  candidatesOf(reader: ColumnReader): Candidate[] {
+  /** Those whose test is unsure come last. */
+  candidatesOf(reader: ColumnReader): readonly Candidate[] {
+    const known = this.#candidates.get(reader)
+    if (known !== undefined) return known
     const candidates: Candidate[] = []
+    this.#candidates.set(reader, candidates)
     for (const [column, test] of this.#tested.get(reader) ?? []) {
-      for (const page of column.pages) {
-        if (test.need !== undefined && !this.#mayMeet(test.need, page)) continue
-        const [part, storedBytes, flags] = page
+      for (const [part, storedBytes, flags] of this.#mayMeet(column.pages, test.need)) {
         candidates.push({ column, test, part, storedBytes, isBlind: (flags & IS_BLIND) !== 0 })
       }
     }
-    return candidates
+    return candidates.sort((a, b) => Number(a.test.isUnsure ?? 0) - Number(b.test.isUnsure ?? 0))
   }
 
   page(part: number): Page {
@@ -120,16 +123,23 @@ export class SegmentView implements Extent {
     returnAll()
   }
 
-  #mayMeet(need: Need, [part, , flags]: PageHead): boolean {
-    return need.some((tokens) =>
-      TOKEN_KINDS.every(
-        (kind) =>
-          flags & IS_UNINDEXED[kind] ||
-          tokens[kind].every((token) =>
-            mayHave(this.parts.get(this.#partOf(kind, token))!, token, part),
-          ),
-      ),
-    )
+  #mayMeet(pages: readonly PageHead[], need: Need | undefined): Iterable<PageHead> {
+    if (need === undefined) return pages
+    if (need.length === 1) return this.#mayHave(pages, need[0]!)
+    return new Set(need.flatMap((tokens) => this.#mayHave(pages, tokens)))
+  }
+
+  #mayHave(pages: readonly PageHead[], tokens: Tokens): readonly PageHead[] {
+    let left = pages
+    for (const kind of TOKEN_KINDS) {
+      const isUnindexed = IS_UNINDEXED[kind]
+      for (const token of tokens[kind]) {
+        if (left.length === 0) return left
+        const partition = this.parts.get(this.#partOf(kind, token))!
+        left = left.filter((page) => page[2] & isUnindexed || mayHave(partition, token, page[0]))
+      }
+    }
+    return left
   }
 
   #partOf(kind: 'words' | 'ids', token: number): number {

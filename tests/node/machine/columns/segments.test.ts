@@ -119,6 +119,15 @@ test('the indexes of an older release stay while it could return, except for pur
   expect(await stored(node.store)).toEqual(['1-50', '51-70'])
 })
 
+test('a search of another time does not scan the events whose columns a purge has taken', async () => {
+  const node = await filled()
+  await node.ask(ERASE)
+  await node.purge()
+
+  expect((await find(node, { sinceMs: 101_000 })).read).toEqual(['101-105'])
+  expect((await find(node, { sinceMs: 100_000 })).read).toEqual(['51-100', '101-105'])
+})
+
 test('deleted events keep no segment', async () => {
   const node = await filled()
   await node.forgetIds('logs.**', 98)
