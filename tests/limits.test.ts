@@ -39,6 +39,8 @@ const FIXED: Readonly<Record<string, string>> = {
   'what it reads of one event': 'SAMPLE_EVENT_BYTES_MAX',
   'different names that it counts': 'COUNTED_NAMES_MAX',
   'different values that it counts': 'COUNTED_VALUES_MAX',
+  'a download from the explorer': 'DOWNLOAD_BYTES_MAX',
+  'patterns that it checks singly, if the range before has too many': 'PATTERN_CHECKS_MAX',
   'peers that have dialled it, and nodes that wait to be added': 'LINKS_MAX',
   'backups that it sends at once': 'BACKUPS_MAX',
   'pieces of a snapshot in flight to one node': 'WINDOW_PIECES_MAX',

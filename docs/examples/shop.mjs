@@ -5,7 +5,7 @@
 // database, until a second reload. Meanwhile its charges time out, and the other two services complain.
 
 const HOSTS = { gateway: 2, checkout: 2, payments: 3 }
-const PATHS = ['/api/cart', '/api/products', '/api/products', '/api/search', '/healthz']
+const PATHS = ['/api/cart', '/api/products', '/api/products/:id', '/api/search', '/healthz']
 const FAILING_HOST = 'payments-2'
 const FAILURE_MS = 7 * 60_000
 const TRACE = [
@@ -49,8 +49,10 @@ const hostOf = (service, random) => `${service}-${1 + random(HOSTS[service])}`
 function pageView(ms, random) {
   const status = random(40) === 0 ? 404 : random(300) === 0 ? 502 : 200
   const level = { 200: 'info', 404: 'warn', 502: 'error' }[status]
-  const path = PATHS[random(PATHS.length)]
-  const attributes = { status, ms: 3 + random(80), path }
+  const route = PATHS[random(PATHS.length)]
+  const tookMs = 3 + random(80)
+  const path = route.replace(':id', String(100 + 7 * tookMs))
+  const attributes = { status, ms: tookMs, path, route }
   return { ms, host: hostOf('gateway', random), level, body: `GET ${path}`, attributes }
 }
 
@@ -62,7 +64,12 @@ function* purchase(startMs, order, isFailing, random) {
     return { ms, host, level, body, attributes: { ...attributes, order } }
   }
   const respond = (level, status) =>
-    line(gateway, level, 'POST /api/orders', { status, ms: ms - startMs, path: '/api/orders' })
+    line(gateway, level, 'POST /api/orders', {
+      status,
+      ms: ms - startMs,
+      path: '/api/orders',
+      route: '/api/orders',
+    })
 
   yield line(checkout, 'info', 'Order placed', { total: 25_000 + 500 * random(900) })
   if (isFailing && payments === FAILING_HOST) {

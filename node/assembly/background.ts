@@ -10,10 +10,10 @@ import { Load } from '../background/pace.ts'
 import { Scheduler } from '../background/scheduler.ts'
 import { openScrubMark } from '../background/scrub-mark.ts'
 import { Upkeep } from '../background/upkeep.ts'
-import type { Group } from '../group/group.ts'
 import { afterRealTime } from '../group/ticker.ts'
 import { quarantineOf } from '../leveldb/quarantine.ts'
 import type { Assembly } from './assembly.ts'
+import type { Member } from './member.ts'
 import type { Storage } from './storage.ts'
 
 export interface Background {
@@ -27,7 +27,7 @@ export interface Background {
 export async function openBackground(
   { config, around, defer }: Assembly,
   { directories, database }: Storage,
-  { replica, machine, backend }: Group,
+  { replica, machine, backend, view }: Member,
   pendingBytes: () => number,
 ): Promise<Background> {
   const { log, monotonicMs, wallMs } = around
@@ -57,6 +57,7 @@ export async function openBackground(
   }
   const disk = await watchDiskSpace(directories.log, config.diskReserveBytes, reportDisk)
   defer(() => disk.stop())
+  view.disk = disk.reserve
   const watch = await watchDirectory(directories.log, around.onFatal)
   defer(() => clearInterval(watch))
   const checkpoint = () => replica.checkpoint()

@@ -52,6 +52,11 @@ const explorerQuerySchema = z.object({
   live: parameter('If present, the page follows new events.'),
   order: parameter('With asc, the oldest events come first.'),
   context: parameter('The position of an event whose neighbours are shown.'),
+  pattern: parameter('FIELD:PATTERN. Only events whose field has this pattern.'),
+  by: parameter('The field that splits the chart.'),
+  mask: parameter('With true, `by` groups by pattern.'),
+  of: parameter('The numeric field whose percentiles the chart shows.'),
+  tab: parameter('With patterns, the page lists patterns instead of events.'),
 })
 
 export const page: Capability = {

@@ -708,3 +708,24 @@ test('a context that cannot be read says why, and no longer that it is loading',
 
   expect(await page.locator('#context-about').textContent()).toBe('')
 })
+
+test('live mode counts groups and patterns anew, and their markup stays text', async () => {
+  const line = (event_id: string) => ({
+    topic: 'grouped',
+    event_id,
+    payload: { message: `<b>job</b> ${event_id}`, kind: MARKUP },
+  })
+  await publish(line('1'))
+  const { page, complaints } = await open('/explore?topic=grouped&by=kind&tab=patterns&live=1')
+  await says(page, '#spoken').toBe('Following new events.')
+
+  await publish(line('2'))
+
+  await says(page, '#split-rows').toBe(`${MARKUP}2`)
+  await says(page, '#pattern-rows td').toBe('2')
+  await says(page, '#pattern-rows button').toBe('<b>job</b> <*>')
+  await page.locator('#split-rows button').click()
+  await button(page, 'Events').click()
+  await expect.poll(() => rows(page).count()).toBe(2)
+  expect(complaints).toEqual([])
+})

@@ -1,7 +1,8 @@
 // An incident in the explorer, by clicks alone. The logs are those of the profile `logs`: its program sends them to a
-// real node through OpenTelemetry's SDK. With `SCREENSHOTS=FOLDER`, `errors-dark-1440.png` is the README's picture.
+// real cluster through OpenTelemetry's SDK. With `SCREENSHOTS=FOLDER`, `errors-dark-1440.png` is the README's picture.
 
 import { execFile } from 'node:child_process'
+import { readFile } from 'node:fs/promises'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import type { Browser, Page } from 'playwright-core'
@@ -17,7 +18,7 @@ const PHONE = { width: 360, height: 780 }
 const CAUSE = 'Configuration reloaded: db.pool_size 50 -> 2'
 const WAIT_MS = 60_000
 
-const cluster = await clusterOfFile({ count: 1 })
+const cluster = await clusterOfFile({ count: 3 })
 let browser: Browser
 let logged: { count: number; link: string }
 
@@ -106,6 +107,178 @@ test.each(volume([LOOKS[1]], LOOKS))(
     expect(complaints).toEqual([])
   },
 )
+
+interface Line {
+  readonly timestamp: string
+  readonly payload: {
+    body: string
+    attributes: { status?: number; ms?: number; route?: string }
+  }
+}
+
+/** All lines, read without a search. */
+async function storedLines(): Promise<Line[]> {
+  const lines: Line[] = []
+  while (lines.length < logged.count) {
+    const response = await fetch(new URL(`/events?limit=1000&after=${lines.length}`, logged.link))
+    lines.push(...((await response.json()) as { events: Line[] }).events)
+  }
+  return lines
+}
+
+async function click(page: Page, name: string | RegExp, within = 'main'): Promise<void> {
+  await page.locator(within).getByRole('button', { name, exact: true }).click()
+  await settled(page)
+}
+
+async function cellsOf(page: Page, table: string): Promise<string[][]> {
+  const rows = await page.locator(`${table} tr`).all()
+  return Promise.all(rows.map((row) => row.locator('th, td').allTextContents()))
+}
+
+async function download(page: Page, format: string): Promise<string[]> {
+  await page.getByText('Download', { exact: true }).click()
+  const [file] = await Promise.all([page.waitForEvent('download'), click(page, format)])
+  return (await readFile(await file.path(), 'utf8')).trimEnd().split('\n')
+}
+
+/** The link that the page copies, opened at another node. */
+async function openCopiedLink(page: Page): Promise<Page> {
+  await page.context().grantPermissions(['clipboard-read', 'clipboard-write'])
+  await click(page, 'Copy link')
+  await page.getByText('Copied a link').waitFor()
+  const { search } = new URL(await page.evaluate<string>('navigator.clipboard.readText()'))
+  expect(search).toMatch(/since=\d{4}-.*&until=\d{4}-/)
+  await fetch(new URL(`/stats?min_position=${logged.count}`, cluster.url('n2')))
+  return (await open(new URL(`/explore${search}`, cluster.url('n2')).href)).page
+}
+
+const numberIn = (text = '') => Number(text.replaceAll(',', ''))
+
+test.each(volume([LOOKS[0], LOOKS[3]], LOOKS))(
+  'clicks show 5xx by path and p95 by route, and a link shows the same on another node (%s, %o)',
+  async (colorScheme, viewport) => {
+    const { page, complaints } = await open('/explore?since=all', { colorScheme, viewport })
+    const look = (name: string) => checkLooks(page, `${name}-${colorScheme}-${viewport.width}`)
+    const all = (await storedLines()).map(({ payload }) => payload.attributes)
+    if (viewport === PHONE) await page.getByRole('heading', { name: 'Fields' }).click()
+    const folded = page.locator('[data-field=status] details:not([open]) summary')
+    if (await folded.isVisible()) await folded.click()
+
+    await click(page, 'Only 5xx')
+    await click(page, 'Split by path')
+    const failed = Map.groupBy(
+      all.filter(({ status = 0 }) => status >= 500),
+      ({ route }) => route!.replace(':id', '<*>'),
+    )
+    expect((await cellsOf(page, '#split-rows')).sort()).toEqual(
+      [...failed].map(([path, { length }]) => [path, String(length)]).sort(),
+    )
+    await look('5xx')
+
+    await click(page, 'Remove status:>=500')
+    await click(page, '/api/products/<*>')
+    const products = all.filter(({ route }) => route === '/api/products/:id')
+    expect(await page.locator('#total').textContent()).toBe(`${products.length} events`)
+    await click(page, /^Remove pattern/)
+    await click(page, 'Remove split by path')
+    await click(page, 'p95 of ms')
+    expect(await page.locator('#lines path').count()).toBe(3)
+    await look('percentiles')
+
+    await click(page, 'Split by route')
+    const rows = await cellsOf(page, '#split-rows')
+    const byRoute = Map.groupBy(all, ({ route }) => route ?? 'no route')
+    expect(rows).toHaveLength(byRoute.size)
+    for (const [route, count, , p95] of rows) {
+      const own = byRoute.get(route!)!
+      const times = own.flatMap(({ ms }) => ms ?? []).sort((one, other) => one - other)
+      const exact = times[Math.ceil((95 * times.length) / 100) - 1]!
+      expect(numberIn(count)).toBe(own.length)
+      expect(Math.abs(numberIn(p95) - exact)).toBeLessThanOrEqual(exact / 100 + 0.5)
+    }
+    await look('p95')
+    expect(await cellsOf(await openCopiedLink(page), '#split-rows')).toEqual(rows)
+    expect(complaints).toEqual([])
+  },
+)
+
+test.each(volume([LOOKS[1], LOOKS[2]], LOOKS))(
+  'clicks show the errors that are new since the failure, their rows, and a download of them (%s, %o)',
+  async (colorScheme, viewport) => {
+    const { page, complaints, requested } = await open('/explore', { colorScheme, viewport })
+    const charges = (await storedLines()).filter(({ payload }) =>
+      /^Charge failed/.test(payload.body),
+    )
+    await click(page, /^error/, '#legend')
+    const bars = await page.locator('#bars i').all()
+    const boxes = await Promise.all(bars.map(async (bar) => (await bar.boundingBox())!))
+    const first = boxes.find(({ height }) => height > 15)!
+    await page.mouse.move(first.x - 1.8 * first.width, first.y + 5)
+    await page.mouse.down()
+    await page.mouse.move(viewport.width - 1, first.y + 5)
+    await page.mouse.up()
+    await settled(page)
+    const asked = requested.length
+
+    await click(page, 'Patterns')
+    const patterns = await cellsOf(page, '#pattern-rows')
+    expect(patterns.slice(0, 2)).toEqual([
+      [
+        'newCharge failed: timeout waiting for the database (PoolTimeoutError)',
+        `${charges.length}`,
+      ],
+      ['newPOST /api/orders', `${charges.length / 3}`],
+    ])
+    expect(patterns.at(-1)![0]).toMatch(/^GET /)
+    expect(requested.slice(asked).filter((url) => !/by=message|icon/.test(url))).toEqual([])
+    expect(await cellsOf(await openCopiedLink(page), '#pattern-rows')).toEqual(patterns)
+    await checkLooks(page, `patterns-${colorScheme}-${viewport.width}`)
+
+    await click(page, /^Charge failed/, '#patterns')
+    expect(await page.locator('#total').textContent()).toBe(`${charges.length} events`)
+    expect(new Set(await page.locator('#events .message').allTextContents())).toEqual(
+      new Set([charges[0]!.payload.body]),
+    )
+    const saved = (await download(page, 'NDJSON')).map((line) => JSON.parse(line))
+    expect(saved.sort((one, other) => one.position - other.position)).toEqual(charges)
+    await page.getByText('Download', { exact: true }).click()
+    await checkLooks(page, `download-${colorScheme}-${viewport.width}`)
+    expect(complaints).toEqual([])
+  },
+)
+
+test('a download has the matches of all pages, under the policy of the page', async () => {
+  const { page, complaints } = await open('/explore?since=all&of=ms', { bypassCSP: false })
+
+  const [head, ...lines] = await download(page, 'CSV')
+
+  expect(head).toMatch(/"timestamp","level",.*"route",.*"payload"/)
+  expect(lines.filter((line) => /^"\d{4}-/.test(line))).toHaveLength(logged.count)
+  expect(complaints).toEqual([])
+})
+
+test('the status page shows free disks, last arrivals, and the logs that no rule limits', async () => {
+  const rules = [{ topic: 'logs.*', except: ['logs.gateway'], max_age_sec: 86_400 }]
+  await fetch(new URL('/retention', logged.link), {
+    method: 'PUT',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify({ rules }),
+  })
+  const { page } = await open('/explore')
+  const texts = (selector: string) => expect.poll(() => page.locator(selector).allTextContents())
+
+  await page.getByRole('link', { name: 'Cluster' }).click()
+
+  await texts('[data-fact=disk]').toEqual(Array(3).fill(expect.stringMatching(/\d [MGT]B$/)))
+  await texts('#topics .hint').toEqual(Array(3).fill(expect.stringMatching(/arrival .*:\d\d$/)))
+  await texts('#topics li:has(.unlimited:visible) a').toEqual(['logs.gateway'])
+  for (const width of [WIDE.width, PHONE.width]) {
+    await page.setViewportSize({ width, height: 1_100 })
+    await page.locator('#topics').scrollIntoViewIfNeeded()
+    await checkLooks(page, `status-${width}`)
+  }
+})
 
 test('the context of an event has an address, goes further back, and closes with Escape', async () => {
   const { page, requested } = await open('/explore?q=reloaded&order=asc')

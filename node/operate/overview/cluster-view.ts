@@ -36,6 +36,8 @@ export interface ClusterViewOptions
 
 export class ClusterView {
   readonly gossip: Gossip
+  /** Null until the watch over the disk has begun. */
+  disk: { readonly freeBytes: number } | null = null
   readonly #options: ClusterViewOptions
   readonly #periods: (Omit<Leadership, 'age_ms'> & { readonly sinceMs: number })[] = []
   readonly #rates = new RateHistory()
@@ -179,6 +181,7 @@ export class ClusterView {
       rebuilding: unready.includes('rebuilding'),
       copy: this.#ownCopy(),
       ready: unready.length === 0,
+      disk_free_bytes: this.disk?.freeBytes,
       packed: { logical_bytes: logicalBytes, stored_bytes: storedBytes },
     }
   }

@@ -10,15 +10,21 @@ import { plainQuery } from './second-try.mjs'
 /** @typedef {import('./controls.mjs').Go} Go */
 
 const CHIP_TEXT_MAX = 60
+const PARAMETERS = /** @type {const} */ ([
+  ['source', 'from source'],
+  ['pattern', 'pattern'],
+  ['of', 'percentiles of'],
+  ['by', 'split by'],
+])
 
 const chips = byId('chips', HTMLUListElement)
 
 /**
  * @param {string} q
- * @param {string} source
+ * @param {import('./query.mjs').Query} query
  * @param {Go} go
  */
-export function showChips(q, source, go) {
+export function showChips(q, query, go) {
   /** @type {(change: Parameters<Go>[0]) => () => void} */
   const does = (change) => () => {
     go(change)
@@ -36,7 +42,9 @@ export function showChips(q, source, go) {
     made.classList.toggle('negated', isNegated)
     return made
   })
-  const others = source === '' ? [] : [chip('from source', source, does({ source: '' }))]
+  const others = PARAMETERS.filter(([name]) => query[name] !== '').map(([name, kind]) =>
+    chip(kind, query[name], does({ [name]: '' })),
+  )
   // As a query, a pasted text may find only other events, and then there is no second try.
   const plain = wasPasted(q) ? plainQuery(q) : null
   if (plain !== null) {

@@ -15,8 +15,10 @@ import { errorText, listedText, progressOf, totalText } from './progress.mjs'
 import { addressOf, instantText, rangeFault, readQuery, scopeOf } from './query.mjs'
 import { moveFocus, showRows } from './rows.mjs'
 import { Search } from './search.mjs'
+import { clearSharingNote, offerSharing } from './sharing.mjs'
 import { showFields } from './sidebar.mjs'
 import { completeWith } from './suggestions.mjs'
+import { showPatterns, showSplit } from './tables.mjs'
 
 /** @typedef {import('./query.mjs').Query} Query */
 
@@ -31,6 +33,9 @@ const retry = byId('retry', HTMLButtonElement)
 const more = byId('more', HTMLButtonElement)
 const order = byId('order', HTMLButtonElement)
 const zoomOut = byId('zoom-out', HTMLButtonElement)
+const mask = byId('mask', HTMLInputElement)
+const eventsTab = byId('events-tab', HTMLButtonElement)
+const patternsTab = byId('patterns-tab', HTMLButtonElement)
 const say = (/** @type {string} */ id, /** @type {string} */ text) =>
   setText(byId(id, HTMLElement), text)
 
@@ -39,7 +44,7 @@ const world = {
   get: async (path, aborted) => {
     const signal = AbortSignal.any([aborted, AbortSignal.timeout(RESPONSE_TIMEOUT_MS)])
     const reply = await ask(path, { signal }, (text, headers) => ({
-      body: parseExactly(text),
+      body: path.startsWith('/events') ? parseExactly(text) : JSON.parse(text),
       size: text.length,
       history: headers.get('sekali-history'),
       shard: headers.get('sekali-shard'),
@@ -66,20 +71,23 @@ const isReading = () => isContextOpen() || list.querySelector('details[open]') !
 function go(change) {
   const address = addressOf({ ...search.query, context: '', ...change })
   if (address !== addressOf(search.query)) history.pushState(null, '', address)
-  load('live' in change || 'context' in change)
+  load(['live', 'context', 'by', 'of', 'mask', 'tab'].some((name) => name in change))
 }
 
-/** @param {boolean} [keeps] if only `live` or `context` has changed, the results stay */
+/** @param {boolean} [keeps] if only the view of the matches has changed, the results stay */
 function load(keeps = false) {
   const query = readQuery(location.search)
-  const { live, context } = search.query
+  const { live, context, by, of, mask, tab } = search.query
+  // A range without an end has gained events, so new groups would not add up to the old total.
+  const view = { live, context, ...(query.until !== '' && { by, of, mask, tab }) }
+  clearSharingNote()
   showQuery(query)
   const title = excerpt([query.q, query.topic].filter(Boolean).join(' in '), 80)
   document.title = `${title || 'Events'} · sekali`
-  const isSame = addressOf({ ...query, live, context }) === addressOf(search.query)
+  const isSame = addressOf({ ...query, ...view }) === addressOf(search.query)
   if (keeps && isSame && rangeFault(query) === null) {
-    search.query = query
-    if (query.live !== live) void search.resume()
+    search.view(query)
+    showChips(search.q, query, go)
   } else begin(query, query.q, null)
   showContext(query, askEvents, { sought: soughtBy(search.q), filterBy })
   show()
@@ -98,7 +106,7 @@ function begin(query, q, replaced) {
   if (query.q.length > QUERY_LENGTH_MAX && q !== query.q) {
     history.replaceState(null, '', addressOf({ ...query, q }))
   }
-  if (replaced === null) showChips(q, query.source, go)
+  if (replaced === null) showChips(q, query, go)
   if (rangeFault(query) === null) void search.resume()
 }
 
@@ -111,8 +119,10 @@ function show() {
   say('total', total)
   say('shown-range', range)
   say('shard', shard === null ? '' : `Shard ${shard} · `)
-  showHistogram(charted.lastPosition === null ? null : charted.tally)
-  showFields(charted, toggle)
+  showHistogram(charted.lastPosition === null ? null : charted.tally, charted.split)
+  showSplit(charted, goFromResults)
+  showPatterns(charted, goFromResults)
+  showFields(charted, toggle, goFromResults)
   const events = (listing.wantsPage ? charted : search).listing.rows.map(({ event }) => event)
   showRows(list, events, { sought: soughtBy(search.q), filterBy, contextLink })
   showAdvice(search, goFromResults)
@@ -137,8 +147,14 @@ function show() {
   setText(order, query.order === 'asc' ? 'Oldest first' : 'Newest first')
   setAttributes(order, { 'data-order': query.order })
   setText(more, query.order === 'asc' ? 'Newer' : 'Older')
-  more.hidden = listing.isComplete || events.length === 0
-  say('listed', listedText(search))
+  const listsEvents = query.tab === 'events'
+  setAttributes(eventsTab, { 'aria-pressed': String(listsEvents) })
+  setAttributes(patternsTab, { 'aria-pressed': String(!listsEvents) })
+  byId('patterns', HTMLElement).hidden = listsEvents || charted.isEmpty
+  list.hidden = !listsEvents
+  order.hidden = !listsEvents
+  more.hidden = !listsEvents || listing.isComplete || events.length === 0
+  say('listed', listsEvents ? listedText(search) : '')
 }
 
 /** @type {import('./context.mjs').AskEvents} */
@@ -185,6 +201,13 @@ completeWith(async (q, signal) => {
   const { body } = await world.get(`/fields?${wanted}`, signal)
   return /** @type {import('./facets.mjs').Fields} */ (body)
 })
+offerSharing(() => previous ?? search)
+mask.addEventListener('change', () => go({ mask: mask.checked }))
+eventsTab.addEventListener('click', () => go({ tab: 'events' }))
+patternsTab.addEventListener('click', () => {
+  // Within one pattern of messages, the list would have only that one.
+  go({ tab: 'patterns', ...(search.query.pattern.startsWith('message:') && { pattern: '' }) })
+})
 zoomOut.addEventListener('click', () => {
   if (search.tally === null) return
   const { sinceMs, untilMs } = search.tally
@@ -205,7 +228,7 @@ more.addEventListener('click', () => {
   void search.more()
 })
 byId('skip', HTMLButtonElement).addEventListener('click', () =>
-  list.querySelector('summary')?.focus(),
+  (list.hidden ? patternsTab : list.querySelector('summary'))?.focus(),
 )
 list.addEventListener('keydown', moveFocus)
 list.addEventListener('toggle', show, { capture: true })

@@ -9,8 +9,11 @@ import {
   levelOf,
   messageOf,
 } from '../../../client/contract/log-record.mjs'
+import { exceptionOf } from '../../../client/contract/patterns.mjs'
 import { fieldTerm, quote } from '../../../client/contract/query.mjs'
 import { excerpt, matchesIn } from './marks.mjs'
+import { instantMsOf } from './query.mjs'
+import { repeatsTime, withoutRepeats } from './repeats.mjs'
 
 /**
  * @typedef {import('./marks.mjs').Sought} Sought
@@ -117,14 +120,16 @@ export function chosenFields(payload, sought, max) {
 /**
  * The level, the host, the first line of the message, and the other fields, matches first. `trace` has
  * further lines of the message, or else the lines of a field such as `exception.stacktrace`.
- * @param {Pick<StoredEvent, 'payload' | 'source'>} event
+ * @param {Pick<StoredEvent, 'payload' | 'source'> & { timestamp?: string }} event
  * @param {Sought} sought
  */
-export function previewOf({ payload, source }, sought) {
+export function previewOf({ payload, source, timestamp = '' }, sought) {
+  const timeMs = instantMsOf(timestamp)
   const [level, host, message] = [levelOf(payload), hostOf(payload, source), messageOf(payload)]
   /** @param {Field} field */
   const isShown = (field) =>
     field.text === message ||
+    (repeatsTime(field, timeMs) && !isMatched(field, sought)) ||
     (field.text === host && /^host/.test(field.name ?? '')) ||
     (level !== undefined && (field.path === 'severity_number' || namesLevel(field, level))) ||
     // The text that all other fields were parsed from.
@@ -142,24 +147,39 @@ export function previewOf({ payload, source }, sought) {
       path: oneLine(excerpt(path.replace(PLACE, ''), PREVIEW_PATH_MAX)),
       text: oneLine(cut(text)),
     }))
-  const trace = chosenLines(block === undefined ? tail : linesOf(block.text), sought).map(cut)
-  return { level, host: host && oneLine(cut(host)), message: head && cut(head), others, trace }
+  const lines = block === undefined ? tail : linesOf(block.text)
+  const trace = chosenLines(lines, sought, payload).map(cut)
+  const title = head && cut(withoutRepeats(head, timeMs, level))
+  return { level, host: host && oneLine(cut(host)), message: title, others, trace }
 }
 
 const linesOf = (/** @type {string} */ text) => withoutColours(text).trim().split(LINE_BREAK)
 const oneLine = (/** @type {string} */ text) => text.replaceAll(/[\r\n]+/g, '…')
 
 /**
- * The first ones, but the last of these gives way to a later match.
+ * The first ones, or those that lead to the exception if it comes last, as in Python. Two of them give way
+ * to a match elsewhere.
  * @param {string[]} lines
  * @param {Sought} sought
+ * @param {unknown} payload
  */
-function chosenLines(lines, sought) {
+function chosenLines(lines, sought, payload) {
   if (lines.length <= TRACE_LINES_MAX + 1) return lines
-  const at = lines.findIndex((line) => matchesIn(line, sought).length > 0)
-  if (at < TRACE_LINES_MAX) return [...lines.slice(0, TRACE_LINES_MAX), '…']
-  const end = at + 1 < lines.length ? ['…'] : []
-  return [...lines.slice(0, TRACE_LINES_MAX - 2), '…', ...lines.slice(at, at + 1), ...end]
+  const type = exceptionOf(payload)
+  // A field may name the type without its module.
+  const raised = lines.findLastIndex((line) => {
+    const [name] = /^[\w.$]+(?=:|$)/.exec(line) ?? []
+    return type !== undefined && `.${name}`.endsWith(`.${type}`)
+  })
+  const from = Math.max(0, raised + 1 - TRACE_LINES_MAX)
+  const places = Array.from({ length: TRACE_LINES_MAX }, (_, step) => from + step)
+  const isMatch = (line = '') => matchesIn(line, sought).length > 0
+  const at = places.some((place) => isMatch(lines[place])) ? -1 : lines.findIndex(isMatch)
+  if (at !== -1) places.splice(raised < 2 ? -2 : 0, 2, at)
+  return lines.flatMap((line, place) => {
+    if (places.includes(place)) return line
+    return place === 0 || places.includes(place - 1) ? '…' : []
+  })
 }
 
 /** @type {(field: Field, level: string) => boolean} */

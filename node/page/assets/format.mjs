@@ -2,6 +2,7 @@
 
 const WHOLE = new Intl.NumberFormat('en')
 const ONE_DIGIT = new Intl.NumberFormat('en', { maximumFractionDigits: 1 })
+const THREE_DIGITS = new Intl.NumberFormat('en', { maximumSignificantDigits: 3 })
 const MONTH = new Intl.DateTimeFormat('en', { month: 'short' })
 
 /** @param {number} value */
@@ -14,6 +15,12 @@ export const whole = (value) => WHOLE.format(value)
 export function rate(value) {
   if (value === null) return '–'
   return value > 0 && value < 10 ? ONE_DIGIT.format(value) : WHOLE.format(Math.round(value))
+}
+
+/** @param {number | null} value of any magnitude */
+export function measure(value) {
+  if (value === null) return '–'
+  return Math.abs(value) < 100 ? THREE_DIGITS.format(value) : WHOLE.format(Math.round(value))
 }
 
 /** @param {number} bytes */

@@ -1,8 +1,10 @@
-// Draws the explorer's histogram in the colours of levels, and lets the user select intervals to zoom
+// Shows the explorer's chart with its axis and caption, and lets the user select intervals to zoom
 // into: by a click, by dragging, or with the arrow keys, Shift and Enter.
 
-import { byId, element, reconcile, setAttributes, setText } from './dom.mjs'
-import { counted, localTime, timeRange, whole } from './format.mjs'
+import { byId, element, setAttributes, setText } from './dom.mjs'
+import { counted, localTime, measure, timeRange, whole } from './format.mjs'
+import { drawBars, drawLines } from './plot.mjs'
+import { seriesOf } from './series.mjs'
 import { KINDS, merged, roundDown, roundStep, sumOf } from './tally.mjs'
 
 /**
@@ -21,32 +23,30 @@ const readout = byId('readout', HTMLParagraphElement)
 
 let tally = /** @type {Tally | null} */ (null)
 let counts = /** @type {import('./tally.mjs').Counts[]} */ ([])
+/** Null while the chart shows levels. */
+let splitSeries = /** @type {import('./series.mjs').Series[] | null} */ (null)
 let selection = /** @type {Selected | null} */ (null)
 let isDragging = false
 
-/** @param {Tally | null} shown */
-export function showHistogram(shown) {
+/**
+ * @param {Tally | null} shown
+ * @param {import('./grouped.mjs').GroupCount | null} split
+ */
+export function showHistogram(shown, split) {
   if (shown !== tally && !isDragging) selection = null
   tally = shown
   counts = shown?.bars ?? []
-  const most = Math.max(0, ...counts.map(sumOf))
-  reconcile(
-    bars,
-    [...counts.entries()],
-    ([bar]) => String(bar),
-    () => element('span'),
-    (made, [, byLevel]) =>
-      reconcile(
-        made,
-        KINDS.filter((kind) => kind in byLevel),
-        (kind) => kind,
-        (kind) => element('i', { 'data-level': kind }),
-        (part, kind) => {
-          part.style.height = `${(100 * (byLevel[kind] ?? 0)) / most}%`
-        },
-      ),
-  )
-  setText(peak, shown === null || most === 0 ? '' : `${whole(most)} per ${stepText(shown.stepMs)}`)
+  const series = shown === null ? [] : seriesOf(shown, split)
+  splitSeries = split && series
+  const per = shown === null ? '' : `per ${stepText(shown.stepMs)}`
+  if (split?.grouping.of) {
+    const { by, of } = split.grouping
+    const scale = drawLines(series, counts.length).map(measure).join(' to ')
+    setText(peak, `${by && 'p95 of '}${of} ${per}: ${scale}`)
+  } else {
+    const most = drawBars(series, counts.length)
+    setText(peak, most === 0 ? '' : `${whole(most)} ${per}`)
+  }
   ticks.replaceChildren(...(shown === null ? [] : ticksOf(shown)))
   select(selection)
 }
@@ -104,7 +104,7 @@ function select(wanted) {
   for (const [bar, made] of [...bars.children].entries()) {
     made.classList.toggle('selected', range !== null && bar >= range.first && bar <= range.last)
   }
-  const text = range && `${countsText(range.byLevel)}, ${timeRange(range.sinceMs, range.untilMs)}`
+  const text = range && readoutOf(range)
   setText(readout, text ?? '')
   setAttributes(chart, {
     'aria-valuemax': Math.max(0, last),
@@ -119,6 +119,17 @@ function selected() {
   const last = Math.max(selection.anchor, selection.head)
   const byLevel = merged(counts.slice(first, last + 1))
   return { first, last, byLevel, sinceMs: tally.timeOf(first), untilMs: tally.timeOf(last + 1) }
+}
+
+/** @param {NonNullable<ReturnType<typeof selected>>} range */
+function readoutOf({ first, last, byLevel, sinceMs, untilMs }) {
+  const time = timeRange(sinceMs, untilMs)
+  if (splitSeries === null) return `${countsText(byLevel)}, ${time}`
+  const parts = splitSeries.flatMap(({ name, over }) => {
+    const value = over(first, last)
+    return value === null ? [] : `${name}: ${measure(value)}`
+  })
+  return [time, ...parts].join(' · ')
 }
 
 /** @param {import('./tally.mjs').Counts} byLevel */

@@ -30,6 +30,7 @@ const FACTS = /** @type {const} */ ([
   ['lag', 'Lag'],
   ['events', 'Events'],
   ['packed', 'Packed'],
+  ['disk', 'Free disk'],
   ['digest', 'Digest'],
 ])
 
@@ -111,6 +112,7 @@ function updateCard(card, node, place, { live, asleep, elapsedMs, term, controlU
   fact('events', report === null ? '–' : whole(report.last_position))
   const { logical_bytes: logical = 0, stored_bytes: stored = 0 } = report?.packed ?? {}
   fact('packed', logical === 0 ? '–' : `${size(logical)} in ${size(stored)}`)
+  fact('disk', report?.disk_free_bytes === undefined ? '–' : size(report.disk_free_bytes))
   fact('digest', ...digestFact(node, fresh, elapsedMs))
   fact('heard', heardText(node, fresh, ageMs))
   showWhich(card, node, self)

@@ -22,10 +22,10 @@ export function totalText({ tally, lastPosition, countedTo }) {
  * @returns {{ share: number, isDone: boolean, text: string }} `share` is that of the counts
  */
 export function progressOf(search) {
-  const { lastPosition, countedTo, listing, fault, isSettled, isRunning, tookMs } = search
+  const { lastPosition, countedTo, wantsRows, fault, isSettled, isRunning, tookMs } = search
   const positions = counted(lastPosition ?? 0, 'position')
   if (isSettled && fault !== null) return { share: 1, isDone: true, text: '' }
-  if (isSettled && !listing.wantsPage) {
+  if (isSettled && !wantsRows) {
     return { share: 1, isDone: true, text: `Searched ${positions} in ${span(tookMs)}.` }
   }
   if (lastPosition === null || countedTo === 0) {

@@ -10,6 +10,11 @@
  * @property {boolean} live
  * @property {'asc' | 'desc'} order by time
  * @property {string} context the position of the event whose neighbours are shown; empty: none
+ * @property {string} pattern FIELD:PATTERN, a further filter
+ * @property {string} by the field that splits the chart
+ * @property {boolean} mask whether `by` groups by pattern
+ * @property {string} of the field whose percentiles the chart shows
+ * @property {'events' | 'patterns'} tab
  */
 
 export const SINCE_DEFAULT = '1h'
@@ -38,15 +43,22 @@ export function readQuery(search) {
     live,
     order: text('order') === 'asc' && !live ? 'asc' : 'desc',
     context: /^[1-9]\d{0,14}$/.test(text('context')) ? text('context') : '',
+    pattern: text('pattern'),
+    by: text('by'),
+    mask: text('by') !== '' && ['true', '1'].includes(text('mask')),
+    of: text('of'),
+    tab: text('tab') === 'patterns' ? 'patterns' : 'events',
   }
 }
 
 /** @param {Partial<Query>} query */
-export function addressOf({ q, topic, source, since, until, live, order, context }) {
+export function addressOf({ q, topic, source, since, until, live, order, context, ...rest }) {
+  const { pattern, by, mask, of, tab } = rest
   const isDefault = since === SINCE_DEFAULT && !until
   const given = withoutEmpty({
     ...{ q, topic, source, since: isDefault ? '' : since, until },
     ...{ live: live ? '1' : '', order: order === 'asc' && !live ? order : '', context },
+    ...{ pattern, by, mask: by && mask ? 'true' : '', of, tab: tab === 'patterns' ? tab : '' },
   })
   return `/explore${given.size > 0 ? '?' : ''}${String(given).replaceAll('%3A', ':')}`
 }
@@ -69,12 +81,12 @@ export function addressOfEvent({ position, topic, event_id, source = '', cloudev
 }
 
 /**
- * The parameters of a request within the topic and the source of a query.
+ * The parameters of a request within the topic, the source and the pattern of a query.
  * @param {Partial<Query>} query
  * @param {Record<string, string>} parameters
  */
-export const scopeOf = ({ topic, source }, parameters) =>
-  withoutEmpty({ topic, source, ...parameters })
+export const scopeOf = ({ topic, source, pattern }, parameters) =>
+  withoutEmpty({ topic, source, pattern, ...parameters })
 
 /**
  * @param {string} since

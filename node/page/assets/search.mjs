@@ -7,6 +7,7 @@
 import { queryFault } from '../../../client/contract/query.mjs'
 import { AskError } from './ask.mjs'
 import { Facets } from './facets.mjs'
+import { GroupCount, Patterns } from './grouped.mjs'
 import { Listing, SIZE_A_PAGE, sizeOf } from './listing.mjs'
 import { ageMsOf, instantMsOf, instantText, scopeOf } from './query.mjs'
 import { firstEvent, plainQuery, reasonsFor } from './second-try.mjs'
@@ -33,6 +34,7 @@ import { Tally } from './tally.mjs'
  * the cluster was restored, or the second try has found something
  */
 
+const DOWNLOAD_PAGE_EVENTS = 1_000
 const LIVE_EVENTS_MAX = 1_000
 const LIVE_WAIT_MS = 1_000
 const LIVE_REST_MS = 500
@@ -43,10 +45,12 @@ const SPAN_MS_MIN = 60_000
 export class Search {
   tally = /** @type {Tally | null} */ (null)
   facets = new Facets()
+  split = /** @type {GroupCount | null} */ (null)
+  patterns = /** @type {Patterns | null} */ (null)
   lastPosition = /** @type {number | null} */ (null)
   /** Positions below this one are still to be counted. 0: none; Infinity: all. */
   countedTo = Number.POSITIVE_INFINITY
-  /** True once the counts, the first rows, the fields and the reasons are there. */
+  /** True once the counts, the first rows, the fields, the groups and the reasons are there. */
   isSettled = false
   /** Why nothing matches. */
   reasons = /** @type {import('./second-try.mjs').Reasons | null} */ (null)
@@ -61,6 +65,8 @@ export class Search {
   #run = /** @type {AbortController | null} */ (null)
   #intervals = /** @type {Record<string, string>} */ ({})
   #followedTo = 0
+  /** When #followedTo was the newest position. */
+  #followedMs = Number.POSITIVE_INFINITY
   /** Events beyond the horizon of the tally are counted up to this position. Null: not yet. */
   #farTo = /** @type {number | null} */ (null)
   /** The history that all positions here belong to. Undefined before the first response. */
@@ -83,8 +89,56 @@ export class Search {
     return this.#run !== null
   }
 
+  get wantsRows() {
+    return this.query.tab === 'events' && this.listing.wantsPage
+  }
+
   get isEmpty() {
     return !this.tally?.total && this.listing.rows.length === 0
+  }
+
+  /** The query that shows the same at a later time. */
+  get fixedQuery() {
+    const query = { ...this.query, q: this.q, live: false }
+    if (this.tally === null) return query
+    const { sinceMs, untilMs } = this.tally
+    // The browser's clock may be behind those of the senders.
+    const listedMs = this.listing.rows.map(({ event }) => instantMsOf(event.timestamp))
+    const lastMs = Math.max(sinceMs, this.#followedMs, ...listedMs.filter((ms) => ms < untilMs))
+    const until = query.until || instantText(Math.min(untilMs, lastMs + 1))
+    return { ...query, since: instantText(sinceMs), until }
+  }
+
+  /**
+   * Takes a query that has the same matches, and counts only what it has not counted yet.
+   * @param {Query} query
+   */
+  view(query) {
+    const { by, of, mask, tab, live } = this.query
+    const isResplit = query.by !== by || query.of !== of || query.mask !== mask
+    this.query = query
+    if (isResplit) this.split = null
+    if (isResplit || query.tab !== tab) this.isSettled = false
+    else if (query.live === live) return
+    void this.resume()
+  }
+
+  /**
+   * The pages of all events that the total counts, in the order of the list.
+   * @param {AbortSignal} signal
+   */
+  async *matches(signal) {
+    const last = this.lastPosition === null ? Number.POSITIVE_INFINITY : this.#followedTo
+    const wanted = {
+      ...{ ...this.range, sort: 'time', order: this.query.order },
+      ...{ limit: String(DOWNLOAD_PAGE_EVENTS), min_position: String(this.#followedTo) },
+    }
+    for (let after = /** @type {string | null} */ (''); after !== null; ) {
+      const { rows, next, history } = await this.#rows({ ...wanted, after }, signal)
+      if (history !== this.#history) throw new AskError('The cluster was restored meanwhile.')
+      yield rows.map(({ event }) => event).filter(({ position }) => position <= last)
+      after = next
+    }
   }
 
   /** Begins, or goes on from where it was stopped or has failed. */
@@ -125,15 +179,19 @@ export class Search {
       this.tookMs = this.#world.nowMs() - beganMs
       this.#world.changed()
     }
-    if (this.lastPosition === null) await countPage()
-    const count = async () => {
+    const pinned = this.lastPosition === null ? countPage() : Promise.resolve()
+    const counted = pinned.then(async () => {
       while (this.countedTo > 0) await countPage()
-    }
-    const shown = Promise.all([this.#list(signal), this.#countFar(tally, signal)])
+    })
+    // Only these two need `lastPosition`: before it, they could miss an event that the total has.
+    const shown = pinned.then(() =>
+      Promise.all([this.#list(signal), this.#countFar(tally, signal)]),
+    )
+    const wanted = this.#summariesOf(tally)
+    this.split ??= wanted.split
+    this.patterns ??= wanted.patterns
     await Promise.all([
-      Promise.all([shown, count(), this.#countFields(this.facets, signal)]).then(() =>
-        this.#settle(signal),
-      ),
+      Promise.all([shown, counted, this.#summarize(this, signal)]).then(() => this.#settle(signal)),
       this.query.live && shown.then(() => this.#follow(tally, signal)),
     ])
     if (!this.query.live) return
@@ -167,11 +225,12 @@ export class Search {
     let startMs = ageMs === null ? instantMsOf(since) : endMs - ageMs
     if (since === 'all') {
       const edgeMs = async (/** @type {string} */ order) => {
-        const event = await firstEvent(this.#getter(signal), { sort: 'time', order })
+        const event = await firstEvent(this.#getter(signal), { sort: 'time', order, pattern: '' })
         return Math.min(endMs, event === undefined ? endMs : instantMsOf(event.timestamp))
       }
-      if (!fixed.until && !live) endMs = await edgeMs('desc')
-      startMs = Math.min(await edgeMs('asc'), endMs - SPAN_MS_MIN)
+      const edges = await Promise.all([edgeMs('asc'), fixed.until || live ? endMs : edgeMs('desc')])
+      endMs = edges[1]
+      startMs = Math.min(edges[0], endMs - SPAN_MS_MIN)
     }
     const tally = new Tally(startMs, Math.max(endMs, startMs + 1), fixed)
     const start = instantText(tally.sinceMs)
@@ -187,12 +246,14 @@ export class Search {
    * @param {AbortSignal} signal
    */
   async #countPage(tally, signal) {
+    const askedMs = this.#world.nowMs()
     const cursor = this.lastPosition === null ? {} : { after: String(this.countedTo) }
     const counts = await this.#counts({ ...this.#intervals, ...cursor }, signal)
     tally.addAll(counts)
     if (this.lastPosition === null) {
       this.lastPosition = counts.last_position
       this.#followedTo = counts.last_position
+      this.#followedMs = askedMs
     }
     this.countedTo = Number(counts.next ?? 0)
   }
@@ -217,13 +278,38 @@ export class Search {
 
   /** @param {AbortSignal} signal */
   async #list(signal) {
-    while (this.listing.wantsPage) {
+    while (this.wantsRows) {
       // Behind a load balancer, the node that lists may lag behind the one that has counted.
       const page = { ...this.listing.page, min_position: String(this.#followedTo) }
       const { rows, next } = await this.#rows(page, signal)
       this.listing.addPage(rows, next, this.#followedTo)
       this.#world.changed()
     }
+  }
+
+  /**
+   * What live mode counts anew from time to time, instead of adding each event.
+   * @param {Tally} tally
+   */
+  #summariesOf(tally) {
+    const { by, of, tab } = this.query
+    return {
+      facets: new Facets(),
+      split: by || of ? new GroupCount(tally, this.query) : null,
+      patterns: tab === 'patterns' ? new Patterns(tally) : null,
+    }
+  }
+
+  /**
+   * @param {Pick<Search, 'facets' | 'split' | 'patterns'>} summaries
+   * @param {AbortSignal} signal
+   */
+  async #summarize({ facets, split, patterns }, signal) {
+    /** @type {import('./second-try.mjs').Get} */
+    const get = (route, parameters) => this.#getter(signal)(route, { q: this.q, ...parameters })
+    const wanted = [split, this.query.tab === 'patterns' ? patterns : null]
+    const counts = wanted.map((one) => one?.count(get).then(this.#world.changed))
+    await Promise.all([...counts, this.#countFields(facets, signal)])
   }
 
   /**
@@ -237,7 +323,6 @@ export class Search {
       facets.add(/** @type {import('./facets.mjs').Fields} */ (body))
       this.#world.changed()
     }
-    return facets
   }
 
   /**
@@ -264,13 +349,16 @@ export class Search {
         if (!isCounted || instantMsOf(event.timestamp) < farMs) tally.addEvent(event)
       }
       this.#followedTo = Number(next)
-      this.listing.addNew(rows)
+      this.#followedMs = world.nowMs()
+      if (this.query.tab === 'events') this.listing.addNew(rows)
       if (slides) this.range = { since: instantText(tally.sinceMs) }
       world.changed()
       fields.isStale ||= rows.length > 0
       const isDue = world.nowMs() >= fields.atMs + Math.max(LIVE_FIELDS_EVERY_MS, 10 * this.tookMs)
       if (!fields.isStale || !isDue || !this.isSettled) continue
-      this.facets = await this.#countFields(new Facets(), signal)
+      const summaries = this.#summariesOf(tally)
+      await this.#summarize(summaries, signal)
+      Object.assign(this, summaries)
       fields = { atMs: world.nowMs(), isStale: false }
       world.changed()
     }
@@ -291,9 +379,9 @@ export class Search {
    */
   async #rows(parameters, signal) {
     const all = { q: this.q, ...this.range, ...parameters }
-    const { body, size, wasAway } = await this.#get('/events', all, signal)
+    const { body, size, ...reply } = await this.#get('/events', all, signal)
     const { events, next } = /** @type {import('./second-try.mjs').Page} */ (body)
-    return { rows: events.map((event) => ({ event, size: size / events.length })), next, wasAway }
+    return { rows: events.map((event) => ({ event, size: size / events.length })), next, ...reply }
   }
 
   /** @type {(signal: AbortSignal) => import('./second-try.mjs').Get} */

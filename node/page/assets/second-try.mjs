@@ -57,7 +57,7 @@ export async function firstEvent(get, parameters) {
 
 /**
  * Outside the time range it asks only once for each thing, so that no scan of years begins unasked.
- * @param {Get} get adds the topic and the source
+ * @param {Get} get adds the topic, the source and the pattern
  * @param {import('./query.mjs').Query} query
  * @returns {Promise<Reasons>}
  */
@@ -73,7 +73,7 @@ export async function reasonsFor(get, { q, topic, source, since, until }) {
     const sentence = `There are matches outside this time range, such as one from ${time}.`
     return { sentences: [sentence], offersAllTime: true }
   }
-  const known = /** @type {import('./facets.mjs').Fields} */ (await get('/fields', {}))
+  const known = /** @type {import('./facets.mjs').Fields} */ (await get('/fields', { pattern: '' }))
   if (known.matches === 0 && known.next === null) {
     const scope = [topic && ` in the topic ${topic}`, source && ` from the source ${source}`]
     return { sentences: [`No event is stored${scope.join('')}.`], offersAllTime: false }

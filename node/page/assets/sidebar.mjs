@@ -1,7 +1,7 @@
 // The list of fields beside the events, and the legend of the histogram. A click on a value includes it
-// in the query or excludes it, and a second click takes that back.
+// in the query or excludes it, and a second click takes that back. The buttons beside a field chart it.
 
-import { fieldTerm } from '../../../client/contract/query.mjs'
+import { fieldTerm, isNumber, pathText } from '../../../client/contract/query.mjs'
 import { button, byId, element, reconcile, setAttributes, setText } from './dom.mjs'
 import { clausesOf } from './edits.mjs'
 import { whole } from './format.mjs'
@@ -13,6 +13,7 @@ import { KINDS } from './tally.mjs'
  * @typedef {Facet['values'][number]} Value
  * @typedef {(term: string, isNegated: boolean) => void} Toggle
  * @typedef {{ toggle: Toggle, included: ReadonlySet<string> }} Clicks
+ * @typedef {{ text: string, title: string, isOn: boolean, act: () => void }} Switch
  */
 
 const FIRST = ['level', 'host', 'topic']
@@ -30,8 +31,9 @@ const choices = /** @type {Map<string, boolean>} */ (new Map())
 /**
  * @param {import('./search.mjs').Search} search
  * @param {Toggle} toggle
+ * @param {import('./controls.mjs').Go} go
  */
-export function showFields({ facets, tally, q }, toggle) {
+export function showFields({ facets, tally, q, query }, toggle, go) {
   const terms = clausesOf(q).filter(({ isNegated }) => !isNegated)
   const clicks = { toggle, included: new Set(terms.map(({ text }) => text)) }
   const byLevel = tally?.byLevel ?? {}
@@ -59,6 +61,8 @@ export function showFields({ facets, tally, q }, toggle) {
       if (details === null || count === null) return
       details.open = choices.get(field.name) ?? isOpen
       setText(count, about + whole(field.count))
+      showCharting(row, field, query, go)
+      showClasses(row, field, clicks)
       const fill = () => details.open && showValues(details, field, about, clicks)
       details.ontoggle = fill
       fill()
@@ -85,9 +89,74 @@ function isTelling({ name, count, values }, all) {
 function makeField({ name }) {
   const title = element('bdi', { class: 'name', title: name }, name)
   const summary = element('summary', {}, title, ' ', element('span', { class: 'count' }))
-  const details = element('details', {}, summary, element('ul', { class: 'values' }))
+  const details = element(
+    'details',
+    {},
+    summary,
+    element('div', { class: 'classes' }),
+    element('ul', { class: 'values' }),
+  )
   summary.addEventListener('click', () => choices.set(name, !details.open))
-  return element('li', { 'data-field': name }, details)
+  return element('li', { 'data-field': name }, details, element('div', { class: 'charting' }))
+}
+
+/**
+ * @param {HTMLElement} row
+ * @param {Facet} field
+ * @param {import('./query.mjs').Query} query
+ * @param {import('./controls.mjs').Go} go
+ */
+function showCharting(row, { name, values }, { by, of }, go) {
+  const field = pathText(name)
+  // Ids are within paths and sentences. The digits of `web-1` or `404` are what tells them apart.
+  const mask = name !== 'topic' && values.some(({ value }) => /^\/|:\/\/| /.test(value))
+  // A server writes `-` where it has no number.
+  const numbers = values.filter(({ value }) => isNumber(value)).length
+  /** @type {(text: string, title: string, isOn: boolean, change: Parameters<typeof go>[0]) => Switch} */
+  const offer = (text, title, isOn, change) => ({ text, title, isOn, act: () => go(change) })
+  const split = offer('Split', `Split by ${name}`, by === field, {
+    by: by === field ? '' : field,
+    mask,
+  })
+  const rank = offer('p95', `p95 of ${name}`, of === field, { of: of === field ? '' : field })
+  const isNumeric = numbers > 0 && 2 * numbers >= values.length
+  showSwitches(row.querySelector('.charting'), isNumeric ? [rank, split] : [split])
+}
+
+/**
+ * Clicks on single values cannot select several HTTP statuses.
+ * @param {HTMLElement} row
+ * @param {Facet} field
+ * @param {Clicks} clicks
+ */
+function showClasses(row, { name, values }, { toggle, included }) {
+  const isStatus =
+    /status|code/i.test(name) && values.some(({ value }) => /^[1-5]\d\d$/.test(value))
+  const classes = Object.entries(isStatus ? { '5xx': 500, '4xx and 5xx': 400 } : {})
+  const switches = classes.map(([text, least]) => {
+    const term = `${pathText(name)}:>=${least}`
+    const act = () => toggle(term, false)
+    return { text, title: `Only ${text}`, isOn: included.has(term), act }
+  })
+  showSwitches(row.querySelector('.classes'), switches)
+}
+
+/**
+ * @param {Element | null} parent
+ * @param {readonly Switch[]} switches
+ */
+function showSwitches(parent, switches) {
+  if (parent === null) return
+  reconcile(
+    parent,
+    switches,
+    ({ text }) => text,
+    ({ text, title }) => element('button', { type: 'button', title, 'aria-label': title }, text),
+    (made, { isOn, act }) => {
+      made.onclick = act
+      setAttributes(made, { 'aria-pressed': String(isOn) })
+    },
+  )
 }
 
 /**

@@ -35,6 +35,7 @@ describe('the address', () => {
       live: false,
       order: 'asc',
       context: '17',
+      ...{ pattern: 'path:/a/<*>', by: '"a b"', mask: true, of: 'ms', tab: 'patterns' as const },
     }
 
     expect(readQuery(new URL(addressOf(query), 'http://n1.test').search)).toEqual(query)
