@@ -33,7 +33,12 @@ export const nodeReportSchema = z
     state_digest: digestSchema.optional().meta({ description: 'Older releases do not tell it.' }),
     fsync: z.boolean(),
     copy: copyProgressSchema.optional(),
-    disk_free_bytes: count.optional().meta({ description: 'Older releases do not tell it.' }),
+    // Network file systems report exabytes, which are no safe integer.
+    disk_free_bytes: z
+      .number()
+      .nonnegative()
+      .optional()
+      .meta({ description: 'Older releases do not tell it.' }),
     packed: z.object({ logical_bytes: count, stored_bytes: count }).optional().meta({
       description:
         'Its packed events: their size as they were published, and compressed. Older releases do not pack.',

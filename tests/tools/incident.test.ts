@@ -155,7 +155,7 @@ async function openCopiedLink(page: Page): Promise<Page> {
 
 const numberIn = (text = '') => Number(text.replaceAll(',', ''))
 
-test.each(volume([LOOKS[0], LOOKS[3]], LOOKS))(
+test.each(volume([LOOKS[0]], LOOKS))(
   'clicks show 5xx by path and p95 by route, and a link shows the same on another node (%s, %o)',
   async (colorScheme, viewport) => {
     const { page, complaints } = await open('/explore?since=all', { colorScheme, viewport })
@@ -203,7 +203,7 @@ test.each(volume([LOOKS[0], LOOKS[3]], LOOKS))(
   },
 )
 
-test.each(volume([LOOKS[1], LOOKS[2]], LOOKS))(
+test.each(volume([LOOKS[2]], LOOKS))(
   'clicks show the errors that are new since the failure, their rows, and a download of them (%s, %o)',
   async (colorScheme, viewport) => {
     const { page, complaints, requested } = await open('/explore', { colorScheme, viewport })

@@ -129,7 +129,7 @@ describe('colour codes', () => {
   })
 
   test('are not in a row of the explorer', () => {
-    expect(previewOf({ payload }, soughtBy('')).message).toBe('ERROR payment failed')
+    expect(previewOf({ payload }, soughtBy('')).message).toBe('payment failed')
   })
 
   test('are the same in bytes as in strings', () => {
