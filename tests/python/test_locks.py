@@ -7,7 +7,7 @@ import httpx
 import pytest
 import sekali
 
-from support import PATIENCE_SECONDS
+from support import PATIENCE_SECONDS, python
 
 
 def test_readers_share_a_lock_and_an_exception_releases_it(client, topic):
@@ -58,3 +58,16 @@ def test_a_holder_that_is_cut_off_is_told_and_fenced(client, nodes, topic):
 
     assert told.wait(PATIENCE_SECONDS)
     assert list(client.events(topic)) == []
+
+
+def test_a_forked_child_leaves_the_lock_to_its_parent(nodes, topic):
+    code = f"""
+import os, sys, sekali
+with sekali.Sekali() as client, client.lock("{topic}") as lock:
+    if os.fork() == 0:
+        sys.exit()
+    os.wait()
+    client.publish("{topic}", if_held=lock)
+"""
+    with python(nodes, "-c", code) as program:
+        assert program.wait() == 0

@@ -2,6 +2,7 @@
 
 import logging
 import math
+import os
 from collections.abc import Callable
 
 from ._cluster import Cluster
@@ -25,6 +26,7 @@ class Hold:
     def __init__(self, router: Router, resource: str, ttl: float, shared: bool) -> None:
         self._router = router
         self._resource = resource
+        self._pid = os.getpid()
         self._ttl = in_range("ttl", ttl, 1, LOCK_TTL_SECONDS_MAX)
         # No other hold has this id, so a delayed release cannot end a later one.
         self._names = {"resource": resource, "client_id": new_id()}
@@ -47,7 +49,8 @@ class Hold:
 
     async def release(self) -> None:
         self._keeper.end()
-        await self._give_back(min(self._ttl, self._cluster.settings.timeout))
+        if os.getpid() == self._pid:  # A forked child leaves the block while its parent is in it.
+            await self._give_back(min(self._ttl, self._cluster.settings.timeout))
 
     async def _wait_in_line(self, seconds: float) -> tuple[Lock, Keeper]:
         runtime = self._router.runtime
