@@ -3,6 +3,7 @@
 import asyncio
 from datetime import datetime, timezone
 from decimal import Decimal
+from subprocess import PIPE
 
 import httpx
 import pytest
@@ -10,7 +11,7 @@ import sekali
 from sekali import Event
 
 from fakes import LosesFirstResponse
-from support import until
+from support import python, until
 
 
 def test_a_lost_response_stores_once_and_other_content_is_a_conflict(nodes, topic):
@@ -112,3 +113,21 @@ def test_the_async_client_follows_only_new_events_of_many_tasks(nodes, topic):
             assert (await client.get(topic, "old")).payload == {"n": 1}
 
     asyncio.run(main())
+
+
+def test_a_forked_child_shares_no_connection_of_a_given_transport(nodes, topic):
+    code = f"""
+import os, httpx, sekali
+class Watched(httpx.HTTPTransport):
+    def handle_request(self, request):
+        response = super().handle_request(request)
+        print(response.extensions["network_stream"].get_extra_info("client_addr")[1], flush=True)
+        return response
+client = sekali.Sekali(transport=Watched())
+client.publish("{topic}")
+os.wait() if os.fork() else client.publish("{topic}")
+"""
+    with python(nodes, "-c", code, stdout=PIPE) as program:
+        *_, parent, child = program.communicate()[0].split()
+
+    assert parent != child

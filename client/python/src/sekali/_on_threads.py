@@ -25,14 +25,17 @@ def run(work: Coroutine[Any, Any, T]) -> T:
 
 class OnThreads(Runtime):
     def __init__(self, verify: SSLContext | bool, transport: httpx.BaseTransport | None) -> None:
-        context = httpx.create_ssl_context(verify=verify) if transport is None else verify
-        self._connect: Callable[[], httpx.BaseTransport] = lambda: (
-            transport or httpx.HTTPTransport(verify=context, limits=POOL)
-        )
+        self._given = transport
+        self._verify = httpx.create_ssl_context(verify=verify) if transport is None else verify
         # A child that used its parent's connections would read its parent's responses.
-        self._by_process = {os.getpid(): self._connect()}
+        self._by_process = {os.getpid(): transport or self._connect()}
         # Sockets import this codec at first use, and a fork amid an import can hang the child.
         "".encode("idna")
+
+    def _connect(self) -> httpx.BaseTransport:
+        if self._given:
+            self._given.close()  # It cannot be copied, but this empties its pool.
+        return self._given or httpx.HTTPTransport(verify=self._verify, limits=POOL)
 
     def disconnect(self) -> None:
         if transport := self._by_process.pop(os.getpid(), None):
