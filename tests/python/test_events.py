@@ -3,6 +3,7 @@
 import asyncio
 from datetime import datetime, timezone
 from decimal import Decimal
+from enum import Enum
 from subprocess import PIPE
 
 import httpx
@@ -131,3 +132,11 @@ os.wait() if os.fork() else client.publish("{topic}")
         *_, parent, child = program.communicate()[0].split()
 
     assert parent != child
+
+
+def test_a_member_of_an_enum_is_read_as_it_was_published(client, topic):
+    name = Enum("Name", {"A": topic}, type=str).A
+    client.publish(name, {"state": name}, event_id=name, source=name)
+
+    assert client.get(name, name)
+    assert list(client.events(name, where={"state": name}, source=name, contains=[name]))

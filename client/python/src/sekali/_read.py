@@ -8,7 +8,7 @@ from typing import Any, Literal, TypedDict
 from ._errors import Unavailable
 from ._models import STORED_FIELDS, StoredEvent
 from ._router import Router
-from ._wire import encode, time_text, without_none
+from ._wire import decode, encode, time_text, without_none
 
 PAGE_EVENTS_MAX = 1_000
 FOLLOW_POLL_SECONDS = 5
@@ -53,9 +53,10 @@ class Reader:
         query.update(since=time_text(query.get("since")), until=time_text(query.get("until")))
         if not isinstance(query.get("contains"), str | None):
             query["contains"] = list(query["contains"])
-        self._query = without_none(topic=topic, **query)
+        # httpx would write the name of an enum's member, where a publish has stored its value.
+        self._query = decode(encode(without_none(topic=topic, **query)))
         self._router = router
-        self._topic = topic
+        self._topic = self._query.get("topic")
         self._forgotten_to = 0
         self.has_more = True
 
@@ -113,6 +114,6 @@ def _conditions(where: Mapping[str, object]) -> list[str]:
     ):
         raise TypeError("where must map paths without a colon to a str, a number, a bool or None")
     return [
-        f"{path}:{value if isinstance(value, str) else encode(value).decode()}"
+        path + ":" + (value if isinstance(value, str) else encode(value).decode())
         for path, value in where.items()
     ]
