@@ -1,6 +1,7 @@
 """Two real shards, whose nodes refuse whatever is routed wrongly."""
 
 import logging
+import socket
 import threading
 from contextlib import closing
 
@@ -69,3 +70,16 @@ def test_wrong_lists_are_explained(shards):
     ]:
         with sekali.Sekali(nodes) as client, pytest.raises(sekali.ShardError, match=text):
             client.publish("right")
+
+
+def test_a_batch_that_is_stored_in_part_does_not_claim_to_have_had_no_effect(shards):
+    with socket.socket() as down:
+        down.bind(("127.0.0.1", 0))
+        nodes = [shards[0], [f"http://127.0.0.1:{down.getsockname()[1]}"]]
+        with (
+            sekali.Sekali(nodes, timeout=3) as client,
+            pytest.raises(sekali.OutcomeUnknown) as caught,
+        ):
+            client.publish_many([Event("left"), Event("right")])
+
+    assert [bool(each) for each in caught.value.results] == [True, False]

@@ -5,7 +5,7 @@ from contextlib import contextmanager
 from typing import cast
 
 from ._cluster import Cluster
-from ._errors import InvalidRequest, SekaliError, ShardError
+from ._errors import InvalidRequest, OutcomeUnknown, SekaliError, ShardError, Unavailable
 from ._lease import Lock
 from ._models import Event, Published
 from ._router import Router
@@ -43,8 +43,11 @@ async def publish(
                     result["topic"], result["event_id"], outcome, result["position"], conflict, own
                 )
     except SekaliError as error:
+        if isinstance(error, Unavailable) and any(results):
+            # After "no effect", a program may send the batch again with new ids.
+            error = OutcomeUnknown("outcome_unknown", f"only a part is stored ({error})")
         error.events, error.results = events, results
-        raise
+        raise error
     return cast(list[Published], results)
 
 
