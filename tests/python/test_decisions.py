@@ -55,11 +55,14 @@ UNKNOWN = sekali.OutcomeUnknown, "outcome_unknown", True
         ([httpx.ReadError, httpx.ConnectError], UNKNOWN),
         ([httpx.ReadError, problem(401, "unauthenticated")], UNKNOWN),
         ([problem(503, "outcome_unknown"), problem(503, "no_leader")], UNKNOWN),
+        ([httpx.ReadError, httpx.Response(404)], UNKNOWN),
+        ([httpx.Response(404), problem(503, "no_leader")], (sekali.Unavailable, "no_leader", True)),
+        ([problem(421, "wrong_host")], (sekali.SekaliError, "wrong_host", False)),
         ([problem(500, "internal")], UNKNOWN),
         ([httpx.Response(503, text="a proxy")], UNKNOWN),
         ([httpx.Response(200, json={})], UNKNOWN),
         ([httpx.Response(413), ok()], (sekali.InvalidRequest, "bad_response", False)),
-        ([problem(403, "forbidden"), ok()], (sekali.AccessDenied, "forbidden", False)),
+        ([problem(403, "forbidden")], (sekali.AccessDenied, "forbidden", False)),
         ([problem(409, "new_code"), ok()], (sekali.SekaliError, "new_code", False)),
     ],
 )
@@ -170,3 +173,13 @@ def test_bad_input_is_explained_and_nothing_is_sent(call, text):
 
     with pytest.raises((TypeError, ValueError), match=text):
         call(client)
+
+
+def test_a_node_that_lacks_the_token_is_passed_over_and_all_are_asked_once():
+    one, every = (World(problem(401, "unauthenticated"), *rest) for rest in ([ok()], []))
+
+    run(one.cluster.call("POST /publish", {}))
+    with pytest.raises(sekali.AccessDenied):
+        run(every.cluster.call("POST /publish", {}))
+
+    assert (one.hosts, every.hosts) == (["n1", "n2"], ["n1", "n2", "n3"])

@@ -140,3 +140,14 @@ def test_a_member_of_an_enum_is_read_as_it_was_published(client, topic):
 
     assert client.get(name, name)
     assert list(client.events(name, where={"state": name}, source=name, contains=[name]))
+
+
+def test_a_node_that_refuses_the_host_name_is_passed_over(nodes, topic):
+    class Misnamed(httpx.HTTPTransport):
+        def handle_request(self, request):
+            if request.url.port == httpx.URL(nodes[0]).port:
+                request.headers["host"] = "n1.example.com"
+            return super().handle_request(request)
+
+    with sekali.Sekali(nodes, transport=Misnamed()) as client:
+        assert client.publish(topic).position

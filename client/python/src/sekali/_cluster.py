@@ -4,6 +4,7 @@ Every attempt of a call sends the same bytes. `Unavailable` means that none of t
 """
 
 import itertools
+import math
 from dataclasses import dataclass
 from typing import Any
 
@@ -76,12 +77,17 @@ class Cluster:
                 reply = await self._attempt(self._urls[node], route, content, query, seconds)
                 reply.repeated = in_doubt
                 return reply
-            except AccessDenied as error:
-                # Unlike other refusals, this one says nothing about the earlier attempts.
+            except SekaliError as error:
+                # These may be due to one node's settings, and say nothing of earlier attempts.
+                if type(error) is SekaliError and error.code in ("wrong_host", "bad_response"):
+                    barred_until[node] = math.inf
+                    if min(barred_until) < math.inf:
+                        continue
+                elif not isinstance(error, AccessDenied | Unavailable | OutcomeUnknown):
+                    raise
                 last = error
+            if not last.retryable and failures + 1 >= len(self._urls):
                 break
-            except (Unavailable, OutcomeUnknown) as error:
-                last = error
             in_doubt |= content is not None and isinstance(last, OutcomeUnknown)
             barred_until[node] = now() + last.facts.get("retry_after", 0)
             if isinstance(last.__cause__, httpx.TimeoutException):
