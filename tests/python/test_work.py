@@ -174,3 +174,32 @@ def test_cancelling_an_async_worker_leaves_no_task(nodes, topic):
         assert asyncio.all_tasks() == {asyncio.current_task()}
 
     asyncio.run(main())
+
+
+def test_finished_work_is_acknowledged_after_an_outage_that_outlasts_the_lease(nodes, topic):
+    stop, outage, handled = threading.Event(), threading.Event(), []
+
+    class Link(httpx.HTTPTransport):
+        def handle_request(self, request):
+            if outage.is_set():
+                raise httpx.ConnectError("cut off")
+            if handled:
+                stop.set()
+            return super().handle_request(request)
+
+    def handle(message):
+        outage.set()
+        handled.append(message)
+        # The cluster keeps the message, as it does while it has no leader.
+        longer = {"token": message.lease.token, "visibility_timeout_sec": 600}
+        httpx.post(f"{nodes[0]}/queue/extend", json=longer, trust_env=False)
+        until(lambda: message.lease.lost)
+        return Event(f"{topic}.done")
+
+    with sekali.Sekali(nodes, transport=Link(), timeout=3) as client:
+        client.publish(topic)
+        client.work(
+            topic, handle, stop=stop, visibility_timeout=2, on_error=lambda *_: outage.clear()
+        )
+
+        assert (len(handled), len(list(client.events(f"{topic}.done")))) == (1, 1)

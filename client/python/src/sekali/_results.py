@@ -35,7 +35,7 @@ def result_events(returned: object, group: str, message: Message) -> list[Event]
 
 
 async def acknowledge(
-    router: Router, names: dict[str, str], message: Message, events: list[Event]
+    router: Router, names: dict[str, str], message: Message, events: list[Event], is_late: bool
 ) -> list[str]:
     """Returns the ids of results that conflict with a stored event. It is safe to repeat."""
     cluster = message.lease._cluster
@@ -47,8 +47,6 @@ async def acknowledge(
         results = without_none(publish=[event_fields(event) for event in here] or None)
         conflicts = [each.event_id for each in await publish(router, elsewhere) if each.conflict]
         body = {**names, **results, "token": message.lease.token, "positions": [message.position]}
-        # An ack ends the lease, so a loss that is noticed during it proves nothing.
-        is_late = message.lease.lost
         ack = (await cluster.call("POST /queue/ack", body)).body
     except SekaliError as error:
         is_misplaced = error.code in ("forbidden", "other_shard", "spans_shards")

@@ -184,13 +184,14 @@ class Worker:
 
     async def _finish(self, message: Message, returned: object) -> None:
         events = result_events(returned, self._names["group"], message)
+        is_late = message.lease.lost  # An ack ends the lease, so a later loss proves nothing.
         while True:
             try:
-                conflicts = await acknowledge(self._router, self._names, message, events)
+                conflicts = await acknowledge(self._router, self._names, message, events, is_late)
                 break
             except SekaliError as error:
-                # While the message is held, waiting out an outage saves doing its work again.
-                if not error.retryable or message.lease.lost or self._is_stopping():
+                # Timeouts pause without a leader, so even a lease that seems lost may still hold.
+                if not error.retryable or self._is_stopping():
                     raise
                 await self._report(error, message)
         for event_id in conflicts:
