@@ -203,3 +203,22 @@ def test_finished_work_is_acknowledged_after_an_outage_that_outlasts_the_lease(n
         )
 
         assert (len(handled), len(list(client.events(f"{topic}.done")))) == (1, 1)
+
+
+@pytest.mark.parametrize(
+    "kind", [asyncio.CancelledError, type("Odd", (Exception,), {"__str__": 1})]
+)
+def test_an_odd_exception_fails_its_message_and_not_the_worker(nodes, topic, kind):
+    stop = asyncio.Event()
+
+    async def handle(_):
+        stop.set()
+        raise kind
+
+    async def main():
+        async with sekali.AsyncSekali(nodes) as client:
+            await client.publish(topic)
+            await client.work(topic, handle, stop=stop, max_deliveries=1)
+
+    asyncio.run(main())
+    assert len(dead(nodes, topic)) == 1

@@ -24,7 +24,7 @@ def payload_of(record: logging.LogRecord, message: str, host: str) -> dict[str, 
     if record.exc_info and record.exc_info[1] is not None:
         payload["exception"] = {
             "type": type(record.exc_info[1]).__qualname__,
-            "message": _text(record.exc_info[1]),
+            "message": text_of(record.exc_info[1]),
             "stacktrace": _cut("".join(traceback.format_exception(*record.exc_info))),
         }
     elif record.exc_text:
@@ -42,12 +42,12 @@ def payload_of(record: logging.LogRecord, message: str, host: str) -> dict[str, 
 def _field(value: object) -> object:
     """One value that is huge or has no JSON form must not cost the whole record."""
     try:
-        return value if len(encode(value)) <= TEXT_LENGTH_MAX else _text(value)
+        return value if len(encode(value)) <= TEXT_LENGTH_MAX else text_of(value)
     except InvalidRequest:
-        return _text(value)
+        return text_of(value)
 
 
-def _text(value: object) -> str:
+def text_of(value: object) -> str:
     try:
         return _cut(str(value))
     except Exception:

@@ -6,11 +6,13 @@ as long as the worker, so a handler keeps what belongs to its thread, such as a 
 
 import logging
 import os
+from asyncio import CancelledError
 from collections.abc import Callable, Sequence
 from typing import Any, Literal, Protocol, TypedDict
 
 from ._errors import ResultError, SekaliError
 from ._lease import Keeper, Lease, stopwatch
+from ._log_record import text_of
 from ._models import STORED_FIELDS, Message, new_id
 from ._results import acknowledge, result_events
 from ._router import Router
@@ -77,7 +79,8 @@ class Worker:
         self._on_error = on_error or self._log
         self._settings = settings
         self._ttl = visibility_timeout
-        self._is_stopping: Callable[[], bool] = (lambda: False) if stop is None else stop.is_set
+        self._is_ending = False
+        self._stop = stop
         self._free = concurrency
         self._held: dict[Lease, tuple[Keeper, set[int]]] = {}
         self._jobs: Channel[Message | None] = self._runtime.channel()
@@ -93,7 +96,7 @@ class Worker:
                     slot.cancel()
             raise
         finally:
-            self._is_stopping = lambda: True
+            self._is_ending = True
             for _ in slots:
                 self._jobs.put(None)
             try:
@@ -105,6 +108,9 @@ class Worker:
                     slot.cancel()
                 for lease in list(self._held):
                     self._let_go(lease)
+
+    def _is_stopping(self) -> bool:
+        return self._is_ending or (self._stop is not None and self._stop.is_set())
 
     async def _dispatch(self) -> None:
         while True:
@@ -172,12 +178,16 @@ class Worker:
         try:
             message.lease.check()
             await self._finish(message, await self._runtime.invoke(self._handler, message))
-        except Exception as error:
+        except (Exception, CancelledError) as error:
+            if isinstance(error, CancelledError):
+                if self._is_ending:
+                    raise
+                error = RuntimeError("the handler has awaited something that was cancelled")
             await self._report(error, message)
             mode = "dead" if isinstance(error, ResultError) else "retry"
             # After a lost lease, a nack would clear the suspicion of a message that blocks workers.
             if mode == "dead" or not message.lease.lost:
-                text = f"{type(error).__name__}: {error}".encode(errors="replace")
+                text = f"{type(error).__name__}: {text_of(error)}".encode()
                 reason = text[:REASON_BYTES_MAX].decode(errors="ignore")
                 positions = [message.position]
                 await self._nack(message.lease, mode=mode, reason=reason, positions=positions)
