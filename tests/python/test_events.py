@@ -151,3 +151,13 @@ def test_a_node_that_refuses_the_host_name_is_passed_over(nodes, topic):
 
     with sekali.Sekali(nodes, transport=Misnamed()) as client:
         assert client.publish(topic).position
+
+
+def test_a_second_event_loop_is_refused_before_anything_is_sent(client, nodes, topic):
+    shared = sekali.AsyncSekali(nodes)
+    asyncio.run(shared.publish(topic))
+
+    with pytest.raises(RuntimeError, match="one event loop"):
+        asyncio.run(shared.publish(topic))
+
+    assert len(list(client.events(topic, consistency="linearizable"))) == 1

@@ -17,8 +17,12 @@ class OnAsyncio(Runtime):
         self, verify: SSLContext | bool, transport: httpx.AsyncBaseTransport | None
     ) -> None:
         self.transport = transport or httpx.AsyncHTTPTransport(verify=verify, limits=POOL)
+        self._loop: asyncio.AbstractEventLoop | None = None
 
     async def send(self, request: httpx.Request) -> httpx.Response:
+        self._loop = self._loop or asyncio.get_running_loop()
+        if self._loop is not asyncio.get_running_loop():
+            raise RuntimeError("an AsyncSekali serves one event loop; create one for each")
         async with aclosing(await self.transport.handle_async_request(request)) as response:
             await response.aread()
         return response
