@@ -10,6 +10,7 @@ from subprocess import PIPE
 import httpx
 import pytest
 import sekali
+from sekali._log_shipper import Shipper
 
 from fakes import NODES, LosesFirstResponse, ok, problem
 from support import PATIENCE_SECONDS, PROGRAMS, python
@@ -128,3 +129,19 @@ logging.error("b")
         with python([url], "-c", code, stderr=PIPE) as program:
             assert program.communicate()[1].count("dropped 2 log records") == 1
             assert program.returncode == 0
+
+
+def test_a_backlog_passes_a_link_that_is_too_slow_for_a_full_batch():
+    sent = []
+
+    def send(body):
+        if len(body) > 20_000:
+            raise sekali.OutcomeUnknown("outcome_unknown", "timed out")
+        sent.extend(map(int, json.loads(body)))
+
+    with closing(Shipper(send, lambda: None, 10**6)) as shipper:
+        for n in range(1_000):
+            shipper.add(b'"%0300d"' % n)
+        shipper.flush(PATIENCE_SECONDS)
+
+    assert sent == list(range(1_000))

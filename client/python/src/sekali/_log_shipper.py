@@ -6,13 +6,17 @@ lock, which is reentrant because a signal handler or a finalizer may log at any 
 
 import sys
 import threading
+import time
 from collections.abc import Callable
 from contextlib import suppress
 
 from ._errors import InvalidRequest, SekaliError
+from ._settings import ATTEMPT_SECONDS
 
 LOG_BATCH_RECORDS_MAX = 1_000
 LOG_BATCH_BYTES_MAX = 256 * 1024
+FIRST_BATCH_BYTES = 16 * 1024
+BATCH_SECONDS = ATTEMPT_SECONDS * 0.8
 LINGER_SECONDS = 0.05
 
 
@@ -31,6 +35,7 @@ class Shipper:
         self._changed = threading.Condition(threading.RLock())
         self._records: list[bytes] = []
         self._bytes = 0
+        self._batch_bytes: float = FIRST_BATCH_BYTES
         self._removed = 0
         self._unreported = 0
         self._why_dropped = ""
@@ -91,9 +96,9 @@ class Shipper:
                     self._changed.wait_for(lambda: self._records or self._is_closing)
                     self._changed.wait(LINGER_SECONDS)
                 batch = self._batch()
-                goal = self._removed + len(batch)
+                goal = self._removed
             if batch:
-                self._deliver(batch)
+                goal += self._deliver(batch)
             else:
                 self._disconnect()
             self._report()
@@ -107,23 +112,29 @@ class Shipper:
         records, size = self._records[:LOG_BATCH_RECORDS_MAX], 0
         for count, record in enumerate(records):
             size += len(record)
-            if count and size > LOG_BATCH_BYTES_MAX:
+            if count and size > min(self._batch_bytes, LOG_BATCH_BYTES_MAX):
                 return records[:count]
         return records
 
-    def _deliver(self, batch: list[bytes]) -> None:
-        while True:
-            try:
-                return self._send(b"[" + b",".join(batch) + b"]")
-            except Exception as error:
-                if isinstance(error, InvalidRequest) and len(batch) > 1:
-                    # A request is refused as a whole. Halving saves all but the record to blame.
-                    self._deliver(batch[: len(batch) // 2])
-                    return self._deliver(batch[len(batch) // 2 :])
-                if not (isinstance(error, SekaliError) and error.retryable):
-                    return self.drop(len(batch), str(error))
+    def _deliver(self, batch: list[bytes]) -> int:
+        """Returns how many records are stored or dropped, and sets the size of the next batch."""
+        size, start = sum(map(len, batch)), time.monotonic()
+        try:
+            self._send(b"[" + b",".join(batch) + b"]")
+            # On a slow link, a batch that outlasts an attempt would be sent again for ever.
+            growth = BATCH_SECONDS / max(time.monotonic() - start, BATCH_SECONDS / 4)
+            self._batch_bytes = max(size * growth, FIRST_BATCH_BYTES)
+        except Exception as error:
+            # A request is refused as a whole. Halving saves all but the record to blame.
+            self._batch_bytes = min(size / 2, FIRST_BATCH_BYTES)
+            if isinstance(error, SekaliError) and error.retryable:
                 _warn(f"still trying to send log records: {error}")
-                self._report()
+                return 0
+            if isinstance(error, InvalidRequest) and len(batch) > 1:
+                return 0
+            self._batch_bytes = FIRST_BATCH_BYTES
+            self.drop(len(batch), str(error))
+        return len(batch)
 
     def _remove(self, count: int) -> None:
         size = sum(map(len, self._records[:count]))
