@@ -145,3 +145,17 @@ def test_a_backlog_passes_a_link_that_is_too_slow_for_a_full_batch():
         shipper.flush(PATIENCE_SECONDS)
 
     assert sent == list(range(1_000))
+
+
+def test_an_exit_hook_that_runs_after_that_of_the_handler_can_log(client, nodes, topic):
+    code = f"""
+import atexit, logging.config
+atexit.register(logging.error, "late")
+import sekali
+logging.getLogger().addHandler(sekali.LogHandler(topic="{topic}"))
+logging.config.dictConfig(dict(version=1))
+"""
+    with python(nodes, "-c", code) as program:
+        assert program.wait() == 0
+
+    assert len(stored(client, topic)) == 1

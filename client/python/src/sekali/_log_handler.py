@@ -130,6 +130,8 @@ def _at_exit() -> None:
     for handler in list(_handlers):
         handler._exit_deadline = handler._exit_deadline or now + handler._flush_seconds
         handler.flush()
+        # Later hooks rely on `logging.shutdown`, from whose list `dictConfig` removes handlers.
+        vars(logging)["_addHandlerRef"](handler)
 
 
 def _hook_multiprocessing(_: object) -> None:
