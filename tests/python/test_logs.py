@@ -159,3 +159,19 @@ logging.config.dictConfig(dict(version=1))
         assert program.wait() == 0
 
     assert len(stored(client, topic)) == 1
+
+
+def test_a_thread_that_outlives_the_target_of_its_process_can_log(client, nodes, topic):
+    code = f"""
+import logging, multiprocessing, threading, sekali
+logging.getLogger().addHandler(sekali.LogHandler(topic="{topic}"))
+def late():
+    threading.main_thread().join()
+    logging.error("late")
+context = multiprocessing.get_context("fork")
+context.Process(target=lambda: threading.Thread(target=late).start()).start()
+"""
+    with python(nodes, "-c", code) as program:
+        assert program.wait() == 0
+
+    assert len(stored(client, topic)) == 1

@@ -137,6 +137,8 @@ def _at_exit() -> None:
 def _hook_multiprocessing(_: object) -> None:
     """Its children skip `atexit`, and forget the finalizers that they inherit."""
     if multiprocessing.parent_process() is not None:
+        # Finalizers run before the child has joined its threads, which may still log.
+        multiprocessing.util.Finalize(None, vars(threading)["_shutdown"], exitpriority=-99)
         multiprocessing.util.Finalize(None, _at_exit, exitpriority=-100)
 
 
