@@ -1,9 +1,12 @@
 """The exceptions, and which response becomes which."""
 
+import logging
 from collections.abc import Mapping, Sequence
 from typing import Any
 
 from ._models import Event, Published
+
+log = logging.getLogger("sekali")
 
 
 class SekaliError(Exception):

@@ -4,20 +4,17 @@ The holder must stop before the cluster gives the lease to another. So it counts
 at which it asked, and relies on only a part of the time. A lease that was lost stays lost.
 """
 
-import logging
 from collections.abc import Callable
 from typing import Any
 
 from ._cluster import Cluster
-from ._errors import LeaseLost, SekaliError
+from ._errors import LeaseLost, SekaliError, log
 from ._runtime import Runtime, Task
 
 # Fractions of the TTL. An attempt is so short that a frozen node leaves time for the others.
 RENEWED_AFTER = 1 / 3
 RELIED_ON = 0.9
 ATTEMPT = 1 / 6
-
-log = logging.getLogger("sekali")
 
 
 def stopwatch(runtime: Runtime) -> Callable[[], float]:

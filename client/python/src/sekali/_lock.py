@@ -1,12 +1,11 @@
 """Acquires and releases one lock."""
 
-import logging
 import math
 import os
 from collections.abc import Callable
 
 from ._cluster import Cluster
-from ._errors import LeaseLost, Locked, OutcomeUnknown, SekaliError
+from ._errors import LeaseLost, Locked, OutcomeUnknown, SekaliError, log
 from ._lease import Keeper, Lock, stopwatch
 from ._models import new_id
 from ._router import Router
@@ -15,8 +14,6 @@ from ._settings import in_range
 LOCK_TTL_SECONDS = 15.0
 LOCK_TTL_SECONDS_MAX = 3_600
 LOCK_POLL_SECONDS = 10
-
-log = logging.getLogger("sekali")
 
 
 class Hold:

@@ -1,7 +1,6 @@
 """Cuts a batch into requests, by shard and by size, and puts their results back in order."""
 
-from collections.abc import Iterable, Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Iterable, Iterator
 from typing import cast
 
 from ._cluster import Cluster
@@ -26,6 +25,7 @@ async def publish(
         raise TypeError("if_held must be the lock from `with client.lock(...) as lock`")
     query = None if if_held is None else {"if_held": if_held.token}
     results: list[Published | None] = [None] * len(events)
+    indexes: list[int] = []
     try:
         shards = await _by_shard(router, events)
         if if_held is not None and any(cluster is not if_held._cluster for cluster in shards):
@@ -34,8 +34,7 @@ async def publish(
         # All parts are encoded first, so that a value without a JSON form stores nothing.
         parts = [(shard, *part) for shard, own in shards.items() for part in _parts(events, own)]
         for cluster, indexes, body in parts:
-            with _blaming(indexes):
-                reply = await cluster.call("POST /publish", body, query=query)
+            reply = await cluster.call("POST /publish", body, query=query)
             for index, result in zip(indexes, reply.body["results"], strict=True):
                 outcome, conflict = result["outcome"], "conflict" in result
                 own = reply.repeated and outcome == "duplicate" and not conflict
@@ -43,6 +42,10 @@ async def publish(
                     result["topic"], result["event_id"], outcome, result["position"], conflict, own
                 )
     except SekaliError as error:
+        # A node counts within its request, and the program within its batch.
+        if indexes and (place := error.facts.get("index")) is not None and place != indexes[place]:
+            error.facts["index"] = indexes[place]
+            error.detail += f" (index {indexes[place]} of the whole batch)"
         if isinstance(error, Unavailable) and any(results):
             # After "no effect", a program may send the batch again with new ids.
             error = OutcomeUnknown("outcome_unknown", f"only a part is stored ({error})")
@@ -76,15 +79,3 @@ def _parts(events: list[Event], indexes: list[int]) -> Iterator[tuple[list[int],
     middle = len(indexes) // 2
     yield from _parts(events, indexes[:middle])
     yield from _parts(events, indexes[middle:])
-
-
-@contextmanager
-def _blaming(indexes: Sequence[int]) -> Iterator[None]:
-    """A node counts within its request, and the program within its batch."""
-    try:
-        yield
-    except SekaliError as error:
-        if (index := error.facts.get("index")) is not None and index != indexes[index]:
-            error.facts["index"] = indexes[index]
-            error.detail += f" (index {indexes[index]} of the whole batch)"
-        raise

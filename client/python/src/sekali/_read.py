@@ -1,19 +1,16 @@
 """Reads events page by page. A cursor holds at every node, so a failover skips and repeats none."""
 
-import logging
 from collections.abc import Callable, Mapping, Sequence
 from datetime import datetime
 from typing import Any, Literal, TypedDict
 
-from ._errors import Unavailable
+from ._errors import Unavailable, log
 from ._models import STORED_FIELDS, StoredEvent
 from ._router import Router
 from ._wire import decode, encode, time_text, without_none
 
 PAGE_EVENTS_MAX = 1_000
 FOLLOW_POLL_SECONDS = 5
-
-log = logging.getLogger("sekali")
 
 
 class FollowOptions(TypedDict, total=False):

@@ -6,10 +6,10 @@ With threads every method blocks instead, so a coroutine runs to its end in one 
 Requests go straight to a transport of httpx, whose clients would log each of them.
 """
 
-import random
 import time
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Coroutine
+from random import SystemRandom
 from typing import Any, Protocol, TypeVar
 
 import httpx
@@ -36,16 +36,10 @@ class Task(Protocol):
 
 class Runtime(ABC):
     closed = False
-
-    def monotonic(self) -> float:
-        return time.monotonic()
-
-    def wall(self) -> float:
-        return time.time()
-
-    def random(self) -> float:
-        # The shared generator may be seeded by the program, which relies on its sequence.
-        return random.SystemRandom().random()
+    monotonic = staticmethod(time.monotonic)
+    wall = staticmethod(time.time)
+    # The shared generator may be seeded by the program, which relies on its sequence.
+    random = staticmethod(SystemRandom().random)
 
     @abstractmethod
     async def send(self, request: httpx.Request) -> httpx.Response: ...

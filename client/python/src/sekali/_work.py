@@ -4,13 +4,12 @@ The dispatcher takes no more than there are free slots, and it alone changes the
 as long as the worker, so a handler keeps what belongs to its thread, such as a database connection.
 """
 
-import logging
 import os
 from asyncio import CancelledError
 from collections.abc import Callable, Sequence
 from typing import Any, Literal, Protocol, TypedDict
 
-from ._errors import ResultError, SekaliError
+from ._errors import ResultError, SekaliError, log
 from ._lease import Keeper, Lease, stopwatch
 from ._log_record import text_of
 from ._models import STORED_FIELDS, Message, new_id
@@ -26,8 +25,6 @@ REASON_BYTES_MAX = 200
 # A blocking request cannot be interrupted, so an idle worker needs this long to stop.
 WORK_POLL_SECONDS = 2
 
-log = logging.getLogger("sekali")
-
 # A suspect may be what has killed its earlier workers, so each process (the key) holds only one.
 _suspects: dict[int, Lease] = {}
 
@@ -36,15 +33,12 @@ class Flag(Protocol):
     def is_set(self) -> bool: ...
 
 
-class GroupSettings(TypedDict, total=False):
+class WorkOptions(TypedDict, total=False):
     start: Literal["first", "now"] | int
     order: Literal["none", "topic", "source"]
     per_key: int
     max_deliveries: int
     retry_seconds: Sequence[int]
-
-
-class WorkOptions(GroupSettings, total=False):
     group: str
     concurrency: int
     visibility_timeout: int
@@ -66,7 +60,7 @@ class Worker:
         on_error: Callable[[Exception, Message | None], object] | None = None,
         **settings: Any,
     ) -> None:
-        if unknown := settings.keys() - GroupSettings.__annotations__.keys():
+        if unknown := settings.keys() - WorkOptions.__annotations__.keys():
             raise TypeError(f"unexpected keyword argument {min(unknown)!r}")
         if not callable(handler) or not (on_error is None or callable(on_error)):
             raise TypeError("handler and on_error must be functions")
