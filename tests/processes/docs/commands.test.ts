@@ -9,6 +9,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { Sekali } from '../../../client/sekali.ts'
 import { COMMANDS, helpText } from '../../../cluster/commands.mjs'
 import { leasePorts } from '../../../cluster/local/ports.ts'
+import { NEWEST_LOG_FORMAT } from '../../../node/machine/formats/log-format.ts'
 import { until } from '../../cluster/follow-world.ts'
 import { isEndless, isShown, isStart, rewritten, run, SCRIPTS, scriptOf } from './doc-shell.ts'
 import { commandsOf, inlineCode, type Page, pages, parts, REASONS, ROOT } from './pages.ts'
@@ -43,6 +44,11 @@ describe('a cluster that npm start has started', () => {
         ),
       )
       return !(await Promise.all(ready)).includes(false)
+    })
+    // A new cluster is ready before it has raised its log format, and upgrades.md shows that format.
+    await until('the cluster has the newest log format', async () => {
+      const response = await fetch(`http://127.0.0.1:${BASE_PORT}/cluster`)
+      return ((await response.json()) as { log_format: number }).log_format === NEWEST_LOG_FORMAT
     })
   })
 
