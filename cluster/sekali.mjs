@@ -20,12 +20,14 @@ import { orExplain, programFile, setUp } from './setup.mjs'
 /** These run or control nodes, or write a backup. All other commands are only clients. */
 const NOT_ON_WINDOWS = ['start', 'node', 'kill', 'restart', 'backup', 'chaos', 'bench']
 
-const [name, ...parameters] = process.argv.slice(2)
+const [name, ...parameters] = withHelpAsOption(process.argv.slice(2))
 /** In `sekali --help | head`, the program `head` may end first. */
 const print = (text) => process.stdout.on('error', () => {}).write(text)
 
 if (name === undefined || name === '--help' || name === '-h' || name === 'help') {
   print(usage())
+} else if (name === '--version') {
+  print(`sekali ${module.createRequire(import.meta.url)('../package.json').version}\n`)
 } else if (!Object.hasOwn(COMMANDS, name)) {
   process.stderr.write(`sekali: there is no command ${JSON.stringify(name)}\n${usage()}`)
   process.exitCode = 2
@@ -60,6 +62,11 @@ if (name === undefined || name === '--help' || name === '-h' || name === 'help')
   }
 }
 
+/** `help COMMAND` means `COMMAND --help`. */
+function withHelpAsOption(words) {
+  return words[0] === 'help' && words.length > 1 ? [words[1], '--help'] : words
+}
+
 function load(program) {
   return import(pathToFileURL(programFile(program)).href)
 }
@@ -69,7 +76,8 @@ function usage() {
   const rows = Object.entries(COMMANDS).map(([name, { summary }]) => {
     return `  ${name.padEnd(width)}  ${summary}\n`
   })
-  return `Usage: sekali COMMAND [options]     (sekali COMMAND --help shows its options)\n\n${rows.join('')}`
+  const more = '`sekali help COMMAND` shows its options, and `sekali --version` the version.'
+  return `Usage: sekali COMMAND [options]\n\n${rows.join('')}\n${more}\n`
 }
 
 /** Passes signals on to the command, and exits in the same way as the command. */

@@ -33,7 +33,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: sekali-logs
-          image: registry.example.com/sekali:0.4.0
+          image: registry.example.com/sekali:0.5.0
           command: [sekali, publish]
           args: [--lines, '/var/log/pods/*/*/*.log', --parse, --follow, --source, '$(NODE_NAME)']
           env:
