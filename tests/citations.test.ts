@@ -1,14 +1,14 @@
 // What comments and documents cite exists in this repository: files, headings, rules and invariants.
 //
 // A citation is a name that ends with .md, from the root or from the citing file's own folder. It may be followed by a
-// heading in quotes (raft/README.md, "Snapshots"). "rule 4" and "I7" stand in raft/README.md or docs/design.md, whoever cites them.
+// heading in quotes (raft/README.md, "Snapshots"). "rule 4" and "I7" stand in raft/README.md or node/README.md, whoever cites them.
 
 import { existsSync, globSync, readFileSync, statSync } from 'node:fs'
 import path from 'node:path'
 import { expect, test } from 'vitest'
 
 const ROOT = path.dirname(import.meta.dirname)
-const RULES = ['raft/README.md', 'docs/design.md']
+const RULES = ['raft/README.md', 'node/README.md']
   .map((file) => readFileSync(path.join(ROOT, file), 'utf8'))
   .join('')
 const TEXTS =

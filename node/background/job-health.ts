@@ -1,4 +1,4 @@
-// Whether a background job keeps up (docs/design.md, rule 9). Failed steps are retried, so without
+// Whether a background job keeps up (node/README.md, rule 9). Failed steps are retried, so without
 // this, a job that gets no further would look like one that has nothing to do.
 
 import { SekaliError } from '../../client/errors.ts'

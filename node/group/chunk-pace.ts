@@ -1,5 +1,8 @@
 // Sends a snapshot, and old entries for a learner, more slowly while clients publish events. At full
 // speed, it could halve the speed of publishing. But a copy must end, so it stays faster than the publishers.
+//
+// So, while clients publish, a leader sends about 10 MB of events a second, or four times the rate of new events
+// if that is more.
 
 import type { ReadTask } from '../../raft/core/types.ts'
 

@@ -1,5 +1,5 @@
 // The time of day with which this node stamps events (`received_at`). Retention judges an event's age by
-// that stamp, so it must not be early because one clock is slow (docs/design.md, rule 11).
+// that stamp, so it must not be early because one clock is slow (node/README.md, rule 11).
 //
 // Each node reports its clock to the others. If this node's is behind the voters' median, it takes that.
 // Of two clocks, the later one counts: a late stamp only keeps an event longer.

@@ -1,4 +1,4 @@
-// One process per data directory (docs/design.md, rule 9).
+// One process per data directory (node/README.md, rule 9).
 //
 // Node.js has no file locks, but LevelDB holds an fcntl lock while a database is open. So the lock is
 // an empty database. The kernel releases it when the process dies, and it holds across containers.

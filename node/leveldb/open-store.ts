@@ -1,7 +1,7 @@
 // Opens the database of a node, and replaces its files when the replica rebuilds the state.
 //
 // Opening moves nothing. A store that is damaged or missing fails every read instead, and the replica,
-// which knows the log and the members, decides whether it can be rebuilt (docs/design.md, rule 9).
+// which knows the log and the members, decides whether it can be rebuilt (node/README.md, rule 9).
 
 import { existsSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'

@@ -1,4 +1,4 @@
-// Where the files of a store go when it is rebuilt (docs/design.md, rule 9).
+// Where the files of a store go when it is rebuilt (node/README.md, rule 9).
 //
 //   state.damaged     the store that was given up last; only the operator deletes it
 //   state.damaged.N   earlier ones; deleted once a replacement is verified and durable

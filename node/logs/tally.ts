@@ -1,5 +1,8 @@
 // Counts log records and requests, and warns of those that are lost: an exporter drops its batch after
 // a 4xx, and never sends a record again after a 200.
+//
+// Refusals include a wrong path, method or host name, and gRPC. Records that are lost in a 200 or 204 count as
+// `rejected` or `conflict`.
 
 import type { ErrorCode } from '../../client/contract/error-codes.ts'
 import type { Node } from '../api.ts'

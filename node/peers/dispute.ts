@@ -1,4 +1,4 @@
-// What a node does when its digest differs from that of a voter (docs/design.md, rule 15).
+// What a node does when its digest differs from that of a voter (node/README.md, rule 15).
 //
 // Neither side knows which of them is wrong, so both are *in doubt* and audit their stores. The usual cause
 // is an id that one node has lost, and so has accepted again. The other has just found that id, and names

@@ -1,5 +1,5 @@
 // Finds out whether another voter has the same events as this node, before a step that must not rest on
-// one store: sending a snapshot, or telling a client that an erasure is done (docs/design.md, rule 15).
+// one store: sending a snapshot, or telling a client that an erasure is done (node/README.md, rule 15).
 
 import type { Index } from '../../raft/core/types.ts'
 import type { Annex } from './annex.ts'

@@ -1,5 +1,5 @@
 // RESCUE=on: a node that has the last copy serves what can still be read, with its whole log applied.
-// Opening LevelDB and replaying the log both write, so it runs on a disposable copy (docs/design.md, rule 9).
+// Opening LevelDB and replaying the log both write, so it runs on a disposable copy (node/README.md, rule 9).
 
 import { cp, link, mkdir, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'

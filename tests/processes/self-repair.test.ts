@@ -1,5 +1,5 @@
 // A real node without peers whose log no longer has its first entry: its store is the last copy, and
-// no start, kill or second process may move or delete it (docs/design.md, rule 9).
+// no start, kill or second process may move or delete it (node/README.md, rule 9).
 
 import { spawnSync } from 'node:child_process'
 import { hash } from 'node:crypto'
