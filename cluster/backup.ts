@@ -1,5 +1,10 @@
 // `sekali backup DIR`: saves everything that the cluster stores into a folder: the first time all of
 // it, then only what is new. The nodes continue to work.
+//
+// If a killed run was in another container or on another machine, the next one waits 10 seconds for its lease.
+// Each run checks that all files of events exist, reads those written since the last run, and reads others for a
+// quarter of a second. If the cluster has not changed, it only updates the modification time of the newest
+// state.
 
 import type { Label } from '../client/contract/backup.ts'
 import { folderOf, shardFoldersIn } from './backup/layout.ts'

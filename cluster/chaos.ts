@@ -2,6 +2,9 @@
 // nothing was lost or stored twice, and that all nodes store the same. Exit 1 if anything is wrong.
 //
 // This file reads the command line and shows the run. The run itself is in chaos/run.ts.
+//
+// Some of the duplicates are conflicts. Workers consume half of the events and store one result for each; some
+// stall and ack too late.
 
 import { randomInt } from 'node:crypto'
 import { mkdtempSync, writeFileSync } from 'node:fs'
