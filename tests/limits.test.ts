@@ -1,4 +1,4 @@
-// The table of limits in docs/api.md shows the values that the code has.
+// The tables of limits show the values that the code has. Those that no user meets are in raft/README.md.
 
 import { globSync, readFileSync } from 'node:fs'
 import path from 'node:path'
@@ -116,7 +116,9 @@ const FIXED: Readonly<Record<string, string>> = {
 }
 
 test('the table of limits shows what the code has', () => {
-  const rows = rowsOf(readFileSync(path.join(ROOT, 'docs/api.md'), 'utf8'))
+  const rows = ['docs/api.md', 'raft/README.md'].flatMap((page) =>
+    rowsOf(readFileSync(path.join(ROOT, page), 'utf8')),
+  )
   const fixed = fixedLimits()
   const wrong = rows.filter(({ what, limit, setting }) => {
     const value = setting === undefined ? fixed.get(FIXED[what] ?? '') : settingValue(setting)
