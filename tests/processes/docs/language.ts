@@ -1,10 +1,10 @@
-// Runs a program of docs/clients.md against a node that is hard to reach. The first event is stored, but its answer is
+// Runs a program of docs/examples against a node that is hard to reach. The first event is stored, but its answer is
 // lost. The second request is refused, and the third gets half of an answer. Only a program that retries correctly gets the
 // answer "duplicate".
 
 import { execFile } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -12,11 +12,11 @@ import { promisify } from 'node:util'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { createApiServer } from '../../../node/http/server.ts'
 import { startNode, type TestNode } from '../../node/harness.ts'
-import { program } from './pages.ts'
+import { ROOT } from './pages.ts'
 
 export interface Language {
   readonly name: string
-  /** The program's name on the page. */
+  /** The program's name in docs/examples. */
   readonly file: string
   /** Runs the file that is named after it. */
   readonly command: readonly [runtime: string, ...args: string[]]
@@ -93,7 +93,8 @@ function written(name: string, url: string, change = (code: string) => code): st
   const directory = mkdtempSync(path.join(tmpdir(), 'sekali-language-'))
   onTestFinished(() => rmSync(directory, { recursive: true }))
   const file = path.join(directory, name)
-  writeFileSync(file, change(withNodes(program('docs/clients.md', name), url)))
+  const code = readFileSync(path.join(ROOT, 'docs/examples', name), 'utf8')
+  writeFileSync(file, change(withNodes(code, url)))
   return file
 }
 
