@@ -43,8 +43,10 @@ export interface Page {
 /** The README comes first: its commands expect an empty cluster. */
 export function pages(): readonly Page[] {
   const docs = globSync('docs/**/*.md', { cwd: ROOT }).sort()
-  const more = ['CONTRIBUTING.md', 'client/README.md', 'client/python/README.md', 'raft/README.md']
-  return ['README.md', ...docs, ...more].map(read)
+  const ofCode = globSync('{client,client/python,raft,node,node/*,cluster/*}/README.md', {
+    cwd: ROOT,
+  })
+  return ['README.md', ...docs, 'CONTRIBUTING.md', 'CHANGELOG.md', ...ofCode.sort()].map(read)
 }
 
 function read(file: string): Page {
