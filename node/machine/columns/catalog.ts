@@ -1,11 +1,12 @@
 // Which positions have a segment, and which wait for one. It takes about 100 bytes for a segment.
 
 import { type Blocks, type Extent, sizeOf } from './blocks.ts'
-import { NO_TIMES, type Summary, type TimeRange } from './head.ts'
+import { type Head, NO_TIMES, type Summary, type TimeRange } from './head.ts'
 
 export interface Segment extends Extent, Summary {
   /** Its parts are gone. Its times still bound its events, so a search of another time need not scan them. */
   isStale: boolean
+  readonly columns: number
 }
 
 export class Catalog {
@@ -27,7 +28,8 @@ export class Catalog {
     return this.#segments[this.#placeOf(segment.from)] === segment && !segment.isStale
   }
 
-  add({ from, to }: Extent, { leastMs, greatestMs, bytes, isProvisional }: Summary): void {
+  add({ from, to }: Extent, head: Summary & Pick<Head, 'columns'>): void {
+    const { leastMs, greatestMs, bytes, isProvisional, columns } = head
     this.remove({ from, to })
     this.#segments.splice(this.#placeOf(from), 0, {
       from,
@@ -37,6 +39,7 @@ export class Catalog {
       bytes,
       isProvisional,
       isStale: false,
+      columns: columns.length,
     })
   }
 

@@ -11,6 +11,8 @@ import type { ScanQuery, Visitor } from './types.ts'
 
 /** Segments in one task. Common matches fill a page in the first one, so the look ahead begins narrow. */
 const WIDTH = { first: 1, most: 64, growth: 4 }
+/** Of the segments of one task. It parses all their heads, even if it ends in the first. */
+const COLUMNS_MAX = 4_096
 /** Of one task, in unpacked bytes. On the main thread, it must be short. */
 const WORK_MAX = { inThread: 16 * 1024 * 1024, inPlace: 2 * 1024 * 1024 }
 /** A byte of a column costs so much of a byte of an event. */
@@ -68,16 +70,19 @@ export class Scan {
       descending ? { ...span, from: Math.max(from, last) } : { ...span, to: Math.min(to, last) }
     const segments: Segment[] = []
     let reached: number | null = null
+    let columns = 0
     for (const segment of this.#store.segments.catalog.within(span, descending)) {
       const before = descending ? segment.to + 1 : segment.from - 1
       if (reached === null && from <= before && before <= to)
         return { part: upTo(before), segments: null }
-      if ((reached !== null && reached !== before) || segments.length === width) break
+      if (reached !== null && reached !== before) break
+      if (segments.length === width || columns >= COLUMNS_MAX) break
       const isOutside = segment.greatestMs < sinceMs! || segment.leastMs >= untilMs!
       if (segment.bytes > 0 && !isOutside) {
         if (segment.isStale && reached !== null) break
         if (segment.isStale) return { part: upTo(endOf(segment, span)), segments: null }
         segments.push(segment)
+        columns += segment.columns
       }
       reached = endOf(segment, span)
     }

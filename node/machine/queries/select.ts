@@ -93,12 +93,13 @@ export class Select {
     const views = segments.map(
       (extent, place) => new SegmentView(extent, decodeHead(heads[place]!)!, tests, this.#frames),
     )
-    this.#work = views.reduce((sum, { head }) => sum + head.columns.length * WORK.column, 0)
+    // It must not end the task, because the next one would parse the same heads.
+    const headWork = views.reduce((sum, { head }) => sum + head.columns.length * WORK.column, 0)
     yield* load(new Map(views.map((view) => [view, view.partitions()])))
     const stoppedAt = yield* this.#evaluateAll(views)
     return {
       reached: Math.min(Math.max(stoppedAt ?? endOf(span, span), span.from), span.to),
-      work: this.#work + this.#frames.bytes,
+      work: headWork + this.#work + this.#frames.bytes,
       toRead: new Float64Array(span.descending ? this.#toRead.reverse() : this.#toRead),
       masks: this.#masks,
       counted: this.#aggregation?.groups.toJSON(),

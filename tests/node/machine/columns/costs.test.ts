@@ -1,0 +1,40 @@
+// Stores of unusual shapes do not make a search repeat its work.
+
+import { afterEach, expect, test, vi } from 'vitest'
+import { Counting } from '../../../../node/events/search/counting.ts'
+import { HEAD_PART } from '../../../../node/machine/columns/head.ts'
+import { Segments } from '../../../../node/machine/columns/segments.ts'
+import { ForgettingNode } from '../events/forgetting-node.ts'
+
+afterEach(() => void vi.restoreAllMocks())
+
+async function indexed(segments: number, rows: number, eventOf: (number: number) => object) {
+  const node = await ForgettingNode.open(undefined, null, [], {
+    blockPositions: rows,
+    spanBlocks: 1,
+  })
+  await node.raise()
+  for (let first = 0; first < segments * rows; first += rows)
+    await node.publish(
+      Array.from({ length: rows }, (_, row) => ({
+        topic: 't',
+        event_id: `${first + row}`,
+        payload: {},
+        ...eventOf(first + row),
+      })),
+    )
+  while (await node.machine.maintenance.pack());
+  const { mock } = vi.spyOn(Segments.prototype, 'read')
+  const headsRead = () => mock.calls.flat(2).filter(([, part]) => part === HEAD_PART).length
+  return { machine: node.machine, headsRead }
+}
+
+test('a count reads each head once, however many columns it lists', async () => {
+  const payload = Object.fromEntries(Array.from({ length: 250 }, (_, key) => [`k${key}`, 1]))
+  const { machine, headsRead } = await indexed(30, 2, () => ({ payload }))
+
+  const counting = new Counting(machine, {}, { sinceMs: 0, stepMs: 1e15, intervals: 1 }, 1e9)
+  while (!counting.isDone) await counting.step()
+
+  expect([counting.result().groups.counts[0], headsRead()]).toEqual([60, 30])
+})
