@@ -15,7 +15,7 @@ import {
 } from '../search/conditions.ts'
 import type { Filters } from '../search/filters.ts'
 import { BACKSLASH, scalarText } from '../search/json-bytes.ts'
-import { type Leaf, nameLeaf, nameTestLeaf } from '../search/leaves.ts'
+import { type Leaf, nameLeaf, nameTestLeaf, needleFor } from '../search/leaves.ts'
 import { keysByRow } from './column-values.ts'
 import { and, isEmpty, type Mask, NO, newMask, not, or, UNSURE, YES } from './mask.ts'
 import type { Candidate, SegmentView } from './segment-view.ts'
@@ -36,9 +36,11 @@ export class ColumnFilter {
     const ofSource =
       source === undefined ? [] : [nameTestLeaf('source', { is: '=', value: source })]
     this.#filters = filters
-    this.#topic = nameLeaf('topic', (name) =>
-      pattern.exact ? name === topic : pattern.matchesAll || pattern.matches(name),
-    )
+    this.#topic = pattern.exact
+      ? nameTestLeaf('topic', { is: '=', value: topic })
+      : nameLeaf('topic', (name) => pattern.matches(name), {
+          needle: needleFor(pattern.fixed.findLast((level) => level !== '*') ?? ''),
+        })
     this.#isForAllTopics = pattern.matchesAll
     this.#condition = { type: 'and', of: [...ofSource.map(asCondition), conditionOf(filters)] }
     this.leaves = [this.#topic, ...leavesOf(this.#condition)]
@@ -48,6 +50,7 @@ export class ColumnFilter {
 
   /** Null if no row can match. */
   pagesOf(view: SegmentView): Candidate[] | null {
+    if (view.candidatesOf(this.#topic).length === 0) return null
     if (!mayHold(this.#condition, (leaf) => view.candidatesOf(leaf).length > 0)) return null
     return this.leaves
       .slice(this.#needsTopics(view) ? 0 : 1)

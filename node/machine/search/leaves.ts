@@ -58,8 +58,15 @@ export function fieldLeaf(path: string, test: Test, reading: 'exact' | 'wide'): 
   }
 }
 
-export function nameLeaf(kind: keyof typeof NAMES, isWanted: (name: string) => boolean): Leaf {
-  const test: ColumnTest = { passes: (bytes, from, to) => isWanted(scalarText(bytes, from, to)) }
+export function nameLeaf(
+  kind: keyof typeof NAMES,
+  isWanted: (name: string) => boolean,
+  hints: Pick<ColumnTest, 'need' | 'needle'> = {},
+): Leaf {
+  const test: ColumnTest = {
+    ...hints,
+    passes: (bytes, from, to) => isWanted(scalarText(bytes, from, to)),
+  }
   return {
     needle: null,
     holds(event) {
@@ -72,7 +79,9 @@ export function nameLeaf(kind: keyof typeof NAMES, isWanted: (name: string) => b
 
 export function nameTestLeaf(kind: keyof typeof NAMES, test: Test): Leaf {
   const needle = test.is === '=' || test.is === 'prefix' ? needleFor(test.value) : null
-  return { ...nameLeaf(kind, textTest(test)), needle }
+  // Names mostly share their words, so these are not worth a probe.
+  const need = test.is === '=' && [{ words: [], ids: valueTokensOf(test.value)[0]!.ids }]
+  return { ...nameLeaf(kind, textTest(test), { needle, ...(need && { need }) }), needle }
 }
 
 /** For keys and values. */
@@ -166,7 +175,7 @@ function withKeys({ shape }: Column, test: TextTest): ColumnTest {
   return test.passes(keys, 0, keys.length) ? {} : test
 }
 
-const needleFor = (text: string): Needle | null => (text === '' ? null : new Needle(text))
+export const needleFor = (text: string): Needle | null => (text === '' ? null : new Needle(text))
 
 const longestOf = (texts: readonly string[]): string =>
   texts.reduce((a, b) => (b.length > a.length ? b : a))

@@ -3,6 +3,7 @@
 import { afterEach, expect, test, vi } from 'vitest'
 import { Counting } from '../../../../node/events/search/counting.ts'
 import { HEAD_PART } from '../../../../node/machine/columns/head.ts'
+import { Page } from '../../../../node/machine/columns/page.ts'
 import { Segments } from '../../../../node/machine/columns/segments.ts'
 import { ForgettingNode } from '../events/forgetting-node.ts'
 
@@ -38,3 +39,18 @@ test('a count reads each head once, however many columns it lists', async () => 
 
   expect([counting.result().groups.counts[0], headsRead()]).toEqual([60, 30])
 })
+
+test.each([{ topic: 'customers.471', sinceMs: 0 }, { source: 'till-471' }])(
+  '%j unpacks the names of only the segment that has it',
+  async (filters) => {
+    const { machine } = await indexed(8, 100, (number) => ({
+      topic: `customers.${number}`,
+      source: `till-${number}`,
+    }))
+    const unpacked = vi.spyOn(Page.prototype, 'dictionary')
+
+    const { events } = await machine.page({ ...filters, limit: 10, order: 'asc' })
+
+    expect([events.length, unpacked.mock.calls.length]).toEqual([1, 1])
+  },
+)
