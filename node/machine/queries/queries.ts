@@ -94,7 +94,7 @@ export class StoreQueries {
       if (query.endsWhenFull) isFull = events.length === limit || bytes >= bytesMax
       return isFull ? 'stop' : events.length === limit ? 'end soon' : 'go on'
     }
-    const scannedTo = await this.scan(query, { event }, stored)
+    const scannedTo = await this.scan(query, { event, stopsSoon: true }, stored)
     const next = isFull || (scannedTo !== null && events.length === limit) ? lastTaken : scannedTo
     const end = query.order === 'desc' ? 1 : Math.max(Math.min(stored, upTo), after)
     return { events, next, reached: next ?? end }

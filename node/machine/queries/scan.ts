@@ -1,6 +1,7 @@
 // The one scan behind all searches. It works on columns where positions have a segment (select.ts), and on
 // events elsewhere and for the rows that columns cannot decide (row-scan.ts). A visitor gets each match once.
 
+import { sizeOf } from '../columns/blocks.ts'
 import type { Segment } from '../columns/catalog.ts'
 import type { Segments } from '../columns/segments.ts'
 import type { Cuts } from '../erasures/cuts.ts'
@@ -20,6 +21,8 @@ const COLUMN_WEIGHT = 0.5
 /** The columns of so few bytes of events are not worth a thread. */
 const IN_PLACE_BYTES_MAX = 1024 * 1024
 const READ_EVENTS_MAX = 65_536
+/** So the pages of one search evaluate a segment at most so many times. */
+const RESUMES_MAX = 32
 
 export interface Scanned {
   readonly groups: EventGroups
@@ -49,7 +52,8 @@ export class Scan {
     if (span.from >= span.to || !(rows.filter.isSelective || fold))
       return (await rows.run(span)) ?? end
     for (let rest = span, width = fold ? WIDTH.most : WIDTH.first; ; ) {
-      const { segments, part } = this.#nextPart(rest, width)
+      const { segments, part } =
+        (rest === span && this.#resumedPart(span)) || this.#nextPart(rest, width)
       const reached =
         segments === null
           ? ((await rows.run(part)) ?? endOf(part, part))
@@ -60,6 +64,22 @@ export class Scan {
       rest = span.descending ? { ...span, to: reached - 1 } : { ...span, from: reached + 1 }
       if (segments !== null) width = Math.min(width * WIDTH.growth, WIDTH.most)
     }
+  }
+
+  /**
+   * A segment is evaluated whole, however few matches are wanted. So a page that goes on within
+   * one tries the next events first.
+   */
+  #resumedPart(span: Span): { part: Span; segments: null } | null {
+    const { after } = this.#query
+    if (!this.#visitor.stopsSoon || after === undefined) return null
+    const [segment] = this.#nextPart(span, 1).segments ?? []
+    if (segment === undefined || after < segment.from || after > segment.to) return null
+    const more = Math.floor(sizeOf(segment) / RESUMES_MAX)
+    const part = span.descending
+      ? { ...span, from: Math.max(span.from, segment.from, span.to - more) }
+      : { ...span, to: Math.min(span.to, segment.to, span.from + more) }
+    return { part, segments: null }
   }
 
   /** The first positions of the span: either all lack a segment, or only these segments can have matches. */

@@ -37,6 +37,8 @@ export interface ScanQuery extends Filters {
 export interface Visitor {
   /** Gets the matches in the order of the scan. It must not keep the cursor. */
   event(cursor: EventCursor, position: number): 'go on' | 'end soon' | 'stop'
+  /** It wants only the next few matches. */
+  readonly stopsSoon?: boolean
   /** For a visitor that needs no events: it then gets only those that columns cannot decide, and must take all. */
   readonly fold?: {
     query(): NonNullable<SelectTask['fold']>

@@ -54,3 +54,23 @@ test.each([{ topic: 'customers.471', sinceMs: 0 }, { source: 'till-471' }])(
     expect([events.length, unpacked.mock.calls.length]).toEqual([1, 1])
   },
 )
+
+test.each(['asc', 'desc'] as const)(
+  'pages in %s order do not each evaluate their segment',
+  async (order) => {
+    const { machine, headsRead } = await indexed(2, 320, (number) => ({
+      payload: { odd: number % 2 },
+    }))
+    const found: number[] = []
+
+    for (let after: number | null | undefined; after !== null; ) {
+      const page = await machine.page({ where: ['odd:1'], limit: 3, order, after })
+      found.push(...page.events.map((json) => JSON.parse(String(json)).position))
+      after = page.next
+    }
+
+    const all = Array.from({ length: 320 }, (_, place) => 2 * place + 2)
+    expect(found).toEqual(order === 'asc' ? all : all.reverse())
+    expect(headsRead()).toBeLessThan(5)
+  },
+)
