@@ -14,7 +14,7 @@ import {
   mayHold,
 } from '../search/conditions.ts'
 import type { Filters } from '../search/filters.ts'
-import { BACKSLASH, scalarText } from '../search/json-bytes.ts'
+import { scalarText } from '../search/json-bytes.ts'
 import { type Leaf, nameLeaf, nameTestLeaf, needleFor } from '../search/leaves.ts'
 import { keysByRow } from './column-values.ts'
 import { and, isEmpty, type Mask, NO, newMask, not, or, UNSURE, YES } from './mask.ts'
@@ -154,7 +154,7 @@ function verdictsOf(
   const verdicts = new Uint8Array(starts.length - 1)
   needle?.begin(bytes)
   if (needle?.mayBeIn(0, bytes.length) === false) return verdicts
-  const trustsNeedle = isNeedleEnough && !bytes.includes(BACKSLASH)
+  const trustsNeedle = isNeedleEnough && !bytes.includes('\\u')
   for (let code = 0; code < verdicts.length; code++) {
     const from = starts[code]!
     const to = starts[code + 1]!

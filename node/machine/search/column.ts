@@ -34,7 +34,7 @@ export interface ColumnTest {
   readonly need?: Need
   /** Is in each value that passes. */
   readonly needle?: Needle | null
-  /** A value without escapes passes if it has the needle. */
+  /** A value without `\u`, and so without colour codes, passes if it has the needle. */
   readonly isNeedleEnough?: boolean
   /** Even if a value passes, only the event can tell. */
   readonly isUnsure?: boolean

@@ -160,8 +160,8 @@ type TextTest = Required<Omit<ColumnTest, 'isUnsure'>>
 
 /** `sought`: the part of the text that a needle can find. */
 function textTestOf(text: string, sought: string, texts: EventTexts): TextTest {
-  // JSON itself has quotes, and white space in empty objects and arrays.
-  const isNeedleEnough = sought === text && !text.includes('"') && /[^\s[\]{}]/.test(text)
+  // JSON itself has quotes, backslashes, and white space in empty objects and arrays.
+  const isNeedleEnough = sought === text && !/["\\]/.test(text) && /[^\s[\]{}]/.test(text)
   return {
     passes: texts.inJson(text),
     need: [textTokensOf(text)],

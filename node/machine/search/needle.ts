@@ -70,9 +70,10 @@ export class Needle {
     return false
   }
 
-  /** Right after mayBeIn(): true if it has found the whole text, as it is written, before `to`. */
+  /** Right after mayBeIn(): true if it has found the whole text, before `to` and not within an escape such as \n. */
   isBefore(to: number): boolean {
-    return this.#isWhole && this.#textAt + this.#length <= to
+    const at = this.#textAt
+    return this.#isWhole && at + this.#length <= to && this.#group[at - 1] !== BACKSLASH
   }
 
   #find(from: number): number {

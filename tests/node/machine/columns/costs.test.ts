@@ -5,7 +5,9 @@ import { Counting } from '../../../../node/events/search/counting.ts'
 import { HEAD_PART } from '../../../../node/machine/columns/head.ts'
 import { Page } from '../../../../node/machine/columns/page.ts'
 import { Segments } from '../../../../node/machine/columns/segments.ts'
+import { Texts } from '../../../../node/machine/search/texts.ts'
 import { ForgettingNode } from '../events/forgetting-node.ts'
+import { InMemory } from './in-memory.ts'
 
 afterEach(() => void vi.restoreAllMocks())
 
@@ -74,3 +76,14 @@ test.each(['asc', 'desc'] as const)(
     expect(headsRead()).toBeLessThan(5)
   },
 )
+
+test('a word in stack traces is found without unescaping them, and never within an escape', () => {
+  const texts = ['failed\n\tat Handler.run', 'a\null', 'b\null null', 'C:\\null', 'Handler\n']
+  const segment = new InMemory(texts.map((msg) => ({ payload: { msg } })))
+  const find = (text: string) => segment.byColumns({ contains: [text] }).sure
+  const { mock } = vi.spyOn(Texts.prototype, 'read')
+
+  expect(find('handler')).toEqual([0, 4])
+  expect(mock.calls.filter(([bytes]) => String(bytes).includes('Handler'))).toEqual([])
+  expect(['null', 'tat', '\\n', 'a\\'].map(find)).toEqual([[2, 3], [], [3], []])
+})
