@@ -214,8 +214,12 @@ export class DedupStateMachine extends ReplicatedState implements EventReader {
     return this.#journal.purge.placeOf(pattern)
   }
 
-  topics(after: string | null, limit: number): Promise<TopicsPage> {
-    return this.read((position) => this.#queries.topics(after, limit, position))
+  topics(
+    after: string | null,
+    limit: number,
+    isWanted?: (topic: string) => boolean,
+  ): Promise<TopicsPage> {
+    return this.read((position) => this.#queries.topics(after, limit, position, isWanted))
   }
 
   countUpTo(topic: string, position: number): Promise<number> {

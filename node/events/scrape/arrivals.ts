@@ -7,7 +7,7 @@ import { TopicPattern } from '../../util/topic-pattern.ts'
 import type { EventsApi } from '../needs.ts'
 
 const SCRAPE_TOPICS_MAX = 2_000
-const TOPICS_AT_ONCE = 32
+const TOPICS_AT_ONCE = 256
 const REMEMBERED_MAX = 20_000
 
 /** In milliseconds. Null if the topic has no event. */
@@ -45,13 +45,15 @@ export class Arrivals {
   ): Promise<Map<string, number>> {
     // Names are sorted by their bytes, and all matches begin with this.
     const prefix = (pattern.exact ? /^[!-~]*/ : /^(?:\/?[\w-]+)?/).exec(pattern.text)![0]
+    const { events } = this.#api.backend
     const found = new Map<string, number>()
     let after = prefix === '' ? null : justBefore(prefix)
     do {
       refuseIfLate()
-      const { topics, next } = await this.#api.backend.events.topics(after, TOPICS_AT_ONCE)
-      for (const { topic, last_position } of topics)
-        if (pattern.matches(topic)) found.set(topic, last_position)
+      const { topics, next } = await events.topics(after, TOPICS_AT_ONCE, (topic) =>
+        pattern.matches(topic),
+      )
+      for (const { topic, last_position } of topics) found.set(topic, last_position)
       if (found.size > SCRAPE_TOPICS_MAX) {
         throw new SekaliError('bad_parameter', 'topic matches too many topics for a scrape', {
           field: 'topic',

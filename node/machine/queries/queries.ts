@@ -200,15 +200,23 @@ export class StoreQueries {
     return known
   }
 
-  async topics(after: string | null, limit: number, last: number): Promise<TopicsPage> {
+  async topics(
+    after: string | null,
+    limit: number,
+    last: number,
+    isWanted?: (topic: string) => boolean,
+  ): Promise<TopicsPage> {
     const range = { ...CONTENT_RANGES.name }
     if (after !== null) range.gte = nameKey(Buffer.from(after))
     const topics: TopicsPage['topics'] = []
+    let [seen, next] = [0, after]
     for await (const [key, value] of pairsOf(this.#store, range)) {
       const name = nameIn(key)
       const topic = Buffer.from(name).toString()
       if (topic === after || positionIn(value) > last) continue
-      if (topics.length === limit) return { topics, next: topics.at(-1)!.topic }
+      if (seen++ === limit) return { topics, next }
+      next = topic
+      if (isWanted?.(topic) === false) continue
       const { events, lastPosition } = await topicStateAt(this.#store, name, last)
       topics.push({ topic, events, last_position: lastPosition })
     }

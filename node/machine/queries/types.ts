@@ -114,7 +114,12 @@ export interface EventReader {
   at(positions: readonly number[], render?: RenderEvent): Promise<readonly Uint8Array[]>
   onTopics(listener: (topics: readonly string[]) => void): void
   positionsOf(ids: readonly EventId[]): Promise<readonly (number | null)[]>
-  topics(after: string | null, limit: number): Promise<TopicsPage>
+  /** Unwanted topics cost no read of their counts, but count towards the limit. */
+  topics(
+    after: string | null,
+    limit: number,
+    isWanted?: (topic: string) => boolean,
+  ): Promise<TopicsPage>
   /** Reads leave out what the cluster has forgotten. `version` changes whenever that grows. */
   readonly cuts: Pick<Cuts, 'version' | 'ids' | 'logged' | 'borrow' | 'unpurged' | 'isIncomplete'>
   readonly hasForgotten: boolean

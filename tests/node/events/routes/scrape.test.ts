@@ -19,7 +19,7 @@ async function samples(node, query, name = 'events') {
 
 test('each topic of the pattern has a count, which is 0 if it is quiet', async () => {
   const node = await startNode()
-  const between = Array.from({ length: 70 }, (_, place) => `logs-${place}`)
+  const between = Array.from({ length: 300 }, (_, place) => `logs-${place}`)
   const topics = ['logr.z', 'logs', ...between, 'logs.api', 'logs/web', 'logt']
   await node.publish(topics.map((topic) => ({ topic, event_id: '1', payload: { topic } })))
 
@@ -162,4 +162,14 @@ test('a wrong parameter of a histogram or a scrape gets a 400 that names it', as
       field: expect.stringContaining(query.split('=')[0]),
     })
   }
+})
+
+test('a scrape reads the counts of only its own topics', async () => {
+  const node = await startNode()
+  const topics = [...Array.from({ length: 300 }, (_, place) => `customers.${place}`), 'shop.web']
+  await node.publish(topics.map((topic) => ({ topic, event_id: '1', payload: {} })))
+  const { mock } = vi.spyOn(node.machine, 'topics')
+
+  expect(await samples(node, 'topic=*.web', ARRIVAL)).toHaveLength(1)
+  expect(mock.settledResults.flatMap(({ value }) => value.topics)).toHaveLength(1)
 })
