@@ -1,6 +1,7 @@
 // The topics of a pattern, and when the newest event of each was received. Forgotten events do not count.
 
 import { SekaliError } from '../../../client/errors.ts'
+import { Scope } from '../../machine/erasures/scope.ts'
 import { receivedAtMsOf } from '../../machine/formats/command.ts'
 import type { Page, RenderEvent } from '../../machine/queries/types.ts'
 import { TopicPattern } from '../../util/topic-pattern.ts'
@@ -53,7 +54,9 @@ export class Arrivals {
       const { topics, next } = await events.topics(after, TOPICS_AT_ONCE, (topic) =>
         pattern.matches(topic),
       )
-      for (const { topic, last_position } of topics) found.set(topic, last_position)
+      // Names outlive their events, so retired topics would reach the limit for good.
+      for (const { topic, last_position: last } of topics)
+        if ((await events.forgottenTo(new Scope(topic))) < last) found.set(topic, last)
       if (found.size > SCRAPE_TOPICS_MAX) {
         throw new SekaliError('bad_parameter', 'topic matches too many topics for a scrape', {
           field: 'topic',

@@ -173,3 +173,22 @@ test('a scrape reads the counts of only its own topics', async () => {
   expect(await samples(node, 'topic=*.web', ARRIVAL)).toHaveLength(1)
   expect(mock.settledResults.flatMap(({ value }) => value.topics)).toHaveLength(1)
 })
+
+test('topics that are forgotten whole do not count towards the limit', async () => {
+  const node = await startNode()
+  await reachNewestFormat(node)
+  for (const day of [1, 2, 3])
+    await node.publish(
+      Array.from({ length: 700 }, (_, pod) => ({
+        topic: `pods.${day}.${pod}`,
+        event_id: '1',
+        payload: {},
+      })),
+    )
+  await node.publish(eventsOf([{}]))
+  expect((await node.request('/metrics/search')).status).toBe(400)
+
+  await forget(node, { topic: 'pods.**' })
+
+  expect(await samples(node, 'by=topic')).toEqual(['{topic="logs"} 1'])
+})
