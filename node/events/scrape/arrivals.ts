@@ -14,12 +14,18 @@ const REMEMBERED_MAX = 20_000
 /** In milliseconds. Null if the topic has no event. */
 export type ArrivalByTopic = ReadonlyMap<string, number | null>
 
-const render: RenderEvent = ({ bytes }) => Buffer.from(String(receivedAtMsOf(bytes)))
+interface Arrival {
+  readonly position: number
+  readonly ms: number
+}
+
+const render: RenderEvent = ({ bytes }, position) =>
+  Buffer.from(JSON.stringify({ position, ms: receivedAtMsOf(bytes) }))
 
 export class Arrivals {
   readonly #api: EventsApi
   /** By the last position of a topic. Without it, each scrape would unpack a block for each quiet topic. */
-  #known = new Map<number, number | null>()
+  #known = new Map<number, Arrival | null>()
   #version = ''
 
   constructor(api: EventsApi) {
@@ -27,15 +33,18 @@ export class Arrivals {
   }
 
   async of(topics: string, refuseIfLate: () => void): Promise<ArrivalByTopic> {
-    const { generation, cuts } = this.#api.backend.events
-    const version = `${generation} ${cuts.version}`
+    const { generation, erasures, cuts } = this.#api.backend.events
+    // Rules move every few seconds, so they outdate only the arrivals that they have passed.
+    const version = `${generation} ${erasures}`
     if (version !== this.#version || this.#known.size > REMEMBERED_MAX) this.#known = new Map()
     this.#version = version
     const [known, pattern] = [this.#known, new TopicPattern(topics)]
     const arrivals = new Map<string, number | null>(pattern.exact ? [[topics, null]] : [])
     for (const [topic, last] of await this.#lastPositions(pattern, refuseIfLate)) {
-      if (!known.has(last)) known.set(last, await this.#read(topic, last, refuseIfLate))
-      arrivals.set(topic, known.get(last)!)
+      const old = known.get(last)
+      if (old === undefined || (old !== null && cuts.logged()?.(topic, old.position)))
+        known.set(last, await this.#read(topic, last, refuseIfLate))
+      arrivals.set(topic, known.get(last)?.ms ?? null)
     }
     return arrivals
   }
@@ -68,7 +77,7 @@ export class Arrivals {
     return found
   }
 
-  async #read(topic: string, last: number, refuseIfLate: () => void): Promise<number | null> {
+  async #read(topic: string, last: number, refuseIfLate: () => void): Promise<Arrival | null> {
     const { backend, pages } = this.#api
     refuseIfLate()
     let [time] = await backend.events.at([last], render)
@@ -85,7 +94,7 @@ export class Arrivals {
       time = page.events[0]
       after = page.next
     }
-    return time?.length ? Number(Buffer.from(time).toString()) : null
+    return time?.length ? JSON.parse(Buffer.from(time).toString()) : null
   }
 }
 

@@ -2,7 +2,7 @@
 
 import { expect, test, vi } from 'vitest'
 import { reachNewestFormat, startNode, startNodes, turnsUntil } from '../../harness.ts'
-import { forget } from '../../retention/tools.ts'
+import { forget, idsIn, MINUTE_MS, pass, publish, setRules } from '../../retention/tools.ts'
 
 const ARRIVAL = 'last_arrival_timestamp_seconds'
 const eventsOf = (payloads) =>
@@ -191,4 +191,19 @@ test('topics that are forgotten whole do not count towards the limit', async () 
   await forget(node, { topic: 'pods.**' })
 
   expect(await samples(node, 'by=topic')).toEqual(['{topic="logs"} 1'])
+})
+
+test('a rule that moves outdates only the arrivals that it forgets', async () => {
+  const node = await startNode()
+  await reachNewestFormat(node)
+  await publish(node, 'kept', '1')
+  await publish(node, 'brief', '1', '2')
+  await forget(node, { ids: [{ topic: 'brief', event_id: '2' }] })
+  await setRules(node, { topic: 'brief', max_age_sec: 60 })
+  expect(await samples(node, '', ARRIVAL)).toHaveLength(2)
+  while ((await idsIn(node, '?topic=brief')).length > 0) await pass([node], MINUTE_MS)
+  const reads = vi.spyOn(node.machine, 'at')
+
+  expect(await samples(node, '', ARRIVAL)).toEqual([expect.stringContaining('kept')])
+  expect(reads.mock.calls.flatMap(([positions]) => positions)).not.toContain(1)
 })
