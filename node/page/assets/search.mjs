@@ -191,7 +191,9 @@ export class Search {
     this.split ??= wanted.split
     this.patterns ??= wanted.patterns
     await Promise.all([
-      Promise.all([shown, counted, this.#summarize(this, signal)]).then(() => this.#settle(signal)),
+      Promise.all([shown, counted, this.#summarize(this, signal, pinned)]).then(() =>
+        this.#settle(signal),
+      ),
       this.query.live && shown.then(() => this.#follow(tally, signal)),
     ])
     if (!this.query.live) return
@@ -303,10 +305,19 @@ export class Search {
   /**
    * @param {Pick<Search, 'facets' | 'split' | 'patterns'>} summaries
    * @param {AbortSignal} signal
+   * @param {Promise<void>} [pinned] resolves when `lastPosition` is known
    */
-  async #summarize({ facets, split, patterns }, signal) {
+  async #summarize({ facets, split, patterns }, signal, pinned) {
     /** @type {import('./second-try.mjs').Get} */
-    const get = (route, parameters) => this.#getter(signal)(route, { q: this.q, ...parameters })
+    const get = async (route, parameters) => {
+      const isEarly = this.lastPosition === null
+      const all = { q: this.q, ...parameters, min_position: String(this.#followedTo) }
+      const [{ body }] = await Promise.all([this.#get(route, all, signal), pinned])
+      // Behind a load balancer, a node that lags would count too few, and make old patterns new.
+      const lags =
+        isEarly && /** @type {Histogram} */ (body).last_position < Number(this.lastPosition)
+      return lags ? get(route, parameters) : body
+    }
     const wanted = [split, this.query.tab === 'patterns' ? patterns : null]
     const counts = wanted.map((one) => one?.count(get).then(this.#world.changed))
     await Promise.all([...counts, this.#countFields(facets, signal)])

@@ -32,7 +32,12 @@ function respond(url: URL, last: number, times: Record<number, string>) {
   const cursor = isByTime ? cursorText({ after: eventAt(reached) }) : String(reached)
   const next = !isLive && reached <= 1 ? null : cursor
   if (url.pathname === '/events') return { events: found.map(eventAt), next }
-  const histogram = { since: given.since, step_ms: Number(given.step), last_position: last }
+  const histogram = {
+    since: given.since,
+    step_ms: Number(given.step),
+    counts: [],
+    last_position: last,
+  }
   if (given.since! > TIMESTAMP) return { ...histogram, by_level: {}, next: null }
   return { ...histogram, by_level: { none: [...Array(59).fill(0), found.length] }, next }
 }
@@ -43,7 +48,7 @@ function start(address: string, last: number) {
     growth: 0,
     times: {} as Record<number, string>,
     history: null as string | null,
-    /** How far the node that lists is behind the one that counts, unless it is asked to wait. */
+    /** How far other nodes are behind the one that counts the total, unless they are asked to wait. */
     lag: 0,
     eventSize: 100,
     failures: [] as AskError[],
@@ -60,7 +65,7 @@ function start(address: string, last: number) {
       const failure = log.failures.shift()
       if (failure !== undefined) throw failure
       const url = new URL(path, 'http://n1.test')
-      const applied = url.pathname === '/events' ? log.last - log.lag : log.last
+      const applied = url.searchParams.get('by') === 'level' ? log.last : log.last - log.lag
       const known = Math.max(applied, Number(url.searchParams.get('min_position')))
       const body = respond(url, known, log.times)
       return { body, size: (body.events?.length ?? 0) * log.eventSize, history: log.history }
@@ -205,4 +210,13 @@ test('429 is retried after the time that the node names, and 403 ends the search
   refused.log.failures = [refusal(403)]
   await refused.search.resume()
   expect([refused.log.requests, refused.search.error?.status]).toEqual([1, 403])
+})
+
+test('groups add up to the total, although another node counts them and lags', async () => {
+  const { log, search } = start('?by=host', 20)
+  log.lag = 5
+
+  await search.resume()
+
+  expect([search.split?.result?.groups[0]?.count, total(search)]).toEqual([10, 10])
 })
