@@ -353,6 +353,7 @@ export class Search {
       const { rows, next, wasAway } = await this.#rows(poll, signal)
       if (world.isHeld()) continue
       const isFull = rows.length === LIVE_EVENTS_MAX || sizeOf(rows) > SIZE_A_PAGE
+      const { untilMs } = tally
       if (isFull || wasAway || !tally.advance(world.nowMs(), slides)) return
       const farMs = instantMsOf(this.#intervals.until ?? '')
       for (const { event } of rows) {
@@ -364,7 +365,7 @@ export class Search {
       if (this.query.tab === 'events') this.listing.addNew(rows)
       if (slides) this.range = { since: instantText(tally.sinceMs) }
       world.changed()
-      fields.isStale ||= rows.length > 0
+      fields.isStale ||= rows.length > 0 || tally.untilMs !== untilMs
       const isDue = world.nowMs() >= fields.atMs + Math.max(LIVE_FIELDS_EVERY_MS, 10 * this.tookMs)
       if (!fields.isStale || !isDue || !this.isSettled) continue
       const summaries = this.#summariesOf(tally)

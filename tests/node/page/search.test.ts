@@ -46,6 +46,7 @@ function start(address: string, last: number) {
   const log = {
     last,
     growth: 0,
+    nowMs: NOW_MS,
     times: {} as Record<number, string>,
     history: null as string | null,
     /** How far other nodes are behind the one that counts the total, unless they are asked to wait. */
@@ -75,7 +76,7 @@ function start(address: string, last: number) {
       await turn()
       signal.throwIfAborted()
     },
-    nowMs: () => NOW_MS,
+    nowMs: () => log.nowMs,
     isHeld: () => log.isHeld,
     changed: () => {},
     outdated: () => {
@@ -219,4 +220,16 @@ test('groups add up to the total, although another node counts them and lags', a
   await search.resume()
 
   expect([search.split?.result?.groups[0]?.count, total(search)]).toEqual([10, 10])
+})
+
+test('in live mode, events leave the groups with the range, although none arrives', async () => {
+  const { log, search } = start('?by=host&live', 20)
+  void search.resume()
+  await until(() => search.isSettled)
+
+  log.nowMs += 3_600_000
+  const polls = log.sleptMs.length
+  await until(() => log.sleptMs.length > polls + 1)
+
+  expect([search.split?.result?.groups, total(search)]).toEqual([[], 0])
 })
