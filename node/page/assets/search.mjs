@@ -128,7 +128,8 @@ export class Search {
    * @param {AbortSignal} signal
    */
   async *matches(signal) {
-    const last = this.lastPosition === null ? Number.POSITIVE_INFINITY : this.#followedTo
+    if (this.lastPosition === null) throw new AskError('The search has no results yet.')
+    const last = this.#followedTo
     const wanted = {
       ...{ ...this.range, sort: 'time', order: this.query.order },
       ...{ limit: String(DOWNLOAD_PAGE_EVENTS), min_position: String(this.#followedTo) },

@@ -233,3 +233,11 @@ test('in live mode, events leave the groups with the range, although none arrive
 
   expect([search.split?.result?.groups, total(search)]).toEqual([[], 0])
 })
+
+const download = (search: Search) => Array.fromAsync(search.matches(new AbortController().signal))
+
+test('there is no download before the search knows its range', async () => {
+  const { search } = start('?until=2026-01-01T00:00:00Z', 20)
+
+  await expect(download(search)).rejects.toThrow('no results yet')
+})
