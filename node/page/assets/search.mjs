@@ -412,7 +412,8 @@ export class Search {
     for (let failure = /** @type {AskError | null} */ (null); ; ) {
       try {
         const response = await this.#world.get(path, signal)
-        if (!signal.aborted) this.#endIfRestored(response.history)
+        // A download outlives its search, and must not put that one in the place of a later one.
+        if (signal === this.#run?.signal) this.#endIfRestored(response.history)
         signal.throwIfAborted()
         if (this.error === failure) this.error = null
         this.shard = response.shard

@@ -241,3 +241,12 @@ test('there is no download before the search knows its range', async () => {
 
   await expect(download(search)).rejects.toThrow('no results yet')
 })
+
+test('a restore fails a download, which begins no search', async () => {
+  const { log, search } = start('', 20)
+  await search.resume()
+  log.history = 'restored'
+
+  await expect(download(search)).rejects.toThrow('restored meanwhile')
+  expect(log.isOutdated).toBe(false)
+})
