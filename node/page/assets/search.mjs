@@ -34,7 +34,7 @@ import { Tally } from './tally.mjs'
  * the cluster was restored, or the second try has found something
  */
 
-const DOWNLOAD_PAGE_EVENTS = 1_000
+const DOWNLOAD_PAGE = { firstEvents: 100, mostEvents: 1_000, ms: 10_000 }
 const LIVE_EVENTS_MAX = 1_000
 const LIVE_WAIT_MS = 1_000
 const LIVE_REST_MS = 500
@@ -132,10 +132,19 @@ export class Search {
     const last = this.#followedTo
     const wanted = {
       ...{ ...this.range, sort: 'time', order: this.query.order },
-      ...{ limit: String(DOWNLOAD_PAGE_EVENTS), min_position: String(this.#followedTo) },
+      min_position: String(last),
     }
+    let limit = DOWNLOAD_PAGE.firstEvents
     for (let after = /** @type {string | null} */ (''); after !== null; ) {
-      const { rows, next, history } = await this.#rows({ ...wanted, after }, signal)
+      const askedMs = this.#world.nowMs()
+      const page = { ...wanted, limit: String(limit) }
+      const { rows, next, history } = await this.#rows({ ...page, after }, signal)
+      // On a slow link, a page that outlasts the timeout would be asked for again for ever.
+      const fitting = (rows.length * DOWNLOAD_PAGE.ms) / Math.max(1, this.#world.nowMs() - askedMs)
+      limit = Math.min(
+        Math.max(DOWNLOAD_PAGE.firstEvents, Math.floor(fitting)),
+        DOWNLOAD_PAGE.mostEvents,
+      )
       if (history !== this.#history) throw new AskError('The cluster was restored meanwhile.')
       yield rows.map(({ event }) => event).filter(({ position }) => position <= last)
       after = next

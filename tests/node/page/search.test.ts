@@ -54,6 +54,8 @@ function start(address: string, last: number) {
     eventSize: 100,
     failures: [] as AskError[],
     requests: 0,
+    limits: [] as number[],
+    msPerEvent: 0,
     sleptMs: [] as number[],
     isHeld: false,
     isOutdated: false,
@@ -69,6 +71,8 @@ function start(address: string, last: number) {
       const applied = url.searchParams.get('by') === 'level' ? log.last : log.last - log.lag
       const known = Math.max(applied, Number(url.searchParams.get('min_position')))
       const body = respond(url, known, log.times)
+      log.limits.push(Number(url.searchParams.get('limit')))
+      log.nowMs += (body.events?.length ?? 0) * log.msPerEvent
       return { body, size: (body.events?.length ?? 0) * log.eventSize, history: log.history }
     },
     sleep: async (ms, signal) => {
@@ -250,3 +254,18 @@ test('a restore fails a download, which begins no search', async () => {
   await expect(download(search)).rejects.toThrow('restored meanwhile')
   expect(log.isOutdated).toBe(false)
 })
+
+test.each([
+  [0, [100, 1_000]],
+  [50, [100, 200]],
+])(
+  'the pages of a download fit a link that takes %i ms for an event',
+  async (msPerEvent, limits) => {
+    const { log, search } = start('', 140)
+    await search.resume()
+    Object.assign(log, { msPerEvent, limits: [] })
+
+    expect((await download(search)).flat()).toHaveLength(70)
+    expect(log.limits).toEqual(limits)
+  },
+)
