@@ -729,3 +729,14 @@ test('live mode counts groups and patterns anew, and their markup stays text', a
   await expect.poll(() => rows(page).count()).toBe(2)
   expect(complaints).toEqual([])
 })
+
+test('patterns and a copied link say that they lack the events of a clock that is ahead', async () => {
+  await publish({ topic: 'early', event_id: 'e', timestamp: new Date(Date.now() + 3_600_000) })
+  const { page } = await open('/explore?topic=early&tab=patterns')
+  await finds(page, 1)
+
+  await button(page, 'Copy link').click()
+
+  await says(page, '#shown-range').toContain('1 from the future that no group or pattern counts')
+  await says(page, '#shared').toContain('leaves out the events from the future')
+})

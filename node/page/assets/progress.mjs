@@ -8,9 +8,10 @@ import { counted, span, timeRange, whole } from './format.mjs'
  */
 
 /** @param {Search} search */
-export function totalText({ tally, lastPosition, countedTo }) {
+export function totalText({ tally, lastPosition, countedTo, split, patterns }) {
   if (tally === null || lastPosition === null) return { total: '', range: '' }
-  const later = tally.later === 0 ? '' : `, with ${whole(tally.later)} from the future`
+  const lacking = split || patterns ? ' that no group or pattern counts' : ''
+  const later = tally.later === 0 ? '' : `, with ${whole(tally.later)} from the future${lacking}`
   return {
     total: `${counted(tally.total, 'event')}${countedTo > 0 ? ' so far' : ''}`,
     range: `${timeRange(tally.sinceMs, tally.untilMs)}${later}`,

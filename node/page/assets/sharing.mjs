@@ -40,7 +40,8 @@ async function copyLink(search) {
     getSelection()?.selectAllChildren(note)
     if (!document.execCommand('copy')) return
   }
-  setText(note, 'Copied a link with fixed times.')
+  const lacking = search.tally?.later ? ' It leaves out the events from the future.' : ''
+  setText(note, `Copied a link with fixed times.${lacking}`)
 }
 
 /**
