@@ -740,3 +740,14 @@ test('patterns and a copied link say that they lack the events of a clock that i
   await says(page, '#shown-range').toContain('1 from the future that no group or pattern counts')
   await says(page, '#shared').toContain('leaves out the events from the future')
 })
+
+test('a download says so if the browser cannot keep all digits', async () => {
+  const { page } = await open('/explore?topic=digits')
+  await finds(page, 2)
+  await page.evaluate('delete JSON.rawJSON')
+
+  await page.getByText('Download', { exact: true }).click()
+  await button(page, 'NDJSON').click()
+
+  await says(page, '#shared').toContain('Downloaded 2 events. This browser rounds')
+})

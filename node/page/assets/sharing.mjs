@@ -62,7 +62,8 @@ async function download(search, extension) {
     URL.revokeObjectURL(fileUrl)
     fileUrl = URL.createObjectURL(file)
     element('a', { href: fileUrl, download: `sekali-events.${extension}` }).click()
-    setText(note, `Downloaded ${counted(count, 'event')}.`)
+    const rounded = 'rawJSON' in JSON ? '' : ' This browser rounds numbers of more than 15 digits.'
+    setText(note, `Downloaded ${counted(count, 'event')}.${rounded}`)
   } catch (error) {
     const why = error instanceof AskError ? error.message : String(error)
     setText(note, signal.aborted ? 'The download was cancelled.' : `Nothing was downloaded. ${why}`)
