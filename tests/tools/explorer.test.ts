@@ -751,3 +751,18 @@ test('a download says so if the browser cannot keep all digits', async () => {
 
   await says(page, '#shared').toContain('Downloaded 2 events. This browser rounds')
 })
+
+test('a group whose value is cut within a character leads to its events', async () => {
+  await publish(
+    [`${'x'.repeat(299)}😀`, 'y'].map((k, n) => ({
+      topic: 'cut',
+      event_id: `${n}`,
+      payload: { k },
+    })),
+  )
+  const { page } = await open('/explore?topic=cut&by=k')
+
+  await page.locator('#split-rows button').first().click()
+
+  await finds(page, 1)
+})

@@ -79,7 +79,8 @@ function filterOf(value, { by, mask }, q) {
   if (value === null) return by === 'message' ? null : { q: narrowed(q, `${by}:*`, true) }
   if (mask) return { pattern: `${by}:${value}` }
   const isCut = value.endsWith('…') && shortened(`${value}.`) === value
-  const text = quote(isCut ? value.slice(0, -1) : value)
+  // A cut within a character leaves U+FFFD, which the event does not have.
+  const text = quote(isCut ? value.replace(/\uFFFD?…$/, '') : value)
   // A message can be in any of several fields.
   return { q: narrowed(q, by === 'message' ? text : `${by}:${text}${isCut ? '*' : ''}`, false) }
 }
