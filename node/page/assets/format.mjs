@@ -3,6 +3,7 @@
 const WHOLE = new Intl.NumberFormat('en')
 const ONE_DIGIT = new Intl.NumberFormat('en', { maximumFractionDigits: 1 })
 const THREE_DIGITS = new Intl.NumberFormat('en', { maximumSignificantDigits: 3 })
+const SCIENTIFIC = new Intl.NumberFormat('en', { notation: 'scientific', maximumFractionDigits: 2 })
 const MONTH = new Intl.DateTimeFormat('en', { month: 'short' })
 
 /** @param {number} value */
@@ -20,6 +21,7 @@ export function rate(value) {
 /** @param {number | null} value of any magnitude */
 export function measure(value) {
   if (value === null) return '–'
+  if (value !== 0 && Math.abs(Math.log10(Math.abs(value))) >= 12) return SCIENTIFIC.format(value)
   return Math.abs(value) < 100 ? THREE_DIGITS.format(value) : WHOLE.format(Math.round(value))
 }
 

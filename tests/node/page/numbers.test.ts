@@ -4,6 +4,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { csvWith, fileOf, NDJSON } from '../../../node/page/assets/download.mjs'
 import { previewOf } from '../../../node/page/assets/fields.mjs'
+import { measure } from '../../../node/page/assets/format.mjs'
 import { Patterns } from '../../../node/page/assets/grouped.mjs'
 import { hasRule } from '../../../node/page/assets/kept.mjs'
 import { soughtBy } from '../../../node/page/assets/marks.mjs'
@@ -108,4 +109,8 @@ test('the status page matches rules to topics as the node does', () => {
   })
 
   fc.assert(agrees, { seed: 1, numRuns: 2_000 })
+})
+
+test('a percentile of any magnitude fits into its cell', () => {
+  expect([0, 1_234.5, 2 ** 64, -1e-300].map(measure)).toEqual(['0', '1,235', '1.84E19', '-1E-300'])
 })
