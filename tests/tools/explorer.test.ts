@@ -766,3 +766,13 @@ test('a group whose value is cut within a character leads to its events', async 
 
   await finds(page, 1)
 })
+
+test('on the status page, an event that cannot be read hides only the arrival of its topic', async () => {
+  const { page } = await open('/explore?topic=audit')
+  await page.route(/\/events\?topic=audit/, (route) => route.abort())
+
+  await page.getByRole('link', { name: 'Cluster' }).click()
+
+  await says(page, '#topics li:has-text("audit") .hint').toBe('last arrival unknown')
+  await says(page, '#topics li:has-text("digits") .hint').toMatch(/\d$/)
+})

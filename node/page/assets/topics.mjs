@@ -91,7 +91,10 @@ async function refresh() {
  */
 async function arrivalOf({ topic, last_position: position }) {
   const wanted = { topic, after: String(position - 1), min_position: String(position), limit: '1' }
-  const page = await ask(`/events?${new URLSearchParams(wanted)}`)
+  const page = await ask(`/events?${new URLSearchParams(wanted)}`).catch(() => null)
+  // One event that is too large for the link must not hold up the other topics. Position 0 asks again.
+  if (page === null)
+    return { position: 0, text: 'last arrival unknown', isLog: hasLogs(topic, undefined) }
   const [event] = /** @type {import('./second-try.mjs').Page} */ (page).events
   const when = event ? localTime(Date.parse(event.received_at), 1_000) : 'forgotten'
   return { position, text: `last arrival ${when}`, isLog: hasLogs(topic, event?.payload) }
