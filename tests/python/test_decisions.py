@@ -183,3 +183,8 @@ def test_a_node_that_lacks_the_token_is_passed_over_and_all_are_asked_once():
         run(every.cluster.call("POST /publish", {}))
 
     assert (one.hosts, every.hosts) == (["n1", "n2"], ["n1", "n2", "n3"])
+
+
+def test_a_query_that_is_too_long_for_a_url_is_an_invalid_request():
+    with pytest.raises(sekali.InvalidRequest, match="too long"):
+        run(World(ok()).cluster.call("GET /events", query={"q": "x" * 70_000}))

@@ -10,7 +10,15 @@ from typing import Any
 
 import httpx
 
-from ._errors import AccessDenied, OutcomeUnknown, SekaliError, ShardError, Unavailable, error_of
+from ._errors import (
+    AccessDenied,
+    InvalidRequest,
+    OutcomeUnknown,
+    SekaliError,
+    ShardError,
+    Unavailable,
+    error_of,
+)
 from ._runtime import Runtime
 from ._settings import Settings
 from ._wire import decode, encode
@@ -116,9 +124,12 @@ class Cluster:
         seconds: float,
     ) -> Reply:
         method, path = route.split()
-        request = httpx.Request(
-            method, url + path, params=query, content=content, headers=self.settings.headers
-        )
+        try:
+            request = httpx.Request(
+                method, url + path, params=query, content=content, headers=self.settings.headers
+            )
+        except httpx.InvalidURL as cause:
+            raise InvalidRequest("invalid_request", str(cause)) from cause
         request.extensions["timeout"] = httpx.Timeout(seconds).as_dict()
         try:
             response = await self.runtime.send(request)
