@@ -175,3 +175,19 @@ context.Process(target=lambda: threading.Thread(target=late).start()).start()
         assert program.wait() == 0
 
     assert len(stored(client, topic)) == 1
+
+
+def test_the_report_at_the_exit_names_a_wrong_ca():
+    code = """
+import httpx, logging, queue, sekali
+attempts = queue.SimpleQueue()
+def refuse(request):
+    attempts.put(request)
+    raise httpx.ConnectError("CERTIFICATE_VERIFY_FAILED")
+handler = sekali.LogHandler(topic="logs", flush_timeout=0, transport=httpx.MockTransport(refuse))
+logging.getLogger().addHandler(handler)
+logging.error("a")
+attempts.get(), attempts.get()
+"""
+    with python(NODES, "-c", code, stderr=PIPE) as program:
+        assert "CERTIFICATE_VERIFY_FAILED" in program.communicate()[1]

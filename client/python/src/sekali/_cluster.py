@@ -84,8 +84,10 @@ class Cluster:
                 seconds = min(left, allowed[node] + wait)
                 reply = await self._attempt(self._urls[node], route, content, query, seconds)
                 reply.repeated = in_doubt
+                self.runtime.failure = ""
                 return reply
             except SekaliError as error:
+                self.runtime.failure = str(error)
                 # These may be due to one node's settings, and say nothing of earlier attempts.
                 if type(error) is SekaliError and error.code in ("wrong_host", "bad_response"):
                     barred_until[node] = math.inf

@@ -87,7 +87,7 @@ class LogHandler(logging.Handler):
         """Waits until the buffered records are stored, for at most `flush_timeout` seconds."""
         if self._exit_deadline is not None:
             self._shipper.flush(self._exit_deadline - time.monotonic())
-            self._shipper.abandon()
+            self._shipper.abandon(self._runtime.failure)
         elif not _is_configuring():
             self._shipper.flush(self._flush_seconds)
 

@@ -82,10 +82,11 @@ class Shipper:
             self._is_closing = True
             self._changed.notify_all()
 
-    def abandon(self) -> None:
+    def abandon(self, failure: str) -> None:
         with self._changed:
             if self._records:
-                self.drop(len(self._records), "no node confirmed them before the exit")
+                why = "no node confirmed them before the exit"
+                self.drop(len(self._records), f"{why} ({failure})" if failure else why)
                 self._remove(len(self._records))
         self._report()
 

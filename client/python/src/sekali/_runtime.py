@@ -36,6 +36,8 @@ class Task(Protocol):
 
 class Runtime(ABC):
     closed = False
+    failure = ""
+    """Why the latest attempt has failed, for a report that cannot await the end of its call."""
     monotonic = staticmethod(time.monotonic)
     wall = staticmethod(time.time)
     # The shared generator may be seeded by the program, which relies on its sequence.
