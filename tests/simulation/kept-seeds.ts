@@ -392,4 +392,5 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     scenario: 'resumed-snapshot',
     story: 'A snapshot resumes after power cuts at both of its ends.',
   },
+  { seed: 1, story: 'A disk refuses a write of the log.' },
 ]
