@@ -175,6 +175,15 @@ def test_bad_input_is_explained_and_nothing_is_sent(call, text):
         call(client)
 
 
+def test_a_node_that_lacks_the_token_does_not_end_the_wait_for_a_leader():
+    electing = [problem(503, "no_leader"), problem(503, "no_leader")]
+    world = World(*electing, problem(401, "unauthenticated"), ok())
+
+    run(world.cluster.call("POST /publish", {}))
+
+    assert world.hosts == ["n1", "n2", "n3", "n1"]
+
+
 def test_a_node_that_lacks_the_token_is_passed_over_and_all_are_asked_once():
     one, every = (World(problem(401, "unauthenticated"), *rest) for rest in ([ok()], []))
 

@@ -66,7 +66,7 @@ class Cluster:
         allowed = [attempt_timeout or self.settings.attempt_timeout] * len(self._urls)
         barred_until = [0.0] * len(self._urls)
         last: SekaliError = Unavailable("unreachable", "no node could be asked in time")
-        in_doubt = False
+        in_doubt = admitted = False
 
         for failures in itertools.count():
             node = self._current
@@ -89,7 +89,9 @@ class Cluster:
             except SekaliError as error:
                 self.runtime.failure = str(error)
                 # These may be due to one node's settings, and say nothing of earlier attempts.
-                if type(error) is SekaliError and error.code in ("wrong_host", "bad_response"):
+                amiss = type(error) is SekaliError and error.code in ("wrong_host", "bad_response")
+                admitted |= error.retryable and error.__cause__ is None
+                if amiss or (admitted and isinstance(error, AccessDenied)):
                     barred_until[node] = math.inf
                     if min(barred_until) < math.inf:
                         continue
