@@ -1,7 +1,7 @@
 // Reads large JSON bodies in a thread of its own, so that they do not block the main thread.
 
 import { getHeapStatistics } from 'node:v8'
-import { isMarkedAsUntransferable, parentPort } from 'node:worker_threads'
+import { isMarkedAsUntransferable, parentPort, workerData } from 'node:worker_threads'
 import { SekaliError } from '../../client/errors.ts'
 import { free } from './memory.ts'
 import type { Done, Reader, Task } from './reading.ts'
@@ -32,8 +32,9 @@ async function read({ id, module, name, body, options }: Task): Promise<void> {
 function collectGarbage(): void {
   const { used_heap_size, external_memory } = getHeapStatistics()
   if (used_heap_size + external_memory < GARBAGE_BYTES_MAX) return
-  // This flavor also returns the empty pages to the system.
-  globalThis.gc?.({ type: 'major', execution: 'sync', flavor: 'last-resort' })
+  // The last resort also returns the empty pages to the system, but it discards optimized code.
+  const flavor = workerData.isSteady ? 'regular' : 'last-resort'
+  globalThis.gc?.({ type: 'major', execution: 'sync', flavor })
 }
 
 function movableBuffersIn(result: unknown): ArrayBuffer[] {

@@ -40,10 +40,13 @@ export interface Refusal {
 export class Reading {
   readonly #turns: Pick<Turns, 'run'>
   readonly #tasks = new Map<number, (done: Done) => void>()
+  readonly #workerData: { readonly isSteady: boolean }
   #thread: Worker | null = null
   #lastId = 0
 
-  constructor(turns: Pick<Turns, 'run'>) {
+  /** `isSteady`: its thread does the same work again and again. */
+  constructor(turns: Pick<Turns, 'run'>, workerData = { isSteady: false }) {
+    this.#workerData = workerData
     this.#turns = turns
   }
 
@@ -85,7 +88,7 @@ export class Reading {
 
   #start(): Worker {
     const file = `./reading-thread${extname(import.meta.url)}`
-    const thread = new Worker(new URL(file, import.meta.url))
+    const thread = new Worker(new URL(file, import.meta.url), { workerData: this.#workerData })
     thread.unref()
     thread.on('message', (done: Done) => {
       const settle = this.#tasks.get(done.id)

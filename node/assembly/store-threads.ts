@@ -23,7 +23,7 @@ class IdlingThread {
 
   async use<T>(work: (thread: Reading) => Promise<T>): Promise<T> {
     clearTimeout(this.#timer)
-    this.#thread ??= new Reading({ run: async (read) => read() })
+    this.#thread ??= new Reading({ run: async (read) => read() }, { isSteady: true })
     this.#users += 1
     try {
       return await work(this.#thread)

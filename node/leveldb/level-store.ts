@@ -78,6 +78,7 @@ export function levelStore(
 export function readingAhead(
   { nextv: read, close }: StoreIterator,
   prefetches: boolean,
+  pairsMax: number = Number.POSITIVE_INFINITY,
 ): StoreIterator {
   let ahead: Awaited<ReturnType<typeof read>> = []
   let prefetched: ReturnType<typeof read> | undefined
@@ -86,7 +87,7 @@ export function readingAhead(
     async next() {
       if (ahead.length > 0) return ahead.shift()
       ahead = await (prefetched ?? read(size))
-      size = nextBatchSize(size, ahead.length)
+      size = Math.min(nextBatchSize(size, ahead.length), pairsMax)
       const isLarge = (ahead.at(-1)?.[1]?.length ?? 0) > PREFETCHED_BYTES_MAX
       prefetched = prefetches && ahead.length > 0 && !isLarge ? read(size) : undefined
       prefetched?.catch(() => {}) // The next call throws it.

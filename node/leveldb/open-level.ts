@@ -87,7 +87,8 @@ function databaseOf(
     verifier,
     store: {
       ...store,
-      iterator: (range) => readingAhead(store.iterator(range), range.prefetch === true),
+      iterator: (range) =>
+        readingAhead(store.iterator(range), range.prefetch === true, range.pairsMax),
       close: () => store.close().finally(() => verifier.close()),
     },
     makeDurable: () => told(makeDurable(level), directory).then(() => verifier.update()),

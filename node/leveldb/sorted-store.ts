@@ -28,6 +28,8 @@ export interface KeyRange {
   highWaterMarkBytes?: number
   /** For next(): LevelDB reads on in its thread while the caller works on the last read. */
   prefetch?: boolean
+  /** For next(): the most pairs of one read, and so of one turn of the event loop. */
+  pairsMax?: number
 }
 
 export type KeySpan = Required<Pick<KeyRange, 'gte' | 'lte'>>

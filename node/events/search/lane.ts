@@ -10,7 +10,7 @@ import { nextTurn } from '../../admission/turns.ts'
 import { type Duty, type Load, pauseAfter } from '../../background/pace.ts'
 import type { Filters } from '../../machine/search/filters.ts'
 
-const SEARCH: Duty = { cycle: 0.5, pauseMsMax: 25 }
+const SEARCH: Duty = { cycle: 0.5, pauseMsMax: 100 }
 const GATHER_MS = 20
 /** A crowd of new readers must not pass one that has proved cheap. */
 const NEW_READER_MS = 20

@@ -10,7 +10,7 @@ import type { Matches } from '../../machine/queries/select.ts'
 
 const SAMPLE_EVENTS_MAX = 4_096
 /** Each takes a read. This holds once there are more matches than the sample can have. */
-const WINDOWS_MAX = 384
+const WINDOWS_MAX = 256
 const WINDOW_POSITIONS = 256
 
 export class PositionSample {

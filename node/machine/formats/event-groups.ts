@@ -34,6 +34,7 @@ export interface Span {
   /** How much one read of the database brings. By default, little. */
   readonly readBytes?: number
   readonly prefetch?: boolean
+  readonly groupsAtOnce?: number | undefined
 }
 
 export interface StepSpan {
@@ -110,6 +111,7 @@ export class EventGroups {
       const rest = { from: descending ? from : due, to: descending ? due : to, descending }
       const range = await this.#range(rest, entryKey)
       if (readBytes !== undefined) range.highWaterMarkBytes = readBytes
+      if (span.groupsAtOnce) range.pairsMax = span.groupsAtOnce
       if (span.prefetch) range.prefetch = true
       for await (const [key, value] of pairsOf(this.#store, range)) {
         const firstPosition = entryPosition(key)

@@ -6,7 +6,7 @@ import { instantOf } from '../../util/timestamp.ts'
 import type { EventCursor } from '../formats/command.ts'
 import { type Field, Grouping, type Key, numberField } from '../search/grouping.ts'
 import { type ByRow, keysByRow, NONE, noValues, textsByRow } from './column-values.ts'
-import { type Mask, nextYes, UNSURE, YES } from './mask.ts'
+import { type Mask, nextYes, UNSURE, wordsOf, YES } from './mask.ts'
 import type { ColumnReader, SegmentView } from './segment-view.ts'
 
 export interface AggregationQuery {
@@ -88,7 +88,7 @@ export class Aggregation {
     const numbers = new Float64Array(texts?.values.map(Number) ?? [])
     const rows: Rows = {
       mask,
-      words: new Int32Array(mask.buffer),
+      words: wordsOf(mask),
       keys,
       groups: new Array(keys.values.length + 1).fill(null),
       numberPlaces: texts?.places ?? null,

@@ -1,5 +1,7 @@
 // What columns say about each row of a segment, in three-valued logic. Only the event can decide a row that is UNSURE.
 
+import { borrow } from '../columns/arena.ts'
+
 export const [NO, UNSURE, YES] = [0, 1, 3]
 
 /** One byte for each row. Its buffer has whole words, so that four rows take one operation. */
@@ -7,8 +9,14 @@ export type Mask = Uint8Array
 
 const LOW_BITS = 0x01010101
 
+/** In the arena. */
 export const newMask = (rows: number): Mask =>
-  new Uint8Array(new ArrayBuffer(4 * Math.ceil(rows / 4)), 0, rows)
+  borrow(Uint8Array, 4 * Math.ceil(rows / 4))
+    .fill(NO)
+    .subarray(0, rows)
+
+export const wordsOf = ({ buffer, byteOffset, length }: Mask): Int32Array =>
+  new Int32Array(buffer, byteOffset, Math.ceil(length / 4))
 
 export const isEmpty = (mask: Mask): boolean => !has(mask, YES) && !has(mask, UNSURE)
 
@@ -25,7 +33,7 @@ export const has = (mask: Mask, verdict: number): boolean =>
   Buffer.prototype.indexOf.call(mask, verdict) !== -1
 
 export function countYes(mask: Mask): number {
-  const words = new Int32Array(mask.buffer)
+  const words = wordsOf(mask)
   let count = 0
   for (let at = 0, { length } = words; at < length; at++)
     count += Math.imul((words[at]! >> 1) & LOW_BITS, LOW_BITS) >> 24
@@ -34,19 +42,19 @@ export function countYes(mask: Mask): number {
 
 /** These three change their first argument. After not(), only and() clears the bytes behind the last row. */
 export function and(mask: Mask, other: Mask): Mask {
-  const [words, others] = [new Int32Array(mask.buffer), new Int32Array(other.buffer)]
+  const [words, others] = [wordsOf(mask), wordsOf(other)]
   for (let at = 0; at < words.length; at++) words[at]! &= others[at]!
   return mask
 }
 
 export function or(mask: Mask, other: Mask): Mask {
-  const [words, others] = [new Int32Array(mask.buffer), new Int32Array(other.buffer)]
+  const [words, others] = [wordsOf(mask), wordsOf(other)]
   for (let at = 0; at < words.length; at++) words[at]! |= others[at]!
   return mask
 }
 
 export function not(mask: Mask): Mask {
-  const words = new Int32Array(mask.buffer)
+  const words = wordsOf(mask)
   for (let at = 0; at < words.length; at++)
     words[at] = ((~words[at]! & LOW_BITS) << 1) | ((~words[at]! >> 1) & LOW_BITS)
   return mask

@@ -12,6 +12,8 @@ const SLICE_BYTES = 512 * 1024
 /** Each part reads its whole group again. */
 const PARTS_MAX = 6
 const READ_BYTES = { least: 16 * 1024, most: 512 * 1024, perEvent: 128 }
+/** Single publishes make tiny groups, of which a thousand would delay the next publish by 10 ms. */
+const GROUPS_AT_ONCE = 64
 /** For a full page: only so short a look ahead is worth learning that it is the last one. */
 const LOOK_BYTES = 64 * 1024
 /** For a shorter distance, a new read costs more than to go on. */
@@ -86,6 +88,7 @@ export class RowScan {
         ? this.#groups.all({
             ...span,
             readBytes: Math.min(READ_BYTES.most, wanted),
+            groupsAtOnce: isSelective && turns ? GROUPS_AT_ONCE : undefined,
             prefetch: wanted >= READ_BYTES.most,
           })
         : this.#groups.ofTopic(topic, span, expected)

@@ -1,5 +1,7 @@
 // The side of select.ts that admission/reading.ts runs in a worker thread.
 
+import { constants, getPriority, setPriority } from 'node:os'
+import { isMainThread } from 'node:worker_threads'
 import { Select, type Selecting, type SelectTask } from './select.ts'
 
 export interface SelectCall {
@@ -7,6 +9,15 @@ export interface SelectCall {
   /** The first call has the task, and each later one the sizes of the wanted parts. One without both gives up. */
   readonly task?: SelectTask
   readonly sizes?: readonly number[]
+}
+
+// Publishes get a core before searches do. Only on Linux does a priority belong to one thread.
+if (!isMainThread && process.platform === 'linux') {
+  try {
+    setPriority(Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL))
+  } catch {
+    // A sandbox may forbid it, and no result depends on it.
+  }
 }
 
 const waiting = new Map<number, Selecting>()

@@ -14,7 +14,7 @@ import { countYes, has, isEmpty, type Mask, NO, UNSURE, YES } from './mask.ts'
 import { ColumnTests, SegmentView } from './segment-view.ts'
 
 /** Stored bytes of pages that are read together. */
-const READ_BYTES = 512 * 1024
+const READ_BYTES = 256 * 1024
 /** Work is counted in unpacked bytes. These take as long. */
 const WORK = { column: 1_024, row: 2, text: 512 }
 /** Reading one event unpacks about so many. */
@@ -140,7 +140,7 @@ export class Select {
     const stoppedAt = this.#chooseReads(view, mask)
     count?.()
     if (this.#task.fold === 'masks')
-      this.#masks.push({ from: view.from, mask, count: countYes(mask) })
+      this.#masks.push({ from: view.from, mask: mask.slice(), count: countYes(mask) })
     return stoppedAt
   }
 
