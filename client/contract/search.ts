@@ -85,7 +85,10 @@ const next = z.string().min(1).nullable().meta({
 function fieldName(example: string) {
   return z
     .string()
-    .max(FILTER_LENGTH_MAX, `has more than ${FILTER_LENGTH_MAX} characters`)
+    .refine(
+      (text) => text.length <= FILTER_LENGTH_MAX,
+      `has more than ${FILTER_LENGTH_MAX} characters`,
+    )
     .refine(
       (text) => fieldAtStartOf(text)?.rest === '',
       `needs one field as a query names it, such as ${example}`,
