@@ -103,6 +103,8 @@ test('all disks fill up under load: 429 disk_full, reads go on, nobody ends, and
   await expectAllStored(load, clients)
 
   for (const id of cluster.ids) makeRoom(id)
+  // Two nodes can acknowledge before the third has looked at its disk.
+  for (const id of cluster.ids) await until(`${id} has room`, async () => !(await isLow(id)))
   await load.more(50)
   await load.stop()
   await expectAllStored(load, clients)
