@@ -10,6 +10,8 @@ import type { Load } from './pace.ts'
 const LOOK_EVERY_MS = 1_000
 /** A burst of publishes is packed after it, unless it lasts longer. */
 const DUE_WITHIN_MS = 15_000
+/** Publishes are a burst if they are at least so fast, and at most so many. */
+const BURST = { eventsPerMs: 1, eventsMax: 1_000_000 }
 /** Even for one block, a compaction rewrites megabytes. */
 const SMALL_COMPACTION_EVERY_MS = 300_000
 /** Packs take room before their compaction gives more back, and so does the compaction. */
@@ -44,11 +46,16 @@ export class Packing implements Job {
     const deadlineMs = this.#doneMs + DUE_WITHIN_MS
     // Only up to the deadline: slow clients can hold the memory for hours.
     const yields = pendingBytes() > PENDING_BYTES_MAX && !this.#isTight
-    return {
-      deadlineMs,
-      startMs: Math.max(this.#startMs, yields ? deadlineMs : 0),
-      backlog: this.#mayGrow ? machine.packBacklog() : undefined,
-    }
+    const backlog = this.#mayGrow ? machine.packBacklog() : undefined
+    const yieldsToMs = yields ? deadlineMs : Math.min(deadlineMs, this.#burstEndMs(backlog ?? 0))
+    return { deadlineMs, startMs: Math.max(this.#startMs, yieldsToMs), backlog }
+  }
+
+  /** Waiting also saves work: the columns of a few blocks are provisional, and are built twice. */
+  #burstEndMs(backlog: number): number {
+    const burstMs = backlog / BURST.eventsPerMs
+    const isBurst = burstMs > LOOK_EVERY_MS && backlog <= BURST.eventsMax
+    return isBurst && this.#options.load.isBusy && !this.#isTight ? this.#doneMs + burstMs : 0
   }
 
   async step(): Promise<void> {

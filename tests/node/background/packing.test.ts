@@ -45,9 +45,17 @@ test('an idle node packs without a pause', async () => {
   expect(await dutyOf({ isBusy: false })).toBe(1)
 })
 
-test('beside clients, it takes little time from a burst, and more from lasting load', async () => {
-  expect(await dutyOf({ runMs: 14_000 })).toBeLessThan(0.06)
+test('beside clients, it takes no time from a burst, but some from lasting load', async () => {
+  expect(await dutyOf({ runMs: 14_000 })).toBe(0)
   expect(await dutyOf({})).toBeGreaterThan(0.2)
+})
+
+test.each([
+  ['slow publishes', { pendingAt: () => 2 }],
+  ['a burst on a tight disk', { freeBytes: RESERVE }],
+  ['more than a million events', { pendingAt: () => 1_000 }],
+])('it does not wait for the end of %s', async (_, given) => {
+  expect(await dutyOf({ ...given, runMs: 14_000 })).toBeGreaterThan(0.04)
 })
 
 test('a backlog that keeps growing gets most of the time', async () => {
