@@ -191,3 +191,25 @@ attempts.get(), attempts.get()
 """
     with python(NODES, "-c", code, stderr=PIPE) as program:
         assert "CERTIFICATE_VERIFY_FAILED" in program.communicate()[1]
+
+
+POOL = """
+import logging, multiprocessing, sekali
+logging.getLogger().addHandler(sekali.LogHandler(topic="{}", flush_timeout={}))
+with multiprocessing.get_context("fork").Pool({}) as pool:
+    pool.map(logging.error, range(40))
+"""
+
+
+def test_the_end_of_a_pool_loses_no_record_of_its_workers(client, nodes, topic):
+    with python(nodes, "-c", POOL.format(topic, PATIENCE_SECONDS, 3)) as program:
+        assert program.wait() == 0
+
+    assert sorted(int(each["message"]) for each in stored(client, topic)) == list(range(40))
+
+
+def test_the_worker_of_a_pool_waits_for_a_silent_node_only_once():
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        url = f"http://127.0.0.1:{silent.getsockname()[1]}"
+        with python([url], "-c", POOL.format("logs", 0.2, 1), stderr=PIPE) as program:
+            assert program.communicate()[1].count("lost if the pool ends first") == 1

@@ -15,7 +15,7 @@ from ssl import SSLContext
 import httpx
 
 from ._log_record import payload_of
-from ._log_shipper import Shipper, ShipperThread
+from ._log_shipper import Shipper, ShipperThread, warn
 from ._models import Event
 from ._on_threads import OnThreads, run
 from ._router import WILDCARDS, Router, levels
@@ -27,7 +27,7 @@ FLUSH_SECONDS = 10.0
 
 
 class LogHandler(logging.Handler):
-    """Stores each record as an event. A background thread sends them, so logging never waits."""
+    """Stores each record as an event. A background thread sends them."""
 
     def __init__(
         self,
@@ -79,6 +79,10 @@ class LogHandler(logging.Handler):
             created = datetime.fromtimestamp(record.created, timezone.utc)
             event = Event(self._topic, payload, source=self._source, timestamp=created)
             self._shipper.add(encode(event_fields(event)))
+            if _is_pool_worker() and not self._shipper.is_stalled:
+                self.flush()
+                if self._shipper.is_stalled:
+                    warn("log records are not stored yet, and are lost if the pool ends first")
         except Exception as error:
             self._shipper.drop(1, repr(error))
             self.handleError(record)
@@ -117,6 +121,11 @@ def _is_configuring() -> bool:
     """`dictConfig` flushes under the lock of `logging`, which the sending thread needs, too."""
     is_owned = getattr(getattr(logging, "_lock", None), "_is_owned", None)
     return bool(is_owned and is_owned())
+
+
+def _is_pool_worker() -> bool:
+    """The end of `with Pool()` kills its workers, and no hook of theirs runs before."""
+    return "PoolWorker-" in multiprocessing.current_process().name
 
 
 def _after_fork() -> None:

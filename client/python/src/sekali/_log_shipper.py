@@ -29,6 +29,7 @@ class Shipper:
         self, send: Callable[[bytes], None], disconnect: Callable[[], None], bytes_max: int
     ) -> None:
         self.dropped = 0
+        self.is_stalled = False  # A flush has timed out, and the buffer has not been empty since.
         self._send = send
         self._disconnect = disconnect
         self._bytes_max = bytes_max
@@ -37,6 +38,7 @@ class Shipper:
         self._bytes = 0
         self._batch_bytes: float = FIRST_BATCH_BYTES
         self._removed = 0
+        self._awaited = 0
         self._unreported = 0
         self._why_dropped = ""
         self._is_running = False
@@ -72,9 +74,10 @@ class Shipper:
     def flush(self, seconds: float) -> None:
         """Waits only for the present records, so a busy program cannot prolong it."""
         with self._changed:
-            goal = self._removed + len(self._records)
+            goal = self._awaited = self._removed + len(self._records)
             self._changed.notify_all()
-            self._changed.wait_for(lambda: self._removed >= goal, seconds)
+            if not self._changed.wait_for(lambda: self._removed >= goal, seconds):
+                self.is_stalled = True
 
     def close(self) -> None:
         """Lets the thread end once the buffer is empty."""
@@ -95,7 +98,8 @@ class Shipper:
             with self._changed:
                 if not self._records:
                     self._changed.wait_for(lambda: self._records or self._is_closing)
-                    self._changed.wait(LINGER_SECONDS)
+                    if self._awaited <= self._removed:
+                        self._changed.wait(LINGER_SECONDS)
                 batch = self._batch()
                 goal = self._removed
             if batch:
@@ -129,7 +133,7 @@ class Shipper:
             # A request is refused as a whole. Halving saves all but the record to blame.
             self._batch_bytes = min(size / 2, FIRST_BATCH_BYTES)
             if isinstance(error, SekaliError) and error.retryable:
-                _warn(f"still trying to send log records: {error}")
+                warn(f"still trying to send log records: {error}")
                 return 0
             if isinstance(error, InvalidRequest) and len(batch) > 1:
                 return 0
@@ -142,15 +146,16 @@ class Shipper:
         del self._records[:count]
         self._bytes -= size
         self._removed += count
+        self.is_stalled &= bool(self._records)
         self._changed.notify_all()
 
     def _report(self) -> None:
         with self._changed:
             count, self._unreported = self._unreported, 0
         if count:
-            _warn(f"dropped {count} log records; the last reason: {self._why_dropped}")
+            warn(f"dropped {count} log records; the last reason: {self._why_dropped}")
 
 
-def _warn(text: str) -> None:
+def warn(text: str) -> None:
     with suppress(OSError, ValueError):  # A closed stderr must not end the thread.
         print(f"sekali: {text}", file=sys.stderr)
