@@ -10,6 +10,8 @@ const RECURRING = [
   'messages worked on',
   'webhooks pushed',
   'searches',
+  'counts',
+  'scrapes',
   'writes to the cache under a lock',
   'erasures',
   'checks of an expired event',

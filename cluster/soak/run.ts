@@ -11,6 +11,7 @@ import { NodeClient } from '../cli/node-client.ts'
 import { holdsWithin } from '../cli/poll.ts'
 import { STALLED_MS } from './activity.ts'
 import { Soak, type SoakOptions } from './context.ts'
+import { startCounting } from './counting.ts'
 import { Erasures } from './erasures.ts'
 import { watchExpiry } from './expiry.ts'
 import { type Sample, Series, trendsOf, trendText } from './gauges.ts'
@@ -48,6 +49,7 @@ export async function runSoak(ports: SoakPorts, options: SoakOptions): Promise<S
   const senders = new Senders(soak)
   const readers = new Readers(soak, () => senders.acknowledged)
   startSharing(soak)
+  startCounting(soak, () => senders.acknowledged)
   const series = startSampling(soak, engine.pid(engine.ids[0]!)!, senders, readers)
   soak.every(SHOW_EVERY_MS, 'the display', () => ports.show(progressOf(soak, series.newest)))
   soak.every(1_000, 'a node has ended', async () => {

@@ -120,7 +120,7 @@ const nowNs = (): string => `${Date.now()}000000`
 function lineOf(mark: string): string {
   const id = hash('sha1', mark)
   const level = id[0] === '0' ? 'error' : 'info'
-  return `level=${level} msg="request served" path=/orders/${id.slice(0, 4)} trace=${id} mark=${mark}`
+  return `level=${level} msg="request served" path=/orders/${id.slice(0, 4)} ms=${Number.parseInt(id.slice(4, 6), 16)} trace=${id} mark=${mark}`
 }
 
 function otlpRequest(marks: readonly string[]): Request {

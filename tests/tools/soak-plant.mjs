@@ -10,8 +10,9 @@ const PLANTS = {
     setInterval(() => kept.push(Buffer.alloc(3e6, 1), openSync('/'), openSync('/')), 100).unref()
   },
   /** It acknowledges logs without storing them. */
-  loss: () => respondTo('/v1/logs', {}),
-  erasure: () => respondTo('/events/soak.secrets/', {}),
+  loss: () => respondTo('/v1/logs'),
+  erasure: () => respondTo('/events/soak.secrets/'),
+  scrape: () => respondTo('/metrics/search', 'sekali_search_events 0'),
   /** It has the events of the others, but other locks. */
   digest() {
     const { stringify } = JSON
@@ -20,12 +21,12 @@ const PLANTS = {
   },
 }
 
-function respondTo(path, body) {
+function respondTo(path, body = '{}') {
   const { emit } = Server.prototype
   Server.prototype.emit = function (name, ...rest) {
     const [request, response] = rest
     if (name !== 'request' || !request.url.startsWith(path)) return emit.call(this, name, ...rest)
-    request.resume().once('end', () => response.end(JSON.stringify(body)))
+    request.resume().once('end', () => response.end(body))
     return true
   }
 }

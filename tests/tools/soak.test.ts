@@ -31,7 +31,16 @@ test.runIf(IS_FULL)(
     expect(text).toMatch(/^clean so far: /m)
     expect(text).toMatch(/^not exercised: .*rounds of the scrubber/m)
     expect(text).toMatch(/kill, \d pause, \d lost-disk, \d partition, \d replace/)
-    for (const what of ['erasures', 'backups', 'searches', 'webhooks', 'comparisons', 'writes'])
+    for (const what of [
+      'erasures',
+      'backups',
+      'searches',
+      'counts',
+      'scrapes',
+      'webhooks',
+      'comparisons',
+      'writes',
+    ])
       expect(text).toMatch(new RegExp(`\\d ${what}`))
     for (const what of ['an expired event', 'new summaries', 'new packs'])
       expect(text).toMatch(new RegExp(`\\d \\w+ \\w+ ${what}`))
@@ -51,6 +60,7 @@ test.runIf(IS_FULL)('a planted loss turns it red', async ({ directory: cwd }) =>
 
 const FINDINGS = {
   erasure: /^FOUND .* n1 shows the erased mark_secrets_\d+_ by its id/m,
+  scrape: /^FOUND .* a scrape: n\d counts \d+ of /m,
   digest: /^FOUND .* the digests at index \d+ differ/m,
 }
 
