@@ -12,8 +12,8 @@ import { spreadOf } from '../../chaos/meter.ts'
 import { CommandError } from '../../cli/args.ts'
 import { detailOf, NodeClient } from '../../cli/node-client.ts'
 import { tokenOf } from '../../cli/nodes.ts'
-import { holdsWithin } from '../../cli/poll.ts'
 import { EVENTS_A_MINUTE, LogEvents, timestampOf, traceIdOf } from '../log-events.ts'
+import { untilPacked } from '../packed.ts'
 import type { Line, Value } from '../results.ts'
 import type { Bench } from '../types.ts'
 
@@ -22,8 +22,6 @@ const RUNS = 5
 const BATCH_EVENTS = 1_000
 const RARE_TOPICS = 'logs.*.error'
 const PATIENCE_MS = 120_000
-const SUMMARIZED_MS_MAX = 1_800_000
-const LOOK_EVERY_MS = 250
 
 interface Probe {
   /** Resolves with the positions that it got. */
@@ -44,8 +42,7 @@ export async function find(bench: Bench): Promise<Line[]> {
     for (const size of sizes) {
       tell(`filling the store up to ${size} events`)
       await fill(node, events, sent.distinct, size)
-      tell('waiting until the nodes have summarized and packed all blocks')
-      for (const url of cluster.urls) await summarized(url)
+      await untilPacked(bench)
       const probes = { ...queries(node, events, size), ...readers(node, sekali, events, size) }
       const values: Record<string, Value> = {}
       for (const [name, probe] of Object.entries(probes)) {
@@ -76,21 +73,6 @@ async function fill(
     }
   }
   await Promise.all([send(), send()])
-}
-
-/** Also a follower that still works would disturb the figures. An older release lacks the metric. */
-async function summarized(url: string): Promise<void> {
-  const node = new NodeClient(url)
-  try {
-    const isDone = async () =>
-      !/^sekali_(?:search_blocks\{summary="pending"\}|pack_pending_blocks) [1-9]/m.test(
-        await ask<string>(node, 'GET', '/metrics'),
-      )
-    if (await holdsWithin(SUMMARIZED_MS_MAX, isDone, LOOK_EVERY_MS)) return
-    throw new CommandError(`${url} has not summarized its blocks in time`)
-  } finally {
-    await node.close()
-  }
 }
 
 function queries(node: NodeClient, events: LogEvents, size: number): Record<string, Probe> {

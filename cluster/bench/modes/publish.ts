@@ -4,6 +4,7 @@ import type { Event } from '../../../client/contract/event.ts'
 import { Sekali } from '../../../client/sekali.ts'
 import { Load, type LoadOptions, publishing } from '../load.ts'
 import { measure } from '../measure.ts'
+import { untilPacked } from '../packed.ts'
 import type { Line } from '../results.ts'
 import type { Bench, Measurable } from '../types.ts'
 
@@ -24,8 +25,10 @@ export async function single(bench: Bench): Promise<Line[]> {
 export async function concurrent(bench: Bench): Promise<Line[]> {
   const inFlight = CONCURRENT_REQUESTS
   const { urls } = bench.cluster
+  const atLeader = await measure(bench, 'concurrent', publishing(bench, { inFlight }))
+  await untilPacked(bench)
   return [
-    await measure(bench, 'concurrent', publishing(bench, { inFlight })),
+    atLeader,
     await measure(bench, 'concurrent, all nodes', publishing(bench, { inFlight, urls })),
   ]
 }
@@ -53,13 +56,14 @@ export async function measureSteady(
 export async function calls(bench: Bench): Promise<Line[]> {
   const sekali = new Sekali({ nodes: bench.cluster.urls })
   const publish = async (event: Event) => (await sekali.publish(event)).position
-  return measureCalls(bench, publish).finally(() => sekali.close())
+  return measureCalls(bench, publish, () => untilPacked(bench)).finally(() => sekali.close())
 }
 
 /** `publish` resolves with the position of the event. */
 export async function measureCalls(
   bench: Measurable,
   publish: (event: Event) => Promise<number>,
+  between?: () => Promise<void>,
 ): Promise<Line[]> {
   const { sent } = bench
   const call = async (): Promise<number> => {
@@ -67,10 +71,10 @@ export async function measureCalls(
     sent.acknowledge(number!, await publish(sent.event(number!)))
     return 1
   }
-  return [
-    await measure(bench, 'calls: 64 at once', new Load({ inFlight: CONCURRENT_REQUESTS }, call)),
-    await measure(bench, 'calls: one', new Load({ inFlight: 1 }, call)),
-  ]
+  const calling = (inFlight: number): Load => new Load({ inFlight }, call)
+  const many = await measure(bench, 'calls: 64 at once', calling(CONCURRENT_REQUESTS))
+  await between?.()
+  return [many, await measure(bench, 'calls: one', calling(1))]
 }
 
 export async function sdk(bench: Bench): Promise<Line[]> {

@@ -5,6 +5,7 @@ import { grouped } from '../../cli/format.ts'
 import type { StartWorker } from '../driver.ts'
 import { fillUpTo, Load } from '../load.ts'
 import { measure } from '../measure.ts'
+import { untilPacked } from '../packed.ts'
 import type { Line } from '../results.ts'
 import type { Bench, Measurable } from '../types.ts'
 import { STORED_FOR_WORKERS } from './work.ts'
@@ -14,6 +15,7 @@ const ROUND_MS_MAX = 30_000
 
 export async function workers(bench: Bench): Promise<Line[]> {
   await fillUpTo(bench, bench.options.events || STORED_FOR_WORKERS)
+  await untilPacked(bench)
   const sekali = new Sekali({ nodes: bench.cluster.urls })
   const start: StartWorker = async (group, concurrency, handle) =>
     sekali.work('**', { group, concurrency }, () => void handle())
