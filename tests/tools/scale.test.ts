@@ -1,0 +1,30 @@
+// The command behind the figures of a large store. It checks each result itself.
+
+import { execFile } from 'node:child_process'
+import path from 'node:path'
+import { promisify } from 'node:util'
+import { expect } from 'vitest'
+import { test } from '../fixture.ts'
+import { rowsOf } from '../volume.ts'
+import { WAYS } from './scale/ways.ts'
+
+const MAIN = path.join(import.meta.dirname, 'scale/main.ts')
+
+test.for(rowsOf(WAYS, ['lines']))(
+  'it measures a store that is filled by %s, and does not take it for a larger one',
+  async ([way], { directory }) => {
+    const run = (lines) =>
+      promisify(execFile)(process.execPath, [
+        MAIN,
+        '--data',
+        directory,
+        '--way',
+        way,
+        '--lines',
+        lines,
+      ])
+
+    expect((await run('5000')).stdout).toMatch(/^bytes stored for a line +\d/m)
+    await expect(run('6000')).rejects.toThrow('has 5000 lines instead of 6000')
+  },
+)

@@ -1,0 +1,122 @@
+// Measures what days of logs cost one node, and how fast it searches them. docs/performance.md has the method.
+
+import { mkdirSync, readFileSync } from 'node:fs'
+import path from 'node:path'
+import { parseArgs } from 'node:util'
+import { anonymousBytesOf, diskBytesOf, usageOf } from '../../../cluster/bench/accounting.ts'
+import { figure } from '../../../cluster/bench/report.ts'
+import { spreadOf } from '../../../cluster/chaos/meter.ts'
+import { wholeNumber } from '../../../cluster/cli/args.ts'
+import { table } from '../../../cluster/cli/format.ts'
+import { holdsWithin } from '../../../cluster/cli/poll.ts'
+import { questionsFor, REQUEST_LINES } from './shop.ts'
+import { startSekali, startVictoriaLogs } from './stores.ts'
+import { WAYS } from './ways.ts'
+
+const USAGE = `usage: npx node tests/tools/scale/main.ts --data DIR [--lines 32000000] [--victoria-logs PROGRAM]
+  [--way ${Object.keys(WAYS).join('|')}]
+DIR is kept. A second run with the same options only searches.`
+const RUNS = 5
+/** VictoriaLogs writes its buffers every five seconds. */
+const REST = { ms: 6_000, msMax: 3_600_000 }
+
+for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(130))
+const stores = new Map()
+try {
+  await main(optionsOf())
+} catch (error) {
+  console.error(error.message)
+  process.exitCode = 1
+}
+await Promise.all([...stores.values()].map((store) => store.stop()))
+process.exit()
+
+function optionsOf() {
+  const text = { type: 'string' }
+  const options = {
+    data: text,
+    lines: text,
+    way: text,
+    'victoria-logs': text,
+    help: { type: 'boolean' },
+  }
+  const { data, way = 'lines', help, ...rest } = parseArgs({ options }).values
+  if (help || !data || !Object.hasOwn(WAYS, way)) throw new Error(USAGE)
+  const lines = wholeNumber('--lines', rest.lines ?? '32000000', { min: 5_000, max: 2e9 })
+  if (lines % REQUEST_LINES !== 0) throw new Error(`--lines must be a multiple of ${REQUEST_LINES}`)
+  return { data: path.resolve(data), way, lines, peer: rest['victoria-logs'] }
+}
+
+async function main({ data, way, lines, peer }) {
+  mkdirSync(data, { recursive: true })
+  stores.set('sekali', await startSekali(path.join(data, way), way))
+  if (peer)
+    stores.set('VictoriaLogs', await startVictoriaLogs(path.join(data, 'victoria-logs'), peer))
+  for (const [name, store] of stores) {
+    if ((await store.stored()) === 0) {
+      console.log(`filling ${name} …`)
+      console.log(
+        table(Object.entries(await fill(store, lines)).map(([what, n]) => [what, figure(n)])),
+      )
+    } else await rest(store)
+    const stored = await store.stored()
+    if (stored !== lines)
+      throw new Error(
+        `${name} has ${stored} lines instead of ${lines}. After an interrupted run, use a new --data`,
+      )
+  }
+  // Without --parse, the lines of a file have neither their time nor fields.
+  if (way === 'file') return
+  const rows = [['median ms (first run)', ...stores.keys()]]
+  for (const question of questionsFor(lines)) rows.push(await timesOf(question))
+  console.log(table(rows))
+}
+
+async function fill(store, lines) {
+  const { pid, files } = store
+  const [startMs, before] = [performance.now(), usageOf(pid)]
+  let memory = 0
+  const sampling = setInterval(() => {
+    memory = Math.max(memory, anonymousBytesOf(pid))
+  }, 1_000)
+  await store.fill(lines)
+  const seconds = (performance.now() - startMs) / 1_000
+  await rest(store)
+  clearInterval(sampling)
+  const [, written] = /^write_bytes: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))
+  return {
+    'lines a second': lines / seconds,
+    'µs of CPU time for a line': (1e6 * (usageOf(pid).cpuSeconds - before.cpuSeconds)) / lines,
+    'bytes written for a line': written / lines,
+    'bytes stored for a line': diskBytesOf(files) / lines,
+    'MB of anonymous memory at most': memory / 1e6,
+  }
+}
+
+async function rest(store) {
+  let bytes = null
+  const isAtRest = async () => {
+    const before = bytes
+    bytes = diskBytesOf(store.files)
+    return bytes === before && store.isPacked()
+  }
+  if (!(await holdsWithin(REST.msMax, isAtRest, REST.ms)))
+    throw new Error(`the files in ${store.files} keep changing`)
+}
+
+/** The stores take turns, so that a slow minute of the machine slows both. */
+async function timesOf([question, ask, expected]) {
+  const times = new Map(stores.keys().map((name) => [name, []]))
+  for (let run = 0; run < RUNS; run++) {
+    for (const [name, store] of stores) {
+      const startMs = performance.now()
+      const found = await ask(store)
+      times.get(name).push(performance.now() - startMs)
+      if (found !== expected) throw new Error(`${question}: ${name} found ${found} of ${expected}`)
+    }
+  }
+  return [
+    question,
+    ...times.values().map((ms) => `${figure(spreadOf(ms).median)} (${figure(ms[0])})`),
+  ]
+}
