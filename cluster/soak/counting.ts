@@ -16,8 +16,10 @@ export function startCounting(soak: Soak, acknowledged: () => Acknowledged): voi
 async function compareCounts(soak: Soak, sekali: Sekali): Promise<void> {
   const sinceMs = Date.now() - RANGE_MS - (soak.random() * soak.retentionMs) / 2
   const range = {
-    ...{ topic: topicOf('loki'), consistency: 'linearizable' },
-    ...{ since: new Date(sinceMs), until: new Date(sinceMs + RANGE_MS) },
+    topic: topicOf('loki'),
+    consistency: 'linearizable',
+    since: new Date(sinceMs),
+    until: new Date(sinceMs + RANGE_MS),
   } as const
   const read = async (): Promise<string> => {
     const events = await Array.fromAsync(sekali.events({ ...range, onForgotten: () => {} }))
