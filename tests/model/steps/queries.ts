@@ -97,6 +97,16 @@ export const QUERY_STEPS: Kinds = {
     const expected = cut(plainFields(events.map(plainEvent)))
     const isSame = !sampled && isDeepStrictEqual(cut(fields), expected)
     must(isSame, 'the fields equal those of a plain scan', { fields, expected })
+
+    const { groups } = await world.sekali.count({ ...options, by: 'source', of: 'n' })
+    const counted = groups.map(({ value, count, without_number }) => [value, count, without_number])
+    const scanned = [...Map.groupBy(events, ({ source }) => source)].map(([source, all]) => [
+      source,
+      all.length,
+      all.filter(({ payload }) => JSON.parse(payload).n === undefined).length,
+    ])
+    const isEqual = isDeepStrictEqual(counted.sort(), scanned.sort())
+    must(isEqual, 'a count by a field equals that of a plain scan', { counted, scanned })
   }),
 
   followQuery: kind(
