@@ -213,3 +213,24 @@ def test_the_worker_of_a_pool_waits_for_a_silent_node_only_once():
         url = f"http://127.0.0.1:{silent.getsockname()[1]}"
         with python([url], "-c", POOL.format("logs", 0.2, 1), stderr=PIPE) as program:
             assert program.communicate()[1].count("lost if the pool ends first") == 1
+
+
+def test_the_end_of_a_pool_loses_no_record_of_a_renamed_worker(client, nodes, topic):
+    options = "1, lambda: setattr(multiprocessing.current_process(), 'name', 'resizer')"
+    with python(nodes, "-c", POOL.format(topic, PATIENCE_SECONDS, options)) as program:
+        assert program.wait() == 0
+
+    assert len(stored(client, topic)) == 40
+
+
+def test_the_worker_of_a_pool_does_not_wait_under_the_lock_of_another_handler(nodes, topic):
+    code = f"""
+import logging.handlers, multiprocessing, sekali
+target = sekali.LogHandler(topic="{topic}", flush_timeout=2)
+logging.basicConfig(level="DEBUG", handlers=[logging.handlers.MemoryHandler(9, target=target)])
+with multiprocessing.get_context("fork").Pool(1) as pool:
+    pool.apply(logging.error, ["failed"])
+"""
+    with python(nodes, "-c", code, stderr=PIPE) as program:
+        assert "not stored yet" not in program.communicate()[1]
+        assert program.returncode == 0

@@ -79,7 +79,7 @@ class LogHandler(logging.Handler):
             created = datetime.fromtimestamp(record.created, timezone.utc)
             event = Event(self._topic, payload, source=self._source, timestamp=created)
             self._shipper.add(encode(event_fields(event)))
-            if _is_pool_worker() and not self._shipper.is_stalled:
+            if _is_pool_worker() and not self._shipper.is_stalled and not _is_within_handler():
                 self.flush()
                 if self._shipper.is_stalled:
                     warn("log records are not stored yet, and are lost if the pool ends first")
@@ -119,13 +119,25 @@ _handlers: weakref.WeakSet[LogHandler] = weakref.WeakSet()
 
 def _is_configuring() -> bool:
     """`dictConfig` flushes under the lock of `logging`, which the sending thread needs, too."""
-    is_owned = getattr(getattr(logging, "_lock", None), "_is_owned", None)
+    return _holds(getattr(logging, "_lock", None))
+
+
+def _is_within_handler() -> bool:
+    """A `MemoryHandler` passes records on under its lock, which httpcore needs to log."""
+    return any(_holds(getattr(each(), "lock", None)) for each in vars(logging)["_handlerList"][:])
+
+
+def _holds(lock: object) -> bool:
+    is_owned = getattr(lock, "_is_owned", None)
     return bool(is_owned and is_owned())
 
 
 def _is_pool_worker() -> bool:
     """The end of `with Pool()` kills its workers, and no hook of theirs runs before."""
-    return "PoolWorker-" in multiprocessing.current_process().name
+    process = multiprocessing.current_process()
+    # A program may rename its workers, and a spawned one has no target while it imports.
+    module = getattr(getattr(process, "_target", None), "__module__", None)
+    return module == "multiprocessing.pool" or "PoolWorker-" in process.name
 
 
 def _after_fork() -> None:
