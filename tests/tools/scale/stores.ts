@@ -14,6 +14,8 @@ import { posting, WAYS } from './ways.ts'
 
 const HOUR_MS = 3_600_000
 const START_MS_MAX = 60_000
+/** Rows can stay in the memory of VictoriaLogs for longer than its flush interval. */
+const UNWRITTEN = /^vl_(?:active_merges\S*|storage_rows\{type="storage\/inmemory"\}) [1-9]/m
 
 const total = (rows) => rows.reduce((sum, { count }) => sum + Number(count), 0)
 
@@ -72,7 +74,7 @@ export async function startVictoriaLogs(directory, program) {
     pid: server.pid,
     files: directory,
     fill: (lines) => posting((records) => [route, textOf(records)])(url, lines),
-    isPacked: async () => !/^vl_active_merges\S* [1-9]/m.test(await get(`${url}/metrics`)),
+    isPacked: async () => !UNWRITTEN.test(await get(`${url}/metrics`)),
     stored: async () => total(await select('* | stats count() "count"')),
     find: async (q) => (await select(q)).length,
     chart: (day, q = '') => count(day, `${q} | stats by (_time:1h, level)`),
