@@ -776,3 +776,24 @@ test('on the status page, an event that cannot be read hides only the arrival of
   await says(page, '#topics li:has-text("audit") .hint').toBe('last arrival unknown')
   await says(page, '#topics li:has-text("digits") .hint').toMatch(/\d$/)
 })
+
+test('events without a level have one colour, also in a bar of their own', async () => {
+  await publish([
+    { topic: 'mixed', event_id: '1', timestamp: '2020-01-01T00:00:00Z' },
+    { topic: 'mixed', event_id: '2', timestamp: '2020-02-01T00:00:00Z' },
+    {
+      topic: 'mixed',
+      event_id: '3',
+      timestamp: '2020-02-01T00:00:00Z',
+      payload: { level: 'info' },
+    },
+  ])
+  const { page } = await open('/explore?topic=mixed&since=all')
+  const parts = page.locator('#bars [data-level=none]')
+  await expect.poll(() => parts.count()).toBe(2)
+
+  const [alone, stacked] = await parts.evaluateAll((all) =>
+    all.map((part) => part.ownerDocument.defaultView.getComputedStyle(part).backgroundColor),
+  )
+  expect(alone).toBe(stacked)
+})
