@@ -129,6 +129,7 @@ export function previewOf({ payload, source, timestamp = '' }, sought) {
   /** @param {Field} field */
   const isShown = (field) =>
     field.text === message ||
+    (field.path === 'resource' && field.kind === 'empty' && message !== undefined) ||
     (repeatsTime(field, timeMs) && !isMatched(field, sought)) ||
     (field.text === host && /^host/.test(field.name ?? '')) ||
     (level !== undefined && (field.path === 'severity_number' || namesLevel(field, level))) ||

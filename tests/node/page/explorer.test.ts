@@ -190,6 +190,12 @@ describe('a payload', () => {
     })
   })
 
+  test('leaves out the empty resource of a log line', () => {
+    const payload = { body: 'paid', attributes: { items: [] }, resource: {} }
+
+    expect(previewOf({ payload }, soughtBy('')).others).toEqual([{ path: 'items', text: '[]' }])
+  })
+
   test('is marked where the node would match it', () => {
     expect(matchesIn('İ Timeout É x', soughtBy('time MEOUT é -x'))).toEqual([
       [2, 9],
