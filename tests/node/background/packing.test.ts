@@ -74,7 +74,7 @@ test.each([
 ])('with %d times its reserve free, a node packs with %j', async (times, expected) => {
   const calls = []
 
-  await dutyOf({ freeBytes: times * RESERVE, calls, runMs: 1 })
+  await dutyOf({ freeBytes: times * RESERVE, calls, runMs: 1, isBusy: false })
 
   expect(calls).toEqual([expected])
 })
