@@ -13,7 +13,7 @@ import type {
   TraceEvent,
   WireMessage,
 } from '../../../raft/core/types.ts'
-import type { LogWrite } from '../../../raft/ports.ts'
+import type { LoadedLog, LogWrite } from '../../../raft/ports.ts'
 import type { Plan } from '../faults/swarm.ts'
 import { TENANTS } from '../world/sim-node.ts'
 import { broken } from './broken.ts'
@@ -296,6 +296,21 @@ class CommitMoves implements Observer {
  */
 class OneVote implements Observer {
   readonly #votes = new Map<NodeId, Map<Term, NodeId>>()
+  readonly #loaded = new Map<NodeId, LoadedLog['hardState']>()
+
+  loaded({ id }: Observed, { hardState }: LoadedLog): void {
+    this.#loaded.set(id, hardState)
+  }
+
+  /** A second candidate of the same term seldom asks a restarted node, so its first turn is judged. */
+  turned(node: Observed): void {
+    const loaded = this.#loaded.get(node.id)
+    const status = loaded && node.status()
+    if (!status) return
+    this.#loaded.delete(node.id)
+    if (loaded.vote !== null && status.term === loaded.term && status.vote !== loaded.vote)
+      broken('I7', `${node.id} has forgotten its vote for ${loaded.vote} in term ${loaded.term}`)
+  }
 
   noted({ id }: Observed, { type, term }: TraceEvent): void {
     if (type !== 'cleared') return
