@@ -17,6 +17,7 @@ const MESSAGE_BYTES_MAX = MIB
 /** An Append must fit a frame. With their headers, the smallest entries are several times their data. */
 const FRAME_PER_DATA = 16
 const HELD_BACK_BYTES_MAX = 256 * 1024
+/** A write to LevelDB in every tick would cost a lightly loaded node 4 % more CPU time. */
 const STORE_MS = 200
 const SMALL_ENTRIES_MAX = 2
 const APPLY_BYTES_MAX = 4 * MIB
