@@ -4,15 +4,15 @@
 import { seededRandom } from '../../../cluster/publish/synthetic.ts'
 
 export const REQUEST_LINES = 500
-export const DAY_LINES = 8_640_000
+const DAY_LINES = 8_640_000
 const LINES_PER_REQUEST_ID = 4
 const USERS = 200_000
 const BACKENDS = ['basket', 'stock', 'accounts', 'catalog', 'payments']
 const ROUTES = ['/', '/basket', '/checkout', '/items', '/items/:id', '/me', '/signin', '/ping']
 /** No other address begins with 172. */
-export const NEEDLE = { number: 2_345, address: '172.19.4.88' }
+const NEEDLE = { number: 2_345, address: '172.19.4.88' }
 
-export const timeOf = (number) => new Date(Date.UTC(2026, 0, 1) + 10 * number)
+const timeOf = (number) => new Date(Date.UTC(2026, 0, 1) + 10 * number)
 
 /** Returns a function that draws whole numbers below its argument. */
 function diceOf(seed) {
@@ -26,7 +26,7 @@ function addressOf(user) {
 }
 
 /** All records of a request to the store are of one service and host, as those of a shipper are. */
-export function recordOf(number) {
+function recordOf(number) {
   const batch = Math.floor(number / REQUEST_LINES)
   const [roll, shared] = [diceOf(number), diceOf(~Math.floor(number / LINES_PER_REQUEST_ID))]
   const half = () =>
