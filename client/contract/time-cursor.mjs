@@ -44,8 +44,13 @@ export function readCursor(text) {
 }
 
 /** @param {[unknown, unknown] | null} pair */
-const keyOf = (pair) =>
-  pair === null ? null : { timestamp: String(pair[0]), position: positionOf(pair[1]) }
+function keyOf(pair) {
+  if (pair === null) return null
+  const [timestamp, position] = pair
+  // String() of nested arrays takes quadratic time.
+  if (typeof timestamp !== 'string') throw new TypeError('not a timestamp')
+  return { timestamp, position: positionOf(position) }
+}
 
 /** @param {unknown} value */
 function positionOf(value) {
