@@ -89,7 +89,8 @@ function cut(cells: Cells, clusters: readonly (readonly number[])[]): Int32Array
       room -= cells.starts[value + 1]! - cells.starts[value]!
     }
   }
-  return pages.map((values) => new Int32Array(values).sort())
+  const lists = pages.map((values) => new Int32Array(values))
+  return clusters.length > 1 ? lists.map((values) => values.sort()) : lists
 }
 
 const bytesOf = ({ starts }: Cells, values: readonly number[]): number =>

@@ -57,11 +57,11 @@ class Path {
 export class Shredder {
   readonly #cells: Cells
   readonly #root = new Path('', '', new Uint8Array(0))
-  readonly #pathsByTopic = new Map<string, number>()
+  readonly #pathsByTopic = new Map<number, number>()
   #paths = 0
   #objects = 0
   /** The rest is about the present event. */
-  #topic = ''
+  #topic = 0
   readonly #newPaths: (readonly [parent: Path, name: string | null])[] = []
   readonly #found: { path: Path; form: number; from: number; to: number }[] = []
   #count = 0
@@ -70,8 +70,8 @@ export class Shredder {
     this.#cells = cells
   }
 
-  /** Returns false, and adds nothing, if it refuses the payload. */
-  add(event: EventCursor, row: number, topic: string): boolean {
+  /** Returns false, and adds nothing, if it refuses the payload. `topic`: the number of its value. */
+  add(event: EventCursor, row: number, topic: number): boolean {
     const { bytes, payloadAt, end } = event
     const copies = valuesUpToCopy(event)
     if (end - payloadAt > PAYLOAD_MAX.bytes || bytes[payloadAt] !== OPEN_BRACE || copies > 1)
