@@ -1,7 +1,7 @@
 // What must hold when a store gets a write that declares some work finished. The harm of a wrong one
 // would show only after a rare power cut, or much later.
 
-import { INSTALL_MARK } from '../../../node/leveldb/marks.ts'
+import { CONVERTED_MARK, INSTALL_MARK } from '../../../node/leveldb/marks.ts'
 import { openCommand } from '../../../node/machine/formats/command.ts'
 import {
   CONTENT_RANGES,
@@ -14,12 +14,26 @@ import type { Batch, SimStoreDisk } from '../world/sim-store.ts'
 import { broken } from './broken.ts'
 
 const [PURGED, UNCOMPACTED, INSTALL] = [PURGED_KEY, UNCOMPACTED_KEY, INSTALL_MARK].map(String)
+const CONVERTED = String(CONVERTED_MARK)
 
 export function checkWrite(id: string, disk: SimStoreDisk, batch: Batch): void {
   for (const { key, value } of batch) {
     if (key === PURGED && value !== null) checkProgress(id, disk, value)
     if (key === INSTALL && value === null) checkMarks(id, disk)
+    if (key === CONVERTED && value !== null) checkConverted(id, disk, batch, value)
   }
+}
+
+/** The mark passes only values that get their checksum in the same batch. */
+function checkConverted(id: string, disk: SimStoreDisk, batch: Batch, mark: Uint8Array): void {
+  const before = disk.content.get(CONVERTED)
+  if (before === undefined || disk.hasDamagedKeys) return
+  const written = new Set(batch.map(({ key }) => key))
+  const left = disk.content
+    .range({ gte: Uint8Array.of(...before.subarray(0, -4), 0), lte: mark.subarray(0, -4) })
+    .find((key) => key[0] !== 'm' && !written.has(key))
+  if (left !== undefined)
+    broken('conversion', `${id} marks ${JSON.stringify(left)} as done before it has a checksum`)
 }
 
 function checkProgress(id: string, disk: SimStoreDisk, progress: Uint8Array): void {
