@@ -157,6 +157,25 @@ export const DIRECTED_FAULTS = {
     })
   }),
 
+  'a disk is low for a moment while a snapshot waits for it': directed(25, (scene) => {
+    // The leader drops its offer, and makes a newer one as soon as there is room.
+    const { leader, follower } = scene
+    let begun = false
+    scene.leaveBehind(() => {
+      scene.watch({
+        writing: (node, { base }) => {
+          if (node !== follower || !base || begun) return
+          begun = true
+          scene.slowLog(follower)
+          scene.publish(leader)
+          scene.at(0, () => follower.setDiskLow(true))
+          scene.at(0.5, () => follower.setDiskLow(false))
+        },
+      })
+      scene.start(follower)
+    })
+  }),
+
   'a checkpoint is taken while a snapshot waits for the disk': directed(30, (scene) => {
     // The record of the last checkpoint is lost with the process, so the next one is due at the start; its record takes long,
     // and more is redone behind it meanwhile, so that yet another is due when the snapshot is there.

@@ -156,6 +156,7 @@ export const SCENARIOS = {
   'late-vote': ['a vote comes late, to a later candidacy'],
   'growing-snapshot': ['a snapshot grows on its way'],
   'next-snapshot': ['a snapshot is offered before the last one is in force'],
+  'renewed-offer': ['a disk is low for a moment while a snapshot waits for it'],
   'checkpoint-in-between': ['a checkpoint is taken while a snapshot waits for the disk'],
   'returning-leader': ['a leader comes back while a snapshot of its first term is on its way'],
   'refill-behind-the-log': ['a store is refilled while the log runs ahead of the disk'],

@@ -182,6 +182,7 @@ const SCENARIO_LIMITS: Partial<Record<Scenario, Overrides>> = {
   refill: { keepEntries: 100_000 },
   // It never does, so that all who begin anew need a snapshot; of which many a chunk is not what was sent.
   'half-a-snapshot': { keepEntries: 0, damagedChunks: 0.3 },
+  'renewed-offer': { keepEntries: 0, damagedChunks: 0 },
   'overtaken-snapshot': { keepEntries: 0, damagedChunks: 0, logs: true, forgets: true },
   'resumed-snapshot': {
     keepEntries: 0,

@@ -77,7 +77,7 @@ export const SNAPSHOTS: readonly Plant[] = [
       'if (this.restoring) return',
       '',
     ),
-    scenario: 'next-snapshot',
+    scenario: 'renewed-offer',
   },
   node(
     'machine/formats/totals.ts',
