@@ -207,6 +207,24 @@ export const DIRECTED_FAULTS = {
       })
   }),
 
+  'a checkpoint is asked for while a lost store is redone': directed(8, (scene) => {
+    // As the purge or a stop does it, before the store has reached the checkpoint that the log holds.
+    const { cluster, follower } = scene
+    if (!cluster.maySuffer(follower) || cluster.memories.of(follower.id).checkpointIndex === 0)
+      return
+    follower.crash('kill')
+    follower.loseStore()
+    follower.diskWeather = { ...cluster.plan.disk, storeSlow: 1, storeUs: scene.electionUs / 100 }
+    scene.start(follower)
+    scene.when(
+      () => (follower.status()?.applied ?? 0) > 0,
+      () =>
+        follower.process.enter(() => {
+          follower.running?.replica.checkpoint().catch((error) => cluster.world.fail(error))
+        }),
+    )
+  }),
+
   'a leader comes back while a snapshot of its first term is on its way': directed(35, (scene) => {
     const { leader: between, other: returning, follower } = scene
     const asks: WireMessage[] = []

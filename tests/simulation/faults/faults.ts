@@ -158,6 +158,7 @@ export const SCENARIOS = {
   'next-snapshot': ['a snapshot is offered before the last one is in force'],
   'renewed-offer': ['a disk is low for a moment while a snapshot waits for it'],
   'checkpoint-in-between': ['a checkpoint is taken while a snapshot waits for the disk'],
+  'checkpoint-in-redo': ['a checkpoint is asked for while a lost store is redone'],
   'returning-leader': ['a leader comes back while a snapshot of its first term is on its way'],
   'refill-behind-the-log': ['a store is refilled while the log runs ahead of the disk'],
   'late-answer': ['an answer to a read comes a life too late'],

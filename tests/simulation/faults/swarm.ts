@@ -138,6 +138,7 @@ export interface Overrides {
   readonly faultEveryUs?: number
   readonly calm?: readonly Calm[]
   readonly messageBytesMax?: number
+  readonly applyBytesMax?: number
   /** Of every node. */
   readonly keepEntries?: number
   readonly chunkBytesMax?: number
@@ -183,6 +184,8 @@ const SCENARIO_LIMITS: Partial<Record<Scenario, Overrides>> = {
   // It never does, so that all who begin anew need a snapshot; of which many a chunk is not what was sent.
   'half-a-snapshot': { keepEntries: 0, damagedChunks: 0.3 },
   'renewed-offer': { keepEntries: 0, damagedChunks: 0 },
+  // The whole log is there, and is redone in many steps.
+  'checkpoint-in-redo': { keepEntries: 100_000, applyBytesMax: 100 },
   'overtaken-snapshot': { keepEntries: 0, damagedChunks: 0, logs: true, forgets: true },
   'resumed-snapshot': {
     keepEntries: 0,
@@ -263,7 +266,9 @@ export function planOf(seed: number, safetySeconds = 60, overrides: Overrides = 
     plan = { ...plan, settings: { ...plan.settings, raft } }
   }
   const { chunkBytesMax = plan.settings.chunkBytesMax } = overrides
-  plan = { ...plan, settings: { ...plan.settings, chunkBytesMax } }
+  const { applyBytesMax = plan.settings.raft.applyBytesMax } = overrides
+  const raft = { ...plan.settings.raft, applyBytesMax }
+  plan = { ...plan, settings: { ...plan.settings, raft, chunkBytesMax } }
   if (keepEntries !== undefined)
     plan = { ...plan, keepEntries: plan.keepEntries.map(() => keepEntries) }
   if (damagedChunks !== undefined) plan = { ...plan, damagedChunks }

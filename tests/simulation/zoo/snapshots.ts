@@ -55,12 +55,15 @@ export const SNAPSHOTS: readonly Plant[] = [
     ),
     scenario: 'overwrite',
   },
-  raft(
-    'checkpoints.ts',
-    "a store redone from nothing takes a checkpoint below the log's own",
-    'this.#lastBegun = options.lastBeforeStart',
-    'this.#lastBegun = 0',
-  ),
+  {
+    ...raft(
+      'checkpoints.ts',
+      "a store redone from nothing takes a checkpoint below the log's own",
+      'this.#lastBegun = options.lastBeforeStart',
+      'this.#lastBegun = 0',
+    ),
+    scenario: 'checkpoint-in-redo',
+  },
   {
     ...core(
       'raft.ts',
