@@ -85,6 +85,8 @@ export class Simulation {
     if (this.operator !== null) this.cluster.observers.push(this.operator)
     this.cluster.burst = (node, publishes) => this.clients.burst(node, publishes)
     this.cluster.readAt = (node) => this.clients.readAt(node)
+    this.cluster.eraseShifted = (...given) =>
+      void this.clients.forgetting?.eraseShifted(...given).catch((error) => world.fail(error))
     world.afterStep = () => this.#judgeClients()
   }
 

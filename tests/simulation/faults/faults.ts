@@ -80,6 +80,7 @@ export const SCENARIOS = {
   'damaged-keys': ['damage keys', 'damage keys while another node is away', 'kill the leader'],
   'forgetting-with-damaged-keys': ['damage keys while another node is away', 'kill a node'],
   'lost-keys': ['lose keys without a trace', 'hand over'],
+  'shifted-erasure': ['erase through a node that has just lost an id'],
   'old-store': ['have an old store', 'power-cut a node', 'kill the leader'],
   overwrite: ['a tail that nobody else has', 'lie about an overwrite'],
   refill: ['lose the store, then the power'],

@@ -1,5 +1,6 @@
 // A disk damages or drops keys of any kind. No other node may store anything else because of it (I31).
 
+import { BASIS_LOG_FORMAT } from '../../../node/machine/formats/log-format.ts'
 import type { SimCluster } from '../world/sim-cluster.ts'
 import type { SimNode } from '../world/sim-node.ts'
 import type { KeyDamage } from '../world/sim-store.ts'
@@ -18,6 +19,16 @@ export const KEY_FAULTS = {
   'lose keys without a trace': (cluster, random) => {
     const node = strike(cluster, random, 'traceless', random.chance(0.7))
     cluster.world.after(TRACELESS_US, 'a loss shows', () => node?.storeDisk.revealLoss())
+  },
+  'erase through a node that has just lost an id': (cluster, random) => {
+    const [node, intact] = random.shuffle(cluster.voters)
+    if (node === undefined || intact === undefined) return
+    cluster.eraseShifted(node, intact, (key) => {
+      const hasBasis = (node.running?.machine.records.format ?? 0) >= BASIS_LOG_FORMAT
+      if (!hasBasis || !cluster.maySuffer(node) || node.storeDisk.isDamaged) return false
+      cluster.world.after(TRACELESS_US, 'a loss shows', () => node.storeDisk.revealLoss())
+      return node.loseKey(key)
+    })
   },
 } satisfies Record<string, Fault>
 

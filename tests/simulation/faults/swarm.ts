@@ -214,6 +214,7 @@ const SCENARIO_LIMITS: Partial<Record<Scenario, Overrides>> = {
   'damaged-keys': { damagesKeys: true, thinkUs: 50 * MS },
   'forgetting-with-damaged-keys': { damagesKeys: true, forgets: true, packs: true },
   'lost-keys': { damagesKeys: true, forgets: true, damagedChunks: 0, keepEntries: 0 },
+  'shifted-erasure': { damagesKeys: true, forgets: true, damagedChunks: 0, keepEntries: 0 },
   images: { lockClients: 4 },
   // A write that takes long would make it hard to say what a leader could know when it began.
   upgrade: { isUpgraded: true, calm: ['disk'] },

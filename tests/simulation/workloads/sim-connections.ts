@@ -31,13 +31,13 @@ export class Connections<Service> {
     this.#open = open
   }
 
-  /** One request through any node. Null: nobody knows what became of it. */
+  /** One request through any node, or a given one. Null: nobody knows what became of it. */
   ask<Value>(
     ask: (service: Service, onGone: (gone: () => void) => void) => Promise<Value>,
     timeMs: number,
+    node = this.#random.pick(this.#nodes),
   ): Promise<Value | SekaliError | null> {
     const random = this.#random
-    const node = random.pick(this.#nodes)
     return new Promise((resolve) => {
       let isOpen = true
       let leave = () => {}

@@ -12,9 +12,14 @@ import type { ShownEvent } from '../../../cluster/ledger/history.ts'
 import type { Group } from '../../../node/group/group.ts'
 import type { Erasure } from '../../../node/machine/erasures/erasure.ts'
 import { TopicCuts } from '../../../node/machine/erasures/topic-cuts.ts'
-import { openCommand, receivedAtMsOf } from '../../../node/machine/formats/command.ts'
+import {
+  KEY_SPACE_TOPIC,
+  openCommand,
+  receivedAtMsOf,
+} from '../../../node/machine/formats/command.ts'
 import { openEntry } from '../../../node/machine/formats/entry.ts'
 import { eventJson } from '../../../node/machine/formats/event-json.ts'
+import { idKey } from '../../../node/machine/formats/keys.ts'
 import {
   ACCEPTED,
   type EntryOutcome,
@@ -41,6 +46,7 @@ import { SlowWorker } from './sim-slow-worker.ts'
 
 const ACT_EVERY_US = 700 * MS
 const PURGE_EVERY_US = 40 * MS
+const STORED_US = 300 * MS
 const DEADLINE_MS = 3_000
 const ALL_PURGED_US = 60 * SECOND
 const REPORT_BYTES = 4_096
@@ -344,6 +350,26 @@ export class Forgetting implements Observer {
     return service.forgetEvents(ids.map(({ topic, eventId }) => ({ topic, event_id: eventId })))
   }
 
+  /** The node loses an id and accepts it again. So it has the next event where the others have the one after. */
+  async eraseShifted(node: SimNode, intact: SimNode, lose: (key: Uint8Array) => boolean) {
+    const topic = AGAIN_TOPICS[0]!
+    const [lost, doomed, spared] = ['lost', 'doomed', 'spared'].map(
+      (name) => `${name}-${this.#world.nowUs}`,
+    )
+    const publish = (...ids: string[]) => {
+      const body = `[${ids.map((id) => eventOf(topic, id, 'again', {}).json)}]`
+      return this.#connections.ask((service) => service.publish(body), DEADLINE_MS, intact)
+    }
+    await publish(lost)
+    await this.#connections.sleep(STORED_US)
+    if (!this.#running || !lose(idKey(KEY_SPACE_TOPIC, topic, lost))) return
+    const answer = await publish(lost, doomed, spared)
+    if (answer === null || answer instanceof SekaliError) return
+    this.#doomed.add(answer.outcome.positions[1]!)
+    const ids = [{ topic, event_id: doomed }]
+    await this.#connections.ask((service) => service.forgetEvents(ids), DEADLINE_MS, node)
+  }
+
   #purgeSoon(node: SimNode): void {
     this.#world.after(this.#random.exponential(PURGE_EVERY_US), 'purge', () => {
       if (this.#isOver) return
@@ -422,7 +448,7 @@ export class Forgetting implements Observer {
 }
 
 class Operator extends RetentionService {
-  publish(body: string): Promise<unknown> {
+  publish(body: string): Promise<{ outcome: EntryOutcome }> {
     const batch = readBody(body, PUBLISH_LIMITS, this.node.monotonicMs())
     return this.node.backend.publish(batch, this.deadline())
   }

@@ -211,6 +211,9 @@ export class SimCluster {
   burst: (node: SimNode, publishes: number) => void = () => {}
   /** And one linearizable read. */
   readAt: (node: SimNode) => void = () => {}
+  /** An operator erases an event through a node whose positions a lost id has shifted. */
+  eraseShifted: (node: SimNode, intact: SimNode, lose: (key: Uint8Array) => boolean) => void =
+    () => {}
 
   /** The next node that begins such a write does not live to hear of it. */
   dieInNext(kind: ImportantWrite, how: 'kill' | 'power'): void {

@@ -307,15 +307,19 @@ export class SimNode implements Observed {
   /** Its disk changes what it holds, while the process runs. */
   damageStore(): boolean {
     const { disk } = this.#around.world.streams
-    const isDamaged = this.storeDisk.damage(disk)
-    if (!isDamaged) return false
-    this.hasLost = true
-    if (this.#running !== null) this.#scrub(this.#life, this.#running)
-    return true
+    return this.#suffers(this.storeDisk.damage(disk))
   }
 
   damageKeys(damage: KeyDamage, kind?: string): boolean {
-    if (!this.storeDisk.damageKeys(this.#around.world.streams.keys, damage, kind)) return false
+    return this.#suffers(this.storeDisk.damageKeys(this.#around.world.streams.keys, damage, kind))
+  }
+
+  loseKey(key: Uint8Array): boolean {
+    return this.#suffers(this.storeDisk.loseKey(key))
+  }
+
+  #suffers(isDamaged: boolean): boolean {
+    if (!isDamaged) return false
     this.hasLost = true
     if (this.#running !== null) this.#scrub(this.#life, this.#running)
     return true

@@ -176,6 +176,17 @@ export class SimStoreDisk {
     return struck.length > 0
   }
 
+  /** This key vanishes without a trace. Returns false if it is not there. */
+  loseKey(bytes: Uint8Array): boolean {
+    const key = textOf(bytes)
+    const value = this.#now.get(key)
+    if (value === undefined) return false
+    this.makeDurable()
+    this.#rot({ key, value: null })
+    this.#rot({ key: NOTE.traceless + key, value })
+    return true
+  }
+
   /** Many lost keys harm nothing that a node checks, and yet each run must end with equal stores. */
   revealLoss(): void {
     if (this.hasTracelessLoss) this.#rot({ key: NOTE.broken, value: new Uint8Array(0) })

@@ -33,12 +33,15 @@ export const DAMAGE: readonly Plant[] = [
     'needsEvidence(range.gte ?? ALL_KEYS.gte)',
     "needsEvidence(range.gte ?? ALL_KEYS.gte) && range.gte?.[0] !== 't'.charCodeAt(0)",
   ),
-  lostKeys(
-    'retention/index.ts',
-    'keys: a node with shifted positions erases by position',
-    "type !== 'set' && type !== 'change'",
-    'false',
-  ),
+  {
+    ...node(
+      'retention/index.ts',
+      'keys: a node with shifted positions erases by position',
+      "type !== 'set' && type !== 'change'",
+      'false',
+    ),
+    scenario: 'shifted-erasure',
+  },
   lostKeys(
     'group/group.ts',
     'keys: a node whose digest differs sends its snapshot',
