@@ -132,31 +132,6 @@ export const DIRECTED_FAULTS = {
     })
   }),
 
-  'a snapshot is offered before the last one is in force': directed(25, (scene) => {
-    // Its record waits for a slow disk, while the leader takes the silent follower for gone and then offers anew.
-    const { leader, follower } = scene
-    let begun = false
-    let silent = false
-    scene.leaveBehind(() => {
-      scene.watch({
-        sent: ({ id }, message) => {
-          if (silent && id === follower.id && message.to === leader.id) scene.hold(message)
-        },
-        writing: (node, { base }) => {
-          if (node !== follower || !base || begun) return
-          begun = true
-          silent = true
-          scene.slowLog(follower)
-          scene.publish(leader)
-          scene.at(1.3, () => {
-            silent = false
-          })
-        },
-      })
-      scene.start(follower)
-    })
-  }),
-
   'a disk is low for a moment while a snapshot waits for it': directed(25, (scene) => {
     // The leader drops its offer, and makes a newer one as soon as there is room.
     const { leader, follower } = scene

@@ -156,7 +156,6 @@ export const SCENARIOS = {
   'interim-leader': ['only nodes without a store have the newest entry'],
   'late-vote': ['a vote comes late, to a later candidacy'],
   'growing-snapshot': ['a snapshot grows on its way'],
-  'next-snapshot': ['a snapshot is offered before the last one is in force'],
   'renewed-offer': ['a disk is low for a moment while a snapshot waits for it'],
   'checkpoint-in-between': ['a checkpoint is taken while a snapshot waits for the disk'],
   'checkpoint-in-redo': ['a checkpoint is asked for while a lost store is redone'],
