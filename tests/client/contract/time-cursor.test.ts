@@ -1,3 +1,5 @@
+// The cursor of `sort=time` comes back from users, so anything may be in it.
+
 import { expect, test } from 'vitest'
 import { cursorText, readCursor } from '../../../client/contract/time-cursor.mjs'
 
