@@ -26,6 +26,8 @@ import { quoted, Unfit, ValueLimits } from './values.ts'
 const BATCH_BYTES_TARGET = 256 * 1024
 /** No event takes less beside its body, attributes and resource. Records that are rejected count as much. */
 const EVENT_BYTES_MIN = 80
+/** Without a uid, the id is a hash and a number (record-ids.ts), and so at least this much longer. */
+const MADE_ID_BYTES_MIN = 33
 /** What ids, names, severity and trace usually add to that. */
 const USUAL_REST_BYTES = 256
 /** An event takes this much more as JSON than in the log. With it, POST /publish takes it, too. */
@@ -218,8 +220,10 @@ function leastBytesOf(part: Parameters<Decoding['count']>[0]): number {
   return part.attributes.length + ('name' in part ? part.name.length + part.version.length : 0)
 }
 
-const addedBytesOf = (part: object): number =>
-  part instanceof LogRecord ? (part.reading?.decoded.length ?? 0) : 0
+function addedBytesOf(part: object): number {
+  if (!(part instanceof LogRecord)) return 0
+  return (part.reading?.decoded.length ?? 0) + (part.uid === '' ? MADE_ID_BYTES_MIN : 0)
+}
 
 const unfoldsTooFar = (value: number): SekaliError =>
   new SekaliError(

@@ -211,6 +211,14 @@ describe.each(ENCODINGS)('in %s', (encoding) => {
     )
   })
 
+  test('the smallest events are taken up to the very limit, though their size is estimated first', () => {
+    const request = requestOf(Array(10).fill({}), {})
+    const { batches } = from(request, { topic: 't' })
+    const unfoldedBytesMax = batches[0].size
+
+    expect(from(request, { topic: 't', unfoldedBytesMax }).batches).toEqual(batches)
+  })
+
   test('keys sort as in the fingerprints of /publish', () => {
     const many = Array.from({ length: 40 }, (_, place) => `k${(place * 7) % 40}`)
 
