@@ -1,6 +1,6 @@
 // A request with logs after decoding. Every protocol is decoded into this, which is OTLP's model.
 //
-// It stays in memory as a whole, so attributes are kept as JSON text: a Map takes many times as much.
+// It may stay in memory as a whole, so attributes are kept as JSON text: a Map takes many times as much.
 
 import { LEVELS, type Level } from '../../client/contract/log-record.mjs'
 import type { TimeReader } from '../../client/contract/log-time.ts'
@@ -107,5 +107,11 @@ export interface Decoding {
 
 /** Resources and scopes without records are left out. Throws `malformed_body` or `malformed_json`. */
 export type Decode = (body: Uint8Array, decoding: Decoding) => ResourceLogs[]
+
+/** Lines of text, which are decoded as they are taken. A short one takes twenty times its bytes as a record. */
+export interface StreamedLogs {
+  readonly parts: Iterable<ResourceLogs>
+  readonly likelyRecords: number
+}
 
 export const emptyScope = (): Scope => ({ name: '', version: '', attributes: '{}' })

@@ -35,7 +35,7 @@ export class EventMaker {
     this.#origin = this.#resource + (members === '' ? '' : `,"scope":{${members.slice(1)}}`)
   }
 
-  /** `isCanonical`: no value of the request keeps its sorted JSON from being the canonical form. */
+  /** `isCanonical`: no value that is decoded so far keeps its sorted JSON from being the canonical form. */
   make(record: LogRecord, reading: Reading | null, isCanonical: boolean): MadeEvent {
     const { severityNumber, severityText, body, attributes } = record
     const timeNs = reading?.timeNs || record.timeNs || record.observedTimeNs

@@ -10,7 +10,13 @@ import { TimeZone } from '../../client/contract/time-zone.ts'
 import { SekaliError } from '../../client/errors.ts'
 import type { Reader } from '../admission/reading.ts'
 import { BatchWriter } from '../ingest/batch-writer.ts'
-import { type Decoding, type FieldNames, LogRecord, type ResourceLogs } from './decoded.ts'
+import {
+  type Decoding,
+  type FieldNames,
+  LogRecord,
+  type ResourceLogs,
+  type StreamedLogs,
+} from './decoded.ts'
 import { decodeJsonLines, decodeLines } from './decoders/lines.ts'
 import { decodeLokiJson, decodeLokiProtobuf } from './decoders/loki.ts'
 import { decodeOtlpJson } from './decoders/otlp-json.ts'
@@ -98,6 +104,7 @@ function readLogs(sent: Uint8Array, options: LogsOptions): ReadLogs {
   }
   return new Batcher(new RecordIds(body, dedup), options, decoding).batch(
     DECODERS[format](body, decoding),
+    body.length,
   )
 }
 
@@ -139,12 +146,16 @@ class Batcher {
     this.#ids = ids
   }
 
-  batch(decoded: readonly ResourceLogs[]): ReadLogs {
+  batch(decoded: readonly ResourceLogs[] | StreamedLogs, bodyBytes: number): ReadLogs {
     const { topic = null, receivedAtMs } = this.#options
-    const { isCanonical } = this.#decoding.limits
-    const writer = new BatchWriter(this.#estimate(decoded))
+    const isStreamed = 'parts' in decoded
+    const writer = new BatchWriter(
+      isStreamed ? this.#guess(decoded, bodyBytes) : this.#estimate(decoded),
+    )
     const arrival = new Date(receivedAtMs).toISOString()
-    for (const { resource, scopes } of decoded) {
+    let { isCanonical } = this.#decoding.limits
+    for (const { resource, scopes } of isStreamed ? decoded.parts : decoded) {
+      if (isStreamed) isCanonical = this.#decoding.limits.isCanonical
       const maker = resource instanceof Unfit ? resource : new EventMaker(resource, topic, arrival)
       for (const { scope, records } of scopes) {
         if (maker instanceof Unfit) this.#reject(maker, records.length)
@@ -175,8 +186,19 @@ class Batcher {
       }
     }
     if (bytes > unfoldedBytesMax) throw unfoldsTooFar(unfoldedBytesMax)
+    return this.#likelyBytes(bytes, count)
+  }
+
+  #guess({ likelyRecords }: StreamedLogs, bodyBytes: number): number {
+    const least = EVENT_BYTES_MIN + MADE_ID_BYTES_MIN + this.#tenant.length
+    const bytes = Math.ceil(USUAL_GROWTH_MAX * bodyBytes) + likelyRecords * least
+    return this.#likelyBytes(bytes, likelyRecords)
+  }
+
+  #likelyBytes(bytes: number, count: number): number {
+    const { unfoldedBytesMax, limits } = this.#options
     // The writer wants room for three times the next event. Pages that stay empty take no memory.
-    const spare = Math.min(bytes, 3 * this.#options.limits.eventBytesMax)
+    const spare = Math.min(bytes, 3 * limits.eventBytesMax)
     return (
       Math.min(unfoldedBytesMax, bytes + count * USUAL_REST_BYTES) +
       (bytes > BATCH_BYTES_TARGET ? spare : 0)

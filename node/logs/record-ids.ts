@@ -11,7 +11,7 @@ export class RecordIds {
   readonly #dedup: Dedup
   readonly #request: string
   #random: string | undefined
-  /** How many records had this hash. */
+  /** How many records had this hash, by its bytes. Its hex form is a slice, which would keep 110 bytes alive. */
   readonly #counts = new Map<string, number>()
 
   constructor(body: Uint8Array, dedup: Dedup = 'on') {
@@ -32,8 +32,9 @@ export class RecordIds {
     // A retry has the same bytes, while equal lines differ in their index.
     if (this.#dedup === 'on') return `${this.#request}-${index}`
     const line = shortHash(`${timeNs || observedTimeNs} ${payload}`)
-    const count = this.#counts.get(line) ?? 0
-    this.#counts.set(line, count + 1)
+    const key = Buffer.from(line, 'hex').toString('latin1')
+    const count = this.#counts.get(key) ?? 0
+    this.#counts.set(key, count + 1)
     return `${line}-${count}`
   }
 }

@@ -10,6 +10,7 @@ import {
   type LogRecord,
   NO_RESOURCE,
   type ResourceLogs,
+  type StreamedLogs,
 } from '../decoded.ts'
 import { type Line, lineOf, recordOf } from '../identity.ts'
 import { readingOfLine, readText } from '../reading.ts'
@@ -27,6 +28,7 @@ import {
 import { readObject } from './plain-json.ts'
 
 const PIECE_BYTES = 32 * 1024
+const PART_RECORDS = 256
 const LINE_FEED = 0x0a
 const TIME_KEYS = TIME_FIELDS.map(quoted)
 /** JSON that is not one object in each line. A log may begin so, too, with a dump of its settings. */
@@ -50,22 +52,30 @@ export const decodeJsonLines: Decode = (body, decoding) =>
         records.add(json.orUnfit(item))
       }
     }
-    return records.all
+    return [records.take()]
   })
 
 /** A broken line of JSON is kept as text, so that it does not cost the others. */
-export const decodeLines: Decode = (body, decoding) => {
+export function decodeLines(body: Uint8Array, decoding: Decoding): ResourceLogs[] | StreamedLogs {
   const mayBeJson = ARRAY_OR_INDENTED.test(textOf(body.subarray(0, 256)))
   if (mayBeJson && isJson(textOf(body))) return decodeJsonLines(body, decoding)
+  let likelyRecords = 1
+  for (let at = body.indexOf(LINE_FEED); at !== -1; at = body.indexOf(LINE_FEED, at + 2))
+    likelyRecords += 1
+  return { parts: partsOf(body, decoding), likelyRecords }
+}
+
+function* partsOf(body: Uint8Array, decoding: Decoding): Generator<ResourceLogs> {
   const { limits } = decoding
   const records = new Records(decoding)
   for (const piece of piecesOf(body)) {
     for (const line of linesOf(piece)) {
       if (line.trim() !== '')
         records.add(limits.fits(line) ? lineOf(line, limits) : limits.tooLarge)
+      if (records.length === PART_RECORDS) yield records.take()
     }
   }
-  return records.all
+  yield records.take()
 }
 
 /** Whole lines. As one string, a body would take twice its size until its last event is written. */
@@ -96,7 +106,7 @@ function isJson(text: string): boolean {
 }
 
 class Records {
-  readonly #records: (LogRecord | Unfit)[] = []
+  #records: (LogRecord | Unfit)[] = []
   readonly #decoding: Decoding
   readonly #messageKey: string | undefined
   #previousNs = 0n
@@ -110,8 +120,14 @@ class Records {
     this.#messageKey = message === undefined ? undefined : quoted(message)
   }
 
-  get all(): ResourceLogs[] {
-    return [{ resource: NO_RESOURCE, scopes: [{ scope: emptyScope(), records: this.#records }] }]
+  get length(): number {
+    return this.#records.length
+  }
+
+  take(): ResourceLogs {
+    const records = this.#records
+    this.#records = []
+    return { resource: NO_RESOURCE, scopes: [{ scope: emptyScope(), records }] }
   }
 
   add(line: Line | Unfit): void {

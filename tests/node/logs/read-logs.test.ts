@@ -396,3 +396,22 @@ describe('fuzzed', () => {
     )
   })
 })
+
+test('lines that are decoded in parts give the same events as those that are decoded at once', () => {
+  const records = Array.from({ length: 700 }, (_, at) => {
+    // Most inherit their time, and a late one has a number that is not in its canonical form.
+    const time = at % 100 === 0 ? `"time":"2026-05-05T04:00:0${at / 100}Z",` : ''
+    const text = at === 300 ? 'x'.repeat(2 * MIB) : `step ${at % 30}`
+    return `{${time}"msg":"${text}","share":${at === 600 ? '1.0' : 1}}`
+  })
+  const [inParts, atOnce] = (['lines', 'json-lines'] as const).map((format) =>
+    LOGS_READER.read(Buffer.from(records.join('\n')), {
+      ...{ format, dedup: 'line', limits: REQUEST_LIMITS },
+      ...{ receivedAtMs: Date.parse(ARRIVAL), unfoldedBytesMax: 8 * MIB },
+    }),
+  )
+
+  expect(inParts.rejected).toEqual({ count: 1, reason: expect.stringContaining('record 300 ') })
+  expect(inParts.batches).toEqual([{ count: 699, size: atOnce.bytes.length }])
+  expect(hash('sha256', inParts.bytes)).toBe(hash('sha256', atOnce.bytes))
+})
