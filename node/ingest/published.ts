@@ -42,9 +42,24 @@ export async function resultsText(
   ids: readonly PublishedId[],
   outcome: EntryOutcome,
 ): Promise<string> {
-  let results = ''
+  return (await resultsBody(caller, ids, outcome, { before: '', after: '' })).toString()
+}
+
+/** The JSON array, between two texts. A long one is encoded in parts: megabytes at once would delay heartbeats. */
+export async function resultsBody(
+  caller: Caller,
+  ids: readonly PublishedId[],
+  outcome: EntryOutcome,
+  { before, after }: { readonly before: string; readonly after: string },
+): Promise<string | Buffer> {
+  const parts: Buffer[] = []
+  let results = `${before}[`
   for (let place = 0; place < outcome.count; place += 1) {
-    if (place % EVENTS_A_TURN === EVENTS_A_TURN - 1) await nextTurn()
+    if (place > 0 && place % EVENTS_A_TURN === 0) {
+      parts.push(Buffer.from(results))
+      results = ''
+      await nextTurn()
+    }
     const { topic, event_id, source } = ids[place]!
     const flag = outcome.flags[place]
     // For a duplicate, only clients that may read the topic get `position` and `conflict`.
@@ -54,5 +69,6 @@ export async function resultsText(
     const told = source === null ? '' : `,"source":${JSON.stringify(source)}`
     results += `${place === 0 ? '' : ','}{"topic":${JSON.stringify(topic)},"event_id":${JSON.stringify(event_id)}${told},"outcome":"${flag === ACCEPTED ? 'accepted' : 'duplicate'}","position":${position}${conflict}}`
   }
-  return `[${results}]`
+  results += `]${after}`
+  return parts.length === 0 ? results : Buffer.concat([...parts, Buffer.from(results)])
 }

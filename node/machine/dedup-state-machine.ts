@@ -26,6 +26,7 @@ import type {
   RenderEvent,
   ScanQuery,
   StoreStats,
+  TopicsListener,
   Visitor,
 } from './queries/types.ts'
 import { ReplicatedState } from './replicated-state.ts'
@@ -124,7 +125,7 @@ export class DedupStateMachine extends ReplicatedState implements EventReader {
     return this.read((position) => this.#queries.at(positions, position, render))
   }
 
-  onTopics(listener: (topics: readonly string[]) => void): void {
+  onTopics(listener: TopicsListener): void {
     this.#journal.onTopics(listener)
   }
 

@@ -1,6 +1,6 @@
 // A checksum of many values that does not depend on their order. It is the sum of their hashes.
 
-import { hash } from 'node:crypto'
+import { createHash, hash } from 'node:crypto'
 
 export type DigestSum = readonly [number, number, number, number]
 
@@ -21,7 +21,15 @@ export function differenceOf(one: DigestSum, other: DigestSum): DigestSum {
 }
 
 export function hashOf(content: string | Uint8Array): DigestSum {
-  const digest = hash('sha256', content, 'binary')
+  return sumIn(hash('sha256', content, 'binary'))
+}
+
+/** Of both parts in a row, without a copy. For small ones, the copy is faster. */
+export function hashOfBoth(head: Uint8Array, rest: Uint8Array): DigestSum {
+  return sumIn(createHash('sha256').update(head).update(rest).digest('binary'))
+}
+
+function sumIn(digest: string): DigestSum {
   return [uint32At(digest, 0), uint32At(digest, 4), uint32At(digest, 8), uint32At(digest, 12)]
 }
 

@@ -28,6 +28,7 @@ import { Packs } from './packs/packs.ts'
 import { ZSTD_IN_PLACE } from './packs/zstd.ts'
 import { Purge } from './purge/purge.ts'
 import { Sweep } from './purge/sweep.ts'
+import type { TopicsListener } from './queries/types.ts'
 import type { StateOptions } from './state-options.ts'
 
 const ORIGINALS_REMEMBERED = 4_096
@@ -50,7 +51,7 @@ export class EventJournal {
   readonly #database: Database
   #writer: EventWriter
   readonly #slices: TimeSlices
-  readonly #listeners: ((topics: readonly string[]) => void)[] = []
+  readonly #listeners: TopicsListener[] = []
 
   readonly packs: Packs
   readonly erasures: ErasureLog
@@ -159,7 +160,7 @@ export class EventJournal {
       this.#originals[this.#originalsMet++ % ORIGINALS_REMEMBERED] = position
     this.erasures.append(this.cuts)
     if (this.#listeners.length > 0 && decision.topics.length > 0) {
-      const topics = decision.topics.map(({ bytes }) => Buffer.from(bytes).toString())
+      const topics = () => decision.topics.map(({ bytes }) => Buffer.from(bytes).toString())
       for (const listener of this.#listeners) listener(topics)
     }
   }
@@ -176,7 +177,7 @@ export class EventJournal {
     return erasures === null ? events : Promise.all([events, erasures]).then(() => {})
   }
 
-  onTopics(listener: (topics: readonly string[]) => void): void {
+  onTopics(listener: TopicsListener): void {
     this.#listeners.push(listener)
   }
 

@@ -199,14 +199,17 @@ export class ReplicatedState implements StateMachine<EntryResult> {
     const step = await this.#emptyAtNextStartIfForeign(
       this.#journal.prepare(contents.flatMap(commandsIn), contents.some(hasOps)),
     )
-    const outcomes = await this.#emptyAtNextStartIfForeign(this.#decide(entries, contents, step))
     const isLong = entries.reduce((sum, { data }) => sum + data.length, 0) > LONG_APPLY_BYTES
     const onlyEvents = entries.every(
       ({ type }, place) => type === 'noop' || contents[place]?.type === 'events',
     )
     // Pause after much work, so that heartbeats are sent in time. But if locks or the queue have
     // changed, go on without a pause. Otherwise, clients could read an incomplete change.
-    if (isLong && onlyEvents) await this.#nextTurn?.()
+    const nextTurn = isLong && onlyEvents ? this.#nextTurn : undefined
+    const outcomes = await this.#emptyAtNextStartIfForeign(
+      this.#decide(entries, contents, step, nextTurn),
+    )
+    if (nextTurn) await nextTurn()
     const { index, term } = last
     const value = encodeAppliedMark({ index, term, state: this.#stateWith(step.state) })
     this.#journal.advance(step, { key: APPLIED_MARK, value })
@@ -410,18 +413,26 @@ export class ReplicatedState implements StateMachine<EntryResult> {
     entries: readonly Entry[],
     contents: readonly (Content | null)[],
     step: Decision,
+    nextTurn: StateOptions['nextTurn'],
   ): Promise<readonly (EntryResult | null)[]> {
-    return entries.map((entry, place) => {
+    const results: (EntryResult | null)[] = []
+    for (const [place, entry] of entries.entries()) {
+      const content = contents[place]!
       this.#bases?.note(step.totals)
-      const applied = this.#decideOne(entry, contents[place]!, step)
+      if (entry.index === 1) this.records.firstEntryTerm = entry.term
+      if (nextTurn && content?.type === 'events') {
+        const steps = step.decideInSteps()
+        let last = steps.next()
+        for (; !last.done; last = steps.next()) await nextTurn()
+        results.push(last.value)
+      } else results.push(this.#decideOne(entry, content, step))
       this.#ring.note(entry.index, { events: step.digest, records: this.records.store.digest })
-      return applied
-    })
+    }
+    return results
   }
 
   #decideOne(entry: Entry, content: Content | null, step: Decision): EntryResult | null {
-    const { index, term, type, data } = entry
-    if (index === 1) this.records.firstEntryTerm = term
+    const { term, type, data } = entry
     if (type === 'config') this.records.configure(decodePins(data).map(({ node }) => node))
     switch (content?.type) {
       case 'events':

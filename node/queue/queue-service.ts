@@ -233,9 +233,9 @@ export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNod
     }
   }
 
-  #noteNewEvents(topics: readonly string[]): void {
+  #noteNewEvents(topics: () => readonly string[]): void {
     if (this.#activeGroups.size === 0) return
-    for (const topic of topics) {
+    for (const topic of topics()) {
       let groups = this.#workersByTopic.get(topic)
       if (groups === undefined) {
         const matching = [...this.#activeGroups.values()].filter(({ pattern }) =>

@@ -12,7 +12,7 @@ import { mediaType } from '../../http/body.ts'
 import type { HotHandler, HotRequest } from '../../http/hot.ts'
 import { badParameter } from '../../http/query.ts'
 import { type Intake, ingest } from '../../ingest/ingest.ts'
-import { type PublishedId, resultsText } from '../../ingest/published.ts'
+import { type PublishedId, resultsBody } from '../../ingest/published.ts'
 import { PUBLISH_READER, type PublishOptions } from '../../ingest/read-publish.ts'
 import { mustHold } from '../../locks/index.ts'
 import type { EntryOutcome } from '../../machine/formats/results.ts'
@@ -85,10 +85,10 @@ async function publishAnswer(
   outcome: EntryOutcome,
 ): Promise<Answer> {
   const { count, accepted } = outcome
-  const results = await resultsText(caller, ids, outcome)
+  const before = `{"status":"committed","count":${count},"accepted":${accepted},"duplicates":${count - accepted},"results":`
   return {
     headers: { [HEADERS.outcome]: outcomeOf(outcome) },
-    body: `{"status":"committed","count":${count},"accepted":${accepted},"duplicates":${count - accepted},"results":${results}}`,
+    body: await resultsBody(caller, ids, outcome, { before, after: '}' }),
   }
 }
 

@@ -35,6 +35,7 @@ import type { ReadSet, TouchedTopic } from '../formats/read-set.ts'
 import { ACCEPTED, CONFLICT, DUPLICATE, type EntryOutcome } from '../formats/results.ts'
 import { topicTotalsIn } from '../formats/stripped.ts'
 import { addToDigest, encodeTotals, type Totals } from '../formats/totals.ts'
+import { hashOfKey } from '../ids/filter-tables.ts'
 import { extentsOf, membersIn, NO_RUN, type Runs } from '../ids/runs.ts'
 import type { RequestEvents } from '../records/contract.ts'
 
@@ -52,6 +53,8 @@ export interface View {
 
 /** A duplicate in a run reads its whole group, within apply. */
 const RUN_GROUP_BYTES_MAX = 1024 * 1024
+/** About 20 ms with the longest names. */
+const EVENTS_A_STEP = 1_024
 const NONE = new Uint8Array(0)
 
 export class Decision {
@@ -59,6 +62,8 @@ export class Decision {
   readonly keys: Uint8Array[] = []
   readonly values: Uint8Array[] = []
   readonly newIds: { readonly id: HashedKey; readonly value: Uint8Array }[] = []
+  /** Two numbers for each of `newIds`: what the filter of ids needs of its key. */
+  readonly filterHashes: number[] = []
   /** Where in `values` the groups with runs are. */
   readonly groupsWithRuns: number[] = []
   /** So many of `newIds` replace a run. */
@@ -128,6 +133,15 @@ export class Decision {
   }
 
   decide(): EntryOutcome {
+    const steps = this.decideInSteps()
+    for (;;) {
+      const step = steps.next()
+      if (step.done) return step.value
+    }
+  }
+
+  /** It yields only within a long command. */
+  *decideInSteps(): Generator<void, EntryOutcome> {
     const cursor = this.#commands[this.#commandIndex++]!
     const positions = new Float64Array(cursor.count)
     const flags = new Uint8Array(cursor.count)
@@ -138,6 +152,7 @@ export class Decision {
     let conflicts = 0
 
     for (let place = 0; cursor.next(); place++, this.#eventIndex++) {
+      if (place > 0 && place % EVENTS_A_STEP === 0) yield
       const dedup = this.#reads.idIndexOfEvent[this.#eventIndex]!
       const known = this.#known[dedup]
       const at = known === undefined ? 0 : newestUpTo(known, next - 1)
@@ -169,7 +184,9 @@ export class Decision {
     if (count > 0) {
       const value = count === cursor.count ? cursor.bytes : partOf(cursor.bytes, acceptedExtents)
       this.#putGroup(first, value)
+      if (count > EVENTS_A_STEP) yield
       for (const topic of touchedTopics) this.#indexTopic(topic, first)
+      if (count > EVENTS_A_STEP) yield
       digest = addToDigest(digest, first, value)
     }
     this.totals = {
@@ -250,6 +267,8 @@ export class Decision {
   }
 
   #putId(id: HashedKey, value: Uint8Array): void {
+    const hash = hashOfKey(id.key)
+    this.filterHashes.push(hash[0], hash[1])
     this.newIds.push({ id, value })
     this.#put(id.key, value)
   }

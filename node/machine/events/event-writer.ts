@@ -14,7 +14,7 @@ import { EventGroups } from '../formats/event-groups.ts'
 import type { HashedKey } from '../formats/hashed-key.ts'
 import { entryPosition, keySpaceOf, nameKey, positionIn, positionsIn } from '../formats/keys.ts'
 import { LARGE_GROUP_BYTES, noteGroup } from '../formats/large-groups.ts'
-import { readSetOf, type TouchedTopic } from '../formats/read-set.ts'
+import { ReadSet, type TouchedTopic } from '../formats/read-set.ts'
 import type { Totals } from '../formats/totals.ts'
 import type { KeyFilter } from '../ids/key-filter.ts'
 import { Runs } from '../ids/runs.ts'
@@ -26,8 +26,11 @@ import { RecentIds } from './recent-ids.ts'
 import { TopicCounts } from './topic-counts.ts'
 
 const NOTHING_FORGOTTEN = new Cuts().ids
-/** About 20 ms with the longest names. An entry can have 30,000 keys. */
-const PUTS_A_TURN = 4_096
+/**
+ * An entry can have 30,000 keys with 15 MB. Each pass over them yields after so much, at most about 20 ms,
+ * because a leader that sends no heartbeats meanwhile is replaced.
+ */
+const A_TURN = { puts: 4_096, keyBytes: 512 * 1024, newTopics: 256 }
 const RUN_IDS_MIN = 4
 /**
  * Log records are a tenth of their size in a pack, and LevelDB writes each byte about ten times. A smaller
@@ -44,8 +47,6 @@ export interface Mark {
 interface Unwritten {
   readonly batch: StoreBatch
   readonly decisions: Decision[]
-  /** Of the new keys of ids, for the journal of the filter. */
-  readonly hashes: number[]
   readonly mark: Mark
 }
 
@@ -96,9 +97,20 @@ export class EventWriter {
     forgottenIds: Cuts['ids'] = NOTHING_FORGOTTEN,
     mayForgetIds = false,
   ): Promise<Decision> {
-    const reads = readSetOf(commands)
+    const reads = new ReadSet()
+    let [keyBytes, turns] = [0, 1]
+    for (const cursor of commands) {
+      while (cursor.next()) {
+        keyBytes += reads.add(cursor)
+        if (keyBytes < turns * A_TURN.keyBytes) continue
+        turns += 1
+        await this.#nextTurn?.()
+      }
+      cursor.rewind()
+    }
     const unknown = this.#counts.unknown(reads.topics)
-    if (unknown.length > 0) await this.#learn(unknown)
+    for (let from = 0; from < unknown.length; from += A_TURN.newTopics)
+      await this.#learn(unknown.slice(from, from + A_TURN.newTopics))
     const runs = new Runs(reads.ids)
     const dedup = await this.#read(reads.ids.concat(runs.keys), forgottenIds.highest)
     runs.values = dedup.splice(reads.ids.length)
@@ -111,6 +123,8 @@ export class EventWriter {
       })
     }
 
+    // Beside operations, the decision cannot yield, so it begins a turn.
+    if (turns > 1) await this.#nextTurn?.()
     const topicCounts = reads.topics.map((topic) => this.#counts.of(topic))
     const topicsOfCloudEvents = mayForgetIds ? await this.#topicsOf(reads.ids, dedup) : null
     const runIdsMin = this.#hasRuns ? this.#runIdsMin : Number.POSITIVE_INFINITY
@@ -166,16 +180,14 @@ export class EventWriter {
   }
 
   advance(decision: Decision, mark: Mark): void {
-    const hashes = this.#unwritten?.hashes ?? []
-    for (const { id, value } of decision.newIds) {
-      this.#filter.add(id.key, hashes)
-      this.#recent.set(id, value)
-    }
+    this.#filter.addHashes(decision.filterHashes)
+    this.#recent.reserve(decision.newIds)
+    for (const { id, value } of decision.newIds) this.#recent.set(id, value)
     this.#filter.countDeleted(decision.runsExtended)
     const batch = this.#unwritten?.batch ?? this.#store.batch()
     const decisions = this.#unwritten?.decisions ?? []
     decisions.push(decision)
-    this.#unwritten = { batch, decisions, hashes, mark }
+    this.#unwritten = { batch, decisions, mark }
 
     this.#counts.advance(decision.topics, decision.topicCounts)
     this.#totals = decision.totals
@@ -184,15 +196,21 @@ export class EventWriter {
   /** Writes all decisions so far. After a write has failed, this always rejects. */
   stored(): Promise<void> {
     if (this.#unwritten === null) return this.#written
-    const { batch, decisions, hashes, mark } = this.#unwritten
+    const { batch, decisions, mark } = this.#unwritten
     const { position } = this.#totals
     this.#unwritten = null
     const written = this.#written.then(async () => {
+      const hashes: number[] = []
       for (const decision of decisions.splice(0)) {
+        for (const half of decision.filterHashes) hashes.push(half)
         if (decision.groupsWithRuns.length > 0) await this.#packLarge(decision)
         const { keys, values } = decision
-        for (let i = 0; i < keys.length; i++) {
-          if (i % PUTS_A_TURN === PUTS_A_TURN - 1) await this.#nextTurn?.()
+        for (let i = 0, keyBytes = 0; i < keys.length; i++) {
+          keyBytes += keys[i]!.length
+          if (i % A_TURN.puts === A_TURN.puts - 1 || keyBytes >= A_TURN.keyBytes) {
+            keyBytes = 0
+            await this.#nextTurn?.()
+          }
           batch.put(keys[i]!, values[i]!)
           // Only the value of a group can be so large.
           const { length } = values[i]!

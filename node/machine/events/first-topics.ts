@@ -22,7 +22,8 @@ export class FirstTopics {
 
   add(topics: readonly TouchedTopic[]): void {
     if (topics.length === 0) return
-    const keys = [...this.#keys, ...topics.map((topic) => topic.key)]
+    const last = this.#keys[TOPICS_SHOWN_MAX - 1]
+    const keys = [...this.#keys, ...topics.flatMap(({ key }) => (last && key > last ? [] : key))]
     // The keys are latin1 text: each character stands for one byte. So sort() gives the same order
     // as the database.
     this.#keys = keys.sort().slice(0, TOPICS_SHOWN_MAX)

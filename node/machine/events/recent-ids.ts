@@ -32,6 +32,13 @@ export class RecentIds {
     this.#young.set(id, value)
   }
 
+  /** Makes room for these at once. Growing in steps would copy megabytes of long ids several times. */
+  reserve(pairs: readonly { readonly id: HashedKey; readonly value: Uint8Array }[]): void {
+    let bytes = this.#young.bytes
+    for (const { id, value } of pairs) bytes += id.key.length + value.length + 2 * LENGTH_BYTES
+    this.#young.growTo(bytes)
+  }
+
   /** Call this only while all ids are in the database. */
   trim(): void {
     if (this.#young.bytes < this.#bytes) return
@@ -70,6 +77,13 @@ class Generation {
     if (isHalfFull) this.#growSlots()
   }
 
+  growTo(bytes: number): void {
+    if (bytes <= this.#pairs.length) return
+    const larger = new Uint8Array(Math.ceil(1.5 * bytes))
+    larger.set(this.#pairs)
+    this.#pairs = larger
+  }
+
   /** The slot that has this id, or the free one where it belongs. */
   #slotOf({ key, hash }: HashedKey): number {
     const slots = this.#slots
@@ -89,11 +103,7 @@ class Generation {
   #append(part: Uint8Array): number {
     const at = this.bytes + LENGTH_BYTES
     this.bytes = at + part.length
-    if (this.bytes > this.#pairs.length) {
-      const larger = new Uint8Array(Math.ceil(1.5 * this.bytes))
-      larger.set(this.#pairs)
-      this.#pairs = larger
-    }
+    this.growTo(this.bytes)
     writeUint32(this.#pairs, at - LENGTH_BYTES, part.length)
     this.#pairs.set(part, at)
     return at

@@ -189,7 +189,7 @@ export function topicState(value: Uint8Array): TopicState {
 }
 
 export function nameKey(topic: Uint8Array): Uint8Array {
-  const key = new Uint8Array(1 + topic.length)
+  const key = Buffer.allocUnsafe(1 + topic.length)
   key[0] = NAME
   key.set(topic, 1)
   return key

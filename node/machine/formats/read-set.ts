@@ -5,40 +5,45 @@ import { type EventCursor, KEY_SPACE_SOURCE, KEY_SPACE_TOPIC } from './command.t
 import { type HashedKey, hashed, KeyList } from './hashed-key.ts'
 import { DEDUP_HEAD_BYTES, writeDedupHead } from './keys.ts'
 
-export interface ReadSet {
-  readonly ids: readonly HashedKey[]
-  readonly idIndexOfEvent: readonly number[]
-  readonly topics: readonly TouchedTopic[]
-  readonly topicIndexOfEvent: readonly number[]
-}
-
 export interface TouchedTopic {
   readonly bytes: Uint8Array
   readonly key: string
 }
 
-export function readSetOf(commands: readonly EventCursor[]): ReadSet {
-  const ids = new KeyList()
-  const idIndexOfEvent: number[] = []
-  const names = new KeyList()
-  const topics: TouchedTopic[] = []
-  const topicIndexOfEvent: number[] = []
+export class ReadSet {
+  readonly idIndexOfEvent: number[] = []
+  readonly topics: TouchedTopic[] = []
+  readonly topicIndexOfEvent: number[] = []
+  readonly #ids = new KeyList()
+  readonly #names = new KeyList()
 
+  get ids(): readonly HashedKey[] {
+    return this.#ids.keys
+  }
+
+  /** Adds the event at the cursor. Returns the size of the key of its id. */
+  add(cursor: EventCursor): number {
+    const key = idKeyOf(cursor)
+    this.idIndexOfEvent.push(this.#ids.numberOf(hashed(key)))
+    const { topicAt, eventIdAt } = cursor
+    const topic = this.#names.numberOfRange(cursor.bytes, topicAt, eventIdAt)
+    if (topic === this.topics.length)
+      this.topics.push({
+        bytes: this.#names.keys[topic]!.key,
+        key: cursor.text(topicAt, eventIdAt, 'latin1'),
+      })
+    this.topicIndexOfEvent.push(topic)
+    return key.length
+  }
+}
+
+export function readSetOf(commands: readonly EventCursor[]): ReadSet {
+  const reads = new ReadSet()
   for (const cursor of commands) {
-    while (cursor.next()) {
-      idIndexOfEvent.push(ids.numberOf(hashed(idKeyOf(cursor))))
-      const { topicAt, eventIdAt } = cursor
-      const topic = names.numberOfRange(cursor.bytes, topicAt, eventIdAt)
-      if (topic === topics.length)
-        topics.push({
-          bytes: names.keys[topic]!.key,
-          key: cursor.text(topicAt, eventIdAt, 'latin1'),
-        })
-      topicIndexOfEvent.push(topic)
-    }
+    while (cursor.next()) reads.add(cursor)
     cursor.rewind()
   }
-  return { ids: ids.keys, idIndexOfEvent, topics, topicIndexOfEvent }
+  return reads
 }
 
 export function idKeyOf(cursor: EventCursor): Uint8Array {

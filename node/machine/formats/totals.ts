@@ -3,7 +3,7 @@
 
 import { StoreFormatError } from '../../leveldb/store-errors.ts'
 import { readUint32, readUint48, writeUint32, writeUint48 } from '../../util/numbers.ts'
-import { added, type DigestSum, EMPTY_SUM, sumOf } from '../digest-sum.ts'
+import { added, type DigestSum, EMPTY_SUM, hashOfBoth, sumOf } from '../digest-sum.ts'
 import { SALT_AT } from './command.ts'
 import { FORM_OF_STRIPPED } from './entry.ts'
 import { entryKey } from './keys.ts'
@@ -63,25 +63,19 @@ function readDigest(bytes: Uint8Array, at: number): DigestSum {
   return [part(0), part(1), part(2), part(3)]
 }
 
+const COPIED_BYTES_MAX = 16 * 1024
+
 export function addToDigest(sum: DigestSum, position: number, value: Uint8Array): DigestSum {
   if (value[0] === FORM_OF_STRIPPED) return sumOf(sum, readDigest(value, SALT_AT))
+  if (value.length > COPIED_BYTES_MAX) return sumOf(sum, hashOfBoth(entryKey(position), value))
   return added(sum, keyAndValue(position, value))
 }
 
-let scratch = Buffer.alloc(0)
-const SCRATCH_BYTES_KEPT = 1024 * 1024
+const scratch = Buffer.allocUnsafeSlow(2 * COPIED_BYTES_MAX)
 
 function keyAndValue(position: number, value: Uint8Array): Uint8Array {
   const key = entryKey(position)
-  const size = key.length + value.length
-  const bytes = size > SCRATCH_BYTES_KEPT ? Buffer.allocUnsafeSlow(size) : scratchOf(size)
-  bytes.set(key)
-  bytes.set(value, key.length)
-  return bytes
-}
-
-function scratchOf(size: number): Uint8Array {
-  if (scratch.length < size)
-    scratch = Buffer.allocUnsafeSlow(Math.min(2 * size, SCRATCH_BYTES_KEPT))
-  return scratch.subarray(0, size)
+  scratch.set(key)
+  scratch.set(value, key.length)
+  return scratch.subarray(0, key.length + value.length)
 }

@@ -5,7 +5,7 @@ import type { Database, KeyRange, SortedStore, StoreBatch } from '../../leveldb/
 import { StoreDamagedError } from '../../leveldb/store-errors.ts'
 import { CONTENT_RANGES } from '../formats/keys.ts'
 import type { StateOptions } from '../state-options.ts'
-import { FilterTables, hashOfKey } from './filter-tables.ts'
+import { FilterTables, hashOfKey, type KeyHash } from './filter-tables.ts'
 import { putDeleted, putHashes, readFilter, saveFilter } from './saved-filter.ts'
 
 export const ID_FILTER_BYTES_DEFAULT = 128 * 1024 * 1024
@@ -47,12 +47,19 @@ export class KeyFilter {
     return this.#tables.has(hashOfKey(key))
   }
 
-  /** `hashes` collects what journal() needs. */
-  add(key: Uint8Array, hashes?: number[]): void {
-    const hash = hashOfKey(key)
-    this.#tables.add(hash)
-    this.#successor?.add(hash)
-    hashes?.push(hash[0], hash[1])
+  add(key: Uint8Array): void {
+    this.addHashes(hashOfKey(key))
+  }
+
+  /** `hashes`: the two numbers of hashOfKey() for each key. */
+  addHashes(hashes: readonly number[]): void {
+    const hash: KeyHash = [0, 0]
+    for (let at = 0; at < hashes.length; at += 2) {
+      hash[0] = hashes[at]!
+      hash[1] = hashes[at + 1]!
+      this.#tables.add(hash)
+      this.#successor?.add(hash)
+    }
   }
 
   /** For the batch that has the keys with these hashes, and ends at this position. */

@@ -92,6 +92,9 @@ export interface Packing {
   readonly pendingBlocks: number
 }
 
+/** `topics` decodes the names, which only some listeners need. */
+export type TopicsListener = (topics: () => readonly string[]) => void
+
 export interface EventReader {
   /** Changes when the store is given up. What was read before may have had wrong positions. */
   readonly generation: number
@@ -112,7 +115,7 @@ export interface EventReader {
    * first ones are returned, but at least one.
    */
   at(positions: readonly number[], render?: RenderEvent): Promise<readonly Uint8Array[]>
-  onTopics(listener: (topics: readonly string[]) => void): void
+  onTopics(listener: TopicsListener): void
   positionsOf(ids: readonly EventId[]): Promise<readonly (number | null)[]>
   /** Unwanted topics cost no read of their counts, but count towards the limit. */
   topics(

@@ -6,7 +6,7 @@ export const DECIDING: readonly Plant[] = [
   node(
     'machine/events/event-writer.ts',
     'what was accepted does not reach the filter before the store',
-    'this.#filter.add(id.key, hashes)',
+    'this.#filter.addHashes(decision.filterHashes)',
     '',
   ),
   node(
@@ -54,8 +54,8 @@ export const DECIDING: readonly Plant[] = [
   node(
     'machine/events/event-writer.ts',
     'recent ids are dropped before they are in the store',
-    'this.#unwritten = { batch, decisions, hashes, mark }',
-    'this.#unwritten = { batch, decisions, hashes, mark }\n    this.#recent.trim()',
+    'this.#unwritten = { batch, decisions, mark }',
+    'this.#unwritten = { batch, decisions, mark }\n    this.#recent.trim()',
   ),
   node(
     'machine/replicated-state.ts',

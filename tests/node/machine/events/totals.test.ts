@@ -18,8 +18,9 @@ const anySum: fc.Arbitrary<DigestSum> = fc.tuple(limb, limb, limb, limb)
 const count = fc.integer({ min: 0, max: 2 ** 48 - 1 })
 
 test('a contribution is a hash of position and value, added modulo 2^128', () => {
+  const large = fc.integer({ min: 16_000, max: 17_000 }).map((size) => Buffer.alloc(size, 'abc'))
   fc.assert(
-    fc.property(anySum, count, fc.uint8Array(), (sum, position, value) => {
+    fc.property(anySum, count, fc.oneof(fc.uint8Array(), large), (sum, position, value) => {
       fc.pre(value[0] !== 5) // a stripped value brings its contribution with it
       const key = Buffer.from(`65${position.toString(16).padStart(12, '0')}`, 'hex')
       const hash = createHash('sha256').update(key).update(value).digest().subarray(0, 16)
