@@ -10,7 +10,7 @@ import type { ClusterProcesses } from '../../cluster/local/processes.ts'
 
 /** Batches are requests with different bodies, counted from 1. */
 export interface Faults {
-  /** These lose their first response. */
+  /** Each of these costs the next response: its own, unless its node dies first. */
   readonly lost: readonly number[]
   /** The leader is killed while this one is on its way. */
   readonly killing?: number
@@ -24,6 +24,7 @@ export class Balancer {
   readonly #cluster: ClusterProcesses
   readonly #faults: Faults
   #requests = 0
+  #lossesDue = 0
 
   constructor(cluster: ClusterProcesses, faults: Faults) {
     this.#cluster = cluster
@@ -45,6 +46,7 @@ export class Balancer {
     const known = this.#batches.size
     this.#batches.add(body.toString('latin1'))
     const batch = this.#batches.size > known ? this.#batches.size : 0
+    if (this.#faults.lost.includes(batch)) this.#lossesDue += 1
     const leader = batch === this.#faults.killing ? await cluster.waitForLeader() : null
 
     const { running } = cluster
@@ -59,7 +61,7 @@ export class Balancer {
     const [response] = (await once(upstream, 'response')) as [IncomingMessage]
     const responseBody = await buffer(response)
 
-    if (this.#faults.lost.includes(batch)) {
+    if (this.lost < this.#lossesDue) {
       this.lost += 1
       outgoing.destroy()
     } else outgoing.writeHead(response.statusCode!, response.headers).end(responseBody)

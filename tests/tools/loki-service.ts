@@ -9,6 +9,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 const [folder, name, host, count] = process.argv.slice(2)
 const load = createRequire(path.join(folder, 'service.js'))
 const BURST = 100
+/** So that 10,000 lines make ten batches or more, however long a failover takes. */
+const UNSENT_MAX = 1_000
 
 function pino() {
   const pino = load('pino')
@@ -33,6 +35,7 @@ for (let number = 0; number < Number(count); number += 1) {
   log.warn(`line ${number >> 1}`)
   // A busy service: new lines join those that wait for their retry.
   if (number % BURST === BURST - 1) await sleep(50)
+  if (end !== undefined && number % UNSENT_MAX === UNSENT_MAX - 1) while (!(await end()));
 }
 if (end !== undefined) {
   while (!(await end()));
