@@ -46,6 +46,8 @@ export const queue: Capability & Replicated = {
     const sweep = new Sweep(node, service, backlog)
     backend.onMoved(() => {
       sweep.tick().catch((error) => {
+        // The store closes under a round that is still running. The next leader repeats it.
+        if (backend.unready().includes('stopping')) return
         log.error('forgotten messages cannot be dropped', { cause: stackOf(error) })
       })
     })

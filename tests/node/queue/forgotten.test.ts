@@ -1,6 +1,6 @@
 // Messages whose events are forgotten: a group counts them once, and has them in no other figure or record.
 
-import { beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test, vi } from 'vitest'
 import { BACKLOG_READ_MAX } from '../../../node/queue/limits.ts'
 import { QueueMachine } from '../../../node/queue/queue-machine.ts'
 import { reachNewestFormat, startNode, type TestNode } from '../harness.ts'
@@ -149,4 +149,21 @@ test('groups are listed in the order of their creation, also after the records a
   records.load(records.store.lines().map(String).reverse(), records.totals)
 
   expect((await groups()).map(({ topic }: { topic: string }) => topic)).toEqual(topics)
+})
+
+test.each([
+  ['is logged', false, 1],
+  ['is no fault while the node stops', true, 0],
+])('a failed read of the sweep %s', async (_, isStopping, faults) => {
+  await publish('jobs', 'held')
+  await send('/queue/consume', { topic: 'jobs', visibility_timeout_sec: 3_600 })
+  await forgetIds('jobs', 'held')
+  const read = vi.spyOn(node.backend.events, 'at').mockImplementationOnce(async () => {
+    if (isStopping) node.backend.stopTaking()
+    throw new Error('Database is not open')
+  })
+
+  await until(() => read.mock.calls.length > 0)
+
+  expect((node.faults as string[]).splice(0)).toHaveLength(faults)
 })
