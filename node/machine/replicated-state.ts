@@ -219,6 +219,8 @@ export class ReplicatedState implements StateMachine<EntryResult> {
     this.#shownApplied = { index, term }
     this.#restartInstall()
     this.records.store.tellWatchers()
+    // The results release the next proposal, which may be as long.
+    if (nextTurn) await nextTurn()
     return outcomes
   }
 

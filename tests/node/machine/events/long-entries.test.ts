@@ -30,6 +30,7 @@ test('it yields often, shows no part of the entry meanwhile, and decides as in o
   const results = await machine.apply(log)
 
   expect(shown.length).toBeGreaterThanOrEqual(15)
+  expect(shown.pop()).toBe(4_500)
   expect(new Set(shown)).toEqual(new Set([0]))
   expect(results).toEqual(await atOnce.apply(log))
   expect(machine.stats()).toEqual(atOnce.stats())
