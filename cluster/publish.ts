@@ -5,6 +5,7 @@
 // everything is stored. Exit code 1: something is not stored, or nobody knows.
 
 import { randomBytes } from 'node:crypto'
+import { flushCompileCache } from 'node:module'
 import { performance } from 'node:perf_hooks'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { TimeOptions } from '../client/contract/log-time.ts'
@@ -24,6 +25,7 @@ import { PublishLedger } from './publish/ledger.ts'
 import type { DestinationOptions } from './publish/lines/destination.ts'
 import { finalTable } from './publish/progress.ts'
 import { Publisher } from './publish/publisher.ts'
+import { keepHeapSmall } from './publish/small-heap.ts'
 import { syntheticEvents } from './publish/synthetic.ts'
 
 const INTERRUPTED = 130
@@ -38,6 +40,11 @@ async function main(values: Options): Promise<number> {
   const { env } = process
   const shards = shardsOf(values.nodes ?? oldUrls(values, env))
   const rate = rateOf(values, env)
+  if (values.follow) {
+    // Node.js saves it at exit, which a follower may never reach. A start without it takes 12 MB more.
+    flushCompileCache()
+    keepHeapSmall()
+  }
   // A follower that gives up on a line goes on behind it, and the file may be gone before a restart.
   const usualS = String(values.follow ? DEADLINE_S_MAX : DEADLINE_S)
   const deadlineS = decimalNumber('--deadline', values.deadline ?? usualS, {

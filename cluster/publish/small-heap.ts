@@ -1,0 +1,21 @@
+// Keeps the heap of a follower small, because one runs on every machine.
+
+import { getHeapStatistics } from 'node:v8'
+
+const LOOK_EVERY_MS = 50
+/** Whatever its flags say, V8 lets a heap of 25 MB double in a burst, and keeps the pages. */
+const GARBAGE = { bytesMin: 6e6, share: 0.2 }
+
+const usedBytes = (): number => getHeapStatistics().used_heap_size
+
+/** Does nothing without `--expose-gc`, as on Windows. */
+export function keepHeapSmall(): void {
+  const { gc } = globalThis
+  if (gc === undefined) return
+  let liveBytes = 0
+  setInterval(() => {
+    if (usedBytes() - liveBytes < Math.max(GARBAGE.bytesMin, GARBAGE.share * liveBytes)) return
+    gc()
+    liveBytes = usedBytes()
+  }, LOOK_EVERY_MS).unref()
+}
