@@ -58,16 +58,18 @@ async function listen(clientCa: string | null) {
 
 test('the SDK publishes over https, and refuses a node whose certificate it cannot verify', async () => {
   const { port } = await listen(null)
-  const clientOf = (ca?: string) => {
+  const clientOf = (options) => {
     const nodes = `https://127.0.0.1:${port}`
-    const sekali = new Sekali({ nodes, ca, deadlineMs: 500 })
+    const sekali = new Sekali({ nodes, ...options })
     onTestFinished(() => sekali.close())
     return sekali
   }
 
   const event = { topic: 'a', event_id: '1' }
-  expect(await clientOf(pem('ca.pem')).publish(event)).toMatchObject({ outcome: 'accepted' })
-  await expect(clientOf().publish(event)).rejects.toMatchObject({ code: 'unreachable' })
+  const trusting = clientOf({ ca: pem('ca.pem') })
+  const doubting = clientOf({ deadlineMs: 500 })
+  expect(await trusting.publish(event)).toMatchObject({ outcome: 'accepted' })
+  await expect(doubting.publish(event)).rejects.toMatchObject({ code: 'unreachable' })
 })
 
 test('a renewed certificate is shown to the next connection', async () => {
