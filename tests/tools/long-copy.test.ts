@@ -28,11 +28,18 @@ test(
       env: { ...volume(SHORT_LOG, {}), NODE_OPTIONS },
     })
     const founders = cluster.urls
+    /** Publishes that failed after they were sent. Lines without a time get random ids, so a retry may double them. */
+    let inDoubt = 0
     const call = async (route: string, init?: RequestInit): Promise<unknown> => {
       for (const url of founders) {
-        const response = await fetch(url + route, init).catch(() => null)
+        let wasSent = true
+        const response = await fetch(url + route, init).catch((error) => {
+          wasSent = error.cause?.code !== 'ECONNREFUSED'
+          return null
+        })
         const body = await response?.json().catch(() => null)
         if (response?.ok && body) return body
+        if (wasSent && route.startsWith('/v1/lines')) inDoubt += 1
       }
       return null
     }
@@ -99,9 +106,9 @@ test(
     await endLoad()
     await cluster.waitForAll()
     expect(await compare(cluster.urls)).toMatchObject({ code: 0 })
-    const read = async (url: string, route: string) =>
-      (await fetch(`${url}${route}?consistency=linearizable`)).json()
-    expect(await read(cluster.url(id), '/stats')).toMatchObject({ unique_processed: published })
+    const stats = await (await fetch(`${cluster.url(id)}/stats?consistency=linearizable`)).json()
+    const doubledRequests = (stats.unique_processed - published) / REQUEST_LINES
+    expect(doubledRequests).toBeOneOf(Array.from({ length: inDoubt + 1 }, (_, count) => count))
   },
   volume(200_000, 1_800_000),
 )
