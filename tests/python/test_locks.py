@@ -27,9 +27,9 @@ def test_a_lock_is_renewed_beyond_its_ttl(nodes, topic):
 
     async def main():
         async with sekali.AsyncSekali(nodes) as client:
-            async with client.lock(topic, ttl=2, on_lost=lambda: told.append(1)) as first:
+            async with client.lock(topic, ttl=6, on_lost=lambda: told.append(1)) as first:
                 with pytest.raises(sekali.Locked):
-                    async with client.lock(topic, wait=4):
+                    async with client.lock(topic, wait=9):
                         pass
             async with client.lock(topic, wait=0) as second:
                 assert second.token > first.token

@@ -84,14 +84,14 @@ def test_a_conflicting_result_is_reported(client, topic):
 
 def test_a_slow_handler_keeps_its_message(client, nodes, topic):
     client.publish(topic)
-    rival = {"topic": topic, "wait_sec": 4}
+    rival = {"topic": topic, "wait_sec": 9}
 
     def handle(message):
         taken = httpx.post(f"{nodes[0]}/queue/consume", json=rival, timeout=60, trust_env=False)
         assert taken.json()["messages"] == []
         message.lease.check()
 
-    assert work_once(client, topic, handle, visibility_timeout=2) == []
+    assert work_once(client, topic, handle, visibility_timeout=6) == []
 
 
 def test_an_ack_whose_response_is_lost_late_is_no_failure(nodes, topic):

@@ -79,10 +79,12 @@ test('all disks fill up under load: 429 disk_full, reads go on, nobody ends, and
   for (const id of cluster.ids) fill(id, RESERVE_BYTES + volume(2, 24) * MIB)
   const load = new Load(clients, 4)
 
-  await until('all nodes notice', async () => {
-    const stats = [...(await cluster.stats()).values()]
-    return stats.every((own) => own?.node.disk_low === true)
-  })
+  const lowCount = async () =>
+    [...(await cluster.stats()).values()].filter((own) => own?.node.disk_low === true).length
+  await until('a majority notices', async () => (await lowCount()) >= 2)
+  // A full majority stops the load, which may leave the third disk just above its reserve.
+  for (const id of cluster.ids) fill(id, RESERVE_BYTES - MIB)
+  await until('all nodes notice', async () => (await lowCount()) === 3)
   const event = JSON.stringify({ ...newId('late'), payload: {} })
   await until('all refuse publishes', async () => {
     const answers = await Promise.all(clients.map((client) => client.publish(event)))

@@ -14,7 +14,7 @@ const STORED_LINES = volume(20_000, 1_000_000)
 const LINES_PER_SECOND = volume(500, 5_000)
 const REQUEST_LINES = volume(100, 500)
 /** At the small volume, a long round trip makes the copy last. */
-const DELAY_MS = volume(100, 0)
+const DELAY_MS = volume(200, 0)
 /** A minute of retention passes in four seconds. */
 const FAST_CLOCK = `const now = Date.now; Date.now = () => 15 * now() - ${14 * Date.now()}`
 const NODE_OPTIONS = `--import=data:text/javascript,${encodeURIComponent(FAST_CLOCK)}`

@@ -243,7 +243,8 @@ test('a node that was removed while down serves nothing, though its peers have n
 })
 
 test('of two survivors, `last_entry` shows the one with the acknowledged events', async () => {
-  const { m, nodes } = await three()
+  // The leader must append the publish before it steps down for want of a quorum.
+  const { m, nodes } = await three({ ELECTION_TIMEOUT_MS: 1250 })
   await m.publish(1, 'first')
   const deposed = Number((await m.cluster(1)).leader.node_id[1])
   const others = ALL.filter((n) => n !== deposed)

@@ -51,7 +51,10 @@ test.concurrent('1 → 3 → 5 → 3, then every machine is replaced, and no pub
   unpack(RELEASE, 'store', directory)
   const cluster = await newCluster({ count: 1, data: directory })
   const sekali = cluster.client()
-  const before = (await cluster.stats()).get('n1')!.unique_processed
+  const storedAt = async (id: string) =>
+    (await (await fetch(`${cluster.url(id)}/stats?consistency=linearizable`)).json())
+      .unique_processed
+  const before = await storedAt('n1')
   const load = new SteadyLoad(sekali, PER_SECOND)
   teardown.add(() => load.stop())
   const remove = async (id: string, meanwhile = async () => {}) => {
@@ -93,7 +96,7 @@ test.concurrent('1 → 3 → 5 → 3, then every machine is replaced, and no pub
   const seen = await sekali.seen(ids, { consistency: 'linearizable' })
   expect(seen.filter(({ position }) => position === null)).toEqual([])
   expect(await run('compare', '--nodes', cluster.urls.join())).toMatchObject({ code: 0 })
-  expect((await cluster.stats()).get('n8')!.unique_processed).toBe(before + ids.length)
+  expect(await storedAt('n8')).toBe(before + ids.length)
 
   // None of the peers that it knows is left to tell it.
   const again = exitOf(cluster, 'n1')
