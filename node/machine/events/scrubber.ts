@@ -35,6 +35,7 @@ const PART_BYTES = 256 * 1024
 const PART_TABLES = 8
 /** On a busy node, each read waits for a turn of the event loop. These share one. */
 const CHECKS_AT_ONCE = 64
+const START = { position: 0, read: 0, digest: EMPTY_SUM }
 const RECORDS: KeyRange = IMAGE_KEYS
 const OTHERS = [
   RECORDS,
@@ -62,9 +63,11 @@ export class Scrubber {
   /** The store when the round began. A round that followed new events might never end. */
   #target: Totals | null = null
   #position = 0
+  /** How many events up to `#position` are stored, whole or as tombstones. */
+  #read = 0
   #digest: DigestSum = EMPTY_SUM
   /** No gap begins before this place and goes on after it. */
-  #safePlace = { position: 0, digest: EMPTY_SUM }
+  #safePlace = START
 
   constructor(
     store: SortedStore,
@@ -80,9 +83,10 @@ export class Scrubber {
     this.#cuts = cuts
   }
 
-  /** The part of this round that is done, from 0 to 1. */
+  /** The part of this round that is done, from 0 to 1. Deleted events cost no work, so they do not count. */
   get progress(): number {
-    return Math.min(1, this.#position / Math.max(1, this.#target?.position ?? 0))
+    const ahead = Math.max(0, (this.#target?.position ?? 0) - this.#position)
+    return this.#read / Math.max(1, this.#read + ahead)
   }
 
   /** Call this when the store has lost its content. */
@@ -91,9 +95,8 @@ export class Scrubber {
     this.#tables = undefined
     this.#doubled = new Set()
     this.#others = [...OTHERS]
-    this.#position = 0
-    this.#digest = EMPTY_SUM
-    this.#safePlace = { position: 0, digest: EMPTY_SUM }
+    this.#safePlace = START
+    this.#rewind()
   }
 
   /** Reads the next part. Returns true if this was the last part of a round. */
@@ -109,9 +112,11 @@ export class Scrubber {
         const first = this.#position + 1
         if (entryPosition(key) !== first) break reading
         if (mayBeginGap(first, this.#safePlace.position + 1))
-          this.#safePlace = { position: this.#position, digest: this.#digest }
+          this.#safePlace = { position: this.#position, read: this.#read, digest: this.#digest }
         values.push([first, value])
-        this.#position += openCommand(value).count
+        const cursor = openCommand(value)
+        this.#position += cursor.count
+        while (cursor.next()) this.#read += 1
         this.#digest = addToDigest(this.#digest, first, value)
         bytes += value.length
         if (bytes >= PART_BYTES) break reading
@@ -126,8 +131,7 @@ export class Scrubber {
       if ((await gapOver(this.#store, this.#position + 1)) === null)
         throw new StoreDamagedError(`the event at position ${this.#position + 1} is missing`)
       // The purge has put a gap in the place of what was read last.
-      this.#position = this.#safePlace.position
-      this.#digest = this.#safePlace.digest
+      this.#rewind()
       return false
     }
     // If a gap now spans the end of the round, no digest is known for the place that was reached.
@@ -146,6 +150,12 @@ export class Scrubber {
     const ascending = positions.toSorted((one, other) => one - other)
     for await (const { firstPosition, cursor } of new EventGroups(this.#store).at(ascending))
       await this.#check(firstPosition, cursor.bytes)
+  }
+
+  #rewind(): void {
+    this.#position = this.#safePlace.position
+    this.#read = this.#safePlace.read
+    this.#digest = this.#safePlace.digest
   }
 
   /** Returns true when none is left. */

@@ -180,3 +180,23 @@ test('a node that has lost its log cannot go on with what is left', async () => 
     'the store needs records from index',
   )
 })
+
+// The scrubber is paced by its progress, and would leave all its work to the end of the period.
+test('deleted events do not count as progress of the scrubber', async () => {
+  const payload = { text: 'x'.repeat(30_000) }
+  await node.publish(Array.from({ length: 2_000 }, (_, id) => event('logs', `${id}`)))
+  await node.forgetIds('logs', LAST + 2_000)
+  await node.purge()
+  for (let id = 0; id < 40; id++) await node.publish([event('kept', `${id}`, { payload })])
+  const { maintenance } = node.machine
+  // The last event of `logs` stays as a tombstone.
+  const before = LAST + 1
+
+  for (let round = 0; round < 2; round++) {
+    const eventsRead = []
+    while (!(await maintenance.scrub()))
+      eventsRead.push(Math.round(maintenance.scrubbed * (before + 40)))
+
+    expect(eventsRead).toEqual([9, 18, 27, 36].map((kept) => before + kept))
+  }
+})
