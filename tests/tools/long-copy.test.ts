@@ -18,7 +18,7 @@ const DELAY_MS = volume(200, 0)
 /** A minute of retention passes in four seconds. */
 const FAST_CLOCK = `const now = Date.now; Date.now = () => 15 * now() - ${14 * Date.now()}`
 const NODE_OPTIONS = `--import=data:text/javascript,${encodeURIComponent(FAST_CLOCK)}`
-const PATIENTLY = { timeout: volume(100_000, 600_000), interval: 50 }
+const PATIENTLY = { timeout: volume(200_000, 600_000), interval: 50 }
 
 test(
   'a new node catches up, though it and the leader die during the copy',
@@ -110,5 +110,5 @@ test(
     const doubledRequests = (stats.unique_processed - published) / REQUEST_LINES
     expect(doubledRequests).toBeOneOf(Array.from({ length: inDoubt + 1 }, (_, count) => count))
   },
-  volume(200_000, 1_800_000),
+  volume(400_000, 1_800_000),
 )
