@@ -61,6 +61,18 @@ test('an event with other content and a right checksum', async () => {
   expect(found).toEqual([expect.stringContaining('the events have the digest')])
 })
 
+// The conversion of an old store gives checksums to values without parsing them.
+test.each([
+  ['a round', () => machine.maintenance.scrub()],
+  ['an audit of its position', () => machine.maintenance.audit()([2])],
+])('an event that cannot be parsed, with a right checksum, in %s', async (_, check) => {
+  const [value] = await store.getMany([entryKey(2)])
+  await change(entryKey(2), value!.subarray(0, -1))
+
+  await expect(check()).rejects.toMatchObject({ code: 'rebuilding' })
+  expect(found).toEqual([expect.stringContaining('a stored event is malformed')])
+})
+
 test('a round ends although events come faster than it reads them', async () => {
   const node = await ForgettingNode.open()
   const large = () => [
