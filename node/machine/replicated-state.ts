@@ -34,6 +34,7 @@ import type { EventJournal } from './event-journal.ts'
 import type { Decision } from './events/decide.ts'
 import { type ResumePoint, receivingMark, resumePointIn } from './events/resume-point.ts'
 import type { Chunk } from './events/snapshot-chunk.ts'
+import { damageIfMalformed } from './formats/damage.ts'
 import { type Content, commandsIn, openEntry, type Request } from './formats/entry.ts'
 import type { Answered, Digests, EntryOutcome, EntryResult } from './formats/results.ts'
 import { decodeState, encodeState } from './formats/state.ts'
@@ -282,7 +283,7 @@ export class ReplicatedState implements StateMachine<EntryResult> {
       // also the later tombstone that has their count.
       return this.#journal.purge.deletions.begun === ended ? chunk : await this.#changing.run(read)
     } catch (error) {
-      if (emptied === this.#timesEmptied) throw error
+      if (emptied === this.#timesEmptied) throw damageIfMalformed(error)
       throw new StoreDamagedError('the store was emptied while it was read')
     }
   }
@@ -395,7 +396,7 @@ export class ReplicatedState implements StateMachine<EntryResult> {
       throw new SekaliError('rebuilding', 'this node is building its store again; ask another')
     }
     if (ended.status === 'fulfilled') return ended.value
-    const error = ended.reason
+    const error = damageIfMalformed(ended.reason)
     if (!(error instanceof StoreDamagedError)) throw error
     onDamage?.(error)
     throw new SekaliError('rebuilding', 'this node has a damaged store; ask another')

@@ -15,7 +15,7 @@ import { type DigestSum, digestText, EMPTY_SUM, sameDigest } from '../digest-sum
 import type { Cuts } from '../erasures/cuts.ts'
 import type { ErasureIndex } from '../erasures/erasure-index.ts'
 import { Scope } from '../erasures/scope.ts'
-import { type EventCursor, MalformedCommandError, openCommand } from '../formats/command.ts'
+import { type EventCursor, openCommand } from '../formats/command.ts'
 import { EventGroups, lacksContent } from '../formats/event-groups.ts'
 import { gapOver, mayBeginGap } from '../formats/gaps.ts'
 import {
@@ -83,7 +83,7 @@ export class Scrubber {
     this.#cuts = cuts
   }
 
-  /** The part of this round that is done, from 0 to 1. Deleted events cost no work, so passing them earns no pause. */
+  /** The part of this round that is done, from 0 to 1. Deleted events cost no work, so they do not count. */
   get progress(): number {
     const ahead = Math.max(0, (this.#target?.position ?? 0) - this.#position)
     return this.#read / Math.max(1, this.#read + ahead)
@@ -100,11 +100,7 @@ export class Scrubber {
   }
 
   /** Reads the next part. Returns true if this was the last part of a round. */
-  next(totals: Totals): Promise<boolean> {
-    return this.#readPart(totals).catch(throwAsDamage)
-  }
-
-  async #readPart(totals: Totals): Promise<boolean> {
+  async next(totals: Totals): Promise<boolean> {
     if (this.#verifier && !(await this.#verifyTables(this.#verifier))) return false
     this.#target ??= totals
     const { position: last, digest } = this.#target
@@ -152,12 +148,8 @@ export class Scrubber {
   /** Checks the events at these positions out of turn. */
   async checkAt(positions: readonly number[]): Promise<void> {
     const ascending = positions.toSorted((one, other) => one - other)
-    try {
-      for await (const { firstPosition, cursor } of new EventGroups(this.#store).at(ascending))
-        await this.#check(firstPosition, cursor.bytes)
-    } catch (error) {
-      throwAsDamage(error)
-    }
+    for await (const { firstPosition, cursor } of new EventGroups(this.#store).at(ascending))
+      await this.#check(firstPosition, cursor.bytes)
   }
 
   #rewind(): void {
@@ -241,10 +233,4 @@ export class Scrubber {
       if (position > erasedTo.get(topic)!) throw lacksContent(position)
     }
   }
-}
-
-/** Each value was parsed before it was stored, so one that cannot be parsed has changed since. */
-function throwAsDamage(error: unknown): never {
-  if (!(error instanceof MalformedCommandError)) throw error
-  throw new StoreDamagedError(`a stored event is malformed: ${error.message}`)
 }

@@ -1,7 +1,8 @@
 // The scrubber finds what no checksum shows: values that are missing, and a store whose values are right
 // each for itself, but not together.
 
-import { beforeEach, expect, test } from 'vitest'
+import { beforeEach, describe, expect, test } from 'vitest'
+import { StoreDamagedError } from '../../../../node/leveldb/store-errors.ts'
 import { DedupStateMachine } from '../../../../node/machine/dedup-state-machine.ts'
 import { entryKey, idKey, nameKey, positionValue } from '../../../../node/machine/formats/keys.ts'
 import { ForgettingNode } from './forgetting-node.ts'
@@ -62,15 +63,24 @@ test('an event with other content and a right checksum', async () => {
 })
 
 // The conversion of an old store gives checksums to values without parsing them.
-test.each([
-  ['a round', () => machine.maintenance.scrub()],
-  ['an audit of its position', () => machine.maintenance.audit()([2])],
-])('an event that cannot be parsed, with a right checksum, in %s', async (_, check) => {
-  const [value] = await store.getMany([entryKey(2)])
-  await change(entryKey(2), value!.subarray(0, -1))
+describe.each([
+  ['cut', (value) => value.subarray(0, 10)],
+  ['zeroed', (value) => new Uint8Array(value.length)],
+])('a %s event with a right checksum', (_, damaged) => {
+  beforeEach(async () => change(entryKey(2), damaged((await store.getMany([entryKey(2)]))[0])))
 
-  await expect(check()).rejects.toMatchObject({ code: 'rebuilding' })
-  expect(found).toEqual([expect.stringContaining('a stored event is malformed')])
+  test.each([
+    ['a round', () => machine.maintenance.scrub()],
+    ['an audit of its position', () => machine.maintenance.audit()([2])],
+    ['a read', () => machine.at([2])],
+  ])('starts a rebuild in %s', async (_, check) => {
+    await expect(check()).rejects.toMatchObject({ code: 'rebuilding' })
+    expect(found).toEqual([expect.stringContaining('a stored event is malformed')])
+  })
+
+  test('is damage to the sender of a snapshot, and no fatal error', async () => {
+    await expect(machine.readChunk(machine.offer(), 0, 1e6)).rejects.toThrow(StoreDamagedError)
+  })
 })
 
 test('a round ends although events come faster than it reads them', async () => {
