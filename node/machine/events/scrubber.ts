@@ -65,6 +65,8 @@ export class Scrubber {
   #position = 0
   /** How many events up to `#position` are stored, whole or as tombstones. */
   #read = 0
+  /** How many deleted events the last round has passed. */
+  #deleted = 0
   #digest: DigestSum = EMPTY_SUM
   /** No gap begins before this place and goes on after it. */
   #safePlace = START
@@ -85,13 +87,14 @@ export class Scrubber {
 
   /** The part of this round that is done, from 0 to 1. Deleted events cost no work, so they do not count. */
   get progress(): number {
-    const ahead = Math.max(0, (this.#target?.position ?? 0) - this.#position)
-    return this.#read / Math.max(1, this.#read + ahead)
+    const deleted = Math.max(this.#deleted, this.#position - this.#read)
+    return this.#read / Math.max(1, this.#read, (this.#target?.position ?? 0) - deleted)
   }
 
   /** Call this when the store has lost its content. */
   restart(): void {
     this.#target = null
+    this.#deleted = 0
     this.#tables = undefined
     this.#doubled = new Set()
     this.#others = [...OTHERS]
@@ -141,7 +144,9 @@ export class Scrubber {
     }
     if (!(await this.#readOthers())) return false
     this.doubled = this.#doubled.size
+    const deleted = this.#position - this.#read
     this.restart()
+    this.#deleted = deleted
     return true
   }
 

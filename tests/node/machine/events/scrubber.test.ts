@@ -115,3 +115,24 @@ test('a round whose end the purge has joined into a gap finds no damage', async 
     await node.machine.maintenance.scrub(),
   ]).toContain(true)
 })
+
+test('the second round progresses evenly through kept events that lie between deleted ones', async () => {
+  const node = await ForgettingNode.open()
+  const payload = { text: 'x'.repeat(66_000) }
+  for (let id = 0; id < 20; id++) {
+    const logs = Array.from({ length: 49 }, (_, at) => ({
+      topic: 'logs',
+      event_id: `${id}x${at}x`,
+    }))
+    await node.publish(logs, [{ topic: 'audit', event_id: `${id}`, payload }])
+  }
+  await node.forgetIds('logs', 1_000)
+  await node.purge()
+  const { maintenance } = node.machine
+  while (!(await maintenance.scrub()));
+
+  const progress = []
+  while (!(await maintenance.scrub())) progress.push(maintenance.scrubbed.toFixed(1))
+
+  expect(progress).toEqual(['0.2', '0.4', '0.6', '0.8', '1.0'])
+})
