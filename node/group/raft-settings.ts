@@ -20,7 +20,8 @@ const HELD_BACK_BYTES_MAX = 256 * 1024
 /** A write to LevelDB in every tick would cost a lightly loaded node 4 % more CPU time. */
 const STORE_MS = 200
 const SMALL_ENTRIES_MAX = 2
-const APPLY_BYTES_MAX = 4 * MIB
+/** An apply that changes records cannot yield. A longer entry is applied alone, so that it can. */
+const APPLY_BYTES_MAX = MIB
 const RECENT_ENTRIES_BYTES_MAX = 2 * MIB
 const CHUNK_BYTES_MAX = 192 * 1024
 
