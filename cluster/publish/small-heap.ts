@@ -14,7 +14,10 @@ export function keepHeapSmall(): void {
   if (gc === undefined) return
   let liveBytes = 0
   setInterval(() => {
-    if (usedBytes() - liveBytes < Math.max(GARBAGE.bytesMin, GARBAGE.share * liveBytes)) return
+    const bytes = usedBytes()
+    // V8's own collections free a backlog, too.
+    liveBytes = Math.min(liveBytes, bytes)
+    if (bytes - liveBytes < Math.max(GARBAGE.bytesMin, GARBAGE.share * liveBytes)) return
     gc()
     liveBytes = usedBytes()
   }, LOOK_EVERY_MS).unref()
