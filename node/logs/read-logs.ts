@@ -69,6 +69,8 @@ export interface LogsOptions extends Settings {
   readonly format: Format
   /** For all events together, in the log. */
   readonly unfoldedBytesMax: number
+  /** A refusal only moves the body to another thread, so it may rest on a guess. */
+  readonly isTrial?: boolean
 }
 
 export interface Rejected {
@@ -192,6 +194,8 @@ class Batcher {
   #guess({ likelyRecords }: StreamedLogs, bodyBytes: number): number {
     const least = EVENT_BYTES_MIN + MADE_ID_BYTES_MIN + this.#tenant.length
     const bytes = Math.ceil(USUAL_GROWTH_MAX * bodyBytes) + likelyRecords * least
+    const { isTrial, unfoldedBytesMax } = this.#options
+    if (isTrial && bytes > unfoldedBytesMax) throw unfoldsTooFar(unfoldedBytesMax)
     return this.#likelyBytes(bytes, likelyRecords)
   }
 

@@ -106,8 +106,8 @@ export class Receiver {
     const options = { ...settings, format, limits, receivedAtMs: wallMs() }
     if (unpackedBytes <= READ_HERE_BYTES_MAX) {
       try {
-        const unfoldedBytesMax = UNFOLD_HERE_BYTES_MAX
-        return await reading.read(LOGS_READER, body, { ...options, unfoldedBytesMax })
+        const trial = { ...options, unfoldedBytesMax: UNFOLD_HERE_BYTES_MAX, isTrial: true }
+        return await reading.read(LOGS_READER, body, trial)
       } catch (error) {
         if (!(error instanceof SekaliError && error.code === 'batch_too_large')) throw error
       }

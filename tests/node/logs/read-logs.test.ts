@@ -415,3 +415,11 @@ test('lines that are decoded in parts give the same events as those that are dec
   expect(inParts.batches).toEqual([{ count: 699, size: atOnce.bytes.length }])
   expect(hash('sha256', inParts.bytes)).toBe(hash('sha256', atOnce.bytes))
 })
+
+test('only a trial refuses lines by their number, before it decodes them', () => {
+  const body = `one\n${' \n'.repeat(12_000)}`
+  const options = { format: 'lines', unfoldedBytesMax: MIB / 2 }
+
+  expect(() => read(body, 'json', { ...options, isTrial: true })).toThrow('send smaller batches')
+  expect(read(body, 'json', options).events).toHaveLength(1)
+})
