@@ -44,7 +44,10 @@ export async function readChunk(
     const checksum = checksumOf(value)
     parts.push(uint32(value.length + checksum.length), value, checksum)
     size += 4 + value.length + checksum.length
-    next += openCommand(value).count
+    const cursor = openCommand(value)
+    // A malformed value must fail here, at the node that needs the rebuild.
+    while (cursor.next());
+    next += cursor.count
     if (size >= bytesMax) break
   }
   if (next === after && after < last) {

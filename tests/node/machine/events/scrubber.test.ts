@@ -64,7 +64,7 @@ test('an event with other content and a right checksum', async () => {
 
 // The conversion of an old store gives checksums to values without parsing them.
 describe.each([
-  ['cut', (value) => value.subarray(0, 10)],
+  ['cut', (value) => value.subarray(0, -1)],
   ['zeroed', (value) => new Uint8Array(value.length)],
 ])('a %s event with a right checksum', (_, damaged) => {
   beforeEach(async () => change(entryKey(2), damaged((await store.getMany([entryKey(2)]))[0])))
