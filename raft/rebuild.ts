@@ -12,7 +12,8 @@ import { namesOf } from './core/voters.ts'
 import { LastCopyError, StateDamagedError } from './ports.ts'
 import type { ReplicaOptions } from './replica-options.ts'
 
-const REDO_BYTES = 4 * 1024 * 1024
+/** One apply may take a single turn of the event loop. */
+const REDO_BYTES = 1024 * 1024
 
 /** If no other node can help now, the replica tries again after this many election timeouts. */
 const MEND_AGAIN_TIMEOUTS = 60
