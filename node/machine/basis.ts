@@ -8,6 +8,7 @@
 import type { Index } from '../../raft/core/types.ts'
 import { differenceOf, digestText } from './digest-sum.ts'
 import type { EventJournal } from './event-journal.ts'
+import { rethrowFromStore } from './formats/damage.ts'
 import type { Content } from './formats/entry.ts'
 import { EventGroups } from './formats/event-groups.ts'
 import { shareOf } from './formats/gaps.ts'
@@ -45,7 +46,7 @@ export class BasisCheck {
       else if (position < journal.position && !check.#isTooOld(position, journal.position))
         unknown.add(position)
     }
-    if (unknown.size > 0) await check.#readBack(unknown)
+    if (unknown.size > 0) await check.#readBack(unknown).catch(rethrowFromStore)
     return check
   }
 

@@ -20,6 +20,7 @@ import { Install } from './events/install.ts'
 import type { ResumePoint } from './events/resume-point.ts'
 import { type Chunk, readChunk } from './events/snapshot-chunk.ts'
 import { openCommand } from './formats/command.ts'
+import { rethrowFromStore } from './formats/damage.ts'
 import { CONTENT_RANGES } from './formats/keys.ts'
 import { RUNS_LOG_FORMAT } from './formats/log-format.ts'
 import { decodeTotals, EMPTY_TOTALS, encodeTotals, type Totals } from './formats/totals.ts'
@@ -182,7 +183,7 @@ export class EventJournal {
   }
 
   endsAt(state: Uint8Array): Promise<boolean> {
-    return endsAt(this.#store, this.positionIn(state))
+    return endsAt(this.#store, this.positionIn(state)).catch(rethrowFromStore)
   }
 
   /** `erasures`: how many that state has. */
@@ -201,7 +202,7 @@ export class EventJournal {
   /** If a crash interrupts this or clear(), the caller must call the same method at the next start. */
   async dropAbove(position: number): Promise<void> {
     await this.segments.dropAbove(position)
-    await dropAbove(this.packs, position)
+    await dropAbove(this.packs, position).catch(rethrowFromStore)
     // These events can come back as tombstones. The purge then has nothing to strip, and compacts nothing.
     const { gte } = this.packs.keysOf(position + 1, position + 1)
     await this.#compact?.({ gte, lte: CONTENT_RANGES.entry.lte })

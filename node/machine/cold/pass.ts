@@ -7,6 +7,7 @@ import { SegmentBuilder } from '../columns/builder.ts'
 import { Cells } from '../columns/cells.ts'
 import type { Built } from '../columns/segments.ts'
 import { openCommand } from '../formats/command.ts'
+import { damageIfMalformed } from '../formats/damage.ts'
 import { type EventGroup, missing } from '../formats/event-groups.ts'
 import { isGap } from '../formats/gaps.ts'
 import {
@@ -162,7 +163,8 @@ export const PASS_READER = {
       stored.set(position, bytes.subarray(at, at + size))
       at += size
     }
-    return inThread.run(stored, task).catch((error) => {
+    return inThread.run(stored, task).catch((thrown) => {
+      const error = damageIfMalformed(thrown)
       if (error instanceof StoreDamagedError) return { damage: error.message }
       throw error
     })

@@ -10,6 +10,7 @@ import type { SortedStore, StoreBatch } from '../../leveldb/sorted-store.ts'
 import { StoreDamagedError } from '../../leveldb/store-errors.ts'
 import { Cuts } from '../erasures/cuts.ts'
 import { type EventCursor, KEY_SPACE_SOURCE } from '../formats/command.ts'
+import { damageIfMalformed, rethrowFromStore } from '../formats/damage.ts'
 import { EventGroups } from '../formats/event-groups.ts'
 import type { HashedKey } from '../formats/hashed-key.ts'
 import { entryPosition, keySpaceOf, nameKey, positionIn, positionsIn } from '../formats/keys.ts'
@@ -117,7 +118,8 @@ export class EventWriter {
     const members = membersUpTo(runs, this.#totals.position)
     if (members.size > 0) {
       await this.stored()
-      await addMembers(this.#groups, members, reads.ids, dedup).catch((error) => {
+      await addMembers(this.#groups, members, reads.ids, dedup).catch((thrown) => {
+        const error = damageIfMalformed(thrown)
         if (!this.#isRescue || !(error instanceof StoreDamagedError)) throw error
         addUnread(members, dedup)
       })
@@ -172,7 +174,7 @@ export class EventWriter {
       for (const position of positionsIn(value)) {
         if (position > this.#totals.position) continue
         await this.stored()
-        const topic = await this.#groups.topicAt(position)
+        const topic = await this.#groups.topicAt(position).catch(rethrowFromStore)
         if (topic !== null) topics.set(position, topic)
       }
     }

@@ -14,3 +14,7 @@ export function damageIfMalformed(error: unknown): unknown {
     ? new StoreDamagedError(`a stored event is malformed: ${error.message}`)
     : error
 }
+
+export function rethrowFromStore(error: unknown): never {
+  throw damageIfMalformed(error)
+}

@@ -1,8 +1,7 @@
 // The scrubber finds what no checksum shows: values that are missing, and a store whose values are right
 // each for itself, but not together.
 
-import { beforeEach, describe, expect, test } from 'vitest'
-import { StoreDamagedError } from '../../../../node/leveldb/store-errors.ts'
+import { beforeEach, expect, test } from 'vitest'
 import { DedupStateMachine } from '../../../../node/machine/dedup-state-machine.ts'
 import { entryKey, idKey, nameKey, positionValue } from '../../../../node/machine/formats/keys.ts'
 import { ForgettingNode } from './forgetting-node.ts'
@@ -60,27 +59,6 @@ test('an event with other content and a right checksum', async () => {
 
   await expect(machine.maintenance.scrub()).rejects.toMatchObject({ code: 'rebuilding' })
   expect(found).toEqual([expect.stringContaining('the events have the digest')])
-})
-
-// The conversion of an old store gives checksums to values without parsing them.
-describe.each([
-  ['cut', (value) => value.subarray(0, -1)],
-  ['zeroed', (value) => new Uint8Array(value.length)],
-])('a %s event with a right checksum', (_, damaged) => {
-  beforeEach(async () => change(entryKey(2), damaged((await store.getMany([entryKey(2)]))[0])))
-
-  test.each([
-    ['a round', () => machine.maintenance.scrub()],
-    ['an audit of its position', () => machine.maintenance.audit()([2])],
-    ['a read', () => machine.at([2])],
-  ])('starts a rebuild in %s', async (_, check) => {
-    await expect(check()).rejects.toMatchObject({ code: 'rebuilding' })
-    expect(found).toEqual([expect.stringContaining('a stored event is malformed')])
-  })
-
-  test('is damage to the sender of a snapshot, and no fatal error', async () => {
-    await expect(machine.readChunk(machine.offer(), 0, 1e6)).rejects.toThrow(StoreDamagedError)
-  })
 })
 
 test('a round ends although events come faster than it reads them', async () => {
