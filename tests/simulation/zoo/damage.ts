@@ -51,8 +51,8 @@ export const DAMAGE: readonly Plant[] = [
   lostKeys(
     'machine/basis.ts',
     'keys: a basis from before the last checkpoint is refused after a restart',
-    'if (unknown.size > 0) await check.#readBack(unknown)',
-    '',
+    'if (unknown.size > 0) await check',
+    'if (false) await check',
   ),
   disk(
     'leveldb/checksums.ts',
