@@ -11,7 +11,7 @@ export const COPY_FAULTS = {
   'one of two voters loses its disk': (cluster, random) => {
     const { configs, memories, voters } = cluster
     const isAtRest = configs.live.length === 1 && voters.length === 2
-    if (!isAtRest || cluster.amnesiacs.length > 0 || !random.chance(0.3)) return
+    if (!isAtRest || cluster.amnesiacs.length > 0 || !random.chance(0.7)) return
     const [lost, survivor] = random.shuffle(voters) as [SimNode, SimNode]
     if (!voters.every(({ id }) => memories.of(id).member)) return
     lost.crash('power')

@@ -291,6 +291,13 @@ const FAULTS = {
   'slow disk of the leader': (cluster, random) => {
     const slowUs = upTo(random, 100 * MS, 3 * SECOND)
     diskWeatherFor(cluster, random, { slow: 1, slowUs }, cluster.leader())
+    // It falls silent only if its transfer of leadership fails.
+    const watch = cluster.watch({
+      sent: (_, message) => {
+        if (message.type === 'TimeoutNow' && random.chance(0.5)) cluster.network.hold(message)
+      },
+    })
+    cluster.later(slowUs, 'transfers arrive again', () => watch.end())
   },
   'failing disk': (cluster, random) => diskWeatherFor(cluster, random, { fail: 0.2 }),
   'hanging disk': (cluster, random) => diskWeatherFor(cluster, random, { hang: 0.2 }),
