@@ -47,6 +47,7 @@ export class Upkeep implements Job {
   #restedMs = Number.NEGATIVE_INFINITY
   /** The first round after a start is as fast as the scrubber may be. */
   #isUrgent = true
+  #isInDoubt = false
 
   constructor(options: UpkeepOptions) {
     this.#options = options
@@ -61,9 +62,9 @@ export class Upkeep implements Job {
     return { lastEndMs: this.#lastEndMs, progress: this.#options.machine.scrubbed }
   }
 
-  /** Call this if the database may be wrong, so that the damage is found soon. */
+  /** Call this if the database may be wrong. The rest of the round is then due at once, also if the scrubber is off. */
   hurry(): void {
-    this.#isUrgent = true
+    this.#isInDoubt = true
   }
 
   /** No load delays a part beyond the schedule. */
@@ -71,6 +72,7 @@ export class Upkeep implements Job {
     const { machine, load, days } = this.#options
     const share = SCHEDULE.from + machine.scrubbed * (SCHEDULE.to - SCHEDULE.from)
     const deadlineMs = this.#roundStartMs + share * this.#roundMs
+    if (this.#isInDoubt && this.#isConverted) return { startMs: 0, deadlineMs: 0 }
     if (days === 0 || !this.#isConverted) return { startMs: Number.POSITIVE_INFINITY, deadlineMs }
     const urgentMs = this.#restedMs + (load.isBusy ? WAIT_FOR_CLIENTS_MS : 0)
     return { startMs: this.#isUrgent ? Math.min(urgentMs, deadlineMs) : deadlineMs, deadlineMs }
@@ -102,7 +104,7 @@ export class Upkeep implements Job {
     this.#lastEndMs = wallMs()
     this.#roundStartMs = endMs
     this.#roundMs = days * DAY_MS
-    this.#isUrgent = false
+    this.#isUrgent = this.#isInDoubt = false
     this.health.advanced()
     await this.#options.mark?.write(this.#lastEndMs)
   }

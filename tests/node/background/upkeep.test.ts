@@ -11,7 +11,15 @@ const DAY_MS = 86_400_000
 /** Ten parts make a round. Each takes 10 ms. */
 async function partsWithin(
   ms: number,
-  { days = 7, busyUntilMs = 0, partMs = 10, waitMs = 0, startMs = 0, folder = '' } = {},
+  {
+    days = 7,
+    busyUntilMs = 0,
+    partMs = 10,
+    waitMs = 0,
+    startMs = 0,
+    folder = '',
+    hurryMs = 0,
+  } = {},
 ) {
   const clock = Object.assign(new Clock(), { nowMs: startMs })
   const load = { isBusy: busyUntilMs > 0 }
@@ -45,6 +53,7 @@ async function partsWithin(
     sleep: clock.sleep,
   })
   await upkeep.convert()
+  if (hurryMs > 0) clock.after(hurryMs, () => upkeep.hurry())
   await clock.run([upkeep], load, ms, () => {
     wasOverdue ||= upkeep.health.isOverdue
   })
@@ -71,6 +80,18 @@ test.each([0, Number.POSITIVE_INFINITY])(
     expect(wasOverdue).toBe(false)
   },
 )
+
+test.each([
+  { days: 7, busyUntilMs: 0 },
+  { days: 7, busyUntilMs: Number.POSITIVE_INFINITY },
+  { days: 0, busyUntilMs: Number.POSITIVE_INFINITY },
+])('a refused snapshot starts one quick round: %o', async (options) => {
+  const { started } = await partsWithin(120_000, { ...options, hurryMs: 60_000 })
+
+  const round = started.filter((ms) => ms >= 60_000)
+  expect(round).toHaveLength(10)
+  expect(round[9] - round[0]).toBeLessThan(500)
+})
 
 test('a round that cannot end in time is overdue', async () => {
   expect((await partsWithin(600_000, { days: 0.001, partMs: 9_000 })).wasOverdue).toBe(true)
