@@ -2,7 +2,9 @@
 // gets (raft/snapshot-transfer.ts), but without forgotten content: a backup is never purged.
 
 import { setImmediate } from 'node:timers/promises'
+import { SekaliError } from '../../client/errors.ts'
 import type { Checkpoint } from '../../raft/core/types.ts'
+import { StateDamagedError } from '../../raft/ports.ts'
 import type { Replica } from '../../raft/replica.ts'
 import type { Snapshot } from '../api.ts'
 import { added, differenceOf, digestText, hashOf } from '../machine/digest-sum.ts'
@@ -30,7 +32,7 @@ export async function snapshotOf(
     digest: digestText(digest),
     async events(after, stripTo = 0) {
       const isForgotten = reader.cuts.logged()
-      const { next, data } = await replica.readChunk(offer, after)
+      const { next, data } = await replica.readChunk(offer, after).catch(refuseIfDamaged)
       if (data.length === 0) return null
       const mayStrip = after < stripTo && isForgotten !== null
       const stripped = mayStrip
@@ -47,6 +49,12 @@ export async function snapshotOf(
       return { ...kept, chunks: withErasures(kept.chunks, offer, count, reader) }
     },
   }
+}
+
+/** The replica has begun the rebuild already. */
+function refuseIfDamaged(error: unknown): never {
+  if (!(error instanceof StateDamagedError)) throw error
+  throw new SekaliError('rebuilding', 'this node has a damaged store; ask another')
 }
 
 /** Erasures never change, so they need no snapshot, and are read as the client takes them. */

@@ -1,8 +1,9 @@
 // Who gets a backup, and from which position on. tests/cluster/backup reads real ones.
 
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { readClients } from '../../../client/contract/clients-file.ts'
 import { hashToken } from '../../../node/access/access.ts'
+import { StoreDamagedError } from '../../../node/leveldb/store-errors.ts'
 import { startNode } from '../harness.ts'
 
 test('a backup needs the right to operate, and to read everything', async () => {
@@ -49,4 +50,14 @@ test('a node sends four backups at once, and another when one has ended', async 
   expect((await node.request('/backup')).body.limit.name).toBe('backupsMax')
   clients[0].abort()
   expect((await node.request('/backup')).status).toBe(200)
+})
+
+test('a backup that meets damage at its first event gets 503', async () => {
+  const node = await startNode()
+  await node.publish({ topic: 'a', event_id: '1' })
+  vi.spyOn(node.machine, 'readChunk').mockRejectedValue(new StoreDamagedError('a wrong checksum'))
+
+  const { status, body } = await node.request('/backup')
+
+  expect([status, body.code]).toEqual([503, 'rebuilding'])
 })
