@@ -80,7 +80,7 @@ export class Rebuild {
 
   /** Call this in apply order. False if no other node can lead; the store then stays as it is. */
   async run(error: StateDamagedError): Promise<boolean> {
-    const { stateMachine, onStateDamaged } = this.#options
+    const { stateMachine, onStateDamaged, onRebuildPutOff } = this.#options
     const replica = this.#replica
     this.#state = { name: 'damaged' }
     await replica.logIsSteady()
@@ -91,8 +91,10 @@ export class Rebuild {
     replica.giveUpDownload()
     await this.#handOver()
     if (replica.glance().firstIndex === 1) await this.#replay()
-    else if (replica.glance().role === 'leader') return false
-    else {
+    else if (replica.glance().role === 'leader') {
+      onRebuildPutOff?.()
+      return false
+    } else {
       this.#state = { name: 'awaitingSnapshot' }
       replica.stateLost()
       await stateMachine.empty()

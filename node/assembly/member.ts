@@ -152,6 +152,11 @@ function observers(
       meters.damageFound += 1
       void reportDamage(error, storage.database.verifier, log)
     },
+    onRebuildPutOff: () =>
+      log.error('the rebuild must wait: no other node can lead, so the damaged store stays', {
+        remedy:
+          'start a node with an intact store, or else run `sekali backup --local` here and restore',
+      }),
     onSnapshotRefused: (peer) => {
       log.error('a peer has refused a snapshot of this node, which now checks its store', { peer })
       onDoubt()
