@@ -30,7 +30,9 @@ export async function giveOrder(order: Order): Promise<{ node: string; for?: num
   if (name === undefined) throw new UsageError(`which node? sekali ${action} leader`)
   const control = clusterOn(data)?.control ?? null
   if (control === null) {
-    throw new CommandError(`\`start\` does not run on ${data}. ${IS_IT_RUNNING}`)
+    throw new CommandError(
+      `\`start\` does not run on ${data}; --data names another folder. ${IS_IT_RUNNING}`,
+    )
   }
   // Not fetch(), which would send this loopback call to the proxy of NODE_USE_ENV_PROXY.
   const client = new NodeClient(control, { timeoutMs: ORDER_MS_MAX })
