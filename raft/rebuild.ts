@@ -74,13 +74,15 @@ export class Rebuild {
     if (this.isUnderWay || this.#replica.isStopped() || this.#options.isRescue) return
     this.#state = { name: 'damaged' }
     this.#replica.inApplyOrder(async () => {
-      if (!(await this.run(error))) this.#state = { name: 'unmended', error, ticks: 0 }
+      if (await this.run(error)) return
+      this.#state = { name: 'unmended', error, ticks: 0 }
+      this.#options.onRebuildPutOff?.()
     })
   }
 
   /** Call this in apply order. False if no other node can lead; the store then stays as it is. */
   async run(error: StateDamagedError): Promise<boolean> {
-    const { stateMachine, onStateDamaged, onRebuildPutOff } = this.#options
+    const { stateMachine, onStateDamaged } = this.#options
     const replica = this.#replica
     this.#state = { name: 'damaged' }
     await replica.logIsSteady()
@@ -91,10 +93,8 @@ export class Rebuild {
     replica.giveUpDownload()
     await this.#handOver()
     if (replica.glance().firstIndex === 1) await this.#replay()
-    else if (replica.glance().role === 'leader') {
-      onRebuildPutOff?.()
-      return false
-    } else {
+    else if (replica.glance().role === 'leader') return false
+    else {
       this.#state = { name: 'awaitingSnapshot' }
       replica.stateLost()
       await stateMachine.empty()
