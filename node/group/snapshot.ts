@@ -51,10 +51,10 @@ export async function snapshotOf(
   }
 }
 
-/** The replica has begun the rebuild already. */
+/** In a rescue, no rebuild begins, and only this message names the damage. */
 function refuseIfDamaged(error: unknown): never {
   if (!(error instanceof StateDamagedError)) throw error
-  throw new SekaliError('rebuilding', 'this node has a damaged store; ask another')
+  throw new SekaliError('rebuilding', `this node has a damaged store: ${error.message}`)
 }
 
 /** Erasures never change, so they need no snapshot, and are read as the client takes them. */

@@ -60,4 +60,5 @@ test('a backup that meets damage at its first event gets 503', async () => {
   const { status, body } = await node.request('/backup')
 
   expect([status, body.code]).toEqual([503, 'rebuilding'])
+  expect(body.detail).toContain('a wrong checksum')
 })
