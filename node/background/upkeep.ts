@@ -95,8 +95,13 @@ export class Upkeep implements Job {
     const { machine, days, wallMs, monotonicMs } = this.#options
     let startMs = monotonicMs()
     // The wait for another job's lock is no work, and earns no pause.
-    const hasEnded = await machine.scrub(() => {
+    const onTurn = (): void => {
       startMs = monotonicMs()
+    }
+    const hasEnded = await machine.scrub(onTurn).catch((error) => {
+      // A node that must keep its damaged store would else read it at full speed for ever.
+      this.#isInDoubt = false
+      throw error
     })
     const endMs = monotonicMs()
     this.#restedMs = endMs + pauseAfter(endMs - startMs, URGENT)

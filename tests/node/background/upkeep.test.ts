@@ -19,6 +19,7 @@ async function partsWithin(
     startMs = 0,
     folder = '',
     hurryMs = 0,
+    damagedPart = -1,
   } = {},
 ) {
   const clock = Object.assign(new Clock(), { nowMs: startMs })
@@ -36,6 +37,7 @@ async function partsWithin(
         onTurn()
         startedMs.push(clock.nowMs)
         await clock.sleep(partMs)
+        if (part === damagedPart) throw new Error('damage')
         part = (part + 1) % 10
         return part === 0
       },
@@ -91,6 +93,12 @@ test.each([
   const round = started.filter((ms) => ms >= 60_000)
   expect(round).toHaveLength(10)
   expect(round[9] - round[0]).toBeLessThan(500)
+})
+
+test('the quick round ends at damage, which a leader may have to keep', async () => {
+  const { started } = await partsWithin(120_000, { days: 0, hurryMs: 1_000, damagedPart: 3 })
+
+  expect(started).toHaveLength(4)
 })
 
 test('a round that cannot end in time is overdue', async () => {
