@@ -18,6 +18,8 @@ export class Listing {
   readonly #machine: RetentionMachine
   /** The patterns of 1,000 rules with all their exceptions take tens of megabytes. */
   readonly #lists = new OneAtATime()
+  /** A search holds several copies of a group of events, which can have megabytes. */
+  readonly #searches = new OneAtATime()
 
   constructor(node: Node, machine: RetentionMachine) {
     this.#node = node
@@ -74,10 +76,8 @@ export class Listing {
         rule.would_forget = { to: rule.forgotten_to, events: 0, bytes: 0, more: true }
         continue
       }
-      const [verdict] = await verdictsOf(
-        this.#node,
-        [scoped(rules[place]!)],
-        untilMs - monotonicMs(),
+      const [verdict] = await this.#searches.run(() =>
+        verdictsOf(this.#node, [scoped(rules[place]!)], untilMs - monotonicMs()),
       )
       const { to, events, bytes, isAll } = verdict!
       rule.would_forget = { to, events, bytes, more: !isAll }
