@@ -79,8 +79,10 @@ async function startParts(assembly: Assembly, probe: StartingProbe) {
   const refused = removed.then((error) => Promise.reject(error))
   const storage = await Promise.race([openStorage(assembly, links), refused])
   const onDoubt = (): void => background.upkeep.hurry()
-  const member = await openMember(assembly, { storage, links, onDoubt })
-  const pendingBytes = (): number => front.memory.bytes
+  // The member ticks before the front exists.
+  let memory = { bytes: 0 }
+  const pendingBytes = (): number => memory.bytes
+  const member = await openMember(assembly, { storage, links, onDoubt, pendingBytes })
   const background: Background = await openBackground(assembly, storage, member, pendingBytes)
   const { replica, machine, backend, view } = member
   const { upkeep, reports, diskReserveBytes } = background
@@ -96,6 +98,7 @@ async function startParts(assembly: Assembly, probe: StartingProbe) {
       peerNotes: () => member.transport.stats().notes,
     },
   })
+  memory = front.memory
   defer(() => front.stopWatchingFiles())
 
   await replica.join()

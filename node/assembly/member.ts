@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { TcpTransport } from '../../raft/transport/tcp-transport.ts'
+import { DeadBuffers } from '../admission/dead-buffers.ts'
 import { nextTurn } from '../admission/turns.ts'
 import { CAPABILITIES } from '../capabilities.ts'
 import { type Group, type GroupOptions, openGroup } from '../group/group.ts'
@@ -40,6 +41,7 @@ interface Around {
   readonly links: Links
   /** A peer has refused a snapshot of this store. */
   readonly onDoubt: () => void
+  readonly pendingBytes: () => number
 }
 
 export async function openMember(assembly: Assembly, parts: Around): Promise<Member> {
@@ -100,9 +102,11 @@ export async function openMember(assembly: Assembly, parts: Around): Promise<Mem
   group.compareDigests(view.gossip)
   links.serve(group, view)
   const delay = new EventLoopDelay(around.monotonicMs())
+  const deadBuffers = new DeadBuffers()
   sleeps.start(group, (lateMs, nowMs) => {
     links.tick(nowMs)
     view.tick()
+    deadBuffers.tick(parts.pendingBytes())
     delay.record(lateMs, nowMs)
   })
   defer(() => sleeps.stop())
