@@ -36,7 +36,7 @@ export interface ReplicaOptions<Result> {
   readonly onRescueHalted?: (index: Index, error: unknown) => void
   /** The state machine has met damage, and is built again now. */
   readonly onStateDamaged?: (error: unknown) => void
-  /** After `onStateDamaged`: no other node can lead and send a snapshot, so the state stays for now. */
+  /** No other node can lead and send a snapshot, so the damaged state stays for now. */
   readonly onRebuildPutOff?: () => void
   /**
    * `peer` has refused a whole snapshot of this node, and asks for it again. So the data of this
