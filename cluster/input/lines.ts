@@ -99,6 +99,29 @@ export class LineSplitter {
   }
 }
 
+/** A line takes about 1 KB while it is read, and a chunk of 64 KiB can have 65,536 empty ones. */
+export const PART_LINES_MAX = 4_096
+
+/** The beginning of the chunk, with at most PART_LINES_MAX newlines. */
+export function firstPartOf(chunk: Buffer): Buffer {
+  let end = 0
+  for (let lines = 0; lines < PART_LINES_MAX; lines++) {
+    end = chunk.indexOf(NEWLINE, end) + 1
+    if (end === 0) return chunk
+  }
+  return chunk.subarray(0, end)
+}
+
+export async function* inParts(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  for await (let rest of chunks) {
+    do {
+      const part = firstPartOf(rest)
+      yield part
+      rest = rest.subarray(part.length)
+    } while (rest.length > 0)
+  }
+}
+
 const BYTE_ORDER_MARK = '\ufeff'
 
 /**

@@ -8,7 +8,7 @@ import { TextDecoder } from 'node:util'
 import { CommandError } from '../../cli/args.ts'
 import { type Encoding, encodingOf, type Packing } from '../../input/encoding.ts'
 import { explained, textOf } from '../../input/file.ts'
-import { LineSplitter, type RawLine } from '../../input/lines.ts'
+import { firstPartOf, inParts, LineSplitter, type RawLine } from '../../input/lines.ts'
 import { LINE_BYTES_MAX } from '../lines/line.ts'
 import { type FileInfo, infoOf } from './listing.ts'
 
@@ -153,20 +153,18 @@ export class LineCursor {
     if (bytes.length < length + wanted || !this.#overlap.equals(bytes.subarray(0, length)))
       return 'emptied'
     if (wanted === 0) return 'end'
-    this.bytesRead += wanted
+    const chunk = firstPartOf(bytes.subarray(length))
+    this.bytesRead += chunk.length
+    const overlap = bytes.subarray(0, length + chunk.length).subarray(-OVERLAP_BYTES)
     // Not from the pool, of which each file would keep a slab alive.
-    this.#overlap = Buffer.alloc(
-      Math.min(OVERLAP_BYTES, bytes.length),
-      bytes.subarray(-OVERLAP_BYTES),
-    )
-    const chunk = bytes.subarray(length)
+    this.#overlap = Buffer.alloc(overlap.length, overlap)
     return this.#decoder === null
       ? chunk
       : Buffer.from(this.#decoder.decode(chunk, { stream: true }))
   }
 
   async #nextUnpacked(): Promise<Buffer | 'end'> {
-    this.#unpacked ??= textOf(this.#chunks(), this.#file.name)
+    this.#unpacked ??= inParts(textOf(this.#chunks(), this.#file.name))
     return (await this.#unpacked.next()).value ?? 'end'
   }
 

@@ -1,7 +1,7 @@
 // Publishes the lines of standard input, or of a pipe.
 
 import type { InputFile } from '../../input/file.ts'
-import { LineSplitter, type RawLine } from '../../input/lines.ts'
+import { inParts, LineSplitter, type RawLine } from '../../input/lines.ts'
 import type { SourceItem } from '../outgoing.ts'
 import { DEFAULT_TOPIC, type Destination } from './destination.ts'
 import { LINE_BYTES_MAX, LineIds } from './line.ts'
@@ -19,7 +19,8 @@ export async function* streamEvents(
 ): AsyncGenerator<SourceItem[]> {
   const splitter = new LineSplitter(LINE_BYTES_MAX, { skipsZeros: true })
   let events: LineEvents | undefined
-  for await (const bytes of stream.id === null ? withPauses(stream.text()) : stream.text()) {
+  const parts = inParts(stream.text())
+  for await (const bytes of stream.id === null ? withPauses(parts) : parts) {
     const lines = bytes && splitter.push(bytes)
     if (lines?.[0]) events ??= await eventsOf(stream, lines[0], destination)
     yield (lines ? await events?.add(lines) : events?.pause()) ?? []
