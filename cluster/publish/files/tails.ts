@@ -7,7 +7,7 @@ import { refusalOf } from './opening.ts'
 import type { Match } from './patterns.ts'
 import type { Shipment } from './shipment.ts'
 
-/** Of 64 KiB each. Then it is the turn of the next file. */
+/** Of at most 64 KiB each. Then it is the turn of the next file. */
 const TURN_CHUNKS_MAX = 16
 const LIST_EVERY_MS = 1_000
 /** A file that could not be read, or had no line, is tried again so often. */
