@@ -26,6 +26,7 @@ interface SplitOptions {
 }
 
 const NEWLINE = 0x0a
+const EMPTY = Buffer.alloc(0)
 
 export class LineSplitter {
   readonly #lineBytesMax: number
@@ -52,11 +53,11 @@ export class LineSplitter {
     for (;;) {
       const end = chunk.indexOf(NEWLINE, start)
       if (end === -1) break
-      this.#take(chunk.subarray(start, end))
+      this.#take(chunk, start, end)
       lines.push(this.#finish(1))
       start = end + 1
     }
-    this.#take(chunk.subarray(start))
+    this.#take(chunk, start, chunk.length)
     return lines
   }
 
@@ -68,24 +69,25 @@ export class LineSplitter {
     return line.length === line.zeros ? null : line
   }
 
-  #take(part: Buffer): void {
-    this.#length += part.length
-    let zeros = 0
-    if (this.#skipsZeros && this.#kept === 0)
-      while (zeros < part.length && part[zeros] === 0) zeros++
-    this.#zeros += zeros
-    const wanted = part.subarray(zeros, zeros + this.#lineBytesMax - this.#kept)
-    if (wanted.length === 0) return
+  #take(chunk: Buffer, start: number, end: number): void {
+    this.#length += end - start
+    let from = start
+    if (this.#skipsZeros && this.#kept === 0) while (from < end && chunk[from] === 0) from++
+    this.#zeros += from - start
+    const wanted = Math.min(end - from, this.#lineBytesMax - this.#kept)
+    if (wanted === 0) return
     // The bytes are copied, because the memory of the chunk may be used again.
-    this.#parts.push(Buffer.from(wanted))
-    this.#kept += wanted.length
+    const part = Buffer.allocUnsafe(wanted)
+    chunk.copy(part, 0, from, from + wanted)
+    this.#parts.push(part)
+    this.#kept += wanted
   }
 
   #finish(newlineBytes: number): RawLine {
     const line: RawLine = {
       number: this.#number,
       offset: this.#offset,
-      bytes: this.#parts.length === 1 ? this.#parts[0]! : Buffer.concat(this.#parts),
+      bytes: this.#parts.length > 1 ? Buffer.concat(this.#parts) : (this.#parts[0] ?? EMPTY),
       length: this.#length,
       zeros: this.#zeros,
     }
