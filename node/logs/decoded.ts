@@ -74,6 +74,22 @@ export class LogRecord {
   /** Of a line. The body of OTLP is read only when its event is written, which saves memory. */
   reading: Reading | null = null
 
+  /** For a record that is its own reading. */
+  get decoded(): string {
+    return ''
+  }
+
+  /** A reading that adds nothing is dropped. It would take a quarter of the memory of a short line. */
+  setReading(reading: Reading): void {
+    const addsNothing =
+      reading.decoded === '' &&
+      reading.timeNs === this.timeNs &&
+      reading.severityNumber === this.severityNumber &&
+      reading.body === this.body &&
+      reading.attributes === this.attributes
+    this.reading = addsNothing ? this : reading
+  }
+
   /** `bodyKey`: that of the one which has become the body. */
   setAttributes(attributes: Attributes, bodyKey = ''): void {
     this.attributes = attributes.jsonWithout(bodyKey)

@@ -103,8 +103,9 @@ function entryOf(
   const read = readText(text, limits, line)
   const record = recordOf(line, { metadata })
   record.timeNs = timeNs > 0n && timeNs < TIME_NS_END ? timeNs : 0n
-  record.reading = readingOfLine(record, line, read, { metadata }, limits)
-  record.reading.timeNs ||= timeOfLine(read, times)
+  const reading = readingOfLine(record, line, read, { metadata }, limits)
+  reading.timeNs ||= timeOfLine(read, times)
+  record.setReading(reading)
   return record
 }
 
