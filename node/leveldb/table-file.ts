@@ -111,8 +111,12 @@ export class TableFile {
 
   /** LevelDB maps the file, so its index and filter may have changed since ours were copied. */
   #verifyTail({ tail }: TableIndex): void {
-    const extent = { offset: this.facts.bytes - tail.length, bytes: tail.length }
-    if (!tail.equals(this.#read(extent))) throw this.#damage()
+    const start = this.facts.bytes - tail.length
+    // Long keys make a tail larger than the scratch buffer, and every read of the table comes here.
+    for (let at = 0; at < tail.length; at += READ_BYTES) {
+      const part = tail.subarray(at, at + READ_BYTES)
+      if (!part.equals(this.#read({ offset: start + at, bytes: part.length }))) throw this.#damage()
+    }
   }
 
   /** A small key can stand beside megabytes of events, which only its first read must verify. */

@@ -13,7 +13,7 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { hasIntactKeys } from '../../../node/leveldb/data-block.ts'
 import { versionIn } from '../../../node/leveldb/manifest.ts'
 import { openLevel } from '../../../node/leveldb/open-level.ts'
@@ -75,6 +75,31 @@ test('no bit of the Bloom filter hides a key of any length', async () => {
   }
 
   expect(results).toEqual(new Set([String(keys.map(() => 'value')), 'DamagedTableError']))
+})
+
+test('an index of long keys is compared to its end, without a copy for each read', async () => {
+  const { directory, addTable } = await open()
+  const keys = numbered(`d-${'x'.repeat(5_000)}`, 250)
+  await addTable(keys)
+  const tables = [...versionIn(directory).tables.values()]
+  const facts = tables.reduce((one, other) => (one.bytes > other.bytes ? one : other))
+  const table = new TableFile(directory, facts)
+  onTestFinished(() => table.dropIndex())
+  const verify = () => table.verifySpan({ gte: bytes(keys[0]), lte: bytes(keys[0]) })
+  verify()
+  const allocate = vi.spyOn(Buffer, 'allocUnsafe')
+  onTestFinished(() => allocate.mockRestore())
+
+  verify()
+
+  expect(allocate.mock.calls.filter(([size]) => size > 64 * 1024)).toEqual([])
+  for (const bytesBeforeEnd of [1, 400_000, 800_000, 1_200_000]) {
+    const bit = 8 * (facts.bytes - bytesBeforeEnd)
+    flipBit(table.path, bit)
+    expect(verify).toThrow(DamagedTableError)
+    flipBit(table.path, bit)
+    verify()
+  }
 })
 
 test('an older version does not pass for the value of a key that is overwritten', async () => {
