@@ -74,9 +74,11 @@ async function readLedger(path: string, readers: readonly LedgerReader[]): Promi
   try {
     const file = await openInput(path)
     let last: RawLine | null = null
-    for await (const record of jsonRecords(file.text(), Number.POSITIVE_INFINITY)) {
-      if (last !== null) read(jsonOf(last))
-      last = record
+    for await (const records of jsonRecords(file.text(), Number.POSITIVE_INFINITY)) {
+      for (const record of records) {
+        if (last !== null) read(jsonOf(last))
+        last = record
+      }
     }
     const end = last === null ? '' : jsonOf(last)
     if (isJson(end)) read(end)

@@ -6,11 +6,14 @@ import { LineSplitter, type RawLine, textOf } from './lines.ts'
 
 type Splitter = LineSplitter | JsonValues
 
-/** Of a long record, only the first `bytesMax` bytes are kept. */
+/**
+ * Yields the records of a chunk together, since a promise for each would cost more than a short record.
+ * Of a long record, only the first `bytesMax` bytes are kept.
+ */
 export async function* jsonRecords(
   chunks: AsyncIterable<Buffer>,
   bytesMax: number,
-): AsyncGenerator<RawLine> {
+): AsyncGenerator<RawLine[]> {
   const probe = new FormProbe(bytesMax)
   const waiting: Buffer[] = []
   let splitter: Splitter | null = null
@@ -18,12 +21,12 @@ export async function* jsonRecords(
     splitter ??= probe.push(chunk)
     // The memory of a chunk may be used again.
     waiting.push(splitter === null ? Buffer.from(chunk) : chunk)
-    if (splitter !== null) for (const part of waiting.splice(0)) yield* splitter.push(part)
+    if (splitter !== null) for (const part of waiting.splice(0)) yield splitter.push(part)
   }
   splitter ??= probe.end()
-  for (const part of waiting) yield* splitter.push(part)
+  for (const part of waiting) yield splitter.push(part)
   const last = splitter.end()
-  if (last !== null) yield last
+  if (last !== null) yield [last]
 }
 
 /** Reads the start of a file in both ways, and gives a new splitter of the kind that fits. */

@@ -30,17 +30,19 @@ const TABLES = [
 export async function* ndjsonEvents(chunks: AsyncIterable<Buffer>, name: string): Source {
   /** The lines before the first one that looks like JSON. */
   let others: RawLine[] | null = []
-  for await (const record of jsonRecords(chunks, RECORD_BYTES_MAX)) {
-    const json = jsonOf(record)
-    if (json === '') continue
-    if (others !== null && !/^[{[]/.test(json)) {
-      others.push(record)
-      if (others.length > OTHER_LINES_MAX) throw notJson(name, others)
-      continue
+  for await (const records of jsonRecords(chunks, RECORD_BYTES_MAX)) {
+    for (const record of records) {
+      const json = jsonOf(record)
+      if (json === '') continue
+      if (others !== null && !/^[{[]/.test(json)) {
+        others.push(record)
+        if (others.length > OTHER_LINES_MAX) throw notJson(name, others)
+        continue
+      }
+      for (const other of others ?? []) yield toItem(other)
+      others = null
+      yield toItem(record)
     }
-    for (const other of others ?? []) yield toItem(other)
-    others = null
-    yield toItem(record)
   }
   if (others !== null && others.length > 0) throw notJson(name, others)
 }
