@@ -101,8 +101,11 @@ export class LineSplitter {
   }
 }
 
-/** A line takes about 1 KB while it is read, and a chunk of 64 KiB can have 65,536 empty ones. */
-export const PART_LINES_MAX = 4_096
+/**
+ * A line takes about 1 KB while it is read, and a chunk of 64 KiB can have 65,536 empty ones.
+ * `--parse` judges the times of a file by its first part, so only almost empty lines may shorten that.
+ */
+export const PART_LINES_MAX = 16_384
 
 /** The beginning of the chunk, with at most PART_LINES_MAX newlines. */
 export function firstPartOf(chunk: Buffer): Buffer {

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { expect, onTestFinished, test } from 'vitest'
+import { TimeZone } from '../../../client/contract/time-zone.ts'
 import { PART_LINES_MAX } from '../../../cluster/input/lines.ts'
 import { LineCursor, LogFile } from '../../../cluster/publish/files/log-file.ts'
 import { Destination } from '../../../cluster/publish/lines/destination.ts'
@@ -42,7 +43,7 @@ test.each([
   ['a pipe', null],
   ['a redirected file', '7'],
 ])('%s', async (_, id) => {
-  const lines = LINES.slice(0, 3 * PART_LINES_MAX)
+  const lines = LINES.slice(0, PART_LINES_MAX + 100)
   const stream = { id, text: () => ReadableStream.from([Buffer.from(lines.join('\n'))]).values() }
   const destination = new Destination({ topic: 'logs', source: '', fileId: 'a' }, undefined, false)
 
@@ -50,4 +51,14 @@ test.each([
 
   expect(longest(parts)).toBeLessThanOrEqual(PART_LINES_MAX)
   expect(parts.flat().map(({ event }) => event.payload.line)).toEqual(lines.slice(0, -1))
+})
+
+test('an ambiguous date behind thousands of short lines is refused before any of them is sent', async () => {
+  const numbers = Array.from({ length: 5_000 }, (_, n) => n).join('\n')
+  const text = Buffer.from(`${numbers}\n03/04/2026 10:00:00 INFO x\n`)
+  const stream = { id: '7', text: () => ReadableStream.from([text]).values() }
+  const options = { topic: 'logs', source: '', fileId: 'a', tell() {} }
+  const destination = new Destination(options, { zone: new TimeZone('UTC'), nowMs: () => 0 }, false)
+
+  await expect(streamEvents(stream, destination).next()).rejects.toThrow('Give --time-format')
 })
