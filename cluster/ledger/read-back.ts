@@ -7,13 +7,14 @@
 
 import { performance } from 'node:perf_hooks'
 import type { StoredEvent } from '../../client/contract/event.ts'
-import { PAGE_LIMIT_MAX, SEEN_IDS_MAX } from '../../client/contract/limits.ts'
+import { PAGE_LIMIT_MAX } from '../../client/contract/limits.ts'
 import {
   type EventsPage,
   eventsPageSchema,
   seenEventsAnswerSchema,
 } from '../../client/contract/read.ts'
 import { failureText } from '../../client/sdk/platform/transport.ts'
+import { seenBatches } from '../../client/sdk/read/seen-batches.ts'
 import { CommandError } from '../cli/args.ts'
 import { grouped } from '../cli/format.ts'
 import { detailOf, type NodeClient } from '../cli/node-client.ts'
@@ -56,9 +57,12 @@ async function readKnown(
   reading: NodeReading,
 ): Promise<void> {
   const wanted = new Set<number>()
-  for (let start = 0; start < known.length; start += SEEN_IDS_MAX) {
-    const asked = known.slice(start, start + SEEN_IDS_MAX)
-    const ids = asked.map(({ topic, eventId: event_id }) => ({ topic, event_id }))
+  let start = 0
+  for (const ids of seenBatches(
+    known.map(({ topic, eventId }) => ({ topic, event_id: eventId })),
+  )) {
+    const asked = known.slice(start, start + ids.length)
+    start += ids.length
     const { results } = await answerOf(client, '/seen', seenEventsAnswerSchema.parse, { ids })
     for (const [place, event] of asked.entries()) {
       const { position } = results[place]!

@@ -1,7 +1,7 @@
 // Reads stored events, ids and topics from one cluster, page by page.
 
 import type { StoredEvent } from '../../contract/event.ts'
-import { PAGE_LIMIT_MAX, SEEN_IDS_MAX } from '../../contract/limits.ts'
+import { PAGE_LIMIT_MAX } from '../../contract/limits.ts'
 import {
   type EventsPage,
   eventsPageSchema,
@@ -22,6 +22,7 @@ import {
   type SeenId,
   type TopicSummary,
 } from '../client-options.ts'
+import { seenBatches } from './seen-batches.ts'
 
 interface EventId {
   readonly topic: string
@@ -73,10 +74,8 @@ export async function seenIds(
   const options = checked('seen()', given, READ_OPTIONS)
   const span = connection.span(options)
   const results: SeenId[] = []
-  for (let start = 0; start < ids.length; start += SEEN_IDS_MAX) {
-    const asked = ids.slice(start, start + SEEN_IDS_MAX)
-    const body = { ids: asked.map(({ topic, event_id }) => ({ topic, event_id })) }
-    const wanted = { query: freshness(connection, options), body, span }
+  for (const batch of seenBatches(ids.map(({ topic, event_id }) => ({ topic, event_id })))) {
+    const wanted = { query: freshness(connection, options), body: { ids: batch }, span }
     results.push(...(await connection.ask('POST /seen', seenEventsAnswerSchema, wanted)).results)
   }
   return results

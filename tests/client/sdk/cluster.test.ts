@@ -224,6 +224,18 @@ describe('reading', () => {
     ])
   })
 
+  test('seen answers for more bytes of ids than one request takes', async () => {
+    const { client } = await start()
+    const sekali = client()
+    const long = '😀'.repeat(250)
+    const ids = Array.from({ length: 4_300 }, (_, n) => ({ topic: long, event_id: long + n }))
+    await sekali.publish(ids.at(-1))
+
+    const seen = await sekali.seen(ids)
+
+    expect(seen.map(({ position }) => position)).toEqual([...Array(4_299).fill(null), 1])
+  })
+
   test('topics, stats and cluster, of any node or of one', async () => {
     const { client } = await start()
     const sekali = client()
