@@ -69,6 +69,7 @@ const FIXED: Readonly<Record<string, string>> = {
   'lines of other streams between two lines of a record': 'INTERRUPTION_LINES_MAX',
   "lines of an exception's message, before its first frame": 'MESSAGE_LINES_MAX',
   'bytes of such a record': 'JOINED_BYTES_MAX',
+  'first lines, within 64 KiB, whose times `--parse` checks before sending': 'PART_LINES_MAX',
   'first lines of a pipe or a followed file that `--time-format` does not match':
     'LIVE_LINES_WITHOUT_TIME_MAX',
   'messages in one response': 'TAKE_MAX',
@@ -157,7 +158,7 @@ function settingValue(setting: string): number {
 function fixedLimits(): Map<string, number> {
   const files = globSync(
     [
-      '{node,client/contract,cluster/publish}/**/*.{ts,mjs}',
+      '{node,client/contract,cluster/input,cluster/publish}/**/*.{ts,mjs}',
       'raft/*.ts',
       'raft/transport/limits.ts',
     ],
