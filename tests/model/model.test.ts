@@ -12,7 +12,7 @@ const setting = { checkout: await bundled(ROOT), patienceMs: 60_000 }
 
 afterAll(closeShells)
 
-test.concurrent.for(volume([12n, 40n], [12n, 40n, 49n, 139n]))(
+test.concurrent.for(volume([12n, 40n], [12n, 40n, 49n, 139n, 209_104_525n]))(
   'the product agrees with the model in the history of seed %s',
   async (seed, { expect }) => {
     const outcome = await runHistory(seed, setting)

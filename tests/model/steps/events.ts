@@ -185,7 +185,10 @@ export const EVENT_STEPS: Kinds = {
         return JSON.parse(text).results[0]
       })
       const { outcome, position } = result
-      shard.published([{ topic, id, isCloudEvent: true, payload, outcome, position }], attempts > 1)
+      shard.published(
+        [{ topic, id, source: CLOUD_SOURCE, isCloudEvent: true, payload, outcome, position }],
+        attempts > 1,
+      )
     },
     hasRoom,
   ),
