@@ -430,6 +430,11 @@ export class SimCluster {
     // The voters of an older config may be gone, and the present ones need not know them.
     const then = this.configs.at({ index: left.last, term: left.termAt(left.last)! })
     if (String(then?.voters) !== String(this.configs.committed.voters)) return
+    // A copy that knows none of the present stores takes them for another cluster, and needs an operator.
+    const isKnown = ({ id }: SimNode) =>
+      id !== node.id &&
+      (left.pins.get(id) ?? this.memories.of(id).store) === this.memories.of(id).store
+    if (this.voters.length > 1 && !this.voters.some(isKnown)) return
     const tells = (other: SimNode) => other === node || this.#canTell(other, node, had, left)
     const isFoundOut = left.lacksApplied(shownBy(older)) || this.voters.every(tells)
     if (left.keeps(had) || isFoundOut) this.forget(node, 'set back', () => node.putBack(older))
