@@ -5,6 +5,7 @@ import type { RaftConfig, RaftStart } from './config.ts'
 import { checkChange, type IdentityState, stateAtStart } from './identity-states.ts'
 import type { RaftLog } from './log.ts'
 import {
+  type EntryId,
   type Glance,
   type Identity,
   type Index,
@@ -41,7 +42,8 @@ export class Identities {
   readonly #log: RaftLog
   readonly #shownStores = new Map<NodeId, StoreId>()
   readonly #appliedAtAnswer = new Map<NodeId, Index>()
-  readonly #storesOfVoters = new Map<NodeId, StoreId>()
+  /** Stores that have voted, each with the config entry that names it and was not applied then. */
+  readonly #storesOfVoters = new Map<NodeId, { store: StoreId; config: EntryId }>()
   readonly #seen = new Map<NodeId, Seen>()
   readonly #voters: Voters
   /** Who pins another store for this node, and how much it has applied. No such entry clears it. */
@@ -101,7 +103,14 @@ export class Identities {
     if (node === this.#self) return this.#identity.member && this.#hasOwnConfig
     const shown = this.#shownStores.get(node)
     if (shown === undefined) return false
-    return shown === this.trusted(node) || shown === this.#storesOfVoters.get(node)
+    return shown === this.trusted(node) || shown === this.#storeThatVoted(node)
+  }
+
+  /** A vote only stands in for applying its entry. A later entry may retire the store for good. */
+  #storeThatVoted(node: NodeId): StoreId | null {
+    const voted = this.#storesOfVoters.get(node)
+    if (voted === undefined || voted.config.index <= this.#identity.configIndex) return null
+    return this.#log.matches(voted.config) ? voted.store : null
   }
 
   /** Without it, the log may end under an old config that names an earlier store of this node. */
@@ -111,10 +120,12 @@ export class Identities {
     return storeIn(this.configuration.open ?? [], this.#self) === store
   }
 
+  /** Only a store that a committed entry names can vote, so its vote proves that commit. */
   voted(peer: NodeId): void {
-    const shown = this.#shownStores.get(peer)
-    const storeInLog = this.pinsAtEnd().get(peer)?.store
-    if (shown !== undefined && storeInLog === shown) this.#storesOfVoters.set(peer, shown)
+    const store = this.#shownStores.get(peer)
+    if (store !== storeIn(this.configuration.open ?? [], peer)) return
+    const { index, term } = this.#log.configs.at(-1)!
+    this.#storesOfVoters.set(peer, { store, config: { index, term } })
   }
 
   pinned(node: NodeId): StoreId | null {

@@ -392,5 +392,12 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     scenario: 'resumed-snapshot',
     story: 'A snapshot resumes after power cuts at both of its ends.',
   },
+  {
+    seed: 2,
+    seconds: 60,
+    scenario: 'retired-store',
+    story:
+      'A node came back with a copy of a store that had been replaced. The leader counted it, because that store had once voted for it.',
+  },
   { seed: 1, story: 'A disk refuses a write of the log.' },
 ]

@@ -10,9 +10,17 @@ import { CONFIG, entriesOf, startOf, storeOf } from './network.ts'
 const MEMBERS = ['n1', 'n2', 'n3']
 const pins = (...nodes: string[]) => nodes.map((node) => ({ node, store: storeOf(node) }))
 
-function identities(have: Partial<Identity> = {}, lostEnd = false, vote: string | null = null) {
+function newLog() {
   const entries = entriesOf([1, 1, 2])
-  const log = new RaftLog({ base: ORIGIN, terms: [entries[0]!, entries[2]!], entries, applied: 0 })
+  return new RaftLog({ base: ORIGIN, terms: [entries[0]!, entries[2]!], entries, applied: 0 })
+}
+
+function identities(
+  have: Partial<Identity> = {},
+  lostEnd = false,
+  vote: string | null = null,
+  log = newLog(),
+) {
   const identity = {
     store: 'own',
     members: MEMBERS,
@@ -67,6 +75,56 @@ describe('whom it counts', () => {
     known.meet('n2', 'another')
     known.voted('n2')
     expect(known.counts('n2')).toBe(false)
+  })
+
+  describe('a store that has voted', () => {
+    const pinning = (store: string) => [
+      { node: 'n1', store: 'own' },
+      { node: 'n2', store },
+      ...pins('n3'),
+    ]
+
+    /** Entry 4 names the new store of n2, and is not applied. */
+    function afterVoteOfNewStore() {
+      const log = newLog()
+      const data = encodePins(pinning('new'))
+      log.append({ index: 4, term: 2, type: 'config', proposal: null, data })
+      const known = identities({}, false, null, log)
+      known.meet('n2', 'new')
+      expect(known.counts('n2')).toBe(false)
+      known.voted('n2')
+      return { known, log }
+    }
+
+    test('counts before and after its entry is applied, also while an earlier one is', () => {
+      const { known } = afterVoteOfNewStore()
+      expect(known.counts('n2')).toBe(true)
+      known.adopt(pinning(storeOf('n2')), 2)
+      expect(known.counts('n2')).toBe(true)
+      known.adopt(pinning('new'), 4)
+      expect(known.counts('n2')).toBe(true)
+    })
+
+    test('does not count once a later entry has replaced it', () => {
+      const { known } = afterVoteOfNewStore()
+      known.adopt(pinning('newer'), 5)
+      expect(known.counts('n2')).toBe(false)
+    })
+
+    test('does not count when its old disk returns', () => {
+      const known = identities()
+      known.meet('n2', storeOf('n2'))
+      known.voted('n2')
+      known.adopt(pinning('new'), 4)
+      known.meet('n2', storeOf('n2'))
+      expect(known.counts('n2')).toBe(false)
+    })
+
+    test('does not count on the strength of an entry that was truncated', () => {
+      const { known, log } = afterVoteOfNewStore()
+      log.merge(entriesOf([1, 1, 2, 3]))
+      expect(known.counts('n2')).toBe(false)
+    })
   })
 
   test('the first store met is pinned, and saved once', () => {

@@ -167,6 +167,7 @@ export const SCENARIOS = {
   'only-a-witness': ['set back, and only a witness is left'],
   'forgotten-vote': ['a vote is forgotten while the old leader sleeps'],
   'replaced-store': ['a dead link shows a store that was replaced'],
+  'retired-store': ['a store comes back that has voted and was replaced'],
   'resumed-snapshot': ['a snapshot is interrupted again and again'],
   'overtaken-snapshot': ['the purge overtakes a snapshot'],
   'half-a-snapshot': ['die with half a snapshot'],

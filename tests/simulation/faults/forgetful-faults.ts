@@ -135,6 +135,43 @@ export const FORGETFUL_FAULTS = {
     })
   }),
 
+  'a store comes back that has voted and was replaced': forgetful(20, (scene) => {
+    // The copy is from before its clearing, so the node keeps that store id while it is a suspect.
+    const { cluster, leader, follower, other } = scene
+    const memory = () => cluster.memories.of(follower.id)
+    const isCleared = () =>
+      memory().member &&
+      cluster.mayBeSetBack(follower) &&
+      [leader, other].every(
+        ({ id }) => cluster.memories.of(id).pins.get(follower.id) === memory().store,
+      )
+    const replaceStore = (then: () => void) => {
+      const { store: old } = memory()
+      follower.crash('power')
+      cluster.forget(follower, 'lost', () => follower.wipe())
+      scene.start(follower)
+      scene.when(() => follower.status() !== null && ![old, null].includes(memory().store), then)
+    }
+    replaceStore(() => {
+      const copy = follower.directory()
+      const bringBack = () => {
+        scene.watch({
+          sent: (_, message) => {
+            if (message.type === 'Append' && message.to === leader.id) scene.hold(message)
+          },
+        })
+        follower.crash('kill')
+        cluster.setBack(follower, copy)
+        scene.start(follower)
+      }
+      const hasVoted = () => cluster.leader() === other && memory().vote === other.id && isCleared()
+      scene.when(isCleared, () => {
+        leader.running?.replica.transferLeadership(other.id)
+        scene.when(hasVoted, () => replaceStore(() => scene.when(isCleared, bringBack)))
+      })
+    })
+  }),
+
   'only a suspect acknowledges': (cluster, random) => {
     const node = random.pick(cluster.voters)
     if (node === cluster.leader() || !cluster.mayForget(node)) return

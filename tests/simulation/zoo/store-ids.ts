@@ -27,6 +27,21 @@ export const STORE_IDS: readonly Plant[] = [
   {
     ...core(
       'identity.ts',
+      'a store that has once voted counts for ever',
+      'if (store !== storeIn(this.configuration.open ?? [], peer)) return',
+      'if (store === this.pinned(peer)) this.#storesOfVoters.set(peer, { store, config: ORIGIN })\n' +
+        '    if (store !== storeIn(this.configuration.open ?? [], peer)) return',
+      {
+        file: 'raft/core/identity.ts',
+        find: 'voted === undefined || voted.config.index <= this.#identity.configIndex) return null',
+        put: 'voted !== undefined) return voted.store\n    if (voted === undefined) return null',
+      },
+    ),
+    scenario: 'retired-store',
+  },
+  {
+    ...core(
+      'identity.ts',
       'a directory set back to an older copy is not noticed',
       'this.#lacks(said.seen, term)) {',
       'this.#lacks(said.seen, term) === null) {',
