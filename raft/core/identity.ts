@@ -120,7 +120,7 @@ export class Identities {
     return storeIn(this.configuration.open ?? [], this.#self) === store
   }
 
-  /** Only a store that a committed entry names can vote, so its vote proves that commit. */
+  /** A former suspect votes only after the entry that names its store is committed. */
   voted(peer: NodeId): void {
     const store = this.#shownStores.get(peer)
     if (store !== storeIn(this.configuration.open ?? [], peer)) return

@@ -86,6 +86,12 @@ export class Leader {
     if (this.#reads.roundDue) this.heartbeat()
   }
 
+  /** What the peer has answered on its earlier link may have come from another store. */
+  met(peer: NodeId): void {
+    this.replication.renew(peer)
+    this.#reads.forget(peer)
+  }
+
   acknowledged(message: PeerMessage & { type: 'AppendOk' }): void {
     this.replication.acknowledged(message)
     this.maybeCommit()

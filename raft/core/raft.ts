@@ -315,7 +315,7 @@ export class Raft {
     if (this.#identities.voters.includes(peer) && !this.#identities.counts(peer))
       this.#outgoing.note('peer is suspect', { peer, store })
     this.#introductions.sendRemembered(peer)
-    this.#leader?.replication.renew(peer)
+    this.#leader?.met(peer)
     this.#roles.met(peer)
     if (peer !== this.#leaderId) return
     this.#requests.sendAgain()

@@ -44,6 +44,10 @@ export class LeaderReads {
     if (round > (this.#lastAnsweredRounds.get(node) ?? 0)) this.#lastAnsweredRounds.set(node, round)
   }
 
+  forget(node: NodeId): void {
+    this.#lastAnsweredRounds.delete(node)
+  }
+
   takeConfirmed(
     counts: (node: NodeId) => boolean,
     self: NodeId,

@@ -84,6 +84,31 @@ test('a leader vouches for no store that it met long ago: its node may have lost
   expect(network.get('n3').status).toMatchObject({ standing: 'member', store: 'third-store' })
 })
 
+test('what an empty disk has answered confirms no read when the real disk is back', () => {
+  const network = new Network(IDS)
+  network.elect('n1')
+  network.isolate('n1')
+  for (const id of ['n2', 'n3']) network.lose(id, 'n1')
+  network.tickUntil(() => network.leader !== 'n1', 200, ['n2', 'n3'])
+  network.propose('n3', 'unknown to n1')
+  const real = network.disks.get('n2')!
+  network.heal()
+  network.isolate('n3')
+  network.wipe('n2')
+  network.restart('n2')
+  const deposed = network.get('n1')
+  deposed.raft.readIndex()
+  network.tick(3, ['n1', 'n2'])
+  expect(deposed.status.role).toBe('leader')
+
+  network.disks.set('n2', real)
+  network.restart('n2')
+  network.deliver()
+
+  expect(network.get('n3').texts).toEqual(['unknown to n1'])
+  expect(deposed.readies.flatMap(({ readStates }) => readStates)).toEqual([])
+})
+
 test('a suspect answers no vote request and does not even enter its term', () => {
   const network = new Network(IDS)
   network.crash('n3')
