@@ -172,7 +172,7 @@ export class Simulation {
   }
 
   #drawCore(): readonly SimNode[] {
-    const { nodes, amnesiacs, world } = this.cluster
+    const { nodes, amnesiacs, memories, world } = this.cluster
     const { faults } = world.streams
     // Who forgot needs all others; and a lost store is refilled by whoever holds the rest of the
     // log. Until it is, that node takes entries and counts, but sends no snapshot: the others of
@@ -182,7 +182,12 @@ export class Simulation {
     // A damaged snapshot costs a store as well as any fault does: the node itself empties it.
     if (nodes.some((node) => node.lacksStore || node.running?.replica.rebuilding)) return nodes
     if (faults.chance(0.5)) return nodes
-    return faults.shuffle(nodes).slice(0, Math.floor(nodes.length / 2) + 1)
+    const core = faults.shuffle(nodes).slice(0, Math.floor(nodes.length / 2) + 1)
+    // Damage that is not found yet costs a store, too, and with it the compacted entries.
+    const heldByAll = Math.min(...core.map(({ id }) => memories.of(id).last))
+    const mayLoseEntries = ({ logDisk, storeDisk }: SimNode) =>
+      storeDisk.isDamaged && logDisk.held.first > heldByAll + 1
+    return core.some(mayLoseEntries) ? nodes : core
   }
 
   async #publishThrough(node: SimNode): Promise<void> {
