@@ -63,6 +63,10 @@ const shard = oneOf(0, 1)
 const hasPeers = ({ shard }: { shard: number }, model: Model): boolean =>
   picked(model.shards, shard).size > 1
 
+/** Two voters have none. */
+const atSpareNode = (kind: Trouble['kind'], { spare }: Shard, choice: number): Trouble | null =>
+  spare.length === 0 ? null : { kind, node: picked(spare, choice) }
+
 export const FAULT_STEPS: Kinds = {
   restart: kind(
     { pick, signal: oneOf<NodeJS.Signals>('SIGKILL', 'SIGKILL', 'SIGTERM') },
@@ -135,7 +139,7 @@ export const FAULT_STEPS: Kinds = {
   nodeDown: kind(
     { shard, pick },
     ({ shard, pick }, model, world) =>
-      setTrouble(model, world, shard, ({ spare }) => ({ kind: 'down', node: picked(spare, pick) })),
+      setTrouble(model, world, shard, (troubled) => atSpareNode('down', troubled, pick)),
     hasPeers,
   ),
 
@@ -151,10 +155,9 @@ export const FAULT_STEPS: Kinds = {
   ),
 
   lowDisk: kind({ shard, pick }, ({ shard, pick }, model, world) =>
-    setTrouble(model, world, shard, ({ spare }) => ({
-      kind: 'low disk',
-      node: picked(spare, pick) ?? 0,
-    })),
+    setTrouble(model, world, shard, (troubled) =>
+      troubled.size === 1 ? { kind: 'low disk', node: 0 } : atSpareNode('low disk', troubled, pick),
+    ),
   ),
 
   heal: kind(
