@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { votersFor } from '../../client/contract/members.ts'
-import type { Member } from '../../client/contract/state.ts'
+import type { Cluster, Member } from '../../client/contract/state.ts'
 import { CommandError } from '../cli/args.ts'
 import { detailOf, NodeClient } from '../cli/node-client.ts'
 import type { Links } from './links.ts'
@@ -63,7 +63,7 @@ export async function untilSettled(
   timeoutMs = CHANGE_MS_MAX,
 ): Promise<string[]> {
   for (const deadlineMs = performance.now() + timeoutMs; ; await sleep(POLL_MS)) {
-    const state = await askLeader(cluster, (client) => client.cluster()).catch(() => null)
+    const state = await askLeader(cluster, currentState).catch(() => null)
     const members = state?.members.filter(isAdded) ?? []
     const voters = members.filter(({ membership = 'voter' }) => membership === 'voter')
     const isSettled =
@@ -76,6 +76,12 @@ export async function untilSettled(
     const states = members.map(({ node_id, membership }) => `${node_id} ${membership}`)
     throw new CommandError(`the members have not settled: ${states.join(', ') || 'no leader'}`)
   }
+}
+
+/** `GET /cluster` is a local read, and a new leader may not have applied the last wish yet. */
+async function currentState(client: NodeClient): Promise<Cluster | null> {
+  const { status } = await client.request('GET', '/stats?consistency=linearizable')
+  return status === 200 ? client.cluster() : null
 }
 
 /** `passing`: a refusal that is waited out. */
