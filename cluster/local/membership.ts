@@ -55,6 +55,19 @@ export async function membersOf(cluster: ClusterProcesses): Promise<Member[]> {
   return members.filter(isAdded)
 }
 
+/** The same, with every change that has been acknowledged. Waits for a leader that can confirm that. */
+export async function currentMembersOf(
+  cluster: ClusterProcesses,
+  timeoutMs = CHANGE_MS_MAX,
+): Promise<Member[]> {
+  for (const deadlineMs = performance.now() + timeoutMs; ; await sleep(POLL_MS)) {
+    const state = await askLeader(cluster, currentState).catch(() => null)
+    if (state !== null) return state.members.filter(isAdded)
+    if (performance.now() < deadlineMs && !cluster.isOver) continue
+    throw new CommandError('no leader has confirmed the members. Nothing was changed')
+  }
+}
+
 const isAdded = ({ membership }: Member): boolean => membership !== 'waiting'
 
 /** Resolves with the voters when no change is under way: nobody leaves, and no learner is due. */

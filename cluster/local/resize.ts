@@ -2,7 +2,7 @@
 // shrinks, because a mistyped number would retire ids for good.
 
 import { CommandError } from '../cli/args.ts'
-import { addMember, membersOf, untilSettled } from './membership.ts'
+import { addMember, currentMembersOf, membersOf, untilSettled } from './membership.ts'
 import { refuseBusyNodes } from './ports.ts'
 import type { ClusterProcesses } from './processes.ts'
 
@@ -14,7 +14,10 @@ export async function planGrowth(
   cluster: ClusterProcesses,
   count: number | null,
 ): Promise<string[]> {
-  const all = await membersOf(cluster)
+  // An old view could make a member look like an outsider, which would be retired. A plain restart
+  // does without the confirmation, so that it also works while the leader cannot commit.
+  const isResize = count !== null && count !== cluster.ids.length
+  const all = await (isResize ? currentMembersOf(cluster) : membersOf(cluster))
   const isMember = (id: string) => all.some(({ node_id }) => node_id === id)
   const staying = cluster.ids.filter((id) =>
     all.some(({ node_id, membership }) => node_id === id && membership !== 'leaving'),

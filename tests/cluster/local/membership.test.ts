@@ -1,8 +1,9 @@
-// untilSettled() against a leader that has just been elected, and has not applied all committed wishes.
+// Changes of members under a leader that has just been elected, and has not applied all committed wishes.
 
-import { expect, test } from 'vitest'
-import { untilSettled } from '../../../cluster/local/membership.ts'
+import { describe, expect, test, vi } from 'vitest'
+import { currentMembersOf, untilSettled } from '../../../cluster/local/membership.ts'
 import type { ClusterProcesses } from '../../../cluster/local/processes.ts'
+import { planGrowth } from '../../../cluster/local/resize.ts'
 import { listen } from '../backup/tools.ts'
 
 const THREE = ['n1', 'n2', 'n3']
@@ -19,23 +20,43 @@ const viewOf = (voters: string[]) => ({
   ...{ commit_index: 1, applied_index: 1, log_format: 1, members: voters.map(voter) },
 })
 
-test.for([0, 1])(
-  'the old members do not count as settled, with %i linearizable reads refused',
-  async (refusals) => {
-    let reads = 0
-    const url = await listen((request, response) => {
-      const isRead = request.url!.includes('consistency=linearizable')
-      if (isRead) reads++
-      const isCurrent = reads > refusals
-      response.writeHead(isRead && !isCurrent ? 503 : 200, { 'content-type': 'application/json' })
-      response.end(JSON.stringify(isRead ? {} : viewOf(isCurrent ? FIVE : THREE)))
-    })
-    const cluster = {
-      ids: FIVE,
-      waitForLeader: async () => 'n1',
-      url: () => url,
-    } as unknown as ClusterProcesses
+/** Five members, of which the leader shows three until it has served a linearizable read. */
+async function withNewLeader(refusals: number) {
+  let reads = 0
+  const url = await listen((request, response) => {
+    const isRead = request.url!.includes('consistency=linearizable')
+    if (isRead) reads++
+    const isCurrent = reads > refusals
+    response.writeHead(isRead && !isCurrent ? 503 : 200, { 'content-type': 'application/json' })
+    response.end(JSON.stringify(isRead ? {} : viewOf(isCurrent ? FIVE : THREE)))
+  })
+  return {
+    ids: FIVE,
+    dataDir: { path: 'data' },
+    waitForLeader: async () => 'n1',
+    url: () => url,
+    retire: vi.fn(),
+  } as unknown as ClusterProcesses
+}
 
-    expect(await untilSettled(cluster, 2_000)).toEqual(FIVE)
-  },
-)
+describe.for([0, 1])('with %i linearizable reads refused', (refusals) => {
+  test('the old members do not count as settled', async () => {
+    expect(await untilSettled(await withNewLeader(refusals))).toEqual(FIVE)
+  })
+
+  test('a start with fewer nodes retires no member', async () => {
+    const cluster = await withNewLeader(refusals)
+
+    await expect(planGrowth(cluster, 3)).rejects.toThrow('sekali members remove n5')
+    expect(cluster.retire).not.toHaveBeenCalled()
+  })
+})
+
+test('if the leader cannot confirm the members, only a resize fails', async () => {
+  const cluster = await withNewLeader(Number.POSITIVE_INFINITY)
+
+  await expect(currentMembersOf(cluster, 0)).rejects.toThrow('no leader has confirmed the members')
+  expect(await planGrowth(cluster, null)).toEqual(['n4', 'n5'])
+  expect(await planGrowth(cluster, 5)).toEqual(['n4', 'n5'])
+  expect(cluster.retire).not.toHaveBeenCalled()
+})
