@@ -28,6 +28,7 @@ export interface FileSystem {
   readdir(path: string): Promise<string[]>
   mkdir(path: string, options: { recursive: true; mode: number }): Promise<string | undefined>
   unlink(path: string): Promise<void>
+  truncate(path: string, bytes: number): Promise<void>
 }
 
 /** What may write small records faster (quick-writes.ts). */
@@ -51,6 +52,7 @@ export const filesOf = (platform: NodeJS.Platform, quick?: QuickFiles): FileSyst
   readdir: (path) => fs.readdir(path),
   mkdir: (path, options) => fs.mkdir(path, options),
   unlink: (path) => fs.unlink(path),
+  truncate: (path, bytes) => fs.truncate(path, bytes),
 })
 
 export const realFiles = filesOf(process.platform)

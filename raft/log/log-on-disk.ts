@@ -94,7 +94,6 @@ export class LogOnDisk implements LogStorage {
     return this.#alone(async () => {
       const active = this.#active
       if (active === null) throw new Error('append() was called before load()')
-      if (this.#spare?.failure) throw this.#spare.failure
       checkWrite(write, this.#entries.last.index, this.#state.checkpoint?.index ?? 0)
       const bytes = writeBytesMax(write)
       if (bytes === 0) return
@@ -183,7 +182,7 @@ export class LogOnDisk implements LogStorage {
   }
 
   async #goOn(found: FoundLog): Promise<void> {
-    const { directory, nodeId, members } = this.#options
+    const { files, directory, nodeId, members } = this.#options
     const { node, identity } = found.state
     if (node !== nodeId) {
       throw new ForeignDirectoryError(
@@ -197,6 +196,8 @@ export class LogOnDisk implements LogStorage {
     this.#newestName = found.newestName
 
     await this.#remove(found.unfinished)
+    // Without this, each start would leave a preallocated segment, and a crash loop fill the disk.
+    await files.truncate(join(directory, found.tail.name.name), found.tail.end)
     const { number, entryBefore, entries } = found.writeAgain
     this.#lastWriteNumber = number - 1
     await this.#beginSegment({ ...NOTHING, entries }, entryBefore)

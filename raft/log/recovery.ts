@@ -46,6 +46,8 @@ export interface FoundLog {
     readonly entryBefore: EntryId
     readonly entries: readonly Entry[]
   }
+  /** The newest segment with a complete write, and the end of that write. */
+  readonly tail: Omit<ClosedSegment, 'entryBefore'>
   readonly unfinished: readonly SegmentName[]
   readonly leftovers: readonly SegmentName[]
   readonly newestName: SegmentName
@@ -122,6 +124,7 @@ class Recovery {
       entries: this.#entries,
       bytesSinceCheckpoint: this.#bytesSinceCheckpoint,
       segments,
+      tail: { name: active.name, end: active.writesEnd },
       writeAgain: {
         number: last.number,
         entryBefore,

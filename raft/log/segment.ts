@@ -104,7 +104,7 @@ export interface SegmentOptions {
  */
 export class SpareSegment {
   readonly name: SegmentName
-  failure: unknown = null
+  #failure: unknown = null
   readonly #options: SegmentOptions
   #file: LogFile | null = null
   #filledBytes = 0
@@ -119,15 +119,17 @@ export class SpareSegment {
 
   startFillingTo(target: number): void {
     this.#bytesToFill = Math.max(this.#bytesToFill, Math.min(target, this.#options.segmentBytes))
-    if (this.#filledBytes < this.#bytesToFill && this.failure === null)
+    if (this.#filledBytes < this.#bytesToFill && this.#failure === null)
       this.#filling ??= this.#fill()
   }
 
   async take(): Promise<LogFile> {
     this.#isAwaited = true
+    // It holds no data yet, and the disk may have room again.
+    if (this.#failure !== null) await this.#discard()
     this.startFillingTo(this.#options.segmentBytes)
     await this.#filling
-    if (this.failure !== null) throw this.failure
+    if (this.#failure !== null) throw this.#failure
     return this.#file!
   }
 
@@ -135,6 +137,18 @@ export class SpareSegment {
     this.#bytesToFill = 0
     await this.#filling
     await this.#file?.close()
+  }
+
+  /** After a failed write or fsync, only a new file is known to hold what is written to it. */
+  async #discard(): Promise<void> {
+    const { files, directory } = this.#options
+    if (this.#file !== null) {
+      await this.#file.close()
+      await files.unlink(join(directory, this.name.name))
+    }
+    this.#file = null
+    this.#filledBytes = 0
+    this.#failure = null
   }
 
   async #fill(): Promise<void> {
@@ -155,7 +169,7 @@ export class SpareSegment {
         await syncDirectory(files, directory)
       }
     } catch (failure) {
-      this.failure = failure
+      this.#failure = failure
     } finally {
       this.#filling = null
     }

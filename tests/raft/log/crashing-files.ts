@@ -11,7 +11,7 @@ import type { FileSystem, LogFile } from '../../../raft/log/files.ts'
 
 const SECTOR_BYTES = 512
 
-type Operation = 'open' | 'write' | 'datasync' | 'sync' | 'unlink'
+type Operation = 'open' | 'write' | 'datasync' | 'sync' | 'unlink' | 'truncate'
 
 /** Makes each read wait until release() is called, if the name of its file contains `name`. */
 export class HeldReads {
@@ -114,6 +114,10 @@ export class CrashingFiles {
       create: async (path, durable) => {
         await this.#step(life, 'open', path)
         return this.#opened(life, path, fs.open(path, 'wx+', 0o600), durable)
+      },
+      truncate: async (path, bytes) => {
+        await this.#step(life, 'truncate', path)
+        await this.#finishing(() => fs.truncate(path, bytes))
       },
       unlink: async (path) => {
         await this.#step(life, 'unlink', path)

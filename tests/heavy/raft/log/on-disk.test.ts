@@ -182,6 +182,23 @@ describe('after a failure', () => {
     await expect(more()).rejects.toThrow('ENOSPC')
   })
 
+  test('to fill the next segment the log goes on, if the disk has room when it is needed', async () => {
+    const log = world.open()
+    await log.load()
+    world.files.fail = (operation, path) => {
+      if (operation !== 'write' || !path.includes('0000000002-')) return
+      world.files.fail = null
+      throw new Error('ENOSPC: no space left')
+    }
+    await log.append({ ...NOTHING, entries: [entry(1, 1)] })
+    await expect.poll(() => world.files.fail).toBeNull()
+
+    await log.append({ ...NOTHING, entries: [entry(2, 1, 9000)] })
+    await log.close()
+
+    expect((await world.open().load()).entries).toEqual([entry(1, 1), entry(2, 1, 9000)])
+  })
+
   test('of a removal nothing is done any more', async () => {
     const log = world.open()
     await log.load()
@@ -206,6 +223,7 @@ describe('after a failure', () => {
       readdir: (path) => realFiles.readdir(path),
       mkdir: (path, options) => realFiles.mkdir(path, options),
       unlink: (path) => realFiles.unlink(path),
+      truncate: realFiles.truncate,
       open: async (...all) => {
         const file = await realFiles.open(...all)
         const failing: LogFile = {
