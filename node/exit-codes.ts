@@ -9,9 +9,11 @@ import { LastCopyError, LogDamageError } from '../raft/ports.ts'
 import { RemovedError } from './assembly/removal.ts'
 import { ConfigError } from './config/config.ts'
 import {
+  isDiskFull,
   isRefusalOfTheSystem,
   StoreFormatError,
   StoreLockedError,
+  StoreUnusableError,
   UnreadableRecordsError,
 } from './leveldb/store-errors.ts'
 import { UnknownVersionError } from './machine/formats/entry.ts'
@@ -29,6 +31,7 @@ export const EXIT = {
   lastCopyDamaged: 10,
   addressMissing: 69,
   bug: 70,
+  diskFull: 75,
 } as const
 
 /** What to do after the message of a node that did not start. Other messages say it themselves. */
@@ -39,6 +42,8 @@ const ADVICE: Readonly<Record<number, string>> = {
   [EXIT.addressInUse]: 'Stop the other program, or choose another port.',
   [EXIT.lastCopyDamaged]:
     'Its files were left as they are. Keep them, and restore a backup into an empty DATA_DIR (RESTORE_FROM). If it starts with RESCUE=on, alone or with RESCUE_FROM, take one more backup first.',
+  [EXIT.diskFull]:
+    'Free some space on the disk of DATA_DIR. The next start then recovers by itself.',
   [EXIT.addressMissing]:
     'This machine does not have that address now: check HOST, PEER_HOST, OPS_HOST and HOOKS_HOST, or start again when the network is up.',
 }
@@ -48,7 +53,7 @@ export function adviceFor(exitCode: number): string {
   return advice === undefined ? '' : `. ${advice}`
 }
 
-const UNUSABLE = new Set(['EACCES', 'EPERM', 'EROFS', 'ENOSPC', 'EDQUOT', 'ENOTDIR', 'EMFILE'])
+const UNUSABLE = new Set(['EACCES', 'EPERM', 'EROFS', 'ENOTDIR', 'EMFILE'])
 
 export function exitCodeOf(error: unknown): number {
   if (error instanceof ConfigError) return EXIT.configuration
@@ -64,7 +69,9 @@ export function exitCodeOf(error: unknown): number {
     return EXIT.newerFormat
   if (error instanceof StoreFormatError) return EXIT.newerFormat
   if (error instanceof UnreadableRecordsError) return EXIT.unreadableRecords
-  if (isRefusalOfTheSystem(error)) return EXIT.directoryUnusable
+  if (isDiskFull(error)) return EXIT.diskFull
+  if (error instanceof StoreUnusableError || isRefusalOfTheSystem(error))
+    return EXIT.directoryUnusable
   if (error instanceof InvariantError) return EXIT.bug
   const code = systemCodeOf(error)
   if (code === 'EADDRINUSE') return EXIT.addressInUse

@@ -49,7 +49,12 @@ export async function openBackground(
   })
 
   const quarantine = quarantineOf(directories.store)
-  const reportDisk = ({ isLow, bytes: reserveBytes }: DiskReserve, freeBytes: number) => {
+  const reportDisk = async (reserve: DiskReserve, freeBytes: number): Promise<void> => {
+    const { isLow, bytes: reserveBytes } = reserve
+    // LevelDB keeps the error of a compaction for the next write. That ends the process, and should do so
+    // before clients come back. A store that is being replaced rejects this, too, which is harmless.
+    if (!isLow) await database.makeDurable().catch(() => {})
+    if (reserve.isLow !== isLow) return
     const said = isLow ? 'the disk has too little room' : 'the disk has room again'
     const hint = isLow && existsSync(quarantine) && { hint: `move ${quarantine} to another disk` }
     log[isLow ? 'error' : 'info'](said, { freeBytes, reserveBytes, ...hint })

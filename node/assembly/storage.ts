@@ -48,6 +48,9 @@ export async function openStorage(
     ...target,
     openLinks: (store, onReport) => links.forRestore(store, onReport),
   })
-  const database = await openStore(directories.store, directories.log, around.wallMs(), config)
+  const database = await openStore(directories.store, directories.log, around.wallMs(), {
+    isRescue: config.isRescue,
+    onWriteFailure: around.onFatal,
+  })
   return { directories, log: new LogOnDisk(logOptions), database, quickWrites, isCatchingUp }
 }

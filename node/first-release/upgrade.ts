@@ -16,6 +16,7 @@ import type { Checkpoint } from '../../raft/core/types.ts'
 import { type FileSystem, realFiles, syncDirectory } from '../../raft/log/files.ts'
 import { LogOnDisk } from '../../raft/log/log-on-disk.ts'
 import type { LoadedLog, LogWrite } from '../../raft/ports.ts'
+import { StoreUnusableError } from '../leveldb/store-errors.ts'
 import type { Log } from '../util/log.ts'
 import { isOfFirstRelease } from './detect.ts'
 import { newCommand } from './format.ts'
@@ -97,7 +98,7 @@ async function checkSpace({ dataDir }: Settings, disk: Files): Promise<void> {
   const message =
     `${dataDir} has data of the first release. To convert them, ${inMegabytes(needed)} must be ` +
     `free, and ${inMegabytes(free)} are. Nothing was changed.`
-  throw Object.assign(new Error(message), { code: 'ENOSPC' })
+  throw new StoreUnusableError(message)
 }
 
 async function convert(

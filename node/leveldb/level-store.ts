@@ -5,6 +5,7 @@ import { writeUint48 } from '../util/numbers.ts'
 import { nativeBatchesOf } from './native-batches.ts'
 import { nextBatchSize, type SortedStore, type StoreIterator } from './sorted-store.ts'
 import { isRefusalOfTheSystem, StoreDamagedError } from './store-errors.ts'
+import type { WriteGuard } from './write-guard.ts'
 
 /** Behind a larger value, nothing is read ahead: each reader would hold two of them. */
 const PREFETCHED_BYTES_MAX = 1024 * 1024
@@ -22,6 +23,7 @@ export function levelStore(
   store: LevelStore,
   directory: string,
   open: Set<Promise<void>>,
+  writes: WriteGuard,
 ): SortedStore {
   const lastKeys = new LastKeys()
   const newBatch = nativeBatchesOf(store)
@@ -38,11 +40,11 @@ export function levelStore(
         write({ sync } = { sync: false }) {
           const last = lastKeys.takeDue()
           if (last !== null) batch.del(last)
-          return told(batch.write({ sync }), directory)
+          return writes.run(() => batch.write({ sync }))
         },
       }
     },
-    clear: (range) => told(store.clear(range), directory),
+    clear: (range) => writes.run(() => store.clear(range)),
     close: () => store.close(),
     iterator(range) {
       const iterator = store.iterator(range)
@@ -123,8 +125,8 @@ class LastKeys {
   }
 }
 
-/** Waits for work of LevelDB. If it fails because of a damaged file, throws a StoreDamagedError. */
-export async function told<T>(work: Promise<T>, directory: string): Promise<T> {
+/** Waits for a read. If it fails because of a damaged file, throws a StoreDamagedError. */
+async function told<T>(work: Promise<T>, directory: string): Promise<T> {
   try {
     return await work
   } catch (error) {

@@ -23,6 +23,7 @@ export interface TableListener {
 }
 
 export class LiveTables {
+  oldestLog: string | null = null
   readonly #directory: string
   readonly #listener: TableListener
   readonly #byName = new Map<string, TableFile>()
@@ -46,7 +47,10 @@ export class LiveTables {
   }
 
   update(): void {
-    for (const edit of this.#manifest?.newEdits() ?? []) this.#apply(edit)
+    for (const edit of this.#manifest?.newEdits() ?? []) {
+      this.#apply(edit)
+      this.oldestLog = edit.log ?? this.oldestLog
+    }
   }
 
   all(): TableFile[] {

@@ -1,13 +1,13 @@
 // Opens a LevelDB database, or says exactly why this is not possible.
 
 import { existsSync, readdirSync } from 'node:fs'
-import { open } from 'node:fs/promises'
-import { dirname } from 'node:path'
+import { open, readdir, readFile } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
 import { Level } from 'level'
 import { CheckedStore } from './checked-store.ts'
 import { checked } from './checksums.ts'
 import { beginConversion } from './conversion.ts'
-import { type LevelStore, levelStore, readingAhead, told } from './level-store.ts'
+import { type LevelStore, levelStore, readingAhead } from './level-store.ts'
 import { FORMAT_MARK, FORMAT_VALUE, FORMAT_VERSION, FORMAT_WITH_RUNS } from './marks.ts'
 import { ALL_KEYS, type Database, type KeyRange } from './sorted-store.ts'
 import {
@@ -16,15 +16,18 @@ import {
   StoreFormatError,
   StoreLockedError,
   StoreUnusableError,
+  StoreWriteError,
 } from './store-errors.ts'
 import { TableVerifier } from './table-verifier.ts'
 import { verifiedStore } from './verified-store.ts'
+import { WriteGuard } from './write-guard.ts'
 
 const WRITE_BUFFER_BYTES = 8 * 1024 * 1024
 /** The fewest that LevelDB allows. It maps each open table into memory. */
 const FEWEST_OPEN_FILES = 74
 const AFTER_ALL_KEYS = ALL_KEYS.lte
 const UNUSED_MARK = Buffer.from('munused')
+const FLUSH_TRIES_MAX = 100
 
 export interface OpenedLevel
   extends Required<Pick<Database, 'makeDurable' | 'compact' | 'verifier'>> {
@@ -34,6 +37,7 @@ export interface OpenedLevel
 export interface LevelOptions {
   /** For damage that a compaction has read. Later reads of those keys fail, too. */
   readonly onDamage?: (error: StoreDamagedError) => void
+  readonly onWriteFailure?: ((error: StoreWriteError) => void) | undefined
   readonly needsEvidence?: (key: Uint8Array) => boolean
 }
 
@@ -62,7 +66,7 @@ export async function openLevel(
     await store.open({ createIfMissing: !exists })
   } catch (error) {
     await verifier.close()
-    throw classified(error, directory)
+    throw await classified(error, directory)
   }
   const raw = databaseOf(store, directory, verifier, options)
   try {
@@ -79,10 +83,13 @@ function databaseOf(
   level: LevelStore,
   directory: string,
   verifier: TableVerifier,
-  { needsEvidence }: LevelOptions,
+  { needsEvidence, onWriteFailure }: LevelOptions,
 ): Omit<OpenedLevel, 'store'> & Database {
   const iterators = new Set<Promise<void>>()
-  const store = verifiedStore(levelStore(level, directory, iterators), verifier, needsEvidence)
+  const writes = new WriteGuard(directory, onWriteFailure)
+  const unverified = levelStore(level, directory, iterators, writes)
+  const store = verifiedStore(unverified, verifier, needsEvidence)
+  const flush = (): Promise<void> => flushMemtable(level, verifier, writes)
   return {
     verifier,
     store: {
@@ -91,15 +98,16 @@ function databaseOf(
         readingAhead(store.iterator(range), range.prefetch === true, range.pairsMax),
       close: () => store.close().finally(() => verifier.close()),
     },
-    makeDurable: () => told(makeDurable(level), directory).then(() => verifier.update()),
+    makeDurable: flush,
     async compact({ gte = ALL_KEYS.gte, lte = ALL_KEYS.lte }: KeyRange) {
       // LevelDB keeps all values that an open iterator could still read.
       await Promise.all(iterators)
       await verifier.aroundCompaction({ gte, lte }, async () => {
-        await told(level.compactRange(gte, lte), directory)
+        await flush()
+        await level.compactRange(gte, lte)
         // A replaced table that an iterator held meanwhile is deleted only by the next flush.
         await Promise.all(iterators)
-        await told(level.compactRange(AFTER_ALL_KEYS, AFTER_ALL_KEYS), directory)
+        await flush()
       })
     },
   }
@@ -127,10 +135,24 @@ async function settleFormat(
   await syncDirectory(dirname(directory))
 }
 
-/** compactRange() flushes all earlier writes. If this fails, the next write throws the error. */
-async function makeDurable(store: LevelStore): Promise<void> {
-  await store.compactRange(AFTER_ALL_KEYS, AFTER_ALL_KEYS)
-  await store.del(UNUSED_MARK, { sync: true })
+/**
+ * compactRange() flushes the memtable, but reports no error. If writing a table has failed, the next write
+ * throws. If LevelDB could not create the next write-ahead log, or has merged the request into a
+ * concurrent write, only the MANIFEST shows that nothing has happened.
+ */
+async function flushMemtable(
+  level: LevelStore,
+  verifier: TableVerifier,
+  writes: WriteGuard,
+): Promise<void> {
+  const before = verifier.oldestLog()
+  for (let tries = 0; verifier.oldestLog() === before; tries++) {
+    if (tries === FLUSH_TRIES_MAX) throw writes.fail(new Error('LevelDB cannot create a file'))
+    await writes.run(async () => {
+      await level.compactRange(AFTER_ALL_KEYS, AFTER_ALL_KEYS)
+      await level.del(UNUSED_MARK, { sync: true })
+    })
+  }
 }
 
 async function syncDirectory(directory: string): Promise<void> {
@@ -147,7 +169,21 @@ function isLevelFile(name: string): boolean {
   return name !== 'MANIFEST-000001' && /^(MANIFEST-\d+|\d+\.(ldb|sst|log))$/.test(name)
 }
 
-function classified(error: unknown, directory: string): Error {
+/** An I/O error does not say whether a read or a write has failed. Opening reads only these files. */
+async function isRecoveryReadable(directory: string): Promise<boolean> {
+  try {
+    const names = await readdir(directory)
+    if (!names.includes('CURRENT')) return true
+    const manifest = (await readFile(join(directory, 'CURRENT'), 'utf8')).slice(0, -1)
+    for (const name of [manifest, ...names.filter((name) => name.endsWith('.log'))])
+      await readFile(join(directory, name))
+    return true
+  } catch {
+    return false
+  }
+}
+
+async function classified(error: unknown, directory: string): Promise<Error> {
   const cause = (error as Error).cause as (Error & { code?: string }) | undefined
   const reason = cause?.message ?? (error as Error).message
   if (cause?.code === 'LEVEL_LOCKED') {
@@ -158,6 +194,8 @@ function classified(error: unknown, directory: string): Error {
       cause: error,
     })
   }
+  if (cause?.code === 'LEVEL_IO_ERROR' && (await isRecoveryReadable(directory)))
+    return new StoreWriteError(directory, cause)
   return new StoreDamagedError(`the store in ${directory} does not open: ${reason}`, {
     cause: error,
   })

@@ -22,16 +22,21 @@ export interface FoundStore extends Required<Database> {
   onDamage(listener: (error: StoreDamagedError) => void): void
 }
 
+interface StoreOptions extends Pick<LevelOptions, 'onWriteFailure'> {
+  readonly isRescue?: boolean
+}
+
 /** The caller holds the lock of the data directory. */
 export async function openStore(
   directory: string,
   logDirectory: string,
   nowMs: number,
-  { isRescue } = { isRescue: false },
+  { isRescue, onWriteFailure }: StoreOptions = {},
 ): Promise<FoundStore> {
   let listener: LevelOptions['onDamage']
   const options: LevelOptions = {
     onDamage: (error) => listener?.(error),
+    onWriteFailure,
     // A rescue saves what it can, but must not store an event twice.
     ...(isRescue && { needsEvidence: isId }),
   }

@@ -44,6 +44,13 @@ function shown(key: Uint8Array): string {
 /** A problem such as a full disk. The database may be undamaged, so the node keeps it. */
 export class StoreUnusableError extends StoreError {}
 
+/** The files are as after a crash, so the node keeps them, exits, and recovers at its next start. */
+export class StoreWriteError extends StoreError {
+  constructor(directory: string, cause: unknown) {
+    super(`a write to the store in ${directory} has failed`, { cause })
+  }
+}
+
 const REFUSAL_CODES: ReadonlySet<unknown> = new Set([
   'EACCES',
   'EDQUOT',
@@ -73,6 +80,13 @@ export function isRefusalOfTheSystem(error: unknown): boolean {
   if (REFUSAL_CODES.has((error as NodeJS.ErrnoException).code)) return true
   const text = error.message.toLowerCase()
   return REFUSAL_TEXTS.some((reason) => text.includes(reason)) || isRefusalOfTheSystem(error.cause)
+}
+
+export function isDiskFull(error: unknown): boolean {
+  if (!(error instanceof Error)) return false
+  const { code, message, cause } = error as NodeJS.ErrnoException
+  if (code === 'ENOSPC' || code === 'EDQUOT') return true
+  return /no space left on device|quota exceeded/i.test(message) || isDiskFull(cause)
 }
 
 /** The database holds other events than the log. */

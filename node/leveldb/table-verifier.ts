@@ -52,6 +52,12 @@ export class TableVerifier implements Verifier {
     this.#live.update()
   }
 
+  /** The write-ahead log that the MANIFEST names. Each flush of the memtable changes it. */
+  oldestLog(): string | null {
+    this.update()
+    return this.#live.oldestLog
+  }
+
   async verifyKeys(keys: readonly Uint8Array[]): Promise<void> {
     this.update()
     const byTable = new Map<TableFile, Uint8Array[]>()

@@ -33,6 +33,8 @@ export class Images {
   #firstNeeded: Index = 1
   #neededBytes = 0
   #expunges = 0
+  /** next() has taken changes that no stored image has, so only a full image can follow. */
+  #lacksChanges = false
 
   constructor(store: SortedStore) {
     this.#store = store
@@ -41,7 +43,8 @@ export class Images {
   next(records: RecordStore): readonly RecordLine[] {
     const changes = records.takeChanges()
     const isTooLarge = this.#neededBytes > SIZE_FACTOR_MAX * records.bytes
-    const replacesAll = isTooLarge || records.expunges !== this.#expunges
+    const replacesAll = isTooLarge || this.#lacksChanges || records.expunges !== this.#expunges
+    this.#lacksChanges = true
     this.#expunges = records.expunges
     return replacesAll ? [ALL_FOLLOWS, ...records.lines()] : changes
   }
@@ -53,6 +56,7 @@ export class Images {
   ): Promise<void> {
     await this.#deleteUnusedSnapshots(index)
     await this.#put(index, lines, pause)
+    this.#lacksChanges = false
     const newerSnapshotWasRestored = index < this.#last
     if (newerSnapshotWasRestored) return
     this.#last = index

@@ -21,10 +21,10 @@ test.each([
   [systemError('EADDRNOTAVAIL'), EXIT.addressMissing],
   [new LastCopyError(systemError('EIO')), EXIT.lastCopyDamaged],
   [systemError('EROFS'), EXIT.directoryUnusable],
-  [systemError('ENOSPC'), EXIT.directoryUnusable],
-  [new Error('IO error: 000003.log: No space left on device'), EXIT.directoryUnusable],
+  [systemError('ENOSPC'), EXIT.diskFull],
+  [new Error('IO error: 000003.log: No space left on device'), EXIT.diskFull],
   // The same refusals as musl says them, for example in a container with Alpine.
-  [new Error('IO error: 000003.log: Quota exceeded'), EXIT.directoryUnusable],
+  [new Error('IO error: 000003.log: Quota exceeded'), EXIT.diskFull],
   [new Error('IO error: 000003.log: No file descriptors available'), EXIT.directoryUnusable],
   [new Error('IO error: 000003.log: Out of memory'), EXIT.directoryUnusable],
   [
