@@ -4,7 +4,7 @@
 //   entry:  bytes shared with the previous key · bytes of the rest · bytes of the value · the rest · the value
 
 import { flippedBitIn } from './crc32c.ts'
-import { isDerived } from './key-kinds.ts'
+import { isDerived, isOfFilter } from './key-kinds.ts'
 import { type Extent, isIntact, TRAILER_BYTES } from './table-index.ts'
 import { Varints } from './varints.ts'
 
@@ -21,7 +21,7 @@ export function edgesOf({ offset, bytes }: Extent): Extent[] | null {
   ]
 }
 
-/** Also true if one bit has flipped in the value of a summary: that is built again, and costs no store. */
+/** Also true if one bit has flipped in a column or the saved filter: that is built again, and costs no store. */
 export function hasIntactKeys(block: Buffer): boolean {
   if (isIntact(block)) return true
   const bit = flippedBitIn(block.subarray(0, -4), block.readUInt32LE(block.length - 4))
@@ -40,6 +40,7 @@ function isInDerivedValue(block: Buffer, at: number): boolean {
     if (shared === 0) kind = block.subarray(reader.at, reader.at + 1)
     const valueAt = reader.at + rest
     reader.at = valueAt + valueBytes
-    if (at < reader.at) return at >= valueAt && isDerived({ gte: kind, lte: kind })
+    if (at < reader.at)
+      return at >= valueAt && (isOfFilter(kind) || isDerived({ gte: kind, lte: kind }))
   }
 }

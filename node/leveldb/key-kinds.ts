@@ -8,6 +8,7 @@ const kindsOf = (letters: string): ReadonlySet<unknown> => new Set(Buffer.from(l
 const IDS = kindsOf('FGd')
 const EVENTS = kindsOf('e')
 const DERIVED = kindsOf('sw')
+const FILTER = kindsOf('FGH')
 const OVERWRITTEN = kindsOf('Fmpx')
 
 /** The second byte of its key. The ids of topics have 0, and those of CloudEvents 1. */
@@ -27,5 +28,8 @@ export const isOverwritten = (key: Uint8Array): boolean => OVERWRITTEN.has(key[0
 
 export const isDerived = ({ gte, lte }: KeySpan): boolean =>
   gte[0] === lte[0] && DERIVED.has(gte[0])
+
+/** Its values are derived, too. But a key that is missing in its journal would let a duplicate in. */
+export const isOfFilter = (key: Uint8Array): boolean => FILTER.has(key[0])
 
 export const areEvents = ({ gte, lte }: KeySpan): boolean => gte[0] === lte[0] && EVENTS.has(gte[0])

@@ -115,7 +115,7 @@ export class EventJournal {
     return this.totals.digest
   }
 
-  get filter(): Pick<KeyFilter, 'mayHold' | 'size'> {
+  get filter(): Pick<KeyFilter, 'mayHold' | 'size' | 'dropSaved'> {
     return this.#filter
   }
 

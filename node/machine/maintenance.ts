@@ -2,12 +2,15 @@
 // columns and packing. None of it changes a result of apply. node/background/ decides when a step runs.
 
 import type { Index } from '../../raft/core/types.ts'
+import { isOfFilter } from '../leveldb/key-kinds.ts'
 import { prepareCompaction, type SortedStore } from '../leveldb/sorted-store.ts'
+import { DamagedValueError } from '../leveldb/store-errors.ts'
 import type { ColdWork } from './cold/cold-blocks.ts'
 import { Scope } from './erasures/scope.ts'
 import type { EventJournal } from './event-journal.ts'
 import { Scrubber } from './events/scrubber.ts'
 import { COLUMNS_LOG_FORMAT, PACKS_LOG_FORMAT } from './formats/log-format.ts'
+import type { Totals } from './formats/totals.ts'
 import { IMAGE_KEYS } from './images.ts'
 import type { PurgeStep } from './purge/purge.ts'
 import type { Packing } from './queries/types.ts'
@@ -63,7 +66,7 @@ export class Maintenance {
       change(async (last) => {
         if (generation() !== audited) throw new Error('the audited store has been given up')
         await scrubber.checkAt(positions.filter((position) => position <= last))
-        return (await scrubber.next(totals)) ? scrubber.doubled : null
+        return (await this.#scrubNext(scrubber, totals)) ? scrubber.doubled : null
       })
   }
 
@@ -78,11 +81,21 @@ export class Maintenance {
     try {
       return await change(() => {
         onTurn?.()
-        return this.#scrubber.next(totals)
+        return this.#scrubNext(this.#scrubber, totals)
       })
     } catch (error) {
       this.#scrubber.restart()
       throw error
+    }
+  }
+
+  async #scrubNext(scrubber: Scrubber, totals: Totals): Promise<boolean> {
+    try {
+      return await scrubber.next(totals)
+    } catch (error) {
+      if (!(error instanceof DamagedValueError && isOfFilter(error.key))) throw error
+      await this.#state.journal.filter.dropSaved(this.#state.store, error)
+      return false
     }
   }
 

@@ -32,6 +32,8 @@ export interface StateOptions {
   readonly onFault?: (error: unknown) => void
   /** A read has met damage. */
   readonly onDamage?: (error: StoreDamagedError) => void
+  /** The saved filter of ids had damage. It is dropped, and the store stays. */
+  readonly onFilterDamaged?: (error: StoreDamagedError) => void
   /** False while the state is built again. */
   readonly isReadable?: () => boolean
   readonly replaceFiles?: Database['replaceFiles'] | undefined

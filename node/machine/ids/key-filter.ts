@@ -2,11 +2,11 @@
 // is new. If the filter ever missed a stored id, that event could be stored twice.
 
 import type { Database, KeyRange, SortedStore, StoreBatch } from '../../leveldb/sorted-store.ts'
-import { StoreDamagedError } from '../../leveldb/store-errors.ts'
+import { DamagedValueError, StoreDamagedError } from '../../leveldb/store-errors.ts'
 import { CONTENT_RANGES } from '../formats/keys.ts'
 import type { StateOptions } from '../state-options.ts'
 import { FilterTables, hashOfKey, type KeyHash } from './filter-tables.ts'
-import { putDeleted, putHashes, readFilter, saveFilter } from './saved-filter.ts'
+import { dropFilter, putDeleted, putHashes, readFilter, saveFilter } from './saved-filter.ts'
 
 export const ID_FILTER_BYTES_DEFAULT = 128 * 1024 * 1024
 const READ_AT_ONCE = { keys: 4_000, bytes: 256 * 1024 }
@@ -15,6 +15,7 @@ const SAVE_AFTER = { hashes: 200_000, hashesPerByte: 1 / 32 }
 
 export class KeyFilter {
   readonly #saveAfter: number | undefined
+  readonly #onDamage: StateOptions['onFilterDamaged']
   #tables: FilterTables
   #successor: FilterTables | null = null
   #complete = false
@@ -28,7 +29,12 @@ export class KeyFilter {
   /** A save has begun and not ended, or the tables are new ones. */
   #needsSave = false
 
-  constructor({ idFilterBytesMax = ID_FILTER_BYTES_DEFAULT, filterSavedAfter }: StateOptions = {}) {
+  constructor({
+    idFilterBytesMax = ID_FILTER_BYTES_DEFAULT,
+    filterSavedAfter,
+    onFilterDamaged,
+  }: StateOptions = {}) {
+    this.#onDamage = onFilterDamaged
     this.#tables = new FilterTables(idFilterBytesMax)
     this.#saveAfter = filterSavedAfter
   }
@@ -79,7 +85,8 @@ export class KeyFilter {
     // The log may write again what the journal has, up to the position at which a save has begun.
     this.#saving = null
     if (this.#filling) return
-    const found = await readFilter(store, this.#tables.bytesMax).catch((error) => {
+    const found = await readFilter(store, this.#tables.bytesMax).catch(async (error) => {
+      if (error instanceof DamagedValueError) await this.dropSaved(store, error)
       if (error instanceof StoreDamagedError) return null
       throw error
     })
@@ -89,6 +96,15 @@ export class KeyFilter {
     this.#unsaved = found.journaled
     this.#filling = true
     this.#complete = !this.#abandoned
+  }
+
+  /** For damage in the saved filter. Call it between the steps of a save. The tables in memory stay. */
+  async dropSaved(store: SortedStore, damage: StoreDamagedError): Promise<void> {
+    this.#onDamage?.(damage)
+    this.#saved = null
+    this.#saving = null
+    this.#needsSave = true
+    await dropFilter(store)
   }
 
   async fill(store: SortedStore): Promise<void> {

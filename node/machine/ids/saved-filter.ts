@@ -116,6 +116,14 @@ export async function* saveFilter(
   await store.clear({ gte: JOURNAL, lte: journalKey(position + 1) })
 }
 
+/** The head goes first: without it, nobody relies on the journal. */
+export async function dropFilter(store: SortedStore): Promise<void> {
+  const batch = store.batch()
+  batch.del(HEAD_KEY)
+  await batch.write({ sync: true })
+  await store.clear(CONTENT_RANGES.filter)
+}
+
 function* partsOf({ tables }: FilterTables): Generator<[key: Uint8Array, part: Uint8Array]> {
   for (const [table, { words }] of tables.entries()) {
     const bytes = new Uint8Array(words.buffer)
