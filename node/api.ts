@@ -98,8 +98,12 @@ export interface Backend {
   /** For clients that wait for events without a request in the log, such as streams. */
   countAsWaiting(count: () => number): void
 
-  /** Everything that this node stores now, for a backup. */
-  snapshot(): Promise<Snapshot>
+  /** Everything that this node stores now, for a backup. `isLastCopy`: also if it has diverged. */
+  snapshot(isLastCopy?: boolean): Promise<Snapshot>
+  /** A peer with another history than this node, which then serves nothing but a local backup. */
+  readonly divergedFrom: string | null
+  /** Frees the room of a snapshot whose transfer has stopped. */
+  discardDownload(): void
 
   process(): ProcessFacts
   /** The same object as long as no membership changes. */

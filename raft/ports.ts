@@ -140,7 +140,11 @@ export interface StateMachine<Result> {
   installChunk(data: Bytes): Promise<number>
   /** Frees the room of a part that arrived before the start, unless its transfer has resumed. */
   dropSavedInstall?(): Promise<void>
+  /** Deletes what has arrived of a snapshot, and keeps what this node has applied itself. */
+  dropInstall?(): Promise<void>
   installComplete(): boolean
+  /** The complete snapshot does not continue the data of this node, which may be their last copy. */
+  installDiverges?(): boolean
   /**
    * Checks the received snapshot, and makes it durable. Returns false if the checksum is wrong.
    * Then the caller must delete all data with empty().

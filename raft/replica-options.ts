@@ -43,6 +43,8 @@ export interface ReplicaOptions<Result> {
    * node may be wrong, although each checksum is right.
    */
   readonly onSnapshotRefused?: (peer: NodeId) => void
+  /** The snapshot of `peer` does not continue the state of this node, which keeps its own. */
+  readonly onSnapshotDiverged?: (peer: NodeId) => void
   /** Called once, after an error such as a failed write to the disk. The process must then end. */
   readonly onFatal: (error: unknown) => void
   readonly onTrace?: (event: TraceEvent) => void

@@ -108,6 +108,7 @@ export class Replica<Result> {
       inApplyOrder: (work) => this.#applying.inOrder(work),
       readable: () => !this.rebuilding,
       refused: (error) => options.onStateDamaged?.(error),
+      diverged: (sender) => options.onSnapshotDiverged?.(sender),
       ended: (checkpoint) => this.#input({ type: 'SnapshotVerified', checkpoint }),
     })
     this.#calls = new WaitingCalls(options.config)
@@ -235,6 +236,16 @@ export class Replica<Result> {
 
   get isDownloading(): boolean {
     return this.#download.busy
+  }
+
+  /** The leader whose log or snapshot contradicts what this node has applied (rule 14). */
+  get divergedFrom(): NodeId | null {
+    return this.#raft.forkedLeader ?? this.#download.divergedFrom
+  }
+
+  /** Frees the room of a snapshot whose transfer has stopped. */
+  discardDownload(): void {
+    this.#fatalIfRejected(this.#download.discard())
   }
 
   get idle(): boolean {

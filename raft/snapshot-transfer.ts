@@ -171,6 +171,8 @@ export class SnapshotUpload {
 }
 
 const ASKS_UNANSWERED_MAX = 4
+/** A snapshot that diverges is fetched again after a pause, which doubles up to so many timeouts. */
+const DIVERGED_PAUSE_TIMEOUTS_MAX = 8_192
 
 type Install = NonNullable<Ready['install']>
 
@@ -183,6 +185,7 @@ interface DownloadOptions {
   readonly inApplyOrder: (work: () => Promise<void>) => Promise<void>
   readonly readable: () => boolean
   readonly refused: (error: StateDamagedError) => void
+  readonly diverged: (sender: NodeId) => void
   readonly ended: (checkpoint: Checkpoint | null) => void
 }
 
@@ -199,6 +202,8 @@ export class SnapshotDownload {
   #asksUnanswered = 0
   /** Steps of this node that wait or run. Meanwhile the leader owes it no chunk. */
   #ownSteps = 0
+  /** The last snapshot did not continue the state of this node, and nothing was applied since. */
+  #divergence: { readonly sender: NodeId; readonly tries: number; pauseTicks: number } | null = null
 
   constructor(options: DownloadOptions) {
     this.#options = options
@@ -208,10 +213,16 @@ export class SnapshotDownload {
     return this.#install !== null
   }
 
+  get divergedFrom(): NodeId | null {
+    return this.#divergence?.sender ?? null
+  }
+
   begin(install: Install): Promise<void> {
     this.#install = install
     this.#receiver = null
     this.#asksUnanswered = 0
+    if (install.from !== this.divergedFrom && this.#isPaused) this.#divergence!.pauseTicks = 0
+    if (this.#isPaused) return Promise.resolve()
     return this.#inOrderFor(install, async () => {
       await this.#beginInstall(install)
       await this.#askOrFinish(install)
@@ -221,7 +232,7 @@ export class SnapshotDownload {
   chunk(message: BulkMessage & { type: 'Chunk' }): Promise<void> {
     const install = this.#install
     if (install === null || message.from !== install.from) return Promise.resolve()
-    if (message.session !== install.session) return Promise.resolve()
+    if (message.session !== install.session || this.#isPaused) return Promise.resolve()
     return this.#inOrderFor(install, async () => {
       if (message.after === this.#lastReceived) await this.#installChunk(install, message)
     })
@@ -263,6 +274,7 @@ export class SnapshotDownload {
   }
 
   applied(index: number): void {
+    this.#endDivergence()
     if (this.#install !== null && index >= this.#install.checkpoint.index) this.giveUp()
   }
 
@@ -279,7 +291,18 @@ export class SnapshotDownload {
     return this.#inOrderFor(null, async () => this.#options.stateMachine.dropSavedInstall?.())
   }
 
+  /** Deletes what has arrived, unless a transfer is under way. */
+  discard(): Promise<void> {
+    return this.#inOrderFor(null, async () => this.#options.stateMachine.dropInstall?.())
+  }
+
   tick(): void {
+    if (!this.#options.readable()) this.#endDivergence()
+    if (this.#isPaused) {
+      // The leader repeats its offer, and the transfer begins with that.
+      if (--this.#divergence!.pauseTicks === 0) this.giveUp()
+      return
+    }
     this.#receiver?.tick()
     if (this.#install === null || this.#ownSteps > 0) return
     if (++this.#ticksSinceAsked < this.#options.askAgainTicks) return
@@ -308,6 +331,7 @@ export class SnapshotDownload {
   async #askOrFinish(install: Install): Promise<void> {
     while (this.#options.stateMachine.installComplete()) {
       this.#receiver = null
+      if (this.#options.stateMachine.installDiverges?.()) return this.#keepOwnState(install.from)
       if (await this.#options.stateMachine.verifyInstall()) {
         if (this.#install !== install) return
         this.#install = null
@@ -316,13 +340,33 @@ export class SnapshotDownload {
       }
       this.#refusedSender = install.from
       const error = new StateDamagedError(`the digest of the snapshot of ${install.from} is wrong`)
-      // A part of the data was here before. So nobody knows yet which of the two nodes is wrong.
       if (this.#options.readable()) throw error
       this.#options.refused(error)
       await this.#options.stateMachine.empty()
       await this.#beginInstall(install)
     }
     if (this.#install === install) this.#ask(install)
+  }
+
+  /** Either store may be damaged, or the leader comes from an old disk and lacks what this node has. */
+  async #keepOwnState(sender: NodeId): Promise<void> {
+    const { stateMachine, askAgainTicks, diverged } = this.#options
+    const tries = this.#divergence?.tries ?? 0
+    const pauseTicks = askAgainTicks * Math.min(2 ** tries - 1, DIVERGED_PAUSE_TIMEOUTS_MAX)
+    this.#divergence = { sender, tries: tries + 1, pauseTicks }
+    this.#refusedSender = sender
+    this.giveUp()
+    diverged(sender)
+    await stateMachine.dropInstall?.()
+  }
+
+  get #isPaused(): boolean {
+    return this.#divergence !== null && this.#divergence.pauseTicks > 0
+  }
+
+  #endDivergence(): void {
+    if (this.#isPaused) this.giveUp()
+    this.#divergence = null
   }
 
   #ask({ from, session, checkpoint }: Install, again = false): void {

@@ -72,6 +72,10 @@ export const statsSchema = z
           description:
             'The end of the Raft log. Of two logs, the newer has the higher term, or else the higher index.',
         }),
+        diverged_from: z.string().optional().meta({
+          description:
+            'A peer with another history. This node keeps its store, and serves only a local backup.',
+        }),
         disk_low: z.boolean().optional().meta({
           description:
             'The disk has less room than DISK_RESERVE_BYTES, so this node gets no new events.',

@@ -84,7 +84,8 @@ export function judge(
 ): Verdict {
   const answering = views.filter((view) => view.latest !== null)
   const notes: string[] = []
-  const faults = [...sameNodeTwice(answering), ...answering.flatMap(contradictions)]
+  const forks = answering.flatMap(forkOf)
+  const faults = [...forks, ...sameNodeTwice(answering), ...answering.flatMap(contradictions)]
 
   for (const { url, latest, failure } of views) {
     if (latest !== null) continue
@@ -97,7 +98,7 @@ export function judge(
     const at = `at index ${grouped(meeting.index)}`
     if (names.length > 0) faults.push(`DIFFERENT ${at}: ${names.join(', ')}`)
     else notes.push(`equal ${at}: all counters and the digest of ${answering.length} nodes`)
-  } else {
+  } else if (forks.length === 0) {
     for (const { latest } of answering) {
       const { node_id: id, applied_index: index } = latest!
       if (index >= meeting.target) continue
@@ -140,6 +141,15 @@ export function furthest(views: readonly NodeHistory[]): number | null {
 function differences(views: readonly NodeHistory[], index: number): string[] {
   const looks = views.map((view) => view.looks.get(index)!)
   return REPLICATED.filter((name) => looks.some((look) => look[name] !== looks[0]![name]))
+}
+
+function forkOf({ url, latest }: NodeHistory): string[] {
+  const { node_id: id, node } = latest!
+  if (node?.diverged_from === undefined) return []
+  return [
+    `FORKED: ${id} has another history than ${node.diverged_from}, and may have the last copy of acknowledged events. ` +
+      `Keep its DATA_DIR, and save it: sekali backup NEW_FOLDER --local --nodes ${url}`,
+  ]
 }
 
 /** Finds counters of one node that do not fit together. */

@@ -9,6 +9,7 @@ import { CAPABILITIES } from '../capabilities.ts'
 import { type Group, type GroupOptions, openGroup } from '../group/group.ts'
 import { raftSettings } from '../group/raft-settings.ts'
 import { logStep } from '../group/raft-steps.ts'
+import { divergedText } from '../group/readiness.ts'
 import { Sleeps } from '../group/sleeps.ts'
 import { afterRealTime } from '../group/ticker.ts'
 import { quarantineOf } from '../leveldb/quarantine.ts'
@@ -164,6 +165,14 @@ function observers(
     onSnapshotRefused: (peer) => {
       log.error('a peer has refused a snapshot of this node, which now checks its store', { peer })
       onDoubt()
+    },
+    onSnapshotDiverged: (peer) =>
+      log.error(divergedText(peer), { peer, found: 'its snapshot does not continue this store' }),
+    onDiverged: (peer) =>
+      log.error(divergedText(peer), { peer, found: 'the digests differ, and no store is damaged' }),
+    onFilterDamaged: (error) => {
+      meters.damageFound += 1
+      log.error('the saved filter of ids is damaged and is built again', { error: String(error) })
     },
     onLostEnd: (last, applied) =>
       log.error(

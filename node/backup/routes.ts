@@ -54,9 +54,10 @@ export function backupRoutes(node: Node) {
       }
       if (!c.env.outgoing.closed) running += 1
       c.env.outgoing.once('close', () => running--)
-      await waitUntilFresh(node, freshness)
+      const isLastCopy = freshness.consistency === 'local' && node.backend.divergedFrom !== null
+      if (!isLastCopy) await waitUntilFresh(node, freshness)
       if (freshness.consistency === 'linearizable') await identify(node)
-      const snapshot = await node.backend.snapshot()
+      const snapshot = await node.backend.snapshot(isLastCopy)
       const { appliedIndex, leader } = node.backend.standing()
       if (appliedIndex === 0 && leader === null) {
         throw new SekaliError('no_leader', 'this node has no data: it has not joined a cluster yet')
@@ -73,7 +74,7 @@ export function backupRoutes(node: Node) {
         Number(c.req.header(FORMAT_HEADER)) >= COMPRESSED_FORMAT &&
         node.backend.process().log_format >= COMPRESSED_COPIES_LOG_FORMAT
       const compress = mayCompress ? ZSTD_IN_THREADS.compress : null
-      const all = framesOf(snapshot, after, () => node.backend.snapshot(), compress)
+      const all = framesOf(snapshot, after, () => node.backend.snapshot(isLastCopy), compress)
       const frames = ReadableStream.from(untilFailure(all, node))
       return new Response(frames, { headers: { 'content-type': BACKUP_MEDIA_TYPE } })
     },

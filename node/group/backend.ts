@@ -46,6 +46,7 @@ export type Consensus = Pick<
   | 'changeVoters'
   | 'setLearners'
   | 'checkpointSoon'
+  | 'discardDownload'
 >
 
 const OWN_REQUEST_MS = 5_000
@@ -366,16 +367,25 @@ export class Backend implements Api {
     return this.#waiters.until(deadlineMs, () => this.events.stats().appliedIndex >= index)
   }
 
-  async snapshot(): Promise<Snapshot> {
-    this.#refuseIfUnreadable()
+  get divergedFrom(): string | null {
+    return this.#replica.rebuilding ? null : (this.#options.dispute?.divergedFrom ?? null)
+  }
+
+  discardDownload(): void {
+    this.#replica.discardDownload()
+  }
+
+  async snapshot(isLastCopy = false): Promise<Snapshot> {
+    this.#refuseIfUnreadable(isLastCopy)
     const { current, clusterId } = this.#history
     const snapshot = await snapshotOf(this.#replica, this.events)
     // The store may have been emptied while the offer waited for its turn.
-    this.#refuseIfUnreadable()
+    this.#refuseIfUnreadable(isLastCopy)
     return { ...snapshot, history: current ?? FIRST_HISTORY, cluster: clusterId }
   }
 
-  #refuseIfUnreadable(): void {
+  #refuseIfUnreadable(isLastCopy: boolean): void {
+    if (isLastCopy && this.divergedFrom !== null) return
     const refusal = this.readRefusal() ?? this.#readiness.doubtRefusal()
     if (refusal !== null) throw refusal
   }

@@ -26,6 +26,8 @@ export interface GroupOptions extends ForReplica, ForBackend, Omit<MachineOption
   readonly raft: Omit<RaftConfig, 'id'>
   readonly database: Database
   readonly watched?: (machine: StateMachine<EntryResult>) => StateMachine<EntryResult>
+  /** The store of this node is intact, and has other events than those of a majority with this peer. */
+  readonly onDiverged?: (peer: string) => void
   readonly sleep?: (ms: number) => Promise<unknown>
 }
 
@@ -57,7 +59,12 @@ export async function openGroup(options: GroupOptions): Promise<Group> {
     voters: () => backend!.voters(),
     generation: () => machine.generation,
     isRebuilding: () => replica.rebuilding,
+    refusedLeader: () => replica.divergedFrom,
     onLost: (error) => replica.stateDamaged(error),
+    onDiverged: (peer, isNew) => {
+      if (isNew) options.onDiverged?.(peer)
+      if (replica.glance().transferringTo === null) replica.transferLeadership()
+    },
   })
   const witnesses = new Witnesses({
     ...{ nodeId, monotonicMs },

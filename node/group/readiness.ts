@@ -20,7 +20,7 @@ export interface ReadinessOptions {
   readonly readyLagEntriesMax: number
   /** This node has an outbound link to the peer. */
   readonly reaches: (peer: string) => boolean
-  readonly dispute?: Pick<Dispute, 'isInDoubt' | 'isContested' | 'isOutnumbered'>
+  readonly dispute?: Pick<Dispute, 'isInDoubt' | 'isContested' | 'isOutnumbered' | 'divergedFrom'>
   readonly isRescue?: boolean
   /** Given if the node began with an empty disk and has never caught up. Called when it has. */
   readonly onFirstCatchUp?: (() => void) | undefined
@@ -90,7 +90,8 @@ export class Readiness {
   /** Null if what this node has applied may be shown. A first replay passes erased content. */
   readRefusal(): SekaliError | null {
     if (this.#replica.rebuilding) return REBUILDING.error()
-    if (this.#options.dispute?.isOutnumbered) return IN_DOUBT.error()
+    const disputed = this.#disputed()
+    if (disputed !== null) return disputed.error()
     const { contestedBy } = this.#replica.glance()
     if (contestedBy !== null) return contested(contestedBy).error()
     if (this.#removedBy !== null) return new SekaliError('no_leader', removedText(this.#removedBy))
@@ -148,11 +149,18 @@ export class Readiness {
     const obstacles: Obstacle[] = []
     if (this.#options.isRescue) obstacles.push(RESCUE)
     if (this.#replica.rebuilding) obstacles.push(REBUILDING)
-    if (this.#options.dispute?.isOutnumbered) obstacles.push(IN_DOUBT)
+    const disputed = this.#disputed()
+    if (disputed !== null) obstacles.push(disputed)
     if (contestedBy !== null) obstacles.push(contested(contestedBy))
     if (diskLow && !clusterFull) obstacles.push(DISK_LOW)
     if (this.phase === 'stopping') obstacles.push(STOPPING)
     return obstacles
+  }
+
+  #disputed(): Obstacle | null {
+    const { divergedFrom, isOutnumbered } = this.#options.dispute ?? {}
+    if (divergedFrom) return obstacle('behind', divergedText(divergedFrom), 'rebuilding')
+    return isOutnumbered ? IN_DOUBT : null
   }
 
   /** A leader that this node hears, but cannot reach, gets none of its proposals. */
@@ -224,6 +232,11 @@ const contested = (by: string): Obstacle => obstacle('no_leader', contestedText(
 
 const removedText = (by: string): string =>
   `${by} says that this node was removed from the cluster, and it has no leader, so it serves nothing`
+
+export const divergedText = (peer: string): string =>
+  `this node and ${peer} have different histories, so this node keeps its store and serves nothing. ` +
+  'If another node was started on an old copy of its disk, this one may have the last copy of acknowledged events. ' +
+  'Keep the DATA_DIR of this node, and save it with `sekali backup --local`'
 
 export const contestedText = (by: string): string =>
   `${by} has this node as a member of a cluster that this DATA_DIR does not belong to, so this node serves nothing. ` +

@@ -184,6 +184,10 @@ export class DedupStateMachine extends ReplicatedState implements EventReader {
     return !this.cuts.isEmpty || this.erasures > 0
   }
 
+  get purgedIndex(): number {
+    return this.hasForgotten ? this.#journal.purge.purgedIndex : 0
+  }
+
   get erasures(): number {
     return this.#journal.erasures.count
   }

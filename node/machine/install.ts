@@ -86,7 +86,14 @@ export class Install {
 
   get complete(): boolean {
     const { due, received } = this.#erasures
+    // The erasures of another history would overwrite those of this node.
+    if (this.hasOtherEvents) return true
     return this.#events.complete && this.#hasRecords && received.count >= due.count
+  }
+
+  /** Together with the events that were here before, those that have arrived are not the offer's. */
+  get hasOtherEvents(): boolean {
+    return this.#events.complete && !this.#events.agrees()
   }
 
   get #hasRecords(): boolean {

@@ -316,7 +316,12 @@ export class ReplicatedState implements StateMachine<EntryResult> {
   }
 
   async dropSavedInstall(): Promise<void> {
-    if (this.#install !== null || resumePointIn(this.#mark) === null) return
+    if (this.#install === null && resumePointIn(this.#mark) !== null) await this.dropInstall()
+  }
+
+  async dropInstall(): Promise<void> {
+    this.#install = null
+    if (this.#mark?.phase !== 'receiving') return
     await this.#changing.run(() => this.#dropUnchecked(this.#journal.position))
   }
 
@@ -327,6 +332,10 @@ export class ReplicatedState implements StateMachine<EntryResult> {
 
   installComplete(): boolean {
     return this.#install?.complete === true
+  }
+
+  installDiverges(): boolean {
+    return this.#journal.position > 0 && this.#install?.hasOtherEvents === true
   }
 
   async verifyInstall(): Promise<boolean> {

@@ -228,6 +228,7 @@ function statsOf({ backend, admission, instruments, meters, shard }: Node): Stat
       pending: admission.pending,
       standing,
       last_entry: { term: lastTerm, index: lastIndex },
+      ...(backend.divergedFrom !== null && { diverged_from: backend.divergedFrom }),
       disk_low: diskLow,
       event_loop_delay_ms: instruments.eventLoopDelayMs(),
       scrub: {

@@ -2,7 +2,10 @@
 //
 // Neither side knows which of them is wrong, so both are *in doubt* and audit their stores. The usual cause
 // is an id that one node has lost, and so has accepted again. The other has just found that id, and names
-// the positions of its recent duplicates: there the audit begins. Only audited stores are counted as votes.
+// the positions of its recent duplicates: there the audit begins.
+//
+// A store gives way only to evidence of its own fault. A majority proves nothing: it may have begun with an
+// old copy of a disk, and then this node has the last copy of acknowledged events.
 
 import { z } from 'zod'
 import { StoreDamagedError } from '../leveldb/store-errors.ts'
@@ -11,9 +14,9 @@ import type { Annex } from './annex.ts'
 import type { Gossip } from './gossip.ts'
 
 /** If a new store differs again, something else is wrong, and building it again does not help. */
-const OUTVOTED_AGAIN_MS = 600_000
+const GIVES_WAY_AGAIN_MS = 600_000
 /** A single voter that differs from its learner may be the one that is wrong. */
-const OUTVOTING_VOTERS_MIN = 2
+const OUTNUMBERING_VOTERS_MIN = 2
 const AUDIT_AGAIN_MS = 10_000
 /** At most 16 bytes each. */
 const LEADS_PER_REPORT = 64
@@ -36,7 +39,11 @@ export interface DisputeOptions {
   readonly generation: () => number
   readonly isRebuilding: () => boolean
   readonly monotonicMs: () => number
+  /** The leader whose log or snapshot does not continue this node's. No digests can be compared then. */
+  readonly refusedLeader: () => string | null
   readonly onLost: (error: StoreDamagedError) => void
+  /** Called at each review while this store is intact, and yet differs from that of a majority. */
+  readonly onDiverged: (peer: string, isNew: boolean) => void
 }
 
 interface Hearing {
@@ -44,6 +51,7 @@ interface Hearing {
   readonly givenLeads: number[]
   doubled: number | null
   auditDueMs: number
+  hasDiverged?: true
 }
 
 export class Dispute implements Annex {
@@ -90,6 +98,12 @@ export class Dispute implements Annex {
     return this.#hearing !== null && this.#areMajority(this.#differing)
   }
 
+  /** A peer with another history. This node keeps its store, and only an operator can go on from here. */
+  get divergedFrom(): string | null {
+    const isIntactMinority = this.#hearing?.hasDiverged && this.isOutnumbered
+    return this.#options.refusedLeader() ?? (isIntactMinority ? this.#differing[0]! : null)
+  }
+
   /** By the newest reports: nothing that this node has derived from its store may count for others. */
   isContested(): boolean {
     if (this.#gossip !== null) this.#review()
@@ -100,7 +114,10 @@ export class Dispute implements Annex {
     this.#review()
     if (this.#hearing === null || this.#options.isRebuilding()) return undefined
     const { doubled, ownLeads } = this.#hearing
-    return { differs: this.#differing, doubled, leads: ownLeads.splice(0, LEADS_PER_REPORT) }
+    // Only the leader's own audit can show whether it has those ids twice, too.
+    const refused = doubled ? this.#options.refusedLeader() : null
+    const differs = refused === null ? this.#differing : [...this.#differing, refused]
+    return { differs, doubled, leads: ownLeads.splice(0, LEADS_PER_REPORT) }
   }
 
   hasNews(): boolean {
@@ -122,8 +139,9 @@ export class Dispute implements Annex {
     if (isRebuilding()) return
     const peers = members().filter((peer) => peer !== nodeId)
     this.#differing = peers.filter((peer) => this.#differsFrom(peer))
+    const refused = this.#options.refusedLeader()
     const opponents = peers.filter(
-      (peer) => this.#differing.includes(peer) || this.#accuses(peer, nodeId),
+      (peer) => peer === refused || this.#differing.includes(peer) || this.#accuses(peer, nodeId),
     )
     // An audit vouches only for what was stored when it began.
     if (opponents.some((peer) => !this.#opponents.includes(peer))) {
@@ -138,7 +156,7 @@ export class Dispute implements Annex {
     this.#opponents = opponents
     if (opponents.length === 0) this.#hearing = null
     if (this.#hearing === null) return
-    if (this.#hearing.doubled !== null) this.#judge(this.#hearing.doubled)
+    if (this.#hearing.doubled !== null) this.#judge(this.#hearing, this.#hearing.doubled)
     else if (monotonicMs() >= this.#hearing.auditDueMs) void this.#audit(this.#hearing)
   }
 
@@ -178,24 +196,20 @@ export class Dispute implements Annex {
    * So the numbers decide. An id that all nodes have twice counts against none. A peer's word alone
    * is not enough: it may be about an earlier disk of this node.
    */
-  #judge(doubled: number): void {
-    const { voters, monotonicMs, onLost } = this.#options
-    if (monotonicMs() - this.#lostMs < OUTVOTED_AGAIN_MS) return
+  #judge(hearing: Hearing, doubled: number): void {
+    const { voters, monotonicMs, refusedLeader, onLost, onDiverged } = this.#options
     const doubledAt = (peer: string): number =>
       this.#statements.get(peer)?.doubled ?? Number.POSITIVE_INFINITY
-    const better = this.#differing.find(
-      (peer) => voters().includes(peer) && doubledAt(peer) < doubled,
+    const better = [...this.#differing, refusedLeader()].find(
+      (peer) => peer !== null && voters().includes(peer) && doubledAt(peer) < doubled,
     )
-    const asGood = this.#differing.filter((peer) => doubledAt(peer) === doubled)
-    if (better === undefined && !this.#areMajority(asGood)) return
-    this.#lostMs = monotonicMs()
-    onLost(
-      new StoreDamagedError(
-        better === undefined
-          ? 'most nodes store other events than this one'
-          : `this node stores an event twice that ${better} stores once`,
-      ),
-    )
+    if (better && monotonicMs() - this.#lostMs >= GIVES_WAY_AGAIN_MS) {
+      this.#lostMs = monotonicMs()
+      onLost(new StoreDamagedError(`this node stores an event twice that ${better} stores once`))
+    } else if (this.#areMajority(this.#differing.filter((peer) => doubledAt(peer) === doubled))) {
+      onDiverged(this.#differing[0]!, hearing.hasDiverged === undefined)
+      hearing.hasDiverged = true
+    }
   }
 
   #areMajority(peers: readonly string[]): boolean {
@@ -205,7 +219,7 @@ export class Dispute implements Annex {
       const { length } = against.filter(
         (other) => !this.#accuses(peer, other) && !this.#accuses(other, peer),
       )
-      return length > voters.length / 2 && length >= OUTVOTING_VOTERS_MIN
+      return length > voters.length / 2 && length >= OUTNUMBERING_VOTERS_MIN
     })
   }
 }

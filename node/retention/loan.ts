@@ -16,9 +16,11 @@ import { scopeOf, termsOf } from './rules.ts'
 /** What does not fit comes with the next reports. */
 const LOAN_BYTES_MAX = 2_048
 /** The message without its items. */
-const LOAN_HEAD_BYTES = 160
+const LOAN_HEAD_BYTES = 190
 const NEWEST_ERASURES = 20
 const WANTED_FOR_MS = 2_000
+/** Under a moving rule, a disk that is too small would otherwise fetch the same part without a pause. */
+const DISCARD_EVERY_MS = 60_000
 
 const limit = z.number().optional()
 const itemSchema = z.object({
@@ -27,6 +29,8 @@ const itemSchema = z.object({
 })
 const messageSchema = z.object({
   wants: z.boolean(),
+  /** The leader has purged what was forgotten up to this log index. */
+  purged: z.int().optional(),
   loan: z
     .object({ index: z.int(), erasures: z.int(), neededIndex: z.int(), items: z.array(itemSchema) })
     .optional(),
@@ -42,6 +46,7 @@ export class Loan implements Annex {
   #next = 0
   #borrowed = { index: 0, rules: new Map<string, Item>() }
   #needed = { index: 0, erasures: 0 }
+  #discarded = { purged: 0, atMs: Number.NEGATIVE_INFINITY }
   /** Nothing was forgotten after this log entry. */
   #lastForgetting = { index: 0, version: -1 }
 
@@ -83,19 +88,22 @@ export class Loan implements Annex {
     )
     const isAllLent = items.length === all.length && this.#machine.cuts.singles === 0
     const neededIndex = isAllLent ? 0 : this.#lastForgetting.index
-    return { wants, loan: { index, erasures: backend.events.erasures, neededIndex, items } }
+    const { erasures, purgedIndex: purged } = backend.events
+    return { wants, purged, loan: { index, erasures, neededIndex, items } }
   }
 
   heard(peer: string, message: unknown): void {
     const { backend, monotonicMs } = this.#node
-    const { wants, loan } = messageSchema.safeParse(message).data ?? {}
+    const { wants, loan, purged = 0 } = messageSchema.safeParse(message).data ?? {}
     const { role, leader, appliedIndex, lastPosition } = backend.standing()
     if (wants && role === 'leader') {
       this.#wantedUntilMs = monotonicMs() + WANTED_FOR_MS
       this.#readErasures().catch(() => {}) // The next report asks again.
     }
     if (loan === undefined || peer !== leader?.node_id || loan.index <= appliedIndex) return
-    if (!backend.process().diskLow || backend.unready().includes('rebuilding')) return
+    if (!backend.process().diskLow) return
+    this.#discardOutdatedDownload(purged)
+    if (backend.unready().includes('rebuilding')) return
     if (this.rules.length === 0) this.#borrowed.rules.clear()
     this.#borrowed.index = loan.index
     this.#needed = { index: loan.neededIndex, erasures: loan.erasures }
@@ -104,6 +112,14 @@ export class Loan implements Annex {
       if (item.maxAgeSec ?? item.maxBytes) this.#borrowed.rules.set(item.topic, item)
     }
     this.#moved()
+  }
+
+  /** No purge reaches an unfinished snapshot. But once the leader has purged, a new one is smaller. */
+  #discardOutdatedDownload(purged: number): void {
+    const atMs = this.#node.monotonicMs()
+    if (purged <= this.#discarded.purged || atMs < this.#discarded.atMs + DISCARD_EVERY_MS) return
+    this.#discarded = { purged, atMs }
+    this.#node.backend.discardDownload()
   }
 
   async #readErasures(): Promise<void> {

@@ -66,10 +66,18 @@ export class Follower {
   }
 
   /** No leader has another entry at a committed index, unless its disk is an old copy. */
-  contradicts({ prev, entries }: PeerMessage & { type: 'Append' }): boolean {
+  contradicts(message: (PeerMessage & { type: 'Append' }) | Offer): boolean {
+    if (message.type === 'SnapshotOffer') return this.#isOfOtherHistory(message.checkpoint)
+    const { prev, entries } = message
     const shared = Math.min(prev.index + entries.length, this.#log.commit)
-    const theirs = shared === prev.index ? prev : entries[shared - prev.index - 1]
-    return theirs !== undefined && (this.#log.term(shared) ?? theirs.term) !== theirs.term
+    return this.#isOfOtherHistory(entries[shared - prev.index - 1] ?? prev)
+  }
+
+  /** Terms never fall along a log, which also bounds those of compacted and of later entries. */
+  #isOfOtherHistory({ index, term }: EntryId): boolean {
+    const { commit, base } = this.#log
+    if (index > commit) return term < this.#log.term(commit)!
+    return index < base.index ? term > base.term : term !== this.#log.term(index)
   }
 
   append(message: PeerMessage & { type: 'Append' }): void {

@@ -211,6 +211,11 @@ export class Raft {
     }
   }
 
+  /** A leader that this node ignores, while it has no other. */
+  get forkedLeader(): NodeId | null {
+    return this.#leaderId === null ? ([...this.#forked].at(-1) ?? null) : null
+  }
+
   get #term(): Term {
     return this.#persistence.term
   }
@@ -363,6 +368,7 @@ export class Raft {
       case 'Heartbeat':
         return this.#onHeartbeat(message)
       case 'SnapshotOffer':
+        if (this.#follower.contradicts(message)) return this.#ignoreForked(from)
         this.#roles.followLeader(from)
         return this.#follower.offered(message)
       case 'AppendOk':
@@ -433,13 +439,15 @@ export class Raft {
 
   #onAppend(message: PeerMessage & { type: 'Append' }): void {
     const { from } = message
-    if (this.#follower.contradicts(message)) {
-      this.#forked.add(from)
-      return this.#outgoing.note('forked leader', { by: from })
-    }
+    if (this.#follower.contradicts(message)) return this.#ignoreForked(from)
     this.#roles.followLeader(from)
     this.#follower.append(message)
     this.#introductions.appended(from)
+  }
+
+  #ignoreForked(leader: NodeId): void {
+    this.#forked.add(leader)
+    this.#outgoing.note('forked leader', { by: leader })
   }
 
   #onHeartbeat(message: PeerMessage & { type: 'Heartbeat' }): void {

@@ -80,6 +80,8 @@ type Task = SpanTask | PositionsTask | ErasuresTask
 export class Purge {
   /** Counts the steps that delete events whole, so that a reader can tell whether one ran beside it. */
   readonly deletions = { begun: 0, ended: 0 }
+  /** The last complete round has purged what was forgotten up to this log index. */
+  purgedIndex: Index = 0
   readonly #store: SortedStore
   readonly #packs: Packs
   readonly #makeDurable: MakeDurable
@@ -175,6 +177,7 @@ export class Purge {
   async next(state: PurgeState): Promise<PurgeStep> {
     if (this.#tasks.length === 0 && this.#bytes === null) this.#plan(state)
     const [task] = this.#tasks
+    if (task === undefined) this.purgedIndex = this.#plannedIndex
     if ((this.#bytes ?? 0) >= COMPACT_AFTER_BYTES) return 'compact'
     if (task === undefined) return this.#bytes === null ? 'done' : 'compact'
     if (state.recorded < this.#plannedIndex) return 'checkpoint'

@@ -128,6 +128,8 @@ export interface EventReader {
   readonly hasForgotten: boolean
   /** The number of the last erasure. */
   readonly erasures: number
+  /** What was forgotten up to this log index is purged. 0 if nothing is forgotten. */
+  readonly purgedIndex: number
   /** Writes what is applied to the store now. A crash of the process then does not undo it. */
   flush(): Promise<void>
   /** All events of the scope up to this position are forgotten. */

@@ -22,7 +22,9 @@ function scene() {
     generation: () => state.generation,
     isRebuilding: () => false,
     monotonicMs: () => state.nowMs,
+    refusedLeader: () => state.refused ?? null,
     onLost: ({ message }) => state.lost.push(message),
+    onDiverged() {},
   })
   dispute.join({ attach() {}, factsOf: (peer) => state.facts[peer] ?? { linked: false } })
   const hear = (peer, verdict, statement = undefined, index = 10) => {
@@ -63,7 +65,7 @@ test('the audit begins at the positions that the opponent names, even if only th
   expect(state.leads).toEqual([3])
 })
 
-test('a majority stops a node from serving at once, but outvotes it only when all have audited', async () => {
+test('a majority stops a node from serving at once, but never takes an intact store', async () => {
   const { dispute, state, hear, audit } = scene()
   hear('n2', 'differs', { doubled: 0 })
   hear('n3', 'differs', {})
@@ -72,8 +74,26 @@ test('a majority stops a node from serving at once, but outvotes it only when al
 
   for (let report = 0; report < 2; report++) hear('n3', 'differs', { doubled: 0 })
 
-  expect(state.lost).toEqual(['most nodes store other events than this one'])
+  expect([dispute.divergedFrom, state.lost]).toEqual(['n2', []])
 })
+
+test.each([
+  [0, []],
+  [1, ['this node stores an event twice that n2 stores once']],
+])(
+  'a node that has refused a snapshot audits its store, and finds %i ids twice',
+  async (doubled, lost) => {
+    const { dispute, state, hear, audit } = scene()
+    state.refused = 'n2'
+    dispute.own()
+
+    await audit(doubled)
+    hear('n2', undefined, { differs: [], doubled: 0 })
+
+    expect(dispute.own().differs).toEqual(doubled ? ['n2'] : [])
+    expect(state.lost).toEqual(lost)
+  },
+)
 
 test.each([
   ['have an id twice', { doubled: 1 }],
