@@ -47,12 +47,12 @@ if (name === undefined || name === '--help' || name === '-h' || name === 'help')
     module.enableCompileCache?.()
     // The package has JavaScript. With this, errors still name the lines of the TypeScript.
     process.setSourceMapsEnabled(true)
-    process.argv.splice(2, 1)
     if (name === 'node') {
       const { endWithStarter } = await load('cluster/cli/starter')
       endWithStarter()
       await load('node/main')
     } else {
+      process.argv.splice(2, 1)
       await load(`cluster/${name}`)
     }
   } else {

@@ -6,6 +6,7 @@
 import { randomBytes, randomInt } from 'node:crypto'
 import { readFileSync, statSync, writeSync } from 'node:fs'
 import { flushCompileCache } from 'node:module'
+import { LastCopyError } from '../raft/ports.ts'
 import { ConfigError, printConfig, readConfig } from './config/config.ts'
 import { adviceFor, EXIT, exitCodeOf } from './exit-codes.ts'
 import { SALT_BYTES } from './machine/formats/command.ts'
@@ -26,6 +27,11 @@ const TOLD_TO_SUPERVISOR: readonly number[] = [
   EXIT.lastCopyDamaged,
 ]
 
+/** Set by the node itself, when it restarts to repair its store. */
+const DAMAGE = process.env.SEKALI_DAMAGE
+/** A repair must not lead straight to the next one, nor undo a stop. */
+let mayRepair = DAMAGE === undefined
+
 const USAGE = `Usage: node node/main.ts [--print-config]
 
 One node of a cluster. It is configured by its environment: NODE_ID, PEERS, PORT, DATA_DIR, … (docs/operations.md).
@@ -39,7 +45,8 @@ const say = (text: string): void => {
 
 async function main(): Promise<void> {
   mapStacksOnlyWhenAsked()
-  const [flag, ...more] = process.argv.slice(2)
+  // `sekali node` leaves its word in place, so that the same arguments can start the node again.
+  const [flag, ...more] = process.argv.slice(process.argv[2] === 'node' ? 3 : 2)
   if (flag === '--help') return void writeSync(1, USAGE)
   if ((flag !== undefined && flag !== '--print-config') || more.length > 0) {
     say(`sekali: unknown argument ${JSON.stringify(more[0] ?? flag)}; see --help`)
@@ -68,15 +75,18 @@ async function main(): Promise<void> {
       drawLife: () => randomInt(2 ** 47),
       drawSalt: salts(),
       version: ownVersion(),
+      damage: DAMAGE,
       onFatal: (error) => dieOf(error, log),
     })
   } catch (error) {
+    restartIfRepairable(error, log)
     log.flush()
     const code = exitCodeOf(error)
     say(`sekali ${config.nodeId}: ${messagesOf(error)}${adviceFor(code)}`)
     process.exit(code)
   }
   log.info('listening', { host: config.host, port: node.port, fsync: config.fsync })
+  mayRepair = true
   flushCompileCache()
   stopWhenAsked(node, log)
 }
@@ -126,6 +136,7 @@ function stopWhenAsked(node: RunningNode, log: Log): void {
   const onSignal = (signal: NodeJS.Signals) => {
     if (hadSignal) process.exit(EXIT.bug)
     hadSignal = true
+    mayRepair = false
     log.info('signal', { signal })
     // Ctrl-C comes from a person, who does not wait for load balancers.
     const drained = signal === 'SIGTERM' ? node.drain() : Promise.resolve()
@@ -136,7 +147,27 @@ function stopWhenAsked(node: RunningNode, log: Log): void {
   process.on('SIGHUP', () => {}) // If the terminal is closed, the node continues.
 }
 
+/**
+ * Replaces this process by a new node with the same pid, which first reads the events from the files
+ * (restore/repair.ts). So nothing writes to them meanwhile, and it needs no supervisor.
+ */
+function restartIfRepairable(error: unknown, log: Log): void {
+  if (!(error instanceof LastCopyError) || !mayRepair) return
+  const damage = messagesOf(error.cause).replaceAll('\0', '')
+  if (damage === DAMAGE) return
+  log.error('the last copy of the store is damaged, so the node restarts from its events', {
+    error: damage,
+  })
+  log.flush()
+  const { execPath, execArgv, argv, env } = process
+  process.execve?.(execPath, [execPath, ...execArgv, ...argv.slice(1)], {
+    ...env,
+    SEKALI_DAMAGE: damage,
+  })
+}
+
 function dieOf(error: unknown, log: Log): void {
+  restartIfRepairable(error, log)
   const code = exitCodeOf(error)
   log.error('fatal', { error: messagesOf(error), code })
   log.flush()

@@ -1,5 +1,6 @@
 // Starts the parts of a node in their order (links, storage, Raft group, background, front), and stops them.
 
+import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Assembly, Surroundings } from './assembly/assembly.ts'
 import { type Background, openBackground } from './assembly/background.ts'
@@ -17,7 +18,8 @@ import { answerWhileStarting, type StartingProbe } from './http/starting-probe.t
 import { lockDirectory } from './leveldb/directory-lock.ts'
 import { diskUsageOf } from './metrics/disk-usage.ts'
 import { Meters } from './metrics/meters.ts'
-import { copyForRescue, dropRescueCopy } from './restore/rescue.ts'
+import { finishRepair } from './restore/repair.ts'
+import { copyForRescue, dropRescueCopy, storesToRead } from './restore/rescue.ts'
 
 const HANDOVER_MS_MAX = 1_500
 const DRAIN_MS_MAX = 2_500
@@ -46,8 +48,15 @@ export async function startNode(given: Config, around: Surroundings): Promise<Ru
     defer(() => probe.close())
     await dropRescueCopy(given.dataDir)
     if (given.isRescue) defer(() => dropRescueCopy(given.dataDir))
-    const dataDir = given.isRescue ? await copyForRescue(given) : given.dataDir
-    const assembly = { config: { ...given, dataDir }, around, meters: new Meters(), defer }
+    await finishRepair(join(given.dataDir, 'state'))
+    const rescuedStores = given.isRescue
+      ? await storesToRead(given, around.damage !== undefined)
+      : []
+    const dataDir = given.isRescue
+      ? await copyForRescue(given, rescuedStores.length > 0)
+      : given.dataDir
+    const config = { ...given, dataDir }
+    const assembly = { config, around, meters: new Meters(), defer, rescuedStores }
     const { port, member, front, removed } = await startParts(assembly, probe)
     const stop = async (): Promise<void> => {
       around.log.info('stopping')

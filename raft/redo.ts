@@ -3,7 +3,7 @@
 // "Redo from the last checkpoint").
 
 import { termAt } from './core/log.ts'
-import type { Checkpoint, Entry, Index, NodeId, Term } from './core/types.ts'
+import type { Checkpoint, Entry, EntryId, Index, NodeId, Term } from './core/types.ts'
 import { configOf, namesOf, sameNames } from './core/voters.ts'
 import { readAll } from './log/read-run.ts'
 import {
@@ -37,8 +37,7 @@ export async function redo(
 ): Promise<Redone> {
   const lastIndex = lastIndexIn(loaded)
   const shown = stateMachine.shownApplied()
-  const term = termIn(loaded, shown.index)
-  const lostEnd = shown.index > lastIndex || (term !== null && term !== shown.term)
+  const lostEnd = lacksEntry(loaded, shown)
   const { checkpoint, entries } = loaded
   const isAlone = isRescue || isOnlyVoter(loaded, config.id)
   const lastCopy = (cause: unknown) => new LastCopyError(cause, namesOf(loaded.identity.pins))
@@ -92,7 +91,12 @@ function isOnlyVoter({ identity, entries }: LoadedLog, self: NodeId): boolean {
   return identity.member && sameNames(configOf(identity, entries).voters, [self])
 }
 
-function lastIndexIn({ entries, checkpoint, base }: LoadedLog): Index {
+/** False for an entry that is compacted. */
+export function lacksEntry(loaded: LoadedLog, { index, term }: EntryId): boolean {
+  return index > lastIndexIn(loaded) || (termIn(loaded, index) ?? term) !== term
+}
+
+export function lastIndexIn({ entries, checkpoint, base }: LoadedLog): Index {
   return entries.at(-1)?.index ?? checkpoint?.index ?? base.index
 }
 

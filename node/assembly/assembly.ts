@@ -13,6 +13,8 @@ export interface Surroundings {
   readonly drawLife: () => number
   readonly drawSalt: () => Uint8Array
   readonly version: string
+  /** The node has restarted itself because of this damage in the last copy of its store. */
+  readonly damage?: string | undefined
   /** After a serious error, such as a failed write, this must end the process immediately. */
   readonly onFatal: (error: unknown) => void
 }
@@ -21,6 +23,8 @@ export interface Assembly {
   readonly config: Config
   readonly around: Surroundings
   readonly meters: Meters
+  /** The stores of which a rescue reads the files. */
+  readonly rescuedStores: readonly string[]
   /** Parts are closed in the reverse order of these calls, at a stop or after a failed start. */
   readonly defer: (close: () => unknown) => void
 }

@@ -7,7 +7,9 @@ import { QuickWrites } from '../../raft/log/quick-writes.ts'
 import { upgradeFromFirstRelease } from '../first-release/upgrade.ts'
 import { type FoundStore, openStore } from '../leveldb/open-store.ts'
 import { observedFiles } from '../operate/metrics/observed.ts'
+import { repairStore } from '../restore/repair.ts'
 import { storeFromBackup } from '../restore/rescue-from.ts'
+import { storeFromFiles } from '../restore/rescue-store.ts'
 import { restoreIfEmpty } from '../restore/restore.ts'
 import type { Assembly } from './assembly.ts'
 import { markIfEmpty } from './catch-up-mark.ts'
@@ -23,7 +25,7 @@ export interface Storage {
 }
 
 export async function openStorage(
-  { config, around, meters }: Assembly,
+  { config, around, meters, rescuedStores }: Assembly,
   links: Links,
 ): Promise<Storage> {
   const { dataDir, limits } = config
@@ -41,9 +43,14 @@ export async function openStorage(
     keepBytes: limits.logKeepBytes,
     files: observedFiles(filesOf(process.platform, quickWrites), meters, monotonicMs),
   }
-  const isCatchingUp = await markIfEmpty(dataDir, directories.log)
   const target = { dataDir, stateDirectory: directories.store, logOptions, log, ...config.restore }
-  if (config.rescueFrom !== null) await storeFromBackup(config.rescueFrom, target)
+  if (rescuedStores.length > 0) await storeFromFiles(rescuedStores, target)
+  else if (config.rescueFrom !== null) await storeFromBackup(config.rescueFrom, target)
+  else if (around.damage !== undefined && !config.isRescue) {
+    meters.damageFound += 1
+    await repairStore(around.damage, target)
+  }
+  const isCatchingUp = await markIfEmpty(dataDir, directories.log)
   await restoreIfEmpty({
     ...target,
     openLinks: (store, onReport) => links.forRestore(store, onReport),

@@ -12,6 +12,7 @@ export function isSetByKubernetes(name: string, value: string | undefined): bool
 }
 
 const OF_OTHER_PROGRAMS = new Set([
+  'SEKALI_DAMAGE',
   'SEKALI_NODES',
   'SEKALI_TOKEN',
   'NODE_IP',

@@ -45,6 +45,14 @@ export function checked(key: Uint8Array, stored: Uint8Array): Uint8Array {
   )
 }
 
+export const withoutChecksum = (stored: Uint8Array): Uint8Array =>
+  stored.subarray(0, -CHECKSUM_BYTES)
+
+export function isChecked(key: Uint8Array, stored: Uint8Array): boolean {
+  const end = stored.length - CHECKSUM_BYTES
+  return end >= 0 && readUint32(stored, end) === checksumOf(key, withoutChecksum(stored))
+}
+
 function checksumOf(key: Uint8Array, value: Uint8Array): number {
   return continued(continued(0, key), value)
 }

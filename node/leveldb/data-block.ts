@@ -1,4 +1,4 @@
-// Judges a data block of a LevelDB table by what a read of keys needs from it.
+// Reads a block of a LevelDB table, and judges it by what a read of keys needs from it.
 //
 //   block:  entries · offsets of the restart points, u32 each · their number u32 · trailer
 //   entry:  bytes shared with the previous key · bytes of the rest · bytes of the value · the rest · the value
@@ -24,11 +24,50 @@ export function edgesOf({ offset, bytes }: Extent): Extent[] | null {
 /** Also true if one bit has flipped in a column or the saved filter: that is built again, and costs no store. */
 export function hasIntactKeys(block: Buffer): boolean {
   if (isIntact(block)) return true
-  const bit = flippedBitIn(block.subarray(0, -4), block.readUInt32LE(block.length - 4))
-  if (bit === null) return false
-  const repaired = Buffer.from(block)
-  repaired[bit >>> 3]! ^= 1 << (bit & 7)
-  return isInDerivedValue(repaired, bit >>> 3)
+  const restored = withBitRestored(block)
+  return restored !== null && isInDerivedValue(restored.block, restored.at)
+}
+
+/** A copy of a damaged block in which one bit, in the byte `at`, is corrected. Null if that is not enough. */
+export function withBitRestored(damaged: Buffer): { block: Buffer; at: number } | null {
+  const bit = flippedBitIn(damaged.subarray(0, -4), damaged.readUInt32LE(damaged.length - 4))
+  if (bit === null) return null
+  const block = Buffer.from(damaged)
+  block[bit >>> 3]! ^= 1 << (bit & 7)
+  return { block, at: bit >>> 3 }
+}
+
+/** In a damaged block, some of them are nonsense. Reading goes on at the next restart point. */
+export function* entriesIn(block: Buffer): Generator<[key: Buffer, value: Buffer]> {
+  const bounds = restartsOf(block)
+  for (let place = 0; place + 1 < bounds.length; place++) {
+    const entries = block.subarray(bounds[place], bounds[place + 1])
+    let key = Buffer.alloc(0)
+    try {
+      for (const reader = new Varints(entries, 0); reader.at < entries.length; ) {
+        const shared = key.subarray(0, reader.next())
+        const restBytes = reader.next()
+        const valueBytes = reader.next()
+        const valueAt = reader.at + restBytes
+        key = Buffer.concat([shared, entries.subarray(reader.at, valueAt)])
+        reader.at = valueAt + valueBytes
+        yield [key, entries.subarray(valueAt, reader.at)]
+      }
+    } catch (error) {
+      if (!(error instanceof RangeError)) throw error
+    }
+  }
+}
+
+/** The restart points, and the end of the entries. The whole block if that list is damaged. */
+function restartsOf(block: Buffer): number[] {
+  const countAt = block.length - TRAILER_BYTES - 4
+  const length = countAt < 0 ? 0 : block.readUInt32LE(countAt)
+  const end = countAt - 4 * length
+  if (length === 0 || end < 0) return [0, block.length]
+  const bounds = [...Array.from({ length }, (_, place) => block.readUInt32LE(end + 4 * place)), end]
+  const isSound = bounds.every((at, place) => (place === 0 ? at === 0 : at > bounds[place - 1]!))
+  return isSound ? bounds : [0, block.length]
 }
 
 function isInDerivedValue(block: Buffer, at: number): boolean {

@@ -3,20 +3,16 @@
 // LevelDB writes a table under its final name and only then adds it to the MANIFEST, so any other
 // `.ldb` file is an unfinished flush or compaction, which the next open deletes.
 //
-// CURRENT names the MANIFEST. That is a sequence of 32 KiB blocks of fragments (CRC u32, length u16,
-// type u8), which add up to version edits: tagged fields that add and remove tables.
+// CURRENT names the MANIFEST. Its records are version edits: tagged fields that add and remove tables.
 
-import { closeSync, openSync, readFileSync, readSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { maskedCrc32c } from './crc32c.ts'
+import { LogFile } from './log-file.ts'
 import { Varints } from './varints.ts'
 
 /** In its files, LevelDB appends a sequence number and a type to each key. */
 export const KEY_SUFFIX_BYTES = 8
-const BLOCK_BYTES = 32 * 1024
-const FRAGMENT_HEAD_BYTES = 7
-const FRAGMENT = { full: 1, first: 2, middle: 3, last: 4 } as const
 const TAG = { comparator: 1, log: 2, compactPointer: 5, deletedTable: 6, newTable: 7 } as const
 
 export interface TableFacts {
@@ -36,43 +32,14 @@ export interface VersionEdit {
 }
 
 /** Each open of the database begins a new MANIFEST, whose first edit adds all tables. */
-export class Manifest {
-  readonly #file: number
-  readonly #block = Buffer.allocUnsafeSlow(BLOCK_BYTES)
-  #offset = 0
-  #fragments: Buffer[] = []
-
+export class Manifest extends LogFile {
   constructor(directory: string) {
-    const name = readFileSync(join(directory, 'CURRENT'), 'utf8').trim()
-    this.#file = openSync(join(directory, name), 'r')
+    super(join(directory, readFileSync(join(directory, 'CURRENT'), 'utf8').trim()))
   }
 
   /** The edits since the last call, up to a torn or damaged one. */
   *newEdits(): Generator<VersionEdit> {
-    for (const block = this.#block; ; ) {
-      const room = BLOCK_BYTES - (this.#offset % BLOCK_BYTES)
-      const bytes = readSync(this.#file, block, 0, room, this.#offset)
-      let at = 0
-      while (at + FRAGMENT_HEAD_BYTES <= bytes) {
-        const type = block[at + FRAGMENT_HEAD_BYTES - 1]
-        const end = at + FRAGMENT_HEAD_BYTES + block.readUInt16LE(at + 4)
-        if (end > bytes) return
-        if (block.readUInt32LE(at) !== maskedCrc32c(block, at + FRAGMENT_HEAD_BYTES - 1, end))
-          return
-        if (type === FRAGMENT.full || type === FRAGMENT.first) this.#fragments = []
-        this.#fragments.push(Buffer.from(block.subarray(at + FRAGMENT_HEAD_BYTES, end)))
-        this.#offset += end - at
-        at = end
-        const isLast = type === FRAGMENT.full || type === FRAGMENT.last
-        if (isLast) yield editIn(Buffer.concat(this.#fragments))
-      }
-      if (bytes < room) return
-      this.#offset += room - at
-    }
-  }
-
-  close(): void {
-    closeSync(this.#file)
+    for (const record of this.newRecords()) yield editIn(record)
   }
 }
 

@@ -77,9 +77,13 @@ export function encodeAppliedMark(applied: Checkpoint): Uint8Array {
 }
 
 export function decodeAppliedMark(bytes: Uint8Array): EntryId {
-  if (bytes[0] !== APPLIED_VERSION) throw new StoreFormatError(`applied mark ${bytes[0]}`)
-  const { index, term } = decode(bytes)
+  const { index, term } = decodeAppliedState(bytes)
   return { index, term }
+}
+
+export function decodeAppliedState(bytes: Uint8Array): Checkpoint {
+  if (bytes[0] !== APPLIED_VERSION) throw new StoreFormatError(`applied mark ${bytes[0]}`)
+  return decode(bytes)
 }
 
 function encode(head: number, checkpoint: Checkpoint): Uint8Array {

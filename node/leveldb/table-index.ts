@@ -11,7 +11,7 @@ import { KEY_SUFFIX_BYTES } from './manifest.ts'
 import { compareKeys } from './sorted-store.ts'
 import { Varints } from './varints.ts'
 
-const FOOTER_BYTES = 48
+export const FOOTER_BYTES = 48
 const MAGIC = 0xdb4775248b80fb57n
 export const TRAILER_BYTES = 5
 
@@ -131,7 +131,7 @@ function entryOf(block: Buffer, at: number): Entry {
   return { keyAt: value.at - keyBytes, value }
 }
 
-const extentAt = (handle: Varints): Extent => ({
+export const extentAt = (handle: Varints): Extent => ({
   offset: handle.next(),
   bytes: handle.next() + TRAILER_BYTES,
 })

@@ -9,7 +9,7 @@
 //   []                       this image lists all records, so older images are not needed
 
 import type { Checkpoint, Index } from '../../raft/core/types.ts'
-import { pairsOf, type SortedStore } from '../leveldb/sorted-store.ts'
+import { type KeySpan, pairsOf, type SortedStore } from '../leveldb/sorted-store.ts'
 import { readUint48, writeUint32, writeUint48 } from '../util/numbers.ts'
 import { added, EMPTY_SUM, sameDigest } from './digest-sum.ts'
 import { decodeState } from './formats/state.ts'
@@ -70,19 +70,13 @@ export class Images {
 
   async read(index: Index): Promise<string[]> {
     const records = new Map<string, string>()
-    const range = { gte: keyOf(0, 0), lte: keyOf(index, PARTS_MAX) }
     this.#last = index
     this.#firstNeeded = 1
     this.#neededBytes = 0
-    for await (const [key, value] of pairsOf(this.#store, range)) {
+    for await (const [key, value] of pairsOf(this.#store, imageKeysUpTo(index))) {
       const lines = linesIn(value)
       this.#count(readUint48(key, 1), lines)
-      for (const line of lines) {
-        const name = NAME_IN_LINE.exec(line)?.[0]
-        if (name === undefined) records.clear()
-        else if (line.length === name.length + 1) records.delete(name)
-        else records.set(name, line)
-      }
+      applyImage(records, lines)
     }
     return [...records.values()]
   }
@@ -126,6 +120,21 @@ export class Images {
 
   async #delete(from: Index, to: Index): Promise<void> {
     await this.#store.clear({ gte: keyOf(from, 0), lte: keyOf(to, PARTS_MAX) })
+  }
+}
+
+export const imageKeysUpTo = (index: Index): KeySpan => ({
+  gte: keyOf(0, 0),
+  lte: keyOf(index, PARTS_MAX),
+})
+
+/** `records`: the line of each record, by its capability and key. */
+export function applyImage(records: Map<string, string>, lines: readonly string[]): void {
+  for (const line of lines) {
+    const name = NAME_IN_LINE.exec(line)?.[0]
+    if (name === undefined) records.clear()
+    else if (line.length === name.length + 1) records.delete(name)
+    else records.set(name, line)
   }
 }
 

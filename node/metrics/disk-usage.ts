@@ -35,7 +35,7 @@ async function look(directories: { log: string; store: string }): Promise<DiskUs
   return { logBytes, storeBytes, ...spaceIn(await statfs(directories.log)) }
 }
 
-async function bytesIn(directory: string): Promise<number> {
+export async function bytesIn(directory: string): Promise<number> {
   let bytes = 0
   for (const name of await readdir(directory)) bytes += await bytesOf(join(directory, name))
   return bytes

@@ -1,4 +1,4 @@
-// Logs how far a restore has come. The node serves no request until it is done.
+// Logs how far a restore or a repair has come. The node serves no request until it is done.
 
 import { CopyMeter, PROGRESS_LINE_MS } from '../../client/contract/copy-progress.ts'
 import type { Log } from '../util/log.ts'
@@ -6,6 +6,7 @@ import type { OnPass } from './purged-events.ts'
 
 export function logProgress(
   log: Pick<Log, 'info'>,
+  task: string,
   monotonicMs = (): number => performance.now(),
 ): OnPass {
   const meter = new CopyMeter()
@@ -15,7 +16,7 @@ export function logProgress(
     const progress = meter.note(position, last, nowMs)
     if (nowMs - loggedMs < PROGRESS_LINE_MS) return
     loggedMs = nowMs
-    log.info('restoring a backup', {
+    log.info(task, {
       pass,
       percent: Math.floor((100 * position) / last),
       ...progress,

@@ -99,9 +99,14 @@ export async function restoreIfEmpty(options: RestoreOptions): Promise<void> {
   await removeMark()
 }
 
+interface InstallOptions extends Pick<RestoreOptions, 'stateDirectory' | 'log'> {
+  /** The message with which the progress is logged. */
+  readonly task?: string
+}
+
 export async function installState(
   backup: SavedState,
-  { stateDirectory, log }: Pick<RestoreOptions, 'stateDirectory' | 'log'>,
+  { stateDirectory, log, task = 'restoring a backup' }: InstallOptions,
   whenVerified?: (machine: DedupStateMachine) => Promise<void>,
 ): Promise<void> {
   const { store, makeDurable } = await openLevel(stateDirectory)
@@ -113,7 +118,7 @@ export async function installState(
   try {
     machine.records.mustKnow(backup.logFormat)
     await machine.beginInstall(backup.checkpoint)
-    for await (const chunk of purgedEvents(backup, logProgress(log)))
+    for await (const chunk of purgedEvents(backup, logProgress(log, task)))
       await machine.installChunk(chunk)
     for (const chunk of chunksOfLines(backup)) await machine.installChunk(chunk)
     if (!machine.installComplete() || !(await machine.verifyInstall())) {

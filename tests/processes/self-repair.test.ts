@@ -110,10 +110,9 @@ const HARM: Record<string, (state: string) => void> = {
   'a changed event': (state) => {
     for (const name of tablesIn(state)) {
       const table = readFileSync(path.join(state, name), 'latin1')
-      writeFileSync(path.join(state, name), table.replace('PAYLOAD-0-', 'PAYLOAF-0-'), 'latin1')
+      writeFileSync(path.join(state, name), table.replace('PAYLOAD-0-', 'PAYLOAG-0-'), 'latin1')
     }
   },
-  'a store that does not open': (state) => writeFileSync(path.join(state, 'CURRENT'), 'torn'),
   'a lost log': (state) => rmSync(path.join(state, '..', 'log'), { recursive: true }),
 }
 
@@ -122,7 +121,7 @@ test.each(Object.keys(HARM))('%s: the node ends with 10, and keeps its files', a
   HARM[harm]!(state)
   const payloads = () =>
     tablesIn(state).flatMap(
-      (name) => readFileSync(path.join(state, name), 'latin1').match(/PAYLOA[DF]/g) ?? [],
+      (name) => readFileSync(path.join(state, name), 'latin1').match(/PAYLOA[DG]/g) ?? [],
     )
 
   const { status, stderr } = runUntilItEnds(folder)

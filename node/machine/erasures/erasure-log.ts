@@ -14,6 +14,7 @@ import { ErasureSet } from './erasure-set.ts'
 
 /** The log and its index. */
 export const ERASURE_KEYS = { gte: Buffer.from('x'), lte: Buffer.from('y') } satisfies KeyRange
+export const ERASURE_LINE_KEYS = { gte: keyOf(1), lte: keyOf(2 ** 48 - 1) } satisfies KeyRange
 
 export class ErasureLog {
   readonly index: ErasureIndex

@@ -11,11 +11,13 @@ import {
   DELETED,
   DELETED_BYTES,
   type EventCursor,
+  encodeCommand,
   joined,
   KEY_SPACE_AT,
   openCommand,
   SALT_AT,
 } from './command.ts'
+import { FORM_OF_STRIPPED } from './entry.ts'
 import { type EventGroup, missing } from './event-groups.ts'
 import { entryKey, entryPosition } from './keys.ts'
 import { deletedEvents } from './stripped.ts'
@@ -85,7 +87,29 @@ export function oneGapFor(gaps: readonly EventGroup[]): Uint8Array {
   return gapLike(gaps.at(-1)!.cursor, count, share)
 }
 
-function gapLike({ bytes }: EventCursor, count: number, share: DigestSum): Uint8Array {
+/** For events that are lost. Together, the gaps add `share` to the digest. */
+export function gapsFor(
+  from: number,
+  to: number,
+  share: DigestSum,
+  receivedAtMs: number,
+): EventGroup[] {
+  const bytes = encodeCommand([], receivedAtMs, new Uint8Array(0)).fill(FORM_OF_STRIPPED, 0, 1)
+  const gaps: EventGroup[] = []
+  for (let first = from; first <= to; ) {
+    const next = Math.min(to + 1, (blockOf(first) + 1) * GAP_EVENTS_MAX)
+    const value = gapLike({ bytes }, next - first, first === from ? share : EMPTY_SUM)
+    gaps.push({ firstPosition: first, cursor: openCommand(value) })
+    first = next
+  }
+  return gaps
+}
+
+function gapLike(
+  { bytes }: Pick<EventCursor, 'bytes'>,
+  count: number,
+  share: DigestSum,
+): Uint8Array {
   const head = new Uint8Array(bytes.subarray(0, COMMAND_HEAD_BYTES))
   writeDigest(head, SALT_AT, share)
   writeUint32(head, COUNT_AT, count)

@@ -26,6 +26,7 @@ import {
   IS_STRIPPED,
   joined,
   KEY_SPACE_AT,
+  openCommand,
   SALT_AT,
   writeEventHead,
 } from './command.ts'
@@ -81,6 +82,15 @@ export function stripped(
   head[0] = FORM_OF_STRIPPED
   writeDigest(head, SALT_AT, addToDigest(EMPTY_SUM, first, value))
   return joined(parts)
+}
+
+/** For a store that has lost the records which say why these events have no content. */
+export function withBorrowedTombstones(group: EventCursor): EventCursor {
+  if (group.bytes[0] !== FORM_OF_STRIPPED) return group
+  const bytes = new Uint8Array(group.bytes)
+  for (const cursor = openCommand(bytes); cursor.next(); )
+    if (cursor.isStripped) bytes[cursor.start + KEY_SPACE_AT]! |= IS_BORROWED
+  return openCommand(bytes)
 }
 
 export function deletedEvents(count: number): Uint8Array {

@@ -67,7 +67,11 @@ test('beyond the limit of topics, expired events lose only their content', async
 test('a restore logs its progress every ten seconds', () => {
   const lines: unknown[] = []
   let seconds = 0
-  const onPass = logProgress({ info: (_, facts) => lines.push(facts) }, () => 1_000 * seconds)
+  const onPass = logProgress(
+    { info: (_, facts) => lines.push(facts) },
+    'restoring',
+    () => 1_000 * seconds,
+  )
 
   for (; seconds < 25; seconds++) onPass('events', 10 * seconds, 1_000)
 

@@ -1,0 +1,79 @@
+// Builds the store of the only voter again from its own events, if the damage has spared them. The new
+// store is verified against the checkpoint of the log before it takes the place of the old one, which
+// goes into quarantine (node/README.md, rule 9).
+//
+//   state.repairing   the new store while it is written
+//   state.repaired    the same when it is complete
+
+import { existsSync } from 'node:fs'
+import { rename, rm, statfs } from 'node:fs/promises'
+import { dirname } from 'node:path'
+import { realFiles, syncDirectory } from '../../raft/log/files.ts'
+import { LogOnDisk } from '../../raft/log/log-on-disk.ts'
+import { LastCopyError } from '../../raft/ports.ts'
+import { lacksEntry } from '../../raft/redo.ts'
+import { quarantine, quarantineOf } from '../leveldb/quarantine.ts'
+import { sameDigest } from '../machine/digest-sum.ts'
+import { bytesIn } from '../metrics/disk-usage.ts'
+import { spaceIn } from '../util/file-system.ts'
+import { installState, type RestoreOptions } from './restore.ts'
+import { holesText, Salvage, savedStateOf, totalsOf } from './salvage.ts'
+
+/** The new store needs room for its compactions, too. */
+const SPACE_FACTOR = 1.25
+
+type Options = Pick<RestoreOptions, 'stateDirectory' | 'logOptions' | 'log'>
+
+/** Throws a LastCopyError, and changes no file of the store, if anything would be lost. */
+export async function repairStore(damage: string, options: Options): Promise<void> {
+  const { stateDirectory, logOptions, log } = options
+  const raftLog = new LogOnDisk(logOptions)
+  const loaded = await raftLog.load().finally(() => raftLog.close())
+  const { checkpoint, identity } = loaded
+  const refusal = (reason: string): LastCopyError =>
+    new LastCopyError(
+      new Error(`${damage}. It cannot be repaired from its own events: ${reason}`),
+      identity.pins.map(({ node }) => node),
+    )
+  if (checkpoint === null) throw refusal('the log has no checkpoint to verify them against')
+  if (!existsSync(stateDirectory)) throw refusal(`${stateDirectory} is missing`)
+  const neededBytes = Math.ceil(SPACE_FACTOR * (await bytesIn(stateDirectory)))
+  if (spaceIn(await statfs(dirname(stateDirectory))).freeBytes < neededBytes)
+    throw refusal(`that needs ${neededBytes} free bytes, so make room and start it again`)
+
+  const salvage = await Salvage.open(stateDirectory)
+  if (salvage.applied !== null && lacksEntry(loaded, salvage.applied))
+    throw refusal('the log has lost entries')
+  const lines = await salvage.recordsAt(checkpoint)
+  if (!lines.hasAllRecords)
+    throw refusal('the records of the queue, locks and rules are incomplete')
+  if (!lines.hasAllErasures) throw refusal('some erasures are missing')
+  const { position, digest } = totalsOf(checkpoint)
+  const found = await salvage.survey(position)
+  if (found.holes.length > 0) throw refusal(`these positions are lost: ${holesText(found.holes)}`)
+  if (!sameDigest(found.digest, digest)) throw refusal('they have another digest than the log')
+
+  const unfinished = `${stateDirectory}.repairing`
+  const saved = savedStateOf(checkpoint, lines, () => salvage.groups(position))
+  await installState(saved, { stateDirectory: unfinished, log, task: 'repairing the store' })
+  await rename(unfinished, `${stateDirectory}.repaired`)
+  await syncDirectory(realFiles, dirname(stateDirectory))
+  await quarantine(stateDirectory)
+  await finishRepair(stateDirectory)
+  log.warn('the store was repaired from its events, and nothing is lost', {
+    damage,
+    hint: `delete ${quarantineOf(stateDirectory)}, which no erasure reaches`,
+  })
+}
+
+/** For each start, because a crash may have come between any two steps. */
+export async function finishRepair(stateDirectory: string): Promise<void> {
+  const complete = `${stateDirectory}.repaired`
+  const unfinished = `${stateDirectory}.repairing`
+  await rm(unfinished, { recursive: true, force: true })
+  if (!existsSync(complete)) return
+  // While the old store is in its place, it may have gone on, so it is the one that counts.
+  await rename(complete, existsSync(stateDirectory) ? unfinished : stateDirectory)
+  await syncDirectory(realFiles, dirname(stateDirectory))
+  await rm(unfinished, { recursive: true, force: true })
+}
