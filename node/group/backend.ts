@@ -26,6 +26,7 @@ import { PreferredLeader, type PreferredLeaderOptions } from './preferred-leader
 import { QuorumClock, type QuorumClockOptions } from './quorum-clock.ts'
 import { Readiness, type ReadinessOptions } from './readiness.ts'
 import { type Done, RequestQueue, type RequestQueueOptions } from './request-queue.ts'
+import { mayBeScattered, ScatteredDuplicates } from './scattered-duplicates.ts'
 import { snapshotOf } from './snapshot.ts'
 import { Throttle, type ThrottleOptions } from './throttle.ts'
 import { Waiters } from './waiters.ts'
@@ -81,6 +82,7 @@ export class Backend implements Api {
   readonly #replica: Consensus
   readonly #waiters = new Waiters()
   readonly #requests: RequestQueue
+  readonly #scattered: ScatteredDuplicates
   readonly #readiness: Readiness
   readonly #clock: ClusterClock
   readonly #history: HistoryMachine
@@ -99,6 +101,7 @@ export class Backend implements Api {
     this.#options = options
     this.#replica = options.replica
     this.events = options.events
+    this.#scattered = new ScatteredDuplicates(options, this.#waiters)
     this.#history = options.records.machine(HistoryMachine)
     this.#startedMs = options.monotonicMs()
     const { replica } = options
@@ -216,7 +219,12 @@ export class Backend implements Api {
     if (turnMs !== null) await this.#waiters.until(turnMs, () => this.#stopping)
     const needsLook = batch.rounded !== undefined && !this.#replica.rebuilding
     const events = needsLook ? await withFirstFingerprints(batch, this.events) : batch
-    const { answers, outcome } = await this.#ask(ops, events, deadlineMs)
+    const { answers, outcome } = await (mayBeScattered(events)
+      ? this.#scattered.publish(events, {
+          first: (part) => this.#ask(ops, part, deadlineMs),
+          later: (part) => this.#ask([], part, this.#options.monotonicMs() + OWN_REQUEST_MS),
+        })
+      : this.#ask(ops, events, deadlineMs))
     return { answers, outcome: outcome! }
   }
 

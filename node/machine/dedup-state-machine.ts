@@ -12,7 +12,9 @@ import type { Cuts } from './erasures/cuts.ts'
 import type { Scope } from './erasures/scope.ts'
 import { EventJournal, type JournalOptions } from './event-journal.ts'
 import { Survey } from './events/survey.ts'
+import { topicOfId } from './formats/keys.ts'
 import type { Totals } from './formats/totals.ts'
+import { readRuns } from './ids/stored-ids.ts'
 import { Maintenance } from './maintenance.ts'
 import { StoreQueries } from './queries/queries.ts'
 import type { RunSelect } from './queries/select.ts'
@@ -135,6 +137,18 @@ export class DedupStateMachine extends ReplicatedState implements EventReader {
 
   positionsOf(ids: readonly EventId[]): Promise<readonly (number | null)[]> {
     return this.read((position) => this.#queries.positionsOf(ids, position))
+  }
+
+  positionsInRuns(ids: readonly { readonly key: Uint8Array }[]): Promise<(number | null)[]> {
+    return this.read(async (last) => {
+      const mayHold = (key: Uint8Array): boolean => this.#journal.filter.mayHold(key)
+      const runs = await readRuns(this.#store, ids, mayHold)
+      return ids.map(({ key }, id) => {
+        const position = runs.positionOf(id)
+        if (position === undefined || position > last) return null
+        return position > this.cuts.ids.upTo(topicOfId(key)) ? position : null
+      })
+    })
   }
 
   override empty(options?: { isAheadOfLog: boolean }): Promise<void> {

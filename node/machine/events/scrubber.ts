@@ -208,8 +208,7 @@ export class Scrubber {
   }
 
   async #outsideRuns(ids: readonly PlacedId[]): Promise<PlacedId[]> {
-    const runs = await readRuns(this.#store, ids)
-    runs.values = runs.values.map((run, i) => (this.#mayHold(runs.keys[i]!.key) ? run : undefined))
+    const runs = await readRuns(this.#store, ids, this.#mayHold)
     return ids.filter(({ position }, id) => runs.positionOf(id) !== position)
   }
 

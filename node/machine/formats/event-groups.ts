@@ -109,7 +109,10 @@ export class EventGroups {
       if (looks === LOOKS_MAX) throw missing(due)
       looks += 1
       const rest = { from: descending ? from : due, to: descending ? due : to, descending }
-      const range = await this.#range(rest, entryKey)
+      const range: KeyRange =
+        from === to
+          ? { gte: entryKey(0), lte: entryKey(from), reverse: true, limit: 1 }
+          : await this.#range(rest, entryKey)
       if (readBytes !== undefined) range.highWaterMarkBytes = readBytes
       if (span.groupsAtOnce) range.pairsMax = span.groupsAtOnce
       if (span.prefetch) range.prefetch = true

@@ -22,7 +22,7 @@
 // begin with `m` (leveldb/marks.ts), `a` (machine/images.ts), `s` or `w` (machine/columns/), `x`
 // (machine/erasures/), or `F`, `G` or `H` (ids/saved-filter.ts).
 
-import { readUint48, writeUint16, writeUint48 } from '../../util/numbers.ts'
+import { readUint16, readUint48, writeUint16, writeUint48 } from '../../util/numbers.ts'
 import { ERASURE_KEYS } from '../erasures/erasure-log.ts'
 import { type EventCursor, FINGERPRINT_AT, FINGERPRINT_BYTES, joined } from './command.ts'
 
@@ -96,6 +96,11 @@ export function idKey(keySpace: number, scope: string, eventId: string): Uint8Ar
   const key = Buffer.concat([Buffer.alloc(DEDUP_HEAD_BYTES), scopeBytes, Buffer.from(eventId)])
   writeDedupHead(key, 0, keySpace, scopeBytes.length)
   return key
+}
+
+/** For the id of a CloudEvent, this is its source. */
+export function topicOfId(key: Uint8Array): string {
+  return Buffer.from(key).toString('utf8', DEDUP_HEAD_BYTES, DEDUP_HEAD_BYTES + readUint16(key, 2))
 }
 
 export function keySpaceOf(idKey: Uint8Array): number {

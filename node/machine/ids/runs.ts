@@ -12,7 +12,7 @@
 
 import { KEY_SPACE_RUN } from '../../leveldb/key-kinds.ts'
 import { readUint16, readUint48, writeUint16, writeUint48 } from '../../util/numbers.ts'
-import { KEY_SPACE_TOPIC } from '../formats/command.ts'
+import { type EventCursor, KEY_SPACE_TOPIC } from '../formats/command.ts'
 import { type HashedKey, hashed, isKeyAt, KeyList } from '../formats/hashed-key.ts'
 import { DEDUP_HEAD_BYTES, keySpaceOf } from '../formats/keys.ts'
 
@@ -72,6 +72,20 @@ function stemEndOf(key: Uint8Array): number {
   if (key[digitsAt] === ZERO && digitsAt + 1 < length) return length
   for (let at = digitsAt; at < length; at++) if (key[at]! < ZERO || key[at]! > NINE) return length
   return Math.max(digitsAt, length - MEMBER_DIGITS)
+}
+
+/** A quick estimate, which compares both ends of each stem with those of the id before it. */
+export function spansMoreRuns(events: EventCursor, runsMax: number): boolean {
+  let runs = 0
+  for (let previous = -1; runs <= runsMax && events.next(); ) {
+    const { bytes, eventIdAt, sourceAt } = events
+    if (eventIdAt + HASH_LENGTH >= sourceAt || bytes[eventIdAt + HASH_LENGTH] !== DASH) continue
+    const stemEnd = Math.max(eventIdAt + HASH_LENGTH + 1, sourceAt - MEMBER_DIGITS)
+    const hash = readUint48(bytes, eventIdAt) + readUint48(bytes, stemEnd - 6)
+    if (hash !== previous) runs += 1
+    previous = hash
+  }
+  return runs > runsMax
 }
 
 export function membersIn(extents: Uint8Array = EMPTY): Members {

@@ -30,9 +30,16 @@ export function idsIn(first: number, value: Uint8Array): PlacedId[] {
   return ids
 }
 
-export async function readRuns(store: SortedStore, ids: readonly Id[]): Promise<Runs> {
+/** A run for which `mayHold` is false counts as absent. */
+export async function readRuns(
+  store: SortedStore,
+  ids: readonly Id[],
+  mayHold = (_key: Uint8Array): boolean => true,
+): Promise<Runs> {
   const runs = new Runs(ids)
-  if (runs.keys.length > 0) runs.values = await store.getMany(runs.keys.map(({ key }) => key))
+  const asked = [...runs.keys.keys()].filter((run) => mayHold(runs.keys[run]!.key))
+  const found = asked.length > 0 ? await store.getMany(asked.map((run) => runs.keys[run]!.key)) : []
+  for (const [place, run] of asked.entries()) runs.values[run] = found[place]
   return runs
 }
 

@@ -130,6 +130,8 @@ export interface EventReader {
   readonly erasures: number
   /** What was forgotten up to this log index is purged. 0 if nothing is forgotten. */
   readonly purgedIndex: number
+  /** By the keys of ids. Null for an id that is in no run, or has expired. */
+  positionsInRuns(ids: readonly { readonly key: Uint8Array }[]): Promise<(number | null)[]>
   /** Writes what is applied to the store now. A crash of the process then does not undo it. */
   flush(): Promise<void>
   /** All events of the scope up to this position are forgotten. */
