@@ -243,6 +243,12 @@ export class SequencedReplica implements Consensus {
 
   checkpointSoon(): void {}
 
+  discardedDownloads = 0
+
+  discardDownload(): void {
+    this.discardedDownloads += 1
+  }
+
   glance(): Glance {
     const { leader, term, committed, entries } = this.#sequencer
     return {

@@ -118,6 +118,34 @@ test.each(['begin', 'chunk', 'verify'])(
   },
 )
 
+test('a snapshot of another history is dropped, and fetched again after ever longer pauses', async () => {
+  const droppedAt = []
+  let tick = 0
+  const download = new SnapshotDownload({
+    stateMachine: {
+      beginInstall: async () => 0,
+      installComplete: () => true,
+      installDiverges: () => true,
+      dropInstall: async () => droppedAt.push(tick),
+    },
+    askAgainTicks: 10,
+    readable: () => true,
+    inApplyOrder: (work) => work(),
+    diverged() {},
+    ended: (checkpoint) => expect(checkpoint).toBeNull(),
+  })
+
+  for (; tick < 120; tick++) {
+    if (!download.busy) await download.begin({ from: 'n1', session: 7, checkpoint: OFFER })
+    download.tick()
+  }
+  await download.begin({ from: 'n3', session: 8, checkpoint: OFFER })
+
+  expect([droppedAt, download.divergedFrom]).toEqual([[0, 1, 11, 41, 111, 120], 'n3'])
+  download.applied(1)
+  expect(download.divergedFrom).toBeNull()
+})
+
 test('a follower asks a silent leader four more times, and then gives up', async () => {
   const { download, asks, ends, begin } = receiving(null)
   await begin()

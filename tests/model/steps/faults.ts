@@ -1,5 +1,7 @@
 // Steps that kill nodes, and that give one of them a wrong clock or a full disk.
 
+import { rmSync, writeFileSync } from 'node:fs'
+import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { checkMembers, DAY_SEC, healthy, soon } from '../checks.ts'
 import { type Model, must, type Shard, SKEW_DAYS, type Trouble } from '../model.ts'
@@ -123,6 +125,21 @@ export const FAULT_STEPS: Kinds = {
     for (const node of nodes) if (node !== first) node.start()
     await world.ready(healthy(picked(model.shards, shard), picked(world.nodes, shard)))
   }),
+
+  /** A single node builds its store again: from its log, or from its own events if that is compacted. */
+  repair: kind(
+    { shard },
+    async ({ shard }, _, world) => {
+      await world.disarm()
+      const node = picked(world.nodes, shard)[0]!
+      await node.stop()
+      writeFileSync(path.join(node.directory, 'state', 'CURRENT'), 'torn')
+      node.start()
+      await world.ready([node])
+      rmSync(path.join(node.directory, 'state.damaged'), { recursive: true })
+    },
+    (step, model) => !hasPeers(step, model),
+  ),
 
   secondProcess: kind({ pick, times: oneOf(1, 3) }, async ({ pick, times }, _, world) => {
     await world.disarm()

@@ -98,6 +98,23 @@ test('an erased topic makes room there; until it has the erasure, the node shows
   expect(await idsIn(full)).toEqual(['order'])
 })
 
+test('an unfinished snapshot goes when the leader has purged, and at most once a minute', async () => {
+  const discarded = () => exchangeReports().then(() => full.replica.discardedDownloads)
+  await forget(leader, { topic: 'logs' })
+  expect(await discarded()).toBe(0)
+  await purge(leader)
+  expect(await discarded()).toBe(1)
+
+  await forget(leader, { topic: 'orders' })
+  await purge(leader)
+  expect(await discarded()).toBe(1)
+
+  for (let minutes = 0; minutes < 2; minutes++) {
+    await pass([leader, other], MINUTE_MS)
+    expect(await discarded()).toBe(2)
+  }
+})
+
 test('it takes the word of no node but its leader', async () => {
   await forget(leader, { topic: 'logs' })
   await exchangeReports(leader, 'n2')
