@@ -227,8 +227,8 @@ groups:
           runbook: >-
             The nodes check their stores, and the damaged one rebuilds itself. If the alert
             stays, run `npm run compare`. It shows which node has another digest than the others.
-            Stop this node and keep a copy of its data folder for a bug report. Then start it with
-            an empty folder. It copies all events from the others.
+            Keep its data folder, which may have the last copy of acknowledged events, and follow
+            "When the history has forked" in docs/monitoring/README.md.
 
       - alert: SekaliNodeLags
         expr: max by (job, shard, peer) (sekali_raft_peer_lag_entries) > 10000
