@@ -13,7 +13,14 @@ import {
   parseClients,
   readClients,
 } from '../client/contract/clients-file.ts'
-import { CommandError, runCommand, UsageError, type ValuesOf, wholeNumber } from './cli/args.ts'
+import {
+  CommandError,
+  localPath,
+  runCommand,
+  UsageError,
+  type ValuesOf,
+  wholeNumber,
+} from './cli/args.ts'
 import { SettingsFile, type SettingsFormat } from './cli/settings-file.ts'
 import { print, say } from './cli/terminal.ts'
 
@@ -41,7 +48,8 @@ const FORMAT: SettingsFormat<Client> = {
 }
 
 await runCommand('client', async (values) => {
-  const file = new SettingsFile(values.file ?? (process.env.CLIENTS_FILE || 'clients.json'), FORMAT)
+  const path = values.file ?? localPath('CLIENTS_FILE', process.env.CLIENTS_FILE || 'clients.json')
+  const file = new SettingsFile(path, FORMAT)
   switch (values.action) {
     case 'add':
       return add(file, values)

@@ -14,7 +14,7 @@ import {
   readHooks,
   topicOfHook,
 } from '../client/contract/hooks-file.ts'
-import { CommandError, runCommand, UsageError, type ValuesOf } from './cli/args.ts'
+import { CommandError, localPath, runCommand, UsageError, type ValuesOf } from './cli/args.ts'
 import { SettingsFile } from './cli/settings-file.ts'
 import { print, prompt, say } from './cli/terminal.ts'
 import { encodingOf } from './input/encoding.ts'
@@ -27,7 +27,8 @@ const FORMAT = { key: 'hooks', parse: readHooks, Fault: HooksFileError, newMode:
 const SETTINGS = ['kind', 'topic', ...CUSTOM_FIELDS.flat()] as const
 
 await runCommand('hook', async (values) => {
-  const file = new SettingsFile(values.file ?? (process.env.HOOKS_FILE || 'hooks.json'), FORMAT)
+  const path = values.file ?? localPath('HOOKS_FILE', process.env.HOOKS_FILE || 'hooks.json')
+  const file = new SettingsFile(path, FORMAT)
   switch (values.action) {
     case 'add':
       await (values.rotate ? addSecret(file, values) : add(file, values))

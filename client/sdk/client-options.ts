@@ -2,6 +2,7 @@
 
 import type { StoredEvent } from '../contract/event.ts'
 import { FIELD_VALUES_MAX, PAGE_LIMIT_MAX } from '../contract/limits.ts'
+import { LOCAL_PATH, looksRemote } from '../contract/local-path.ts'
 import {
   CONSISTENCIES,
   type Consistency,
@@ -72,7 +73,7 @@ export const SEKALI_OPTIONS: Rules<SekaliOptions> = {
   ...CONNECTION_OPTIONS,
   shards: listOf(anything, SHARDS_MAX),
   inOrder: flag,
-  outbox: text,
+  outbox: { must: LOCAL_PATH, holds: (value) => typeof value === 'string' && !looksRemote(value) },
   onRefused: callback,
   dispatcher: {
     must: 'a dispatcher of undici',

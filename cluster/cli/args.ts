@@ -5,6 +5,7 @@
 // and 2 means that the command line was wrong.
 
 import { parseArgs } from 'node:util'
+import { LOCAL_PATH, looksRemote, mayBeRemote } from '../../client/contract/local-path.ts'
 import { COMMANDS, type Command, helpText, type Option } from '../commands.mjs'
 import { endWithStarter } from './starter.ts'
 import { linesOf, print, say } from './terminal.ts'
@@ -73,6 +74,12 @@ export function parseCommand<Options extends Command['options']>(
       throw new UsageError(`there can be one ${options[name ?? last]![0]}`)
     }
     given = { ...given, [name]: value }
+  }
+  for (const [name, value] of Object.entries(given)) {
+    const placeholder = options[name]![0]
+    if (typeof value === 'boolean' || !/^(FILE|DIR)\b/.test(placeholder)) continue
+    const shown = operands.includes(name) ? placeholder : `--${name}`
+    for (const path of [value].flat()) localPath(shown, String(path))
   }
   const values = Object.entries(options).map(([name, option]) => {
     return [name, typeOf(option) === 'boolean' ? given[name] === true : given[name]]
@@ -159,6 +166,19 @@ export function wholeNumber(name: string, text: string, range: Range): number {
 export function decimalNumber(name: string, text: string, range: Range): number {
   const value = /^(\d+(\.\d*)?|\.\d+)$/.test(text) ? Number(text) : Number.NaN
   return within(name, text, value, range, 'a number')
+}
+
+/** The error does not repeat the text, because a URL may have a password. */
+export function localPath(name: string, text: string): string {
+  if (looksRemote(text)) {
+    throw new UsageError(
+      `${name} must be ${LOCAL_PATH}. For remote storage, mount it, or copy the files with a tool such as rclone or rsync`,
+    )
+  }
+  if (mayBeRemote(text)) {
+    say(`${name}: ${text} is taken as a path on this machine; write ./${text} if you mean that`)
+  }
+  return text
 }
 
 /** URLs of nodes, separated by commas: http, a host and a port. None may occur twice. */

@@ -2,6 +2,7 @@
 
 import { z } from 'zod'
 import { STATE_NAME } from '../../client/contract/backup-folder.ts'
+import { LOCAL_PATH, looksRemote } from '../../client/contract/local-path.ts'
 import { LOG_LEVELS } from '../util/log.ts'
 import { LIMITS } from './limits.ts'
 import { isNodeId, NODE_ID_RULE, parsePeers } from './peers.ts'
@@ -29,6 +30,11 @@ const limits: object = Object.fromEntries(
 )
 
 const host = z.string().regex(/^[A-Za-z0-9_.:%-]{1,253}$/, 'must be an IP address or a host name')
+
+const localPath = z
+  .string()
+  .refine((path) => !path.includes('\0'), 'must be a path')
+  .refine((path) => !looksRemote(path), `must be ${LOCAL_PATH}`)
 
 const peers = z
   .string('is not set; it names every node, as n1=http://host:port,n2=…')
@@ -80,28 +86,25 @@ export const VARIABLES = z.object({
   OPS_HOST: host.default('127.0.0.1'),
   HOOKS_PORT: number(1, 65_535).optional(),
   HOOKS_HOST: host.optional(),
-  DATA_DIR: z
-    .string()
-    .refine((path) => !path.includes('\0'), 'must be a path')
-    .optional(),
-  RESTORE_FROM: z.string().optional(),
+  DATA_DIR: localPath.optional(),
+  RESTORE_FROM: localPath.optional(),
   RESTORE_TO: restoreTo.optional(),
   RESTORE_FORGOTTEN: z.enum(['on', 'off'], "must be 'on' or 'off'").default('off'),
   RESCUE: z.enum(['on', 'off'], "must be 'on' or 'off'").default('off'),
-  RESCUE_FROM: z.string().optional(),
+  RESCUE_FROM: localPath.optional(),
   ADVERTISE_URL: plainUrl.optional(),
   ALLOWED_HOSTS: allowedHosts.default([]),
   CORS_ORIGINS: corsOrigins.default([]),
   CONTROL_URL: plainUrl.optional(),
   CLUSTER_SECRET: z.string().optional(),
-  CLUSTER_SECRET_FILE: z.string().optional(),
-  CLUSTER_SECRET_ALSO_FILE: z.string().optional(),
+  CLUSTER_SECRET_FILE: localPath.optional(),
+  CLUSTER_SECRET_ALSO_FILE: localPath.optional(),
   PEER_TLS: z.enum(['off', 'on', 'require'], "must be 'off', 'on' or 'require'").optional(),
-  CLIENTS_FILE: z.string().optional(),
-  HOOKS_FILE: z.string().optional(),
-  TLS_CERT_FILE: z.string().optional(),
-  TLS_KEY_FILE: z.string().optional(),
-  TLS_CLIENT_CA_FILE: z.string().optional(),
+  CLIENTS_FILE: localPath.optional(),
+  HOOKS_FILE: localPath.optional(),
+  TLS_CERT_FILE: localPath.optional(),
+  TLS_KEY_FILE: localPath.optional(),
+  TLS_CLIENT_CA_FILE: localPath.optional(),
   SHARD: shardNumber.optional(),
   SHARD_PLACES: shardPlaces.optional(),
   LOG_FORMAT_MAX: number(1, LOG_FORMAT_LIMIT).default(LOG_FORMAT_LIMIT),
