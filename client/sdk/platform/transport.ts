@@ -72,6 +72,30 @@ export function addressOf(url: string, path: string): string {
   return url.replace(/(?<!\/)\/+$/, '') + path
 }
 
+/** The server's chain leads to no CA that this process trusts. */
+const UNKNOWN_ISSUER: ReadonlySet<unknown> = new Set([
+  'DEPTH_ZERO_SELF_SIGNED_CERT',
+  'SELF_SIGNED_CERT_IN_CHAIN',
+  'UNABLE_TO_GET_ISSUER_CERT',
+  'UNABLE_TO_GET_ISSUER_CERT_LOCALLY',
+  'UNABLE_TO_VERIFY_LEAF_SIGNATURE',
+])
+
+const CERTIFICATE_FAULTS: readonly unknown[] = [
+  ...UNKNOWN_ISSUER,
+  'CERT_CHAIN_TOO_LONG',
+  'CERT_HAS_EXPIRED',
+  'CERT_NOT_YET_VALID',
+  'CERT_REJECTED',
+  'CERT_REVOKED',
+  'CERT_SIGNATURE_FAILURE',
+  'CERT_UNTRUSTED',
+  'ERR_TLS_CERT_ALTNAME_INVALID',
+  'INVALID_CA',
+  'INVALID_PURPOSE',
+  'PATH_LENGTH_EXCEEDED',
+]
+
 /** Errors with these codes come before any byte of the request is sent. */
 const BEFORE_SENDING: ReadonlySet<unknown> = new Set([
   'ECONNREFUSED',
@@ -80,13 +104,7 @@ const BEFORE_SENDING: ReadonlySet<unknown> = new Set([
   'EHOSTUNREACH',
   'ENETUNREACH',
   'UND_ERR_CONNECT_TIMEOUT',
-  // The certificate of the node is not valid.
-  'CERT_HAS_EXPIRED',
-  'DEPTH_ZERO_SELF_SIGNED_CERT',
-  'ERR_TLS_CERT_ALTNAME_INVALID',
-  'SELF_SIGNED_CERT_IN_CHAIN',
-  'UNABLE_TO_GET_ISSUER_CERT_LOCALLY',
-  'UNABLE_TO_VERIFY_LEAF_SIGNATURE',
+  ...CERTIFICATE_FAULTS,
 ])
 
 /** True if the node has certainly received nothing. False if it may have received something. */
@@ -103,5 +121,11 @@ export function failureText(error: unknown): string {
   const code = (error as { code?: unknown }).code
   if (code === 'ECONNREFUSED') return 'connection refused'
   if (code === 'ECONNRESET' || code === 'UND_ERR_SOCKET') return 'connection lost'
+  if (UNKNOWN_ISSUER.has(code)) {
+    return `its certificate is not trusted (${code}): trust the root CA, as with NODE_EXTRA_CA_CERTS, and let the server send its intermediate CAs`
+  }
+  if (code === 'ERR_SSL_WRONG_VERSION_NUMBER' || code === 'ERR_SSL_PACKET_LENGTH_TOO_LONG') {
+    return 'it does not speak TLS; should its URL begin with http://?'
+  }
   return error.message === '' ? String(code) : error.message
 }
