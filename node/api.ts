@@ -222,6 +222,7 @@ interface Instruments {
   eventLoopDelayMs(): EventLoopDelayMs
   diskUsage(): Promise<DiskUsage>
   certificateExpiryMs(): number | null
+  clientCaExpiryMs(): number | null
   settingsFileIsCurrent(): ReadonlyMap<string, boolean>
   readonly diskReserveBytes: number
   scrub(): ScrubReport

@@ -1,7 +1,6 @@
 // The part of a node that clients see: its HTTP servers, the limits for requests, and the files with
 // clients, hooks and certificates, which may change while the node runs.
 
-import { readFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { readClients } from '../client/contract/clients-file.ts'
 import { type Hook, readHooks } from '../client/contract/hooks-file.ts'
@@ -12,14 +11,10 @@ import { Reading } from './admission/reading.ts'
 import { Turns } from './admission/turns.ts'
 import type { Node } from './api.ts'
 import { CAPABILITIES } from './capabilities.ts'
-import {
-  expiryOf,
-  readCertificates,
-  refuseUntimely,
-  type ServerCertificates,
-} from './config/certificates.ts'
+import { expiryOf } from './config/certificates.ts'
 import { FileWatch } from './config/file-watch.ts'
 import type { Config } from './config/settings.ts'
+import { TlsFiles } from './config/tls-files.ts'
 import type { Backend } from './group/backend.ts'
 import { openHttpApi } from './http/app.ts'
 import { MemberNews } from './http/member-news.ts'
@@ -33,7 +28,11 @@ type Around = Pick<Node, 'wallMs' | 'monotonicMs' | 'random'> & {
   readonly version: string
 }
 
-type OwnInstruments = 'version' | 'settingsFileIsCurrent' | 'certificateExpiryMs'
+type OwnInstruments =
+  | 'version'
+  | 'settingsFileIsCurrent'
+  | 'certificateExpiryMs'
+  | 'clientCaExpiryMs'
 
 interface Behind extends Pick<Node, 'view' | 'meters'> {
   readonly backend: Backend
@@ -57,7 +56,7 @@ export function openFront(config: Config, around: Around, behind: Behind): Front
   const access = new Access(around, shard)
   const files = new FileWatch(around.log)
   watchClients(config, files, access)
-  let certificates = config.certificates && readCertificates(config.certificates, readText)
+  const tls = config.certificates && new TlsFiles(config.certificates, around)
   const turns = new Turns(around.monotonicMs)
   const memory = new Memory(limits.pendingBytesMax)
   const api: Node = {
@@ -76,7 +75,8 @@ export function openFront(config: Config, around: Around, behind: Behind): Front
       ...instruments,
       version: around.version,
       settingsFileIsCurrent: () => files.current,
-      certificateExpiryMs: () => certificates && expiryOf(certificates),
+      certificateExpiryMs: () => tls && expiryOf(tls.own),
+      clientCaExpiryMs: () => tls?.authorities?.expiryMs ?? null,
     },
     allowedHosts: config.allowedHosts,
     corsOrigins: config.corsOrigins,
@@ -86,18 +86,16 @@ export function openFront(config: Config, around: Around, behind: Behind): Front
   }
   const httpApi = openHttpApi(api, CAPABILITIES)
   const times = { ...SERVER_TIMES, keepAliveTimeoutMs: limits.idleConnectionMs }
-  const server = createApiServer(api, httpApi.app, limits.connectionsMax, times, certificates)
+  const server = createApiServer(api, httpApi.app, limits.connectionsMax, times, tls)
   const hooksServer = createApiServer(
     { ...api, isPublic: true },
     httpApi.hooks,
     limits.connectionsMax,
     times,
-    certificates,
+    tls,
   )
-  watchCertificates(config, files, (next) => {
-    refuseUntimely(next, certificates!, around.wallMs())
-    for (const each of [server, hooksServer]) each.renew(next)
-    certificates = next
+  tls?.watch(files, () => {
+    for (const each of [server, hooksServer]) each.renew(tls)
   })
   const opsServer = createApiServer(api, httpApi.ops, OPS_CONNECTIONS_MAX)
   return {
@@ -120,17 +118,6 @@ export function openFront(config: Config, around: Around, behind: Behind): Front
   }
 }
 
-function watchCertificates(
-  { certificates }: Config,
-  files: FileWatch,
-  renew: (next: ServerCertificates) => void,
-): void {
-  for (const path of Object.values(certificates ?? {})) {
-    if (path === null) continue
-    files.add('TLS_CERT_FILE', path, async () => renew(readCertificates(certificates!, readText)))
-  }
-}
-
 function watchClients({ clients }: Config, files: FileWatch, access: Access): void {
   if (clients === null) return
   access.replace(clients.records)
@@ -149,5 +136,3 @@ function watchHooks({ hooks }: Config, files: FileWatch): Node['hooks'] {
   }
   return () => current
 }
-
-const readText = (path: string): string => readFileSync(path, 'utf8')

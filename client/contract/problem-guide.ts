@@ -49,7 +49,7 @@ export const PROBLEM_GUIDE: Readonly<Record<ErrorCode, ProblemGuide>> = {
     'Compare the secret and the `kind` in `HOOKS_FILE` with the sender. A proxy must pass the body on unchanged.',
   ),
   unauthenticated: refused(
-    'The node knows its clients, and the request shows no token, or one that is unknown or no longer valid.',
+    'The node knows its clients, and the request shows no token, or one that is unknown or no longer valid. If it shows a client certificate instead, `detail` says why that does not count.',
     'Send `Authorization: Bearer TOKEN`. A browser asks for a name and a password: the name of the client, and its token.',
   ),
   forbidden: refused(

@@ -560,6 +560,20 @@ tests:
         exp_samples:
           - { labels: 'ALERTS{alertname="SekaliCertificateEnds", alertstate="firing", instance="n1", job="sekali", severity="warning"}', value: 1 }
 
+  # SekaliClientCaEnds: less than 30 days are left (the time of these tests begins at 0)
+  - interval: 15s
+    input_series:
+      - { series: 'sekali_client_ca_expiry_timestamp_seconds{job="sekali", instance="n1"}', values: '2592030x40' }
+      - { series: 'sekali_client_ca_expiry_timestamp_seconds{job="sekali", instance="n2"}', values: '2692000x40' }
+    promql_expr_test:
+      - expr: ALERTS{alertname="SekaliClientCaEnds", alertstate="firing"}
+        eval_time: 30s
+        exp_samples: []
+      - expr: ALERTS{alertname="SekaliClientCaEnds", alertstate="firing"}
+        eval_time: 45s
+        exp_samples:
+          - { labels: 'ALERTS{alertname="SekaliClientCaEnds", alertstate="firing", instance="n1", job="sekali", severity="warning"}', value: 1 }
+
   # SekaliSettingsFileFaulty: for a minute
   - interval: 15s
     input_series:

@@ -347,7 +347,7 @@ groups:
           severity: warning
         annotations:
           summary: '{{ $value | humanize }} requests a second are refused as {{ $labels.code }}.'
-          description: 'unauthenticated: no valid token. forbidden: the client lacks a right.'
+          description: 'unauthenticated: no valid token or client certificate. forbidden: the client lacks a right.'
           runbook: >-
             sekali_client_refusals_total names the client that lacks a right; give it the right in CLIENTS_FILE, or stop
             it. Without a valid token: a token has expired or was removed too early ("until" in CLIENTS_FILE), or somebody
@@ -403,9 +403,20 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'The certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}.'
+          summary: 'The certificate chain of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}.'
           description: 'After that, clients refuse to talk to this node.'
-          runbook: Replace the files that TLS_CERT_FILE and TLS_KEY_FILE name. The node reads them again by itself.
+          runbook: >-
+            Replace the files that TLS_CERT_FILE and TLS_KEY_FILE name. The node reads them again by itself.
+            If the node's own certificate lasts longer, a CA in TLS_CERT_FILE is the one that ends.
+
+      - alert: SekaliClientCaEnds
+        expr: sekali_client_ca_expiry_timestamp_seconds - time() < 30 * 24 * 3600
+        labels:
+          severity: warning
+        annotations:
+          summary: 'A CA of the clients of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}.'
+          description: 'After that, the node refuses all client certificates of this CA.'
+          runbook: Add its successor to TLS_CLIENT_CA_FILE, renew the certificates of the clients, and then remove the old CA.
 
       - alert: SekaliSettingsFileFaulty
         expr: sekali_settings_file_current == 0

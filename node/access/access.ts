@@ -13,6 +13,7 @@ import type { Shard } from '../../client/contract/shards.ts'
 import { SekaliError } from '../../client/errors.ts'
 import { Caller } from './caller.ts'
 import { Client } from './client.ts'
+import type { ClientCertificate } from './client-certificate.ts'
 import { ShardGuard } from './shard-guard.ts'
 import { Usage } from './usage.ts'
 
@@ -23,7 +24,7 @@ interface Grant {
 
 interface Credentials {
   readonly authorization: string | undefined
-  readonly certificateName: string | null
+  readonly certificate: Pick<ClientCertificate, 'nameAt' | 'refusal'> | null
 }
 
 export interface Clocks {
@@ -93,15 +94,17 @@ export class Access {
     if (this.#byTokenHash === null) return this.everybody
     const find = this.#finderOf(credentials)
     const client = find()
-    if (client === null) {
-      throw new SekaliError('unauthenticated', 'this needs a valid token of a client')
-    }
+    if (client instanceof SekaliError) throw client
     return new Caller(client, find, this.#shard)
   }
 
-  #finderOf({ authorization, certificateName }: Credentials): () => Client | null {
-    if (authorization === undefined && certificateName !== null) {
-      return () => this.#byName.get(certificateName) ?? null
+  #finderOf({ authorization, certificate }: Credentials): () => Client | SekaliError {
+    if (authorization === undefined && certificate !== null) {
+      return () => {
+        const name = certificate.nameAt(this.#clocks.wallMs())
+        if (typeof name !== 'string') return name
+        return this.#byName.get(name) ?? certificate.refusal('CLIENTS_FILE has no such client')
+      }
     }
     const shown = readAuthorization(authorization ?? '')
     const sha256 = hashToken(shown?.token ?? '')
@@ -112,7 +115,8 @@ export class Access {
         grant !== undefined &&
         grant.untilMs > this.#clocks.wallMs() &&
         (shown.name === null || shown.name === grant.client.name)
-      return isValid ? grant.client : null
+      if (isValid) return grant.client
+      return new SekaliError('unauthenticated', 'this needs a valid token of a client')
     }
   }
 }

@@ -1,7 +1,7 @@
 // The client that sent a request. Each route checks its rights before it reads or changes anything.
 
 import type { PatternRight, Role } from '../../client/contract/clients-file.ts'
-import type { SekaliError } from '../../client/errors.ts'
+import { SekaliError } from '../../client/errors.ts'
 import { showInput } from '../util/show-input.ts'
 import type { Client } from './client.ts'
 import type { ShardGuard } from './shard-guard.ts'
@@ -22,10 +22,10 @@ const ACTIONS: Readonly<Record<PatternRight, string>> = {
 
 export class Caller {
   readonly #client: Client
-  readonly #findAgain: () => Client | null
+  readonly #findAgain: () => Client | SekaliError
   readonly #shard: ShardGuard | null
 
-  constructor(client: Client, findAgain: () => Client | null, shard: ShardGuard | null) {
+  constructor(client: Client, findAgain: () => Client | SekaliError, shard: ShardGuard | null) {
     this.#client = client
     this.#findAgain = findAgain
     this.#shard = shard
@@ -87,7 +87,16 @@ export class Caller {
   }
 
   stillMay(right: PatternRight, nameOrPattern: string): boolean {
-    return this.#findAgain()?.may(right, nameOrPattern) ?? false
+    const client = this.#findAgain()
+    return !(client instanceof SekaliError) && client.may(right, nameOrPattern)
+  }
+
+  /** For a request that has waited: its token, certificate or right may be withdrawn by now. */
+  needStill(right: PatternRight, nameOrPattern: string, field: string): void {
+    const client = this.#findAgain()
+    if (client instanceof SekaliError) throw client
+    if (client.may(right, nameOrPattern)) return
+    throw this.#forbidden(`${ACTIONS[right]} ${showInput(nameOrPattern)}`, field)
   }
 
   #forbidden(action: string, field?: string, index?: number): SekaliError {

@@ -1,12 +1,22 @@
 // Reads the TLS certificate with which a node proves to clients who it is.
 
-import { createPrivateKey, X509Certificate } from 'node:crypto'
+import type { X509Certificate } from 'node:crypto'
 import { createSecureContext } from 'node:tls'
+import {
+  isIssuedBy,
+  isSame,
+  isSelfSigned,
+  notAfterMs,
+  notBeforeMs,
+  showName,
+} from '../util/x509.ts'
+import { certificatesIn, privateKeyIn } from './pem.ts'
 
-export interface ServerCertificates {
+export interface ServerCertificate {
   readonly cert: string
   readonly key: string
-  readonly ca?: string
+  /** The leaf, and then each issuer, as far as the file has them. */
+  readonly chain: readonly X509Certificate[]
 }
 
 export interface CertificateFiles {
@@ -15,61 +25,62 @@ export interface CertificateFiles {
   readonly clientCa: string | null
 }
 
-/** OpenSSL accepts an empty file, and a key of another type than the certificate. So each is parsed here. */
-export function readCertificates(
-  { cert, key, clientCa }: CertificateFiles,
-  read: (path: string) => string,
-): ServerCertificates {
-  const found = {
-    cert: read(cert),
-    key: read(key),
-    ...(clientCa !== null && { ca: read(clientCa) }),
-  }
-  const [own] = certificatesIn(found.cert, 'TLS_CERT_FILE')
-  const privateKey = parsed('TLS_KEY_FILE', 'private key', () => createPrivateKey(found.key))
-  if (!own!.checkPrivateKey(privateKey))
+const SERVER_AUTH = '1.3.6.1.5.5.7.3.1'
+
+export function readServerCertificate(cert: string, key: string): ServerCertificate {
+  const [leaf, ...others] = certificatesIn(cert, 'TLS_CERT_FILE').map((one) => one.certificate)
+  // OpenSSL accepts a key of another type than the certificate.
+  if (!leaf!.checkPrivateKey(privateKeyIn(key, 'TLS_KEY_FILE')))
     throw new Error('TLS_KEY_FILE is not the key of the first certificate in TLS_CERT_FILE')
-  // Without any authority, Node.js would trust the public ones to name our clients.
-  if (found.ca !== undefined) certificatesIn(found.ca, 'TLS_CLIENT_CA_FILE')
-  createSecureContext(found)
-  return found
+  createSecureContext({ cert, key })
+  return { cert, key, chain: chainOf(leaf!, others) }
 }
 
-/** For a renewal. A start takes such a certificate, because it has no better one. */
-export function refuseUntimely(
-  next: ServerCertificates,
-  present: ServerCertificates,
+export function expiryOf({ chain }: ServerCertificate): number {
+  return Math.min(...chain.map(notAfterMs))
+}
+
+/** Why clients will refuse it. A start takes it all the same, because it has no better one. */
+export function flawsOf({ chain }: ServerCertificate, nowMs: number): string[] {
+  return chain.flatMap((link) => flawOf(link, nowMs) ?? [])
+}
+
+/** Throws if a renewal brings a flaw of its own, or loses the intermediate CA. */
+export function refuseWorse(
+  next: ServerCertificate,
+  present: ServerCertificate,
   nowMs: number,
 ): void {
-  const startMs = Date.parse(new X509Certificate(next.cert).validFrom)
-  if (startMs > nowMs && next.cert !== present.cert)
+  for (const link of next.chain) {
+    const flaw = flawOf(link, nowMs)
+    const isNew = !present.chain.some((known) => isSame(known, link))
+    if (flaw !== null && isNew) throw new Error(flaw)
+  }
+  const issuer = present.chain[1]
+  if (next.chain.length > 1 || issuer === undefined || isSelfSigned(issuer)) return
+  if (isIssuedBy(next.chain[0]!, issuer)) {
     throw new Error(
-      `the certificate in TLS_CERT_FILE is valid only from ${new Date(startMs).toISOString()}`,
+      `TLS_CERT_FILE lacks the intermediate CA ${showName(issuer.subject)}; put it after the node's certificate`,
     )
-  const endMs = expiryOf(next)
-  if (endMs < nowMs && endMs < expiryOf(present))
-    throw new Error(`the certificate in TLS_CERT_FILE expired at ${new Date(endMs).toISOString()}`)
-}
-
-function certificatesIn(text: string, variable: string): X509Certificate[] {
-  const blocks = text.split('-----BEGIN ').slice(1)
-  if (blocks.some((block) => !block.includes('-----END ')))
-    throw new Error(`${variable} ends in the middle of a certificate`)
-  const certificates = blocks.filter((block) => /^(?:TRUSTED |X509 )?CERTIFICATE-/.test(block))
-  if (certificates.length === 0) throw new Error(`${variable} has no certificate in PEM format`)
-  return certificates.map((block) =>
-    parsed(variable, 'certificate', () => new X509Certificate(`-----BEGIN ${block}`)),
-  )
-}
-
-function parsed<Content>(variable: string, what: string, parse: () => Content): Content {
-  try {
-    return parse()
-  } catch (cause) {
-    throw new Error(`${variable} has no readable ${what}: ${(cause as Error).message}`, { cause })
   }
 }
 
-export function expiryOf({ cert }: ServerCertificates): number {
-  return Date.parse(new X509Certificate(cert).validTo)
+function flawOf(link: X509Certificate, nowMs: number): string | null {
+  const named = `the certificate ${showName(link.subject)} in TLS_CERT_FILE`
+  if (nowMs < notBeforeMs(link))
+    return `${named} is valid only from ${link.validFromDate.toISOString()}`
+  if (nowMs > notAfterMs(link)) return `${named} expired at ${link.validToDate.toISOString()}`
+  if (link.keyUsage?.includes(SERVER_AUTH) === false)
+    return `${named} is not for servers: its extended key usage lacks serverAuth`
+  return null
+}
+
+/** Clients ignore the order and any surplus. Of a CA that was renewed, the newer certificate counts. */
+function chainOf(link: X509Certificate, others: readonly X509Certificate[]): X509Certificate[] {
+  const [issuer] = others
+    .filter((other) => isIssuedBy(link, other))
+    .sort((one, other) => notAfterMs(other) - notAfterMs(one))
+  if (issuer === undefined || isSelfSigned(link)) return [link]
+  const rest = others.filter((other) => other !== issuer)
+  return [link, ...chainOf(issuer, rest)]
 }

@@ -83,6 +83,11 @@ function warningsOf(config: Config): string[] {
       'HOST can be reached from other machines and there is no CLIENTS_FILE: anyone there can read and publish everything',
     )
   }
+  if (config.certificates?.clientCa && config.clients === null) {
+    warnings.push(
+      'TLS_CLIENT_CA_FILE has no effect without CLIENTS_FILE: a client without a certificate can do everything, too',
+    )
+  }
   const oddity = config.clusterSecret === null ? null : oddityOf(config.clusterSecret)
   if (oddity !== null) {
     warnings.push(

@@ -4,7 +4,8 @@
 import { ClientsFileError, readClients } from '../../client/contract/clients-file.ts'
 import { HooksFileError, readHooks } from '../../client/contract/hooks-file.ts'
 import { showInput } from '../util/show-input.ts'
-import { type CertificateFiles, readCertificates } from './certificates.ts'
+import { type CertificateFiles, readServerCertificate } from './certificates.ts'
+import { ClientAuthorities } from './client-authorities.ts'
 import type { Values } from './variables.ts'
 
 interface SettingsFile {
@@ -96,15 +97,23 @@ function certificatesOf(values: Values, read: ReadFile, faults: string[]): Certi
   const { TLS_CERT_FILE: cert, TLS_KEY_FILE: key } = values
   const clientCa = values.TLS_CLIENT_CA_FILE ?? null
   if (cert === undefined && key === undefined && clientCa === null) return null
+  if (cert === undefined && key === undefined) {
+    faults.push('TLS_CLIENT_CA_FILE: needs TLS_CERT_FILE and TLS_KEY_FILE')
+    return null
+  }
   if (cert === undefined || key === undefined) {
     faults.push('TLS_CERT_FILE and TLS_KEY_FILE belong together; give both')
     return null
   }
-  const files = { cert, key, clientCa }
-  try {
-    readCertificates(files, (path) => read(path).text)
-  } catch (error) {
-    faults.push(`TLS_CERT_FILE=${showInput(cert)}: cannot be used (${(error as Error).message})`)
+  const check = (variable: string, path: string, parse: (text: string) => unknown): void => {
+    try {
+      parse(read(path).text)
+    } catch (error) {
+      faults.push(`${variable}=${showInput(path)}: cannot be used (${(error as Error).message})`)
+    }
   }
-  return files
+  check('TLS_CERT_FILE', cert, (text) => readServerCertificate(text, read(key).text))
+  if (clientCa !== null)
+    check('TLS_CLIENT_CA_FILE', clientCa, (text) => new ClientAuthorities(text))
+  return { cert, key, clientCa }
 }

@@ -4,6 +4,7 @@ import type { Context } from 'hono'
 import { ERROR_KINDS, type ErrorCode } from '../../client/contract/error-codes.ts'
 import { PROBLEM_MEDIA_TYPE, type Problem, problemType } from '../../client/contract/problem.ts'
 import { SekaliError } from '../../client/errors.ts'
+import { CertificateRefusal } from '../access/client-certificate.ts'
 import type { Node, Standing } from '../api.ts'
 import { showInput } from '../util/show-input.ts'
 import { stackOf } from '../util/stack.ts'
@@ -36,6 +37,11 @@ export function refusal(
     headers['retry-after'] = retryAfterSeconds(error, random)
   }
   if (CLOSES_CONNECTION.has(problem.code)) headers.connection = 'close'
+  if (error instanceof CertificateRefusal) {
+    log.warn('a client certificate was refused', { reason: error.message })
+    // Only a new handshake can present a renewed certificate, or meet a CA that was added.
+    headers.connection = 'close'
+  }
   // This header makes a browser ask for a password. The user can enter the token there.
   if (problem.status === 401) headers['www-authenticate'] = 'Basic realm="sekali", charset="UTF-8"'
   if (problem.field === 'content-encoding') headers['accept-encoding'] = CODINGS.join(', ')

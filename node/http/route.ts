@@ -1,7 +1,6 @@
 // The middlewares that routes are made of. They read what a client sends, check it, and describe
 // the route: the OpenAPI document comes from these descriptions.
 
-import { TLSSocket } from 'node:tls'
 import type { Context, Hono, MiddlewareHandler } from 'hono'
 import { matchedRoutes } from 'hono/route'
 import { z } from 'zod'
@@ -13,6 +12,7 @@ import type { Env } from './env.ts'
 import { nameOf, SCHEMA_READER } from './json.ts'
 import { jsonOf, type Operation, type Operations, READS_JSON } from './openapi/operation.ts'
 import { queryReader } from './query.ts'
+import { certificateOf } from './secure-server.ts'
 
 /** All routes of a capability. */
 export type Routes = Pick<Hono<Env>, 'routes'>
@@ -115,16 +115,10 @@ export function callerOf(
   need: Need,
 ): Caller {
   if (need === 'nothing') return access.nobody
-  const certificateName = authorization === undefined ? certificateNameOf(socket) : null
-  const caller = access.identify({ authorization, certificateName })
+  const certificate = authorization === undefined ? certificateOf(socket) : null
+  const caller = access.identify({ authorization, certificate })
   caller.needRoute(need)
   return caller
-}
-
-function certificateNameOf(socket: unknown): string | null {
-  if (!(socket instanceof TLSSocket) || !socket.authorized) return null
-  const name = socket.getPeerCertificate().subject?.CN
-  return typeof name === 'string' ? name : null
 }
 
 /** By method and path. A route consists of several middlewares, and each knows a part. */

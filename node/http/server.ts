@@ -2,13 +2,13 @@
 // and sends the answers.
 
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
-import https, { type Server as SecureServer } from 'node:https'
+import type { Server as SecureServer } from 'node:https'
 import { type AddressInfo, Server as NetServer, type Socket } from 'node:net'
-import type { SecureContextOptions } from 'node:tls'
 import { getRequestListener, type HttpBindings } from '@hono/node-server'
 import type { Hono } from 'hono'
 import { http } from '../../raft/transport/node-http.ts'
 import type { Node } from '../api.ts'
+import type { TlsSettings } from '../config/tls-files.ts'
 import {
   HEADER_BYTES_MAX,
   HEADERS_COUNT_MAX,
@@ -19,6 +19,7 @@ import {
 import { TIMED_BY_ROUTE } from './body.ts'
 import type { Env } from './env.ts'
 import { RepeatedRequests } from './repeated.ts'
+import { createSecureServer } from './secure-server.ts'
 
 export const SERVER_TIMES = {
   headersTimeoutMs: 10_000,
@@ -32,10 +33,8 @@ export type ServerTimes = typeof SERVER_TIMES
 
 const SHARE_OF_ONE_CLIENT_OR_PROXY = 7 / 8
 
-type Certificates = Pick<SecureContextOptions, 'cert' | 'key' | 'ca'>
-
 export interface ApiServer {
-  renew(certificates: Certificates): void
+  renew(tls: TlsSettings): void
   listen(host: string, port: number): Promise<number>
   drain(): void
   close(graceMs: number): Promise<void>
@@ -46,7 +45,7 @@ export function createApiServer(
   app: Hono<Env>,
   connectionsMax: number,
   times: ServerTimes = SERVER_TIMES,
-  certificates: Certificates | null = null,
+  tls: TlsSettings | null = null,
 ): ApiServer {
   let closing = false
   const unanswered = new Unanswered()
@@ -80,14 +79,8 @@ export function createApiServer(
     requireHostHeader: false,
     noDelay: true,
   }
-  // A client can connect with an invalid certificate, but this certificate gives it no rights.
-  const secure =
-    certificates &&
-    https.createServer(
-      { ...options, ...certificates, requestCert: 'ca' in certificates, rejectUnauthorized: false },
-      listener,
-    )
-  const server = secure ?? http.createServer(options, listener)
+  const secure = tls && createSecureServer(tls, options, listener, api.wallMs)
+  const server = secure?.server ?? http.createServer(options, listener)
   server.on(secure === null ? 'connection' : 'secureConnection', (socket: Socket) => {
     repeated.watch(socket)
   })
@@ -107,7 +100,7 @@ export function createApiServer(
     void repeated.close()
   }
   return {
-    renew: (renewed) => secure?.setSecureContext(renewed),
+    renew: (renewed) => secure?.renew(renewed),
     listen: (host, port) => listen(server, host, port),
     drain,
     close: (graceMs) => {

@@ -238,6 +238,7 @@ async function startNodeIn(
       version: '1.2.3',
       eventLoopDelayMs: () => ({ p50: 0.25, p99: 4, max: 31.5 }),
       diskUsage: async () => ({ logBytes: 100, storeBytes: 200, freeBytes: 700, sizeBytes: 1_000 }),
+      clientCaExpiryMs: () => Date.parse('2030-01-01T00:00:00Z'),
       certificateExpiryMs: () => Date.parse('2027-01-01T00:00:00Z'),
       settingsFileIsCurrent: () => new Map([['CLIENTS_FILE', true]]),
       diskReserveBytes: 50,

@@ -186,13 +186,7 @@ export function metricsOfNode(node: Node): Metrics {
       'Times this node found damage in its store, and built it again.',
       () => meters.damageFound,
     ),
-    sekali_certificate_expiry_timestamp_seconds: gauge(
-      'When the certificate for clients expires, in seconds since 1970. Absent without a certificate.',
-      () => {
-        const ms = instruments.certificateExpiryMs()
-        return ms === null ? [] : ms / 1_000
-      },
-    ),
+    ...certificateMetrics(instruments),
     sekali_event_loop_delay_p50_seconds: gauge(
       'How late timers were in the last minute (median).',
       delaySeconds('p50'),
@@ -267,6 +261,20 @@ function backgroundMetrics(instruments: Node['instruments']): Metrics {
     ),
     sekali_background_errors_total: counter('Failed steps of background work.', () =>
       by('task', instruments.jobs, ({ name, errors }) => [name, errors]),
+    ),
+  }
+}
+
+function certificateMetrics(instruments: Node['instruments']): Metrics {
+  const seconds = (ms: number | null) => (ms === null ? [] : ms / 1_000)
+  return {
+    sekali_certificate_expiry_timestamp_seconds: gauge(
+      'The earliest expiry in the chain of TLS_CERT_FILE, in seconds since 1970. Absent without a certificate.',
+      () => seconds(instruments.certificateExpiryMs()),
+    ),
+    sekali_client_ca_expiry_timestamp_seconds: gauge(
+      'The earliest expiry in TLS_CLIENT_CA_FILE, in seconds since 1970. Absent without that file.',
+      () => seconds(instruments.clientCaExpiryMs()),
     ),
   }
 }

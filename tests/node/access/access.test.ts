@@ -25,12 +25,13 @@ function worldOf(clients: readonly object[] | null): World {
 }
 
 const token = (text: string, until?: string) => ({ sha256: hashToken(text), until })
-const bearer = (text: string) => ({ authorization: `Bearer ${text}`, certificateName: null })
+const bearer = (text: string) => ({ authorization: `Bearer ${text}`, certificate: null })
 const basic = (pair: string) => ({
   authorization: `Basic ${Buffer.from(pair).toString('base64')}`,
-  certificateName: null,
+  certificate: null,
 })
-const NOTHING_SHOWN = { authorization: undefined, certificateName: null }
+const TILL = { nameAt: () => 'till-4' }
+const NOTHING_SHOWN = { authorization: undefined, certificate: null }
 
 function problemOf(work: () => unknown): SekaliError | null {
   try {
@@ -53,8 +54,8 @@ describe('who it is', () => {
   test.each([
     ['a Bearer token', bearer('t-1'), 'billing'],
     ['a name and its token, as browsers send them', basic('page:t-2'), 'page'],
-    ['a certificate', { authorization: undefined, certificateName: 'till-4' }, 'till-4'],
-    ['a token beside a certificate', { ...bearer('t-1'), certificateName: 'till-4' }, 'billing'],
+    ['a certificate', { authorization: undefined, certificate: TILL }, 'till-4'],
+    ['a token beside a certificate', { ...bearer('t-1'), certificate: TILL }, 'billing'],
   ])('%s', (_, credentials, name) => {
     expect(worldOf(clients).access.identify(credentials).name).toBe(name)
   })
@@ -68,10 +69,9 @@ describe('who it is', () => {
       bearer(hashToken('t-1')),
       basic('billing:t-2'),
       basic('t-1'),
-      { ...bearer('t-unknown'), certificateName: 'till-4' },
-      { authorization: 'Bearer', certificateName: null },
-      { authorization: 'Digest t-1', certificateName: null },
-      { authorization: undefined, certificateName: 'stranger' },
+      { ...bearer('t-unknown'), certificate: TILL },
+      { authorization: 'Bearer', certificate: null },
+      { authorization: 'Digest t-1', certificate: null },
     ].map((credentials) => problemOf(() => access.identify(credentials)))
 
     expect(refused.map((error) => error?.code)).toEqual(refused.map(() => 'unauthenticated'))
