@@ -10,6 +10,7 @@ import {
   FORMAT_HEADER,
 } from '../../client/contract/backup.ts'
 import { SekaliError } from '../../client/errors.ts'
+import type { Caller } from '../access/caller.ts'
 import type { Node, Snapshot } from '../api.ts'
 import type { Env } from '../http/env.ts'
 import { badParameter } from '../http/query.ts'
@@ -75,7 +76,7 @@ export function backupRoutes(node: Node) {
         node.backend.process().log_format >= COMPRESSED_COPIES_LOG_FORMAT
       const compress = mayCompress ? ZSTD_IN_THREADS.compress : null
       const all = framesOf(snapshot, after, () => node.backend.snapshot(isLastCopy), compress)
-      const frames = ReadableStream.from(untilFailure(all, node))
+      const frames = ReadableStream.from(untilFailure(all, c.get('caller'), node))
       return new Response(frames, { headers: { 'content-type': BACKUP_MEDIA_TYPE } })
     },
   )
@@ -87,9 +88,16 @@ async function canBeginAfter(after: number, { position, events }: Snapshot): Pro
 }
 
 /** Without its last frame, a backup is incomplete. So the client notices that the stream ended early. */
-async function* untilFailure(frames: AsyncIterable<Uint8Array>, { log }: Pick<Node, 'log'>) {
+async function* untilFailure(
+  frames: AsyncIterable<Uint8Array>,
+  caller: Caller,
+  { log }: Pick<Node, 'log'>,
+) {
   try {
-    yield* frames
+    for await (const frame of frames) {
+      caller.needStill('read', '**', 'topic')
+      yield frame
+    }
   } catch (error) {
     log.error('a backup was interrupted', { error: String(error) })
   }

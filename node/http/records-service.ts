@@ -42,12 +42,14 @@ export class RecordsService<Op, State extends object, Of extends ServiceNode = S
 
   /**
    * Runs `work`, which gives the client something, such as a lock. If the client disconnects before
-   * it gets the answer, `withdraw` takes the lock back.
+   * it gets the answer, `withdraw` takes the lock back. It also does if `authorize` then throws,
+   * because the client has lost its right while it waited.
    */
   protected async withdrawIfLost<Result>(
     withdraw: Op,
     onGone: OnGone,
     work: (gone: Promise<'gone'>) => Promise<Result>,
+    authorize?: () => void,
   ): Promise<Result> {
     const undo = () => void this.ask(withdraw).catch(() => null)
     const { promise: gone, resolve: leave } = Promise.withResolvers<'gone'>()
@@ -57,10 +59,14 @@ export class RecordsService<Op, State extends object, Of extends ServiceNode = S
       // Call undo() even after an error. Otherwise, the client could still get the lock later.
       working.then(undo, undo)
     })
+    let isGranted = false
     try {
-      return await working
+      const result = await working
+      isGranted = true
+      authorize?.()
+      return result
     } catch (error) {
-      if (error instanceof SekaliError && error.code === 'outcome_unknown') undo()
+      if (isGranted || (error instanceof SekaliError && error.code === 'outcome_unknown')) undo()
       throw error
     }
   }

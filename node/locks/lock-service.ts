@@ -22,17 +22,22 @@ export class LockService extends RecordsService<LockOp, LockMachine> {
     super(LOCKS, LockMachine, node)
   }
 
-  async acquire(wanted: Omit<Acquire, 'type' | 'request'>, onGone: OnGone): Promise<Held> {
+  async acquire(
+    wanted: Omit<Acquire, 'type' | 'request'>,
+    onGone: OnGone,
+    authorize?: () => void,
+  ): Promise<Held> {
     const { resource, client, mode, waitMs } = wanted
     const request = this.newRequest()
     const withdraw: Withdraw = { type: 'withdraw', resource, client, request }
     const startMs = this.node.monotonicMs()
+    const take = async (gone: Promise<'gone'>): Promise<Held> => {
+      const answer = await this.ask<Held | Waits>({ ...wanted, type: 'acquire', request })
+      if ('token' in answer) return answer
+      return this.#wait(withdraw, mode, answer.placeNumber, startMs + waitMs, gone)
+    }
     try {
-      const held = await this.withdrawIfLost(withdraw, onGone, async (gone) => {
-        const answer = await this.ask<Held | Waits>({ ...wanted, type: 'acquire', request })
-        if ('token' in answer) return answer
-        return this.#wait(withdraw, mode, answer.placeNumber, startMs + waitMs, gone)
-      })
+      const held = await this.withdrawIfLost(withdraw, onGone, take, authorize)
       this.waits.observe((this.node.monotonicMs() - startMs) / 1_000)
       return held
     } catch (error) {

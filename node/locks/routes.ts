@@ -44,7 +44,8 @@ export function locksRoutes(node: Node, service: LockService) {
         const { resource, client_id, mode, ttl_ms: ttlMs, wait_ms: waitMs } = c.req.valid('json')
         c.get('caller').need('lock', resource, 'resource')
         const wanted = { resource, client: client_id, mode, ttlMs, waitMs }
-        const held = await service.acquire(wanted, onGone(c))
+        const authorize = () => c.get('caller').needStill('lock', resource, 'resource')
+        const held = await service.acquire(wanted, onGone(c), authorize)
         return c.json<AcquireAnswer>({
           status: 'ok',
           resource,

@@ -50,6 +50,8 @@ export interface Asked {
   readonly attempt: string | undefined
   readonly skipsSuspects?: boolean | undefined
   readonly onGone: OnGone
+  /** Throws if the worker has lost its right while it waited. */
+  readonly authorize?: () => void
 }
 
 /** With an ack, a worker can also publish its results and ask for the next messages. */
@@ -182,7 +184,7 @@ export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNod
 
   #takeOrWait(
     group: Group,
-    { max, ttlMs, waitMs, attempt, skipsSuspects, onGone }: Asked,
+    { max, ttlMs, waitMs, attempt, skipsSuspects, onGone, authorize }: Asked,
     takeAtOnce: (wanted: Wanted) => Promise<Taken>,
   ): Promise<Taken> {
     const request = this.newRequest()
@@ -194,11 +196,12 @@ export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNod
       attempt: wanted.attempt,
       request,
     }
-    return this.withdrawIfLost(withdraw, onGone, async (gone) => {
+    const take = async (gone: Promise<'gone'>): Promise<Taken> => {
       const taken = await takeAtOnce(wanted)
       if (taken.token !== 0) return taken
       return this.#workersOf(group).wait(wanted, this.node.monotonicMs() + waitMs, gone)
-    })
+    }
+    return this.withdrawIfLost(withdraw, onGone, take, authorize)
   }
 
   #workersOf(group: Group): WaitingWorkers {

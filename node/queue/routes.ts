@@ -22,7 +22,6 @@ import {
 } from '../../client/contract/queue.ts'
 import { freshnessQuerySchema } from '../../client/contract/read.ts'
 import { SekaliError } from '../../client/errors.ts'
-import type { OnGone } from '../api.ts'
 import type { Answer } from '../http/answer.ts'
 import { readJsonBody } from '../http/body.ts'
 import type { Env } from '../http/env.ts'
@@ -239,7 +238,7 @@ async function consume(api: QueueApi, request: HotRequest): Promise<Answer> {
   const asked = await readJsonBody(api, request, CONSUME_READER, undefined)
   request.caller.need('work', asked.topic, 'topic')
   const group = await groupFor(api, asked.topic, asked.group)
-  const take = () => service.take(group, askedBy(request.onGone, asked))
+  const take = () => service.take(group, askedBy(request, asked.topic, asked))
   let taken = await take()
   let texts = await messages.read(service, group, taken)
   while (taken.token !== 0 && texts.length === 0) {
@@ -256,7 +255,7 @@ async function consume(api: QueueApi, request: HotRequest): Promise<Answer> {
 
 async function ack(api: QueueApi, request: HotRequest): Promise<Answer> {
   const { service, messages, limits } = api
-  const { caller, onGone } = request
+  const { caller } = request
   const options = { limits, receivedAtMs: api.wallMs() }
   const asked = await readJsonBody(api, request, ACK_READER, options)
   const { topic, token, results, consume } = asked
@@ -265,7 +264,7 @@ async function ack(api: QueueApi, request: HotRequest): Promise<Answer> {
   needRights(caller, ids)
   caller.countEvents(ids.length)
   const conditions = mustHold(asked.if_held, caller)
-  const next = consume === undefined ? null : askedBy(onGone, consume)
+  const next = consume === undefined ? null : askedBy(request, topic, consume)
   const extras: AckExtras = { conditions, results, next }
   const positions = await positionsOf(api, asked)
   const group = service.machine.group(topic, asked.group) ?? (await groupOf(api, asked))
@@ -285,7 +284,8 @@ async function ack(api: QueueApi, request: HotRequest): Promise<Answer> {
 }
 
 function askedBy(
-  onGone: OnGone,
+  { caller, onGone }: HotRequest,
+  topic: string,
   asked: {
     readonly max?: number | undefined
     readonly visibility_timeout_sec: number
@@ -301,6 +301,7 @@ function askedBy(
     attempt: asked.attempt_id,
     skipsSuspects: asked.skip_suspects,
     onGone,
+    authorize: () => caller.needStill('work', topic, 'topic'),
   }
 }
 

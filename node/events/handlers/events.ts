@@ -61,6 +61,7 @@ export async function answerEvents(
   const closeStream = caller.openStream()
   try {
     const { events, reached } = await longPoll(api, rendered, query.wait, c)
+    caller.needStill('read', wanted.topic ?? '**', 'topic')
     return await page(events, reached)
   } finally {
     closeStream()
