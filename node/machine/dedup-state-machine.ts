@@ -199,7 +199,7 @@ export class DedupStateMachine extends ReplicatedState implements EventReader {
   }
 
   get purgedIndex(): number {
-    return this.hasForgotten ? this.#journal.purge.purgedIndex : 0
+    return this.#journal.purge.purgedIndex
   }
 
   get erasures(): number {

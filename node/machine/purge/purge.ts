@@ -177,7 +177,8 @@ export class Purge {
   async next(state: PurgeState): Promise<PurgeStep> {
     if (this.#tasks.length === 0 && this.#bytes === null) this.#plan(state)
     const [task] = this.#tasks
-    if (task === undefined) this.purgedIndex = this.#plannedIndex
+    const hasForgotten = !state.cuts.isEmpty || this.#erasures.count > 0
+    if (task === undefined && hasForgotten) this.purgedIndex = this.#plannedIndex
     if ((this.#bytes ?? 0) >= COMPACT_AFTER_BYTES) return 'compact'
     if (task === undefined) return this.#bytes === null ? 'done' : 'compact'
     if (state.recorded < this.#plannedIndex) return 'checkpoint'

@@ -100,6 +100,7 @@ test('an erased topic makes room there; until it has the erasure, the node shows
 
 test('an unfinished snapshot goes when the leader has purged, and at most once a minute', async () => {
   const discarded = () => exchangeReports().then(() => full.replica.discardedDownloads)
+  await purge(leader)
   await forget(leader, { topic: 'logs' })
   expect(await discarded()).toBe(0)
   await purge(leader)
