@@ -28,8 +28,8 @@ const unchecked = (...plant: [what: string, find: string, put: string]): Plant =
 export const RECORDS: readonly Plant[] = [
   unchecked(
     'a start reads all images, and not only those up to its checkpoint',
-    'lte: keyOf(index, PARTS_MAX) }\n    this',
-    'lte: keyOf(INDEX_MAX, PARTS_MAX) }\n    this',
+    'this.#store, imageKeysUpTo(index)',
+    'this.#store, imageKeysUpTo(INDEX_MAX)',
   ),
   unchecked(
     'a record that is gone comes back with a start',

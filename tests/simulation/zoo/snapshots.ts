@@ -43,15 +43,15 @@ export const SNAPSHOTS: readonly Plant[] = [
   raft(
     'redo.ts',
     'a log that lost its end is taken as it is',
-    'const lostEnd = shown.index > lastIndex || (term !== null && term !== shown.term)',
+    'const lostEnd = lacksEntry(loaded, shown)',
     'const lostEnd = false',
   ),
   {
     ...raft(
       'redo.ts',
       'an older, longer tail that came back is not noticed',
-      'const lostEnd = shown.index > lastIndex || (term !== null && term !== shown.term)',
-      'const lostEnd = shown.index > lastIndex || term === -1',
+      'const lostEnd = lacksEntry(loaded, shown)',
+      'const lostEnd = shown.index > lastIndex',
     ),
     scenario: 'overwrite',
   },
