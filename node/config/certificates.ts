@@ -56,9 +56,16 @@ export function refuseWorse(
     const isNew = !present.chain.some((known) => isSame(known, link))
     if (flaw !== null && isNew) throw new Error(flaw)
   }
-  const issuer = present.chain[1]
-  if (next.chain.length > 1 || issuer === undefined || isSelfSigned(issuer)) return
-  if (isIssuedBy(next.chain[0]!, issuer)) {
+  const top = next.chain.at(-1)!
+  const hasOthers = certificatesIn(next.cert, 'TLS_CERT_FILE').some(
+    ({ certificate }) => !isSame(certificate, top) && !isSelfSigned(certificate),
+  )
+  if (next.chain.length === 1 && present.chain.length > 1 && hasOthers && !isSelfSigned(top))
+    throw new Error(
+      `TLS_CERT_FILE has intermediate CAs, but not its issuer ${showName(top.issuer)}`,
+    )
+  const issuer = present.chain.slice(1).find((link) => !isSelfSigned(link) && isIssuedBy(top, link))
+  if (issuer !== undefined && !isSelfSigned(top)) {
     throw new Error(
       `TLS_CERT_FILE lacks the intermediate CA ${showName(issuer.subject)}; put it after the node's certificate`,
     )

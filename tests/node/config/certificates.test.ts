@@ -76,6 +76,18 @@ test.each([
   expect(() => refuseWorse(chainOf(...next), chainOf(own, issuer), LATER_MS)).toThrow(message)
 })
 
+test('a renewal needs each intermediate of a longer chain', () => {
+  const lower = pki.authority('/CN=lower', { issuer })
+  const leaf = pki.leaf('/CN=n1', { issuer: lower })
+
+  expect(() => refuseWorse(chainOf(leaf, lower), chainOf(leaf, lower, issuer), LATER_MS)).toThrow(
+    'lacks the intermediate CA "CN=issuing"',
+  )
+  expect(() => refuseWorse(chainOf(leaf, issuer), chainOf(own, issuer), LATER_MS)).toThrow(
+    'not its issuer "CN=lower"',
+  )
+})
+
 test('a renewal that is not valid yet does not replace a certificate', () => {
   expect(() => refuseWorse(chainOf(own), chainOf(short), 0)).toThrow('valid only from')
 })
