@@ -130,6 +130,7 @@ export const COMMANDS = /** @type {const} */ ({
       'from-start': 'begin with the first event',
       count: ['N', 'end after this many events'],
       existing: 'end after the events that are stored now (begins with the first one)',
+      local: 'with --existing: what the node has, also without a leader, as in a rescue',
       nodes: NODES,
       shard: SHARD,
       json: 'whole events, one JSON object per line',

@@ -61,7 +61,7 @@ async function main(values: ValuesOf<'tail'>): Promise<number> {
   }
   let shown = 0
   try {
-    const existing = { ...wanted, consistency: 'linearizable' } as const
+    const existing = { ...wanted, consistency: values.local ? 'local' : 'linearizable' } as const
     for await (const event of values.existing ? sekali.events(existing) : sekali.follow(wanted)) {
       complaints.answered()
       await printEvents([show(event)], values.json ? 'json' : 'text')

@@ -30,6 +30,8 @@ export interface ReplicaOptions<Result> {
   readonly hadData?: boolean
   /** The files are a disposable copy, and nothing is proposed: the log may have lost its end. */
   readonly isRescue?: boolean
+  /** While this is true, the node is as if partitioned (rule 14). */
+  readonly hasWithdrawn?: () => boolean
   /** A rescue goes on without the entries after `last` that the store had applied. */
   readonly onLostEnd?: (last: Index, applied: Index) => void
   /** A rescue goes on without the entries from `index` on, because that one has met damage. */

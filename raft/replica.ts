@@ -299,7 +299,7 @@ export class Replica<Result> {
 
   #onMessage(message: WireMessage): void {
     this.#options.beforeMessage?.()
-    if (this.#stopped) return
+    if (this.#stopped || this.#options.hasWithdrawn?.()) return
     const send = (answer: BulkMessage) => this.#options.transport.send(answer)
     if (message.type === 'ChunkAsk') this.#mendIfRejected(this.#upload.asked(message, send))
     else if (message.type === 'Chunk') this.#fatalIfRejected(this.#download.chunk(message))
@@ -327,7 +327,8 @@ export class Replica<Result> {
   }
 
   #carryOut(ready: Ready): void {
-    for (const message of ready.messages) this.#options.transport.send(message)
+    if (!this.#options.hasWithdrawn?.())
+      for (const message of ready.messages) this.#options.transport.send(message)
     if (ready.append !== null) this.#fatalIfRejected(this.#append(ready.append))
     // The entries in `apply` come after the snapshot, so restore the snapshot first.
     if (ready.restore !== null) this.#restore(ready.restore)

@@ -24,6 +24,7 @@ import { ClusterView } from '../operate/overview/cluster-view.ts'
 import type { Log } from '../util/log.ts'
 import type { Assembly } from './assembly.ts'
 import { removeMark } from './catch-up-mark.ts'
+import { markedFork, markFork } from './fork-mark.ts'
 import type { Links } from './links.ts'
 import type { Storage } from './storage.ts'
 import { StoreThreads } from './store-threads.ts'
@@ -68,6 +69,7 @@ export async function openMember(assembly: Assembly, parts: Around): Promise<Mem
     database: storage.database,
     hadData: existsSync(quarantineOf(storage.directories.store)),
     isRescue: config.isRescue,
+    divergedFrom: config.isRescue ? null : markedFork(storage.directories.store),
     onFirstCatchUp: storage.isCatchingUp ? onFirstCatchUp : undefined,
     tenants: tenantsOf(CAPABILITIES),
     log: observedLog(storage.log, meters, around.monotonicMs),
@@ -168,8 +170,10 @@ function observers(
     },
     onSnapshotDiverged: (peer) =>
       log.error(divergedText(peer), { peer, found: 'its snapshot does not continue this store' }),
-    onDiverged: (peer) =>
-      log.error(divergedText(peer), { peer, found: 'the digests differ, and no store is damaged' }),
+    onDiverged: (peer) => {
+      log.error(divergedText(peer), { peer, found: 'the digests differ, and no store is damaged' })
+      markFork(storage.directories.store, peer).catch(around.onFatal)
+    },
     onFilterDamaged: (error) => {
       meters.damageFound += 1
       log.error('the saved filter of ids is damaged and is built again', { error: String(error) })

@@ -28,6 +28,7 @@ export interface GroupOptions extends ForReplica, ForBackend, Omit<MachineOption
   readonly watched?: (machine: StateMachine<EntryResult>) => StateMachine<EntryResult>
   /** The store of this node is intact, and has other events than those of a majority with this peer. */
   readonly onDiverged?: (peer: string) => void
+  readonly divergedFrom?: string | null
   readonly sleep?: (ms: number) => Promise<unknown>
 }
 
@@ -61,10 +62,8 @@ export async function openGroup(options: GroupOptions): Promise<Group> {
     isRebuilding: () => replica.rebuilding,
     refusedLeader: () => replica.divergedFrom,
     onLost: (error) => replica.stateDamaged(error),
-    onDiverged: (peer, isNew) => {
-      if (isNew) options.onDiverged?.(peer)
-      if (replica.glance().transferringTo === null) replica.transferLeadership()
-    },
+    onDiverged: (peer) => options.onDiverged?.(peer),
+    divergedFrom: options.divergedFrom,
   })
   const witnesses = new Witnesses({
     ...{ nodeId, monotonicMs },
@@ -86,6 +85,7 @@ export async function openGroup(options: GroupOptions): Promise<Group> {
     ...transferOptions(options, pace),
     maySendSnapshot: (peer, index) =>
       !dispute.isContested() && witnesses.allowSnapshot(peer, index),
+    hasWithdrawn: () => dispute.hasWithdrawn,
     clientsWait: () => backend?.clientsWait ?? true,
     beforeTurn: () => {
       options.beforeTurn?.()

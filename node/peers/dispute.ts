@@ -42,8 +42,10 @@ export interface DisputeOptions {
   /** The leader whose log or snapshot does not continue this node's. No digests can be compared then. */
   readonly refusedLeader: () => string | null
   readonly onLost: (error: StoreDamagedError) => void
-  /** Called at each review while this store is intact, and yet differs from that of a majority. */
-  readonly onDiverged: (peer: string, isNew: boolean) => void
+  /** Called once if this store is intact, and yet differs from that of a majority. */
+  readonly onDiverged: (peer: string) => void
+  /** That peer, if it was found before the start. */
+  readonly divergedFrom?: string | null | undefined
 }
 
 interface Hearing {
@@ -51,7 +53,8 @@ interface Hearing {
   readonly givenLeads: number[]
   doubled: number | null
   auditDueMs: number
-  hasDiverged?: true
+  /** Most voters are intact and differ from this node, whether or not they agree with each other. */
+  isSplit?: boolean
 }
 
 export class Dispute implements Annex {
@@ -67,9 +70,11 @@ export class Dispute implements Annex {
   /** Comparisons from before were about another store. */
   #rebuiltMs = Number.NEGATIVE_INFINITY
   #lostMs = Number.NEGATIVE_INFINITY
+  #verdict: string | null
 
   constructor(options: DisputeOptions) {
     this.#options = options
+    this.#verdict = options.divergedFrom ?? null
   }
 
   join(gossip: Pick<Gossip, 'attach' | 'factsOf'>): void {
@@ -100,8 +105,16 @@ export class Dispute implements Annex {
 
   /** A peer with another history. This node keeps its store, and only an operator can go on from here. */
   get divergedFrom(): string | null {
-    const isIntactMinority = this.#hearing?.hasDiverged && this.isOutnumbered
-    return this.#options.refusedLeader() ?? (isIntactMinority ? this.#differing[0]! : null)
+    const split = this.#hearing?.isSplit ? this.#differing[0] : undefined
+    return this.#verdict ?? this.#options.refusedLeader() ?? split ?? null
+  }
+
+  /**
+   * Two histories can have other entries at the same index and term, and Raft would splice them. So such a
+   * node takes no part in it for as long as it has this store.
+   */
+  get hasWithdrawn(): boolean {
+    return this.#verdict !== null && !this.#options.isRebuilding()
   }
 
   /** By the newest reports: nothing that this node has derived from its store may count for others. */
@@ -163,6 +176,7 @@ export class Dispute implements Annex {
   #reset(): void {
     this.#generation = this.#options.generation()
     this.#rebuiltMs = this.#options.monotonicMs()
+    this.#verdict = null
     this.#statements.clear()
     this.#differing = this.#opponents = []
     this.#hearing = null
@@ -206,10 +220,16 @@ export class Dispute implements Annex {
     if (better && monotonicMs() - this.#lostMs >= GIVES_WAY_AGAIN_MS) {
       this.#lostMs = monotonicMs()
       onLost(new StoreDamagedError(`this node stores an event twice that ${better} stores once`))
-    } else if (this.#areMajority(this.#differing.filter((peer) => doubledAt(peer) === doubled))) {
-      onDiverged(this.#differing[0]!, hearing.hasDiverged === undefined)
-      hearing.hasDiverged = true
+      return
     }
+    const intact = this.#differing.filter(
+      (peer) => voters().includes(peer) && doubledAt(peer) === doubled,
+    )
+    hearing.isSplit =
+      intact.length > voters().length / 2 && intact.length >= OUTNUMBERING_VOTERS_MIN
+    if (this.#verdict !== null || !this.#areMajority(intact)) return
+    this.#verdict = intact[0]!
+    onDiverged(this.#verdict)
   }
 
   #areMajority(peers: readonly string[]): boolean {

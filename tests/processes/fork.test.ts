@@ -64,6 +64,13 @@ test.for([
     expect(await idsIn(await keeper.savedAndRestored(), '?topic=orders')).toContain('paid')
     await order(others[0], 'the majority goes on')
     await cluster.kill(keeper.id, 'SIGKILL')
+    if (keeper.output().includes('the digests differ, and no store is damaged')) {
+      for (const { id } of others) await cluster.stop(id)
+      cluster.start(keeper.id)
+      await keeper.untilOk('/livez')
+      expect((await keeper.json('/stats')).node).toHaveProperty('diverged_from')
+      await cluster.kill(keeper.id, 'SIGKILL')
+    }
     cluster.start(keeper.id, { RESCUE: 'on' })
     await keeper.untilOk('/events/orders/paid')
     expect(existsSync(`${keeper.state}.damaged`)).toBe(false)

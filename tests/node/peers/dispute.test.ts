@@ -75,6 +75,19 @@ test('a majority stops a node from serving at once, but never takes an intact st
   for (let report = 0; report < 2; report++) hear('n3', 'differs', { doubled: 0 })
 
   expect([dispute.divergedFrom, state.lost]).toEqual(['n2', []])
+  hear('n3', undefined, {})
+  expect([dispute.divergedFrom, dispute.hasWithdrawn]).toEqual(['n2', true])
+})
+
+test('a node that differs from two intact stores serves nothing, also if those differ from each other', async () => {
+  const { dispute, hear, audit } = scene()
+  hear('n2', 'differs', { doubled: 0, differs: ['n1', 'n3'] })
+  hear('n3', 'differs', { doubled: 0, differs: ['n1', 'n2'] })
+
+  await audit(0)
+  dispute.own()
+
+  expect([dispute.divergedFrom, dispute.hasWithdrawn]).toEqual(['n2', false])
 })
 
 test.each([
