@@ -6,7 +6,7 @@
 import { randomBytes, randomInt } from 'node:crypto'
 import { readFileSync, statSync, writeSync } from 'node:fs'
 import { flushCompileCache } from 'node:module'
-import { LastCopyError } from '../raft/ports.ts'
+import { LastCopyError, LogDamageError } from '../raft/ports.ts'
 import { ConfigError, printConfig, readConfig } from './config/config.ts'
 import { adviceFor, EXIT, exitCodeOf } from './exit-codes.ts'
 import { SALT_BYTES } from './machine/formats/command.ts'
@@ -64,6 +64,7 @@ async function main(): Promise<void> {
   for (const warning of warnings) log.warn('configuration', { warning })
   process.on('unhandledRejection', (error) => dieOf(error, log))
   process.on('uncaughtException', (error) => dieOf(error, log))
+  process.on('SIGHUP', () => {}) // If the terminal is closed, the node continues.
   let node: RunningNode
   try {
     node = await startNode(config, {
@@ -79,7 +80,9 @@ async function main(): Promise<void> {
       onFatal: (error) => dieOf(error, log),
     })
   } catch (error) {
-    restartIfRepairable(error, log)
+    const canDoWithoutLog =
+      config.isRescue && config.rescueFrom === null && error instanceof LogDamageError
+    restartIfRepairable(canDoWithoutLog ? new LastCopyError(error) : error, log)
     log.flush()
     const code = exitCodeOf(error)
     say(`sekali ${config.nodeId}: ${messagesOf(error)}${adviceFor(code)}`)
@@ -144,7 +147,6 @@ function stopWhenAsked(node: RunningNode, log: Log): void {
   }
   process.on('SIGTERM', onSignal)
   process.on('SIGINT', onSignal)
-  process.on('SIGHUP', () => {}) // If the terminal is closed, the node continues.
 }
 
 /**

@@ -44,6 +44,15 @@ export type HistoryOp = NameOp | IdentifyOp
 export const restoredLine = (key: number, restored: Restored): string =>
   JSON.stringify([BACKUP, String(key), null, restored])
 
+/** The records of a state that no backup folder of its cluster takes. */
+export function withClusterId(lines: readonly string[], id: string): string[] {
+  const name = JSON.stringify([BACKUP, ID_KEY]).slice(0, -1)
+  return [
+    ...lines.filter((line) => !line.startsWith(name)),
+    JSON.stringify([BACKUP, ID_KEY, null, id]),
+  ]
+}
+
 export class HistoryMachine implements Machine<HistoryOp, null> {
   readonly #records: Records<Restored | string>
   #restores: readonly (readonly [key: string, Restored])[] = []

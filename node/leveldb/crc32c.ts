@@ -25,8 +25,19 @@ export function maskedCrc32c(bytes: Uint8Array, from: number, to: number): numbe
       shareOf(view.getInt32(at + 12, true), 0)
   }
   for (; at < to; at++) crc = TABLE[(crc ^ bytes[at]!) & 0xff]! ^ (crc >>> 8)
-  return (((~crc >>> 15) | (~crc << 17)) + CRC_MASK) >>> 0
+  return masked(crc)
 }
+
+/** The shortest beginning that ends with its own checksum. Null if there is none. */
+export function checkedPrefixOf(bytes: Buffer): Buffer | null {
+  for (let at = 0, crc = -1; at + 5 <= bytes.length; at++) {
+    crc = TABLE[(crc ^ bytes[at]!) & 0xff]! ^ (crc >>> 8)
+    if (bytes.readUInt32LE(at + 1) === masked(crc)) return bytes.subarray(0, at + 5)
+  }
+  return null
+}
+
+const masked = (crc: number): number => (((~crc >>> 15) | (~crc << 17)) + CRC_MASK) >>> 0
 
 /**
  * The number of the one bit that would explain a wrong checksum, or null. A CRC is linear, so what a

@@ -8,6 +8,7 @@ import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Heap } from '../util/heap.ts'
 import { isChecked, withoutChecksum } from './checksums.ts'
+import { checkedPrefixOf } from './crc32c.ts'
 import { entriesIn, withBitRestored } from './data-block.ts'
 import { LogFile } from './log-file.ts'
 import { KEY_SUFFIX_BYTES } from './manifest.ts'
@@ -27,6 +28,11 @@ interface Version {
   readonly stored: Buffer | null
 }
 
+interface Block {
+  readonly block: Buffer
+  readonly isSound: boolean
+}
+
 /** A file in a merge. It is read when the merge reaches its first key. */
 interface Cursor {
   readonly path: string
@@ -39,6 +45,8 @@ interface Cursor {
 export const isDataFile = (name: string): boolean => /^\d+\.(ldb|sst|log)$/.test(name)
 
 export class StoreFiles {
+  /** False also for a store from before values had checksums. */
+  hasValues = false
   /** By the first byte of a key, the files that have such keys. */
   readonly #starts = new Map<number, Cursor[]>()
 
@@ -52,6 +60,7 @@ export class StoreFiles {
 
   async #add(path: string): Promise<void> {
     for (const [kind, versions] of Map.groupBy(await versionsIn(path), ({ key }) => key[0]!)) {
+      this.hasValues ||= versions.some(({ stored }) => stored !== null)
       // A view would keep the whole file, or a slab of the buffer pool, in memory.
       const key = Buffer.from(new Uint8Array(versions.at(-1)!.key).buffer)
       const cursors = this.#starts.get(kind) ?? []
@@ -114,17 +123,39 @@ function* inLog(path: string): Generator<Version> {
   }
 }
 
-function* inTable(table: Buffer): Generator<Version> {
-  const blockAt = (handle: Varints): { block: Buffer; isSound: boolean } => {
-    const { offset, bytes } = extentAt(handle)
-    const found = table.subarray(offset, offset + bytes)
-    const sound = isIntact(found) ? found : withBitRestored(found)?.block
-    return { block: sound ?? found, isSound: sound !== undefined }
+/** Without a sound index, blocks are also found by their checksums, so some come twice. */
+function* blocksIn(table: Buffer): Generator<Block> {
+  const index = indexOf(table)
+  for (let at = 0; !index?.isSound; ) {
+    const block = checkedPrefixOf(table.subarray(at))
+    if (block === null) break
+    yield { block, isSound: true }
+    at += block.length
   }
-  const footer = new Varints(table, table.length - FOOTER_BYTES)
-  extentAt(footer) // the metaindex
-  for (const [, handle] of entriesIn(blockAt(footer).block)) {
-    const { block, isSound } = blockAt(new Varints(handle, 0))
+  for (const [, handle] of index === null ? [] : entriesIn(index.block))
+    yield blockAt(table, new Varints(handle, 0))
+}
+
+function indexOf(table: Buffer): Block | null {
+  try {
+    const footer = new Varints(table, table.length - FOOTER_BYTES)
+    extentAt(footer) // the metaindex
+    return blockAt(table, footer)
+  } catch (error) {
+    if (error instanceof RangeError) return null
+    throw error
+  }
+}
+
+function blockAt(table: Buffer, handle: Varints): Block {
+  const { offset, bytes } = extentAt(handle)
+  const found = table.subarray(offset, offset + bytes)
+  const sound = isIntact(found) ? found : withBitRestored(found)?.block
+  return { block: sound ?? found, isSound: sound !== undefined }
+}
+
+function* inTable(table: Buffer): Generator<Version> {
+  for (const { block, isSound } of blocksIn(table)) {
     for (const [internalKey, value] of entriesIn(block)) {
       const suffixAt = internalKey.length - KEY_SUFFIX_BYTES
       const stored = internalKey[suffixAt] === DELETION ? null : value

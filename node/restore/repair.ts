@@ -12,7 +12,7 @@ import { realFiles, syncDirectory } from '../../raft/log/files.ts'
 import { LogOnDisk } from '../../raft/log/log-on-disk.ts'
 import { LastCopyError } from '../../raft/ports.ts'
 import { lacksEntry } from '../../raft/redo.ts'
-import { quarantine, quarantineOf } from '../leveldb/quarantine.ts'
+import { dropOlderCopies, quarantine, quarantineOf } from '../leveldb/quarantine.ts'
 import { sameDigest } from '../machine/digest-sum.ts'
 import { bytesIn } from '../metrics/disk-usage.ts'
 import { spaceIn } from '../util/file-system.ts'
@@ -39,7 +39,9 @@ export async function repairStore(damage: string, options: Options): Promise<voi
   if (!existsSync(stateDirectory)) throw refusal(`${stateDirectory} is missing`)
   const neededBytes = Math.ceil(SPACE_FACTOR * (await bytesIn(stateDirectory)))
   if (spaceIn(await statfs(dirname(stateDirectory))).freeBytes < neededBytes)
-    throw refusal(`that needs ${neededBytes} free bytes, so make room and start it again`)
+    throw Object.assign(new Error(`${damage}. Its repair needs ${neededBytes} free bytes`), {
+      code: 'ENOSPC',
+    })
 
   const salvage = await Salvage.open(stateDirectory)
   if (salvage.applied !== null && lacksEntry(loaded, salvage.applied))
@@ -60,6 +62,7 @@ export async function repairStore(damage: string, options: Options): Promise<voi
   await syncDirectory(realFiles, dirname(stateDirectory))
   await quarantine(stateDirectory)
   await finishRepair(stateDirectory)
+  await dropOlderCopies(stateDirectory)
   log.warn('the store was repaired from its events, and nothing is lost', {
     damage,
     hint: `delete ${quarantineOf(stateDirectory)}, which no erasure reaches`,

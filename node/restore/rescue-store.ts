@@ -6,6 +6,7 @@ import type { Checkpoint } from '../../raft/core/types.ts'
 import { LogOnDisk } from '../../raft/log/log-on-disk.ts'
 import { LastCopyError, type LoadedLog, LogDamageError } from '../../raft/ports.ts'
 import { lacksEntry, lastIndexIn } from '../../raft/redo.ts'
+import { withClusterId } from '../backup/history.ts'
 import {
   added,
   type DigestSum,
@@ -22,18 +23,14 @@ import { restoredRetention } from '../retention/index.ts'
 import type { Log } from '../util/log.ts'
 import type { SavedState } from './backup.ts'
 import { installState, type RestoreOptions } from './restore.ts'
-import {
-  type Hole,
-  holesText,
-  Salvage,
-  type SalvagedRecords,
-  savedStateOf,
-  totalsOf,
-} from './salvage.ts'
+import { type Hole, holesText, Salvage, savedStateOf, totalsOf } from './salvage.ts'
 
 const PART_BYTES = 4 * 1024 * 1024
 /** An outdated version of such a record is harmless: watermarks only rise, and a history never changes. */
 const SELF_CONTAINED_RECORD = /^\["(retention|backup)",/
+
+const LOG_FOLLOWS =
+  'the rest of the log is applied to this store; if that log is of another cluster, rescue in an empty DATA_DIR'
 
 interface Options extends Pick<RestoreOptions, 'stateDirectory' | 'logOptions'> {
   readonly log: Pick<Log, 'info' | 'warn' | 'error'>
@@ -45,13 +42,14 @@ export async function storeFromFiles(stores: readonly string[], options: Options
   const eventsOf = ({ applied }: Salvage): number => (applied ? totalsOf(applied).position : 0)
   const found = await Promise.all(stores.map(Salvage.open))
   const salvage = found.reduce((best, other) => (eventsOf(other) > eventsOf(best) ? other : best))
+  if (salvage.isEmpty) throw nothingIn(salvage)
   log.warn('the rescue reads the events from the files of a store', { store: salvage.directory })
 
   const old = new LogOnDisk(logOptions)
   const fresh = new LogOnDisk({ ...logOptions, directory: `${logOptions.directory}.new` })
   try {
     const loaded = await continuation(old, salvage, log)
-    const saved = await readableState(salvage, await startOf(salvage, loaded), log)
+    const saved = await readableState(salvage, await startOf(salvage, loaded), options)
     await installState(saved, { ...options, task: 'reading the store' })
     await copyLog(saved.checkpoint, loaded, old, fresh)
   } finally {
@@ -72,7 +70,11 @@ async function continuation(
   try {
     const loaded = await old.load()
     if (applied === null) return loaded
-    if (applied.index >= loaded.base.index && !lacksEntry(loaded, applied)) return loaded
+    if (applied.index >= loaded.base.index && !lacksEntry(loaded, applied)) {
+      const entries = lastIndexIn(loaded) - applied.index
+      if (entries > 0) log.warn(LOG_FOLLOWS, { entries })
+      return loaded
+    }
   } catch (error) {
     if (!(error instanceof LogDamageError)) throw error
     reason = 'it is damaged'
@@ -98,7 +100,7 @@ async function startOf(salvage: Salvage, loaded: LoadedLog | null): Promise<Chec
 async function readableState(
   salvage: Salvage,
   start: Checkpoint,
-  log: Options['log'],
+  { log, logOptions }: Options,
 ): Promise<SavedState> {
   const { position, digest } = totalsOf(start)
   const { holes, digest: readable } = await salvage.survey(position)
@@ -109,30 +111,39 @@ async function readableState(
     throw new LastCopyError(new Error(`the events in ${salvage.directory} have a wrong digest`))
   const groups = () => withGaps(salvage.groups(position), holes, differenceOf(digest, readable))
   const lines = await salvage.recordsAt(start)
-  if (lines.hasAllErasures) return savedStateOf(start, lines, groups)
+  if (lines.hasAllErasures && holes.length === 0) return savedStateOf(start, lines, groups)
+
+  // In an existing folder, its backup would hide the gaps for good, or undo older erasures.
+  const clusterId = logOptions.drawStoreId()
+  log.warn('this rescue has losses, so its backup needs a new folder')
+  if (lines.hasAllErasures) {
+    const records = withClusterId(lines.records, clusterId)
+    return savedStateOf(withRecords(start, records), { ...lines, records }, groups)
+  }
 
   log.error(
     lines.hasAllRecords
       ? 'some erasures are lost: repeat those of the last minutes'
       : 'the records are lost: consumer groups, locks and the cache are empty, and retention rules are paused or missing',
   )
-  const { checkpoint, ...kept } = withRemainingRecords(start, lines)
-  return savedStateOf(checkpoint, kept, async function* () {
-    for await (const group of groups())
-      yield { ...group, cursor: withBorrowedTombstones(group.cursor) }
+  const kept = restoredRetention({
+    lines: lines.records.filter((line) => lines.hasAllRecords || SELF_CONTAINED_RECORD.test(line)),
+    later: lines.erasures,
+    position,
+    pausesRules: !lines.hasAllRecords,
   })
+  const records = withClusterId(kept.records, clusterId)
+  return savedStateOf(
+    withRecords(start, records, kept.format),
+    { ...kept, records },
+    async function* () {
+      for await (const group of groups())
+        yield { ...group, cursor: withBorrowedTombstones(group.cursor) }
+    },
+  )
 }
 
-function withRemainingRecords(
-  start: Checkpoint,
-  found: SalvagedRecords,
-): Pick<SalvagedRecords, 'records' | 'erasures'> & { readonly checkpoint: Checkpoint } {
-  const { records, erasures, format } = restoredRetention({
-    lines: found.records.filter((line) => found.hasAllRecords || SELF_CONTAINED_RECORD.test(line)),
-    later: found.erasures,
-    position: totalsOf(start).position,
-    pausesRules: !found.hasAllRecords,
-  })
+function withRecords(start: Checkpoint, records: readonly string[], format = 0): Checkpoint {
   const old = decodeState(start.state)
   const totals = {
     ...old.records,
@@ -141,7 +152,7 @@ function withRemainingRecords(
     digest: records.reduce<DigestSum>((sum, line) => added(sum, line), EMPTY_SUM),
   }
   const state = encodeState({ records: totals, events: old.events })
-  return { records, erasures, checkpoint: { ...start, state } }
+  return { ...start, state }
 }
 
 /**
@@ -187,4 +198,8 @@ async function copyLog(
 }
 
 const nothingIn = ({ directory }: Salvage): LastCopyError =>
-  new LastCopyError(new Error(`no event can be read in ${directory}`))
+  new LastCopyError(
+    new Error(
+      `no event can be read in ${directory} (a store from before 0.3 needs RESCUE=on without RESCUE_FROM)`,
+    ),
+  )

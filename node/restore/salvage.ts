@@ -58,6 +58,10 @@ export class Salvage {
     this.applied = applied
   }
 
+  get isEmpty(): boolean {
+    return !this.#files.hasValues
+  }
+
   async recordsAt(checkpoint: Checkpoint): Promise<SalvagedRecords> {
     const byName = new Map<string, string>()
     for await (const [, part] of this.#files.pairs(imageKeysUpTo(checkpoint.index)))

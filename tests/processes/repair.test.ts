@@ -15,6 +15,7 @@ import path from 'node:path'
 import { beforeAll, expect } from 'vitest'
 import { openLevel } from '../../node/leveldb/open-level.ts'
 import { tablesIn } from '../bit-flips.ts'
+import { backup } from '../cluster/backup/tools.ts'
 import { until } from '../cluster/follow-world.ts'
 import { clusterOfFile, SHORT_LOG, test } from '../fixture.ts'
 import { idsIn } from '../node/retention/tools.ts'
@@ -26,12 +27,14 @@ const KEPT = ['first', 'struck', 'tail']
 const filled = await clusterOfFile({ count: 1, env })
 const order = (event_id) => ({ topic: 'orders', event_id, payload: { text: `TEXT-${event_id}` } })
 let digest = ''
+const earlierBackups = `${filled.dataDir.nodeDir('n1')}.backups`
 
 beforeAll(async () => {
   const node = nodeOf(filled, 'n1')
   const erase = (event_id) => node.post('/forget', { ids: [{ topic: 'orders', event_id }] })
   for (const id of ['first', 'purged', 'struck', 'erased']) await node.post('/publish', order(id))
   await node.post('/cache/set', { key: 'k', value: 'cached' })
+  await backup(node, earlierBackups)
   await erase('purged')
   await node.compactLog()
   await until('it is purged', async () => (await node.metric('retention_unpurged_erasures')) === 0)
@@ -146,6 +149,15 @@ test.for([
     harm: (state) => rmSync(path.join(state, '../log'), { recursive: true }),
     said: 'the log does not continue',
   },
+  {
+    what: 'a readable log',
+    harm(state) {
+      const log = path.join(state, '../log')
+      for (const name of readdirSync(log))
+        writeFileSync(path.join(log, name), readFileSync(path.join(log, name)).fill(7, 40, 400))
+    },
+    said: 'it is damaged',
+  },
 ])(
   'without $what, a rescue saves the readable events, and no erased one',
   async ({ harm, said, from, ids = KEPT }, { newCluster }) => {
@@ -162,6 +174,10 @@ test.for([
     const restored = await node.savedAndRestored()
     expect(await idsIn(restored, '?topic=orders')).toEqual(ids)
     expect((await restored.publish(order('purged'))).body).toMatchObject({ accepted: 0 })
+    if (from)
+      await expect(backup(node, earlierBackups, { consistency: 'local' })).rejects.toThrow(
+        'begin a new folder',
+      )
   },
 )
 

@@ -56,6 +56,18 @@ test('one flipped bit before the footer of a table costs no value', async ({ dir
   }
 })
 
+test.for([0, 0xff])(
+  'a table whose footer is overwritten with %i loses no value',
+  async (byte, { directory }) => {
+    const expected = await fill(directory, 2)
+    const [table] = tablesIn(directory)
+    const bytes = readFileSync(table)
+    writeFileSync(table, bytes.fill(byte, bytes.length - 100))
+
+    expect(await read(directory)).toEqual(expected)
+  },
+)
+
 test('garbage in a block costs the values up to its next restart point', async ({ directory }) => {
   const expected = await fill(directory, 2)
   const [table] = tablesIn(directory)
