@@ -1,7 +1,7 @@
 // The error that the SDK throws, and that a node sends in the format of RFC 9457.
 
-import { ERROR_KINDS, type ErrorCode } from './contract/error-codes.ts'
-import type { ProblemFacts } from './contract/problem.ts'
+import { ERROR_KINDS, type ErrorCode } from './contract/api/error-codes.ts'
+import type { ProblemFacts } from './contract/api/problem.ts'
 
 /** Facts about an error that a program can use, for example where the mistake is. */
 export interface ErrorFacts extends ProblemFacts {

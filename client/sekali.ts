@@ -8,9 +8,9 @@
 // the Connection, and a member of Target.
 
 import type { OutboxSender } from '#outbox'
-import type { StoredEvent } from './contract/event.ts'
-import type { EventsPage } from './contract/read.ts'
-import { type Cluster, clusterSchema, type Stats, statsSchema } from './contract/state.ts'
+import type { StoredEvent } from './contract/api/event.ts'
+import type { EventsPage } from './contract/api/read.ts'
+import { type Cluster, clusterSchema, type Stats, statsSchema } from './contract/api/state.ts'
 import { Publisher, type PublisherOptions } from './publisher.ts'
 import { encodeEvent, type NewEvent } from './sdk/base/encode.ts'
 import { eventIds } from './sdk/base/event-id.ts'

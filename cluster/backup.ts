@@ -6,7 +6,7 @@
 // quarter of a second. If the cluster has not changed, it only updates the modification time of the newest
 // state.
 
-import type { Label } from '../client/contract/backup.ts'
+import type { Label } from '../client/contract/files/backup.ts'
 import { folderOf, shardFoldersIn } from './backup/layout.ts'
 import { type Listed, listBackups } from './backup/list.ts'
 import { explained, type Saved, saveInto } from './backup/save.ts'

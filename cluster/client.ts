@@ -12,7 +12,7 @@ import {
   PATTERN_RIGHTS,
   parseClients,
   readClients,
-} from '../client/contract/clients-file.ts'
+} from '../client/contract/files/clients-file.ts'
 import {
   CommandError,
   localPath,

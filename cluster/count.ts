@@ -2,8 +2,8 @@
 //
 // The result goes to standard output, and notes to standard error. A count of 0 is a success.
 
-import { notesAbout } from '../client/contract/query-notes.mjs'
-import { stepMsOf } from '../client/contract/search.ts'
+import { stepMsOf } from '../client/contract/api/search.ts'
+import { notesAbout } from '../client/contract/query/query-notes.mjs'
 import { SekaliError } from '../client/errors.ts'
 import { type CountQuery, Sekali } from '../client/sekali.ts'
 import { CommandError, runCommand, UsageError, type ValuesOf } from './cli/args.ts'

@@ -13,7 +13,7 @@ import {
   HooksFileError,
   readHooks,
   topicOfHook,
-} from '../client/contract/hooks-file.ts'
+} from '../client/contract/files/hooks-file.ts'
 import { CommandError, localPath, runCommand, UsageError, type ValuesOf } from './cli/args.ts'
 import { SettingsFile } from './cli/settings-file.ts'
 import { print, prompt, say } from './cli/terminal.ts'

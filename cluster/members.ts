@@ -1,9 +1,9 @@
 // `sekali members`: shows the members, or adds or removes one and waits until the cluster is at rest.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type MemberChange, memberChangeSchema } from '../client/contract/members.ts'
-import { overviewSchema } from '../client/contract/overview.ts'
-import { type Cluster, clusterSchema } from '../client/contract/state.ts'
+import { type MemberChange, memberChangeSchema } from '../client/contract/api/members.ts'
+import { overviewSchema } from '../client/contract/api/overview.ts'
+import { type Cluster, clusterSchema } from '../client/contract/api/state.ts'
 import { SekaliError } from '../client/errors.ts'
 import { Tries } from '../client/sdk/call/caller.ts'
 import { Connection } from '../client/sdk/call/connection.ts'

@@ -1,15 +1,15 @@
 // `sekali push`: delivers the messages of a group to an HTTP endpoint, as signed webhooks.
 
 import { readFile } from 'node:fs/promises'
-import { PUSH_CONCURRENCY_MAX, PUSH_RESPONSE_MS_MAX } from '../client/contract/push.ts'
+import { PUSH_CONCURRENCY_MAX, PUSH_RESPONSE_MS_MAX } from '../client/contract/api/push.ts'
 import {
   DELIVERIES_MAX,
   REASON_LENGTH_MAX,
   RETRIES_MAX,
   VISIBILITY_SECONDS_MAX,
   WORK_ORDERS,
-} from '../client/contract/queue.ts'
-import { patternFault } from '../client/contract/topic.ts'
+} from '../client/contract/api/queue.ts'
+import { patternFault } from '../client/contract/api/topic.ts'
 import { Endpoint } from '../client/sdk/push/endpoint.ts'
 import { PushError } from '../client/sdk/push/push.ts'
 import type { PushOptions } from '../client/sdk/push/push-options.ts'

@@ -4,10 +4,10 @@
 // grep, so that a script can tell "nothing found" (1) from a search that failed (2).
 
 import { fstatSync } from 'node:fs'
-import { PAGE_LIMIT_MAX } from '../client/contract/limits.ts'
-import { asPlainText, queryFault } from '../client/contract/query.mjs'
-import { notesAbout } from '../client/contract/query-notes.mjs'
-import type { Sort } from '../client/contract/read.ts'
+import { PAGE_LIMIT_MAX } from '../client/contract/api/limits.ts'
+import type { Sort } from '../client/contract/api/read.ts'
+import { asPlainText, queryFault } from '../client/contract/query/query.mjs'
+import { notesAbout } from '../client/contract/query/query-notes.mjs'
 import { SekaliError } from '../client/errors.ts'
 import { type EventsQuery, Sekali } from '../client/sekali.ts'
 import { CommandError, runCommand, UsageError, type ValuesOf, wholeNumber } from './cli/args.ts'

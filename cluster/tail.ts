@@ -5,9 +5,9 @@
 // error. So it works in a pipe: it prints only as fast as the next program reads, and it ends with
 // that program.
 
-import { jsonWithoutColours } from '../client/contract/colours.mjs'
-import type { StoredEvent } from '../client/contract/event.ts'
-import { notesAbout } from '../client/contract/query-notes.mjs'
+import type { StoredEvent } from '../client/contract/api/event.ts'
+import { jsonWithoutColours } from '../client/contract/logs/colours.mjs'
+import { notesAbout } from '../client/contract/query/query-notes.mjs'
 import { SekaliError } from '../client/errors.ts'
 import { lossText } from '../client/sdk/base/forgotten.ts'
 import { Sekali } from '../client/sekali.ts'

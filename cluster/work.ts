@@ -2,9 +2,9 @@
 // JSON on its standard input. If the exit code is 0, the message is done. Otherwise, it comes back
 // later.
 
-import type { Event } from '../client/contract/event.ts'
-import { type Message, WORK_ORDERS } from '../client/contract/queue.ts'
-import { patternFault } from '../client/contract/topic.ts'
+import type { Event } from '../client/contract/api/event.ts'
+import { type Message, WORK_ORDERS } from '../client/contract/api/queue.ts'
+import { patternFault } from '../client/contract/api/topic.ts'
 import { Sekali } from '../client/sekali.ts'
 import { CommandError, runCommand, UsageError, type ValuesOf, wholeNumber } from './cli/args.ts'
 import { timeOf } from './cli/filters.ts'

@@ -1,10 +1,10 @@
 // The node as its routes and capabilities see it. A test that needs only a part passes that part.
 
-import type { Hook } from '../client/contract/hooks-file.ts'
-import type { RequestLimits } from '../client/contract/limits.ts'
-import type { Overview } from '../client/contract/overview.ts'
-import type { Shard } from '../client/contract/shards.ts'
-import type { Member, Role, UnreadyReason } from '../client/contract/state.ts'
+import type { RequestLimits } from '../client/contract/api/limits.ts'
+import type { Overview } from '../client/contract/api/overview.ts'
+import type { Shard } from '../client/contract/api/shards.ts'
+import type { Member, Role, UnreadyReason } from '../client/contract/api/state.ts'
+import type { Hook } from '../client/contract/files/hooks-file.ts'
 import type { SekaliError } from '../client/errors.ts'
 import type { Checkpoint } from '../raft/core/types.ts'
 import type { TransportNoteType } from '../raft/transport/notes.ts'

@@ -1,7 +1,7 @@
 // The exit codes of a node. If the code is below 64, somebody must solve the problem before the
 // next start. If it is 64 or higher, a restart may help.
 
-import { BrokenBackupError } from '../client/contract/backup.ts'
+import { BrokenBackupError } from '../client/contract/files/backup.ts'
 import { InvariantError } from '../raft/core/invariant.ts'
 import { FoundedAnewError, OutdatedCopyError } from '../raft/core/sole-voter.ts'
 import { ForeignDirectoryError, NewerFormatError } from '../raft/log/errors.ts'

@@ -2,8 +2,8 @@
 // clients, hooks and certificates, which may change while the node runs.
 
 import { readFile } from 'node:fs/promises'
-import { readClients } from '../client/contract/clients-file.ts'
-import { type Hook, readHooks } from '../client/contract/hooks-file.ts'
+import { readClients } from '../client/contract/files/clients-file.ts'
+import { type Hook, readHooks } from '../client/contract/files/hooks-file.ts'
 import { Access } from './access/access.ts'
 import { Admission } from './admission/admission.ts'
 import { Memory } from './admission/memory.ts'

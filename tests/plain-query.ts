@@ -3,7 +3,7 @@
 
 import fc from 'fast-check'
 import { digitsOf } from '../client/contract/digits.ts'
-import { hostOf, LEVELS, levelOf } from '../client/contract/log-record.mjs'
+import { hostOf, LEVELS, levelOf } from '../client/contract/logs/log-record.mjs'
 
 class Literal {
   constructor(text) {

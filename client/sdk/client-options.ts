@@ -1,8 +1,7 @@
 // The options of a client and of its calls, and the types that some of them return.
 
-import type { StoredEvent } from '../contract/event.ts'
-import { FIELD_VALUES_MAX, PAGE_LIMIT_MAX } from '../contract/limits.ts'
-import { LOCAL_PATH, looksRemote } from '../contract/local-path.ts'
+import type { StoredEvent } from '../contract/api/event.ts'
+import { FIELD_VALUES_MAX, PAGE_LIMIT_MAX } from '../contract/api/limits.ts'
 import {
   CONSISTENCIES,
   type Consistency,
@@ -12,10 +11,11 @@ import {
   SORTS,
   type Sort,
   type TopicsPage,
-} from '../contract/read.ts'
-import type { Fields, Histogram, Series } from '../contract/search.ts'
-import { SHARDS_MAX } from '../contract/shards.ts'
-import { TIME_CURSOR } from '../contract/time-cursor.mjs'
+} from '../contract/api/read.ts'
+import type { Fields, Histogram, Series } from '../contract/api/search.ts'
+import { SHARDS_MAX } from '../contract/api/shards.ts'
+import { LOCAL_PATH, looksRemote } from '../contract/files/local-path.ts'
+import { TIME_CURSOR } from '../contract/query/time-cursor.mjs'
 import type { RefusedError } from '../publisher.ts'
 import { FILTER_OPTIONS, type Filters, type Time, time } from './base/filters.ts'
 import type { OnForgotten } from './base/forgotten.ts'

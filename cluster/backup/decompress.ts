@@ -1,7 +1,7 @@
 // zstd for the frames of a backup. The command has nothing else to do meanwhile, so it needs no thread.
 
 import { constants, zstdDecompressSync } from 'node:zlib'
-import type { Decompress } from '../../client/contract/compressed-chunk.ts'
+import type { Decompress } from '../../client/contract/files/compressed-chunk.ts'
 
 export const decompress: Decompress = async (frame, bytes) => {
   const chunkSize = bytes + constants.Z_MIN_CHUNK

@@ -6,6 +6,8 @@ import http, { type IncomingHttpHeaders, type IncomingMessage } from 'node:http'
 import https from 'node:https'
 import { json } from 'node:stream/consumers'
 import { crc32 } from 'node:zlib'
+import { FIRST_HISTORY, HEADERS } from '../../client/contract/api/headers.ts'
+import { problemSchema } from '../../client/contract/api/problem.ts'
 import {
   BrokenBackupError,
   CLUSTER_HEADER,
@@ -16,9 +18,7 @@ import {
   framesIn,
   readSummary,
   type Summary,
-} from '../../client/contract/backup.ts'
-import { FIRST_HISTORY, HEADERS } from '../../client/contract/headers.ts'
-import { problemSchema } from '../../client/contract/problem.ts'
+} from '../../client/contract/files/backup.ts'
 import { CommandError } from '../cli/args.ts'
 import { tokenOf } from '../cli/nodes.ts'
 import { decompress } from './decompress.ts'

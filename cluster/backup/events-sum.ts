@@ -6,7 +6,11 @@
 // added to the checksum.
 
 import { hash } from 'node:crypto'
-import { BrokenBackupError, type StoredValue, type Summary } from '../../client/contract/backup.ts'
+import {
+  BrokenBackupError,
+  type StoredValue,
+  type Summary,
+} from '../../client/contract/files/backup.ts'
 
 const KEY_BYTES = 7
 const KEY_OF_EVENTS = 0x65

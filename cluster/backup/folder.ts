@@ -1,4 +1,4 @@
-// Writes into a folder of backups (client/contract/backup-folder.ts says what is in it).
+// Writes into a folder of backups (client/contract/files/backup-folder.ts says what is in it).
 //
 // Each run writes files of its own. They get their names when both are synced, the state last, and
 // nothing that has a name is ever replaced. So a backup is whole or absent, after a crash and beside
@@ -9,7 +9,7 @@ import { createReadStream, mkdirSync, readdirSync, rmSync } from 'node:fs'
 import { type FileHandle, open, rename } from 'node:fs/promises'
 import path from 'node:path'
 import { crc32 } from 'node:zlib'
-import { Catalog } from '../../client/contract/backup-folder.ts'
+import { Catalog } from '../../client/contract/files/backup-folder.ts'
 import { syncDirectory } from '../cli/durable.ts'
 import { FileLock, LockedError } from '../cli/file-lock.ts'
 import { decompress } from './decompress.ts'

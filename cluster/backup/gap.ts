@@ -5,7 +5,7 @@
 // again at its end, and the CRC-32 of all this.
 
 import { crc32 } from 'node:zlib'
-import { type StoredValue, valuesIn } from '../../client/contract/backup.ts'
+import { type StoredValue, valuesIn } from '../../client/contract/files/backup.ts'
 import { FORM_OF_STRIPPED, shareOf, writeShare } from './events-sum.ts'
 
 const POSITION_BYTES = 6

@@ -4,6 +4,7 @@
 // of another cluster if there are no ids to compare.
 
 import { crc32 } from 'node:zlib'
+import { CopyMeter, type CopyProgress } from '../../client/contract/api/copy-progress.ts'
 import {
   BrokenBackupError,
   COMPRESSED_FORMAT,
@@ -13,9 +14,8 @@ import {
   type Summary,
   sealFrame,
   valuesIn,
-} from '../../client/contract/backup.ts'
-import { orDamage } from '../../client/contract/backup-folder.ts'
-import { CopyMeter, type CopyProgress } from '../../client/contract/copy-progress.ts'
+} from '../../client/contract/files/backup.ts'
+import { orDamage } from '../../client/contract/files/backup-folder.ts'
 import { EventsSum, shareOf } from './events-sum.ts'
 import type { BackupFolder, Draft } from './folder.ts'
 import { gapOver, hasDeletedEvents, isGap, withoutKnown } from './gap.ts'

@@ -3,8 +3,8 @@
 
 import { existsSync, readdirSync } from 'node:fs'
 import path from 'node:path'
-import type { Label } from '../../client/contract/backup.ts'
-import { SHARD_FOLDER, shardFolder } from '../../client/contract/backup-folder.ts'
+import type { Label } from '../../client/contract/files/backup.ts'
+import { SHARD_FOLDER, shardFolder } from '../../client/contract/files/backup-folder.ts'
 import { CommandError } from '../cli/args.ts'
 import { catalogOf } from './folder.ts'
 

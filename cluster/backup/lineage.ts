@@ -2,7 +2,7 @@
 // same history, and must not be behind. A node that is behind may not know why the folder lacks the
 // content of an event, and then the new backup could not be restored.
 
-import type { Summary } from '../../client/contract/backup.ts'
+import type { Summary } from '../../client/contract/files/backup.ts'
 
 export type Consistency = 'linearizable' | 'local'
 

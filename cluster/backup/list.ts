@@ -2,8 +2,8 @@
 
 import { statSync } from 'node:fs'
 import path from 'node:path'
-import { BrokenBackupError } from '../../client/contract/backup.ts'
-import { type Backup, orDamage } from '../../client/contract/backup-folder.ts'
+import { BrokenBackupError } from '../../client/contract/files/backup.ts'
+import { type Backup, orDamage } from '../../client/contract/files/backup-folder.ts'
 import { catalogOf } from './folder.ts'
 
 export interface Listed extends Pick<Backup, 'name' | 'position'> {

@@ -9,8 +9,8 @@ import {
   type Label,
   type Summary,
   sealFrame,
-} from '../../client/contract/backup.ts'
-import { eventsName } from '../../client/contract/backup-folder.ts'
+} from '../../client/contract/files/backup.ts'
+import { eventsName } from '../../client/contract/files/backup-folder.ts'
 import { CommandError } from '../cli/args.ts'
 import { syncDirectory } from '../cli/durable.ts'
 import { LockedError } from '../cli/file-lock.ts'

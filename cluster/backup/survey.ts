@@ -5,14 +5,14 @@
 
 import { statSync } from 'node:fs'
 import path from 'node:path'
-import { BrokenBackupError, type Summary } from '../../client/contract/backup.ts'
+import { BrokenBackupError, type Summary } from '../../client/contract/files/backup.ts'
 import {
   type Backup,
   type Catalog,
   type EventsFile,
   orDamage,
   type State,
-} from '../../client/contract/backup-folder.ts'
+} from '../../client/contract/files/backup-folder.ts'
 import type { BackupFolder } from './folder.ts'
 
 const SAMPLE_MS = 250

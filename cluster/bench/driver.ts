@@ -9,7 +9,7 @@
 import { existsSync, statSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import path from 'node:path'
-import type { Event } from '../../client/contract/event.ts'
+import type { Event } from '../../client/contract/api/event.ts'
 import { UsageError } from '../cli/args.ts'
 import { type ModeName, OUR_NAME } from './names.ts'
 

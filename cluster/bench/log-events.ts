@@ -1,7 +1,7 @@
 // The events of the mode `find`: the request log of 20 services on 50 hosts, ten events a second.
 // Each is a function of its number, so the right result of a query is known without a copy.
 
-import type { StoredEvent } from '../../client/contract/event.ts'
+import type { StoredEvent } from '../../client/contract/api/event.ts'
 import type { Audit, SentEvents } from './sent-events.ts'
 
 const FIRST_MS = Date.UTC(2026, 0, 1)

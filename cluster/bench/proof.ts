@@ -5,8 +5,8 @@
 // equal. Then everything on each node is read, from the first position to the last.
 
 import { performance } from 'node:perf_hooks'
-import type { EventsPage } from '../../client/contract/read.ts'
-import type { Stats } from '../../client/contract/state.ts'
+import type { EventsPage } from '../../client/contract/api/read.ts'
+import type { Stats } from '../../client/contract/api/state.ts'
 import { failureText } from '../../client/sdk/platform/transport.ts'
 import { NodeClient } from '../cli/node-client.ts'
 import { meet } from '../compare/meeting.ts'

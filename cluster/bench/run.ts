@@ -7,7 +7,7 @@
 import { rmSync } from 'node:fs'
 import os from 'node:os'
 import path from 'node:path'
-import type { Stats } from '../../client/contract/state.ts'
+import type { Stats } from '../../client/contract/api/state.ts'
 import { DataDir } from '../local/data-dir.ts'
 import { exitText } from '../local/exits.ts'
 import { ClusterProcesses } from '../local/processes.ts'

@@ -7,7 +7,7 @@
 //
 // Each event that is sent has a number: 0, 1, 2 … 30 % of the events are copies of an earlier one.
 
-import type { Event, StoredEvent } from '../../client/contract/event.ts'
+import type { Event, StoredEvent } from '../../client/contract/api/event.ts'
 import { syntheticEvents } from '../publish/synthetic.ts'
 
 const ROUND_EVENTS = 20_000

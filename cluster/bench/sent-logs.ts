@@ -6,7 +6,7 @@
 
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
 import { snappyCompress } from 'hysnappy'
-import type { Event, StoredEvent } from '../../client/contract/event.ts'
+import type { Event, StoredEvent } from '../../client/contract/api/event.ts'
 import { seededRandom } from '../publish/synthetic.ts'
 import type { Audit, SentEvents } from './sent-events.ts'
 

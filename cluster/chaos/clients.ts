@@ -6,9 +6,9 @@
 // same events again through the next node.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { storedEventSchema } from '../../client/contract/event.ts'
-import { eventsPageSchema } from '../../client/contract/read.ts'
-import { statsSchema } from '../../client/contract/state.ts'
+import { storedEventSchema } from '../../client/contract/api/event.ts'
+import { eventsPageSchema } from '../../client/contract/api/read.ts'
+import { statsSchema } from '../../client/contract/api/state.ts'
 import { failureText } from '../../client/sdk/platform/transport.ts'
 import type { Answer, NodeClient } from '../cli/node-client.ts'
 import type { Answer as LedgerAnswer, Reading, Request } from '../ledger/history.ts'

@@ -2,7 +2,7 @@
 // single lines in a pipe. These functions only make the text.
 
 import { styleText } from 'node:util'
-import type { Stats } from '../../client/contract/state.ts'
+import type { Stats } from '../../client/contract/api/state.ts'
 import { grouped, milliseconds, percent, seconds as secondsText, table } from '../cli/format.ts'
 import { longestGapMs } from './meter.ts'
 import { type Progress, total } from './report.ts'

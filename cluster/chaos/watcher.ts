@@ -2,7 +2,7 @@
 // show these states. They also tell chaos when all nodes have recovered from a fault.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Stats } from '../../client/contract/state.ts'
+import type { Stats } from '../../client/contract/api/state.ts'
 import type { NodeClient } from '../cli/node-client.ts'
 import type { Engine, HarmedCondition } from '../local/engine.ts'
 import { agreedLeader, leaderOfAll } from '../local/leaders.ts'

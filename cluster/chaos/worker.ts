@@ -10,7 +10,7 @@ import {
   type AckRequest,
   ackAnswerSchema,
   groupsAnswerSchema,
-} from '../../client/contract/queue.ts'
+} from '../../client/contract/api/queue.ts'
 import { systemPorts } from '../../client/sdk/call/ports.ts'
 import type { HttpAnswer, HttpRequest, Transport } from '../../client/sdk/platform/transport.ts'
 import type { WorkerCalls as Worker } from '../../client/sdk/work/work.ts'

@@ -1,7 +1,7 @@
 // Makes the events that chaos publishes. Some of them were sent before. A few of these have another
 // content than the first time.
 
-import type { Event } from '../../client/contract/event.ts'
+import type { Event } from '../../client/contract/api/event.ts'
 import { seededRandom } from '../publish/synthetic.ts'
 
 export type ChaosEvent = Required<Omit<Event, 'timestamp'>>

@@ -5,7 +5,7 @@
 // and 2 means that the command line was wrong.
 
 import { parseArgs } from 'node:util'
-import { LOCAL_PATH, looksRemote, mayBeRemote } from '../../client/contract/local-path.ts'
+import { LOCAL_PATH, looksRemote, mayBeRemote } from '../../client/contract/files/local-path.ts'
 import { COMMANDS, type Command, helpText, type Option } from '../commands.mjs'
 import { endWithStarter } from './starter.ts'
 import { linesOf, print, say } from './terminal.ts'

@@ -1,6 +1,6 @@
 // Shows how far a long copy has come: on a terminal in one line that is drawn again, and in a pipe now and then.
 
-import { type CopyProgress, PROGRESS_LINE_MS } from '../../client/contract/copy-progress.ts'
+import { type CopyProgress, PROGRESS_LINE_MS } from '../../client/contract/api/copy-progress.ts'
 import { grouped, percent, seconds } from './format.ts'
 import { Screen } from './screen.ts'
 

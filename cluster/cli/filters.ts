@@ -1,9 +1,8 @@
 // Reads the options with which `search`, `count`, `tail` and `work` choose events.
 
+import { patternFault } from '../../client/contract/api/topic.ts'
 import { asInstant, isInstant } from '../../client/contract/instant.ts'
-
-import { fieldAtStartOf, queryFault } from '../../client/contract/query.mjs'
-import { patternFault } from '../../client/contract/topic.ts'
+import { fieldAtStartOf, queryFault } from '../../client/contract/query/query.mjs'
 import { UsageError, type ValuesOf } from './args.ts'
 
 type FilterValues = Pick<

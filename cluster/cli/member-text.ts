@@ -1,8 +1,8 @@
 // What `sekali members` reads from GET /cluster: the line that it prints, and whether a change is done.
 
-import { votersFor } from '../../client/contract/members.ts'
-import type { Overview } from '../../client/contract/overview.ts'
-import type { Cluster, Member, MemberHealth, Membership } from '../../client/contract/state.ts'
+import { votersFor } from '../../client/contract/api/members.ts'
+import type { Overview } from '../../client/contract/api/overview.ts'
+import type { Cluster, Member, MemberHealth, Membership } from '../../client/contract/api/state.ts'
 import { copyText } from './copy-display.ts'
 
 const NUMBERS = ['no', 'one', 'two', 'three', 'four', 'five', 'six', 'seven', 'eight', 'nine']

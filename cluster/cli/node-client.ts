@@ -4,7 +4,7 @@
 // every answer. So measurements and checks show what this node does.
 
 import type { z } from 'zod'
-import { HEADERS } from '../../client/contract/headers.ts'
+import { HEADERS } from '../../client/contract/api/headers.ts'
 import {
   type Cluster,
   clusterSchema,
@@ -12,7 +12,7 @@ import {
   digestAnswerSchema,
   type Stats,
   statsSchema,
-} from '../../client/contract/state.ts'
+} from '../../client/contract/api/state.ts'
 import { HttpTransport } from '../../client/sdk/platform/node.ts'
 import type { HttpAnswer } from '../../client/sdk/platform/transport.ts'
 import { parseExactly } from './exact-json.ts'

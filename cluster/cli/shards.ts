@@ -9,7 +9,7 @@ import {
   Shards,
   shardSchema,
   UNSHARDED,
-} from '../../client/contract/shards.ts'
+} from '../../client/contract/api/shards.ts'
 import { failureText } from '../../client/sdk/platform/transport.ts'
 import type { SekaliOptions } from '../../client/sekali.ts'
 import { CommandError, UsageError, wholeNumber } from './args.ts'

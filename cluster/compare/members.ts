@@ -3,7 +3,7 @@
 // GET /cluster does not name removed nodes, and a member may have several addresses. So a silent URL
 // counts as a removed node only if every member responds elsewhere.
 
-import type { Cluster } from '../../client/contract/state.ts'
+import type { Cluster } from '../../client/contract/api/state.ts'
 import { NodeClient } from '../cli/node-client.ts'
 import { say } from '../cli/terminal.ts'
 

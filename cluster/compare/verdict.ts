@@ -5,7 +5,7 @@
 // Each node is asked again and again, and all its answers are kept. Sooner or later, there is an
 // index for which every node has given an answer.
 
-import type { Stats } from '../../client/contract/state.ts'
+import type { Stats } from '../../client/contract/api/state.ts'
 import { grouped, table } from '../cli/format.ts'
 
 /** These values of /stats must be equal on all nodes with the same applied_index. */

@@ -11,7 +11,7 @@
 //
 // If a publish gets no answer, its events may be stored at any later time, or never.
 
-import type { Consistency } from '../../client/contract/read.ts'
+import type { Consistency } from '../../client/contract/api/read.ts'
 
 export interface SentEvent {
   readonly topic: string

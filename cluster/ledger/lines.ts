@@ -44,8 +44,8 @@
 // request was sent) and `last_position` (the header sekali-position).
 
 import { z } from 'zod'
-import { payloadSchema } from '../../client/contract/event.ts'
-import { CONSISTENCIES } from '../../client/contract/read.ts'
+import { payloadSchema } from '../../client/contract/api/event.ts'
+import { CONSISTENCIES } from '../../client/contract/api/read.ts'
 import { parseExactly } from '../cli/exact-json.ts'
 import { contentHash } from './content-hash.ts'
 import type { Answer, Outcome, Request, Taken } from './history.ts'

@@ -5,7 +5,7 @@
 // Missing events are found at the end, because only then the ledger knows the position of each
 // event. Until then, it keeps the positions of every page.
 
-import { isPattern, topicLevels } from '../../client/contract/topic.ts'
+import { isPattern, topicLevels } from '../../client/contract/api/topic.ts'
 import type { Facts } from './facts.ts'
 import type { Answer, ListRequest } from './history.ts'
 import type { Owed } from './horizon.ts'

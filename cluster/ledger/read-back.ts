@@ -6,13 +6,13 @@
 // index.
 
 import { performance } from 'node:perf_hooks'
-import type { StoredEvent } from '../../client/contract/event.ts'
-import { PAGE_LIMIT_MAX } from '../../client/contract/limits.ts'
+import type { StoredEvent } from '../../client/contract/api/event.ts'
+import { PAGE_LIMIT_MAX } from '../../client/contract/api/limits.ts'
 import {
   type EventsPage,
   eventsPageSchema,
   seenEventsAnswerSchema,
-} from '../../client/contract/read.ts'
+} from '../../client/contract/api/read.ts'
 import { failureText } from '../../client/sdk/platform/transport.ts'
 import { seenBatches } from '../../client/sdk/read/seen-batches.ts'
 import { CommandError } from '../cli/args.ts'

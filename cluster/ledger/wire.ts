@@ -2,10 +2,10 @@
 // an event is certainly not stored. A mistake here would hide a bug, or report one that does not
 // exist.
 
-import type { Event, StoredEvent } from '../../client/contract/event.ts'
-import { problemSchema } from '../../client/contract/problem.ts'
-import { type PublishAnswer, publishAnswerSchema } from '../../client/contract/publish.ts'
-import type { Stats } from '../../client/contract/state.ts'
+import type { Event, StoredEvent } from '../../client/contract/api/event.ts'
+import { problemSchema } from '../../client/contract/api/problem.ts'
+import { type PublishAnswer, publishAnswerSchema } from '../../client/contract/api/publish.ts'
+import type { Stats } from '../../client/contract/api/state.ts'
 import { SekaliError } from '../../client/errors.ts'
 import { wasNeverSent } from '../../client/sdk/platform/transport.ts'
 import type { Answer as NodeAnswer } from '../cli/node-client.ts'

@@ -1,7 +1,7 @@
 // Finds the leader of a cluster in the statistics of its nodes.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Stats } from '../../client/contract/state.ts'
+import type { Stats } from '../../client/contract/api/state.ts'
 import { CommandError } from '../cli/args.ts'
 import type { NodeClient } from '../cli/node-client.ts'
 

@@ -1,8 +1,8 @@
 // Adds and removes the nodes of a running local cluster, by the routes that an operator uses.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { votersFor } from '../../client/contract/members.ts'
-import type { Cluster, Member } from '../../client/contract/state.ts'
+import { votersFor } from '../../client/contract/api/members.ts'
+import type { Cluster, Member } from '../../client/contract/api/state.ts'
 import { CommandError } from '../cli/args.ts'
 import { detailOf, NodeClient } from '../cli/node-client.ts'
 import type { Links } from './links.ts'

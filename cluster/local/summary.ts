@@ -1,7 +1,7 @@
 // The text of `sekali start`: who leads, how many events per second there are, which node lags, and
 // whether all nodes store the same. The text is made from the last two answers of the nodes.
 
-import type { Stats } from '../../client/contract/state.ts'
+import type { Stats } from '../../client/contract/api/state.ts'
 import { grouped, percent, table } from '../cli/format.ts'
 
 /** What the nodes have said at one moment. */

@@ -30,8 +30,8 @@ function buildClient(): void {
       'client/sdk/platform/web.ts',
       'client/sdk/outbox/web.ts',
       // The explorer loads these, and the SDK imports the other modules that it loads.
-      'client/contract/query-hints.mjs',
-      'client/contract/query-notes.mjs',
+      'client/contract/query/query-hints.mjs',
+      'client/contract/query/query-notes.mjs',
     ],
     'client',
     CLIENT,
@@ -60,9 +60,8 @@ async function buildProgram(): Promise<void> {
   // The client is not joined: it has other files for browsers.
   cpSync(CLIENT, path.join(PROGRAM, 'client'), { recursive: true })
   writeFileSync(path.join(PROGRAM, 'cluster/testing.d.ts'), typesOf('cluster/testing.ts'))
-  cpSync(path.join(ROOT, 'node/page/assets'), path.join(PROGRAM, 'node/page/assets'), {
-    recursive: true,
-  })
+  for (const file of globSync('node/page/*/*', { cwd: ROOT }))
+    cpSync(path.join(ROOT, file), path.join(PROGRAM, file))
   for (const file of ['cluster/bench/delays/delay.c', 'cluster/bench/delays/probe.mjs'])
     cpSync(path.join(ROOT, file), path.join(PROGRAM, file))
   for (const file of SWAGGER_UI) {

@@ -4,7 +4,7 @@
 
 import { statSync } from 'node:fs'
 import { performance } from 'node:perf_hooks'
-import type { TimeOptions } from '../../client/contract/log-time.ts'
+import type { TimeOptions } from '../../client/contract/logs/log-time.ts'
 import { SekaliError } from '../../client/errors.ts'
 import { CommandError, UsageError } from '../cli/args.ts'
 import type { StopWish } from '../cli/signals.ts'

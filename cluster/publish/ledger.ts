@@ -1,7 +1,7 @@
 // Writes what `sekali publish` has sent and what was answered. Later, `sekali check` compares this
 // file with the cluster.
 
-import type { Event } from '../../client/contract/event.ts'
+import type { Event } from '../../client/contract/api/event.ts'
 import type { SekaliError } from '../../client/errors.ts'
 import type { Published } from '../../client/sdk/base/outcome.ts'
 import { payloads } from '../cli/payload-text.ts'

@@ -5,8 +5,8 @@
 // published. But if the file holds something else than JSON, nothing is published.
 
 import { isUtf8 } from 'node:buffer'
-import { type Event, eventSchema, type StoredEvent } from '../../client/contract/event.ts'
-import { REQUEST_LIMITS } from '../../client/contract/limits.ts'
+import { type Event, eventSchema, type StoredEvent } from '../../client/contract/api/event.ts'
+import { REQUEST_LIMITS } from '../../client/contract/api/limits.ts'
 import type { FollowedEvent } from '../../client/sekali.ts'
 import { CommandError } from '../cli/args.ts'
 import { PayloadText, payloads } from '../cli/payload-text.ts'

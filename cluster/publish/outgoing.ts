@@ -1,6 +1,6 @@
 // What a source gives to the publisher, one item at a time.
 
-import type { Event } from '../../client/contract/event.ts'
+import type { Event } from '../../client/contract/api/event.ts'
 import type { SekaliError } from '../../client/errors.ts'
 import type { Published } from '../../client/sdk/base/outcome.ts'
 

@@ -3,7 +3,7 @@
 //
 // An event has about 340 bytes of JSON.
 
-import type { Event } from '../../client/contract/event.ts'
+import type { Event } from '../../client/contract/api/event.ts'
 import type { OutgoingEvent } from './outgoing.ts'
 
 export interface SyntheticOptions {

@@ -3,9 +3,9 @@
 // Matches whose neighbours overlap are one run, so no event is printed twice, wherever the pages of the search end.
 // A run is closed once the search has passed the last event that could join it. Later runs wait for that.
 
-import type { StoredEvent } from '../../client/contract/event.ts'
-import { PAGE_LIMIT_MAX } from '../../client/contract/limits.ts'
-import { neighboursOf } from '../../client/contract/time-cursor.mjs'
+import type { StoredEvent } from '../../client/contract/api/event.ts'
+import { PAGE_LIMIT_MAX } from '../../client/contract/api/limits.ts'
+import { neighboursOf } from '../../client/contract/query/time-cursor.mjs'
 import { byTime } from '../../client/sdk/shards/merged-pages.ts'
 import type { Sekali } from '../../client/sekali.ts'
 import type { PayloadText } from '../cli/payload-text.ts'

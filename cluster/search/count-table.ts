@@ -1,7 +1,7 @@
 // What `sekali count` prints. The value is the last column, because a pattern can be wider than the terminal.
 
-import { STATISTICS } from '../../client/contract/search.ts'
-import { Sketch } from '../../client/contract/sketch.mjs'
+import { STATISTICS } from '../../client/contract/api/search.ts'
+import { Sketch } from '../../client/contract/query/sketch.mjs'
 import type { CountedGroup, CountQuery, GroupCounts } from '../../client/sekali.ts'
 import { grouped, table } from '../cli/format.ts'
 import { linesOf } from '../cli/terminal.ts'

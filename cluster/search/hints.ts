@@ -1,7 +1,7 @@
 // Says why a search may have found nothing.
 
-import { parseQuery, termsOf } from '../../client/contract/query.mjs'
-import { hintsAbout } from '../../client/contract/query-hints.mjs'
+import { parseQuery, termsOf } from '../../client/contract/query/query.mjs'
+import { hintsAbout } from '../../client/contract/query/query-hints.mjs'
 import type { FieldsQuery, Sekali } from '../../client/sekali.ts'
 
 /** Compares the fields of the query with those that the events of this topic and time have. */

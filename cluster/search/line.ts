@@ -1,8 +1,8 @@
 // An event as one line of text. Two spaces separate its columns, so that it can be pasted as a query (printed-text.mjs).
 
-import { jsonWithoutColours } from '../../client/contract/colours.mjs'
-import type { StoredEvent } from '../../client/contract/event.ts'
-import { hostOf, levelOf, messageOf } from '../../client/contract/log-record.mjs'
+import type { StoredEvent } from '../../client/contract/api/event.ts'
+import { jsonWithoutColours } from '../../client/contract/logs/colours.mjs'
+import { hostOf, levelOf, messageOf } from '../../client/contract/logs/log-record.mjs'
 import { parseExactly } from '../cli/exact-json.ts'
 import type { PayloadText } from '../cli/payload-text.ts'
 

@@ -1,6 +1,6 @@
 // Shows on a terminal how far a search has come. A search that ends at once shows nothing.
 
-import { readCursor, TIME_CURSOR } from '../../client/contract/time-cursor.mjs'
+import { readCursor, TIME_CURSOR } from '../../client/contract/query/time-cursor.mjs'
 import { grouped } from '../cli/format.ts'
 import type { Screen } from '../cli/screen.ts'
 

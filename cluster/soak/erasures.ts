@@ -1,6 +1,6 @@
 // Publishes secrets and erases each of them later. No node may then show it, and each must show the younger ones.
 
-import type { StoredEvent } from '../../client/contract/event.ts'
+import type { StoredEvent } from '../../client/contract/api/event.ts'
 import type { Sekali } from '../../client/sekali.ts'
 import type { NodeClient } from '../cli/node-client.ts'
 import { DEADLINE_MS, type Soak } from './context.ts'

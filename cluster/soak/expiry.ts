@@ -1,6 +1,6 @@
 // Follows one event through retention, again and again: it expires, is purged, and later its id is new.
 
-import { retentionAnswerSchema } from '../../client/contract/retention.ts'
+import { retentionAnswerSchema } from '../../client/contract/api/retention.ts'
 import type { Soak } from './context.ts'
 import { markOf, topicOf } from './flows.ts'
 import { hasEvent } from './stored.ts'

@@ -1,6 +1,6 @@
 // Each sender numbers its events. So a reader can prove in bounded memory that it got each of them once.
 
-import type { StoredEvent } from '../../client/contract/event.ts'
+import type { StoredEvent } from '../../client/contract/api/event.ts'
 
 /** `kept` never expires. `results` has the numbers of `orders`, whose workers store them. */
 const FLOWS = ['orders', 'otlp', 'loki', 'hooks', 'kept', 'results'] as const

@@ -1,8 +1,8 @@
 // Reads what one node stores, with all that was acknowledged before.
 
 import { createHash } from 'node:crypto'
-import type { StoredEvent } from '../../client/contract/event.ts'
-import type { EventsPage } from '../../client/contract/read.ts'
+import type { StoredEvent } from '../../client/contract/api/event.ts'
+import type { EventsPage } from '../../client/contract/api/read.ts'
 import { detailOf, type NodeClient } from '../cli/node-client.ts'
 
 export async function* eventsAt(

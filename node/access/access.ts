@@ -3,13 +3,13 @@
 // everything.
 
 import { hash } from 'node:crypto'
+import type { Shard } from '../../client/contract/api/shards.ts'
 import {
   type ClientRecord,
   EVERY_SOURCE,
   ROLES,
   type Role,
-} from '../../client/contract/clients-file.ts'
-import type { Shard } from '../../client/contract/shards.ts'
+} from '../../client/contract/files/clients-file.ts'
 import { SekaliError } from '../../client/errors.ts'
 import { Caller } from './caller.ts'
 import { Client } from './client.ts'

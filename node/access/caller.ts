@@ -1,6 +1,6 @@
 // The client that sent a request. Each route checks its rights before it reads or changes anything.
 
-import type { PatternRight, Role } from '../../client/contract/clients-file.ts'
+import type { PatternRight, Role } from '../../client/contract/files/clients-file.ts'
 import { SekaliError } from '../../client/errors.ts'
 import { showInput } from '../util/show-input.ts'
 import type { Client } from './client.ts'

@@ -6,7 +6,7 @@ import {
   PATTERN_RIGHTS,
   type PatternRight,
   type Role,
-} from '../../client/contract/clients-file.ts'
+} from '../../client/contract/files/clients-file.ts'
 import { parseTopicPattern, type TopicPattern } from '../util/topic-pattern.ts'
 import type { Usage } from './usage.ts'
 

@@ -1,6 +1,6 @@
 // Refuses names that belong to another shard, so that no event can be stored in two shards by mistake.
 
-import { type Shard, Shards } from '../../client/contract/shards.ts'
+import { type Shard, Shards } from '../../client/contract/api/shards.ts'
 import { SekaliError } from '../../client/errors.ts'
 import { showInput } from '../util/show-input.ts'
 

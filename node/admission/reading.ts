@@ -3,7 +3,7 @@
 
 import { extname } from 'node:path'
 import { Worker } from 'node:worker_threads'
-import type { ErrorCode } from '../../client/contract/error-codes.ts'
+import type { ErrorCode } from '../../client/contract/api/error-codes.ts'
 import { type ErrorFacts, SekaliError } from '../../client/errors.ts'
 import type { Turns } from './turns.ts'
 

@@ -1,12 +1,12 @@
-// Turns what a node stores into the frames of a backup (client/contract/backup.ts).
+// Turns what a node stores into the frames of a backup (client/contract/files/backup.ts).
 //
 // The records at the end must explain every event that lacks its content, or the restored store would
 // count as damaged. So after stripping, and when the purge overtakes it, the stream moves on to a newer
 // snapshot. Stored events never change their position, so it just continues.
 
 import { crc32 } from 'node:zlib'
-import { FRAME, type Summary, sealFrame } from '../../client/contract/backup.ts'
-import { type Compress, compressedChunk } from '../../client/contract/compressed-chunk.ts'
+import { FRAME, type Summary, sealFrame } from '../../client/contract/files/backup.ts'
+import { type Compress, compressedChunk } from '../../client/contract/files/compressed-chunk.ts'
 import type { Checkpoint } from '../../raft/core/types.ts'
 import type { Snapshot } from '../api.ts'
 

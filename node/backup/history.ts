@@ -10,7 +10,7 @@
 // One more record, `cluster`, has a random id by which a backup folder knows its cluster. The first
 // backup asks for it.
 
-import { FIRST_HISTORY } from '../../client/contract/headers.ts'
+import { FIRST_HISTORY } from '../../client/contract/api/headers.ts'
 import { SekaliError } from '../../client/errors.ts'
 import type { Node } from '../api.ts'
 import type { Machine, Records } from '../machine/records/contract.ts'

@@ -1,4 +1,4 @@
-// GET /backup: sends the data of this node in the format of client/contract/backup.ts.
+// GET /backup: sends the data of this node in the format of client/contract/files/backup.ts.
 
 import { Hono } from 'hono'
 import { z } from 'zod'
@@ -8,7 +8,7 @@ import {
   CLUSTER_HEADER,
   COMPRESSED_FORMAT,
   FORMAT_HEADER,
-} from '../../client/contract/backup.ts'
+} from '../../client/contract/files/backup.ts'
 import { SekaliError } from '../../client/errors.ts'
 import type { Caller } from '../access/caller.ts'
 import type { Node, Snapshot } from '../api.ts'
@@ -38,7 +38,7 @@ export function backupRoutes(node: Node) {
         '`read` for `**`. With the header `Sekali-Backup-Format: 3`, the events may come compressed.',
       answers: {
         200: {
-          description: 'Frames, as client/contract/backup.ts describes them.',
+          description: 'Frames, as client/contract/files/backup.ts describes them.',
           content: { [BACKUP_MEDIA_TYPE]: { schema: z.string().meta({ format: 'binary' }) } },
         },
       },

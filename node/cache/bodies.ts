@@ -1,7 +1,7 @@
 // Reads the body of POST /cache/set. The cache stores a value as JSON text, whose size is limited.
 
 import type { z } from 'zod'
-import { CACHE_VALUE_BYTES_MAX, cacheSetRequestSchema } from '../../client/contract/cache.ts'
+import { CACHE_VALUE_BYTES_MAX, cacheSetRequestSchema } from '../../client/contract/api/cache.ts'
 import { SekaliError } from '../../client/errors.ts'
 import type { Reader } from '../admission/reading.ts'
 import { readJson } from '../http/json.ts'

@@ -1,7 +1,7 @@
 // Decides how the cache answers each request. Clients keep copies of values in their memory. So
 // a write waits until they have deleted their copies of the old value.
 
-import { CACHE_DROPS_MAX, type CacheState } from '../../client/contract/cache.ts'
+import { CACHE_DROPS_MAX, type CacheState } from '../../client/contract/api/cache.ts'
 import { type Due, type Machine, type Records, Refusal } from '../machine/records/contract.ts'
 import { Copies } from './copies.ts'
 import { COPIES_MAX, COPIES_OF_KEY_MAX, LEASE_MS, RECORD_OVERHEAD_BYTES } from './limits.ts'

@@ -1,7 +1,7 @@
 // The commands (ops) that the log stores for the cache, and their answers. New releases must still
 // read old commands, so never remove a field (see node/machine/README.md).
 
-import type { CacheState } from '../../client/contract/cache.ts'
+import type { CacheState } from '../../client/contract/api/cache.ts'
 
 export type Holder = `node ${string}` | `client ${string}`
 

@@ -14,7 +14,7 @@ import {
   cacheSetRequestSchema,
   cacheWatchAnswerSchema,
   cacheWatchRequestSchema,
-} from '../../client/contract/cache.ts'
+} from '../../client/contract/api/cache.ts'
 import { answerJson } from '../http/answer.ts'
 import { type Env, onGone } from '../http/env.ts'
 import { WRITES } from '../http/openapi/operation.ts'

@@ -1,8 +1,8 @@
 // Reads the settings that are in files of their own: the secret with which nodes recognise each
 // other, the list of clients with their rights, the hooks, and the certificates.
 
-import { ClientsFileError, readClients } from '../../client/contract/clients-file.ts'
-import { HooksFileError, readHooks } from '../../client/contract/hooks-file.ts'
+import { ClientsFileError, readClients } from '../../client/contract/files/clients-file.ts'
+import { HooksFileError, readHooks } from '../../client/contract/files/hooks-file.ts'
 import { showInput } from '../util/show-input.ts'
 import { type CertificateFiles, readServerCertificate } from './certificates.ts'
 import { ClientAuthorities } from './client-authorities.ts'

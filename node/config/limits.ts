@@ -1,8 +1,8 @@
 // All limits that an operator can change with environment variables, such as BODY_BYTES_MAX for
 // `bodyBytesMax`. Each has a default, a smallest and a largest value.
 
-import { REQUEST_LIMITS } from '../../client/contract/limits.ts'
-import { LOGS_BODY_BYTES_DEFAULT } from '../../client/contract/logs.ts'
+import { REQUEST_LIMITS } from '../../client/contract/api/limits.ts'
+import { LOGS_BODY_BYTES_DEFAULT } from '../../client/contract/api/logs.ts'
 import { ID_FILTER_BYTES_DEFAULT } from '../machine/ids/key-filter.ts'
 
 const KIB = 1024

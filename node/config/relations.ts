@@ -1,7 +1,7 @@
 // Checks settings that depend on each other, when the node starts. Without these checks, a wrong
 // combination might cause trouble only months later, when a node fails.
 
-import { LOGS_BODY_BYTES_DEFAULT } from '../../client/contract/logs.ts'
+import { LOGS_BODY_BYTES_DEFAULT } from '../../client/contract/api/logs.ts'
 import {
   ENTRY_OVERHEAD_BYTES_MAX,
   EVENT_OVERHEAD_BYTES_MAX,

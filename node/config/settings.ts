@@ -1,6 +1,6 @@
 // What the variables of a node say, in the form in which its parts use it.
 
-import type { Shard } from '../../client/contract/shards.ts'
+import type { Shard } from '../../client/contract/api/shards.ts'
 import type { readFiles } from './files.ts'
 import { LIMITS, type Limits } from './limits.ts'
 import type { PeerAddress } from './peers.ts'

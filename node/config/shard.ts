@@ -3,8 +3,8 @@
 
 import { createHash } from 'node:crypto'
 import { z } from 'zod'
-import { SHARDS_MAX, type Shard } from '../../client/contract/shards.ts'
-import { topicLevels } from '../../client/contract/topic.ts'
+import { SHARDS_MAX, type Shard } from '../../client/contract/api/shards.ts'
+import { topicLevels } from '../../client/contract/api/topic.ts'
 
 const SHARD_RULE = `must be the number of a shard and how many there are, at most ${SHARDS_MAX}: with three, 0/3, 1/3 or 2/3`
 

@@ -1,9 +1,9 @@
 // Looks, when a node starts, whether its shard still has the place of all topics that are stored.
 // Otherwise the same event could be stored again in another shard.
 
-import type { TopicsPage } from '../../client/contract/read.ts'
-import { type Shard, Shards } from '../../client/contract/shards.ts'
-import { topicLevels } from '../../client/contract/topic.ts'
+import type { TopicsPage } from '../../client/contract/api/read.ts'
+import { type Shard, Shards } from '../../client/contract/api/shards.ts'
+import { topicLevels } from '../../client/contract/api/topic.ts'
 import type { EventReader } from '../machine/queries/types.ts'
 import { ConfigError } from './config.ts'
 import { placesText } from './shard.ts'

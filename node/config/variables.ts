@@ -1,8 +1,8 @@
 // The environment variables of a node, and which values each may have.
 
 import { z } from 'zod'
-import { STATE_NAME } from '../../client/contract/backup-folder.ts'
-import { LOCAL_PATH, looksRemote } from '../../client/contract/local-path.ts'
+import { STATE_NAME } from '../../client/contract/files/backup-folder.ts'
+import { LOCAL_PATH, looksRemote } from '../../client/contract/files/local-path.ts'
 import { LOG_LEVELS } from '../util/log.ts'
 import { LIMITS } from './limits.ts'
 import { isNodeId, NODE_ID_RULE, parsePeers } from './peers.ts'

@@ -1,7 +1,7 @@
 // What the routes of events use: the node, and a few things of their own.
 
 import type { z } from 'zod'
-import type { publishQuerySchema } from '../../client/contract/publish.ts'
+import type { publishQuerySchema } from '../../client/contract/api/publish.ts'
 import type { Node } from '../api.ts'
 import type { Losses } from './follow/losses.ts'
 import type { Subscribers } from './follow/subscribers.ts'

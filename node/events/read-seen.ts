@@ -1,8 +1,8 @@
 // Reads the body of POST /seen, in which a client asks which of its events are stored. An id that
 // breaks the rules for ids is not an error: the answer is simply "not stored".
 
-import { SEEN_IDS_MAX } from '../../client/contract/limits.ts'
-import { type SeenRequest, seenRequestSchema } from '../../client/contract/read.ts'
+import { SEEN_IDS_MAX } from '../../client/contract/api/limits.ts'
+import { type SeenRequest, seenRequestSchema } from '../../client/contract/api/read.ts'
 import { SekaliError } from '../../client/errors.ts'
 import type { Reader } from '../admission/reading.ts'
 import { readJson } from '../http/json.ts'

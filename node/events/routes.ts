@@ -8,15 +8,15 @@ import {
   cloudEventHeadersSchema,
   cloudEventSchema,
   cloudEventsSchema,
-} from '../../client/contract/cloud-event.ts'
-import { storedEventSchema } from '../../client/contract/event.ts'
-import { FORGOTTEN_HEADER, HEADERS, NEXT_HEADER } from '../../client/contract/headers.ts'
+} from '../../client/contract/api/cloud-event.ts'
+import { storedEventSchema } from '../../client/contract/api/event.ts'
+import { FORGOTTEN_HEADER, HEADERS, NEXT_HEADER } from '../../client/contract/api/headers.ts'
 import {
   type PublishAnswer,
   publishAnswerSchema,
   publishQuerySchema,
   publishRequestSchema,
-} from '../../client/contract/publish.ts'
+} from '../../client/contract/api/publish.ts'
 import {
   eventsPageSchema,
   eventsQuerySchema,
@@ -26,12 +26,12 @@ import {
   type TopicsPage,
   topicsPageSchema,
   topicsQuerySchema,
-} from '../../client/contract/read.ts'
+} from '../../client/contract/api/read.ts'
 import {
   STREAM_MEDIA_TYPE,
   subscribeHeadersSchema,
   subscribeQuerySchema,
-} from '../../client/contract/subscribe.ts'
+} from '../../client/contract/api/subscribe.ts'
 import { CODINGS } from '../http/codings.ts'
 import type { Env } from '../http/env.ts'
 import { hot } from '../http/hot.ts'

@@ -1,7 +1,7 @@
 // Everything that the HTTP routes need from the node, in one object.
 
-import { FIRST_HISTORY } from '../../client/contract/headers.ts'
-import type { Member, UnreadyReason } from '../../client/contract/state.ts'
+import { FIRST_HISTORY } from '../../client/contract/api/headers.ts'
+import type { Member, UnreadyReason } from '../../client/contract/api/state.ts'
 import { SekaliError } from '../../client/errors.ts'
 import type { Replica } from '../../raft/replica.ts'
 import type { Backend as Api, ProcessFacts, Quorum, Reached, Snapshot, Standing } from '../api.ts'

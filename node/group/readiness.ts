@@ -5,7 +5,7 @@
 // the follower is. A ReadIndex does, and proves that a majority follows that leader. A node needs
 // one after a start, a rebuild, and any span in which it has not followed a leader.
 
-import type { UnreadyReason } from '../../client/contract/state.ts'
+import type { UnreadyReason } from '../../client/contract/api/state.ts'
 import { SekaliError } from '../../client/errors.ts'
 import type { Glance } from '../../raft/core/types.ts'
 import type { Replica } from '../../raft/replica.ts'

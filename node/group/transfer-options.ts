@@ -1,6 +1,6 @@
 // How the replica of a node compresses, cuts and paces the snapshots that it sends.
 
-import { compressedChunk, expandedChunk } from '../../client/contract/compressed-chunk.ts'
+import { compressedChunk, expandedChunk } from '../../client/contract/files/compressed-chunk.ts'
 import type { ReplicaOptions } from '../../raft/replica-options.ts'
 import { COMPRESSED_COPIES_LOG_FORMAT } from '../machine/formats/log-format.ts'
 import { decodeState } from '../machine/formats/state.ts'

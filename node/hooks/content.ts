@@ -3,7 +3,7 @@
 import { isUtf8 } from 'node:buffer'
 import { parse } from 'node:querystring'
 import { isObject } from '../../client/contract/is-object.ts'
-import { unescaped } from '../../client/contract/log-text.ts'
+import { unescaped } from '../../client/contract/logs/log-text.ts'
 
 export interface Content {
   /** JSON texts that could be the payload, the most faithful first. */

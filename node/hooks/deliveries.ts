@@ -1,7 +1,7 @@
 // Counts the deliveries of each hook by their outcome, and logs those that somebody should look at. The
 // labels come from HOOKS_FILE, never from a request.
 
-import type { ErrorCode } from '../../client/contract/error-codes.ts'
+import type { ErrorCode } from '../../client/contract/api/error-codes.ts'
 import { SekaliError } from '../../client/errors.ts'
 import type { Node } from '../api.ts'
 import { counter, type Metrics } from '../metrics/family.ts'

@@ -5,9 +5,9 @@
 // be a payload as it is gets wrapped, and what cannot be an id is hashed.
 
 import { hash } from 'node:crypto'
-import type { ErrorCode } from '../../client/contract/error-codes.ts'
-import { type Hook, topicOfHook } from '../../client/contract/hooks-file.ts'
-import { nameFault, topicFault } from '../../client/contract/topic.ts'
+import type { ErrorCode } from '../../client/contract/api/error-codes.ts'
+import { nameFault, topicFault } from '../../client/contract/api/topic.ts'
+import { type Hook, topicOfHook } from '../../client/contract/files/hooks-file.ts'
 import type { SekaliError } from '../../client/errors.ts'
 import type { Reader } from '../admission/reading.ts'
 import { bodyTooLarge } from '../http/body.ts'

@@ -1,7 +1,7 @@
 // POST /hooks/NAME: takes one delivery through the write path, and responds before the sender gives up.
 
 import type { Context } from 'hono'
-import type { Hook } from '../../client/contract/hooks-file.ts'
+import type { Hook } from '../../client/contract/files/hooks-file.ts'
 import { SekaliError } from '../../client/errors.ts'
 import { RequestMemory } from '../admission/memory.ts'
 import type { Node } from '../api.ts'

@@ -1,7 +1,7 @@
 // What differs between the kinds of hooks: what a sender signs, where it puts the signature, the id
 // and the type, and how long it waits for the response.
 
-import type { Hook, HookKind } from '../../client/contract/hooks-file.ts'
+import type { Hook, HookKind } from '../../client/contract/files/hooks-file.ts'
 
 /** The value of a header, by its lower-case name. */
 export type Header = (name: string) => string | undefined

@@ -1,7 +1,7 @@
 // Writes the status line and the headers of the answers that do not pass node:http (repeated.ts).
 // Most lines are the same in many answers, so they are made only once.
 
-import { MEMBERS_HEADER } from '../../client/contract/headers.ts'
+import { MEMBERS_HEADER } from '../../client/contract/api/headers.ts'
 import type { Node, Standing } from '../api.ts'
 import { type Answer, headerLines, JSON_TYPE, standingHeaders, statusLine } from './answer.ts'
 

@@ -1,7 +1,7 @@
 // Answers that are more than a `c.json()`, and the headers that every answer has.
 
 import { RESPONSE_ALREADY_SENT } from '@hono/node-server/utils/response'
-import { HEADERS } from '../../client/contract/headers.ts'
+import { HEADERS } from '../../client/contract/api/headers.ts'
 import { http } from '../../raft/transport/node-http.ts'
 import type { Node } from '../api.ts'
 

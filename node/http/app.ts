@@ -4,7 +4,7 @@
 import { type Context, Hono, type MiddlewareHandler } from 'hono'
 import { methodNotAllowed } from 'hono/method-not-allowed'
 import { routePath } from 'hono/route'
-import { MEMBERS_HEADER } from '../../client/contract/headers.ts'
+import { MEMBERS_HEADER } from '../../client/contract/api/headers.ts'
 import { SekaliError } from '../../client/errors.ts'
 import type { Node } from '../api.ts'
 import { aboutRoutes, TAGS } from './about.ts'

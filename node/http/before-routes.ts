@@ -2,7 +2,7 @@
 // adapter cannot read.
 
 import type { IncomingMessage } from 'node:http'
-import { PROBLEM_MEDIA_TYPE } from '../../client/contract/problem.ts'
+import { PROBLEM_MEDIA_TYPE } from '../../client/contract/api/problem.ts'
 import { SekaliError } from '../../client/errors.ts'
 import type { Node } from '../api.ts'
 import { headerLines, responseOf, standingHeaders, statusLine } from './answer.ts'

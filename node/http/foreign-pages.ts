@@ -8,7 +8,7 @@ import {
   HEADERS,
   MEMBERS_HEADER,
   NEXT_HEADER,
-} from '../../client/contract/headers.ts'
+} from '../../client/contract/api/headers.ts'
 import { SekaliError } from '../../client/errors.ts'
 import type { Node } from '../api.ts'
 import type { Env } from './env.ts'

@@ -2,10 +2,10 @@
 // gets an error that names the first wrong field.
 
 import type { z } from 'zod'
-import * as cache from '../../client/contract/cache.ts'
-import * as locks from '../../client/contract/locks.ts'
-import * as queue from '../../client/contract/queue.ts'
-import * as retention from '../../client/contract/retention.ts'
+import * as cache from '../../client/contract/api/cache.ts'
+import * as locks from '../../client/contract/api/locks.ts'
+import * as queue from '../../client/contract/api/queue.ts'
+import * as retention from '../../client/contract/api/retention.ts'
 import { SekaliError } from '../../client/errors.ts'
 import type { Reader } from '../admission/reading.ts'
 import {

@@ -1,8 +1,8 @@
 // Tells clients the members while they change, in responses and streams. A client cannot ask
 // afterwards: the only node that it knows may be the one that has just been removed.
 
-import { MEMBER_NEWS_MS, memberListText } from '../../client/contract/members.ts'
-import type { Member } from '../../client/contract/state.ts'
+import { MEMBER_NEWS_MS, memberListText } from '../../client/contract/api/members.ts'
+import type { Member } from '../../client/contract/api/state.ts'
 
 /** Far less than the catch-up, promotion and handover between adding a node and losing another. */
 const LOOK_EVERY_MS = 20

@@ -1,8 +1,8 @@
 // Turns every error into an HTTP answer in the format problem+json (RFC 9457).
 
 import type { Context } from 'hono'
-import { ERROR_KINDS, type ErrorCode } from '../../client/contract/error-codes.ts'
-import { PROBLEM_MEDIA_TYPE, type Problem, problemType } from '../../client/contract/problem.ts'
+import { ERROR_KINDS, type ErrorCode } from '../../client/contract/api/error-codes.ts'
+import { PROBLEM_MEDIA_TYPE, type Problem, problemType } from '../../client/contract/api/problem.ts'
 import { SekaliError } from '../../client/errors.ts'
 import { CertificateRefusal } from '../access/client-certificate.ts'
 import type { Node, Standing } from '../api.ts'

@@ -3,7 +3,7 @@
 
 import { once } from 'node:events'
 import { createServer } from 'node:http'
-import { PROBLEM_MEDIA_TYPE } from '../../client/contract/problem.ts'
+import { PROBLEM_MEDIA_TYPE } from '../../client/contract/api/problem.ts'
 import { SekaliError } from '../../client/errors.ts'
 import type { Config } from '../config/settings.ts'
 import { problemOf } from './problems.ts'

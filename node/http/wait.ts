@@ -1,7 +1,7 @@
 // Lets a read wait until this node has data that are new enough for the client.
 
 import type { z } from 'zod'
-import type { freshnessQuerySchema } from '../../client/contract/read.ts'
+import type { freshnessQuerySchema } from '../../client/contract/api/read.ts'
 import { SekaliError } from '../../client/errors.ts'
 import type { Node } from '../api.ts'
 

@@ -3,9 +3,9 @@
 
 import { hash } from 'node:crypto'
 import type { z } from 'zod'
-import { cloudEventSchema } from '../../client/contract/cloud-event.ts'
-import type { RequestLimits } from '../../client/contract/limits.ts'
-import { topicFault } from '../../client/contract/topic.ts'
+import { cloudEventSchema } from '../../client/contract/api/cloud-event.ts'
+import type { RequestLimits } from '../../client/contract/api/limits.ts'
+import { topicFault } from '../../client/contract/api/topic.ts'
 import { SekaliError } from '../../client/errors.ts'
 import {
   type EncodedEvents,

@@ -1,7 +1,7 @@
 // Reads the events of one request to publish, and writes them in the format of the Raft log. The
 // subclasses check the events: one is for CloudEvents, and one for all other events.
 
-import type { RequestLimits } from '../../client/contract/limits.ts'
+import type { RequestLimits } from '../../client/contract/api/limits.ts'
 import { SekaliError } from '../../client/errors.ts'
 import {
   type EncodedEvents,

@@ -3,9 +3,9 @@
 // The node never drops or converts a part of an event silently. So it refuses an event that has an
 // unknown field, or the same field twice.
 
+import { NAME_CODE_POINTS_MAX } from '../../client/contract/api/limits.ts'
+import { textFault } from '../../client/contract/api/topic.ts'
 import { asInstant, INSTANT_FAULT } from '../../client/contract/instant.ts'
-import { NAME_CODE_POINTS_MAX } from '../../client/contract/limits.ts'
-import { textFault } from '../../client/contract/topic.ts'
 import { FINGERPRINT_BYTES, KEY_SPACE_TOPIC } from '../machine/formats/command.ts'
 import { showInput } from '../util/show-input.ts'
 import { instantOf } from '../util/timestamp.ts'

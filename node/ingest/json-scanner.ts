@@ -2,8 +2,8 @@
 // a copy without white space and with sorted keys. So the copy is the same when a client sends
 // the event again with its keys in another order. Equal numbers are written in the same way.
 
+import { NAME_CODE_POINTS_MAX, REQUEST_LIMITS } from '../../client/contract/api/limits.ts'
 import { digitsOf } from '../../client/contract/digits.ts'
-import { NAME_CODE_POINTS_MAX, REQUEST_LIMITS } from '../../client/contract/limits.ts'
 import { isExact } from '../util/exact-number.ts'
 import { checkEncoding, eventTooLarge, invalidEvent, malformed } from './faults.ts'
 import { compareKeys, sortByKey } from './key-order.ts'

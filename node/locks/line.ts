@@ -1,6 +1,6 @@
 // The line of clients for one lock: first those that have the lock, then those that wait for it.
 
-import type { LockMode } from '../../client/contract/locks.ts'
+import type { LockMode } from '../../client/contract/api/locks.ts'
 import type { Due } from '../machine/records/contract.ts'
 
 export interface Place {

@@ -1,7 +1,7 @@
 // Decides which client gets which lock. All nodes apply the same log entries here in the same
 // order, so all nodes decide the same.
 
-import { LOCK_NAMES_SHOWN_MAX, type LockState } from '../../client/contract/locks.ts'
+import { LOCK_NAMES_SHOWN_MAX, type LockState } from '../../client/contract/api/locks.ts'
 import {
   limitReached,
   type Machine,

@@ -1,7 +1,7 @@
 // Carries out the requests for locks at this node. If a client disconnects before it hears that it
 // has the lock, this node gives the lock back.
 
-import type { LockMode } from '../../client/contract/locks.ts'
+import type { LockMode } from '../../client/contract/api/locks.ts'
 import { SekaliError } from '../../client/errors.ts'
 import type { OnGone } from '../api.ts'
 import { RecordsService, type ServiceNode } from '../http/records-service.ts'

@@ -1,7 +1,7 @@
 // The commands (ops) that the log stores for locks, and their answers. New releases must still read
 // old commands, so never remove a field (see node/machine/README.md).
 
-import type { LockMode, LockState } from '../../client/contract/locks.ts'
+import type { LockMode, LockState } from '../../client/contract/api/locks.ts'
 
 export type LockOp = Acquire | Withdraw | Release | Renew | MustHold
 

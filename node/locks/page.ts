@@ -4,7 +4,7 @@ import {
   LOCK_NAMES_SHOWN_MAX,
   type LockState,
   type LocksAnswer,
-} from '../../client/contract/locks.ts'
+} from '../../client/contract/api/locks.ts'
 import { blockersOf } from './line.ts'
 import type { LockMachine } from './lock-machine.ts'
 

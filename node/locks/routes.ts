@@ -14,7 +14,7 @@ import {
   releaseRequestSchema,
   renewAnswerSchema,
   renewRequestSchema,
-} from '../../client/contract/locks.ts'
+} from '../../client/contract/api/locks.ts'
 import type { Node } from '../api.ts'
 import { type Env, onGone } from '../http/env.ts'
 import { WRITES } from '../http/openapi/operation.ts'

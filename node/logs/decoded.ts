@@ -2,8 +2,8 @@
 //
 // It may stay in memory as a whole, so attributes are kept as JSON text: a Map takes many times as much.
 
-import { LEVELS, type Level } from '../../client/contract/log-record.mjs'
-import type { TimeReader } from '../../client/contract/log-time.ts'
+import { LEVELS, type Level } from '../../client/contract/logs/log-record.mjs'
+import type { TimeReader } from '../../client/contract/logs/log-time.ts'
 import { type Attributes, NO_ATTRIBUTES, type Unfit, type ValueLimits } from './values.ts'
 
 export interface ResourceLogs {

@@ -1,7 +1,7 @@
 // Maps log records to events: their topic, source, timestamp and payload.
 
-import { NAME_CODE_POINTS_MAX } from '../../client/contract/limits.ts'
-import { timestampOf } from '../../client/contract/log-time.ts'
+import { NAME_CODE_POINTS_MAX } from '../../client/contract/api/limits.ts'
+import { timestampOf } from '../../client/contract/logs/log-time.ts'
 import type { MadeEvent } from '../ingest/batch-writer.ts'
 import { Part } from '../ingest/part.ts'
 import type { LogRecord, Reading, Resource, Scope } from './decoded.ts'

@@ -1,7 +1,7 @@
 // The levels as identity.ts reads them. Fingerprints depend on them, so they never change;
-// client/contract/log-level.mjs has the reading that users see.
+// client/contract/logs/log-level.mjs has the reading that users see.
 
-import { type Level, levelAt } from '../../client/contract/log-level.mjs'
+import { type Level, levelAt } from '../../client/contract/logs/log-level.mjs'
 
 const NAMES = [
   'trace|trc|verbose|vrb|finest|finer|silly',

@@ -5,8 +5,8 @@
 // This reading never changes, because a retry must be a duplicate at a node of any release. What a better
 // reading finds belongs in reading.ts. tests/node/logs/identity.test.ts has the hashes.
 
-import type { Level } from '../../client/contract/log-level.mjs'
-import { logfmtFields } from '../../client/contract/log-text.ts'
+import type { Level } from '../../client/contract/logs/log-level.mjs'
+import { logfmtFields } from '../../client/contract/logs/log-text.ts'
 import { LogRecord } from './decoded.ts'
 import { JsonReader, Malformed, OPEN_BRACE } from './decoders/json-reader.ts'
 import { readObject } from './decoders/plain-json.ts'

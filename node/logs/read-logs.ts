@@ -3,10 +3,10 @@
 // Every event repeats its resource, so a small body can unfold into many bytes. They are
 // estimated before any is copied, so such a body is refused quickly.
 
-import type { RequestLimits } from '../../client/contract/limits.ts'
-import { TimeReader } from '../../client/contract/log-time.ts'
-import type { Dedup } from '../../client/contract/logs.ts'
-import { TimeZone } from '../../client/contract/time-zone.ts'
+import type { RequestLimits } from '../../client/contract/api/limits.ts'
+import type { Dedup } from '../../client/contract/api/logs.ts'
+import { TimeReader } from '../../client/contract/logs/log-time.ts'
+import { TimeZone } from '../../client/contract/logs/time-zone.ts'
 import { SekaliError } from '../../client/errors.ts'
 import type { Reader } from '../admission/reading.ts'
 import { BatchWriter } from '../ingest/batch-writer.ts'

@@ -1,7 +1,7 @@
 // Adds to a record what the reader of lines finds beyond its identity: a better level and time, and what
 // wrappers, base64 or the escapes of JSON in a string would hide from a search.
 
-import type { Level } from '../../client/contract/log-level.mjs'
+import type { Level } from '../../client/contract/logs/log-level.mjs'
 import {
   type LogLine,
   layersOf,
@@ -9,8 +9,8 @@ import {
   levelOfLine,
   readLine,
   timeOfShipped,
-} from '../../client/contract/log-line.ts'
-import { statedLevelOf } from '../../client/contract/log-record.mjs'
+} from '../../client/contract/logs/log-line.ts'
+import { statedLevelOf } from '../../client/contract/logs/log-record.mjs'
 import { type Decoding, type LogRecord, type Reading, severityOf } from './decoded.ts'
 import { type Context, type Line, levelAmong, lineOf, recordOf } from './identity.ts'
 import { NO_ATTRIBUTES, quoted, unquoted, type ValueLimits } from './values.ts'

@@ -1,7 +1,7 @@
 // Handles a request with logs, in any protocol: reads the body, decodes it, and stores its batches one after the other.
 
 import type { Context } from 'hono'
-import { LOGS_BODY_BYTES_DEFAULT, LOGS_UNFOLDED_BYTES_MAX } from '../../client/contract/logs.ts'
+import { LOGS_BODY_BYTES_DEFAULT, LOGS_UNFOLDED_BYTES_MAX } from '../../client/contract/api/logs.ts'
 import { SekaliError } from '../../client/errors.ts'
 import { free, RequestMemory } from '../admission/memory.ts'
 import { READ_HERE_BYTES_MAX } from '../admission/reading.ts'

@@ -1,8 +1,8 @@
 // The event ids of the records of one request. Stored events have them, so they must never change.
 
 import { hash, randomBytes } from 'node:crypto'
-import type { Dedup } from '../../client/contract/logs.ts'
-import { textFault } from '../../client/contract/topic.ts'
+import type { Dedup } from '../../client/contract/api/logs.ts'
+import { textFault } from '../../client/contract/api/topic.ts'
 import type { LogRecord } from './decoded.ts'
 
 const ID_BYTES = 16

@@ -10,7 +10,7 @@ import {
   lokiPushSchema,
   lokiQuerySchema,
   rpcStatusSchema,
-} from '../../client/contract/logs.ts'
+} from '../../client/contract/api/logs.ts'
 import { SekaliError } from '../../client/errors.ts'
 import type { Node } from '../api.ts'
 import { CODINGS } from '../http/codings.ts'

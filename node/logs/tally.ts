@@ -4,7 +4,7 @@
 // Refusals include a wrong path, method or host name, and gRPC. Records that are lost in a 200 or 204 count as
 // `rejected` or `conflict`.
 
-import type { ErrorCode } from '../../client/contract/error-codes.ts'
+import type { ErrorCode } from '../../client/contract/api/error-codes.ts'
 import type { Node } from '../api.ts'
 import type { Ingested } from '../ingest/ingest.ts'
 import { CONFLICT } from '../machine/formats/results.ts'

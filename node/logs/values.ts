@@ -4,7 +4,7 @@
 // Lists are joined at their end. V8 keeps a string that grows piece by piece as a tree of the pieces,
 // which takes ten times its length.
 
-import { REQUEST_LIMITS } from '../../client/contract/limits.ts'
+import { REQUEST_LIMITS } from '../../client/contract/api/limits.ts'
 import { Keys } from './keys.ts'
 
 /** Why a record cannot be stored. It is thrown, but is no Error: a stack trace for each costs too much. */

@@ -1,7 +1,7 @@
 // The state machine of a node. The base class applies the log entries. This class adds the methods
 // that read stored events.
 
-import type { TopicsPage } from '../../client/contract/read.ts'
+import type { TopicsPage } from '../../client/contract/api/read.ts'
 import { type Checkpoint, ORIGIN } from '../../raft/core/types.ts'
 import { StoreBehindError } from '../../raft/ports.ts'
 import { readMarks, type StoreMarks } from '../leveldb/marks.ts'

@@ -2,7 +2,7 @@
 // follow (node/group/membership/reconciler.ts). A wish only moves on, member → leaving → removed, and the last
 // stays as a tombstone: the old process may still run, with votes that it gave under that id.
 
-import { MEMBERS_MAX } from '../../client/contract/members.ts'
+import { MEMBERS_MAX } from '../../client/contract/api/members.ts'
 import { limitReached, type Machine, type Records, Refusal } from '../machine/records/contract.ts'
 import type { Add, Known, MembersOp, Remove } from './ops.ts'
 

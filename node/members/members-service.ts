@@ -1,7 +1,7 @@
 // Turns the call of an operator into a wish in the log. What only links and reports can tell, who is
 // connected and who is away, is decided here and goes into the op, so that every replica applies the same.
 
-import type { MemberChange } from '../../client/contract/members.ts'
+import type { MemberChange } from '../../client/contract/api/members.ts'
 import { SekaliError } from '../../client/errors.ts'
 import type { Node, Quorum } from '../api.ts'
 import { shardConflict, shardMark } from '../config/shard.ts'

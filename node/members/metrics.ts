@@ -1,6 +1,6 @@
 // The metrics about voters and learners.
 
-import { membershipSchema } from '../../client/contract/state.ts'
+import { membershipSchema } from '../../client/contract/api/state.ts'
 import type { Node } from '../api.ts'
 import { by, gauge, type Metrics } from '../metrics/family.ts'
 

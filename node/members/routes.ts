@@ -2,7 +2,7 @@
 
 import { type Context, Hono } from 'hono'
 import { z } from 'zod'
-import { memberChangeSchema } from '../../client/contract/members.ts'
+import { memberChangeSchema } from '../../client/contract/api/members.ts'
 import { isNodeId, NODE_ID_RULE } from '../config/peers.ts'
 import type { Env } from '../http/env.ts'
 import { WRITES } from '../http/openapi/operation.ts'

@@ -2,7 +2,7 @@
 // unknown path are counted together. Otherwise, clients could fill the memory with invented paths.
 
 import type { IncomingHttpHeaders } from 'node:http'
-import { ERROR_KINDS, type ErrorCode } from '../../client/contract/error-codes.ts'
+import { ERROR_KINDS, type ErrorCode } from '../../client/contract/api/error-codes.ts'
 import { SekaliError } from '../../client/errors.ts'
 import type { Access } from '../access/access.ts'
 import { Buckets, REQUEST_SECONDS } from './buckets.ts'

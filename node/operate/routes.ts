@@ -1,8 +1,8 @@
 // The routes that show the state of this node and of the cluster.
 
 import { Hono } from 'hono'
-import { overviewSchema } from '../../client/contract/overview.ts'
-import { freshnessQuerySchema } from '../../client/contract/read.ts'
+import { overviewSchema } from '../../client/contract/api/overview.ts'
+import { freshnessQuerySchema } from '../../client/contract/api/read.ts'
 import {
   type Cluster,
   clusterSchema,
@@ -17,7 +17,7 @@ import {
   type Stats,
   statsSchema,
   type UnreadyReason,
-} from '../../client/contract/state.ts'
+} from '../../client/contract/api/state.ts'
 import { SekaliError } from '../../client/errors.ts'
 import type { Backend, Node } from '../api.ts'
 import type { Env } from '../http/env.ts'

@@ -1,5 +1,5 @@
-// Serves the web pages: the cluster at GET /, the event explorer at GET /explore, and the files in
-// assets/. Their headers forbid the browser to run other scripts. The explorer and the files are the same for
+// Serves the web pages: the cluster at GET /, the event explorer at GET /explore, and their
+// files. Their headers forbid the browser to run other scripts. The explorer and the files are the same for
 // everybody, so any token opens them: the searches check the right `read` themselves.
 
 import { join } from 'node:path'
@@ -13,8 +13,9 @@ import type { Capability } from '../http/capability.ts'
 import type { Env } from '../http/env.ts'
 import { pageHeaders } from '../http/pages/html.ts'
 import { route, unreadQuery } from '../http/route.ts'
+import { serveByName } from './files.ts'
 
-const FOLDER = fileURLToPath(new URL('./assets', import.meta.url))
+const FOLDER = fileURLToPath(new URL('./', import.meta.url))
 const CONTRACT = fileURLToPath(new URL('../../client/contract', import.meta.url))
 
 const policy = (hosts: string): string =>
@@ -76,7 +77,7 @@ function pageRoutes({ controlUrl }: Pick<Node, 'controlUrl'>) {
       }),
       etag(),
       headers(policy(hosts)),
-      serveStatic({ path: join(FOLDER, 'index.html') }),
+      serveStatic({ path: join(FOLDER, 'status', 'index.html') }),
     )
     .get(
       '/explore',
@@ -89,7 +90,7 @@ function pageRoutes({ controlUrl }: Pick<Node, 'controlUrl'>) {
       unreadQuery(explorerQuerySchema),
       etag(),
       headers(policy("'self'")),
-      serveStatic({ path: join(FOLDER, 'explore.html') }),
+      serveStatic({ path: join(FOLDER, 'explorer', 'explore.html') }),
     )
     .get(
       // Where the import of an asset leads, which names the file by its place in the repository.
@@ -103,11 +104,7 @@ function pageRoutes({ controlUrl }: Pick<Node, 'controlUrl'>) {
       }),
       etag(),
       headers(policy("'self'")),
-      (c, next) => (c.req.path.endsWith('.mjs') ? next() : c.notFound()),
-      serveStatic({
-        root: CONTRACT,
-        rewriteRequestPath: (path) => path.replace('/client/contract', ''),
-      }),
+      serveByName(CONTRACT, ['logs', 'query']),
     )
     .get('/assets/index.html', (c) => c.notFound()) // it is only at `/`
     .get('/assets/explore.html', (c) => c.notFound())
@@ -131,7 +128,7 @@ function pageRoutes({ controlUrl }: Pick<Node, 'controlUrl'>) {
       }),
       etag(),
       headers(policy("'self'")),
-      serveStatic({ root: FOLDER, rewriteRequestPath: (path) => path.replace('/assets', '') }),
+      serveByName(FOLDER, ['common', 'explorer', 'status']),
     )
 }
 

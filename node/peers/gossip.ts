@@ -1,7 +1,7 @@
 // Each node regularly sends a report about itself to its peers. A report has the node's progress and
 // digests, and annexes: addresses, clocks, health, disputes and retention watermarks. Raft does not use reports.
 
-import type { OverviewNode } from '../../client/contract/overview.ts'
+import type { OverviewNode } from '../../client/contract/api/overview.ts'
 import { REPORT_BYTES_MAX } from '../../raft/transport/limits.ts'
 import type { Log } from '../util/log.ts'
 import type { Annex } from './annex.ts'

@@ -1,7 +1,7 @@
 // Keeps the last report of each other node, and checks whether that node stores the same events as
 // this one.
 
-import type { NodeReport } from '../../client/contract/overview.ts'
+import type { NodeReport } from '../../client/contract/api/overview.ts'
 import { decodeReport, type PeerReport } from './report.ts'
 
 export interface DigestCheck {

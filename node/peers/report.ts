@@ -2,7 +2,7 @@
 // Otherwise nodes could not read the reports of an older release.
 
 import { z } from 'zod'
-import { type NodeReport, nodeReportSchema } from '../../client/contract/overview.ts'
+import { type NodeReport, nodeReportSchema } from '../../client/contract/api/overview.ts'
 
 export interface PeerReport extends NodeReport {
   readonly lags: readonly { readonly node_id: string; readonly lag: number }[]

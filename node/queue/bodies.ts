@@ -6,7 +6,7 @@ import {
   ackRequestSchema,
   consumeRequestSchema,
   queuePublishRequestSchema,
-} from '../../client/contract/queue.ts'
+} from '../../client/contract/api/queue.ts'
 import { SekaliError } from '../../client/errors.ts'
 import type { Reader } from '../admission/reading.ts'
 import type { EncodedEvents } from '../events/index.ts'

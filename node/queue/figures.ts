@@ -1,7 +1,7 @@
 // Describes the queue of one group of workers for the HTTP API: how many messages wait, how many
 // are with workers, and how long the oldest one has waited.
 
-import type { Group as GroupFigures } from '../../client/contract/queue.ts'
+import type { Group as GroupFigures } from '../../client/contract/api/queue.ts'
 import type { Backlog } from './backlog.ts'
 import type { Group } from './group.ts'
 import { shownStart } from './start.ts'

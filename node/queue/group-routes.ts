@@ -12,7 +12,7 @@ import {
   groupSchema,
   groupSettingsSchema,
   groupsAnswerSchema,
-} from '../../client/contract/queue.ts'
+} from '../../client/contract/api/queue.ts'
 import { SekaliError } from '../../client/errors.ts'
 import { answerJson } from '../http/answer.ts'
 import type { Env } from '../http/env.ts'

@@ -6,7 +6,7 @@
 // Its result is then older than the present message. A tombstone has no time, and an import keeps
 // only the timestamp. If those leave it open, the worker compares the content.
 
-import { LEGACY_RESULT_ID, type LegacyResult } from '../../client/contract/queue.ts'
+import { LEGACY_RESULT_ID, type LegacyResult } from '../../client/contract/api/queue.ts'
 import type { Backend } from '../api.ts'
 import { type RenderEvent, receivedAtMsOf } from '../events/index.ts'
 

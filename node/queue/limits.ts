@@ -1,7 +1,7 @@
 // The limits of the queue. All nodes must use the same limits, also during an upgrade. Otherwise,
 // their data would differ.
 
-import { NAME_CODE_POINTS_MAX } from '../../client/contract/limits.ts'
+import { NAME_CODE_POINTS_MAX } from '../../client/contract/api/limits.ts'
 
 const KIB = 1024
 const MIB = 1024 * KIB

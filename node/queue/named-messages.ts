@@ -2,7 +2,7 @@
 // event: an id can expire and come again, or also be that of a CloudEvent, and a restore gives
 // positions out again.
 
-import { isPattern } from '../../client/contract/topic.ts'
+import { isPattern } from '../../client/contract/api/topic.ts'
 import { SekaliError } from '../../client/errors.ts'
 import { HistoryMachine } from '../backup/index.ts'
 import { eventKey, type RenderEvent } from '../events/index.ts'

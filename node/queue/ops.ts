@@ -1,7 +1,7 @@
 // The commands that the log stores for the queue, and their answers. New releases must still read
 // old commands, so never remove a field (see node/machine/README.md).
 
-import type { WorkOrder } from '../../client/contract/queue.ts'
+import type { WorkOrder } from '../../client/contract/api/queue.ts'
 import { FIRST_LOG_FORMAT } from '../machine/formats/log-format.ts'
 
 export const QUEUE = 'queue'

@@ -19,8 +19,8 @@ import {
   redriveRequestSchema,
   requeueAnswerSchema,
   requeueRequestSchema,
-} from '../../client/contract/queue.ts'
-import { freshnessQuerySchema } from '../../client/contract/read.ts'
+} from '../../client/contract/api/queue.ts'
+import { freshnessQuerySchema } from '../../client/contract/api/read.ts'
 import { SekaliError } from '../../client/errors.ts'
 import type { Answer } from '../http/answer.ts'
 import { readJsonBody } from '../http/body.ts'

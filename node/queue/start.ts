@@ -1,6 +1,6 @@
 // Where a new consumer group begins: from the `start` of a request to a position, and back for responses.
 
-import type { GroupSettings } from '../../client/contract/queue.ts'
+import type { GroupSettings } from '../../client/contract/api/queue.ts'
 import { waitForPosition } from '../http/wait.ts'
 import { instantOfText } from '../util/timestamp.ts'
 import type { Start } from './ops.ts'

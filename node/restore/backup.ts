@@ -1,7 +1,7 @@
 // Turns the chosen backup into the state with which a new cluster begins.
 
-import { BrokenBackupError, NewerBackupError } from '../../client/contract/backup.ts'
-import type { State } from '../../client/contract/backup-folder.ts'
+import { BrokenBackupError, NewerBackupError } from '../../client/contract/files/backup.ts'
+import type { State } from '../../client/contract/files/backup-folder.ts'
 import type { Checkpoint } from '../../raft/core/types.ts'
 import { HISTORY_LOG_FORMAT, restoredLine } from '../backup/history.ts'
 import { ConfigError } from '../config/config.ts'

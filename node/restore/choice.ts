@@ -3,13 +3,13 @@
 import { createReadStream, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
-import type { Label } from '../../client/contract/backup.ts'
+import type { Label } from '../../client/contract/files/backup.ts'
 import {
   type Backup,
   Catalog,
   SHARD_FOLDER,
   shardFolder,
-} from '../../client/contract/backup-folder.ts'
+} from '../../client/contract/files/backup-folder.ts'
 import { ConfigError } from '../config/config.ts'
 import { ZSTD_IN_THREADS } from '../machine/packs/zstd.ts'
 import type { Log } from '../util/log.ts'

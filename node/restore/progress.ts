@@ -1,6 +1,6 @@
 // Logs how far a restore or a repair has come. The node serves no request until it is done.
 
-import { CopyMeter, PROGRESS_LINE_MS } from '../../client/contract/copy-progress.ts'
+import { CopyMeter, PROGRESS_LINE_MS } from '../../client/contract/api/copy-progress.ts'
 import type { Log } from '../util/log.ts'
 import type { OnPass } from './purged-events.ts'
 

@@ -6,7 +6,7 @@
 
 import { readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { BrokenBackupError } from '../../client/contract/backup.ts'
+import { BrokenBackupError } from '../../client/contract/files/backup.ts'
 import { syncDirectory } from '../../raft/log/files.ts'
 import { LogOnDisk, type LogOnDiskOptions } from '../../raft/log/log-on-disk.ts'
 import { CAPABILITIES } from '../capabilities.ts'

@@ -1,7 +1,7 @@
 // Describes rules for clients: their limits, what they have forgotten or would forget, and which of them
 // override each other.
 
-import type { ShownRule } from '../../client/contract/retention.ts'
+import type { ShownRule } from '../../client/contract/api/retention.ts'
 import { nextTurn } from '../admission/turns.ts'
 import type { Node } from '../api.ts'
 import { OneAtATime } from '../util/one-at-a-time.ts'

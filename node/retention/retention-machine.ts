@@ -5,7 +5,7 @@
 // to which position it would forget, and events go only when more than half of the voters agree.
 // The voters are those at the vote's place in the log, whatever its node knew when it cast the vote.
 
-import { RETENTION_RULES_MAX } from '../../client/contract/retention.ts'
+import { RETENTION_RULES_MAX } from '../../client/contract/api/retention.ts'
 import { Cuts } from '../machine/erasures/cuts.ts'
 import {
   ERASURE_LOG_FORMAT,

@@ -1,7 +1,7 @@
 // Carries out the requests of clients: they set the rules of retention, or want events to be
 // forgotten at once.
 
-import { FORGET_IDS_MAX, type ForgetRequest } from '../../client/contract/retention.ts'
+import { FORGET_IDS_MAX, type ForgetRequest } from '../../client/contract/api/retention.ts'
 import { SekaliError } from '../../client/errors.ts'
 import { RecordsService, type ServiceNode } from '../http/records-service.ts'
 import { waitForEarlierWrites } from '../http/wait.ts'

@@ -14,8 +14,8 @@ import {
   type SetRetentionRequest,
   setRetentionQuerySchema,
   setRetentionRequestSchema,
-} from '../../client/contract/retention.ts'
-import { topicLevels } from '../../client/contract/topic.ts'
+} from '../../client/contract/api/retention.ts'
+import { topicLevels } from '../../client/contract/api/topic.ts'
 import { SekaliError } from '../../client/errors.ts'
 import { nextTurn } from '../admission/turns.ts'
 import type { Node } from '../api.ts'

@@ -1,6 +1,6 @@
 // What a rule of retention is, how a change applies to it, and which other rule it overrides.
 
-import { RULE_EXCEPTIONS_MAX } from '../../client/contract/retention.ts'
+import { RULE_EXCEPTIONS_MAX } from '../../client/contract/api/retention.ts'
 import { Scope, scopeText } from '../machine/erasures/scope.ts'
 import { TopicPattern } from '../util/topic-pattern.ts'
 import type { ChangeRule, Terms } from './ops.ts'

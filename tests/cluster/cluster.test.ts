@@ -4,7 +4,7 @@
 
 import path from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
-import type { PublishAnswer } from '../../client/contract/publish.ts'
+import type { PublishAnswer } from '../../client/contract/api/publish.ts'
 import type { NodeClient } from '../../cluster/cli/node-client.ts'
 import { clusterOfFile } from '../fixture.ts'
 import { committed, compare, expectAllStored, Load, newId, run } from './load.ts'

@@ -5,8 +5,8 @@ import { randomUUID } from 'node:crypto'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { expect } from 'vitest'
-import { type PublishAnswer, publishAnswerSchema } from '../../client/contract/publish.ts'
-import { seenAnswerSchema } from '../../client/contract/read.ts'
+import { type PublishAnswer, publishAnswerSchema } from '../../client/contract/api/publish.ts'
+import { seenAnswerSchema } from '../../client/contract/api/read.ts'
 import type { Answer, NodeClient } from '../../cluster/cli/node-client.ts'
 
 const COMMANDS = path.join(import.meta.dirname, '..', '..', 'cluster')

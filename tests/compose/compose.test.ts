@@ -8,8 +8,8 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { type PublishAnswer, publishAnswerSchema } from '../../client/contract/publish.ts'
-import { eventsPageSchema } from '../../client/contract/read.ts'
+import { type PublishAnswer, publishAnswerSchema } from '../../client/contract/api/publish.ts'
+import { eventsPageSchema } from '../../client/contract/api/read.ts'
 import {
   ALL_PROFILES,
   ComposeProject,

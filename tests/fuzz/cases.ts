@@ -2,7 +2,7 @@
 // Each step is announced before it begins, because it may end in a hang or kill this process.
 
 import { writeSync } from 'node:fs'
-import { REQUEST_LIMITS } from '../../client/contract/limits.ts'
+import { REQUEST_LIMITS } from '../../client/contract/api/limits.ts'
 import { SekaliError } from '../../client/errors.ts'
 import { Random } from '../../raft/core/random.ts'
 import { type Below, mutated, type Pump, pick, pumpOf, pumpsOfCharacters } from './inputs.ts'

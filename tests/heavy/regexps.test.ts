@@ -7,7 +7,7 @@ import { runInNewContext } from 'node:vm'
 import { check } from 'recheck'
 import ts from 'typescript'
 import { expect, test } from 'vitest'
-import { ACCESS_LOG_FORMAT, KNOWN_FORMATS } from '../../client/contract/time-formats.ts'
+import { ACCESS_LOG_FORMAT, KNOWN_FORMATS } from '../../client/contract/logs/time-formats.ts'
 
 const ROOT = path.join(import.meta.dirname, '../..')
 /** Its expression is made of a query: at most 48 literal bytes, without a quantifier. */

@@ -2,7 +2,7 @@
 
 import { globSync, readFileSync } from 'node:fs'
 import path from 'node:path'
-import type { Level } from '../../client/contract/log-record.mjs'
+import type { Level } from '../../client/contract/logs/log-record.mjs'
 
 export interface Line {
   readonly cameAt: string

@@ -11,7 +11,7 @@ export const ROOT = path.join(import.meta.dirname, '..', '..')
 
 /** By file, the constants that get another value, as regular expressions. Older releases lack some. */
 export const SMALL: Readonly<Record<string, Readonly<Record<string, string | number>>>> = {
-  'client/contract/retention.ts': { MAX_BYTES_MIN: 1_000, MAX_AGE_SEC_MIN: 1 },
+  'client/contract/api/retention.ts': { MAX_BYTES_MIN: 1_000, MAX_AGE_SEC_MIN: 1 },
   'node/events/follow/subscribers.ts': { PAGE_EVENTS_MAX: 50, PAGE_SCAN_MAX: 100 },
   'node/events/search/pages.ts': { QUICK_MS: 0, PAGE_MS_MAX: 4 },
   'node/events/search/search.ts': { STEP_EVENTS: 250 },

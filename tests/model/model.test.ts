@@ -39,6 +39,6 @@ test('every metric and field that the checks read exists', () => {
     'clock_offset_seconds',
   ])
     expect(metrics).toContain(`sekali_${name}:`)
-  expect(source('client/contract/retention.ts')).toContain('kept_bytes:')
-  expect(source('client/contract/state.ts')).toContain('state_digest:')
+  expect(source('client/contract/api/retention.ts')).toContain('kept_bytes:')
+  expect(source('client/contract/api/state.ts')).toContain('state_digest:')
 })

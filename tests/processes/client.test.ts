@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
-import { readClients } from '../../client/contract/clients-file.ts'
+import { readClients } from '../../client/contract/files/clients-file.ts'
 import { FileLock } from '../../cluster/cli/file-lock.ts'
 
 const COMMAND = join(import.meta.dirname, '..', '..', 'cluster', 'client.ts')

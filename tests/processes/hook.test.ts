@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
-import { readHooks } from '../../client/contract/hooks-file.ts'
+import { readHooks } from '../../client/contract/files/hooks-file.ts'
 
 const COMMAND = join(import.meta.dirname, '..', '..', 'cluster', 'hook.ts')
 

@@ -4,7 +4,7 @@
 
 import { globSync, readFileSync } from 'node:fs'
 import path from 'node:path'
-import { patternOf } from '../../client/contract/patterns.mjs'
+import { patternOf } from '../../client/contract/query/patterns.mjs'
 
 const SAMPLES = '**/*_2k.log_structured.csv'
 

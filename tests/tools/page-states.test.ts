@@ -4,9 +4,9 @@
 import axe from 'axe-core'
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
-import type { Overview } from '../../client/contract/overview.ts'
+import type { Overview } from '../../client/contract/api/overview.ts'
 import { startNode, type TestNode } from '../node/harness.ts'
-import { overview, report, node as row } from '../node/page/samples.ts'
+import { overview, report, node as row } from '../node/page/status/samples.ts'
 import { volume } from '../volume.ts'
 import { launchBrowser, openTab, type Tab } from './browser.ts'
 

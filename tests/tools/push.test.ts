@@ -12,7 +12,7 @@ import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Webhook } from 'standardwebhooks'
 import { expect, onTestFinished, test } from 'vitest'
-import { type Group, groupsAnswerSchema } from '../../client/contract/queue.ts'
+import { type Group, groupsAnswerSchema } from '../../client/contract/api/queue.ts'
 import { clusterOfFile, directoryOfFile } from '../fixture.ts'
 import { volume } from '../volume.ts'
 

@@ -3,7 +3,7 @@
 import { writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { expect, test } from 'vitest'
-import { exceptionOf } from '../../client/contract/patterns.mjs'
+import { exceptionOf } from '../../client/contract/query/patterns.mjs'
 import { directoryOfFile } from '../fixture.ts'
 import { program, run } from './programs.ts'
 

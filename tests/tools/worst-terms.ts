@@ -1,9 +1,9 @@
 // Prints the CPU time of one term over one event of 1 MB that is built against it: the longest piece of a
 // search that cannot pause. An argument chooses the cases whose names contain it.
 
-import { REQUEST_LIMITS } from '../../client/contract/limits.ts'
-import { KEYS } from '../../client/contract/log-record.mjs'
-import { parseQuery } from '../../client/contract/query.mjs'
+import { REQUEST_LIMITS } from '../../client/contract/api/limits.ts'
+import { KEYS } from '../../client/contract/logs/log-record.mjs'
+import { parseQuery } from '../../client/contract/query/query.mjs'
 import { readPublish } from '../../node/ingest/read-publish.ts'
 import { EventCursor } from '../../node/machine/formats/command.ts'
 import { FieldCounts } from '../../node/machine/queries/field-counts.ts'

@@ -5,11 +5,11 @@
 // may have other limits.
 
 import { byteLength } from '#platform'
-import type { Event } from '../../contract/event.ts'
+import type { Event } from '../../contract/api/event.ts'
+import { REQUEST_LIMITS } from '../../contract/api/limits.ts'
+import { nameFault, textFault, topicFault } from '../../contract/api/topic.ts'
 import { asInstant, INSTANT_FAULT } from '../../contract/instant.ts'
 import { isObject } from '../../contract/is-object.ts'
-import { REQUEST_LIMITS } from '../../contract/limits.ts'
-import { nameFault, textFault, topicFault } from '../../contract/topic.ts'
 import { SekaliError } from '../../errors.ts'
 import { PayloadJson } from './payload.ts'
 

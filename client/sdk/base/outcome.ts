@@ -1,8 +1,8 @@
 // The possible outcomes of a published event.
 
-import type { ErrorCode } from '../../contract/error-codes.ts'
-import type { Event } from '../../contract/event.ts'
-import type { PublishResult } from '../../contract/publish.ts'
+import type { ErrorCode } from '../../contract/api/error-codes.ts'
+import type { Event } from '../../contract/api/event.ts'
+import type { PublishResult } from '../../contract/api/publish.ts'
 import { SekaliError } from '../../errors.ts'
 
 /** What happened to one event. */

@@ -3,7 +3,7 @@
 //
 // JavaScript rounds some numbers of JSON. So a program can read and write the text itself.
 
-import type { Event } from '../../contract/event.ts'
+import type { Event } from '../../contract/api/event.ts'
 import { isObject } from '../../contract/is-object.ts'
 
 export type Payload = NonNullable<Event['payload']>

@@ -2,7 +2,7 @@
 // of a process die together, so a process holds one suspect at a time. Otherwise the same innocent
 // messages would fail with it until they are dead, too.
 
-import type { Message } from '../../contract/queue.ts'
+import type { Message } from '../../contract/api/queue.ts'
 
 export class Quarantine {
   #suspect: Message | null = null

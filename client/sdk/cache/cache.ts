@@ -7,7 +7,7 @@ import {
   cacheGetAnswerSchema,
   cacheInvalidateAnswerSchema,
   cacheSetAnswerSchema,
-} from '../../contract/cache.ts'
+} from '../../contract/api/cache.ts'
 import { SekaliError } from '../../errors.ts'
 import { callback, checked, flag, lock, type Rules, whole } from '../base/options.ts'
 import { Tries } from '../call/caller.ts'

@@ -11,7 +11,7 @@
 // - Before the client writes a key, it drops its own copy. It makes no new copy until the write has
 //   ended.
 
-import type { CacheState } from '../../contract/cache.ts'
+import type { CacheState } from '../../contract/api/cache.ts'
 import type { Clock } from '../call/ports.ts'
 import { RELIED_ON, stopwatch } from '../locks/leases.ts'
 

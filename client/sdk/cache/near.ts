@@ -6,7 +6,7 @@ import {
   CACHE_WATCH_MS,
   type CacheWatchAnswer,
   cacheWatchAnswerSchema,
-} from '../../contract/cache.ts'
+} from '../../contract/api/cache.ts'
 import type { Connection, RequestOptions } from '../call/connection.ts'
 import { stopwatch } from '../locks/leases.ts'
 import { Copies } from './copies.ts'

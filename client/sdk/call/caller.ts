@@ -4,10 +4,10 @@
 // "certainly not stored" only if this is true for every try.
 
 import { z } from 'zod'
-import { ERROR_KINDS, type ErrorCode } from '../../contract/error-codes.ts'
-import { FIRST_HISTORY, HEADERS } from '../../contract/headers.ts'
-import { problemFactsSchema } from '../../contract/problem.ts'
-import { spansShards } from '../../contract/shards.ts'
+import { ERROR_KINDS, type ErrorCode } from '../../contract/api/error-codes.ts'
+import { FIRST_HISTORY, HEADERS } from '../../contract/api/headers.ts'
+import { problemFactsSchema } from '../../contract/api/problem.ts'
+import { spansShards } from '../../contract/api/shards.ts'
 import { SekaliError } from '../../errors.ts'
 import { isUnknownParameter } from '../base/filters.ts'
 import {

@@ -2,7 +2,7 @@
 // client is closed. Each capability is a class of its own, and it uses the Connection for its
 // calls.
 
-import { SHARDS_MAX } from '../../contract/shards.ts'
+import { SHARDS_MAX } from '../../contract/api/shards.ts'
 import type { EncodedEvent } from '../base/encode.ts'
 import {
   abortSignal,

@@ -4,10 +4,10 @@
 // asked for longer asks GET /cluster. So every response after a change leads to the new list.
 
 import { z } from 'zod'
-import { HEADERS, MEMBERS_HEADER } from '../../contract/headers.ts'
-import { MEMBER_NEWS_MS, parseMemberList } from '../../contract/members.ts'
-import { shardSchema, UNSHARDED } from '../../contract/shards.ts'
-import { memberSchema } from '../../contract/state.ts'
+import { HEADERS, MEMBERS_HEADER } from '../../contract/api/headers.ts'
+import { MEMBER_NEWS_MS, parseMemberList } from '../../contract/api/members.ts'
+import { shardSchema, UNSHARDED } from '../../contract/api/shards.ts'
+import { memberSchema } from '../../contract/api/state.ts'
 import type { HttpAnswer } from '../platform/transport.ts'
 import type { Ports } from './ports.ts'
 import type { KnownNode, Roster } from './roster.ts'

@@ -3,7 +3,7 @@
 // A process that hangs keeps its connections, so only the time limit of the try would end them. That
 // limit must be long enough for slow disks. An election takes less than a third of it.
 
-import { HEADERS } from '../../contract/headers.ts'
+import { HEADERS } from '../../contract/api/headers.ts'
 import type { Ports } from './ports.ts'
 import type { KnownNode, Roster } from './roster.ts'
 import { Span } from './span.ts'

@@ -10,7 +10,7 @@
 // it. Another node would have to pass them on. This needs an address from the user: with only one,
 // perhaps that of a load balancer, the client stays there.
 
-import type { Member } from '../../contract/state.ts'
+import type { Member } from '../../contract/api/state.ts'
 
 export interface KnownNode {
   /** Has no slash at the end. */

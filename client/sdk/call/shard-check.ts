@@ -1,7 +1,7 @@
 // Keeps a client with `nodes` from taking one shard for the whole. The nodes report their shard with
 // each response, so the client also notices when its cluster becomes a shard later.
 
-import { type Shard, spansShards } from '../../contract/shards.ts'
+import { type Shard, spansShards } from '../../contract/api/shards.ts'
 
 type ShardNumber = Pick<Shard, 'number' | 'of'>
 

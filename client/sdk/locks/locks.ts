@@ -14,7 +14,7 @@ import {
   type LockMode,
   releaseAnswerSchema,
   renewAnswerSchema,
-} from '../../contract/locks.ts'
+} from '../../contract/api/locks.ts'
 import { SekaliError } from '../../errors.ts'
 import { checked, lock, oneOf, type Rules, wait, whole } from '../base/options.ts'
 import { CALL_OPTIONS, type Connection } from '../call/connection.ts'

@@ -23,7 +23,7 @@ import {
 } from 'node:fs/promises'
 import path from 'node:path'
 import { crc32 } from 'node:zlib'
-import type { Event } from '../../contract/event.ts'
+import type { Event } from '../../contract/api/event.ts'
 import { bytesOf, type EncodedEvent } from '../base/encode.ts'
 import { OutboxError } from '../base/outcome.ts'
 import { endOfObject } from '../base/payload.ts'

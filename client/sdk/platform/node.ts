@@ -8,7 +8,7 @@
 
 import type { Dispatcher, Pool } from 'undici'
 import PoolOfClients from 'undici/lib/dispatcher/pool.js'
-import { STREAM_MEDIA_TYPE } from '../../contract/subscribe.ts'
+import { STREAM_MEDIA_TYPE } from '../../contract/api/subscribe.ts'
 import { Lookups } from './lookups.ts'
 import {
   type ByteStream,

@@ -1,6 +1,6 @@
 // What the SDK takes from browsers and edge runtimes. It has the same names as node.ts.
 
-import { STREAM_MEDIA_TYPE } from '../../contract/subscribe.ts'
+import { STREAM_MEDIA_TYPE } from '../../contract/api/subscribe.ts'
 import {
   addressOf,
   type HttpAnswer,

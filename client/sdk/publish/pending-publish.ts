@@ -1,7 +1,7 @@
 // The events of one publish call, until their outcome is known. It decides what the call gets at
 // the end.
 
-import type { PublishResult } from '../../contract/publish.ts'
+import type { PublishResult } from '../../contract/api/publish.ts'
 import type { SekaliError } from '../../errors.ts'
 import { Deferred } from '../base/deferred.ts'
 import { bytesOf, type EncodedEvent } from '../base/encode.ts'

@@ -8,8 +8,8 @@
 // the other calls. If a node refuses an event, only the call with this event fails. Nothing of a
 // refused request is stored, so the other events are sent again without it.
 
-import { REQUEST_LIMITS } from '../../contract/limits.ts'
-import { type PublishResult, publishAnswerSchema } from '../../contract/publish.ts'
+import { REQUEST_LIMITS } from '../../contract/api/limits.ts'
+import { type PublishResult, publishAnswerSchema } from '../../contract/api/publish.ts'
 import { SekaliError } from '../../errors.ts'
 import { bytesOf, type EncodedEvent } from '../base/encode.ts'
 import type { Published } from '../base/outcome.ts'

@@ -10,7 +10,7 @@ import {
   PUSH_RESPONSE_BYTES_MAX,
   PUSH_SECRET_BYTES_MIN,
   PUSH_SECRETS_MAX,
-} from '../../contract/push.ts'
+} from '../../contract/api/push.ts'
 import type { Clock } from '../call/ports.ts'
 import { failureText } from '../platform/transport.ts'
 import type { PushOptions } from './push-options.ts'

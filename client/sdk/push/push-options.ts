@@ -1,7 +1,7 @@
 // What a program gives to push().
 
+import type { Message } from '../../contract/api/queue.ts'
 import { isObject } from '../../contract/is-object.ts'
-import type { Message } from '../../contract/queue.ts'
 import { anything, callback, flag, type Rules } from '../base/options.ts'
 import { WORK_OPTIONS, type WorkOptions } from '../work/work-options.ts'
 

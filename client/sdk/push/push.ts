@@ -9,8 +9,8 @@ import {
   PUSH_RESPONSE_MS_MAX,
   PUSH_RETRY_SECONDS_DEFAULT,
   PUSH_TRIES_DEFAULT,
-} from '../../contract/push.ts'
-import { type Message, VISIBILITY_SECONDS_MAX } from '../../contract/queue.ts'
+} from '../../contract/api/push.ts'
+import { type Message, VISIBILITY_SECONDS_MAX } from '../../contract/api/queue.ts'
 import { checked } from '../base/options.ts'
 import { PayloadJson } from '../base/payload.ts'
 import type { Ports } from '../call/ports.ts'

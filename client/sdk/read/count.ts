@@ -1,9 +1,9 @@
 // count(): adds up the groups of all pages and shards as they arrive, so its memory is that of one result.
 
-import { Groups } from '../../contract/groups.mjs'
+import { histogramSchema, type Series } from '../../contract/api/search.ts'
 import { asInstant } from '../../contract/instant.ts'
-import { histogramSchema, type Series } from '../../contract/search.ts'
-import { Sketch } from '../../contract/sketch.mjs'
+import { Groups } from '../../contract/query/groups.mjs'
+import { Sketch } from '../../contract/query/sketch.mjs'
 import { type Time, timeText } from '../base/filters.ts'
 import type { Connection } from '../call/connection.ts'
 import type { CountedGroup, CountQuery, GroupCounts } from '../client-options.ts'

@@ -2,13 +2,17 @@
 // result is the sum of all responses, and of all shards.
 
 import type { z } from 'zod'
-import { FIELD_VALUES_DEFAULT, FIELD_VALUES_MAX, FIELDS_LISTED_MAX } from '../../contract/limits.ts'
+import {
+  FIELD_VALUES_DEFAULT,
+  FIELD_VALUES_MAX,
+  FIELDS_LISTED_MAX,
+} from '../../contract/api/limits.ts'
 import {
   type Fields,
   fieldsSchema,
   type Histogram,
   histogramSchema,
-} from '../../contract/search.ts'
+} from '../../contract/api/search.ts'
 import { SekaliError } from '../../errors.ts'
 import { explainUnknownFilter, filterQuery, needsUpgrade } from '../base/filters.ts'
 import type { Connection, Query } from '../call/connection.ts'

@@ -1,7 +1,7 @@
 // Reads the stream of Server-Sent Events of GET /subscribe, in the form in which a node writes it:
 // a field a line, each with a colon and a space, and an empty line at the end of each item.
 
-import { MEMBERS_LINE } from '../../contract/members.ts'
+import { MEMBERS_LINE } from '../../contract/api/members.ts'
 import type { Span } from '../call/span.ts'
 import type { ByteStream } from '../platform/transport.ts'
 

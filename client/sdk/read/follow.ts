@@ -6,10 +6,10 @@
 // are the same on every node, so no event is missing and none comes twice. It has no deadline: it
 // looks for a node until the caller stops.
 
-import { type StoredEvent, storedEventSchema } from '../../contract/event.ts'
-import { FIRST_HISTORY, HEADERS } from '../../contract/headers.ts'
-import { SUBSCRIBE_HEARTBEAT_MS } from '../../contract/limits.ts'
-import { START_EVENT, startSchema } from '../../contract/subscribe.ts'
+import { type StoredEvent, storedEventSchema } from '../../contract/api/event.ts'
+import { FIRST_HISTORY, HEADERS } from '../../contract/api/headers.ts'
+import { SUBSCRIBE_HEARTBEAT_MS } from '../../contract/api/limits.ts'
+import { START_EVENT, startSchema } from '../../contract/api/subscribe.ts'
 import { explainUnknownFilter, FILTER_OPTIONS, type Filters, filterQuery } from '../base/filters.ts'
 import { lossReporter, type OnForgotten } from '../base/forgotten.ts'
 import { callback, checked, duration, type Rules, text, whole } from '../base/options.ts'

@@ -1,14 +1,14 @@
 // Reads stored events, ids and topics from one cluster, page by page.
 
-import type { StoredEvent } from '../../contract/event.ts'
-import { PAGE_LIMIT_MAX } from '../../contract/limits.ts'
+import type { StoredEvent } from '../../contract/api/event.ts'
+import { PAGE_LIMIT_MAX } from '../../contract/api/limits.ts'
 import {
   type EventsPage,
   eventsPageSchema,
   seenEventsAnswerSchema,
   type TopicsPage,
   topicsPageSchema,
-} from '../../contract/read.ts'
+} from '../../contract/api/read.ts'
 import { explainUnknownFilter, filterQuery } from '../base/filters.ts'
 import { lossReporter } from '../base/forgotten.ts'
 import { checked } from '../base/options.ts'

@@ -1,6 +1,6 @@
 // Divides ids among requests to POST /seen, which limits both their number and their bytes.
 
-import { REQUEST_LIMITS, SEEN_IDS_MAX } from '../../contract/limits.ts'
+import { REQUEST_LIMITS, SEEN_IDS_MAX } from '../../contract/api/limits.ts'
 
 /** Of a UTF-16 code unit in UTF-8. The ASCII of the keys takes less, which leaves room for the commas. */
 const BYTES_PER_UNIT_MAX = 3

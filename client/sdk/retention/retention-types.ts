@@ -6,7 +6,7 @@ import type {
   ForgetAnswer,
   RetentionAnswer,
   SetRetentionRequest,
-} from '../../contract/retention.ts'
+} from '../../contract/api/retention.ts'
 import type { CallOptions } from '../call/connection.ts'
 
 export type RetentionRule = SetRetentionRequest['rules'][number]

@@ -6,7 +6,7 @@ import {
   type ForgetRequest,
   forgetAnswerSchema,
   retentionAnswerSchema,
-} from '../../contract/retention.ts'
+} from '../../contract/api/retention.ts'
 import { checked, flag, type Rules } from '../base/options.ts'
 import { CALL_OPTIONS, type CallOptions, type Connection } from '../call/connection.ts'
 import type {

@@ -4,9 +4,9 @@
 // An event is returned only when every other shard has shown a later one, or has ended. Until then
 // the pages are empty, and their `next` advances.
 
-import type { StoredEvent } from '../../contract/event.ts'
-import type { EventsPage, Order } from '../../contract/read.ts'
-import { cursorText } from '../../contract/time-cursor.mjs'
+import type { StoredEvent } from '../../contract/api/event.ts'
+import type { EventsPage, Order } from '../../contract/api/read.ts'
+import { cursorText } from '../../contract/query/time-cursor.mjs'
 import { placeText } from './places.ts'
 
 type After = number | string

@@ -1,7 +1,7 @@
 // Where a reader of several shards is: the position in each of them, as a text such as `0:71,1:9`.
 // With `sort: 'time'`, it has their cursors in place of the positions.
 
-import { TIME_CURSOR } from '../../contract/time-cursor.mjs'
+import { TIME_CURSOR } from '../../contract/query/time-cursor.mjs'
 
 const PLACES = /^\d{1,2}:\d{1,16}(,\d{1,2}:\d{1,16})*$/
 

@@ -1,7 +1,7 @@
 // Reads from several shards. If the topic or pattern belongs to one of them, only that one is asked.
 
-import { PAGE_LIMIT_MAX } from '../../contract/limits.ts'
-import type { EventsPage } from '../../contract/read.ts'
+import { PAGE_LIMIT_MAX } from '../../contract/api/limits.ts'
+import type { EventsPage } from '../../contract/api/read.ts'
 import { type OnForgotten, warnOfLoss } from '../base/forgotten.ts'
 import type { Connection } from '../call/connection.ts'
 import { persistently } from '../call/persistently.ts'

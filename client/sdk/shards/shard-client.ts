@@ -1,9 +1,9 @@
 // What the code for several shards needs of the client of one shard. That client is a Sekali, which may
 // itself have shards. So it is an interface here, and the two do not import each other.
 
-import type { StoredEvent } from '../../contract/event.ts'
-import type { EventsPage } from '../../contract/read.ts'
-import type { Cluster } from '../../contract/state.ts'
+import type { StoredEvent } from '../../contract/api/event.ts'
+import type { EventsPage } from '../../contract/api/read.ts'
+import type { Cluster } from '../../contract/api/state.ts'
 import type { CacheCalls, CacheOptions } from '../cache/cache.ts'
 import type { CallOptions } from '../call/connection.ts'
 import type {

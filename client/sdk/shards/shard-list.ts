@@ -1,7 +1,7 @@
 // The shards that one client uses, and which of them a name belongs to. Each shard has a client of its
 // own here, because it is a whole cluster.
 
-import { Shards, UNSHARDED } from '../../contract/shards.ts'
+import { Shards, UNSHARDED } from '../../contract/api/shards.ts'
 import { SekaliError } from '../../errors.ts'
 import type { Connection } from '../call/connection.ts'
 import type { Lock } from '../locks/locks.ts'

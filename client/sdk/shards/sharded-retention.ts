@@ -2,8 +2,8 @@
 // wildcard, and the id of a CloudEvent, go to all. Shards cannot change in one step: after an error,
 // some may have done their part, and repeating the call completes it.
 
-import type { ForgetAnswer, ForgetRequest } from '../../contract/retention.ts'
-import type { Shards } from '../../contract/shards.ts'
+import type { ForgetAnswer, ForgetRequest } from '../../contract/api/retention.ts'
+import type { Shards } from '../../contract/api/shards.ts'
 import { SekaliError } from '../../errors.ts'
 import { checked } from '../base/options.ts'
 import { CALL_OPTIONS, type CallOptions } from '../call/connection.ts'

@@ -1,7 +1,7 @@
 // Works on messages that are in several shards, or whose results are. Each shard that can have the
 // topic gets a worker of its own.
 
-import type { Shards } from '../../contract/shards.ts'
+import type { Shards } from '../../contract/api/shards.ts'
 import { checked } from '../base/options.ts'
 import type { PayloadJson } from '../base/payload.ts'
 import { persistently } from '../call/persistently.ts'

@@ -1,7 +1,7 @@
 // Where the calls of a client go: to one cluster (one-cluster.ts), or to the shard of each name (router.ts).
 
-import type { StoredEvent } from '../../contract/event.ts'
-import type { EventsPage } from '../../contract/read.ts'
+import type { StoredEvent } from '../../contract/api/event.ts'
+import type { EventsPage } from '../../contract/api/read.ts'
 import type { PayloadJson } from '../base/payload.ts'
 import type { CacheCalls, CacheOptions } from '../cache/cache.ts'
 import type { CallOptions, Connection, Schema } from '../call/connection.ts'

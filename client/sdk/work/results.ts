@@ -6,15 +6,15 @@
 
 import { sha256 } from '@noble/hashes/sha2.js'
 import { bytesToHex } from '@noble/hashes/utils.js'
-import type { ErrorCode } from '../../contract/error-codes.ts'
-import { isObject } from '../../contract/is-object.ts'
-import { publishAnswerSchema } from '../../contract/publish.ts'
+import type { ErrorCode } from '../../contract/api/error-codes.ts'
+import { publishAnswerSchema } from '../../contract/api/publish.ts'
 import {
   LEGACY_RESULTS_MAX,
   legacyResultsAnswerSchema,
   type Message,
-} from '../../contract/queue.ts'
-import { nameFault } from '../../contract/topic.ts'
+} from '../../contract/api/queue.ts'
+import { nameFault } from '../../contract/api/topic.ts'
+import { isObject } from '../../contract/is-object.ts'
 import { SekaliError } from '../../errors.ts'
 import { type EncodedEvent, encodeEvent, type NewEvent } from '../base/encode.ts'
 import type { Published } from '../base/outcome.ts'

@@ -1,7 +1,7 @@
 // Creates or changes the consumer group of a worker, if its options have any setting of a group.
 
+import { groupSchema } from '../../contract/api/queue.ts'
 import { asInstant } from '../../contract/instant.ts'
-import { groupSchema } from '../../contract/queue.ts'
 import { SekaliError } from '../../errors.ts'
 import { needsUpgrade, timeText } from '../base/filters.ts'
 import type { Connection } from '../call/connection.ts'

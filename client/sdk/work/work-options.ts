@@ -8,7 +8,7 @@ import {
   VISIBILITY_SECONDS_MAX,
   WORK_ORDERS,
   type WorkOrder,
-} from '../../contract/queue.ts'
+} from '../../contract/api/queue.ts'
 import type { NewEvent } from '../base/encode.ts'
 import { type Time, time } from '../base/filters.ts'
 import {

@@ -14,8 +14,8 @@ import {
   nackAnswerSchema,
   REASON_LENGTH_MAX,
   TAKE_MAX,
-} from '../../contract/queue.ts'
-import { spansShards } from '../../contract/shards.ts'
+} from '../../contract/api/queue.ts'
+import { spansShards } from '../../contract/api/shards.ts'
 import { SekaliError } from '../../errors.ts'
 import { Deferred } from '../base/deferred.ts'
 import { checked } from '../base/options.ts'

@@ -2,10 +2,14 @@
 // and new streams and consumer groups until their first event. Each figure is the median of RUNS,
 // and each result is compared with the positions that were acknowledged.
 
-import type { PublishAnswer } from '../../../client/contract/publish.ts'
-import { type ConsumeAnswer, type GroupSettings, TAKE_MAX } from '../../../client/contract/queue.ts'
-import type { EventsPage } from '../../../client/contract/read.ts'
-import type { Fields } from '../../../client/contract/search.ts'
+import type { PublishAnswer } from '../../../client/contract/api/publish.ts'
+import {
+  type ConsumeAnswer,
+  type GroupSettings,
+  TAKE_MAX,
+} from '../../../client/contract/api/queue.ts'
+import type { EventsPage } from '../../../client/contract/api/read.ts'
+import type { Fields } from '../../../client/contract/api/search.ts'
 import { type FollowQuery, Sekali } from '../../../client/index.ts'
 import { failureText } from '../../../client/sdk/platform/transport.ts'
 import { spreadOf } from '../../chaos/meter.ts'

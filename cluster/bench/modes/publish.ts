@@ -1,6 +1,6 @@
 // Normal publishing: one client, many clients, batches, and the SDK.
 
-import type { Event } from '../../../client/contract/event.ts'
+import type { Event } from '../../../client/contract/api/event.ts'
 import { Sekali } from '../../../client/sekali.ts'
 import { Load, type LoadOptions, publishing } from '../load.ts'
 import { measure } from '../measure.ts'

@@ -3,7 +3,12 @@
 //
 // It never looks ahead, so a file is cut at the same lines however its bytes arrive.
 
-import { CRASH, isAtLeast, type Level, levelNamed } from '../../../client/contract/log-level.mjs'
+import {
+  CRASH,
+  isAtLeast,
+  type Level,
+  levelNamed,
+} from '../../../client/contract/logs/log-level.mjs'
 
 /** What the last line of a record lets us expect. */
 export type Expecting =

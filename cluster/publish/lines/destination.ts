@@ -1,7 +1,7 @@
 // Where the lines of a command go, and what its client may ask there.
 
 import { hostname } from 'node:os'
-import type { TimeOptions } from '../../../client/contract/log-time.ts'
+import type { TimeOptions } from '../../../client/contract/logs/log-time.ts'
 import type { Sekali } from '../../../client/sekali.ts'
 import type { RawLine } from '../../input/lines.ts'
 import { Findings } from './findings.ts'

@@ -1,7 +1,7 @@
 // Turns the lines of one file or stream into events: gives them their ids, leaves out those that are
 // stored, and hands the others to the records.
 
-import { TimeZone } from '../../../client/contract/time-zone.ts'
+import { TimeZone } from '../../../client/contract/logs/time-zone.ts'
 import { lossyTextOf, type RawLine, textOf } from '../../input/lines.ts'
 import type { SourceItem } from '../outgoing.ts'
 import { Findings } from './findings.ts'

@@ -1,14 +1,14 @@
 // `--parse`: reads the lines of one file in their order, and gives each the time and the level of its record.
 
-import type { Level } from '../../../client/contract/log-level.mjs'
+import type { Level } from '../../../client/contract/logs/log-level.mjs'
 import {
   type LogLine,
   levelOfLine,
   ownTimeOf,
   readLine,
   stampOf,
-} from '../../../client/contract/log-line.ts'
-import { type TimeOptions, TimeReader } from '../../../client/contract/log-time.ts'
+} from '../../../client/contract/logs/log-line.ts'
+import { type TimeOptions, TimeReader } from '../../../client/contract/logs/log-time.ts'
 import { CommandError } from '../../cli/args.ts'
 import { grouped } from '../../cli/format.ts'
 import { continued, type Shape, shapeOf } from './continuation.ts'

@@ -8,7 +8,7 @@
 // - Equal lines in different places are different events.
 
 import { hash } from 'node:crypto'
-import { REQUEST_LIMITS } from '../../../client/contract/limits.ts'
+import { REQUEST_LIMITS } from '../../../client/contract/api/limits.ts'
 import type { RawLine } from '../../input/lines.ts'
 import type { Parsed } from './line-parser.ts'
 

@@ -7,8 +7,8 @@ import {
   levelKeyBeside,
   levelOfLine,
   readContent,
-} from '../../../client/contract/log-line.ts'
-import { hostOf, statedLevelOf } from '../../../client/contract/log-record.mjs'
+} from '../../../client/contract/logs/log-line.ts'
+import { hostOf, statedLevelOf } from '../../../client/contract/logs/log-record.mjs'
 import { parseExactly } from '../../cli/exact-json.ts'
 import { PayloadText } from '../../cli/payload-text.ts'
 import type { Line } from './line.ts'

@@ -4,8 +4,8 @@
 // an event begins with the first line of a record, or follows an event of its stream that is known to be
 // stored. Only one event can have that id. So events never overlap, whoever else publishes the file.
 
-import type { Event } from '../../../client/contract/event.ts'
-import { timestampOf } from '../../../client/contract/log-time.ts'
+import type { Event } from '../../../client/contract/api/event.ts'
+import { timestampOf } from '../../../client/contract/logs/log-time.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import type { OutgoingEvent, SourceItem } from '../outgoing.ts'
 import type { Findings } from './findings.ts'

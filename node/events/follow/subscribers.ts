@@ -10,7 +10,7 @@
 // A subscriber with filters gets all its events from pages, which it reads in the search lane. While it
 // is live, an event of its topics only makes it fall behind.
 
-import { SUBSCRIBE_HEARTBEAT_MS } from '../../../client/contract/limits.ts'
+import { SUBSCRIBE_HEARTBEAT_MS } from '../../../client/contract/api/limits.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import type { Turns } from '../../admission/turns.ts'
 import type { Backend } from '../../api.ts'

@@ -5,7 +5,7 @@ import type { Context, MiddlewareHandler } from 'hono'
 import {
   CLOUD_EVENT_MEDIA_TYPE,
   CLOUD_EVENTS_MEDIA_TYPE,
-} from '../../../client/contract/cloud-event.ts'
+} from '../../../client/contract/api/cloud-event.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import { prefers } from '../../http/accept.ts'
 import { JSON_MEDIA_TYPE } from '../../http/answer.ts'

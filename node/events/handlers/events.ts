@@ -6,10 +6,10 @@ import type { z } from 'zod'
 import {
   CLOUD_EVENT_MEDIA_TYPE,
   CLOUD_EVENTS_MEDIA_TYPE,
-} from '../../../client/contract/cloud-event.ts'
-import { FORGOTTEN_HEADER, NEXT_HEADER } from '../../../client/contract/headers.ts'
-import type { eventsQuerySchema } from '../../../client/contract/read.ts'
-import { isPattern } from '../../../client/contract/topic.ts'
+} from '../../../client/contract/api/cloud-event.ts'
+import { FORGOTTEN_HEADER, NEXT_HEADER } from '../../../client/contract/api/headers.ts'
+import type { eventsQuerySchema } from '../../../client/contract/api/read.ts'
+import { isPattern } from '../../../client/contract/api/topic.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import type { OnGone } from '../../api.ts'
 import { refuseOtherHistory } from '../../backup/index.ts'

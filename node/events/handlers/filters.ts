@@ -1,6 +1,6 @@
 // Turns the filter parameters of a request into those of the store.
 
-import { parseQuery } from '../../../client/contract/query.mjs'
+import { parseQuery } from '../../../client/contract/query/query.mjs'
 import type { Filters } from '../../machine/search/filters.ts'
 import { instantOfText } from '../../util/timestamp.ts'
 

@@ -3,7 +3,7 @@
 //
 // Other routes check JSON with zod. That would be too slow here.
 
-import { HEADERS } from '../../../client/contract/headers.ts'
+import { HEADERS } from '../../../client/contract/api/headers.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import type { Caller } from '../../access/caller.ts'
 import { free } from '../../admission/memory.ts'

@@ -1,7 +1,7 @@
 // POST /seen: a client sends ids, and the answer says for each id whether an event with this id is
 // stored, and at which position.
 
-import type { SeenRequest } from '../../../client/contract/read.ts'
+import type { SeenRequest } from '../../../client/contract/api/read.ts'
 import type { Caller } from '../../access/caller.ts'
 import { nextTurn } from '../../admission/turns.ts'
 import { answerJson } from '../../http/answer.ts'

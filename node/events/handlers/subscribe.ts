@@ -5,12 +5,12 @@
 import type { ServerResponse } from 'node:http'
 import type { Context } from 'hono'
 import type { z } from 'zod'
-import { MEMBERS_LINE } from '../../../client/contract/members.ts'
+import { MEMBERS_LINE } from '../../../client/contract/api/members.ts'
 import {
   START_EVENT,
   STREAM_MEDIA_TYPE,
   type subscribeQuerySchema,
-} from '../../../client/contract/subscribe.ts'
+} from '../../../client/contract/api/subscribe.ts'
 import type { Caller } from '../../access/caller.ts'
 import type { Memory } from '../../admission/memory.ts'
 import { refuseOtherHistory } from '../../backup/index.ts'

@@ -1,9 +1,9 @@
 // The series of a scrape, with their names and labels.
 
-import { Groups } from '../../../client/contract/groups.mjs'
-import { patternOf, shortened } from '../../../client/contract/patterns.mjs'
-import { fieldAtStartOf } from '../../../client/contract/query.mjs'
-import { STATISTICS } from '../../../client/contract/search.ts'
+import { STATISTICS } from '../../../client/contract/api/search.ts'
+import { Groups } from '../../../client/contract/query/groups.mjs'
+import { patternOf, shortened } from '../../../client/contract/query/patterns.mjs'
+import { fieldAtStartOf } from '../../../client/contract/query/query.mjs'
 import type { AggregationQuery } from '../../machine/queries/aggregation.ts'
 import { by as byLabel, gauge, type Metrics } from '../../metrics/family.ts'
 import type { ArrivalByTopic } from './arrivals.ts'

@@ -4,7 +4,7 @@
 
 import { Hono } from 'hono'
 import { z } from 'zod'
-import { aggregationShape, filterShape, stepMsOf } from '../../../client/contract/search.ts'
+import { aggregationShape, filterShape, stepMsOf } from '../../../client/contract/api/search.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import type { Env } from '../../http/env.ts'
 import { badParameter } from '../../http/query.ts'

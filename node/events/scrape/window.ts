@@ -1,6 +1,6 @@
 // Counts a whole range of time as one interval. Where GET /histogram would cut its result, this throws.
 
-import { Groups, groupsMaxOf } from '../../../client/contract/groups.mjs'
+import { Groups, groupsMaxOf } from '../../../client/contract/query/groups.mjs'
 import { SekaliError } from '../../../client/errors.ts'
 import type { AggregationQuery } from '../../machine/queries/aggregation.ts'
 import type { Filters } from '../../machine/search/filters.ts'

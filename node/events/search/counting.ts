@@ -1,6 +1,6 @@
 // The aggregation behind GET /histogram, as a search from the newest position down.
 
-import type { Groups } from '../../../client/contract/groups.mjs'
+import type { Groups } from '../../../client/contract/query/groups.mjs'
 import { Aggregation, type AggregationQuery } from '../../machine/queries/aggregation.ts'
 import { BUCKETS_MAX } from '../../machine/queries/select.ts'
 import type { Visitor } from '../../machine/queries/types.ts'

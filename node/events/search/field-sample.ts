@@ -1,7 +1,7 @@
 // GET /fields: counts the matches, and the fields in a sample of them. Exact counts of all fields would have to
 // unpack every column, where GET /histogram unpacks one.
 
-import type { Fields } from '../../../client/contract/search.ts'
+import type { Fields } from '../../../client/contract/api/search.ts'
 import type { EventCursor } from '../../machine/formats/command.ts'
 import { FieldCounts } from '../../machine/queries/field-counts.ts'
 import type { Visitor } from '../../machine/queries/types.ts'

@@ -2,10 +2,10 @@
 
 import type { Context } from 'hono'
 import type { z } from 'zod'
+import { HISTOGRAM_INTERVALS_MAX } from '../../../client/contract/api/limits.ts'
+import type { histogramQuerySchema } from '../../../client/contract/api/read.ts'
+import { type Histogram, stepMsOf } from '../../../client/contract/api/search.ts'
 import { asInstant } from '../../../client/contract/instant.ts'
-import { HISTOGRAM_INTERVALS_MAX } from '../../../client/contract/limits.ts'
-import type { histogramQuerySchema } from '../../../client/contract/read.ts'
-import { type Histogram, stepMsOf } from '../../../client/contract/search.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import { refuseOtherHistory } from '../../backup/index.ts'
 import type { Env } from '../../http/env.ts'

@@ -5,7 +5,7 @@
 // round of expensive ones. The other half goes to the one that has waited longest, so none starves.
 
 import { setTimeout } from 'node:timers/promises'
-import { termsOf } from '../../../client/contract/query.mjs'
+import { termsOf } from '../../../client/contract/query/query.mjs'
 import { nextTurn } from '../../admission/turns.ts'
 import { type Duty, type Load, pauseAfter } from '../../background/pace.ts'
 import type { Filters } from '../../machine/search/filters.ts'

@@ -1,8 +1,8 @@
 // The routes of GET /histogram and /fields. The other searches are filters of the routes in ../routes.ts.
 
 import { Hono } from 'hono'
-import { fieldsQuerySchema, histogramQuerySchema } from '../../../client/contract/read.ts'
-import { fieldsSchema, histogramSchema } from '../../../client/contract/search.ts'
+import { fieldsQuerySchema, histogramQuerySchema } from '../../../client/contract/api/read.ts'
+import { fieldsSchema, histogramSchema } from '../../../client/contract/api/search.ts'
 import { refuseOtherHistory } from '../../backup/index.ts'
 import type { Env } from '../../http/env.ts'
 import { query, route } from '../../http/route.ts'

@@ -1,7 +1,7 @@
 // GET /events?sort=time: checks the cursor that a client has sent.
 
 import { isInstant } from '../../../client/contract/instant.ts'
-import { readCursor, type TimeCursor } from '../../../client/contract/time-cursor.mjs'
+import { readCursor, type TimeCursor } from '../../../client/contract/query/time-cursor.mjs'
 import { badParameter } from '../../http/query.ts'
 import { CURSOR_POSITIONS_MAX } from './time-page.ts'
 

@@ -5,7 +5,11 @@
 // Invariant: #found has every match at the scanned positions that lies behind #after, up to #upTo.
 // A cursor carries just this state, so a scan that takes too long goes on in the next request, at any node.
 
-import { cursorText, type Key, type TimeCursor } from '../../../client/contract/time-cursor.mjs'
+import {
+  cursorText,
+  type Key,
+  type TimeCursor,
+} from '../../../client/contract/query/time-cursor.mjs'
 import type { EventCursor } from '../../machine/formats/command.ts'
 import type { PageQuery, RenderEvent } from '../../machine/queries/types.ts'
 import type { Filters } from '../../machine/search/filters.ts'

@@ -5,7 +5,7 @@
 // which it has no link, because two followers that cannot talk elect no successor.
 
 import { z } from 'zod'
-import { type MemberHealth, memberHealthSchema } from '../../../client/contract/state.ts'
+import { type MemberHealth, memberHealthSchema } from '../../../client/contract/api/state.ts'
 import { majority } from '../../../raft/core/quorum.ts'
 import type { PeerStatus, Status } from '../../../raft/core/types.ts'
 import type { Replica } from '../../../raft/replica.ts'

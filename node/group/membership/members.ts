@@ -1,6 +1,6 @@
 // Describes the members of the cluster, and how far each one is.
 
-import type { Member } from '../../../client/contract/state.ts'
+import type { Member } from '../../../client/contract/api/state.ts'
 import type { Status } from '../../../raft/core/types.ts'
 import type { FormatUpgrade } from '../format-upgrade.ts'
 import type { Trouble } from './health.ts'

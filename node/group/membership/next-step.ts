@@ -3,7 +3,7 @@
 // A leaving voter keeps its place until a successor has it, however long that takes. While two
 // members stay, the voters never fall below two, so that each commit is on two disks.
 
-import { votersFor } from '../../../client/contract/members.ts'
+import { votersFor } from '../../../client/contract/api/members.ts'
 
 export interface Seat {
   readonly id: string

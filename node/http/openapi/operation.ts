@@ -1,7 +1,7 @@
 // What a route says about itself. document.ts turns this into the OpenAPI document.
 
 import type { z } from 'zod'
-import type { ErrorCode } from '../../../client/contract/error-codes.ts'
+import type { ErrorCode } from '../../../client/contract/api/error-codes.ts'
 import type { Need } from '../../access/caller.ts'
 
 /** A test sends the examples of all routes to a node, in the order of the routes. */

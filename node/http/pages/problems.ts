@@ -2,9 +2,9 @@
 // its explanation.
 
 import type { Handler } from 'hono'
-import { ERROR_KINDS, type ErrorCode } from '../../../client/contract/error-codes.ts'
-import { problemType } from '../../../client/contract/problem.ts'
-import { PROBLEM_GUIDE, type Stored } from '../../../client/contract/problem-guide.ts'
+import { ERROR_KINDS, type ErrorCode } from '../../../client/contract/api/error-codes.ts'
+import { problemType } from '../../../client/contract/api/problem.ts'
+import { PROBLEM_GUIDE, type Stored } from '../../../client/contract/api/problem-guide.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import { escapeHtml, htmlPage } from './html.ts'
 

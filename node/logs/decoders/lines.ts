@@ -1,8 +1,8 @@
 // Decodes the body of POST /v1/lines: lines of JSON, logfmt or plain text, or JSON objects in any layout.
 
 import { hash } from 'node:crypto'
-import { type LogLine, timeOfLine } from '../../../client/contract/log-line.ts'
-import { TIME_FIELDS } from '../../../client/contract/log-time.ts'
+import { type LogLine, timeOfLine } from '../../../client/contract/logs/log-line.ts'
+import { TIME_FIELDS } from '../../../client/contract/logs/log-time.ts'
 import {
   type Decode,
   type Decoding,

@@ -2,8 +2,8 @@
 // its resource, and the structured metadata of an entry are attributes.
 
 import { WireType } from '@bufbuild/protobuf/wire'
-import { timeOfLine } from '../../../client/contract/log-line.ts'
-import { unescaped } from '../../../client/contract/log-text.ts'
+import { timeOfLine } from '../../../client/contract/logs/log-line.ts'
+import { unescaped } from '../../../client/contract/logs/log-text.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import {
   type Decode,

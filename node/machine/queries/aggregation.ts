@@ -1,7 +1,7 @@
 // Counts matches by interval and group: one event at a time, or all sure rows of a segment.
 
-import { type Group, Groups } from '../../../client/contract/groups.mjs'
-import { bucketOf } from '../../../client/contract/sketch.mjs'
+import { type Group, Groups } from '../../../client/contract/query/groups.mjs'
+import { bucketOf } from '../../../client/contract/query/sketch.mjs'
 import { instantOf } from '../../util/timestamp.ts'
 import type { EventCursor } from '../formats/command.ts'
 import { type Field, Grouping, type Key, numberField } from '../search/grouping.ts'

@@ -1,7 +1,7 @@
 // Counts the fields of events and their values, by the names that a query has for them.
 
-import { FIELDS_LISTED_MAX } from '../../../client/contract/limits.ts'
-import type { Fields } from '../../../client/contract/search.ts'
+import { FIELDS_LISTED_MAX } from '../../../client/contract/api/limits.ts'
+import type { Fields } from '../../../client/contract/api/search.ts'
 import type { EventCursor } from '../formats/command.ts'
 import { PLACES } from '../search/field-filter.ts'
 import {

@@ -1,6 +1,6 @@
 // Reads stored events from the database. Events that arrive during a read are not in its answer.
 
-import type { TopicsPage } from '../../../client/contract/read.ts'
+import type { TopicsPage } from '../../../client/contract/api/read.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import { lastOf, pairsOf, type SortedStore } from '../../leveldb/sorted-store.ts'
 import type { TimeRange } from '../columns/head.ts'

@@ -1,7 +1,7 @@
 // The part of a scan that works on columns. It asks its caller for the parts of segments and touches no store,
 // so a node runs it in a worker thread, and a simulation in place.
 
-import type { Counted } from '../../../client/contract/groups.mjs'
+import type { Counted } from '../../../client/contract/query/groups.mjs'
 import type { Extent } from '../columns/blocks.ts'
 import { Frames } from '../columns/frames.ts'
 import { decodeHead, HEAD_PART, TIMES_PART } from '../columns/head.ts'

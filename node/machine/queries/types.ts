@@ -1,6 +1,6 @@
 // Types for reading stored events.
 
-import type { SeenRequest, TopicsPage } from '../../../client/contract/read.ts'
+import type { SeenRequest, TopicsPage } from '../../../client/contract/api/read.ts'
 import type { Index } from '../../../raft/core/types.ts'
 import type { TimeRange } from '../columns/head.ts'
 import type { Cuts } from '../erasures/cuts.ts'

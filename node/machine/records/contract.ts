@@ -2,7 +2,7 @@
 // no system clock, no random numbers, no files and no settings, so that a log entry has the same
 // result on every node.
 
-import type { ErrorCode } from '../../../client/contract/error-codes.ts'
+import type { ErrorCode } from '../../../client/contract/api/error-codes.ts'
 import type { ErrorFacts } from '../../../client/errors.ts'
 import type { Cuts } from '../erasures/cuts.ts'
 

@@ -1,4 +1,4 @@
-// withoutColours() of client/contract/colours.mjs on UTF-8, without allocating.
+// withoutColours() of client/contract/logs/colours.mjs on UTF-8, without allocating.
 
 import { BACKSLASH, copyUnescaped, OPEN_BRACKET } from './json-bytes.ts'
 

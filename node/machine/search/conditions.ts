@@ -1,6 +1,6 @@
 // Compiles `q`, `contains`, `where` and `pattern` into one tree of leaves (leaves.ts).
 
-import { type Query, type Term, termsOf } from '../../../client/contract/query.mjs'
+import { type Query, type Term, termsOf } from '../../../client/contract/query/query.mjs'
 import { eventJson } from '../formats/event-json.ts'
 import { EventTexts } from './event-texts.ts'
 import type { Filters } from './filters.ts'

@@ -1,6 +1,6 @@
 // Reads an event once for all texts that are wanted of it.
 
-import { hasEscape } from '../../../client/contract/colours.mjs'
+import { hasEscape } from '../../../client/contract/logs/colours.mjs'
 import type { EventCursor } from '../formats/command.ts'
 import type { ValueTest } from './column.ts'
 import { Texts, type TextsOptions } from './texts.ts'

@@ -1,7 +1,7 @@
 // Tests the values at a path of a payload. Of a key that occurs twice, either value counts.
 
 import { digitsOf } from '../../../client/contract/digits.ts'
-import { isNumber, type Test } from '../../../client/contract/query.mjs'
+import { isNumber, type Test } from '../../../client/contract/query/query.mjs'
 import type { ValueTest } from './column.ts'
 import {
   BACKSLASH,

@@ -1,6 +1,6 @@
 // What a search asks of an event.
 
-import type { Query } from '../../../client/contract/query.mjs'
+import type { Query } from '../../../client/contract/query/query.mjs'
 
 /** All must hold. */
 export interface Filters {

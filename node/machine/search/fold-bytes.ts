@@ -1,6 +1,6 @@
 // foldCase() on UTF-8, by a table. A payload can have 200,000 values, so they must not each become a string.
 
-import { foldCase } from '../../../client/contract/query.mjs'
+import { foldCase } from '../../../client/contract/query/query.mjs'
 import { writeCodePoint } from './json-bytes.ts'
 
 /** Only the first two planes of Unicode have letters with a case. */

@@ -1,6 +1,6 @@
 // What `by`, `of` and `mask` read, from an event and from columns.
 
-import { MESSAGE_PATHS } from '../../../client/contract/log-record.mjs'
+import { MESSAGE_PATHS } from '../../../client/contract/logs/log-record.mjs'
 import {
   EXCEPTION_SOURCES,
   exceptionOf,
@@ -8,8 +8,8 @@ import {
   patternOf,
   type Source,
   shortened,
-} from '../../../client/contract/patterns.mjs'
-import { fieldAtStartOf, isNumber } from '../../../client/contract/query.mjs'
+} from '../../../client/contract/query/patterns.mjs'
+import { fieldAtStartOf, isNumber } from '../../../client/contract/query/query.mjs'
 import type { EventCursor } from '../formats/command.ts'
 import type { Column, ColumnTest } from './column.ts'
 import { FieldFilter, lastKeyOf } from './field-filter.ts'

@@ -1,8 +1,13 @@
 // The terms of a search. Each says side by side how it tests an event, in linear time, and how it tests a column.
 
-import { hasEscape } from '../../../client/contract/colours.mjs'
-import { LEVELS } from '../../../client/contract/log-record.mjs'
-import { fieldAtStartOf, foldCase, isNumber, type Test } from '../../../client/contract/query.mjs'
+import { hasEscape } from '../../../client/contract/logs/colours.mjs'
+import { LEVELS } from '../../../client/contract/logs/log-record.mjs'
+import {
+  fieldAtStartOf,
+  foldCase,
+  isNumber,
+  type Test,
+} from '../../../client/contract/query/query.mjs'
 import type { EventCursor } from '../formats/command.ts'
 import { eventJson } from '../formats/event-json.ts'
 import type { Column, ColumnTest } from './column.ts'

@@ -1,10 +1,10 @@
 // A record of JSON or logfmt is stored with a copy of its line: in `line` before its fields, or in `body`
 // before `fields`. This reads such a copy without its keys, which a word must not match.
 
-import { withoutColours } from '../../../client/contract/colours.mjs'
 import { isObject } from '../../../client/contract/is-object.ts'
-import { logfmtFields } from '../../../client/contract/log-text.ts'
-import { prefixOf } from '../../../client/contract/log-wrappers.ts'
+import { withoutColours } from '../../../client/contract/logs/colours.mjs'
+import { logfmtFields } from '../../../client/contract/logs/log-text.ts'
+import { prefixOf } from '../../../client/contract/logs/log-wrappers.ts'
 import type { EventCursor } from '../formats/command.ts'
 import { BACKSLASH, CLOSE_BRACE, endOfString, OPEN_BRACE } from './json-bytes.ts'
 

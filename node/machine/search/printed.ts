@@ -1,7 +1,7 @@
 // Whether an event is printed with a text that spans its keys and values: as JSON, or as the
-// `items[0].sku=7` of the explorer (node/page/assets/fields.mjs).
+// `items[0].sku=7` of the explorer (node/page/explorer/fields.mjs).
 
-import { unescaped } from '../../../client/contract/log-text.ts'
+import { unescaped } from '../../../client/contract/logs/log-text.ts'
 import { copyUncoloured } from './colour-bytes.ts'
 import {
   CLOSE_BRACE,

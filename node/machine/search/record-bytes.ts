@@ -1,4 +1,4 @@
-// The level, the message and the host of a stored event, as client/contract/log-record.mjs reads them.
+// The level, the message and the host of a stored event, as client/contract/logs/log-record.mjs reads them.
 //
 // Parsing whole payloads would be too slow for a scan or for columns. So this parses only the members
 // whose keys the reading looks at, and hands these to it.
@@ -9,7 +9,7 @@ import {
   type Level,
   levelOf,
   messageOf,
-} from '../../../client/contract/log-record.mjs'
+} from '../../../client/contract/logs/log-record.mjs'
 import type { EventCursor } from '../formats/command.ts'
 import type { Column } from './column.ts'
 import {

@@ -1,6 +1,6 @@
 // The keys and values of a JSON text without their escapes, in one buffer that is searched for several texts.
 
-import { foldCase } from '../../../client/contract/query.mjs'
+import { foldCase } from '../../../client/contract/query/query.mjs'
 import { copyUncoloured } from './colour-bytes.ts'
 import { foldToStart } from './fold-bytes.ts'
 import { COLON, copyUnescaped, endOfString, isPunctuation, QUOTE } from './json-bytes.ts'

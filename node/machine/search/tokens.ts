@@ -9,7 +9,7 @@
 // Invariant: a token of a text depends only on the bytes of its window, so a text has all tokens of its
 // substrings. They are stored, so a change needs a new VERSION in columns/head.ts.
 
-import { isNumber } from '../../../client/contract/query.mjs'
+import { isNumber } from '../../../client/contract/query/query.mjs'
 import {
   BACKSLASH,
   COLON,

@@ -1,7 +1,7 @@
 // The metrics about this node: its role in the cluster, its disk and its process. Names that do not
 // begin with `sekali_` are common names, which every Prometheus dashboard knows.
 
-import { ROLES, standingSchema, UNREADY_REASONS } from '../../../client/contract/state.ts'
+import { ROLES, standingSchema, UNREADY_REASONS } from '../../../client/contract/api/state.ts'
 import type { TransportNoteType } from '../../../raft/transport/notes.ts'
 import type { Node } from '../../api.ts'
 import { by, counter, gauge, histogram, type Metrics } from '../../metrics/family.ts'

@@ -1,13 +1,13 @@
 // What this node knows about the whole cluster, for GET /overview and the status page: the reports of
 // its peers, the recent leaders, and the rate of events.
 
-import { CopyMeter, type CopyProgress } from '../../../client/contract/copy-progress.ts'
+import { CopyMeter, type CopyProgress } from '../../../client/contract/api/copy-progress.ts'
 import type {
   Leadership,
   NodeReport,
   Overview,
   OverviewNode,
-} from '../../../client/contract/overview.ts'
+} from '../../../client/contract/api/overview.ts'
 import type { Backend } from '../../api.ts'
 import { ageMs, Gossip, type GossipOptions, type PeerFacts } from '../../peers/gossip.ts'
 import type { WaitingNode } from '../../peers/peer-addresses.ts'

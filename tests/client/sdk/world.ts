@@ -1,9 +1,9 @@
 // A world for the SDK: nodes that answer as they are told, over one store, and time that passes only when nothing else can
 // happen. Everything runs in turns of this process, so a test of 30 s of retries takes milliseconds and is always the same.
 
-import { ERROR_KINDS, type ErrorCode } from '../../../client/contract/error-codes.ts'
-import type { Event } from '../../../client/contract/event.ts'
-import type { Member } from '../../../client/contract/state.ts'
+import { ERROR_KINDS, type ErrorCode } from '../../../client/contract/api/error-codes.ts'
+import type { Event } from '../../../client/contract/api/event.ts'
+import type { Member } from '../../../client/contract/api/state.ts'
 import type { Ports } from '../../../client/sdk/call/ports.ts'
 import type { HttpAnswer, HttpRequest } from '../../../client/sdk/platform/transport.ts'
 import { Sekali, type SekaliOptions } from '../../../client/sekali.ts'

@@ -1,7 +1,7 @@
 // Which node a backup is read from, and what happens if a node fails or purges in the middle.
 
 import { expect, test, vi } from 'vitest'
-import { CLUSTER_HEADER, FRAME, type Frame } from '../../../client/contract/backup.ts'
+import { CLUSTER_HEADER, FRAME, type Frame } from '../../../client/contract/files/backup.ts'
 import type { TestNode } from '../../node/harness.ts'
 import { restored } from '../../node/restore/tools.ts'
 import {

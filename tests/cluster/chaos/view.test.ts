@@ -2,7 +2,7 @@
 
 import { styleText } from 'node:util'
 import { expect, test } from 'vitest'
-import type { Stats } from '../../../client/contract/state.ts'
+import type { Stats } from '../../../client/contract/api/state.ts'
 import type { Fault } from '../../../cluster/chaos/faults.ts'
 import { liveBlock, liveLine, type Moment } from '../../../cluster/chaos/view.ts'
 import { clipped } from '../../../cluster/cli/screen.ts'

@@ -1,7 +1,7 @@
 // What a command says of a long copy.
 
 import { expect, test } from 'vitest'
-import { CopyMeter } from '../../../client/contract/copy-progress.ts'
+import { CopyMeter } from '../../../client/contract/api/copy-progress.ts'
 import { CopyDisplay } from '../../../cluster/cli/copy-display.ts'
 import type { Screen } from '../../../cluster/cli/screen.ts'
 

@@ -1,7 +1,7 @@
 // No command, setting or option of the client takes a remote place for a local path.
 
 import { expect, test } from 'vitest'
-import { looksRemote, mayBeRemote } from '../../../client/contract/local-path.ts'
+import { looksRemote, mayBeRemote } from '../../../client/contract/files/local-path.ts'
 import { Sekali } from '../../../client/sekali.ts'
 import { parseCommand } from '../../../cluster/cli/args.ts'
 import { COMMANDS } from '../../../cluster/commands.mjs'

@@ -1,7 +1,7 @@
 // What `sekali members` makes of GET /cluster.
 
 import { expect, test } from 'vitest'
-import type { Cluster, Membership } from '../../../client/contract/state.ts'
+import type { Cluster, Membership } from '../../../client/contract/api/state.ts'
 import {
   isAtRest,
   membersLine,

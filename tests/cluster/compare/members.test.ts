@@ -1,7 +1,7 @@
 // Which nodes `compare` and `check` ask after the members have changed.
 
 import { expect, test } from 'vitest'
-import type { Cluster } from '../../../client/contract/state.ts'
+import type { Cluster } from '../../../client/contract/api/state.ts'
 import { presentMembers } from '../../../cluster/compare/members.ts'
 
 interface Scene {

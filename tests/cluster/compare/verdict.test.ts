@@ -1,7 +1,7 @@
 // What compare concludes, and what the summary of `npm start` shows, from recorded statistics.
 
 import { describe, expect, test } from 'vitest'
-import type { Stats } from '../../../client/contract/state.ts'
+import type { Stats } from '../../../client/contract/api/state.ts'
 import { commonIndex, judge, NodeHistory, sideBySide } from '../../../cluster/compare/verdict.ts'
 import {
   comparisonText,

@@ -2,7 +2,7 @@
 // when the publisher sleeps.
 
 import { describe, expect, test } from 'vitest'
-import type { Event } from '../../../client/contract/event.ts'
+import type { Event } from '../../../client/contract/api/event.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import type { Published } from '../../../client/sdk/base/outcome.ts'
 import { Latencies } from '../../../cluster/cli/latencies.ts'

@@ -2,7 +2,7 @@
 
 import fs from 'node:fs'
 import { expect, test } from 'vitest'
-import { levelOf } from '../../../client/contract/log-record.mjs'
+import { levelOf } from '../../../client/contract/logs/log-record.mjs'
 import { LineSplitter } from '../../../cluster/input/lines.ts'
 import { LineIds } from '../../../cluster/publish/lines/line.ts'
 import { dated, idle, machine } from './shipper.ts'

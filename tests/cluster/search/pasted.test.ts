@@ -3,7 +3,7 @@
 
 import { globSync, readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { asPlainText, queryFault } from '../../../client/contract/query.mjs'
+import { asPlainText, queryFault } from '../../../client/contract/query/query.mjs'
 import { payloads } from '../../../cluster/cli/payload-text.ts'
 import { printable } from '../../../cluster/cli/terminal.ts'
 import { lineOf } from '../../../cluster/search/line.ts'

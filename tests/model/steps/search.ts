@@ -1,8 +1,8 @@
 // Steps that publish log events and search for them. Each result must equal the scan of scan.ts.
 
 import fc from 'fast-check'
-import type { StoredEvent } from '../../../client/contract/event.ts'
-import type { ConsumeAnswer } from '../../../client/contract/queue.ts'
+import type { StoredEvent } from '../../../client/contract/api/event.ts'
+import type { ConsumeAnswer } from '../../../client/contract/api/queue.ts'
 import type { EventsQuery } from '../../../client/sdk/client-options.ts'
 import { queryText } from '../../plain-query.ts'
 import { eventsAt, healthy, seen, soon } from '../checks.ts'

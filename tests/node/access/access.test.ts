@@ -1,8 +1,8 @@
 // Who a request comes from, what that client may do, and what it has used of its limits.
 
 import { describe, expect, test } from 'vitest'
-import { readClients } from '../../../client/contract/clients-file.ts'
-import type { ErrorCode } from '../../../client/contract/error-codes.ts'
+import type { ErrorCode } from '../../../client/contract/api/error-codes.ts'
+import { readClients } from '../../../client/contract/files/clients-file.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import { Access, hashToken } from '../../../node/access/access.ts'
 

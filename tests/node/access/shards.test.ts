@@ -3,7 +3,7 @@
 
 import { expect, test } from 'vitest'
 import { z } from 'zod'
-import type { Shard } from '../../../client/contract/shards.ts'
+import type { Shard } from '../../../client/contract/api/shards.ts'
 import { refuseMovedTopics } from '../../../node/config/stored-places.ts'
 import { startNode, type TestNode } from '../harness.ts'
 import { CASES, send } from '../http/openapi/world.ts'

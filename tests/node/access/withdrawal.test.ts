@@ -1,7 +1,7 @@
 // A request that is under way gets nothing more once its client has lost the right.
 
 import { describe, expect, test, vi } from 'vitest'
-import { readClients } from '../../../client/contract/clients-file.ts'
+import { readClients } from '../../../client/contract/files/clients-file.ts'
 import { hashToken } from '../../../node/access/access.ts'
 import { startNode, turnsUntil } from '../harness.ts'
 

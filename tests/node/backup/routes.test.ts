@@ -1,7 +1,7 @@
 // Who gets a backup, and from which position on. tests/cluster/backup reads real ones.
 
 import { expect, test, vi } from 'vitest'
-import { readClients } from '../../../client/contract/clients-file.ts'
+import { readClients } from '../../../client/contract/files/clients-file.ts'
 import { hashToken } from '../../../node/access/access.ts'
 import { StoreDamagedError } from '../../../node/leveldb/store-errors.ts'
 import { startNode } from '../harness.ts'

@@ -1,7 +1,7 @@
 // Who gets the next step of the search lane. Only steps move the clock.
 
 import { expect, test } from 'vitest'
-import { parseQuery } from '../../../client/contract/query.mjs'
+import { parseQuery } from '../../../client/contract/query/query.mjs'
 import { nextTurn } from '../../../node/admission/turns.ts'
 import { laneAccount, SearchLane } from '../../../node/events/search/lane.ts'
 

@@ -3,7 +3,7 @@
 import { Agent, type RequestOptions } from 'node:https'
 import { json, text } from 'node:stream/consumers'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { readClients } from '../../../client/contract/clients-file.ts'
+import { readClients } from '../../../client/contract/files/clients-file.ts'
 import { readServerCertificate } from '../../../node/config/certificates.ts'
 import { ClientAuthorities } from '../../../node/config/client-authorities.ts'
 import { directoryOfFile } from '../../fixture.ts'

@@ -3,7 +3,7 @@
 import { hash } from 'node:crypto'
 import { type IncomingMessage, request } from 'node:http'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { readClients } from '../../../client/contract/clients-file.ts'
+import { readClients } from '../../../client/contract/files/clients-file.ts'
 import { corsHeaders } from '../../../node/http/foreign-pages.ts'
 import { createApiServer } from '../../../node/http/server.ts'
 import { startNode } from '../harness.ts'

@@ -1,9 +1,9 @@
 // While members change, a node names them in responses and streams, to clients that it knows.
 
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { readClients } from '../../../client/contract/clients-file.ts'
-import { MEMBERS_HEADER } from '../../../client/contract/headers.ts'
-import { MEMBER_NEWS_MS, parseMemberList } from '../../../client/contract/members.ts'
+import { MEMBERS_HEADER } from '../../../client/contract/api/headers.ts'
+import { MEMBER_NEWS_MS, parseMemberList } from '../../../client/contract/api/members.ts'
+import { readClients } from '../../../client/contract/files/clients-file.ts'
 import { hashToken } from '../../../node/access/access.ts'
 import { createApiServer } from '../../../node/http/server.ts'
 import { startNode, type TestNode } from '../harness.ts'

@@ -1,13 +1,13 @@
 // The other reads: seen, topics, stats, digest, cluster, probes; and how fresh a read is.
 
 import { describe, expect, test } from 'vitest'
-import { seenAnswerSchema, topicsPageSchema } from '../../../client/contract/read.ts'
+import { seenAnswerSchema, topicsPageSchema } from '../../../client/contract/api/read.ts'
 import {
   clusterSchema,
   digestAnswerSchema,
   healthSchema,
   statsSchema,
-} from '../../../client/contract/state.ts'
+} from '../../../client/contract/api/state.ts'
 import {
   PUBLISH_DEADLINE_MS,
   READY_GRACE_MS,

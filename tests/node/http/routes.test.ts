@@ -1,7 +1,7 @@
 // Everything that is no route: paths, methods, and what every answer carries all the same.
 
 import { describe, expect, test } from 'vitest'
-import { HEADERS } from '../../../client/contract/headers.ts'
+import { HEADERS } from '../../../client/contract/api/headers.ts'
 import { startNode } from '../harness.ts'
 
 describe('paths', () => {
@@ -14,6 +14,9 @@ describe('paths', () => {
     '/assets/explore.html',
     '/assets/../http/app.ts',
     '/assets/%2e%2e/http/app.ts',
+    '/assets/..%2fcommon%2fdom.mjs',
+    '/assets/missing.mjs',
+    '/client/contract/log-line.ts',
     '/index.html',
     '//events',
     '/events/',

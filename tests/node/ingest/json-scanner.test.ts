@@ -1,7 +1,7 @@
 // The scanner is held against JSON.parse: the same texts taken, the same refused, the same value understood.
 
 import { describe, expect, test } from 'vitest'
-import { REQUEST_LIMITS } from '../../../client/contract/limits.ts'
+import { REQUEST_LIMITS } from '../../../client/contract/api/limits.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import { CANONICAL_AT, JsonScanner } from '../../../node/ingest/json-scanner.ts'
 import fc from '../../properties.ts'

@@ -1,4 +1,4 @@
-// Bodies of a publish: every form and every wrong one. The rules for a single event: tests/client/contract/event.test.ts.
+// Bodies of a publish: every form and every wrong one. The rules for a single event: tests/client/contract/api/event.test.ts.
 
 import { gzipSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'

@@ -1,6 +1,6 @@
 // Locks without a log: ops by short names, as tests of what is decided ask them.
 
-import type { LockMode } from '../../../client/contract/locks.ts'
+import type { LockMode } from '../../../client/contract/api/locks.ts'
 import { LockMachine, type PlaceRecord } from '../../../node/locks/lock-machine.ts'
 import type { Acquire, LockAnswer, LockOp } from '../../../node/locks/ops.ts'
 import { Refusal } from '../../../node/machine/records/contract.ts'

@@ -1,7 +1,7 @@
 // `--parse`, /v1/lines, Loki and OTLP read the same from a line.
 
 import { expect, test } from 'vitest'
-import { hostOf, levelOf, messageOf } from '../../../client/contract/log-record.mjs'
+import { hostOf, levelOf, messageOf } from '../../../client/contract/logs/log-record.mjs'
 import { LOGS_READER } from '../../../node/logs/read-logs.ts'
 import { machine } from '../../cluster/publish/shipper.ts'
 import { BODIES, eventsIn, SAMPLES, TIME } from './sample-lines.ts'

@@ -3,7 +3,7 @@
 import { hash } from 'node:crypto'
 import { gzipSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
-import { REQUEST_LIMITS } from '../../../client/contract/limits.ts'
+import { REQUEST_LIMITS } from '../../../client/contract/api/limits.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import { readPublish } from '../../../node/ingest/read-publish.ts'
 import { LOGS_READER, type LogsOptions } from '../../../node/logs/read-logs.ts'

@@ -1,6 +1,6 @@
 // Single lines, with what every way in must read from them, and the requests that carry them.
 
-import { REQUEST_LIMITS } from '../../../client/contract/limits.ts'
+import { REQUEST_LIMITS } from '../../../client/contract/api/limits.ts'
 import {
   EventCursor,
   FINGERPRINT_AT,

@@ -1,7 +1,7 @@
 // GET /overview: what one node knows of all, how old it is, and whether all store the same.
 
 import { describe, expect, test } from 'vitest'
-import { type Overview, overviewSchema } from '../../../client/contract/overview.ts'
+import { type Overview, overviewSchema } from '../../../client/contract/api/overview.ts'
 import { PERIODS_MAX } from '../../../node/operate/overview/cluster-view.ts'
 import {
   RATE_INTERVAL_MS,

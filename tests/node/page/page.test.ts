@@ -1,5 +1,7 @@
 // The page at /, as it is served. What it does in a browser is tried in one (tests/tools/page.test.ts).
 
+import { globSync } from 'node:fs'
+import { basename, join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { startNode } from '../harness.ts'
 
@@ -45,6 +47,20 @@ describe('GET /', () => {
       expect(text).not.toMatch(/(?:src|href)="(?:https?:)?\/\//)
     },
   )
+
+  test.each([
+    ['/assets', 'node/page/**/*.{mjs,css,svg}'],
+    ['/client/contract', 'client/contract/**/*.mjs'],
+  ])('%s has each file under its name, which no other file has', async (route, pattern) => {
+    const node = await startNode()
+    const files = globSync(pattern, { cwd: join(import.meta.dirname, '../../..') })
+    const names = files.map((file) => basename(file))
+
+    expect(names).toContain('query.mjs')
+    expect(names).toEqual([...new Set(names)])
+    for (const name of names)
+      expect((await node.request(`${route}/${name}`)).status, name).toBe(200)
+  })
 
   test.each(['/', '/explore', '/assets/page.mjs'])(
     '%s allows nothing from elsewhere, and no markup out of strings',

@@ -4,7 +4,7 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { expect, test, vi } from 'vitest'
-import { FRAME } from '../../../client/contract/backup.ts'
+import { FRAME } from '../../../client/contract/files/backup.ts'
 import { framesOf } from '../../../node/backup/frames.ts'
 import { EXIT, exitCodeOf } from '../../../node/exit-codes.ts'
 import { encodeReport } from '../../../node/peers/report.ts'

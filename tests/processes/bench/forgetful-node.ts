@@ -3,7 +3,7 @@
 // `bench --entry` runs this file as a node.
 
 import { createServer } from 'node:http'
-import type { EventsPage } from '../../../client/contract/read.ts'
+import type { EventsPage } from '../../../client/contract/api/read.ts'
 import { NodeClient } from '../../../cluster/cli/node-client.ts'
 
 const FORGOTTEN_POSITION = 7

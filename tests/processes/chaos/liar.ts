@@ -4,7 +4,7 @@
 import { once } from 'node:events'
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import type { EventsPage } from '../../../client/contract/read.ts'
+import type { EventsPage } from '../../../client/contract/api/read.ts'
 import { NodeClient } from '../../../cluster/cli/node-client.ts'
 
 export class Liar {

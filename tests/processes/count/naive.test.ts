@@ -1,8 +1,8 @@
 // count() equals a naive reading of the events: over two shards, many pages, columns and rows, erasures and rights.
 
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { readClients } from '../../../client/contract/clients-file.ts'
-import { patternOf } from '../../../client/contract/patterns.mjs'
+import { readClients } from '../../../client/contract/files/clients-file.ts'
+import { patternOf } from '../../../client/contract/query/patterns.mjs'
 import { Sekali } from '../../../client/sekali.ts'
 import { hashToken } from '../../../node/access/access.ts'
 import { purge } from '../../node/retention/tools.ts'

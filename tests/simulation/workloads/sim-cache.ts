@@ -4,7 +4,7 @@
 // Versions rise with each write. So reads are linearizable exactly if nobody reads a lower version than somebody has seen
 // before that read began.
 
-import type { CacheState } from '../../../client/contract/cache.ts'
+import type { CacheState } from '../../../client/contract/api/cache.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import { Copies } from '../../../client/sdk/cache/copies.ts'
 import { stopwatch } from '../../../client/sdk/locks/leases.ts'

@@ -2,7 +2,7 @@
 // release, ask twice, go away, and publish what only a holder may. What they believe is held against each other: no two
 // may rely on the same lock at one instant.
 
-import type { LockMode } from '../../../client/contract/locks.ts'
+import type { LockMode } from '../../../client/contract/api/locks.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import type { Group } from '../../../node/group/group.ts'
 import { LockMachine } from '../../../node/locks/lock-machine.ts'

@@ -1,8 +1,8 @@
 // A client that knows only the first node goes on when all machines are replaced.
 
 import { beforeEach, expect, test } from 'vitest'
-import { HEADERS, MEMBERS_HEADER } from '../../../../client/contract/headers.ts'
-import { MEMBER_NEWS_MS } from '../../../../client/contract/members.ts'
+import { HEADERS, MEMBERS_HEADER } from '../../../../client/contract/api/headers.ts'
+import { MEMBER_NEWS_MS } from '../../../../client/contract/api/members.ts'
 import { Roster } from '../../../../client/sdk/call/roster.ts'
 import type { HttpAnswer } from '../../../../client/sdk/platform/transport.ts'
 import { A, B, C, eventNumber, json, problem, World } from '../world.ts'

@@ -1,8 +1,8 @@
 // Filters and histograms as the client sends and sums them, and the merge of shards, newest first.
 
 import { expect, test } from 'vitest'
-import type { StoredEvent } from '../../../../client/contract/event.ts'
-import type { EventsPage } from '../../../../client/contract/read.ts'
+import type { StoredEvent } from '../../../../client/contract/api/event.ts'
+import type { EventsPage } from '../../../../client/contract/api/read.ts'
 import type { HttpAnswer } from '../../../../client/sdk/platform/transport.ts'
 import { mergedPages, NEWEST_FIRST } from '../../../../client/sdk/shards/merged-pages.ts'
 import { positionsAfter } from '../../../../client/sdk/shards/places.ts'

@@ -1,7 +1,7 @@
 // A worker of the SDK against a real node: the app, its log and its queue, in this process.
 
 import { describe, expect, test } from 'vitest'
-import type { Message } from '../../../../client/contract/queue.ts'
+import type { Message } from '../../../../client/contract/api/queue.ts'
 import type { HttpRequest } from '../../../../client/sdk/platform/transport.ts'
 import { startNode } from '../../../node/harness.ts'
 import { A, B, problem } from '../world.ts'

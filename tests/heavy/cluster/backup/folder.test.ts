@@ -5,7 +5,7 @@ import { syncBuiltinESMExports } from 'node:module'
 import path from 'node:path'
 import { crc32 } from 'node:zlib'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { FRAME, sealFrame } from '../../../../client/contract/backup.ts'
+import { FRAME, sealFrame } from '../../../../client/contract/files/backup.ts'
 import { listBackups } from '../../../../cluster/backup/list.ts'
 import {
   backup,

@@ -4,7 +4,7 @@ import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import type { Event } from '../../../../client/contract/event.ts'
+import type { Event } from '../../../../client/contract/api/event.ts'
 import { SekaliError } from '../../../../client/errors.ts'
 import type { Published } from '../../../../client/sdk/base/outcome.ts'
 import { CommandError } from '../../../../cluster/cli/args.ts'

@@ -2,7 +2,7 @@
 // events in memory.
 
 import { expect, test } from 'vitest'
-import type { StoredEvent } from '../../../../client/contract/event.ts'
+import type { StoredEvent } from '../../../../client/contract/api/event.ts'
 import type { NodeClient } from '../../../../cluster/cli/node-client.ts'
 import { Ledger } from '../../../../cluster/ledger/ledger.ts'
 import { readBack } from '../../../../cluster/ledger/read-back.ts'

@@ -1,7 +1,7 @@
 // What the HTTP API answers, as the ledger takes it in.
 
 import { expect, test } from 'vitest'
-import { ERROR_KINDS, type ErrorCode } from '../../../../client/contract/error-codes.ts'
+import { ERROR_KINDS, type ErrorCode } from '../../../../client/contract/api/error-codes.ts'
 import { SekaliError } from '../../../../client/errors.ts'
 import { contentHash } from '../../../../cluster/ledger/content-hash.ts'
 import {

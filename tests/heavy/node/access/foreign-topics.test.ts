@@ -2,7 +2,7 @@
 // content of forbidden topics, but not in their positions, give the same responses.
 
 import { expect, test } from 'vitest'
-import { readClients } from '../../../../client/contract/clients-file.ts'
+import { readClients } from '../../../../client/contract/files/clients-file.ts'
 import { hashToken } from '../../../../node/access/access.ts'
 import { openNode, reachNewestFormat } from '../../../node/harness.ts'
 import { OPERATIONS } from '../../../node/http/openapi/world.ts'

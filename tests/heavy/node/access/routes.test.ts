@@ -2,7 +2,11 @@
 // topics that a request names. A route of a new room is held to the same, without a line here.
 
 import { describe, expect, test } from 'vitest'
-import { PATTERN_RIGHTS, ROLES, readClients } from '../../../../client/contract/clients-file.ts'
+import {
+  PATTERN_RIGHTS,
+  ROLES,
+  readClients,
+} from '../../../../client/contract/files/clients-file.ts'
 import { hashToken } from '../../../../node/access/access.ts'
 import type { TestNode } from '../../../node/harness.ts'
 import { CASES, nodeWithExamples, OPERATIONS, send } from '../../../node/http/openapi/world.ts'

@@ -1,9 +1,9 @@
 // Pages for people: each error's `type` leads to one, /docs needs nothing but the node, and none loads anything else.
 
 import { describe, expect, test } from 'vitest'
-import { ERROR_KINDS, type ErrorCode } from '../../../../client/contract/error-codes.ts'
-import { problemType } from '../../../../client/contract/problem.ts'
-import { PROBLEM_GUIDE } from '../../../../client/contract/problem-guide.ts'
+import { ERROR_KINDS, type ErrorCode } from '../../../../client/contract/api/error-codes.ts'
+import { problemType } from '../../../../client/contract/api/problem.ts'
+import { PROBLEM_GUIDE } from '../../../../client/contract/api/problem-guide.ts'
 import { escapeHtml } from '../../../../node/http/pages/html.ts'
 import { startNode } from '../../../node/harness.ts'
 

@@ -1,7 +1,7 @@
 // Locks under any order of requests: every rule holds after each step, and each answer is right.
 
 import { expect, test } from 'vitest'
-import type { LockMode } from '../../../../client/contract/locks.ts'
+import type { LockMode } from '../../../../client/contract/api/locks.ts'
 import type { Acquire, LockOp } from '../../../../node/locks/ops.ts'
 import { Refusal } from '../../../../node/machine/records/contract.ts'
 import { brokenLockRules, type SeenPlace, waitsAmong } from '../../../node/locks/lock-rules.ts'

@@ -2,9 +2,9 @@
 // reconciler has tests of its own.
 
 import { describe, expect, test } from 'vitest'
-import { readClients } from '../../../../client/contract/clients-file.ts'
-import { MEMBERS_MAX } from '../../../../client/contract/members.ts'
-import { type Cluster, clusterSchema } from '../../../../client/contract/state.ts'
+import { MEMBERS_MAX } from '../../../../client/contract/api/members.ts'
+import { type Cluster, clusterSchema } from '../../../../client/contract/api/state.ts'
+import { readClients } from '../../../../client/contract/files/clients-file.ts'
 import { hashToken } from '../../../../node/access/access.ts'
 import { shardMark } from '../../../../node/config/shard.ts'
 import { MembersMachine } from '../../../../node/members/index.ts'

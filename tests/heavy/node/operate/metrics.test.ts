@@ -1,7 +1,7 @@
 // GET /metrics: both formats, the names in them, and that nothing a client sends becomes one of their labels.
 
 import { describe, expect, test } from 'vitest'
-import { ERROR_KINDS } from '../../../../client/contract/error-codes.ts'
+import { ERROR_KINDS } from '../../../../client/contract/api/error-codes.ts'
 import type { MembersOp } from '../../../../node/members/index.ts'
 import { Buckets } from '../../../../node/metrics/buckets.ts'
 import { counter, gauge, histogram } from '../../../../node/metrics/family.ts'

@@ -2,9 +2,9 @@
 
 import { hash } from 'node:crypto'
 import { describe, expect, test } from 'vitest'
-import { readClients } from '../../../../client/contract/clients-file.ts'
-import { cloudEventSchema } from '../../../../client/contract/cloud-event.ts'
-import { storedEventSchema } from '../../../../client/contract/event.ts'
+import { cloudEventSchema } from '../../../../client/contract/api/cloud-event.ts'
+import { storedEventSchema } from '../../../../client/contract/api/event.ts'
+import { readClients } from '../../../../client/contract/files/clients-file.ts'
 import { type Reply, startNode, type TestNode } from '../../harness.ts'
 
 const ONE = 'application/cloudevents+json'

@@ -2,8 +2,8 @@
 
 import { MemoryLevel } from 'memory-level'
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
-import { storedEventSchema } from '../../../../client/contract/event.ts'
-import { eventsPageSchema } from '../../../../client/contract/read.ts'
+import { storedEventSchema } from '../../../../client/contract/api/event.ts'
+import { eventsPageSchema } from '../../../../client/contract/api/read.ts'
 import { startNode, type TestNode } from '../../harness.ts'
 
 let node: TestNode

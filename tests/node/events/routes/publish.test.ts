@@ -2,8 +2,8 @@
 
 import { gzipSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
-import { problemSchema } from '../../../../client/contract/problem.ts'
-import { publishAnswerSchema } from '../../../../client/contract/publish.ts'
+import { problemSchema } from '../../../../client/contract/api/problem.ts'
+import { publishAnswerSchema } from '../../../../client/contract/api/publish.ts'
 import { type Reply, startNode, startNodes, type TestNode, turnsUntil } from '../../harness.ts'
 
 const event = (id: string, more: object = {}) => ({ topic: 'orders', event_id: id, ...more })

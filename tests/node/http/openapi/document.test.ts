@@ -3,7 +3,7 @@
 
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import { describe, expect, test } from 'vitest'
-import { ERROR_KINDS, type ErrorCode } from '../../../../client/contract/error-codes.ts'
+import { ERROR_KINDS, type ErrorCode } from '../../../../client/contract/api/error-codes.ts'
 import { nextTurn } from '../../../../node/admission/turns.ts'
 import { openApiDocument } from '../../../../node/http/openapi/document.ts'
 import { startNode } from '../../harness.ts'

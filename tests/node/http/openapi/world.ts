@@ -1,6 +1,6 @@
 // The API description held against the app: sends an example as it stands in the document, and reads what comes back.
 
-import { STREAM_MEDIA_TYPE } from '../../../../client/contract/subscribe.ts'
+import { STREAM_MEDIA_TYPE } from '../../../../client/contract/api/subscribe.ts'
 import { inOtherFormats } from '../../../../node/http/about.ts'
 import type { Operation, Operations } from '../../../../node/http/openapi/operation.ts'
 import { openNode, type Reply, startNode, type TestNode } from '../../harness.ts'

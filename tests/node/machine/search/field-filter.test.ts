@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest'
 import { digitsOf } from '../../../../client/contract/digits.ts'
-import { isNumber } from '../../../../client/contract/query.mjs'
+import { isNumber } from '../../../../client/contract/query/query.mjs'
 import { FieldFilter, textTest } from '../../../../node/machine/search/field-filter.ts'
 
 test('a long path does not read a payload again for each level', () => {

@@ -1,7 +1,7 @@
 // One stored event without a node, to ask what finds it. Its columns must agree.
 
 import { expect } from 'vitest'
-import { parseQuery } from '../../../../client/contract/query.mjs'
+import { parseQuery } from '../../../../client/contract/query/query.mjs'
 import { InMemory } from '../columns/in-memory.ts'
 
 export function finderOf(payload: object): (q: string) => boolean {

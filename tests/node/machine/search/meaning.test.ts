@@ -1,11 +1,11 @@
 // A query finds what a record says, however the record is encoded and the term is spelled.
 
 import { describe, expect, test } from 'vitest'
-import { withoutColours } from '../../../../client/contract/colours.mjs'
-import { asPlainText } from '../../../../client/contract/query.mjs'
+import { withoutColours } from '../../../../client/contract/logs/colours.mjs'
+import { asPlainText } from '../../../../client/contract/query/query.mjs'
 import { copyUncoloured } from '../../../../node/machine/search/colour-bytes.ts'
-import { fieldsOf, previewOf } from '../../../../node/page/assets/fields.mjs'
-import { excerpt, soughtBy } from '../../../../node/page/assets/marks.mjs'
+import { fieldsOf, previewOf } from '../../../../node/page/explorer/fields.mjs'
+import { excerpt, soughtBy } from '../../../../node/page/explorer/marks.mjs'
 import fc from '../../../properties.ts'
 import { finderOf } from './matching.ts'
 

@@ -1,8 +1,8 @@
 // The node reads level, message and host from stored bytes as the contract does from the parsed payload.
 
 import { expect, test } from 'vitest'
-import { REQUEST_LIMITS } from '../../../../client/contract/limits.ts'
-import { hostOf, KEYS, levelOf, messageOf } from '../../../../client/contract/log-record.mjs'
+import { REQUEST_LIMITS } from '../../../../client/contract/api/limits.ts'
+import { hostOf, KEYS, levelOf, messageOf } from '../../../../client/contract/logs/log-record.mjs'
 import { readPublish } from '../../../../node/ingest/read-publish.ts'
 import { EventCursor } from '../../../../node/machine/formats/command.ts'
 import { hostAt, levelAt, messageAt } from '../../../../node/machine/search/record-bytes.ts'

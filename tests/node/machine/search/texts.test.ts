@@ -1,7 +1,7 @@
 // Texts in stored bytes: long ones, which have a search of their own, escapes, and case.
 
 import { expect, test } from 'vitest'
-import { foldCase } from '../../../../client/contract/query.mjs'
+import { foldCase } from '../../../../client/contract/query/query.mjs'
 import { foldToStart } from '../../../../node/machine/search/fold-bytes.ts'
 import { copyUnescaped } from '../../../../node/machine/search/json-bytes.ts'
 import { Texts } from '../../../../node/machine/search/texts.ts'

@@ -5,7 +5,7 @@ import { hash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { readClients } from '../../../../client/contract/clients-file.ts'
+import { readClients } from '../../../../client/contract/files/clients-file.ts'
 import { startNodes } from '../../harness.ts'
 import { dashboardQueries, MONITORING, metricsIn, type Panel, readDashboard } from './dashboard.ts'
 

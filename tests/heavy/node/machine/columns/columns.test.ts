@@ -2,7 +2,12 @@
 
 import { hash } from 'node:crypto'
 import { describe, expect, test } from 'vitest'
-import { asPlainText, parseQuery, pathText, quote } from '../../../../../client/contract/query.mjs'
+import {
+  asPlainText,
+  parseQuery,
+  pathText,
+  quote,
+} from '../../../../../client/contract/query/query.mjs'
 import { comparable, InMemory } from '../../../../node/machine/columns/in-memory.ts'
 import { queries, queryText } from '../../../../plain-query.ts'
 import fc from '../../../../properties.ts'

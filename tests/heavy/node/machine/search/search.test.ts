@@ -1,8 +1,8 @@
 // For any history and any query, a search returns what a plain scan returns.
 
 import { expect, test } from 'vitest'
-import { asPlainText, parseQuery } from '../../../../../client/contract/query.mjs'
-import { readCursor } from '../../../../../client/contract/time-cursor.mjs'
+import { asPlainText, parseQuery } from '../../../../../client/contract/query/query.mjs'
+import { readCursor } from '../../../../../client/contract/query/time-cursor.mjs'
 import { Counting } from '../../../../../node/events/search/counting.ts'
 import { FieldSample } from '../../../../../node/events/search/field-sample.ts'
 import { TimePage } from '../../../../../node/events/search/time-page.ts'
