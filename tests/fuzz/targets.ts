@@ -35,7 +35,7 @@ import { EventFilter } from '../../node/machine/search/event-filter.ts'
 import { wordAt } from '../../node/page/explorer/completion.mjs'
 import { toggled } from '../../node/page/explorer/edits.mjs'
 import { plainQuery } from '../../node/page/explorer/second-try.mjs'
-import { ACK_READER, PUBLISH_READER } from '../../node/queue/bodies.ts'
+import { ACK_READER, PUBLISH_READER } from '../../node/queue/routes/bodies.ts'
 import { parseTopicPattern } from '../../node/util/topic-pattern.ts'
 import { decodeMessage } from '../../raft/transport/codec.ts'
 import {

@@ -54,8 +54,12 @@ export const SMALL: Readonly<Record<string, Readonly<Record<string, string | num
   'node/admission/reading.ts': { READ_HERE_BYTES_MAX: 1_048_576 },
   'node/leveldb/open-level.ts': { WRITE_BUFFER_BYTES: 131_072 },
 
-  'node/queue/finder.ts': { FOUND_IN_MEMORY_MAX: 200, PAGE_MATCHES_MAX: 100, PAGE_SCAN_MAX: 200 },
-  'node/queue/sweep.ts': { PAUSE_MS: 200 },
+  'node/queue/local/finder.ts': {
+    FOUND_IN_MEMORY_MAX: 200,
+    PAGE_MATCHES_MAX: 100,
+    PAGE_SCAN_MAX: 200,
+  },
+  'node/queue/local/sweep.ts': { PAUSE_MS: 200 },
   // Larger, too: ticks are most of what an idle node costs.
   'node/group/raft-settings.ts': { TICK_MS_MAX: 50 },
   'node/group/membership/reconciler.ts': { ROUND_MS: 100 },

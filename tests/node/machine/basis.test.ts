@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest'
 import { encodeRequests } from '../../../node/machine/formats/entry.ts'
 import { idKey } from '../../../node/machine/formats/keys.ts'
-import { namesPositions } from '../../../node/queue/ops.ts'
+import { namesPositions } from '../../../node/queue/replicated/ops.ts'
 import { ForgettingNode } from './events/forgetting-node.ts'
 import { logOf, TERM } from './events/logs.ts'
 

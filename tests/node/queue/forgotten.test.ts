@@ -1,8 +1,8 @@
 // Messages whose events are forgotten: a group counts them once, and has them in no other figure or record.
 
 import { beforeEach, expect, test, vi } from 'vitest'
-import { BACKLOG_READ_MAX } from '../../../node/queue/limits.ts'
-import { QueueMachine } from '../../../node/queue/queue-machine.ts'
+import { BACKLOG_READ_MAX } from '../../../node/queue/replicated/limits.ts'
+import { QueueMachine } from '../../../node/queue/replicated/queue-machine.ts'
 import { reachNewestFormat, startNode, type TestNode } from '../harness.ts'
 
 let node: TestNode

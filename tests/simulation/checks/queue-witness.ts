@@ -4,11 +4,21 @@
 import { openEntry } from '../../../node/machine/formats/entry.ts'
 import type { Answered } from '../../../node/machine/formats/results.ts'
 import { Refusal } from '../../../node/machine/records/contract.ts'
-import type { Ended, QueueAnswer, QueueOp, Returned, Taken } from '../../../node/queue/ops.ts'
-import { QUEUE } from '../../../node/queue/ops.ts'
-import type { QueueMachine } from '../../../node/queue/queue-machine.ts'
+import type {
+  Ended,
+  QueueAnswer,
+  QueueOp,
+  Returned,
+  Taken,
+} from '../../../node/queue/replicated/ops.ts'
+import { QUEUE } from '../../../node/queue/replicated/ops.ts'
+import type { QueueMachine } from '../../../node/queue/replicated/queue-machine.ts'
 import type { Entry } from '../../../raft/core/types.ts'
-import { brokenQueueRules, type SeenGroup, type SeenMessage } from '../../node/queue/queue-rules.ts'
+import {
+  brokenQueueRules,
+  type SeenGroup,
+  type SeenMessage,
+} from '../../node/queue/replicated/queue-rules.ts'
 import { broken } from './broken.ts'
 import { touchesRecords } from './observer.ts'
 

@@ -3,8 +3,8 @@
 
 import { Admission } from '../../../node/admission/admission.ts'
 import type { Group } from '../../../node/group/group.ts'
-import { Messages } from '../../../node/queue/messages.ts'
-import { QueueService } from '../../../node/queue/queue-service.ts'
+import { Messages } from '../../../node/queue/local/messages.ts'
+import { QueueService } from '../../../node/queue/local/queue-service.ts'
 import { broken } from '../checks/broken.ts'
 import type { SimNode } from '../world/sim-node.ts'
 import { MS, type World } from '../world/world.ts'

@@ -12,21 +12,21 @@ const queue = (file: string, ...plant: [bug: string, find: string, put: string])
  * request, which may be lost.
  */
 const NO_SPARE_MESSAGES = {
-  file: 'node/queue/waiting-workers.ts',
+  file: 'node/queue/local/waiting-workers.ts',
   find: 'const SPARE_MESSAGES = 100',
   put: 'const SPARE_MESSAGES = 0',
 }
 
 export const QUEUE: readonly Plant[] = [
   queue(
-    'finder.ts',
+    'local/finder.ts',
     'the frontier passes events that the log was not told of',
     'const to = this.#proposedCount === count ? this.#searchedTo : matches.at(-1)![0]',
     'const to = this.#searchedTo',
   ),
   {
     ...queue(
-      'queue-machine.ts',
+      'replicated/queue-machine.ts',
       'the frontier passes messages that a lost request told of',
       'if (wouldSkipEvents || isOutdated) return null',
       'if (isOutdated) return null',
@@ -34,44 +34,44 @@ export const QUEUE: readonly Plant[] = [
     also: NO_SPARE_MESSAGES,
   },
   queue(
-    'queue-machine.ts',
+    'replicated/queue-machine.ts',
     'two nodes tell of the same events, and both count',
     'const fresh = matches.filter(([position]) => position > group.frontier)',
     'const fresh = matches',
   ),
   queue(
-    'queue-machine.ts',
+    'replicated/queue-machine.ts',
     'a refused ack ends the messages that it may end',
     'if (group === undefined || refused.length > 0 || isLate) return notHeld(refused)',
     `if (group !== undefined && refused.length > 0) this.bundles.remove(group, ended)
     if (group === undefined || refused.length > 0 || isLate) return notHeld(refused)`,
   ),
   queue(
-    'queue-machine.ts',
+    'replicated/queue-machine.ts',
     'a late ack counts though another worker has the message',
     "return state !== 'held' && !hasNewResults",
     'return !hasNewResults',
   ),
   queue(
-    'queue-machine.ts',
+    'replicated/queue-machine.ts',
     'a replaced worker stores its results',
     "return state !== 'held' && !hasNewResults",
     "return state !== 'held'",
   ),
   queue(
-    'queue-machine.ts',
+    'replicated/queue-machine.ts',
     'a repetition is judged by one known result instead of all',
     'const hasNewResults = events.known < events.count',
     'const hasNewResults = events.count > 0 && events.known === 0',
   ),
   queue(
-    'queue-machine.ts',
+    'replicated/queue-machine.ts',
     'a late worker names its token alone, and brings results of messages that it has lost',
     '(ended.length === 0 || !this.#resultsFit(op))',
     'ended.length === 0',
   ),
   queue(
-    'queue-machine.ts',
+    'replicated/queue-machine.ts',
     'a take from before the group was deleted is still valid',
     `const group = this.groupAt(op.group)
     if (group === undefined) return NOTHING_TAKEN`,
@@ -79,50 +79,50 @@ export const QUEUE: readonly Plant[] = [
     if (group === undefined) return NOTHING_TAKEN`,
   ),
   queue(
-    'queue-machine.ts',
+    'replicated/queue-machine.ts',
     'a report from before the group was deleted ends messages of the new one',
     'const isOlderThanGroup = token < group',
     'const isOlderThanGroup = token < 0',
   ),
   queue(
-    'bundles.ts',
+    'replicated/bundles.ts',
     'what was acked stands in the record still, and is back after a restart',
     'if (messages.length > 0) return this.#change(number, { messages })',
     'if (messages.length > 0) return',
   ),
   queue(
-    'group.ts',
+    'replicated/group.ts',
     'a delayed message lets its key go on',
     "return state === 'held' || state === 'back' || state === 'later'",
     "return state === 'held' || state === 'back'",
   ),
   queue(
-    'group.ts',
+    'replicated/group.ts',
     'a message whose time ran out lets its key go on',
     "return state === 'held' || state === 'back' || state === 'later'",
     "return state === 'held' || state === 'later'",
   ),
   queue(
-    'queue-machine.ts',
+    'replicated/queue-machine.ts',
     'to release a message counts as a failure',
     "this.#addIfAny(group, { state: 'back', token, messages: rows })",
     "this.#addIfAny(group, { state: 'back', token, messages: rows.map(failedOnce) })",
   ),
   queue(
-    'queue-machine.ts',
+    'replicated/queue-machine.ts',
     'a node takes back messages that the client was told of through another node',
     'const workerMayHaveMessages = otherRequests.length > 0',
     'const workerMayHaveMessages = otherRequests.length > 8',
   ),
   queue(
-    'queue-machine.ts',
+    'replicated/queue-machine.ts',
     'a worker that holds a suspect gets another one',
     'group.takeOut(max, op.skipsSuspects)',
     'group.takeOut(max)',
   ),
   {
     ...queue(
-      'queue-machine.ts',
+      'replicated/queue-machine.ts',
       'a group drops forgotten messages, and does not count them',
       '(group.record.dropped ?? 0) + acked.length',
       'group.record.dropped ?? 0',
@@ -130,13 +130,13 @@ export const QUEUE: readonly Plant[] = [
     scenario: 'forgetting',
   },
   queue(
-    'bundles.ts',
+    'replicated/bundles.ts',
     'to ask again for messages brings their end nearer',
     'const latest = before !== undefined && before.at > due.at ? before : due',
     'const latest = before === undefined || before.at > due.at ? due : before',
   ),
   queue(
-    'queue-machine.ts',
+    'replicated/queue-machine.ts',
     'a dead message that is sent again stays among the dead',
     'deadLetters.remove(fitting.map(positionOf))',
     '',

@@ -40,13 +40,13 @@ export const RETENTION: readonly Plant[] = [
     'batch)',
   ),
   forgetting(
-    'queue/messages.ts',
+    'queue/local/messages.ts',
     'a message of a forgotten event blocks its key',
     'if (forgotten.length > 0) await',
     'if (forgotten.length < 0) await',
   ),
   forgetting(
-    'queue/messages.ts',
+    'queue/local/messages.ts',
     'a worker gets a forgotten event from the memory of the node',
     'if (version !== this.#cutsVersion) this.#forgetAll()',
     '',

@@ -12,7 +12,7 @@ import { isRefusal } from '../../../cluster/local/exits.ts'
 import { exitCodeOf } from '../../../node/exit-codes.ts'
 import { readPublish } from '../../../node/ingest/read-publish.ts'
 import { NEWEST_LOG_FORMAT } from '../../../node/machine/formats/log-format.ts'
-import { QueueMachine } from '../../../node/queue/queue-machine.ts'
+import { QueueMachine } from '../../../node/queue/replicated/queue-machine.ts'
 import { RetentionMachine } from '../../../node/retention/retention-machine.ts'
 import { clock, startNode, until } from './nodes.ts'
 

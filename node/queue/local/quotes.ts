@@ -1,0 +1,80 @@
+// Takes out of the records of the queue what they quote of forgotten events: the reason of a failure,
+// which a worker may have built from the payload, and the ordering key, which may be the source. The
+// messages themselves stay, so all counts are as they were.
+
+import type { EventReader } from '../../events/index.ts'
+import {
+  type BundleRecord,
+  type DeadRecord,
+  deadPartIn,
+  groupNumberIn,
+  keyOf,
+  rowOf,
+} from '../replicated/bundle.ts'
+import { lettersIn, recordOf } from '../replicated/dead-letters.ts'
+import { TIME_RAN_OUT } from '../replicated/queue-machine.ts'
+
+type Reader = Pick<EventReader, 'at'>
+
+const HEAD = '["queue",'
+const KEPT = Uint8Array.of(1)
+
+/** `lines`: records of any capability, as they are stored. Most come back as they are. */
+export async function withoutQuotes(lines: readonly string[], events: Reader): Promise<string[]> {
+  const cleaned: string[] = []
+  for (const line of lines) {
+    cleaned.push(line.startsWith(HEAD) ? await cleanLine(line, events) : line)
+  }
+  return cleaned
+}
+
+async function cleanLine(line: string, events: Reader): Promise<string> {
+  const [name, key, due, record] = JSON.parse(line)
+  if (groupNumberIn(key) !== null) return line
+  const part = deadPartIn(key)
+  const cleaned = await (part === null
+    ? cleanBundle(record, events)
+    : cleanDead(record, part, events))
+  return cleaned === record ? line : JSON.stringify([name, key, due, cleaned])
+}
+
+async function cleanDead(record: DeadRecord, part: number, events: Reader): Promise<DeadRecord> {
+  const letters = [...lettersIn(record, part).values()]
+  const quoting = letters.filter(({ key, reason }) => key !== undefined || isFromWorker(reason))
+  const forgotten = await forgottenOf(
+    quoting.map(({ position }) => position),
+    events,
+  )
+  if (forgotten.size === 0) return record
+  const cleaned = letters.map((letter) =>
+    forgotten.has(letter.position) ? { ...letter, key: undefined, reason: '' } : letter,
+  )
+  return recordOf(record.group, part, cleaned)
+}
+
+/** The messages of a bundle share one reason. It stays while one of them is kept. */
+async function cleanBundle(record: BundleRecord, events: Reader): Promise<BundleRecord> {
+  const hasReason = isFromWorker(record.reason)
+  const quoting = record.messages.filter((row) => hasReason || keyOf(row) !== undefined)
+  const forgotten = await forgottenOf(
+    quoting.map(([position]) => position),
+    events,
+  )
+  if (forgotten.size === 0) return record
+  const messages = record.messages.map((row) =>
+    forgotten.has(row[0]) ? rowOf(row[0], row[1], undefined) : row,
+  )
+  const losesReason = hasReason && forgotten.size === messages.length
+  return { ...record, messages, ...(losesReason && { reason: '' }) }
+}
+
+function isFromWorker(reason = ''): boolean {
+  return reason !== '' && reason !== TIME_RAN_OUT
+}
+
+/** A record does not know the topic of a message, so this reads the events. */
+async function forgottenOf(positions: number[], events: Reader): Promise<Set<number>> {
+  positions.sort((one, other) => one - other)
+  const found = positions.length === 0 ? [] : await events.at(positions, () => KEPT)
+  return new Set(positions.filter((_, place) => found[place]!.length === 0))
+}

@@ -1,0 +1,210 @@
+// Lets the workers of one group wait at this node until the queue has messages for them.
+
+import { SekaliError } from '../../../client/errors.ts'
+import type { AddressedOp } from '../../machine/records/contract.ts'
+import type { Group } from '../replicated/group.ts'
+import { NOTHING_TAKEN, QUEUE, type Take, type Taken } from '../replicated/ops.ts'
+import type { Finder } from './finder.ts'
+
+const SPARE_MESSAGES = 100
+const REFILL_EXTRA = SPARE_MESSAGES / 5
+const EVENTS_WITHOUT_MATCH_MAX = 100_000
+
+export type Wanted = Omit<Take, 'type' | 'group'>
+
+export interface WaitingWorkersOptions {
+  readonly number: number
+  readonly finder: Finder
+  readonly group: () => Group | undefined
+  readonly isFull: (group: Group) => boolean
+  readonly request: (ops: readonly AddressedOp[]) => Promise<readonly unknown[]>
+  readonly catchUp: () => Promise<void>
+  readonly monotonicMs: () => number
+  readonly onFault: (error: unknown) => void
+}
+
+interface Worker {
+  readonly wanted: Wanted
+  readonly untilMs: number
+  /**
+   * When the waiting time is over, the node first gets the newest events (`node catches up`). If
+   * there is still no message, the worker gets an empty answer (`ends`).
+   */
+  state: 'waits' | 'node catches up' | 'ends'
+  readonly end: (taken: Taken) => void
+  readonly fail: (error: unknown) => void
+}
+
+export class WaitingWorkers {
+  readonly #options: WaitingWorkersOptions
+  readonly #waiting: Worker[] = []
+  #messagesInFlight = 0
+
+  constructor(options: WaitingWorkersOptions) {
+    this.#options = options
+  }
+
+  get count(): number {
+    return this.#waiting.length
+  }
+
+  noteNewEvents(): void {
+    this.#options.finder.noteNewEvents()
+  }
+
+  wait(wanted: Wanted, untilMs: number, gone: Promise<unknown>): Promise<Taken> {
+    return new Promise((end, fail) => {
+      const worker: Worker = { wanted, untilMs, state: 'waits', end, fail }
+      this.#waiting.push(worker)
+      void gone.then(() => {
+        if (this.#leave(worker)) end(NOTHING_TAKEN)
+      })
+      this.moved()
+    })
+  }
+
+  async take(
+    wanted: Wanted,
+    send: (ops: readonly AddressedOp[]) => Promise<readonly unknown[]>,
+  ): Promise<Taken> {
+    const ops = this.#opsFor(wanted)
+    const asked = ops.length === 0 ? 0 : wanted.max
+    this.#messagesInFlight += asked
+    const group = this.#options.group()
+    if (group && this.#options.finder.shouldReadAhead(group.frontier)) this.#read(group)
+    let taken = NOTHING_TAKEN
+    try {
+      const answers = await send(ops)
+      if (ops.length > 0) taken = answers.at(-1) as Taken
+      return taken
+    } finally {
+      this.#messagesInFlight -= asked
+      if (this.#messagesInFlight === 0 || taken.token === 0) this.#options.finder.proposeAgain()
+      this.#serve()
+    }
+  }
+
+  moved(): void {
+    const nowMs = this.#options.monotonicMs()
+    for (const worker of this.#waiting) {
+      if (worker.state === 'waits' && worker.untilMs <= nowMs) void this.#endWait(worker)
+    }
+    this.#serve()
+  }
+
+  close(error: SekaliError): void {
+    for (const worker of this.#waiting.splice(0)) worker.fail(error)
+  }
+
+  #leave(worker: Worker): boolean {
+    const place = this.#waiting.indexOf(worker)
+    if (place !== -1) this.#waiting.splice(place, 1)
+    return place !== -1
+  }
+
+  #opsFor(wanted: Wanted): AddressedOp[] {
+    const group = this.#options.group()
+    if (group === undefined || this.#supplyOf(group, wanted) <= 0) return []
+    const { number, finder } = this.#options
+    const ready = group.readyCount - group.suspectCount
+    const missing = this.#messagesInFlight + wanted.max + SPARE_MESSAGES - ready
+    const stock = missing > 0 ? finder.stock(number, group.frontier, missing, REFILL_EXTRA) : null
+    const take: Take = { type: 'take', group: number, ...wanted }
+    return stock === null
+      ? [[QUEUE, take]]
+      : [
+          [QUEUE, stock],
+          [QUEUE, take],
+        ]
+  }
+
+  #supplyOf(group: Group, { skipsSuspects }: Pick<Wanted, 'skipsSuspects'>): number {
+    const { finder, isFull } = this.#options
+    const found = isFull(group) ? 0 : finder.countAfter(group.frontier)
+    const skipped = skipsSuspects ? group.suspectCount : 0
+    return group.readyCount - skipped + found - this.#messagesInFlight
+  }
+
+  #serve(): void {
+    const group = this.#options.group()
+    if (group === undefined) {
+      this.close(new SekaliError('group_not_found', 'the group was removed'))
+      return
+    }
+    while (this.#waiting.length > 0 && this.#supplyOf(group, {}) > 0) {
+      const worker = this.#waiting.find(({ wanted }) => this.#supplyOf(group, wanted) > 0)
+      if (worker === undefined) break
+      this.#leave(worker)
+      this.take(worker.wanted, this.#options.request).then((taken) => {
+        if (taken.token !== 0) return worker.end(taken)
+        // Other nodes have already given these messages to their workers. Wait for new ones.
+        this.#waiting.unshift(worker)
+        this.#serve()
+      }, worker.fail)
+    }
+    this.#searchOrEndWaits(group)
+  }
+
+  #searchOrEndWaits(group: Group): void {
+    const { finder, isFull } = this.#options
+    if (finder.isReading || (this.#waiting.length === 0 && this.#messagesInFlight === 0)) return
+    const wanted = this.#waiting.reduce((sum, { wanted }) => sum + wanted.max, SPARE_MESSAGES)
+    if (
+      finder.mayFind &&
+      !isFull(group) &&
+      this.#supplyOf(group, { skipsSuspects: true }) < wanted
+    ) {
+      this.#read(group)
+      return
+    }
+    if (this.#messagesInFlight > 0) return
+    for (const worker of this.#waiting.filter(({ state }) => state === 'ends')) {
+      this.#leave(worker)
+      if (isFull(group)) worker.fail(full(group))
+      else worker.end(NOTHING_TAKEN)
+    }
+  }
+
+  #read(group: Group): void {
+    this.#options.finder.read(group.frontier).then(
+      () => this.#found(group),
+      (error) => {
+        if (error instanceof SekaliError) this.close(error)
+        else this.#options.onFault(error)
+      },
+    )
+  }
+
+  #found(group: Group): void {
+    const { finder, number, request, onFault } = this.#options
+    if (finder.countCheckedWithoutMatch(group.frontier) >= EVENTS_WITHOUT_MATCH_MAX) {
+      const stock = finder.stock(number, group.frontier, 0, 0)!
+      request([[QUEUE, stock]]).catch((error) => {
+        if (!(error instanceof SekaliError)) onFault(error)
+      })
+    }
+    this.#serve()
+  }
+
+  async #endWait(worker: Worker): Promise<void> {
+    worker.state = 'node catches up'
+    try {
+      await this.#options.catchUp()
+    } catch (error) {
+      if (this.#leave(worker)) worker.fail(error)
+    }
+    worker.state = 'ends'
+    // A snapshot may have brought new events, so search again.
+    this.noteNewEvents()
+    this.#serve()
+  }
+}
+
+function full({ record, messages, counts, deadCount }: Group): SekaliError {
+  const detail =
+    `the group ${record.group} of ${record.topic} is full: ${counts.held} of its messages are with ` +
+    `workers, ${counts.later} wait for their next try and ${deadCount} are dead. It gets new ones when ` +
+    'workers finish some. /queue/dead lists the dead ones, and /queue/redrive sends them again'
+  const limit = { name: 'unfinishedMessagesMax', value: messages.size }
+  return new SekaliError('limit_reached', detail, { limit })
+}

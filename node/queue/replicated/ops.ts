@@ -1,0 +1,179 @@
+// The commands that the log stores for the queue, and their answers. New releases must still read
+// old commands, so never remove a field (see node/machine/README.md).
+
+import type { WorkOrder } from '../../../client/contract/api/queue.ts'
+import { FIRST_LOG_FORMAT } from '../../machine/formats/log-format.ts'
+
+export const QUEUE = 'queue'
+
+export type QueueOp =
+  | SetUp
+  | Remove
+  | Stock
+  | Take
+  | Withdraw
+  | Ack
+  | Nack
+  | Extend
+  | Redrive
+  | Drop
+  | SetBase
+
+/** From this log format on, groups count forgotten messages, and mark suspects. */
+export const FORMAT_OF_LOSSES = 3
+
+export function formatOf({ type }: QueueOp): number {
+  return type === 'drop' || type === 'setBase' ? FORMAT_OF_LOSSES : FIRST_LOG_FORMAT
+}
+
+/** A `take` names none, but its node gives the worker its own events for the positions in the result. */
+export function namesPositions(op: QueueOp): boolean {
+  if ('positions' in op) return op.positions !== undefined
+  return ['setUp', 'stock', 'take', 'setBase'].includes(op.type)
+}
+
+export type Start = 'first' | 'now' | number | `since ${string}`
+
+export interface Settings {
+  readonly order: WorkOrder
+  readonly perKey: number
+  readonly maxDeliveries: number
+  readonly retrySeconds: readonly number[]
+}
+
+export const DEFAULTS: Settings = {
+  order: 'none',
+  perKey: 1,
+  maxDeliveries: 10,
+  retrySeconds: [1, 5, 30, 120, 600],
+}
+
+export interface SetUp {
+  readonly type: 'setUp'
+  readonly topic: string
+  readonly group: string
+  readonly start?: Start | undefined
+  /** A new group gets the events after this position. */
+  readonly after: number
+  /** See GroupRecord. Older log formats ignore it. */
+  readonly base?: number | undefined
+  readonly settings: Partial<Settings>
+}
+
+export interface Remove {
+  readonly type: 'remove'
+  readonly group: number
+}
+
+export type Match = readonly [position: number, key?: string]
+
+/**
+ * Adds new events to the queue of a group of workers. `matches` lists all events from position
+ * `after + 1` to `to` that have the topic of the group.
+ */
+export interface Stock {
+  readonly type: 'stock'
+  readonly group: number
+  readonly after: number
+  readonly to: number
+  readonly matches: readonly Match[]
+}
+
+export interface Take {
+  readonly type: 'take'
+  readonly group: number
+  /** If a worker gets no answer, it sends the same `attempt` again, and gets the same messages. */
+  readonly attempt: string
+  readonly request: string
+  readonly max: number
+  readonly ttlMs: number
+  /** Older log formats have no suspects, so it changes nothing there. */
+  readonly skipsSuspects?: true
+}
+
+/** If a worker disconnects before its messages arrive, other workers can take these messages. */
+export interface Withdraw {
+  readonly type: 'withdraw'
+  readonly group: number
+  readonly attempt: string
+  readonly request: string
+}
+
+export interface Ack {
+  readonly type: 'ack'
+  readonly group: number
+  readonly positions?: readonly number[] | undefined
+  readonly token?: number | undefined
+}
+
+/** A worker gives messages back. With the mode `release`, their failure count stays the same. */
+export interface Nack {
+  readonly type: 'nack'
+  readonly group: number
+  readonly positions?: readonly number[] | undefined
+  readonly token: number
+  readonly mode: 'retry' | 'release' | 'dead'
+  readonly delayMs?: number | undefined
+  readonly reason?: string | undefined
+}
+
+export interface Extend {
+  readonly type: 'extend'
+  readonly token: number
+  readonly ttlMs: number
+}
+
+/** Gives dead messages to workers again. A message is dead after too many failures. */
+export interface Redrive {
+  readonly type: 'redrive'
+  readonly group: number
+  readonly positions?: readonly number[] | undefined
+}
+
+/** Ends messages whose events are forgotten. Of those that workers have, only the ones of `token`. */
+export interface Drop {
+  readonly type: 'drop'
+  readonly group: number
+  readonly positions: readonly number[]
+  readonly token?: number | undefined
+}
+
+/** A group from before log format 3 begins to count. Only the first one has an effect. */
+export interface SetBase {
+  readonly type: 'setBase'
+  readonly group: number
+  readonly base: number
+}
+
+export type QueueAnswer = GroupNumber | Taken | Ended | Returned | Extended | Redriven | null
+
+export interface GroupNumber {
+  readonly group: number
+}
+
+export interface Taken {
+  readonly token: number
+  readonly messages: readonly Delivery[]
+}
+
+export const NOTHING_TAKEN: Taken = { token: 0, messages: [] }
+
+export type Delivery = readonly [position: number, deliveries: number, isSuspect?: true]
+
+export interface Ended {
+  readonly acked: readonly number[]
+}
+
+export interface Returned {
+  readonly returned: readonly number[]
+  readonly dead: readonly number[]
+}
+
+export interface Extended {
+  readonly positions: readonly number[]
+}
+
+export interface Redriven {
+  readonly redriven: number
+  readonly isMore: boolean
+}

@@ -1,0 +1,158 @@
+// The HTTP routes for groups of workers. They create, change and remove groups, and list groups and
+// dead messages.
+
+import { Hono } from 'hono'
+import {
+  deadAnswerSchema,
+  deadQuerySchema,
+  GROUP_DEFAULT,
+  type GroupsAnswer,
+  groupQuerySchema,
+  groupRemovedSchema,
+  groupSchema,
+  groupSettingsSchema,
+  groupsAnswerSchema,
+} from '../../../client/contract/api/queue.ts'
+import { SekaliError } from '../../../client/errors.ts'
+import { answerJson } from '../../http/answer.ts'
+import type { Env } from '../../http/env.ts'
+import { WRITES } from '../../http/openapi/operation.ts'
+import { badParameter } from '../../http/query.ts'
+import { json, query, route } from '../../http/route.ts'
+import { waitForPosition } from '../../http/wait.ts'
+import type { QueueApi } from '../local/queue-service.ts'
+import type { DeadLetter } from '../replicated/dead-letters.ts'
+import type { Group } from '../replicated/group.ts'
+import { deadAfter } from './dead-list.ts'
+import { figuresOf } from './figures.ts'
+import { setUpGroup } from './set-up.ts'
+import { positionFor, recordedStart } from './start.ts'
+
+export function groupRoutes(api: QueueApi) {
+  const { service } = api
+  const figures = async (group: Group) => {
+    await api.sweep.catchUp(group)
+    return figuresOf(group, api.backlog, api.wallMs())
+  }
+  return new Hono<Env>()
+    .put(
+      '/queue/groups',
+      route('work', {
+        id: 'setUpGroup',
+        summary: 'Create or change a group',
+        description:
+          'If nobody has created the group, its first worker creates it with default settings. ' +
+          'Settings that you leave out do not change. `start` and `order` can never change.',
+        answer: groupSchema,
+        problems: [...WRITES, 'group_exists', 'position_ahead', 'limit_reached'],
+      }),
+      json(groupSettingsSchema, { topic: 'orders', max_deliveries: 2 }),
+      async (c) => {
+        const asked = c.req.valid('json')
+        const { topic, group: name, order, per_key, max_deliveries, retry_seconds } = asked
+        c.get('caller').need('work', topic, 'topic')
+        const given = {
+          order,
+          perKey: per_key,
+          maxDeliveries: max_deliveries,
+          retrySeconds: retry_seconds,
+        }
+        // Drops the settings that the client did not send, so that they keep their old values.
+        const settings = JSON.parse(JSON.stringify(given))
+        const after = await positionFor(asked, api)
+        const group = await setUpGroup(api, {
+          topic,
+          group: name,
+          start: recordedStart(asked.start),
+          after,
+          settings,
+        })
+        return c.json(await figures(group))
+      },
+    )
+    .get(
+      '/queue/groups',
+      route('work', {
+        id: 'listGroups',
+        summary: 'Groups, and how many messages wait in them',
+        description: 'In the order in which they were created.',
+        answer: groupsAnswerSchema,
+        problems: ['no_leader', 'behind', 'group_not_found'],
+      }),
+      query(groupQuerySchema, { topic: 'orders', group: 'default' }),
+      async (c) => {
+        const { topic, group: name } = c.req.valid('query')
+        c.get('caller').need('work', topic ?? '**', 'topic')
+        await service.catchUp()
+        const found = [...service.machine.groups].filter(({ record }) => {
+          return (topic ?? record.topic) === record.topic && (name ?? record.group) === record.group
+        })
+        if (name !== undefined && found.length === 0) throw notFound(name)
+        found.sort((one, other) => one.number - other.number)
+        return c.json<GroupsAnswer>({ groups: await Promise.all(found.map(figures)) })
+      },
+    )
+    .get(
+      '/queue/dead',
+      route('work', {
+        id: 'listDeadMessages',
+        summary: 'Messages that failed too often',
+        description:
+          'They stay here until somebody redrives them, or acks them by their positions.',
+        answer: deadAnswerSchema,
+        problems: ['no_leader', 'behind', 'group_not_found', 'position_ahead'],
+      }),
+      query(deadQuerySchema, { topic: 'orders' }),
+      async (c) => {
+        const { topic, group: name = GROUP_DEFAULT, after = 0, limit } = c.req.valid('query')
+        c.get('caller').need('work', topic, 'topic')
+        await service.catchUp()
+        const group = service.machine.group(topic, name)
+        if (group === undefined) throw notFound(name)
+        await waitForPosition(api, 'after', after)
+        await api.sweep.catchUp(group)
+        const page: DeadLetter[] = []
+        for (const letter of deadAfter(after, group, service.machine.bundles)) {
+          if (page.push(letter) > limit) break
+        }
+        const texts = await api.messages.texts(
+          page.slice(0, limit).map(({ position, failures: deliveries }) => [position, deliveries]),
+        )
+        const messages = texts.flatMap((text, place) => {
+          const reason = JSON.stringify(page[place]!.reason)
+          return text === null ? [] : [`${text.slice(0, -1)},"reason":${reason}}`]
+        })
+        const forgotten = page.filter((_, place) => texts[place] === null)
+        if (forgotten.length > 0)
+          await service.drop(
+            group,
+            forgotten.map(({ position }) => position),
+          )
+        const next = texts.length < page.length ? page[texts.length - 1]!.position : null
+        return answerJson(`{"messages":[${messages}],"next":${next}}`)
+      },
+    )
+    .delete(
+      '/queue/groups',
+      route('work', {
+        id: 'removeGroup',
+        summary: 'Remove a group with its settings and messages',
+        description: 'The events stay.',
+        answer: groupRemovedSchema,
+        problems: ['no_leader', 'behind', 'stopping', 'rebuilding', 'outcome_unknown'],
+      }),
+      query(groupQuerySchema, { topic: 'orders' }),
+      async (c) => {
+        const { topic, group: name = GROUP_DEFAULT } = c.req.valid('query')
+        if (topic === undefined) throw badParameter('topic', 'is missing')
+        c.get('caller').need('work', topic, 'topic')
+        const group = await service.find(topic, name)
+        if (group !== null) await service.remove(group)
+        return c.json({ status: 'ok', removed: group !== null })
+      },
+    )
+}
+
+function notFound(name: string): SekaliError {
+  return new SekaliError('group_not_found', `nobody has used the group ${name} yet`)
+}

@@ -1,0 +1,28 @@
+// The figures of a group all come from one instant, although reading them takes a while.
+
+import { expect, test } from 'vitest'
+import type { DeadLetters } from '../../../../node/queue/replicated/dead-letters.ts'
+import { Group } from '../../../../node/queue/replicated/group.ts'
+import { figuresOf } from '../../../../node/queue/routes/figures.ts'
+
+test('a message that is sent again meanwhile is dead or waiting, and never missing', async () => {
+  const record = {
+    ...{ topic: 'jobs', name: 'workers', start: 'first', frontier: 7 },
+    ...{ order: 'none', perKey: 1, maxDeliveries: 3, retrySeconds: [1] },
+  } as const
+  const deadLetters = { count: 0, bytes: 0 } as DeadLetters
+  const group = new Group(1, record as unknown as Group['record'], { bytes: 0 }, deadLetters)
+  group.add([5, 3], 'dead', 2)
+  const backlog = {
+    count: async () => {
+      group.remove(5)
+      group.add([5, 0], 'waiting', 3)
+      return { unread: 0, passed: 0 }
+    },
+    oldestMs: async () => null,
+  }
+
+  const figures = await figuresOf(group, backlog, 0)
+
+  expect(figures).toMatchObject({ waiting: 0, held: 0, retrying: 0, dead: 1 })
+})
