@@ -341,7 +341,7 @@ export const COMMANDS = /** @type {const} */ ({
       exclusive: 'no other program ever published to this cluster: report events that nobody sent',
       wait: ['SECONDS', 'how long the nodes may take to reach a common applied index (10)'],
     },
-    notes: 'The format of a ledger is described at the top of cluster/ledger/lines.ts.',
+    notes: 'The format of a ledger is described at the top of cluster/verify/ledger/lines.ts.',
   },
   chaos: {
     summary: 'breaks a cluster under load, and checks the events. Exits 1 if any is lost',
@@ -378,7 +378,7 @@ export const COMMANDS = /** @type {const} */ ({
       events: ['N', 'how many, for the modes that first fill a store (see below)'],
       against: [
         'FILE|DIR,…',
-        'other systems by their drivers (cluster/bench/driver.ts), or other checkouts',
+        'other systems by their drivers (cluster/verify/bench/driver.ts), or other checkouts',
       ],
       'sync-delay': ['MS', 'added to each sync of a node, in both systems (0); needs Linux and cc'],
       'link-delay': ['MS', 'added to each message between nodes, in the same way (0)'],

@@ -23,7 +23,7 @@ export const NODE_FLAGS = [
 export const FOLLOWER_FLAGS = [
   '--max-semi-space-size=2',
   '--heap-growing-percent=20',
-  // For publish/small-heap.ts.
+  // For shipper/small-heap.ts.
   '--expose-gc',
   // Optimizing the WebAssembly of the HTTP parser takes more memory than all files together.
   '--liftoff-only',

@@ -48,12 +48,12 @@ if (name === undefined || name === '--help' || name === '-h' || name === 'help')
     // The package has JavaScript. With this, errors still name the lines of the TypeScript.
     process.setSourceMapsEnabled(true)
     if (name === 'node') {
-      const { endWithStarter } = await load('cluster/cli/starter')
+      const { endWithStarter } = await load('cluster/commands/common/starter')
       endWithStarter()
       await load('node/main')
     } else {
       process.argv.splice(2, 1)
-      await load(`cluster/${name}`)
+      await load(`cluster/commands/${name}`)
     }
   } else {
     const flags = runsNode ? NODE_FLAGS : []

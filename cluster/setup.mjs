@@ -14,10 +14,10 @@ import { IS_WINDOWS, isNewEnough, notOnWindows, TOO_OLD } from './node-version.m
 export const ROOT = path.dirname(path.dirname(fileURLToPath(import.meta.url)))
 
 /** A clone has TypeScript, and the npm package has JavaScript in dist/sekali. */
-const IS_CLONE = existsSync(path.join(ROOT, 'cluster', 'start.ts'))
+const IS_CLONE = existsSync(path.join(ROOT, 'cluster', 'commands', 'start.ts'))
 const BUILT = path.join(ROOT, 'dist', 'sekali')
 
-/** Where a program of ours is. `name`: for example `cluster/start`. */
+/** Where a program of ours is. `name`: for example `cluster/commands/start`. */
 export function programFile(name) {
   return IS_CLONE ? path.join(ROOT, `${name}.ts`) : path.join(BUILT, `${name}.js`)
 }

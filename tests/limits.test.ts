@@ -158,7 +158,7 @@ function settingValue(setting: string): number {
 function fixedLimits(): Map<string, number> {
   const files = globSync(
     [
-      '{node,client/contract,cluster/input,cluster/publish}/**/*.{ts,mjs}',
+      '{node,client/contract,cluster/commands/input,cluster/commands/publish,cluster/shipper}/**/*.{ts,mjs}',
       'raft/*.ts',
       'raft/transport/limits.ts',
     ],

@@ -25,10 +25,16 @@ import {
   writeFileSync,
 } from 'node:fs'
 import path from 'node:path'
-import { CommandError } from '../cli/args.ts'
-import { replaceFile } from '../cli/durable.ts'
-import { FileLock, LockedError } from '../cli/file-lock.ts'
-import { clusterOn, deleteRunning, markOf, type Running, writeRunning } from '../cli/running.ts'
+import { CommandError } from '../commands/common/args.ts'
+import { replaceFile } from '../commands/common/durable.ts'
+import { FileLock, LockedError } from '../commands/common/file-lock.ts'
+import {
+  clusterOn,
+  deleteRunning,
+  markOf,
+  type Running,
+  writeRunning,
+} from '../commands/common/running.ts'
 import { numberOf } from './ports.ts'
 
 const MARK = '.sekali'

@@ -5,8 +5,8 @@
 // does anything to them.
 
 import { failureText } from '../../client/sdk/platform/transport.ts'
-import { CommandError } from '../cli/args.ts'
-import { NodeClient } from '../cli/node-client.ts'
+import { CommandError } from '../commands/common/args.ts'
+import { NodeClient } from '../commands/common/node-client.ts'
 
 /** Every type of fault, and the part of a node that it breaks. */
 export const FAULTS = {

@@ -2,8 +2,8 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Stats } from '../../client/contract/api/state.ts'
-import { CommandError } from '../cli/args.ts'
-import type { NodeClient } from '../cli/node-client.ts'
+import { CommandError } from '../commands/common/args.ts'
+import type { NodeClient } from '../commands/common/node-client.ts'
 
 const POLL_MS = 20
 

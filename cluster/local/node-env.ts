@@ -1,6 +1,6 @@
 // `--node-env NAME=VALUE,…`: more environment variables for every node that a command starts.
 
-import { UsageError } from '../cli/args.ts'
+import { UsageError } from '../commands/common/args.ts'
 import type { NodeEnv } from './processes.ts'
 
 /** A value may contain commas. So a comma begins a new pair only if another NAME= follows it. */

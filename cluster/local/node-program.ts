@@ -8,7 +8,7 @@ import { createHash } from 'node:crypto'
 import { existsSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { isAlive, markOf } from '../cli/running.ts'
+import { isAlive, markOf } from '../commands/common/running.ts'
 
 const THIS_FILE = fileURLToPath(import.meta.url)
 const ROOT = path.join(THIS_FILE, '..', '..', '..')

@@ -1,10 +1,10 @@
 // Asks the running `start` to kill or restart one of its nodes. control.ts does it.
 
 import { z } from 'zod'
-import { CommandError, UsageError } from '../cli/args.ts'
-import { NodeClient } from '../cli/node-client.ts'
-import { DATA_DEFAULT, IS_IT_RUNNING } from '../cli/nodes.ts'
-import { clusterOn } from '../cli/running.ts'
+import { CommandError, UsageError } from '../commands/common/args.ts'
+import { NodeClient } from '../commands/common/node-client.ts'
+import { DATA_DEFAULT, IS_IT_RUNNING } from '../commands/common/nodes.ts'
+import { clusterOn } from '../commands/common/running.ts'
 
 /** A restart waits for the node to stop, and then to be ready. */
 const ORDER_MS_MAX = 60_000

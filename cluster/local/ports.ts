@@ -3,7 +3,7 @@
 import { randomInt } from 'node:crypto'
 import { once } from 'node:events'
 import { createServer } from 'node:net'
-import { CommandError, wholeNumber } from '../cli/args.ts'
+import { CommandError, wholeNumber } from '../commands/common/args.ts'
 
 /** Each node has a second port, on which the other nodes reach it. Its number is higher by this. */
 const PEER_PORT_DISTANCE = 1_000

@@ -1,7 +1,7 @@
 // Makes the cluster of `sekali start` have as many nodes as --nodes says. It grows by itself. It never
 // shrinks, because a mistyped number would retire ids for good.
 
-import { CommandError } from '../cli/args.ts'
+import { CommandError } from '../commands/common/args.ts'
 import { addMember, currentMembersOf, membersOf, untilSettled } from './membership.ts'
 import { refuseBusyNodes } from './ports.ts'
 import type { ClusterProcesses } from './processes.ts'

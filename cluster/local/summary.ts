@@ -2,7 +2,7 @@
 // whether all nodes store the same. The text is made from the last two answers of the nodes.
 
 import type { Stats } from '../../client/contract/api/state.ts'
-import { grouped, percent, table } from '../cli/format.ts'
+import { grouped, percent, table } from '../commands/common/format.ts'
 
 /** What the nodes have said at one moment. */
 export interface Look {

@@ -52,7 +52,8 @@ async function buildProgram(): Promise<void> {
   const commands = Object.keys(COMMANDS).filter((name) => name !== 'node')
   await bundle(
     [
-      ...[...commands, 'cli/starter', 'testing'].map((name) => `cluster/${name}.ts`),
+      ...[...commands, 'common/starter'].map((name) => `cluster/commands/${name}.ts`),
+      ...['cluster/publish.ts', 'cluster/testing.ts'],
       ...['node/healthcheck.ts', ...nodeEntries()],
     ],
     PROGRAM,
@@ -62,7 +63,10 @@ async function buildProgram(): Promise<void> {
   writeFileSync(path.join(PROGRAM, 'cluster/testing.d.ts'), typesOf('cluster/testing.ts'))
   for (const file of globSync('node/page/*/*', { cwd: ROOT }))
     cpSync(path.join(ROOT, file), path.join(PROGRAM, file))
-  for (const file of ['cluster/bench/delays/delay.c', 'cluster/bench/delays/probe.mjs'])
+  for (const file of [
+    'cluster/verify/bench/delays/delay.c',
+    'cluster/verify/bench/delays/probe.mjs',
+  ])
     cpSync(path.join(ROOT, file), path.join(PROGRAM, file))
   for (const file of SWAGGER_UI) {
     const source = path.join(ROOT, 'node_modules', 'swagger-ui-dist', file)

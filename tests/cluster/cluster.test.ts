@@ -5,11 +5,11 @@
 import path from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
 import type { PublishAnswer } from '../../client/contract/api/publish.ts'
-import type { NodeClient } from '../../cluster/cli/node-client.ts'
+import type { NodeClient } from '../../cluster/commands/common/node-client.ts'
 import { clusterOfFile } from '../fixture.ts'
 import { committed, compare, expectAllStored, Load, newId, run } from './load.ts'
 
-const COMMANDS = path.join(import.meta.dirname, '..', '..', 'cluster')
+const COMMANDS = path.join(import.meta.dirname, '..', '..', 'cluster', 'commands')
 
 const cluster = await clusterOfFile()
 const { clients } = cluster

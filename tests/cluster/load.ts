@@ -7,9 +7,9 @@ import { promisify } from 'node:util'
 import { expect } from 'vitest'
 import { type PublishAnswer, publishAnswerSchema } from '../../client/contract/api/publish.ts'
 import { seenAnswerSchema } from '../../client/contract/api/read.ts'
-import type { Answer, NodeClient } from '../../cluster/cli/node-client.ts'
+import type { Answer, NodeClient } from '../../cluster/commands/common/node-client.ts'
 
-const COMMANDS = path.join(import.meta.dirname, '..', '..', 'cluster')
+const COMMANDS = path.join(import.meta.dirname, '..', '..', 'cluster', 'commands')
 export const run = promisify(execFile)
 
 export interface Id {

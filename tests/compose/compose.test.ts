@@ -81,7 +81,7 @@ describe.skipIf(missing !== null)('three containers', () => {
   }
 
   function command(name: string, ...parameters: string[]): string[] {
-    return [path.join(ROOT, 'cluster', `${name}.ts`), ...parameters]
+    return [path.join(ROOT, 'cluster', 'commands', `${name}.ts`), ...parameters]
   }
 
   test('become healthy, and take an event at each port: accepted once, a duplicate ever after', async () => {

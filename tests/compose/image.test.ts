@@ -1,7 +1,7 @@
 // The image alone, as `docker run -p 8001:8001 sekali` starts it: one node that works, though nothing is set.
 
 import { expect, test } from 'vitest'
-import { NodeClient } from '../../cluster/cli/node-client.ts'
+import { NodeClient } from '../../cluster/commands/common/node-client.ts'
 import { leasePorts } from '../../cluster/local/ports.ts'
 import { docker, missingEngine, ROOT, until } from './project.ts'
 

@@ -8,7 +8,7 @@ import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import type { Stats } from '../../client/contract/api/state.ts'
-import { NodeClient } from '../../cluster/cli/node-client.ts'
+import { NodeClient } from '../../cluster/commands/common/node-client.ts'
 import { agreedLeader } from '../../cluster/local/leaders.ts'
 import { leasePorts } from '../../cluster/local/ports.ts'
 

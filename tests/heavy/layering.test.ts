@@ -36,13 +36,13 @@ test('the house is in order', () => {
   expect(brokenRules(sources, dependenciesOfRepository())).toEqual([])
 })
 
-test('commands write to the terminal only through cli/terminal.ts', () => {
+test('commands write to the terminal only through commands/common/terminal.ts', () => {
   const writes = /\bconsole\.\w+\(|\bprocess\.std(?:out|err)\b(?!\.(?:fd|isTTY)\b)/
   const writers = [...sourcesOfRepository()]
     .filter(([file]) => file.startsWith('cluster/') && file.endsWith('.ts'))
     .filter(([, text]) => writes.test(text.replaceAll(/new Screen\(process\.\w+\)/g, '')))
 
-  expect(writers.map(([file]) => file)).toEqual(['cluster/cli/terminal.ts'])
+  expect(writers.map(([file]) => file)).toEqual(['cluster/commands/common/terminal.ts'])
 })
 
 /** A ratchet: lower these figures when you shorten a function, and never raise them. */
@@ -85,7 +85,11 @@ describe('a planted violation is caught', () => {
     ['node/new/a.ts', '', 'has no place in the order'],
     ['node/a.ts', "import { x } from '../client/index.ts'", 'imports client/index.ts'],
     ['node/a.ts', "import { x } from 'vitest'", 'imports vitest'],
-    ['cluster/cli/a.ts', "import { x } from '../local/b.ts'", 'imports cluster/local/b.ts'],
+    [
+      'cluster/commands/common/a.ts',
+      "import { x } from '../local/b.ts'",
+      'imports cluster/local/b.ts',
+    ],
     ['client/a.ts', "import { x } from '../node/b.ts'", 'imports node/b.ts'],
     ['client/a.ts', "import { x } from 'hono'", 'imports hono'],
     ['client/sdk/a.ts', "import { x } from 'node:fs'", 'imports node:fs'],

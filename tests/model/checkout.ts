@@ -74,11 +74,11 @@ const PROGRAMS = {
   node: 'node/main.ts',
   'write-watch-thread': 'node/background/write-watch-thread.ts',
   client: 'client/index.ts',
-  backup: 'cluster/backup.ts',
-  compare: 'cluster/compare.ts',
-  forget: 'cluster/forget.ts',
-  publish: 'cluster/publish.ts',
-  retention: 'cluster/retention.ts',
+  backup: 'cluster/commands/backup.ts',
+  compare: 'cluster/commands/compare.ts',
+  forget: 'cluster/commands/forget.ts',
+  publish: 'cluster/commands/publish.ts',
+  retention: 'cluster/commands/retention.ts',
 }
 const HELPERS = ['preload', 'shell', 'worker'] as const
 
@@ -127,6 +127,8 @@ function isSameFile(root: string, ours: string, theirs: string): boolean {
 
 function programsIn(root: string): Record<string, string> {
   const files = globSync('{node,client,cluster}/**/*.ts', { cwd: root })
+  // `cluster/backup.ts` is the command of an older checkout, and its namesakes have longer paths.
+  files.sort((one, other) => one.length - other.length)
   const find = (ours: string) => files.find((theirs) => isSameFile(root, ours, theirs))!
   return Object.fromEntries(Object.entries(PROGRAMS).map(([name, file]) => [name, find(file)]))
 }

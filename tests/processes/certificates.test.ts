@@ -66,7 +66,7 @@ test('the healthcheck needs no certificate and no CA', async () => {
 test('a command works with the root, and asks for it if it has only the intermediate', async () => {
   const backup = ({ certFile }: Issued) => {
     const env = { SEKALI_NODES: url, SEKALI_TOKEN: 'token', NODE_EXTRA_CA_CERTS: certFile }
-    return run(process.execPath, [path.join(ROOT, 'cluster/backup.ts'), 'backup'], {
+    return run(process.execPath, [path.join(ROOT, 'cluster/commands/backup.ts'), 'backup'], {
       env,
       cwd: directory,
     })

@@ -8,9 +8,9 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
 import { readClients } from '../../client/contract/files/clients-file.ts'
-import { FileLock } from '../../cluster/cli/file-lock.ts'
+import { FileLock } from '../../cluster/commands/common/file-lock.ts'
 
-const COMMAND = join(import.meta.dirname, '..', '..', 'cluster', 'client.ts')
+const COMMAND = join(import.meta.dirname, '../../cluster/commands/client.ts')
 
 test('a client is added, gets another token, and is removed', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'sekali-client-'))

@@ -15,7 +15,7 @@ import {
 import { clusterOfFile } from '../fixture.ts'
 
 const EVENTS = 3_000
-const TAIL = path.join(import.meta.dirname, '..', '..', 'cluster', 'tail.ts')
+const TAIL = path.join(import.meta.dirname, '../../cluster/commands/tail.ts')
 
 const cluster = await clusterOfFile()
 const consumers: Consumer[] = []

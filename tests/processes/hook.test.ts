@@ -8,7 +8,7 @@ import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
 import { readHooks } from '../../client/contract/files/hooks-file.ts'
 
-const COMMAND = join(import.meta.dirname, '..', '..', 'cluster', 'hook.ts')
+const COMMAND = join(import.meta.dirname, '../../cluster/commands/hook.ts')
 
 test('hooks are added at once, rotated and removed', async () => {
   const cwd = await mkdtemp(join(tmpdir(), 'sekali-hook-'))

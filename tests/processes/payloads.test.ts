@@ -7,7 +7,7 @@ import { text } from 'node:stream/consumers'
 import { expect, test } from 'vitest'
 import { clusterOfFile, directoryOfFile } from '../fixture.ts'
 
-const COMMANDS = path.join(import.meta.dirname, '..', '..', 'cluster')
+const COMMANDS = path.join(import.meta.dirname, '..', '..', 'cluster', 'commands')
 
 /** JSON.parse would round the numbers, and change or drop some of the keys. */
 const PAYLOADS = [

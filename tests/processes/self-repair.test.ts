@@ -16,7 +16,7 @@ import {
 import path from 'node:path'
 import { beforeAll, expect } from 'vitest'
 import { nodeProgram } from '../../cluster/local/node-program.ts'
-import { backup as saveBackup } from '../cluster/backup/tools.ts'
+import { backup as saveBackup } from '../cluster/commands/backup/tools.ts'
 import { until } from '../cluster/follow-world.ts'
 import { clusterOfFile, directoryOfFile, SHORT_LOG, test } from '../fixture.ts'
 

@@ -7,7 +7,7 @@ import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import type { Shard } from '../../client/contract/api/shards.ts'
-import { scopeOf } from '../../cluster/cli/shards.ts'
+import { scopeOf } from '../../cluster/commands/common/shards.ts'
 import { createApiServer } from '../../node/http/server.ts'
 import { reachNewestFormat, startNodes, type TestNode } from '../node/harness.ts'
 

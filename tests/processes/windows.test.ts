@@ -34,7 +34,7 @@ function run(parameters: readonly string[], env: object = {}) {
 
 /** The part of a clone that runs before anything is installed. */
 function freshClone(): string {
-  const files = [...globSync('cluster/*.mjs', { cwd: ROOT }), 'cluster/start.ts']
+  const files = [...globSync('cluster/*.mjs', { cwd: ROOT }), 'cluster/commands/start.ts']
   for (const file of files) cpSync(path.join(ROOT, file), path.join(directory, file))
   return path.join(directory, 'cluster', 'sekali.mjs')
 }

@@ -37,14 +37,20 @@ async function restart(): Promise<void> {
 
 await restart()
 await publishAll(url)
-if (existsSync(own('cluster/forget.ts'))) await call(`${url}/forget`, '{"topic":"orders.paid"}')
+if (existsSync(own('cluster/commands/forget.ts')))
+  await call(`${url}/forget`, '{"topic":"orders.paid"}')
 while (!(await isAtRest(url))) await sleep(100)
 // At a start, LevelDB turns its log into a table.
 await restart()
 const expected = await contentOf(url)
-const hasBackups = existsSync(own('cluster/backup.ts'))
+const hasBackups = existsSync(own('cluster/commands/backup.ts'))
 if (hasBackups)
-  execFileSync(process.execPath, [own('cluster/backup.ts'), own('data/backup'), '--nodes', url])
+  execFileSync(process.execPath, [
+    own('cluster/commands/backup.ts'),
+    own('data/backup'),
+    '--nodes',
+    url,
+  ])
 await cluster.stop('n1')
 
 mkdirSync(fileOf(release, '.'))

@@ -13,8 +13,8 @@
 // test. Every invariant of invariants.ts is checked after every step, and every call is judged by the ledger; a broken
 // one rejects whatever is awaited. Same seed, same run.
 
-import type { Answer } from '../../cluster/ledger/history.ts'
-import type { Verdict } from '../../cluster/ledger/ledger.ts'
+import type { Answer } from '../../cluster/verify/ledger/history.ts'
+import type { Verdict } from '../../cluster/verify/ledger/ledger.ts'
 import type { Glance, NodeId } from '../../raft/core/types.ts'
 import { CALM_PLAN, type Plan } from './faults/swarm.ts'
 import { answerInWords, story, TEST } from './run/story.ts'

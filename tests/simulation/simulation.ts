@@ -1,8 +1,8 @@
 // One simulated run from a seed to a verdict: a safety phase with any faults, a liveness phase with
 // a healed majority, and then all there is to check.
 
-import type { NodeReading } from '../../cluster/ledger/final.ts'
-import { Ledger, type Verdict } from '../../cluster/ledger/ledger.ts'
+import type { NodeReading } from '../../cluster/verify/ledger/final.ts'
+import { Ledger, type Verdict } from '../../cluster/verify/ledger/ledger.ts'
 import { scanDigest } from '../node/machine/events/digest-scan.ts'
 import { broken } from './checks/broken.ts'
 import { converged } from './checks/converged.ts'

@@ -55,7 +55,7 @@ test.each([
   ['search', () => ['--topic', 'orders']],
   ['retention', () => [TEXT, '--max-age', '30d']],
 ])('%s shows control characters by their codes', async (command, parameters) => {
-  const run = start(`cluster/${command}.ts`, parameters())
+  const run = start(`cluster/commands/${command}.ts`, parameters())
 
   await expect.poll(() => run.text).toContain('forged')
 
@@ -65,7 +65,7 @@ test.each([
 
 test.each([
   ['node/healthcheck.ts', []],
-  ['cluster/backup.ts', [path.join(directory, 'backups')]],
+  ['cluster/commands/backup.ts', [path.join(directory, 'backups')]],
 ])(
   '%s reaches the node directly, also with a proxy in the environment',
   async (file, parameters) => {

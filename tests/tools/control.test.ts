@@ -7,7 +7,7 @@ import { until } from '../cluster/follow-world.ts'
 import { test } from '../fixture.ts'
 import { launchBrowser, openTab } from './browser.ts'
 
-const START = path.join(import.meta.dirname, '..', '..', 'cluster', 'start.ts')
+const START = path.join(import.meta.dirname, '../../cluster/commands/start.ts')
 
 test('a button kills the leader, and another one brings it back', async ({
   directory,

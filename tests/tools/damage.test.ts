@@ -4,7 +4,7 @@
 import { readdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { expect } from 'vitest'
-import type { NodeClient } from '../../cluster/cli/node-client.ts'
+import type { NodeClient } from '../../cluster/commands/common/node-client.ts'
 import { committed, compare, expectAllStored, Load } from '../cluster/load.ts'
 import { test } from '../fixture.ts'
 import { ZSTD_MAGIC } from '../unpacked.ts'

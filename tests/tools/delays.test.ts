@@ -6,10 +6,10 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, expect, test } from 'vitest'
-import { probe } from '../../cluster/bench/delays/delays.ts'
 import { leasePorts } from '../../cluster/local/ports.ts'
+import { probe } from '../../cluster/verify/bench/delays/delays.ts'
 
-const BENCH = path.join(import.meta.dirname, '../../cluster/bench.ts')
+const BENCH = path.join(import.meta.dirname, '../../cluster/commands/bench.ts')
 const cwd = mkdtempSync(path.join(tmpdir(), 'sekali-delays-'))
 
 afterAll(() => rmSync(cwd, { recursive: true }))

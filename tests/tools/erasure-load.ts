@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
-import { NodeClient } from '../../cluster/cli/node-client.ts'
+import { NodeClient } from '../../cluster/commands/common/node-client.ts'
 import { DataDir } from '../../cluster/local/data-dir.ts'
 import { ClusterProcesses } from '../../cluster/local/processes.ts'
 

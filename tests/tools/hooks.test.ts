@@ -140,7 +140,12 @@ describe('three nodes', () => {
         ),
       )
     const hook = (words: string, input = '') => {
-      const parameters = [path.join(ROOT, 'cluster/hook.ts'), ...words.split(' '), '--file', file]
+      const parameters = [
+        path.join(ROOT, 'cluster/commands/hook.ts'),
+        ...words.split(' '),
+        '--file',
+        file,
+      ]
       const running = promisify(execFile)(process.execPath, parameters)
       running.child.stdin!.on('error', () => {}).end(input)
       return running
@@ -182,7 +187,10 @@ describe('three nodes', () => {
 
   test('no secret is in a log, in the data, in a backup or in the metrics', async () => {
     const backup = [path.join(directory, 'backup'), '--nodes', cluster.urls.join()]
-    await promisify(execFile)(process.execPath, [path.join(ROOT, 'cluster/backup.ts'), ...backup])
+    await promisify(execFile)(process.execPath, [
+      path.join(ROOT, 'cluster/commands/backup.ts'),
+      ...backup,
+    ])
     const metrics = await (await fetch(`${cluster.urls[0]}/metrics`)).text()
     await cluster.stopAll()
     const files = globSync(path.join(directory, '{data,backup}/**'))

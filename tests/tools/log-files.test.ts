@@ -7,7 +7,7 @@ import { hostname } from 'node:os'
 import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
-import { seededRandom } from '../../cluster/publish/synthetic.ts'
+import { seededRandom } from '../../cluster/commands/publish/synthetic.ts'
 import { clusterOfFile, directoryOfFile } from '../fixture.ts'
 import { volume } from '../volume.ts'
 
@@ -25,9 +25,13 @@ function start(command: string, ...parameters: string[]) {
     XDG_STATE_HOME: directory,
     TZ: 'Asia/Jakarta',
   }
-  const child = spawn(process.execPath, [path.join(ROOT, `cluster/${command}.ts`), ...parameters], {
-    env,
-  })
+  const child = spawn(
+    process.execPath,
+    [path.join(ROOT, `cluster/commands/${command}.ts`), ...parameters],
+    {
+      env,
+    },
+  )
   onTestFinished(() => child.kill('SIGKILL'))
   const texts = { out: '', err: '' }
   child.stdout.on('data', (text) => (texts.out += text))

@@ -115,7 +115,7 @@ test.concurrent('`start` grows the data of one node, and remembers who was remov
   const common = ['--data', directory, '--base-port', String(basePort)]
   const start = (...more: string[]) => {
     const child = spawn(process.execPath, [
-      path.join(ROOT, 'cluster', 'start.ts'),
+      path.join(ROOT, 'cluster', 'commands', 'start.ts'),
       ...common,
       ...more,
     ])

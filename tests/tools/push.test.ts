@@ -16,7 +16,7 @@ import { type Group, groupsAnswerSchema } from '../../client/contract/api/queue.
 import { clusterOfFile, directoryOfFile } from '../fixture.ts'
 import { volume } from '../volume.ts'
 
-const COMMAND = path.join(import.meta.dirname, '..', '..', 'cluster', 'push.ts')
+const COMMAND = path.join(import.meta.dirname, '../../cluster/commands/push.ts')
 const OLD_SECRET = `whsec_${btoa('0123456789abcdef0123456789abcdef')}`
 const SECRET = `whsec_${btoa('fedcba9876543210fedcba9876543210')}`
 const EVENTS = volume(1_000, 10_000)

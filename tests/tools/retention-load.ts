@@ -10,13 +10,13 @@ import { mkdtempSync, rmSync, statfsSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { parseArgs } from 'node:util'
-import { diskBytesOf, usageOf } from '../../cluster/bench/accounting.ts'
-import { httpLoad, requestText } from '../../cluster/bench/load.ts'
-import { NodeClient } from '../../cluster/cli/node-client.ts'
-import { meet } from '../../cluster/compare/meeting.ts'
-import { judge, NodeHistory } from '../../cluster/compare/verdict.ts'
+import { NodeClient } from '../../cluster/commands/common/node-client.ts'
+import { meet } from '../../cluster/commands/compare/meeting.ts'
+import { judge, NodeHistory } from '../../cluster/commands/compare/verdict.ts'
 import { DataDir } from '../../cluster/local/data-dir.ts'
 import { ClusterProcesses } from '../../cluster/local/processes.ts'
+import { diskBytesOf, usageOf } from '../../cluster/verify/bench/accounting.ts'
+import { httpLoad, requestText } from '../../cluster/verify/bench/load.ts'
 
 const MB = 1_000_000
 const MINUTE_MS = 60_000

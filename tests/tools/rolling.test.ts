@@ -11,7 +11,7 @@ import { directoryOfFile, test } from '../fixture.ts'
 import { volume } from '../volume.ts'
 import { SteadyLoad } from './steady-load.ts'
 
-const CLIENT = path.join(import.meta.dirname, '..', '..', 'cluster', 'client.ts')
+const CLIENT = path.join(import.meta.dirname, '../../cluster/commands/client.ts')
 const PER_SECOND = volume(30, 1_000)
 const OPERATOR = 'token-of-the-operator'
 

@@ -9,7 +9,7 @@ import { leasePorts } from '../../cluster/local/ports.ts'
 import { test } from '../fixture.ts'
 import { IS_FULL, rowsOf } from '../volume.ts'
 
-const CHAOS = path.join(import.meta.dirname, '../../cluster/chaos.ts')
+const CHAOS = path.join(import.meta.dirname, '../../cluster/commands/chaos.ts')
 const NODE_OPTIONS = `--import=${new URL('soak-plant.mjs', import.meta.url)}`
 
 async function soak(cwd, options, PLANTED = '') {

@@ -4,7 +4,7 @@ import { describe, expect, test, vi } from 'vitest'
 import { currentMembersOf, untilSettled } from '../../../cluster/local/membership.ts'
 import type { ClusterProcesses } from '../../../cluster/local/processes.ts'
 import { planGrowth } from '../../../cluster/local/resize.ts'
-import { listen } from '../backup/tools.ts'
+import { listen } from '../commands/backup/tools.ts'
 
 const THREE = ['n1', 'n2', 'n3']
 const FIVE = [...THREE, 'n4', 'n5']

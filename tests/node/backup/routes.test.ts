@@ -1,4 +1,4 @@
-// Who gets a backup, and from which position on. tests/cluster/backup reads real ones.
+// Who gets a backup, and from which position on. tests/cluster/commands/backup reads real ones.
 
 import { expect, test, vi } from 'vitest'
 import { readClients } from '../../../client/contract/files/clients-file.ts'

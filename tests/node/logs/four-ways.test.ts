@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest'
 import { hostOf, levelOf, messageOf } from '../../../client/contract/logs/log-record.mjs'
 import { LOGS_READER } from '../../../node/logs/read-logs.ts'
-import { machine } from '../../cluster/publish/shipper.ts'
+import { machine } from '../../cluster/shipper/shipper.ts'
 import { BODIES, eventsIn, SAMPLES, TIME } from './sample-lines.ts'
 
 test.for(SAMPLES)('%j', async ([line, level, fields = {}, message]) => {

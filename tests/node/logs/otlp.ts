@@ -1,7 +1,7 @@
 // OTLP requests for tests: built in their JSON form, and encoded as protobuf from that.
 
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
-import { protobufOf } from '../../../cluster/bench/sent-logs.ts'
+import { protobufOf } from '../../../cluster/verify/bench/sent-logs.ts'
 
 export interface AnyValue {
   stringValue?: string

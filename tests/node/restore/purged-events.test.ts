@@ -14,7 +14,7 @@ import {
   purge,
   servedNode,
   shown,
-} from '../../cluster/backup/tools.ts'
+} from '../../cluster/commands/backup/tools.ts'
 import type { TestNode } from '../harness.ts'
 import { into, restored } from './tools.ts'
 

@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest'
 import { storeFromBackup } from '../../../node/restore/rescue-from.ts'
 import { LogOnDisk } from '../../../raft/log/log-on-disk.ts'
-import { backup, newFolder, publish, servedNode } from '../../cluster/backup/tools.ts'
+import { backup, newFolder, publish, servedNode } from '../../cluster/commands/backup/tools.ts'
 import { into, newDirectory } from './tools.ts'
 
 /** Its log has a checkpoint after the second event, and its backup has `saved` events. */

@@ -17,7 +17,7 @@ import { into, newDirectory, started } from './tools.ts'
 const PAYLOAD = { text: 'x'.repeat(100) }
 const KIND_AT = 8
 
-/** Writes files of format 1. tests/cluster/backup restores those of the present format. */
+/** Writes files of format 1. tests/cluster/commands/backup restores those of the present format. */
 async function save(node: TestNode, folder: string, after = 0): Promise<void> {
   const snapshot = await node.backend.snapshot()
   const { position } = snapshot

@@ -43,9 +43,12 @@ export interface Page {
 /** The README comes first: its commands expect an empty cluster. */
 export function pages(): readonly Page[] {
   const docs = globSync('docs/**/*.md', { cwd: ROOT }).sort()
-  const ofCode = globSync('{client,client/python,raft,node,node/*,cluster/*}/README.md', {
-    cwd: ROOT,
-  })
+  const ofCode = globSync(
+    '{client,client/python,raft,node,node/*,cluster/*,cluster/verify/*}/README.md',
+    {
+      cwd: ROOT,
+    },
+  )
   return ['README.md', ...docs, 'CONTRIBUTING.md', 'CHANGELOG.md', ...ofCode.sort()].map(read)
 }
 

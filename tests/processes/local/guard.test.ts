@@ -6,7 +6,7 @@ import { existsSync } from 'node:fs'
 import path from 'node:path'
 import { createInterface } from 'node:readline'
 import { expect, onTestFinished, test } from 'vitest'
-import { isAlive, markOf } from '../../../cluster/cli/running.ts'
+import { isAlive, markOf } from '../../../cluster/commands/common/running.ts'
 import { leasePorts } from '../../../cluster/local/ports.ts'
 import { until } from '../../cluster/follow-world.ts'
 

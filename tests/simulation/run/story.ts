@@ -2,7 +2,7 @@
 // node. It shows elections, commits, crashes, and what the test did. Details that only matter when you look for a bug
 // are left out; `npm run simulate -- --seed N --trace` prints those, too.
 
-import type { Answer } from '../../../cluster/ledger/history.ts'
+import type { Answer } from '../../../cluster/verify/ledger/history.ts'
 import type { NodeId } from '../../../raft/core/types.ts'
 import type { TraceLine } from './trace.ts'
 

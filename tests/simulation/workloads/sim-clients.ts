@@ -4,16 +4,16 @@
 // A request is what an HTTP request is: it may be lost on its way, its answer too, the connection may break, the node
 // may be down. Every try is a call of its own in the ledger; an unknown outcome is retried with the same ids.
 
-import { contentHash } from '../../../cluster/ledger/content-hash.ts'
+import { contentHash } from '../../../cluster/verify/ledger/content-hash.ts'
 import type {
   Answer,
   Counters,
   Request,
   SentEvent,
   ShownEvent,
-} from '../../../cluster/ledger/history.ts'
-import type { Ledger } from '../../../cluster/ledger/ledger.ts'
-import { ledgerId } from '../../../cluster/ledger/wire.ts'
+} from '../../../cluster/verify/ledger/history.ts'
+import type { Ledger } from '../../../cluster/verify/ledger/ledger.ts'
+import { ledgerId } from '../../../cluster/verify/ledger/wire.ts'
 import type { Group } from '../../../node/group/group.ts'
 import type { EncodedEvents } from '../../../node/machine/formats/command.ts'
 import { ACCEPTED, CONFLICT, type EntryOutcome } from '../../../node/machine/formats/results.ts'

@@ -1,11 +1,11 @@
 // CloudEvents in the simulated workload. Whether an event is one is told by its id, so that they need no draw of their own:
 // every other draw stays what it was.
 //
-// The ledger knows them under another id (cluster/ledger/wire.ts), beside which an event of the same topic and id may stand.
+// The ledger knows them under another id (cluster/verify/ledger/wire.ts), beside which an event of the same topic and id may stand.
 
-import { contentHash } from '../../../cluster/ledger/content-hash.ts'
-import type { Request } from '../../../cluster/ledger/history.ts'
-import { ledgerId } from '../../../cluster/ledger/wire.ts'
+import { contentHash } from '../../../cluster/verify/ledger/content-hash.ts'
+import type { Request } from '../../../cluster/verify/ledger/history.ts'
+import { ledgerId } from '../../../cluster/verify/ledger/wire.ts'
 import type { Group } from '../../../node/group/group.ts'
 import type { CloudEventsOptions } from '../../../node/ingest/cloud-event-encoder.ts'
 import { readCloudEvents } from '../../../node/ingest/read-cloud-events.ts'

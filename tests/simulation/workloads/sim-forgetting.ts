@@ -8,7 +8,7 @@
 // program, each with a name of its own.
 
 import { SekaliError } from '../../../client/errors.ts'
-import type { ShownEvent } from '../../../cluster/ledger/history.ts'
+import type { ShownEvent } from '../../../cluster/verify/ledger/history.ts'
 import type { Group } from '../../../node/group/group.ts'
 import type { Erasure } from '../../../node/machine/erasures/erasure.ts'
 import { TopicCuts } from '../../../node/machine/erasures/topic-cuts.ts'

@@ -1,7 +1,7 @@
 // The log of a made-up shop, at 100 lines a second. Each record is a function of its number, so the right
 // result of a question is known without a copy.
 
-import { seededRandom } from '../../../cluster/publish/synthetic.ts'
+import { seededRandom } from '../../../cluster/commands/publish/synthetic.ts'
 
 export const REQUEST_LINES = 500
 const DAY_LINES = 8_640_000

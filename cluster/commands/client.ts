@@ -1,0 +1,150 @@
+// `sekali client`: writes CLIENTS_FILE, the file that says which clients there are and what each of
+// them may do.
+//
+// A client shows its token to prove who it is. The token is printed only once, when it is created,
+// because the file has only its SHA-256 hash. The file is written only if a node would accept all
+// of it.
+
+import { hash, randomBytes } from 'node:crypto'
+import {
+  type ClientsFile,
+  ClientsFileError,
+  PATTERN_RIGHTS,
+  parseClients,
+  readClients,
+} from '../../client/contract/files/clients-file.ts'
+import {
+  CommandError,
+  localPath,
+  runCommand,
+  UsageError,
+  type ValuesOf,
+  wholeNumber,
+} from './common/args.ts'
+import { SettingsFile, type SettingsFormat } from './common/settings-file.ts'
+import { print, say } from './common/terminal.ts'
+
+type Values = ValuesOf<'client'>
+type Client = ClientsFile['clients'][number]
+type Token = NonNullable<Client['tokens']>[number]
+
+const TOKEN_BYTES = 32
+/**
+ * Each token begins with this text. So people, and programs that look for leaked secrets, can
+ * recognise a token.
+ */
+const TOKEN_PREFIX = 'sekali_'
+const DAY_MS = 24 * 60 * 60 * 1_000
+/** How long the old tokens are valid after a new one was created. */
+const ROTATION_DAYS = '7'
+
+const FORMAT: SettingsFormat<Client> = {
+  key: 'clients',
+  parse(text) {
+    readClients(text)
+    return (parseClients(text) as ClientsFile).clients
+  },
+  Fault: ClientsFileError,
+}
+
+await runCommand('client', async (values) => {
+  const path = values.file ?? localPath('CLIENTS_FILE', process.env.CLIENTS_FILE || 'clients.json')
+  const file = new SettingsFile(path, FORMAT)
+  switch (values.action) {
+    case 'add':
+      return add(file, values)
+    case 'rotate':
+      return rotate(file, values)
+    case 'remove':
+      file.change((clients) => clients.toSpliced(placeOf(clients, values.name), 1))
+      print(`${values.name} is removed from ${file.path}`)
+      return 0
+    case 'list':
+      for (const client of file.read()) print(described(client))
+      return 0
+    default:
+      throw new UsageError('ACTION must be add, rotate, remove or list')
+  }
+})
+
+function add(file: SettingsFile<Client>, values: Values): number {
+  const { token, entry } = drawToken(values.days === undefined ? undefined : inDays(values.days))
+  const rights = [...PATTERN_RIGHTS, 'sources', 'may'] as const
+  const perSecond = values['events-per-second']
+  const limits = {
+    ...(perSecond !== undefined && { events_per_second: Number(perSecond) }),
+    ...(values.streams !== undefined && { streams: Number(values.streams) }),
+  }
+  const added: Client = {
+    name: nameIn(values),
+    tokens: [entry],
+    ...Object.fromEntries(
+      rights.flatMap((right) => {
+        const list = values[right]?.split(',').map((item) => item.trim())
+        return list === undefined ? [] : [[right, list]]
+      }),
+    ),
+    ...(Object.keys(limits).length > 0 && { limits }),
+  }
+  file.change((clients) => [...clients, added], { mayBeNew: true })
+  show(token)
+  return 0
+}
+
+function rotate(file: SettingsFile<Client>, values: Values): number {
+  const endsAt = inDays(values.days ?? ROTATION_DAYS)
+  const { token, entry } = drawToken()
+  let old: readonly Token[] = []
+  file.change((clients) => {
+    const place = placeOf(clients, values.name)
+    const client = clients[place]!
+    old = endingBy(endsAt, client.tokens ?? [])
+    return clients.with(place, { ...client, tokens: [...old, entry] })
+  })
+  show(token)
+  if (old.length > 0) say(`Its other tokens end at ${endsAt} or earlier.`)
+  return 0
+}
+
+function endingBy(endsAt: string, tokens: readonly Token[]): Token[] {
+  return tokens
+    .filter(({ until }) => until === undefined || Date.parse(until) > Date.now())
+    .map(({ sha256, until }) => ({
+      sha256,
+      until: until !== undefined && Date.parse(until) < Date.parse(endsAt) ? until : endsAt,
+    }))
+}
+
+/** Only the token is written to standard output, so that a script can read it. */
+function show(token: string): void {
+  say('The token, which is shown only now:')
+  print(token)
+}
+
+function drawToken(until?: string): { token: string; entry: Token } {
+  const token = TOKEN_PREFIX + randomBytes(TOKEN_BYTES).toString('base64url')
+  return { token, entry: { sha256: hash('sha256', token), ...(until !== undefined && { until }) } }
+}
+
+function inDays(text: string): string {
+  const days = wholeNumber('--days', text, { min: 0, max: 36_500 })
+  return new Date(Date.now() + days * DAY_MS).toISOString()
+}
+
+function placeOf(clients: readonly Client[], name: string | undefined): number {
+  const wanted = nameIn({ name })
+  const place = clients.findIndex((client) => client.name === wanted)
+  if (place === -1) throw new CommandError(`there is no client ${wanted}`)
+  return place
+}
+
+function nameIn({ name }: Pick<Values, 'name'>): string {
+  if (name === undefined) throw new UsageError('NAME is missing')
+  return name
+}
+
+function described({ name, tokens = [], ...rights }: Client): string {
+  const told = Object.entries(rights).map(([right, value]) => `${right} ${JSON.stringify(value)}`)
+  const ends = tokens.map(({ until }) => (until === undefined ? 'no end' : `until ${until}`))
+  return [name, `tokens: ${ends.join(', ') || 'none'}`, ...told].join('  ')
+}

@@ -1,0 +1,66 @@
+// Finds the cluster for a command: the given nodes, or the cluster that runs on this machine.
+
+import type { Retry } from '../../../client/sdk/call/caller.ts'
+import type { SekaliOptions } from '../../../client/sekali.ts'
+import { nodeUrls } from './args.ts'
+import { clusterOn } from './running.ts'
+
+/** The data directory of `start`, if no other one is given. */
+export const DATA_DEFAULT = './data'
+/** The URLs of the nodes that `start` and docker-compose.yml run. */
+const URLS_DEFAULT = [8001, 8002, 8003].map((port) => `http://127.0.0.1:${port}`)
+/** In a clone, commands begin with npm. In an installed package, they begin with npx. */
+const START = import.meta.url.endsWith('.ts') ? 'npm start' : 'npx sekali start'
+export const IS_IT_RUNNING = `Is the cluster running? Start one with: ${START}`
+
+/**
+ * The secret with which a command proves to the nodes which client it is. Nodes without a
+ * CLIENTS_FILE do not need one.
+ */
+export const tokenOf = (): string | undefined => process.env.SEKALI_TOKEN || undefined
+
+/** The nodes of each shard. A cluster without shards is one list. `given`: the option --nodes. */
+export function shardsOf(given: string | undefined): readonly (readonly string[])[] {
+  const lists = (name: string, text: string) =>
+    text.split(';').map((nodes) => nodeUrls(name, nodes))
+  if (given !== undefined) return lists('--nodes', given)
+  const { SEKALI_NODES } = process.env
+  if (SEKALI_NODES) return lists('SEKALI_NODES', SEKALI_NODES)
+  const running = clusterOn(DATA_DEFAULT)
+  return running?.shards ?? [running?.urls ?? URLS_DEFAULT]
+}
+
+/** What the client needs to reach the cluster. */
+export function addressOf(
+  shards: readonly (readonly string[])[],
+): Pick<SekaliOptions, 'nodes' | 'shards'> {
+  return shards.length === 1 ? { nodes: shards[0]! } : { shards }
+}
+
+/**
+ * Tells people why a command waits. The problem of each node is shown only once, until a node has
+ * answered again.
+ */
+export class Complaints {
+  readonly #urls: readonly string[]
+  readonly #tell: (text: string) => void
+  readonly #told = new Set<string>()
+
+  constructor(urls: readonly string[], tell: (text: string) => void) {
+    this.#urls = urls
+    this.#tell = tell
+  }
+
+  readonly retrying = ({ url, reason }: Pick<Retry, 'url' | 'reason'>): void => {
+    if (this.#told.has(url)) return
+    this.#told.add(url)
+    this.#tell(`${url}: ${reason}`)
+    if (this.#urls.every((each) => this.#told.has(each))) {
+      this.#tell(`No node answers; trying again until one does. ${IS_IT_RUNNING}`)
+    }
+  }
+
+  answered(): void {
+    this.#told.clear()
+  }
+}

@@ -1,0 +1,133 @@
+// Opens the input of `sekali publish`: the lines of files or a stream, or events as JSON.
+//
+// It also says how much has been read, and ends early when the user wants to stop.
+
+import { statSync } from 'node:fs'
+import { performance } from 'node:perf_hooks'
+import type { TimeOptions } from '../../../client/contract/logs/log-time.ts'
+import { SekaliError } from '../../../client/errors.ts'
+import { Follower } from '../../shipper/files/follow.ts'
+import { Once, type OnceOptions } from '../../shipper/files/once.ts'
+import { closedFolders, kindOf, linkedFolders, matchesOf } from '../../shipper/files/patterns.ts'
+import { Destination, type DestinationOptions } from '../../shipper/lines/destination.ts'
+import { streamEvents } from '../../shipper/lines/stream.ts'
+import type { Source, SourceItem } from '../../shipper/outgoing.ts'
+import { CommandError, UsageError } from '../common/args.ts'
+import type { StopWish } from '../common/signals.ts'
+import { openInput } from '../input/file.ts'
+import { ndjsonEvents } from './ndjson-events.ts'
+
+/** So many notes are remembered, so that each is told once. */
+const NOTES_KEPT = 10_000
+
+export interface Input {
+  readonly source: Source
+  /** How many events there will be. Null if they come from a file or a stream. */
+  readonly events: number | null
+  /** How much of the file has been read, from 0 to 1. Null if it has no known end. */
+  readonly share: () => number | null
+  /** What the user should know at the end. */
+  readonly notes?: () => readonly string[]
+}
+
+export interface LinesWanted extends OnceOptions {
+  /** Files, folders and globs, or one stream. */
+  readonly paths: readonly string[]
+  /** Continue when the files grow. */
+  readonly follow: boolean
+  /** Only with `--parse`. */
+  readonly times?: TimeOptions | undefined
+  readonly clock?: { readonly startedMs: number; nowMs(): number }
+}
+
+/** It goes on evenly when the system's clock is set. */
+const CLOCK = {
+  startedMs: performance.timeOrigin,
+  nowMs: () => performance.timeOrigin + performance.now(),
+}
+
+export async function lineInput(
+  wanted: LinesWanted,
+  options: DestinationOptions,
+  stop: StopWish,
+): Promise<Input> {
+  const { paths, follow, times, clock = CLOCK } = wanted
+  const kinds = paths.map(kindOf)
+  const hasMany = paths.length > 1 || kinds[0] === 'folder' || kinds[0] === 'glob'
+  if (hasMany && options.fileId !== null)
+    throw new UsageError('--file-id names one file, so it needs one --lines FILE')
+  if (hasMany && kinds.includes('stream'))
+    throw new UsageError('standard input or a pipe must be the only --lines')
+  const destination = new Destination({ ...options, tell: eachOnce(options.tell) }, times, hasMany)
+  const input = { events: null, notes: () => destination.findings.summary(times !== undefined) }
+
+  const only = hasMany ? null : await openInput(paths[0]!, stop.asked)
+  // The files of /proc have the size 0, and a here-document has no name.
+  if (only !== null && (kinds[0] === 'stream' || (!follow && isVirtual(paths[0]!)))) {
+    return { ...input, source: itemsOf(streamEvents(only, destination), stop), share: only.share }
+  }
+  await only?.close()
+  if (follow) {
+    const batches = new Follower({ ...wanted, ...clock }, destination).batches(stop)
+    return { ...input, source: itemsOf(batches, stop, true), share: () => null }
+  }
+  const once = new Once(wanted, destination)
+  async function* batches(): AsyncGenerator<SourceItem[]> {
+    const faults: SourceItem[] = []
+    const complain = (place: string, reason: string): void =>
+      void faults.push({ type: 'bad', place, reason })
+    const matches = matchesOf(paths, complain)
+    for (const folder of closedFolders(paths)) complain(folder, 'cannot be read (EACCES)')
+    for (const note of linkedFolders(paths)) options.tell(note)
+    yield faults
+    yield* once.batches(matches)
+  }
+  return { ...input, source: itemsOf(batches(), stop), share: once.share }
+}
+
+function isVirtual(path: string): boolean {
+  const { size, nlink } = statSync(path)
+  return size === 0 || nlink === 0
+}
+
+function eachOnce(tell: (text: string) => void): (text: string) => void {
+  const told = new Set<string>()
+  return (text) => {
+    if (told.size === NOTES_KEPT) told.clear()
+    if (!told.has(text)) tell(text)
+    told.add(text)
+  }
+}
+
+/** A stop ends the batch that it interrupts, and with it the source. `windsUp`: otherwise, the source ends by itself. */
+async function* itemsOf(
+  batches: AsyncIterable<readonly SourceItem[]>,
+  stop: StopWish,
+  windsUp = false,
+): Source {
+  try {
+    for await (const items of batches) {
+      const isWindingUp = windsUp && stop.isAsked()
+      for (const item of items) {
+        if (stop.isAsked() && !isWindingUp) return
+        yield item
+      }
+    }
+  } catch (error) {
+    throw error instanceof SekaliError ? new CommandError(`${error.code}: ${error.message}`) : error
+  }
+}
+
+export async function ndjsonInput(path: string, stop: StopWish): Promise<Input> {
+  const file = await openInput(path, stop.asked)
+  const source = untilStopped(ndjsonEvents(file.text(), file.name), stop)
+  return { source, events: null, share: file.share }
+}
+
+/** Passes the events on until the source ends or the user stops the command. */
+export async function* untilStopped(source: Source, stop: StopWish): Source {
+  for await (const item of source) {
+    if (stop.isAsked()) return
+    yield item
+  }
+}

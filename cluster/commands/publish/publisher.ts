@@ -1,0 +1,137 @@
+// Publishes the events of a source through the SDK, and counts the outcomes.
+//
+// The SDK does the retries and the batches, and it chooses the nodes. This file controls the speed,
+// writes the ledger, and counts.
+
+import { SekaliError } from '../../../client/errors.ts'
+import type { Published } from '../../../client/sdk/base/outcome.ts'
+import type { Sekali } from '../../../client/sekali.ts'
+import type { OutgoingEvent, Source, SourceItem } from '../../shipper/outgoing.ts'
+import { Latencies } from '../common/latencies.ts'
+import type { PublishLedger } from './ledger.ts'
+
+export interface PublisherPorts {
+  readonly sekali: Pick<Sekali, 'publish' | 'ready'>
+  readonly ledger: Pick<PublishLedger, 'calling' | 'published' | 'failed'> | null
+  /** A clock for measuring. Only differences matter. */
+  now(): number
+  sleep(ms: number): Promise<void>
+  readonly onFailure?: ((failure: Failure) => void) | undefined
+}
+
+export interface Failure {
+  readonly place: string
+  readonly reason: string
+}
+
+export type Tally = Publisher['tally']
+
+const FAILURES_KEPT = 20
+
+export class Publisher {
+  readonly tally = {
+    /** Accepted events, duplicates, and events that failed after they were sent. */
+    sent: 0,
+    accepted: 0,
+    duplicates: 0,
+    /** How many of the duplicates have another content than the stored event. */
+    conflicts: 0,
+    /** How many requests were repeated. */
+    retries: 0,
+    /** How many events and lines are not stored, or not known to be stored. */
+    errors: 0,
+    /** The first errors. */
+    failures: [] as Failure[],
+    /** The time from publishing an event to its outcome. */
+    latency: new Latencies(),
+  }
+  readonly #ports: PublisherPorts
+  readonly #underWay = new Set<Promise<void>>()
+  /**
+   * An error that has nothing to do with an event, such as a full disk. After it, nothing more is
+   * sent.
+   */
+  #broken: { readonly error: unknown } | null = null
+
+  constructor(ports: PublisherPorts) {
+    this.#ports = ports
+  }
+
+  /**
+   * `rate`: events per second. Null means as fast as possible. Resolves when the outcome of every
+   * event is known, or when the publisher has given up.
+   */
+  async run(source: Source, rate: number | null): Promise<void> {
+    const { sekali, now, sleep } = this.#ports
+    const startMs = now()
+    for await (const item of source) {
+      if (item.type !== 'event') {
+        if (item.type === 'barrier') await Promise.all(this.#underWay)
+        if (this.#broken !== null) break
+        this.#start(item)
+        continue
+      }
+      await sekali.ready
+      const waitMs = rate === null ? 0 : startMs + (1_000 * this.tally.sent) / rate - now()
+      if (waitMs > 0) await sleep(waitMs)
+      if (this.#broken !== null) break
+      this.#start(item)
+    }
+    await Promise.all(this.#underWay)
+    if (this.#broken !== null) throw this.#broken.error
+  }
+
+  #start(item: SourceItem): void {
+    const handled: Promise<void> = this.#handle(item)
+      .catch((error: unknown) => {
+        this.#broken ??= { error }
+      })
+      .finally(() => this.#underWay.delete(handled))
+    this.#underWay.add(handled)
+  }
+
+  async #handle(item: SourceItem): Promise<void> {
+    let next: readonly SourceItem[] = []
+    if (item.type === 'bad') this.#fail(item.place, item.reason)
+    else if (item.type === 'stored') this.tally.duplicates += item.count
+    else if (item.type === 'barrier') next = item.next()
+    else {
+      try {
+        const outcome = await this.#publish(item)
+        if (item.next !== undefined) next = await item.next(outcome)
+        else if (outcome instanceof SekaliError) throw outcome
+      } catch (error) {
+        if (!(error instanceof SekaliError)) throw error
+        this.#fail(item.place, `${error.code}: ${error.message}`)
+      }
+    }
+    for (const one of next) await this.#handle(one)
+  }
+
+  async #publish({ event }: OutgoingEvent): Promise<Published | SekaliError> {
+    const { sekali, ledger, now } = this.#ports
+    const { tally } = this
+    const startMs = now()
+    tally.sent += 1
+    const call = ledger?.calling(event) ?? 0
+    try {
+      const published = await sekali.publish(event)
+      ledger?.published(call, published)
+      tally.latency.add(now() - startMs)
+      if (published.outcome === 'accepted') tally.accepted += 1
+      else tally.duplicates += 1
+      if (published.conflict === true) tally.conflicts += 1
+      return published
+    } catch (error) {
+      if (!(error instanceof SekaliError)) throw error
+      ledger?.failed(call, error)
+      return error
+    }
+  }
+
+  #fail(place: string, reason: string): void {
+    this.tally.errors += 1
+    this.#ports.onFailure?.({ place, reason })
+    if (this.tally.failures.length < FAILURES_KEPT) this.tally.failures.push({ place, reason })
+  }
+}

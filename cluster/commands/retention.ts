@@ -1,0 +1,83 @@
+// `sekali retention`: shows the rules that say how long events are kept, or changes one. Without --yes, it
+// shows the rule before and after, what it would forget, and which other rules it overrides.
+
+import { SekaliError } from '../../client/errors.ts'
+import type { RuleChange, StandingRule } from '../../client/sdk/retention/retention-types.ts'
+import { CommandError, runCommand, UsageError, type ValuesOf } from './common/args.ts'
+import { inEachShard, type ShardCall } from './common/one-call.ts'
+import {
+  bytesIn,
+  limitsText,
+  secondsIn,
+  sizeText,
+  standingText,
+  warningsOf,
+} from './common/rule-text.ts'
+
+await runCommand('retention', main)
+
+async function main(values: ValuesOf<'retention'>): Promise<number> {
+  const { topic, remove, resume, yes } = values
+  const terms = termsOf(values)
+  const hasTerms = Object.values(terms).some((term) => term !== undefined)
+  const changes = hasTerms || remove || resume
+  if (topic === undefined && (changes || yes)) throw new UsageError('say which topic')
+  if (remove && (hasTerms || resume)) throw new UsageError('use either --remove or limits')
+  return inEachShard(values, async (call) => {
+    if (topic !== undefined && changes)
+      return change({ topic, ...(remove ? { remove } : terms) }, yes, call)
+    const rules = await call.sekali.retention.rules()
+    return show(topic, rules, call)
+  })
+}
+
+function termsOf(values: ValuesOf<'retention'>): Omit<RuleChange, 'topic'> {
+  if (values.except?.some((pattern) => pattern.includes(','))) {
+    throw new UsageError('--except takes one pattern, without a comma; repeat the option for more')
+  }
+  return {
+    max_age_sec: secondsIn('--max-age', values['max-age']),
+    max_bytes: bytesIn('--max-size', values['max-size']),
+    max_id_age_sec: secondsIn('--max-id-age', values['max-id-age']),
+    add_except: values.except,
+    remove_except: values['remove-except'],
+  }
+}
+
+async function change(
+  wanted: RuleChange,
+  yes: boolean,
+  { sekali, print }: ShardCall,
+): Promise<number> {
+  const [changed] = await sekali.retention.changeRule(wanted, { dryRun: !yes }).catch(explained)
+  const { before, after } = changed!
+  print(`before: ${wanted.topic}: ${limitsText(before)}`)
+  print(`${yes ? 'now:   ' : 'after: '} ${wanted.topic}: ${limitsText(after)}`)
+  if (after?.would_forget !== undefined) {
+    const { events, bytes, more } = after.would_forget
+    const count = `${more ? 'more than ' : ''}${events.toLocaleString('en')} events`
+    print(`this rule would forget ${count} (${sizeText(bytes)}) now`)
+  }
+  for (const warning of after === null ? [] : warningsOf(after)) print(warning)
+  if (!yes) print('nothing was changed; add --yes to change the rule')
+  return 0
+}
+
+function explained(error: unknown): never {
+  if (!(error instanceof SekaliError) || error.code !== 'not_found') throw error
+  throw new CommandError(
+    'this node cannot change a single rule: upgrade it, or use the command of its release',
+  )
+}
+
+function show(topic: string | undefined, all: readonly StandingRule[], call: ShardCall): number {
+  const rules = all.filter((rule) => topic === undefined || rule.topic === topic)
+  if (all.length === 0) call.print('no rule: these events are kept for ever')
+  else if (rules.length === 0) call.print(`no rule for exactly ${topic}; others may apply:`)
+  for (const rule of rules.length === 0 ? all : rules) {
+    const home = call.elsewhere(rule.topic)
+    const note = home === null ? '' : `, without effect, because the topic belongs to shard ${home}`
+    call.print(`${rule.topic}: ${standingText(rule)}${note}`)
+  }
+  return 0
+}

@@ -1,0 +1,83 @@
+// `sekali work`: a worker for any language. It runs a command for each message, with the message as
+// JSON on its standard input. If the exit code is 0, the message is done. Otherwise, it comes back
+// later.
+
+import type { Event } from '../../client/contract/api/event.ts'
+import { type Message, WORK_ORDERS } from '../../client/contract/api/queue.ts'
+import { patternFault } from '../../client/contract/api/topic.ts'
+import { Sekali } from '../../client/sekali.ts'
+import { CommandError, runCommand, UsageError, type ValuesOf, wholeNumber } from './common/args.ts'
+import { timeOf } from './common/filters.ts'
+import { Complaints, tokenOf } from './common/nodes.ts'
+import { PAYLOADS_AS_TEXT, payloads } from './common/payload-text.ts'
+import { runMessage } from './common/run-message.ts'
+import { scopeOf } from './common/shards.ts'
+import { listenForStop } from './common/signals.ts'
+import { say } from './common/terminal.ts'
+
+await runCommand('work', main)
+
+async function main(values: ValuesOf<'work'>): Promise<number> {
+  const { topic, exec, group } = values
+  if (topic === undefined) throw new UsageError('TOPIC is missing')
+  const fault = patternFault(topic)
+  if (fault !== null) throw new UsageError(`TOPIC ${fault}`)
+  if (exec === undefined) throw new UsageError('--exec is missing: the command for each message')
+  const order = WORK_ORDERS.find((known) => known === (values.order ?? 'none'))
+  if (order === undefined) throw new UsageError(`--order must be one of ${WORK_ORDERS.join(', ')}`)
+  const count = numberOf(values, 'count') ?? Number.POSITIVE_INFINITY
+  const concurrency = numberOf(values, 'concurrency') ?? 1
+  const timeoutSeconds = numberOf(values, 'timeout') ?? 30
+  const since = timeOf('--since', values.since, Date.now())
+
+  const { address, shards } = await scopeOf(values, { topic, waitMs: Number.POSITIVE_INFINITY })
+  if (values.shard !== undefined && shards[0]!.name !== null) say(`only ${shards[0]!.name}`)
+  const stop = listenForStop(() => process.exit(1))
+  const complaints = new Complaints(
+    shards.flatMap(({ urls }) => urls),
+    say,
+  )
+  const sekali = new Sekali({
+    ...{ ...address, token: tokenOf(), onRetry: complaints.retrying },
+    ...PAYLOADS_AS_TEXT,
+  })
+  let done = 0
+  let begun = 0
+  const options = {
+    ...(group !== undefined && { group }),
+    ...(values.order !== undefined && { order }),
+    ...(since !== undefined && { start: { since } }),
+    concurrency: Math.min(concurrency, count),
+    timeoutSeconds,
+    onError: (error: unknown, message?: Message) => {
+      const { message: why } = error as Error
+      if (message !== undefined) say(`${message.position} ${message.id}: ${why}`)
+    },
+  }
+  const worker = sekali.work(topic, options, async (message, { signal }) => {
+    complaints.answered()
+    begun += 1
+    if (begun >= count) void worker.stop()
+    await runMessage(exec, `${payloads.stringifyEvent(message as unknown as Event)}\n`, signal)
+    done += 1
+  })
+  void stop.asked.then(() => worker.stop())
+  try {
+    await worker.ended
+  } catch (error) {
+    throw new CommandError((error as Error).message)
+  } finally {
+    await sekali.close()
+    stop.release()
+    say(`${done} of ${begun} messages are done`)
+  }
+  return done === begun ? 0 : 1
+}
+
+function numberOf(
+  values: ValuesOf<'work'>,
+  name: 'count' | 'concurrency' | 'timeout',
+): number | undefined {
+  const value = values[name]
+  return value === undefined ? undefined : wholeNumber(`--${name}`, value, { min: 1, max: 43_200 })
+}

@@ -1,0 +1,212 @@
+// Notices when a log file begins anew. Many programs write the same first lines each time, and no time
+// of day. Then the new lines would have the ids of the old ones, and would be taken for duplicates.
+//
+// A file keeps its inode number when it is emptied, and a new file may get the number of a deleted one.
+// So for each published file, a small file in the user's directory remembers how it looked.
+// Commands that publish the same file at once share this memory, and agree on its life.
+
+import { hash } from 'node:crypto'
+import { type BigIntStats, fstatSync, mkdirSync, readFileSync } from 'node:fs'
+import path from 'node:path'
+import { replaceFile } from '../../commands/common/durable.ts'
+import { FileLock, LEASE_MS } from '../../commands/common/file-lock.ts'
+import { bornAt, namesIn, orElse } from './listing.ts'
+import type { LogFile } from './log-file.ts'
+import { cannotRemember, overwrite, stateDirectory } from './state-files.ts'
+
+interface Memory {
+  /** It becomes a part of the ids. Empty unless an earlier life of the file began in the same way. */
+  readonly life: string
+  /** The hash of the first line of each life whose ids have no such part. */
+  readonly firstLines: readonly string[]
+  /** When the file was created. Null if the system does not say it. */
+  readonly born: string | null
+  readonly changed: string
+  /** How long the file was, and a hash of the last bytes of that. */
+  readonly size: number
+  readonly end: string
+}
+
+const END_BYTES = 256
+const FIRST_LINES_KEPT = 100
+
+export interface LivesOptions {
+  /** If the file was written since, but ends as before, it was emptied and has the same lines again. */
+  readonly emptied: boolean
+  readonly tell: (text: string) => void
+  readonly nowMs?: () => number
+}
+
+/** For one reading of one open file. */
+export class Lives {
+  /** From this offset on, the file has grown since it was last read. */
+  newFrom = Number.POSITIVE_INFINITY
+  readonly #file: LogFile
+  readonly #options: LivesOptions
+  #present: Memory | null = null
+  /** As JSON, the stored memory that could not be replaced, as on a full disk. */
+  #stale: string | undefined
+
+  constructor(file: LogFile, options: LivesOptions) {
+    this.#file = file
+    this.#options = options
+  }
+
+  hasMemory(): boolean {
+    return recall(this.#stat()) !== null
+  }
+
+  /** Whether its present lines were published under its own inode number. */
+  isKnown(): boolean {
+    const stat = this.#stat()
+    const known = recall(stat)
+    return known !== null && !this.#isNew(known, stat)
+  }
+
+  /** Returns the name of the present life. `ended`: lives with this first line that the caller knows to be over. */
+  begin(firstLine: Uint8Array, ended: readonly (string | null)[] = []): string {
+    const { emptied, tell, nowMs = Date.now } = this.#options
+    const { ino } = this.#stat()
+    this.#present = this.#update((known, stat) => {
+      const size = this.#file.writtenBytes()
+      // Another command that follows the file may have begun the next life already.
+      const isNew = known === null || ended.includes(nameOf(ino, known)) || this.#isNew(known, stat)
+      const isTouched = !isNew && size === known.size && String(stat.mtimeNs) !== known.changed
+      if (isTouched && !emptied) {
+        tell(`${this.#file.name} ${TOUCHED}`)
+        // The next command can then act on the note.
+        return known
+      }
+      if (!isNew && size > known.size) this.newFrom = known.size
+      let { life = '', firstLines = [] } = known ?? {}
+      if (isNew || isTouched) {
+        const line = hash('sha256', firstLine).slice(0, 32)
+        const isRepeated = firstLines.includes(line) || ended.length > 0
+        life = isRepeated ? String(Math.max(nowMs(), Number(life) + 1)) : ''
+        if (!isRepeated) firstLines = [line, ...firstLines].slice(0, FIRST_LINES_KEPT)
+      }
+      return {
+        life,
+        firstLines,
+        born: bornAt(stat),
+        changed: String(stat.mtimeNs),
+        size,
+        end: this.#endAt(size),
+      }
+    })
+    return nameOf(ino, this.#present)
+  }
+
+  /** Called when so many bytes of the file have been read. */
+  read(bytes: number): void {
+    const memory = this.#present
+    if (memory === null || (bytes <= memory.size && this.#stale === undefined)) return
+    const size = Math.max(bytes, memory.size)
+    const [end, stat] = [this.#endAt(size), this.#stat()]
+    // If it was emptied since, the memory must go on showing that.
+    if (stat.size < size || this.#isNew(memory, stat)) return
+    const now = { ...memory, changed: String(stat.mtimeNs), size, end }
+    this.#present = now
+    this.#update((known) =>
+      known === null || isSameLife(known, now) || JSON.stringify(known) === this.#stale
+        ? now
+        : known,
+    )
+  }
+
+  #isNew({ born, size, end }: Memory, stat: BigIntStats): boolean {
+    const birth = bornAt(stat)
+    return (
+      (born !== null && birth !== null && born !== birth) ||
+      stat.size < size ||
+      this.#endAt(size) !== end
+    )
+  }
+
+  #stat(): BigIntStats {
+    return fstatSync(this.#file.descriptor, { bigint: true })
+  }
+
+  /** A hash of the last bytes before this place. */
+  #endAt(size: number): string {
+    const length = Math.min(size, END_BYTES)
+    return hash('sha256', this.#file.read(size - length, length)).slice(0, 32)
+  }
+
+  /** Returns what `next` makes of the stored memory, also if that cannot be stored. */
+  #update(next: (known: Memory | null, stat: BigIntStats) => Memory): Memory {
+    const file = fileFor(this.#stat())
+    const lock = this.#writing(() => {
+      // A lock lists its directory, so that has nothing else.
+      const locks = path.join(stateDirectory(), 'locks')
+      mkdirSync(locks, { recursive: true, mode: 0o700 })
+      return FileLock.take(locks, path.basename(file), { patienceMs: 2 * LEASE_MS })
+    })
+    try {
+      const stat = this.#stat()
+      const known = recall(stat)
+      const memory = next(known, stat)
+      // Any other change that a power cut undoes gives the file the same name again.
+      const isSame =
+        known === null
+          ? memory.life === ''
+          : isSameLife(known, memory) && known.born === memory.born
+      const write = isSame ? overwrite : replaceFile
+      const [json, stored] = [JSON.stringify(memory), JSON.stringify(known)]
+      const isStored =
+        json === stored || (lock !== null && this.#writing(() => write(file, json)) !== null)
+      this.#stale = isStored ? undefined : stored
+      return memory
+    } finally {
+      lock?.release()
+    }
+  }
+
+  #writing<Result>(write: () => Result): Result | null {
+    try {
+      return write()
+    } catch (error) {
+      const { code, message } = error as NodeJS.ErrnoException
+      this.#options.tell(cannotRemember(code ?? `locked by ${message}`))
+      return null
+    }
+  }
+}
+
+export function lastLifeOf(dev: bigint, ino: bigint): { life: string; changedNs: string } | null {
+  const memory = recall({ dev, ino })
+  return memory && { life: nameOf(ino, memory), changedNs: memory.changed }
+}
+
+/** The first life of a file that began with such a line had its bare inode number as its name. */
+export function inodesByFirstLine(): Map<string, string> {
+  const inodes = new Map<string, string>()
+  for (const name of namesIn(stateDirectory())) {
+    const [, dev, ino] = /^(\d+)-(\d+)\.json$/.exec(name) ?? []
+    const memory = dev && ino ? recall({ dev: BigInt(dev), ino: BigInt(ino) }) : null
+    for (const line of memory?.firstLines ?? []) inodes.set(line, ino!)
+  }
+  return inodes
+}
+
+type Inode = Pick<BigIntStats, 'dev' | 'ino'>
+
+const fileFor = ({ dev, ino }: Inode): string => path.join(stateDirectory(), `${dev}-${ino}.json`)
+
+/** Null if the file was never published, or the memory is damaged. */
+const recall = (inode: Inode): Memory | null =>
+  orElse(null, () => {
+    const memory = JSON.parse(readFileSync(fileFor(inode), 'utf8'))
+    return memory.size >= 0 && Array.isArray(memory.firstLines) ? memory : null
+  })
+
+const nameOf = (ino: bigint, { life }: Memory): string =>
+  life === '' ? String(ino) : `${ino}@${life}`
+
+function isSameLife(one: Memory, other: Memory): boolean {
+  return one.life === other.life && one.firstLines[0] === other.firstLines[0]
+}
+
+const TOUCHED =
+  'was written since the last time, but has the same lines. They count as duplicates. ' +
+  'If the file was emptied and these are new lines, publish it with --emptied'

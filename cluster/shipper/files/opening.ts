@@ -1,0 +1,68 @@
+// Opens a log file, or says why it cannot be published. One such file holds up no other.
+
+import fs from 'node:fs'
+import { devNull } from 'node:os'
+import path from 'node:path'
+import { SekaliError } from '../../../client/errors.ts'
+import { CommandError } from '../../commands/common/args.ts'
+import { NO_TEXT } from '../../commands/input/encoding.ts'
+import { explained } from '../../commands/input/file.ts'
+import type { Destination } from '../lines/destination.ts'
+import type { SourceItem } from '../outgoing.ts'
+import { type Head, headOf } from './head.ts'
+import { LogFile } from './log-file.ts'
+import type { Match } from './patterns.ts'
+import { descriptorAdvice } from './state-files.ts'
+
+/** Indexed by user id, these can have terabytes of zeros. */
+const SPARSE_TABLES = ['lastlog', 'faillog', 'tallylog']
+/** For connections, listings and state. A log whose state cannot be read may get other ids, and be stored twice. */
+const SPARE_DESCRIPTORS = 16
+
+export async function openLog(match: Match): Promise<{ file: LogFile; head: Head | null }> {
+  const noText = (): Error => new CommandError(`${match.path} ${NO_TEXT.unreadable}`)
+  if (!match.isNamed && SPARSE_TABLES.includes(path.basename(match.realPath))) throw noText()
+  requireDescriptors(match)
+  const file = new LogFile(match.realPath, match.path)
+  try {
+    const head = await headOf(file)
+    if (head?.isBinary && !match.isNamed) throw noText()
+    return { file, head }
+  } catch (error) {
+    file.close()
+    throw error
+  }
+}
+
+function requireDescriptors(match: Match): void {
+  const spares: number[] = []
+  try {
+    while (spares.length < SPARE_DESCRIPTORS) spares.push(fs.openSync(devNull, 'r'))
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException
+    const advice = descriptorAdvice(code)
+    if (advice) throw new CommandError(`${match.path} cannot be read (${code}). ${advice}`)
+  } finally {
+    for (const spare of spares) fs.closeSync(spare)
+  }
+}
+
+/** Throws if this is the only file of the command, unless the fault `mayPass`. A binary file that was merely found is no error. */
+export function refusalOf(
+  error: unknown,
+  { path: place, isNamed }: Match,
+  destination: Destination,
+  mayPass = false,
+): SourceItem[] {
+  const cause =
+    error instanceof SekaliError
+      ? new CommandError(`${error.code}: ${error.message}`)
+      : explained(error, place)
+  const isForAll = error instanceof SekaliError && error.code === 'unauthenticated'
+  if (isForAll || !(cause instanceof CommandError) || (isNamed && !destination.hasMany && !mayPass))
+    throw cause
+  const reason = cause.message.replace(`${place} `, '')
+  if (isNamed || reason !== NO_TEXT.unreadable) return [{ type: 'bad', place, reason }]
+  destination.options.tell(`${place} ${reason}, and is skipped`)
+  return []
+}

@@ -1,0 +1,135 @@
+// One open file on its way to the cluster. It keeps the file's entry ahead of what is sent, and its
+// checkpoint behind what is stored.
+
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { crc32 } from 'node:zlib'
+import type { RawLine } from '../../commands/input/lines.ts'
+import type { Destination } from '../lines/destination.ts'
+import { LineIds } from '../lines/line.ts'
+import type { Checkpoint, LineEvents } from '../lines/line-events.ts'
+import type { SourceItem } from '../outgoing.ts'
+import type { Entry } from './entry.ts'
+import { HEAD_LINES_MAX } from './head.ts'
+import type { Lives } from './lives.ts'
+import { LineCursor, type LogFile } from './log-file.ts'
+import { originOf } from './names.ts'
+import type { Registry } from './registry.ts'
+
+export interface ShipmentOptions {
+  readonly file: LogFile
+  readonly entry: Entry
+  readonly lives: Lives
+  /** Null if nothing is remembered. */
+  readonly registry: Registry | null
+  readonly destination: Destination
+  /** Of the log, as the user knows it. */
+  readonly path: string
+  readonly follows: boolean
+}
+
+/** Those that this run has made or verified. If their ids expire, a rotated copy must not bring the whole log back. */
+const TRUSTED = new WeakSet<Checkpoint>()
+
+export class Shipment {
+  readonly file: LogFile
+  readonly entry: Entry
+  readonly #options: ShipmentOptions
+  #cursor: LineCursor
+  #events: LineEvents | undefined
+  #scope = ''
+
+  constructor(options: ShipmentOptions) {
+    this.#options = options
+    this.file = options.file
+    this.entry = options.entry
+    this.#cursor = new LineCursor(options.file)
+  }
+
+  get bytesRead(): number {
+    return this.#cursor.bytesRead
+  }
+
+  get hasFailed(): boolean {
+    return this.#events?.hasFailed === true
+  }
+
+  /** The events of the next chunk. */
+  async next(): Promise<SourceItem[] | 'end' | 'emptied'> {
+    const lines = this.#events === undefined ? await this.#begin() : await this.#cursor.next()
+    if (typeof lines === 'string') return lines
+    const { entry, registry } = this.#options
+    const known = entry.head.length
+    for (const { number, bytes } of lines) {
+      if (number > Math.min(HEAD_LINES_MAX, entry.head.length + 1)) break
+      entry.head[number - 1] ??= crc32(bytes)
+      if (entry.head[number - 1] !== crc32(bytes)) return 'emptied'
+    }
+    const items = await this.#events!.add(lines)
+    const joinedTo = Math.max(entry.joinedTo, this.#events!.joinedTo)
+    const outgrowsCopy =
+      entry.isCopied && this.bytesRead > this.file.info.size && this.file.isLinked()
+    if (outgrowsCopy) entry.isCopied = false
+    if (entry.head.length > known || joinedTo > entry.joinedTo || outgrowsCopy)
+      registry?.save(entry, { joinedTo })
+    // Reading is synchronous, and responses and signals must not wait for the end of the file.
+    await nextTurn()
+    return items
+  }
+
+  pause(): SourceItem[] {
+    return this.#events?.pause() ?? []
+  }
+
+  flush(): SourceItem[] {
+    return this.#events?.flush() ?? []
+  }
+
+  /** `last`: what becomes of a last line without a newline. */
+  async end(last: 'published' | 'reported'): Promise<SourceItem[]> {
+    const line = this.#cursor.end()
+    return (await this.#events?.end(line, last === 'reported')) ?? []
+  }
+
+  /** Only when all events so far have their outcomes. */
+  save(): void {
+    const { entry, registry, lives, follows } = this.#options
+    const checkpoint = follows ? this.#events?.checkpoint() : undefined
+    if (checkpoint !== undefined && checkpoint.id !== entry.checkpoint?.id) {
+      const scoped = { ...checkpoint, scope: this.#scope }
+      TRUSTED.add(scoped)
+      registry?.save(entry, { checkpoint: scoped })
+    }
+    if (!entry.isEmptied) lives.read(this.bytesRead)
+  }
+
+  close(): void {
+    this.#cursor.end()
+    this.file.close()
+  }
+
+  /** Returns the lines that it has read to verify the checkpoint. */
+  async #begin(): Promise<RawLine[]> {
+    const { file, entry, lives, destination, path, follows } = this.#options
+    const { topic, fileId, checkpoint, joinedTo } = entry
+    if (follows) this.#scope = await destination.scopeOf(topic)
+    let lines: RawLine[] = []
+    if (
+      checkpoint?.scope === this.#scope &&
+      (TRUSTED.has(checkpoint) || (await destination.has(topic, checkpoint.storedId)) !== false)
+    ) {
+      TRUSTED.add(checkpoint)
+      const cursor = new LineCursor(file, checkpoint)
+      const found = await cursor.nextLines()
+      if (found[0] && new LineIds(fileId, checkpoint.chain).next(found[0]) === checkpoint.id) {
+        this.#cursor = cursor
+        lines = found
+      } else cursor.end()
+    }
+    this.#events = await destination.eventsOf({
+      ...{ topic, fileId, name: file.name, origin: originOf(path), isLive: follows },
+      resumed: lines.length > 0 ? checkpoint : undefined,
+      newFrom: Math.max(joinedTo, checkpoint?.readTo ?? lives.newFrom),
+    })
+    return lines
+  }
+}

@@ -1,0 +1,99 @@
+// Where the lines of a command go, and what its client may ask there.
+
+import { hostname } from 'node:os'
+import type { TimeOptions } from '../../../client/contract/logs/log-time.ts'
+import type { Sekali } from '../../../client/sekali.ts'
+import type { RawLine } from '../../commands/input/lines.ts'
+import { Findings } from './findings.ts'
+import { LineIds } from './line.ts'
+import { LineEvents, type LineOptions } from './line-events.ts'
+import { LineStore } from './stored-lines.ts'
+
+export const DEFAULT_TOPIC = 'logs'
+
+export interface DestinationOptions {
+  /** Null if the user has named none. */
+  readonly topic: string | null
+  readonly source: string
+  /** A name from the user. It replaces the inode number in the ids. */
+  readonly fileId: string | null
+  /** Null if there is no cluster to ask. It must give payloads as text. */
+  readonly sekali?: Pick<Sekali, 'seen' | 'get'> | null
+  /** The addresses of the cluster. */
+  readonly nodes?: string
+  /** For what the user should know. */
+  readonly tell: (text: string) => void
+}
+
+export interface Input
+  extends Pick<LineOptions, 'topic' | 'fileId' | 'newFrom' | 'resumed' | 'origin' | 'ifConflict'> {
+  /** For messages. */
+  readonly name: string
+  readonly isLive: boolean
+}
+
+export class Destination {
+  readonly options: DestinationOptions
+  readonly findings = new Findings()
+  /** The command has several files, or may find several. */
+  readonly hasMany: boolean
+  readonly #times: TimeOptions | undefined
+  readonly #stores = new Map<string, LineStore | null>()
+
+  constructor(options: DestinationOptions, times: TimeOptions | undefined, hasMany: boolean) {
+    this.options = options
+    this.#times = times
+    this.hasMany = hasMany
+  }
+
+  async eventsOf({ name, isLive, origin, ...input }: Input): Promise<LineEvents> {
+    const { source, tell, sekali } = this.options
+    const { findings, hasMany } = this
+    const times = this.#times && { ...this.#times, isLive, isFormatOptional: hasMany }
+    const isBare = times === undefined && !hasMany
+    const store = isBare ? this.#unchecked(input.topic) : await this.#store(input.topic)
+    if (times && sekali && !store) {
+      tell(
+        `this client may not read ${input.topic}, so each line of a stack trace is an event of its own`,
+      )
+    }
+    return new LineEvents({
+      ...{ ...input, source, tell, times, findings, store },
+      label: hasMany ? `${name}: ` : '',
+      origin: isBare ? {} : { ...(source === '' && { host: hostname() }), ...origin },
+      joins: times !== undefined && (store !== null || !sekali),
+    })
+  }
+
+  /** A checkpoint holds only for a command with the same scope. */
+  async scopeOf(topic: string): Promise<string> {
+    const cluster = (await this.#store(topic)) === null ? this.options.nodes : 'verified'
+    return `${this.#times ? 'parsed' : 'bare'} ${cluster}`
+  }
+
+  /** Undefined if this client cannot know. */
+  async has(topic: string, id: string): Promise<boolean | undefined> {
+    return (await (await this.#store(topic))?.has([{ id }]))?.[0]
+  }
+
+  /** The source of the event that this first line has. Null without an event, and undefined if that is not known. */
+  async sourceOf(
+    topic: string,
+    fileId: string,
+    first: RawLine,
+  ): Promise<string | null | undefined> {
+    return (await this.#store(topic))?.sourceOf(new LineIds(fileId).next(first))
+  }
+
+  async #store(topic: string): Promise<LineStore | null> {
+    if (!this.#stores.has(topic)) {
+      const store = this.#unchecked(topic)
+      this.#stores.set(topic, (await store?.mayRead()) ? store : null)
+    }
+    return this.#stores.get(topic)!
+  }
+
+  #unchecked(topic: string): LineStore | null {
+    return this.options.sekali ? new LineStore(this.options.sekali, topic) : null
+  }
+}

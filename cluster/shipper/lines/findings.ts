@@ -1,0 +1,29 @@
+// What `--parse` has recognised in all files of a command, to tell the user at the end.
+
+import { grouped } from '../../commands/common/format.ts'
+
+/** The counts are of lines. */
+export class Findings {
+  lines = 0
+  times = 0
+  levels = 0
+  fields = 0
+  continuing = 0
+  /** The node has refused them with their fields, and taken them without. */
+  bare = 0
+  /** They were left out, because the event that they continue is forgotten. */
+  forgotten = 0
+
+  summary(isParsed: boolean): string[] {
+    const { lines, times, levels, fields, continuing, bare, forgotten } = this
+    const [time, level, field, rest] = [times, levels, fields, continuing].map(grouped)
+    return [
+      isParsed &&
+        `of ${grouped(lines)} lines, ${time} have a time, ${level} a level and ${field} fields; ${rest} continue a record`,
+      bare > 0 &&
+        `${grouped(bare)} lines are stored without their fields, which an event cannot have`,
+      forgotten > 0 &&
+        `${grouped(forgotten)} lines continue forgotten events, and count as forgotten`,
+    ].filter((note) => note !== false)
+  }
+}

@@ -1,0 +1,213 @@
+// Turns the lines of one file or stream into events: gives them their ids, leaves out those that are
+// stored, and hands the others to the records.
+
+import { TimeZone } from '../../../client/contract/logs/time-zone.ts'
+import { lossyTextOf, type RawLine, textOf } from '../../commands/input/lines.ts'
+import type { SourceItem } from '../outgoing.ts'
+import { Findings } from './findings.ts'
+import { LINE_BYTES_MAX, type Line, LineIds } from './line.ts'
+import {
+  INTERRUPTION_LINES_MAX,
+  LineParser,
+  type ParseOptions,
+  type ParserState,
+} from './line-parser.ts'
+import { type RecordOptions, Records } from './records.ts'
+import { asUnknown, StoredLines } from './stored-lines.ts'
+
+export interface LineOptions extends RecordOptions {
+  readonly fileId: string
+  /** Only with `--parse`. */
+  readonly times: ParseOptions | undefined
+  /** From this offset on, the file has grown since it was last read. */
+  readonly newFrom?: number
+  /** The first line that is added is this one. */
+  readonly resumed?: Checkpoint | undefined
+  readonly tell: (text: string) => void
+}
+
+/** A line that begins an event. Every record that begins before it is stored. */
+export interface Checkpoint extends Pick<Line, 'id' | 'number' | 'offset' | 'chain'> {
+  readonly parser: ParserState | undefined
+  /** The id of the last event. A cluster that lacks it is another one, or was restored. */
+  readonly storedId: string
+  /** The lines that begin before this offset had been read. */
+  readonly readTo: number
+}
+
+export class LineEvents {
+  /** Where the last line ends that belongs to the event of an earlier one. */
+  joinedTo = 0
+  readonly #options: LineOptions
+  readonly #ids: LineIds
+  readonly #parser: LineParser | undefined
+  readonly #records: Records
+  readonly #stored: StoredLines | undefined
+  /** For each stream whose record may still go on: the line that begins its event, and its last line. */
+  readonly #open = new Map<
+    string,
+    { readonly start: Omit<Checkpoint, 'storedId' | 'readTo'>; number: number }
+  >()
+  readonly #told = new Set<string>()
+  #readTo: number
+
+  constructor(options: LineOptions) {
+    const { fileId, resumed, times, findings, store, origin } = options
+    this.#options = options
+    this.#readTo = resumed?.readTo ?? 0
+    this.#ids = new LineIds(fileId, resumed?.chain)
+    this.#parser = times && new LineParser(times, findings, resumed?.parser)
+    this.#records = new Records(options)
+    // A bare line has the same payload each time, so it can just be sent again.
+    this.#stored =
+      store && (times || 'file' in origin) ? new StoredLines(store, findings) : undefined
+  }
+
+  /** `fault`: why these lines cannot be published. */
+  async add(raws: readonly RawLine[], fault?: string): Promise<SourceItem[]> {
+    if (raws.length === 0) return []
+    const lines = raws.map((raw) => this.#lineOf(raw, fault))
+    this.#parser?.check()
+    this.#tell(
+      this.#parser?.notes(false) ?? (raws[0]!.number === 1 && wouldGain(lines) ? [WOULD_GAIN] : []),
+    )
+
+    const stored = await (this.#stored?.among(lines) ?? this.#storedOtherwise(lines, raws))
+    const items: SourceItem[] = stored.size === 0 ? [] : [{ type: 'stored', count: stored.size }]
+    for (const line of lines) this.#take(line, stored.get(line), items)
+    const { number } = lines.at(-1)!
+    for (const [stream, record] of this.#open) {
+      if (number - record.number <= INTERRUPTION_LINES_MAX) continue
+      this.#open.delete(stream)
+      this.#records.close(stream, items)
+    }
+    return items
+  }
+
+  /** No more lines are there for now. A record that has not grown since the last pause is sent. */
+  pause(): SourceItem[] {
+    this.#stored?.caughtUp()
+    this.#parser?.wait()
+    return this.#records.pause()
+  }
+
+  /** `last`: a line without a newline. `mayGrow`: a program may still be writing it. */
+  async end(last: RawLine | null, mayGrow = false): Promise<SourceItem[]> {
+    const items = await this.add(last === null ? [] : [last], mayGrow ? NO_NEWLINE : undefined)
+    this.#records.flush(items)
+    this.#tell(this.#parser?.notes(true) ?? [])
+    return items
+  }
+
+  /** Sends the records that wait for their next line. */
+  flush(): SourceItem[] {
+    const items: SourceItem[] = []
+    this.#records.flush(items)
+    return items
+  }
+
+  /** An event may not be stored. */
+  get hasFailed(): boolean {
+    return this.#records.hasFailed
+  }
+
+  /** Only when all events so far have their outcomes. */
+  checkpoint(): Checkpoint | undefined {
+    const { storedId, hasFailed, firstUnsent } = this.#records
+    const [start] = [...this.#open.values()]
+      .map(({ start }) => start)
+      .sort((a, b) => a.offset - b.offset)
+    const isSafe =
+      start !== undefined && !hasFailed && start.offset <= (firstUnsent?.offset ?? start.offset)
+    return isSafe && storedId !== undefined
+      ? { ...start, storedId, readTo: this.#readTo }
+      : undefined
+  }
+
+  #take(line: Line, stored: 'first' | 'rest' | undefined, items: SourceItem[]): void {
+    const { id, number, offset, chain, stream, parsed, fault } = line
+    const isJoined =
+      stored === undefined ? this.#options.joins && parsed?.continues : stored === 'rest'
+    const record = this.#open.get(stream)
+    if (isJoined) this.joinedTo = offset + line.bytes.length + 1
+    if (!isJoined)
+      this.#open.set(stream, {
+        start: { id, number, offset, chain, parser: parsed?.before },
+        number,
+      })
+    else if (record !== undefined) record.number = number
+    // Its record began before the checkpoint.
+    else if (stored === undefined && offset < (this.#options.resumed?.readTo ?? 0)) return
+    this.#readTo = Math.max(this.#readTo, offset + 1)
+
+    if (stored === 'first') this.#records.storedId = id
+    if (stored === undefined && fault === undefined) this.#records.add(line, items)
+    else this.#records.close(stream, items)
+    if (stored === undefined && fault !== undefined) {
+      items.push({ type: 'bad', place: `${this.#options.label}line ${number}`, reason: fault })
+    }
+  }
+
+  #lineOf(raw: RawLine, fault: string | undefined): Line {
+    const { number, offset, bytes, length, zeros = 0 } = raw
+    const { chain } = this.#ids
+    const exact = textOf(raw)
+    const text = exact ?? lossyTextOf(raw)
+    const parsed = this.#parser?.parse(text, number)
+    return {
+      id: this.#ids.next(raw),
+      number,
+      offset,
+      chain,
+      stream: parsed?.read.wrapper?.stream ?? '',
+      bytes,
+      text,
+      isUtf8: exact !== null,
+      isNew: offset >= (this.#options.newFrom ?? Number.POSITIVE_INFINITY),
+      parsed,
+      fault: length - zeros > bytes.length ? tooLong(length) : fault,
+    }
+  }
+
+  /** Some releases store another payload for these lines, so sending them would be a conflict. */
+  async #storedOtherwise(
+    lines: readonly Line[],
+    raws: readonly RawLine[],
+  ): Promise<Map<Line, 'first'>> {
+    const doubtful = lines.filter(
+      ({ isUtf8, fault }, at) => !isUtf8 || fault === NO_NEWLINE || raws[at]!.zeros,
+    )
+    const has =
+      doubtful.length === 0 ? [] : await this.#options.store?.has(doubtful).catch(asUnknown)
+    return new Map(doubtful.filter((_, at) => has?.[at]).map((line) => [line, 'first']))
+  }
+
+  #tell(notes: readonly string[]): void {
+    for (const note of notes) {
+      if (!this.#told.has(note)) this.#options.tell(this.#options.label + note)
+      this.#told.add(note)
+    }
+  }
+}
+
+const tooLong = (length: number): string =>
+  `is too long: ${length} bytes, of ${LINE_BYTES_MAX} an event may have`
+
+const WOULD_GAIN =
+  'these lines have times or fields of their own. Only with --parse can a search use them, and ' +
+  'lines that are stored without it stay as they are'
+const SAMPLED_LINES = 20
+
+function wouldGain(lines: readonly Line[]): boolean {
+  const findings = new Findings()
+  const parser = new LineParser(
+    { zone: new TimeZone('UTC'), nowMs: Date.now, isLive: false },
+    findings,
+  )
+  for (const { text, number } of lines.slice(0, SAMPLED_LINES)) parser.parse(text, number)
+  return findings.times + findings.fields + parser.notes(false).length > 0
+}
+
+const NO_NEWLINE =
+  'has no newline yet, so it was not published. Publish the file again when it has grown, or with ' +
+  '--complete if nobody writes to it any more'

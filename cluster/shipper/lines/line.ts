@@ -1,0 +1,58 @@
+// A line of a log file, and its id. If the same line is published again, it has the same id.
+//
+// The id is `OFFSET-HASH`. OFFSET is the position in the file where the line begins. HASH has 128 bits,
+// and it is computed from the id of the file and the bytes of all lines up to this one. So:
+//
+// - If a file is published again, also after it has grown, each line is still stored once.
+// - Two files with one id share only the lines before their first difference.
+// - Equal lines in different places are different events.
+
+import { hash } from 'node:crypto'
+import { REQUEST_LIMITS } from '../../../client/contract/api/limits.ts'
+import type { RawLine } from '../../commands/input/lines.ts'
+import type { Parsed } from './line-parser.ts'
+
+export interface Line {
+  readonly id: string
+  readonly number: number
+  readonly offset: number
+  /** The hash of all lines before it. */
+  readonly chain: string
+  /** Such as stderr, in a file that mixes the lines of several. */
+  readonly stream: string
+  readonly bytes: Buffer
+  /** Without the newline. Bytes that are not UTF-8 are U+FFFD. */
+  readonly text: string
+  readonly isUtf8: boolean
+  /** The file has grown by it since this machine last read the file. */
+  readonly isNew: boolean
+  /** Only with `--parse`. */
+  readonly parsed: Parsed | undefined
+  /** Why it is not published, unless the cluster has it. */
+  readonly fault: string | undefined
+}
+
+/** Nodes would refuse an event with a longer line. */
+export const LINE_BYTES_MAX = REQUEST_LIMITS.eventBytesMax
+const HASH_HEX_DIGITS = 32
+
+/** For the lines of one file, in their order. */
+export class LineIds {
+  chain: string
+
+  constructor(fileId: string, chain = hash('sha256', fileId)) {
+    this.chain = chain
+  }
+
+  next({ offset, length, zeros, bytes }: RawLine): string {
+    // Of a line that is too long, only the beginning is kept. So its length is part of the hash, too.
+    const kept = zeros
+      ? Buffer.concat([Buffer.alloc(Math.min(zeros, LINE_BYTES_MAX)), bytes]).subarray(
+          0,
+          LINE_BYTES_MAX,
+        )
+      : bytes
+    this.chain = hash('sha256', Buffer.concat([Buffer.from(`${this.chain}:${length}:`), kept]))
+    return `${offset}-${this.chain.slice(0, HASH_HEX_DIGITS)}`
+  }
+}

@@ -1,0 +1,160 @@
+// Finds out which lines of a file the cluster has already.
+//
+// An event has the id of its first line, but may hold more lines, or fewer than the record has by now.
+// So where a stored id is followed by an unknown one, the event is read and compared with the file.
+
+import { SekaliError } from '../../../client/errors.ts'
+import type { Sekali } from '../../../client/sekali.ts'
+import type { PayloadText } from '../../commands/common/payload-text.ts'
+import type { Line } from './line.ts'
+import { INTERRUPTION_LINES_MAX } from './line-parser.ts'
+
+const FRESH = { consistency: 'linearizable' } as const
+
+/** The lines of one topic in the cluster. */
+export class LineStore {
+  readonly #sekali: Pick<Sekali, 'seen' | 'get'>
+  readonly #topic: string
+
+  /** The client must give payloads as text. */
+  constructor(sekali: Pick<Sekali, 'seen' | 'get'>, topic: string) {
+    this.#sekali = sekali
+    this.#topic = topic
+  }
+
+  async mayRead(): Promise<boolean> {
+    try {
+      await this.has([{ id: '0' }])
+      return true
+    } catch (error) {
+      if (error instanceof SekaliError && error.code === 'forbidden') return false
+      throw error
+    }
+  }
+
+  async has(lines: readonly Pick<Line, 'id'>[]): Promise<boolean[]> {
+    const ids = lines.map(({ id }) => ({ topic: this.#topic, event_id: id }))
+    return (await this.#sekali.seen(ids, FRESH)).map(({ position }) => position !== null)
+  }
+
+  /** Null without such an event, and undefined if its content is forgotten. */
+  async sourceOf(id: string): Promise<string | null | undefined> {
+    const [isStored] = await this.has([{ id }])
+    if (!isStored) return null
+    const event = await this.#sekali.get(this.#topic, id, FRESH)
+    return event === null ? undefined : (event.source ?? '')
+  }
+
+  /** The lines that the event of this line has after it. Null if its content is forgotten. */
+  async restOf({ id }: Line): Promise<Rest | null> {
+    const event = await this.#sekali.get(this.#topic, id, FRESH)
+    if (event === null) return null
+    const { line } = JSON.parse((event.payload as unknown as PayloadText).json)
+    return new Rest(typeof line === 'string' ? line.split('\n').slice(1) : [])
+  }
+}
+
+export class Rest {
+  readonly #texts: string[]
+
+  constructor(texts: readonly string[] = []) {
+    this.#texts = texts.map((text) => text.replace(/^\0+/, '')).reverse()
+  }
+
+  isNext({ text }: Line): boolean {
+    return this.#texts.at(-1) === text
+  }
+
+  /** For the lines that follow in the file, in their order. The id vouches only for the first line. */
+  takes({ text }: Line): boolean {
+    if (this.#texts.pop() === text) return true
+    this.#texts.length = 0
+    return false
+  }
+}
+
+/** Follows one file. Releases cut records differently, so only the cluster knows where an event ends. */
+export class StoredLines {
+  readonly #counts: { forgotten: number }
+  readonly #store: LineStore
+  /** Of the last stored event of each stream. Null if its content is forgotten. */
+  readonly #rests = new Map<string, Rest | null>()
+  /** That which has the line before. Some releases join the lines of all streams. */
+  #last: Rest | null | undefined
+  /** Behind a batch without a stored line, a sample shows whether stored ones follow, as they do behind expired ids. */
+  #asking: 'all' | 'sample' | 'none' = 'all'
+
+  constructor(store: LineStore, counts: { forgotten: number }) {
+    this.#counts = counts
+    this.#store = store
+  }
+
+  /** The file has been read to its end, so no earlier run has seen what follows. */
+  caughtUp(): void {
+    this.#asking = 'none'
+    this.#last ??= undefined
+    for (const [stream, rest] of this.#rests) if (rest === null) this.#rests.delete(stream)
+  }
+
+  /** Each stored line is the first of an event, or in its rest. */
+  async among(lines: readonly Line[]): Promise<Map<Line, 'first' | 'rest'>> {
+    const isAsked =
+      this.#asking === 'all' || (this.#asking === 'sample' && (await this.#hasSample(lines)))
+    const rests = isAsked ? await this.#restsOf(lines) : []
+    const stored = new Map<Line, 'first' | 'rest'>()
+    for (const [at, line] of isAsked || this.#rests.size > 0 ? lines.entries() : []) {
+      const rest = rests[at]
+      if (rest !== undefined) {
+        this.#last = rest
+        if (rest === EMPTY) this.#rests.delete(line.stream)
+        else this.#rests.set(line.stream, rest)
+        stored.set(line, 'first')
+      } else if (this.#isInRest(line)) stored.set(line, 'rest')
+    }
+    if (isAsked) this.#asking = stored.size === 0 ? 'sample' : 'all'
+    return stored
+  }
+
+  async #hasSample(lines: readonly Line[]): Promise<boolean> {
+    const firsts = lines.filter(({ parsed }) => !parsed?.mayContinue)
+    const sample = firsts.filter((_, at) => at % SAMPLE_EVERY === 0 || at === firsts.length - 1)
+    return sample.length > 0 && (await this.#store.has(sample)).includes(true)
+  }
+
+  /** Undefined for a line whose id is not stored. */
+  async #restsOf(lines: readonly Line[]): Promise<(Rest | null | undefined)[]> {
+    const has = await this.#store.has(lines)
+    const hasNext = new Map<string, boolean>()
+    const rests: (Rest | Promise<Rest | null> | undefined)[] = lines.map(() => undefined)
+    for (let at = lines.length - 1; at >= 0; at--) {
+      const line = lines[at]!
+      const isAlone =
+        has[at + 1] && (hasNext.get(line.stream) ?? at + INTERRUPTION_LINES_MAX < lines.length)
+      if (has[at]) rests[at] = isAlone ? EMPTY : this.#store.restOf(line)
+      hasNext.set(line.stream, has[at]!)
+    }
+    return Promise.all(rests)
+  }
+
+  #isInRest(line: Line): boolean {
+    const own = this.#rests.get(line.stream)
+    const rest =
+      this.#last?.isNext(line) || (this.#last === null && !own?.isNext(line)) ? this.#last : own
+    // Sent again, a stack trace that was erased for its secret would come back.
+    const isIn =
+      rest === null ? line.parsed?.mayContinue === true && !line.isNew : rest?.takes(line) === true
+    if (isIn && rest === null) this.#counts.forgotten += 1
+    if (!isIn) this.#rests.delete(line.stream)
+    this.#last = isIn ? rest : undefined
+    return isIn
+  }
+}
+
+const EMPTY = new Rest()
+const SAMPLE_EVERY = 64
+
+/** If the cluster does not say which bare lines it has, they are sent, which is safe. */
+export function asUnknown(error: unknown): never[] {
+  if (error instanceof SekaliError) return []
+  throw error
+}

@@ -1,0 +1,117 @@
+// A worker of a chaos run. It gets messages from the queue with the SDK, as a normal program does,
+// and publishes one result for each message.
+//
+// The SDK sends requests by itself, and repeats them. So this file looks at each request on its way
+// to a node, and tells the recorder what the worker got and reported.
+
+import { randomUUID } from 'node:crypto'
+import { setTimeout as sleep } from 'node:timers/promises'
+import {
+  type AckRequest,
+  ackAnswerSchema,
+  groupsAnswerSchema,
+} from '../../../client/contract/api/queue.ts'
+import { systemPorts } from '../../../client/sdk/call/ports.ts'
+import type { HttpAnswer, HttpRequest, Transport } from '../../../client/sdk/platform/transport.ts'
+import type { WorkerCalls as Worker } from '../../../client/sdk/work/work.ts'
+import { Sekali } from '../../../client/sekali.ts'
+import { answerOf, type NodeClient } from '../../commands/common/node-client.ts'
+import { holdsWithin } from '../../commands/common/poll.ts'
+import { sentEvent } from '../ledger/wire.ts'
+import { learned } from './clients.ts'
+import type { Recorder } from './recorder.ts'
+
+/** About half of the events. The results have another topic. */
+const TOPIC = 'shop.**'
+const OPTIONS = {
+  concurrency: 64,
+  // Shorter than many faults, so that other workers take over.
+  timeoutSeconds: 2,
+  // No message may be dead in the end.
+  ...{ maxDeliveries: 1_000, retrySeconds: [1] },
+}
+/** The longest work on one message. So when a fault begins, there is always unfinished work. */
+const WORK_MS_MAX = 500
+/** How often a worker stands still before it reports a result. Then its report comes too late. */
+const FROZEN_SHARE = 0.003
+const FROZEN_MS_MAX = 5_000
+const LATE_MS_MAX = 10_000
+const DONE_MS_MAX = 60_000
+const LOOK_EVERY_MS = 200
+
+const givenSchema = ackAnswerSchema.pick({ messages: true, token: true })
+
+export class ChaosWorker {
+  readonly #sekali: Sekali
+  readonly #worker: Worker
+  readonly #transport: Transport
+  readonly #recorder: Recorder
+  #frozen: Promise<void> | null = null
+
+  constructor(urls: readonly string[], recorder: Recorder) {
+    const ports = systemPorts()
+    const { transport } = ports
+    this.#transport = transport
+    this.#recorder = recorder
+    const observed: Transport = {
+      request: (url, request) => this.#request(url, request),
+      close: () => transport.close(),
+    }
+    this.#sekali = new Sekali({ nodes: urls }, { ...ports, transport: observed })
+    const options = { ...OPTIONS, onError: () => {} } // faults make messages fail all the time
+    this.#worker = this.#sekali.work(TOPIC, options, async ({ position }) => {
+      await sleep(Math.random() * WORK_MS_MAX)
+      return { topic: 'results', event_id: randomUUID(), payload: { position } }
+    })
+  }
+
+  /** Rejects if the worker had already ended because of an error. */
+  async close(): Promise<void> {
+    await this.#sekali.close()
+    await this.#worker.ended
+  }
+
+  async #request(url: string, request: HttpRequest): Promise<HttpAnswer> {
+    if (!request.path.startsWith('/queue/')) return this.#transport.request(url, request)
+    const { topic, token, positions, publish } = JSON.parse(request.body!) as AckRequest
+    let { signal } = request
+    if (publish !== undefined && Math.random() < FROZEN_SHARE) this.#freeze()
+    if (this.#frozen !== null) {
+      await this.#frozen
+      // It is too late for this report, and the SDK would cancel it. It is sent all the same,
+      // because the nodes must refuse it.
+      if (publish !== undefined) signal = AbortSignal.timeout(LATE_MS_MAX)
+    }
+    const sending = this.#transport.request(url, { ...request, signal })
+    if (publish !== undefined) {
+      const done = { token: token!, positions: positions! }
+      const events = publish.map(sentEvent)
+      const call = this.#recorder.call('work', { type: 'publish', events, done })
+      this.#recorder.return(call, await learned(sending.then(answerOf), publish, null))
+    }
+    const answer = await sending
+    const { messages = [], token: next } = givenSchema.safeParse(answerOf(answer).body).data ?? {}
+    if (next !== undefined) this.#recorder.taken({ topic, token: next, messages })
+    return answer
+  }
+
+  #freeze(): void {
+    this.#frozen ??= sleep(Math.random() * FROZEN_MS_MAX).then(() => {
+      this.#frozen = null
+    })
+  }
+}
+
+/** Waits until the workers have finished all messages. False if this takes too long. */
+export async function allDone(nodes: readonly NodeClient[]): Promise<boolean> {
+  const path = `/queue/groups?topic=${encodeURIComponent(TOPIC)}`
+  const isDone = async (): Promise<boolean> => {
+    for (const node of nodes) {
+      const answer = await node.request('GET', path).catch(() => null)
+      const [group] = groupsAnswerSchema.safeParse(answer?.body).data?.groups ?? []
+      if (group !== undefined && group.waiting + group.held + group.retrying === 0) return true
+    }
+    return false
+  }
+  return holdsWithin(DONE_MS_MAX, isDone, LOOK_EVERY_MS)
+}

@@ -1,0 +1,153 @@
+// `sekali publish --lines` in this process, with real files, a virtual clock, and by default a map as its cluster.
+
+import {
+  appendFileSync,
+  mkdirSync,
+  mkdtempSync,
+  realpathSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { onTestFinished, vi } from 'vitest'
+import { parseTimeFormat } from '../../../client/contract/logs/time-formats.ts'
+import { TimeZone } from '../../../client/contract/logs/time-zone.ts'
+import { SekaliError } from '../../../client/errors.ts'
+import { PAYLOADS_AS_TEXT, PayloadText } from '../../../cluster/commands/common/payload-text.ts'
+import { lineInput } from '../../../cluster/commands/publish/input.ts'
+import { Publisher } from '../../../cluster/commands/publish/publisher.ts'
+
+export const idle = () => {}
+/** So many seconds pass. */
+export const waiting = (seconds) => Array(seconds).fill(idle)
+/** As a step, it ends the command as `kill -9` does. */
+export function kill() {
+  throw kill
+}
+export const refusing = (code) => async () => {
+  throw new SekaliError(code, 'on purpose')
+}
+export const dated = (text, level = 'ERROR') => `2026-03-04 10:00:00 ${level} ${text}`
+export const textOf = (lines) => lines.map((line) => `${line}\n`).join('')
+
+export class MapCluster {
+  stored = new Map()
+
+  async publish({ payload, ...event }) {
+    const [key, json] = [
+      `${event.topic} ${event.event_id}`,
+      PAYLOADS_AS_TEXT.stringifyPayload(payload),
+    ]
+    const old = this.stored.get(key)
+    if (old)
+      return {
+        outcome: 'duplicate',
+        conflict: old.payload.json !== json || old.source !== event.source,
+      }
+    this.stored.set(key, { ...event, payload: new PayloadText(json) })
+    return { outcome: 'accepted' }
+  }
+
+  seen = async (ids) =>
+    ids.map(({ topic, event_id }) => ({
+      position: this.stored.has(`${topic} ${event_id}`) ? 1 : null,
+    }))
+  get = async (topic, id) => this.stored.get(`${topic} ${id}`) ?? null
+}
+
+/** With `steps`, it follows, and takes one of them after each look, a second later. `through` may spoil calls. */
+export async function ship(sekali, paths, options = {}) {
+  const {
+    parse = true,
+    format,
+    zone,
+    steps,
+    through = {},
+    startedMs = 0,
+    complete = false,
+    emptied = false,
+  } = options
+  const { topic = null, source = '', fileId = null, nodes } = options
+  const left = [...(steps ?? [])]
+  let [isAsked, nowMs] = [false, Date.now()]
+  const stop = {
+    asked: new Promise(() => {}),
+    isAsked: () => isAsked,
+    sleep: async () => {
+      isAsked = left.length === 0
+      nowMs += 1_000
+      await left.shift()?.()
+    },
+  }
+  const calls = { ready: Promise.resolve(), ...through }
+  for (const name of ['publish', 'seen', 'get']) calls[name] ??= sekali[name].bind(sekali)
+  const told = []
+  const clock = { startedMs, nowMs: () => nowMs }
+  const times = {
+    zone: new TimeZone(zone ?? 'UTC'),
+    isZoneGuessed: !zone,
+    format: format && parseTimeFormat(format),
+    ...clock,
+  }
+  const input = await lineInput(
+    {
+      paths,
+      follow: steps !== undefined,
+      complete,
+      emptied,
+      clock,
+      times: parse ? times : undefined,
+    },
+    { topic, source, fileId, nodes, sekali: calls, tell: (text) => told.push(text) },
+    stop,
+  )
+  const publisher = new Publisher({
+    sekali: calls,
+    ledger: null,
+    now: () => 0,
+    sleep: async () => {},
+  })
+  await publisher.run(input.source, null).catch((error) => {
+    if (error !== kill) throw error
+  })
+  return { ...publisher.tally, told, notes: [...told, ...input.notes()].join('\n') }
+}
+
+/** A folder for logs, a state directory and a cluster, for one test. */
+export function machine(cluster = new MapCluster()) {
+  const root = realpathSync(mkdtempSync(path.join(tmpdir(), 'sekali-ship-')))
+  const [logs, state] = [path.join(root, 'log'), path.join(root, 'state')]
+  mkdirSync(logs)
+  vi.stubEnv('XDG_STATE_HOME', state)
+  onTestFinished(() => {
+    vi.unstubAllEnvs()
+    rmSync(root, { recursive: true, force: true })
+  })
+  const at = (name) => path.join(logs, name)
+  const writeTo = (name, ...lines) => {
+    mkdirSync(path.dirname(at(name)), { recursive: true })
+    appendFileSync(at(name), textOf(lines))
+  }
+  const events = () =>
+    [...cluster.stored.values()].map((event) => ({
+      ...event,
+      payload: JSON.parse(event.payload.json),
+    }))
+  const probeMs = () => {
+    writeFileSync(path.join(root, 'probe'), 'x')
+    return statSync(path.join(root, 'probe')).mtimeMs
+  }
+  return {
+    ...{ cluster, state, at, writeTo, events, file: at('app.log') },
+    write: (...lines) => writeTo('app.log', ...lines),
+    publish: ({ paths = ['app.log'], ...options } = {}) => ship(cluster, paths.map(at), options),
+    lines: () => events().map(({ payload }) => payload.line),
+    /** Returns when the coarse clock of the file system has moved on. */
+    tick() {
+      for (const fromMs = probeMs(); probeMs() === fromMs; );
+      return probeMs() - 0.001
+    },
+  }
+}
