@@ -1,7 +1,7 @@
 // `npm run model`: runs many histories, and reports the first failure of each check.
 
 import { randomInt } from 'node:crypto'
-import { existsSync } from 'node:fs'
+import { existsSync, globSync } from 'node:fs'
 import path from 'node:path'
 import { parseArgs } from 'node:util'
 import { bundled, ROOT } from './checkout.ts'
@@ -71,12 +71,12 @@ if (unknown !== undefined)
   refuse(`the kind "${unknown}" is none of ${Object.keys(KINDS).join(', ')}`)
 if (!existsSync(path.join(root, 'node_modules', 'level')))
   refuse(`--checkout: ${root} is no clone with installed packages`)
-if (!existsSync(path.join(root, 'client/contract/api/search.ts')))
+if (globSync('client/contract/**/search.ts', { cwd: root }).length === 0)
   without.push(...Object.keys(SEARCH_STEPS))
 if (!existsSync(path.join(root, 'node/members/routes.ts')))
   without.push(...Object.keys(MEMBER_STEPS))
 if (!existsSync(path.join(root, 'node/ingest'))) without.push(...Object.keys(SHIPPER_STEPS))
-if (!existsSync(path.join(root, 'client/contract/query/query.mjs')))
+if (globSync('client/contract/**/query.mjs', { cwd: root }).length === 0)
   without.push(...Object.keys(QUERY_STEPS))
 const setting = {
   checkout: await bundled(root),
