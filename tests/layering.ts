@@ -23,13 +23,18 @@ export const ORDER: Readonly<Record<string, string>> = {
   client:
     'contract/ errors.ts sdk/platform/ sdk/base/ sdk/call/ publisher.ts sdk/publish/ sdk/outbox/ sdk/locks/ ' +
     'sdk/cache/ sdk/work/ sdk/push/ sdk/retention/ sdk/ sdk/read/ sdk/shards/ sdk/target/ ./',
+  'client/contract': './ logs/ query/ api/ files/',
   node:
     'util/ leveldb/ machine/ config/ peers/ first-release/ background/ access/ admission/ metrics/ api.ts http/ ' +
     'ingest/ backup/ locks/ events/ logs/ cache/ queue/ members/ operate/ retention/ hooks/ page/ capabilities.ts group/ restore/ assembly/ ./',
   'node/machine':
     'digest-sum.ts erasures/ records/contract.ts formats/ records/ images.ts packs/ state-options.ts ids/ events/ search/ columns/ cold/ purge/ queries/ ./',
+  'node/queue': 'replicated/ local/ routes/ ./',
+  'node/page': 'common/ explorer/ status/ ./',
   cluster:
-    'commands.mjs node-flags.mjs node-version.mjs setup.mjs packaging/ cli/ input/ compare/ backup/ local/ ledger/ publish/ search/ chaos/ bench/ soak/ ./',
+    'commands.mjs node-flags.mjs node-version.mjs setup.mjs packaging/ commands/common/ commands/input/ ' +
+    'shipper/ commands/compare/ commands/backup/ local/ verify/ledger/ commands/publish/ commands/search/ ' +
+    'verify/chaos/ verify/bench/ verify/soak/ commands/ ./',
 }
 
 function placesIn(folder: string): string[] {
@@ -62,13 +67,24 @@ const REACH: Readonly<Record<string, Reach>> = {
   'client/sdk/platform/': { packages: ['undici', 'node:'] },
   'client/sdk/outbox/': { packages: ['node:'] },
   'node/': { others: ['raft/', ...CONTRACT], packages: PROGRAM },
+  'node/queue/replicated/': { others: CONTRACT, packages: [] },
   // It starts nodes as processes.
   'cluster/': { others: ['client/'], packages: PROGRAM },
   'cluster/packaging/': { packages: ['node:', 'rolldown', 'typescript'] },
 }
 
-/** Browsers load these files as they are. */
-const ASSETS = 'node/page/assets/'
+/** Browsers load the files of these folders one by one, and a node serves no other modules. */
+const PAGES = /^node\/page\/\w+\//
+const SERVED = /^(?:node\/page\/\w+|client\/contract\/(?:logs|query))\/[\w-]+\.mjs$/
+
+/** Every node must decide alike, so this folder sees nothing that belongs to one node alone. */
+const REPLICATED = 'node/queue/replicated/'
+const FOR_REPLICATED = [
+  REPLICATED,
+  'node/util/',
+  'node/machine/records/contract.ts',
+  'node/machine/formats/',
+]
 
 /** Clock, random, waiting and the outside world: the core is handed these or does without. */
 const FORBIDDEN_IN_CORE: ReadonlySet<string> = new Set([
@@ -101,7 +117,7 @@ export function brokenRules(sources: Sources, dependencies: ReadonlySet<string>)
     const found = importsOf(source)
     imports.set(file, found)
     broken.push(...importFaults(file, found, sources, dependencies))
-    if (file.startsWith('raft/core/')) broken.push(...coreFaults(file, source))
+    if (isAmong(['raft/core/', REPLICATED], file)) broken.push(...coreFaults(file, source))
   }
   return [...broken, ...circles(imports)]
 }
@@ -161,8 +177,7 @@ function importFaults(
   const { others = [], packages } = REACH[longestAmong(Object.keys(REACH), file)!]!
   const mayImport = (specifier: string): boolean => {
     const target = specifier.startsWith('.') ? resolved(file, specifier) : null
-    if (file.startsWith(ASSETS))
-      return /^(?:node\/page\/assets|client\/contract)\/.*\.mjs$/.test(target ?? '')
+    if (PAGES.test(file) && !SERVED.test(target ?? '')) return false
     if (target === null) {
       const name = packageOf(specifier)
       return (
@@ -170,17 +185,22 @@ function importFaults(
       )
     }
     if (target.split('/')[0] !== file.split('/')[0]) return isAmong(others, target)
+    if (place === REPLICATED) return isAmong(FOR_REPLICATED, target)
     const other = longestAmong(PLACES, target)!
-    // To another capability, a folder with an index.ts shows only that file.
-    const door = `${other}index.ts`
-    const isInside =
-      other !== place && sources.has(`${place}index.ts`) && sources.has(door) && target !== door
-    return PLACES.indexOf(other) <= PLACES.indexOf(place) && !(file.startsWith('node/') && isInside)
+    return PLACES.indexOf(other) <= PLACES.indexOf(place) && !isBehindDoor(file, target, sources)
   }
   return imports
     .filter(({ specifier }) => !mayImport(specifier))
     .map(({ specifier }) => (specifier.startsWith('.') ? resolved(file, specifier) : specifier))
     .map((target) => `${file} imports ${target}, which ${place} may not`)
+}
+
+/** To another capability, a folder of node/ with an index.ts shows only that file. */
+function isBehindDoor(file: string, target: string, sources: Sources): boolean {
+  const doorOf = (inside: string): string => `${inside.split('/', 2).join('/')}/index.ts`
+  const [own, door] = [doorOf(file), doorOf(target)]
+  const areCapabilities = file.startsWith('node/') && sources.has(own) && sources.has(door)
+  return areCapabilities && own !== door && target !== door
 }
 
 /** The functions of the source with more than FUNCTION_LINES_MAX lines, the longest first. */
@@ -211,7 +231,7 @@ function coreFaults(file: string, source: ts.SourceFile): string[] {
   const faults: string[] = []
   const blame = (node: ts.Node, what: string): void => {
     const { line } = source.getLineAndCharacterOfPosition(node.getStart())
-    faults.push(`${file}:${line + 1} names ${what}, which the core must not know`)
+    faults.push(`${file}:${line + 1} names ${what}, which deterministic code must not know`)
   }
   const visit = (node: ts.Node): void => {
     if (ts.isIdentifier(node) && FORBIDDEN_IN_CORE.has(node.text)) blame(node, node.text)

@@ -73,21 +73,33 @@ describe('a planted violation is caught', () => {
     ['raft/a.ts', "import { x } from 'left-pad'", 'imports left-pad'],
     ['raft/a.ts', 'export const x = import(name)', 'imports a computed name'],
     ['node/a.ts', "import { x } from '../cluster/b.ts'", 'imports cluster/b.ts'],
-    ['node/page/assets/a.mjs', "import { x } from '../b.ts'", 'imports node/page/b.ts'],
-    ['node/page/assets/a.mjs', "import { x } from 'undici'", 'imports undici'],
+    ['node/page/status/a.mjs', "import { x } from '../b.ts'", 'imports node/page/b.ts'],
+    ['node/page/status/a.mjs', "import { x } from 'undici'", 'imports undici'],
     ['node/http/a.ts', "import type { x } from '../events/b.ts'", 'imports node/events/b.ts'],
     ['node/http/a.ts', "import { x } from '../events/index.ts'", 'imports node/events/index.ts'],
     ['node/machine/a.ts', "import { x } from '../events/b.ts'", 'imports node/events/b.ts'],
     ['node/machine/a.ts', "import { x } from '../access/b.ts'", 'imports node/access/b.ts'],
     ['node/leveldb/a.ts', "import { x } from '../machine/b.ts'", 'imports node/machine/b.ts'],
     ['node/util/a.ts', "import { x } from '../api.ts'", 'imports node/api.ts'],
+    ['node/page/common/a.mjs', "import '../status/b.mjs'", 'imports node/page/status/b.mjs'],
+    ['node/page/explorer/a.mjs', "import '../status/b.mjs'", 'imports node/page/status/b.mjs'],
+    ['node/queue/replicated/a.ts', "import '../local/b.ts'", 'imports node/queue/local/b.ts'],
+    ['node/queue/replicated/a.ts', "import '../../api.ts'", 'imports node/api.ts'],
+    ['node/queue/replicated/a.ts', "import 'node:fs'", 'imports node:fs'],
+    ['node/queue/replicated/a.ts', 'const now = Date.now()', 'names Date'],
+    ['node/queue/local/a.ts', "import '../routes/b.ts'", 'imports node/queue/routes/b.ts'],
+    ['client/contract/logs/a.ts', "import '../api/b.ts'", 'imports client/contract/api/b.ts'],
+    ['client/contract/api/a.ts', "import '../files/b.ts'", 'imports client/contract/files/b.ts'],
+    ['cluster/shipper/a.ts', "import '../verify/ledger/b.ts'", 'imports cluster/verify/ledger/'],
+    ['cluster/local/a.ts', "import '../commands/start.ts'", 'imports cluster/commands/start.ts'],
+    ['cluster/verify/new/a.ts', '', 'has no place in the order'],
     ['client/sdk/new/a.ts', '', 'has no place in the order'],
     ['node/new/a.ts', '', 'has no place in the order'],
     ['node/a.ts', "import { x } from '../client/index.ts'", 'imports client/index.ts'],
     ['node/a.ts', "import { x } from 'vitest'", 'imports vitest'],
     [
       'cluster/commands/common/a.ts',
-      "import { x } from '../local/b.ts'",
+      "import { x } from '../../local/b.ts'",
       'imports cluster/local/b.ts',
     ],
     ['client/a.ts', "import { x } from '../node/b.ts'", 'imports node/b.ts'],
@@ -127,6 +139,20 @@ describe('a planted violation is caught', () => {
     expect(broken).toEqual([
       'node/queue/take.ts imports node/locks/held.ts, which node/queue/ may not',
       'node/queue/take.ts imports node/group/group.ts, which node/queue/ may not',
+    ])
+  })
+
+  test('the inside of another room, from a subfolder or in one', () => {
+    const rooms = ['locks', 'queue', 'hooks'].map((name) => [`node/${name}/index.ts`, ''])
+    const broken = judged({
+      ...Object.fromEntries(rooms),
+      'node/queue/routes/a.ts': "import '../../locks/b.ts'",
+      'node/hooks/a.ts': "import '../queue/local/b.ts'",
+    })
+
+    expect(broken).toEqual([
+      'node/queue/routes/a.ts imports node/locks/b.ts, which node/queue/routes/ may not',
+      'node/hooks/a.ts imports node/queue/local/b.ts, which node/hooks/ may not',
     ])
   })
 
