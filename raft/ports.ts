@@ -143,7 +143,9 @@ export interface StateMachine<Result> {
   /** Deletes what has arrived of a snapshot, and keeps what this node has applied itself. */
   dropInstall?(): Promise<void>
   installComplete(): boolean
-  /** The complete snapshot does not continue the data of this node, which may be their last copy. */
+  /**
+   * The complete snapshot does not continue the data of this node, which may be their last copy.
+   */
   installDiverges?(): boolean
   /**
    * Checks the received snapshot, and makes it durable. Returns false if the checksum is wrong.

@@ -171,7 +171,9 @@ export class SnapshotUpload {
 }
 
 const ASKS_UNANSWERED_MAX = 4
-/** A snapshot that diverges is fetched again after a pause, which doubles up to so many timeouts. */
+/**
+ * A snapshot that diverges is fetched again after a pause, which doubles up to so many timeouts.
+ */
 const DIVERGED_PAUSE_TIMEOUTS_MAX = 8_192
 
 type Install = NonNullable<Ready['install']>
@@ -348,7 +350,9 @@ export class SnapshotDownload {
     if (this.#install === install) this.#ask(install)
   }
 
-  /** Either store may be damaged, or the leader comes from an old disk and lacks what this node has. */
+  /**
+   * Either store may be damaged, or the leader comes from an old disk and lacks what this node has.
+   */
   async #keepOwnState(sender: NodeId): Promise<void> {
     const { stateMachine, askAgainTicks, diverged } = this.#options
     const tries = this.#divergence?.tries ?? 0

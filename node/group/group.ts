@@ -72,10 +72,7 @@ export async function openGroup(options: GroupOptions): Promise<Group> {
     appliedIndex: () => machine.appliedIndex,
     digestAt: (index) => machine.digestsAt(index)?.events,
   })
-  const isBusy = (): boolean => {
-    const { last, commit } = replica.glance()
-    return last.index > commit
-  }
+  const isBusy = (): boolean => hasUncommitted(replica)
   const lastPosition = (): number => machine.stats().lastPosition
   const pace =
     sleep === undefined ? null : new ChunkPace({ isBusy, lastPosition, monotonicMs, sleep })
@@ -111,4 +108,9 @@ export async function openGroup(options: GroupOptions): Promise<Group> {
     gossip.attach('pressure', backend!.throttle)
   }
   return { machine, replica, backend, compareDigests, tick }
+}
+
+function hasUncommitted(replica: Replica<EntryResult>): boolean {
+  const { last, commit } = replica.glance()
+  return last.index > commit
 }
