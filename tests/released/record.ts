@@ -1,5 +1,5 @@
 // `node tests/released/record.ts COMMIT` adds a release: its own code writes a store and, if it can, a
-// backup. If it can erase, one topic is erased.
+// backup. If it can erase, one topic is erased. Its OpenAPI documents and its types are saved, too.
 
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
@@ -9,8 +9,10 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { DataDir } from '../../cluster/local/data-dir.ts'
 import { leasePorts } from '../../cluster/local/ports.ts'
 import { ClusterProcesses } from '../../cluster/local/processes.ts'
+import { documentsOf } from './api/openapi.ts'
+import { schemaOfTypes } from './api/types.ts'
 import { call, contentOf, isAtRest, publishAll } from './content.ts'
-import { checkOut, fileOf } from './releases.ts'
+import { checkOut, fileOf, saveApi } from './releases.ts'
 
 const [release] = process.argv.slice(2)
 if (release === undefined || existsSync(fileOf(release, '.')))
@@ -37,20 +39,22 @@ async function restart(): Promise<void> {
 
 await restart()
 await publishAll(url)
-if (existsSync(own('cluster/commands/forget.ts')))
-  await call(`${url}/forget`, '{"topic":"orders.paid"}')
+const { COMMANDS } = await import(own('cluster/commands.mjs'))
+if ('forget' in COMMANDS) await call(`${url}/forget`, '{"topic":"orders.paid"}')
 while (!(await isAtRest(url))) await sleep(100)
 // At a start, LevelDB turns its log into a table.
 await restart()
 const expected = await contentOf(url)
-const hasBackups = existsSync(own('cluster/commands/backup.ts'))
+const hasBackups = 'backup' in COMMANDS
 if (hasBackups)
   execFileSync(process.execPath, [
-    own('cluster/commands/backup.ts'),
+    own('cluster/sekali.mjs'),
+    'backup',
     own('data/backup'),
     '--nodes',
     url,
   ])
+const api = { documents: await documentsOf(url), types: schemaOfTypes(temporary) }
 await cluster.stop('n1')
 
 mkdirSync(fileOf(release, '.'))
@@ -61,6 +65,7 @@ for (const [kind, folder] of Object.entries({
   const archive = fileOf(release, `${kind}.tar.xz`)
   execFileSync('tar', ['-cJf', archive, '--exclude=LOG*', '-C', own('data'), folder])
 }
+saveApi(release, api)
 writeFileSync(fileOf(release, 'expected.json'), `${JSON.stringify(expected, null, 2)}\n`)
 await cluster.stopAll()
 rmSync(temporary, { recursive: true, force: true })

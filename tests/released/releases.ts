@@ -1,10 +1,13 @@
 // The releases, each with a folder here that is named after its commit. record.ts has written them.
 
 import { execFileSync } from 'node:child_process'
-import { globSync, readFileSync } from 'node:fs'
+import { globSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
+import { gunzipSync, gzipSync } from 'node:zlib'
+import type { Document } from './api/openapi.ts'
+import type { Schema } from './api/schemas.ts'
 
-const ROOT = path.join(import.meta.dirname, '..', '..')
+export const ROOT = path.join(import.meta.dirname, '..', '..')
 
 export const fileOf = (release: string, name: string) =>
   path.join(import.meta.dirname, release, name)
@@ -17,6 +20,25 @@ export const ARCHIVES = globSync('*/*.tar.xz', { cwd: import.meta.dirname })
 /** What the release itself has answered. */
 export const expectedOf = (release: string) =>
   JSON.parse(readFileSync(fileOf(release, 'expected.json'), 'utf8'))
+
+export interface Api {
+  readonly documents: Record<string, Document>
+  readonly types: Schema
+}
+
+const API_FILE = 'api.json.gz'
+
+/** By release. */
+export function releasedApis(): Map<string, Api> {
+  const read = (release: string): Api =>
+    JSON.parse(gunzipSync(readFileSync(fileOf(release, API_FILE))).toString())
+  const releases = globSync(`*/${API_FILE}`, { cwd: import.meta.dirname }).map(path.dirname)
+  return new Map(releases.map((release) => [release, read(release)]))
+}
+
+export function saveApi(release: string, api: Api): void {
+  writeFileSync(fileOf(release, API_FILE), gzipSync(JSON.stringify(api)))
+}
 
 /** A store becomes the folder `n1` of this directory, and a backup the folder `backup`. */
 export function unpack(release: string, kind: string, directory: string): void {
