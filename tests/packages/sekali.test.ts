@@ -10,6 +10,7 @@ import { leasePorts } from '../../cluster/local/ports.ts'
 import { NODE_FLAGS } from '../../cluster/node-flags.mjs'
 import { until } from '../cluster/follow-world.ts'
 import { test } from '../fixture.ts'
+import { launchBrowser, openTab } from '../tools/browser.ts'
 import { Project, ROOT, tarball } from './project.ts'
 
 const KILOBYTES_MAX = 40 * 1024
@@ -141,6 +142,28 @@ test('TypeScript, strict, finds the types of the client and of the cluster', asy
   expect(await project.run(process.execPath, [tsc, '-p', '.'])).toBe('')
 })
 
+/** Each page with something that it shows only after all its scripts have run. */
+const PAGES = {
+  '/': 'text=logs.packaged',
+  '/explore?topic=logs.**&since=all': 'text=a packaged line',
+  '/docs': '.opblock',
+  '/problems': 'a[href$="not-found"]',
+  '/problems/not-found': 'h1',
+}
+
+async function loadEachPage(url: string): Promise<void> {
+  await fetch(`${url}/v1/lines?topic=logs.packaged`, { method: 'POST', body: 'a packaged line\n' })
+  const browser = await launchBrowser()
+  onTestFinished(() => browser.close())
+  const { page, complaints } = await openTab(browser)
+  for (const [address, selector] of Object.entries(PAGES)) {
+    await page.goto(url + address)
+    expect(complaints, address).toEqual([])
+    await page.locator(selector).filter({ visible: true }).first().waitFor()
+  }
+  expect(complaints).toEqual([])
+}
+
 describe.each([22, 24])('in Node.js %i', (version) => {
   const isReady = (port: string) => () =>
     fetch(`http://127.0.0.1:${port}/readyz`).then(
@@ -169,7 +192,7 @@ describe.each([22, 24])('in Node.js %i', (version) => {
     expect(await ended).toBe(0)
   })
 
-  test('`sekali node` runs one node with the settings of its environment', async () => {
+  test('`sekali node` runs one node with the settings of its environment, and serves each page', async () => {
     const { basePort: port } = await leasePorts()
     const env = {
       NODE_ID: 'n1',
@@ -183,11 +206,10 @@ describe.each([22, 24])('in Node.js %i', (version) => {
       stdio: 'ignore',
     })
     const ended = new Promise((resolve) => started.once('exit', resolve))
+    onTestFinished(() => void started.kill('SIGKILL'))
     await until('the node is ready', isReady(env.PORT))
 
-    const styles = await fetch(`http://127.0.0.1:${port}/docs/swagger-ui.css`)
-    expect(styles.status).toBe(200)
-    expect((await fetch(`http://127.0.0.1:${port}/assets/page.css`)).status).toBe(200)
+    await loadEachPage(`http://127.0.0.1:${port}`)
     const commandLine = execFileSync('ps', ['-ww', '-o', 'args=', '-p', String(started.pid)])
     expect(String(commandLine)).toContain(NODE_FLAGS.join(' '))
 
