@@ -29,9 +29,8 @@ function buildClient(): void {
       'client/index.ts',
       'client/sdk/platform/web.ts',
       'client/sdk/outbox/web.ts',
-      // The explorer loads these, and the SDK imports the other modules that it loads.
-      'client/contract/query/query-hints.mjs',
-      'client/contract/query/query-notes.mjs',
+      // The pages load these, and the SDK imports only some of them.
+      ...globSync('client/contract/**/*.mjs', { cwd: ROOT }),
     ],
     'client',
     CLIENT,
