@@ -51,7 +51,7 @@ test('the nodes of a killed program end, also a paused one, and its temporary di
 })
 
 const COMMAND = `
-  import { endWithStarter } from './cluster/cli/starter.ts'
+  import { endWithStarter } from './cluster/commands/common/starter.ts'
   endWithStarter()
   process.on('SIGTERM', () => process.exit())
   setInterval(() => {}, 1000)
