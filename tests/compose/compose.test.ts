@@ -10,6 +10,8 @@ import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { type PublishAnswer, publishAnswerSchema } from '../../client/contract/api/publish.ts'
 import { eventsPageSchema } from '../../client/contract/api/read.ts'
+import { NodeClient } from '../../cluster/commands/common/node-client.ts'
+import { leasePorts } from '../../cluster/local/ports.ts'
 import {
   ALL_PROFILES,
   ComposeProject,
@@ -20,6 +22,8 @@ import {
   type Service,
   until,
 } from './project.ts'
+
+const IMAGE_BYTES_MAX = 200 * 1024 * 1024
 
 const run = promisify(execFile)
 const missing = await missingEngine()
@@ -118,6 +122,31 @@ describe.skipIf(missing !== null)('three containers', () => {
     expect(packages).toContain('undici')
     expect(packages).not.toContain('typescript')
     expect(packages).not.toContain('@opentelemetry')
+  })
+
+  test('have a small image, which alone is a healthy node though nothing is set', async ({
+    onTestFinished,
+  }) => {
+    const image = await project.inspect('n1', '{{.Config.Image}}')
+    const { basePort: port } = await leasePorts()
+    const ports = ['--publish', `127.0.0.1:${port}:8001`]
+    const container = await docker('run', '--detach', '--read-only', ...ports, image)
+    onTestFinished(async () => void (await docker('rm', '--force', '--volumes', container)))
+    const url = `http://127.0.0.1:${port}`
+    const client = new NodeClient(url)
+    onTestFinished(() => client.close())
+
+    await until('it is healthy', async () => {
+      const health = await docker('inspect', '--format', '{{.State.Health.Status}}', container)
+      return health === 'healthy' || null
+    })
+
+    const answer = await client.publish('{"topic":"orders","event_id":"o-1"}')
+    expect(answer).toMatchObject({ status: 200, node: 'n1' })
+    for (const file of ['', 'explore', 'assets/page.css', 'client/contract/patterns.mjs'])
+      expect((await fetch(`${url}/${file}`)).status, file).toBe(200)
+    const bytes = Number(await docker('image', 'inspect', '--format', '{{.Size}}', image))
+    expect(bytes).toBeLessThan(IMAGE_BYTES_MAX)
   })
 
   test('are published to and judged by the profile `demo`', async () => {

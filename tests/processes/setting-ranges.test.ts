@@ -7,6 +7,7 @@ import { LIMITS } from '../../node/config/limits.ts'
 import { variableOf } from '../../node/config/variables.ts'
 import { committed } from '../cluster/load.ts'
 import { test } from '../fixture.ts'
+import { IS_FULL } from '../volume.ts'
 
 const MIB = 1024 * 1024
 const RANGES = {
@@ -43,8 +44,9 @@ test.for(Object.entries(RANGES).flatMap(([name, ends]) => ends.map((value) => [n
   '%s=%d',
   async ([name, value], { newCluster }) => {
     const refusal = refusalOf({ [name]: value })
-    if (refusal === null) await expectStart(newCluster, { [name]: value })
-    else expect(refusal).toContain(name)
+    if (refusal !== null) expect(refusal).toContain(name)
+    // The small volume starts nodes only with all ends at once, in the next test.
+    else if (IS_FULL) await expectStart(newCluster, { [name]: value })
   },
 )
 
