@@ -1,9 +1,9 @@
 // Finds the leader of a cluster in the statistics of its nodes.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Stats } from '../../client/contract/state.ts'
-import { CommandError } from '../cli/args.ts'
-import type { NodeClient } from '../cli/node-client.ts'
+import type { Stats } from '../../client/contract/api/state.ts'
+import { CommandError } from '../commands/common/args.ts'
+import type { NodeClient } from '../commands/common/node-client.ts'
 
 const POLL_MS = 20
 

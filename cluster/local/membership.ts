@@ -1,10 +1,10 @@
 // Adds and removes the nodes of a running local cluster, by the routes that an operator uses.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { votersFor } from '../../client/contract/members.ts'
-import type { Cluster, Member } from '../../client/contract/state.ts'
-import { CommandError } from '../cli/args.ts'
-import { detailOf, NodeClient } from '../cli/node-client.ts'
+import { votersFor } from '../../client/contract/api/members.ts'
+import type { Cluster, Member } from '../../client/contract/api/state.ts'
+import { CommandError } from '../commands/common/args.ts'
+import { detailOf, NodeClient } from '../commands/common/node-client.ts'
 import type { Links } from './links.ts'
 import { PORTS_PER_CLUSTER, refuseBusyNodes } from './ports.ts'
 import type { ClusterProcesses } from './processes.ts'

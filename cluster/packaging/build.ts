@@ -29,9 +29,8 @@ function buildClient(): void {
       'client/index.ts',
       'client/sdk/platform/web.ts',
       'client/sdk/outbox/web.ts',
-      // The explorer loads these, and the SDK imports the other modules that it loads.
-      'client/contract/query-hints.mjs',
-      'client/contract/query-notes.mjs',
+      // The pages load these, and the SDK imports only some of them.
+      ...globSync('client/contract/**/*.mjs', { cwd: ROOT }),
     ],
     'client',
     CLIENT,
@@ -52,7 +51,8 @@ async function buildProgram(): Promise<void> {
   const commands = Object.keys(COMMANDS).filter((name) => name !== 'node')
   await bundle(
     [
-      ...[...commands, 'cli/starter', 'testing'].map((name) => `cluster/${name}.ts`),
+      ...[...commands, 'common/starter'].map((name) => `cluster/commands/${name}.ts`),
+      ...['cluster/publish.ts', 'cluster/testing.ts'],
       ...['node/healthcheck.ts', ...nodeEntries()],
     ],
     PROGRAM,
@@ -60,10 +60,12 @@ async function buildProgram(): Promise<void> {
   // The client is not joined: it has other files for browsers.
   cpSync(CLIENT, path.join(PROGRAM, 'client'), { recursive: true })
   writeFileSync(path.join(PROGRAM, 'cluster/testing.d.ts'), typesOf('cluster/testing.ts'))
-  cpSync(path.join(ROOT, 'node/page/assets'), path.join(PROGRAM, 'node/page/assets'), {
-    recursive: true,
-  })
-  for (const file of ['cluster/bench/delays/delay.c', 'cluster/bench/delays/probe.mjs'])
+  for (const file of globSync('node/page/*/*', { cwd: ROOT }))
+    cpSync(path.join(ROOT, file), path.join(PROGRAM, file))
+  for (const file of [
+    'cluster/verify/bench/delays/delay.c',
+    'cluster/verify/bench/delays/probe.mjs',
+  ])
     cpSync(path.join(ROOT, file), path.join(PROGRAM, file))
   for (const file of SWAGGER_UI) {
     const source = path.join(ROOT, 'node_modules', 'swagger-ui-dist', file)

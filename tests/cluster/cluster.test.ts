@@ -4,12 +4,12 @@
 
 import path from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
-import type { PublishAnswer } from '../../client/contract/publish.ts'
-import type { NodeClient } from '../../cluster/cli/node-client.ts'
+import type { PublishAnswer } from '../../client/contract/api/publish.ts'
+import type { NodeClient } from '../../cluster/commands/common/node-client.ts'
 import { clusterOfFile } from '../fixture.ts'
 import { committed, compare, expectAllStored, Load, newId, run } from './load.ts'
 
-const COMMANDS = path.join(import.meta.dirname, '..', '..', 'cluster')
+const COMMANDS = path.join(import.meta.dirname, '..', '..', 'cluster', 'commands')
 
 const cluster = await clusterOfFile()
 const { clients } = cluster
@@ -112,7 +112,7 @@ describe('a cluster of three processes', () => {
 
   test('is published to by command: the second time, everything is a duplicate', async () => {
     const parameters = [
-      path.join(COMMANDS, 'publish.ts'),
+      path.join(COMMANDS, '..', 'publish.ts'),
       ...['--nodes', cluster.urls.join(','), '--events', '500', '--duplicate', '0', '--seed', '7'],
     ]
 

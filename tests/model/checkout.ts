@@ -11,7 +11,7 @@ export const ROOT = path.join(import.meta.dirname, '..', '..')
 
 /** By file, the constants that get another value, as regular expressions. Older releases lack some. */
 export const SMALL: Readonly<Record<string, Readonly<Record<string, string | number>>>> = {
-  'client/contract/retention.ts': { MAX_BYTES_MIN: 1_000, MAX_AGE_SEC_MIN: 1 },
+  'client/contract/api/retention.ts': { MAX_BYTES_MIN: 1_000, MAX_AGE_SEC_MIN: 1 },
   'node/events/follow/subscribers.ts': { PAGE_EVENTS_MAX: 50, PAGE_SCAN_MAX: 100 },
   'node/events/search/pages.ts': { QUICK_MS: 0, PAGE_MS_MAX: 4 },
   'node/events/search/search.ts': { STEP_EVENTS: 250 },
@@ -54,8 +54,12 @@ export const SMALL: Readonly<Record<string, Readonly<Record<string, string | num
   'node/admission/reading.ts': { READ_HERE_BYTES_MAX: 1_048_576 },
   'node/leveldb/open-level.ts': { WRITE_BUFFER_BYTES: 131_072 },
 
-  'node/queue/finder.ts': { FOUND_IN_MEMORY_MAX: 200, PAGE_MATCHES_MAX: 100, PAGE_SCAN_MAX: 200 },
-  'node/queue/sweep.ts': { PAUSE_MS: 200 },
+  'node/queue/local/finder.ts': {
+    FOUND_IN_MEMORY_MAX: 200,
+    PAGE_MATCHES_MAX: 100,
+    PAGE_SCAN_MAX: 200,
+  },
+  'node/queue/local/sweep.ts': { PAUSE_MS: 200 },
   // Larger, too: ticks are most of what an idle node costs.
   'node/group/raft-settings.ts': { TICK_MS_MAX: 50 },
   'node/group/membership/reconciler.ts': { ROUND_MS: 100 },
@@ -70,11 +74,11 @@ const PROGRAMS = {
   node: 'node/main.ts',
   'write-watch-thread': 'node/background/write-watch-thread.ts',
   client: 'client/index.ts',
-  backup: 'cluster/backup.ts',
-  compare: 'cluster/compare.ts',
-  forget: 'cluster/forget.ts',
-  publish: 'cluster/publish.ts',
-  retention: 'cluster/retention.ts',
+  backup: 'cluster/commands/backup.ts',
+  compare: 'cluster/commands/compare.ts',
+  forget: 'cluster/commands/forget.ts',
+  publish: 'cluster/commands/publish.ts',
+  retention: 'cluster/commands/retention.ts',
 }
 const HELPERS = ['preload', 'shell', 'worker'] as const
 
@@ -123,6 +127,8 @@ function isSameFile(root: string, ours: string, theirs: string): boolean {
 
 function programsIn(root: string): Record<string, string> {
   const files = globSync('{node,client,cluster}/**/*.ts', { cwd: root })
+  // `cluster/backup.ts` is the command of an older checkout, and its namesakes have longer paths.
+  files.sort((one, other) => one.length - other.length)
   const find = (ours: string) => files.find((theirs) => isSameFile(root, ours, theirs))!
   return Object.fromEntries(Object.entries(PROGRAMS).map(([name, file]) => [name, find(file)]))
 }

@@ -12,11 +12,11 @@ import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Webhook } from 'standardwebhooks'
 import { expect, onTestFinished, test } from 'vitest'
-import { type Group, groupsAnswerSchema } from '../../client/contract/queue.ts'
+import { type Group, groupsAnswerSchema } from '../../client/contract/api/queue.ts'
 import { clusterOfFile, directoryOfFile } from '../fixture.ts'
 import { volume } from '../volume.ts'
 
-const COMMAND = path.join(import.meta.dirname, '..', '..', 'cluster', 'push.ts')
+const COMMAND = path.join(import.meta.dirname, '../../cluster/commands/push.ts')
 const OLD_SECRET = `whsec_${btoa('0123456789abcdef0123456789abcdef')}`
 const SECRET = `whsec_${btoa('fedcba9876543210fedcba9876543210')}`
 const EVENTS = volume(1_000, 10_000)

@@ -4,7 +4,7 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { expect, test, vi } from 'vitest'
-import { FRAME } from '../../../client/contract/backup.ts'
+import { FRAME } from '../../../client/contract/files/backup.ts'
 import { framesOf } from '../../../node/backup/frames.ts'
 import { EXIT, exitCodeOf } from '../../../node/exit-codes.ts'
 import { encodeReport } from '../../../node/peers/report.ts'
@@ -17,7 +17,7 @@ import { into, newDirectory, started } from './tools.ts'
 const PAYLOAD = { text: 'x'.repeat(100) }
 const KIND_AT = 8
 
-/** Writes files of format 1. tests/cluster/backup restores those of the present format. */
+/** Writes files of format 1. tests/cluster/commands/backup restores those of the present format. */
 async function save(node: TestNode, folder: string, after = 0): Promise<void> {
   const snapshot = await node.backend.snapshot()
   const { position } = snapshot
