@@ -8,7 +8,7 @@ import { CheckedStore } from './checked-store.ts'
 import { checked } from './checksums.ts'
 import { beginConversion } from './conversion.ts'
 import { type LevelStore, levelStore, readingAhead } from './level-store.ts'
-import { FORMAT_MARK, FORMAT_VALUE, FORMAT_VERSION, FORMAT_WITH_RUNS } from './marks.ts'
+import { FORMAT_MARK, FORMAT_VALUE, FORMAT_VERSION, FORMAT_WITH_SCHEDULE } from './marks.ts'
 import { ALL_KEYS, type Database, type KeyRange } from './sorted-store.ts'
 import {
   isRefusalOfTheSystem,
@@ -124,9 +124,9 @@ async function settleFormat(
     const isWithoutChecksums = mark.length === 1 && mark[0] === 1
     if (isWithoutChecksums) return beginConversion(raw)
     const [version] = checked(FORMAT_MARK, mark)
-    if (version! >= FORMAT_VERSION && version! <= FORMAT_WITH_RUNS) return
+    if (version! >= FORMAT_VERSION && version! <= FORMAT_WITH_SCHEDULE) return
     throw new StoreFormatError(
-      `${directory} has format ${version}; this release knows ${FORMAT_WITH_RUNS}`,
+      `${directory} has format ${version}; this release knows ${FORMAT_WITH_SCHEDULE}`,
     )
   }
   await store.put(FORMAT_MARK, FORMAT_VALUE, { sync: true })

@@ -17,8 +17,15 @@ import type { Totals } from './formats/totals.ts'
 import { readRuns } from './ids/stored-ids.ts'
 import { Maintenance } from './maintenance.ts'
 import { StoreQueries } from './queries/queries.ts'
+import {
+  readDeferringTopics,
+  readSchedule,
+  type SchedulePage,
+  type ScheduleQuery,
+} from './queries/schedule.ts'
 import type { RunSelect } from './queries/select.ts'
 import type {
+  Counted,
   EventBlock,
   EventId,
   EventReader,
@@ -241,7 +248,19 @@ export class DedupStateMachine extends ReplicatedState implements EventReader {
     return this.read((position) => this.#queries.topics(after, limit, position, isWanted))
   }
 
-  countUpTo(topic: string, position: number): Promise<number> {
-    return this.read((last) => this.#queries.countUpTo(topic, Math.min(position, last)))
+  countUpTo(topic: string, position: number, what: Counted = 'events'): Promise<number> {
+    return this.read((last) => this.#queries.countUpTo(topic, Math.min(position, last), what))
+  }
+
+  get dueToMs(): number {
+    return this.#journal.dueToMs
+  }
+
+  schedule(query: ScheduleQuery): Promise<SchedulePage> {
+    return this.read((last) => readSchedule(this.#store, this.cuts, query, last))
+  }
+
+  deferringTopics(): Promise<readonly string[]> {
+    return this.read(() => readDeferringTopics(this.#store))
   }
 }

@@ -2,7 +2,7 @@
 // A `state` sums up all events to a position: the position itself, a digest and counters.
 
 import { SekaliError } from '../../client/errors.ts'
-import { FORMAT_WITH_RUNS } from '../leveldb/marks.ts'
+import { FORMAT_WITH_RUNS, FORMAT_WITH_SCHEDULE } from '../leveldb/marks.ts'
 import type { Database, SortedStore } from '../leveldb/sorted-store.ts'
 import { TimeSlices } from '../util/time-slices.ts'
 import { ColdBlocks } from './cold/cold-blocks.ts'
@@ -22,7 +22,7 @@ import { type Chunk, readChunk } from './events/snapshot-chunk.ts'
 import { openCommand } from './formats/command.ts'
 import { rethrowFromStore } from './formats/damage.ts'
 import { CONTENT_RANGES } from './formats/keys.ts'
-import { RUNS_LOG_FORMAT } from './formats/log-format.ts'
+import { JOBS_LOG_FORMAT, RUNS_LOG_FORMAT } from './formats/log-format.ts'
 import { decodeTotals, EMPTY_TOTALS, encodeTotals, type Totals } from './formats/totals.ts'
 import { KeyFilter } from './ids/key-filter.ts'
 import { Packs } from './packs/packs.ts'
@@ -62,6 +62,8 @@ export class EventJournal {
   sweep: Sweep
   /** What is forgotten. The records know it. */
   cuts = new Cuts()
+  /** That of the records, but it moves only together with the events. */
+  dueToMs = 0
 
   constructor(database: Database, storeFormat: number, options: JournalOptions = {}) {
     const { sweptKeys, compact, zstd = ZSTD_IN_PLACE } = options
@@ -130,8 +132,8 @@ export class EventJournal {
   /** Call this before events are written. The store gets runs once no older release can open it. */
   async followLogFormat(logFormat: number): Promise<void> {
     const { format } = this.packs
-    if (logFormat >= RUNS_LOG_FORMAT && !format.has(FORMAT_WITH_RUNS))
-      await format.raise(FORMAT_WITH_RUNS)
+    const needed = logFormat >= JOBS_LOG_FORMAT ? FORMAT_WITH_SCHEDULE : FORMAT_WITH_RUNS
+    if (logFormat >= RUNS_LOG_FORMAT && !format.has(needed)) await format.raise(needed)
   }
 
   positionIn(state: Uint8Array): number {
@@ -162,7 +164,7 @@ export class EventJournal {
     this.erasures.append(this.cuts)
     if (this.#listeners.length > 0 && decision.topics.length > 0) {
       const topics = () => decision.topics.map(({ bytes }) => Buffer.from(bytes).toString())
-      for (const listener of this.#listeners) listener(topics)
+      for (const listener of this.#listeners) listener(topics, decision.firstRunAtMs)
     }
   }
 

@@ -214,6 +214,7 @@ export class ReplicatedState implements StateMachine<EntryResult> {
     const { index, term } = last
     const value = encodeAppliedMark({ index, term, state: this.#stateWith(step.state) })
     this.#journal.advance(step, { key: APPLIED_MARK, value })
+    this.#journal.dueToMs = this.records.dueToMs
 
     this.#index = index
     this.#term = term
@@ -433,7 +434,7 @@ export class ReplicatedState implements StateMachine<EntryResult> {
       this.#bases?.note(step.totals)
       if (entry.index === 1) this.records.firstEntryTerm = entry.term
       if (nextTurn && content?.type === 'events') {
-        const steps = step.decideInSteps()
+        const steps = step.decideInSteps(this.records.dueToMs)
         let last = steps.next()
         for (; !last.done; last = steps.next()) await nextTurn()
         results.push(last.value)
@@ -448,7 +449,7 @@ export class ReplicatedState implements StateMachine<EntryResult> {
     if (type === 'config') this.records.configure(decodePins(data).map(({ node }) => node))
     switch (content?.type) {
       case 'events':
-        return step.decide()
+        return step.decide(this.records.dueToMs)
       case 'requests':
         return content.requests.map((request) => this.#carryOut(request, step))
       case 'clock':
@@ -471,7 +472,7 @@ export class ReplicatedState implements StateMachine<EntryResult> {
       if (command !== null) step.skip()
       return answers
     }
-    return { answers, outcome: command === null ? null : step.decide() }
+    return { answers, outcome: command === null ? null : step.decide(this.records.dueToMs) }
   }
 
   async #emptyAtNextStartIfForeign<T>(work: Promise<T>): Promise<T> {
@@ -523,6 +524,7 @@ export class ReplicatedState implements StateMachine<EntryResult> {
     const { records, events } = decodeState(state)
     await this.#journal.goTo(events, erasureTotalsIn(lines).count)
     this.records.load(lines, records)
+    this.#journal.dueToMs = this.records.dueToMs
     this.#index = index
     this.#term = term
     this.#ring.forget()

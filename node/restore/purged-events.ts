@@ -11,8 +11,9 @@ import { chunkAfter, chunkGroups, chunkOf } from '../machine/events/snapshot-chu
 import { type EventCursor, openCommand } from '../machine/formats/command.ts'
 import type { EventGroup } from '../machine/formats/event-groups.ts'
 import { isGap, mayBeginGap, oneGapFor } from '../machine/formats/gaps.ts'
+import { EMPTY_TOPIC, type TopicCount } from '../machine/formats/keys.ts'
 import { decodeState } from '../machine/formats/state.ts'
-import { stripped, topicTotalsIn } from '../machine/formats/stripped.ts'
+import { countedWith, stripped } from '../machine/formats/stripped.ts'
 import { ReplicatedRecords, tenantsOf } from '../machine/records/replicated-records.ts'
 import type { SavedState } from './backup.ts'
 
@@ -20,10 +21,8 @@ import type { SavedState } from './backup.ts'
 const EXPIRED_TOPICS_MAX = 250_000
 
 /** The last event of a topic whose id has expired. It stays, with what the topic has had up to there. */
-interface LastExpired {
+interface LastExpired extends TopicCount {
   readonly position: number
-  readonly events: number
-  readonly bytes: number
 }
 
 /** How far one of the two passes has read. */
@@ -81,11 +80,8 @@ async function lastExpired(
         if (firstPosition + cursor.count - 1 > ids.upTo(topic)) continue
         const before = topics.get(topic)
         if (before === undefined && topics.size === topicsMax) continue
-        const { events, bytes } = topicTotalsIn(cursor) ?? {
-          events: (before?.events ?? 0) + 1,
-          bytes: (before?.bytes ?? 0) + cursor.size,
-        }
-        topics.set(topic, { position: firstPosition + cursor.seen - 1, events, bytes })
+        const position = firstPosition + cursor.seen - 1
+        topics.set(topic, { ...countedWith(before ?? EMPTY_TOPIC, cursor), position })
       }
     }
   }

@@ -13,6 +13,7 @@ import {
   topicKey,
 } from '../formats/keys.ts'
 import { readSetOf } from '../formats/read-set.ts'
+import { deferringTopicKey, schedulePairsOf } from '../formats/schedule-keys.ts'
 import { idsIn, removeIds } from '../ids/stored-ids.ts'
 import type { Packs } from '../packs/packs.ts'
 
@@ -34,11 +35,15 @@ export async function dropAbove(packs: Packs, position: number): Promise<void> {
     })
     names.forEach((name, i) => {
       const first = firsts[i]
-      if (first !== undefined && positionIn(first) > position) batch.del(name)
+      if (first === undefined || positionIn(first) <= position) return
+      batch.del(name)
+      batch.del(deferringTopicKey(topics[i]!.bytes))
     })
     for (const [first, value] of groups) {
       for (const topic of readSetOf([openCommand(value)]).topics)
         batch.del(topicKey(topic.bytes, first))
+      for (const cursor = openCommand(value); cursor.next(); )
+        for (const [key] of schedulePairsOf(cursor, first + cursor.seen - 1)) batch.del(key)
       batch.del(entryKey(first))
     }
     await batch.write()

@@ -11,8 +11,11 @@ import {
   type EventCursor,
   FINGERPRINT_AT,
   FINGERPRINT_BYTES,
+  IS_DEFERRED,
   joined,
+  KEY_SPACE_AT,
   KEY_SPACE_SOURCE,
+  openCommand,
   partOf,
 } from '../formats/command.ts'
 import type { HashedKey } from '../formats/hashed-key.ts'
@@ -33,7 +36,8 @@ import {
 } from '../formats/keys.ts'
 import type { ReadSet, TouchedTopic } from '../formats/read-set.ts'
 import { ACCEPTED, CONFLICT, DUPLICATE, type EntryOutcome } from '../formats/results.ts'
-import { topicTotalsIn } from '../formats/stripped.ts'
+import { deferringTopicKey, schedulePairsOf } from '../formats/schedule-keys.ts'
+import { countedWith } from '../formats/stripped.ts'
 import { addToDigest, encodeTotals, type Totals } from '../formats/totals.ts'
 import { hashOfKey } from '../ids/filter-tables.ts'
 import { extentsOf, membersIn, NO_RUN, type Runs } from '../ids/runs.ts'
@@ -68,10 +72,12 @@ export class Decision {
   readonly groupsWithRuns: number[] = []
   /** So many of `newIds` replace a run. */
   runsExtended = 0
+  /** The earliest `run_at` among the new deferred events. */
+  firstRunAtMs = Number.POSITIVE_INFINITY
   /** The positions of the stored events that duplicates have met. */
   readonly originals: number[] = []
   readonly topics: readonly TouchedTopic[]
-  readonly topicCounts: { events: number; bytes: number }[]
+  readonly topicCounts: TopicCount[]
   readonly newTopics: TouchedTopic[] = []
 
   readonly #commands: readonly EventCursor[]
@@ -99,7 +105,7 @@ export class Decision {
     this.totals = before
     this.topics = reads.topics
     this.#topicsBefore = before.topics
-    this.topicCounts = view.topicCounts.map(({ events, bytes }) => ({ events, bytes }))
+    this.topicCounts = [...view.topicCounts]
     this.#known = [...view.dedup]
     this.#view = view
     this.#topicsOfCloudEvents = view.topicsOfCloudEvents
@@ -132,8 +138,9 @@ export class Decision {
     this.#eventIndex += this.#commands[this.#commandIndex++]!.count
   }
 
-  decide(): EntryOutcome {
-    const steps = this.decideInSteps()
+  /** `dueToMs`: the watermark of time, up to which no event is deferred any more. */
+  decide(dueToMs = 0): EntryOutcome {
+    const steps = this.decideInSteps(dueToMs)
     for (;;) {
       const step = steps.next()
       if (step.done) return step.value
@@ -141,8 +148,8 @@ export class Decision {
   }
 
   /** It yields only within a long command. */
-  *decideInSteps(): Generator<void, EntryOutcome> {
-    const cursor = this.#commands[this.#commandIndex++]!
+  *decideInSteps(dueToMs = 0): Generator<void, EntryOutcome> {
+    const cursor = withoutOverdue(this.#commands[this.#commandIndex++]!, dueToMs)
     const positions = new Float64Array(cursor.count)
     const flags = new Uint8Array(cursor.count)
     const first = this.totals.position + 1
@@ -236,6 +243,9 @@ export class Decision {
     const topic = this.#reads.topicIndexOfEvent[this.#eventIndex]!
     if (cursor.isCloudEvent) this.#topicsOfCloudEvents?.set(position, this.#textOf(topic))
     this.#countForTopic(topic, position, cursor, touched)
+    if (!cursor.isDeferred) return
+    for (const pair of schedulePairsOf(cursor, position)) this.#put(...pair)
+    this.firstRunAtMs = Math.min(this.firstRunAtMs, cursor.runAtMs ?? Number.POSITIVE_INFINITY)
   }
 
   #putGroup(first: number, value: Uint8Array): void {
@@ -301,9 +311,10 @@ export class Decision {
     }
     if (this.#lastInCommand[topic] === 0) touchedTopics.push(topic)
     this.#lastInCommand[topic] = position
-    const totals = topicTotalsIn(cursor)
-    count.events = totals?.events ?? count.events + 1
-    count.bytes = totals?.bytes ?? count.bytes + cursor.size
+    const after = countedWith(count, cursor)
+    if (count.deferred === 0 && after.deferred > 0)
+      this.#put(deferringTopicKey(this.#reads.topics[topic]!.bytes), NONE)
+    this.topicCounts[topic] = after
   }
 
   #indexTopic(topic: number, first: number): void {
@@ -316,6 +327,22 @@ export class Decision {
     this.keys.push(key)
     this.values.push(value)
   }
+}
+
+/**
+ * The cursor of a group may have passed the place of such an event in the index, so it must come by its
+ * position. The entry itself stays as it is: the log may still send it to a peer.
+ */
+function withoutOverdue(command: EventCursor, dueToMs: number): EventCursor {
+  if (dueToMs === 0) return command
+  let changed: Uint8Array | null = null
+  while (command.next()) {
+    if (!command.isDeferred || command.runAtMs! > dueToMs) continue
+    changed ??= new Uint8Array(command.bytes)
+    changed[command.start + KEY_SPACE_AT]! &= ~IS_DEFERRED
+  }
+  command.rewind()
+  return changed === null ? command : openCommand(changed)
 }
 
 function refuseOther(known: Uint8Array, at: number, position: number, cursor: EventCursor): void {

@@ -27,6 +27,7 @@ import {
   topicKey,
 } from '../formats/keys.ts'
 import { readSetOf } from '../formats/read-set.ts'
+import { schedulePairsOf } from '../formats/schedule-keys.ts'
 import { addToDigest, type Totals } from '../formats/totals.ts'
 import { idsIn, type PlacedId, readRuns } from '../ids/stored-ids.ts'
 import { IMAGE_KEYS } from '../images.ts'
@@ -44,6 +45,7 @@ const OTHERS = [
   CONTENT_RANGES.purged,
   CONTENT_RANGES.returned,
   CONTENT_RANGES.erasures,
+  CONTENT_RANGES.deferringTopic,
 ]
 
 export class Scrubber {
@@ -196,8 +198,10 @@ export class Scrubber {
     const own = await this.#outsideRuns(idsIn(first, value))
     const found = await this.#store.getMany([...own.map(({ key }) => key), ...names])
     const tombstones: (readonly [position: number, topic: string])[] = []
+    const scheduled: Uint8Array[] = []
     for (let place = 0; cursor.next(); ) {
       const position = first + cursor.seen - 1
+      for (const [key] of schedulePairsOf(cursor, position)) scheduled.push(key)
       if (own[place]?.position === position) this.#checkId(own[place]!, found[place++], cursor)
       if (cursor.isStripped && !cursor.isBorrowed)
         tombstones.push([position, cursor.text(cursor.topicAt, cursor.eventIdAt)])
@@ -205,6 +209,8 @@ export class Scrubber {
     await this.#checkStripped(tombstones.filter(([at, topic]) => !this.#cuts.has(topic, at)))
     if (found.includes(undefined))
       throw new StoreDamagedError(`no topic leads to the events from position ${first} on`)
+    if (scheduled.length > 0 && (await this.#store.getMany(scheduled)).includes(undefined))
+      throw new StoreDamagedError(`the schedule lacks an event from position ${first} on`)
   }
 
   async #outsideRuns(ids: readonly PlacedId[]): Promise<PlacedId[]> {

@@ -92,11 +92,11 @@ export class Survey {
   #search(
     scope: Scope,
     after: number,
-    verdictOf: (group: EventGroup, passed: TopicCount) => Verdict,
+    verdictOf: (group: EventGroup, passed: Pick<TopicCount, 'events' | 'bytes'>) => Verdict,
   ): Promise<Expired> {
     return this.#source.read(async (last) => {
       let read = 0
-      let passed: TopicCount = { events: 0, bytes: 0 }
+      let passed: Pick<TopicCount, 'events' | 'bytes'> = { events: 0, bytes: 0 }
       let lastMatch = 0
       let expired = { to: 0, reached: after, ...passed }
       const isMatching = new Map<string, boolean>()
@@ -125,7 +125,7 @@ export class Survey {
     group: EventGroup,
     scope: Scope,
     isMatching: Map<string, boolean>,
-  ): TopicCount & { readonly lastMatch: number } {
+  ): Pick<TopicCount, 'events' | 'bytes'> & { readonly lastMatch: number } {
     const { firstPosition, cursor } = group
     const hasErasures = this.#singles.size + this.#unpurged.size > 0
     const isUntouched = !hasErasures && firstPosition > this.#watermarks.highest

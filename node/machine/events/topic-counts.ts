@@ -4,6 +4,7 @@
 import { lastOf, type SortedStore } from '../../leveldb/sorted-store.ts'
 import { StoreDamagedError } from '../../leveldb/store-errors.ts'
 import {
+  EMPTY_TOPIC,
   positionIn,
   type TopicCount,
   type TopicState,
@@ -13,7 +14,6 @@ import {
 import type { TouchedTopic } from '../formats/read-set.ts'
 
 const TOPICS_REMEMBERED_MAX = 20_000
-const NONE: TopicCount = { events: 0, bytes: 0 }
 const SEARCHES_AT_ONCE = 16
 
 export class TopicCounts {
@@ -36,7 +36,8 @@ export class TopicCounts {
     const known: TouchedTopic[] = []
     topics.forEach((topic, i) => {
       const first = firstPositions[i]
-      if (first === undefined || positionIn(first) > position) this.#counts.set(topic.key, NONE)
+      if (first === undefined || positionIn(first) > position)
+        this.#counts.set(topic.key, EMPTY_TOPIC)
       else known.push(topic)
     })
     for (let i = 0; i < known.length; i += SEARCHES_AT_ONCE) {

@@ -5,6 +5,7 @@
 //   event:    size u32 (of the whole event) · kind u8 (1 for a CloudEvent, else 0)
 //             · fingerprint 16 bytes (a hash of the content)
 //             · lengths of topic u16, event_id u16, source u16, timestamp u8
+//             · run_at u48 (ms since 1970), if the kind has the bit HAS_RUN_AT
 //             · topic · event_id · source · timestamp · payload (JSON text), all UTF-8
 //
 // In the database, the content of forgotten events is gone; stripped.ts describes what stays.
@@ -41,6 +42,15 @@ export const KEY_SPACE_AT = 4
 export const IS_STRIPPED = 2
 /** With IS_STRIPPED: the node had only the leader's word for it, and its records may not say why. */
 export const IS_BORROWED = 8
+export const HAS_RUN_AT = 16
+/**
+ * Consumer groups get this event through the index of schedule-keys.ts. The proposer sets the bit if `run_at` is
+ * in the future, and apply clears it if that time has come meanwhile. A tombstone keeps it.
+ */
+export const IS_DEFERRED = 32
+/** Only between the encoder and the proposer: `run_at` still counts from now. */
+export const IS_DELAY = 64
+export const RUN_AT_BYTES = 6
 /** Stands for events in a row that are deleted whole: size u32 · kind · count u32. */
 export const DELETED = 4
 export const DELETED_COUNT_AT = KEY_SPACE_AT + 1
@@ -60,6 +70,8 @@ export interface EncodedEvents {
   readonly bytes: Uint8Array
   /** Only if there are events with long numbers. */
   readonly rounded?: readonly RoundedFingerprint[]
+  /** Some of the events have `run_at` or `delay_sec`. */
+  readonly hasTimes?: true
 }
 
 /** The fingerprint that the first releases gave to an event with long numbers. */
@@ -182,6 +194,15 @@ export class EventCursor {
     return (this.bytes[this.start + KEY_SPACE_AT]! & IS_BORROWED) !== 0
   }
 
+  get isDeferred(): boolean {
+    return (this.bytes[this.start + KEY_SPACE_AT]! & IS_DEFERRED) !== 0
+  }
+
+  get runAtMs(): number | null {
+    const at = this.start + EVENT_HEAD_BYTES
+    return this.topicAt === at ? null : readUint48(this.bytes, at)
+  }
+
   /** The bytes of the whole event, also if it has lost its content. */
   get size(): number {
     return this.isStripped ? readUint32(this.bytes, this.payloadAt) : this.end - this.start
@@ -222,7 +243,8 @@ export class EventCursor {
       return false
     }
 
-    const parts = start + EVENT_HEAD_BYTES
+    const parts =
+      start + EVENT_HEAD_BYTES + (bytes[start + KEY_SPACE_AT]! & HAS_RUN_AT ? RUN_AT_BYTES : 0)
     if (parts > bytes.length) throw new MalformedCommandError(`event ${this.seen} is cut`)
     this.start = start
     this.end = start + readUint32(bytes, start)

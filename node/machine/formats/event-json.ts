@@ -39,10 +39,14 @@ function receivedAtOf({ bytes }: EventCursor): string {
   return lastReceived.text
 }
 
+function runAtField({ runAtMs }: EventCursor): string {
+  return runAtMs === null ? '' : `,"run_at":"${new Date(runAtMs).toISOString()}"`
+}
+
 export function eventJson(cursor: EventCursor, position: number): Uint8Array {
   const receivedAt = receivedAtOf(cursor)
   const kind = cursor.isCloudEvent ? ',"cloudevent":true' : ''
-  const end = `,"received_at":"${receivedAt}"${kind}}`
+  const end = `,"received_at":"${receivedAt}"${runAtField(cursor)}${kind}}`
   return written(cursor, `{"position":${position}`, EVENT, PAYLOAD, end)
 }
 
@@ -50,7 +54,7 @@ export function eventJson(cursor: EventCursor, position: number): Uint8Array {
 export function messageJson(cursor: EventCursor, position: number): Uint8Array {
   const receivedAt = receivedAtOf(cursor)
   const end = `,"position":${position},"key":"${eventKey(cursor)}","received_at":"${receivedAt}"`
-  return written(cursor, '', MESSAGE, PAYLOAD, end)
+  return written(cursor, '', MESSAGE, PAYLOAD, end + runAtField(cursor))
 }
 
 export function cloudEventJson(cursor: EventCursor): Uint8Array {

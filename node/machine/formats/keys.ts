@@ -3,7 +3,7 @@
 //
 //   e · position               → a list of new events (command.ts); the first one has this position.
 //                                Old lists are packed (packs/pack.ts)
-//   t · topic · position       → how many events and bytes the topic had after this list was added
+//   t · topic · position       → how many events, bytes and deferred events the topic had after this list was added
 //   d · 0 · topic · event_id   → position of this event · a hash of its content (16 bytes). If the id was
 //                                forgotten and has come again, the same for its earlier events follows
 //   d · 1 · source · id        → the same for a CloudEvent
@@ -20,11 +20,12 @@
 // Positions and counts have 6 bytes, and the 0 or 1 after `d` has one byte. In `t` and `d`, the
 // length of the topic or source (2 bytes) comes before its text. The database also has keys that
 // begin with `m` (leveldb/marks.ts), `a` (machine/images.ts), `s` or `w` (machine/columns/), `x`
-// (machine/erasures/), or `F`, `G` or `H` (ids/saved-filter.ts).
+// (machine/erasures/), `q` or `u` (schedule-keys.ts), or `F`, `G` or `H` (ids/saved-filter.ts).
 
 import { readUint16, readUint48, writeUint16, writeUint48 } from '../../util/numbers.ts'
 import { ERASURE_KEYS } from '../erasures/erasure-log.ts'
 import { type EventCursor, FINGERPRINT_AT, FINGERPRINT_BYTES, joined } from './command.ts'
+import { DEFERRING_TOPIC_KEYS, SCHEDULE_KEYS } from './schedule-keys.ts'
 
 const DEDUP = 0x64
 const ENTRY = 0x65
@@ -45,6 +46,8 @@ export const CONTENT_RANGES = {
   returned: prefixRange(RETURNED),
   topic: prefixRange(TOPIC),
   erasures: ERASURE_KEYS,
+  schedule: SCHEDULE_KEYS,
+  deferringTopic: DEFERRING_TOPIC_KEYS,
 }
 
 export const PACKED_KEY: Uint8Array = Buffer.from('packed')
@@ -171,17 +174,21 @@ export function topicPosition(key: Uint8Array): number {
 export interface TopicCount {
   readonly events: number
   readonly bytes: number
+  readonly deferred: number
 }
+
+export const EMPTY_TOPIC: TopicCount = { events: 0, bytes: 0, deferred: 0 }
 
 export interface TopicState extends TopicCount {
   readonly lastPosition: number
 }
 
 export function topicValue(state: TopicState): Uint8Array {
-  const value = new Uint8Array(3 * POSITION_BYTES)
+  const value = new Uint8Array((state.deferred > 0 ? 4 : 3) * POSITION_BYTES)
   writeUint48(value, 0, state.events)
   writeUint48(value, POSITION_BYTES, state.bytes)
   writeUint48(value, 2 * POSITION_BYTES, state.lastPosition)
+  if (state.deferred > 0) writeUint48(value, 3 * POSITION_BYTES, state.deferred)
   return value
 }
 
@@ -190,6 +197,7 @@ export function topicState(value: Uint8Array): TopicState {
     events: readUint48(value, 0),
     bytes: readUint48(value, POSITION_BYTES),
     lastPosition: readUint48(value, 2 * POSITION_BYTES),
+    deferred: value.length > 3 * POSITION_BYTES ? readUint48(value, 3 * POSITION_BYTES) : 0,
   }
 }
 

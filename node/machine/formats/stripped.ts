@@ -9,7 +9,7 @@
 //
 // One item of kind 4 stands for events in a row that are deleted: size u32 · kind · how many u32.
 // The last event of a topic stays, and its payload goes on with what the topic has had up to there:
-// events u48 · bytes u48.
+// events u48 · bytes u48 · deferred events u48, if there are any.
 
 import { readUint48, writeUint32, writeUint48 } from '../../util/numbers.ts'
 import { EMPTY_SUM } from '../digest-sum.ts'
@@ -22,6 +22,7 @@ import {
   type EventCursor,
   FINGERPRINT_AT,
   FINGERPRINT_BYTES,
+  HAS_RUN_AT,
   IS_BORROWED,
   IS_STRIPPED,
   joined,
@@ -36,6 +37,7 @@ import { addToDigest, writeDigest } from './totals.ts'
 
 const SIZE_BYTES = 4
 const TOTALS_BYTES = 12
+const DEFERRED_BYTES = 6
 const NOTHING = new Uint8Array(0)
 
 /** What becomes of an event. With the totals of its topic, it is stripped, and keeps them. */
@@ -110,7 +112,22 @@ export function topicTotalsIn({
 }: EventCursor): TopicCount | null {
   const at = payloadAt + SIZE_BYTES
   if (!isStripped || end < at + TOTALS_BYTES) return null
-  return { events: readUint48(bytes, at), bytes: readUint48(bytes, at + TOTALS_BYTES / 2) }
+  return {
+    events: readUint48(bytes, at),
+    bytes: readUint48(bytes, at + TOTALS_BYTES / 2),
+    deferred: end > at + TOTALS_BYTES ? readUint48(bytes, at + TOTALS_BYTES) : 0,
+  }
+}
+
+/** What the topic of this event has had up to here, if it had `before` up to its previous one. */
+export function countedWith(before: TopicCount, event: EventCursor): TopicCount {
+  return (
+    topicTotalsIn(event) ?? {
+      events: before.events + 1,
+      bytes: before.bytes + event.size,
+      deferred: before.deferred + Number(event.isDeferred),
+    }
+  )
 }
 
 function withoutContent(
@@ -121,9 +138,14 @@ function withoutContent(
   const { bytes, start, topicAt, eventIdAt, sourceAt, timestampAt } = cursor
   const names = bytes.subarray(topicAt, cursor.isCloudEvent ? timestampAt : sourceAt)
   const payloadAt = EVENT_HEAD_BYTES + names.length
-  const size = payloadAt + SIZE_BYTES + (totals === null ? 0 : TOTALS_BYTES)
+  const size =
+    payloadAt +
+    SIZE_BYTES +
+    (totals === null ? 0 : TOTALS_BYTES) +
+    (totals?.deferred ? DEFERRED_BYTES : 0)
   const event = new Uint8Array(size)
-  const kind = bytes[start + KEY_SPACE_AT]! | IS_STRIPPED | (isBorrowed ? IS_BORROWED : 0)
+  const kind =
+    (bytes[start + KEY_SPACE_AT]! & ~HAS_RUN_AT) | IS_STRIPPED | (isBorrowed ? IS_BORROWED : 0)
   writeEventHead(event, 0, size, kind, [
     bytes.subarray(topicAt, eventIdAt),
     bytes.subarray(eventIdAt, sourceAt),
@@ -138,6 +160,7 @@ function withoutContent(
   if (totals !== null) {
     writeUint48(event, payloadAt + SIZE_BYTES, totals.events)
     writeUint48(event, payloadAt + SIZE_BYTES + TOTALS_BYTES / 2, totals.bytes)
+    if (totals.deferred > 0) writeUint48(event, size - DEFERRED_BYTES, totals.deferred)
   }
   return event
 }

@@ -28,6 +28,7 @@ import {
 } from '../formats/keys.ts'
 import { countToFetch, noteGroup } from '../formats/large-groups.ts'
 import { idKeyOf } from '../formats/read-set.ts'
+import { schedulePairsOf } from '../formats/schedule-keys.ts'
 import { stripped } from '../formats/stripped.ts'
 import { removeIds } from '../ids/stored-ids.ts'
 import type { Replacement } from '../packs/packs.ts'
@@ -282,13 +283,14 @@ function topicIn(topics: Topics, cursor: EventCursor, pattern: TopicMatcher): To
 function deleteIn(
   { firstPosition, cursor }: EventGroup,
   topics: Topics,
-  { entries, ids }: Changes,
+  { entries, ids, indexes }: Changes,
   fateOf: (topic: Topic, position: number) => 'stays' | 'deleted' | TopicCount,
 ): void {
   const value = stripped(cursor, firstPosition, (position) => {
     const topic = topics.get(cursor.text(cursor.topicAt, cursor.eventIdAt, 'latin1'))
     const fate = topic ? fateOf(topic, position) : 'stays'
     if (fate === 'deleted') ids.set(position, idKeyOf(cursor))
+    if (fate !== 'stays') for (const [key] of schedulePairsOf(cursor, position)) indexes.push(key)
     return fate
   })
   cursor.rewind()

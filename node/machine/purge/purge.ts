@@ -20,6 +20,7 @@ import { Scope } from '../erasures/scope.ts'
 import { openCommand } from '../formats/command.ts'
 import { EventGroups, type Step, type StepSpan } from '../formats/event-groups.ts'
 import { PURGED_IDS_KEY, positionIn, positionValue } from '../formats/keys.ts'
+import { schedulePairsOf } from '../formats/schedule-keys.ts'
 import { type Fate, stripped } from '../formats/stripped.ts'
 import type { Packs } from '../packs/packs.ts'
 import { type BetweenEntries, Deletion, type OnDeletedIds, type Rewrite } from './deletion.ts'
@@ -305,15 +306,21 @@ export class Purge {
 
   async #strip(step: Step, fateOf: (topic: string, position: number) => Fate): Promise<Step> {
     const entries = new Map<number, Uint8Array>()
+    const unscheduled: Uint8Array[] = []
     for (const { firstPosition, cursor } of step.groups) {
-      const value = stripped(cursor, firstPosition, (position) =>
-        fateOf(cursor.text(cursor.topicAt, cursor.eventIdAt), position),
-      )
+      const value = stripped(cursor, firstPosition, (position) => {
+        const fate = fateOf(cursor.text(cursor.topicAt, cursor.eventIdAt), position)
+        if (fate !== 'stays')
+          for (const [key] of schedulePairsOf(cursor, position)) unscheduled.push(key)
+        return fate
+      })
       if (value !== null) entries.set(firstPosition, value)
     }
     if (entries.size === 0) return step
     const write = await this.#rewrite(entries)
-    await write(this.#store.batch())
+    const batch = this.#store.batch()
+    for (const key of unscheduled) batch.del(key)
+    await write(batch)
     return step
   }
 

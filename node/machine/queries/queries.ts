@@ -31,6 +31,7 @@ import {
 import { positionsOfIds } from '../ids/stored-ids.ts'
 import { Scan, type Scanned } from './scan.ts'
 import type {
+  Counted,
   EventBlock,
   EventId,
   Page,
@@ -223,20 +224,21 @@ export class StoreQueries {
     return { topics, next: null }
   }
 
-  async countUpTo(name: string, asked: number): Promise<number> {
+  async countUpTo(name: string, asked: number, what: Counted): Promise<number> {
     const position = Math.max(asked, this.#cuts.ids.upTo(name)) // What comes before may be deleted.
     const topic = Buffer.from(name)
     const range = { gte: topicKey(topic, 0), lte: topicKey(topic, position) }
     const found = await lastOf(this.#store, range)
     if (found === undefined) return 0
-    const { events, lastPosition } = topicState(found[1])
-    if (lastPosition <= position) return events
+    const { [what]: events, lastPosition } = topicState(found[1])
+    if (lastPosition <= position || events === 0) return events
     // The position is within a group of events. Their count includes those that come later.
     const from = position + 1
     let later = 0
     for await (const group of this.#groups.all({ from, to: lastPosition, descending: false })) {
       for (const _ of positionsIn(group, { from, to: lastPosition, descending: false })) {
-        if (hasTopic(group.cursor, topic)) later += 1
+        if (hasTopic(group.cursor, topic) && (what === 'events' || group.cursor.isDeferred))
+          later += 1
       }
     }
     return events - later

@@ -9,6 +9,7 @@ import type { Survey } from '../events/survey.ts'
 import type { EventCursor } from '../formats/command.ts'
 import type { Digests } from '../formats/results.ts'
 import type { Filters } from '../search/filters.ts'
+import type { SchedulePage, ScheduleQuery } from './schedule.ts'
 import type { Selection, SelectTask } from './select.ts'
 
 export type EventId = SeenRequest['ids'][number]
@@ -92,8 +93,10 @@ export interface Packing {
   readonly pendingBlocks: number
 }
 
-/** `topics` decodes the names, which only some listeners need. */
-export type TopicsListener = (topics: () => readonly string[]) => void
+/** `topics` decodes the names, which only some listeners need. `firstRunAtMs`: of the deferred events, or infinite. */
+export type TopicsListener = (topics: () => readonly string[], firstRunAtMs: number) => void
+
+export type Counted = 'events' | 'deferred'
 
 export interface EventReader {
   /** Changes when the store is given up. What was read before may have had wrong positions. */
@@ -149,5 +152,11 @@ export interface EventReader {
   /** Up to this position, this node has deleted the content of forgotten events. */
   purgedTo(pattern: string): number
   /** How many events this topic has up to this position. It takes as long for many as for few. */
-  countUpTo(topic: string, position: number): Promise<number>
+  countUpTo(topic: string, position: number, what?: Counted): Promise<number>
+  /** The watermark of time. A read that begins now finds all deferred events up to it, and no more can come. */
+  readonly dueToMs: number
+  /** Deferred events, by their `run_at`. */
+  schedule(query: ScheduleQuery): Promise<SchedulePage>
+  /** All topics that have had deferred events. */
+  deferringTopics(): Promise<readonly string[]>
 }

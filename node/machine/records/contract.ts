@@ -67,6 +67,8 @@ export interface Machine<Op, Answer> {
   configure?(voters: readonly string[]): void
   /** Only one capability has these: its records say what the cluster has forgotten. */
   readonly cuts?: Cuts
+  /** Only the queue has this: the watermark of time, up to which deferred events are due. It never falls. */
+  readonly dueToMs?: number
 }
 
 export class Refusal {

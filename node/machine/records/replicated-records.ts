@@ -55,6 +55,7 @@ export class ReplicatedRecords {
   readonly #machines: Readonly<Record<string, Machine<unknown, unknown>>>
   readonly #onFault: (error: unknown) => void
   readonly #tenants: Tenants
+  readonly #scheduler: Machine<unknown, unknown> | undefined
   readonly newestFormat: number
   readonly cuts: Cuts
   firstEntryTerm: number | null = null
@@ -76,6 +77,11 @@ export class ReplicatedRecords {
     )
     const machines = Object.values(this.#machines)
     this.cuts = machines.find(({ cuts }) => cuts !== undefined)?.cuts ?? new Cuts()
+    this.#scheduler = machines.find(({ dueToMs }) => dueToMs !== undefined)
+  }
+
+  get dueToMs(): number {
+    return this.#scheduler?.dueToMs ?? 0
   }
 
   get format(): number {
