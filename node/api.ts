@@ -79,6 +79,8 @@ export interface Backend {
   standing(): Standing
   /** The clock `wall` of all nodes at this moment. Use it for times to live. */
   sharedMs(): number
+  /** The latest time of day that the clocks of a majority have reached, or 0 while too few are known. */
+  majorityMs(): number
   /** Returns the result of `work` only if it does not rest on events that the other voters lack. */
   witnessed<Result>(work: () => Promise<Result>): Promise<Result>
 

@@ -8,7 +8,7 @@ import type { Backend as Api, ProcessFacts, Quorum, Reached, Snapshot, Standing 
 import { HistoryMachine } from '../backup/index.ts'
 import { withFirstFingerprints } from '../ingest/first-fingerprints.ts'
 import type { EncodedEvents } from '../machine/formats/command.ts'
-import { BASIS_LOG_FORMAT } from '../machine/formats/log-format.ts'
+import { BASIS_LOG_FORMAT, JOBS_LOG_FORMAT } from '../machine/formats/log-format.ts'
 import type { EntryOutcome, EntryResult } from '../machine/formats/results.ts'
 import type { EventReader, StoreStats } from '../machine/queries/types.ts'
 import type { AddressedOp } from '../machine/records/contract.ts'
@@ -26,6 +26,7 @@ import { PreferredLeader, type PreferredLeaderOptions } from './preferred-leader
 import { QuorumClock, type QuorumClockOptions } from './quorum-clock.ts'
 import { Readiness, type ReadinessOptions } from './readiness.ts'
 import { type Done, RequestQueue, type RequestQueueOptions } from './request-queue.ts'
+import { stampRunTimes } from './run-times.ts'
 import { mayBeScattered, ScatteredDuplicates } from './scattered-duplicates.ts'
 import { snapshotOf } from './snapshot.ts'
 import { Throttle, type ThrottleOptions } from './throttle.ts'
@@ -217,6 +218,7 @@ export class Backend implements Api {
     // Ops may name a lease, which must not run out meanwhile.
     const turnMs = ops.length > 0 ? null : this.throttle.turnOf(batch.count, deadlineMs)
     if (turnMs !== null) await this.#waiters.until(turnMs, () => this.#stopping)
+    if (batch.hasTimes) await this.#stampRunTimes(batch, deadlineMs)
     const needsLook = batch.rounded !== undefined && !this.#replica.rebuilding
     const events = needsLook ? await withFirstFingerprints(batch, this.events) : batch
     const { answers, outcome } = await (mayBeScattered(events)
@@ -226,6 +228,18 @@ export class Backend implements Api {
         })
       : this.#ask(ops, events, deadlineMs))
     return { answers, outcome: outcome! }
+  }
+
+  async #stampRunTimes(batch: EncodedEvents, deadlineMs: number): Promise<void> {
+    const refusal = this.#readiness.writeRefusal(true) ?? this.formats.refusal([], JOBS_LOG_FORMAT)
+    if (refusal !== null) throw refusal
+    if (!(await this.#waiters.until(deadlineMs, () => this.quorumClock.majorityMs > 0)))
+      throw new SekaliError('no_leader', 'this node has heard no majority; nothing is stored')
+    await stampRunTimes(batch, this, this.quorumClock, deadlineMs)
+  }
+
+  majorityMs(): number {
+    return this.quorumClock.majorityMs
   }
 
   async request(ops: readonly AddressedOp[], deadlineMs: number): Promise<readonly unknown[]> {

@@ -65,9 +65,9 @@ export class FormatUpgrade {
     propose(encodeRaise({ term, format })).catch(() => {})
   }
 
-  refusal(ops: readonly AddressedOp[]): SekaliError | null {
+  refusal(ops: readonly AddressedOp[], formatMin = 0): SekaliError | null {
     const { records, members } = this.#options
-    const format = records.formatOf(ops)
+    const format = Math.max(formatMin, records.formatOf(ops))
     if (format <= records.format) return null
     const behind = members().filter((id) => (this.newestOf(id) ?? 0) < format)
     const reason =

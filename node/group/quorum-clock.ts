@@ -4,6 +4,8 @@
 // Each node reports its clock to the others. If this node's is behind the voters' median, it takes that.
 // Of two clocks, the later one counts: a late stamp only keeps an event longer.
 
+import { majority } from '../../raft/core/quorum.ts'
+
 /** Reports take time, and right clocks differ a little. */
 const TOLERANCE_MS = 1_000
 
@@ -32,10 +34,30 @@ export class QuorumClock {
 
   /** This node's clock minus the median. */
   get offsetMs(): number {
+    const { own, all } = this.#differences()
+    return own - (all[all.length >> 1] ?? own)
+  }
+
+  /** The latest time that the clocks of a majority have reached, or 0 while too few are known. */
+  get majorityMs(): number {
+    const { voters, monotonicMs } = this.#options
+    const difference = this.#differences().all.at(-majority(voters().length))
+    return difference === undefined ? 0 : Math.floor(monotonicMs() + difference)
+  }
+
+  /** Unlike `nowMs`, this also corrects a clock that is ahead. A delay counts from here. */
+  get correctedMs(): number {
+    const { offsetMs } = this
+    const isRight = offsetMs >= 0 && offsetMs <= TOLERANCE_MS
+    return Math.ceil(this.#options.wallMs() - (isRight ? 0 : offsetMs))
+  }
+
+  /** To this node's monotonic time: of its own clock, and in ascending order of the voters' clocks. */
+  #differences(): { own: number; all: number[] } {
     const { wallMs, monotonicMs, voters, nodeId } = this.#options
     const own = wallMs() - monotonicMs()
     const all = voters().flatMap((id) => (id === nodeId ? own : (this.#peers.get(id) ?? [])))
-    return own - (all.sort((one, other) => one - other)[all.length >> 1] ?? own)
+    return { own, all: all.sort((one, other) => one - other) }
   }
 
   get nowMs(): number {

@@ -8,20 +8,31 @@ import {
   EVENT_HEAD_BYTES,
   FINGERPRINT_AT,
   FINGERPRINT_BYTES,
+  HAS_RUN_AT,
+  IS_DELAY,
   type RoundedFingerprint,
+  RUN_AT_BYTES,
   writeEventHead,
 } from '../machine/formats/command.ts'
+import { writeUint48 } from '../util/numbers.ts'
 import { eventTooLarge, invalidEvent } from './faults.ts'
 import { copy, JsonScanner } from './json-scanner.ts'
 import type { Parts } from './part.ts'
 
 export type PublishLimits = Pick<RequestLimits, 'batchEventsMax' | 'eventBytesMax'>
 
+/** A `run_at` since 1970, or a delay from now. */
+export interface RunTime {
+  readonly ms: number
+  readonly isDelay: boolean
+}
+
 export abstract class Encoder {
   readonly json: JsonScanner
   fault: SekaliError | null = null
   protected out: Buffer
   #outEnd = 0
+  #hasTimes = false
   readonly #rounded: RoundedFingerprint[] = []
   readonly #limits: PublishLimits
 
@@ -53,7 +64,8 @@ export abstract class Encoder {
 
   finish(): EncodedEvents {
     if (this.fault !== null) throw this.fault
-    const batch = { count: this.json.eventIndex, bytes: this.out.subarray(0, this.#outEnd) }
+    const events = { count: this.json.eventIndex, bytes: this.out.subarray(0, this.#outEnd) }
+    const batch: EncodedEvents = this.#hasTimes ? { ...events, hasTimes: true } : events
     return this.#rounded.length === 0 ? batch : { ...batch, rounded: this.#rounded }
   }
 
@@ -71,9 +83,14 @@ export abstract class Encoder {
     this.#rounded.push({ place: this.json.eventIndex, start, fingerprint: rounded })
   }
 
-  protected appendWithoutFingerprint(keySpace: number, parts: Parts): number {
+  protected appendWithoutFingerprint(
+    keySpace: number,
+    parts: Parts,
+    time: RunTime | null = null,
+  ): number {
     const start = this.#outEnd
-    let size = EVENT_HEAD_BYTES
+    const headBytes = EVENT_HEAD_BYTES + (time === null ? 0 : RUN_AT_BYTES)
+    let size = headBytes
     for (const part of parts) size += part.length
     this.#outEnd += size
     if (this.#outEnd > this.out.length) {
@@ -81,8 +98,14 @@ export abstract class Encoder {
       larger.set(this.out.subarray(0, start))
       this.out = larger
     }
-    writeEventHead(this.out, start, size, keySpace, parts)
-    let at = start + EVENT_HEAD_BYTES
+    let kind = keySpace
+    if (time !== null) {
+      kind |= HAS_RUN_AT | (time.isDelay ? IS_DELAY : 0)
+      writeUint48(this.out, start + EVENT_HEAD_BYTES, time.ms)
+      this.#hasTimes = true
+    }
+    writeEventHead(this.out, start, size, kind, parts)
+    let at = start + headBytes
     for (const part of parts) at = copy(part.bytes, part.start, part.end, this.out, at)
     return start
   }

@@ -3,13 +3,14 @@
 // The node never drops or converts a part of an event silently. So it refuses an event that has an
 // unknown field, or the same field twice.
 
+import { DELAY_SECONDS_MAX } from '../../client/contract/api/event.ts'
 import { NAME_CODE_POINTS_MAX } from '../../client/contract/api/limits.ts'
 import { textFault } from '../../client/contract/api/topic.ts'
 import { asInstant, INSTANT_FAULT } from '../../client/contract/instant.ts'
 import { FINGERPRINT_BYTES, KEY_SPACE_TOPIC } from '../machine/formats/command.ts'
 import { showInput } from '../util/show-input.ts'
-import { instantOf } from '../util/timestamp.ts'
-import { Encoder, type PublishLimits } from './encoder.ts'
+import { instantOf, instantOfText } from '../util/timestamp.ts'
+import { Encoder, type PublishLimits, type RunTime } from './encoder.ts'
 import { fingerprintOf } from './fingerprint.ts'
 import { CANONICAL_AT, copy, type JsonScanner } from './json-scanner.ts'
 import { Part, type Parts } from './part.ts'
@@ -21,6 +22,10 @@ const SOURCE = 2
 const TIMESTAMP = 3
 const PAYLOAD = 4
 const FIELD_BYTES = FIELDS.map((name) => Buffer.from(name))
+
+const UNSIGNED_NUMBER = /^(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?(?=[\s,}])/
+const NUMBER_LENGTH_MAX = 64
+const LAST_RUN_AT_MS = Date.parse('9999-12-31T23:59:59.999Z')
 
 const QUOTE = 0x22
 const OPEN_BRACE = 0x7b
@@ -36,6 +41,7 @@ export class EventEncoder extends Encoder {
   readonly #receivedAtMs: number
   #receivedAt: Buffer | null = null
   readonly #parts: Parts = [absent(), absent(), absent(), absent(), absent()]
+  #time: RunTime | null = null
   #payloadAt = 0
   #canonicalPayloadEnd = 0
 
@@ -52,11 +58,12 @@ export class EventEncoder extends Encoder {
       return
     }
     for (const part of this.#parts) part.set(ABSENT)
+    this.#time = null
     json.hasLongNumber = false
     json.object(this.#member)
     this.#check()
     if (this.fault !== null) return
-    const start = this.appendWithoutFingerprint(KEY_SPACE_TOPIC, this.#parts)
+    const start = this.appendWithoutFingerprint(KEY_SPACE_TOPIC, this.#parts, this.#time)
     const fingerprint = this.#fingerprint()
     this.writeFingerprint(start, fingerprint, json.hasLongNumber ? this.#rounded() : null)
   }
@@ -67,7 +74,9 @@ export class EventEncoder extends Encoder {
     json.string()
     const field = fieldOf(json)
     if (field === -1) {
-      this.#unknownMember()
+      const name = this.fault === null ? json.lastString() : ''
+      if (name === 'run_at' || name === 'delay_sec') this.#timeMember(name)
+      else this.#unknownMember()
       return
     }
     const part = this.#parts[field]!
@@ -81,6 +90,35 @@ export class EventEncoder extends Encoder {
     if (field === PAYLOAD) this.#payload(part)
     else this.#text(json.field, part)
     if (json.hasLoneSurrogate) this.note(json.field, 'holds half a surrogate pair')
+  }
+
+  #timeMember(field: 'run_at' | 'delay_sec'): void {
+    const { json } = this
+    if (this.#time !== null) this.note(field, 'is a second time; give one run_at or one delay_sec')
+    json.colon()
+    json.field = field
+    const isDelay = field === 'delay_sec'
+    this.#time = { isDelay, ms: isDelay ? this.#delayMs() : this.#runAtMs() }
+  }
+
+  #runAtMs(): number {
+    const part = absent()
+    this.#text('run_at', part)
+    const ms = instantOf(part.bytes, part.start, part.end) || instantOfText(String(part))
+    if (Number.isNaN(ms)) this.note('run_at', `${showInput(String(part))} ${INSTANT_FAULT}`)
+    return Math.min(Math.max(0, Math.ceil(ms)), LAST_RUN_AT_MS)
+  }
+
+  /** json.value() would overwrite the canonical form of a payload that came before. */
+  #delayMs(): number {
+    const { json } = this
+    const ahead = Buffer.from(json.text.subarray(json.at, json.at + NUMBER_LENGTH_MAX))
+    const text = UNSIGNED_NUMBER.exec(ahead.toString('latin1'))?.[0]
+    if (text === undefined) json.value(0)
+    else json.at += text.length
+    if (!(Number(text) <= DELAY_SECONDS_MAX))
+      this.note('delay_sec', `must be a number of seconds from 0 to ${DELAY_SECONDS_MAX}`)
+    return Math.round(1_000 * Number(text))
   }
 
   #unknownMember(): void {

@@ -252,6 +252,10 @@ export class DedupStateMachine extends ReplicatedState implements EventReader {
     return this.read((last) => this.#queries.countUpTo(topic, Math.min(position, last), what))
   }
 
+  get jumps(): number {
+    return this.#journal.jumps
+  }
+
   get dueToMs(): number {
     return this.#journal.dueToMs
   }

@@ -64,6 +64,8 @@ export class EventJournal {
   cuts = new Cuts()
   /** That of the records, but it moves only together with the events. */
   dueToMs = 0
+  /** Counts the calls of goTo(). */
+  jumps = 0
 
   constructor(database: Database, storeFormat: number, options: JournalOptions = {}) {
     const { sweptKeys, compact, zstd = ZSTD_IN_PLACE } = options
@@ -199,6 +201,7 @@ export class EventJournal {
     await this.erasures.load(this.cuts, erasures, this.purge.erased)
     if (this.packs.format.has(FORMAT_WITH_RUNS)) await this.#filter.load(this.#store)
     this.#writer = new EventWriter(this.packs, this.#filter, totals, this.#options)
+    this.jumps += 1
   }
 
   /** If a crash interrupts this or clear(), the caller must call the same method at the next start. */

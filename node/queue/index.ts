@@ -7,7 +7,7 @@ import type { Env } from '../http/env.ts'
 import type { Replicated } from '../machine/records/replicated-records.ts'
 import { by, counter, gauge } from '../metrics/family.ts'
 import { stackOf } from '../util/stack.ts'
-import { Backlog } from './local/backlog.ts'
+import { DeferredCounts } from './local/deferred-counts.ts'
 import { Messages } from './local/messages.ts'
 import { QueueService } from './local/queue-service.ts'
 import { Sweep } from './local/sweep.ts'
@@ -18,6 +18,7 @@ import { QueueMachine } from './replicated/queue-machine.ts'
 import { figuresOf } from './routes/figures.ts'
 import { groupRoutes } from './routes/group-routes.ts'
 import { workerRoutes } from './routes/routes.ts'
+import { steeringRoutes } from './routes/steering-routes.ts'
 
 export { withoutQuotes } from './local/quotes.ts'
 
@@ -31,18 +32,19 @@ export const queue: Capability & Replicated = {
   tags: { queue: 'Groups of workers share events: each event is worked on once.' },
   open(node) {
     const { backend, log, wallMs } = node
-    const backlog = new Backlog(backend.events)
     const messages = new Messages(backend)
     const service = new QueueService({
       ...node,
       onFound: messages.keep,
+      after: (ms, run) => setTimeout(run, ms).unref(),
       onFault(error) {
         log.error('a worker cannot be served', { cause: stackOf(error) })
       },
     })
-    const { machine } = service
+    const { machine, backlog } = service
+    const deferred = new DeferredCounts(backend.events, backlog)
     const figures = () =>
-      Promise.all(Array.from(machine.groups, (group) => figuresOf(group, backlog, wallMs())))
+      Promise.all(Array.from(machine.groups, (group) => figuresOf(group, api, wallMs())))
     const sweep = new Sweep(node, service, backlog)
     backend.onMoved(() => {
       sweep.tick().catch((error) => {
@@ -51,9 +53,12 @@ export const queue: Capability & Replicated = {
         log.error('forgotten messages cannot be dropped', { cause: stackOf(error) })
       })
     })
-    const api = { ...node, service, backlog, messages, sweep }
+    const api = { ...node, service, backlog, deferred, messages, sweep }
     return {
-      routes: new Hono<Env>().route('/', groupRoutes(api)).route('/', workerRoutes(api)),
+      routes: new Hono<Env>()
+        .route('/', groupRoutes(api))
+        .route('/', workerRoutes(api))
+        .route('/', steeringRoutes(api)),
       metrics: {
         sekali_queue_messages: gauge(
           'Messages of all groups that are not done, by their state. Replicated.',
@@ -77,10 +82,11 @@ export const queue: Capability & Replicated = {
           'Messages of each group that are not done, as GET /queue/groups has them.',
           async () =>
             (await figures()).flatMap(({ topic, group, ...counts }) =>
-              by('state', ['waiting', 'held', 'retrying', 'dead'] as const, (state) => [
-                state,
-                counts[state],
-              ]).map(({ labels, value }) => ({ labels: { topic, group, ...labels }, value })),
+              by(
+                'state',
+                ['scheduled', 'waiting', 'held', 'retrying', 'dead'] as const,
+                (state) => [state, counts[state] ?? 0],
+              ).map(({ labels, value }) => ({ labels: { topic, group, ...labels }, value })),
             ),
         ),
         sekali_queue_group_oldest_waiting_seconds: gauge(

@@ -13,6 +13,7 @@ import { RetentionService } from './retention-service.ts'
 import { retentionRoutes } from './routes.ts'
 
 export { restoredRetention } from './restored.ts'
+export { RetentionMachine }
 
 const RETENTION_BYTES_MAX = 8 * 1024 * 1024
 const FIRST_FORMAT = 2

@@ -4,6 +4,7 @@
 import type { ShownRule } from '../../client/contract/api/retention.ts'
 import { nextTurn } from '../admission/turns.ts'
 import type { Node } from '../api.ts'
+import { placeAfter, type SchedulePlace } from '../machine/formats/schedule-keys.ts'
 import { OneAtATime } from '../util/one-at-a-time.ts'
 import type { Terms } from './ops.ts'
 import type { RetentionMachine } from './retention-machine.ts'
@@ -12,6 +13,7 @@ import { verdictsOf } from './verdicts.ts'
 
 /** Each rule is compared with all others, so 1,000 of them take several turns. */
 export const RULES_PER_TURN = 20
+const SCHEDULE_STEP_KEYS = 5_000
 
 export class Listing {
   readonly #node: Node
@@ -80,9 +82,43 @@ export class Listing {
         verdictsOf(this.#node, [scoped(rules[place]!)], untilMs - monotonicMs()),
       )
       const { to, events, bytes, isAll } = verdict!
-      rule.would_forget = { to, events, bytes, more: !isAll }
+      const { scheduled, isCounted } = await this.#scheduledIn(rules[place]!, to, untilMs)
+      rule.would_forget = {
+        to,
+        events,
+        bytes,
+        ...(scheduled > 0 && { scheduled }),
+        more: !isAll || !isCounted,
+      }
     }
     return shown
+  }
+
+  /** The events that the rule would forget before their time: now, up to `to`, or later by their age. */
+  async #scheduledIn(
+    rule: Terms,
+    to: number,
+    untilMs: number,
+  ): Promise<{ scheduled: number; isCounted: boolean }> {
+    const { backend, monotonicMs } = this.#node
+    const ageMs = 1_000 * (rule.maxAgeSec ?? Number.POSITIVE_INFINITY)
+    const topics = scopeOf(rule)
+    let scheduled = 0
+    let after: SchedulePlace | null = placeAfter(backend.events.dueToMs)
+    do {
+      const { events, next } = await backend.events.schedule({
+        topics,
+        after,
+        scanMax: SCHEDULE_STEP_KEYS,
+      })
+      for (const {
+        place: [runAtMs, position],
+        receivedAtMs,
+      } of events)
+        if (position <= to || receivedAtMs + ageMs <= runAtMs) scheduled += 1
+      after = next
+    } while (after !== null && monotonicMs() < untilMs)
+    return { scheduled, isCounted: after === null }
   }
 }
 

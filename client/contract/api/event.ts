@@ -34,6 +34,23 @@ export const payloadSchema = z
     ...{ type: 'object', propertyNames: { type: 'string' }, additionalProperties: {} },
   }) as unknown as z.ZodType<Record<string, unknown>, Record<string, unknown>>
 
+/** Ten years. A larger number is usually a time, or in milliseconds. */
+export const DELAY_SECONDS_MAX = 315_360_000
+
+/** An event has at most one of them. Neither is part of its content, so the first copy decides. */
+export const scheduleFields = {
+  run_at: writtenTimestampSchema.optional().meta({
+    description: 'No consumer group gets the event before this time. A time in the past means now.',
+  }),
+  delay_sec: z.number().min(0).max(DELAY_SECONDS_MAX).optional().meta({
+    description: 'In place of run_at: so many seconds from now.',
+  }),
+}
+
+export const storedRunAtSchema = z.string().optional().meta({
+  description: 'In UTC. Only if the event was published with run_at or delay_sec.',
+})
+
 /** One event as POST /publish accepts it. */
 export const eventSchema = z
   .strictObject({
@@ -42,6 +59,7 @@ export const eventSchema = z
     timestamp: writtenTimestampSchema.optional(),
     source: sourceSchema.optional(),
     payload: payloadSchema.optional(),
+    ...scheduleFields,
   })
   .meta({ id: 'Event' })
 
@@ -59,6 +77,7 @@ export const storedEventSchema = z
     received_at: z
       .string()
       .meta({ description: 'When a node received it, in the format of RFC 3339.' }),
+    run_at: storedRunAtSchema,
     payload: payloadSchema,
     cloudevent: z.literal(true).optional().meta({
       description:

@@ -10,6 +10,8 @@ import {
   eventIdSchema,
   eventSchema,
   payloadSchema,
+  scheduleFields,
+  storedRunAtSchema,
   timestampSchema,
   topicSchema,
   writtenTimestampSchema,
@@ -32,6 +34,9 @@ export const DELIVERIES_MAX = 1_000
 export const RETRIES_MAX = 20
 export const PER_KEY_MAX = 1_000
 export const REASON_LENGTH_MAX = 200
+export const RATE_COUNT_MAX = 1_000_000
+export const RATE_SECONDS_MAX = 86_400
+export const REPLAY_NAME_LENGTH_MAX = 64
 /** @deprecated `waiting` of a group has no limit any more. */
 export const WAITING_COUNTED_MAX = 10_000
 
@@ -59,6 +64,10 @@ const startSchema = z.union([
   z.int().nonnegative(),
   z.strictObject({ since: writtenTimestampSchema }),
 ])
+
+const rateSchema = z
+  .strictObject({ count: z.int().min(1).max(RATE_COUNT_MAX), seconds: seconds(RATE_SECONDS_MAX) })
+  .nullable()
 
 export const groupSettingsSchema = z
   .strictObject({
@@ -88,6 +97,13 @@ export const groupSettingsSchema = z
         description:
           'How long a message waits after its first failure, its second, and so on. By default 1, 5, 30, 120, 600.',
       }),
+    paused: z.boolean().optional().meta({
+      description: 'While it is true, no worker gets a message. Those that workers have go on.',
+    }),
+    rate: rateSchema.optional().meta({
+      description:
+        'At most `count` deliveries in any span of `seconds`, over all workers and nodes of a shard. Null removes the limit.',
+    }),
   })
   .meta({ id: 'GroupSettings' })
 
@@ -100,6 +116,12 @@ export const groupSchema = z
     per_key: z.int().positive(),
     max_deliveries: z.int().positive(),
     retry_seconds: z.array(z.int().positive()),
+    paused: z.boolean().optional(),
+    rate: rateSchema.optional(),
+    scheduled: z.int().nonnegative().optional().meta({
+      description:
+        'Messages whose run_at has not come. Nodes of older versions do not have this field.',
+    }),
     waiting: z.int().nonnegative().meta({
       description: 'How many messages wait for a worker.',
     }),
@@ -114,7 +136,8 @@ export const groupSchema = z
         'Messages whose events were forgotten before they were done. Nodes of older versions do not have this field.',
     }),
     oldest_seconds: z.number().nonnegative().nullable().meta({
-      description: 'Seconds since the oldest waiting message was published. Null if none waits.',
+      description:
+        'Seconds since the oldest waiting message was published, or fell due. Null if none waits.',
     }),
   })
   .meta({ id: 'Group' })
@@ -145,6 +168,7 @@ export const queuePublishRequestSchema = z
         'With an id, you can repeat the call as often as you like. Without it, the node creates one.',
     }),
     if_held: tokenOfLock.optional(),
+    ...scheduleFields,
   })
   .meta({ id: 'QueuePublishRequest' })
 
@@ -178,6 +202,14 @@ export const messageSchema = z
       description:
         'When a node received the event. Nodes of older versions do not have this field.',
     }),
+    run_at: storedRunAtSchema,
+    replay: z
+      .string()
+      .optional()
+      .meta({ description: 'The name of the replay that delivers it again.' }),
+    new_results: z.literal(true).optional().meta({
+      description: 'With replay: the default ids of its results end in @ and that name.',
+    }),
     suspect: z.literal(true).optional().meta({
       description:
         'Its earlier workers have vanished, so it may be what kills them. A process should hold one suspect at a time.',
@@ -201,7 +233,14 @@ const wanted = {
 }
 
 export const consumeRequestSchema = z
-  .strictObject({ ...ofGroup, ...wanted })
+  .strictObject({
+    ...ofGroup,
+    ...wanted,
+    create_group: z.boolean().optional().meta({
+      description:
+        'With false, a group that does not exist gives group_not_found, and is not created with the default settings.',
+    }),
+  })
   .meta({ id: 'ConsumeRequest' })
 
 const messages = z.array(messageSchema)
@@ -271,12 +310,12 @@ export const nackRequestSchema = z
     ...ofGroup,
     ...whichMessages,
     token,
-    mode: z.enum(['retry', 'release', 'dead']).default('retry').meta({
+    mode: z.enum(['retry', 'release', 'dead', 'later']).default('retry').meta({
       description:
-        'retry: it failed and comes back later. release: it was not tried and comes back at once. dead: no worker gets it again.',
+        'retry: it failed and comes back later. release: it was not tried and comes back at once. dead: no worker gets it again. later: as retry, but no failure is counted.',
     }),
     delay_sec: seconds(VISIBILITY_SECONDS_MAX).optional().meta({
-      description: 'Only with retry: replaces retry_seconds of the group.',
+      description: 'Only with retry and later: replaces retry_seconds of the group.',
     }),
     reason: z.string().max(REASON_LENGTH_MAX).optional(),
   })
@@ -339,8 +378,53 @@ export const deadAnswerSchema = z
   })
   .meta({ id: 'DeadMessages' })
 
+export const discardRequestSchema = z
+  .strictObject({ ...ofGroup, id: whichMessages.id, positions: positions.optional() })
+  .meta({ id: 'DiscardRequest' })
+
+export const discardAnswerSchema = z
+  .object({
+    status: z.literal('ok'),
+    discarded: z.array(position).meta({
+      description:
+        'The messages that this call has ended. The others were done, discarded or forgotten before.',
+    }),
+  })
+  .meta({ id: 'DiscardAnswer' })
+
+export const replayRequestSchema = z
+  .strictObject({
+    ...ofGroup,
+    name: nameSchema('A replay delivers each position once, however often it is requested.').max(
+      REPLAY_NAME_LENGTH_MAX,
+    ),
+    positions: positions.meta({ description: 'Of events that are kept, and done in this group.' }),
+    new_results: z.boolean().optional().meta({
+      description:
+        'The default ids of results end in @ and the name, so that they are stored beside the old ones.',
+    }),
+  })
+  .meta({ id: 'ReplayRequest' })
+
+export const replayAnswerSchema = z
+  .object({
+    status: z.literal('ok'),
+    replayed: z
+      .int()
+      .nonnegative()
+      .meta({ description: 'Without those that this name has replayed before.' }),
+  })
+  .meta({ id: 'ReplayAnswer' })
+
 export const redriveRequestSchema = z
-  .strictObject({ ...ofGroup, positions: positions.optional() })
+  .strictObject({
+    ...ofGroup,
+    id: whichMessages.id,
+    positions: positions.optional(),
+    state: z.enum(['dead', 'retrying', 'scheduled']).default('dead').meta({
+      description: 'The messages in this state run now: all, or those that id or positions name.',
+    }),
+  })
   .meta({ id: 'RedriveRequest' })
 
 export const redriveAnswerSchema = z
@@ -369,4 +453,5 @@ export type AckRequest = z.input<typeof ackRequestSchema>
 export type AckAnswer = z.infer<typeof ackAnswerSchema>
 export type NackRequest = z.input<typeof nackRequestSchema>
 export type NackAnswer = z.infer<typeof nackAnswerSchema>
+export type Rate = NonNullable<z.infer<typeof rateSchema>>
 export type DeadAnswer = z.infer<typeof deadAnswerSchema>

@@ -129,6 +129,9 @@ const standingRuleSchema = z.object({
       to: position,
       events: z.int().nonnegative(),
       bytes: z.int().nonnegative(),
+      scheduled: z.int().positive().optional().meta({
+        description: 'Scheduled events that it would forget before their run_at, now or later.',
+      }),
       more: z.boolean().meta({ description: 'True if there was no time to count all of them.' }),
     })
     .optional(),

@@ -6,6 +6,7 @@ import type { TopicMatcher } from '../erasures/scope.ts'
 import {
   ANY_TOPIC,
   arrivalIn,
+  comparePlaces,
   DEFERRING_TOPIC_KEYS,
   placeIn,
   type SchedulePlace,
@@ -19,6 +20,7 @@ export interface ScheduleQuery {
   readonly topics: TopicMatcher
   readonly after: SchedulePlace
   readonly upTo?: SchedulePlace
+  readonly reverse?: boolean
   /** The most keys that are read, also of other topics and of forgotten events. */
   readonly scanMax: number
 }
@@ -31,23 +33,24 @@ export interface DeferredEvent {
 
 export interface SchedulePage {
   readonly events: readonly DeferredEvent[]
-  /** The `after` of the next page, or null at the end. */
+  /** The last key that was read, or null at the end. */
   readonly next: SchedulePlace | null
 }
 
 export async function readSchedule(
   store: SortedStore,
   cuts: Cuts,
-  { topics, after, upTo = END, scanMax }: ScheduleQuery,
+  { topics, after, upTo = END, reverse = false, scanMax }: ScheduleQuery,
   last: number,
 ): Promise<SchedulePage> {
+  if (comparePlaces(after, upTo) >= 0) return { events: [], next: null }
   const isForgotten = cuts.logged()
   const indexed = topics.exact ? Buffer.from(topics.text) : ANY_TOPIC
   const range = {
     gte: scheduleKey(indexed, [after[0], after[1] + 1]),
     lte: scheduleKey(indexed, upTo),
   }
-  const pairs = await firstOf(store, range, scanMax)
+  const pairs = await firstOf(store, { ...range, reverse }, scanMax)
   const events: DeferredEvent[] = []
   for (const [key, value] of pairs) {
     const place = placeIn(key)

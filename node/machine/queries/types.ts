@@ -101,6 +101,8 @@ export type Counted = 'events' | 'deferred'
 export interface EventReader {
   /** Changes when the store is given up. What was read before may have had wrong positions. */
   readonly generation: number
+  /** Changes when events have come of which no listener has heard, as with a snapshot. */
+  readonly jumps: number
   stats(): StoreStats
   /**
    * The checksums of all data, right after the log entry `index` was applied. Null if the entry is

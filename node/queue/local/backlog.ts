@@ -4,6 +4,7 @@
 import type { Backend } from '../../api.ts'
 import { type RenderEvent, receivedAtMsOf } from '../../events/index.ts'
 import { Scope } from '../../machine/erasures/scope.ts'
+import type { Counted } from '../../machine/queries/types.ts'
 import { parseTopicPattern, TopicPattern } from '../../util/topic-pattern.ts'
 import type { GroupRecord } from '../replicated/bundle.ts'
 import { BACKLOG_READ_MAX } from '../replicated/limits.ts'
@@ -15,7 +16,9 @@ const TOPICS_A_PAGE = 1_000
 const TOPICS_SEARCHED_MAX = 100
 const COPIED_BYTES_MAX = 32 * 1024
 
-const receivedAt: RenderEvent = ({ bytes }) => Buffer.from(String(receivedAtMsOf(bytes)))
+/** A scheduled event waits only from its `run_at` on. */
+const receivedAt: RenderEvent = ({ bytes, runAtMs }) =>
+  Buffer.from(String(Math.max(receivedAtMsOf(bytes), runAtMs ?? 0)))
 /** With its size, a page of large events ends early. A view of a small one would keep its pack in memory. */
 const whole: RenderEvent = ({ bytes, start, end }) =>
   end - start < COPIED_BYTES_MAX
@@ -30,7 +33,7 @@ interface TopicTotal {
   readonly lastPosition: number
 }
 
-/** Together, these are all events that match the topic of a group. */
+/** Together, these are all plain events, or all deferred ones, that match the topic of a group. */
 export interface BacklogCount {
   /** After the frontier, and not forgotten. */
   readonly unread: number
@@ -41,6 +44,7 @@ export interface BacklogCount {
 /** The next events after a frontier: so many up to `reached` are not forgotten. */
 interface Window {
   readonly kept: number
+  readonly keptDeferred: number
   readonly reached: number
 }
 
@@ -52,16 +56,75 @@ export class Backlog {
   readonly #windows = new Map<string, Promise<Window>>()
   readonly #arrivals = new Map<string, Promise<number | null>>()
   #totals: { readonly at: string; readonly topics: Promise<readonly TopicTotal[]> } | null = null
+  #deferring = new Map<string, Promise<readonly string[]>>()
 
   constructor(events: Backend['events']) {
     this.#events = events
   }
 
   /** Only a read shows events that were forgotten one by one. Beyond the window, they are `unread`. */
-  async count(cursor: Cursor): Promise<BacklogCount> {
-    const { kept, reached } = await this.#windowAfter(cursor)
-    const { unread, passed } = await this.#countByCuts(parseTopicPattern(cursor.topic), reached)
-    return { unread: unread + kept, passed: passed - kept }
+  async count(cursor: Cursor): Promise<BacklogCount & { readonly passedDeferred: number }> {
+    const { kept, keptDeferred, reached } = await this.#windowAfter(cursor)
+    const { lastPosition } = this.#events.stats()
+    const all = await this.#countByCuts(parseTopicPattern(cursor.topic), reached, lastPosition)
+    const deferred = await this.deferred(cursor.topic, reached, lastPosition)
+    const passedDeferred = deferred.passed - keptDeferred
+    return {
+      unread: Math.max(0, all.unread + kept - deferred.unread - keptDeferred),
+      passed: all.passed - kept - passedDeferred,
+      passedDeferred,
+    }
+  }
+
+  /** The deferred events up to `last`. Those that were forgotten one by one are `unread`. */
+  async deferred(pattern: string, after: number, last: number): Promise<BacklogCount> {
+    const count = { unread: 0, passed: 0 }
+    for (const topic of await this.#deferringTopics(parseTopicPattern(pattern), last)) {
+      const all = await this.#countUpTo(topic, last, 'deferred')
+      if (all === 0) continue
+      const { cut } = await this.#cutOf(new TopicPattern(topic), after)
+      const passed = await this.#countUpTo(topic, Math.min(cut, last), 'deferred')
+      count.unread += all - passed
+      count.passed += passed
+    }
+    return count
+  }
+
+  /**
+   * A position up to which all matching events after `after` are deferred or forgotten. It searches the counts
+   * of the topics, so that millions of scheduled events need not be read to reach the next plain one.
+   */
+  async skipDeferred(text: string, after: number): Promise<number> {
+    const pattern = parseTopicPattern(text)
+    let high = this.#events.stats().lastPosition
+    const all = pattern.exact ? [{ topic: text, lastPosition: high }] : await this.#topicsAt(high)
+    const topics = all.filter(
+      ({ topic, lastPosition }) => lastPosition > after && pattern.matches(topic),
+    )
+    if (topics.length > TOPICS_SEARCHED_MAX) return after
+    for (const { topic } of topics) {
+      const { version } = this.#events.cuts
+      const before = await this.#plainUpTo(topic, after)
+      for (let low = after, probe = high; low < high; probe = Math.ceil((low + high) / 2)) {
+        if ((await this.#plainUpTo(topic, probe)) === before) low = probe
+        else high = probe - 1
+      }
+      // Expired ids move the counts below them, so these may not have been comparable.
+      if (version !== this.#events.cuts.version) return after
+    }
+    return Math.max(after, high)
+  }
+
+  async #plainUpTo(topic: string, position: number): Promise<number> {
+    const all = await this.#events.countUpTo(topic, position)
+    return all - (await this.#events.countUpTo(topic, position, 'deferred'))
+  }
+
+  async #deferringTopics(pattern: TopicPattern, last: number): Promise<readonly string[]> {
+    const at = `${this.#events.generation} ${last}`
+    if (!this.#deferring.has(at)) this.#deferring = new Map()
+    const all = await remembered(this.#deferring, at, () => this.#events.deferringTopics())
+    return all.filter((topic) => pattern.matches(topic))
   }
 
   /** When the oldest waiting event arrived: that at position `first`, or else the first unread one. */
@@ -77,16 +140,25 @@ export class Backlog {
 
   #windowAfter({ topic, frontier: after }: Cursor): Promise<Window> {
     const { hasForgotten, cuts } = this.#events
-    if (!hasForgotten) return Promise.resolve({ kept: 0, reached: after })
+    if (!hasForgotten) return Promise.resolve({ kept: 0, keptDeferred: 0, reached: after })
     return remembered(this.#windows, `${cuts.version} ${after} ${topic}`, async () => {
       const limits = { limit: BACKLOG_READ_MAX, scanMax: BACKLOG_READ_MAX }
-      const page = await this.#events.page({ topic, after, order: 'asc', render: whole, ...limits })
-      return { kept: page.events.length, reached: page.reached }
+      const deferred: number[] = []
+      const render: RenderEvent = (event, position) => {
+        if (event.isDeferred) deferred.push(position)
+        return whole(event, position)
+      }
+      const page = await this.#events.page({ topic, after, order: 'asc', render, ...limits })
+      const keptDeferred = deferred.filter((position) => position <= page.reached).length
+      return { kept: page.events.length, keptDeferred, reached: page.reached }
     })
   }
 
-  async #countByCuts(pattern: TopicPattern, position: number): Promise<BacklogCount> {
-    const { lastPosition } = this.#events.stats()
+  async #countByCuts(
+    pattern: TopicPattern,
+    position: number,
+    lastPosition: number,
+  ): Promise<BacklogCount> {
     const { cut, isEven } = await this.#cutOf(pattern, position)
     if (isEven && ALL_TOPICS.has(pattern.text)) {
       return { unread: Math.max(0, lastPosition - cut), passed: cut }
@@ -102,7 +174,9 @@ export class Backlog {
       const own =
         isEven || last <= cut ? cut : (await this.#cutOf(new TopicPattern(topic), cut)).cut
       const before = last <= own ? events : await this.#countUpTo(topic, own)
-      unread += events - before
+      // The totals may be of a later moment, and the deferred events are counted up to `lastPosition`.
+      const all = last > lastPosition ? await this.#countUpTo(topic, lastPosition) : events
+      unread += Math.max(0, all - before)
       passed += before
     }
     return { unread, passed }
@@ -118,7 +192,9 @@ export class Backlog {
     return { cut, isEven: pattern.exact || (await this.#events.touchedTo(scope, cut)) <= cut }
   }
 
-  async #firstAfter(topic: string, after: number): Promise<number | null> {
+  async #firstAfter(topic: string, frontier: number): Promise<number | null> {
+    const { unread } = await this.deferred(topic, frontier, this.#events.stats().lastPosition)
+    const after = unread === 0 ? frontier : await this.skipDeferred(topic, frontier)
     const query = { limit: 1, order: 'asc', render: receivedAt, scanMax: BACKLOG_READ_MAX } as const
     const {
       events: [found],
@@ -142,10 +218,14 @@ export class Backlog {
     return arrivals.length === 0 ? null : Math.min(...arrivals)
   }
 
-  #countUpTo(topic: string, position: number): Promise<number> {
+  #countUpTo(topic: string, position: number, what: Counted = 'events'): Promise<number> {
     if (position === 0) return Promise.resolve(0)
-    const count = () => this.#events.countUpTo(topic, position)
-    return remembered(this.#counts, `${this.#events.generation} ${position} ${topic}`, count)
+    const count = () => this.#events.countUpTo(topic, position, what)
+    return remembered(
+      this.#counts,
+      `${this.#events.generation} ${what} ${position} ${topic}`,
+      count,
+    )
   }
 
   #topicsAt(position: number): Promise<readonly TopicTotal[]> {

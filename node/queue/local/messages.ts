@@ -17,6 +17,13 @@ const KEPT_BYTES_MAX = 16 * 1024 * 1024
 /** Larger events would only push each other out, and are read when a worker takes them. */
 const KEPT_EVENT_BYTES_MAX = 64 * 1024
 
+function endOf([, count, isSuspect, replay]: Delivery): string {
+  let fields = isSuspect ? ',"suspect":true' : ''
+  if (replay !== undefined) fields += `,"replay":${JSON.stringify(replay.name)}`
+  if (replay?.hasNewResults) fields += ',"new_results":true'
+  return `${fields},"deliveries":${count}}`
+}
+
 export class Messages {
   readonly #events: Backend['events']
   readonly #heads = new Map<number, Uint8Array>()
@@ -58,20 +65,25 @@ export class Messages {
     this.#cutsVersion = version
     const heads = deliveries.map(([position]) => this.#takeHead(position))
     const unknown = deliveries.filter((_, place) => heads[place] === undefined)
-    const positions = unknown.map(([position]) => position)
-    const read = unknown.length === 0 ? [] : await this.#events.at(positions, messageJson)
+    const read = unknown.length === 0 ? null : await this.#readHeads(unknown.map(positionOf))
     const texts: (string | null)[] = []
     let bytes = 0
-    let next = 0
-    for (const [place, [, count, isSuspect]] of deliveries.entries()) {
-      const head = heads[place] ?? read[next++]
+    for (const [place, delivery] of deliveries.entries()) {
+      const head = heads[place] ?? read!.get(delivery[0])
       bytes += head?.length ?? 0
       if (head === undefined || (bytes > PAGE_BYTES_MAX && texts.length > 0)) break
       const isForgotten = head.length === 0
-      const end = `${isSuspect ? ',"suspect":true' : ''},"deliveries":${count}}`
-      texts.push(isForgotten ? null : `${head}${end}`)
+      texts.push(isForgotten ? null : `${head}${endOf(delivery)}`)
     }
     return texts
+  }
+
+  /** Large events may be missing, but not the first. Scheduled messages are not in the order of their positions. */
+  async #readHeads(positions: readonly number[]): Promise<Map<number, Uint8Array>> {
+    const ascending = positions.toSorted((one, other) => one - other)
+    const found = await this.#events.at(ascending, messageJson)
+    const heads = new Map(found.map((head, place) => [ascending[place]!, head]))
+    return heads.has(positions[0]!) ? heads : this.#readHeads(positions.slice(0, found.length))
   }
 
   async read(service: Returning, group: Group, { token, messages }: Taken): Promise<string[]> {

@@ -24,20 +24,25 @@ import {
   type Taken,
 } from '../replicated/ops.ts'
 import { QueueMachine } from '../replicated/queue-machine.ts'
-import type { Backlog } from './backlog.ts'
+import { isAhead } from '../replicated/steering.ts'
+import { Backlog } from './backlog.ts'
+import type { DeferredCounts } from './deferred-counts.ts'
 import { Finder, type OnFound } from './finder.ts'
 import type { Messages } from './messages.ts'
-import { WaitingWorkers, type Wanted } from './waiting-workers.ts'
+import { lookUp, Steering } from './steering.ts'
+import { WaitingWorkers, type WaitingWorkersOptions, type Wanted } from './waiting-workers.ts'
+import { Watermark } from './watermark.ts'
 
 /** What the routes of the queue use. */
 export interface QueueApi extends Node {
   readonly service: QueueService
   readonly backlog: Backlog
+  readonly deferred: DeferredCounts
   readonly messages: Messages
   readonly sweep: { catchUp(group: Group): Promise<void> }
 }
 
-interface QueueNode extends ServiceNode {
+interface QueueNode extends ServiceNode, Pick<WaitingWorkersOptions, 'after'> {
   readonly admission: Pick<Admission, 'run'>
   readonly onFound: OnFound
   readonly onFault: (error: unknown) => void
@@ -70,19 +75,34 @@ interface ActiveGroup {
 const TOPICS_REMEMBERED_MAX = 10_000
 
 export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNode> {
+  readonly steering: Steering
+  readonly backlog: Backlog
   readonly #activeGroups = new Map<number, ActiveGroup>()
   readonly #workersByTopic = new Map<string, readonly WaitingWorkers[]>()
 
   constructor(node: QueueNode) {
     super(QUEUE, QueueMachine, node)
-    node.backend.events.onTopics((topics) => this.#noteNewEvents(topics))
+    const { events } = node.backend
+    this.backlog = new Backlog(events)
+    this.steering = new Steering(events, this.machine, (op) => this.ask(op))
+    const watermark = new Watermark(node, (op) => this.ask(op))
+    events.onTopics((topics, firstRunAtMs) => {
+      watermark.expect(firstRunAtMs)
+      this.#noteNewEvents(topics, firstRunAtMs)
+    })
     node.backend.countAsWaiting(() => this.waitingWorkers)
-    let { generation } = node.backend.events
+    let { generation, jumps } = events
     node.backend.onMoved(() => {
-      if (generation !== node.backend.events.generation) {
-        generation = node.backend.events.generation
+      if (generation !== events.generation) {
+        generation = events.generation
         for (const { finder } of this.#activeGroups.values()) finder.startOver()
       }
+      if (jumps !== events.jumps) {
+        jumps = events.jumps
+        watermark.expect(0)
+        for (const { finder } of this.#activeGroups.values()) finder.noteNewEvents()
+      }
+      if (this.machine.hasSchedule) watermark.tick()
       for (const { workers } of this.#activeGroups.values()) if (workers.count > 0) workers.moved()
     })
   }
@@ -197,7 +217,10 @@ export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNod
       request,
     }
     const take = async (gone: Promise<'gone'>): Promise<Taken> => {
-      const taken = await takeAtOnce(wanted)
+      let taken = await takeAtOnce(wanted)
+      // A worker that has missed the response gets its messages although the group has no others to give.
+      if (taken.token === 0 && this.machine.bundles.tokenOfAttempt(group, wanted.attempt))
+        taken = await this.ask({ type: 'take', group: group.number, ...wanted })
       if (taken.token !== 0) return taken
       return this.#workersOf(group).wait(wanted, this.node.monotonicMs() + waitMs, gone)
     }
@@ -209,8 +232,12 @@ export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNod
     if (known !== undefined) return known.workers
     const { number, record } = group
     const { machine } = this
-    const { backend, onFound, monotonicMs, onFault } = this.node
-    const finder = new Finder(record, (query) => backend.events.page(query), onFound)
+    const { backend, onFound, monotonicMs, onFault, after } = this.node
+    const finder = new Finder(record, {
+      events: backend.events,
+      onFound,
+      skipDeferred: (topic, position) => this.backlog.skipDeferred(topic, position),
+    })
     const workers = new WaitingWorkers({
       number,
       finder,
@@ -218,6 +245,8 @@ export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNod
       isFull: (group) => machine.isFull(group),
       request: (ops) => backend.request(ops, this.deadline()),
       catchUp: () => this.catchUp(),
+      majorityMs: () => backend.majorityMs(),
+      after,
       monotonicMs,
       onFault,
     })
@@ -236,7 +265,7 @@ export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNod
     }
   }
 
-  #noteNewEvents(topics: () => readonly string[]): void {
+  #noteNewEvents(topics: () => readonly string[], firstRunAtMs: number): void {
     if (this.#activeGroups.size === 0) return
     for (const topic of topics()) {
       let groups = this.#workersByTopic.get(topic)
@@ -248,29 +277,27 @@ export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNod
         if (this.#workersByTopic.size >= TOPICS_REMEMBERED_MAX) this.#workersByTopic.clear()
         this.#workersByTopic.set(topic, groups)
       }
-      for (const workers of groups) workers.noteNewEvents()
+      for (const workers of groups) workers.noteNewEvents(firstRunAtMs)
     }
   }
 
+  /** `decide` takes all that is below the frontier, and is no message, for done. */
   async #refuseForeign(group: Group, positions: readonly number[] = []): Promise<void> {
-    const { backend } = this.node
-    const doneOrForeign = positions.filter((at) => at <= group.frontier && !group.messages.has(at))
-    if (doneOrForeign.length === 0) return
-    const pattern = parseTopicPattern(group.record.topic)
-    const rising = [...new Set(doneOrForeign)].sort((one, other) => one - other)
-    // A client can send a position that has no event yet. Reading such a position would fail.
-    const { lastPosition } = backend.standing()
-    const stored = rising.filter((position) => position <= lastPosition)
-    const topics = await backend.events.at(stored, ({ bytes, topicAt, eventIdAt }) =>
-      Buffer.from(bytes.subarray(topicAt, eventIdAt)),
-    )
-    const isForeign = (topic: string) => topic !== '' && !pattern.matches(topic) // '': forgotten
-    const foreign = rising.filter(
-      (_, place) => place >= stored.length || isForeign(String(topics[place])),
-    )
-    if (foreign.length === 0) return
-    const detail = 'these events do not belong to the group'
-    throw new SekaliError('not_held', detail, { positions: foreign })
+    const seemDone = positions.filter((at) => at <= group.frontier && !group.messages.has(at))
+    if (seemDone.length === 0) return
+    const { matches, foreign } = await lookUp(this.node.backend.events, group, seemDone)
+    if (foreign.length > 0)
+      throw new SekaliError('not_held', 'these events do not belong to the group', {
+        positions: foreign,
+      })
+    if (!matches.some((match) => isAhead(match, group))) return
+    // Another node may have delivered them.
+    await this.catchUp()
+    const present = this.machine.groupAt(group.number) ?? group
+    const scheduled = matches.filter((match) => isAhead(match, present)).map(([at]) => at)
+    if (scheduled.length === 0) return
+    const detail = 'no worker has had these messages yet; /queue/discard cancels them'
+    throw new SekaliError('not_held', detail, { positions: scheduled })
   }
 
   #request(

@@ -7,9 +7,10 @@ import {
   type BundleRecord,
   type DeadRecord,
   deadPartIn,
-  groupNumberIn,
   keyOf,
+  kindOf,
   rowOf,
+  tagOf,
 } from '../replicated/bundle.ts'
 import { lettersIn, recordOf } from '../replicated/dead-letters.ts'
 import { TIME_RAN_OUT } from '../replicated/queue-machine.ts'
@@ -30,7 +31,7 @@ export async function withoutQuotes(lines: readonly string[], events: Reader): P
 
 async function cleanLine(line: string, events: Reader): Promise<string> {
   const [name, key, due, record] = JSON.parse(line)
-  if (groupNumberIn(key) !== null) return line
+  if (kindOf(key) !== 'bundle' && kindOf(key) !== 'dead') return line
   const part = deadPartIn(key)
   const cleaned = await (part === null
     ? cleanBundle(record, events)
@@ -62,7 +63,7 @@ async function cleanBundle(record: BundleRecord, events: Reader): Promise<Bundle
   )
   if (forgotten.size === 0) return record
   const messages = record.messages.map((row) =>
-    forgotten.has(row[0]) ? rowOf(row[0], row[1], undefined) : row,
+    forgotten.has(row[0]) ? rowOf(row[0], row[1], undefined, false, tagOf(row)) : row,
   )
   const losesReason = hasReason && forgotten.size === messages.length
   return { ...record, messages, ...(losesReason && { reason: '' }) }

@@ -23,6 +23,8 @@ interface Swept {
   readonly version: number
   /** No message up to this position was forgotten at that version. */
   readonly upTo: number
+  /** Except those with a later turn: a deferred or replayed message can come below the frontier. */
+  readonly turn: number
 }
 
 export class Sweep {
@@ -85,10 +87,11 @@ export class Sweep {
     if (!events.hasForgotten) return
     const { version } = events.cuts
     const before = this.#swept.get(group)
-    const after = before?.version === version ? before.upTo : 0
+    const swept = before?.version === version ? before : { upTo: 0, turn: 0 }
     let upTo = group.frontier
-    if (after >= upTo) return
-    for (const positions of messagesAfter(after, group)) {
+    const turn = group.lastTurn
+    if (swept.upTo >= upTo && swept.turn >= turn) return
+    for (const positions of messagesAfter(swept, group)) {
       const found = await events.at(positions, kept)
       const forgotten = positions.filter((_, place) => found[place]!.length === 0)
       const isHeld = (position: number) => group.messages.get(position)?.state === 'held'
@@ -96,15 +99,20 @@ export class Sweep {
       if (free.length > 0) await this.#service.drop(group, free)
       // A worker may finish what it has. If it gives the message back, a later round drops it.
       const left = forgotten.find((position) => group.has(position))
-      if (left !== undefined) upTo = Math.min(upTo, left - 1)
+      if (left !== undefined) upTo = Math.min(upTo, left - 1, group.frontier - 1)
     }
-    this.#swept.set(group, { version, upTo })
+    this.#swept.set(group, { version, upTo, turn })
   }
 }
 
 /** In ascending parts. The dead ones come last, because the others can die meanwhile. */
-function* messagesAfter(after: number, group: Group): Generator<number[]> {
-  const live = [...group.messages.keys()].filter((position) => position > after)
+function* messagesAfter(
+  { upTo: after, turn }: Omit<Swept, 'version'>,
+  group: Group,
+): Generator<number[]> {
+  const live = [...group.messages.values()]
+    .filter(({ position, tag }) => position > after || (tag?.turn?.[1] ?? 0) > turn)
+    .map(({ position }) => position)
   live.sort((one, other) => one - other)
   while (live.length > 0) yield live.splice(0, CHANGED_PER_ENTRY_MAX)
   for (let last = after; ; ) {

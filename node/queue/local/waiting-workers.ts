@@ -4,11 +4,14 @@ import { SekaliError } from '../../../client/errors.ts'
 import type { AddressedOp } from '../../machine/records/contract.ts'
 import type { Group } from '../replicated/group.ts'
 import { NOTHING_TAKEN, QUEUE, type Take, type Taken } from '../replicated/ops.ts'
+import { allowanceOf, growsAtMs } from '../replicated/rate.ts'
 import type { Finder } from './finder.ts'
 
 const SPARE_MESSAGES = 100
 const REFILL_EXTRA = SPARE_MESSAGES / 5
 const EVENTS_WITHOUT_MATCH_MAX = 100_000
+/** Longer than any sleep between two ticks. */
+const TIMER_MS_MAX = 500
 
 export type Wanted = Omit<Take, 'type' | 'group'>
 
@@ -20,6 +23,9 @@ export interface WaitingWorkersOptions {
   readonly request: (ops: readonly AddressedOp[]) => Promise<readonly unknown[]>
   readonly catchUp: () => Promise<void>
   readonly monotonicMs: () => number
+  readonly majorityMs: () => number
+  /** A timer. Without one, a rate would lose the time until the node's next tick in each window. */
+  readonly after?: ((ms: number, run: () => void) => unknown) | undefined
   readonly onFault: (error: unknown) => void
 }
 
@@ -39,6 +45,7 @@ export class WaitingWorkers {
   readonly #options: WaitingWorkersOptions
   readonly #waiting: Worker[] = []
   #messagesInFlight = 0
+  #hasTimer = false
 
   constructor(options: WaitingWorkersOptions) {
     this.#options = options
@@ -48,8 +55,8 @@ export class WaitingWorkers {
     return this.#waiting.length
   }
 
-  noteNewEvents(): void {
-    this.#options.finder.noteNewEvents()
+  noteNewEvents(firstRunAtMs?: number): void {
+    this.#options.finder.noteNewEvents(firstRunAtMs)
   }
 
   wait(wanted: Wanted, untilMs: number, gone: Promise<unknown>): Promise<Taken> {
@@ -71,7 +78,7 @@ export class WaitingWorkers {
     const asked = ops.length === 0 ? 0 : wanted.max
     this.#messagesInFlight += asked
     const group = this.#options.group()
-    if (group && this.#options.finder.shouldReadAhead(group.frontier)) this.#read(group)
+    if (group && this.#options.finder.shouldReadAhead(group)) this.#read(group)
     let taken = NOTHING_TAKEN
     try {
       const answers = await send(ops)
@@ -104,12 +111,18 @@ export class WaitingWorkers {
 
   #opsFor(wanted: Wanted): AddressedOp[] {
     const group = this.#options.group()
-    if (group === undefined || this.#supplyOf(group, wanted) <= 0) return []
+    if (group === undefined || this.#supplyOf(group, wanted) <= 0 || !this.#mayTake(group))
+      return []
     const { number, finder } = this.#options
     const ready = group.readyCount - group.suspectCount
     const missing = this.#messagesInFlight + wanted.max + SPARE_MESSAGES - ready
-    const stock = missing > 0 ? finder.stock(number, group.frontier, missing, REFILL_EXTRA) : null
-    const take: Take = { type: 'take', group: number, ...wanted }
+    const stock = missing > 0 ? finder.stock(number, group, missing, REFILL_EXTRA) : null
+    const take: Take = {
+      type: 'take',
+      group: number,
+      ...wanted,
+      ...(group.record.rate && { nowMs: this.#options.majorityMs() }),
+    }
     return stock === null
       ? [[QUEUE, take]]
       : [
@@ -120,9 +133,26 @@ export class WaitingWorkers {
 
   #supplyOf(group: Group, { skipsSuspects }: Pick<Wanted, 'skipsSuspects'>): number {
     const { finder, isFull } = this.#options
-    const found = isFull(group) ? 0 : finder.countAfter(group.frontier)
+    const found = isFull(group) ? 0 : finder.countAfter(group)
     const skipped = skipsSuspects ? group.suspectCount : 0
     return group.readyCount - skipped + found - this.#messagesInFlight
+  }
+
+  /** False while a pause or the rate would refuse a take, so that waiting writes nothing to the log. */
+  #mayTake({ record }: Group): boolean {
+    if (!record.rate || record.paused) return !record.paused
+    const { majorityMs, after } = this.#options
+    const nowMs = majorityMs()
+    if (allowanceOf(record, nowMs) > this.#messagesInFlight) return true
+    const waitMs = (growsAtMs(record, nowMs) ?? Number.POSITIVE_INFINITY) - nowMs
+    if (after !== undefined && !this.#hasTimer && waitMs <= TIMER_MS_MAX) {
+      this.#hasTimer = true
+      after(waitMs, () => {
+        this.#hasTimer = false
+        this.#serve()
+      })
+    }
+    return false
   }
 
   #serve(): void {
@@ -131,7 +161,7 @@ export class WaitingWorkers {
       this.close(new SekaliError('group_not_found', 'the group was removed'))
       return
     }
-    while (this.#waiting.length > 0 && this.#supplyOf(group, {}) > 0) {
+    while (this.#waiting.length > 0 && this.#supplyOf(group, {}) > 0 && this.#mayTake(group)) {
       const worker = this.#waiting.find(({ wanted }) => this.#supplyOf(group, wanted) > 0)
       if (worker === undefined) break
       this.#leave(worker)
@@ -150,6 +180,7 @@ export class WaitingWorkers {
     if (finder.isReading || (this.#waiting.length === 0 && this.#messagesInFlight === 0)) return
     const wanted = this.#waiting.reduce((sum, { wanted }) => sum + wanted.max, SPARE_MESSAGES)
     if (
+      !group.record.paused &&
       finder.mayFind &&
       !isFull(group) &&
       this.#supplyOf(group, { skipsSuspects: true }) < wanted
@@ -160,13 +191,13 @@ export class WaitingWorkers {
     if (this.#messagesInFlight > 0) return
     for (const worker of this.#waiting.filter(({ state }) => state === 'ends')) {
       this.#leave(worker)
-      if (isFull(group)) worker.fail(full(group))
+      if (isFull(group) && this.#mayTake(group)) worker.fail(full(group))
       else worker.end(NOTHING_TAKEN)
     }
   }
 
   #read(group: Group): void {
-    this.#options.finder.read(group.frontier).then(
+    this.#options.finder.read(group).then(
       () => this.#found(group),
       (error) => {
         if (error instanceof SekaliError) this.close(error)
@@ -177,8 +208,8 @@ export class WaitingWorkers {
 
   #found(group: Group): void {
     const { finder, number, request, onFault } = this.#options
-    if (finder.countCheckedWithoutMatch(group.frontier) >= EVENTS_WITHOUT_MATCH_MAX) {
-      const stock = finder.stock(number, group.frontier, 0, 0)!
+    if (finder.countCheckedWithoutMatch(group) >= EVENTS_WITHOUT_MATCH_MAX) {
+      const stock = finder.stock(number, group, 0, 0)!
       request([[QUEUE, stock]]).catch((error) => {
         if (!(error instanceof SekaliError)) onFault(error)
       })

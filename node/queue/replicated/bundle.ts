@@ -2,13 +2,15 @@
 // workers. Others are bundles: lists of messages that have the same state. From log format 2 on, dead
 // messages have records of their own (dead-letters.ts).
 
-import type { Settings, Start } from './ops.ts'
+import type { SchedulePlace } from '../../machine/formats/schedule-keys.ts'
+import type { ReplayTag, Settings, Start } from './ops.ts'
+import type { Deliveries } from './rate.ts'
 
 export interface GroupRecord extends Settings {
   readonly topic: string
   readonly group: string
   readonly start: Start
-  /** Events up to this position have become messages for the workers. Later events have not. */
+  /** Events up to this position have become messages for the workers, unless they are deferred. */
   readonly frontier: number
   readonly removed?: true
   /**
@@ -20,6 +22,14 @@ export interface GroupRecord extends Settings {
   readonly stocked?: number
   /** How many of these messages were dropped, because their events are forgotten. */
   readonly dropped?: number
+  /** The rest comes with log format 8. `after`: the group began after this position. */
+  readonly after?: number
+  /** Deferred events up to this place have become messages. */
+  readonly cursor?: SchedulePlace
+  /** `base` and `stocked` leave out deferred events, which these two count. A mark releases its event. */
+  readonly deferredBase?: number
+  readonly released?: number
+  readonly deliveries?: Deliveries
 }
 
 /**
@@ -34,12 +44,22 @@ export interface GroupRecord extends Settings {
 export const STATES = ['waiting', 'held', 'back', 'later', 'dead'] as const
 export type State = (typeof STATES)[number]
 
+/** A message with a turn is delivered after the event at `position`, and after lower numbers there. */
+export type Turn = readonly [position: number, number: number]
+
+/** For a message that has not come by the frontier. */
+export interface Tag {
+  readonly turn?: Turn
+  readonly replay?: ReplayTag
+}
+
 /** A suspect may be what kills its workers (rows.ts). */
 export type Row = readonly [
   position: number,
   failures: number,
   key?: string | null,
-  isSuspect?: true,
+  isSuspect?: boolean,
+  tag?: Tag,
 ]
 
 export function rowOf(
@@ -47,7 +67,9 @@ export function rowOf(
   failures: number,
   key: string | undefined,
   isSuspect = false,
+  tag?: Tag,
 ): Row {
+  if (tag !== undefined) return [position, failures, key ?? null, isSuspect, tag]
   if (isSuspect) return [position, failures, key ?? null, true]
   return key === undefined ? [position, failures] : [position, failures, key]
 }
@@ -55,6 +77,8 @@ export function rowOf(
 export function keyOf(row: Row): string | undefined {
   return row[2] ?? undefined
 }
+
+export const tagOf = (row: Row): Tag | undefined => row[4]
 
 export interface BundleRecord {
   readonly group: number
@@ -73,6 +97,7 @@ export interface SameDeath {
   readonly failures: number
   readonly reason: string
   readonly key?: string
+  readonly replay?: ReplayTag
   readonly runs: readonly number[]
 }
 
@@ -81,7 +106,41 @@ export interface DeadRecord {
   readonly dead: readonly SameDeath[]
 }
 
-export type QueueRecord = GroupRecord | BundleRecord | DeadRecord
+export interface MarkRecord {
+  readonly group: number
+  readonly place: SchedulePlace
+}
+
+export interface ReplayRecord {
+  readonly number: number
+  readonly group: number
+  readonly name: string
+  readonly positions: readonly number[]
+}
+
+/** The number is the watermark of time. */
+export type QueueRecord =
+  | GroupRecord
+  | BundleRecord
+  | DeadRecord
+  | MarkRecord
+  | ReplayRecord
+  | number
+
+type Kind = 'group' | 'dead' | 'mark' | 'replay' | 'watermark' | 'bundle'
+
+export const WATERMARK_KEY = 'w'
+const KINDS: Readonly<Record<string, Kind>> = {
+  g: 'group',
+  d: 'dead',
+  m: 'mark',
+  r: 'replay',
+  w: 'watermark',
+}
+
+export const kindOf = (key: string): Kind => KINDS[key[0]!] ?? 'bundle'
+export const markKey = (group: number, position: number): string => `m${group} ${position}`
+export const replayKey = (number: number): string => `r${number}`
 
 const GROUP_KEY = /^g(\d+)$/
 const DEAD_KEY = /^d\d+ (\d+)$/

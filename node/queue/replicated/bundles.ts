@@ -51,8 +51,8 @@ export class Bundles {
   }
 
   removeFromRecords(messages: readonly Message[]): Row[] {
-    const rows = messages.map(({ position, failures, key, isSuspect }) =>
-      rowOf(position, failures, key, isSuspect),
+    const rows = messages.map(({ position, failures, key, isSuspect, tag }) =>
+      rowOf(position, failures, key, isSuspect, tag),
     )
     if (messages.length === 1) {
       const { bundle, position } = messages[0]!

@@ -4,6 +4,7 @@
 
 import type { Records } from '../../machine/records/contract.ts'
 import { type DeadRecord, deadKey, type QueueRecord, type SameDeath } from './bundle.ts'
+import type { ReplayTag } from './ops.ts'
 
 /** Few, because each death writes its whole record again. */
 const POSITIONS_PER_RECORD = 1_024
@@ -13,6 +14,7 @@ const DEATH_BYTES = 64
 /** What all groups together take. */
 export interface SharedUsage {
   bytes: number
+  marks: number
 }
 
 export interface DeadLetter {
@@ -20,6 +22,7 @@ export interface DeadLetter {
   readonly failures: number
   readonly key: string | undefined
   readonly reason: string
+  readonly replay?: ReplayTag | undefined
 }
 
 type Letters = ReadonlyMap<number, DeadLetter>
@@ -142,12 +145,13 @@ function byPart<Item>(
 
 export function recordOf(group: number, part: number, sorted: readonly DeadLetter[]): DeadRecord {
   const deaths = new Map<string, SameDeath & { readonly runs: number[] }>()
-  for (const { position, failures, key, reason } of sorted) {
-    const name = JSON.stringify([failures, reason, key])
+  for (const { position, failures, key, reason, replay } of sorted) {
+    const name = JSON.stringify([failures, reason, key, replay])
     const death = deaths.get(name) ?? {
       failures,
       reason,
       ...(key !== undefined && { key }),
+      ...(replay !== undefined && { replay }),
       runs: [],
     }
     deaths.set(name, death)
@@ -162,11 +166,11 @@ export function recordOf(group: number, part: number, sorted: readonly DeadLette
 
 export function lettersIn({ dead }: DeadRecord, part: number): Letters {
   const letters: DeadLetter[] = []
-  for (const { failures, reason, key, runs } of dead) {
+  for (const { failures, reason, key, replay, runs } of dead) {
     for (let at = 0; at < runs.length; at += 2) {
       const first = part * POSITIONS_PER_RECORD + runs[at]!
       for (let position = first; position < first + runs[at + 1]!; position += 1) {
-        letters.push({ position, failures, key, reason })
+        letters.push({ position, failures, key, reason, replay })
       }
     }
   }
@@ -177,9 +181,14 @@ export function lettersIn({ dead }: DeadRecord, part: number): Letters {
 function sizeOf({ dead }: DeadRecord): Size {
   let count = 0
   let bytes = 0
-  for (const { reason, key = '', runs } of dead) {
+  for (const { reason, key = '', replay, runs } of dead) {
     for (let at = 1; at < runs.length; at += 2) count += runs[at]!
-    bytes += DEATH_BYTES + reason.length + key.length + NUMBER_BYTES * runs.length
+    bytes +=
+      DEATH_BYTES +
+      reason.length +
+      key.length +
+      NUMBER_BYTES * runs.length +
+      (replay?.name.length ?? 0)
   }
   return { count, bytes }
 }

@@ -2,17 +2,20 @@
 // gets. If the group works on events in their order, only `perKey` messages with the same key are
 // given out at a time. The key is the topic or the source of the event.
 
+import { SCHEDULE_START, type SchedulePlace } from '../../machine/formats/schedule-keys.ts'
 import { ChurnMap } from '../../util/churn-map.ts'
 import { Heap } from '../../util/heap.ts'
-import { type GroupRecord, keyOf, type Row, type State } from './bundle.ts'
+import { type GroupRecord, keyOf, type Row, type State, type Tag } from './bundle.ts'
 import type { DeadLetters, SharedUsage } from './dead-letters.ts'
 import { MESSAGE_BYTES_WITHOUT_KEY } from './limits.ts'
+import type { Marks } from './marks.ts'
 
 export interface Message {
   readonly position: number
   readonly failures: number
   readonly key: string | undefined
   readonly isSuspect: boolean
+  readonly tag: Tag | undefined
   readonly state: State
   readonly bundle: number
 }
@@ -24,17 +27,22 @@ export interface Message {
 export const ALONE_AFTER_FAILURES = 2
 
 interface MessagesOfKey {
-  readonly waiting: Heap<number>
+  readonly waiting: Heap<Message>
   begun: number
   readyCount: number
-  firstReady: number | undefined
+  firstReady: Message | undefined
 }
 
 export function bytesOf(key: string | undefined): number {
   return MESSAGE_BYTES_WITHOUT_KEY + (key?.length ?? 0)
 }
 
-const isBefore = (one: number, other: number): boolean => one < other
+function isBefore(one: Message, other: Message): boolean {
+  const own = one.tag?.turn
+  const others = other.tag?.turn
+  const distance = (own?.[0] ?? one.position) - (others?.[0] ?? other.position)
+  return distance === 0 ? (own?.[1] ?? 0) < (others?.[1] ?? 0) : distance < 0
+}
 
 export class Group {
   readonly number: number
@@ -43,17 +51,28 @@ export class Group {
   /** Dead messages from before log format 2 are still among these. */
   readonly counts: Record<State, number> = { waiting: 0, held: 0, back: 0, later: 0, dead: 0 }
   readonly deadLetters: DeadLetters
+  readonly marks: Marks
   readyCount = 0
   /** How many of the ready messages are suspects. */
   suspectCount = 0
+  /** The highest number of a turn since the group was loaded. No decision may depend on it. */
+  lastTurn = 0
   #bytes = 0
-  readonly #candidates = new Heap<number>(isBefore)
-  readonly #suspects = new Heap<number>(isBefore)
+  /** Each change of a message makes a new object. Its old ones stay in the heaps until they come first. */
+  readonly #candidates = new Heap(isBefore)
+  readonly #suspects = new Heap(isBefore)
   readonly #byKey = new Map<string, MessagesOfKey>()
 
   readonly #usage: SharedUsage
 
-  constructor(number: number, record: GroupRecord, usage: SharedUsage, deadLetters: DeadLetters) {
+  constructor(
+    number: number,
+    record: GroupRecord,
+    usage: SharedUsage,
+    deadLetters: DeadLetters,
+    marks: Marks,
+  ) {
+    this.marks = marks
     this.number = number
     this.record = record
     this.#usage = usage
@@ -77,21 +96,32 @@ export class Group {
     return this.record.frontier
   }
 
+  get cursor(): SchedulePlace {
+    return this.record.cursor ?? SCHEDULE_START
+  }
+
+  /** Always false in a group from before log format 8, which has not noted its start. */
+  isBeforeStart(position: number): boolean {
+    return position <= (this.record.after ?? 0)
+  }
+
   /** True for a message that is not done: unfinished or dead. */
   has(position: number): boolean {
     return this.messages.has(position) || this.deadLetters.get(position) !== undefined
   }
 
   add(row: Row, state: State, bundle: number): void {
-    const [position, failures, , isSuspect = false] = row
+    const [position, failures, , isSuspect = false, tag] = row
     const key = keyOf(row)
-    this.messages.set(position, { position, failures, key, isSuspect, state, bundle })
+    const message = { position, failures, key, isSuspect, tag, state, bundle }
+    this.messages.set(position, message)
+    if (tag?.turn !== undefined) this.lastTurn = Math.max(this.lastTurn, tag.turn[1])
     this.#count(1, state, key)
     if (state === 'back' && isSuspect) this.suspectCount += 1
-    if (state === 'back') (isSuspect ? this.#suspects : this.#candidates).add(position)
+    if (state === 'back') (isSuspect ? this.#suspects : this.#candidates).add(message)
     if (state !== 'waiting') return
-    if (key === undefined) this.#candidates.add(position)
-    else this.#ofKey(key).waiting.add(position)
+    if (key === undefined) this.#candidates.add(message)
+    else this.#ofKey(key).waiting.add(message)
     this.#updateReady(key)
   }
 
@@ -106,7 +136,10 @@ export class Group {
   takeOut(max: number, skipsSuspects = false): Message[] {
     const taken: Message[] = []
     while (taken.length < max) {
-      const message = earlier(this.#first(), skipsSuspects ? undefined : this.#firstSuspect())
+      const message = earlier(
+        this.#first(),
+        skipsSuspects ? undefined : this.#firstCurrentOf(this.#suspects),
+      )
       if (message === undefined) break
       const isAlone = message.isSuspect || message.failures >= ALONE_AFTER_FAILURES
       if (isAlone && taken.length > 0) break
@@ -120,14 +153,15 @@ export class Group {
     return taken
   }
 
+  /** Without replays: their events can be of any age. */
   firstWaitingPosition(): number | undefined {
-    let first: number | undefined
+    let first: Message | undefined
     if (this.counts.waiting + this.counts.back === 0) return undefined
-    for (const { position, state } of this.messages.values()) {
-      const isWaiting = state === 'waiting' || state === 'back'
-      if (isWaiting && position < (first ?? Number.POSITIVE_INFINITY)) first = position
+    for (const message of this.messages.values()) {
+      const isWaiting = message.state === 'waiting' || message.state === 'back'
+      if (isWaiting && message.tag?.replay === undefined) first = earlier(first, message)
     }
-    return first
+    return first?.position
   }
 
   in(state: State): Message[] {
@@ -137,27 +171,21 @@ export class Group {
 
   #first(): Message | undefined {
     for (; ; this.#candidates.removeFirst()) {
-      const position = this.#candidates.first
-      if (position === undefined) return undefined
-      const message = this.messages.get(position)
-      if (message?.state === 'back' && !message.isSuspect) return message
-      if (message?.state === 'waiting' && this.#mayBegin(message)) return message
+      const message = this.#firstCurrentOf(this.#candidates)
+      if (message?.state !== 'waiting' || this.#mayBegin(message)) return message
     }
   }
 
-  #firstSuspect(): Message | undefined {
-    for (; ; this.#suspects.removeFirst()) {
-      const position = this.#suspects.first
-      if (position === undefined) return undefined
-      const message = this.messages.get(position)
-      if (message?.state === 'back' && message.isSuspect) return message
-    }
+  #firstCurrentOf(heap: Heap<Message>): Message | undefined {
+    while (heap.first !== undefined && this.messages.get(heap.first.position) !== heap.first)
+      heap.removeFirst()
+    return heap.first
   }
 
-  #mayBegin({ position, key }: Message): boolean {
-    if (key === undefined) return true
-    const ofKey = this.#byKey.get(key)!
-    return ofKey.readyCount > 0 && ofKey.waiting.first === position
+  #mayBegin(message: Message): boolean {
+    if (message.key === undefined) return true
+    const ofKey = this.#byKey.get(message.key)!
+    return ofKey.readyCount > 0 && ofKey.waiting.first === message
   }
 
   #count(sign: 1 | -1, state: State, key: string | undefined): void {
@@ -187,9 +215,9 @@ export class Group {
     const ofKey = key === undefined ? undefined : this.#byKey.get(key)
     if (ofKey === undefined) return
     const { waiting } = ofKey
-    while (waiting.first !== undefined && !this.#isWaiting(waiting.first)) waiting.removeFirst()
+    const first = this.#firstCurrentOf(waiting)
     const readyCount = Math.max(0, Math.min(this.record.perKey - ofKey.begun, waiting.size))
-    const firstReady = readyCount > 0 ? waiting.first : undefined
+    const firstReady = readyCount > 0 ? first : undefined
     if (firstReady !== undefined && firstReady !== ofKey.firstReady) {
       this.#candidates.add(firstReady)
     }
@@ -198,14 +226,10 @@ export class Group {
     ofKey.firstReady = firstReady
     if (readyCount === 0 && ofKey.begun === 0) this.#byKey.delete(key!)
   }
-
-  #isWaiting(position: number): boolean {
-    return this.messages.get(position)?.state === 'waiting'
-  }
 }
 
 function earlier(one: Message | undefined, other: Message | undefined): Message | undefined {
-  return one === undefined || (other !== undefined && other.position < one.position) ? other : one
+  return one === undefined || (other !== undefined && isBefore(other, one)) ? other : one
 }
 
 function isBegun(state: State): boolean {

@@ -22,5 +22,11 @@ const KEY_LENGTH_MAX = NAME_CODE_POINTS_MAX * EMOJI_LENGTH
 export const MESSAGE_BYTES_MAX = MESSAGE_BYTES_WITHOUT_KEY + KEY_LENGTH_MAX
 /** The figures of a group read so many events after its frontier. */
 export const BACKLOG_READ_MAX = 2_000
+/** And so many keys of deferred events, for each of two counts. The next request goes on there. */
+export const SCHEDULE_READ_MAX = 50_000
 export const WAITING_BUNDLE_MAX = 100
 export const CHANGED_PER_ENTRY_MAX = 1_000
+/** Of all groups together: events that were discarded or run early, until a cursor passes them. */
+export const MARKS_MAX = 100_000
+/** Of all groups together: the newest positions of replays, by which a retry is recognised. */
+export const REPLAYED_POSITIONS_MAX = 200_000

@@ -1,8 +1,9 @@
 // The commands that the log stores for the queue, and their answers. New releases must still read
 // old commands, so never remove a field (see node/machine/README.md).
 
-import type { WorkOrder } from '../../../client/contract/api/queue.ts'
-import { FIRST_LOG_FORMAT } from '../../machine/formats/log-format.ts'
+import type { Rate, WorkOrder } from '../../../client/contract/api/queue.ts'
+import { FIRST_LOG_FORMAT, JOBS_LOG_FORMAT } from '../../machine/formats/log-format.ts'
+import type { SchedulePlace } from '../../machine/formats/schedule-keys.ts'
 
 export const QUEUE = 'queue'
 
@@ -18,18 +19,38 @@ export type QueueOp =
   | Redrive
   | Drop
   | SetBase
+  | Advance
+  | Steer
+
+export type Steer = RetryNow | RunNow | Discard | Replay
 
 /** From this log format on, groups count forgotten messages, and mark suspects. */
 export const FORMAT_OF_LOSSES = 3
 
-export function formatOf({ type }: QueueOp): number {
-  return type === 'drop' || type === 'setBase' ? FORMAT_OF_LOSSES : FIRST_LOG_FORMAT
+export function formatOf(op: QueueOp): number {
+  switch (op.type) {
+    case 'drop':
+    case 'setBase':
+      return FORMAT_OF_LOSSES
+    case 'setUp':
+      return 'paused' in op.settings || 'rate' in op.settings ? JOBS_LOG_FORMAT : FIRST_LOG_FORMAT
+    case 'nack':
+      return op.mode === 'later' ? JOBS_LOG_FORMAT : FIRST_LOG_FORMAT
+    case 'advance':
+    case 'retryNow':
+    case 'runNow':
+    case 'discard':
+    case 'replay':
+      return JOBS_LOG_FORMAT
+    default:
+      return FIRST_LOG_FORMAT
+  }
 }
 
 /** A `take` names none, but its node gives the worker its own events for the positions in the result. */
 export function namesPositions(op: QueueOp): boolean {
   if ('positions' in op) return op.positions !== undefined
-  return ['setUp', 'stock', 'take', 'setBase'].includes(op.type)
+  return 'matches' in op || ['setUp', 'take', 'setBase'].includes(op.type)
 }
 
 export type Start = 'first' | 'now' | number | `since ${string}`
@@ -39,6 +60,8 @@ export interface Settings {
   readonly perKey: number
   readonly maxDeliveries: number
   readonly retrySeconds: readonly number[]
+  readonly paused?: boolean
+  readonly rate?: Rate | null
 }
 
 export const DEFAULTS: Settings = {
@@ -57,6 +80,9 @@ export interface SetUp {
   readonly after: number
   /** See GroupRecord. Older log formats ignore it. */
   readonly base?: number | undefined
+  readonly deferredBase?: number | undefined
+  /** All deferred events up to this time are before the start. */
+  readonly dueToMs?: number | undefined
   readonly settings: Partial<Settings>
 }
 
@@ -65,11 +91,27 @@ export interface Remove {
   readonly group: number
 }
 
-export type Match = readonly [position: number, key?: string]
+/**
+ * An event of the group's topic, with its ordering key. Only a deferred one has `runAtMs`. In a `stock`, it
+ * also has `frontier`: all other events up to that position come before it.
+ */
+export type Match = readonly [
+  position: number,
+  key?: string | null,
+  runAtMs?: number,
+  frontier?: number,
+]
+
+/** How far a group has come: among deferred events to `cursor`, and among the others to `frontier`. */
+export interface Point {
+  readonly frontier: number
+  readonly cursor: SchedulePlace
+}
 
 /**
  * Adds new events to the queue of a group of workers. `matches` lists all events from position
- * `after + 1` to `to` that have the topic of the group.
+ * `after + 1` to `to` that have the topic of the group and are not deferred, and all deferred ones
+ * between the two `cursors`.
  */
 export interface Stock {
   readonly type: 'stock'
@@ -77,6 +119,8 @@ export interface Stock {
   readonly after: number
   readonly to: number
   readonly matches: readonly Match[]
+  /** They never pass the watermark that the proposer had applied before its read. */
+  readonly cursors?: readonly [after: SchedulePlace, to: SchedulePlace]
 }
 
 export interface Take {
@@ -89,6 +133,8 @@ export interface Take {
   readonly ttlMs: number
   /** Older log formats have no suspects, so it changes nothing there. */
   readonly skipsSuspects?: true
+  /** The time of a majority. Without it, a group with a rate delivers nothing. */
+  readonly nowMs?: number
 }
 
 /** If a worker disconnects before its messages arrive, other workers can take these messages. */
@@ -106,13 +152,13 @@ export interface Ack {
   readonly token?: number | undefined
 }
 
-/** A worker gives messages back. With the mode `release`, their failure count stays the same. */
+/** A worker gives messages back. With the modes `release` and `later`, their failure count stays the same. */
 export interface Nack {
   readonly type: 'nack'
   readonly group: number
   readonly positions?: readonly number[] | undefined
   readonly token: number
-  readonly mode: 'retry' | 'release' | 'dead'
+  readonly mode: 'retry' | 'release' | 'dead' | 'later'
   readonly delayMs?: number | undefined
   readonly reason?: string | undefined
 }
@@ -145,7 +191,55 @@ export interface SetBase {
   readonly base: number
 }
 
-export type QueueAnswer = GroupNumber | Taken | Ended | Returned | Extended | Redriven | null
+/** Raises the watermark of time, when the clocks of a majority have reached it. */
+export interface Advance {
+  readonly type: 'advance'
+  readonly dueToMs: number
+}
+
+/** Ends the backoff of these messages. In this op and the next three, no position comes twice. */
+export interface RetryNow {
+  readonly type: 'retryNow'
+  readonly group: number
+  readonly positions: readonly number[]
+}
+
+/** Runs scheduled messages before their time. */
+export interface RunNow {
+  readonly type: 'runNow'
+  readonly group: number
+  readonly matches: readonly Match[]
+}
+
+export interface Discard {
+  readonly type: 'discard'
+  readonly group: number
+  readonly matches: readonly Match[]
+}
+
+export interface Replay {
+  readonly type: 'replay'
+  readonly group: number
+  readonly matches: readonly Match[]
+  readonly replay: Omit<ReplayTag, 'since'>
+}
+
+export interface ReplayTag {
+  readonly name: string
+  readonly hasNewResults: boolean
+  /** A lower token is from an earlier run, so its ack does not end this one. */
+  readonly since: number
+}
+
+export type QueueAnswer =
+  | number
+  | GroupNumber
+  | Taken
+  | Ended
+  | Returned
+  | Extended
+  | Redriven
+  | null
 
 export interface GroupNumber {
   readonly group: number
@@ -158,7 +252,12 @@ export interface Taken {
 
 export const NOTHING_TAKEN: Taken = { token: 0, messages: [] }
 
-export type Delivery = readonly [position: number, deliveries: number, isSuspect?: true]
+export type Delivery = readonly [
+  position: number,
+  deliveries: number,
+  isSuspect?: boolean,
+  replay?: ReplayTag,
+]
 
 export interface Ended {
   readonly acked: readonly number[]

@@ -1,8 +1,8 @@
 // Decides which worker gets which message of the queue. A message is an event that a group of
 // workers must process. No two workers have the same message at the same time.
 
+import { JOBS_LOG_FORMAT } from '../../machine/formats/log-format.ts'
 import {
-  limitReached,
   type Machine,
   type Records,
   Refusal,
@@ -11,93 +11,95 @@ import {
 } from '../../machine/records/contract.ts'
 import {
   type BundleRecord,
-  type DeadRecord,
-  deadPartIn,
-  type GroupRecord,
-  groupKey,
   groupNumberIn,
   keyOf,
   positionOf,
   type QueueRecord,
   type Row,
-  rowOf,
-  STATES,
+  tagOf,
+  WATERMARK_KEY,
 } from './bundle.ts'
-import { Bundles } from './bundles.ts'
-import { DeadLetters, type SharedUsage } from './dead-letters.ts'
-import { Group, type Message } from './group.ts'
-import {
-  CHANGED_PER_ENTRY_MAX,
-  GROUPS_MAX,
-  MESSAGE_BYTES_MAX,
-  WAITING_BUNDLE_MAX,
-} from './limits.ts'
+import type { Bundles } from './bundles.ts'
+import type { Group, Message } from './group.ts'
+import { Groups } from './groups.ts'
+import { MESSAGE_BYTES_MAX } from './limits.ts'
 import {
   type Ack,
-  DEFAULTS,
   type Drop,
   type Ended,
   type Extend,
   type Extended,
-  FORMAT_OF_LOSSES,
-  type GroupNumber,
-  type Match,
   type Nack,
   NOTHING_TAKEN,
   type QueueAnswer,
   type QueueOp,
-  type Redrive,
-  type Redriven,
   type Returned,
-  type SetBase,
-  type SetUp,
-  type Stock,
+  type Steer,
   type Take,
   type Taken,
   type Withdraw,
 } from './ops.ts'
-import { countFitting, FORMAT_OF_ROOMS, roomOf } from './room.ts'
-import { byDelay, deliveryOf, failedOnce, suspected } from './rows.ts'
+import { allowanceOf, withDelivered } from './rate.ts'
+import { FORMAT_OF_ROOMS } from './room.ts'
+import { byDelay, deliveryOf, failedOnce, putOff, suspected } from './rows.ts'
+import { discard, redrive, replay, retryNow, runNow } from './steering.ts'
+import { stock } from './stock.ts'
 
 export const TIME_RAN_OUT = 'the time of its worker ran out'
 
 export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
   readonly bundles: Bundles
   readonly #records: Records<QueueRecord>
-  readonly #groups = new Map<number, Group>()
-  readonly #groupsByName = new Map<string, Group>()
-  readonly #usage: SharedUsage = { bytes: 0 }
+  readonly #groups: Groups
 
   constructor(records: Records<QueueRecord>) {
     this.#records = records
-    this.bundles = new Bundles(records)
+    this.#groups = new Groups(records)
+    this.bundles = this.#groups.bundles
   }
 
   get groups(): Iterable<Group> {
-    return this.#groupsByName.values()
+    return this.#groups.all
   }
 
   get countsLosses(): boolean {
-    return this.#records.format >= FORMAT_OF_LOSSES
+    return this.#groups.countsLosses
+  }
+
+  get hasSchedule(): boolean {
+    return this.#records.format >= JOBS_LOG_FORMAT
+  }
+
+  get dueToMs(): number {
+    return (this.#records.get(WATERMARK_KEY) as number | undefined) ?? 0
   }
 
   group(topic: string, name: string): Group | undefined {
-    return this.#groupsByName.get(nameOf(topic, name))
+    return this.#groups.named(topic, name)
+  }
+
+  hasReplayed({ number }: Group, name: string, position: number): boolean {
+    return this.#groups.replays.has(number, name, position)
   }
 
   groupAt(number: number): Group | undefined {
-    const group = this.#groups.get(number)
+    const group = this.#groups.numbered(number)
     return group?.record.removed ? undefined : group
   }
 
   decide(op: QueueOp, events: RequestEvents): QueueAnswer | Refusal {
+    if (op.type === 'setUp') return this.#groups.setUp(op)
+    const group = 'group' in op ? this.groupAt(op.group) : undefined
     switch (op.type) {
-      case 'setUp':
-        return this.#setUp(op)
       case 'remove':
-        return this.#remove(op.group)
+        if (group !== undefined) this.#groups.remove(group)
+        return null
       case 'stock':
-        return this.#stock(op)
+        if (group !== undefined) stock(this.#groups, group, op)
+        return null
+      case 'advance':
+        if (op.dueToMs > this.dueToMs) this.#records.put(WATERMARK_KEY, op.dueToMs)
+        return null
       case 'take':
         return this.#take(op)
       case 'withdraw':
@@ -109,155 +111,54 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
       case 'extend':
         return this.#extend(op)
       case 'redrive':
-        return this.#redrive(op)
+        return group ? redrive(this.#groups, group, op) : { redriven: 0, isMore: false }
       case 'drop':
         return this.#drop(op)
       case 'setBase':
-        return this.#setBase(op)
+        if (group && group.record.base === undefined) this.#groups.change(group, { base: op.base })
+        return null
+      default:
+        return group
+          ? this.#steer(group, op)
+          : new Refusal('group_not_found', 'the group was removed')
+    }
+  }
+
+  #steer(group: Group, op: Steer): QueueAnswer | Refusal {
+    switch (op.type) {
+      case 'retryNow':
+        return retryNow(this.#groups, group, op)
+      case 'runNow':
+        return runNow(this.#groups, group, op)
+      case 'discard':
+        return discard(this.#groups, group, op)
+      case 'replay':
+        return replay(this.#groups, group, op)
     }
   }
 
   expire(key: string): void {
     const removed = groupNumberIn(key)
-    if (removed !== null) return this.#removeSome(this.#groups.get(removed)!)
+    if (removed !== null) return this.#groups.removeSome(this.#groups.numbered(removed)!)
     const number = Number(key)
     const { group: owner, ...bundle } = this.bundles.get(number)!
-    const group = this.#groups.get(owner)!
+    const group = this.#groups.numbered(owner)!
     const messages = this.bundles.remove(group, messagesIn(bundle, group))
     if (bundle.state === 'held') this.#endTime(group, number, messages)
     else this.bundles.add(group, number, { ...bundle, state: 'back' })
   }
 
   load(): void {
-    this.bundles.clear()
-    this.#groups.clear()
-    this.#groupsByName.clear()
-    this.#usage.bytes = 0
-    const all = [...this.#records.entries()]
-    for (const [key, record] of all) {
-      const number = groupNumberIn(key)
-      if (number !== null) this.#remember(this.#newGroup(number, record as GroupRecord))
-    }
-    for (const [key, record] of all) {
-      if (groupNumberIn(key) !== null) continue
-      const deadPart = deadPartIn(key)
-      if (deadPart !== null) {
-        const dead = record as DeadRecord
-        this.#groups.get(dead.group)!.deadLetters.load(deadPart, dead)
-        continue
-      }
-      const bundle = record as BundleRecord
-      this.bundles.load(this.#groups.get(bundle.group)!, Number(key), bundle)
-    }
-  }
-
-  #setUp(op: SetUp): GroupNumber | Refusal {
-    const { topic, group: name, start, after, base, settings } = op
-    const known = this.group(topic, name)
-    if (known !== undefined) {
-      const { record } = known
-      const differs =
-        (start !== undefined && start !== record.start) ||
-        (settings.order !== undefined && settings.order !== record.order)
-      if (differs) {
-        const { start: begin, order } = record
-        const detail = `${name} exists: it begins at ${begin}, and its order is ${order}`
-        return new Refusal('group_exists', detail)
-      }
-      this.#change(known, { ...record, ...settings })
-      return { group: known.number }
-    }
-    if (this.#groupsByName.size >= GROUPS_MAX) return limitReached('groupsMax', GROUPS_MAX)
-    const begins = { start: start ?? ('first' as const), frontier: after }
-    const counts = this.countsLosses && base !== undefined && { base }
-    const record = { topic, group: name, ...DEFAULTS, ...settings, ...begins, ...counts }
-    const group = this.#newGroup(this.#records.nextNumber(), record)
-    this.#records.put(groupKey(group.number), record)
-    this.#remember(group)
-    return { group: group.number }
-  }
-
-  #newGroup(number: number, record: GroupRecord): Group {
-    const usage = this.#usage
-    return new Group(number, record, usage, new DeadLetters(this.#records, number, usage))
-  }
-
-  #remember(group: Group): void {
-    const { topic, group: name, removed } = group.record
-    this.#groups.set(group.number, group)
-    if (!removed) this.#groupsByName.set(nameOf(topic, name), group)
-  }
-
-  #change(group: Group, record: GroupRecord): void {
-    const wasPerKey = group.record.perKey
-    group.record = record
-    this.#records.put(groupKey(group.number), record)
-    if (record.perKey !== wasPerKey) this.load()
-  }
-
-  #remove(number: number): null {
-    const group = this.groupAt(number)
-    if (group === undefined) return null
-    const { topic, group: name } = group.record
-    this.#groupsByName.delete(nameOf(topic, name))
-    group.record = { ...group.record, removed: true }
-    this.#records.put(groupKey(number), group.record, { clock: 'run', at: this.#records.now.run })
-    return null
-  }
-
-  #removeSome(group: Group): void {
-    const { counts } = group
-    const state = STATES.find((state) => counts[state] > 0)
-    const some = state === undefined ? [] : group.in(state).slice(0, CHANGED_PER_ENTRY_MAX)
-    this.bundles.remove(group, some)
-    const hasDeadLetters = group.deadLetters.removeRecords(CHANGED_PER_ENTRY_MAX - some.length)
-    if (group.messages.size > 0 || hasDeadLetters) {
-      this.#records.put(groupKey(group.number), group.record, {
-        clock: 'run',
-        at: this.#records.now.run + 1,
-      })
-    } else {
-      this.#records.delete(groupKey(group.number))
-      this.#groups.delete(group.number)
-    }
-  }
-
-  #stock({ group: number, after, to, matches }: Stock): null {
-    const group = this.groupAt(number)
-    if (group === undefined) return null
-    const wouldSkipEvents = after > group.frontier
-    const isOutdated = to <= group.frontier
-    if (wouldSkipEvents || isOutdated) return null
-    const fresh = matches.filter(([position]) => position > group.frontier)
-    const taken = fresh.slice(0, this.#roomFor(fresh, group))
-    const isAll = taken.length === fresh.length
-    const frontier = isAll ? to : (taken.at(-1)?.[0] ?? group.frontier)
-    const counts = this.countsLosses && { stocked: (group.record.stocked ?? 0) + taken.length }
-    if (frontier > group.frontier) this.#change(group, { ...group.record, frontier, ...counts })
-    const rows = taken.map(([position, key]) => rowOf(position, 0, key))
-    this.#addWaiting(group, rows)
-    return null
-  }
-
-  #addWaiting(group: Group, rows: readonly Row[]): void {
-    for (let start = 0; start < rows.length; start += WAITING_BUNDLE_MAX) {
-      const messages = rows.slice(start, start + WAITING_BUNDLE_MAX)
-      const bundle = { state: 'waiting', token: 0, messages } as const
-      this.bundles.add(group, this.#records.nextNumber(), bundle)
-    }
-  }
-
-  #roomFor(matches: readonly Match[], group: Group): number {
-    return countFitting(matches, roomOf(group, this.#usage, this.#records.format))
+    this.#groups.load()
   }
 
   isFull(group: Group): boolean {
-    const { count, bytes } = roomOf(group, this.#usage, this.#records.format)
+    const { count, bytes } = this.#groups.roomOf(group)
     return count <= 0 || bytes < MESSAGE_BYTES_MAX
   }
 
   #take(op: Take): Taken {
-    const { attempt, request, ttlMs, max } = op
+    const { attempt, request, ttlMs, nowMs = 0 } = op
     const group = this.groupAt(op.group)
     if (group === undefined) return NOTHING_TAKEN
     const due = this.#records.heldFor(ttlMs)
@@ -268,8 +169,13 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
       this.bundles.prolong(held, due)
       return { token: held, messages: messages.map(deliveryOf) }
     }
+    const max = Math.min(op.max, allowanceOf(group.record, nowMs))
     const messages = this.bundles.removeFromRecords(group.takeOut(max, op.skipsSuspects))
     if (messages.length === 0) return NOTHING_TAKEN
+    if (group.record.rate)
+      this.#groups.change(group, {
+        deliveries: withDelivered(group.record, nowMs, messages.length),
+      })
     const token = this.#records.nextNumber()
     const bundle = { state: 'held', token, messages, attempt, requests: [request] } as const
     this.bundles.add(group, token, bundle, due)
@@ -301,6 +207,11 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
     const refused: number[] = []
     for (const position of this.#positionsOf(op)) {
       const message = group?.messages.get(position)
+      const replay = (message ? message.tag : group?.deadLetters.get(position))?.replay
+      if (replay !== undefined && (op.token ?? replay.since) < replay.since) {
+        refused.push(position)
+        continue
+      }
       if (message === undefined && group?.deadLetters.get(position) !== undefined) {
         // Tokens and groups are numbered in one sequence. A lower token is from a removed group of
         // the same name, and must not end a message of this one.
@@ -358,8 +269,9 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
       this.#addIfAny(group, { state: 'back', token, messages: rows })
       return { returned: rows.map(positionOf), dead: [] }
     }
-    const failed = rows.map(failedOnce)
-    const isDead = ([, failures]: Row) => mode === 'dead' || failures >= group.record.maxDeliveries
+    const failed = rows.map(mode === 'later' ? putOff : failedOnce)
+    const isDead = ([, failures]: Row) =>
+      mode === 'dead' || (mode === 'retry' && failures >= group.record.maxDeliveries)
     const dead = failed.filter(isDead)
     const returned = failed.filter((row) => !isDead(row))
     this.#bury(group, token, dead, reason)
@@ -389,7 +301,13 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
       return this.#addIfAny(group, { state: 'dead', token, messages: rows, reason })
     }
     group.deadLetters.add(
-      rows.map((row) => ({ position: row[0], failures: row[1], key: keyOf(row), reason })),
+      rows.map((row) => ({
+        position: row[0],
+        failures: row[1],
+        key: keyOf(row),
+        reason,
+        replay: tagOf(row)?.replay,
+      })),
     )
   }
 
@@ -398,39 +316,6 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
     if (bundle?.state !== 'held' || this.groupAt(bundle.group) === undefined) return notHeld([])
     this.bundles.prolong(token, this.#records.heldFor(ttlMs))
     return { positions: bundle.messages.map(positionOf) }
-  }
-
-  #redrive({ group: number, positions }: Redrive): Redriven {
-    const group = this.groupAt(number)
-    if (group === undefined) return { redriven: 0, isMore: false }
-    const chosen = positions && new Set(positions)
-    const dead = group.in('dead').filter(({ position }) => chosen?.has(position) ?? true)
-    const rows = this.bundles.remove(group, dead.slice(0, CHANGED_PER_ENTRY_MAX))
-    const fresh = rows.map((row) => rowOf(row[0], 0, keyOf(row)))
-    this.#addWaiting(group, fresh)
-    if (rows.length < dead.length || group.deadLetters.count === 0) {
-      return { redriven: rows.length, isMore: rows.length < dead.length }
-    }
-    const letters = this.#redriveLetters(group, positions, CHANGED_PER_ENTRY_MAX - rows.length)
-    const redriven = rows.length + letters
-    return { redriven, isMore: letters > 0 && redriven === CHANGED_PER_ENTRY_MAX }
-  }
-
-  /** As many as the group has room for. The others stay dead. */
-  #redriveLetters(group: Group, positions: readonly number[] | undefined, max: number): number {
-    const { deadLetters } = group
-    const chosen = positions && [...new Set(positions)].sort((one, other) => one - other)
-    const letters = chosen?.flatMap((position) => deadLetters.get(position) ?? [])
-    const rows: Row[] = []
-    for (const { position, key } of letters ?? deadLetters.after(0)) {
-      if (rows.length === max) break
-      rows.push(rowOf(position, 0, key))
-    }
-    const keys = rows.map(([position, , key]): Match => [position, key!])
-    const fitting = rows.slice(0, this.#roomFor(keys, group))
-    deadLetters.remove(fitting.map(positionOf))
-    this.#addWaiting(group, fitting)
-    return fitting.length
   }
 
   #drop({ group: number, positions, token }: Drop): Ended {
@@ -445,14 +330,8 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
     if (dead.length > 0 || free.some(({ failures, key }) => failures > 0 || key !== undefined))
       this.#records.expunge()
     group.deadLetters.remove(dead)
-    this.#change(group, { ...group.record, dropped: (group.record.dropped ?? 0) + acked.length })
+    this.#groups.change(group, { dropped: (group.record.dropped ?? 0) + acked.length })
     return { acked }
-  }
-
-  #setBase({ group: number, base }: SetBase): null {
-    const group = this.groupAt(number)
-    if (group && group.record.base === undefined) this.#change(group, { ...group.record, base })
-    return null
   }
 
   #positionsOf({ positions, group, token = 0 }: Ack | Nack): Iterable<number> {
@@ -467,16 +346,14 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
   }
 }
 
-function nameOf(topic: string, group: string): string {
-  return `${topic.length} ${topic}${group}`
-}
-
 function messagesIn({ messages }: Pick<BundleRecord, 'messages'>, group: Group): Message[] {
   return messages.map(([position]) => group.messages.get(position)!)
 }
 
+/** Also true for a scheduled event that the frontier has passed. Only the proposer can tell, and refuses it. */
 function isDone(position: number, group: Group | undefined): boolean {
-  return group !== undefined && position <= group.frontier && !group.messages.has(position)
+  if (group === undefined || group.messages.has(position)) return false
+  return position <= group.frontier || group.marks.positions.has(position)
 }
 
 function notHeld(positions: number[]): Refusal {

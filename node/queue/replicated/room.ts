@@ -14,7 +14,7 @@ import type { Match } from './ops.ts'
 /** From this log format on, groups have rooms of their own, and dead messages their own records. */
 export const FORMAT_OF_ROOMS = 2
 
-interface Room {
+export interface Room {
   readonly count: number
   readonly bytes: number
 }
@@ -38,7 +38,7 @@ export function countFitting(matches: readonly Match[], room: Room): number {
   let { bytes } = room
   let count = 0
   while (count < countMax) {
-    bytes -= bytesOf(matches[count]![1])
+    bytes -= bytesOf(matches[count]![1] ?? undefined)
     if (bytes < 0) break
     count += 1
   }

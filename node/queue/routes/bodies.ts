@@ -53,8 +53,13 @@ export const PUBLISH_READER: Reader<EventOptions & { readonly defaultId: string 
   name: 'PUBLISH_READER',
   read(body, options) {
     const { rest, text } = cutField(body, 'payload')
-    const { topic, id = options.defaultId, if_held: ifHeld } = readJson(rest, publishSchema)
-    const head = JSON.stringify({ topic, event_id: id }).slice(0, -1)
+    const {
+      topic,
+      id = options.defaultId,
+      if_held: ifHeld,
+      ...time
+    } = readJson(rest, publishSchema)
+    const head = JSON.stringify({ topic, event_id: id, ...time }).slice(0, -1)
     const event = Buffer.concat([Buffer.from(`${head},"payload":`), text ?? EMPTY, END])
     return { id, ifHeld, events: readPublish(event, { ...options, format: 'json' }) }
   },

@@ -3,12 +3,18 @@
 
 import type { Group as GroupFigures } from '../../../client/contract/api/queue.ts'
 import type { Backlog } from '../local/backlog.ts'
+import type { DeferredCounts } from '../local/deferred-counts.ts'
 import type { Group } from '../replicated/group.ts'
 import { shownStart } from './start.ts'
 
+interface Counters {
+  readonly backlog: Pick<Backlog, 'count' | 'oldestMs'>
+  readonly deferred: Pick<DeferredCounts, 'of'>
+}
+
 export async function figuresOf(
   group: Group,
-  backlog: Pick<Backlog, 'count' | 'oldestMs'>,
+  { backlog, deferred }: Counters,
   wallMs: number,
 ): Promise<GroupFigures> {
   const { record } = group
@@ -18,15 +24,27 @@ export async function figuresOf(
   const { deadCount: dead } = group
   const { waiting, held, back, later: retrying } = group.counts
   const first = group.firstWaitingPosition()
-  const { unread, passed } = await backlog.count(record)
+  const discarded = group.marks.plainCount
+  const [plain, later] = await Promise.all([backlog.count(record), deferred.of(group)])
+  const unread = Math.max(0, plain.unread - discarded)
   const waits = first !== undefined || unread > 0
-  const oldestMs = waits ? await backlog.oldestMs(record, first) : null
+  const times = [waits ? await backlog.oldestMs(record, first) : null, later.dueSinceMs].filter(
+    (ms) => ms !== null,
+  )
+  const oldestMs = times.length === 0 ? null : Math.min(...times)
   const { base, stocked = 0, dropped = 0 } = record
-  const skipped = base === undefined ? 0 : Math.max(0, passed - base - stocked)
+  const skipped = base === undefined ? 0 : Math.max(0, plain.passed - base - stocked)
   return {
     ...{ topic, group: name, start: shownStart(start), order, per_key: perKey },
     ...{ max_deliveries: maxDeliveries, retry_seconds: [...retrySeconds] },
-    ...{ waiting: waiting + back + unread, held, retrying, dead, forgotten: skipped + dropped },
+    paused: record.paused ?? false,
+    rate: record.rate ?? null,
+    scheduled: later.scheduled,
+    waiting: waiting + back + unread + later.due,
+    held,
+    retrying,
+    dead,
+    forgotten: skipped + dropped + later.forgotten,
     oldest_seconds: oldestMs === null ? null : Math.max(0, wallMs - oldestMs) / 1_000,
   }
 }

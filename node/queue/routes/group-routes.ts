@@ -32,7 +32,7 @@ export function groupRoutes(api: QueueApi) {
   const { service } = api
   const figures = async (group: Group) => {
     await api.sweep.catchUp(group)
-    return figuresOf(group, api.backlog, api.wallMs())
+    return figuresOf(group, api, api.wallMs())
   }
   return new Hono<Env>()
     .put(
@@ -56,15 +56,20 @@ export function groupRoutes(api: QueueApi) {
           perKey: per_key,
           maxDeliveries: max_deliveries,
           retrySeconds: retry_seconds,
+          paused: asked.paused,
+          rate: asked.rate,
         }
         // Drops the settings that the client did not send, so that they keep their old values.
         const settings = JSON.parse(JSON.stringify(given))
+        // Before the position is read, so that all events up to this time are before it.
+        const dueToMs = asked.start === 'now' ? api.backend.events.dueToMs : 0
         const after = await positionFor(asked, api)
         const group = await setUpGroup(api, {
           topic,
           group: name,
           start: recordedStart(asked.start),
           after,
+          dueToMs,
           settings,
         })
         return c.json(await figures(group))
@@ -116,7 +121,11 @@ export function groupRoutes(api: QueueApi) {
           if (page.push(letter) > limit) break
         }
         const texts = await api.messages.texts(
-          page.slice(0, limit).map(({ position, failures: deliveries }) => [position, deliveries]),
+          page
+            .slice(0, limit)
+            .map(({ position, failures, replay }) =>
+              replay ? [position, failures, false, replay] : [position, failures],
+            ),
         )
         const messages = texts.flatMap((text, place) => {
           const reason = JSON.stringify(page[place]!.reason)

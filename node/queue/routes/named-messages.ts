@@ -34,7 +34,7 @@ export async function positionsOf(
   throw new SekaliError('not_held', detail, { positions: reissued })
 }
 
-function refuseUnclear({ topic, id, key, positions, token }: Named): void {
+export function refuseUnclear({ topic, id, key, positions, token }: Named): void {
   const wrong = (field: string, detail: string) =>
     new SekaliError('invalid_request', detail, { field })
   if (id === undefined) {

@@ -15,8 +15,6 @@ import {
   nackRequestSchema,
   queuePublishAnswerSchema,
   queuePublishRequestSchema,
-  redriveAnswerSchema,
-  redriveRequestSchema,
   requeueAnswerSchema,
   requeueRequestSchema,
 } from '../../../client/contract/api/queue.ts'
@@ -165,25 +163,6 @@ export function workerRoutes(api: QueueApi) {
       },
     )
     .post(
-      '/queue/redrive',
-      route('work', {
-        id: 'redrive',
-        summary: 'Give dead messages to workers again',
-        answer: redriveAnswerSchema,
-        problems: [...WRITES, 'not_held'],
-      }),
-      json(redriveRequestSchema, { topic: 'orders' }),
-      async (c) => {
-        const asked = c.req.valid('json')
-        c.get('caller').need('work', asked.topic, 'topic')
-        const group = await groupOf(api, asked)
-        return c.json({
-          status: 'ok',
-          redriven: await service.redrive(group, asked.positions),
-        })
-      },
-    )
-    .post(
       '/queue/requeue_expired',
       route('work', {
         id: 'requeueExpired',
@@ -237,7 +216,7 @@ async function consume(api: QueueApi, request: HotRequest): Promise<Answer> {
   const { service, messages } = api
   const asked = await readJsonBody(api, request, CONSUME_READER, undefined)
   request.caller.need('work', asked.topic, 'topic')
-  const group = await groupFor(api, asked.topic, asked.group)
+  const group = await groupFor(api, asked)
   const take = () => service.take(group, askedBy(request, asked.topic, asked))
   let taken = await take()
   let texts = await messages.read(service, group, taken)

@@ -1,6 +1,8 @@
 // Creates or changes a group. A new one notes how many events it will never have to work on, so that
 // it can count the ones that are forgotten later.
 
+import type { ConsumeRequest } from '../../../client/contract/api/queue.ts'
+import { SekaliError } from '../../../client/errors.ts'
 import type { QueueApi } from '../local/queue-service.ts'
 import type { Group } from '../replicated/group.ts'
 import type { SetUp } from '../replicated/ops.ts'
@@ -10,12 +12,20 @@ export async function setUpGroup(
   op: Omit<SetUp, 'type' | 'base'>,
 ): Promise<Group> {
   if ((await service.find(op.topic, op.group)) !== null) return service.setUp(op)
-  const { passed: base } = await backlog.count({ topic: op.topic, frontier: op.after })
-  return service.setUp({ ...op, base })
+  const { passed: base, passedDeferred: deferredBase } = await backlog.count({
+    topic: op.topic,
+    frontier: op.after,
+  })
+  return service.setUp({ ...op, base, deferredBase })
 }
 
 /** The first worker creates its group with the default settings. */
-export function groupFor(api: QueueApi, topic: string, group: string): Group | Promise<Group> {
-  const known = api.service.machine.group(topic, group)
+export async function groupFor(
+  api: QueueApi,
+  { topic, group, create_group }: ConsumeRequest & { readonly group: string },
+): Promise<Group> {
+  const known = await api.service.find(topic, group)
+  if (known === null && create_group === false)
+    throw new SekaliError('group_not_found', `the group ${group} was removed, or never created`)
   return known ?? setUpGroup(api, { topic, group, after: 0, settings: {} })
 }

@@ -31,6 +31,8 @@ const casesOf = (document: Case['document'], operations: Operations): Case[] =>
 
 /** In the order of the routes. Later examples need what earlier ones have written. */
 export const CASES: readonly Case[] = [
+  // The example of a replay names the event at position 1.
+  ...casesOf('openapi', { 'POST /publish': OPERATIONS['POST /publish']! }).slice(0, 1),
   ...casesOf('openapi-formats', FORMATS[0]!.operations),
   ...casesOf('openapi', OPERATIONS),
 ]

@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest'
 import { SekaliError } from '../../../../client/errors.ts'
 import type { AddressedOp } from '../../../../node/machine/records/contract.ts'
-import { Finder, type ReadPage } from '../../../../node/queue/local/finder.ts'
+import { Finder } from '../../../../node/queue/local/finder.ts'
 import { WaitingWorkers } from '../../../../node/queue/local/waiting-workers.ts'
 import { NOTHING_TAKEN, type QueueOp, type Taken } from '../../../../node/queue/replicated/ops.ts'
 import { QueueTrial } from '../replicated/queue-trial.ts'
@@ -27,17 +27,17 @@ class Bench {
   #takes = 0
 
   constructor() {
-    const readPage: ReadPage = async ({ after = 0, limit }) => {
+    const page = async ({ after = 0, limit, render }) => {
       const reached = Math.max(after, Math.min(this.events, after + limit))
       this.readTo = reached
       const events = Array.from({ length: reached - after }, (_, place) =>
-        Buffer.from(`[${after + place + 1}]`),
+        render({ bytes: new Uint8Array(8) }, after + place + 1),
       )
       return { events, next: reached < this.events ? reached : null, reached }
     }
     this.workers = new WaitingWorkers({
       number: this.queue.number,
-      finder: new Finder(this.queue.group.record, readPage, () => {}),
+      finder: new Finder(this.queue.group.record, { events: { page, dueToMs: 0 }, onFound() {} }),
       group: () => this.queue.group,
       isFull: () => false,
       request: (ops) => this.send(ops),

@@ -11,7 +11,9 @@ test('a message that is sent again meanwhile is dead or waiting, and never missi
     ...{ order: 'none', perKey: 1, maxDeliveries: 3, retrySeconds: [1] },
   } as const
   const deadLetters = { count: 0, bytes: 0 } as DeadLetters
-  const group = new Group(1, record as unknown as Group['record'], { bytes: 0 }, deadLetters)
+  const group = new Group(1, record as unknown as Group['record'], { bytes: 0 }, deadLetters, {
+    plainCount: 0,
+  })
   group.add([5, 3], 'dead', 2)
   const backlog = {
     count: async () => {
@@ -22,7 +24,9 @@ test('a message that is sent again meanwhile is dead or waiting, and never missi
     oldestMs: async () => null,
   }
 
-  const figures = await figuresOf(group, backlog, 0)
+  const deferred = { of: async () => ({ scheduled: 0, due: 0, forgotten: 0, dueSinceMs: null }) }
+
+  const figures = await figuresOf(group, { backlog, deferred }, 0)
 
   expect(figures).toMatchObject({ waiting: 0, held: 0, retrying: 0, dead: 1 })
 })

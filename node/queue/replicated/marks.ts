@@ -1,0 +1,69 @@
+// The events that a group has discarded or run early before one of its cursors has reached them. The cursor
+// skips a marked event, and the mark then goes.
+
+import { comparePlaces, type SchedulePlace } from '../../machine/formats/schedule-keys.ts'
+import type { Records } from '../../machine/records/contract.ts'
+import { Heap } from '../../util/heap.ts'
+import { type MarkRecord, markKey, type QueueRecord } from './bundle.ts'
+import type { SharedUsage } from './dead-letters.ts'
+import type { Point } from './ops.ts'
+
+const isBefore = (one: SchedulePlace, other: SchedulePlace): boolean =>
+  comparePlaces(one, other) < 0
+
+/** The place of an event that is not deferred has the time 0. */
+export class Marks {
+  /** Not replicated: it tells a reader that its counts are outdated. */
+  added = 0
+  readonly #records: Records<QueueRecord>
+  readonly #group: number
+  readonly #usage: SharedUsage
+  readonly #positions = new Set<number>()
+  readonly #plain = new Heap(isBefore)
+  readonly #deferred = new Heap(isBefore)
+
+  constructor(records: Records<QueueRecord>, group: number, usage: SharedUsage) {
+    this.#records = records
+    this.#group = group
+    this.#usage = usage
+  }
+
+  get positions(): ReadonlySet<number> {
+    return this.#positions
+  }
+
+  get plainCount(): number {
+    return this.#plain.size
+  }
+
+  add(place: SchedulePlace): void {
+    const record = { group: this.#group, place }
+    this.#records.put(markKey(this.#group, place[1]), record)
+    this.load(record)
+  }
+
+  load({ place }: MarkRecord): void {
+    const heap = place[0] === 0 ? this.#plain : this.#deferred
+    heap.add(place)
+    this.#positions.add(place[1])
+    this.#usage.marks += 1
+    this.added += 1
+  }
+
+  /** Also those of forgotten events, which no `stock` names. `max` counts for each cursor. */
+  removeUpTo({ frontier, cursor }: Point, max: number): void {
+    if (this.#positions.size === 0) return
+    this.#remove(this.#plain, [0, frontier], max)
+    this.#remove(this.#deferred, cursor, max)
+  }
+
+  #remove(heap: Heap<SchedulePlace>, upTo: SchedulePlace, max: number): void {
+    for (let count = 0; count < max && heap.first && !isBefore(upTo, heap.first); count++) {
+      const [, position] = heap.first
+      heap.removeFirst()
+      this.#records.delete(markKey(this.#group, position))
+      this.#positions.delete(position)
+      this.#usage.marks -= 1
+    }
+  }
+}

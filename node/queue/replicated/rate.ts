@@ -1,0 +1,48 @@
+// The rate of a group, as a sliding window over its deliveries. Each `take` brings the time at which it was
+// proposed, so the window needs no clock entries, and workers that wait for it write nothing.
+
+import type { Rate } from '../../../client/contract/api/queue.ts'
+
+/** Deliveries within one such part of the window share an item, which has the time of the last. */
+const PARTS = 100
+/** No proposal takes so long. A delivery that lies further ahead is from before the clocks were set back. */
+const AHEAD_MS_MAX = 60_000
+
+/** The oldest first. */
+export type Deliveries = readonly (readonly [atMs: number, count: number])[]
+
+interface Limited {
+  readonly paused?: boolean
+  readonly rate?: Rate | null
+  readonly deliveries?: Deliveries
+}
+
+/** How many messages the group may deliver now. `nowMs` is 0 if the time is not known. */
+export function allowanceOf(group: Limited, nowMs: number): number {
+  if (group.paused) return 0
+  if (!group.rate) return Number.POSITIVE_INFINITY
+  if (nowMs === 0) return 0
+  const used = inWindow(group, nowMs).reduce((sum, [, count]) => sum + count, 0)
+  return Math.max(0, group.rate.count - used)
+}
+
+/** For a group with a rate: when its allowance grows next. Null if the window is empty. */
+export function growsAtMs(group: Limited, nowMs: number): number | null {
+  const [oldest] = inWindow(group, nowMs)
+  return oldest === undefined ? null : oldest[0] + windowMsOf(group)
+}
+
+export function withDelivered(group: Limited, nowMs: number, count: number): Deliveries {
+  const deliveries = inWindow(group, nowMs)
+  const partOf = (ms: number): number => Math.floor((ms * PARTS) / windowMsOf(group))
+  const last = deliveries.at(-1)
+  if (last === undefined || partOf(nowMs) > partOf(last[0])) return [...deliveries, [nowMs, count]]
+  return deliveries.with(-1, [Math.max(last[0], nowMs), last[1] + count])
+}
+
+const windowMsOf = ({ rate }: Limited): number => 1_000 * rate!.seconds
+
+function inWindow(group: Limited, nowMs: number): Deliveries {
+  const sinceMs = nowMs - windowMsOf(group)
+  return (group.deliveries ?? []).filter(([atMs]) => atMs > sinceMs && atMs <= nowMs + AHEAD_MS_MAX)
+}
