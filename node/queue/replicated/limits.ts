@@ -27,6 +27,6 @@ export const SCHEDULE_READ_MAX = 50_000
 export const WAITING_BUNDLE_MAX = 100
 export const CHANGED_PER_ENTRY_MAX = 1_000
 /** Of all groups together: events that were discarded or run early, until a cursor passes them. */
-export const MARKS_MAX = 100_000
+export const QUEUE_MARKS_MAX = 100_000
 /** Of all groups together: the newest positions of replays, by which a retry is recognised. */
 export const REPLAYED_POSITIONS_MAX = 200_000

@@ -4,7 +4,7 @@ import { limitReached, Refusal } from '../../machine/records/contract.ts'
 import { keyOf, positionOf, type Row, rowOf } from './bundle.ts'
 import type { Group } from './group.ts'
 import type { Groups } from './groups.ts'
-import { CHANGED_PER_ENTRY_MAX, MARKS_MAX } from './limits.ts'
+import { CHANGED_PER_ENTRY_MAX, QUEUE_MARKS_MAX } from './limits.ts'
 import type { Discard, Ended, Match, Redrive, Redriven, Replay, RetryNow, RunNow } from './ops.ts'
 import { countFitting } from './room.ts'
 import { isPassed } from './stock.ts'
@@ -127,7 +127,8 @@ export function isAhead(match: Match, group: Group): boolean {
 }
 
 function mark(groups: Groups, group: Group, matches: readonly Match[]): Refusal | null {
-  if (groups.usage.marks + matches.length > MARKS_MAX) return limitReached('marksMax', MARKS_MAX)
+  if (groups.usage.marks + matches.length > QUEUE_MARKS_MAX)
+    return limitReached('queueMarksMax', QUEUE_MARKS_MAX)
   for (const [position, , runAtMs = 0] of matches) group.marks.add([runAtMs, position])
   const { length } = matches.filter(([, , runAtMs]) => runAtMs !== undefined)
   if (length > 0) groups.change(group, { released: (group.record.released ?? 0) + length })

@@ -54,11 +54,11 @@ test('the bytes of a topic add up, duplicates left out, also after a restart', a
     bytes += value.length - COMMAND_HEAD_BYTES
   }
   const last = await lastOf(store, CONTENT_RANGES.topic)
-  expect(topicState(last![1])).toEqual({ events: 3, bytes, lastPosition: 3 })
+  expect(topicState(last![1])).toEqual({ events: 3, bytes, deferred: 0, lastPosition: 3 })
 })
 
 test('what a topic has come to is read as it was written', () => {
-  const state = { events: 2 ** 40, bytes: 2 ** 47, lastPosition: 2 ** 41 }
+  const state = { events: 2 ** 40, bytes: 2 ** 47, deferred: 2 ** 39, lastPosition: 2 ** 41 }
 
   expect(topicState(topicValue(state))).toEqual(state)
 })

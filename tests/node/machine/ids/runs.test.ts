@@ -56,7 +56,7 @@ test('while a rollback is possible, each id has its key, and these still count a
 
   expect(await accepted(node, records(0, 20))).toBe(10)
   expect(await idKeys(node)).toHaveLength(11)
-  expect([...(await node.store.getMany([FORMAT_MARK]))[0]]).toEqual([4])
+  expect([...(await node.store.getMany([FORMAT_MARK]))[0]]).toEqual([5])
 })
 
 test('expired ids take their run along', async () => {

@@ -79,7 +79,7 @@ test('reads, digests and snapshots are the same after packing, and the room come
   expect(bytes()).toBeLessThan(bytesBefore / 2)
   const { logicalBytes, storedBytes, pendingBlocks } = node.machine.packing()
   expect([logicalBytes > 10 * storedBytes, pendingBlocks]).toEqual([true, 0])
-  expect([...(await node.store.getMany([FORMAT_MARK]))[0]]).toEqual([4])
+  expect([...(await node.store.getMany([FORMAT_MARK]))[0]]).toEqual([5])
 })
 
 test('a restart of a packed store shows no backlog while it loads its indexes', async () => {
