@@ -83,6 +83,7 @@ const FIXED: Readonly<Record<string, string>> = {
   '`seconds` of a rate': 'RATE_SECONDS_MAX',
   'messages that were discarded or run early, and whose turn has not come yet, in all groups':
     'QUEUE_MARKS_MAX',
+  'patterns in `GET /queue/reasons`': 'REASON_PATTERNS_MAX',
   'the name of a replay': 'REPLAY_NAME_LENGTH_MAX',
   'replayed positions that are remembered, in all groups': 'REPLAYED_POSITIONS_MAX',
   'scheduled events that one `GET /queue/groups` reads for a group': 'SCHEDULE_READ_MAX',

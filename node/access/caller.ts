@@ -39,6 +39,10 @@ export class Caller {
     return this.#client.may(right, nameOrPattern)
   }
 
+  has(right: PatternRight | Role): boolean {
+    return this.#client.has(right)
+  }
+
   /** Also refuses names of other shards. */
   need(right: PatternRight, nameOrPattern: string, field: string, index?: number): void {
     if (this.#client.may(right, nameOrPattern)) {

@@ -18,6 +18,7 @@ import { QueueMachine } from './replicated/queue-machine.ts'
 import { figuresOf } from './routes/figures.ts'
 import { groupRoutes } from './routes/group-routes.ts'
 import { workerRoutes } from './routes/routes.ts'
+import { stateRoutes } from './routes/state-routes.ts'
 import { steeringRoutes } from './routes/steering-routes.ts'
 
 export { withoutQuotes } from './local/quotes.ts'
@@ -58,7 +59,8 @@ export const queue: Capability & Replicated = {
       routes: new Hono<Env>()
         .route('/', groupRoutes(api))
         .route('/', workerRoutes(api))
-        .route('/', steeringRoutes(api)),
+        .route('/', steeringRoutes(api))
+        .route('/', stateRoutes(api)),
       metrics: {
         sekali_queue_messages: gauge(
           'Messages of all groups that are not done, by their state. Replicated.',
@@ -95,6 +97,18 @@ export const queue: Capability & Replicated = {
             (await figures()).map(({ topic, group, oldest_seconds: oldest }) => {
               return { labels: { topic, group }, value: oldest ?? 0 }
             }),
+        ),
+        sekali_queue_group_oldest_unfinished_seconds: gauge(
+          'The same for the oldest message that is waiting, held or retrying.',
+          async () =>
+            (await figures()).map(({ topic, group, oldest_unfinished_seconds: oldest }) => {
+              return { labels: { topic, group }, value: oldest ?? 0 }
+            }),
+        ),
+        sekali_queue_group_paused: gauge('1 for a group that is paused, otherwise 0.', () =>
+          Array.from(machine.groups, ({ record: { topic, group, paused } }) => {
+            return { labels: { topic, group }, value: paused ? 1 : 0 }
+          }),
         ),
         sekali_queue_group_forgotten_total: counter(
           'Messages of each group whose events were forgotten before they were done.',

@@ -139,6 +139,13 @@ export const groupSchema = z
       description:
         'Seconds since the oldest waiting message was published, or fell due. Null if none waits.',
     }),
+    oldest_unfinished_seconds: z.number().nonnegative().nullable().optional().meta({
+      description: 'The same for the oldest message that is waiting, held or retrying.',
+    }),
+    done: z.int().nonnegative().optional().meta({
+      description:
+        'Messages that are finished or discarded. A replay lowers it until they are done again.',
+    }),
   })
   .meta({ id: 'Group' })
 

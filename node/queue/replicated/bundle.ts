@@ -24,6 +24,8 @@ export interface GroupRecord extends Settings {
   readonly dropped?: number
   /** The rest comes with log format 8. `after`: the group began after this position. */
   readonly after?: number
+  /** In place of `after`, for an older group: it began at this position or before. */
+  readonly startedBy?: number
   /** Deferred events up to this place have become messages. */
   readonly cursor?: SchedulePlace
   /** `base` and `stocked` leave out deferred events, which these two count. A mark releases its event. */

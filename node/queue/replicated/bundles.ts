@@ -18,6 +18,12 @@ export class Bundles {
     return this.#records.get(String(number)) as BundleRecord | undefined
   }
 
+  /** Of a lease or a backoff. That time passes only while the cluster has a leader. */
+  remainingMsOf(number: number): number | undefined {
+    const due = this.#records.dueOf(String(number))
+    return due && due.at - this.#records.now.run
+  }
+
   tokenOfAttempt(group: Group, attempt: string): number | undefined {
     return this.#tokenByAttempt.get(nameOf(group.number, attempt))
   }

@@ -87,6 +87,14 @@ export class DeadLetters {
     }
   }
 
+  /** A reason can come several times. */
+  *reasons(): Generator<{ reason: string; count: number }> {
+    for (const part of this.#sizes.keys()) {
+      const { dead } = this.#records.get(deadKey(this.#group, part)) as DeadRecord
+      for (const { reason, runs } of dead) yield { reason, count: lengthOf(runs) }
+    }
+  }
+
   /** Returns false if nothing is left. */
   removeRecords(max: number): boolean {
     for (const part of [...this.#sizes.keys()].sort((a, b) => a - b).slice(0, max)) {
@@ -178,11 +186,17 @@ export function lettersIn({ dead }: DeadRecord, part: number): Letters {
   return new Map(letters.map((letter) => [letter.position, letter]))
 }
 
+function lengthOf(runs: readonly number[]): number {
+  let count = 0
+  for (let at = 1; at < runs.length; at += 2) count += runs[at]!
+  return count
+}
+
 function sizeOf({ dead }: DeadRecord): Size {
   let count = 0
   let bytes = 0
   for (const { reason, key = '', replay, runs } of dead) {
-    for (let at = 1; at < runs.length; at += 2) count += runs[at]!
+    count += lengthOf(runs)
     bytes +=
       DEATH_BYTES +
       reason.length +

@@ -154,12 +154,12 @@ export class Group {
   }
 
   /** Without replays: their events can be of any age. */
-  firstWaitingPosition(): number | undefined {
+  firstPositionIn(...states: State[]): number | undefined {
     let first: Message | undefined
-    if (this.counts.waiting + this.counts.back === 0) return undefined
+    if (states.every((state) => this.counts[state] === 0)) return undefined
     for (const message of this.messages.values()) {
-      const isWaiting = message.state === 'waiting' || message.state === 'back'
-      if (isWaiting && message.tag?.replay === undefined) first = earlier(first, message)
+      if (states.includes(message.state) && message.tag?.replay === undefined)
+        first = earlier(first, message)
     }
     return first?.position
   }

@@ -2,6 +2,7 @@
 //
 // Each node reads ahead by itself, so an op may begin behind the cursors, or after events that are missing.
 
+import { JOBS_LOG_FORMAT } from '../../machine/formats/log-format.ts'
 import { comparePlaces, laterPlace } from '../../machine/formats/schedule-keys.ts'
 import { type Row, rowOf } from './bundle.ts'
 import type { Group } from './group.ts'
@@ -33,8 +34,10 @@ export function stock(groups: Groups, group: Group, { after, to, matches, cursor
   const cursor = isAll ? laterPlace(point.cursor, cursorTo) : point.cursor
   const hasCursorMoved = comparePlaces(cursor, group.cursor) > 0
   if (frontier === group.frontier && !hasCursorMoved) return
+  const lacksStart = (group.record.after ?? group.record.startedBy) === undefined
   groups.change(group, {
     frontier,
+    ...(lacksStart && groups.records.format >= JOBS_LOG_FORMAT && { startedBy: group.frontier }),
     ...(groups.countsLosses && { stocked }),
     ...(hasCursorMoved && { cursor, released }),
   })

@@ -23,16 +23,16 @@ export async function figuresOf(
   // and also as held by a worker.
   const { deadCount: dead } = group
   const { waiting, held, back, later: retrying } = group.counts
-  const first = group.firstWaitingPosition()
+  const first = group.firstPositionIn('waiting', 'back')
+  const firstBegun = group.firstPositionIn('held', 'later')
   const discarded = group.marks.plainCount
   const [plain, later] = await Promise.all([backlog.count(record), deferred.of(group)])
   const unread = Math.max(0, plain.unread - discarded)
   const waits = first !== undefined || unread > 0
-  const times = [waits ? await backlog.oldestMs(record, first) : null, later.dueSinceMs].filter(
-    (ms) => ms !== null,
-  )
-  const oldestMs = times.length === 0 ? null : Math.min(...times)
-  const { base, stocked = 0, dropped = 0 } = record
+  const waitingSince = [waits ? await backlog.oldestMs(record, first) : null, later.dueSinceMs]
+  const begunSinceMs = firstBegun === undefined ? null : await backlog.oldestMs(record, firstBegun)
+  const { base, stocked = 0, released = 0, dropped = 0 } = record
+  const unfinished = waiting + back + held + retrying + dead
   const skipped = base === undefined ? 0 : Math.max(0, plain.passed - base - stocked)
   return {
     ...{ topic, group: name, start: shownStart(start), order, per_key: perKey },
@@ -45,6 +45,13 @@ export async function figuresOf(
     retrying,
     dead,
     forgotten: skipped + dropped + later.forgotten,
-    oldest_seconds: oldestMs === null ? null : Math.max(0, wallMs - oldestMs) / 1_000,
+    oldest_seconds: secondsSinceFirst(waitingSince, wallMs),
+    oldest_unfinished_seconds: secondsSinceFirst([...waitingSince, begunSinceMs], wallMs),
+    done: Math.max(0, stocked + released + discarded - dropped - unfinished),
   }
+}
+
+function secondsSinceFirst(times: readonly (number | null)[], wallMs: number): number | null {
+  const known = times.filter((ms) => ms !== null)
+  return known.length === 0 ? null : Math.max(0, wallMs - Math.min(...known)) / 1_000
 }

@@ -14,6 +14,7 @@ import {
   groupsAnswerSchema,
 } from '../../../client/contract/api/queue.ts'
 import { SekaliError } from '../../../client/errors.ts'
+import type { Caller } from '../../access/caller.ts'
 import { answerJson } from '../../http/answer.ts'
 import type { Env } from '../../http/env.ts'
 import { WRITES } from '../../http/openapi/operation.ts'
@@ -77,20 +78,25 @@ export function groupRoutes(api: QueueApi) {
     )
     .get(
       '/queue/groups',
-      route('work', {
+      route('token', {
         id: 'listGroups',
         summary: 'Groups, and how many messages wait in them',
-        description: 'In the order in which they were created.',
+        description:
+          'Those whose topics you may `read` or `work` on, or all with `observe`, in the order in which they were created.',
         answer: groupsAnswerSchema,
-        problems: ['no_leader', 'behind', 'group_not_found'],
+        problems: ['no_leader', 'behind', 'group_not_found', 'forbidden', 'other_shard'],
       }),
       query(groupQuerySchema, { topic: 'orders', group: 'default' }),
       async (c) => {
         const { topic, group: name } = c.req.valid('query')
-        c.get('caller').need('work', topic ?? '**', 'topic')
+        const maySee = visibleTo(c.get('caller'), topic)
         await service.catchUp()
         const found = [...service.machine.groups].filter(({ record }) => {
-          return (topic ?? record.topic) === record.topic && (name ?? record.group) === record.group
+          return (
+            maySee(record.topic) &&
+            (topic ?? record.topic) === record.topic &&
+            (name ?? record.group) === record.group
+          )
         })
         if (name !== undefined && found.length === 0) throw notFound(name)
         found.sort((one, other) => one.number - other.number)
@@ -160,6 +166,17 @@ export function groupRoutes(api: QueueApi) {
         return c.json({ status: 'ok', removed: group !== null })
       },
     )
+}
+
+/** Refuses a caller who could see none of the groups that it asks for. */
+function visibleTo(caller: Caller, asked: string | undefined): (topic: string) => boolean {
+  const maySee = (topic: string): boolean =>
+    caller.has('observe') || caller.may('read', topic) || caller.may('work', topic)
+  const seesSome =
+    maySee(asked ?? '**') || (asked === undefined && (caller.has('read') || caller.has('work')))
+  if (!seesSome) caller.need('work', asked ?? '**', 'topic')
+  caller.needShard(asked ?? '**', 'topic')
+  return maySee
 }
 
 function notFound(name: string): SekaliError {

@@ -6,7 +6,7 @@ import path from 'node:path'
 import { Level } from 'level'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 
-import { FORMAT_MARK, FORMAT_WITH_RUNS } from '../../../node/leveldb/marks.ts'
+import { FORMAT_MARK, FORMAT_WITH_SCHEDULE } from '../../../node/leveldb/marks.ts'
 import { openLevel } from '../../../node/leveldb/open-level.ts'
 import { lastOf, pairsOf } from '../../../node/leveldb/sorted-store.ts'
 import {
@@ -101,7 +101,7 @@ test('files of others in the directory disturb nobody', async () => {
 test('a store of a newer format is refused', async () => {
   const { store } = await open()
   const batch = store.batch()
-  batch.put(FORMAT_MARK, Buffer.of(FORMAT_WITH_RUNS + 1))
+  batch.put(FORMAT_MARK, Buffer.of(FORMAT_WITH_SCHEDULE + 1))
   await batch.write()
   await store.close()
 
@@ -146,7 +146,7 @@ test('a damaged mark of the format is damage, and not a newer release', async ()
   await create()
   const raw = new Level<string, Uint8Array>(directory, { valueEncoding: 'view' })
   const mark = Uint8Array.from((await raw.get(FORMAT_MARK.toString()))!)
-  mark[0] = FORMAT_WITH_RUNS + 1
+  mark[0] = FORMAT_WITH_SCHEDULE + 1
   await raw.put(FORMAT_MARK.toString(), mark)
   await raw.close()
 

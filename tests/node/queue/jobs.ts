@@ -48,6 +48,7 @@ export function jobsOf(node: TestNode) {
     send,
     take,
     until,
+    fail: async (how) => send('nack', { token: (await take({ max: 1 })).token, ...how }),
     /** Finishes all that a worker gets now, and returns the ids. */
     work,
     /** The further fields of each event, by its id. */
@@ -68,4 +69,21 @@ export function jobsOf(node: TestNode) {
       await until(() => node.backend.events.dueToMs > before, 1)
     },
   }
+}
+
+/** Each id names a state. `unread` waits beyond the frontier. */
+export async function oneInEachState(jobs) {
+  await jobs.publish({ done: {} })
+  await jobs.work()
+  await jobs.publish({
+    dead: {},
+    retrying: {},
+    held: {},
+    scheduled: { delay_sec: 60 },
+    waiting: {},
+  })
+  await jobs.fail({ mode: 'dead', reason: 'no such customer' })
+  await jobs.fail({ delay_sec: 3_600, reason: 'the bank is down' })
+  await jobs.take({ max: 1 })
+  await jobs.publish({ unread: {} })
 }

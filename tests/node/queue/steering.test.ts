@@ -1,7 +1,7 @@
 // What an operator does to a group: pause, rate, discard, redrive and replay.
 
 import { beforeEach, describe, expect, test } from 'vitest'
-import { type jobsOf, startJobs } from './jobs.ts'
+import { type jobsOf, oneInEachState, startJobs } from './jobs.ts'
 
 let jobs: ReturnType<typeof jobsOf>
 
@@ -9,26 +9,7 @@ beforeEach(async () => {
   jobs = await startJobs()
 })
 
-const fail = async (how) =>
-  jobs.send('nack', { token: (await jobs.take({ max: 1 })).token, ...how })
 const NOTHING_LEFT = { scheduled: 0, waiting: 0, retrying: 0, dead: 0, forgotten: 0 }
-
-/** Each id names a state. `unread` waits beyond the frontier. */
-async function oneInEachState() {
-  await jobs.publish({ done: {} })
-  await jobs.work()
-  await jobs.publish({
-    dead: {},
-    retrying: {},
-    held: {},
-    scheduled: { delay_sec: 60 },
-    waiting: {},
-  })
-  await fail({ mode: 'dead' })
-  await fail({ delay_sec: 3_600 })
-  await jobs.take({ max: 1 })
-  await jobs.publish({ unread: {} })
-}
 
 describe('pause and rate', () => {
   test('a paused group delivers and writes nothing, whatever a starting worker sets', async () => {
@@ -86,7 +67,7 @@ describe('pause and rate', () => {
 
 describe('discard', () => {
   test('ends a message in each state, once, and only in its group', async () => {
-    await oneInEachState()
+    await oneInEachState(jobs)
     const positions = [1, 2, 3, 5, 6, 7]
 
     expect((await jobs.send('discard', { positions })).discarded).toEqual([2, 3, 5, 6, 7])
@@ -112,7 +93,7 @@ describe('discard', () => {
     ],
     [{}, { code: 'invalid_request', field: 'id' }],
   ])('%j is refused, and changes nothing', async (asked, problem) => {
-    await oneInEachState()
+    await oneInEachState(jobs)
 
     expect((await jobs.queue('discard', asked)).body).toMatchObject(problem)
     expect(await jobs.figures()).toMatchObject({ dead: 1, held: 1 })
@@ -123,7 +104,7 @@ describe('redrive', () => {
   test.each(['dead', 'retrying', 'scheduled'])(
     'runs the %s message now, and once',
     async (state) => {
-      await oneInEachState()
+      await oneInEachState(jobs)
       await jobs.work()
 
       expect(await jobs.send('redrive', { state, id: 'held' })).toMatchObject({ redriven: 0 })
@@ -146,7 +127,10 @@ test('a nack with the mode `later` counts no failure', async () => {
   await jobs.setUp({ max_deliveries: 1 })
   await jobs.publish({ a: {} })
 
-  expect(await fail({ mode: 'later', delay_sec: 5 })).toMatchObject({ returned: [1], dead: [] })
+  expect(await jobs.fail({ mode: 'later', delay_sec: 5 })).toMatchObject({
+    returned: [1],
+    dead: [],
+  })
   expect(await jobs.work()).toEqual([])
   await jobs.until(async () => (await jobs.figures()).waiting === 1, 1_000)
 
@@ -178,7 +162,7 @@ describe('replay', () => {
       const { token } = await jobs.take()
       await jobs.send('ack', { token })
       await jobs.send('replay', { ...replay, new_results: true })
-      await fail(how)
+      await jobs.fail(how)
 
       await jobs.queue('ack', { token, positions: [1] })
 
@@ -188,7 +172,7 @@ describe('replay', () => {
   )
 
   test('takes only messages that are done and kept', async () => {
-    await oneInEachState()
+    await oneInEachState(jobs)
     const all = { name: 'fix', positions: [1, 2, 3, 4, 5, 6, 7] }
     expect((await jobs.queue('replay', all)).body).toMatchObject({
       code: 'wrong_state',

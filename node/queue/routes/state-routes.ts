@@ -1,0 +1,166 @@
+// The HTTP routes that show what has become of messages. They write nothing.
+
+import { Hono } from 'hono'
+import { PAGE_LIMIT_DEFAULT } from '../../../client/contract/api/limits.ts'
+import { GROUP_DEFAULT } from '../../../client/contract/api/queue.ts'
+import {
+  type MessageState,
+  type MessagesAnswer,
+  type MessagesQuery,
+  messagesAnswerSchema,
+  messagesQuerySchema,
+  reasonsAnswerSchema,
+  reasonsQuerySchema,
+} from '../../../client/contract/api/queue-states.ts'
+import { isPattern } from '../../../client/contract/api/topic.ts'
+import { SekaliError } from '../../../client/errors.ts'
+import type { Caller } from '../../access/caller.ts'
+import type { Env } from '../../http/env.ts'
+import { badParameter } from '../../http/query.ts'
+import { query, route } from '../../http/route.ts'
+import { parseTopicPattern } from '../../util/topic-pattern.ts'
+import { readEach } from '../local/due-events.ts'
+import type { QueueApi } from '../local/queue-service.ts'
+import { reasonsOf } from '../local/reasons.ts'
+import { statusOf, subjectOf } from '../local/statuses.ts'
+import type { Group } from '../replicated/group.ts'
+import { candidatesOf } from './state-list.ts'
+
+const PROBLEMS = [
+  'no_leader',
+  'behind',
+  'rebuilding',
+  'forbidden',
+  'other_shard',
+  'group_not_found',
+] as const
+
+const MESSAGES = route('token', {
+  id: 'listMessages',
+  summary: 'The state of an event in each group, or the messages of a group in one state',
+  description: 'It needs the right `read` or `work` for the topic.',
+  answer: messagesAnswerSchema,
+  problems: [...PROBLEMS, 'event_not_found', 'event_forgotten'],
+})
+
+const REASONS = route('token', {
+  id: 'countDeadReasons',
+  summary: 'The dead messages of a group, counted by the patterns of their reasons',
+  description:
+    'The commonest come first. It needs the right `work` for the topic, or `read` and `observe`.',
+  answer: reasonsAnswerSchema,
+  problems: PROBLEMS,
+})
+
+export function stateRoutes(api: QueueApi): Hono<Env> {
+  return new Hono<Env>()
+    .get(
+      '/queue/messages',
+      MESSAGES,
+      query(messagesQuerySchema, { topic: 'orders', id: 'o-1' }),
+      async (c) => {
+        const asked = c.req.valid('query')
+        const seesReasons = authorize(c.get('caller'), asked.topic, asked.reason !== undefined)
+        refuseUnclear(asked)
+        await api.service.catchUp()
+        const answer = await (asked.state === undefined
+          ? ofEvent(api, asked)
+          : inState(api, asked, asked.state))
+        if (!seesReasons) for (const message of answer.messages) delete message.reason
+        return c.json(answer)
+      },
+    )
+    .get('/queue/reasons', REASONS, query(reasonsQuerySchema, { topic: 'orders' }), async (c) => {
+      const asked = c.req.valid('query')
+      authorize(c.get('caller'), asked.topic, true)
+      await api.service.catchUp()
+      // A reason can quote an event, and must not outlast its erasure.
+      await api.sweep.catchUp(groupOf(api, asked))
+      return c.json(await reasonsOf(groupOf(api, asked), api.service.machine.bundles))
+    })
+}
+
+/** True if the caller may see reasons, which can quote what a worker knows beyond the event. */
+function authorize(caller: Caller, topic: string, needsReasons: boolean): boolean {
+  const asWorker = caller.may('work', topic) || (needsReasons && !caller.has('observe'))
+  caller.need(asWorker ? 'work' : 'read', topic, 'topic')
+  return asWorker || caller.has('observe')
+}
+
+function refuseUnclear(asked: MessagesQuery): void {
+  const [first, second] = (['id', 'position', 'state'] as const).filter(
+    (name) => asked[name] !== undefined,
+  )
+  if (first === undefined) throw badParameter('id', 'is missing; give id, position or state')
+  if (second !== undefined) throw badParameter(second, `cannot be combined with ${first}`)
+  if (asked.reason !== undefined && asked.state !== 'dead')
+    throw badParameter('reason', 'needs state=dead')
+  if (first === 'id' && isPattern(asked.topic))
+    throw badParameter('topic', 'must be that of the event, and no pattern')
+  for (const name of ['after', 'limit'] as const)
+    if (first !== 'state' && asked[name] !== undefined) throw badParameter(name, 'needs state')
+  const fitsState =
+    asked.state === 'waiting' || asked.after?.includes('-') === (asked.state === 'scheduled')
+  if (asked.after !== undefined && !fitsState)
+    throw badParameter('after', 'must be `next` of a page of this state')
+}
+
+async function ofEvent(api: QueueApi, asked: MessagesQuery): Promise<MessagesAnswer> {
+  const { events } = api.backend
+  const { topic, id, group: name } = asked
+  const field = id === undefined ? 'position' : 'id'
+  const [position] =
+    id === undefined ? [asked.position] : await events.positionsOf([{ topic, event_id: id }])
+  const isStored = position && position <= events.stats().lastPosition
+  const event = isStored ? (await readEach(events, [position], subjectOf)).get(position) : undefined
+  if (isStored && event === undefined && id !== undefined)
+    throw new SekaliError('event_forgotten', 'the event is forgotten, so no group has it', {
+      field,
+    })
+  if (event === undefined || !parseTopicPattern(topic).matches(event.topic))
+    throw new SekaliError('event_not_found', `${topic} has no event with this ${field}`, { field })
+  const groups = [...api.service.machine.groups]
+    .filter(
+      ({ record }) =>
+        (name ?? record.group) === record.group &&
+        parseTopicPattern(record.topic).matches(event.topic),
+    )
+    .sort((one, other) => one.number - other.number)
+  if (name !== undefined && groups.length === 0) throw noGroup(topic, name)
+  return { messages: groups.map((group) => statusOf(event, group, api)), next: null }
+}
+
+async function inState(
+  api: QueueApi,
+  asked: MessagesQuery,
+  state: MessageState,
+): Promise<MessagesAnswer> {
+  const { reason, limit = PAGE_LIMIT_DEFAULT } = asked
+  const [position = 0, ms = 0] = asked.after?.split('-').map(Number).reverse() ?? []
+  const listing = {
+    group: groupOf(api, asked),
+    state,
+    reason,
+    limit,
+    after: [ms, position],
+  } as const
+  const { positions, next } = await candidatesOf(api, listing)
+  const events = await readEach(api.backend.events, positions, subjectOf)
+  // A snapshot may have replaced the group during the reads.
+  const group = groupOf(api, asked)
+  const messages = positions
+    .flatMap((at) => events.get(at) ?? [])
+    .map((event) => statusOf(event, group, api))
+    .filter((message) => message.state === state)
+  return { messages, next: next && (next[0] === 0 ? String(next[1]) : next.join('-')) }
+}
+
+function groupOf({ service }: QueueApi, { topic, group = GROUP_DEFAULT }: MessagesQuery): Group {
+  const found = service.machine.group(topic, group)
+  if (found === undefined) throw noGroup(topic, group)
+  return found
+}
+
+function noGroup(topic: string, name: string): SekaliError {
+  return new SekaliError('group_not_found', `${topic} has no group ${name}`, { field: 'group' })
+}
