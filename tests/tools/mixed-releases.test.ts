@@ -114,3 +114,39 @@ test('the logs that be81193 has stored add no event and no conflict at any step 
   }
   expect(conflicts).toBe(0)
 }, 200_000)
+
+test('a worker of 856617d works through the upgrade, and then also gets scheduled and replayed jobs', async ({
+  directory,
+  newCluster,
+  teardown,
+}) => {
+  const { cluster, NEW } = await clusterOf('856617d', directory, newCluster)
+  const { Sekali } = await import(path.join(directory, 'client/index.ts'))
+  const old = new Sekali({ nodes: cluster.urls })
+  teardown.add(() => old.close())
+  const worked = []
+  old.work('jobs', { onError() {} }, ({ id }) => void worked.push(id))
+  const post = async (route, fields) => {
+    const init = { method: 'POST', headers: { 'content-type': 'application/json' } }
+    const body = JSON.stringify({ topic: 'jobs', ...fields })
+    return (await fetch(cluster.url('n1') + route, { ...init, body })).json()
+  }
+  const schedule = () => post('/publish', { event_id: 'later', delay_sec: 1 })
+  const patiently = { timeout: 150_000, interval: 500 }
+
+  for (const id of cluster.ids) {
+    await cluster.stop(id)
+    cluster.start(id, NEW)
+    await cluster.waitForAll()
+    await old.publish({ topic: 'jobs', event_id: id })
+    await expect.poll(() => worked, patiently).toContain(id)
+    expect(await compare(cluster.urls)).toMatchObject({ code: 0 })
+    if (id !== 'n3') expect(await schedule()).toMatchObject({ code: 'upgrading' })
+  }
+
+  await expect.poll(schedule, patiently).toMatchObject({ accepted: 1 })
+  await expect.poll(() => worked.at(-1), patiently).toBe('later')
+  await post('/queue/replay', { name: 'again', positions: [1] })
+  await expect.poll(() => worked.at(-1), patiently).toBe('n1')
+  expect(await compare(cluster.urls)).toMatchObject({ code: 0 })
+}, 400_000)
