@@ -13,6 +13,7 @@ export * from './contract/api/problem.ts'
 export * from './contract/api/problem-guide.ts'
 export * from './contract/api/publish.ts'
 export * from './contract/api/queue.ts'
+export * from './contract/api/queue-states.ts'
 export * from './contract/api/read.ts'
 export * from './contract/api/retention.ts'
 export * from './contract/api/state.ts'
@@ -42,6 +43,19 @@ export type { CallOptions } from './sdk/call/connection.ts'
 export type { Lock, LockOptions } from './sdk/locks/locks.ts'
 export { PushError } from './sdk/push/push.ts'
 export type { PushedMessage, PushOptions } from './sdk/push/push-options.ts'
+export type { ConsumerGroup } from './sdk/queue/consumer-group.ts'
+export type { Queue } from './sdk/queue/queue.ts'
+export type {
+  GroupInfo,
+  ListOptions,
+  MessageInfo,
+  MessagesPage,
+  RedriveOptions,
+  ReplayOptions,
+  SetUpOptions,
+  Steered,
+  WhichMessages,
+} from './sdk/queue/queue-types.ts'
 export type { FollowQuery } from './sdk/read/follow.ts'
 export type { RetentionCalls as Retention } from './sdk/retention/retention.ts'
 export type {
@@ -50,6 +64,7 @@ export type {
   SetRulesOptions,
   StandingRule,
 } from './sdk/retention/retention-types.ts'
+export { GiveUp, RetryLater } from './sdk/work/failures.ts'
 export { ResultError } from './sdk/work/results.ts'
 export type { WorkerCalls as Worker } from './sdk/work/work.ts'
 export type {

@@ -43,6 +43,7 @@ import {
 import type { Lock, LockOptions } from './sdk/locks/locks.ts'
 import { Pusher } from './sdk/push/push.ts'
 import type { PushOptions } from './sdk/push/push-options.ts'
+import type { Queue } from './sdk/queue/queue.ts'
 import { countOf } from './sdk/read/count.ts'
 import { fieldsOf, histogramOf } from './sdk/read/counts.ts'
 import type { FollowQuery } from './sdk/read/follow.ts'
@@ -82,6 +83,8 @@ export type {
 export class Sekali {
   /** How long events are kept, and how to forget some. */
   readonly retention: Retention
+  /** Shows and steers consumer groups and their messages. */
+  readonly queue: Queue
   readonly #connection: Connection
   readonly #target: Target
   /** Empty if there is only one cluster. */
@@ -110,6 +113,7 @@ export class Sekali {
     this.#target = shards ? this.#router() : oneCluster(this.#connection, this.#makeId)
     this.#sender = this.#target.sender(inOrder === true ? { requestsMax: 1 } : {})
     this.retention = this.#target.retention
+    this.queue = this.#target.queue
     this.#outbox = outbox === undefined ? null : this.#openOutbox(outbox, onRefused)
     this.#outbox?.catch(() => {}) // each publish reports this error itself
   }
@@ -117,7 +121,7 @@ export class Sekali {
   /**
    * Publishes one event or a list. Resolves when the outcome of each event is known. An event
    * without `event_id` gets a UUIDv7. The results of a list are in the same order. Calls at the
-   * same time share requests.
+   * same time share requests. With `run_at` or `delay_sec`, no worker gets an event before that time.
    *
    * Rejects with a SekaliError. If the client sees that an event is wrong, nothing is sent. A later
    * error is a PublishError, which has the events with their ids. If a signal ends the call, it
@@ -213,7 +217,9 @@ export class Sekali {
   push(topic: string, options: PushOptions): Worker {
     this.#connection.throwIfClosed()
     const { ports } = this.#connection
-    return this.#adopt(new Pusher(ports, options, (...work) => this.#target.work(topic, ...work)))
+    return this.#adopt(
+      new Pusher(ports, topic, options, (...work) => this.#target.work(topic, ...work)),
+    )
   }
 
   /**

@@ -22,7 +22,7 @@ export const ORDER: Readonly<Record<string, string>> = {
   raft: 'core/ ports.ts log/ transport/ ./',
   client:
     'contract/ errors.ts sdk/platform/ sdk/base/ sdk/call/ publisher.ts sdk/publish/ sdk/outbox/ sdk/locks/ ' +
-    'sdk/cache/ sdk/work/ sdk/push/ sdk/retention/ sdk/ sdk/read/ sdk/shards/ sdk/target/ ./',
+    'sdk/cache/ sdk/work/ sdk/push/ sdk/queue/ sdk/retention/ sdk/ sdk/read/ sdk/shards/ sdk/target/ ./',
   'client/contract': './ logs/ query/ api/ files/',
   node:
     'util/ leveldb/ machine/ config/ peers/ first-release/ background/ access/ admission/ metrics/ api.ts http/ ' +

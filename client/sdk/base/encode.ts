@@ -5,7 +5,7 @@
 // may have other limits.
 
 import { byteLength } from '#platform'
-import type { Event } from '../../contract/api/event.ts'
+import { DELAY_SECONDS_MAX, type Event } from '../../contract/api/event.ts'
 import { REQUEST_LIMITS } from '../../contract/api/limits.ts'
 import { nameFault, textFault, topicFault } from '../../contract/api/topic.ts'
 import { asInstant, INSTANT_FAULT } from '../../contract/instant.ts'
@@ -14,7 +14,11 @@ import { SekaliError } from '../../errors.ts'
 import { PayloadJson } from './payload.ts'
 
 /** An event to publish. If it has no `event_id`, it gets one. */
-export type NewEvent = Omit<Event, 'event_id'> & { readonly event_id?: string }
+export type NewEvent = Omit<Event, 'event_id' | 'run_at'> & {
+  readonly event_id?: string
+  /** No consumer group gets the event before this time. `delay_sec` is the alternative. */
+  run_at?: Date | string | undefined
+}
 
 export interface EncodedEvent {
   readonly topic: string
@@ -41,7 +45,14 @@ export function encodeEvent(
     if (fault !== null)
       throw new SekaliError('invalid_event', `${field} ${fault}`, { index, field })
   }
-  const json = payloads.stringifyEvent(whole)
+  const { delay_sec, run_at } = whole
+  if (delay_sec !== undefined && run_at !== undefined) {
+    const detail = 'delay_sec is a second time; give either run_at or delay_sec'
+    throw new SekaliError('invalid_event', detail, { index, field: 'delay_sec' })
+  }
+  // A delay comes first, where withFixedTime() finds it. JSON writes a Date as RFC 3339.
+  const ordered = delay_sec === undefined ? whole : { delay_sec, ...whole }
+  const json = payloads.stringifyEvent(ordered as Event)
   const bytes = byteLength(json)
   if (bytes > REQUEST_LIMITS.eventBytesMax) {
     const limit = { name: 'eventBytesMax', value: REQUEST_LIMITS.eventBytesMax }
@@ -50,11 +61,27 @@ export function encodeEvent(
   return { topic, eventId, json, bytes }
 }
 
+/** Turns `delay_sec` into `run_at`, for an event that may be sent much later. */
+export function withFixedTime(event: EncodedEvent, nowMs: number): EncodedEvent {
+  const json = event.json.replace(/^\{"delay_sec":([^,]+)/, (_, seconds) => {
+    return `{"run_at":"${new Date(Math.ceil(nowMs + 1_000 * Number(seconds))).toISOString()}"`
+  })
+  return { ...event, json, bytes: event.bytes + json.length - event.json.length }
+}
+
 export function bytesOf(events: readonly EncodedEvent[]): number {
   return events.reduce((sum, { bytes }) => sum + bytes, 0)
 }
 
-const FIELDS: ReadonlySet<string> = new Set(['topic', 'event_id', 'source', 'timestamp', 'payload'])
+const FIELDS: ReadonlySet<string> = new Set([
+  'topic',
+  'event_id',
+  'source',
+  'timestamp',
+  'payload',
+  'run_at',
+  'delay_sec',
+])
 
 /** Has the rules of eventSchema. It needs less time, and each publish calls it for each field. */
 function faultOf(field: string, value: unknown): string | null {
@@ -65,6 +92,14 @@ function faultOf(field: string, value: unknown): string | null {
   }
   if (field === 'payload') {
     return isObject(value) ? null : 'is not an object'
+  }
+  if (field === 'delay_sec') {
+    const fits = typeof value === 'number' && value >= 0 && value <= DELAY_SECONDS_MAX
+    return fits ? null : `must be a number of seconds from 0 to ${DELAY_SECONDS_MAX}`
+  }
+  if (field === 'run_at' && typeof value !== 'string') {
+    const isValid = value instanceof Date && asInstant(value.toJSON() ?? '') !== null
+    return isValid ? null : 'is neither a valid Date nor a string'
   }
   if (typeof value !== 'string') return 'is not a string'
   if (field === 'topic') return topicFault(value)

@@ -39,6 +39,8 @@ export interface Call<Value> {
   readonly waitMs?: number | undefined
   /** After so many tries without an answer in time, the call ends as at its deadline. */
   readonly timeoutsMax?: number | undefined
+  /** A retryable refusal that ends this call all the same. */
+  readonly final?: ErrorCode | undefined
   /** True if the answer is a stream without an end. A healthy node begins it at once. */
   readonly streams?: boolean
   /** Returns the value in an answer with status 200, or null if this is no answer to the call. */
@@ -201,7 +203,9 @@ export class Caller {
     const value = answer.status === 200 ? call.read(json, answer) : null
     const error = value === null ? errorOf(answer.status, json) : null
     const isFinal =
-      error !== null && !shouldRetry(answer.status) && !this.#mayFindNewer(call, error, tries)
+      error !== null &&
+      (!shouldRetry(answer.status) || error.code === call.final) &&
+      !this.#mayFindNewer(call, error, tries)
     if (value !== null || isFinal) {
       this.#answered(node, answer)
       if (error !== null) {

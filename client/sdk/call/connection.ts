@@ -17,7 +17,7 @@ import {
 } from '../base/options.ts'
 import { PayloadJson, type PayloadOptions } from '../base/payload.ts'
 import type { HttpAnswer, HttpRequest } from '../platform/transport.ts'
-import { Caller, type Retry, type Tries } from './caller.ts'
+import { type Call, Caller, type Retry, type Tries } from './caller.ts'
 import { InFlight } from './in-flight.ts'
 import type { Ports } from './ports.ts'
 import { Roster } from './roster.ts'
@@ -76,7 +76,7 @@ export const CONNECTION_OPTIONS: Rules<ConnectionOptions> = {
 /** The parameters of a request. Those without a value are left out, and a list repeats its name. */
 export type Query = Readonly<Record<string, string | readonly string[] | number | null | undefined>>
 
-export interface RequestOptions {
+export interface RequestOptions extends Pick<Call<unknown>, 'final'> {
   readonly query?: Query
   /** The body of the request. An object is sent as JSON, and a text as it is. */
   readonly body?: object | string
@@ -143,7 +143,17 @@ export class Connection {
   ask<Value>(
     request: `${HttpRequest['method']} /${string}`,
     schema: Schema<Value>,
-    { query = {}, body, span = this.span(), waitMs, node, tries, scope, payloads }: RequestOptions,
+    {
+      query = {},
+      body,
+      span = this.span(),
+      waitMs,
+      node,
+      tries,
+      scope,
+      payloads,
+      final,
+    }: RequestOptions,
   ): Promise<Value> {
     return this.run(async () => {
       if (scope !== undefined) await this.caller.checkShard(scope, span)
@@ -155,6 +165,7 @@ export class Connection {
         node: node === undefined ? undefined : await this.caller.find(node, span),
         writes: tries !== undefined,
         waitMs,
+        final,
         needsLeader: LEADER_PATHS.test(path),
         read: (answer: unknown, { text }: HttpAnswer): Value | null => {
           const value = schema.safeParse(answer).data ?? null

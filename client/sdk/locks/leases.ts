@@ -146,7 +146,7 @@ export class Leases<Thing extends Held> {
 }
 
 /** Whoever reads the signal learns what is true now, even if no timer could fire yet. */
-function askFirst(signal: AbortSignal, look: () => void): void {
+export function askFirst(signal: AbortSignal, look: () => void): void {
   const ask = (name: 'aborted' | 'reason') => ({
     get: () => {
       look()

@@ -6,7 +6,7 @@
 
 import { SekaliError } from '../../errors.ts'
 import { RefusedError } from '../../publisher.ts'
-import type { EncodedEvent } from '../base/encode.ts'
+import { type EncodedEvent, withFixedTime } from '../base/encode.ts'
 import { PublishError, type Published } from '../base/outcome.ts'
 import { Span } from '../call/span.ts'
 import type { Channel, Sender } from '../publish/sender.ts'
@@ -47,9 +47,11 @@ export class OutboxSender {
 
   /** Like Sender.send. If the events cannot be stored, it throws OutboxError and sends nothing. */
   async send(events: readonly EncodedEvent[], span: Span): Promise<Published[]> {
-    const kept = await this.#outbox.add(events)
+    // A delay must not begin anew after an outage. Only such a resend relies on this machine's clock.
+    const nowMs = this.#options.connection.ports.wallMs()
+    const kept = await this.#outbox.add(events.map((event) => withFixedTime(event, nowMs)))
     try {
-      const results = await this.#options.sender.send(kept, span)
+      const results = await this.#options.sender.send(events, span)
       this.#outbox.remove(kept)
       return results
     } catch (error) {

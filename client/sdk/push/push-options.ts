@@ -7,7 +7,7 @@ import { WORK_OPTIONS, type WorkOptions } from '../work/work-options.ts'
 
 export type PushedMessage = Omit<Message, 'payload'>
 
-export interface PushOptions extends Omit<WorkOptions, 'onError' | 'retrySeconds'> {
+export interface PushOptions extends Omit<WorkOptions, 'onError' | 'retrySeconds' | 'maxSeconds'> {
   /** Gets a POST for each message. Redirects are not followed. */
   readonly url: string | URL
   /** `whsec_…`. During a rotation, a list of two: each request then has both signatures. */
@@ -30,8 +30,11 @@ export interface PushOptions extends Omit<WorkOptions, 'onError' | 'retrySeconds
   readonly onError?: (error: unknown, message?: PushedMessage) => void
 }
 
+// A request has its own time limit.
+const { maxSeconds: _, ...OF_WORKER } = WORK_OPTIONS
+
 export const PUSH_OPTIONS: Rules<PushOptions> = {
-  ...WORK_OPTIONS,
+  ...OF_WORKER,
   // Endpoint checks these two, without showing them.
   url: anything,
   secret: anything,

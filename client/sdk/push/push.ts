@@ -3,6 +3,8 @@
 // Retries, order and dead letters are the queue's. A message uses up a try only if it was sent: one
 // that waits at the breaker keeps its lease, and is released after PUSH_HOLD_MS_MAX or when the worker ends.
 
+import { sha256 } from '@noble/hashes/sha2.js'
+import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js'
 import {
   PUSH_HOLD_MS_MAX,
   PUSH_PAUSE_SECONDS_MAX,
@@ -16,12 +18,13 @@ import { PayloadJson } from '../base/payload.ts'
 import type { Ports } from '../call/ports.ts'
 import { parseRetryAfter } from '../call/retry.ts'
 import { Span } from '../call/span.ts'
-import { Nack, type WorkerCalls } from '../work/work.ts'
+import { Nack } from '../work/failures.ts'
+import type { WorkerCalls } from '../work/work.ts'
 import {
   type KeyedHandler,
   type KeyedMessage,
   type WorkOptions,
-  warn,
+  warning,
 } from '../work/work-options.ts'
 import { Breaker, type Outcome } from './breaker.ts'
 import { Endpoint, networkFailure, type Reply } from './endpoint.ts'
@@ -38,6 +41,8 @@ export class PushError extends Error {
     this.status = status
   }
 }
+
+type Context = Parameters<KeyedHandler>[1]
 
 type StartWorker = (
   options: WorkOptions,
@@ -64,6 +69,7 @@ export class Pusher implements WorkerCalls {
   readonly ended: Promise<void>
   readonly #ports: Ports
   readonly #options: PushOptions
+  readonly #tell: NonNullable<PushOptions['onError']>
   readonly #retrySeconds: readonly number[]
   readonly #endpoint: Endpoint
   readonly #breaker: Breaker
@@ -71,11 +77,12 @@ export class Pusher implements WorkerCalls {
   readonly #stopping = new AbortController()
   #failure: Error | null = null
 
-  constructor(ports: Ports, given: PushOptions, start: StartWorker) {
+  constructor(ports: Ports, topic: string, given: PushOptions, start: StartWorker) {
     const options = checked('push()', given, PUSH_OPTIONS)
     const { url, secret, raw, headers, fetch, onDelivered, onProbing, ...ofWorker } = options
     this.#ports = ports
     this.#options = options
+    this.#tell = options.onError ?? warning(topic, options.group)
     this.#retrySeconds = options.retrySeconds ?? PUSH_RETRY_SECONDS_DEFAULT
     this.#endpoint = new Endpoint(options)
     this.#breaker = new Breaker(ports, onProbing ?? (() => {}))
@@ -85,7 +92,7 @@ export class Pusher implements WorkerCalls {
     }
     this.#worker = start(
       { maxDeliveries: PUSH_TRIES_DEFAULT, ...ofWorker, retrySeconds: this.#retrySeconds, onError },
-      (message, { signal }) => this.#deliver(message, signal),
+      (message, context) => this.#deliver(message, context),
       AS_TEXT,
     )
     this.ended = this.#worker.ended.then(() => {
@@ -105,25 +112,28 @@ export class Pusher implements WorkerCalls {
     return this.stop()
   }
 
-  /** `lost` aborts when another worker may have the message. */
-  async #deliver(message: KeyedMessage, lost: AbortSignal): Promise<void> {
+  async #deliver(message: KeyedMessage, context: Context): Promise<void> {
     const id = this.#idOf(message)
-    let reply = await this.#send(id, message, lost)
+    let reply = await this.#send(id, message, context)
     // Only a refusal can tell us the endpoint's rate, so the first one costs the message no try.
     const isRateLimit =
       reply.status === TOO_MANY_REQUESTS && this.#askedSeconds(reply) <= PUSH_PAUSE_SECONDS_MAX
-    if (isRateLimit) reply = await this.#send(id, message, lost)
+    if (isRateLimit) reply = await this.#send(id, message, context)
     if (!isSuccess(reply)) throw this.#retry(errorOf(reply), message, this.#askedSeconds(reply))
     this.#options.onDelivered?.(withoutPayload(message))
   }
 
   /** One request, when the breaker admits it. */
-  async #send(id: string, message: Message, lost: AbortSignal): Promise<Reply> {
+  async #send(id: string, message: Message, { signal: lost, isStale }: Context): Promise<Reply> {
     const span = new Span(this.#ports, PUSH_HOLD_MS_MAX, [lost, this.#stopping.signal])
     const leave = await this.#breaker.enter(span).catch(() => {
       lost.throwIfAborted()
       throw new Nack({ mode: 'release' })
     })
+    if (await isStale?.()) {
+      leave('abandoned')
+      throw new Nack({ mode: 'release' })
+    }
     let outcome: Outcome = 'failed'
     try {
       const reply = await this.#post(id, message, lost)
@@ -142,7 +152,9 @@ export class Pusher implements WorkerCalls {
 
   #idOf(message: KeyedMessage): string {
     try {
-      return `msg_${message.key}`
+      if (!message.new_results) return `msg_${message.key}`
+      // A name may have characters that a header or the signature does not allow.
+      return `msg_${message.key}_${bytesToHex(sha256(utf8ToBytes(message.replay!)).subarray(0, 8))}`
     } catch (error) {
       throw this.#end(error as Error) // No message of an older node has a key.
     }
@@ -177,7 +189,7 @@ export class Pusher implements WorkerCalls {
     // Retry-After never shortens the wait: `Retry-After: 1` would use up ten tries in ten seconds.
     const wait = Math.max(planned, askedSeconds) * (1 + JITTER * this.#ports.random())
     const delay_sec = Math.min(Math.round(wait), VISIBILITY_SECONDS_MAX)
-    return delay_sec > planned ? new Nack({ mode: 'retry', delay_sec }, error) : error
+    return new Nack({ mode: 'retry', ...(delay_sec > planned && { delay_sec }) }, error)
   }
 
   /** Ends the worker for a reason that is not the fault of the message. */
@@ -188,11 +200,6 @@ export class Pusher implements WorkerCalls {
       this.#tell(error)
     }
     return new Nack({ mode: 'release' })
-  }
-
-  #tell(error: unknown, message?: PushedMessage): void {
-    const { onError = warn } = this.#options
-    onError(error, message)
   }
 }
 

@@ -43,8 +43,20 @@ export class ShardList {
   }
 
   /** Makes a call about this name at its shard. */
-  async at<Result>(name: string, call: (client: ShardClient) => Promise<Result>): Promise<Result> {
-    const there = async () => call(this.all[(await this.map()).of(name) ?? 0]!.client)
+  at<Result>(name: string, call: (client: ShardClient) => Promise<Result>): Promise<Result> {
+    return this.atAll(name, ([first]) => call(first!.client))
+  }
+
+  /** Makes a call with all shards that can have this name or pattern. */
+  async atAll<Result>(
+    name: string,
+    call: (shards: readonly (OneShard & { readonly shard: number })[]) => Promise<Result>,
+  ): Promise<Result> {
+    const there = async (): Promise<Result> => {
+      const home = (await this.map()).of(name)
+      const numbers = home === null ? [...this.all.keys()] : [home]
+      return call(numbers.map((shard) => ({ ...this.all[shard]!, shard })))
+    }
     try {
       return await there()
     } catch (error) {

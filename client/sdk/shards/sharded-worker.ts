@@ -7,15 +7,11 @@ import type { PayloadJson } from '../base/payload.ts'
 import { persistently } from '../call/persistently.ts'
 import type { Span } from '../call/span.ts'
 import type { OtherShards } from '../work/results.ts'
+import { withTimeLimit } from '../work/time-limit.ts'
 import { Worker, type WorkerCalls } from '../work/work.ts'
-import {
-  type KeyedHandler,
-  type Results,
-  WORK_OPTIONS,
-  type WorkOptions,
-  warn,
-} from '../work/work-options.ts'
+import { type KeyedHandler, WORK_OPTIONS, type WorkOptions, warning } from '../work/work-options.ts'
 import type { ShardList } from './shard-list.ts'
+import { Turns } from './turns.ts'
 
 export interface Work {
   readonly topic: string
@@ -56,24 +52,23 @@ export class ShardedWorker implements WorkerCalls {
       map = await persistently(work.span(signal), () => shards.map())
     } catch (error) {
       if (signal.aborted) return
-      throw told(error, work.options)
+      throw told(error, work)
     }
     if (signal.aborted) return
-    const { topic, options } = work
+    const { topic } = work
+    const { maxSeconds, ...options } = work.options
     const home = map.of(topic)
     const numbers = home === null ? [...shards.all.keys()] : [home]
     if (numbers.length > 1 && typeof options.start === 'number' && options.start > 0) {
       const error = new RangeError(
         `start is ${options.start}, but positions of different shards cannot be compared. Create the group in each shard first, with sekali.shards[number].work()`,
       )
-      throw told(error, options)
+      throw told(error, work)
     }
-    const turns = new Turns(options.concurrency ?? 1)
-    const handler: KeyedHandler = (message, context) =>
-      turns.take(async () => {
-        context.signal.throwIfAborted()
-        return (await work.handler(message, context)) as Results
-      })
+    const { ports } = shards.all[0]!.connection
+    const turns = new Turns(options.concurrency ?? 1, ports)
+    // The time of a handler begins with its turn, and the turn ends with that time.
+    const limited = withTimeLimit(work.handler, maxSeconds, ports)
     this.#workers = numbers.map((own) => {
       const { connection } = shards.all[own]!
       const connectionOf = async (name: string) => {
@@ -81,6 +76,7 @@ export class ShardedWorker implements WorkerCalls {
         return shard === own ? null : shards.all[shard]!.connection
       }
       const others = { own, connectionOf, publish: work.publish }
+      const handler = turns.share(limited)
       return new Worker(connection, work.makeId, topic, options, handler, others, work.payloads)
     })
     try {
@@ -91,29 +87,8 @@ export class ShardedWorker implements WorkerCalls {
   }
 }
 
-function told(error: unknown, { onError = warn }: WorkOptions): unknown {
+function told(error: unknown, { topic, options }: Work): unknown {
+  const { onError = warning(topic, options.group) } = options
   onError(error)
   return error
-}
-
-/** The workers of all shards together work on no more messages than the program wants. */
-class Turns {
-  #free: number
-  readonly #waiting: (() => void)[] = []
-
-  constructor(free: number) {
-    this.#free = free
-  }
-
-  async take<Result>(work: () => Promise<Result>): Promise<Result> {
-    if (this.#free > 0) this.#free -= 1
-    else await new Promise<void>((resolve) => this.#waiting.push(resolve))
-    try {
-      return await work()
-    } finally {
-      const next = this.#waiting.shift()
-      if (next === undefined) this.#free += 1
-      else next()
-    }
-  }
 }

@@ -4,6 +4,7 @@ import { Cache } from '../cache/cache.ts'
 import type { Connection } from '../call/connection.ts'
 import { LockKeeper } from '../locks/locks.ts'
 import { Sender } from '../publish/sender.ts'
+import { Queue } from '../queue/queue.ts'
 import { followEvents } from '../read/follow.ts'
 import { eventsPages, getEvent, seenIds, topicSummaries } from '../read/reads.ts'
 import { Retention } from '../retention/retention.ts'
@@ -16,6 +17,10 @@ export function oneCluster(connection: Connection, makeId: () => string): Target
   const nearCache = new Cache(connection, makeId, { near: true })
   return {
     retention: new Retention(connection),
+    queue: new Queue(connection, async (topic, span, call) => {
+      await connection.run(() => connection.caller.checkShard(topic, span))
+      return call([{ connection }])
+    }),
     get history() {
       return connection.caller.history
     },

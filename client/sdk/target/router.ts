@@ -1,6 +1,7 @@
 // The target of a client with shards: a call goes to the client of its name's shard, or to all of them.
 
 import type { Connection } from '../call/connection.ts'
+import { Queue } from '../queue/queue.ts'
 import {
   connectionsFor,
   followShards,
@@ -24,6 +25,7 @@ export function router(
   const span = (signal?: AbortSignal) => connection.spanUntilClosed(signal)
   return {
     retention: shardedRetention(shards),
+    queue: new Queue(connection, (topic, _, call) => shards.atAll(topic, call)),
     get history() {
       return shards.history
     },

@@ -14,6 +14,7 @@ import type {
 } from '../client-options.ts'
 import type { Lock, LockOptions } from '../locks/locks.ts'
 import type { Sender, SenderOptions } from '../publish/sender.ts'
+import type { Queue } from '../queue/queue.ts'
 import type { FollowQuery } from '../read/follow.ts'
 import type { RetentionCalls } from '../retention/retention.ts'
 import type { WorkerCalls } from '../work/work.ts'
@@ -28,6 +29,7 @@ export interface EventId {
 
 export interface Target {
   readonly retention: RetentionCalls
+  readonly queue: Queue
   readonly history: string
   sender(options: SenderOptions, ifHeld?: Lock): SenderCalls
   lock(resource: string, options: LockOptions): Promise<Lock>

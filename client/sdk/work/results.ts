@@ -1,5 +1,5 @@
 // The results of messages: what a handler returns becomes events with stable ids, `GROUP/KEY/N`. So a
-// message that is worked on twice has its results once.
+// message that is worked on twice has its results once. A replay with `new_results` adds `@NAME`.
 //
 // Two shards cannot store something in one step. Results that belong to another shard are published
 // here, before the ack; the others go with the ack.
@@ -116,7 +116,8 @@ export class ResultWriter {
     const legacyId = ({ message, place }: Result) =>
       `${this.#group}/${shard}${message.position}/${place}`
     const unnamed = results.filter((result) => {
-      return !('event_id' in result.given) && nameFault(legacyId(result)) === null
+      if ('event_id' in result.given || result.message.new_results) return false
+      return nameFault(legacyId(result)) === null
     })
     const asked = unnamed.filter(({ message }) => hasKey(message))
     const connection = other ?? this.#connection
@@ -137,7 +138,8 @@ export class ResultWriter {
   }
 
   #keyId(message: Message, place: number): string {
-    const rest = `/${hasKey(message) ? message.key : message.position}/${place}`
+    const suffix = message.new_results ? `@${message.replay}` : ''
+    const rest = `/${hasKey(message) ? message.key : message.position}/${place}${suffix}`
     if (nameFault(this.#group + rest) === null) return this.#group + rest
     return bytesToHex(sha256(new TextEncoder().encode(this.#group))) + rest // The name is too long.
   }
@@ -201,9 +203,13 @@ export function refusalOf(error: unknown): ResultError | null {
   return refused(error)
 }
 
-export function conflictOf({ encoded: { topic, eventId } }: Result): ResultError {
+export function conflictOf({ message, given, encoded: { topic, eventId } }: Result): ResultError {
   const detail = `the result ${eventId} is not stored: ${topic} has an event with this id and other content`
-  return new ResultError('result_conflict', detail)
+  if (message.replay === undefined) return new ResultError('result_conflict', detail)
+  const remedy =
+    'event_id' in given ? 'give it another event_id' : 'replay under a new name, with newResults'
+  const hint = `To store the correction of the replay ${message.replay}, ${remedy}`
+  return new ResultError('result_conflict', `${detail}. ${hint}`)
 }
 
 function refused(cause: unknown): ResultError {

@@ -1,29 +1,44 @@
-// Creates or changes the consumer group of a worker, if its options have any setting of a group.
+// Creates, changes or reads a consumer group in one shard.
 
-import { groupSchema } from '../../contract/api/queue.ts'
+import { type Group, groupSchema, groupsAnswerSchema, type Rate } from '../../contract/api/queue.ts'
 import { asInstant } from '../../contract/instant.ts'
 import { SekaliError } from '../../errors.ts'
 import { needsUpgrade, timeText } from '../base/filters.ts'
+import { Tries } from '../call/caller.ts'
 import type { Connection } from '../call/connection.ts'
 import type { Span } from '../call/span.ts'
 import type { WorkOptions } from './work-options.ts'
 
+export interface GroupNames {
+  readonly topic: string
+  readonly group: string
+}
+
+export interface GroupSetup
+  extends Pick<WorkOptions, 'start' | 'order' | 'perKey' | 'maxDeliveries' | 'retrySeconds'> {
+  readonly paused?: boolean
+  /** Null removes the limit. */
+  readonly rate?: Rate | null
+}
+
 export async function setUpGroup(
   connection: Connection,
-  names: { readonly topic: string; readonly group?: string | undefined },
-  { start, order, perKey, maxDeliveries, retrySeconds }: WorkOptions,
+  names: GroupNames,
+  { start, order, perKey, maxDeliveries, retrySeconds, paused, rate }: GroupSetup,
   span: Span,
 ): Promise<void> {
   const put = async (begin: unknown): Promise<void> => {
-    const settings = {
-      ...{ start: begin, order, per_key: perKey, max_deliveries: maxDeliveries },
+    const body = {
+      ...names,
+      start: begin,
+      order,
+      per_key: perKey,
+      max_deliveries: maxDeliveries,
       retry_seconds: retrySeconds,
+      paused,
+      rate,
     }
-    if (Object.values(settings).every((value) => value === undefined)) return
-    await connection.ask('PUT /queue/groups', groupSchema, {
-      body: { ...names, ...settings },
-      span,
-    })
+    await connection.ask('PUT /queue/groups', groupSchema, { body, span, tries: new Tries() })
   }
   if (typeof start !== 'object') return put(start)
   const since = timeText(start.since)
@@ -36,4 +51,20 @@ export async function setUpGroup(
     const isUnknown = error.facts.field === 'start' && asInstant(since) !== null
     throw isUnknown ? needsUpgrade(error, 'groups that begin at a time') : error
   }
+}
+
+export async function readGroup(
+  connection: Connection,
+  { topic, group }: GroupNames,
+  span: Span,
+): Promise<Group> {
+  const request = { query: { topic, group }, span }
+  try {
+    const { groups } = await connection.ask('GET /queue/groups', groupsAnswerSchema, request)
+    if (groups[0] !== undefined) return groups[0]
+  } catch (error) {
+    if (!(error instanceof SekaliError && error.code === 'group_not_found')) throw error
+  }
+  const detail = `the group ${group} of ${topic} was removed, or never created`
+  throw new SekaliError('group_not_found', detail, { field: 'group' })
 }

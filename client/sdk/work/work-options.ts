@@ -2,6 +2,7 @@
 
 import {
   DELIVERIES_MAX,
+  GROUP_DEFAULT,
   type Message,
   PER_KEY_MAX,
   RETRIES_MAX,
@@ -43,11 +44,19 @@ export interface WorkOptions {
   /** If this program dies, others get its messages after this time. By default 30 s. */
   readonly timeoutSeconds?: number
   /**
+   * A handler that takes longer has failed: its signal aborts, its result is dropped, and the next
+   * message takes its place. By default, there is no limit.
+   */
+  readonly maxSeconds?: number
+  /**
    * Called when a message has failed, when a result is not stored (a ResultError), or when the worker
    * has ended (then without a message). By default, the process prints a warning.
    */
   readonly onError?: (error: unknown, message?: Message) => void
 }
+
+/** A week. Timers overflow after 24 days. */
+export const HANDLER_SECONDS_MAX = 604_800
 
 export const WORK_OPTIONS: Rules<WorkOptions> = {
   group: text,
@@ -63,6 +72,11 @@ export const WORK_OPTIONS: Rules<WorkOptions> = {
   retrySeconds: listOf(whole(1, VISIBILITY_SECONDS_MAX), RETRIES_MAX),
   concurrency: wholeOrInfinity(1),
   timeoutSeconds: whole(1, VISIBILITY_SECONDS_MAX),
+  maxSeconds: {
+    must: `a number above 0, and at most ${HANDLER_SECONDS_MAX}`,
+    takesNumbers: true,
+    holds: (value) => typeof value === 'number' && value > 0 && value <= HANDLER_SECONDS_MAX,
+  },
   onError: callback,
 }
 
@@ -72,10 +86,14 @@ export type Results = NewEvent | readonly NewEvent[] | undefined
 /** `key` is the idempotency key for other systems. */
 export type KeyedMessage = Message & { readonly key: string }
 
-/** `signal` aborts when another worker may have the message. */
+/** `signal` aborts when another worker may have the message, or after `maxSeconds`. */
 export type KeyedHandler = (
   message: KeyedMessage,
-  context: { readonly signal: AbortSignal },
+  context: {
+    readonly signal: AbortSignal
+    /** @internal For the SDK's handlers that let a message wait: true if it must be released. */
+    readonly isStale?: () => Promise<boolean>
+  },
 ) => Results | Promise<Results> | Promise<void>
 
 /** A handler that does not use the key. */
@@ -98,8 +116,26 @@ export function keyed(message: Message): KeyedMessage {
   return Object.defineProperty({ ...message }, 'key', { get }) as KeyedMessage
 }
 
+type Failed = Pick<Message, 'topic' | 'id' | 'deliveries'>
+
+/** Names a failed delivery in a log, so that a search for its id finds it. */
+export function deliveryText(
+  { topic, id, deliveries }: Failed,
+  group: string = GROUP_DEFAULT,
+): string {
+  return `message ${id} of ${topic}, group ${group}, delivery ${deliveries}`
+}
+
 /** The default of onError. */
-export function warn(error: unknown, message?: Pick<Message, 'position'>): void {
-  const what = message === undefined ? 'the worker ended' : `message ${message.position}`
-  console.warn(`sekali: ${what}:`, error)
+export function warning(
+  topic: string,
+  group: string = GROUP_DEFAULT,
+): (error: unknown, message?: Failed) => void {
+  return (error, message) => {
+    const what = message
+      ? deliveryText(message, group)
+      : `the worker of ${topic}, group ${group}, ended`
+    // An id may contain %, so it stays out of the format.
+    console.warn('sekali: %s:', what, error)
+  }
 }

@@ -6,13 +6,9 @@
 import {
   type AckAnswer,
   ackAnswerSchema,
-  consumeAnswerSchema,
   extendAnswerSchema,
   GROUP_DEFAULT,
   type Message,
-  type NackRequest,
-  nackAnswerSchema,
-  REASON_LENGTH_MAX,
   TAKE_MAX,
 } from '../../contract/api/queue.ts'
 import { spansShards } from '../../contract/api/shards.ts'
@@ -25,16 +21,17 @@ import type { Connection } from '../call/connection.ts'
 import { persistently } from '../call/persistently.ts'
 import { Span } from '../call/span.ts'
 import { type Held, Leases, stopwatch } from '../locks/leases.ts'
+import { type HowBack, howBack, Nack } from './failures.ts'
+import { Membership } from './membership.ts'
+import { conflictOf, type OtherShards, type Result, ResultWriter, refusalOf } from './results.ts'
+import { withTimeLimit } from './time-limit.ts'
 import {
-  conflictOf,
-  type OtherShards,
-  type Result,
-  ResultError,
-  ResultWriter,
-  refusalOf,
-} from './results.ts'
-import { setUpGroup } from './set-up.ts'
-import { type KeyedHandler, keyed, WORK_OPTIONS, type WorkOptions, warn } from './work-options.ts'
+  type KeyedHandler,
+  keyed,
+  WORK_OPTIONS,
+  type WorkOptions,
+  warning,
+} from './work-options.ts'
 
 const TIMEOUT_SECONDS = 30
 /** How long one request waits for a message. */
@@ -43,31 +40,18 @@ const WAIT_SECONDS = 20
 const WAIT_SECONDS_WITH_SUSPECT = 1
 /** How many reports may be sent at the same time. Messages that end later share the next report. */
 const REPORTS_MAX = 2
-/** What is left of a surrogate pair at the end of a cut text. */
-const HALF_CHARACTER = /[\ud800-\udbff]$/
 
 /** The messages of one answer. */
 interface Delivery extends Held {
   /** How many of these messages are not yet reported as finished. */
   left: number
+  readonly isStale: () => Promise<boolean>
 }
 
 interface Job {
   readonly message: Message
   readonly delivery: Delivery
   readonly results: readonly Result[]
-}
-
-type HowBack = Pick<NackRequest, 'mode' | 'delay_sec' | 'reason'>
-
-/** A handler of the SDK's own throws it to say how its message goes back. `cause` is the failure, if any. */
-export class Nack extends Error {
-  readonly how: HowBack
-
-  constructor(how: HowBack, cause?: Error) {
-    super(cause?.message, { cause })
-    this.how = how
-  }
 }
 
 export class Worker {
@@ -80,6 +64,7 @@ export class Worker {
   readonly #quarantine: Quarantine
   /** Every request to the queue names the topic and the group. */
   readonly #names: { readonly topic: string; readonly group: string }
+  readonly #membership: Membership
   readonly #timeoutSeconds: number
   readonly #leases: Leases<Delivery>
   readonly #stopping = new AbortController()
@@ -123,11 +108,12 @@ export class Worker {
     this.#connection = connection
     this.#makeId = makeId
     this.#options = options
-    this.#handler = handler
+    this.#handler = withTimeLimit(handler, options.maxSeconds, connection.ports)
     this.#payloads = payloads
     this.#results = new ResultWriter(connection, group, shards)
     this.#quarantine = connection.ports.quarantine ?? new Quarantine()
     this.#names = { topic, group }
+    this.#membership = new Membership(connection, this.#names)
     this.#timeoutSeconds = timeoutSeconds
     const renew = ([token]: readonly number[], deadlineMs: number) => {
       return this.#extend(token!, deadlineMs)
@@ -157,7 +143,7 @@ export class Worker {
     const span = this.#connection.spanUntilClosed(this.#stopping.signal)
     const { caller } = this.#connection
     if (spansShards(this.#names.topic)) await caller.checkShard(this.#names.topic, span)
-    await setUpGroup(this.#connection, this.#names, this.#options, span)
+    await this.#membership.join(this.#options, span)
     void this.#take()
   }
 
@@ -169,8 +155,8 @@ export class Worker {
         this.#isTaking = true
         const passedMs = stopwatch(this.#connection.ports)
         const wait_sec = this.#quarantine.isTaken() ? WAIT_SECONDS_WITH_SUSPECT : WAIT_SECONDS
-        const answer = await this.#connection.ask('POST /queue/consume', consumeAnswerSchema, {
-          body: { ...this.#names, ...this.#wanted(this.#free), wait_sec },
+        const wanted = { ...this.#wanted(this.#free), wait_sec }
+        const answer = await this.#membership.consume(wanted, {
           span: this.#connection.spanUntilClosed(signal),
           waitMs: wait_sec * 1_000,
           payloads: this.#payloads,
@@ -199,11 +185,13 @@ export class Worker {
     this.#busy += messages.length
     this.#checkShard()
     if (token === undefined) return
+    const waitedMs = stopwatch(this.#connection.ports)
     const delivery: Delivery = {
       token,
       name: 'this message',
       lost: new AbortController(),
       left: messages.length,
+      isStale: () => this.#membership.isStale(waitedMs()),
     }
     const jobs = messages.map((message): Job => ({ message, delivery, results: [] }))
     // A suspect comes in a response of its own.
@@ -234,7 +222,10 @@ export class Worker {
       return
     }
     try {
-      const returned = await this.#handler(keyed(message), { signal: delivery.lost.signal })
+      const context = { signal: delivery.lost.signal }
+      // Not enumerable, because programs pass the context on as the options of a call.
+      Object.defineProperty(context, 'isStale', { value: delivery.isStale })
+      const returned = await this.#handler(keyed(message), context)
       const results = this.#results.encode(message, returned)
       this.#done.push({ ...job, results })
       // Messages that end at the same moment share the request.
@@ -269,7 +260,8 @@ export class Worker {
         const middle = Math.ceil(jobs.length / 2)
         await Promise.all([this.#finish(jobs.slice(0, middle)), this.#finish(jobs.slice(middle))])
       } else if (isNotHeld(error)) {
-        this.#tellLate(jobs[0]!, error)
+        if (await this.#membership.isRemoved()) this.#tell(removal(), jobs[0]!.message)
+        else this.#tellLate(jobs[0]!, error)
         this.#forget(jobs)
       } else {
         const cause = (results.length > 0 && refusalOf(error)) || error
@@ -337,25 +329,23 @@ export class Worker {
   }
 
   #failed(job: Job, error: unknown): void {
-    const nack = error instanceof Nack ? error : null
-    if (nack?.how.mode !== 'release') this.#tell(nack?.cause ?? error, job.message)
-    if (job.delivery.lost.signal.aborted && !(error instanceof ResultError)) {
+    const how = howBack(error)
+    if (how.mode === 'retry' || how.mode === 'dead')
+      this.#tell(error instanceof Nack ? error.cause : error, job.message)
+    if (job.delivery.lost.signal.aborted && how.mode !== 'dead') {
       // Its time runs out by itself. A nack would clear the suspicion of a message that blocks workers.
       this.#forget([job])
       return void this.#take()
     }
-    const text = error instanceof Error ? error.message : String(error)
-    const mode = error instanceof ResultError ? 'dead' : 'retry'
-    const reason = text.slice(0, REASON_LENGTH_MAX).replace(HALF_CHARACTER, '')
-    this.#giveBack([job], { mode, reason, ...nack?.how })
+    this.#giveBack([job], how)
   }
 
   /** Tells the cluster that messages are not done. Otherwise, they come back after a timeout. */
   #giveBack(jobs: readonly Job[], how: HowBack): void {
     const { token } = jobs[0]!.delivery
-    const body = { ...this.#names, token, positions: positionsOf(jobs), ...how }
-    void this.#connection
-      .ask('POST /queue/nack', nackAnswerSchema, { body })
+    const nack = { token, positions: positionsOf(jobs), ...how }
+    void this.#membership
+      .nack(nack, (error) => this.#tell(error, jobs[0]!.message))
       .catch(() => {})
       .then(() => {
         this.#forget(jobs)
@@ -411,7 +401,7 @@ export class Worker {
   }
 
   #tell(error: unknown, message?: Message): void {
-    const { onError = warn } = this.#options
+    const { onError = warning(this.#names.topic, this.#names.group) } = this.#options
     onError(error, message)
   }
 }
@@ -422,6 +412,10 @@ export declare const WorkerCalls: typeof Worker
 
 function positionsOf(jobs: readonly Job[]): number[] {
   return jobs.map(({ message }) => message.position)
+}
+
+function removal(): SekaliError {
+  return new SekaliError('group_not_found', 'not acknowledged, because its group was removed')
 }
 
 function isNotHeld(error: unknown): boolean {

@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest'
 import type { Message } from '../../../../client/contract/api/queue.ts'
 import type { HttpRequest } from '../../../../client/sdk/platform/transport.ts'
 import { startNode } from '../../../node/harness.ts'
+import { jobsOf } from '../../../node/queue/jobs.ts'
 import { A, B, problem } from '../world.ts'
 import { eventsOf, openScene, publish, sleepy, throughApp, until } from './work-scene.ts'
 
@@ -168,6 +169,7 @@ describe('a worker', () => {
     )
     const shard = await startNode({ shard: { number: 0, of: 2, places: { orders: 0 } } })
     await publish({ ...scene, node: shard }, 1)
+    await jobsOf(shard).setUp({ topic: '**' })
     await until(scene, () => scene.asked('/queue/consume') > 0)
 
     for (const url of [A, B]) scene.world.script(url, (request) => throughApp(shard, request))

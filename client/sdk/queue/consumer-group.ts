@@ -1,0 +1,215 @@
+// The calls about one consumer group, in all shards that it spans.
+
+import {
+  discardAnswerSchema,
+  type Rate,
+  redriveAnswerSchema,
+  replayAnswerSchema,
+} from '../../contract/api/queue.ts'
+import {
+  type MessageState,
+  messagesAnswerSchema,
+  type ReasonsAnswer,
+  reasonsAnswerSchema,
+} from '../../contract/api/queue-states.ts'
+import { checked, type Rules } from '../base/options.ts'
+import { CALL_OPTIONS, type CallOptions, type Connection } from '../call/connection.ts'
+import type { Span } from '../call/span.ts'
+import { type GroupNames, type GroupSetup, readGroup, setUpGroup } from '../work/set-up.ts'
+import { type AtHomes, type Home, inEach, inShard, isMissingGroup } from './homes.ts'
+import {
+  type GroupInfo,
+  LIST_OPTIONS,
+  type ListOptions,
+  type MessageInfo,
+  type MessagesPage,
+  REDRIVE_OPTIONS,
+  REPLAY_OPTIONS,
+  type RedriveOptions,
+  type ReplayOptions,
+  SET_UP_OPTIONS,
+  type SetUpOptions,
+  type Steered,
+  WHICH_OPTIONS,
+  type WhichMessages,
+} from './queue-types.ts'
+import { checkWhich, type Steering, steer } from './steering.ts'
+
+/** Only setUp() creates the group. Until it exists, the other calls reject with `group_not_found`. */
+export class ConsumerGroup {
+  readonly #connection: Connection
+  readonly #atHomes: AtHomes
+  readonly #names: GroupNames
+
+  /** @internal */
+  constructor(connection: Connection, atHomes: AtHomes, names: GroupNames) {
+    this.#connection = connection
+    this.#atHomes = atHomes
+    this.#names = names
+  }
+
+  /** Creates the group, or changes the settings that you give. */
+  async setUp(given: SetUpOptions = {}): Promise<void> {
+    const options = checked('setUp()', given, SET_UP_OPTIONS)
+    const settings = given.rate === null ? { ...options, rate: null } : options
+    const span = this.#connection.span(options)
+    await this.#atHomes(this.#names.topic, span, (homes) => {
+      if (homes.length > 1 && typeof options.start === 'number' && options.start > 0)
+        throw new RangeError('start is a position of one shard, so use sekali.shards[number].queue')
+      return inEach(homes, ({ connection }) => setUpGroup(connection, this.#names, settings, span))
+    })
+  }
+
+  /** Its settings and counts: one item for each shard that has the group. */
+  info(options: CallOptions = {}): Promise<GroupInfo[]> {
+    return this.#inEach('info()', options, async (home, span) =>
+      inShard(await readGroup(home.connection, this.#names, span), home),
+    )
+  }
+
+  /** Workers finish what they have, and get nothing more until resume(). */
+  pause(options: CallOptions = {}): Promise<void> {
+    return this.#change('pause()', { paused: true }, options)
+  }
+
+  resume(options: CallOptions = {}): Promise<void> {
+    return this.#change('resume()', { paused: false }, options)
+  }
+
+  /** At most `count` deliveries in any span of `seconds`, in each shard. Null removes the limit. */
+  async setRate(rate: Rate | null, options: CallOptions = {}): Promise<void> {
+    if (rate === undefined) throw new TypeError('setRate() needs a rate, or null')
+    checked('setRate()', { rate }, SET_UP_OPTIONS)
+    return this.#change('setRate()', { rate }, options)
+  }
+
+  /** Cancels scheduled, waiting, retrying or dead messages. A held one gives `wrong_state`. */
+  discard(which: WhichMessages): Promise<Steered> {
+    const counted = discardAnswerSchema.transform(({ discarded }) => discarded.length)
+    return this.#steer({ action: 'discard', counted }, which, WHICH_OPTIONS)
+  }
+
+  /** Runs the messages of a state now: those that you name, or all that the group has room for. */
+  redrive(options: RedriveOptions = {}): Promise<Steered> {
+    const counted = redriveAnswerSchema.transform(({ redriven }) => redriven)
+    const state = options.state ?? 'dead'
+    const fields = state === 'dead' ? {} : { state } // Older nodes refuse the field.
+    return this.#steer({ action: 'redrive', fields, counted }, options, REDRIVE_OPTIONS)
+  }
+
+  /** Delivers messages again that are done. Any other gives `wrong_state`. */
+  replay(options: ReplayOptions): Promise<Steered> {
+    const counted = replayAnswerSchema.transform(({ replayed }) => replayed)
+    const fields = { name: options?.name, new_results: options?.newResults ?? false }
+    return this.#steer({ action: 'replay', fields, counted }, options, REPLAY_OPTIONS)
+  }
+
+  /** The messages in one state, shard after shard. Pages are fetched when needed. */
+  async *messages(
+    state: MessageState,
+    options: ListOptions = {},
+  ): AsyncGenerator<MessageInfo, void, undefined> {
+    let page = await this.page(state, options)
+    yield* page.messages
+    while (page.next !== null) {
+      page = await this.page(state, { ...options, after: page.next })
+      yield* page.messages
+    }
+  }
+
+  /** One page of messages(). */
+  async page(state: MessageState, given: ListOptions = {}): Promise<MessagesPage> {
+    const options = checked('messages()', { ...given, state: state ?? '' }, LIST_OPTIONS)
+    const span = this.#connection.span(options)
+    const read = async (home: Home, after: string | undefined): Promise<MessagesPage> => {
+      const query = {
+        ...this.#names,
+        state,
+        reason: options.reason,
+        limit: options.pageSize,
+        after,
+      }
+      const [page] = await inEach([home], ({ connection }) =>
+        connection.ask('GET /queue/messages', messagesAnswerSchema, { query, span }),
+      )
+      return { messages: page!.messages.map((one) => inShard(one, home)), next: page!.next }
+    }
+    return this.#atHomes(this.#names.topic, span, (homes) =>
+      homes.length === 1
+        ? read(homes[0]!, options.after)
+        : pageOfShards(homes, options.after, read),
+    )
+  }
+
+  /** Counts the dead messages by the patterns of their reasons, the commonest first. */
+  async reasons(options: CallOptions = {}): Promise<ReasonsAnswer> {
+    const query = { ...this.#names }
+    const answers = await this.#inEach('reasons()', options, ({ connection }, span) =>
+      connection.ask('GET /queue/reasons', reasonsAnswerSchema, { query, span }),
+    )
+    const sums = new Map<string, ReasonsAnswer['reasons'][number]>()
+    for (const one of answers.flatMap(({ reasons }) => reasons))
+      sums.set(one.pattern, { ...one, count: one.count + (sums.get(one.pattern)?.count ?? 0) })
+    return {
+      reasons: [...sums.values()].sort((one, other) => other.count - one.count),
+      others: answers.reduce((sum, { others }) => sum + others, 0),
+    }
+  }
+
+  async #change(name: string, settings: GroupSetup, options: CallOptions): Promise<void> {
+    await this.#inEach(name, options, async ({ connection }, span) => {
+      // A PUT alone would create a misspelled group, and report success.
+      await readGroup(connection, this.#names, span)
+      await setUpGroup(connection, this.#names, settings, span)
+    })
+  }
+
+  async #steer<Options extends WhichMessages>(
+    steering: Steering,
+    given: Options,
+    rules: Rules<Options>,
+  ): Promise<Steered> {
+    checkWhich(steering, this.#names, Object(given))
+    const which = checked(`${steering.action}()`, given, rules)
+    const span = this.#connection.span(which)
+    return this.#atHomes(which.topic ?? this.#names.topic, span, (homes) =>
+      steer(homes, this.#names, steering, which, span),
+    )
+  }
+
+  async #inEach<Result>(
+    name: string,
+    options: CallOptions,
+    call: (home: Home, span: Span) => Promise<Result>,
+  ): Promise<Result[]> {
+    const span = this.#connection.span(checked(name, options, CALL_OPTIONS))
+    return this.#atHomes(this.#names.topic, span, (homes) =>
+      inEach(homes, (home) => call(home, span)),
+    )
+  }
+}
+
+/** The cursor is `SHARD:NEXT`. */
+async function pageOfShards(
+  homes: readonly Home[],
+  cursor: string | undefined,
+  read: (home: Home, after: string | undefined) => Promise<MessagesPage>,
+): Promise<MessagesPage> {
+  const [, number, after] = /^(\d+):(.+)?$/.exec(cursor ?? '0:') ?? []
+  const first = Number(number)
+  if (!(first < homes.length))
+    throw new RangeError(`after must be \`next\` of a page, not "${cursor}"`)
+  let missing = 0
+  for (let shard = first; shard < homes.length; shard += 1) {
+    try {
+      const { messages, next } = await read(homes[shard]!, shard === first ? after : undefined)
+      if (next !== null) return { messages, next: `${shard}:${next}` }
+      if (messages.length > 0)
+        return { messages, next: shard + 1 < homes.length ? `${shard + 1}:` : null }
+    } catch (error) {
+      missing += 1
+      if (!isMissingGroup(error) || missing === homes.length) throw error
+    }
+  }
+  return { messages: [], next: null }
+}

@@ -1,0 +1,60 @@
+// Sends a call about a topic or pattern to each shard that can have it.
+
+import { SekaliError } from '../../errors.ts'
+import { needsUpgrade } from '../base/filters.ts'
+import type { Connection } from '../call/connection.ts'
+import type { Span } from '../call/span.ts'
+import type { InShard } from './queue-types.ts'
+
+export interface Home extends InShard {
+  readonly connection: Connection
+}
+
+/** It repeats the call if the topic has moved to another shard. */
+export type AtHomes = <Result>(
+  topic: string,
+  span: Span,
+  call: (homes: readonly Home[]) => Promise<Result>,
+) => Promise<Result>
+
+/** A group over a pattern may exist in only some shards. A shard that fails holds up no other. */
+export async function inEach<Result>(
+  homes: readonly Home[],
+  call: (home: Home) => Promise<Result>,
+): Promise<Result[]> {
+  const settled = await Promise.allSettled(homes.map(call))
+  const results = settled.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []))
+  for (const [place, one] of settled.entries()) {
+    if (one.status === 'fulfilled' || isMissingGroup(one.reason)) continue
+    const error = explained(one.reason)
+    if (results.length === 0) throw error
+    throw withNote(error, `in shard ${homes[place]!.shard}; the call has succeeded in others`)
+  }
+  if (results.length === 0) throw (settled[0] as PromiseRejectedResult).reason
+  return results
+}
+
+export function inShard<Item>(item: Item, { shard }: Home): Item & InShard {
+  return { ...item, ...(shard !== undefined && { shard }) }
+}
+
+export function isMissingGroup(error: unknown): boolean {
+  return error instanceof SekaliError && error.code === 'group_not_found'
+}
+
+export function withNote(cause: unknown, note: string): unknown {
+  if (!(cause instanceof SekaliError)) return cause
+  return new SekaliError(cause.code, `${cause.message} (${note})`, cause.facts, { cause })
+}
+
+/** The client has checked these fields, so only an older node refuses them. */
+const NEW_FIELDS: readonly unknown[] = ['paused', 'rate', 'state']
+
+function explained(error: unknown): unknown {
+  if (!(error instanceof SekaliError)) return error
+  if (error.code === 'not_found' || NEW_FIELDS.includes(error.facts.field))
+    return needsUpgrade(error, 'this call')
+  if (error.code !== 'outcome_unknown') return error
+  const detail = 'the call may or may not have taken effect; repeat it'
+  return new SekaliError(error.code, detail, error.facts, { cause: error })
+}

@@ -1,0 +1,121 @@
+// What a program gives to the calls of `sekali.queue`, and what it gets.
+
+import {
+  type Group,
+  RATE_COUNT_MAX,
+  RATE_SECONDS_MAX,
+  type Rate,
+  TAKE_MAX,
+} from '../../contract/api/queue.ts'
+import {
+  MESSAGE_STATES,
+  type MessageState,
+  type MessageStatus,
+} from '../../contract/api/queue-states.ts'
+import { flag, oneOf, type Rule, type Rules, text, whole } from '../base/options.ts'
+import { CALL_OPTIONS, type CallOptions } from '../call/connection.ts'
+import type { GroupSetup } from '../work/set-up.ts'
+import { WORK_OPTIONS } from '../work/work-options.ts'
+
+export interface InShard {
+  /** Only in a client with `shards`. */
+  readonly shard?: number | undefined
+}
+
+export type GroupInfo = Group & InShard
+export type MessageInfo = MessageStatus & InShard
+
+export interface MessagesPage {
+  readonly messages: readonly MessageInfo[]
+  /** For `after`. Null at the end; a page before the end can be short or empty. */
+  readonly next: string | null
+}
+
+export interface Steered {
+  /** How many messages the call has changed. */
+  readonly count: number
+  /** A try got no response. What it has changed is not in `count`. */
+  readonly maybeMore?: true
+}
+
+export interface SetUpOptions extends GroupSetup, CallOptions {}
+
+/** Names messages by `id` or by `positions`. */
+export interface WhichMessages extends CallOptions {
+  readonly id?: string
+  /** With `id`, in a group over a pattern: the topic of the event. */
+  readonly topic?: string
+  /** Each thousand is a request of its own. */
+  readonly positions?: readonly number[]
+  /** With `positions`, in a group over several shards: the shard that they belong to. */
+  readonly shard?: number | undefined
+}
+
+export interface RedriveOptions extends WhichMessages {
+  /** By default `dead`. */
+  readonly state?: 'dead' | 'retrying' | 'scheduled'
+}
+
+export interface ReplayOptions extends WhichMessages {
+  /** A name replays each message once, so the call is safe to repeat. */
+  readonly name: string
+  /** The default ids of results end in `@NAME`, so that corrections are stored. */
+  readonly newResults?: boolean
+}
+
+export interface ListOptions extends CallOptions {
+  /** With the state `dead`: a pattern from reasons(). */
+  readonly reason?: string
+  /** `next` of a page. */
+  readonly after?: string
+  readonly pageSize?: number
+}
+
+const rate: Rule = {
+  must: `{ count, seconds } with whole numbers from 1 to ${RATE_COUNT_MAX} and to ${RATE_SECONDS_MAX}, or null`,
+  holds: (value) =>
+    Object.keys(value as Rate).length === 2 &&
+    whole(1, RATE_COUNT_MAX).holds((value as Rate).count) &&
+    whole(1, RATE_SECONDS_MAX).holds((value as Rate).seconds),
+}
+
+export const SET_UP_OPTIONS: Rules<SetUpOptions> = {
+  ...CALL_OPTIONS,
+  start: WORK_OPTIONS.start,
+  order: WORK_OPTIONS.order,
+  perKey: WORK_OPTIONS.perKey,
+  maxDeliveries: WORK_OPTIONS.maxDeliveries,
+  retrySeconds: WORK_OPTIONS.retrySeconds,
+  paused: flag,
+  rate,
+}
+
+export const WHICH_OPTIONS: Rules<WhichMessages> = {
+  ...CALL_OPTIONS,
+  id: text,
+  topic: text,
+  positions: {
+    must: 'a list of whole numbers above 0',
+    holds: (value) => Array.isArray(value) && value.every(whole(1).holds),
+  },
+  shard: whole(0),
+}
+
+export const REDRIVE_OPTIONS: Rules<RedriveOptions> = {
+  ...WHICH_OPTIONS,
+  state: oneOf(['dead', 'retrying', 'scheduled']),
+}
+
+export const REPLAY_OPTIONS: Rules<ReplayOptions> = {
+  ...WHICH_OPTIONS,
+  name: text,
+  newResults: flag,
+}
+
+export const LIST_OPTIONS: Rules<ListOptions & { state: MessageState }> = {
+  ...CALL_OPTIONS,
+  state: oneOf(MESSAGE_STATES),
+  reason: text,
+  after: text,
+  pageSize: whole(1, TAKE_MAX),
+}

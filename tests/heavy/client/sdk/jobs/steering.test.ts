@@ -1,0 +1,199 @@
+// Scheduled events, and the calls of `sekali.queue`.
+
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { GiveUp } from '../../../../../client/index.ts'
+import { openJobs } from './scene.ts'
+
+const LATER = { delay_sec: 3_600 }
+const refuse = () => Promise.reject(Object.assign(new Error('connect'), { code: 'ECONNREFUSED' }))
+
+test.each([1, 3])('events and results wait for their time, with %i shards', async (shards) => {
+  const { sekali, world, publish, work, until } = await openJobs({ shards })
+  const startMs = world.nowMs
+  const run_at = new Date(world.clock.wallMs() + 5_000)
+  await publish('a', { run_at })
+  await sekali.publisher().publish({ topic: 'orders', event_id: 'b', delay_sec: 2.5 })
+
+  const orders = work('orders', () => ({ topic: 'users', delay_sec: 4 }))
+  const users = work('users')
+  await until(() => users.got.length === 2)
+
+  expect(orders.got).toMatchObject([{ id: 'b' }, { id: 'a', run_at: run_at.toISOString() }])
+  expect(orders.got[1].atMs - startMs).toBeGreaterThanOrEqual(5_000)
+  expect(users.got[0].atMs - startMs).toBeGreaterThanOrEqual(6_500)
+  expect((await sekali.get('orders', 'a')).run_at).toBe(run_at.toISOString())
+})
+
+test.each([
+  ['run_at', { run_at: new Date('soon') }],
+  ['run_at', { run_at: 1_800_000_000 }],
+  ['run_at', { run_at: '2030-01-01T09:00:00' }],
+  ['delay_sec', { delay_sec: -1 }],
+  ['delay_sec', { delay_sec: Number.NaN }],
+  ['delay_sec', { delay_sec: 1, run_at: new Date(0) }],
+])('a bad %s is refused before anything is sent: %o', async (field, time) => {
+  const { publish, network } = await openJobs()
+  network.through = refuse
+
+  await expect(publish('a', time)).rejects.toMatchObject({
+    code: 'invalid_event',
+    facts: { field },
+  })
+})
+
+test('a delay in the outbox counts from its call, also after a restart', async () => {
+  const { client, world, network, sekali } = await openJobs()
+  const folder = await mkdtemp(`${tmpdir()}/sekali-outbox-`)
+  onTestFinished(() => rm(folder, { recursive: true }))
+  const options = { outbox: `${folder}/outbox` }
+  const due = new Date(world.clock.wallMs() + 60_000).toISOString()
+  network.through = refuse
+  const first = client(options)
+  const event = { topic: 'orders', event_id: 'a', payload: { delay_sec: 1 }, delay_sec: 60 }
+  await expect(first.publish(event, { deadlineMs: 1 })).rejects.toThrow('the outbox keeps')
+  await first.close()
+
+  world.clock.advance(40_000)
+  network.through = (_, pass) => pass()
+  const second = client(options)
+  await second.flush()
+  await second.close()
+
+  expect(await sekali.get('orders', 'a')).toMatchObject({ run_at: due, payload: event.payload })
+})
+
+test('a worker that starts keeps the pause and the rate', async () => {
+  const { orders, publish, work, pass, until } = await openJobs()
+  await orders.setUp({ rate: { count: 2, seconds: 5 } })
+  await orders.pause()
+  await publish('abcdefgh')
+
+  const { got } = work('orders', undefined, { concurrency: 8, maxDeliveries: 3 })
+  await pass(3_000)
+  expect(got).toEqual([])
+  await orders.resume()
+  await pass(8_000)
+  expect(got).toHaveLength(4)
+  await orders.setRate(null)
+  await until(() => got.length === 8, 0)
+
+  expect(await orders.info()).toMatchObject([{ paused: false, rate: null, max_deliveries: 3 }])
+})
+
+test.each([1, 3])('no call creates a misspelled group, with %i shards', async (shards) => {
+  const { sekali } = await openJobs({ shards })
+  const typo = sekali.queue.group('**', 'typo')
+
+  for (const call of [
+    () => typo.pause(),
+    () => typo.setRate(null),
+    () => typo.redrive(),
+    () => typo.page('dead'),
+    () => typo.reasons(),
+  ])
+    await expect(call()).rejects.toMatchObject({ code: 'group_not_found' })
+  expect(await sekali.queue.groups()).toEqual([])
+})
+
+test('an empty or missing selection never means all messages', async () => {
+  const { orders, publish, stateOf } = await openJobs()
+  await orders.setUp()
+  await publish('a', LATER)
+
+  expect(await orders.redrive({ state: 'scheduled', positions: [] })).toEqual({ count: 0 })
+  await expect(orders.redrive({ state: 'scheduled', id: undefined })).rejects.toThrow(
+    'id or positions',
+  )
+  await expect(orders.redrive('a')).rejects.toThrow(TypeError)
+  await expect(orders.discard({})).rejects.toThrow('id or positions')
+  await expect(orders.redrive({ state: 'held' })).rejects.toThrow('state must be')
+  await expect(orders.setRate({ count: 0.5, seconds: 1 })).rejects.toThrow('rate must be')
+
+  expect((await stateOf('a')).state).toBe('scheduled')
+  expect(await orders.redrive({ state: 'scheduled', id: 'a' })).toEqual({ count: 1 })
+})
+
+test('a long list goes in parts, and a refusal says how far it came', async () => {
+  const { orders, publish } = await openJobs()
+  await orders.setUp()
+  const positions = Array.from({ length: 1_002 }, (_, place) => place + 1)
+  await publish(positions.map(String))
+
+  await expect(orders.discard({ positions: [...positions, 9_999] })).rejects.toThrow(
+    'first 1000 positions',
+  )
+  expect(await orders.discard({ positions })).toEqual({ count: 2 })
+})
+
+test('a discard and a replay whose responses are lost succeed, and act once', async () => {
+  const { orders, publish, network, world, work, reaches } = await openJobs()
+  await orders.setUp()
+  await publish('a', LATER)
+  const { got } = work('orders')
+  const toLose = new Set(['/queue/discard', '/queue/replay'])
+  network.through = async ({ path }, pass) => {
+    const response = await pass()
+    if (toLose.delete(path)) throw new Error('reset')
+    return response
+  }
+
+  expect(await world.drive(orders.discard({ id: 'a' }))).toEqual({ count: 0, maybeMore: true })
+  expect(await world.drive(orders.replay({ id: 'a', name: 'fix' }))).toEqual({
+    count: 0,
+    maybeMore: true,
+  })
+  await reaches('a', 'done')
+
+  expect(got).toMatchObject([{ id: 'a', replay: 'fix' }])
+})
+
+describe('a group over all shards', () => {
+  async function withDead() {
+    const scene = await openJobs({ shards: 3 })
+    for (const topic of ['users', 'orders']) await scene.publish('abc', { topic })
+    const all = scene.sekali.queue.group('**')
+    const { worker, errors } = scene.work('**', ({ position }) => {
+      throw new GiveUp(`no customer ${position}`)
+    })
+    await scene.until(() => errors.length === 6)
+    await worker.stop()
+    const dead = () =>
+      Array.fromAsync(all.messages('dead', { pageSize: 2 }), ({ shard, id }) => shard + id)
+    return { ...scene, all, dead }
+  }
+
+  test('is listed and counted as one, also if a shard lacks it', async () => {
+    const { all, dead, nodes } = await withDead()
+    await nodes[1].request('/queue/groups?topic=**', { method: 'DELETE' })
+
+    expect(await dead()).toEqual(['0a', '0b', '0c', '2a', '2b', '2c'])
+    expect(await all.reasons()).toMatchObject({
+      reasons: [{ pattern: 'no customer <*>', count: 6 }],
+    })
+    expect(await all.redrive()).toEqual({ count: 6 })
+  })
+
+  test('takes positions only with their shard, and an id only with its topic', async () => {
+    const { all, dead } = await withDead()
+
+    await expect(all.discard({ positions: [1] })).rejects.toThrow('need their shard')
+    await expect(all.discard({ id: 'a' })).rejects.toThrow('needs the topic')
+    await all.discard({ positions: [1], shard: 2 })
+    await all.discard({ id: 'b', topic: 'users' })
+
+    expect(await dead()).toEqual(['0a', '0c', '2b', '2c'])
+  })
+
+  test('is paused where it can be, and the error names the shard that is down', async () => {
+    const { all, network, world } = await withDead()
+    network.through = (_, pass, shard) => (shard === 1 ? refuse() : pass())
+
+    const paused = all.pause({ deadlineMs: 2_000 })
+    expect(String(await world.failure(paused))).toContain('in shard 1')
+
+    network.through = (_, pass) => pass()
+    expect((await all.info()).map((one) => one.paused)).toEqual([true, false, true])
+  })
+})
