@@ -3,6 +3,7 @@
 import asyncio
 import threading
 
+import anyio
 import httpx
 import pytest
 import sekali
@@ -71,3 +72,26 @@ with sekali.Sekali() as client, client.lock("{topic}") as lock:
 """
     with python(nodes, "-c", code) as program:
         assert program.wait() == 0
+
+
+async def cancelled_by_a_scope(client, name):
+    with anyio.CancelScope() as scope:
+        async with client.lock(name, ttl=900):
+            scope.cancel()
+            await asyncio.Future()
+
+
+async def cancelled_during_the_release(client, name):
+    async with client.lock(name, ttl=900):
+        asyncio.get_running_loop().call_soon(asyncio.current_task().cancel)
+
+
+@pytest.mark.parametrize("hold", [cancelled_by_a_scope, cancelled_during_the_release])
+def test_a_cancelled_holder_frees_its_lock_before_the_client_closes(client, nodes, topic, hold):
+    async def main():
+        async with sekali.AsyncSekali(nodes) as own:
+            await asyncio.wait([asyncio.create_task(hold(own, topic))])
+
+    asyncio.run(main())
+    with client.lock(topic, wait=0) as lock:
+        assert not lock.lost

@@ -65,6 +65,11 @@ def test_the_first_example_prints_what_it_says(nodes):
         assert re.fullmatch(r"accepted\nduplicate\n\d+ {'total': 42}\n", program.communicate()[0])
 
 
+def test_the_example_of_jobs_prints_what_it_says(nodes):
+    with python(nodes, "-c", example("jobs.py"), stdout=subprocess.PIPE) as program:
+        assert program.communicate()[0] == "scheduled\n1\n"
+
+
 def test_the_example_worker_works_and_ends_at_sigterm(client, nodes):
     client.publish("payments", {"amount": 2**70})
 

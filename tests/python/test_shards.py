@@ -83,3 +83,25 @@ def test_a_batch_that_is_stored_in_part_does_not_claim_to_have_had_no_effect(sha
             client.publish_many([Event("left"), Event("right")])
 
     assert [bool(each) for each in caught.value.results] == [True, False]
+
+
+def test_a_group_over_all_shards_is_steered_in_each(shards):
+    with sekali.Sekali(shards) as client:
+        group = client.queue.group("*.jobs")
+        group.set_up()
+        for topic in ("left.jobs", "right.jobs"):
+            client.publish_many(Event(topic, event_id=name, delay_sec=900) for name in "ab")
+        group.pause()
+        status = client.queue.states("right.jobs", "a")[-1]
+
+        with pytest.raises(sekali.ShardError):
+            group.discard(positions=[status.position])
+        group.discard(positions=[status.position], shard=status.shard)
+        group.discard(topic="left.jobs", event_id="b")
+
+        assert [(each.shard, each.event_id) for each in group.messages("scheduled")] == [
+            (0, "a"),
+            (1, "b"),
+        ]
+        assert group.redrive("scheduled").count == 2
+        assert [each.paused for each in group.info()] == [True, True]

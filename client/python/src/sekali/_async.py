@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
 from contextlib import asynccontextmanager
-from datetime import datetime
+from datetime import datetime, timedelta
 from ssl import SSLContext
 from types import EllipsisType
 from typing import TYPE_CHECKING, Any
@@ -14,9 +14,11 @@ import httpx
 
 from ._lease import Lock
 from ._lock import LOCK_TTL_SECONDS, Hold
-from ._models import Event, Message, Published, StoredEvent, new_id
+from ._message import Message
+from ._models import Event, Published, StoredEvent, new_id
 from ._on_asyncio import OnAsyncio
 from ._publish import publish
+from ._queue import AsyncQueue
 from ._read import EventsOptions, Follower, FollowOptions, Reader
 from ._results import Results
 from ._router import Router
@@ -46,6 +48,7 @@ class AsyncSekali:
         settings = Settings(nodes, token, timeout, attempt_timeout)
         self._runtime = OnAsyncio(verify, transport)
         self._router = Router(self._runtime, settings)
+        self.queue = AsyncQueue(self._router)
         self._publishes = asyncio.Semaphore(PUBLISHES_MAX)
 
     async def publish(
@@ -56,11 +59,21 @@ class AsyncSekali:
         event_id: str | EllipsisType = ...,
         source: str | None = None,
         timestamp: datetime | str | None = None,
+        run_at: datetime | str | None = None,
+        delay_sec: float | timedelta | None = None,
         if_held: Lock | None = None,
     ) -> Published:
         """Stores an event once for its topic and id. Without an id, one is generated."""
         event_id = new_id() if event_id is ... else event_id
-        event = Event(topic, payload, event_id=event_id, source=source, timestamp=timestamp)
+        event = Event(
+            topic,
+            payload,
+            event_id=event_id,
+            source=source,
+            timestamp=timestamp,
+            run_at=run_at,
+            delay_sec=delay_sec,
+        )
         return (await self.publish_many([event], if_held=if_held))[0]
 
     async def publish_many(
@@ -120,8 +133,7 @@ class AsyncSekali:
 
     async def aclose(self) -> None:
         """Closes the connections. Calls that are still running fail, so stop workers first."""
-        self._runtime.closed = True
-        await self._runtime.transport.aclose()
+        await self._runtime.close()
 
     async def __aenter__(self) -> Self:
         return self

@@ -49,6 +49,10 @@ class Cluster:
         self._urls = urls
         self._current = 0
 
+    @property
+    def number(self) -> int:
+        return self.shard[0] if self.shard else 0
+
     async def call(
         self,
         route: str,
@@ -58,8 +62,12 @@ class Cluster:
         wait: float = 0,
         timeout: float | None = None,
         attempt_timeout: float | None = None,
+        final: str | None = None,
     ) -> Reply:
-        """All times are seconds. `wait` is how long the node may hold a long poll."""
+        """All times are seconds. `wait` is how long the node may hold a long poll.
+
+        `final` is the code of a retryable refusal that ends this call all the same.
+        """
         now = self.runtime.monotonic
         content = encode(body) if isinstance(body, dict) else body
         deadline = now() + wait + (self.settings.timeout if timeout is None else timeout)
@@ -88,6 +96,8 @@ class Cluster:
                 return reply
             except SekaliError as error:
                 self.runtime.failure = str(error)
+                if error.code == final:
+                    raise
                 # These may be due to one node's settings, and say nothing of earlier attempts.
                 amiss = type(error) is SekaliError and error.code in ("wrong_host", "bad_response")
                 admitted |= error.retryable and error.__cause__ is None

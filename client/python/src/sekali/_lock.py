@@ -68,6 +68,9 @@ class Hold:
                     raise
 
     async def _give_back(self, seconds: float) -> None:
+        await self._router.runtime.clean_up(self._send_release(seconds))
+
+    async def _send_release(self, seconds: float) -> None:
         try:
             await self._cluster.call("POST /locks/release", self._names, timeout=seconds)
         except SekaliError as error:

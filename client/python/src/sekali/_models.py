@@ -4,12 +4,9 @@ from __future__ import annotations
 
 import os
 import time
-from dataclasses import KW_ONLY, dataclass, field
-from datetime import datetime
-from typing import TYPE_CHECKING, Any, Literal
-
-if TYPE_CHECKING:
-    from ._lease import Lease
+from dataclasses import KW_ONLY, dataclass, field, fields
+from datetime import datetime, timedelta
+from typing import Any, Literal
 
 
 def new_id() -> str:
@@ -23,7 +20,7 @@ class GeneratedId(str):
     __slots__ = ()
 
 
-@dataclass(slots=True)
+@dataclass(slots=True, eq=False)
 class Event:
     """An event to publish. It has its id from the start, so publishing it twice stores it once."""
 
@@ -33,6 +30,18 @@ class Event:
     event_id: str = field(default_factory=lambda: GeneratedId(new_id()))
     source: str | None = None
     timestamp: datetime | str | None = None
+    run_at: datetime | str | None = None
+    """No consumer group gets the event before this time. `delay_sec` is the alternative."""
+    delay_sec: float | timedelta | None = None
+
+    def __eq__(self, other: object) -> bool:
+        """Two generated ids count as equal, so that a test can compare a handler's result."""
+        if not isinstance(other, Event) or type(other) is not type(self):
+            return NotImplemented
+        names = {each.name for each in fields(self)}
+        if isinstance(self.event_id, GeneratedId) and isinstance(other.event_id, GeneratedId):
+            names.remove("event_id")
+        return all(getattr(self, name) == getattr(other, name) for name in names)
 
 
 @dataclass(slots=True)
@@ -69,12 +78,4 @@ class StoredEvent(_Stored):
 
     history: str
     cloudevent: bool
-
-
-@dataclass(slots=True)
-class Message(_Stored):
-    """An event as a worker gets it. `key` is its idempotency key for other systems."""
-
-    key: str
-    deliveries: int
-    lease: Lease = field(repr=False)
+    run_at: str | None = None

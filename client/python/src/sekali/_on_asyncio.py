@@ -18,6 +18,7 @@ class OnAsyncio(Runtime):
     ) -> None:
         self.transport = transport or httpx.AsyncHTTPTransport(verify=verify, limits=POOL)
         self._loop: asyncio.AbstractEventLoop | None = None
+        self._cleanups: set[asyncio.Task[None]] = set()
 
     async def send(self, request: httpx.Request) -> httpx.Response:
         self._loop = self._loop or asyncio.get_running_loop()
@@ -33,6 +34,21 @@ class OnAsyncio(Runtime):
     async def invoke(self, function: Callable[..., Any], *arguments: object) -> Any:
         value = function(*arguments)
         return await value if inspect.isawaitable(value) else value
+
+    async def clean_up(self, work: Coroutine[Any, Any, None]) -> None:
+        task = asyncio.create_task(work)
+        self._cleanups.add(task)
+        task.add_done_callback(self._cleanups.discard)
+        await asyncio.shield(task)
+
+    async def close(self) -> None:
+        async def disconnect(earlier: list[asyncio.Task[None]]) -> None:
+            if earlier:
+                await asyncio.wait(earlier)
+            self.closed = True
+            await self.transport.aclose()
+
+        await self.clean_up(disconnect(list(self._cleanups)))
 
     def spawn(self, work: Coroutine[Any, Any, None]) -> Task:
         return _Task(work)

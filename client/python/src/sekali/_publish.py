@@ -75,7 +75,9 @@ def _parts(events: list[Event], indexes: list[int]) -> Iterator[tuple[list[int],
         except InvalidRequest as error:
             if len(indexes) == 1:
                 detail = f"event {indexes[0]}: {error.detail}"
-                raise InvalidRequest(error.code, detail, {"index": indexes[0]}) from None
+                raise InvalidRequest(
+                    error.code, detail, error.facts | {"index": indexes[0]}
+                ) from None
     middle = len(indexes) // 2
     yield from _parts(events, indexes[:middle])
     yield from _parts(events, indexes[middle:])

@@ -7,7 +7,7 @@ from typing import Any, Literal, TypedDict
 from ._errors import Unavailable, log
 from ._models import STORED_FIELDS, StoredEvent
 from ._router import Router
-from ._wire import decode, encode, time_text, without_none
+from ._wire import encode, plain, time_text
 
 PAGE_EVENTS_MAX = 1_000
 FOLLOW_POLL_SECONDS = 5
@@ -47,11 +47,11 @@ class Reader:
         self._on_forgotten = query.pop("on_forgotten", None) or self._warn
         query["limit"] = query.pop("page_size", PAGE_EVENTS_MAX)
         query["where"] = _conditions(query.get("where") or {})
-        query.update(since=time_text(query.get("since")), until=time_text(query.get("until")))
+        for name in ("since", "until"):
+            query[name] = time_text(query.get(name), name)
         if not isinstance(query.get("contains"), str | None):
             query["contains"] = list(query["contains"])
-        # httpx would write the name of an enum's member, where a publish has stored its value.
-        self._query = decode(encode(without_none(topic=topic, **query)))
+        self._query = plain({"topic": topic, **query})
         self._router = router
         self._topic = self._query.get("topic")
         self._forgotten_to = 0
@@ -76,6 +76,7 @@ class Reader:
                 **{name: event[name] for name in STORED_FIELDS},
                 history=reply.history,
                 cloudevent="cloudevent" in event,
+                run_at=event.get("run_at"),
             )
             for event in page["events"]
         ]

@@ -8,7 +8,8 @@ from dataclasses import replace
 from hashlib import sha256
 
 from ._errors import InvalidRequest, ResultError, SekaliError
-from ._models import Event, GeneratedId, Message
+from ._message import Message
+from ._models import Event, GeneratedId
 from ._publish import publish
 from ._router import Router
 from ._wire import NAME_LENGTH_MAX, event_fields, without_none
@@ -26,7 +27,7 @@ def result_events(returned: object, group: str, message: Message) -> list[Event]
             detail = f"a handler must return sekali.Event or None, not {type(event).__name__}"
             raise ResultError("result_refused", detail)
         if isinstance(event.event_id, GeneratedId):
-            rest = f"/{message.key}/{index}"
+            rest = f"/{message.key}/{index}" + (f"@{message.replay}" if message.new_results else "")
             fits = len(group + rest) <= NAME_LENGTH_MAX
             prefix = group if fits else sha256(group.encode()).hexdigest()
             event = replace(event, event_id=prefix + rest)
@@ -56,3 +57,12 @@ async def acknowledge(
     if is_late and not ack["acked"]:
         message.lease.check()
     return conflicts + [each["event_id"] for each in ack.get("results", ()) if "conflict" in each]
+
+
+def conflict_of(event_id: str, message: Message) -> ResultError:
+    detail = f"the result {event_id} is not stored: an event with other content has its id"
+    if message.replay is not None:
+        is_default = f"/{message.key}/" in event_id
+        remedy = "replay under a new name, with new_results" if is_default else "change its id"
+        detail += f". To store the correction of the replay {message.replay}, {remedy}"
+    return ResultError("result_conflict", detail)

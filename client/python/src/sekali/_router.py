@@ -35,13 +35,23 @@ class Router:
                 raise ShardError("spans_shards", detail)
         if len(self.shards) == 1:
             return first
+        places = await self._placement()
+        return self.shards[places.get(level, _by_hash(level, len(self.shards)))]
+
+    async def clusters_of(self, pattern: str) -> list[Cluster]:
+        if len(self.shards) > 1 and levels(pattern)[0] in WILDCARDS:
+            await self._placement()  # It raises if a shard is not listed.
+            return self.shards
+        return [await self.cluster_of(pattern)]
+
+    async def _placement(self) -> dict[str, int]:
         if self._places is None:
             shard = (await self._any.call("GET /cluster")).body["shard"]
             if shard["of"] != len(self.shards):
                 detail = f"{len(self.shards)} shards are listed, but the nodes report {shard['of']}"
                 raise ShardError("wrong_shards", detail)
-            self._places = shard["places"]
-        return self.shards[self._places.get(level, _by_hash(level, len(self.shards)))]
+            self._places = dict(shard["places"])
+        return self._places
 
 
 class _AnyShard(Cluster):

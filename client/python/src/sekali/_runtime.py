@@ -53,6 +53,10 @@ class Runtime(ABC):
     async def invoke(self, function: Callable[..., Any], *arguments: object) -> Any:
         """Calls a function of the program."""
 
+    async def clean_up(self, work: Coroutine[Any, Any, None]) -> None:
+        """Runs the work to its end, even if the caller is cancelled meanwhile."""
+        await work
+
     @abstractmethod
     def spawn(self, work: Coroutine[Any, Any, None]) -> Task: ...
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import inspect
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
-from datetime import datetime
+from datetime import datetime, timedelta
 from ssl import SSLContext
 from types import EllipsisType
 from typing import TYPE_CHECKING, Any
@@ -14,13 +14,16 @@ import httpx
 
 from ._lease import Lock
 from ._lock import LOCK_TTL_SECONDS, Hold
-from ._models import Event, Message, Published, StoredEvent, new_id
+from ._message import Message
+from ._models import Event, Published, StoredEvent, new_id
 from ._on_threads import OnThreads, run
 from ._publish import publish
+from ._queue import AsyncQueue
 from ._read import EventsOptions, Follower, FollowOptions, Reader
 from ._results import Results
 from ._router import Router
 from ._settings import ATTEMPT_SECONDS, TIMEOUT_SECONDS, Nodes, Settings
+from ._sync_queue import Queue
 from ._work import Worker, WorkOptions
 
 if TYPE_CHECKING:
@@ -47,6 +50,7 @@ class Sekali:
         settings = Settings(nodes, token, timeout, attempt_timeout)
         self._runtime = OnThreads(verify, transport)
         self._router = Router(self._runtime, settings)
+        self.queue = Queue(AsyncQueue(self._router))
 
     def publish(
         self,
@@ -56,11 +60,21 @@ class Sekali:
         event_id: str | EllipsisType = ...,
         source: str | None = None,
         timestamp: datetime | str | None = None,
+        run_at: datetime | str | None = None,
+        delay_sec: float | timedelta | None = None,
         if_held: Lock | None = None,
     ) -> Published:
         """Stores an event once for its topic and id. Without an id, one is generated."""
         event_id = new_id() if event_id is ... else event_id
-        event = Event(topic, payload, event_id=event_id, source=source, timestamp=timestamp)
+        event = Event(
+            topic,
+            payload,
+            event_id=event_id,
+            source=source,
+            timestamp=timestamp,
+            run_at=run_at,
+            delay_sec=delay_sec,
+        )
         return self.publish_many([event], if_held=if_held)[0]
 
     def publish_many(

@@ -1,7 +1,9 @@
 """Converts between Python values and the JSON of the API."""
 
 import json
-from datetime import date, datetime
+import math
+from collections.abc import Mapping
+from datetime import date, datetime, timedelta
 from decimal import Decimal
 from typing import Any
 from uuid import UUID
@@ -37,16 +39,36 @@ def event_fields(event: Event) -> dict[str, Any]:
     if event.source is not None:
         fields["source"] = event.source
     if event.timestamp is not None:
-        fields["timestamp"] = time_text(event.timestamp)
+        fields["timestamp"] = time_text(event.timestamp, "timestamp")
+    if event.run_at is not None:
+        fields["run_at"] = time_text(event.run_at, "run_at")
+    if event.delay_sec is not None:
+        delay = fields["delay_sec"] = seconds_of(event.delay_sec)
+        if not isinstance(delay, int | float) or not 0 <= delay < math.inf:
+            detail = f"delay_sec must be seconds or a timedelta, and not negative: {delay!r}"
+            raise InvalidRequest("invalid_event", detail, {"field": "delay_sec"})
     return fields
 
 
-def time_text(time: datetime | str | None) -> str | None:
-    if not isinstance(time, datetime):
+def time_text(time: datetime | timedelta | str | None, field: str) -> str | None:
+    if not isinstance(time, datetime | timedelta):
         return time
-    if time.utcoffset() is None:
-        raise InvalidRequest("invalid_request", f"{time} has no time zone; call astimezone()")
-    return time.isoformat()
+    if isinstance(time, timedelta):
+        fault = "is a span, and no point in time"
+    elif time.utcoffset() is None:
+        fault = "has no time zone; call astimezone()"
+    else:
+        return time.isoformat()
+    raise InvalidRequest("invalid_request", f"{field} {time} {fault}", {"field": field})
+
+
+def seconds_of(span: float | timedelta) -> float:
+    return span.total_seconds() if isinstance(span, timedelta) else span
+
+
+def plain(query: Mapping[str, Any]) -> Any:
+    """httpx would write the name of an enum's member, where a publish has stored its value."""
+    return decode(encode(without_none(**query)))
 
 
 def without_none(**fields: Any) -> dict[str, Any]:

@@ -5,23 +5,28 @@ as long as the worker, so a handler keeps what belongs to its thread, such as a 
 """
 
 import os
+import sys
 from asyncio import CancelledError
-from collections.abc import Callable, Sequence
-from typing import Any, Literal, Protocol, TypedDict
+from collections.abc import Callable
+from datetime import timedelta
+from typing import Any, Protocol
 
-from ._errors import ResultError, SekaliError, log
+from ._errors import SekaliError, log
+from ._failures import VISIBILITY_SECONDS_MAX, how_back
 from ._lease import Keeper, Lease, stopwatch
-from ._log_record import text_of
-from ._models import STORED_FIELDS, Message, new_id
-from ._results import acknowledge, result_events
+from ._membership import Membership
+from ._message import Message, message_of
+from ._models import new_id
+from ._queue_models import GroupSettings
+from ._results import acknowledge, conflict_of, result_events
 from ._router import Router
-from ._runtime import Channel
+from ._runtime import Channel, Task
 from ._settings import in_range
+from ._time_limit import HANDLER_SECONDS_MAX, TimeLimit
+from ._wire import seconds_of
 
 CONCURRENCY_MAX = 1_000
 VISIBILITY_SECONDS = 30
-VISIBILITY_SECONDS_MAX = 43_200
-REASON_BYTES_MAX = 200
 # A blocking request cannot be interrupted, so an idle worker needs this long to stop.
 WORK_POLL_SECONDS = 2
 
@@ -33,15 +38,11 @@ class Flag(Protocol):
     def is_set(self) -> bool: ...
 
 
-class WorkOptions(TypedDict, total=False):
-    start: Literal["first", "now"] | int
-    order: Literal["none", "topic", "source"]
-    per_key: int
-    max_deliveries: int
-    retry_seconds: Sequence[int]
+class WorkOptions(GroupSettings, total=False):
     group: str
     concurrency: int
     visibility_timeout: int
+    max_seconds: float | timedelta | None
     stop: Flag
     on_error: Callable[[Exception, Message | None], object]
 
@@ -56,6 +57,7 @@ class Worker:
         group: str = "default",
         concurrency: int = 1,
         visibility_timeout: int = VISIBILITY_SECONDS,
+        max_seconds: float | timedelta | None = None,
         stop: Flag | None = None,
         on_error: Callable[[Exception, Message | None], object] | None = None,
         **settings: Any,
@@ -71,7 +73,12 @@ class Worker:
         self._names = {"topic": topic, "group": group}
         self._handler = handler
         self._on_error = on_error or self._log
-        self._settings = settings
+        self._membership = Membership(self._names, settings)
+        self._limit: TimeLimit | None = None
+        if max_seconds is not None:
+            seconds = in_range("max_seconds", seconds_of(max_seconds), 0.001, HANDLER_SECONDS_MAX)
+            self._limit = TimeLimit(self._runtime, handler, seconds)
+        self._concurrency = concurrency
         self._ttl = visibility_timeout
         self._is_ending = False
         self._stop = stop
@@ -102,6 +109,11 @@ class Worker:
                     slot.cancel()
                 for lease in list(self._held):
                     self._let_go(lease)
+                if self._limit:
+                    self._limit.close()
+                if slots and isinstance(sys.exc_info()[1], CancelledError):
+                    # The slots release their messages, so the client must stay open for them.
+                    await self._runtime.clean_up(_join(slots))
 
     def _is_stopping(self) -> bool:
         return self._is_ending or (self._stop is not None and self._stop.is_set())
@@ -118,6 +130,8 @@ class Worker:
                     self._let_go(done.lease)
             if self._is_stopping():
                 return
+            if self._limit:
+                self._limit.check(self._concurrency)
             try:
                 if self._free:
                     await self._take()
@@ -129,30 +143,25 @@ class Worker:
     async def _take(self) -> None:
         topic = self._names["topic"]
         cluster = await self._router.cluster_of(topic)
-        if self._settings:
-            await cluster.call("PUT /queue/groups", self._names | self._settings)
-            self._settings = {}
         visibility = {"visibility_timeout_sec": self._ttl}
         wanted = {"max": self._free, "wait_sec": WORK_POLL_SECONDS, "attempt_id": new_id()}
-        body = {**self._names, **visibility, **wanted, "skip_suspects": os.getpid() in _suspects}
+        body = {**visibility, **wanted, "skip_suspects": os.getpid() in _suspects}
         age = stopwatch(self._runtime)
-        taken = (await cluster.call("POST /queue/consume", body, wait=WORK_POLL_SECONDS)).body
+        taken = await self._membership.consume(cluster, body)
         if not (messages := taken["messages"]):
             return
         lease = Lease(cluster, f"a message of {topic}", taken["token"], self._ttl, age)
         if self._is_stopping() or (
             "suspect" in messages[0] and _suspects.setdefault(os.getpid(), lease) is not lease
         ):
-            return await self._nack(lease, mode="release")
+            return await self._release(lease)
         keeper = Keeper(lease, "POST /queue/extend", {"token": lease.token, **visibility})
         self._held[lease] = keeper, {each["position"] for each in messages}
         await keeper.confirm()
         keeper.start()
         self._free -= len(messages)
         for each in messages:
-            each["event_id"] = each["id"]
-            fields = {name: each[name] for name in (*STORED_FIELDS, "key", "deliveries")}
-            self._jobs.put(Message(**fields, lease=lease))
+            self._jobs.put(message_of(each, lease))
 
     def _let_go(self, lease: Lease) -> None:
         keeper, _ = self._held.pop(lease)
@@ -171,20 +180,26 @@ class Worker:
     async def _handle(self, message: Message) -> None:
         try:
             message.lease.check()
-            await self._finish(message, await self._runtime.invoke(self._handler, message))
+            if self._limit:
+                returned = await self._limit.call(message)
+            else:
+                returned = await self._runtime.invoke(self._handler, message)
+            await self._finish(message, returned)
         except (Exception, CancelledError) as error:
             if isinstance(error, CancelledError):
                 if self._is_ending:
+                    await self._release(message.lease, message)
                     raise
                 error = RuntimeError("the handler has awaited something that was cancelled")
+            await self._fail(message, error)
+
+    async def _fail(self, message: Message, error: Exception) -> None:
+        how = how_back(error)
+        if how["mode"] != "later":
             await self._report(error, message)
-            mode = "dead" if isinstance(error, ResultError) else "retry"
-            # After a lost lease, a nack would clear the suspicion of a message that blocks workers.
-            if mode == "dead" or not message.lease.lost:
-                text = f"{type(error).__name__}: {text_of(error)}".encode()
-                reason = text[:REASON_BYTES_MAX].decode(errors="ignore")
-                positions = [message.position]
-                await self._nack(message.lease, mode=mode, reason=reason, positions=positions)
+        # After a lost lease, a nack would clear the suspicion of a message that blocks workers.
+        if how["mode"] == "dead" or not message.lease.lost:
+            await self._nack(message.lease, message, how)
 
     async def _finish(self, message: Message, returned: object) -> None:
         events = result_events(returned, self._names["group"], message)
@@ -199,16 +214,31 @@ class Worker:
                     raise
                 await self._report(error, message)
         for event_id in conflicts:
-            detail = f"the result {event_id} is not stored: an event with other content has its id"
-            await self._report(ResultError("result_conflict", detail), message)
+            await self._report(conflict_of(event_id, message), message)
 
-    async def _nack(self, lease: Lease, **how: object) -> None:
-        body = {**self._names, "token": lease.token, **how}
-        try:
-            await lease._cluster.call("POST /queue/nack", body)
-        except SekaliError as error:
-            if error.code != "not_held":
-                await self._report(error, None)
+    async def _release(self, lease: Lease, message: Message | None = None) -> None:
+        await self._nack(
+            lease, message, {"mode": "release"}, lease._cluster.settings.attempt_timeout
+        )
+
+    async def _nack(
+        self,
+        lease: Lease,
+        message: Message | None,
+        how: dict[str, Any],
+        timeout: float | None = None,
+    ) -> None:
+        """Without a message, it returns all of the lease."""
+        body = how | {"token": lease.token} | ({"positions": [message.position]} if message else {})
+
+        async def send() -> None:
+            try:
+                await self._membership.nack(lease._cluster, body, timeout)
+            except SekaliError as error:
+                if error.code != "not_held":
+                    await self._report(error, message if error.code == "upgrading" else None)
+
+        await self._runtime.clean_up(send())
 
     async def _report(self, error: Exception, message: Message | None) -> None:
         try:
@@ -217,5 +247,18 @@ class Worker:
             log.exception("on_error failed for %r", error)
 
     def _log(self, error: Exception, message: Message | None) -> None:
-        what = "a request" if message is None else f"message {message.event_id!r}"
-        log.error("worker of %s: %s failed", self._names["topic"], what, exc_info=error)
+        facts: dict[str, object] = dict(self._names)
+        text = "a request of the worker of %(topic)s, group %(group)s, failed"
+        if message is not None:
+            facts.update(
+                topic=message.topic, event_id=message.event_id, delivery=message.deliveries
+            )
+            text = (
+                "message %(event_id)s of %(topic)s, group %(group)s, delivery %(delivery)d failed"
+            )
+        log.error(text, facts, exc_info=error, extra=facts)
+
+
+async def _join(tasks: list[Task]) -> None:
+    for task in tasks:
+        await task.join()

@@ -1,0 +1,50 @@
+"""What a handler gets."""
+
+from __future__ import annotations
+
+import math
+from dataclasses import dataclass, field
+from hashlib import sha256
+from typing import Any, cast
+
+from ._cluster import Cluster
+from ._lease import Lease
+from ._models import STORED_FIELDS, _Stored
+from ._wire import decode, encode
+
+
+@dataclass(slots=True)
+class Message(_Stored):
+    """An event as a worker gets it. `key` is its idempotency key for other systems."""
+
+    key: str
+    deliveries: int
+    lease: Lease = field(repr=False, compare=False)
+    run_at: str | None = None
+    replay: str | None = None
+    """The name of the replay that delivers it again."""
+    new_results: bool = False
+
+    @classmethod
+    def of(cls, payload: dict[str, Any], **fields: Any) -> Message:
+        """Makes a message for a unit test. The payload passes through JSON, as a real one does."""
+        names = fields.get("topic"), fields.get("event_id")
+        key = sha256(encode([names, payload])).hexdigest()[:32]
+        defaults: dict[str, Any] = {
+            "topic": "test",
+            "event_id": key,
+            "position": 1,
+            "source": "",
+            "timestamp": "2000-01-01T00:00:00.000Z",
+            "received_at": "2000-01-01T00:00:00.000Z",
+            "key": key,
+            "deliveries": 1,
+            "lease": Lease(cast(Cluster, None), "a message of a test", 1, math.inf, lambda: 0),
+        }
+        return cls(payload=decode(encode(payload)), **defaults | fields)
+
+
+def message_of(delivered: dict[str, Any], lease: Lease) -> Message:
+    names = *STORED_FIELDS, "key", "deliveries", "run_at", "replay", "new_results"
+    fields = {name: delivered[name] for name in names if name in delivered}
+    return Message(**fields | {"event_id": delivered["id"]}, lease=lease)

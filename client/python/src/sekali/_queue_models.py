@@ -1,0 +1,117 @@
+"""The values that the calls of `client.queue` take and return."""
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, fields
+from typing import Any, Literal, TypedDict
+
+from ._runtime import T
+
+State = Literal["scheduled", "waiting", "held", "retrying", "dead", "done", "skipped", "unknown"]
+
+
+class GroupSettings(TypedDict, total=False):
+    start: Literal["first", "now"] | int
+    order: Literal["none", "topic", "source"]
+    per_key: int
+    max_deliveries: int
+    retry_seconds: Sequence[int]
+
+
+class Rate(TypedDict):
+    count: int
+    seconds: int
+
+
+class SetUpOptions(GroupSettings, total=False):
+    paused: bool
+    rate: Rate | None
+
+
+class Which(TypedDict, total=False):
+    event_id: str
+    topic: str
+    """With `event_id`, in a group over a pattern: the topic of the event."""
+    positions: Iterable[int]
+    shard: int
+    """With `positions`, in a group over several shards: the shard that they belong to."""
+
+
+@dataclass(slots=True)
+class Steered:
+    """How many messages a call has changed."""
+
+    count: int
+    maybe_more: bool = False
+    """An attempt got no response. What it has changed is not in `count`."""
+
+
+@dataclass(slots=True)
+class GroupInfo:
+    """The settings and counts of a consumer group in one shard."""
+
+    topic: str
+    group: str
+    shard: int
+    start: str | int | dict[str, str]
+    order: str
+    per_key: int
+    max_deliveries: int
+    retry_seconds: list[int]
+    waiting: int
+    held: int
+    retrying: int
+    dead: int
+    oldest_seconds: float | None
+    oldest_unfinished_seconds: float | None = None
+    done: int | None = None
+    forgotten: int = 0
+    scheduled: int = 0
+    paused: bool = False
+    rate: Rate | None = None
+
+
+@dataclass(slots=True)
+class MessageInfo:
+    """The state of an event in one consumer group."""
+
+    topic: str
+    event_id: str
+    position: int
+    shard: int
+    key: str
+    received_at: str
+    group: str
+    group_topic: str
+    state: State
+    failures: int = 0
+    reason: str | None = None
+    due_at: str | None = None
+    replay: str | None = None
+
+
+@dataclass(slots=True)
+class MessagesPage:
+    messages: list[MessageInfo]
+    next: str | None
+    """For `after`. It is None at the end, and a page before the end can be short or empty."""
+
+
+@dataclass(slots=True)
+class Reason:
+    pattern: str
+    count: int
+    example: str
+
+
+@dataclass(slots=True)
+class Reasons:
+    reasons: list[Reason]
+    others: int
+    """Dead messages with a rarer pattern than these."""
+
+
+def read_all(kind: type[T], items: list[dict[str, Any]], shard: int) -> list[T]:
+    """Leaves out the fields that a newer node may add."""
+    names = {each.name for each in fields(kind)}  # type: ignore[arg-type]
+    whole = (item | {"shard": shard, "event_id": item.get("id")} for item in items)
+    return [kind(**{name: item[name] for name in names & item.keys()}) for item in whole]
