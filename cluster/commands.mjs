@@ -283,6 +283,11 @@ export const COMMANDS = /** @type {const} */ ({
       kind: ['KIND', 'with add: standard, github, stripe, shopify, slack or custom'],
       'secret-file': ['FILE|-', "with add: the sender's signing secret (standard input)"],
       topic: ['TOPIC', 'with add: what its topics begin with (hooks.NAME)'],
+      'source-field': [
+        'PATH',
+        'with add: the field of the body with the source; of several, the first that it has',
+        'many',
+      ],
       'signature-header': ['HEADER', 'custom: has the HMAC-SHA256 of the body, in hex or base64'],
       'token-header': ['HEADER', 'custom, instead: has the secret itself'],
       'id-header': ['HEADER', 'custom: has the id'],

@@ -24,7 +24,7 @@ type HooksFile = SettingsFile<Hook>
 
 const OWNER_ONLY = 0o600
 const FORMAT = { key: 'hooks', parse: readHooks, Fault: HooksFileError, newMode: OWNER_ONLY }
-const SETTINGS = ['kind', 'topic', ...CUSTOM_FIELDS.flat()] as const
+const SETTINGS = ['kind', 'topic', 'source_field', ...CUSTOM_FIELDS.flat()] as const
 
 await runCommand('hook', async (values) => {
   const path = values.file ?? localPath('HOOKS_FILE', process.env.HOOKS_FILE || 'hooks.json')
@@ -146,7 +146,7 @@ async function ask(): Promise<string> {
 
 function described(hook: Hook): string {
   const { name, kind, secrets } = hook
-  const custom = CUSTOM_FIELDS.flat().flatMap((field) =>
+  const custom = ([...CUSTOM_FIELDS.flat(), 'source_field'] as const).flatMap((field) =>
     hook[field] ? `${field} ${hook[field]}` : [],
   )
   const facts = [

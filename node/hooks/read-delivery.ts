@@ -14,6 +14,7 @@ import { bodyTooLarge } from '../http/body.ts'
 import { codingOf, unpacked } from '../http/codings.ts'
 import { eventTooLarge } from '../ingest/faults.ts'
 import { type PublishOptions, readPublish } from '../ingest/read-publish.ts'
+import { withSource } from '../ingest/renamed.ts'
 import {
   type EncodedEvents,
   FINGERPRINT_AT,
@@ -74,7 +75,13 @@ function readDelivery(bytes: Uint8Array, options: DeliveryOptions): Delivery | H
     const event = Buffer.from(`${head.slice(0, -1)},"payload":${payload}}`)
     return readPublish(event, { format: 'json', limits, receivedAtMs })
   }
-  return { ...eventOf(payloads, decoded, encode), lacksId }
+  const event = eventOf(payloads, decoded, encode)
+  // It stays out of the fingerprint, so that a redelivery is a duplicate whatever the setting was.
+  const chosen = [hook.source_field ?? []]
+    .flat()
+    .map(field)
+    .find((one) => one !== undefined)
+  return { ...(chosen === undefined ? event : withSource(event, fitting(chosen))), lacksId }
 }
 
 /** With the first payload that an event can have. */

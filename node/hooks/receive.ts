@@ -55,7 +55,7 @@ export class Receiver {
   /** Returns the response. */
   async #store(hook: Hook, env: Env['Bindings'], held: RequestMemory): Promise<object> {
     const node = this.#node
-    const { patienceMs, sharesIds } = senderOf(hook)
+    const { patienceMs, sharesIds, rewritesRetries } = senderOf(hook)
     const waitMs = Math.min(SHARE_OF_PATIENCE * patienceMs, node.publishDeadlineMs)
     const impatientMs = node.monotonicMs() + waitMs
     const untilMs = () => Math.max(impatientMs, node.monotonicMs() + COMMIT_MS_MIN)
@@ -81,7 +81,8 @@ export class Receiver {
     const { topic, event_id } = ingested!.ids[0]!
     const flag = ingested!.outcome.flags[0]
     const outcome = flag === ACCEPTED ? 'accepted' : 'duplicate'
-    if (flag === CONFLICT) this.#deliveries.warn(hook.name, 'conflict', { topic, event_id })
+    if (flag === CONFLICT && !rewritesRetries)
+      this.#deliveries.warn(hook.name, 'conflict', { topic, event_id })
     else if (read.lacksId) this.#deliveries.warn(hook.name, 'no_id', { topic, event_id })
     else this.#deliveries.count(hook.name, outcome)
     // Without `position` and `conflict`, as for any client that may not read the topic.

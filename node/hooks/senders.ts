@@ -34,6 +34,8 @@ interface Sender {
   readonly source?: Place
   /** Several deliveries can have one id, but a retry has the same body. So another body is another delivery. */
   readonly sharesIds?: true
+  /** An id names one event, whose body changes from retry to retry. So another body is no loss. */
+  readonly rewritesRetries?: true
   /** Its JSON can come as the field `payload` of a form. */
   readonly wrapsInForm?: true
   /** Some of its requests have no id by design. Their type is here. */
@@ -91,6 +93,7 @@ const SENDERS: Readonly<Record<Exclude<HookKind, 'custom'>, Sender>> = {
     },
     ids: [{ field: 'id' }],
     types: [{ field: 'type' }],
+    rewritesRetries: true,
   },
   shopify: {
     patienceMs: 5_000,

@@ -25,13 +25,15 @@ test('hooks are added at once, rotated and removed', async () => {
 
   await Promise.all([
     run('add pay --kind stripe', 'whsec_hidden\n'),
-    run('add ci --kind custom --token-header X-Token --id-field id --secret-file secret'),
+    run(
+      'add ci --kind custom --token-header X-Token --id-field id --source-field a.b --secret-file secret',
+    ),
   ])
   await run('add pay --rotate', 'whsec_new')
 
   const ci = { name: 'ci', kind: 'custom', token_header: 'x-token', id_field: 'id' }
   expect(await hooks()).toEqual([
-    { ...ci, secrets: ['hidden ü'] },
+    { ...ci, source_field: ['a.b'], secrets: ['hidden ü'] },
     { name: 'pay', kind: 'stripe', secrets: ['whsec_hidden', 'whsec_new'] },
   ])
   expect((await stat(file)).mode & 0o777).toBe(0o600)

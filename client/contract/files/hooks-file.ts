@@ -34,9 +34,9 @@ const header = text()
   .regex(/^[\w!#$%&'*+.^`|~-]+$/, 'must be the name of a header')
   .toLowerCase()
   .optional()
-const field = text()
-  .regex(/^[^.]+(\.[^.]+)*$/, 'must be the name of a field, or a path such as data.id')
-  .optional()
+const PATH_FAULT = 'must be the name of a field, or a path such as data.id'
+const fieldPath = text().regex(/^[^.]+(\.[^.]+)*$/, PATH_FAULT)
+const field = fieldPath.optional()
 
 const secret = text()
   .min(1, 'is empty')
@@ -53,6 +53,9 @@ const hookFields = z.strictObject({
       `has more than ${HOOK_SECRETS_MAX} entries`,
     ),
   topic: checkedText(topicFault, TEXT).optional(),
+  source_field: z
+    .union([fieldPath, z.array(fieldPath).min(1, 'is empty')], `${PATH_FAULT}, or a list of them`)
+    .optional(),
   signature_header: header,
   token_header: header,
   id_header: header,

@@ -483,3 +483,54 @@ describe('refusals', () => {
     expect(node.api.memory.bytes).toBe(0)
   })
 })
+
+test('a retry of Stripe with another pending_webhooks is a duplicate', async () => {
+  const { deliver, counted } = await start()
+
+  for (const pending_webhooks of [2, 1])
+    await deliver('stripe', JSON.stringify({ id: 'e1', pending_webhooks }))
+
+  expect(await counted()).toEqual(['stripe accepted 1', 'stripe duplicate 1'])
+})
+
+describe('source_field', () => {
+  const hooksWith = (source_field) =>
+    readHooks(JSON.stringify({ hooks: HOOKS.map((hook) => ({ ...hook, source_field })) }))
+
+  test('takes the first path with a text or a number, and hashes a long value', async () => {
+    const { deliver, events } = await start({ hooks: hooksWith(['data.customer', 'data.id']) })
+    const all = [
+      { customer: 'cus_é', id: 'in_1' },
+      { customer: null, id: 7 },
+      {},
+      { id: 'x'.repeat(256) },
+    ]
+
+    for (const [id, data] of all.entries()) await deliver('stripe', JSON.stringify({ id, data }))
+
+    expect((await events()).map(({ source }) => source)).toEqual([
+      'cus_é',
+      '7',
+      '',
+      expect.stringMatching(/^[0-9a-f]{64}$/),
+    ])
+    expect(() => hooksWith('data..id')).toThrow('source_field')
+  })
+
+  test.each([
+    ['on', undefined, 'data.id'],
+    ['off', 'data.id', undefined],
+  ])('is switched %s without a conflict', async (_, before, after) => {
+    const hooks = hooksWith(before)
+    const { node, deliver, events } = await start({ hooks })
+    const shop = { 'x-shopify-shop-domain': 'shop.test' }
+    for (const name of NAMES) await deliver(name, BODY, shop)
+
+    for (const hook of hooks) hook.source_field = after
+    for (const name of NAMES)
+      expect((await deliver(name, BODY, shop)).body.outcome).toBe('duplicate')
+
+    expect(await events()).toHaveLength(NAMES.length)
+    expect((await node.request('/stats')).body.conflicts).toBe(0)
+  })
+})
