@@ -176,6 +176,10 @@ export const COMMANDS = /** @type {const} */ ({
       order: ['ORDER', 'topic or source: work on the messages of each in their order (none)'],
       concurrency: ['N', 'how many at the same time (1)'],
       timeout: ['SECONDS', 'after how long others get its messages if this worker dies (30)'],
+      'max-seconds': [
+        'SECONDS',
+        'a command that takes longer is stopped, and has failed (no limit)',
+      ],
       count: ['N', 'end after this many messages'],
       nodes: NODES,
       shard: SHARD,

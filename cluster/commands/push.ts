@@ -13,8 +13,10 @@ import { patternFault } from '../../client/contract/api/topic.ts'
 import { Endpoint } from '../../client/sdk/push/endpoint.ts'
 import { PushError } from '../../client/sdk/push/push.ts'
 import type { PushOptions } from '../../client/sdk/push/push-options.ts'
+import { deliveryText } from '../../client/sdk/work/work-options.ts'
 import { Sekali } from '../../client/sekali.ts'
 import { CommandError, runCommand, UsageError, type ValuesOf, wholeNumber } from './common/args.ts'
+import { sayIfHeldBack } from './common/group-note.ts'
 import { Complaints, tokenOf } from './common/nodes.ts'
 import { scopeOf } from './common/shards.ts'
 import { listenForStop } from './common/signals.ts'
@@ -59,10 +61,10 @@ async function main(values: ValuesOf<'push'>): Promise<number> {
     onError: (error, message) => {
       if (message === undefined) return
       failed += 1
-      const { position, id, deliveries } = message
-      say(`${position} ${id}, try ${deliveries}: ${reasonOf(error)}`)
+      say(`${deliveryText(message, values.group)}: ${reasonOf(error)}`)
     },
   })
+  void sayIfHeldBack(sekali.queue.group(topic, values.group), pusher.ended)
   void stop.asked.then(() => {
     say(`stopping: requests in flight get up to ${PUSH_RESPONSE_MS_MAX / 1_000} s`)
     return pusher.stop()

@@ -5,9 +5,11 @@
 import type { Event } from '../../client/contract/api/event.ts'
 import { type Message, WORK_ORDERS } from '../../client/contract/api/queue.ts'
 import { patternFault } from '../../client/contract/api/topic.ts'
+import { deliveryText, HANDLER_SECONDS_MAX } from '../../client/sdk/work/work-options.ts'
 import { Sekali } from '../../client/sekali.ts'
 import { CommandError, runCommand, UsageError, type ValuesOf, wholeNumber } from './common/args.ts'
 import { timeOf } from './common/filters.ts'
+import { sayIfHeldBack } from './common/group-note.ts'
 import { Complaints, tokenOf } from './common/nodes.ts'
 import { PAYLOADS_AS_TEXT, payloads } from './common/payload-text.ts'
 import { runMessage } from './common/run-message.ts'
@@ -28,6 +30,7 @@ async function main(values: ValuesOf<'work'>): Promise<number> {
   const count = numberOf(values, 'count') ?? Number.POSITIVE_INFINITY
   const concurrency = numberOf(values, 'concurrency') ?? 1
   const timeoutSeconds = numberOf(values, 'timeout') ?? 30
+  const maxSeconds = numberOf(values, 'max-seconds', HANDLER_SECONDS_MAX)
   const since = timeOf('--since', values.since, Date.now())
 
   const { address, shards } = await scopeOf(values, { topic, waitMs: Number.POSITIVE_INFINITY })
@@ -49,9 +52,10 @@ async function main(values: ValuesOf<'work'>): Promise<number> {
     ...(since !== undefined && { start: { since } }),
     concurrency: Math.min(concurrency, count),
     timeoutSeconds,
+    ...(maxSeconds !== undefined && { maxSeconds }),
     onError: (error: unknown, message?: Message) => {
       const { message: why } = error as Error
-      if (message !== undefined) say(`${message.position} ${message.id}: ${why}`)
+      if (message !== undefined) say(`${deliveryText(message, group)}: ${why}`)
     },
   }
   const worker = sekali.work(topic, options, async (message, { signal }) => {
@@ -61,6 +65,7 @@ async function main(values: ValuesOf<'work'>): Promise<number> {
     await runMessage(exec, `${payloads.stringifyEvent(message as unknown as Event)}\n`, signal)
     done += 1
   })
+  void sayIfHeldBack(sekali.queue.group(topic, group), worker.ended)
   void stop.asked.then(() => worker.stop())
   try {
     await worker.ended
@@ -76,8 +81,9 @@ async function main(values: ValuesOf<'work'>): Promise<number> {
 
 function numberOf(
   values: ValuesOf<'work'>,
-  name: 'count' | 'concurrency' | 'timeout',
+  name: 'count' | 'concurrency' | 'timeout' | 'max-seconds',
+  max = 43_200,
 ): number | undefined {
   const value = values[name]
-  return value === undefined ? undefined : wholeNumber(`--${name}`, value, { min: 1, max: 43_200 })
+  return value === undefined ? undefined : wholeNumber(`--${name}`, value, { min: 1, max })
 }

@@ -160,7 +160,7 @@ test('files from Windows work, a redirect is not followed, and a 410 ends the co
 
   expect(seen).toEqual(['1', '2'].map((id) => ['/t0p', 'Bearer t0p', { id }]))
   expect(code).toBe(1)
-  expect(said).toContain('1, try 1: HTTP 307 (redirects are not followed): closed')
+  expect(said).toContain(', delivery 1: HTTP 307 (redirects are not followed): closed')
   expect(said).toContain('the endpoint is gone; its messages stay queued (HTTP 410: closed)')
   expect(said).not.toContain('t0p')
   await expect.poll(() => groupOf('gone')).toMatchObject({ waiting: 1, held: 0, retrying: 1 })

@@ -5,7 +5,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import type { Socket } from 'node:net'
 import { relay } from './terminal.ts'
 
-/** If a command fails, the reason is the end of its standard error: so many characters. */
+/** If a command fails, the reason has so many characters: its status and the end of its standard error. */
 const REASON_LENGTH = 200
 /** Between SIGTERM and SIGKILL. */
 const GRACE_SECONDS = 2
@@ -44,7 +44,9 @@ export function runMessage(command: string, input: string, signal: AbortSignal):
       signal.removeEventListener('abort', stopAll)
       if (code === 0 && !signal.aborted) return dismiss(resolve)
       stopAll()
-      const failure = new Error(errors.trim() || `the command ended with ${code ?? killedBy}`)
+      const status = `the command ended with ${code ?? killedBy}`
+      const last = errors.trim().slice(`${status}: `.length - REASON_LENGTH)
+      const failure = new Error(last === '' ? status : `${status}: ${last}`)
       reject(signal.aborted ? signal.reason : failure)
     })
   })
