@@ -176,6 +176,10 @@ export const COMMANDS = /** @type {const} */ ({
       order: ['ORDER', 'topic or source: work on the messages of each in their order (none)'],
       concurrency: ['N', 'how many at the same time (1)'],
       timeout: ['SECONDS', 'after how long others get its messages if this worker dies (30)'],
+      'max-seconds': [
+        'SECONDS',
+        'a command that takes longer is stopped, and has failed (no limit)',
+      ],
       count: ['N', 'end after this many messages'],
       nodes: NODES,
       shard: SHARD,
@@ -283,6 +287,11 @@ export const COMMANDS = /** @type {const} */ ({
       kind: ['KIND', 'with add: standard, github, stripe, shopify, slack or custom'],
       'secret-file': ['FILE|-', "with add: the sender's signing secret (standard input)"],
       topic: ['TOPIC', 'with add: what its topics begin with (hooks.NAME)'],
+      'source-field': [
+        'PATH',
+        'with add: the field of the body with the source; of several, the first that it has',
+        'many',
+      ],
       'signature-header': ['HEADER', 'custom: has the HMAC-SHA256 of the body, in hex or base64'],
       'token-header': ['HEADER', 'custom, instead: has the secret itself'],
       'id-header': ['HEADER', 'custom: has the id'],
