@@ -84,6 +84,7 @@ const FIXED: Readonly<Record<string, string>> = {
   'messages that were discarded or run early, and whose turn has not come yet, in all groups':
     'QUEUE_MARKS_MAX',
   'patterns in `GET /queue/reasons`': 'REASON_PATTERNS_MAX',
+  'events that one `sekali queue replay` matches in a shard': 'REPLAYED_AT_ONCE_MAX',
   'the name of a replay': 'REPLAY_NAME_LENGTH_MAX',
   'replayed positions that are remembered, in all groups': 'REPLAYED_POSITIONS_MAX',
   'scheduled events that one `GET /queue/groups` reads for a group': 'SCHEDULE_READ_MAX',
@@ -167,7 +168,7 @@ function settingValue(setting: string): number {
 function fixedLimits(): Map<string, number> {
   const files = globSync(
     [
-      '{node,client/contract,cluster/commands/input,cluster/commands/publish,cluster/shipper}/**/*.{ts,mjs}',
+      '{node,client/contract,cluster/commands/input,cluster/commands/publish,cluster/commands/queue,cluster/shipper}/**/*.{ts,mjs}',
       'raft/*.ts',
       'raft/transport/limits.ts',
     ],

@@ -702,8 +702,8 @@ tests:
   # SekaliMessagesDead: for a minute
   - interval: 15s
     input_series:
-      - { series: 'sekali_queue_messages{job="sekali", instance="n1", state="dead"}', values: '0 2x40' }
-      - { series: 'sekali_queue_messages{job="sekali", instance="n1", state="held"}', values: '5x41' }
+      - { series: 'sekali_queue_group_messages{job="sekali", instance="n1", topic="jobs", group="default", state="dead"}', values: '0 2x40' }
+      - { series: 'sekali_queue_group_messages{job="sekali", instance="n1", topic="jobs", group="default", state="held"}', values: '5x41' }
     promql_expr_test:
       - expr: ALERTS{alertname="SekaliMessagesDead", alertstate="firing"}
         eval_time: 1m
@@ -711,7 +711,7 @@ tests:
       - expr: ALERTS{alertname="SekaliMessagesDead", alertstate="firing"}
         eval_time: 75s
         exp_samples:
-          - { labels: 'ALERTS{alertname="SekaliMessagesDead", alertstate="firing", job="sekali", severity="warning"}', value: 1 }
+          - { labels: 'ALERTS{alertname="SekaliMessagesDead", alertstate="firing", group="default", job="sekali", severity="warning", topic="jobs"}', value: 1 }
 
   # SekaliMessagesForgotten: for 15 minutes after the count has risen
   - interval: 1m
@@ -732,7 +732,9 @@ tests:
   # SekaliMessagesWait: longer than five minutes, for a minute
   - interval: 15s
     input_series:
-      - { series: 'sekali_queue_oldest_waiting_seconds{job="sekali", instance="n1"}', values: '300 301x40' }
+      - { series: 'sekali_queue_group_oldest_waiting_seconds{job="sekali", instance="n1", topic="jobs", group="default"}', values: '300 301x40' }
+      - { series: 'sekali_queue_group_oldest_waiting_seconds{job="sekali", instance="n1", topic="jobs", group="paused"}', values: '300 301x40' }
+      - { series: 'sekali_queue_group_paused{job="sekali", instance="n1", topic="jobs", group="paused"}', values: '1x41' }
     promql_expr_test:
       - expr: ALERTS{alertname="SekaliMessagesWait", alertstate="firing"}
         eval_time: 1m
@@ -740,7 +742,20 @@ tests:
       - expr: ALERTS{alertname="SekaliMessagesWait", alertstate="firing"}
         eval_time: 75s
         exp_samples:
-          - { labels: 'ALERTS{alertname="SekaliMessagesWait", alertstate="firing", job="sekali", severity="warning"}', value: 1 }
+          - { labels: 'ALERTS{alertname="SekaliMessagesWait", alertstate="firing", group="default", job="sekali", severity="warning", topic="jobs"}', value: 1 }
+
+  # SekaliMessagesStuck: longer than an hour, for five minutes
+  - interval: 1m
+    input_series:
+      - { series: 'sekali_queue_group_oldest_unfinished_seconds{job="sekali", instance="n1", topic="jobs", group="default"}', values: '0+60x70' }
+    promql_expr_test:
+      - expr: ALERTS{alertname="SekaliMessagesStuck", alertstate="firing"}
+        eval_time: 65m
+        exp_samples: []
+      - expr: ALERTS{alertname="SekaliMessagesStuck", alertstate="firing"}
+        eval_time: 66m
+        exp_samples:
+          - { labels: 'ALERTS{alertname="SekaliMessagesStuck", alertstate="firing", group="default", job="sekali", severity="warning", topic="jobs"}', value: 1 }
 
   # SekaliFsyncOff: for five minutes
   - interval: 15s

@@ -491,17 +491,19 @@ groups:
             In log format 2, upgrade all nodes and remove LOG_FORMAT_MAX. Otherwise, removed rules with
             exceptions or expired ids take the room: change a wider rule so that it forgets their events and ids, too.
 
+      # In the links to the page of jobs, write the address at which people reach sekali.
       - alert: SekaliMessagesDead
-        expr: max by (job, shard) (sekali_queue_messages{state="dead"}) > 0
+        expr: max by (job, shard, topic, group) (sekali_queue_group_messages{state="dead"}) > 0
         for: 1m
         labels:
           severity: warning
         annotations:
-          summary: '{{ $value | humanize }} messages of the queue are dead.'
+          summary: '{{ $value | humanize }} messages of the group {{ $labels.group }} of {{ $labels.topic }} are dead.'
           description: 'They failed too often. Nobody works on them any more.'
+          jobs: 'http://127.0.0.1:8001/jobs?topic={{ $labels.topic | urlquery }}&group={{ $labels.group | urlquery }}&state=dead'
           runbook: >-
-            GET /queue/dead lists them with their reasons. Correct the worker, then send them again
-            with POST /queue/redrive.
+            The page /jobs and `sekali queue show` group them by their reasons. Correct the worker, and
+            then retry them there.
 
       - alert: SekaliMessagesForgotten
         expr: max by (job, shard, topic, group) (increase(sekali_queue_group_forgotten_total[15m])) > 0
@@ -510,21 +512,37 @@ groups:
         annotations:
           summary: 'Messages of the group {{ $labels.group }} of {{ $labels.topic }} were forgotten before they were done.'
           description: 'A retention rule or a request to forget has removed their events. No worker will get them.'
+          jobs: 'http://127.0.0.1:8001/jobs?topic={{ $labels.topic | urlquery }}&group={{ $labels.group | urlquery }}'
           runbook: >-
             If nobody has asked to forget them, the group is slower than its rule allows. Start more
             workers, or let the rule keep the events for longer.
 
       - alert: SekaliMessagesWait
-        expr: max by (job, shard) (sekali_queue_oldest_waiting_seconds) > 300
+        expr: >-
+          max by (job, shard, topic, group) (sekali_queue_group_oldest_waiting_seconds) > 300
+          unless max by (job, shard, topic, group) (sekali_queue_group_paused) == 1
         for: 1m
         labels:
           severity: warning
         annotations:
-          summary: 'A message of the queue waits for {{ $value | humanizeDuration }}.'
-          description: 'Its group has no workers, or too few.'
+          summary: 'A message of the group {{ $labels.group }} of {{ $labels.topic }} has waited for {{ $value | humanizeDuration }}.'
+          description: 'The group has no workers, too few, or a rate that is too low.'
+          jobs: 'http://127.0.0.1:8001/jobs?topic={{ $labels.topic | urlquery }}&group={{ $labels.group | urlquery }}&state=waiting'
           runbook: >-
-            GET /queue/groups shows which group it is. Start more workers, or remove a group that
-            nobody needs.
+            Start more workers, or remove a group that nobody needs.
+
+      - alert: SekaliMessagesStuck
+        expr: max by (job, shard, topic, group) (sekali_queue_group_oldest_unfinished_seconds) > 3600
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'A message of the group {{ $labels.group }} of {{ $labels.topic }} is still not done after {{ $value | humanizeDuration }}.'
+          description: 'Its handler hangs or keeps failing, no worker takes it, or the group is still paused.'
+          jobs: 'http://127.0.0.1:8001/jobs?topic={{ $labels.topic | urlquery }}&group={{ $labels.group | urlquery }}'
+          runbook: >-
+            Look at the held and retrying messages on the page /jobs. Give a handler that hangs a time
+            limit. Raise this threshold for a group whose jobs may take longer.
 
       - alert: SekaliFsyncOff
         expr: sekali_log_fsync_enabled == 0

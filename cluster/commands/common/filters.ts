@@ -6,7 +6,7 @@ import { fieldAtStartOf, queryFault } from '../../../client/contract/query/query
 import { UsageError, type ValuesOf } from './args.ts'
 
 type FilterValues = Pick<
-  ValuesOf<'search'>,
+  Partial<ValuesOf<'search'>>,
   'topic' | 'source' | 'contains' | 'where' | 'query' | 'pattern' | 'since' | 'until'
 >
 

@@ -12,6 +12,7 @@ const WAIT_MS = 30_000
 export interface ShardCall {
   /** A client of this shard alone. */
   readonly sekali: Sekali
+  readonly shard: number
   /** Prints a line, which names the shard if there are several. */
   readonly print: (line: string) => void
   /** The shard that a topic belongs to, if it is another one. */
@@ -53,6 +54,7 @@ async function inShard(
   try {
     return await work({
       sekali,
+      shard: number,
       print: (line) => print(`${prefixOf(shard)}${line}`),
       elsewhere: (topic) => (map.of(topic) === number ? null : map.of(topic)),
     })

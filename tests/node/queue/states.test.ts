@@ -1,6 +1,8 @@
 // GET /queue/messages and /queue/reasons: what has become of an event, and which messages are in a state.
 
 import { beforeEach, expect, test } from 'vitest'
+import { readClients } from '../../../client/contract/files/clients-file.ts'
+import { hashToken } from '../../../node/access/access.ts'
 import { reachNewestFormat, startNode } from '../harness.ts'
 import { jobsOf, oneInEachState, startJobs } from './jobs.ts'
 
@@ -104,6 +106,33 @@ test('dead messages are counted and listed by the patterns of their reasons, unt
   await jobs.ok(jobs.request('/forget', { ids: [{ topic: 'jobs', event_id: 'a' }] }))
   expect((await get({}, 'reasons')).body).toEqual({ reasons: [common], others: 0 })
   expect((await get({ id: 'a' })).body.code).toBe('event_forgotten')
+})
+
+test.each([
+  [{ read: ['jobs'] }, { groups: 1, state: 'dead', reasons: 403 }],
+  [
+    { read: ['jobs'], may: ['observe'] },
+    { groups: 2, state: 'dead', reason: 'secret', reasons: 200 },
+  ],
+  [{ work: ['jobs'] }, { groups: 1, state: 'dead', reason: 'secret', reasons: 200 }],
+  [{ may: ['observe'] }, { groups: 2, reasons: 403 }],
+  [{ read: ['other'] }, { groups: 1, reasons: 403 }],
+  [{ publish: ['jobs'] }, { reasons: 403 }],
+])('a client with %j sees %j', async (rights, seen) => {
+  await jobs.publish({ a: {} })
+  await jobs.fail({ mode: 'dead', reason: 'secret' })
+  await jobs.setUp({ topic: 'other' })
+  const clients = [{ name: 'ayu', tokens: [{ sha256: hashToken('t') }], ...rights }]
+  jobs.node.api.access.replace(readClients(JSON.stringify({ clients })))
+  const ask = (route) =>
+    jobs.node.request(`/queue/${route}`, { headers: { authorization: 'Bearer t' } })
+
+  const { state, reason } = (await ask('messages?topic=jobs&id=a')).body.messages?.[0] ?? {}
+  const groups = (await ask('groups')).body.groups?.length
+  const reasons = (await ask('reasons?topic=jobs')).status
+
+  expect({ groups, state, reason, reasons }).toEqual(seen)
+  expect((await ask('messages?topic=jobs&state=dead&reason=secret')).status).toBe(reasons)
 })
 
 test('a message that hangs in its worker has an age, although none waits', async () => {

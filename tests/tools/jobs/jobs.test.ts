@@ -123,7 +123,7 @@ test(
   'eight workers on three nodes share a rate of 5 a second, also across a failover',
   LONG,
   async ({ cluster, sekali }) => {
-    await sekali.queue.setUp('jobs', { rate: { count: 5, seconds: 1 } })
+    await sekali.queue.group('jobs').setUp({ rate: { count: 5, seconds: 1 } })
     const times = []
     for (let number = 0; number < 8; number++) {
       const nodes = [...cluster.urls, ...cluster.urls].slice(number % 3, (number % 3) + 3)

@@ -1,0 +1,19 @@
+// `sekali queue`: shows consumer groups and their messages, and steers them.
+
+import { runCommand } from './common/args.ts'
+import { inEachShard } from './common/one-call.ts'
+import { endWithReader } from './common/terminal.ts'
+import { requestOf } from './queue/request.ts'
+import { list, show } from './queue/show.ts'
+import { discard, pause, replay, resume, retry } from './queue/steer.ts'
+
+const ACTIONS = { list, show, pause, resume, retry, discard, replay }
+
+await runCommand('queue', async (values) => {
+  const request = requestOf(values, Date.now())
+  if (request.action === 'list' || request.action === 'show') endWithReader()
+  return inEachShard(values, async (call) => {
+    await ACTIONS[request.action](call, request)
+    return 0
+  })
+})

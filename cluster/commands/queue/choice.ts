@@ -1,0 +1,83 @@
+// Finds the messages that an action of `sekali queue` is about. It has them all before the first one is changed,
+// so a message that fails again meanwhile is not taken twice.
+
+import { GROUP_DEFAULT, TAKE_MAX } from '../../../client/contract/api/queue.ts'
+import type { ConsumerGroup } from '../../../client/sdk/queue/consumer-group.ts'
+import type { MessageInfo } from '../../../client/sdk/queue/queue-types.ts'
+import { CommandError } from '../common/args.ts'
+import { grouped } from '../common/format.ts'
+import type { ShardCall } from '../common/one-call.ts'
+import { type QueueRequest, STATES } from './request.ts'
+import { nameOf, statesOf } from './show.ts'
+
+const EXAMPLES = 5
+/** Well within the positions that the nodes remember, so that the command is safe to repeat. */
+const REPLAYED_AT_ONCE_MAX = 100_000
+
+export interface Choice {
+  readonly group: ConsumerGroup
+  readonly positions: number[]
+  readonly examples: MessageInfo[]
+}
+
+export async function choose(call: ShardCall, request: QueueRequest): Promise<Choice> {
+  if (request.one !== undefined) return chooseOne(call, request)
+  const { action, state = 'dead', reason } = request
+  const group = call.sekali.queue.group(request.topic!, request.group)
+  const listing = { pageSize: TAKE_MAX, ...(reason !== undefined && { reason }) }
+  const choice: Choice = { group, positions: [], examples: [] }
+  for await (const message of action === 'replay'
+    ? finished(call, request, group)
+    : group.messages(state, listing))
+    if (choice.positions.push(message.position) <= EXAMPLES) choice.examples.push(message)
+  return choice
+}
+
+async function chooseOne(call: ShardCall, request: QueueRequest): Promise<Choice> {
+  const { topic, action, group = GROUP_DEFAULT } = request
+  const all = await statesOf(call, request)
+  const message =
+    all.length === 1 ? all[0] : all.find((one) => one.group === group && one.group_topic === topic)
+  if (message === undefined)
+    throw new CommandError(`say with --group which one you mean: ${all.map(nameOf).join(', ')}`)
+  const isRepeated = action === 'replay' && message.replay === request.name
+  if (!STATES[action]!.includes(message.state) && !isRepeated)
+    throw new CommandError(
+      `it is ${message.state} in ${nameOf(message)}, and ${action} is for: ${STATES[action]!.join(', ')}`,
+    )
+  return {
+    group: call.sekali.queue.group(message.group_topic, message.group),
+    positions: [message.position],
+    examples: [message],
+  }
+}
+
+/** The matches of the search that the group has finished. */
+async function* finished(
+  { sekali, print }: ShardCall,
+  { filters }: QueueRequest,
+  group: ConsumerGroup,
+): AsyncGenerator<MessageInfo> {
+  await group.info()
+  const left = new Set<number>()
+  for await (const { position } of sekali.events({ ...filters, consistency: 'linearizable' })) {
+    if (left.add(position).size > REPLAYED_AT_ONCE_MAX)
+      throw new CommandError(
+        `more than ${grouped(REPLAYED_AT_ONCE_MAX)} events match; replay them in parts, with --since and --until`,
+      )
+  }
+  for (const state of ['unknown', 'done'] as const) {
+    let listedTo = 0
+    for (const position of left) {
+      if (position <= listedTo) continue
+      const { messages, next } = await group.page(state, {
+        after: `${position - 1}`,
+        pageSize: TAKE_MAX,
+      })
+      yield* messages.filter((message) => left.delete(message.position))
+      listedTo = Number(next ?? Number.POSITIVE_INFINITY)
+    }
+  }
+  if (left.size > 0)
+    print(`left out, because the group has not finished them: ${grouped(left.size)}`)
+}

@@ -1,0 +1,113 @@
+// The actions of `sekali queue` that only read.
+
+import type { GroupInfo, MessageInfo } from '../../../client/sdk/queue/queue-types.ts'
+import { CommandError } from '../common/args.ts'
+import { grouped, table } from '../common/format.ts'
+import type { ShardCall } from '../common/one-call.ts'
+import { linesOf, printEvents, say } from '../common/terminal.ts'
+import type { QueueRequest } from './request.ts'
+
+const COUNTS = ['scheduled', 'waiting', 'held', 'retrying', 'dead', 'done'] as const
+const UNITS = [
+  ['d', 86_400],
+  ['h', 3_600],
+  ['min', 60],
+] as const
+
+export async function list(call: ShardCall, request: QueueRequest): Promise<void> {
+  const { topic, group, state, reason, limit } = request
+  const { queue } = call.sekali
+  if (state === undefined) {
+    const all = await queue.groups(topic === undefined ? {} : { topic })
+    const groups = all.filter((info) => (group ?? info.group) === info.group)
+    return output(
+      call,
+      request,
+      groups,
+      groups.length === 0 ? ['there is no such group'] : tableOf(groups),
+    )
+  }
+  let count = 0
+  for await (const message of queue
+    .group(topic!, group)
+    .messages(state, reason === undefined ? {} : { reason })) {
+    if (++count > limit) return say('there are more; --limit all lists them')
+    await output(call, request, [message], [messageLine(message)])
+  }
+  if (count === 0) await output(call, request, [], [`no such message is ${state}`])
+}
+
+export async function show(call: ShardCall, request: QueueRequest): Promise<void> {
+  if (request.one !== undefined) {
+    const states = await statesOf(call, request)
+    return output(
+      call,
+      request,
+      states,
+      states.map((one) => `${nameOf(one)}: ${stateText(one)}`),
+    )
+  }
+  const group = call.sekali.queue.group(request.topic!, request.group)
+  const [info] = (await group.info()) as [GroupInfo]
+  const settings = `order ${info.order}; at most ${info.max_deliveries} deliveries; retries after ${info.retry_seconds.join(', ')} s`
+  await output(call, request, [], [...tableOf([info]), settings])
+  const { reasons, others } = info.dead > 0 ? await group.reasons() : { reasons: [], others: 0 }
+  const lines = reasons.map(({ count, pattern }) => `${grouped(count)} dead: ${pattern}`)
+  if (others > 0) lines.push(`${grouped(others)} dead for rarer reasons`)
+  await output(call, request, [{ ...info, reasons, others }], lines)
+}
+
+/** Of the one event that the request names. Never empty. */
+export async function statesOf(
+  { sekali }: ShardCall,
+  { topic, one, group }: QueueRequest,
+): Promise<MessageInfo[]> {
+  const all = await sekali.queue.states(topic!, one!)
+  const states = all.filter((state) => (group ?? state.group) === state.group)
+  if (states.length > 0) return states
+  const which = all.length === 0 ? 'no consumer group' : `only ${all.map(nameOf).join(', ')}`
+  throw new CommandError(`the event is stored, but belongs to ${which}`)
+}
+
+export const nameOf = ({ group, group_topic }: MessageInfo): string => `${group} of ${group_topic}`
+
+export const messageLine = (message: MessageInfo): string =>
+  `${message.position}  ${message.topic}  ${message.id}  ${stateText(message)}`
+
+function stateText({ state, due_at, failures, replay, reason }: MessageInfo): string {
+  const parts = [
+    state,
+    due_at && `${state === 'held' ? 'until' : 'due at'} ${due_at}`,
+    replay && `in the replay ${replay}`,
+    failures && (failures === 1 ? '1 failure' : `${failures} failures`),
+  ]
+  return `${parts.filter(Boolean).join(', ')}${reason ? `: ${reason}` : ''}`
+}
+
+function tableOf(groups: readonly GroupInfo[]): string[] {
+  const rows = groups.map((info) => [
+    `${info.group} of ${info.topic}`,
+    ...COUNTS.map((name) => grouped(info[name] ?? 0)),
+    ageText(info.oldest_unfinished_seconds ?? info.oldest_seconds),
+    [info.paused && 'paused', info.rate && `${info.rate.count} in ${info.rate.seconds} s`]
+      .filter(Boolean)
+      .join(', '),
+  ])
+  return linesOf(table([['group', ...COUNTS, 'oldest', 'limit'], ...rows]))
+}
+
+function ageText(seconds: number | null): string {
+  if (seconds === null) return ''
+  const [unit, length] = UNITS.find(([, length]) => seconds >= 2 * length) ?? ['s', 1]
+  return `${Math.floor(seconds / length)} ${unit}`
+}
+
+async function output(
+  { print, shard }: ShardCall,
+  { json }: QueueRequest,
+  items: readonly object[],
+  lines: readonly string[],
+): Promise<void> {
+  if (!json) for (const line of lines) print(line)
+  else for (const item of items) await printEvents([JSON.stringify({ ...item, shard })], 'json')
+}

@@ -1,0 +1,106 @@
+// The actions of `sekali queue` that change a group. One that can touch many messages needs --yes.
+
+import { GROUP_DEFAULT, TAKE_MAX } from '../../../client/contract/api/queue.ts'
+import { SekaliError } from '../../../client/errors.ts'
+import type { RedriveOptions, Steered } from '../../../client/sdk/queue/queue-types.ts'
+import { CommandError } from '../common/args.ts'
+import { grouped } from '../common/format.ts'
+import type { ShardCall } from '../common/one-call.ts'
+import { type Choice, choose } from './choice.ts'
+import type { QueueRequest } from './request.ts'
+import { messageLine } from './show.ts'
+
+type Send = (positions: readonly number[], choice: Choice) => Promise<Steered>
+
+export async function pause(
+  { sekali, print }: ShardCall,
+  { topic, group = GROUP_DEFAULT }: QueueRequest,
+): Promise<void> {
+  await sekali.queue.group(topic!, group).pause()
+  print(`${group} of ${topic} is paused; its workers finish what they have`)
+}
+
+export async function resume(
+  { sekali, print }: ShardCall,
+  { topic, group = GROUP_DEFAULT }: QueueRequest,
+): Promise<void> {
+  await sekali.queue.group(topic!, group).resume()
+  print(`${group} of ${topic} is resumed`)
+}
+
+export async function retry(call: ShardCall, request: QueueRequest): Promise<void> {
+  const isAll = await change(call, request, 'retried', (positions, { group, examples }) =>
+    group.redrive({ positions, state: examples[0]!.state as NonNullable<RedriveOptions['state']> }),
+  )
+  if (!isAll)
+    throw new CommandError(
+      'the others have changed their state, or the group is full; repeat the command',
+    )
+}
+
+export async function discard(call: ShardCall, request: QueueRequest): Promise<void> {
+  const isAll = await change(call, request, 'discarded', (positions, { group }) =>
+    group.discard({ positions }),
+  )
+  if (!isAll)
+    throw new CommandError(
+      'workers have taken the others meanwhile; pause the group first to prevent that',
+    )
+}
+
+export async function replay(call: ShardCall, request: QueueRequest): Promise<void> {
+  const options = { name: request.name!, newResults: request['new-results'] }
+  const isAll = await change(call, request, 'replayed', (positions, { group }) =>
+    group.replay({ ...options, positions }),
+  )
+  if (!isAll) call.print('this name has replayed the others before, or they are no longer done')
+}
+
+/** False if some of the chosen messages have stayed as they were. */
+async function change(
+  call: ShardCall,
+  request: QueueRequest,
+  participle: string,
+  send: Send,
+): Promise<boolean> {
+  const choice = await choose(call, request)
+  const { positions, examples } = choice
+  const all = positions.length === 1 ? '1 message' : `${grouped(positions.length)} messages`
+  if (request.one === undefined && !request.yes) {
+    for (const message of examples) call.print(messageLine(message))
+    call.print(`nothing was changed; add --yes to ${request.action} ${all}`)
+    return true
+  }
+  let count = 0
+  let maybeMore = false
+  try {
+    for (let first = 0; first < positions.length; first += TAKE_MAX) {
+      const steered = await withoutRefused(positions.slice(first, first + TAKE_MAX), choice, send)
+      count += steered.count
+      maybeMore ||= steered.maybeMore === true
+    }
+  } finally {
+    call.print(`${participle} ${maybeMore ? 'at least ' : ''}${grouped(count)} of ${all}`)
+  }
+  if (maybeMore && count < positions.length)
+    throw new CommandError('a response was lost; repeat the command to see what is left')
+  return count === positions.length
+}
+
+/** A node refuses the whole request if one message has changed its state. */
+async function withoutRefused(
+  positions: readonly number[],
+  choice: Choice,
+  send: Send,
+): Promise<Steered> {
+  try {
+    return await send(positions, choice)
+  } catch (error) {
+    const refused = new Set(
+      error instanceof SekaliError && error.code === 'wrong_state' ? error.facts.positions : [],
+    )
+    const rest = positions.filter((position) => !refused.has(position))
+    if (rest.length === positions.length) throw error
+    return withoutRefused(rest, choice, send)
+  }
+}

@@ -1,0 +1,92 @@
+// `sekali queue`, with nodes that run in this process.
+
+import { execFile } from 'node:child_process'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { createApiServer } from '../../../node/http/server.ts'
+import { oneInEachState, startJobs } from '../../node/queue/jobs.ts'
+
+const COMMAND = join(import.meta.dirname, '../../../cluster/sekali.mjs')
+
+const run = (nodes, words, ...more) =>
+  new Promise((resolve) => {
+    const all = [COMMAND, 'queue', ...words.split(' '), ...more, '--nodes', nodes]
+    execFile(process.execPath, all, (error, out, err) =>
+      resolve(`${out}${err}exit ${error?.code ?? 0}`),
+    )
+  })
+
+async function start(options = {}) {
+  const jobs = await startJobs(options)
+  const server = createApiServer(jobs.node.api, jobs.node.app, 100)
+  onTestFinished(() => server.close(0))
+  const url = `http://127.0.0.1:${await server.listen('127.0.0.1', 0)}`
+  return { jobs, url, queue: (...words) => run(url, ...words) }
+}
+
+test('it shows groups, reasons and one event, and a reason stays text', async () => {
+  const { jobs, queue } = await start()
+  await oneInEachState(jobs)
+  await jobs.fail({ mode: 'dead', reason: 'HTTP 503\n\u001b[2J' })
+
+  expect(await queue('pause jobs')).toContain('default of jobs is paused')
+  expect(await queue('list')).toMatch(/default of jobs +1 +1 +1 +1 +2 +1 +0 s +paused\n/)
+  expect(await queue('show jobs')).toContain('1 dead: no such customer\n1 dead: HTTP <*>\n')
+  expect(await queue('show jobs waiting')).toBe(
+    'default of jobs: dead, 1 failure: HTTP 503\\u{a}\\u{1b}[2J\nexit 0',
+  )
+  expect(await queue('list jobs --state dead --limit 1 --json')).toMatch(
+    /^\{.*"id":"dead".*\}\nthere are more/,
+  )
+  expect(await queue('resume jobs --group misspelt')).toMatch(/misspelt.*exit 1/s)
+  await queue('resume jobs')
+  expect(await jobs.figures()).toMatchObject({ paused: false })
+})
+
+test('one message is changed at once, and many only with --yes', async () => {
+  const { jobs, queue } = await start()
+  await oneInEachState(jobs)
+  await jobs.fail({ mode: 'dead', reason: 'HTTP 503' })
+
+  expect(await queue('retry jobs')).toContain('nothing was changed; add --yes to retry 2 messages')
+  expect(await queue('discard jobs --state waiting --yes')).toBe('discarded 1 of 1 message\nexit 0')
+  expect(await queue('discard jobs held')).toMatch(/it is held.*exit 1/s)
+  await queue('retry jobs --yes --reason', 'HTTP <*>')
+  await queue('retry jobs scheduled')
+
+  expect(await jobs.work()).toEqual(['waiting', 'scheduled'])
+})
+
+test('a replay over two shards takes the matches that are done, once', async () => {
+  const topics = ['orders', 'mails']
+  const shards = []
+  for (const [number, topic] of topics.entries()) {
+    const shard = await start({ shard: { number, of: 2, places: { orders: 0, mails: 1 } } })
+    const events = Array.from({ length: 2_400 }, (_, id) => [
+      id,
+      { topic, payload: { odd: id % 2 } },
+    ])
+    await shard.jobs.publish(Object.fromEntries(events))
+    await shard.jobs.work({ topic: '*' })
+    await shard.jobs.publish({ later: { topic, delay_sec: 60, payload: { odd: 1 } } })
+    shards.push(shard)
+  }
+  const replay = (...more) =>
+    run(shards.map(({ url }) => url).join(';'), 'replay * --name fix --query odd:1', ...more)
+
+  expect(await replay()).toMatch(/not finished them: 1\n.*shard 1 of 2: .* replay 1,200 messages/s)
+  for (const count of [1_200, 0]) {
+    expect(await replay('--yes')).toContain('exit 0')
+    for (const { jobs } of shards) expect(await jobs.work({ topic: '*' })).toHaveLength(count)
+  }
+})
+
+test.each([
+  ['discard jobs --yes', 'say which messages'],
+  ['retry jobs  --yes', '--id is empty'],
+  ['retry jobs --since 1h', 'retry does not take --since'],
+  ['retry jobs --state done', '--state must be one of dead, retrying, scheduled'],
+  ['replay jobs --since 1h', 'give the replay a --name'],
+])('%s is a usage error', async (words, message) => {
+  expect(await run('no node is asked', words)).toMatch(new RegExp(`${message}.*exit 2`, 's'))
+})
