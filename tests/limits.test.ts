@@ -85,6 +85,8 @@ const FIXED: Readonly<Record<string, string>> = {
     'QUEUE_MARKS_MAX',
   'patterns in `GET /queue/reasons`': 'REASON_PATTERNS_MAX',
   'events that one `sekali queue replay` matches in a shard': 'REPLAYED_AT_ONCE_MAX',
+  'topics of a shard, for `GET /queue/messages` with an id and a pattern': 'TOPICS_FOR_ID_MAX',
+  'topics in which that request finds the id': 'EVENTS_OF_ID_MAX',
   'the name of a replay': 'REPLAY_NAME_LENGTH_MAX',
   'replayed positions that are remembered, in all groups': 'REPLAYED_POSITIONS_MAX',
   'scheduled events that one `GET /queue/groups` reads for a group': 'SCHEDULE_READ_MAX',

@@ -1,6 +1,6 @@
-// Serves the web pages: the cluster at GET /, the event explorer at GET /explore, and their
-// files. Their headers forbid the browser to run other scripts. The explorer and the files are the same for
-// everybody, so any token opens them: the searches check the right `read` themselves.
+// Serves the web pages: the cluster at GET /, the event explorer at GET /explore, the jobs at GET /jobs, and their
+// files. Their headers forbid the browser to run other scripts. All but the first are the same for
+// everybody, so any token opens them: the routes that they call check the rights.
 
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -60,9 +60,19 @@ const explorerQuerySchema = z.object({
   tab: parameter('With patterns, the page lists patterns instead of events.'),
 })
 
+const jobsQuerySchema = z.object({
+  id: parameter('Shows the state of this event in each group.'),
+  position: parameter('With id and topic: the position of that event.'),
+  topic: parameter('Without id: the topic or pattern of a group, whose messages are listed.'),
+  group: parameter('The name of that group.'),
+  state: parameter('The state of the listed messages.'),
+  reason: parameter('With the state dead: the pattern of their reason.'),
+  after: parameter('Where the page of messages begins.'),
+})
+
 export const page: Capability = {
   tags: { page: 'The cluster in a browser.' },
-  open: (node) => ({ routes: pageRoutes(node), metrics: {} }),
+  open: (node) => ({ routes: pageRoutes(node).route('/', fileRoutes()), metrics: {} }),
 }
 
 function pageRoutes({ controlUrl }: Pick<Node, 'controlUrl'>) {
@@ -92,6 +102,22 @@ function pageRoutes({ controlUrl }: Pick<Node, 'controlUrl'>) {
       headers(policy("'self'")),
       serveStatic({ path: join(FOLDER, 'explorer', 'explore.html') }),
     )
+    .get(
+      '/jobs',
+      route('token', {
+        id: 'getJobsPage',
+        summary: 'A page that shows and steers the queue',
+        answers: HTML,
+      }),
+      unreadQuery(jobsQuerySchema),
+      etag(),
+      headers(policy("'self'")),
+      serveStatic({ path: join(FOLDER, 'jobs', 'jobs.html') }),
+    )
+}
+
+function fileRoutes(): Hono<Env> {
+  return new Hono<Env>()
     .get(
       // Where the import of an asset leads, which names the file by its place in the repository.
       '/client/contract/:file',
@@ -128,7 +154,7 @@ function pageRoutes({ controlUrl }: Pick<Node, 'controlUrl'>) {
       }),
       etag(),
       headers(policy("'self'")),
-      serveByName(FOLDER, ['common', 'explorer', 'status']),
+      serveByName(FOLDER, ['common', 'explorer', 'jobs', 'status']),
     )
 }
 

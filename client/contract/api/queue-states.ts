@@ -27,7 +27,7 @@ const position = z.int().positive()
 export const messagesQuerySchema = z.object({
   topic: textSchema(
     patternFault,
-    'With id or position, that of the event. With state, that of the group.',
+    'With id or position, that of the event, or a pattern. With state, that of the group.',
   ),
   id: eventIdSchema.optional(),
   position: position.optional().meta({ description: 'In place of id, as for a CloudEvent.' }),

@@ -6,7 +6,7 @@ import { FIELDS_LISTED_MAX, pathText, termsOf } from './query.mjs'
 const PLACE = /^(?:attributes|resource|data|fields)\./
 const VALUES_SHOWN = 3
 /** The explorer lists these beside the fields of the payload. */
-const ENVELOPE = ['event_id', 'timestamp', 'received_at', 'position']
+const ENVELOPE = ['timestamp', 'received_at', 'position']
 
 /**
  * @param {import('./query.mjs').Query} query
@@ -18,6 +18,7 @@ export function hintsAbout(query, { fields, sampled }) {
   const names = fields.map(({ name }) => name)
   const hints = [...termsOf(query)].flatMap((term) => {
     if (term.isNegated || !('test' in term)) return []
+    if (term.type === 'event_id') return 'An id must match whole, and in its case.'
     const path = term.type === 'field' ? term.path : term.type
     const name = names.includes(path) ? path : path.replace(PLACE, '')
     if (name === 'level' && term.test.is !== 'present')

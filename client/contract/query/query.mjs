@@ -22,9 +22,9 @@ export const FIELDS_LISTED_MAX = 200
  * @typedef {{ type: 'text', text: string, or?: Query }
  *   | { type: 'printed', parts: readonly string[] }
  *   | { type: 'level', levels: readonly Level[] }
- *   | { type: 'host' | 'topic' | 'source', test: Test }
+ *   | { type: 'host' | 'topic' | 'source' | 'event_id', test: Test }
  *   | { type: 'field', path: string, test: Test }} Term
- * `topic` and `source` hold for that of the event, and for a field of this name.
+ * `topic`, `source` and `event_id` hold for that of the event, and for a field of this name.
  * A text such as `status=500` may stand in a line or name a field. It also holds if its `or` does.
  *
  * @typedef {{ type: 'and' | 'or', of: readonly Query[] } | { type: 'not', of: readonly [Query] }} Operation
@@ -195,7 +195,7 @@ class Parser {
     const test = this.#test()
     const levels = path === 'level' ? levelsOf(test, from) : null
     if (levels !== null) return { type: 'level', levels }
-    const isOwn = path === 'host' || path === 'topic' || path === 'source'
+    const isOwn = path === 'host' || path === 'topic' || path === 'source' || path === 'event_id'
     this.#numeric(test, from)
     return isOwn ? { type: path, test } : { type: 'field', path, test }
   }

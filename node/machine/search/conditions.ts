@@ -8,6 +8,7 @@ import {
   caselessRuns,
   containsLeaf,
   fieldLeaf,
+  idLeaf,
   type Leaf,
   nameLeaf,
   nameTestLeaf,
@@ -64,7 +65,7 @@ function fieldCondition(term: Exclude<Term, { type: 'text' | 'printed' }>): Cond
     return asCondition(nameLeaf('level', (name) => term.levels.some((level) => level === name)))
   const { type, test } = term
   if (type === 'field') return asCondition(fieldLeaf(term.path, test, 'wide'))
-  const own = asCondition(nameTestLeaf(type, test))
+  const own = asCondition(type === 'event_id' ? idLeaf(test) : nameTestLeaf(type, test))
   return type === 'host'
     ? own
     : { type: 'or', of: [own, asCondition(fieldLeaf(type, test, 'wide'))] }

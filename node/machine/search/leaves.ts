@@ -89,6 +89,19 @@ export function nameTestLeaf(kind: keyof typeof NAMES, test: Test): Leaf {
   return { ...nameLeaf(kind, textTest(test), { needle, ...(need && { need }) }), needle }
 }
 
+/** Only ids with words have a column. For any other, each event must be read. */
+export function idLeaf(test: Test): Leaf {
+  const value = test.is === '=' || test.is === 'prefix' ? test.value : ''
+  const isWanted = textTest(test)
+  const hasColumn = OF_WORD.test(value)
+  const ofColumn = { isUnsure: true, ...(hasColumn && { need: [textTokensOf(value)] }) }
+  return {
+    needle: needleFor(value),
+    holds: (event) => isWanted(event.text(event.eventIdAt, event.sourceAt)),
+    testOf: ({ kind }) => (kind === (hasColumn ? 'id' : 'topic') ? ofColumn : null),
+  }
+}
+
 /** For keys and values. */
 export function containsLeaf(text: string, texts: EventTexts): Leaf {
   const test = textTestOf(text, text, texts)

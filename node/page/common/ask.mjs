@@ -16,6 +16,7 @@ export class AskError extends Error {
     super(message)
     this.status = response?.status ?? null
     this.field = field
+    this.shard = response?.headers.get('sekali-shard')
     this.retryAfterMs = 1_000 * Number(response?.headers.get('retry-after')) || null
     /** 502 and 504 come from a proxy whose node is away. */
     this.isTransient = this.status === null || [429, 502, 503, 504].includes(this.status)

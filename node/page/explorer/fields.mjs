@@ -23,6 +23,7 @@ import { repeatsTime, withoutRepeats } from './repeats.mjs'
  * @property {string} event_id
  * @property {string} timestamp
  * @property {string} received_at
+ * @property {string} [run_at]
  * @property {string} [source]
  * @property {unknown} [payload]
  * @property {true} [cloudevent] true if the payload is a whole CloudEvent, as it was sent

@@ -7,6 +7,7 @@ import { whole } from '../common/format.mjs'
 import { chosenFields, termOf } from './fields.mjs'
 import { copyable, excerpt, matchesIn } from './marks.mjs'
 import { addressOfEvent } from './query.mjs'
+import { jobsOf } from './row-jobs.mjs'
 
 /**
  * @typedef {import('./fields.mjs').StoredEvent} StoredEvent
@@ -41,10 +42,11 @@ export function contentOf(event, view) {
     { class: 'fields envelope' },
     fact('topic', topic, true),
     source ? fact('source', source, true) : null,
-    fact('event_id', event.event_id),
+    fact('event_id', event.event_id, true),
     event.cloudevent ? fact('cloudevent', 'true') : null,
     fact('timestamp', event.timestamp),
     fact('received_at', event.received_at),
+    event.run_at ? fact('run_at', event.run_at) : null,
     fact('position', String(position)),
   )
   const hidden = total - fields.length
@@ -55,6 +57,7 @@ export function contentOf(event, view) {
     element(
       'div',
       {},
+      jobsOf(event),
       element('dl', { class: 'fields payload' }, ...rows),
       total === 0 || hidden > 0 ? element('p', { class: 'hint' }, note) : null,
       jsonOf(event),

@@ -12,7 +12,6 @@ import './forms.mjs'
 import { refreshLocks } from './locks.mjs'
 import { showNodes } from './nodes.mjs'
 import { showPace } from './pace.mjs'
-import { refreshQueue } from './queue.mjs'
 import { refreshTopics } from './topics.mjs'
 import { judge, LIVE_MS, waitingText } from './verdict.mjs'
 
@@ -108,7 +107,7 @@ function livenessText(live, asleep, elapsedMs) {
 
 async function refreshLists() {
   if (overview === null || paused) return
-  await Promise.all([refreshTopics(), refreshLocks(), refreshCache(), refreshQueue()])
+  await Promise.all([refreshTopics(), refreshLocks(), refreshCache()])
 }
 
 pause.addEventListener('click', () => {

@@ -24,6 +24,7 @@ import type { QueueApi } from '../local/queue-service.ts'
 import { reasonsOf } from '../local/reasons.ts'
 import { statusOf, subjectOf } from '../local/statuses.ts'
 import type { Group } from '../replicated/group.ts'
+import { eventsNamed } from './named-events.ts'
 import { candidatesOf } from './state-list.ts'
 
 const PROBLEMS = [
@@ -60,13 +61,17 @@ export function stateRoutes(api: QueueApi): Hono<Env> {
       query(messagesQuerySchema, { topic: 'orders', id: 'o-1' }),
       async (c) => {
         const asked = c.req.valid('query')
-        const seesReasons = authorize(c.get('caller'), asked.topic, asked.reason !== undefined)
+        const caller = c.get('caller')
+        const searchesTopics = asked.id !== undefined && isPattern(asked.topic)
+        if (searchesTopics) caller.needShard(asked.topic, 'topic')
+        else authorize(caller, asked.topic, asked.reason !== undefined)
         refuseUnclear(asked)
         await api.service.catchUp()
         const answer = await (asked.state === undefined
-          ? ofEvent(api, asked)
+          ? ofEvents(api, asked, caller)
           : inState(api, asked, asked.state))
-        if (!seesReasons) for (const message of answer.messages) delete message.reason
+        for (const message of answer.messages)
+          if (!caller.has('observe') && !caller.may('work', message.topic)) delete message.reason
         return c.json(answer)
       },
     )
@@ -80,11 +85,10 @@ export function stateRoutes(api: QueueApi): Hono<Env> {
     })
 }
 
-/** True if the caller may see reasons, which can quote what a worker knows beyond the event. */
-function authorize(caller: Caller, topic: string, needsReasons: boolean): boolean {
+/** A reason can quote what a worker knows beyond the event, so `read` alone does not show it. */
+function authorize(caller: Caller, topic: string, needsReasons: boolean): void {
   const asWorker = caller.may('work', topic) || (needsReasons && !caller.has('observe'))
   caller.need(asWorker ? 'work' : 'read', topic, 'topic')
-  return asWorker || caller.has('observe')
 }
 
 function refuseUnclear(asked: MessagesQuery): void {
@@ -95,8 +99,6 @@ function refuseUnclear(asked: MessagesQuery): void {
   if (second !== undefined) throw badParameter(second, `cannot be combined with ${first}`)
   if (asked.reason !== undefined && asked.state !== 'dead')
     throw badParameter('reason', 'needs state=dead')
-  if (first === 'id' && isPattern(asked.topic))
-    throw badParameter('topic', 'must be that of the event, and no pattern')
   for (const name of ['after', 'limit'] as const)
     if (first !== 'state' && asked[name] !== undefined) throw badParameter(name, 'needs state')
   const fitsState =
@@ -105,29 +107,24 @@ function refuseUnclear(asked: MessagesQuery): void {
     throw badParameter('after', 'must be `next` of a page of this state')
 }
 
-async function ofEvent(api: QueueApi, asked: MessagesQuery): Promise<MessagesAnswer> {
-  const { events } = api.backend
-  const { topic, id, group: name } = asked
-  const field = id === undefined ? 'position' : 'id'
-  const [position] =
-    id === undefined ? [asked.position] : await events.positionsOf([{ topic, event_id: id }])
-  const isStored = position && position <= events.stats().lastPosition
-  const event = isStored ? (await readEach(events, [position], subjectOf)).get(position) : undefined
-  if (isStored && event === undefined && id !== undefined)
-    throw new SekaliError('event_forgotten', 'the event is forgotten, so no group has it', {
-      field,
-    })
-  if (event === undefined || !parseTopicPattern(topic).matches(event.topic))
-    throw new SekaliError('event_not_found', `${topic} has no event with this ${field}`, { field })
-  const groups = [...api.service.machine.groups]
-    .filter(
-      ({ record }) =>
-        (name ?? record.group) === record.group &&
-        parseTopicPattern(record.topic).matches(event.topic),
-    )
+async function ofEvents(
+  api: QueueApi,
+  asked: MessagesQuery,
+  caller: Caller,
+): Promise<MessagesAnswer> {
+  const { topic, group: name } = asked
+  const events = await eventsNamed(api.backend.events, asked, caller)
+  const messages = [...api.service.machine.groups]
+    .filter(({ record }) => (name ?? record.group) === record.group)
     .sort((one, other) => one.number - other.number)
-  if (name !== undefined && groups.length === 0) throw noGroup(topic, name)
-  return { messages: groups.map((group) => statusOf(event, group, api)), next: null }
+    .flatMap((group) => {
+      const pattern = parseTopicPattern(group.record.topic)
+      return events
+        .filter((event) => pattern.matches(event.topic))
+        .map((event) => statusOf(event, group, api))
+    })
+  if (name !== undefined && messages.length === 0) throw noGroup(topic, name)
+  return { messages, next: null }
 }
 
 async function inState(

@@ -132,6 +132,8 @@ test.each([
   const reasons = (await ask('reasons?topic=jobs')).status
 
   expect({ groups, state, reason, reasons }).toEqual(seen)
+  const [anywhere] = (await ask('messages?topic=**&id=a')).body.messages ?? []
+  expect([anywhere?.state, anywhere?.reason]).toEqual([state, reason])
   expect((await ask('messages?topic=jobs&state=dead&reason=secret')).status).toBe(reasons)
 })
 
@@ -151,7 +153,7 @@ test.each([
   ['id', { id: 'misspelt' }],
   ['position', { position: 1, topic: 'other' }],
   ['position', { position: 2 }],
-  ['topic', { id: 'a', topic: '*' }],
+  ['id', { id: 'a', topic: 'other.*' }],
   ['group', { id: 'a', group: 'misspelt' }],
   ['group', { state: 'dead' }],
   ['state', { id: 'a', state: 'dead' }],

@@ -129,8 +129,8 @@ test.each([
   ['host:Web1', 'A value must match whole, and in its case. host has values such as "web-1".'],
   ['level:loud', 'The levels are trace, debug, info, warn, error, fatal.'],
   [
-    'event_id:7',
-    'event_id is not in the payload. *:"TEXT" also finds the id and the times of an event.',
+    'position:7',
+    'position is not in the payload. *:"TEXT" also finds the id and the times of an event.',
   ],
   ['http:* data.size:1', undefined],
   ['attributes.http.status_code:200 -colour:red timeout', undefined],
