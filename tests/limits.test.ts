@@ -78,6 +78,18 @@ const FIXED: Readonly<Record<string, string>> = {
   'waiting messages that `GET /queue/groups` checks for an erasure by id': 'BACKLOG_READ_MAX',
   'visibility timeout': 'VISIBILITY_SECONDS_MAX',
   'consumer groups': 'GROUPS_MAX',
+  '`delay_sec` of an event': 'DELAY_SECONDS_MAX',
+  '`count` of a rate': 'RATE_COUNT_MAX',
+  '`seconds` of a rate': 'RATE_SECONDS_MAX',
+  'messages that were discarded or run early, and whose turn has not come yet, in all groups':
+    'QUEUE_MARKS_MAX',
+  'patterns in `GET /queue/reasons`': 'REASON_PATTERNS_MAX',
+  'events that one `sekali queue replay` matches in a shard': 'REPLAYED_AT_ONCE_MAX',
+  'topics of a shard, for `GET /queue/messages` with an id and a pattern': 'TOPICS_FOR_ID_MAX',
+  'topics in which that request finds the id': 'EVENTS_OF_ID_MAX',
+  'the name of a replay': 'REPLAY_NAME_LENGTH_MAX',
+  'replayed positions that are remembered, in all groups': 'REPLAYED_POSITIONS_MAX',
+  'scheduled events that one `GET /queue/groups` reads for a group': 'SCHEDULE_READ_MAX',
   'messages of one group, in flight or awaiting a retry': 'UNFINISHED_PER_GROUP_MAX',
   'the same for all groups': 'QUEUE_BYTES_MAX',
   "time for the endpoint's response": 'PUSH_RESPONSE_MS_MAX',
@@ -158,7 +170,7 @@ function settingValue(setting: string): number {
 function fixedLimits(): Map<string, number> {
   const files = globSync(
     [
-      '{node,client/contract,cluster/commands/input,cluster/commands/publish,cluster/shipper}/**/*.{ts,mjs}',
+      '{node,client/contract,cluster/commands/input,cluster/commands/publish,cluster/commands/queue,cluster/shipper}/**/*.{ts,mjs}',
       'raft/*.ts',
       'raft/transport/limits.ts',
     ],

@@ -18,6 +18,12 @@ export class Bundles {
     return this.#records.get(String(number)) as BundleRecord | undefined
   }
 
+  /** Of a lease or a backoff. That time passes only while the cluster has a leader. */
+  remainingMsOf(number: number): number | undefined {
+    const due = this.#records.dueOf(String(number))
+    return due && due.at - this.#records.now.run
+  }
+
   tokenOfAttempt(group: Group, attempt: string): number | undefined {
     return this.#tokenByAttempt.get(nameOf(group.number, attempt))
   }
@@ -51,8 +57,8 @@ export class Bundles {
   }
 
   removeFromRecords(messages: readonly Message[]): Row[] {
-    const rows = messages.map(({ position, failures, key, isSuspect }) =>
-      rowOf(position, failures, key, isSuspect),
+    const rows = messages.map(({ position, failures, key, isSuspect, tag }) =>
+      rowOf(position, failures, key, isSuspect, tag),
     )
     if (messages.length === 1) {
       const { bundle, position } = messages[0]!

@@ -4,6 +4,7 @@
 
 import type { Records } from '../../machine/records/contract.ts'
 import { type DeadRecord, deadKey, type QueueRecord, type SameDeath } from './bundle.ts'
+import type { ReplayTag } from './ops.ts'
 
 /** Few, because each death writes its whole record again. */
 const POSITIONS_PER_RECORD = 1_024
@@ -13,6 +14,7 @@ const DEATH_BYTES = 64
 /** What all groups together take. */
 export interface SharedUsage {
   bytes: number
+  marks: number
 }
 
 export interface DeadLetter {
@@ -20,6 +22,7 @@ export interface DeadLetter {
   readonly failures: number
   readonly key: string | undefined
   readonly reason: string
+  readonly replay?: ReplayTag | undefined
 }
 
 type Letters = ReadonlyMap<number, DeadLetter>
@@ -84,6 +87,14 @@ export class DeadLetters {
     }
   }
 
+  /** A reason can come several times. */
+  *reasons(): Generator<{ reason: string; count: number }> {
+    for (const part of this.#sizes.keys()) {
+      const { dead } = this.#records.get(deadKey(this.#group, part)) as DeadRecord
+      for (const { reason, runs } of dead) yield { reason, count: lengthOf(runs) }
+    }
+  }
+
   /** Returns false if nothing is left. */
   removeRecords(max: number): boolean {
     for (const part of [...this.#sizes.keys()].sort((a, b) => a - b).slice(0, max)) {
@@ -142,12 +153,13 @@ function byPart<Item>(
 
 export function recordOf(group: number, part: number, sorted: readonly DeadLetter[]): DeadRecord {
   const deaths = new Map<string, SameDeath & { readonly runs: number[] }>()
-  for (const { position, failures, key, reason } of sorted) {
-    const name = JSON.stringify([failures, reason, key])
+  for (const { position, failures, key, reason, replay } of sorted) {
+    const name = JSON.stringify([failures, reason, key, replay])
     const death = deaths.get(name) ?? {
       failures,
       reason,
       ...(key !== undefined && { key }),
+      ...(replay !== undefined && { replay }),
       runs: [],
     }
     deaths.set(name, death)
@@ -162,11 +174,11 @@ export function recordOf(group: number, part: number, sorted: readonly DeadLette
 
 export function lettersIn({ dead }: DeadRecord, part: number): Letters {
   const letters: DeadLetter[] = []
-  for (const { failures, reason, key, runs } of dead) {
+  for (const { failures, reason, key, replay, runs } of dead) {
     for (let at = 0; at < runs.length; at += 2) {
       const first = part * POSITIONS_PER_RECORD + runs[at]!
       for (let position = first; position < first + runs[at + 1]!; position += 1) {
-        letters.push({ position, failures, key, reason })
+        letters.push({ position, failures, key, reason, replay })
       }
     }
   }
@@ -174,12 +186,23 @@ export function lettersIn({ dead }: DeadRecord, part: number): Letters {
   return new Map(letters.map((letter) => [letter.position, letter]))
 }
 
+function lengthOf(runs: readonly number[]): number {
+  let count = 0
+  for (let at = 1; at < runs.length; at += 2) count += runs[at]!
+  return count
+}
+
 function sizeOf({ dead }: DeadRecord): Size {
   let count = 0
   let bytes = 0
-  for (const { reason, key = '', runs } of dead) {
-    for (let at = 1; at < runs.length; at += 2) count += runs[at]!
-    bytes += DEATH_BYTES + reason.length + key.length + NUMBER_BYTES * runs.length
+  for (const { reason, key = '', replay, runs } of dead) {
+    count += lengthOf(runs)
+    bytes +=
+      DEATH_BYTES +
+      reason.length +
+      key.length +
+      NUMBER_BYTES * runs.length +
+      (replay?.name.length ?? 0)
   }
   return { count, bytes }
 }

@@ -14,6 +14,7 @@ import {
   groupsAnswerSchema,
 } from '../../../client/contract/api/queue.ts'
 import { SekaliError } from '../../../client/errors.ts'
+import type { Caller } from '../../access/caller.ts'
 import { answerJson } from '../../http/answer.ts'
 import type { Env } from '../../http/env.ts'
 import { WRITES } from '../../http/openapi/operation.ts'
@@ -32,7 +33,7 @@ export function groupRoutes(api: QueueApi) {
   const { service } = api
   const figures = async (group: Group) => {
     await api.sweep.catchUp(group)
-    return figuresOf(group, api.backlog, api.wallMs())
+    return figuresOf(group, api, api.wallMs())
   }
   return new Hono<Env>()
     .put(
@@ -56,15 +57,20 @@ export function groupRoutes(api: QueueApi) {
           perKey: per_key,
           maxDeliveries: max_deliveries,
           retrySeconds: retry_seconds,
+          paused: asked.paused,
+          rate: asked.rate,
         }
         // Drops the settings that the client did not send, so that they keep their old values.
         const settings = JSON.parse(JSON.stringify(given))
+        // Before the position is read, so that all events up to this time are before it.
+        const dueToMs = asked.start === 'now' ? api.backend.events.dueToMs : 0
         const after = await positionFor(asked, api)
         const group = await setUpGroup(api, {
           topic,
           group: name,
           start: recordedStart(asked.start),
           after,
+          dueToMs,
           settings,
         })
         return c.json(await figures(group))
@@ -72,20 +78,25 @@ export function groupRoutes(api: QueueApi) {
     )
     .get(
       '/queue/groups',
-      route('work', {
+      route('token', {
         id: 'listGroups',
         summary: 'Groups, and how many messages wait in them',
-        description: 'In the order in which they were created.',
+        description:
+          'Those whose topics you may `read` or `work` on, or all with `observe`, in the order in which they were created.',
         answer: groupsAnswerSchema,
-        problems: ['no_leader', 'behind', 'group_not_found'],
+        problems: ['no_leader', 'behind', 'group_not_found', 'forbidden', 'other_shard'],
       }),
       query(groupQuerySchema, { topic: 'orders', group: 'default' }),
       async (c) => {
         const { topic, group: name } = c.req.valid('query')
-        c.get('caller').need('work', topic ?? '**', 'topic')
+        const maySee = visibleTo(c.get('caller'), topic)
         await service.catchUp()
         const found = [...service.machine.groups].filter(({ record }) => {
-          return (topic ?? record.topic) === record.topic && (name ?? record.group) === record.group
+          return (
+            maySee(record.topic) &&
+            (topic ?? record.topic) === record.topic &&
+            (name ?? record.group) === record.group
+          )
         })
         if (name !== undefined && found.length === 0) throw notFound(name)
         found.sort((one, other) => one.number - other.number)
@@ -116,7 +127,11 @@ export function groupRoutes(api: QueueApi) {
           if (page.push(letter) > limit) break
         }
         const texts = await api.messages.texts(
-          page.slice(0, limit).map(({ position, failures: deliveries }) => [position, deliveries]),
+          page
+            .slice(0, limit)
+            .map(({ position, failures, replay }) =>
+              replay ? [position, failures, false, replay] : [position, failures],
+            ),
         )
         const messages = texts.flatMap((text, place) => {
           const reason = JSON.stringify(page[place]!.reason)
@@ -151,6 +166,17 @@ export function groupRoutes(api: QueueApi) {
         return c.json({ status: 'ok', removed: group !== null })
       },
     )
+}
+
+/** Refuses a caller who could see none of the groups that it asks for. */
+function visibleTo(caller: Caller, asked: string | undefined): (topic: string) => boolean {
+  const maySee = (topic: string): boolean =>
+    caller.has('observe') || caller.may('read', topic) || caller.may('work', topic)
+  const seesSome =
+    maySee(asked ?? '**') || (asked === undefined && (caller.has('read') || caller.has('work')))
+  if (!seesSome) caller.need('work', asked ?? '**', 'topic')
+  caller.needShard(asked ?? '**', 'topic')
+  return maySee
 }
 
 function notFound(name: string): SekaliError {
