@@ -3,11 +3,13 @@
 import { readdirSync } from 'node:fs'
 import path from 'node:path'
 import type { StoredEvent } from '../../client/contract/api/event.ts'
+import type { Group } from '../../client/contract/api/queue.ts'
+import type { MessagesAnswer } from '../../client/contract/api/queue-states.ts'
 import type { EventsPage } from '../../client/contract/api/read.ts'
 import type { RetentionAnswer } from '../../client/contract/api/retention.ts'
 import type { Cluster } from '../../client/contract/api/state.ts'
 import { unpackedText } from '../unpacked.ts'
-import { described, type Event, type Model, type Shard } from './model.ts'
+import { described, type Event, GROUPS, JOB_STATES, type Model, type Shard } from './model.ts'
 import type { Node, World } from './world.ts'
 
 export const DAY_SEC = 86_400
@@ -70,6 +72,7 @@ export async function checkStep(model: Model, world: World): Promise<void> {
     await agrees('kept_bytes counts what is kept', checkKeptBytes)
     await agrees('topics count their events', checkTopics)
     await agrees('a group counts its messages', checkGroups)
+    await agrees('a group shows the state of each message', checkStates)
   }
 }
 
@@ -184,13 +187,8 @@ async function checkTopics(shard: Shard, node: Node): Promise<void> {
   }
 }
 
-export type Figures = Record<
-  'waiting' | 'held' | 'retrying' | 'dead' | 'forgotten' | 'oldest_seconds',
-  number | null
->
-
-export async function figuresAt(node: Node, pattern: string): Promise<Figures> {
-  const { groups } = await node.json<{ groups: (Figures & { topic: string })[] }>('/queue/groups')
+export async function figuresAt(node: Node, pattern: string): Promise<Group> {
+  const { groups } = await node.json<{ groups: Group[] }>('/queue/groups')
   const found = groups.find(({ topic }) => topic === pattern)
   soon(found, `there is no group of ${pattern}`)
   return found
@@ -201,10 +199,43 @@ async function checkGroups(shard: Shard, node: Node): Promise<void> {
     const real = await figuresAt(node, pattern)
     const wanted = shard.figures(pattern)
     for (const [name, [least, most]] of Object.entries(wanted)) {
-      const count = real[name as keyof Figures] ?? 0
+      const count = real[name as keyof typeof wanted] ?? 0
       soon(count >= least && count <= most, { real, wanted })
     }
     soon(real.waiting !== 0 || real.oldest_seconds === null, real)
+    const { paused, perSecond } = shard.group(pattern)
+    soon((real.paused ?? false) === paused && (real.rate?.count ?? null) === perSecond, real)
+  }
+}
+
+async function checkStates(shard: Shard, node: Node): Promise<void> {
+  for (const [pattern, { replays }] of shard.state.groups) {
+    if ((await figuresAt(node, pattern)).scheduled === undefined) return // An older release.
+    const ask = (query: Record<string, string>) =>
+      node.json<MessagesAnswer>(
+        `/queue/messages?${new URLSearchParams({ group: GROUPS[pattern]!, ...query })}`,
+      )
+    for (const state of JOB_STATES) {
+      const events = shard.inState(pattern, state)
+      const limit = String(Math.min(1_000, 3 + Math.floor(events.length / 3)))
+      const real: string[] = []
+      for (let after: string | null = ''; after !== null; ) {
+        const page = await ask({ topic: pattern, state, limit, ...(after && { after }) })
+        real.push(...page.messages.map(({ position, replay = '' }) => position + replay))
+        after = page.next
+      }
+      const wanted = events.map(
+        ({ position }) => position + (state === 'done' ? '' : (replays.get(position)?.name ?? '')),
+      )
+      soon(
+        real.toSorted().join() === wanted.toSorted().join(),
+        `${pattern} ${state}: ${real}, not ${wanted}`,
+      )
+      const last = events.findLast(({ isCloudEvent }) => !isCloudEvent)
+      if (last === undefined) continue
+      const { messages } = await ask({ topic: last.topic, id: last.id })
+      soon(messages.length === 1 && messages[0]!.state === state, { state, messages })
+    }
   }
 }
 

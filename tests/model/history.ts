@@ -7,6 +7,7 @@ import { Model, Violation } from './model.ts'
 import { BACKUP_STEPS } from './steps/backup.ts'
 import { EVENT_STEPS } from './steps/events.ts'
 import { FAULT_STEPS } from './steps/faults.ts'
+import { JOB_STEPS } from './steps/jobs.ts'
 import { LOG_STEPS, SHIPPER_STEPS } from './steps/logs.ts'
 import { MEMBER_STEPS } from './steps/members.ts'
 import { QUERY_STEPS } from './steps/queries.ts'
@@ -28,7 +29,7 @@ const COMMON: Kinds = {
   ...SEARCH_STEPS,
   ...QUERY_STEPS,
 }
-export const KINDS: Kinds = { ...COMMON, ...MEMBER_STEPS }
+export const KINDS: Kinds = { ...COMMON, ...MEMBER_STEPS, ...JOB_STEPS }
 const STEPS_MAX = 50
 
 /** Kinds of steps that concern the same parts of the product. */
@@ -60,6 +61,12 @@ const MEMBER_THEMES = [
   ['addNode', 'replaceNode', 'removeNode'],
   ['replaceNode', 'badMemberCall'],
 ]
+const JOB_THEMES = [
+  ...Array.from({ length: 6 }, () => []),
+  ['schedule', 'schedule', 'timePasses', 'runNow', 'discard', 'work', 'forgetIds'],
+  ['schedule', 'discard', 'replay', 'workAndFail', 'redrive', 'backup', 'restore'],
+  ['schedule', 'pause', 'rate', 'peek', 'work', 'replay'],
+]
 
 /** Swarm testing: with few kinds in a history, each of them comes often enough to meet the others. */
 const plans = fc.record({
@@ -71,6 +78,7 @@ const plans = fc.record({
   shardTheme: fc.constantFrom(...SHARD_THEMES),
   others: fc.shuffledSubarray(Object.keys(COMMON), { minLength: 2, maxLength: 6 }),
   memberTheme: fc.constantFrom<string[]>(...MEMBER_THEMES),
+  jobTheme: fc.constantFrom<string[]>(...JOB_THEMES),
 })
 
 export interface Options extends Setting {
@@ -126,7 +134,7 @@ export async function runHistory(seed: bigint, setting: Options, shrinkMs = 0): 
   }
   const { shards, size, ...plan } = fc.sample(plans, drawing)[0]!
   const chosen = [...plan.themes.flat(), ...plan.others]
-  const added = [...plan.memberTheme, ...(setting.with ?? [])]
+  const added = [...plan.memberTheme, ...plan.jobTheme, ...(setting.with ?? [])]
   const names = [
     ...['publish', 'publish', ...chosen],
     ...(size > 1 || added.includes('addNode') ? plan.clusterTheme : []),

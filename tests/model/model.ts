@@ -4,6 +4,12 @@ export const TOPICS = ['a', 'a.x', 'a.y', 'b.x', 'b.y'] as const
 /** The topic of the results of workers. */
 export const RESULTS = 'out'
 export const PLACES: Readonly<Record<string, number>> = { a: 0, b: 1, [RESULTS]: 1 }
+/** The names of groups, by their patterns. None matches the results. */
+export const GROUPS: Readonly<Record<string, string>> = {
+  'a.**': 'one',
+  '*.x': 'two',
+  'b.y': 'three',
+}
 /** The most that an event takes beside its payload: names, a timestamp and a header. */
 const OVERHEAD_BYTES_MAX = 120
 
@@ -46,6 +52,7 @@ export interface Draft {
   readonly written?: string
   readonly source?: string
   readonly timestamp?: string
+  readonly dueDay?: number
 }
 
 export interface Event extends Draft {
@@ -76,11 +83,21 @@ export interface Rule extends Limits {
 /** What a handler does with a message. It `stumbles` at the first delivery only. */
 export type Mood = 'answers' | 'silent' | 'stumbles' | 'throws' | 'garbles' | 'kills'
 
+/** Between two steps, no message is held or retrying. */
+export const JOB_STATES = ['scheduled', 'waiting', 'dead', 'done'] as const
+export type JobState = (typeof JOB_STATES)[number]
+
 export interface Group {
   /** By position. */
   readonly ended: Map<number, 'done' | 'dead'>
   /** The positions of the messages that were gone before the group began. */
   readonly goneBefore: Set<number>
+  /** The positions that no longer wait for their time. */
+  readonly early: Set<number>
+  /** The last one of each position. */
+  readonly replays: Map<number, { name: string; newResults: boolean }>
+  paused: boolean
+  perSecond: number | null
 }
 
 /** What a backup saves of a shard. Rules and groups are by their patterns. */
@@ -103,7 +120,7 @@ export interface Trouble {
 
 export const SKEW_DAYS = 40
 
-const covers = (pattern: string, rule: Rule, { topic }: Event): boolean =>
+const covers = (pattern: string, rule: Rule, { topic }: Pick<Event, 'topic'>): boolean =>
   matches(pattern, topic) && !rule.except.some((exception) => matches(exception, topic))
 const bytesOf = (events: readonly Event[], overhead: number): number =>
   events.reduce((sum, { payload, written = payload }) => sum + written.length + overhead, 0)
@@ -328,28 +345,54 @@ export class Shard {
 
   group(pattern: string): Group {
     const gone = this.matching(pattern).filter(({ content }) => content !== 'kept')
-    const fresh = { ended: new Map(), goneBefore: new Set(gone.map(({ position }) => position)) }
+    const fresh = {
+      ended: new Map(),
+      goneBefore: new Set(gone.map(({ position }) => position)),
+      early: new Set<number>(),
+      replays: new Map(),
+      paused: false,
+      perSecond: null,
+    }
     if (!this.state.groups.has(pattern)) this.state.groups.set(pattern, fresh)
     return this.state.groups.get(pattern)!
   }
 
+  stateOf(pattern: string, { position, dueDay = 0 }: Event): JobState {
+    const group = this.state.groups.get(pattern)
+    const isDue = dueDay <= this.day || group?.early.has(position)
+    return group?.ended.get(position) ?? (isDue ? 'waiting' : 'scheduled')
+  }
+
+  inState(pattern: string, state: JobState): Event[] {
+    return this.readable(pattern).filter((event) => this.stateOf(pattern, event) === state)
+  }
+
   waiting(pattern: string): Event[] {
-    const ended = this.state.groups.get(pattern)?.ended
-    return this.readable(pattern).filter(({ position }) => !ended?.has(position))
+    return this.inState(pattern, 'waiting')
+  }
+
+  /** By the strictest age rule. */
+  daysKept(topic: string): number {
+    const own = this.#inForce().filter(({ pattern, rule }) => covers(pattern, rule, { topic }))
+    return Math.min(...own.map(({ rule }) => rule.days ?? Infinity))
   }
 
   /** The least and the most that each figure of a group can be. */
-  figures(pattern: string): Record<'waiting' | 'dead' | 'forgotten', [number, number]> {
+  figures(
+    pattern: string,
+  ): Record<'scheduled' | 'waiting' | 'dead' | 'forgotten', [number, number]> {
     const { ended, goneBefore } = this.group(pattern)
     const open = this.matching(pattern).filter(({ position }) => ended.get(position) !== 'done')
     const lost = open.filter(({ content }) => content === 'gone')
     const waiting = this.waiting(pattern).length
-    const dead = open.length - lost.length - waiting
+    const dead = this.inState(pattern, 'dead').length
+    const scheduled = this.inState(pattern, 'scheduled').length
     // Far ahead of a group, an event that was erased by its id still counts as waiting.
     const unnoticed =
       this.state.events.length > 2_000 ? lost.filter((event) => event.isErasedById).length : 0
     const dropped = lost.filter(({ position }) => !goneBefore.has(position)).length
     return {
+      scheduled: [scheduled, scheduled],
       waiting: [waiting, waiting + unnoticed],
       dead: [dead, dead],
       forgotten: [dropped - unnoticed, lost.length],

@@ -6,6 +6,7 @@ import path from 'node:path'
 import { parseArgs } from 'node:util'
 import { bundled, ROOT } from './checkout.ts'
 import { KINDS, reportOf, runHistory } from './history.ts'
+import { JOB_STEPS } from './steps/jobs.ts'
 import { SHIPPER_STEPS } from './steps/logs.ts'
 import { MEMBER_STEPS } from './steps/members.ts'
 import { QUERY_STEPS } from './steps/queries.ts'
@@ -78,6 +79,7 @@ if (!existsSync(path.join(root, 'node/members/routes.ts')))
 if (!existsSync(path.join(root, 'node/ingest'))) without.push(...Object.keys(SHIPPER_STEPS))
 if (globSync('client/contract/**/query.mjs', { cwd: root }).length === 0)
   without.push(...Object.keys(QUERY_STEPS))
+if (!existsSync(path.join(root, 'client/sdk/queue'))) without.push(...Object.keys(JOB_STEPS))
 const setting = {
   checkout: await bundled(root),
   patienceMs: 1_000 * patience,

@@ -27,12 +27,19 @@ const options = { group, concurrency: 8, maxDeliveries: 3, retrySeconds: [1], ti
 
 const endpoint: Client.PushOptions['fetch'] = async (_, { headers, body }) => {
   const serial = serialIn(body as string)
-  const key = new Headers(headers).get('webhook-id')!.replace('msg_', '')
+  const key = new Headers(headers).get('webhook-id')!.split('_')[1]!
   writeSync(1, `${JSON.stringify({ serial, key } satisfies Delivery)}\n`)
   return new Response(`[[${serial}]]`, { status: moods[serial] === 'throws' ? 500 : 200 })
 }
 
-const handler: Client.KeyedHandler = async ({ payload, key, position, deliveries }) => {
+const handler: Client.KeyedHandler = async ({
+  payload,
+  key,
+  position,
+  deliveries,
+  replay,
+  new_results,
+}) => {
   const serial = serialIn(JSON.stringify(payload))
   // Releases without a key name the position in its place.
   writeSync(1, `${JSON.stringify({ serial, key: key ?? String(position) } satisfies Delivery)}\n`)
@@ -43,7 +50,7 @@ const handler: Client.KeyedHandler = async ({ payload, key, position, deliveries
   if (mood === 'silent') return undefined
   return mood === 'garbles'
     ? ({ sent: true } as never)
-    : { topic: RESULTS, payload: { of: `${group}/${serial}` } }
+    : { topic: RESULTS, payload: { of: `${group}/${serial}`, by: new_results && replay } }
 }
 
 if (pushes) {

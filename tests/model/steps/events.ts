@@ -19,14 +19,24 @@ import { hasRoom, type Kinds, kind, oneOf, pattern, pick, picked, topic } from '
 
 export const EVENTS_MAX = 5_000
 
-function draft(model: Model, topic: string, bytes = 0, id = `e${model.serial + 1}`): Draft {
+export function draft(model: Model, topic: string, bytes = 0, id = `e${model.serial + 1}`): Draft {
   const payload = JSON.stringify({ mark: `<<${++model.serial}>>`, fill: 'x'.repeat(bytes) })
   return { topic, id, isCloudEvent: false, payload }
 }
 
-async function publish(drafts: readonly Draft[], model: Model, world: World): Promise<void> {
+export async function publish(
+  drafts: readonly Draft[],
+  model: Model,
+  world: World,
+  time = {},
+): Promise<void> {
   const results = await world.sekali.publish(
-    drafts.map(({ topic, id, payload }) => ({ topic, event_id: id, payload: JSON.parse(payload) })),
+    drafts.map(({ topic, id, payload }) => ({
+      topic,
+      event_id: id,
+      payload: JSON.parse(payload),
+      ...time,
+    })),
   )
   const all = results.map(({ outcome, position }, place) => ({
     ...drafts[place]!,

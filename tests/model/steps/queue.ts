@@ -2,7 +2,7 @@
 
 import fc from 'fast-check'
 import { eventsAt, figuresAt, healthy, seen, soon } from '../checks.ts'
-import { described, type Model, type Mood, matches, must, RESULTS } from '../model.ts'
+import { described, GROUPS, type Model, type Mood, matches, must, RESULTS } from '../model.ts'
 import type { Delivery, Job } from '../worker.ts'
 import type { Node, Run, World } from '../world.ts'
 import { hasRoom, type Kinds, kind, oneOf, pick } from './step.ts'
@@ -11,9 +11,10 @@ const MESSAGES_MAX = 700
 /** What the retries and timeouts of worker.ts add up to. */
 const RETRIES_MS = 10_000
 const DEADLY: readonly Mood[] = ['throws', 'garbles', 'kills']
-/** No pattern matches the results. */
-const GROUPS = { 'a.**': 'one', '*.x': 'two', 'b.y': 'three' }
-const pattern = oneOf(...(Object.keys(GROUPS) as (keyof typeof GROUPS)[]))
+const PACED_SECONDS_MAX = 10
+const pattern = oneOf(...Object.keys(GROUPS))
+
+export { pattern as groupPattern }
 
 const nodeOf = (model: Model, world: World, shard: number): Node =>
   healthy(model.shards[shard]!, world.nodes[shard]!)[0]!
@@ -27,8 +28,13 @@ function canWork({ pattern }: { pattern: string }, model: Model): boolean {
     ([topic, { bytes }]) => bytes !== undefined && matches(topic, RESULTS),
   )
   const waiting = waitingIn(model, pattern)
+  const isHeldBack = model.shardsOf(pattern).some(({ state }) => {
+    const group = state.groups.get(pattern)
+    return group?.paused || waiting.length > PACED_SECONDS_MAX * (group?.perSecond ?? Infinity)
+  })
   return (
     hasRoom(null, model) &&
+    !isHeldBack &&
     !isLimited &&
     waiting.length <= MESSAGES_MAX &&
     waiting.every(({ content }) => content === 'kept')
@@ -48,7 +54,7 @@ async function supervise(job: Job, model: Model, world: World): Promise<Delivery
         soon(figures.waiting === 0 && figures.held === 0 && figures.retrying === 0, figures)
       }
     },
-    world.patienceMs + RETRIES_MS,
+    world.patienceMs + RETRIES_MS + 1_000 * PACED_SECONDS_MAX,
   )
   const last = runs.at(-1)!
   if (last.child.connected) last.child.disconnect()
@@ -66,23 +72,25 @@ async function supervise(job: Job, model: Model, world: World): Promise<Delivery
 
 /** `moodAt` gets the place of a message among those that wait. */
 async function work(
-  topic: keyof typeof GROUPS,
+  topic: string,
   moodAt: (place: number, count: number) => Mood,
   model: Model,
   world: World,
   pushes = false,
 ): Promise<void> {
-  const group = GROUPS[topic]
+  const group = GROUPS[topic]!
   const waiting = waitingIn(model, topic)
   const moods = Object.fromEntries(
     waiting.map(({ serial }, place) => [serial, moodAt(place, waiting.length)]),
   )
   const { disruptions } = world
+  const startMs = performance.now()
   const deliveries = await supervise(
     { client: world.checkout('client'), nodes: world.addresses, topic, group, moods, pushes },
     model,
     world,
   )
+  const seconds = (performance.now() - startMs) / 1_000
   for (const { serial, key } of deliveries) {
     must(serial in moods, 'a worker gets only messages that wait', `event ${serial}`)
     model.sawKey(serial, key)
@@ -90,7 +98,12 @@ async function work(
 
   for (const number of model.homes(topic)) {
     const shard = model.shards[number]!
-    const { ended } = shard.group(topic)
+    const { ended, perSecond } = shard.group(topic)
+    const { length } = shard.waiting(topic)
+    must(length <= (perSecond ?? Infinity) * (seconds + 1), 'a pause and a rate hold', {
+      length,
+      seconds,
+    })
     const dead = await world.eventually('a node responds to reads', () =>
       deadAt(nodeOf(model, world, number), topic, group),
     )
@@ -130,7 +143,11 @@ async function work(
   for (const event of waiting.filter(({ serial }) =>
     ['answers', 'stumbles'].includes(moods[serial]!),
   )) {
-    const payload = JSON.stringify({ of: `${group}/${event.serial}` })
+    const replay = model.shardsOf(event.topic)[0]!.group(topic).replays.get(event.position)
+    const payload = JSON.stringify({
+      of: `${group}/${event.serial}`,
+      by: replay?.newResults ? replay.name : undefined,
+    })
     const count = results.filter((result) => result.payload === payload).length
     // After the restore of one shard, the other one can have the result already.
     const allowed = { kept: [0], doomed: [0, 1], gone: [1] }[earlier.get(payload) ?? 'gone']
