@@ -21,22 +21,22 @@ export const QUEUE: readonly Plant[] = [
   queue(
     'local/finder.ts',
     'the frontier passes events that the log was not told of',
-    'const to = this.#proposedCount === count ? this.#searchedTo : matches.at(-1)![0]',
-    'const to = this.#searchedTo',
+    'const to = this.#proposedCount === count ? this.#mergedTo : pointAfterAll(matches, after)',
+    'const to = this.#mergedTo',
   ),
   {
     ...queue(
-      'replicated/queue-machine.ts',
+      'replicated/stock.ts',
       'the frontier passes messages that a lost request told of',
-      'if (wouldSkipEvents || isOutdated) return null',
-      'if (isOutdated) return null',
+      'if (wouldSkipEvents) return',
+      '',
     ),
     also: NO_SPARE_MESSAGES,
   },
   queue(
-    'replicated/queue-machine.ts',
+    'replicated/stock.ts',
     'two nodes tell of the same events, and both count',
-    'const fresh = matches.filter(([position]) => position > group.frontier)',
+    'const fresh = matches.filter((match) => !isPassed(match, group))',
     'const fresh = matches',
   ),
   queue(
@@ -75,7 +75,7 @@ export const QUEUE: readonly Plant[] = [
     'a take from before the group was deleted is still valid',
     `const group = this.groupAt(op.group)
     if (group === undefined) return NOTHING_TAKEN`,
-    `const group = this.#groups.get(op.group)
+    `const group = this.#groups.numbered(op.group)
     if (group === undefined) return NOTHING_TAKEN`,
   ),
   queue(
@@ -136,7 +136,7 @@ export const QUEUE: readonly Plant[] = [
     'const latest = before === undefined || before.at > due.at ? due : before',
   ),
   queue(
-    'replicated/queue-machine.ts',
+    'replicated/steering.ts',
     'a dead message that is sent again stays among the dead',
     'deadLetters.remove(fitting.map(positionOf))',
     '',
