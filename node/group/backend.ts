@@ -26,7 +26,7 @@ import { PreferredLeader, type PreferredLeaderOptions } from './preferred-leader
 import { QuorumClock, type QuorumClockOptions } from './quorum-clock.ts'
 import { Readiness, type ReadinessOptions } from './readiness.ts'
 import { type Done, RequestQueue, type RequestQueueOptions } from './request-queue.ts'
-import { stampRunTimes } from './run-times.ts'
+import { clocksDisagree, hasDelay, stampRunTimes } from './run-times.ts'
 import { mayBeScattered, ScatteredDuplicates } from './scattered-duplicates.ts'
 import { snapshotOf } from './snapshot.ts'
 import { Throttle, type ThrottleOptions } from './throttle.ts'
@@ -235,6 +235,8 @@ export class Backend implements Api {
     if (refusal !== null) throw refusal
     if (!(await this.#waiters.until(deadlineMs, () => this.quorumClock.majorityMs > 0)))
       throw new SekaliError('no_leader', 'this node has heard no majority; nothing is stored')
+    const mayStamp = (): boolean => this.quorumClock.hasMedian || !hasDelay(batch)
+    if (!(await this.#waiters.until(deadlineMs, mayStamp))) throw clocksDisagree()
     await stampRunTimes(batch, this, this.quorumClock, deadlineMs)
   }
 

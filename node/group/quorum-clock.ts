@@ -8,6 +8,8 @@ import { majority } from '../../raft/core/quorum.ts'
 
 /** Reports take time, and right clocks differ a little. */
 const TOLERANCE_MS = 1_000
+/** While a voter is down, a delay may be so much too long, rather than be refused. */
+const DOUBT_MS_MAX = 60_000
 
 export interface QuorumClockOptions {
   readonly wallMs: () => number
@@ -50,6 +52,15 @@ export class QuorumClock {
     const { offsetMs } = this
     const isRight = offsetMs >= 0 && offsetMs <= TOLERANCE_MS
     return Math.ceil(this.#options.wallMs() - (isRight ? 0 : offsetMs))
+  }
+
+  /** False if `correctedMs` depends on a clock that is not known yet, as when two of three disagree. */
+  get hasMedian(): boolean {
+    const { length } = this.#options.voters()
+    const { all } = this.#differences()
+    const latest = all[length >> 1]
+    const earliest = all[(length >> 1) - (length - all.length)]
+    return latest !== undefined && earliest !== undefined && latest - earliest <= DOUBT_MS_MAX
   }
 
   /** To this node's monotonic time: of its own clock, and in ascending order of the voters' clocks. */

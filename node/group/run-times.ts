@@ -1,6 +1,7 @@
 // Settles the `run_at` of events before they are proposed, because apply reads no clock (raft/README.md, rule 2).
 // It refuses a new event that could not run at its time. A duplicate passes: its first copy has decided.
 
+import { SekaliError } from '../../client/errors.ts'
 import type { Backend } from '../api.ts'
 import { waitForEarlierWrites } from '../http/wait.ts'
 import { invalidEvent } from '../ingest/faults.ts'
@@ -23,6 +24,18 @@ interface Deferred {
   readonly index: number
   readonly start: number
   readonly field: 'run_at' | 'delay_sec'
+}
+
+export function hasDelay({ bytes, count }: EncodedEvents): boolean {
+  for (const cursor = new EventCursor(bytes, 0, count); cursor.next(); )
+    if (bytes[cursor.start + KEY_SPACE_AT]! & IS_DELAY) return true
+  return false
+}
+
+export function clocksDisagree(): SekaliError {
+  const detail =
+    'delay_sec needs the time, and the clocks that this node has heard disagree; nothing is stored'
+  return new SekaliError('no_leader', detail)
 }
 
 /** Changes the bytes of the batch. */
