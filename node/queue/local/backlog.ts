@@ -8,6 +8,7 @@ import type { Counted } from '../../machine/queries/types.ts'
 import { parseTopicPattern, TopicPattern } from '../../util/topic-pattern.ts'
 import type { GroupRecord } from '../replicated/bundle.ts'
 import { BACKLOG_READ_MAX } from '../replicated/limits.ts'
+import { readEach } from './due-events.ts'
 
 const ALL_TOPICS: ReadonlySet<string> = new Set(['**', '>'])
 const REMEMBERED_MAX = 20_000
@@ -62,18 +63,33 @@ export class Backlog {
     this.#events = events
   }
 
-  /** Only a read shows events that were forgotten one by one. Beyond the window, they are `unread`. */
-  async count(cursor: Cursor): Promise<BacklogCount & { readonly passedDeferred: number }> {
+  /**
+   * Only a read shows events that were forgotten one by one. Beyond the window, they are `unread`.
+   * The plain events at the `discarded` positions count as passed.
+   */
+  async count(
+    cursor: Cursor,
+    discarded: readonly number[] = [],
+  ): Promise<BacklogCount & { readonly passedDeferred: number }> {
     const { kept, keptDeferred, reached } = await this.#windowAfter(cursor)
     const { lastPosition } = this.#events.stats()
     const all = await this.#countByCuts(parseTopicPattern(cursor.topic), reached, lastPosition)
     const deferred = await this.deferred(cursor.topic, reached, lastPosition)
     const passedDeferred = deferred.passed - keptDeferred
+    const skipped = await this.#countKept(cursor.topic, discarded, reached)
     return {
-      unread: Math.max(0, all.unread + kept - deferred.unread - keptDeferred),
-      passed: all.passed - kept - passedDeferred,
+      unread: Math.max(0, all.unread + kept - deferred.unread - keptDeferred - skipped),
+      passed: all.passed - kept - passedDeferred + skipped,
       passedDeferred,
     }
+  }
+
+  async #countKept(topic: string, positions: readonly number[], readTo: number): Promise<number> {
+    if (positions.length === 0) return 0
+    const cut = await this.#events.forgottenTo(new Scope(topic))
+    const uncut = positions.filter((position) => position > cut)
+    const near = uncut.filter((position) => position <= readTo)
+    return uncut.length - near.length + (await readEach(this.#events, near, () => true)).size
   }
 
   /** The deferred events up to `last`. Those that were forgotten one by one are `unread`. */

@@ -34,12 +34,13 @@ interface Tally {
   readonly counts: (position: number) => boolean
   after: SchedulePlace
   count: number
+  pages: number
 }
 
 interface Known {
   forgotten: number
-  /** Of the cuts, when the count of forgotten events began. */
-  version: number
+  /** What the count of forgotten events began with. */
+  basis?: string
   kept?: (Tally & { readonly unreleased: number }) | undefined
   /** `basis`: what makes it outdated. */
   due?: Tally & { readonly basis: string }
@@ -66,7 +67,7 @@ export class DeferredCounts {
     if (unreleased === 0 || unread === 0)
       return { scheduled: 0, due: 0, forgotten: unreleased, dueSinceMs: null }
     return this.#turns.run(async () => {
-      const known = this.#known.get(group) ?? { forgotten: 0, version: -1 }
+      const known: Known = this.#known.get(group) ?? { forgotten: 0 }
       this.#known.set(group, known)
       await this.#countForgotten(known, group, record, unreleased, lastPosition)
       const pending = Math.max(0, Math.min(unread, unreleased - known.forgotten))
@@ -84,24 +85,28 @@ export class DeferredCounts {
     last: number,
   ): Promise<void> {
     const { hasForgotten, cuts } = this.#events
+    // A node that has read ahead can still release a forgotten event, which then counts as dropped.
+    const basis = `${cuts.version} ${record.dropped}`
     // The marks must be those that the record has counted.
     if (
       !known.kept &&
       hasForgotten &&
-      known.version !== cuts.version &&
+      known.basis !== basis &&
       record.released === group.record.released
     ) {
-      const marked = new Set(group.marks.positions)
-      known.version = cuts.version
+      const marked = new Set(group.marks.positions.keys())
+      known.basis = basis
       known.kept = { ...tallyOf(record, (at) => at <= last && !marked.has(at)), unreleased }
     }
     if (!known.kept || !(await this.#goOn(known.kept))) return
     known.forgotten = Math.max(0, known.kept.unreleased - known.kept.count)
+    // A short schedule is counted anew each time, which is exact also before that drop.
+    if (known.kept.pages === 1) this.#known.delete(group)
     known.kept = undefined
   }
 
   /** Infinite if no event is left above the watermark. */
-  async #countDue(known: Known, { marks }: Group, record: GroupRecord): Promise<number> {
+  async #countDue(known: Known, group: Group, record: GroupRecord): Promise<number> {
     const upTo = placeAfter(this.#events.dueToMs)
     const { next } = await this.#events.schedule({
       topics: new Scope(record.topic),
@@ -109,9 +114,11 @@ export class DeferredCounts {
       scanMax: 1,
     })
     if (next === null) return Number.POSITIVE_INFINITY
-    const basis = `${marks.added} ${known.forgotten}`
-    if (known.due?.basis !== basis || comparePlaces(cursorOf(record), known.due.after) >= 0)
-      known.due = { ...tallyOf(record, (at) => !marks.positions.has(at)), basis }
+    const basis = `${group.marks.added} ${known.forgotten}`
+    if (known.due?.basis !== basis || comparePlaces(cursorOf(record), known.due.after) >= 0) {
+      const marked = new Set(group.marks.positions.keys())
+      known.due = { ...tallyOf(group.record, (at) => !marked.has(at)), basis }
+    }
     await this.#goOn(known.due, upTo)
     return Math.max(0, known.due.count - (record.released ?? 0) + (known.due.record.released ?? 0))
   }
@@ -136,6 +143,7 @@ export class DeferredCounts {
     for (let keys = 0; keys < SCHEDULE_READ_MAX; keys += PAGE_KEYS) {
       const { events, next } = await this.#events.schedule({ ...query, after: tally.after })
       tally.count += events.filter(({ place: [, at] }) => at > start && tally.counts(at)).length
+      tally.pages += 1
       tally.after = next ?? upTo ?? tally.after
       if (next === null) return true
     }
@@ -150,4 +158,5 @@ const tallyOf = (record: GroupRecord, counts: Tally['counts']): Tally => ({
   counts,
   after: cursorOf(record),
   count: 0,
+  pages: 0,
 })

@@ -25,6 +25,7 @@ import {
 } from '../replicated/ops.ts'
 import { QueueMachine } from '../replicated/queue-machine.ts'
 import { isAhead } from '../replicated/steering.ts'
+import { AgedDeliveries } from './aged-deliveries.ts'
 import { Backlog } from './backlog.ts'
 import type { DeferredCounts } from './deferred-counts.ts'
 import { Finder, type OnFound } from './finder.ts'
@@ -77,6 +78,7 @@ const TOPICS_REMEMBERED_MAX = 10_000
 export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNode> {
   readonly steering: Steering
   readonly backlog: Backlog
+  readonly #aged: AgedDeliveries
   readonly #activeGroups = new Map<number, ActiveGroup>()
   readonly #workersByTopic = new Map<string, readonly WaitingWorkers[]>()
 
@@ -85,6 +87,7 @@ export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNod
     const { events } = node.backend
     this.backlog = new Backlog(events)
     this.steering = new Steering(events, this.machine, (op) => this.ask(op))
+    this.#aged = new AgedDeliveries(this.machine, node.monotonicMs)
     const watermark = new Watermark(node, (op) => this.ask(op))
     events.onTopics((topics, firstRunAtMs) => {
       watermark.expect(firstRunAtMs)
@@ -103,6 +106,7 @@ export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNod
         for (const { finder } of this.#activeGroups.values()) finder.noteNewEvents()
       }
       if (this.machine.hasSchedule) watermark.tick()
+      this.#aged.moved()
       for (const { workers } of this.#activeGroups.values()) if (workers.count > 0) workers.moved()
     })
   }
@@ -245,7 +249,7 @@ export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNod
       isFull: (group) => machine.isFull(group),
       request: (ops) => backend.request(ops, this.deadline()),
       catchUp: () => this.catchUp(),
-      majorityMs: () => backend.majorityMs(),
+      rateTimeOf: (group) => ({ nowMs: backend.majorityMs(), aged: this.#aged.of(group) }),
       after,
       monotonicMs,
       onFault,
@@ -283,18 +287,25 @@ export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNod
 
   /** `decide` takes all that is below the frontier, and is no message, for done. */
   async #refuseForeign(group: Group, positions: readonly number[] = []): Promise<void> {
-    const seemDone = positions.filter((at) => at <= group.frontier && !group.messages.has(at))
-    if (seemDone.length === 0) return
-    const { matches, foreign } = await lookUp(this.node.backend.events, group, seemDone)
+    const unknown = positions.filter((at) => !group.messages.has(at))
+    if (unknown.length === 0) return
+    const { events } = this.node.backend
+    // The frontier may be further when the op is applied, even beyond the events that this node has.
+    const { lastPosition } = events.stats()
+    if (unknown.some((at) => at > lastPosition)) await this.catchUp()
+    const { frontier } = group
+    const found = await lookUp(events, group, unknown)
+    const foreign = found.foreign.filter((at) => at <= frontier)
     if (foreign.length > 0)
       throw new SekaliError('not_held', 'these events do not belong to the group', {
         positions: foreign,
       })
-    if (!matches.some((match) => isAhead(match, group))) return
+    const deferred = found.matches.filter(([, , runAtMs]) => runAtMs !== undefined)
+    if (!deferred.some((match) => isAhead(match, group))) return
     // Another node may have delivered them.
     await this.catchUp()
     const present = this.machine.groupAt(group.number) ?? group
-    const scheduled = matches.filter((match) => isAhead(match, present)).map(([at]) => at)
+    const scheduled = deferred.filter((match) => isAhead(match, present)).map(([at]) => at)
     if (scheduled.length === 0) return
     const detail = 'no worker has had these messages yet; /queue/discard cancels them'
     throw new SekaliError('not_held', detail, { positions: scheduled })

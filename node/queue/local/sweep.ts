@@ -78,7 +78,7 @@ export class Sweep {
   /** A group of an older log format. Nobody knows what it has lost so far. */
   async #beginToCount(group: Group): Promise<void> {
     const { record } = group
-    const { passed } = await this.#backlog.count(record)
+    const { passed } = await this.#backlog.count(record, group.marks.plainAfter(record.frontier))
     await this.#service.setBase(group, passed - (record.stocked ?? 0))
   }
 

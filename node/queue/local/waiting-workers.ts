@@ -3,7 +3,7 @@
 import { SekaliError } from '../../../client/errors.ts'
 import type { AddressedOp } from '../../machine/records/contract.ts'
 import type { Group } from '../replicated/group.ts'
-import { NOTHING_TAKEN, QUEUE, type Take, type Taken } from '../replicated/ops.ts'
+import { NOTHING_TAKEN, QUEUE, type RateTime, type Take, type Taken } from '../replicated/ops.ts'
 import { allowanceOf, growsAtMs } from '../replicated/rate.ts'
 import type { Finder } from './finder.ts'
 
@@ -23,7 +23,7 @@ export interface WaitingWorkersOptions {
   readonly request: (ops: readonly AddressedOp[]) => Promise<readonly unknown[]>
   readonly catchUp: () => Promise<void>
   readonly monotonicMs: () => number
-  readonly majorityMs: () => number
+  readonly rateTimeOf: (group: Group) => Required<RateTime>
   /** A timer. Without one, a rate would lose the time until the node's next tick in each window. */
   readonly after?: ((ms: number, run: () => void) => unknown) | undefined
   readonly onFault: (error: unknown) => void
@@ -121,7 +121,7 @@ export class WaitingWorkers {
       type: 'take',
       group: number,
       ...wanted,
-      ...(group.record.rate && { nowMs: this.#options.majorityMs() }),
+      ...(group.record.rate && this.#options.rateTimeOf(group)),
     }
     return stock === null
       ? [[QUEUE, take]]
@@ -139,12 +139,13 @@ export class WaitingWorkers {
   }
 
   /** False while a pause or the rate would refuse a take, so that waiting writes nothing to the log. */
-  #mayTake({ record }: Group): boolean {
+  #mayTake(group: Group): boolean {
+    const { record } = group
     if (!record.rate || record.paused) return !record.paused
-    const { majorityMs, after } = this.#options
-    const nowMs = majorityMs()
-    if (allowanceOf(record, nowMs) > this.#messagesInFlight) return true
-    const waitMs = (growsAtMs(record, nowMs) ?? Number.POSITIVE_INFINITY) - nowMs
+    const { rateTimeOf, after } = this.#options
+    const time = rateTimeOf(group)
+    if (allowanceOf(record, time) > this.#messagesInFlight) return true
+    const waitMs = (growsAtMs(record, time.nowMs) ?? Number.POSITIVE_INFINITY) - time.nowMs
     if (after !== undefined && !this.#hasTimer && waitMs <= TIMER_MS_MAX) {
       this.#hasTimer = true
       after(waitMs, () => {

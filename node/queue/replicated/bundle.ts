@@ -4,9 +4,9 @@
 
 import type { SchedulePlace } from '../../machine/formats/schedule-keys.ts'
 import type { ReplayTag, Settings, Start } from './ops.ts'
-import type { Deliveries } from './rate.ts'
+import type { RateWindow } from './rate.ts'
 
-export interface GroupRecord extends Settings {
+export interface GroupRecord extends Settings, RateWindow {
   readonly topic: string
   readonly group: string
   readonly start: Start
@@ -18,7 +18,7 @@ export interface GroupRecord extends Settings {
    * on, because they are before its start or were forgotten before it was created.
    */
   readonly base?: number
-  /** How many events have become messages. Others before the frontier were forgotten in time. */
+  /** How many events have become messages or got a mark. Others before the frontier were forgotten in time. */
   readonly stocked?: number
   /** How many of these messages were dropped, because their events are forgotten. */
   readonly dropped?: number
@@ -31,7 +31,6 @@ export interface GroupRecord extends Settings {
   /** `base` and `stocked` leave out deferred events, which these two count. A mark releases its event. */
   readonly deferredBase?: number
   readonly released?: number
-  readonly deliveries?: Deliveries
 }
 
 /**

@@ -100,9 +100,10 @@ export class Group {
     return this.record.cursor ?? SCHEDULE_START
   }
 
-  /** Always false in a group from before log format 8, which has not noted its start. */
+  /** A group from before log format 8 knows its start only if that was given as a position. */
   isBeforeStart(position: number): boolean {
-    return position <= (this.record.after ?? 0)
+    const { after, start } = this.record
+    return position <= (after ?? (typeof start === 'number' ? start : 0))
   }
 
   /** True for a message that is not done: unfinished or dead. */

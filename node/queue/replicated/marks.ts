@@ -18,7 +18,8 @@ export class Marks {
   readonly #records: Records<QueueRecord>
   readonly #group: number
   readonly #usage: SharedUsage
-  readonly #positions = new Set<number>()
+  /** With the time of each place. */
+  readonly #positions = new Map<number, number>()
   readonly #plain = new Heap(isBefore)
   readonly #deferred = new Heap(isBefore)
 
@@ -28,12 +29,16 @@ export class Marks {
     this.#usage = usage
   }
 
-  get positions(): ReadonlySet<number> {
+  get positions(): ReadonlyMap<number, number> {
     return this.#positions
   }
 
-  get plainCount(): number {
-    return this.#plain.size
+  /** The positions of the marked events that the frontier has yet to pass. */
+  plainAfter(frontier: number): number[] {
+    if (this.#plain.size === 0) return []
+    return [...this.#positions.keys()].filter(
+      (at) => at > frontier && this.#positions.get(at) === 0,
+    )
   }
 
   add(place: SchedulePlace): void {
@@ -45,7 +50,7 @@ export class Marks {
   load({ place }: MarkRecord): void {
     const heap = place[0] === 0 ? this.#plain : this.#deferred
     heap.add(place)
-    this.#positions.add(place[1])
+    this.#positions.set(place[1], place[0])
     this.#usage.marks += 1
     this.added += 1
   }

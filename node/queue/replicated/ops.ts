@@ -123,7 +123,7 @@ export interface Stock {
   readonly cursors?: readonly [after: SchedulePlace, to: SchedulePlace]
 }
 
-export interface Take {
+export interface Take extends RateTime {
   readonly type: 'take'
   readonly group: number
   /** If a worker gets no answer, it sends the same `attempt` again, and gets the same messages. */
@@ -133,8 +133,13 @@ export interface Take {
   readonly ttlMs: number
   /** Older log formats have no suspects, so it changes nothing there. */
   readonly skipsSuspects?: true
+}
+
+export interface RateTime {
   /** The time of a majority. Without it, a group with a rate delivers nothing. */
   readonly nowMs?: number
+  /** So many of the group's deliveries the proposer had applied a window ago (local/aged-deliveries.ts). */
+  readonly aged?: number
 }
 
 /** If a worker disconnects before its messages arrive, other workers can take these messages. */

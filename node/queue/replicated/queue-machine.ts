@@ -39,7 +39,7 @@ import {
   type Taken,
   type Withdraw,
 } from './ops.ts'
-import { allowanceOf, withDelivered } from './rate.ts'
+import { allowanceOf, windowAfter } from './rate.ts'
 import { FORMAT_OF_ROOMS } from './room.ts'
 import { byDelay, deliveryOf, failedOnce, putOff, suspected } from './rows.ts'
 import { discard, redrive, replay, retryNow, runNow } from './steering.ts'
@@ -158,7 +158,7 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
   }
 
   #take(op: Take): Taken {
-    const { attempt, request, ttlMs, nowMs = 0 } = op
+    const { attempt, request, ttlMs } = op
     const group = this.groupAt(op.group)
     if (group === undefined) return NOTHING_TAKEN
     const due = this.#records.heldFor(ttlMs)
@@ -169,13 +169,11 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
       this.bundles.prolong(held, due)
       return { token: held, messages: messages.map(deliveryOf) }
     }
-    const max = Math.min(op.max, allowanceOf(group.record, nowMs))
+    const max = Math.min(op.max, allowanceOf(group.record, op))
     const messages = this.bundles.removeFromRecords(group.takeOut(max, op.skipsSuspects))
     if (messages.length === 0) return NOTHING_TAKEN
     if (group.record.rate)
-      this.#groups.change(group, {
-        deliveries: withDelivered(group.record, nowMs, messages.length),
-      })
+      this.#groups.change(group, windowAfter(group.record, op, messages.length))
     const token = this.#records.nextNumber()
     const bundle = { state: 'held', token, messages, attempt, requests: [request] } as const
     this.bundles.add(group, token, bundle, due)

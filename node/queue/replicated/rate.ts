@@ -2,6 +2,7 @@
 // proposed, so the window needs no clock entries, and workers that wait for it write nothing.
 
 import type { Rate } from '../../../client/contract/api/queue.ts'
+import type { RateTime } from './ops.ts'
 
 /** Deliveries within one such part of the window share an item, which has the time of the last. */
 const PARTS = 100
@@ -9,21 +10,29 @@ const PARTS = 100
 const AHEAD_MS_MAX = 60_000
 
 /** The oldest first. */
-export type Deliveries = readonly (readonly [atMs: number, count: number])[]
+type Deliveries = readonly (readonly [atMs: number, count: number])[]
 
-interface Limited {
+export interface RateWindow {
+  readonly deliveries?: Deliveries
+  /** All deliveries under a rate so far. */
+  readonly delivered?: number
+  /** The highest `aged` of a take. The others count whatever their times say, because a take can commit late. */
+  readonly aged?: number
+}
+
+interface Limited extends RateWindow {
   readonly paused?: boolean
   readonly rate?: Rate | null
-  readonly deliveries?: Deliveries
 }
 
 /** How many messages the group may deliver now. `nowMs` is 0 if the time is not known. */
-export function allowanceOf(group: Limited, nowMs: number): number {
+export function allowanceOf(group: Limited, { nowMs = 0, aged = 0 }: RateTime): number {
   if (group.paused) return 0
   if (!group.rate) return Number.POSITIVE_INFINITY
   if (nowMs === 0) return 0
   const used = inWindow(group, nowMs).reduce((sum, [, count]) => sum + count, 0)
-  return Math.max(0, group.rate.count - used)
+  const recent = (group.delivered ?? 0) - Math.max(aged, group.aged ?? 0)
+  return Math.max(0, group.rate.count - Math.max(used, recent))
 }
 
 /** For a group with a rate: when its allowance grows next. Null if the window is empty. */
@@ -32,7 +41,19 @@ export function growsAtMs(group: Limited, nowMs: number): number | null {
   return oldest === undefined ? null : oldest[0] + windowMsOf(group)
 }
 
-export function withDelivered(group: Limited, nowMs: number, count: number): Deliveries {
+export function windowAfter(
+  group: Limited,
+  { nowMs = 0, aged = 0 }: RateTime,
+  count: number,
+): RateWindow {
+  return {
+    deliveries: withDelivered(group, nowMs, count),
+    delivered: (group.delivered ?? 0) + count,
+    aged: Math.max(aged, group.aged ?? 0),
+  }
+}
+
+function withDelivered(group: Limited, nowMs: number, count: number): Deliveries {
   const deliveries = inWindow(group, nowMs)
   const partOf = (ms: number): number => Math.floor((ms * PARTS) / windowMsOf(group))
   const last = deliveries.at(-1)

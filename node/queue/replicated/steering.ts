@@ -130,8 +130,9 @@ function mark(groups: Groups, group: Group, matches: readonly Match[]): Refusal 
   if (groups.usage.marks + matches.length > QUEUE_MARKS_MAX)
     return limitReached('queueMarksMax', QUEUE_MARKS_MAX)
   for (const [position, , runAtMs = 0] of matches) group.marks.add([runAtMs, position])
-  const { length } = matches.filter(([, , runAtMs]) => runAtMs !== undefined)
-  if (length > 0) groups.change(group, { released: (group.record.released ?? 0) + length })
+  const { stocked = 0, released = 0 } = group.record
+  const plain = matches.filter(([, , runAtMs]) => runAtMs === undefined).length
+  groups.change(group, { stocked: stocked + plain, released: released + matches.length - plain })
   return null
 }
 

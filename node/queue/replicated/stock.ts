@@ -23,9 +23,9 @@ export function stock(groups: Groups, group: Group, { after, to, matches, cursor
   for (const match of taken) {
     const [position, key, runAtMs] = match
     point = pointAfter(match, point)
-    if (runAtMs === undefined) stocked += 1
     if (group.marks.positions.has(position)) continue
-    if (runAtMs !== undefined) released += 1
+    if (runAtMs === undefined) stocked += 1
+    else released += 1
     const tag = runAtMs === undefined ? undefined : { turn: groups.turnAfter(point.frontier) }
     rows.push(rowOf(position, 0, key ?? undefined, false, tag))
   }

@@ -25,9 +25,9 @@ export async function figuresOf(
   const { waiting, held, back, later: retrying } = group.counts
   const first = group.firstPositionIn('waiting', 'back')
   const firstBegun = group.firstPositionIn('held', 'later')
-  const discarded = group.marks.plainCount
-  const [plain, later] = await Promise.all([backlog.count(record), deferred.of(group)])
-  const unread = Math.max(0, plain.unread - discarded)
+  const discarded = group.marks.plainAfter(record.frontier)
+  const [plain, later] = await Promise.all([backlog.count(record, discarded), deferred.of(group)])
+  const { unread } = plain
   const waits = first !== undefined || unread > 0
   const waitingSince = [waits ? await backlog.oldestMs(record, first) : null, later.dueSinceMs]
   const begunSinceMs = firstBegun === undefined ? null : await backlog.oldestMs(record, firstBegun)
@@ -47,7 +47,7 @@ export async function figuresOf(
     forgotten: skipped + dropped + later.forgotten,
     oldest_seconds: secondsSinceFirst(waitingSince, wallMs),
     oldest_unfinished_seconds: secondsSinceFirst([...waitingSince, begunSinceMs], wallMs),
-    done: Math.max(0, stocked + released + discarded - dropped - unfinished),
+    done: Math.max(0, stocked + released - dropped - unfinished),
   }
 }
 

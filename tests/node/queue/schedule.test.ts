@@ -174,6 +174,40 @@ test('a clock that is an hour ahead neither runs a message early nor lengthens a
   expect(await ahead.work()).toEqual(['timed'])
 })
 
+test('nor does a delay count from it while the third clock is unknown', async () => {
+  const [node] = await startNodes(3)
+  await reachNewestFormat(node)
+  const torn = jobsOf(node)
+  node.backend.quorumClock.heard('n2', node.clock.wallMs() + 3_600_000)
+  await torn.publish({ timed: { run_at: torn.inSeconds(60) } })
+  let reply: unknown
+  torn.queue('publish', { payload: {}, delay_sec: 1 }).then((got) => {
+    reply = got
+  })
+
+  await torn.until(() => reply !== undefined, 1_000)
+  expect(reply).toMatchObject({ status: 503, body: { detail: expect.stringContaining('clocks') } })
+
+  node.backend.quorumClock.heard('n2', node.clock.wallMs())
+  await torn.publish({ delayed: { delay_sec: 1 } })
+})
+
+test('after the clocks are set back, a time that would run at once is refused, and a rate goes on', async () => {
+  await jobs.setUp({ rate: { count: 1, seconds: 1 } })
+  await jobs.publish({ due: { delay_sec: 1 } })
+  await jobs.fallDue(1)
+  expect(await jobs.work()).toEqual(['due'])
+  jobs.node.clock.wallShiftMs = -3_600_000
+
+  const { body } = await jobs.queue('publish', { payload: {}, delay_sec: 60 })
+  expect(body).toMatchObject({ field: 'delay_sec', detail: expect.stringContaining('set back') })
+  await jobs.publish({ due: { delay_sec: 1 }, beyond: { delay_sec: 3_700 }, plain: {} })
+  jobs.node.clock.advance(1_000)
+  expect(await jobs.work()).toEqual(['plain'])
+  await jobs.fallDue(3_700)
+  expect(await jobs.work()).toEqual(['beyond'])
+})
+
 describe('beside retention', () => {
   const rules = [{ topic: 'jobs', max_age_sec: 3_600 }]
 

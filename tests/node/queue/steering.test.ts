@@ -1,6 +1,8 @@
 // What an operator does to a group: pause, rate, discard, redrive and replay.
 
 import { beforeEach, describe, expect, test } from 'vitest'
+import { PAGE_BYTES_MAX } from '../../../node/events/index.ts'
+import { turnsUntil } from '../harness.ts'
 import { type jobsOf, oneInEachState, startJobs } from './jobs.ts'
 
 let jobs: ReturnType<typeof jobsOf>
@@ -57,6 +59,22 @@ describe('pause and rate', () => {
     expect(await jobs.work()).toEqual(['e', 'f'])
   })
 
+  test('a take that commits late counts from then', async () => {
+    const { sequencer, backend, clock } = jobs.node
+    await jobs.setUp({ rate: { count: 1, seconds: 1 } })
+    await jobs.publish({ a: {}, b: {} })
+    sequencer.stall()
+    const late = jobs.take({ wait_sec: 30 })
+    await turnsUntil(() => backend.pending > 0)
+    clock.advance(2_000)
+    sequencer.heal()
+    expect((await late).messages).toMatchObject([{ id: 'a' }])
+
+    expect(await jobs.work()).toEqual([])
+    clock.advance(1_000)
+    expect(await jobs.work()).toEqual(['b'])
+  })
+
   test.each([{ count: 0, seconds: 1 }, { count: 5 }, { count: 0.5, seconds: 1 }, 5])(
     'the rate %j is refused',
     async (rate) => {
@@ -66,6 +84,17 @@ describe('pause and rate', () => {
 })
 
 describe('discard', () => {
+  test('a message that is erased afterwards stays done, and hides no other', async () => {
+    await jobs.setUp()
+    await jobs.publish({ erased: {}, discarded: {}, kept: {} })
+    await jobs.send('discard', { positions: [1, 2] })
+    await jobs.ok(jobs.request('/forget', { ids: [{ topic: 'jobs', event_id: 'erased' }] }))
+
+    expect(await jobs.figures()).toMatchObject({ waiting: 1, forgotten: 0, done: 2 })
+    expect(await jobs.work()).toEqual(['kept'])
+    expect(await jobs.figures()).toMatchObject({ waiting: 0, forgotten: 0, done: 3 })
+  })
+
   test('ends a message in each state, once, and only in its group', async () => {
     await oneInEachState(jobs)
     const positions = [1, 2, 3, 5, 6, 7]
@@ -185,4 +214,15 @@ describe('replay', () => {
       positions: [1],
     })
   })
+})
+
+test('a discard and a replay take more events than fit in a page', async () => {
+  const payload = { text: 'x'.repeat(200_000) }
+  const positions = Array.from({ length: PAGE_BYTES_MAX / 200_000 + 2 }, (_, at) => at + 1)
+  await jobs.setUp()
+  for (const at of positions) await jobs.publish({ [at]: { payload, delay_sec: 60 } })
+
+  expect((await jobs.send('discard', { positions })).discarded).toEqual(positions)
+  expect((await jobs.send('replay', { name: 'all', positions })).replayed).toBe(positions.length)
+  expect(await jobs.work()).toEqual(positions.map(String))
 })

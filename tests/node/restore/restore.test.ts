@@ -11,6 +11,7 @@ import { encodeReport } from '../../../node/peers/report.ts'
 import { openBackup } from '../../../node/restore/backup.ts'
 import { type RestoreOptions, restoreIfEmpty } from '../../../node/restore/restore.ts'
 import { startNode, type TestNode, turnsUntil } from '../harness.ts'
+import { jobsOf, startJobs } from '../queue/jobs.ts'
 import { into, newDirectory, started } from './tools.ts'
 
 /** So large that the events are more than one part of a backup. */
@@ -72,6 +73,28 @@ test('everything is as it was, and no token is given out a second time', async (
   const other = body.replace('"r"', '"s"')
   const next = await restored.request('/locks/acquire', { method: 'POST', headers, body: other })
   expect(next.body.token).toBeGreaterThan(token + 2 ** 31)
+})
+
+test('scheduled jobs come at their time, except those that were done, discarded or erased', async () => {
+  const old = await startJobs()
+  const later = { delay_sec: 60 }
+  await old.publish({ done: { delay_sec: 1 }, kept: later, discarded: later, erased: later })
+  await old.fallDue(1)
+  await old.work()
+  await old.send('discard', { id: 'discarded' })
+  await old.ok(old.request('/forget', { ids: [{ topic: 'jobs', event_id: 'erased' }] }))
+  const folder = newDirectory()
+  await save(old.node, folder)
+  const options = into(newDirectory(), folder)
+
+  await restoreIfEmpty(options)
+  const jobs = jobsOf(await started(options))
+
+  expect(await jobs.figures()).toMatchObject({ scheduled: 1, waiting: 0, forgotten: 1, done: 2 })
+  expect(await jobs.work()).toEqual([])
+  await jobs.fallDue(120)
+  expect(await jobs.work()).toEqual(['kept'])
+  expect(await jobs.work({ topic: '*' })).toEqual(['done', 'kept', 'discarded'])
 })
 
 test('a worker from before the restore cannot end the message that has its position now', async () => {

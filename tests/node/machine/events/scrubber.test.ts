@@ -3,7 +3,9 @@
 
 import { beforeEach, expect, test } from 'vitest'
 import { DedupStateMachine } from '../../../../node/machine/dedup-state-machine.ts'
+import { IS_DEFERRED, KEY_SPACE_AT, openCommand } from '../../../../node/machine/formats/command.ts'
 import { entryKey, idKey, nameKey, positionValue } from '../../../../node/machine/formats/keys.ts'
+import { ANY_TOPIC, scheduleKey } from '../../../../node/machine/formats/schedule-keys.ts'
 import { ForgettingNode } from './forgetting-node.ts'
 import { JournalStore } from './journal-store.ts'
 import { logOf } from './logs.ts'
@@ -49,6 +51,21 @@ test.each([
 
   await expect(machine.maintenance.scrub()).rejects.toMatchObject({ code: 'rebuilding' })
   expect(found).toEqual([expect.stringContaining(fault)])
+})
+
+test.each([Buffer.from('a'), ANY_TOPIC])('a key of the schedule is missing: %#', async (topic) => {
+  const run_at = '2030-01-01T00:00:00Z'
+  const entries = logOf([[{ topic: 'a', event_id: 'later', run_at }]], 3)
+  for (const event = openCommand(entries[0].data); event.next(); )
+    event.bytes[event.start + KEY_SPACE_AT] |= IS_DEFERRED
+  await machine.apply(entries)
+  await machine.stored()
+  expect(await machine.maintenance.scrub()).toBe(true)
+
+  await change(scheduleKey(topic, [Date.parse(run_at), 3]), null)
+
+  await expect(machine.maintenance.scrub()).rejects.toMatchObject({ code: 'rebuilding' })
+  expect(found).toEqual([expect.stringContaining('the schedule lacks an event')])
 })
 
 test('an event with other content and a right checksum', async () => {

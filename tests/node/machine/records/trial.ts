@@ -24,6 +24,8 @@ const BYTES_MAX = 1024 * 1024
 const START = { run: 0, wall: Date.UTC(2026, 0) }
 
 export class Trial<Op, Answer, Value> {
+  /** Too slow for a test that fills a limit. */
+  hasTwin = true
   readonly #create: () => ReplicatedRecords
   readonly #records: ReplicatedRecords
 
@@ -79,6 +81,7 @@ export class Trial<Op, Answer, Value> {
   }
 
   #bothDo<T>(work: (records: ReplicatedRecords) => T): T {
+    if (!this.hasTwin) return work(this.#records)
     const twin = this.#create()
     twin.load(this.store.lines().map(String), this.#records.totals)
 

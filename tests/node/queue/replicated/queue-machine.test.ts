@@ -437,3 +437,13 @@ describe('groups', () => {
     expect(taken.at(-1)).toBe(Math.floor(GROUP_BYTES_MIN / MESSAGE_BYTES_WITHOUT_KEY))
   })
 })
+
+test('a group from before log format 8 replays nothing before the position of its start', () => {
+  const trial = new QueueTrial({}, 7)
+  const group = trial.setUp({ group: 'old', start: 5, after: 5 })
+  trial.raise(8)
+
+  expect(
+    trial.ask({ type: 'replay', group, matches: [[5]], replay: { name: 'fix' } }),
+  ).toMatchObject({ code: 'wrong_state' })
+})

@@ -12,7 +12,7 @@ test('a message that is sent again meanwhile is dead or waiting, and never missi
   } as const
   const deadLetters = { count: 0, bytes: 0 } as DeadLetters
   const group = new Group(1, record as unknown as Group['record'], { bytes: 0 }, deadLetters, {
-    plainCount: 0,
+    plainAfter: () => [],
   })
   group.add([5, 3], 'dead', 2)
   const backlog = {
