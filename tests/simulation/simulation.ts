@@ -16,6 +16,7 @@ import { Trace } from './run/trace.ts'
 import { CacheClients } from './workloads/sim-cache.ts'
 import { countersOf, readFrom, SimClients } from './workloads/sim-clients.ts'
 import { Forgetting } from './workloads/sim-forgetting.ts'
+import { Jobs } from './workloads/sim-jobs.ts'
 import { LockClients } from './workloads/sim-locks.ts'
 import { Operator } from './workloads/sim-operator.ts'
 import { startPacking } from './workloads/sim-packing.ts'
@@ -48,6 +49,7 @@ export class Simulation {
   readonly cacheClients: CacheClients
   readonly lockClients: LockClients
   readonly queueWorkers: QueueWorkers
+  readonly jobs: Jobs | null
   readonly upgrades: Upgrades
   readonly operator: Operator | null
 
@@ -81,6 +83,7 @@ export class Simulation {
       this.cluster.observers.push(this.clients.forgetting)
     }
     if (plan.lockClients > 0) this.cluster.observers.push(new TimeMovesByEntries(world, nodes))
+    this.jobs = plan.jobs ? new Jobs(this.cluster, this.clients.forgetting!) : null
     this.operator = plan.changes && new Operator(this.cluster, plan.changes)
     if (this.operator !== null) this.cluster.observers.push(this.operator)
     this.cluster.burst = (node, publishes) => this.clients.burst(node, publishes)
@@ -98,7 +101,8 @@ export class Simulation {
     this.cacheClients.start(plan.cacheClients)
     this.lockClients.start(plan.lockClients)
     if (plan.queueWorkers > 0) this.queueWorkers.start(plan.queueWorkers)
-    this.clients.forgetting?.start()
+    if (this.jobs !== null) this.jobs.start()
+    else this.clients.forgetting?.start()
     if (plan.packs && !plan.logs) startPacking(cluster, () => this.#safety)
     if (plan.isUpgraded) this.upgrades.start()
     this.operator?.start()
@@ -109,6 +113,7 @@ export class Simulation {
     this.cacheClients.stop()
     this.lockClients.stop()
     this.queueWorkers.stop()
+    this.jobs?.stop()
     this.clients.forgetting?.stop()
     if (cluster.needsRestore) return this.#report(this.ledger.verdict())
     if (plan.isUpgraded) this.upgrades.finish()
@@ -118,7 +123,9 @@ export class Simulation {
     if (plan.cacheClients > 0) await this.cacheClients.ended()
     await this.lockClients.ended()
     if (plan.queueWorkers > 0) await this.queueWorkers.ended(plan.queueWorkers)
+    await this.jobs?.ended()
     await this.clients.forgetting?.ended()
+    this.jobs?.checkIndexes()
     return this.#report(await this.verdict())
   }
   #safety = true

@@ -15,6 +15,7 @@ import { DURABILITY } from './zoo/durability.ts'
 import { ELECTIONS } from './zoo/elections.ts'
 import { FORMATS } from './zoo/formats.ts'
 import { HANDOVERS } from './zoo/handovers.ts'
+import { JOBS } from './zoo/jobs.ts'
 import { LOCKS } from './zoo/locks.ts'
 import { MEMBERS } from './zoo/members.ts'
 import { PACKS } from './zoo/packs.ts'
@@ -59,4 +60,5 @@ export const ZOO: readonly Plant[] = [
   ...REMEDIES,
   ...PACKS,
   ...RUNS,
+  ...JOBS,
 ]

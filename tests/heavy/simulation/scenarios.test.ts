@@ -14,6 +14,8 @@ const SCENARIO_SECONDS = 30
 const SCENARIOS = [
   'locks',
   'queue',
+  'jobs',
+  'jobs-and-members',
   'cache',
   'upgrade',
   'forgetting',

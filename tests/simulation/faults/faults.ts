@@ -49,6 +49,7 @@ const FORGETTING_FAULTS = [
   'lose the log alone',
   'change values in the store',
 ] as const
+const JOB_FAULTS = [...FORGETTING_FAULTS, 'pause a node', 'cut one link', 'clog a link'] as const
 const FULL_DISK_FAULTS = ['disks fill up', 'kill a node', 'power-cut a node', 'hand over'] as const
 
 /** For `npm run simulate -- --scenario`: what strikes, and nothing else. */
@@ -95,6 +96,9 @@ export const SCENARIOS = {
   cache: ROOM_FAULTS,
   locks: ROOM_FAULTS,
   queue: [...ROOM_FAULTS, 'power-cut all', 'lose the directory', 'lose the store'],
+  jobs: JOB_FAULTS,
+  'jobs-and-members': [...JOB_FAULTS, 'the leader dies in a change'],
+  'jobs-on-slow-links': ['clog a link', 'pause a node', 'hand over'],
   overlapping: ROOM_FAULTS,
   'late-writes': FORGETTING_FAULTS,
   forgetting: FORGETTING_FAULTS,

@@ -49,6 +49,8 @@ export interface Plan {
   readonly lockClients: number
   /** Workers that share the messages of two groups. */
   readonly queueWorkers: number
+  /** Jobs are scheduled, steered and erased. It needs `forgets`, whose operators it replaces. */
+  readonly jobs: boolean
   /** Operators let the cluster forget events. */
   readonly forgets: boolean | 'by lasting rules'
   /** Nodes get a newer release one by one, and sometimes the older one again. */
@@ -119,6 +121,7 @@ export const CALM_PLAN: Omit<Plan, 'seed' | 'members' | 'tickRates'> = {
   cacheClients: 0,
   lockClients: 0,
   queueWorkers: 0,
+  jobs: false,
   forgets: false,
   isUpgraded: false,
   shard: null,
@@ -146,6 +149,7 @@ export interface Overrides {
   readonly cacheClients?: number
   readonly lockClients?: number
   readonly queueWorkers?: number
+  readonly jobs?: boolean
   readonly forgets?: Plan['forgets']
   readonly isUpgraded?: boolean
   readonly shard?: number
@@ -172,6 +176,14 @@ export const CALMS = [
 export type Calm = (typeof CALMS)[number]
 
 const FLOOD = { clients: 5, thinkUs: 100 * MS, ids: 1e9, batchMax: 1, reads: 0 }
+
+const JOBS = {
+  jobs: true,
+  forgets: true,
+  packs: true,
+  thinkUs: 3 * SECOND,
+  faultEveryUs: 4 * SECOND,
+}
 
 const SCENARIO_FAULT_EVERY_US = 2 * SECOND
 
@@ -200,6 +212,9 @@ const SCENARIO_LIMITS: Partial<Record<Scenario, Overrides>> = {
   cache: { cacheClients: 5 },
   locks: { lockClients: 8 },
   queue: { queueWorkers: 8 },
+  jobs: JOBS,
+  'jobs-and-members': { ...JOBS, changesMembers: true },
+  'jobs-on-slow-links': { ...JOBS, faultEveryUs: 1 * SECOND },
   overlapping: { cacheClients: 3, lockClients: 4, queueWorkers: 6, sleeps: true },
   'late-writes': { forgets: true, packs: true, sleeps: true },
   forgetting: { forgets: true },
@@ -276,6 +291,7 @@ export function planOf(seed: number, safetySeconds = 60, overrides: Overrides = 
   if (cacheClients !== undefined) plan = { ...plan, cacheClients }
   if (lockClients !== undefined) plan = { ...plan, lockClients }
   if (queueWorkers !== undefined) plan = { ...plan, queueWorkers }
+  if (overrides.jobs) plan = { ...plan, jobs: true }
   if (forgets !== undefined) plan = { ...plan, forgets }
   if (isUpgraded !== undefined) plan = { ...plan, isUpgraded }
   if (shard !== undefined) plan = { ...plan, shard }
@@ -350,6 +366,7 @@ function drawPlan(seed: number, safetySeconds: number): Plan {
     cacheClients: 0,
     lockClients: 0,
     queueWorkers: 0,
+    jobs: false,
     forgets: false,
     isUpgraded: false,
     shard: null,

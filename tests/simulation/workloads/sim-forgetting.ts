@@ -38,7 +38,7 @@ import { broken } from '../checks/broken.ts'
 import type { Observed, Observer } from '../checks/observer.ts'
 import { BLOCK_SIZES, type SimNode } from '../world/sim-node.ts'
 import type { Stream } from '../world/stream.ts'
-import { MS, SECOND, type World } from '../world/world.ts'
+import { MS, SECOND, START_MS, type World } from '../world/world.ts'
 import { eventOf, PUBLISH_LIMITS, recordIdsOf, shownIn } from './sim-clients.ts'
 import { cloudEventOf, readBody } from './sim-cloud-events.ts'
 import { Connections } from './sim-connections.ts'
@@ -53,8 +53,6 @@ const REPORT_BYTES = 4_096
 /** Long enough for the nodes to vote on a cut, before the rule is removed. */
 const RULE_LASTS_MS = 15_000
 const YEAR_MS = 365 * 86_400_000
-/** What the clocks of all nodes show at the beginning. */
-const START_MS = 1.7e12
 /** The topic with this rule has no other one, and nobody asks to forget it. */
 const AGED = { topic: 't.0', maxAgeSec: 10 }
 /** Here, ids are forgotten, too. */
@@ -100,12 +98,11 @@ export class Forgetting implements Observer {
   }
 
   start(): void {
-    this.#running = true
     if (this.#nodes.length > 2)
       this.#nodes[0]!.wallOffsetMs = this.#world.seed % 2 === 0 ? YEAR_MS : -YEAR_MS
     this.#actSoon()
     this.#publishAgainSoon()
-    for (const node of this.#nodes) this.#purgeSoon(node)
+    this.startPurging(this.#nodes)
     const topicAt = (position: number) => this.#events.get(position)!.shown.topic
     const worker = new SlowWorker(
       this.#world,
@@ -115,6 +112,12 @@ export class Forgetting implements Observer {
         this.knownTo(machine)(topicAt(position), position),
     )
     worker.work(() => this.#running).catch((error) => this.#world.fail(error))
+  }
+
+  /** All that a workload needs which erases by itself. */
+  startPurging(machines: readonly SimNode[]): void {
+    this.#running = true
+    for (const node of machines) this.#purgeSoon(node)
   }
 
   stop(): void {
@@ -226,13 +229,13 @@ export class Forgetting implements Observer {
       })
     } else {
       for (const [at] of erasure.events) {
-        if (!this.#doomed.has(at)) broken('I31', `nobody has asked to erase the event at ${at}`)
+        if (!this.doomed.has(at)) broken('I31', `nobody has asked to erase the event at ${at}`)
         this.#erasedEvents.set(at, Math.min(index, this.#erasedEvents.get(at) ?? index))
       }
     }
   }
   /** The positions of the events whose erasure somebody has asked for. */
-  readonly #doomed = new Set<number>()
+  readonly doomed = new Set<number>()
   readonly #erasedEvents = new Map<number, number>()
   readonly #erasedTopics = new Map<string, { index: number; pattern: TopicPattern; to: number }>()
   /** The highest that any node has had. */
@@ -346,7 +349,7 @@ export class Forgetting implements Observer {
       ({ topic, eventId }) => topic[0] === 't' && topic !== AGED.topic && eventId[0] !== '[',
     )
     if (ids.length === 0) return null
-    for (const { position } of ids) this.#doomed.add(position)
+    for (const { position } of ids) this.doomed.add(position)
     return service.forgetEvents(ids.map(({ topic, eventId }) => ({ topic, event_id: eventId })))
   }
 
@@ -365,7 +368,7 @@ export class Forgetting implements Observer {
     if (!this.#running || !lose(idKey(KEY_SPACE_TOPIC, topic, lost))) return
     const answer = await publish(lost, doomed, spared)
     if (answer === null || answer instanceof SekaliError) return
-    this.#doomed.add(answer.outcome.positions[1]!)
+    this.doomed.add(answer.outcome.positions[1]!)
     const ids = [{ topic, event_id: doomed }]
     await this.#connections.ask((service) => service.forgetEvents(ids), DEADLINE_MS, node)
   }
@@ -456,5 +459,6 @@ class Operator extends RetentionService {
 
 function renamed(event: ShownEvent): ShownEvent {
   const { topic, eventId, position } = event
-  return AGAIN_TOPICS.includes(topic) ? { ...event, eventId: `${eventId} at ${position}` } : event
+  const mayComeAgain = AGAIN_TOPICS.includes(topic) || topic.startsWith('jobs.')
+  return mayComeAgain ? { ...event, eventId: `${eventId} at ${position}` } : event
 }

@@ -113,6 +113,8 @@ export class SimNode implements Observed {
   damagedChunks: number
   /** The older release knows log format 1. This one begins with the next start. */
   release: 1 | 2 = 2
+  /** From its next start on, whatever `release` and the plan say. */
+  newestFormat: number | undefined
   /** Called when the process has ended by itself: its disk failed, or it refused to start. */
   onEnd: (error: unknown) => void = () => {}
   /** Called when a peer has refused it as removed. */
@@ -425,9 +427,10 @@ export class SimNode implements Observed {
       tenants: { ...TENANTS, ...(release === 2 && LATER) },
       // One run in four stays at format 2, as a cluster with LOG_FORMAT_MAX does.
       newestFormat:
-        release === 1 || (world.seed % 4 === 0 && !changes && !damagesKeys && !logs)
+        this.newestFormat ??
+        (release === 1 || (world.seed % 4 === 0 && !changes && !damagesKeys && !logs)
           ? release
-          : newest,
+          : newest),
       newestFormatOf: (peer) => network.newestFormatOf(peer, this.id),
       // No member changes before the format is raised.
       formatKnownForMs: changes === null ? LEVEL_KNOWN_FOR_MS : LEVEL_KNOWN_FOR_MS / 8,
@@ -541,7 +544,7 @@ export class SimNode implements Observed {
   }
 
   get wallMs(): number {
-    return Math.max(0, Math.round(this.#around.world.nowMs + 1.7e12 + this.wallOffsetMs))
+    return Math.max(0, Math.round(this.#around.world.wallMs + this.wallOffsetMs))
   }
 
   /** What the reports of its peers would tell it. */

@@ -63,6 +63,7 @@ const CONCERNS = [
   'members',
   'sleeps',
   'keys',
+  'jobs',
 ] as const
 
 export type Streams = { readonly [Concern in (typeof CONCERNS)[number]]: Stream }

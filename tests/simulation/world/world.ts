@@ -11,6 +11,8 @@ import { type Streams, streamsOf } from './stream.ts'
 
 export const MS = 1_000
 export const SECOND = 1_000_000
+/** What the clocks of all nodes show at the beginning. */
+export const START_MS = 1.7e12
 
 const SETTLED_BETWEEN_TURNS = 1_000
 const QUIET_STEPS_MAX = 20
@@ -44,6 +46,11 @@ export class World {
 
   get nowMs(): number {
     return this.nowUs / MS
+  }
+
+  /** What a right clock shows. */
+  get wallMs(): number {
+    return this.nowMs + START_MS
   }
 
   /** Plans an event; delays are whole microseconds. */

@@ -1,0 +1,65 @@
+// The queue of one simulated process, wired as in node/queue/index.ts, with what its routes do.
+
+import { Admission } from '../../../node/admission/admission.ts'
+import { DeferredCounts } from '../../../node/queue/local/deferred-counts.ts'
+import { Messages } from '../../../node/queue/local/messages.ts'
+import { QueueService } from '../../../node/queue/local/queue-service.ts'
+import { Sweep } from '../../../node/queue/local/sweep.ts'
+import type { SetUp } from '../../../node/queue/replicated/ops.ts'
+import { setUpGroup } from '../../../node/queue/routes/set-up.ts'
+import { positionFor } from '../../../node/queue/routes/start.ts'
+import { RetentionService } from '../../../node/retention/retention-service.ts'
+import type { SimNode } from '../world/sim-node.ts'
+import { MS, type World } from '../world/world.ts'
+
+export const DEADLINE_MS = 3_000
+const PENDING_MAX = 1_000
+
+export type Desk = ReturnType<typeof openDesk>
+export type Kind = Pick<SetUp, 'topic' | 'group' | 'start' | 'settings'>
+
+class WatchedService extends QueueService {
+  /** A sweep does not tell whether its drop has failed. */
+  drops = 0
+
+  override drop(...given: Parameters<QueueService['drop']>): Promise<void> {
+    this.drops += 1
+    return super.drop(...given)
+  }
+}
+
+export function openDesk({ running, process }: SimNode, world: World) {
+  const { backend } = running!
+  const messages = new Messages(backend)
+  const node = {
+    backend,
+    admission: new Admission(PENDING_MAX, { refuseIfFull: () => {} }),
+    monotonicMs: () => world.nowMs,
+    publishDeadlineMs: DEADLINE_MS,
+    random: () => world.streams.jobs.float(),
+    after: (ms, run) => process.after(ms * MS, 'a rate allows more', run),
+    onFound: messages.keep,
+    onFault: (error) => world.fail(error),
+  }
+  const service = new WatchedService(node)
+  const { backlog } = service
+  const sweep = new Sweep(node, service, backlog)
+  backend.onMoved(() => void sweep.tick().catch(node.onFault))
+  const deferred = new DeferredCounts(backend.events, backlog)
+  return {
+    ...node,
+    service,
+    backlog,
+    deferred,
+    messages,
+    sweep,
+    retention: new RetentionService(node),
+  }
+}
+
+/** PUT /queue/groups. */
+export async function putGroup(desk: Desk, kind: Kind, changes: Kind['settings'] = {}) {
+  const dueToMs = kind.start === 'now' ? desk.backend.events.dueToMs : 0
+  const after = await positionFor(kind, desk)
+  return setUpGroup(desk, { ...kind, after, dueToMs, settings: { ...kind.settings, ...changes } })
+}
