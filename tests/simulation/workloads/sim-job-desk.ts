@@ -1,6 +1,7 @@
 // The queue of one simulated process, wired as in node/queue/index.ts, with what its routes do.
 
 import { Admission } from '../../../node/admission/admission.ts'
+import type { EventReader } from '../../../node/events/index.ts'
 import { DeferredCounts } from '../../../node/queue/local/deferred-counts.ts'
 import { Messages } from '../../../node/queue/local/messages.ts'
 import { QueueService } from '../../../node/queue/local/queue-service.ts'
@@ -9,7 +10,9 @@ import type { SetUp } from '../../../node/queue/replicated/ops.ts'
 import { setUpGroup } from '../../../node/queue/routes/set-up.ts'
 import { positionFor } from '../../../node/queue/routes/start.ts'
 import { RetentionService } from '../../../node/retention/retention-service.ts'
+import type { Life } from '../world/life.ts'
 import type { SimNode } from '../world/sim-node.ts'
+import type { Stream } from '../world/stream.ts'
 import { MS, type World } from '../world/world.ts'
 
 export const DEADLINE_MS = 3_000
@@ -28,8 +31,22 @@ class WatchedService extends QueueService {
   }
 }
 
+/** Entries are applied between some reads of the schedule and the use of their results. */
+function delayReads(events: EventReader, process: Life, random: Stream): void {
+  const schedule = events.schedule.bind(events)
+  events.schedule = async (query) => {
+    const page = await schedule(query)
+    if (random.chance(0.05))
+      await new Promise<void>((go) =>
+        process.after(random.exponential(300 * MS), 'a slow read', go),
+      )
+    return page
+  }
+}
+
 export function openDesk({ running, process }: SimNode, world: World) {
   const { backend } = running!
+  delayReads(backend.events, process, world.streams.jobs)
   const messages = new Messages(backend)
   const node = {
     backend,

@@ -71,7 +71,7 @@ export class Jobs {
     this.#phase = 'storm'
     for (let twice = 0; twice < 2; twice++) {
       this.#repeat(300 * MS, () => this.#ask((desk) => this.#publish(desk)))
-      this.#repeat(300 * MS, () => this.#steer(this.#random.pick(KINDS)))
+      for (const kind of KINDS) this.#repeat(300 * MS, () => this.#steer(kind))
       this.#repeat(200 * MS, () => this.#ask((desk) => this.#checkFigures(desk)))
     }
     this.#repeat(2 * SECOND, () => this.#ask((desk) => this.#forget(desk)))
@@ -242,7 +242,7 @@ export class Jobs {
       const rate = { count: random.between(1, 6), seconds: random.between(1, 2) }
       return random.pick([
         () => steering.discard(group, random.chance(0.8) ? open : done),
-        () => steering.replay(group, random.chance(0.8) ? done : open, replay),
+        () => steering.replay(group, random.chance(0.7) ? done : open.slice(0, 1), replay),
         () => steering.runNow(group, random.pick([open, open, done, undefined])),
         () => steering.retryNow(group, random.pick([open, undefined])),
         () => service.redrive(group, undefined),

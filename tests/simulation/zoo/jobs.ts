@@ -25,12 +25,6 @@ const CURSORS = [
   ),
   job(
     'queue/replicated/stock.ts',
-    'the cursor passes jobs that a lost request told of',
-    ' || comparePlaces(cursorAfter, group.cursor) > 0',
-    '',
-  ),
-  job(
-    'queue/replicated/stock.ts',
     'a job that falls due overtakes by its position',
     '{ turn: groups.turnAfter(point.frontier) }',
     '{ turn: groups.turnAfter(position) }',

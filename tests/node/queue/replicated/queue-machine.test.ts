@@ -447,3 +447,23 @@ test('a group from before log format 8 replays nothing before the position of it
     trial.ask({ type: 'replay', group, matches: [[5]], replay: { name: 'fix' } }),
   ).toMatchObject({ code: 'wrong_state' })
 })
+
+test('the cursor does not pass scheduled events that a lost request told of', () => {
+  const trial = new QueueTrial()
+  const stock = (position, cursor) =>
+    trial.ask({
+      type: 'stock',
+      group: trial.number,
+      after: 0,
+      to: 2,
+      matches: [[position, null, 9]],
+      cursors: [cursor, [9, position]],
+    })
+
+  stock(2, [9, 1])
+  expect(trial.positions()).toEqual([])
+
+  stock(1, trial.group.cursor)
+  stock(2, [9, 1])
+  expect(trial.positions(2)).toEqual([1, 2])
+})
