@@ -105,7 +105,8 @@ test(
 
     await endLoad()
     await cluster.waitForAll()
-    expect(await compare(cluster.urls)).toMatchObject({ code: 0 })
+    const { code, text } = await compare(cluster.urls)
+    expect(code, text).toBe(0)
     const stats = await (await fetch(`${cluster.url(id)}/stats?consistency=linearizable`)).json()
     const doubledRequests = (stats.unique_processed - published) / REQUEST_LINES
     expect(doubledRequests).toBeOneOf(Array.from({ length: inDoubt + 1 }, (_, count) => count))

@@ -221,7 +221,7 @@ test('neither another website nor a reader can press a button, and the page name
     }),
   )
   await cluster.stop('n1')
-  cluster.start('n1', { CLIENTS_FILE, SHARD: '0/2', SHARD_PLACES: 'jobs=0' })
+  cluster.start('n1', { CLIENTS_FILE, SHARD: '0/2', SHARD_PLACES: 'jobs:0' })
   await untilOk('/readyz')
   await page.goto(`${url}/jobs?id=evt_2`)
   await sees(page, 'has this id in this shard')

@@ -16,7 +16,8 @@ test('a handler that computes beyond its limit has failed', async () => {
 
 test('the signal of a limited handler also aborts when the message is lost', async () => {
   const lost = new AbortController()
-  const wait = (_, { signal }) => new Promise((resolve) => signal.addEventListener('abort', () => resolve(signal.reason)))
+  const wait = (_, { signal }) =>
+    new Promise((resolve) => signal.addEventListener('abort', () => resolve(signal.reason)))
   const running = withTimeLimit(wait, 2, { monotonicMs: () => 0, after: () => () => {} })({}, lost)
 
   lost.abort('lost')
