@@ -77,6 +77,8 @@ const FIXED: Readonly<Record<string, string>> = {
     'LEGACY_RESULTS_MAX',
   'waiting messages that `GET /queue/groups` checks for an erasure by id': 'BACKLOG_READ_MAX',
   'visibility timeout': 'VISIBILITY_SECONDS_MAX',
+  'the wait of `RetryLater`': 'VISIBILITY_SECONDS_MAX',
+  '`maxSeconds` of a worker': 'HANDLER_SECONDS_MAX',
   'consumer groups': 'GROUPS_MAX',
   '`delay_sec` of an event': 'DELAY_SECONDS_MAX',
   '`count` of a rate': 'RATE_COUNT_MAX',
@@ -171,6 +173,7 @@ function fixedLimits(): Map<string, number> {
   const files = globSync(
     [
       '{node,client/contract,cluster/commands/input,cluster/commands/publish,cluster/commands/queue,cluster/shipper}/**/*.{ts,mjs}',
+      'client/sdk/work/work-options.ts',
       'raft/*.ts',
       'raft/transport/limits.ts',
     ],

@@ -146,6 +146,7 @@ test('TypeScript, strict, finds the types of the client and of the cluster', asy
 const PAGES = {
   '/': 'text=logs.packaged',
   '/explore?topic=logs.**&since=all': 'text=a packaged line',
+  '/jobs': 'text=There is no consumer group',
   '/docs': '.opblock',
   '/problems': 'a[href$="not-found"]',
   '/problems/not-found': 'h1',

@@ -105,6 +105,11 @@ test(
 
     await endLoad()
     await cluster.waitForAll()
+    // The killed leader may need a snapshot too, which can take longer than `compare` waits.
+    for (const url of cluster.urls) {
+      const read = async () => (await fetch(`${url}/stats?consistency=linearizable`)).status
+      await expect.poll(read, PATIENTLY).toBe(200)
+    }
     const { code, text } = await compare(cluster.urls)
     expect(code, text).toBe(0)
     const stats = await (await fetch(`${cluster.url(id)}/stats?consistency=linearizable`)).json()

@@ -40,8 +40,8 @@ const WITH_NAMES = CASES.filter(({ route, operation: { path, query, body = {} } 
   const shapes = parts.map(({ schema }) =>
     z.toJSONSchema(schema, { io: 'input', unrepresentable: 'any' }),
   )
-  // The explorer is a static page. It shows the refusal that its own requests get.
-  const readsNothing = route.startsWith('OPTIONS') || route === 'GET /explore'
+  // A static page shows the refusal that its own requests get.
+  const readsNothing = /^(OPTIONS|GET \/(explore|jobs)$)/.test(route)
   return NAME_FIELDS.test(JSON.stringify(shapes)) && !readsNothing
 })
 

@@ -62,7 +62,7 @@ describe('GET /', () => {
       expect((await node.request(`${route}/${name}`)).status, name).toBe(200)
   })
 
-  test.each(['/', '/explore', '/assets/page.mjs'])(
+  test.each(['/', '/explore', '/jobs', '/assets/page.mjs'])(
     '%s allows nothing from elsewhere, and no markup out of strings',
     async (path) => {
       const node = await startNode()

@@ -4,6 +4,7 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { parseQuery } from '../../../../client/contract/query/query.mjs'
 import { Counting } from '../../../../node/events/search/counting.ts'
 import { CheckedStore } from '../../../../node/leveldb/checked-store.ts'
 import { openLevel } from '../../../../node/leveldb/open-level.ts'
@@ -69,6 +70,24 @@ test.each([
   BY_CARD,
 ])('%j reads its match, and the unfinished block', async (filters) => {
   expect(await find(await filled(), filters)).toEqual(ONE_EVENT)
+})
+
+test.each([
+  ['57', [57]],
+  ['evt_106', [106, 120]],
+  ['evt_11*', numbers(110, 10)],
+  ['EVT_106', []],
+])('event_id:%s matches the id or the field, with or without a column', async (id, found) => {
+  const node = await filled()
+  const named = numbers(106, 50).map((number) => ({
+    ...event(number),
+    event_id: `evt_${number}`,
+    ...(number === 120 && { payload: { event_id: 'evt_106' } }),
+  }))
+  await node.publish(named)
+  await index(node)
+
+  expect(await find(node, { query: parseQuery(`event_id:${id}`) })).toMatchObject({ found })
 })
 
 test('new blocks get small segments at once, which become one when their span is whole', async () => {
