@@ -81,6 +81,7 @@ export interface Backend {
   sharedMs(): number
   /** The latest time of day that the clocks of a majority have reached, or 0 while too few are known. */
   majorityMs(): number
+  majorityAtMostMs(): number
   /** Returns the result of `work` only if it does not rest on events that the other voters lack. */
   witnessed<Result>(work: () => Promise<Result>): Promise<Result>
 

@@ -101,6 +101,7 @@ export async function openMember(assembly: Assembly, parts: Around): Promise<Mem
     tell: (report) => transport.tell(report),
   })
   view.gossip.attach('clock', backend.quorumClock)
+  view.gossip.attach('trips', backend.roundTrips)
   view.gossip.attach('health', backend.health)
   group.compareDigests(view.gossip)
   links.serve(group, view)

@@ -26,6 +26,7 @@ import { PreferredLeader, type PreferredLeaderOptions } from './preferred-leader
 import { QuorumClock, type QuorumClockOptions } from './quorum-clock.ts'
 import { Readiness, type ReadinessOptions } from './readiness.ts'
 import { type Done, RequestQueue, type RequestQueueOptions } from './request-queue.ts'
+import { RoundTrips } from './round-trips.ts'
 import { clocksDisagree, hasDelay, stampRunTimes } from './run-times.ts'
 import { mayBeScattered, ScatteredDuplicates } from './scattered-duplicates.ts'
 import { snapshotOf } from './snapshot.ts'
@@ -76,6 +77,7 @@ export class Backend implements Api {
   readonly events: EventReader
   readonly formats: FormatUpgrade
   readonly quorumClock: QuorumClock
+  readonly roundTrips: RoundTrips
   readonly roll: Roll
   readonly health: Health
   readonly throttle: Throttle
@@ -118,7 +120,9 @@ export class Backend implements Api {
     const roll = new Roll(options, replica, wishes)
     this.roll = roll
     this.throttle = new Throttle(options, () => roll.voters)
-    const clock = new QuorumClock({ ...options, voters: () => roll.voters })
+    this.roundTrips = new RoundTrips(options.nodeId, options.monotonicMs, () => roll.members)
+    const roundTripMs = (peer: string): number | null => this.roundTrips.msOf(peer)
+    const clock = new QuorumClock({ ...options, roundTripMs, voters: () => roll.voters })
     this.quorumClock = clock
     this.#requests = new RequestQueue({ ...options, proposer, clock, waiters: this.#waiters })
     const propose = (data: Uint8Array) => replica.propose(data).done
@@ -238,6 +242,10 @@ export class Backend implements Api {
     const mayStamp = (): boolean => this.quorumClock.hasMedian || !hasDelay(batch)
     if (!(await this.#waiters.until(deadlineMs, mayStamp))) throw clocksDisagree()
     await stampRunTimes(batch, this, this.quorumClock, deadlineMs)
+  }
+
+  majorityAtMostMs(): number {
+    return this.quorumClock.majorityAtMostMs
   }
 
   majorityMs(): number {

@@ -3,6 +3,9 @@
 //
 // Each node reports its clock to the others. If this node's is behind the voters' median, it takes that.
 // Of two clocks, the later one counts: a late stamp only keeps an event longer.
+//
+// A report is old when it arrives, so it is a lower bound of its clock. With its round trip, it is an upper
+// bound. A job falls due by the lower bounds, and its delay counts from the upper ones.
 
 import { majority } from '../../raft/core/quorum.ts'
 
@@ -16,6 +19,7 @@ export interface QuorumClockOptions {
   readonly monotonicMs: () => number
   readonly nodeId: string
   readonly voters: () => readonly string[]
+  readonly roundTripMs?: (peer: string) => number | null
 }
 
 export class QuorumClock {
@@ -42,14 +46,24 @@ export class QuorumClock {
 
   /** The latest time that the clocks of a majority have reached, or 0 while too few are known. */
   get majorityMs(): number {
+    return this.#reachedBy(this.#differences().all)
+  }
+
+  /** Its upper bound, which does not fall back when this node reads old reports after a stall. */
+  get majorityAtMostMs(): number {
+    return this.#reachedBy(this.#upperBounds().all)
+  }
+
+  #reachedBy(differences: readonly number[]): number {
     const { voters, monotonicMs } = this.#options
-    const difference = this.#differences().all.at(-majority(voters().length))
+    const difference = differences.at(-majority(voters().length))
     return difference === undefined ? 0 : Math.floor(monotonicMs() + difference)
   }
 
   /** Unlike `nowMs`, this also corrects a clock that is ahead. A delay counts from here. */
   get correctedMs(): number {
-    const { offsetMs } = this
+    const { own, all } = this.#upperBounds()
+    const offsetMs = own - (all[all.length >> 1] ?? own)
     const isRight = offsetMs >= 0 && offsetMs <= TOLERANCE_MS
     return Math.ceil(this.#options.wallMs() - (isRight ? 0 : offsetMs))
   }
@@ -57,17 +71,26 @@ export class QuorumClock {
   /** False if `correctedMs` depends on a clock that is not known yet, as when two of three disagree. */
   get hasMedian(): boolean {
     const { length } = this.#options.voters()
-    const { all } = this.#differences()
+    const { all } = this.#upperBounds()
     const latest = all[length >> 1]
     const earliest = all[(length >> 1) - (length - all.length)]
     return latest !== undefined && earliest !== undefined && latest - earliest <= DOUBT_MS_MAX
   }
 
+  #upperBounds(): { own: number; all: number[] } {
+    return this.#differences(this.#options.roundTripMs)
+  }
+
   /** To this node's monotonic time: of its own clock, and in ascending order of the voters' clocks. */
-  #differences(): { own: number; all: number[] } {
+  #differences(lagMsOf: (peer: string) => number | null = () => 0): { own: number; all: number[] } {
     const { wallMs, monotonicMs, voters, nodeId } = this.#options
     const own = wallMs() - monotonicMs()
-    const all = voters().flatMap((id) => (id === nodeId ? own : (this.#peers.get(id) ?? [])))
+    const all = voters().flatMap((id) => {
+      if (id === nodeId) return own
+      const heard = this.#peers.get(id) ?? null
+      const lagMs = lagMsOf(id)
+      return heard === null || lagMs === null ? [] : heard + lagMs
+    })
     return { own, all: all.sort((one, other) => one - other) }
   }
 
