@@ -49,17 +49,23 @@ async function change(
   yes: boolean,
   { sekali, print }: ShardCall,
 ): Promise<number> {
-  const [changed] = await sekali.retention.changeRule(wanted, { dryRun: !yes }).catch(explained)
+  const [preview] = await sekali.retention.changeRule(wanted, { dryRun: true }).catch(explained)
+  const [changed] = !yes
+    ? [preview]
+    : await sekali.retention.changeRule(wanted, { dryRun: false }).catch(explained)
   const { before, after } = changed!
   print(`before: ${wanted.topic}: ${limitsText(before)}`)
   print(`${yes ? 'now:   ' : 'after: '} ${wanted.topic}: ${limitsText(after)}`)
   if (after?.would_forget !== undefined) {
-    const { events, bytes, more, scheduled } = after.would_forget
+    const { events, bytes, more } = after.would_forget
     const count = `${more ? 'more than ' : ''}${events.toLocaleString('en')} events`
     print(`this rule would forget ${count} (${sizeText(bytes)}) now`)
-    if (scheduled)
-      print(`it would forget ${scheduled.toLocaleString('en')} scheduled events before they run`)
   }
+  const scheduled = preview!.after?.would_forget?.scheduled
+  if (scheduled)
+    print(
+      `it ${yes ? 'will' : 'would'} forget ${scheduled.toLocaleString('en')} scheduled events before they run`,
+    )
   for (const warning of after === null ? [] : warningsOf(after)) print(warning)
   if (!yes) print('nothing was changed; add --yes to change the rule')
   return 0

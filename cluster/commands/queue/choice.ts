@@ -39,7 +39,9 @@ async function chooseOne(call: ShardCall, request: QueueRequest): Promise<Choice
   const message =
     all.length === 1 ? all[0] : all.find((one) => one.group === group && one.group_topic === topic)
   if (message === undefined)
-    throw new CommandError(`say with --group which one you mean: ${all.map(nameOf).join(', ')}`)
+    throw new CommandError(
+      `say with --group, and the group's own topic, which one you mean: ${all.map(nameOf).join(', ')}`,
+    )
   const isRepeated = action === 'replay' && message.replay === request.name
   if (!STATES[action]!.includes(message.state) && !isRepeated)
     throw new CommandError(
@@ -55,29 +57,47 @@ async function chooseOne(call: ShardCall, request: QueueRequest): Promise<Choice
 /** The matches of the search that the group has finished. */
 async function* finished(
   { sekali, print }: ShardCall,
-  { filters }: QueueRequest,
+  { filters, state = 'done' }: QueueRequest,
   group: ConsumerGroup,
 ): AsyncGenerator<MessageInfo> {
   await group.info()
   const left = new Set<number>()
-  for await (const { position } of sekali.events({ ...filters, consistency: 'linearizable' })) {
-    if (left.add(position).size > REPLAYED_AT_ONCE_MAX)
+  let early = 0
+  for await (const { position, run_at } of sekali.events({
+    ...filters,
+    consistency: 'linearizable',
+  })) {
+    // It counts as done if it was cancelled, and a replay would run it at once.
+    if (run_at !== undefined && Date.parse(run_at) > Date.now()) early += 1
+    else if (left.add(position).size > REPLAYED_AT_ONCE_MAX)
       throw new CommandError(
         `more than ${grouped(REPLAYED_AT_ONCE_MAX)} events match; replay them in parts, with --since and --until`,
       )
   }
-  for (const state of ['unknown', 'done'] as const) {
-    let listedTo = 0
-    for (const position of left) {
-      if (position <= listedTo) continue
-      const { messages, next } = await group.page(state, {
-        after: `${position - 1}`,
-        pageSize: TAKE_MAX,
-      })
-      yield* messages.filter((message) => left.delete(message.position))
-      listedTo = Number(next ?? Number.POSITIVE_INFINITY)
-    }
+  yield* takenFrom(left, group, state)
+  const { length: unknown } = await Array.fromAsync(takenFrom(left, group, 'unknown'))
+  if (early > 0) print(`left out, because their run_at has not come: ${grouped(early)}`)
+  if (unknown > 0)
+    print(
+      `left out, because they may be from before the group's start (--state unknown replays them): ${grouped(unknown)}`,
+    )
+  if (left.size > 0) print(`left out, because they are not ${state}: ${grouped(left.size)}`)
+}
+
+/** `positions` ascend, and lose those that are in this state. */
+async function* takenFrom(
+  positions: Set<number>,
+  group: ConsumerGroup,
+  state: MessageInfo['state'],
+): AsyncGenerator<MessageInfo> {
+  let listedTo = 0
+  for (const position of positions) {
+    if (position <= listedTo) continue
+    const { messages, next } = await group.page(state, {
+      after: `${position - 1}`,
+      pageSize: TAKE_MAX,
+    })
+    yield* messages.filter((message) => positions.delete(message.position))
+    listedTo = Number(next ?? Number.POSITIVE_INFINITY)
   }
-  if (left.size > 0)
-    print(`left out, because the group has not finished them: ${grouped(left.size)}`)
 }

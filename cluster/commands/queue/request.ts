@@ -2,7 +2,6 @@
 // probably meant to narrow what the action touches.
 
 import { MESSAGE_STATES, type MessageState } from '../../../client/contract/api/queue-states.ts'
-import { isPattern } from '../../../client/contract/api/topic.ts'
 import { UsageError, type ValuesOf, wholeNumber } from '../common/args.ts'
 import { filtersOf } from '../common/filters.ts'
 
@@ -22,7 +21,7 @@ const OPTIONS = {
   resume: [],
   retry: [...ONE, ...BY_STATE, 'yes'],
   discard: [...ONE, ...BY_STATE, 'yes'],
-  replay: [...ONE, ...BY_SEARCH, 'name', 'new-results', 'yes'],
+  replay: [...ONE, ...BY_SEARCH, 'state', 'name', 'new-results', 'yes'],
 } satisfies Record<string, Option[]>
 
 type Action = keyof typeof OPTIONS
@@ -76,12 +75,11 @@ function refuseUnclear(action: Action, values: Values): void {
   must(values.topic !== undefined || (action === 'list' && !first), 'say which topic')
   if (first && ONE.includes(first)) {
     must(!second, `--${first} names one message, so leave out --${second}`)
-    must(!isPattern(values.topic!), 'for one message, give the topic of its event, and no pattern')
   }
   if (values.limit !== undefined) must(first, '--limit needs --state')
   if (action === 'discard') must(first, 'say which messages: an id, --state or --reason')
   if (action !== 'replay') return
-  must(first, 'say which messages: an id, --since, --until or --query')
+  must(given([...ONE, ...BY_SEARCH])[0], 'say which messages: an id, --since, --until or --query')
   must(values.name, 'give the replay a --name, which makes it safe to repeat')
 }
 

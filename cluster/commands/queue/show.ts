@@ -63,6 +63,9 @@ export async function statesOf(
   { topic, one, group }: QueueRequest,
 ): Promise<MessageInfo[]> {
   const all = await sekali.queue.states(topic!, one!)
+  const topics = new Set(all.map((state) => state.topic))
+  if (topics.size > 1)
+    throw new CommandError(`several topics have this id, so name one: ${[...topics].join(', ')}`)
   const states = all.filter((state) => (group ?? state.group) === state.group)
   if (states.length > 0) return states
   const which = all.length === 0 ? 'no consumer group' : `only ${all.map(nameOf).join(', ')}`

@@ -68,6 +68,8 @@ async function change(
   const all = positions.length === 1 ? '1 message' : `${grouped(positions.length)} messages`
   if (request.one === undefined && !request.yes) {
     for (const message of examples) call.print(messageLine(message))
+    if (request.action === 'replay')
+      call.print('messages that were discarded count as done, and run too')
     call.print(`nothing was changed; add --yes to ${request.action} ${all}`)
     return true
   }

@@ -1,4 +1,4 @@
-// The buttons that change a group. One for many messages asks first, and touches no more than it has named.
+// The buttons that change a group. One for many messages asks first, and touches only those that it had listed by then.
 
 import { AskError } from '../common/ask.mjs'
 import { button, byId, setAttributes, setText } from '../common/dom.mjs'
@@ -28,24 +28,40 @@ const ACTIONS = [
 const outcome = byId('outcome', HTMLParagraphElement)
 const dialog = byId('question', HTMLDialogElement)
 const yes = byId('yes', HTMLButtonElement)
+/** There is one dialog, so a second question must not open while messages are listed for the first. */
+let isBusy = false
 yes.addEventListener('click', () => dialog.close('yes'))
 byId('no', HTMLButtonElement).addEventListener('click', () => dialog.close())
 
 /** @param {Choice} choice */
 export function buttonsFor(choice) {
   return ACTIONS.filter(({ states }) => states.includes(choice.state)).map((action) => {
-    const label = [action.verb, !choice.one && whole(choice.count), action.verb === 'Run' && 'now']
-      .filter(Boolean)
-      .join(' ')
     const press = async (/** @type {MouseEvent} */ { detail }) => {
       // The second click of a double click can meet the next row.
-      if (detail > 1) return
-      const isHarmless = choice.one && action.route === RUNS.route
-      if (isHarmless || (await confirms(action, choice, label)))
-        await report(() => change(action, choice))
+      if (detail > 1 || isBusy) return
+      isBusy = !choice.one
+      await report(() => steer(action, choice)).finally(() => {
+        if (!choice.one) isBusy = false
+      })
     }
-    return button({}, press, label)
+    return button({}, press, labelOf(action, choice))
   })
+}
+
+/** @type {(action: Action, choice: Choice) => string} */
+function labelOf({ verb }, { one, count }) {
+  return [verb, !one && whole(count), verb === 'Run' && 'now'].filter(Boolean).join(' ')
+}
+
+/** @type {(action: Action, shown: Choice) => Promise<void>} */
+async function steer(action, shown) {
+  const pages = shown.one ? [[shown.one.position]] : await pagesOf(shown)
+  const choice = { ...shown, count: pages.flat().length }
+  setText(outcome, choice.count === 0 ? `No such message is ${choice.state} any more.` : '')
+  if (choice.count === 0) return
+  const isHarmless = choice.one && action.route === RUNS.route
+  if (isHarmless || (await confirms(action, choice, labelOf(action, choice))))
+    await change(action, choice, pages)
 }
 
 /**
@@ -82,12 +98,11 @@ function confirms({ verb, effect }, { count, state, group, reason, one }, label)
   )
 }
 
-/** @type {(action: Action, choice: Choice) => Promise<void>} */
-async function change({ route, done }, choice) {
-  const { topic, group, state, count, one } = choice
+/** @type {(action: Action, choice: Choice, pages: number[][]) => Promise<void>} */
+async function change({ route, done }, { topic, group, state, count }, pages) {
   let changed = 0
   const summary = () => `${done} ${whole(changed)} of ${counted(count, 'message')}.`
-  for await (const positions of one ? [[one.position]] : pagesOf(choice)) {
+  for (const positions of pages) {
     const answer = await send('POST', route, {
       topic,
       group,
@@ -107,15 +122,18 @@ async function change({ route, done }, choice) {
 }
 
 /** @param {Choice} choice */
-async function* pagesOf({ topic, group, state, reason, count }) {
+async function pagesOf({ topic, group, state, reason, count }) {
+  const pages = []
   let after = /** @type {string | null | undefined} */ (undefined)
   for (let left = count; left > 0 && after !== null; ) {
+    setText(outcome, `Listing ${counted(left, 'message')} …`)
     const limit = Math.min(left, POSITIONS_PER_REQUEST)
     const page = await get('/queue/messages', { topic, group, state, reason, after, limit })
-    if (page.messages.length > 0) yield page.messages.map(({ position }) => position)
+    if (page.messages.length > 0) pages.push(page.messages.map(({ position }) => position))
     left -= page.messages.length
     after = page.next
   }
+  return pages
 }
 
 /** @param {() => Promise<void>} act */

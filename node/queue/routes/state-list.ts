@@ -52,7 +52,7 @@ export async function candidatesOf(api: QueueApi, listing: Listing): Promise<Can
       )
     case 'done': {
       const last = group.marks.positions
-        .values()
+        .keys()
         .reduce((one, other) => Math.max(one, other), group.frontier)
       return stored(api, listing, start ?? group.record.startedBy ?? group.frontier, last)
     }

@@ -68,17 +68,30 @@ test('a replay over two shards takes the matches that are done, once', async () 
     ])
     await shard.jobs.publish(Object.fromEntries(events))
     await shard.jobs.work({ topic: '*' })
-    await shard.jobs.publish({ later: { topic, delay_sec: 60, payload: { odd: 1 } } })
+    await shard.jobs.publish({ later: { topic, payload: { odd: 1 } } })
     shards.push(shard)
   }
   const replay = (...more) =>
     run(shards.map(({ url }) => url).join(';'), 'replay * --name fix --query odd:1', ...more)
 
-  expect(await replay()).toMatch(/not finished them: 1\n.*shard 1 of 2: .* replay 1,200 messages/s)
-  for (const count of [1_200, 0]) {
+  expect(await replay()).toMatch(/are not done: 1\n.*shard 1 of 2: .* replay 1,200 messages/s)
+  for (const { jobs } of shards) await jobs.work({ topic: '*' })
+  for (const count of [1_201, 0]) {
     expect(await replay('--yes')).toContain('exit 0')
     for (const { jobs } of shards) expect(await jobs.work({ topic: '*' })).toHaveLength(count)
   }
+})
+
+test('a replay undoes a discard, but runs no cancelled job before its time', async () => {
+  const { jobs, queue } = await start()
+  await jobs.work()
+  await jobs.publish({ now: {}, later: { run_at: '2099-01-01T00:00:00Z' } })
+  for (const id of ['now', 'later']) await queue(`discard jobs ${id}`)
+
+  expect(await queue('replay jobs --name undo --query topic:jobs --yes')).toBe(
+    'left out, because their run_at has not come: 1\nreplayed 1 of 1 message\nexit 0',
+  )
+  expect(await jobs.work()).toEqual(['now'])
 })
 
 test.each([
