@@ -38,6 +38,8 @@ export interface Handshake {
 export interface Delivery extends EncodedEvents {
   /** It should have had an id, and got the hash of its body instead. */
   readonly lacksId: boolean
+  /** With the `source_field` in its fingerprint, as an import from text would have stored it. */
+  readonly asImported?: EncodedEvents
 }
 
 export const DELIVERY_READER: Reader<DeliveryOptions, Delivery | Handshake> = {
@@ -65,13 +67,13 @@ function readDelivery(bytes: Uint8Array, options: DeliveryOptions): Delivery | H
   const id = sender.ids.map(at).find((one) => one !== undefined)
   const types = (id === undefined && sender.typesWithoutId) || sender.types
   const source = sender.source && at(sender.source)
-  const head = JSON.stringify({
+  const names = {
     topic: topicOf(hook, types.map(at)),
     event_id: id === undefined ? hash('sha256', body) : fitting(id),
     ...(source !== undefined && nameFault(source) === null && { source }),
-  })
+  }
   const lacksId = id === undefined && sender.typesWithoutId === undefined
-  const encode = (payload: string) => {
+  const encode = (payload: string, head = JSON.stringify(names)) => {
     const event = Buffer.from(`${head.slice(0, -1)},"payload":${payload}}`)
     return readPublish(event, { format: 'json', limits, receivedAtMs })
   }
@@ -81,7 +83,11 @@ function readDelivery(bytes: Uint8Array, options: DeliveryOptions): Delivery | H
     .flat()
     .map(field)
     .find((one) => one !== undefined)
-  return { ...(chosen === undefined ? event : withSource(event, fitting(chosen))), lacksId }
+  if (chosen === undefined) return { ...event, lacksId }
+  const delivery = { ...withSource(event, fitting(chosen)), lacksId }
+  if (!sender.sharesIds) return delivery
+  const head = JSON.stringify({ ...names, source: fitting(chosen) })
+  return { ...delivery, asImported: eventOf(payloads, decoded, (payload) => encode(payload, head)) }
 }
 
 /** With the first payload that an event can have. */

@@ -73,6 +73,9 @@ export class Receiver {
       this.#deliveries.count(hook.name, 'handshake')
       return read
     }
+    const { asImported } = read
+    if (asImported && ingested!.outcome.flags[0] === CONFLICT)
+      [ingested] = await commit(async () => [asImported])
     if (sharesIds && ingested!.outcome.flags[0] === CONFLICT) {
       const own = renamed(read, (id, fingerprint) => fitting(`${id}~${fingerprint}`))
       ;[ingested] = await commit(async () => [own])

@@ -517,6 +517,17 @@ describe('source_field', () => {
     expect(() => hooksWith('data..id')).toThrow('source_field')
   })
 
+  test('a redelivery is a duplicate of its event that was imported from text', async () => {
+    const old = await start({ hooks: hooksWith('user') })
+    const { node, deliver } = await start({ hooks: hooksWith('user') })
+    await old.deliver('github', '{"user":"ayu"}')
+    const [{ topic, event_id, source, payload }] = await old.events()
+    await node.publish({ topic, event_id, source, payload })
+
+    expect((await deliver('github', '{"user":"ayu"}')).body.outcome).toBe('duplicate')
+    expect((await deliver('github', '{"user":"budi"}')).body.outcome).toBe('accepted')
+  })
+
   test.each([
     ['on', undefined, 'data.id'],
     ['off', 'data.id', undefined],
