@@ -1,7 +1,7 @@
 // Reads the TLS certificate with which a node proves to clients who it is.
 
-import type { X509Certificate } from 'node:crypto'
-import { createSecureContext } from 'node:tls'
+import { X509Certificate } from 'node:crypto'
+import { createSecureContext, rootCertificates } from 'node:tls'
 import {
   isIssuedBy,
   isSame,
@@ -50,6 +50,7 @@ export function refuseWorse(
   next: ServerCertificate,
   present: ServerCertificate,
   nowMs: number,
+  roots: readonly string[] = rootCertificates,
 ): void {
   for (const link of next.chain) {
     const flaw = flawOf(link, nowMs)
@@ -65,12 +66,16 @@ export function refuseWorse(
       `TLS_CERT_FILE has intermediate CAs, but not its issuer ${showName(top.issuer)}`,
     )
   const issuer = present.chain.slice(1).find((link) => !isSelfSigned(link) && isIssuedBy(top, link))
-  if (issuer !== undefined && !isSelfSigned(top)) {
+  if (issuer !== undefined && !isSelfSigned(top) && !isIssuedByAny(top, roots)) {
     throw new Error(
       `TLS_CERT_FILE lacks the intermediate CA ${showName(issuer.subject)}; put it after the node's certificate`,
     )
   }
 }
+
+/** A public CA drops the cross-signed copy of its root once clients have that root. */
+const isIssuedByAny = (link: X509Certificate, roots: readonly string[]): boolean =>
+  roots.some((root) => isIssuedBy(link, new X509Certificate(root)))
 
 function flawOf(link: X509Certificate, nowMs: number): string | null {
   const named = `the certificate ${showName(link.subject)} in TLS_CERT_FILE`

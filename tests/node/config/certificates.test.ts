@@ -88,6 +88,18 @@ test('a renewal needs each intermediate of a longer chain', () => {
   )
 })
 
+test('a renewal may drop the cross-signed copy of a public root', () => {
+  const crossSigned = pki.authority('/CN=root', {
+    issuer: pki.authority('/CN=older root'),
+    renews: root,
+  })
+  const renew = (roots) =>
+    refuseWorse(chainOf(own, issuer), chainOf(own, issuer, crossSigned), LATER_MS, roots)
+
+  expect(() => renew([])).toThrow('lacks the intermediate CA "CN=root"')
+  expect(() => renew([root.cert])).not.toThrow()
+})
+
 test('a renewal that is not valid yet does not replace a certificate', () => {
   expect(() => refuseWorse(chainOf(own), chainOf(short), 0)).toThrow('valid only from')
 })
