@@ -200,7 +200,12 @@ const REFUSALS: ReadonlySet<ErrorCode> = new Set([
 /** Null if a later try may store the results. */
 export function refusalOf(error: unknown): ResultError | null {
   if (!(error instanceof SekaliError && REFUSALS.has(error.code))) return null
-  return refused(error)
+  return isOfOlderNode(error) ? null : refused(error)
+}
+
+/** This client has checked the field, so a node that calls it unknown is yet to be upgraded. */
+function isOfOlderNode({ message }: SekaliError): boolean {
+  return /(?:run_at|delay_sec)"? is no field of an event/.test(message)
 }
 
 export function conflictOf({ message, given, encoded: { topic, eventId } }: Result): ResultError {

@@ -4,6 +4,7 @@ Results of the message's shard go into the ack, atomically. Others are published
 their stable ids deduplicate them after a redelivery.
 """
 
+import re
 from dataclasses import replace
 from hashlib import sha256
 
@@ -50,6 +51,8 @@ async def acknowledge(
         body = {**names, **results, "token": message.lease.token, "positions": [message.position]}
         ack = (await cluster.call("POST /queue/ack", body)).body
     except SekaliError as error:
+        if re.search('(run_at|delay_sec)"? is no field of an event', error.detail):
+            raise  # The node is yet to be upgraded, so a later delivery can succeed.
         is_misplaced = error.code in ("forbidden", "other_shard", "spans_shards")
         if events and (is_misplaced or isinstance(error, InvalidRequest)):
             raise ResultError("result_refused", f"the result cannot be stored: {error}") from error
