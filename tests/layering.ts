@@ -30,10 +30,10 @@ export const ORDER: Readonly<Record<string, string>> = {
   'node/machine':
     'digest-sum.ts erasures/ records/contract.ts formats/ records/ images.ts packs/ state-options.ts ids/ events/ search/ columns/ cold/ purge/ queries/ ./',
   'node/queue': 'replicated/ local/ routes/ ./',
-  'node/page': 'common/ explorer/ status/ ./',
+  'node/page': 'common/ explorer/ jobs/ status/ ./',
   cluster:
     'commands.mjs node-flags.mjs node-version.mjs setup.mjs packaging/ commands/common/ commands/input/ ' +
-    'shipper/ commands/compare/ commands/backup/ local/ verify/ledger/ commands/publish/ commands/search/ ' +
+    'shipper/ commands/compare/ commands/backup/ local/ verify/ledger/ commands/publish/ commands/search/ commands/queue/ ' +
     'verify/chaos/ verify/bench/ verify/soak/ commands/ ./',
 }
 

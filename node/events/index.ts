@@ -19,7 +19,7 @@ export { messageJson } from '../machine/formats/event-json.ts'
 export { eventKey } from '../machine/formats/event-key.ts'
 export type { EntryOutcome, EntryResult } from '../machine/formats/results.ts'
 export { PAGE_BYTES_MAX } from '../machine/queries/queries.ts'
-export type { EventReader, Page, PageQuery, RenderEvent } from '../machine/queries/types.ts'
+export type { EventReader, RenderEvent } from '../machine/queries/types.ts'
 
 interface OpenedEvents extends Opened {
   readonly subscribers: Subscribers

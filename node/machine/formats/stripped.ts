@@ -104,12 +104,7 @@ export function deletedEvents(count: number): Uint8Array {
 }
 
 /** What the topic of this event has had up to here. Null if no earlier event of it is deleted. */
-export function topicTotalsIn({
-  isStripped,
-  bytes,
-  payloadAt,
-  end,
-}: EventCursor): TopicCount | null {
+function topicTotalsIn({ isStripped, bytes, payloadAt, end }: EventCursor): TopicCount | null {
   const at = payloadAt + SIZE_BYTES
   if (!isStripped || end < at + TOTALS_BYTES) return null
   return {

@@ -11,7 +11,7 @@ export function withoutRuns(id: string, content: Map<string, Uint8Array>): Map<s
   const values = new Map<number, Uint8Array>()
   const runs = [...content].filter(([key]) => isRun(Buffer.from(key, 'latin1')))
   if (runs.length === 0) return content
-  if (content.get('mformat')?.[0] !== FORMAT_WITH_RUNS)
+  if ((content.get('mformat')?.[0] ?? 0) < FORMAT_WITH_RUNS)
     broken('I12', `an older release would open the runs of ${id}`)
   for (const [key, value] of content) {
     if (key[0] !== 'e') continue

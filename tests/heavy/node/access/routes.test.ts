@@ -40,6 +40,13 @@ const NAMES_NOTHING: readonly string[] = ['POST /locks/renew', 'POST /queue/exte
 /** One right alone is not enough for it; tests/node/backup/routes.test.ts has its own clients. */
 const NEEDS_TWO: readonly string[] = ['GET /backup']
 
+/** Any one of these is enough. */
+const TAKES_EITHER = {
+  'GET /queue/groups': ['read', 'work', 'observe'],
+  'GET /queue/messages': ['read', 'work'],
+  'GET /queue/reasons': ['work'],
+}
+
 /** The status for a client, by name; null: without a token. */
 async function statusFor(node: TestNode, route: string, client: string | null): Promise<number> {
   const shown = CASES.find((one) => one.route === route && one.document === 'openapi')!
@@ -65,7 +72,9 @@ describe('every route × every right', () => {
     const stranger = await statusFor(node, route, STRANGER)
     const nobody = await statusFor(node, route, null)
 
-    if (needs === 'nothing' || needs === 'token') {
+    if (route in TAKES_EITHER) {
+      expect([answered, stranger]).toEqual([TAKES_EITHER[route], 403])
+    } else if (needs === 'nothing' || needs === 'token') {
       expect(answered).toEqual(RIGHTS)
       expect(isRefused(stranger)).toBe(false)
     } else {
