@@ -6,9 +6,10 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, suppress
-from itertools import takewhile
+from itertools import repeat, takewhile
 
 import httpx
+import pytest
 import sekali
 from sekali import Event
 
@@ -118,3 +119,11 @@ def test_results_a_counter_and_a_follower_stay_exact(cluster, client, nodes, top
 def is_drained(node, topic):
     [group] = httpx.get(f"{node}/queue/groups?topic={topic}", trust_env=False).json()["groups"]
     return not any(group[state] for state in ("waiting", "held", "retrying", "dead"))
+
+
+def test_a_response_that_trickles_ends_at_the_timeout_of_its_call():
+    endless = httpx.MockTransport(lambda _: httpx.Response(200, content=repeat(b"")))
+    client = sekali.Sekali(["http://n1"], timeout=0.5, transport=endless)
+
+    with client, pytest.raises(sekali.OutcomeUnknown, match="too slowly"):
+        client.publish("orders", {})

@@ -5,11 +5,13 @@ import logging
 import socket
 import threading
 from contextlib import closing
+from datetime import timedelta
 from subprocess import PIPE
 
 import httpx
 import pytest
 import sekali
+import structlog
 from sekali._log_shipper import Shipper
 
 from fakes import NODES, LosesFirstResponse, ok, problem
@@ -51,7 +53,76 @@ def test_extra_and_exceptions_become_fields_that_a_search_finds(client, nodes, t
     assert "[1934464 characters cut]" in found["long"]
 
 
-def test_a_bad_record_costs_only_itself(client, nodes, topic, capsys):
+def test_structured_records_keep_their_fields_and_their_own_level(client, nodes, topic):
+    cart = {"id": 7, "age": timedelta(hours=1)}
+    cart["cart"] = cart
+    with closing(sekali.LogHandler(nodes, topic=topic)) as handler:
+        log = logger_of(handler)
+        structlog.wrap_logger(log, [structlog.processors.JSONRenderer()]).error("json", order=7)
+        log.error({"event": "dict", "order": 7, "level": "info"})
+        log.error("nested", extra={"cart": cart})
+        log.error("ticket", extra={"severity": "info"})
+        log.log(45, "custom")
+        log.info("{calm", extra={"severity": "critical"})
+
+    def found(query):
+        return [each["message"] for each in stored(client, topic, q=query)]
+
+    assert found("order:7") == ["json", "dict"]
+    assert found('cart.id:7 cart.age:"1:00:00"') == ["nested"]
+    assert found("level:>=error") == ["json", "dict", "nested", "ticket", "custom"]
+    assert found("level:info severity:critical") == ["{calm"]
+
+
+def test_behind_a_queue_no_request_causes_a_record(client, nodes, topic):
+    code = f"""
+import logging.handlers, queue, sekali
+records = queue.Queue()
+handler = sekali.LogHandler(topic="{topic}")
+logging.basicConfig(level="DEBUG", handlers=[logging.handlers.QueueHandler(records)])
+logging.handlers.QueueListener(records, handler).start()
+logging.error("one")
+for _ in range(2):
+    records.join()
+    handler.flush()
+"""
+    with python(nodes, "-c", code) as program:
+        assert program.wait() == 0
+
+    assert len(stored(client, topic)) == 1
+
+
+def test_the_crashes_of_a_thread_and_of_the_program_are_stored_once(client, nodes, topic):
+    code = f"""
+import threading, sekali
+sekali.capture_logs("{topic}")
+sekali.capture_logs("{topic}")
+thread = threading.Thread(target=int, args=["x"])
+thread.start()
+thread.join()
+1 / 0
+"""
+    with python(nodes, "-c", code, stderr=PIPE) as program:
+        assert program.communicate()[1].count("Traceback") == 2
+
+    kinds = [each["exception"]["type"] for each in stored(client, topic, q="level:fatal")]
+    assert kinds == ["ValueError", "ZeroDivisionError"]
+
+
+def test_a_blocking_handler_needs_no_exit_hook(client, nodes, topic):
+    code = f"""
+import logging, os, sekali
+sekali.capture_logs("{topic}", blocking=True)
+logging.error("last")
+os._exit(0)
+"""
+    with python(nodes, "-c", code) as program:
+        assert program.wait() == 0
+
+    assert len(stored(client, topic)) == 1
+
+
+def test_a_bad_record_costs_only_itself(client, nodes, topic, capfd):
     with closing(sekali.LogHandler(nodes, topic=topic)) as handler:
         log = logger_of(handler)
         log.info("a")
@@ -61,10 +132,11 @@ def test_a_bad_record_costs_only_itself(client, nodes, topic, capsys):
 
     assert [each["message"] for each in stored(client, topic)] == ["a", "b"]
     assert handler.dropped == 2
-    assert "invalid_event" in capsys.readouterr().err
+    assert "invalid_event" in capfd.readouterr().err
 
 
-def test_a_hanging_node_blocks_nobody_and_the_overflow_is_counted(capsys):
+def test_a_hanging_node_blocks_nobody_and_the_overflow_is_counted(capfd, monkeypatch):
+    monkeypatch.setattr("sekali._log_shipper.REPORT_SECONDS", PATIENCE_SECONDS)
     entered, thawed, sent = threading.Event(), threading.Event(), []
 
     def respond(request):
@@ -78,20 +150,21 @@ def test_a_hanging_node_blocks_nobody_and_the_overflow_is_counted(capsys):
         for n in range(1_000):
             logger_of(handler).info("%03d", n)
             assert entered.wait(PATIENCE_SECONDS)
+        assert "dropped 1 log records" in capfd.readouterr().err
         thawed.set()
 
     assert 10 < len(sent) < 100
     assert sent == list(range(1_000 - handler.dropped))
-    assert f"dropped {handler.dropped} log records" in capsys.readouterr().err
+    assert f"dropped {handler.dropped - 1} log records" in capfd.readouterr().err
 
 
-def test_a_wrong_token_is_reported(capsys):
+def test_a_wrong_token_is_reported(capfd):
     transport = httpx.MockTransport(lambda _: problem(401, "unauthenticated"))
     with closing(sekali.LogHandler(NODES, topic="logs", transport=transport)) as handler:
         logger_of(handler).info("a")
 
     assert handler.dropped == 1
-    assert "unauthenticated" in capsys.readouterr().err
+    assert "unauthenticated" in capfd.readouterr().err
 
 
 @pytest.mark.parametrize("method", ["os.fork", "fork", "forkserver", "spawn"])
@@ -134,7 +207,7 @@ logging.error("b")
 def test_a_backlog_passes_a_link_that_is_too_slow_for_a_full_batch():
     sent = []
 
-    def send(body):
+    def send(body, _seconds):
         if len(body) > 20_000:
             raise sekali.OutcomeUnknown("outcome_unknown", "timed out")
         sent.extend(map(int, json.loads(body)))
@@ -212,7 +285,7 @@ def test_the_worker_of_a_pool_waits_for_a_silent_node_only_once():
     with socket.create_server(("127.0.0.1", 0)) as silent:
         url = f"http://127.0.0.1:{silent.getsockname()[1]}"
         with python([url], "-c", POOL.format("logs", 0.2, 1), stderr=PIPE) as program:
-            assert program.communicate()[1].count("lost if the pool ends first") == 1
+            assert program.communicate()[1].count("lost if this process ends first") == 1
 
 
 def test_the_end_of_a_pool_loses_no_record_of_a_renamed_worker(client, nodes, topic):
@@ -223,10 +296,10 @@ def test_the_end_of_a_pool_loses_no_record_of_a_renamed_worker(client, nodes, to
     assert len(stored(client, topic)) == 40
 
 
-def test_the_worker_of_a_pool_does_not_wait_under_the_lock_of_another_handler(nodes, topic):
+def test_the_worker_of_a_pool_can_wait_under_the_lock_of_another_handler(nodes, topic):
     code = f"""
 import logging.handlers, multiprocessing, sekali
-target = sekali.LogHandler(topic="{topic}", flush_timeout=2)
+target = sekali.LogHandler(topic="{topic}", flush_timeout={PATIENCE_SECONDS})
 logging.basicConfig(level="DEBUG", handlers=[logging.handlers.MemoryHandler(9, target=target)])
 with multiprocessing.get_context("fork").Pool(1) as pool:
     pool.apply(logging.error, ["failed"])

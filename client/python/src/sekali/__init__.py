@@ -15,6 +15,7 @@ from ._failures import GiveUp as GiveUp
 from ._failures import RetryLater as RetryLater
 from ._lease import Lease as Lease
 from ._lease import Lock as Lock
+from ._log_capture import capture_logs as capture_logs
 from ._log_handler import LogHandler as LogHandler
 from ._message import Message as Message
 from ._models import Event as Event

@@ -90,7 +90,8 @@ class Cluster:
                 break
             try:
                 seconds = min(left, allowed[node] + wait)
-                reply = await self._attempt(self._urls[node], route, content, query, seconds)
+                limits = {"timeout": httpx.Timeout(seconds).as_dict(), "deadline": deadline}
+                reply = await self._attempt(self._urls[node], route, content, query, limits)
                 reply.repeated = in_doubt
                 self.runtime.failure = ""
                 return reply
@@ -135,7 +136,7 @@ class Cluster:
         route: str,
         content: bytes | None,
         query: dict[str, Any] | None,
-        seconds: float,
+        limits: dict[str, Any],
     ) -> Reply:
         method, path = route.split()
         try:
@@ -144,7 +145,7 @@ class Cluster:
             )
         except httpx.InvalidURL as cause:
             raise InvalidRequest("invalid_request", str(cause)) from cause
-        request.extensions["timeout"] = httpx.Timeout(seconds).as_dict()
+        request.extensions.update(limits)
         try:
             response = await self.runtime.send(request)
         except httpx.RequestError as cause:

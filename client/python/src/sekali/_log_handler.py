@@ -6,6 +6,7 @@ import math
 import multiprocessing.util
 import os
 import socket
+import sys
 import threading
 import time
 import weakref
@@ -15,7 +16,7 @@ from ssl import SSLContext
 import httpx
 
 from ._log_record import payload_of
-from ._log_shipper import Shipper, ShipperThread, warn
+from ._log_shipper import THREAD_NAME, Shipper, warn
 from ._models import Event
 from ._on_threads import OnThreads, run
 from ._router import WILDCARDS, Router, levels
@@ -24,6 +25,7 @@ from ._wire import NAME_LENGTH_MAX, encode, event_fields
 
 BUFFER_BYTES = 16 * 1024 * 1024
 FLUSH_SECONDS = 10.0
+THREADLESS_RETRY_SECONDS = 60.0
 
 
 class LogHandler(logging.Handler):
@@ -38,6 +40,7 @@ class LogHandler(logging.Handler):
         source: str | None = None,
         buffer_bytes: int = BUFFER_BYTES,
         flush_timeout: float = FLUSH_SECONDS,
+        blocking: bool = False,
         token: str | None = None,
         verify: SSLContext | bool = True,
         transport: httpx.BaseTransport | None = None,
@@ -55,9 +58,9 @@ class LogHandler(logging.Handler):
         self._topic = topic
         self._source = source
         self._host = socket.gethostname()
-        self._reset()
+        self._is_blocking = blocking
+        self._shippers: dict[int, Shipper] = {}
         super().__init__(level)
-        self._shipper.start()  # The first record may come at the exit, when no thread can start.
         _handlers.add(self)
 
     @property
@@ -67,7 +70,7 @@ class LogHandler(logging.Handler):
 
     def handle(self, record: logging.LogRecord) -> bool:
         # The base class would take the lock that `logging.shutdown` holds during a flush.
-        passed = not isinstance(threading.current_thread(), ShipperThread) and self.filter(record)
+        passed = record.threadName != THREAD_NAME and self.filter(record)
         if passed:
             self.emit(passed if isinstance(passed, logging.LogRecord) else record)
         return bool(passed)
@@ -79,21 +82,22 @@ class LogHandler(logging.Handler):
             created = datetime.fromtimestamp(record.created, timezone.utc)
             event = Event(self._topic, payload, source=self._source, timestamp=created)
             self._shipper.add(encode(event_fields(event)))
-            if _is_pool_worker() and not self._shipper.is_stalled and not _is_within_handler():
-                self.flush()
-                if self._shipper.is_stalled:
-                    warn("log records are not stored yet, and are lost if the pool ends first")
         except Exception as error:
             self._shipper.drop(1, repr(error))
             self.handleError(record)
+        else:
+            self._ship()
 
     def flush(self) -> None:
         """Waits until the buffered records are stored, for at most `flush_timeout` seconds."""
-        if self._exit_deadline is not None:
-            self._shipper.flush(self._exit_deadline - time.monotonic())
-            self._shipper.abandon(self._runtime.failure)
+        shipper = self._shipper
+        if shipper.exit_seconds is not None:
+            start = time.monotonic()
+            shipper.flush(shipper.exit_seconds)
+            shipper.exit_seconds -= time.monotonic() - start
+            shipper.abandon(self._runtime.failure)
         elif not _is_configuring():
-            self._shipper.flush(self._flush_seconds)
+            shipper.flush(self._flush_seconds)
 
     def close(self) -> None:
         """Flushes, and ends the thread.
@@ -105,13 +109,32 @@ class LogHandler(logging.Handler):
         self._shipper.close()
         super().close()
 
-    def _send(self, body: bytes) -> None:
-        cluster = run(self._router.cluster_of(self._topic))
-        run(cluster.call("POST /publish", body))
+    @property
+    def _shipper(self) -> Shipper:
+        """A child leaves old records to its parent. uWSGI forks without Python's hooks."""
+        pid = os.getpid()
+        return self._shippers.get(pid) or self._shippers.setdefault(
+            pid, Shipper(self._send, self._runtime.disconnect, self._buffer_bytes)
+        )
 
-    def _reset(self) -> None:
-        self._shipper = Shipper(self._send, self._runtime.disconnect, self._buffer_bytes)
-        self._exit_deadline: float | None = None
+    def _ship(self) -> None:
+        """Waits for the cluster only where the record might not be sent later."""
+        shipper = self._shipper
+        if shipper.exit_seconds is not None:
+            return self.flush()
+        stalled_at = shipper.stalled_at
+        if _may_have_thread() and shipper.start():
+            waits = stalled_at is None and (self._is_blocking or _ends_without_hooks())
+        else:
+            waits = stalled_at is None or time.monotonic() - stalled_at > THREADLESS_RETRY_SECONDS
+        if waits:
+            self.flush()
+            if shipper.stalled_at is not None:
+                warn("log records are not stored yet, and are lost if this process ends first")
+
+    def _send(self, body: bytes, seconds: float) -> None:
+        cluster = run(self._router.cluster_of(self._topic, seconds))
+        run(cluster.call("POST /publish", body, timeout=seconds))
 
 
 _handlers: weakref.WeakSet[LogHandler] = weakref.WeakSet()
@@ -119,40 +142,34 @@ _handlers: weakref.WeakSet[LogHandler] = weakref.WeakSet()
 
 def _is_configuring() -> bool:
     """`dictConfig` flushes under the lock of `logging`, which the sending thread needs, too."""
-    return _holds(getattr(logging, "_lock", None))
-
-
-def _is_within_handler() -> bool:
-    """A `MemoryHandler` passes records on under its lock, which httpcore needs to log."""
-    return any(_holds(getattr(each(), "lock", None)) for each in vars(logging)["_handlerList"][:])
-
-
-def _holds(lock: object) -> bool:
-    is_owned = getattr(lock, "_is_owned", None)
+    is_owned = getattr(getattr(logging, "_lock", None), "_is_owned", None)
     return bool(is_owned and is_owned())
 
 
-def _is_pool_worker() -> bool:
-    """The end of `with Pool()` kills its workers, and no hook of theirs runs before."""
+def _may_have_thread() -> bool:
+    """A thread in uWSGI's master can deadlock the workers, which may also have threads disabled."""
+    uwsgi = sys.modules.get("uwsgi")
+    if uwsgi is None or not hasattr(uwsgi, "worker_id"):
+        return True
+    return bool(uwsgi.worker_id() and uwsgi.has_threads)
+
+
+def _ends_without_hooks() -> bool:
+    """RQ and Celery end their children with `os._exit`, and `with Pool()` kills its workers."""
+    if "RQ_JOB_ID" in os.environ:
+        return True
     process = multiprocessing.current_process()
     # A program may rename its workers, and a spawned one has no target while it imports.
     module = getattr(getattr(process, "_target", None), "__module__", None)
     return module == "multiprocessing.pool" or "PoolWorker-" in process.name
 
 
-def _after_fork() -> None:
-    """The child lacks the thread, may have a held lock, and leaves old records to its parent."""
-    for handler in _handlers:
-        handler._reset()
-
-
 def _at_exit() -> None:
-    now = time.monotonic()
+    start = time.monotonic()
     for handler in list(_handlers):
-        handler._exit_deadline = handler._exit_deadline or now + handler._flush_seconds
+        if handler._shipper.exit_seconds is None:
+            handler._shipper.exit_seconds = handler._flush_seconds - (time.monotonic() - start)
         handler.flush()
-        # Later hooks rely on `logging.shutdown`, from whose list `dictConfig` removes handlers.
-        vars(logging)["_addHandlerRef"](handler)
 
 
 def _hook_multiprocessing(_: object) -> None:
@@ -166,5 +183,3 @@ def _hook_multiprocessing(_: object) -> None:
 atexit.register(_at_exit)
 _hook_multiprocessing(None)
 multiprocessing.util.register_after_fork(LogHandler, _hook_multiprocessing)
-if hasattr(os, "register_at_fork"):
-    os.register_at_fork(after_in_child=_after_fork)

@@ -9,7 +9,7 @@ from typing import Any
 
 import httpx
 
-from ._runtime import POOL, Channel, Runtime, Task
+from ._runtime import POOL, Channel, Runtime, Task, TimedBody
 
 
 class OnAsyncio(Runtime):
@@ -25,6 +25,7 @@ class OnAsyncio(Runtime):
         if self._loop is not asyncio.get_running_loop():
             raise RuntimeError("an AsyncSekali serves one event loop; create one for each")
         async with aclosing(await self.transport.handle_async_request(request)) as response:
+            response.stream = TimedBody(response.stream, request, self.monotonic)
             await response.aread()
         return response
 

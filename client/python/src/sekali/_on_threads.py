@@ -12,7 +12,7 @@ from typing import Any, cast
 
 import httpx
 
-from ._runtime import POOL, Channel, Runtime, T, Task
+from ._runtime import POOL, Channel, Runtime, T, Task, TimedBody
 
 
 def run(work: Coroutine[Any, Any, T]) -> T:
@@ -45,6 +45,7 @@ class OnThreads(Runtime):
         pid = os.getpid()
         transport = self._by_process.get(pid) or self._by_process.setdefault(pid, self._connect())
         with closing(transport.handle_request(request)) as response:
+            response.stream = TimedBody(response.stream, request, self.monotonic)
             response.read()
         return response
 

@@ -22,7 +22,7 @@ class Router:
             for number, cluster in enumerate(self.shards):
                 cluster.shard = number, len(self.shards)
 
-    async def cluster_of(self, name: str) -> Cluster:
+    async def cluster_of(self, name: str, timeout: float | None = None) -> Cluster:
         if not isinstance(name, str):
             raise InvalidRequest("invalid_request", f"a topic or lock must be a str, not {name!r}")
         level, first = levels(name)[0], self.shards[0]
@@ -35,7 +35,7 @@ class Router:
                 raise ShardError("spans_shards", detail)
         if len(self.shards) == 1:
             return first
-        places = await self._placement()
+        places = await self._placement(timeout)
         return self.shards[places.get(level, _by_hash(level, len(self.shards)))]
 
     async def clusters_of(self, pattern: str) -> list[Cluster]:
@@ -44,9 +44,9 @@ class Router:
             return self.shards
         return [await self.cluster_of(pattern)]
 
-    async def _placement(self) -> dict[str, int]:
+    async def _placement(self, timeout: float | None = None) -> dict[str, int]:
         if self._places is None:
-            shard = (await self._any.call("GET /cluster")).body["shard"]
+            shard = (await self._any.call("GET /cluster", timeout=timeout)).body["shard"]
             if shard["of"] != len(self.shards):
                 detail = f"{len(self.shards)} shards are listed, but the nodes report {shard['of']}"
                 raise ShardError("wrong_shards", detail)

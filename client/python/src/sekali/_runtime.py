@@ -8,7 +8,7 @@ Requests go straight to a transport of httpx, whose clients would log each of th
 
 import time
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Coroutine
+from collections.abc import AsyncIterator, Callable, Coroutine, Iterator
 from random import SystemRandom
 from typing import Any, Protocol, TypeVar
 
@@ -16,9 +16,36 @@ import httpx
 
 T = TypeVar("T")
 
-IDLE_CONNECTIONS_MAX = 64
-# The pool has no other limit, because a renewal must never queue behind long polls.
-POOL = httpx.Limits(max_connections=None, max_keepalive_connections=IDLE_CONNECTIONS_MAX)
+# A renewal must never queue behind long polls, and httpcore counts busy connections against the
+# limit of idle ones. It closes those that have been idle for five seconds.
+POOL = httpx.Limits(max_connections=None, max_keepalive_connections=None)
+
+
+class TimedBody(httpx.SyncByteStream, httpx.AsyncByteStream):
+    """Ends a response at the deadline of its call. A timeout of httpx holds for each read alone."""
+
+    def __init__(self, stream: Any, request: httpx.Request, now: Callable[[], float]) -> None:
+        self._stream = stream
+        self._deadline = request.extensions["deadline"]
+        self._now = now
+
+    def __iter__(self) -> Iterator[bytes]:
+        return map(self._in_time, self._stream)
+
+    async def __aiter__(self) -> AsyncIterator[bytes]:
+        async for chunk in self._stream:
+            yield self._in_time(chunk)
+
+    def close(self) -> None:
+        self._stream.close()
+
+    async def aclose(self) -> None:
+        await self._stream.aclose()
+
+    def _in_time(self, chunk: bytes) -> bytes:
+        if self._now() > self._deadline:
+            raise httpx.ReadTimeout("the response arrives too slowly")
+        return chunk
 
 
 class Channel(Protocol[T]):
