@@ -58,7 +58,7 @@ export function readingOfBody(record: LogRecord, { limits, times }: Decoding): R
   if (text === '' || (hasBytes && text.includes('\0'))) return null
   const line = text.startsWith('{') ? lineOf(text, limits) : undefined
   const read = readText(text, limits, line)
-  const isPlain = read.fields === null && read.wrapper === null
+  const isPlain = read.fields === null && read.wrapper === null && read.row?.level === undefined
   const level = isPlain || severityNumber !== 0 ? undefined : hiddenLevelOf(read)
   const isAsParsed = read.wrapper === null && read.inner === null && level === undefined
   let decoded =
@@ -88,7 +88,7 @@ function membersOf(
   level: Level | undefined,
   limits: ValueLimits,
 ): string {
-  if (read.fields === null && read.wrapper === null) return ''
+  if (read.fields === null && read.wrapper === null && level === undefined) return ''
   const isWrappedText = read.format === 'text' && read.wrapper?.isReadable === false
   const text = isWrappedText ? quoted(read.text) : ''
   const fields = read.format === 'json' ? merged(read, level, limits) : flat(read, level)
@@ -101,7 +101,7 @@ function membersOf(
 function flat({ wrapper, format, fields }: LogLine, level: Level | undefined): string {
   if (wrapper === null && level === undefined) return JSON.stringify(fields)
   // The fields of a known server have no level, and a spread would cost more than the JSON.
-  if (wrapper === null && format === 'text')
+  if (wrapper === null && format === 'text' && fields !== null)
     return `{"level":"${level}",${JSON.stringify(fields).slice(1)}`
   return JSON.stringify({ [levelKeyBeside(fields)]: level, ...wrapper?.fields, ...fields })
 }

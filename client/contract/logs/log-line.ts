@@ -5,11 +5,18 @@
 
 import { isObject } from '../is-object.ts'
 import { uncoloured } from './colours.mjs'
-import { GO_SERVER_PANIC, LEVEL_MARKS, type Level, levelInText } from './log-level.mjs'
+import { ACCESS_FORMATS, type TextFormat } from './log-formats.ts'
+import { GO_SERVER_PANIC, isAtLeast, LEVEL_MARKS, type Level, levelInText } from './log-level.mjs'
 import { messageOf, statedLevelOf } from './log-record.mjs'
-import { fieldsInText, logfmtFields } from './log-text.ts'
+import { knownLine, logfmtFields } from './log-text.ts'
 import { TIME_FIELDS, type TimeReader } from './log-time.ts'
-import { dockerWrapperOf, prefixOf, type Wrapper, withoutNewline } from './log-wrappers.ts'
+import {
+  dockerWrapperOf,
+  journalWrapperOf,
+  prefixOf,
+  type Wrapper,
+  withoutNewline,
+} from './log-wrappers.ts'
 
 type Fields = Readonly<Record<string, unknown>>
 
@@ -22,6 +29,8 @@ export interface LogLine {
   readonly fields: Fields | null
   /** The line of a file that a shipper has put into this record. */
   readonly inner: LogLine | null
+  /** For plain text of a known program. */
+  readonly row?: TextFormat | undefined
 }
 
 interface Reading {
@@ -47,17 +56,29 @@ export function readContent(
   const text = uncoloured(content)
   const object = objectIn(text, reading)
   if (object !== null) {
-    const shipped = reading.isInner ? undefined : shippedLineIn(object)
-    const inner =
-      typeof shipped === 'string'
-        ? readLine(shipped.toWellFormed(), { ...reading, isInner: true })
-        : null
+    const inner = reading.isInner ? null : innerOf(object, reading)
     return { text, wrapper, format: 'json', fields: object, inner }
   }
   const pairs = logfmtFields(text)
-  return pairs === null
-    ? { text, wrapper, format: 'text', fields: fieldsInText(text), inner: null }
-    : { text, wrapper, format: 'logfmt', fields: objectOf(pairs), inner: null }
+  if (pairs !== null)
+    return { text, wrapper, format: 'logfmt', fields: objectOf(pairs), inner: null }
+  const known = knownLine(text)
+  return {
+    text,
+    wrapper,
+    format: 'text',
+    fields: known?.fields ?? null,
+    inner: null,
+    row: known?.row,
+  }
+}
+
+function innerOf(object: Fields, reading: Reading): LogLine | null {
+  const shipped = shippedLineIn(object)
+  if (typeof shipped === 'string')
+    return readLine(shipped.toWellFormed(), { ...reading, isInner: true })
+  const wrapper = journalWrapperOf(object.MESSAGE)
+  return wrapper && readContent(wrapper.content, wrapper, { ...reading, isInner: true })
 }
 
 /** Several times faster than Object.fromEntries(), which only `__proto__` needs. */
@@ -92,14 +113,11 @@ export function layersOf({ text, wrapper, format, fields, inner }: LogLine): str
   return inner === null ? layers : [...layers, ...layersOf(inner)]
 }
 
-export function levelOfLine({ text, format, fields, inner }: LogLine): Level | undefined {
-  if (format === 'text' || fields === null) {
-    const status = fields?.status
-    if (typeof status !== 'number') return levelInText(text)
-    // Behind its quote, a request has the words of a stranger.
-    return status >= 500 ? 'error' : (levelInText(text.slice(0, text.indexOf('"'))) ?? 'info')
-  }
+export function levelOfLine(line: LogLine): Level | undefined {
+  const { text, format, fields, inner } = line
+  if (format === 'text' || fields === null) return levelOfText(line)
   const stated = statedLevelOf(fields)
+  if ((stated ?? 'info') === 'info' && hasServerError(fields)) return 'error'
   if (stated === 'info' && typeof fields.msg === 'string' && fields.msg.includes(GO_SERVER_PANIC))
     return 'error'
   // To journald, all that a service prints is info.
@@ -109,6 +127,24 @@ export function levelOfLine({ text, format, fields, inner }: LogLine): Level | u
     levelOfMongo(fields) ??
     levelInText(messageOf(fields) ?? (format === 'json' ? '' : text))
   )
+}
+
+function levelOfText({ text, fields, row }: LogLine): Level | undefined {
+  const status = fields?.status
+  // Behind its quote, a request has the words of a stranger.
+  if (typeof status === 'number')
+    return status >= 500 ? 'error' : (levelInText(text.slice(0, text.indexOf('"'))) ?? 'info')
+  const named = levelInText(text)
+  return row?.level === undefined || isAtLeast(named, row.level) ? named : row.level
+}
+
+function hasServerError(fields: Fields): boolean {
+  return ACCESS_FORMATS.some(({ status: [key, inner], beside }) => {
+    const outer = fields[key]
+    const value = inner === undefined ? outer : isObject(outer) && outer[inner]
+    const status = typeof value === 'object' ? 0 : Number(value)
+    return status >= 500 && status < 600 && beside.some((name) => name in fields)
+  })
 }
 
 /** For a level that the reader has found. `severity` outranks the line's own `level`. */

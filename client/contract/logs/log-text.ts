@@ -1,31 +1,26 @@
-// The fields of a log line that is no JSON: logfmt, access logs, and the durations of PostgreSQL.
+// The fields of a log line that is no JSON: logfmt, or a row of log-formats.ts.
 
-/** The Common Log Format of nginx and Apache, perhaps behind a virtual host; or uvicorn's. */
-const BEFORE_REQUEST =
-  /^(?:(?:\S{1,255} )?(\S{1,255}) \S{1,64} \S{1,255} \[[^\]]{20,32}\]|\[[^\]]{20,32}\]|[A-Z]{4,8}: {1,8}(\S{1,64}):\d{1,5} -) "/
-const REQUEST = /^([A-Z]{1,16}) ([^\s?]+)/
-const RESPONSE = /" ([1-5]\d\d)(?: (\d{1,15}))?(?: |$)/g
-const DURATION = /LOG: {2}duration: (\d{1,12}\.\d{3}) ms/
+import { NUMERIC_FIELDS, TEXT_FORMATS, type TextFormat } from './log-formats.ts'
 
-export function fieldsInText(line: string): Record<string, string | number> | null {
-  const before = line.includes('" ') ? BEFORE_REQUEST.exec(line) : null
-  if (before === null) {
-    const duration = DURATION.exec(line)
-    return duration && { duration_ms: Number(duration[1]) }
+export interface KnownLine {
+  readonly row: TextFormat
+  readonly fields: Readonly<Record<string, string | number>> | null
+}
+
+export function knownLine(line: string): KnownLine | null {
+  for (const row of TEXT_FORMATS) {
+    const match = line.includes(row.mark) ? row.pattern.exec(line) : null
+    if (match !== null) return { row, fields: match.groups ? fieldsOf(match.groups) : null }
   }
-  RESPONSE.lastIndex = before[0].length
-  let response = RESPONSE.exec(line)
-  // Apache escapes a quote within the request.
-  while (response !== null && line[response.index - 1] === '\\') response = RESPONSE.exec(line)
-  if (response === null) return null
-  const request = REQUEST.exec(line.slice(before[0].length, response.index))
-  const fields: Record<string, string | number> = request
-    ? { method: request[1]!, path: request[2]! }
-    : {}
-  const client = before[1] ?? before[2]
-  fields.status = Number(response[1])
-  if (response[2] !== undefined) fields.bytes = Number(response[2])
-  if (client !== undefined) fields.client = client
+  return null
+}
+
+function fieldsOf(groups: Record<string, string | undefined>): KnownLine['fields'] {
+  const fields: Record<string, string | number> = {}
+  for (const name in groups) {
+    const text = groups[name]
+    if (text !== undefined) fields[name] = NUMERIC_FIELDS.has(name) ? Number(text) : text
+  }
   return fields
 }
 

@@ -14,7 +14,7 @@ import {
   MONTHS,
 } from './time-formats.ts'
 import { offsetMsOf, type TimeZone } from './time-zone.ts'
-import { offsetBehind } from './time-zone-names.ts'
+import { offsetBehind, regionBehind } from './time-zone-names.ts'
 
 /** The first one with a time counts. */
 export const TIME_FIELDS = [
@@ -205,6 +205,8 @@ export class TimeReader {
     // Without a year, this is syslog, and what follows is a host.
     const rest =
       match && !forIds ? (match.groups!.N ?? match.input.slice(match.index + match[0].length)) : ''
+    const region = regionBehind(rest)
+    if (region !== null) return region.instantMs(wallMs, this.previousMs)
     const named = offsetBehind(rest, wallMs - localMs)
     if (typeof named === 'number') return wallMs - named
     this.ambiguousZone ??= named

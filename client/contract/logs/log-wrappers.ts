@@ -38,8 +38,7 @@ export function prefixOf(coloured: string): Wrapper | null {
   const syslog = SYSLOG.exec(line)
   if (syslog !== null && isOfSyslog(syslog)) {
     const [prefix, stamp = '', host = '', process, program = ''] = syslog
-    // This is how rsyslog writes a tab.
-    const content = line.slice(prefix.length).replace(/^#011/, '\t')
+    const content = withControls(line.slice(prefix.length))
     return readable(content, stamp, `${host} ${process}`, { host, program })
   }
 
@@ -57,6 +56,21 @@ export function prefixOf(coloured: string): Wrapper | null {
     container,
     isCompose ? { container } : {},
   )
+}
+
+/** rsyslog writes a tab as `#011`, and an escape as `#033`. JSON and logfmt have no bare tabs. */
+function withControls(content: string): string {
+  if (!content.includes('#0') || /^(?:\{"|\w{1,32}=)/.test(content)) return content
+  return content.replaceAll('#011', '\t').replaceAll('#033[', '\x1b[')
+}
+
+const UTF_8 = new TextDecoder()
+
+/** journalctl writes a message with colours or other unprintable bytes as an array of numbers. */
+export function journalWrapperOf(bytes: unknown): Wrapper | null {
+  if (!Array.isArray(bytes) || !bytes.every((byte) => typeof byte === 'number')) return null
+  const message = withoutNewline(uncoloured(UTF_8.decode(Uint8Array.from(bytes))))
+  return readable(message, '', '', { message })
 }
 
 /** Without a pid, only the stamps of rsyslog tell it from the `TIME logger word:` of any program. */

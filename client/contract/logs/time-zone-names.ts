@@ -1,4 +1,6 @@
-// The zone that stands behind a time as an abbreviation, or as an offset in whole hours: `CEST`, `-03`.
+// The zone that stands behind a time as a name, or as an offset in whole hours: `Europe/Berlin`, `CEST`, `-03`.
+
+import { isTimeZone, TimeZone } from './time-zone.ts'
 
 const HOUR_MS = 3_600_000
 
@@ -18,6 +20,22 @@ const LIKE_TEXT = /^(?:[+-]1\d|WET|WEST|CAT|EAT|WIT|AST)$/
 /** The second group is what no message would go on with. */
 const BEHIND_TIME =
   /^ ([A-Z]{3,4}|[+-](?:0\d|1[0-4]))(?:($|[\],:]| [[(|]| [A-Z]{3,9}\b| \d{4}\b)| )/
+
+/** As PHP, Java and Temporal write it. Before a word in lower case, it begins a message. */
+const REGION =
+  /^[ []((?:Africa|America|Antarctica|Arctic|Asia|Atlantic|Australia|Europe|Indian|Pacific|Etc|US|Canada)\/[\w/+-]{2,32})(?:$|[\],]| [[(|]| [A-Z]{3,9}\b)/
+const REGIONS_KEPT = 32
+const regions = new Map<string, TimeZone | null>()
+
+export function regionBehind(rest: string): TimeZone | null {
+  const name = REGION.exec(rest)?.[1]
+  if (name === undefined) return null
+  if (!regions.has(name)) {
+    if (regions.size === REGIONS_KEPT) regions.clear()
+    regions.set(name, isTimeZone(name) ? new TimeZone(name) : null)
+  }
+  return regions.get(name) ?? null
+}
 
 /**
  * The offset that the text behind a time names: its milliseconds, or its name if that is ambiguous.

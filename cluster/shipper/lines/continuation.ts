@@ -3,6 +3,7 @@
 //
 // It never looks ahead, so a file is cut at the same lines however its bytes arrive.
 
+import type { TextFormat } from '../../../client/contract/logs/log-formats.ts'
 import {
   CRASH,
   isAtLeast,
@@ -44,6 +45,8 @@ export interface Seen {
   readonly level: Level | undefined
   readonly hasTime: boolean
   readonly hasFields: boolean
+  readonly isRequest: boolean
+  readonly part: TextFormat['part']
 }
 
 /** An exception without frames must not swallow the log. */
@@ -75,7 +78,7 @@ const GO_FRAME =
 const PREAMBLE = /^(?:fatal error: |runtime: |\[signal |FATAL ERROR: |PC=0x)/
 
 /** Of a record that begins with this line. */
-export function shapeOf({ text, level, hasTime, hasFields }: Seen): Shape {
+export function shapeOf({ text, level, hasTime, hasFields, part }: Seen): Shape {
   const pid = hasTime && text.includes(':  ') ? POSTGRES.exec(text)?.[1] : undefined
   const shape = (expecting: Expecting, own = level): Shape => ({
     expecting,
@@ -85,6 +88,7 @@ export function shapeOf({ text, level, hasTime, hasFields }: Seen): Shape {
   })
   if (hasFields) return shape('nothing')
   if (hasTime) return JAVA_HEADER.test(text) ? shape('level') : shape('indented')
+  if (part === 'exception') return shape('message')
   // Python reports a syntax error without a first line.
   if (PYTHON_FRAME.test(text)) return shape('pythonFrames', 'error')
   if (level === undefined && SCRIPT.test(text)) return shape('possibleSource')
@@ -124,6 +128,12 @@ function expectedAfter(record: Shape, line: Seen): Expecting | null {
   if (expecting === 'level') return /^\p{Lu}{4,13}: /u.test(text) ? 'indented' : null
   if (expecting === 'possibleSource') return mayBeSource(line) ? 'caret' : null
   if (expecting === 'caret') return /^\^+$/.test(text.trim()) ? 'exception' : null
+  if (line.isRequest) return null
+  if (line.part !== undefined && expecting !== 'nothing' && isAtLeast(record.level, 'error')) {
+    if (line.part === 'gap') return expecting
+    if (line.part === 'frame') return 'frames'
+    if (expecting === 'indented') return 'message'
+  }
   const isIndented = /^(?:\s|$)/.test(text)
   if (expecting === 'source' && !line.hasTime) return 'exception'
   if (!isIndented && (line.hasTime || line.hasFields)) {

@@ -97,6 +97,8 @@ export class LineParser {
       level: levelOfLine(read),
       hasTime: this.#isDoubtful(number, stampNs, ownNs) || ownNs !== 0n,
       hasFields: read.format !== 'text' || read.text.startsWith('{"'),
+      isRequest: read.row !== undefined && read.fields?.status !== undefined,
+      part: read.row?.part,
     }
     const last = before.open.find(
       (one) => one.stream === stream && number - one.number <= INTERRUPTION_LINES_MAX,
