@@ -46,6 +46,10 @@ export class LineSplitter {
     this.#lineBytesMax = lineBytesMax
   }
 
+  get hasHalfLine(): boolean {
+    return this.#length > this.#zeros
+  }
+
   /** Returns the lines that end in this chunk. */
   push(chunk: Buffer): RawLine[] {
     const lines: RawLine[] = []

@@ -8,7 +8,7 @@ import type { TimeOptions } from '../../../client/contract/logs/log-time.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import { Follower } from '../../shipper/files/follow.ts'
 import { Once, type OnceOptions } from '../../shipper/files/once.ts'
-import { closedFolders, kindOf, linkedFolders, matchesOf } from '../../shipper/files/patterns.ts'
+import { kindOf, type Match, search } from '../../shipper/files/patterns.ts'
 import { Destination, type DestinationOptions } from '../../shipper/lines/destination.ts'
 import { streamEvents } from '../../shipper/lines/stream.ts'
 import type { Source, SourceItem } from '../../shipper/outgoing.ts'
@@ -73,14 +73,15 @@ export async function lineInput(
   }
   const once = new Once(wanted, destination)
   async function* batches(): AsyncGenerator<SourceItem[]> {
-    const faults: SourceItem[] = []
-    const complain = (place: string, reason: string): void =>
-      void faults.push({ type: 'bad', place, reason })
-    const matches = matchesOf(paths, complain)
-    for (const folder of closedFolders(paths)) complain(folder, 'cannot be read (EACCES)')
-    for (const note of linkedFolders(paths)) options.tell(note)
-    yield faults
-    yield* once.batches(matches)
+    const matches = new Map<string, Match>()
+    for (const pattern of paths) {
+      const found = search(pattern, paths)
+      for (const match of found.matches)
+        if (!matches.has(match.realPath)) matches.set(match.realPath, match)
+      for (const note of found.notes) destination.options.tell(note)
+      yield found.faults.map((fault) => ({ type: 'bad', ...fault }))
+    }
+    yield* once.batches([...matches.values()])
   }
   return { ...input, source: itemsOf(batches(), stop), share: once.share }
 }

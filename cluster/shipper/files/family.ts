@@ -17,6 +17,7 @@ import { openLog } from './opening.ts'
 import type { Match } from './patterns.ts'
 import { Registry } from './registry.ts'
 import { Shipment } from './shipment.ts'
+import { HALF_LINE_MS_MAX, Sightings } from './sightings.ts'
 import { nameFor } from './state-files.ts'
 
 export interface FamilyOptions {
@@ -27,10 +28,8 @@ export interface FamilyOptions {
   readonly nowMs: () => number
 }
 
-/** A file that has not changed for so long is no longer being copied or compressed. */
-const SETTLED_MS = 2_000
-/** Nor is one that has been growing for so long. */
-const COPYING_MS_MAX = 600_000
+/** A closed file that is deleted after so long has been cleaned up, and is not reported. */
+const ABANDONED_MS = 86_400_000
 /** The entry of a file that is gone waits so long for the file, or a copy, to turn up. */
 const GONE_MS_MAX = 86_400_000
 
@@ -40,12 +39,12 @@ export class Family {
   readonly matches = new Map<string, Match>()
   /** At the last listing, the oldest first. */
   files: FileInfo[] = []
+  readonly sightings: Sightings
+  /** By key: the names of the logs that have nothing but half a line so far. */
+  readonly unbegun = new Map<string, string>()
   readonly #options: FamilyOptions
-  /** By key: when a file was found, and since when it has had its version. */
-  #versions = new Map<
-    string,
-    { readonly version: string; readonly sinceMs: number; readonly foundMs: number }
-  >()
+  /** When each of the files that were closed for being quiet has last changed. */
+  readonly #closed = new WeakMap<Entry, number>()
   /** Since when the file of each is gone with lines that may be unread. Its copy may yet be found elsewhere. */
   readonly #missed = new Map<Entry, number>()
   readonly #cluster: string
@@ -53,8 +52,13 @@ export class Family {
 
   constructor(match: Match, options: FamilyOptions) {
     this.#options = options
+    this.sightings = new Sightings(options.nowMs)
     this.#cluster = nameFor(options.destination.options.nodes)
     this.registry = Registry.of(match, options.destination)
+  }
+
+  get missesFiles(): boolean {
+    return this.#missed.size > 0
   }
 
   add(match: Match): void {
@@ -100,17 +104,8 @@ export class Family {
       registry.directory,
       new Set([...names, ...listing.namesOf(registry.directory, registry.family)]),
     )
-    const [versions, nowMs] = [this.#versions, this.#options.nowMs()]
-    this.#versions = new Map()
-    const due = this.files.filter(({ key, name, version }) => {
-      const [entry, known] = [entries.get(key), versions.get(key)]
-      if (this.#versions.has(key)) return false // A hard link.
-      this.#versions.set(
-        key,
-        known?.version === version
-          ? known
-          : { version, sinceMs: nowMs, foundMs: known?.foundMs ?? nowMs },
-      )
+    const due = this.sightings.note(this.files).filter(({ key, name, version }) => {
+      const entry = entries.get(key)
       if (entry === undefined)
         return [name, logName(name), registry.family].some((log) => this.matches.has(log))
       if (entry.name !== name || entry.goneAtMs) registry.save(entry, { name, goneAtMs: undefined })
@@ -131,20 +126,16 @@ export class Family {
     return this.matches.get(name) ?? { path: file, realPath: file, isNamed: false }
   }
 
-  isSettled({ key }: FileInfo): boolean {
-    return (
-      this.#options.nowMs() - (this.#versions.get(key)?.sinceMs ?? Number.POSITIVE_INFINITY) >=
-      SETTLED_MS
-    )
-  }
-
   /** `later`: it cannot be told yet what this file is. Null if it has nothing for us while it stays as it is. */
   async open(listed: FileInfo): Promise<Shipment | 'later' | null> {
     const { registry } = this
     const { destination, emptied } = this.#options
     const { name } = listed
     if (unpackedName(name) !== name) {
-      if (this.files.some((other) => other.name === unpackedName(name)) && !this.isSettled(listed))
+      if (
+        this.files.some((other) => other.name === unpackedName(name)) &&
+        !this.sightings.isSettled(listed)
+      )
         return 'later'
       const mayHoldRest = this.#ownEntries().some(
         ({ status, createdMs }) => status === 'followed' && createdMs < this.#options.sinceMs,
@@ -167,6 +158,7 @@ export class Family {
       if (file.info.key === listed.key) entry = await this.#entryOf(file, head, lives)
       if (entry === null || entry === 'later') return entry
       registry.save(entry, { status: 'followed' })
+      this.#closed.delete(entry)
       return new Shipment({
         file,
         entry,
@@ -187,6 +179,11 @@ export class Family {
     if (this.files.length === 0 && isClosed(registry.directory)) return false
     const nowMs = this.#options.nowMs()
     const keys = new Set(this.files.map(({ key }) => key))
+    for (const [key, name] of this.unbegun) {
+      if (keys.has(key)) continue
+      this.unbegun.delete(key)
+      this.#options.destination.options.tell(`${this.matchOf(name).path} ${GONE_UNBEGUN}`)
+    }
     for (const entry of this.#ownEntries()) {
       if (reading.has(entry) || (keys.has(entry.key) && !entry.isEmptied)) continue
       // Its copy knows all that it knew, and the next life of its file has a name.
@@ -206,7 +203,9 @@ export class Family {
           registry.save(entry, { name: found.name })
           return true
         }
-        if (isMissed) this.#missed.set(entry, this.#missed.get(entry) ?? nowMs)
+        const isCleanedUp =
+          !entry.isEmptied && nowMs - (this.#closed.get(entry) ?? nowMs) > ABANDONED_MS
+        if (isMissed && !isCleanedUp) this.#missed.set(entry, this.#missed.get(entry) ?? nowMs)
         else this.#noteGone(entry)
       } else if (nowMs - entry.goneAtMs > GONE_MS_MAX) registry.remove(entry)
     }
@@ -222,6 +221,11 @@ export class Family {
     for (const [name, { isNamed }] of this.matches)
       if (!isNamed && !used.has(name)) this.matches.delete(name)
     return false
+  }
+
+  /** Unlike a finished file, it is verified against the cluster at the next start. */
+  noteClosed(entry: Entry, { changedMs }: FileInfo): void {
+    this.#closed.set(entry, changedMs)
   }
 
   finish(entry: Entry, version: string): void {
@@ -267,19 +271,21 @@ export class Family {
     const log =
       this.#logOf(name) ??
       (info.key.startsWith(`${this.#old?.inode}-`) ? this.#old?.log : undefined)
-    if (head === null || (!head.isWhole && !isPacked && log === name)) return null
-    if (!head.isWhole && !isPacked && !this.isSettled(info)) return 'later'
+    this.unbegun.delete(info.key)
+    if (head === null) return null
+    if (!head.isWhole && !isPacked) {
+      if (log === name && this.sightings.quietMs(info) < HALF_LINE_MS_MAX) {
+        this.unbegun.set(info.key, name)
+        return null
+      }
+      if (!this.sightings.isSettled(info)) return 'later'
+    }
 
     const isKnown = own !== undefined || lives.isKnown()
     const original = isKnown ? undefined : await originalOf(registry, info, head)
     const mayBeHalf =
       original?.isThere || (!isKnown && !original && (await isLikeItsLog(registry, info, head)))
-    if (
-      mayBeHalf &&
-      !this.isSettled(info) &&
-      this.#options.nowMs() - this.#versions.get(info.key)!.foundMs < COPYING_MS_MAX
-    )
-      return 'later'
+    if (mayBeHalf && this.sightings.mayBeCopying(info)) return 'later'
     let entry: Entry
     if (original && (log !== undefined || !original.isThere))
       entry = addCopy(registry, info, head, original, log)
@@ -350,6 +356,8 @@ export class Family {
 
 const shellWord = (text: string): string =>
   /^[\w@.-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`
+
+const GONE_UNBEGUN = 'is gone, and its only line was not published, because it had no newline'
 
 const OF_OTHER_NODES =
   'rotated files that were sent to other --nodes are not sent again. If this is another cluster, publish them once ' +

@@ -5,10 +5,10 @@ import type { StopWish } from '../../commands/common/signals.ts'
 import type { Destination } from '../lines/destination.ts'
 import { BARRIER, type SourceItem } from '../outgoing.ts'
 import type { FamilyOptions } from './family.ts'
-import { Listing } from './listing.ts'
-import { closedFolders, linkedFolders, type Match, matchesOf } from './patterns.ts'
+import { Listing, QUIET_POLL_MS } from './listing.ts'
+import { PatternWatch } from './pattern-watch.ts'
+import type { Match } from './patterns.ts'
 import { Registry } from './registry.ts'
-import { nameFor, recall, remember, stateDirectory } from './state-files.ts'
 import { Tails } from './tails.ts'
 
 const POLL_MS = 250
@@ -16,7 +16,6 @@ const CHECKPOINT_EVERY_MS = 10_000
 const DISCOVER_EVERY_MS = 2_000
 /** In a large tree, the search for new files takes at most this share of the time. */
 const DISCOVERY_SHARE_MAX = 0.05
-const CLOSED_FOLDERS_EVERY_MS = 60_000
 const HELD_UP_MS = 5_000
 
 export interface FollowOptions {
@@ -26,51 +25,49 @@ export interface FollowOptions {
   readonly startedMs: number
 }
 
-/** A restart also finishes the logs that its patterns no longer match, because only rotated files are left. */
-interface Memory {
-  readonly sinceMs: number
-  readonly matches: readonly Match[]
-}
-
 export class Follower {
   readonly #options: FollowOptions
   readonly #destination: Destination
   readonly #families = new Map<string, Tails>()
-  /** By pattern, so that a further one changes nothing for the others. */
-  readonly #memories = new Map<string, Memory>()
-  /** By file: those that are yet to be written. */
-  readonly #unsaved = new Map<string, Memory>()
+  /** The others sleep: they have no open file, and are only polled for a change. */
+  readonly #active = new Map<string, Tails>()
+  readonly #watches: readonly PatternWatch[]
   /** When the last two searches began. The files that the earlier one has found have had their turn. */
   #discoveredMs = { earlier: 0, last: 0 }
-  readonly #dueMs = { discovery: 0, folders: 0, checkpoint: 0 }
+  readonly #dueMs = { discovery: 0, sleepers: 0, checkpoint: 0 }
 
   constructor(options: FollowOptions, destination: Destination) {
     this.#options = options
     this.#destination = destination
+    const isFollowed = (match: Match): boolean => {
+      const tails = this.#families.get(Registry.folderOf(match, destination))
+      return tails?.family.matches.has(path.basename(match.realPath)) === true
+    }
+    this.#watches = options.paths.map(
+      (pattern) => new PatternWatch(pattern, { ...options, destination, isFollowed }),
+    )
   }
 
   async *batches(stop: StopWish): AsyncGenerator<readonly SourceItem[]> {
-    const { paths, nowMs } = this.#options
+    const { nowMs } = this.#options
     const { tell } = this.#destination.options
     // An outage holds up the loop, and by its end a new log may have only rotated names.
     const discovering = setInterval(() => this.#discoverIfDue(), POLL_MS).unref()
     try {
       while (!stop.isAsked()) {
         this.#discoverIfDue()
-        if (this.#isDue('folders', CLOSED_FOLDERS_EVERY_MS)) {
-          for (const note of linkedFolders(paths)) tell(note)
-          for (const folder of closedFolders(paths)) tell(`${folder} cannot be read (EACCES)`)
-        }
         const fromMs = nowMs()
         const searchedMs = this.#discoveredMs.earlier
         const listing = new Listing()
         let hasMore = false
-        for (const [folder, tails] of this.#families) {
+        if (nowMs() >= this.#dueMs.sleepers) this.#pollSleepers(listing)
+        for (const [folder, tails] of this.#active) {
           if (stop.isAsked()) break
           if (yield* tails.turn(listing)) hasMore = true
+          if (tails.isOver || tails.maySleep) this.#active.delete(folder)
           if (tails.isOver) this.#families.delete(folder)
         }
-        for (const { family } of this.#families.values()) family.giveUp(searchedMs)
+        for (const { family } of this.#active.values()) family.giveUp(searchedMs)
         if (this.#isDue('checkpoint', CHECKPOINT_EVERY_MS)) yield* this.#checkpoint()
         if (nowMs() - fromMs > HELD_UP_MS) tell(heldUp(nowMs() - fromMs))
         if (!hasMore) await stop.sleep(POLL_MS)
@@ -86,70 +83,51 @@ export class Follower {
     }
   }
 
+  #pollSleepers(listing: Listing): void {
+    let files = 0
+    for (const [folder, tails] of this.#families) {
+      if (this.#active.has(folder)) continue
+      if (tails.mustWake(listing)) this.#active.set(folder, tails)
+      files += tails.family.files.length || 1
+    }
+    this.#dueMs.sleepers = this.#options.nowMs() + QUIET_POLL_MS * files
+  }
+
   #discoverIfDue(): void {
-    const { paths, nowMs } = this.#options
+    const { nowMs } = this.#options
     if (!this.#isDue('discovery', DISCOVER_EVERY_MS)) return
     const fromMs = nowMs()
     this.#discoveredMs = { earlier: this.#discoveredMs.last, last: fromMs }
-    for (const pattern of paths) this.#discover(pattern)
-    this.#dueMs.discovery = Math.max(
-      this.#dueMs.discovery,
-      fromMs + (nowMs() - fromMs) / DISCOVERY_SHARE_MAX,
-    )
+    let folders = 0
+    for (const watch of this.#watches) {
+      if (watch.refresh()) this.#follow(watch)
+      folders += watch.folders
+    }
+    const pauseMs = Math.max((nowMs() - fromMs) / DISCOVERY_SHARE_MAX, QUIET_POLL_MS * folders)
+    this.#dueMs.discovery = Math.max(this.#dueMs.discovery, fromMs + pauseMs)
   }
 
   *#checkpoint(): Generator<readonly SourceItem[]> {
     yield [BARRIER]
     for (const tails of this.#families.values()) tails.save()
-    for (const [file, memory] of this.#unsaved) this.#remember(file, memory)
+    for (const watch of this.#watches) watch.save()
   }
 
-  #remember(file: string, memory: Memory): void {
-    const fault = remember(file, memory, true)
-    if (fault === null) this.#unsaved.delete(file)
-    else {
-      this.#unsaved.set(file, memory)
-      this.#destination.options.tell(fault)
-    }
-  }
-
-  #isDue(job: 'discovery' | 'folders' | 'checkpoint', everyMs: number): boolean {
+  #isDue(job: 'discovery' | 'checkpoint', everyMs: number): boolean {
     const nowMs = this.#options.nowMs()
     if (nowMs < this.#dueMs[job]) return false
     this.#dueMs[job] = nowMs + everyMs
     return true
   }
 
-  #discover(pattern: string): void {
+  #follow({ memory: { sinceMs, matches } }: PatternWatch): void {
     const destination = this.#destination
-    const { tell, topic } = destination.options
-    const file = path.join(stateDirectory(), 'patterns', nameFor(path.resolve(pattern), topic))
-    const known = this.#memories.get(pattern)
-    const { sinceMs, matches: earlier } = known ??
-      recall<Memory>(file) ?? { sinceMs: this.#options.startedMs, matches: [] }
-    const tailsOf = (match: Match): Tails | undefined =>
-      this.#families.get(Registry.folderOf(match, destination))
-    const complain = (what: string, why: string): void => {
-      // A log is missing for a moment while it is rotated.
-      if (what !== pattern || earlier.length === 0) tell(`${what} ${why}`)
-    }
-    const matches = new Map(matchesOf([pattern], complain).map((match) => [match.realPath, match]))
-    for (const match of earlier.filter(({ realPath }) => !matches.has(realPath))) {
-      if (!known || tailsOf(match)?.family.matches.has(path.basename(match.realPath)))
-        matches.set(match.realPath, match)
-    }
-    const memory = { sinceMs, matches: [...matches.values()] }
-    const isSame =
-      known &&
-      matches.size === earlier.length &&
-      earlier.every(({ realPath }) => matches.has(realPath))
-    if (!isSame) this.#remember(file, memory)
-    this.#memories.set(pattern, memory)
     const options: FamilyOptions = { ...this.#options, destination, sinceMs }
-    for (const match of memory.matches) {
+    for (const match of matches) {
       const folder = Registry.folderOf(match, destination)
-      if (!this.#families.has(folder)) this.#families.set(folder, new Tails(match, options))
-      this.#families.get(folder)!.family.add(match)
+      const tails = this.#families.get(folder) ?? new Tails(match, options)
+      this.#families.set(folder, tails)
+      if (tails.add(match)) this.#active.set(folder, tails)
     }
   }
 }

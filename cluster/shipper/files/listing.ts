@@ -4,6 +4,9 @@ import { type BigIntStats, lstatSync, opendirSync, readdirSync, statSync } from 
 import path from 'node:path'
 import { familyOf } from './names.ts'
 
+/** What has long been quiet is polled at this pace for each file or folder, so its cost is constant. */
+export const QUIET_POLL_MS = 3
+
 export interface FileInfo {
   readonly name: string
   /** The inode number and the time of creation: a new file may get the number of a deleted one. */

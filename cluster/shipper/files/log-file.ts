@@ -115,6 +115,10 @@ export class LineCursor {
     else this.#toSkip = from.offset
   }
 
+  get hasHalfLine(): boolean {
+    return this.#splitter.hasHalfLine
+  }
+
   /** The lines that end in the next chunk. */
   async next(): Promise<RawLine[] | 'end' | 'emptied'> {
     try {

@@ -5,6 +5,11 @@ import type { Origin } from '../lines/payload.ts'
 const PACKING = /\.(?:gz|zst|xz|bz2|zip)$/
 const EXTENSION = /\.[a-z]{1,8}$/
 
+/** Caddy adds why it has rotated: `access-2026-03-04T10-00-00.000-size.log`. */
+const REASON = /(?<=T\d\d-\d\d-\d\d\.\d{3})-(?:size|time|manual)(?=\.|$)/
+
+export const hasReason = (name: string): boolean => REASON.test(name)
+
 /** Without the number or date at its end: `.1`, `-20260304`, `.2026-03-04_10`. */
 function unnumbered(name: string): string {
   let from = name.length
@@ -20,7 +25,7 @@ export const logName = (name: string): string => unnumbered(unpackedName(name))
 
 /** Files of one family may be copies of each other, as `app.1.log` of `app.log`, or not, as `worker-2.log`. */
 export function familyOf(name: string): string {
-  const log = logName(name).replace(/(?<=.)\.(?:old|bak|backup)$/, '')
+  const log = logName(name.replace(REASON, '')).replace(/(?<=.)\.(?:old|bak|backup)$/, '')
   const at = log.search(EXTENSION)
   return at === -1 ? log : unnumbered(log.slice(0, at)) + log.slice(at)
 }
@@ -34,7 +39,8 @@ export function isNamedAfter(name: string, log: string): boolean {
 }
 
 /** The same for all files that one rule of rotation has named. */
-export const patternOf = (name: string): string => unpackedName(name).replaceAll(/\d+/g, '0')
+export const patternOf = (name: string): string =>
+  unpackedName(name).replace(REASON, '').replaceAll(/\d+/g, '0')
 
 const NAME = '[a-z0-9.-]{1,253}'
 const OF_POD = new RegExp(

@@ -1,9 +1,10 @@
 // Finds the files that the values of `--lines` name: each is a file, a folder or a glob.
 
-import { globSync, lstatSync, realpathSync, statSync } from 'node:fs'
+import { readlinkSync, realpathSync, statSync } from 'node:fs'
 import path from 'node:path'
-import { isClosed, orElse } from './listing.ts'
+import { orElse } from './listing.ts'
 import { stateDirectory } from './state-files.ts'
+import { Walk } from './walk.ts'
 
 export interface Match {
   /** Absolute, as the user knows it. */
@@ -25,84 +26,54 @@ export function kindOf(pattern: string): Kind {
   return stat.isFile() ? 'file' : 'stream'
 }
 
-/** Each file once, however many patterns and links lead to it. `complain` gets what cannot be looked at. */
-export function matchesOf(
-  patterns: readonly string[],
-  complain: (what: string, why: string) => void,
-): Match[] {
-  const matches = new Map<string, Match>()
+export interface Search {
+  /** Each file once, however many links lead to it. */
+  readonly matches: readonly Match[]
+  readonly faults: readonly { readonly place: string; readonly reason: string }[]
+  readonly notes: readonly string[]
+  /** Null if only another search can tell whether this one is outdated. */
+  readonly walk: Walk | null
+}
+
+/** `all`: the patterns of the command. */
+export function search(pattern: string, all: readonly string[]): Search {
+  const walk = walkOf(pattern)
+  const isNamed = walk === null
   const state = orElse(stateDirectory(), () => realpathSync(stateDirectory())) + path.sep
-  for (const pattern of patterns) {
-    const kind = kindOf(pattern)
-    const isNamed = kind !== 'folder' && kind !== 'glob'
-    const cwd = kind === 'folder' ? pattern : '.'
-    const names = isNamed
-      ? [pattern]
-      : globSync(kind === 'folder' ? '**/*' : pattern, {
-          cwd: orElse(cwd, () => realpathSync(cwd)),
-        }).sort()
-    let count = 0
-    for (const file of names.map((name) => path.resolve(cwd, name))) {
-      try {
-        const realPath = realpathSync.native(file)
-        if (!statSync(realPath).isFile() || realPath.startsWith(state)) continue
-        count += 1
-        if (!matches.has(realPath)) matches.set(realPath, { path: file, realPath, isNamed })
-      } catch (error) {
-        const { code } = error as NodeJS.ErrnoException
-        if (file.includes('\ufffd')) complain(file, 'has a name that is not UTF-8; rename it')
-        // Unless it is a broken link, the file was rotated or deleted in this moment.
-        if (isNamed || code !== 'ENOENT' || isLink(file))
-          complain(isNamed ? pattern : file, `cannot be read (${code})`)
-      }
+  const matches = new Map<string, Match>()
+  const faults: Search['faults'][number][] = []
+  for (const file of isNamed ? [path.resolve(pattern)] : [...walk.found].sort()) {
+    try {
+      const realPath = realpathSync.native(file)
+      if (!statSync(realPath).isFile() || realPath.startsWith(state)) continue
+      if (realPath !== file) walk?.watch(path.dirname(realPath))
+      if (!matches.has(realPath)) matches.set(realPath, { path: file, realPath, isNamed })
+    } catch (error) {
+      const { code } = error as NodeJS.ErrnoException
+      const target = orElse(null, () => path.resolve(file, '..', readlinkSync(file)))
+      if (target !== null) walk?.watch(path.dirname(target))
+      if (file.includes('\ufffd'))
+        faults.push({ place: file, reason: 'has a name that is not UTF-8; rename it' })
+      // Unless it is a broken link, the file was rotated or deleted in this moment.
+      if (isNamed || code !== 'ENOENT' || target !== null)
+        faults.push({ place: isNamed ? pattern : file, reason: `cannot be read (${code})` })
     }
-    if (count === 0 && !isNamed) complain(pattern, 'matches no file')
   }
-  return [...matches.values()]
+  if (matches.size === 0 && !isNamed) faults.push({ place: pattern, reason: 'matches no file' })
+  for (const place of walk?.closed ?? []) faults.push({ place, reason: CLOSED })
+  const notes = [...(walk?.links ?? [])]
+    .filter((link) => !all.some((other) => path.resolve(other).startsWith(link)))
+    .map(
+      (link) =>
+        `${link} is a link to a folder, which is not searched; give it a --lines of its own`,
+    )
+  return { matches: [...matches.values()], faults, notes, walk }
 }
 
-const isLink = (file: string): boolean => orElse(false, () => lstatSync(file).isSymbolicLink())
+export const CLOSED = 'cannot be read (EACCES)'
 
-const realFolder = (folder: string): string =>
-  path.join(
-    orElse(folder, () => realpathSync(folder)),
-    path.sep,
-  )
-
-/** A recursive glob does not enter a link to a folder. Returns a note for each that leads out of its tree. */
-export function linkedFolders(patterns: readonly string[]): string[] {
-  return patterns.flatMap((pattern) => {
-    const isFolder = kindOf(pattern) === 'folder'
-    if (!isFolder && !pattern.includes('**')) return []
-    const cwd = isFolder ? pattern : '.'
-    const top = realFolder(isFolder ? pattern : pattern.split('**')[0]!)
-    return globSync(`${isFolder ? '' : pattern.split('**')[0]}**/*`, { cwd })
-      .map((name) => path.resolve(cwd, name))
-      .filter(
-        (link) => isLink(link) && kindOf(link) === 'folder' && !realFolder(link).startsWith(top),
-      )
-      .filter((link) => !patterns.some((other) => path.resolve(other).startsWith(link)))
-      .map(
-        (link) =>
-          `${link} is a link to a folder, which is not searched; give it a --lines of its own`,
-      )
-  })
-}
-
-/** A glob passes over these in silence. */
-export function closedFolders(patterns: readonly string[]): string[] {
-  const folders = patterns.flatMap((pattern) => {
-    const kind = kindOf(pattern)
-    if (kind === 'folder')
-      return globSync('**/*', { cwd: pattern })
-        .concat('.')
-        .map((name) => path.resolve(pattern, name))
-    const parts = kind === 'glob' ? path.resolve(pattern).split(path.sep) : []
-    return parts.flatMap((part, at) => {
-      if (part === '**') return globSync([...parts.slice(0, at + 1), '*'].join(path.sep))
-      const isListed = /[*?[{]/.test(parts.slice(at, at + 2).join()) && at < parts.length - 1
-      return isListed ? globSync(parts.slice(0, at + 1).join(path.sep)) : []
-    })
-  })
-  return [...new Set(folders)].filter((folder) => kindOf(folder) === 'folder' && isClosed(folder))
+function walkOf(pattern: string): Walk | null {
+  const kind = kindOf(pattern)
+  if (kind === 'folder') return new Walk('**/*', pattern)
+  return kind === 'glob' ? new Walk(pattern, '.') : null
 }

@@ -10,7 +10,7 @@ import { FirstLine } from './first-lines.ts'
 import { beginsWith, type Head, headOf } from './head.ts'
 import { type FileInfo, filesIn, namesIn, orElse } from './listing.ts'
 import { LogFile } from './log-file.ts'
-import { familyOf, originOf } from './names.ts'
+import { familyOf, hasReason, originOf, unpackedName } from './names.ts'
 import type { Match } from './patterns.ts'
 import { nameFor, recall, remember, stateDirectory } from './state-files.ts'
 
@@ -121,13 +121,28 @@ export class Registry {
   }
 
   /** The entry of this very file, unless it has other lines by now. */
-  own({ key }: FileInfo, head: Head | null): Entry | undefined {
+  own({ key, name }: FileInfo, head: Head | null): Entry | undefined {
+    if (hasReason(name)) this.#adopt(unpackedName(name))
     const lives = this.entries.filter((entry) => entry.key === key && !entry.isEmptied)
     for (const entry of lives) {
       if (!beginsWith(head?.checksums ?? [], entry.head))
         this.save(entry, { isEmptied: true, name: entry.log })
     }
     return lives.findLast(({ isEmptied }) => !isEmptied)
+  }
+
+  /** In the state of release 856617d, such a file is a family of its own. */
+  #adopt(family: string): void {
+    const { fileId } = this.destination.options
+    const folder = path.join(
+      this.#folder,
+      '..',
+      nameFor(this.directory, family, this.topic, fileId),
+    )
+    for (const name of namesIn(folder)) {
+      const entry = this.#entries.has(name) ? null : recall<Entry>(path.join(folder, name))
+      if (entry !== null) this.save(entry)
+    }
   }
 
   /** The file that still has the lines of this entry, whatever it is called by now. */

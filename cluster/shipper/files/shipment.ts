@@ -49,6 +49,10 @@ export class Shipment {
     return this.#cursor.bytesRead
   }
 
+  get hasHalfLine(): boolean {
+    return this.#cursor.hasHalfLine
+  }
+
   get hasFailed(): boolean {
     return this.#events?.hasFailed === true
   }

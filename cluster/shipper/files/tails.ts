@@ -1,15 +1,21 @@
-// Reads on in the open files of one family, and closes those that are rotated and quiet.
+// Reads on in the open files of one family, and closes those that are quiet.
 
+import path from 'node:path'
 import { BARRIER, type SourceItem } from '../outgoing.ts'
 import { Family, type FamilyOptions } from './family.ts'
-import { byAge, type FileInfo, filesIn, Listing } from './listing.ts'
+import { byAge, type FileInfo, filesIn, Listing, QUIET_POLL_MS } from './listing.ts'
 import { refusalOf } from './opening.ts'
 import type { Match } from './patterns.ts'
 import type { Shipment } from './shipment.ts'
+import { HALF_LINE_MS_MAX, OPEN_QUIET_MS_MAX } from './sightings.ts'
 
 /** Of at most 64 KiB each. Then it is the turn of the next file. */
 const TURN_CHUNKS_MAX = 16
 const LIST_EVERY_MS = 1_000
+/** Of a family that sleeps, so that the entries of deleted files expire. */
+const WAKE_EVERY_MS = 3_600_000
+/** They are closed as soon as they are read, and then the next ones are opened. */
+const OLD_FILES_AT_ONCE = 32
 /** A file that could not be read, or had no line, is tried again so often. */
 const RETRY_MS = 5_000
 /** A file with failed events is read again so often. */
@@ -28,21 +34,37 @@ interface Tail {
   hasCaughtUp: boolean
 }
 
+/** A file is not opened again while it has this version, and this name if one is given, or until then. */
+interface Rest {
+  readonly version: string | null
+  readonly name?: string
+  readonly untilMs: number
+  readonly isReported: boolean
+  /** The next try may succeed although the file has not changed. */
+  readonly mayPass?: boolean
+}
+
 type Batches<Result = void> = AsyncGenerator<readonly SourceItem[], Result>
 
 /** logrotate creates a file first, and then gives it its owner and mode. */
 const isDenied = (error: unknown): boolean => String(error).includes('EACCES')
+
+const isUnread = ({ hasCaughtUp }: Tail): boolean => !hasCaughtUp
+
+function isResting(rest: Rest | undefined, { name, version }: FileInfo, nowMs: number): boolean {
+  if (rest === undefined || nowMs >= rest.untilMs) return false
+  return (rest.version ?? version) === version && (rest.name ?? name) === name
+}
 
 export class Tails {
   readonly family: Family
   readonly #options: FamilyOptions
   /** The oldest first. */
   #tails: Tail[] = []
-  /** By key: the files that are not tried again while they have this version, or until then. */
-  readonly #resting = new Map<
-    string,
-    { version: string | null; untilMs: number; isReported: boolean }
-  >()
+  /** By key. */
+  readonly #resting = new Map<string, Rest>()
+  /** The last scan has told what each listed file is. */
+  #isKnown = false
   #listedMs = Number.NEGATIVE_INFINITY
   #directoryChangedMs = 0
 
@@ -55,9 +77,50 @@ export class Tails {
     return this.#tails.length === 0 && this.family.matches.size === 0
   }
 
+  get maySleep(): boolean {
+    const { files, missesFiles } = this.family
+    if (this.#tails.length > 0 || !this.#isKnown || missesFiles || this.#listedMs < 0) return false
+    return files.every((file) => this.#isOld(file) && !this.#resting.get(file.key)?.mayPass)
+  }
+
+  /** No log can be written or rotated without a change of a listed file, unless it is missing. */
+  mustWake(listing: Listing): boolean {
+    const { files, matches, registry } = this.family
+    const hasChanged = ({ name, key, version }: FileInfo): boolean => {
+      const [now] = filesIn(registry.directory, [name])
+      return now?.key !== key || now.version !== version
+    }
+    const lacksLog = files.filter(({ name }) => matches.has(name)).length < matches.size
+    const mustWake =
+      this.#options.nowMs() - this.#listedMs >= WAKE_EVERY_MS ||
+      files.some(hasChanged) ||
+      (lacksLog && this.#mayHaveNewFiles(listing))
+    if (mustWake) this.#listedMs = Number.NEGATIVE_INFINITY
+    return mustWake
+  }
+
+  #isOld(file: FileInfo): boolean {
+    return this.family.sightings.quietMs(file) >= OPEN_QUIET_MS_MAX
+  }
+
+  #mayHaveNewFiles(listing: Listing): boolean {
+    const { files, registry } = this.family
+    const listed = new Set(files.map(({ name }) => name))
+    return listing.namesOf(registry.directory, registry.family).some((name) => !listed.has(name))
+  }
+
+  /** Returns true if the log is new. */
+  add(match: Match): boolean {
+    const isNew = !this.family.matches.has(path.basename(match.realPath))
+    this.family.add(match)
+    if (isNew) this.#listedMs = Number.NEGATIVE_INFINITY
+    return isNew
+  }
+
   /** Returns true if there is more to read. */
   async *turn(listing: Listing): Batches<boolean> {
-    const isDue = this.#options.nowMs() - this.#listedMs >= LIST_EVERY_MS
+    const everyMs = Math.max(LIST_EVERY_MS, QUIET_POLL_MS * this.family.files.length)
+    const isDue = this.#options.nowMs() - this.#listedMs >= everyMs
     const changedMs = listing.changedMs(this.family.registry.directory)
     if (isDue || changedMs !== this.#directoryChangedMs) yield* this.#scan(listing)
     this.#directoryChangedMs = changedMs
@@ -77,9 +140,17 @@ export class Tails {
     return hasMore
   }
 
-  /** Sends the records that wait for their next line. */
+  /** Before the end: sends the records that wait for their next line, and names the half lines. */
   async *flush(): Batches {
-    for (const { shipment } of this.#tails) yield shipment.flush()
+    const names = [...this.family.unbegun.values()]
+    for (const { shipment, hasCaughtUp } of this.#tails) {
+      yield shipment.flush()
+      if (hasCaughtUp && shipment.hasHalfLine) names.push(shipment.entry.name)
+    }
+    for (const name of names)
+      this.#options.destination.options.tell(
+        `${this.family.matchOf(name).path} ends in a line without a newline, which is not published yet`,
+      )
   }
 
   /** Only behind a barrier. */
@@ -113,12 +184,15 @@ export class Tails {
     let isKnown = true
     this.#listedMs = nowMs
     for (const info of family.list(listing)) {
-      const rest = this.#resting.get(info.key)
+      if (open.has(info.key) || isResting(this.#resting.get(info.key), info, nowMs)) continue
       if (
-        open.has(info.key) ||
-        (rest && nowMs < rest.untilMs && (rest.version ?? info.version) === info.version)
-      )
-        continue
+        this.#isOld(info) &&
+        [...this.#tails, ...found].filter(isUnread).length >= OLD_FILES_AT_ONCE
+      ) {
+        isKnown = false
+        this.#listedMs = Number.NEGATIVE_INFINITY
+        break
+      }
       try {
         const shipment = await family.open(info)
         if (shipment === 'later') isKnown = false
@@ -133,7 +207,7 @@ export class Tails {
         const isPassing =
           (/ (?:cannot be read \(ENOENT|is damaged or incomplete)/.test(String(error)) ||
             (isDenied(error) && info.size === 0)) &&
-          !family.isSettled(info)
+          !family.sightings.isSettled(info)
         if (isPassing) isKnown = false
         else yield this.#refusal(error, info)
       }
@@ -143,6 +217,7 @@ export class Tails {
     this.#tails = [...this.#tails, ...found].sort((one, other) => isLog(one) - isLog(other))
     const keys = new Set(family.files.map(({ key }) => key))
     for (const key of this.#resting.keys()) if (!keys.has(key)) this.#resting.delete(key)
+    this.#isKnown = isKnown
     if (
       isKnown &&
       (await family.account(new Set(this.#tails.map(({ shipment }) => shipment.entry))))
@@ -166,6 +241,7 @@ export class Tails {
       if (items === 'end') {
         tail.hasCaughtUp = true
         if (quiet !== null && (chunks === 0 || file.isPacked)) yield* this.#finish(tail, quiet)
+        else if (this.#isDormant(tail)) yield* this.#closeDormant(tail)
         else yield [...shipment.pause(), ...(this.#isReplaced(tail) ? shipment.pause() : [])]
         return false
       }
@@ -182,6 +258,37 @@ export class Tails {
     )
   }
 
+  /** At the end of the file. The listing is older than the last read, so an equal version means that all is read. */
+  #isDormant({ shipment: { file, entry, hasHalfLine } }: Tail): boolean {
+    const { sightings } = this.family
+    const msMax = hasHalfLine ? HALF_LINE_MS_MAX : OPEN_QUIET_MS_MAX
+    return (
+      sightings.quietMs({ key: entry.key }) >= msMax &&
+      sightings.quietMs(file.presentInfo()) >= msMax
+    )
+  }
+
+  async *#closeDormant(tail: Tail): Batches {
+    const { shipment } = tail
+    const { family } = this
+    const info = family.files.find(({ key }) => key === shipment.entry.key)!
+    if (this.#isQuiet({ ...tail, grownMs: info.changedMs })) return yield* this.#finish(tail, info)
+    // The checkpoint must not be the half line, whose id changes if it is completed.
+    yield [...shipment.flush(), BARRIER]
+    shipment.save()
+    yield [...(await shipment.end('published')), BARRIER]
+    this.#close(tail)
+    if (shipment.hasFailed) return this.#resendLater(info)
+    const { key, name, version } = info
+    this.#resting.set(key, { name, version, untilMs: Number.POSITIVE_INFINITY, isReported: false })
+    family.noteClosed(shipment.entry, info)
+  }
+
+  #resendLater({ key, version }: FileInfo): void {
+    const untilMs = this.#options.nowMs() + RESEND_MS
+    this.#resting.set(key, { version, untilMs, isReported: true, mayPass: true })
+  }
+
   #isQuiet({ shipment: { file, entry }, grownMs }: Tail): boolean {
     const nowMs = this.#options.nowMs()
     if (file.isPacked || nowMs - grownMs < ROTATED_QUIET_MS) return file.isPacked
@@ -195,17 +302,12 @@ export class Tails {
     return (own !== undefined && log !== undefined) || nowMs - grownMs >= DELETED_QUIET_MS
   }
 
-  async *#finish(tail: Tail, { key, version }: FileInfo): Batches {
+  async *#finish(tail: Tail, info: FileInfo): Batches {
     const { shipment } = tail
     yield [...(await shipment.end('published')), BARRIER]
     shipment.save()
-    if (shipment.hasFailed)
-      this.#resting.set(key, {
-        version,
-        untilMs: this.#options.nowMs() + RESEND_MS,
-        isReported: true,
-      })
-    else this.family.finish(shipment.entry, version)
+    if (shipment.hasFailed) this.#resendLater(info)
+    else this.family.finish(shipment.entry, info.version)
     this.#close(tail)
   }
 
@@ -242,7 +344,7 @@ export class Tails {
     const rest = isLasting
       ? { version, untilMs: Number.POSITIVE_INFINITY }
       : { version: null, untilMs: this.#options.nowMs() + RETRY_MS }
-    this.#resting.set(key, { ...rest, isReported: true })
+    this.#resting.set(key, { ...rest, isReported: true, mayPass: !isLasting && items.length > 0 })
     return isReported ? [] : items
   }
 }

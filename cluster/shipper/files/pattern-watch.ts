@@ -1,0 +1,80 @@
+// The logs that one value of `--lines` matches while it is followed.
+//
+// They are remembered, so a restart also finishes a log of which only rotated files are left.
+
+import path from 'node:path'
+import type { Destination } from '../lines/destination.ts'
+import { CLOSED, type Match, search } from './patterns.ts'
+import { nameFor, recall, remember, stateDirectory } from './state-files.ts'
+import type { Walk } from './walk.ts'
+
+/** For changes that no watched folder shows, such as a link in the middle of a chain. */
+const SEARCH_EVERY_MS = 300_000
+
+interface Memory {
+  /** When the pattern was first followed. */
+  readonly sinceMs: number
+  readonly matches: readonly Match[]
+}
+
+interface WatchOptions {
+  readonly paths: readonly string[]
+  readonly startedMs: number
+  readonly nowMs: () => number
+  readonly destination: Destination
+  readonly isFollowed: (match: Match) => boolean
+}
+
+export class PatternWatch {
+  memory: Memory
+  readonly #pattern: string
+  readonly #options: WatchOptions
+  readonly #file: string
+  #last: { readonly walk: Walk | null; readonly atMs: number } | null = null
+  #isSaved = false
+
+  constructor(pattern: string, options: WatchOptions) {
+    this.#pattern = pattern
+    this.#options = options
+    const name = nameFor(path.resolve(pattern), options.destination.options.topic)
+    this.#file = path.join(stateDirectory(), 'patterns', name)
+    this.memory = recall<Memory>(this.#file) ?? { sinceMs: options.startedMs, matches: [] }
+  }
+
+  get folders(): number {
+    return this.#last?.walk?.folders ?? 0
+  }
+
+  /** Returns false if nothing can have changed. */
+  refresh(): boolean {
+    const { paths, nowMs, destination, isFollowed } = this.#options
+    const { tell } = destination.options
+    const last = this.#last
+    if (last !== null && nowMs() - last.atMs < SEARCH_EVERY_MS && last.walk?.isCurrent())
+      return false
+    const { sinceMs, matches: earlier } = this.memory
+    const found = search(this.#pattern, paths)
+    for (const note of found.notes) tell(note)
+    for (const { place, reason } of found.faults) {
+      // A log is missing for a moment while it is rotated.
+      if (place !== this.#pattern || earlier.length === 0 || reason === CLOSED)
+        tell(`${place} ${reason}`)
+    }
+    const matches = new Map(found.matches.map((match) => [match.realPath, match]))
+    for (const match of earlier)
+      if (!matches.has(match.realPath) && (last === null || isFollowed(match)))
+        matches.set(match.realPath, match)
+    this.#isSaved &&=
+      matches.size === earlier.length && earlier.every(({ realPath }) => matches.has(realPath))
+    this.memory = { sinceMs, matches: [...matches.values()] }
+    this.#last = { walk: found.walk, atMs: nowMs() }
+    this.save()
+    return true
+  }
+
+  save(): void {
+    const fault = this.#isSaved ? null : remember(this.#file, this.memory, true)
+    this.#isSaved = fault === null
+    if (fault !== null) this.#options.destination.options.tell(fault)
+  }
+}
