@@ -21,6 +21,7 @@ scrape_configs:
       q: ['level:>=error']
       window: [5m]
       by: [topic]
+    # Prometheus renames the labels of `by: [job]` and `by: [instance]` to exported_job and exported_instance.
     # With CLIENTS_FILE, it needs a token with the right `read` for these topics:
     # authorization: { credentials_file: /etc/prometheus/sekali.token }
     static_configs:

@@ -1,7 +1,7 @@
 # Alerts on logs, for the job in logs.prometheus.yml. In the links, write the address at which people reach sekali.
 #
 # Every node counts the same events, so the rules take the maximum, and one node is enough. While none responds,
-# as during an election, the part after `or` keeps a firing alert from resolving.
+# the last `or` keeps a firing alert from resolving. `keep_firing_for` needs Prometheus 2.42 or later.
 
 groups:
   - name: sekali-logs
@@ -11,26 +11,51 @@ groups:
           max by (topic) (sekali_search_events{job="sekali-errors"}) >= 50
           or (max by (topic) (ALERTS{alertname="LogsManyErrors", alertstate="firing"})
           unless on () up{job="sekali-errors"} == 1)
+        keep_firing_for: 10m
         labels:
           severity: critical
         annotations:
           summary: '{{ $labels.topic }} has logged at least 50 errors in five minutes.'
           explorer: 'http://127.0.0.1:8001/explore?topic={{ $labels.topic | urlquery }}&q=level:%3E%3Derror&since=1h'
 
+      - record: topic:sekali_logs_silence:seconds
+        expr: time() - max by (topic) (sekali_search_last_arrival_timestamp_seconds{job="sekali-errors"})
+
+      # A topic is watched if it was heard within two minutes at 260 of a day's 288 samples.
+      # In place of logs.example, name those that must be watched from their first line on.
       - alert: LogsServiceSilent
         expr: >-
-          time() - max by (topic) (sekali_search_last_arrival_timestamp_seconds{job="sekali-errors"}) > 600
+          (topic:sekali_logs_silence:seconds > 600 < 86400 and on (topic) (
+          count_over_time((topic:sekali_logs_silence:seconds < 120)[1d:5m]) >= 260
+          or topic:sekali_logs_silence:seconds{topic=~"logs.example"}
+          or ALERTS{alertname="LogsServiceSilent", alertstate="firing"}))
           or (max by (topic) (ALERTS{alertname="LogsServiceSilent", alertstate="firing"})
           unless on () up{job="sekali-errors"} == 1)
+        # It takes ten more minutes to see that the silence is back.
+        keep_firing_for: 20m
         labels:
           severity: critical
         annotations:
           summary: 'Nothing has arrived in {{ $labels.topic }} for ten minutes.'
           explorer: 'http://127.0.0.1:8001/explore?topic={{ $labels.topic | urlquery }}&since=all'
 
+      # A topic may have several senders, so a fifth of the samples is enough.
+      - alert: LogsTimesOff
+        expr: >-
+          avg_over_time((max by (topic) (abs(sekali_search_last_delay_seconds{job="sekali-errors"})) > bool 240)[10m:15s]) > 0.2
+          and min_over_time(topic:sekali_logs_silence:seconds[5m]) < 3600
+        for: 10m
+        keep_firing_for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The timestamps in {{ $labels.topic }} are far from their arrival, so its errors raise no alert. Check its time zone and its shipper.'
+          explorer: 'http://127.0.0.1:8001/explore?topic={{ $labels.topic | urlquery }}&since=all'
+
       - alert: LogsNoNodeResponds
         expr: absent(up{job="sekali-errors"} == 1)
         for: 1m
+        keep_firing_for: 10m
         labels:
           severity: critical
         annotations:

@@ -2,6 +2,7 @@
 #
 #   promtool test rules sekali.rules.test.yml
 #
+# tests/tools/alerts checks that each fires once in a long incident, and then ends.
 # A series is told by its first values, 15 seconds apart: `0x4` is five times 0, `0+3x4` is 0 3 6 9 12.
 
 rule_files: [sekali.rules.yml]
@@ -21,9 +22,6 @@ tests:
         eval_time: 45s
         exp_samples:
           - { labels: 'ALERTS{alertname="SekaliNoLeader", alertstate="firing", job="sekali", severity="critical"}', value: 1 }
-      - expr: ALERTS{alertname="SekaliNoLeader", alertstate="firing"}
-        eval_time: 105s
-        exp_samples: []
 
   # SekaliNoLeader: an election, and one node that is cut off, are none
   - interval: 15s
@@ -55,9 +53,6 @@ tests:
         eval_time: 1m
         exp_samples:
           - { labels: 'ALERTS{alertname="SekaliAllNodesDown", alertstate="firing", job="sekali", severity="critical"}', value: 1 }
-      - expr: ALERTS{alertname="SekaliAllNodesDown", alertstate="firing"}
-        eval_time: 90s
-        exp_samples: []
 
   # SekaliAllNodesDown: the only node of one shard
   - interval: 15s
@@ -86,9 +81,6 @@ tests:
         eval_time: 195s
         exp_samples:
           - { labels: 'ALERTS{alertname="SekaliNodesAbsent", alertstate="firing", job="sekali", severity="critical"}', value: 1 }
-      - expr: ALERTS{alertname="SekaliNodesAbsent", alertstate="firing"}
-        eval_time: 255s
-        exp_samples: []
 
   # SekaliNodesAbsent: a shard that has vanished; a node with a new address is none
   - interval: 15s
@@ -122,9 +114,6 @@ tests:
         eval_time: 60s
         exp_samples:
           - { labels: 'ALERTS{alertname="SekaliNodeDown", alertstate="firing", instance="n2", job="sekali", severity="warning"}', value: 1 }
-      - expr: ALERTS{alertname="SekaliNodeDown", alertstate="firing"}
-        eval_time: 90s
-        exp_samples: []
 
   # SekaliNoVoterToSpare: one of three voters is away for five minutes, until a learner takes its place
   - interval: 15s
@@ -143,9 +132,6 @@ tests:
         eval_time: 315s
         exp_samples:
           - { labels: 'ALERTS{alertname="SekaliNoVoterToSpare", alertstate="firing", job="sekali", severity="warning"}', value: 1 }
-      - expr: ALERTS{alertname="SekaliNoVoterToSpare", alertstate="firing"}
-        eval_time: 7m
-        exp_samples: []
 
   # SekaliNoVoterToSpare: not for a learner that is down, a follower that is cut off, or a single voter
   - interval: 15s
@@ -182,9 +168,6 @@ tests:
         eval_time: 15m
         exp_samples:
           - { labels: 'ALERTS{alertname="SekaliOneDiskAcknowledges", alertstate="firing", job="sekali", severity="warning"}', value: 1 }
-      - expr: ALERTS{alertname="SekaliOneDiskAcknowledges", alertstate="firing"}
-        eval_time: 19m
-        exp_samples: []
 
   # SekaliMembersUnsettled: a node waits for an hour; a short removal and a learner are none
   - interval: 15s
@@ -200,9 +183,6 @@ tests:
         eval_time: 1h
         exp_samples:
           - { labels: 'ALERTS{alertname="SekaliMembersUnsettled", alertstate="firing", job="sekali", membership="waiting", severity="warning"}', value: 1 }
-      - expr: ALERTS{alertname="SekaliMembersUnsettled", alertstate="firing"}
-        eval_time: 64m
-        exp_samples: []
 
   # SekaliNodeMissing: a removed node is not missed, because the leader's series of it ends
   - interval: 15s
@@ -236,9 +216,6 @@ tests:
         eval_time: 11m
         exp_samples:
           - { labels: 'ALERTS{alertname="SekaliNodeMissing", alertstate="firing", job="sekali", severity="warning"}', value: 1 }
-      - expr: ALERTS{alertname="SekaliNodeMissing", alertstate="firing"}
-        eval_time: 12m
-        exp_samples: []
 
   # SekaliNodeRestarts: three starts in a quarter of an hour; two are an upgrade that was taken back
   - interval: 15s
@@ -288,9 +265,6 @@ tests:
         eval_time: 75s
         exp_samples:
           - { labels: 'ALERTS{alertname="SekaliNodeSuspect", alertstate="firing", instance="n3", job="sekali", severity="warning"}', value: 1 }
-      - expr: ALERTS{alertname="SekaliNodeSuspect", alertstate="firing"}
-        eval_time: 150s
-        exp_samples: []
 
   # SekaliNodeNotReady: a store that has been filled for five minutes; without a leader is another alert
   - interval: 15s
@@ -360,9 +334,6 @@ tests:
         eval_time: 135s
         exp_samples:
           - { labels: 'ALERTS{alertname="SekaliNodeLags", alertstate="firing", job="sekali", peer="n3", severity="warning"}', value: 1 }
-      - expr: ALERTS{alertname="SekaliNodeLags", alertstate="firing"}
-        eval_time: 5m
-        exp_samples: []
 
   # SekaliApplyLags: for a minute
   - interval: 15s
@@ -431,9 +402,6 @@ tests:
         eval_time: 90s
         exp_samples:
           - { labels: 'ALERTS{alertname="SekaliOverloaded", alertstate="firing", instance="n2", job="sekali", severity="warning"}', value: 1 }
-      - expr: ALERTS{alertname="SekaliOverloaded", alertstate="firing"}
-        eval_time: 5m
-        exp_samples: []
 
   # SekaliPublishesFail: for a minute, by code; refusing what is wrong is no failure
   - interval: 15s
@@ -467,9 +435,6 @@ tests:
         eval_time: 1m
         exp_samples:
           - { labels: 'ALERTS{alertname="SekaliInternalErrors", alertstate="firing", code="internal", instance="n1", job="sekali", severity="warning"}', value: 1 }
-      - expr: ALERTS{alertname="SekaliInternalErrors", alertstate="firing"}
-        eval_time: 20m
-        exp_samples: []
 
   # SekaliClientsRefused: more than one in ten seconds, over all nodes, for five minutes
   - interval: 15s
@@ -503,9 +468,6 @@ tests:
           - { labels: 'ALERTS{alertname="SekaliHookRefusals", alertstate="firing", hook="code", job="sekali", outcome="too_large", severity="warning"}', value: 1 }
           - { labels: 'ALERTS{alertname="SekaliHookRefusals", alertstate="firing", hook="code", job="sekali", outcome="conflict", severity="warning"}', value: 1 }
           - { labels: 'ALERTS{alertname="SekaliHookRefusals", alertstate="firing", job="sekali", outcome="unknown_hook", severity="warning"}', value: 1 }
-      - expr: ALERTS{alertname="SekaliHookRefusals", alertstate="firing"}
-        eval_time: 20m
-        exp_samples: []
 
   # SekaliLogsDropped: a single request or record, for 15 minutes; not what was stored
   - interval: 15s
@@ -525,9 +487,6 @@ tests:
           - { labels: 'ALERTS{alertname="SekaliLogsDropped", alertstate="firing", job="sekali", reason="batch_too_large", severity="warning"}', value: 1 }
           - { labels: 'ALERTS{alertname="SekaliLogsDropped", alertstate="firing", job="sekali", outcome="rejected", severity="warning"}', value: 1 }
           - { labels: 'ALERTS{alertname="SekaliLogsDropped", alertstate="firing", job="sekali", outcome="conflict", severity="warning"}', value: 1 }
-      - expr: ALERTS{alertname="SekaliLogsDropped", alertstate="firing"}
-        eval_time: 20m
-        exp_samples: []
 
   # SekaliLogsTooSlow: tries that fail again and again, at any node; not a single one
   - interval: 15s
@@ -542,9 +501,6 @@ tests:
         eval_time: 4m
         exp_samples:
           - { labels: 'ALERTS{alertname="SekaliLogsTooSlow", alertstate="firing", job="sekali", severity="warning"}', value: 1 }
-      - expr: ALERTS{alertname="SekaliLogsTooSlow", alertstate="firing"}
-        eval_time: 20m
-        exp_samples: []
 
   # SekaliCertificateEnds: less than 7 days are left (the time of these tests begins at 0)
   - interval: 15s
@@ -725,9 +681,6 @@ tests:
         eval_time: 7m
         exp_samples:
           - { labels: 'ALERTS{alertname="SekaliMessagesForgotten", alertstate="firing", group="default", job="sekali", severity="warning", topic="jobs"}', value: 1 }
-      - expr: ALERTS{alertname="SekaliMessagesForgotten", alertstate="firing"}
-        eval_time: 25m
-        exp_samples: []
 
   # SekaliMessagesWait: longer than five minutes, for a minute
   - interval: 15s

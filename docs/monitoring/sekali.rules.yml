@@ -1,7 +1,8 @@
-# Alerts for a sekali cluster, for Prometheus 2.31 and later. The nodes must have the job name `sekali`, as in
+# Alerts for a sekali cluster, for Prometheus 2.42 and later. The nodes must have the job name `sekali`, as in
 # prometheus.yml. sekali.rules.test.yml tests each alert: promtool test rules sekali.rules.test.yml
 #
 # critical: nothing can be published, or two nodes store different events. warning: one more failure could cause this.
+# Each alert ends ten minutes after its cause, so that a lull does not split an incident.
 
 groups:
   - name: sekali-cluster
@@ -9,6 +10,7 @@ groups:
       - alert: SekaliNoLeader
         expr: max by (job, shard) (sekali_raft_leader_known) == 0
         for: 15s
+        keep_firing_for: 10m
         labels:
           severity: critical
         annotations:
@@ -25,6 +27,7 @@ groups:
       - alert: SekaliAllNodesDown
         expr: max by (job, shard) (up{job="sekali"}) == 0
         for: 15s
+        keep_firing_for: 10m
         labels:
           severity: critical
         annotations:
@@ -46,6 +49,7 @@ groups:
           (group by (job, shard) (last_over_time(up{job="sekali", shard!=""}[1d]))
           unless group by (job, shard) (up{job="sekali"}))
         for: 1m
+        keep_firing_for: 10m
         labels:
           severity: critical
         annotations:
@@ -59,6 +63,7 @@ groups:
       - alert: SekaliNodeDown
         expr: up{job="sekali"} == 0
         for: 30s
+        keep_firing_for: 10m
         labels:
           severity: warning
         annotations:
@@ -78,6 +83,7 @@ groups:
           and sekali_raft_voters > 1
           and ignoring (role) sekali_raft_role{role="leader"} == 1) == 0
         for: 5m
+        keep_firing_for: 10m
         labels:
           severity: warning
         annotations:
@@ -93,6 +99,7 @@ groups:
           and ignoring (role) sekali_raft_role{role="leader"} == 1
           and ignoring (membership) sekali_members{membership="learner"} > 0)
         for: 15m
+        keep_firing_for: 10m
         labels:
           severity: warning
         annotations:
@@ -105,6 +112,7 @@ groups:
       - alert: SekaliMembersUnsettled
         expr: max by (job, shard, membership) (sekali_members{membership=~"waiting|leaving"}) > 0
         for: 1h
+        keep_firing_for: 10m
         labels:
           severity: warning
         annotations:
@@ -120,6 +128,7 @@ groups:
           count by (job, shard) (up{job="sekali"})
           <= max by (job, shard) (count by (job, shard, instance) (sekali_raft_peer_match_index))
         for: 5m
+        keep_firing_for: 10m
         labels:
           severity: warning
         annotations:
@@ -131,6 +140,7 @@ groups:
 
       - alert: SekaliNodeRestarts
         expr: changes(process_start_time_seconds{job="sekali"}[15m]) > 2
+        keep_firing_for: 10m
         labels:
           severity: warning
         annotations:
@@ -143,6 +153,7 @@ groups:
 
       - alert: SekaliLeaderChanges
         expr: max by (job, shard) (increase(sekali_raft_leader_changes_total[15m])) > 4
+        keep_firing_for: 10m
         labels:
           severity: warning
         annotations:
@@ -156,6 +167,7 @@ groups:
       - alert: SekaliNodeSuspect
         expr: max by (job, shard, instance) (sekali_raft_standing{standing="suspect"}) == 1
         for: 1m
+        keep_firing_for: 10m
         labels:
           severity: warning
         annotations:
@@ -171,6 +183,7 @@ groups:
       - alert: SekaliNodeNotReady
         expr: max by (job, shard, instance, reason) (sekali_unready{reason=~"rebuilding|behind"}) == 1
         for: 5m
+        keep_firing_for: 10m
         labels:
           severity: warning
         annotations:
@@ -183,6 +196,7 @@ groups:
       - alert: SekaliBackgroundOverdue
         expr: sekali_background_overdue == 1
         for: 5m
+        keep_firing_for: 10m
         labels:
           severity: warning
         annotations:
@@ -194,6 +208,7 @@ groups:
 
       - alert: SekaliBackgroundFails
         expr: increase(sekali_background_errors_total[5m]) > 2
+        keep_firing_for: 10m
         labels:
           severity: warning
         annotations:
@@ -206,6 +221,7 @@ groups:
       - alert: SekaliVersionsDiffer
         expr: count by (job, shard) (count by (job, shard, version) (sekali_info)) > 1
         for: 1h
+        keep_firing_for: 10m
         labels:
           severity: warning
         annotations:
@@ -217,6 +233,7 @@ groups:
     rules:
       - alert: SekaliDigestsDiffer
         expr: max by (job, shard, peer) (sekali_peer_digest_differs) == 1
+        keep_firing_for: 10m
         labels:
           severity: critical
         annotations:
@@ -233,6 +250,7 @@ groups:
       - alert: SekaliNodeLags
         expr: max by (job, shard, peer) (sekali_raft_peer_lag_entries) > 10000
         for: 2m
+        keep_firing_for: 10m
         labels:
           severity: warning
         annotations:
@@ -249,6 +267,7 @@ groups:
       - alert: SekaliApplyLags
         expr: sekali_raft_commit_index - sekali_raft_applied_index > 1000
         for: 1m
+        keep_firing_for: 10m
         labels:
           severity: warning
         annotations:
@@ -266,6 +285,7 @@ groups:
         expr: >-
           histogram_quantile(0.99, sum by (job, shard, instance, le) (rate(sekali_log_fsync_duration_seconds_bucket[5m]))) > 0.1
         for: 2m
+        keep_firing_for: 10m
         labels:
           severity: warning
         annotations:
@@ -282,6 +302,7 @@ groups:
       - alert: SekaliEventLoopBlocked
         expr: sekali_event_loop_delay_max_seconds > 0.25
         for: 2m
+        keep_firing_for: 10m
         labels:
           severity: warning
         annotations:
@@ -297,6 +318,7 @@ groups:
       - alert: SekaliOverloaded
         expr: sum by (job, shard, instance) (rate(sekali_http_problems_total{code="overloaded"}[2m])) > 0.1
         for: 1m
+        keep_firing_for: 10m
         labels:
           severity: warning
         annotations:
@@ -316,6 +338,7 @@ groups:
           sum by (job, shard, instance, code)
           (rate(sekali_http_problems_total{code=~"no_leader|outcome_unknown"}[5m])) > 0.1
         for: 1m
+        keep_firing_for: 10m
         labels:
           severity: critical
         annotations:
@@ -331,6 +354,7 @@ groups:
 
       - alert: SekaliInternalErrors
         expr: increase(sekali_http_problems_total{code="internal"}[15m]) > 0
+        keep_firing_for: 10m
         labels:
           severity: warning
         annotations:
@@ -343,6 +367,7 @@ groups:
       - alert: SekaliClientsRefused
         expr: sum by (job, shard, code) (rate(sekali_http_problems_total{code=~"unauthenticated|forbidden"}[5m])) > 0.1
         for: 5m
+        keep_firing_for: 10m
         labels:
           severity: warning
         annotations:
@@ -358,6 +383,7 @@ groups:
         expr: >-
           sum by (job, shard, hook, outcome)
           (increase(sekali_hook_deliveries_total{outcome!~"accepted|duplicate|handshake"}[15m])) > 0
+        keep_firing_for: 10m
         labels:
           severity: warning
         annotations:
@@ -377,6 +403,7 @@ groups:
         expr: >-
           sum by (job, shard, reason) (increase(sekali_logs_refusals_total[15m])) > 0
           or sum by (job, shard, outcome) (increase(sekali_logs_records_total{outcome=~"rejected|conflict"}[15m])) > 0
+        keep_firing_for: 10m
         labels:
           severity: warning
         annotations:
@@ -389,6 +416,7 @@ groups:
 
       - alert: SekaliLogsTooSlow
         expr: sum by (job, shard) (increase(sekali_logs_slow_bodies_total[15m])) >= 3
+        keep_firing_for: 10m
         labels:
           severity: warning
         annotations:
@@ -400,6 +428,7 @@ groups:
 
       - alert: SekaliCertificateEnds
         expr: sekali_certificate_expiry_timestamp_seconds - time() < 7 * 24 * 3600
+        keep_firing_for: 10m
         labels:
           severity: warning
         annotations:
@@ -411,6 +440,7 @@ groups:
 
       - alert: SekaliClientCaEnds
         expr: sekali_client_ca_expiry_timestamp_seconds - time() < 30 * 24 * 3600
+        keep_firing_for: 10m
         labels:
           severity: warning
         annotations:
@@ -421,6 +451,7 @@ groups:
       - alert: SekaliSettingsFileFaulty
         expr: sekali_settings_file_current == 0
         for: 1m
+        keep_firing_for: 10m
         labels:
           severity: warning
         annotations:
@@ -431,6 +462,7 @@ groups:
       - alert: SekaliDiskNearlyFull
         expr: sekali_disk_free_bytes / sekali_disk_size_bytes < 0.1
         for: 5m
+        keep_firing_for: 10m
         labels:
           severity: warning
         annotations:
@@ -443,6 +475,7 @@ groups:
       - alert: SekaliDiskLow
         expr: sekali_disk_low == 1
         for: 1m
+        keep_firing_for: 10m
         labels:
           severity: critical
         annotations:
@@ -457,6 +490,7 @@ groups:
       - alert: SekaliClocksDiffer
         expr: sekali_retention_vote_alone == 1 or abs(sekali_clock_offset_seconds) > 30
         for: 10m
+        keep_firing_for: 10m
         labels:
           severity: warning
         annotations:
@@ -470,6 +504,7 @@ groups:
       - alert: SekaliRulesPaused
         expr: max by (job, shard) (sekali_retention_rules_paused) > 0
         for: 1h
+        keep_firing_for: 10m
         labels:
           severity: warning
         annotations:
@@ -482,6 +517,7 @@ groups:
       - alert: SekaliRulesNearlyFull
         expr: max by (job, shard) (sekali_retention_fill_ratio) > 0.9
         for: 10m
+        keep_firing_for: 10m
         labels:
           severity: warning
         annotations:
@@ -495,6 +531,7 @@ groups:
       - alert: SekaliMessagesDead
         expr: max by (job, shard, topic, group) (sekali_queue_group_messages{state="dead"}) > 0
         for: 1m
+        keep_firing_for: 10m
         labels:
           severity: warning
         annotations:
@@ -507,6 +544,7 @@ groups:
 
       - alert: SekaliMessagesForgotten
         expr: max by (job, shard, topic, group) (increase(sekali_queue_group_forgotten_total[15m])) > 0
+        keep_firing_for: 10m
         labels:
           severity: warning
         annotations:
@@ -522,6 +560,7 @@ groups:
           max by (job, shard, topic, group) (sekali_queue_group_oldest_waiting_seconds) > 300
           unless max by (job, shard, topic, group) (sekali_queue_group_paused) == 1
         for: 1m
+        keep_firing_for: 10m
         labels:
           severity: warning
         annotations:
@@ -534,6 +573,7 @@ groups:
       - alert: SekaliMessagesStuck
         expr: max by (job, shard, topic, group) (sekali_queue_group_oldest_unfinished_seconds) > 3600
         for: 5m
+        keep_firing_for: 10m
         labels:
           severity: warning
         annotations:
@@ -547,6 +587,7 @@ groups:
       - alert: SekaliFsyncOff
         expr: sekali_log_fsync_enabled == 0
         for: 5m
+        keep_firing_for: 10m
         labels:
           severity: warning
         annotations:

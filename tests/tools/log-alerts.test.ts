@@ -61,7 +61,12 @@ beforeAll(async () => {
   stops.push(() => alertmanager.kill() && once(alertmanager, 'exit'))
   await vi.waitFor(() => fetch(`http://${address}/-/ready`), { timeout: 30_000 })
 
-  documented('logs.rules.yml', { '> 600': `> ${SILENCE_SECONDS}`, 'for: 1m': 'for: 2s' })
+  documented('logs.rules.yml', {
+    '> 600': `> ${SILENCE_SECONDS}`,
+    'for: 1m': 'for: 2s',
+    '  keep_firing_for': '  # keep_firing_for',
+    '"logs.example"': '"(?s).*"',
+  })
   const config = documented('logs.prometheus.yml', { '15s': '1s', '127.0.0.1:9093': address })
   prometheus = new Prometheus(config, path.join(directory, 'prometheus'), cluster.ports.spare())
   stops.push(() => prometheus.stop())
@@ -162,5 +167,5 @@ test('promtool accepts the documented files, and a scrape whose labels have any 
   const checked = await run(promtool, ['check', 'config', 'logs.prometheus.yml'], {
     cwd: MONITORING,
   })
-  expect(checked).toEqual({ code: 0, output: expect.stringContaining('3 rules found') })
+  expect(checked).toEqual({ code: 0, output: expect.stringContaining('5 rules found') })
 })

@@ -57,7 +57,8 @@ afterAll(async () => {
 
 /** The example of docs/monitoring for our ports and a short life, beside the rules and their hasty copy. */
 function configuration(): string {
-  const rules = readFileSync(path.join(MONITORING, 'sekali.rules.yml'), 'utf8')
+  const documented = readFileSync(path.join(MONITORING, 'sekali.rules.yml'), 'utf8')
+  const rules = documented.replaceAll(/^ {8}keep_firing_for: .*\n/gm, '')
   writeFileSync(
     path.join(directory, 'sekali.rules.yml'),
     volume(rules.replaceAll(/(?<=^ {8}for: ).*/gm, '3s'), rules),

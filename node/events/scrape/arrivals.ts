@@ -4,6 +4,7 @@ import { SekaliError } from '../../../client/errors.ts'
 import { Scope } from '../../machine/erasures/scope.ts'
 import { receivedAtMsOf } from '../../machine/formats/command.ts'
 import type { Page, RenderEvent } from '../../machine/queries/types.ts'
+import { instantOf } from '../../util/timestamp.ts'
 import { TopicPattern } from '../../util/topic-pattern.ts'
 import type { EventsApi } from '../needs.ts'
 
@@ -11,16 +12,21 @@ const SCRAPE_TOPICS_MAX = 2_000
 const TOPICS_AT_ONCE = 256
 const REMEMBERED_MAX = 20_000
 
-/** In milliseconds. Null if the topic has no event. */
-export type ArrivalByTopic = ReadonlyMap<string, number | null>
+/** Null if the topic has no event. */
+export type ArrivalByTopic = ReadonlyMap<string, Arrival | null>
 
 interface Arrival {
   readonly position: number
   readonly ms: number
+  /** How long after its timestamp it was received. */
+  readonly delayMs: number
 }
 
-const render: RenderEvent = ({ bytes }, position) =>
-  Buffer.from(JSON.stringify({ position, ms: receivedAtMsOf(bytes) }))
+const render: RenderEvent = ({ bytes, timestampAt, payloadAt }, position) => {
+  const ms = receivedAtMsOf(bytes)
+  const delayMs = ms - instantOf(bytes, timestampAt, payloadAt) || 0
+  return Buffer.from(JSON.stringify({ position, ms, delayMs }))
+}
 
 export class Arrivals {
   readonly #api: EventsApi
@@ -39,12 +45,12 @@ export class Arrivals {
     if (version !== this.#version || this.#known.size > REMEMBERED_MAX) this.#known = new Map()
     this.#version = version
     const [known, pattern] = [this.#known, new TopicPattern(topics)]
-    const arrivals = new Map<string, number | null>(pattern.exact ? [[topics, null]] : [])
+    const arrivals = new Map<string, Arrival | null>(pattern.exact ? [[topics, null]] : [])
     for (const [topic, last] of await this.#lastPositions(pattern, refuseIfLate)) {
       const old = known.get(last)
       if (old === undefined || (old !== null && cuts.logged()?.(topic, old.position)))
         known.set(last, await this.#read(topic, last, refuseIfLate))
-      arrivals.set(topic, known.get(last)?.ms ?? null)
+      arrivals.set(topic, known.get(last) ?? null)
     }
     return arrivals
   }

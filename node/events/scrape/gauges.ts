@@ -40,7 +40,11 @@ export function gaugesOf(
     }),
     sekali_search_last_arrival_timestamp_seconds: gauge(
       'When the newest event of the topic was received, whether it matches or not.',
-      () => byLabel('topic', arrivals, ([topic, ms]) => [topic, ms && ms / 1_000]),
+      () => byLabel('topic', arrivals, ([topic, last]) => [topic, last && last.ms / 1_000]),
+    ),
+    sekali_search_last_delay_seconds: gauge(
+      'How long after its timestamp that event was received. Hours point to a wrong time zone.',
+      () => byLabel('topic', arrivals, ([topic, last]) => [topic, last && last.delayMs / 1_000]),
     ),
   }
 }

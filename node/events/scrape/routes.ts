@@ -17,7 +17,8 @@ import { Arrivals } from './arrivals.ts'
 import { gaugesOf } from './gauges.ts'
 import { countWindow } from './window.ts'
 
-const SCRAPE_MS_MAX = 10_000
+const SCRAPE_MS = 10_000
+const SCRAPE_MS_MAX = 60_000
 /** A smaller offset from the other clocks may be only the delay of their reports. */
 const CLOCK_TOLERANCE_MS = 1_000
 
@@ -38,6 +39,11 @@ const scrapeQuerySchema = z
 
 export function scrapeRoutes(api: EventsApi) {
   const arrivals = new Arrivals(api)
+  // Prometheus shows only the status of a failed scrape.
+  api.requests.onRefused(({ path, code, error }) => {
+    if (path === '/metrics/search' && error instanceof SekaliError)
+      api.log.warn(`a scrape was refused as ${code}`, { detail: error.message })
+  })
   return new Hono<Env>().get(
     '/metrics/search',
     route('read', {
@@ -61,9 +67,11 @@ export function scrapeRoutes(api: EventsApi) {
       const { topic = '**', by, of, mask } = given
       if (mask && by === undefined) throw badParameter('mask', 'needs a field, such as by=message')
       c.get('caller').need('read', topic, 'topic')
-      const deadlineMs = api.monotonicMs() + SCRAPE_MS_MAX
+      const askedMs = 1_000 * Number(c.req.header('x-prometheus-scrape-timeout-seconds'))
+      const allowedMs = askedMs > SCRAPE_MS ? Math.min(askedMs, SCRAPE_MS_MAX) : SCRAPE_MS
+      const deadlineMs = api.monotonicMs() + allowedMs
       const refuseIfLate = (): void => {
-        if (c.env.outgoing.closed || api.monotonicMs() >= deadlineMs) throw tooSlow()
+        if (c.env.outgoing.closed || api.monotonicMs() >= deadlineMs) throw tooSlow(allowedMs)
       }
       const untilMs = nowMsOf(api) + 1
       const filters = { ...filtersOf(given), sinceMs: untilMs - stepMsOf(given.window)!, untilMs }
@@ -82,11 +90,11 @@ function nowMsOf({ backend, wallMs }: EventsApi): number {
   return Math.floor(wallMs() - (Math.abs(clockOffsetMs) > CLOCK_TOLERANCE_MS ? clockOffsetMs : 0))
 }
 
-const tooSlow = (): SekaliError =>
+const tooSlow = (allowedMs: number): SekaliError =>
   new SekaliError(
     'overloaded',
-    'the scrape took too long; shorten the window or narrow the topic',
+    'the scrape took too long; shorten the window, narrow the topic, or raise scrape_timeout',
     {
-      limit: { name: 'scrapeMsMax', value: SCRAPE_MS_MAX },
+      limit: { name: 'scrapeMsMax', value: allowedMs },
     },
   )

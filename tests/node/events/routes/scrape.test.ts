@@ -67,6 +67,32 @@ test('the last arrival is that of the newest event that is not forgotten', async
   expect(await samples(node, '', ARRIVAL)).toEqual([])
 })
 
+test('local times that were read as UTC show as a delay', async () => {
+  const node = await startNode()
+  for (const [topic, hours] of Object.entries({ east: 7, west: -5 }))
+    await node.publish({
+      topic,
+      event_id: '1',
+      timestamp: new Date(node.clock.wallMs() + hours * 3_600_000),
+    })
+
+  expect(await samples(node, '', 'last_delay_seconds')).toEqual([
+    '{topic="east"} -25200',
+    '{topic="west"} 18000',
+  ])
+})
+
+test('the node logs why it refuses a scrape', async () => {
+  const node = await startNode()
+  const warn = vi.spyOn(node.api.log, 'warn')
+
+  await node.request('/metrics/search?window=5')
+
+  expect(warn).toHaveBeenCalledWith('a scrape was refused as bad_parameter', {
+    detail: expect.stringContaining('window'),
+  })
+})
+
 test('an empty value and a missing one are one series, with the numbers of both', async () => {
   const node = await startNode()
   await node.publish(eventsOf([{ 'http.route': '', ms: 1 }, { ms: 9 }, { 'http.route': '/' }]))
@@ -101,17 +127,21 @@ test('too many groups or topics fail the scrape', async () => {
 test.each([
   [5, 'sekali_search_events 5\n'],
   [20, 'scrapeMsMax'],
-])('a count that takes %i pages of a second is complete, or fails', async (pages, text) => {
-  const node = await startNode()
-  for (const event of eventsOf(Array(pages).fill({}))) await node.publish(event)
-  const scan = node.machine.scan.bind(node.machine)
-  vi.spyOn(node.machine, 'scan').mockImplementation((query, visitor) => {
-    node.clock.advance(1_000)
-    return scan({ ...query, scanMax: 1 }, visitor)
-  })
+  [20, 'sekali_search_events 20\n', { 'x-prometheus-scrape-timeout-seconds': '30' }],
+])(
+  'a count that takes %i pages of a second is complete, or fails',
+  async (pages, text, headers = {}) => {
+    const node = await startNode()
+    for (const event of eventsOf(Array(pages).fill({}))) await node.publish(event)
+    const scan = node.machine.scan.bind(node.machine)
+    vi.spyOn(node.machine, 'scan').mockImplementation((query, visitor) => {
+      node.clock.advance(1_000)
+      return scan({ ...query, scanMax: 1 }, visitor)
+    })
 
-  expect((await node.request('/metrics/search')).text).toContain(text)
-})
+    expect((await node.request('/metrics/search', { headers })).text).toContain(text)
+  },
+)
 
 test('a node that lags fails the scrape', async () => {
   const [leader, follower] = await startNodes(3)
