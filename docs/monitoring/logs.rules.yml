@@ -21,14 +21,14 @@ groups:
       - record: topic:sekali_logs_silence:seconds
         expr: time() - max by (topic) (sekali_search_last_arrival_timestamp_seconds{job="sekali-errors"})
 
-      # A topic is watched if it was heard within two minutes at 260 of a day's 288 samples.
+      # A topic is watched if it was heard within two minutes at 260 of a day's 288 samples, or has fired within a day.
       # In place of logs.example, name those that must be watched from their first line on.
       - alert: LogsServiceSilent
         expr: >-
           (topic:sekali_logs_silence:seconds > 600 < 86400 and on (topic) (
           count_over_time((topic:sekali_logs_silence:seconds < 120)[1d:5m]) >= 260
           or topic:sekali_logs_silence:seconds{topic=~"logs.example"}
-          or ALERTS{alertname="LogsServiceSilent", alertstate="firing"}))
+          or last_over_time(ALERTS{alertname="LogsServiceSilent", alertstate="firing"}[1d])))
           or (max by (topic) (ALERTS{alertname="LogsServiceSilent", alertstate="firing"})
           unless on () up{job="sekali-errors"} == 1)
         # It takes ten more minutes to see that the silence is back.
@@ -39,11 +39,18 @@ groups:
           summary: 'Nothing has arrived in {{ $labels.topic }} for ten minutes.'
           explorer: 'http://127.0.0.1:8001/explore?topic={{ $labels.topic | urlquery }}&since=all'
 
-      # A topic may have several senders, so a fifth of the samples is enough.
+      - record: topic:sekali_logs_delay:seconds
+        expr: max by (topic) (abs(sekali_search_last_delay_seconds{job="sekali-errors"}))
+
+      # A topic may have several senders, so a fifth of the samples is enough. A single late event counts
+      # only if it is off by a multiple of half an hour, as with a wrong time zone.
       - alert: LogsTimesOff
         expr: >-
-          avg_over_time((max by (topic) (abs(sekali_search_last_delay_seconds{job="sekali-errors"})) > bool 240)[10m:15s]) > 0.2
-          and min_over_time(topic:sekali_logs_silence:seconds[5m]) < 3600
+          avg_over_time((topic:sekali_logs_delay:seconds > bool 240)[10m:15s]) > 0.2
+          and on (topic) (
+          changes(sekali_search_last_arrival_timestamp_seconds{job="sekali-errors"}[10m]) >= 3
+          or on (topic) (((topic:sekali_logs_delay:seconds > 1700 < 54000) + 10) % 1800 < 20
+          and topic:sekali_logs_silence:seconds < 3600))
         for: 10m
         keep_firing_for: 10m
         labels:

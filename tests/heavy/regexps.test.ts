@@ -7,16 +7,21 @@ import { runInNewContext } from 'node:vm'
 import { check } from 'recheck'
 import ts from 'typescript'
 import { expect, test } from 'vitest'
+import { TEXT_FORMATS } from '../../client/contract/logs/log-formats.ts'
 import { ACCESS_LOG_FORMAT, KNOWN_FORMATS } from '../../client/contract/logs/time-formats.ts'
 
 const ROOT = path.join(import.meta.dirname, '../..')
 /** Its expression is made of a query: at most 48 literal bytes, without a quantifier. */
 const BUILT_FROM_INPUT = 'node/machine/search/needle.ts'
 /** Imported constants and parameters for which `name` cannot stand. */
-const KNOWN = { flags: '' }
+const KNOWN = { flags: '', parts: [{ raw: [''] }] }
 /** A function makes these, so its source does not show them. */
-const COMPILED = [...KNOWN_FORMATS, ACCESS_LOG_FORMAT].map((expression) => ({
-  place: 'time-formats.ts',
+const COMPILED = [
+  ...KNOWN_FORMATS,
+  ACCESS_LOG_FORMAT,
+  ...TEXT_FORMATS.map(({ pattern }) => pattern),
+].map((expression) => ({
+  place: 'a table of formats',
   expression,
 }))
 
@@ -71,7 +76,10 @@ test('every regular expression of the product is linear', async () => {
   const expressions = [...files.flatMap(expressionsIn), ...COMPILED]
 
   const slow = []
+  const checked = new Set()
   for (const { place, expression } of expressions) {
+    if (checked.has(String(expression))) continue
+    checked.add(String(expression))
     const fault = await faultOf(expression)
     if (fault !== null) slow.push(`${place} ${expression}: ${fault}`)
   }

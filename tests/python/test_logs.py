@@ -63,11 +63,14 @@ def test_structured_records_keep_their_fields_and_their_own_level(client, nodes,
         log.error("nested", extra={"cart": cart})
         log.error("ticket", extra={"severity": "info"})
         log.log(45, "custom")
+        log.info('{"event":"long","amount":0.123456789012345678901}')
+        log.info('{"deep":' + "[" * 80 + "]" * 80 + "}")
         log.info("{calm", extra={"severity": "critical"})
 
     def found(query):
         return [each["message"] for each in stored(client, topic, q=query)]
 
+    assert (found("678901"), len(found("deep"))) == (["long"], 1)
     assert found("order:7") == ["json", "dict"]
     assert found('cart.id:7 cart.age:"1:00:00"') == ["nested"]
     assert found("level:>=error") == ["json", "dict", "nested", "ticket", "custom"]

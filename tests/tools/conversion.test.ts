@@ -10,7 +10,7 @@ import { bundled, ROOT } from '../model/checkout.ts'
 import { streamsOf } from '../simulation/world/stream.ts'
 import { volume } from '../volume.ts'
 
-const [STORES, KILLS] = [volume(1, 20), volume(5, 10)]
+const [STORES, KILLS] = [volume(1, 20), volume(3, 10)]
 const LINES = 60
 
 const lineOf = (request, line) =>

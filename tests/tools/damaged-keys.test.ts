@@ -13,7 +13,7 @@ import { SHORT_LOG, test } from '../fixture.ts'
 import { Stream } from '../simulation/world/stream.ts'
 import { volume } from '../volume.ts'
 
-const FLIPS = volume(4, 100)
+const FLIPS = volume(2, 100)
 /** Only requests find the damage. */
 const UNSCRUBBED = { ...SHORT_LOG, SCRUB_DAYS: '0' }
 

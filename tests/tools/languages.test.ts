@@ -8,6 +8,7 @@ import { beforeAll, describe, expect, test } from 'vitest'
 import { startNode } from '../node/harness.ts'
 import { describeLanguage, listen, withNodes } from '../processes/docs/language.ts'
 import { pages, program as shown } from '../processes/docs/pages.ts'
+import { IS_FULL } from '../volume.ts'
 import { program, run } from './programs.ts'
 
 const PAGE = 'docs/clients.md'
@@ -66,7 +67,7 @@ describe('a client generated from /openapi.json publishes and reads', {
     expect(output).toMatch(/accepted\n1 \{'total': 42\}\n$/)
   })
 
-  test('in Go', async () => {
+  test.runIf(IS_FULL)('in Go', async () => {
     program('go', 'golang')
 
     const output = await generated('generated.go', 'go mod init example', 'go run .')

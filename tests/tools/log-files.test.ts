@@ -140,7 +140,7 @@ test(`a file is written and rotated while its follower is killed at least ${KILL
   const stored = async () => (await sekali.stats()).last_position
   await write()
 
-  for (let kills = 0; kills < KILLS || rotations <= 5; kills += 1) {
+  for (let kills = 0; kills < KILLS || rotations <= volume(2, 5); kills += 1) {
     const before = await stored()
     const { child, ended } = follow()
     // It is killed at work: when it has stored something, and up to a few writes later.

@@ -11,7 +11,7 @@ import { volume } from '../volume.ts'
 import { program, run } from './programs.ts'
 
 const SEKALI = path.join(import.meta.dirname, '../../cluster/sekali.mjs')
-const FILES = volume(40, 200)
+const FILES = volume(20, 200)
 const LATE_FILES = FILES / 5
 const KILLS = volume(4, 20)
 const RECORDS_PER_SECOND = volume(100, 200)

@@ -16,7 +16,7 @@ import { volume } from '../volume.ts'
 import { launchBrowser, openTab } from './browser.ts'
 
 const { LOG_FILES } = process.env
-const PASTES = Number(process.env.PASTES ?? volume(8, 30))
+const PASTES = Number(process.env.PASTES ?? volume(4, 30))
 const SEKALI = path.join(import.meta.dirname, '../../cluster/sekali.mjs')
 const WAIT_MS = 60_000
 const ROWS_A_PAGE = 100

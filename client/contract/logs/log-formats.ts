@@ -86,7 +86,7 @@ export const TEXT_FORMATS: readonly TextFormat[] = [
   {
     name: 'an exception of Rails',
     mark: ' (',
-    pattern: pattern`^${TAGS}(?:[A-Z]\w{0,60}(?:(?:::[A-Z]\w{0,60}){1,6}|Error|Exception)) \(`,
+    pattern: pattern`^${TAGS}(?:[A-Z]\w{0,60}(?:(?:::[A-Z]\w{0,60}){1,6}|Error|Exception)) \((?:[^]*\):|[^)]*)$`,
     level: 'error',
     part: 'exception',
   },

@@ -11,7 +11,7 @@ import type { Head } from './head.ts'
 import { type FileInfo, filesIn, isClosed, type Listing, namesIn } from './listing.ts'
 import { Lives } from './lives.ts'
 import type { LogFile } from './log-file.ts'
-import { logName, patternOf, unpackedName } from './names.ts'
+import { hasReason, logName, patternOf, unpackedName } from './names.ts'
 import { type OldFollower, oldFollowerOf } from './old-follower.ts'
 import { openLog } from './opening.ts'
 import type { Match } from './patterns.ts'
@@ -203,9 +203,8 @@ export class Family {
           registry.save(entry, { name: found.name })
           return true
         }
-        const isCleanedUp =
-          !entry.isEmptied && nowMs - (this.#closed.get(entry) ?? nowMs) > ABANDONED_MS
-        if (isMissed && !isCleanedUp) this.#missed.set(entry, this.#missed.get(entry) ?? nowMs)
+        if (isMissed && !this.#wasComplete(entry))
+          this.#missed.set(entry, this.#missed.get(entry) ?? nowMs)
         else this.#noteGone(entry)
       } else if (nowMs - entry.goneAtMs > GONE_MS_MAX) registry.remove(entry)
     }
@@ -241,6 +240,15 @@ export class Family {
       if (!isCopied && !hasMoved(this.registry, entry)) this.#tellMissed(entry.log, entry.fileId)
       this.#noteGone(entry, { isCopied })
     }
+  }
+
+  /** Whether nothing suggests that a file which was closed got more lines before it went. */
+  #wasComplete(entry: Entry): boolean {
+    const changedMs = this.#closed.get(entry)
+    if (changedMs === undefined) return false
+    // A file that had only half a line looks emptied when that line is completed.
+    if (entry.isEmptied) return entry.checkpoint === undefined
+    return entry.name !== entry.log || this.#options.nowMs() - changedMs > ABANDONED_MS
   }
 
   #noteGone(entry: Entry, change: Partial<Entry> = {}): void {
@@ -337,7 +345,11 @@ export class Family {
 
   #passedOver(info: FileInfo): null {
     const note = `${this.matchOf(info.name).path} is not published. If it is a rotated file, let --lines match it`
-    if (!this.#isHistory(info)) this.#options.destination.options.tell(note)
+    // Release 856617d has read such a file before it was compressed, and kept no entry of the copy.
+    const isOfOldRelease =
+      hasReason(info.name) &&
+      this.#ownEntries().every(({ createdMs }) => createdMs > info.changedMs)
+    if (!this.#isHistory(info) && !isOfOldRelease) this.#options.destination.options.tell(note)
     return null
   }
 

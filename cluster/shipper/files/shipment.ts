@@ -6,7 +6,7 @@ import { crc32 } from 'node:zlib'
 import type { RawLine } from '../../commands/input/lines.ts'
 import type { Destination } from '../lines/destination.ts'
 import { LineIds } from '../lines/line.ts'
-import type { Checkpoint, LineEvents } from '../lines/line-events.ts'
+import type { Checkpoint, LastLine, LineEvents } from '../lines/line-events.ts'
 import type { SourceItem } from '../outgoing.ts'
 import type { Entry } from './entry.ts'
 import { HEAD_LINES_MAX } from './head.ts'
@@ -29,6 +29,8 @@ export interface ShipmentOptions {
 
 /** Those that this run has made or verified. If their ids expire, a rotated copy must not bring the whole log back. */
 const TRUSTED = new WeakSet<Checkpoint>()
+/** How far behind its checkpoint a file was stored when this run closed it. */
+const STORED_TO = new WeakMap<Checkpoint, LastLine>()
 
 export class Shipment {
   readonly file: LogFile
@@ -106,6 +108,12 @@ export class Shipment {
     if (!entry.isEmptied) lives.read(this.bytesRead)
   }
 
+  /** Only after `end` and a barrier, and if nothing has failed. */
+  noteAllStored(): void {
+    const last = this.#events?.last
+    if (this.entry.checkpoint && last) STORED_TO.set(this.entry.checkpoint, last)
+  }
+
   close(): void {
     this.#cursor.end()
     this.file.close()
@@ -132,6 +140,7 @@ export class Shipment {
     this.#events = await destination.eventsOf({
       ...{ topic, fileId, name: file.name, origin: originOf(path), isLive: follows },
       resumed: lines.length > 0 ? checkpoint : undefined,
+      storedTo: lines.length > 0 ? STORED_TO.get(checkpoint!) : undefined,
       newFrom: Math.max(joinedTo, checkpoint?.readTo ?? lives.newFrom),
     })
     return lines

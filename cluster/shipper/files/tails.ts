@@ -279,6 +279,7 @@ export class Tails {
     yield [...(await shipment.end('published')), BARRIER]
     this.#close(tail)
     if (shipment.hasFailed) return this.#resendLater(info)
+    shipment.noteAllStored()
     const { key, name, version } = info
     this.#resting.set(key, { name, version, untilMs: Number.POSITIVE_INFINITY, isReported: false })
     family.noteClosed(shipment.entry, info)
@@ -307,7 +308,10 @@ export class Tails {
     yield [...(await shipment.end('published')), BARRIER]
     shipment.save()
     if (shipment.hasFailed) this.#resendLater(info)
-    else this.family.finish(shipment.entry, info.version)
+    else {
+      shipment.noteAllStored()
+      this.family.finish(shipment.entry, info.version)
+    }
     this.#close(tail)
   }
 

@@ -26,7 +26,10 @@ export interface DestinationOptions {
 }
 
 export interface Input
-  extends Pick<LineOptions, 'topic' | 'fileId' | 'newFrom' | 'resumed' | 'origin' | 'ifConflict'> {
+  extends Pick<
+    LineOptions,
+    'topic' | 'fileId' | 'newFrom' | 'resumed' | 'storedTo' | 'origin' | 'ifConflict'
+  > {
   /** For messages. */
   readonly name: string
   readonly isLive: boolean

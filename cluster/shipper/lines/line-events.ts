@@ -23,8 +23,12 @@ export interface LineOptions extends RecordOptions {
   readonly newFrom?: number
   /** The first line that is added is this one. */
   readonly resumed?: Checkpoint | undefined
+  /** This run has stored all lines up to this one, even if their ids have expired since. */
+  readonly storedTo?: LastLine | undefined
   readonly tell: (text: string) => void
 }
+
+export type LastLine = Pick<Line, 'id' | 'offset'>
 
 /** A line that begins an event. Every record that begins before it is stored. */
 export interface Checkpoint extends Pick<Line, 'id' | 'number' | 'offset' | 'chain'> {
@@ -38,6 +42,7 @@ export interface Checkpoint extends Pick<Line, 'id' | 'number' | 'offset' | 'cha
 export class LineEvents {
   /** Where the last line ends that belongs to the event of an earlier one. */
   joinedTo = 0
+  last: LastLine | undefined
   readonly #options: LineOptions
   readonly #ids: LineIds
   readonly #parser: LineParser | undefined
@@ -75,7 +80,8 @@ export class LineEvents {
     const stored = await (this.#stored?.among(lines) ?? this.#storedOtherwise(lines, raws))
     const items: SourceItem[] = stored.size === 0 ? [] : [{ type: 'stored', count: stored.size }]
     for (const line of lines) this.#take(line, stored.get(line), items)
-    const { number } = lines.at(-1)!
+    const { number, id, offset } = lines.at(-1)!
+    this.last = { id, offset }
     for (const [stream, record] of this.#open) {
       if (number - record.number <= INTERRUPTION_LINES_MAX) continue
       this.#open.delete(stream)
@@ -141,9 +147,12 @@ export class LineEvents {
     this.#readTo = Math.max(this.#readTo, offset + 1)
 
     if (stored === 'first') this.#records.storedId = id
-    if (stored === undefined && fault === undefined) this.#records.add(line, items)
+    const { storedTo } = this.#options
+    // A half line has another id once it is completed.
+    const isNew = stored === undefined && offset >= (storedTo?.offset ?? 0) && id !== storedTo?.id
+    if (isNew && fault === undefined) this.#records.add(line, items)
     else this.#records.close(stream, items)
-    if (stored === undefined && fault !== undefined) {
+    if (isNew && fault !== undefined) {
       items.push({ type: 'bad', place: `${this.#options.label}line ${number}`, reason: fault })
     }
   }

@@ -35,6 +35,7 @@ const SAMPLES = Object.entries({
     'level:error',
     ['[  812.345678] Memory cgroup out of memory: Killed process 7 (java)'],
   ],
+  'no exception': ['-', '-level:error', ['Net::SSLeay (1.92) is up to date']],
   spring: [
     'error',
     'level:error NotFound',

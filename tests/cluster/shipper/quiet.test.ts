@@ -110,6 +110,21 @@ test.each([[[]], [[A]]])(
   },
 )
 
+test.each(['\n', ''])('a closed log that ends in %j brings back no expired line', async (end) => {
+  const { cluster, file, publish, lines } = machine()
+  fs.writeFileSync(file, `${A}\n${B}${end}`)
+  age(file)
+  const expire = () => {
+    expect(lines()).toEqual([A, B])
+    cluster.stored.clear()
+    fs.appendFileSync(file, `${end ? '' : '\n'}${C}\n`)
+  }
+
+  await publish({ steps: [...waiting(3), expire, ...waiting(5)] })
+
+  expect(lines()).toEqual([C])
+})
+
 test('Caddy rotates and compresses twice while nobody follows', async () => {
   const { at, file, write, publish, lines, tick } = machine()
   write(A)

@@ -26,7 +26,7 @@ if "uvicorn" in sys.modules:
 
     asgi.get("/{name}")(job)
 
-if "celery" in sys.modules:
+if "--broker" in sys.argv:
     from celery import Celery
 
     app = Celery()

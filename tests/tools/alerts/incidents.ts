@@ -36,6 +36,8 @@ export const INCIDENTS = {
     [`${ARRIVAL}{topic="logs.office-hours"}`]: arrival((minute) => minute > 480 && minute < 1_200),
   },
   LogsTimesOff: {
+    [`${ARRIVAL}{topic="logs.half-line"}`]: arrival((minute) => minute === 100),
+    'sekali_search_last_delay_seconds{topic="logs.half-line"}': constant(301),
     [`${ARRIVAL}{topic="logs.shop"}`]: arrival(() => true),
     'sekali_search_last_delay_seconds{topic="logs.shop"}': (minute, isFaulty) =>
       spiky(2, -25_200)(minute, isFaulty && minute % 2 === 0),

@@ -33,7 +33,9 @@ function inputOf(alert, [selector, valueAt]) {
 
 function live(alert, tamper = (text) => text) {
   const own = rules.filter(
-    (rule) => rule.includes(`alert: ${alert}\n`) || rule.includes('- record: '),
+    (rule) =>
+      rule.includes(`alert: ${alert}\n`) ||
+      (alert.startsWith('Logs') && rule.includes('- record: ')),
   )
   writeFileSync(
     path.join(cwd, 'rules.yml'),

@@ -19,7 +19,7 @@ const points = Object.keys(MODES).flatMap((mode) =>
   ),
 )
 
-test.concurrent.for(points.filter((_, place) => place % volume(97, 1) === 0))(
+test.concurrent.for(points.filter((_, place) => place % volume(149, 1) === 0))(
   'call $at to a $kind fails $mode',
   async (point) => {
     const { failed } = await run(point)

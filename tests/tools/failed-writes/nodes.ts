@@ -20,7 +20,7 @@ const { config } = readConfig({ NODE_ID: 'n1', PEERS: 'n1=http://127.0.0.1:9000'
 const settings = raftSettings(config)
 
 export const clock = { nowMs: 0 }
-export const running = new Map()
+const running = new Map()
 const links = new Map()
 const messages = []
 let whenIdle = null

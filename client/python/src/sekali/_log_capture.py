@@ -1,6 +1,6 @@
 """Leads to a handler also the errors that never reach the root logger."""
 
-import importlib
+import importlib.util
 import logging
 import sys
 import threading
@@ -14,7 +14,7 @@ _by_topic: dict[str, LogHandler] = {}
 
 
 def capture_logs(topic: str, **options: Any) -> LogHandler:
-    """Stores the records and the unhandled exceptions of this process and its forks.
+    """Stores the records of this process and its forks, and unhandled exceptions.
 
     It takes the options of `LogHandler`. A second call for a topic returns the first handler,
     because a server may import its main module twice.
@@ -48,7 +48,9 @@ def _capture_celery(handler: LogHandler) -> None:
         if not _reaches(logger, handler):
             logger.addHandler(handler)
 
-    if "celery" in sys.modules:
+    # A project's own celery.py can hide the package.
+    spec = importlib.util.find_spec("celery")
+    if spec is not None and spec.origin and spec.submodule_search_locations:
         signals = importlib.import_module("celery.signals")
         signals.after_setup_logger.connect(attach, weak=False)
         signals.after_setup_task_logger.connect(attach, weak=False)

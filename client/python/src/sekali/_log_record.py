@@ -5,6 +5,7 @@ import logging
 import traceback
 from collections.abc import Mapping
 from contextlib import suppress
+from decimal import Decimal
 from typing import Any
 
 from ._errors import InvalidRequest
@@ -12,6 +13,7 @@ from ._wire import encode
 
 TEXT_LENGTH_MAX = 65_536
 FIELD_DEPTH_MAX = 8
+MESSAGE_DEPTH_MAX = 32
 
 _USUAL_LEVELS = {"debug", "info", "warning", "error", "critical"}
 # To a search, these outrank `level`.
@@ -58,10 +60,23 @@ def _structure_of(record: logging.LogRecord, message: str) -> Mapping[Any, Any]:
     """The fields of a message that is a JSON object or a dict, as structlog makes them."""
     if not message.startswith("{") or len(message) > TEXT_LENGTH_MAX:
         return {}
-    with suppress(ValueError, RecursionError):
-        return dict(json.loads(message))
-    # A formatter may have removed a secret.
-    return record.msg if isinstance(record.msg, Mapping) and message == str(record.msg) else {}
+    with suppress(ValueError, ArithmeticError, RecursionError):
+        fields: Any = record.msg
+        # A formatter may have removed a secret.
+        if not isinstance(fields, Mapping) or message != str(fields):
+            fields = json.loads(message, parse_float=_exact)
+        if _depth_of(fields) <= MESSAGE_DEPTH_MAX:
+            return dict(fields)
+    return {}
+
+
+def _exact(digits: str) -> float | str:
+    return float(digits) if Decimal(repr(float(digits))) == Decimal(digits) else digits
+
+
+def _depth_of(value: object) -> int:
+    inner = list(value.values()) if isinstance(value, Mapping) else value
+    return 1 + max(map(_depth_of, inner), default=0) if isinstance(inner, list | tuple) else 0
 
 
 def _field(value: object) -> object:

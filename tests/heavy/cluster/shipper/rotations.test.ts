@@ -3,8 +3,8 @@
 import fs from 'node:fs'
 import { gzipSync } from 'node:zlib'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { Family } from '../../../../cluster/shipper/files/family.ts'
 import { Registry } from '../../../../cluster/shipper/files/registry.ts'
+import { Sightings } from '../../../../cluster/shipper/files/sightings.ts'
 import { Records } from '../../../../cluster/shipper/lines/records.ts'
 import { LineStore, Rest } from '../../../../cluster/shipper/lines/stored-lines.ts'
 import { dated, kill, machine, refusing, waiting } from '../../../cluster/shipper/shipper.ts'
@@ -114,7 +114,7 @@ test('each line is in exactly one event', async () => {
 const PLANTS = {
   'a restart forgets the files': () => vi.spyOn(Registry.prototype, 'load').mockReturnValue(),
   'a half-written copy is read': () =>
-    vi.spyOn(Family.prototype, 'isSettled').mockReturnValue(true),
+    vi.spyOn(Sightings.prototype, 'isSettled').mockReturnValue(true),
   'a checkpoint passes failed events': () =>
     vi.spyOn(Records.prototype, 'hasFailed', 'get').mockReturnValue(false),
   'a stored event counts as one line': () =>

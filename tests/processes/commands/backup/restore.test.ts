@@ -11,7 +11,7 @@ const LOCK = { resource: 'r', client_id: 'c', ttl_ms: 600_000 }
 const WORK = { topic: 'a', group: 'g' }
 
 /** They depend on the time and on the node that answers. */
-const NOT_STORED = new Set(['oldest_seconds', 'state'])
+const NOT_STORED = new Set(['oldest_seconds', 'oldest_unfinished_seconds', 'state'])
 
 /** What the node at this place answers about its locks, its queue and its cache. */
 async function recordsAt({ nodes }: TestCluster, place: number) {
