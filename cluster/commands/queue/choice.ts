@@ -39,9 +39,7 @@ async function chooseOne(call: ShardCall, request: QueueRequest): Promise<Choice
   const message =
     all.length === 1 ? all[0] : all.find((one) => one.group === group && one.group_topic === topic)
   if (message === undefined)
-    throw new CommandError(
-      `say with --group, and the group's own topic, which one you mean: ${all.map(nameOf).join(', ')}`,
-    )
+    throw new CommandError(`give one of these as --group, in quotes: ${all.map(nameOf).join(', ')}`)
   const isRepeated = action === 'replay' && message.replay === request.name
   if (!STATES[action]!.includes(message.state) && !isRepeated)
     throw new CommandError(

@@ -2,6 +2,7 @@
 // probably meant to narrow what the action touches.
 
 import { MESSAGE_STATES, type MessageState } from '../../../client/contract/api/queue-states.ts'
+import { isPattern } from '../../../client/contract/api/topic.ts'
 import { UsageError, type ValuesOf, wholeNumber } from '../common/args.ts'
 import { filtersOf } from '../common/filters.ts'
 
@@ -75,6 +76,7 @@ function refuseUnclear(action: Action, values: Values): void {
   must(values.topic !== undefined || (action === 'list' && !first), 'say which topic')
   if (first && ONE.includes(first)) {
     must(!second, `--${first} names one message, so leave out --${second}`)
+    must(!isPattern(values.topic!), 'for one message, give the topic of its event, and no pattern')
   }
   if (values.limit !== undefined) must(first, '--limit needs --state')
   if (action === 'discard') must(first, 'say which messages: an id, --state or --reason')

@@ -63,10 +63,7 @@ export async function statesOf(
   { topic, one, group }: QueueRequest,
 ): Promise<MessageInfo[]> {
   const all = await sekali.queue.states(topic!, one!)
-  const topics = new Set(all.map((state) => state.topic))
-  if (topics.size > 1)
-    throw new CommandError(`several topics have this id, so name one: ${[...topics].join(', ')}`)
-  const states = all.filter((state) => (group ?? state.group) === state.group)
+  const states = all.filter((state) => [undefined, state.group, nameOf(state)].includes(group))
   if (states.length > 0) return states
   const which = all.length === 0 ? 'no consumer group' : `only ${all.map(nameOf).join(', ')}`
   throw new CommandError(`the event is stored, but belongs to ${which}`)

@@ -94,7 +94,18 @@ test('a replay undoes a discard, but runs no cancelled job before its time', asy
   expect(await jobs.work()).toEqual(['now'])
 })
 
+test('two groups of one name are told apart by their patterns', async () => {
+  const { jobs, queue } = await start()
+  for (const topic of ['*', '**']) await jobs.work({ topic, group: 'g' })
+  await jobs.publish({ one: {} })
+
+  expect(await queue('discard jobs one --group g')).toMatch(/g of \*, g of \*\*.*exit 1/s)
+  expect(await queue('discard jobs one --group', 'g of *')).toContain('discarded 1 of 1')
+  expect(await jobs.work({ topic: '**', group: 'g' })).toEqual(['one'])
+})
+
 test.each([
+  ['discard jobs.* one', 'no pattern'],
   ['discard jobs --yes', 'say which messages'],
   ['retry jobs  --yes', '--id is empty'],
   ['retry jobs --since 1h', 'retry does not take --since'],
