@@ -91,3 +91,20 @@ def test_each_record_is_stored_once(client, nodes, topic, tmp_path, broker, name
     assert found("logger:service") == ["first", "last"], printed
     assert len(found('level:>=error Traceback "no card"')) == 1, printed
     assert "sekali: dropped" not in printed
+
+
+def test_a_worker_that_gevent_patches_after_the_fork_can_begin_tls(nodes):
+    code = """
+import logging, os, sekali
+sekali.capture_logs("logs", flush_timeout=3)
+if os.fork():
+    os.wait()
+else:
+    from gevent import monkey
+    monkey.patch_all()
+    logging.error("a")
+"""
+    plain_ports = [url.replace("http:", "https:") for url in nodes]
+
+    with python(plain_ports, "-c", code, stderr=subprocess.PIPE) as program:
+        assert "[SSL" in program.communicate()[1]

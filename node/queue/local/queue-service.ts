@@ -249,7 +249,11 @@ export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNod
       isFull: (group) => machine.isFull(group),
       request: (ops) => backend.request(ops, this.deadline()),
       catchUp: () => this.catchUp(),
-      rateTimeOf: (group) => ({ nowMs: backend.majorityAtMostMs(), aged: this.#aged.of(group) }),
+      rateTimeOf: (group) => ({
+        nowMs: backend.majorityMs(),
+        atMostMs: backend.majorityAtMostMs(),
+        aged: this.#aged.of(group),
+      }),
       after,
       monotonicMs,
       onFault,

@@ -145,7 +145,7 @@ export class WaitingWorkers {
     const { rateTimeOf, after } = this.#options
     const time = rateTimeOf(group)
     if (allowanceOf(record, time) > this.#messagesInFlight) return true
-    const waitMs = (growsAtMs(record, time.nowMs) ?? Number.POSITIVE_INFINITY) - time.nowMs
+    const waitMs = (growsAtMs(record, time) ?? Number.POSITIVE_INFINITY) - time.nowMs
     if (after !== undefined && !this.#hasTimer && waitMs <= TIMER_MS_MAX) {
       this.#hasTimer = true
       after(waitMs, () => {

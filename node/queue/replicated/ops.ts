@@ -138,6 +138,8 @@ export interface Take extends RateTime {
 export interface RateTime {
   /** The time of a majority. Without it, a group with a rate delivers nothing. */
   readonly nowMs?: number
+  /** Its upper bound. Deliveries enter the window with this time, and leave it by `nowMs`. */
+  readonly atMostMs?: number
   /** So many of the group's deliveries the proposer had applied a window ago (local/aged-deliveries.ts). */
   readonly aged?: number
 }

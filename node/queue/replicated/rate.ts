@@ -26,35 +26,33 @@ interface Limited extends RateWindow {
 }
 
 /** How many messages the group may deliver now. `nowMs` is 0 if the time is not known. */
-export function allowanceOf(group: Limited, { nowMs = 0, aged = 0 }: RateTime): number {
+export function allowanceOf(group: Limited, time: RateTime): number {
+  const { nowMs = 0, atMostMs, aged = 0 } = time
   if (group.paused) return 0
   if (!group.rate) return Number.POSITIVE_INFINITY
-  if (nowMs === 0) return 0
-  const used = inWindow(group, nowMs).reduce((sum, [, count]) => sum + count, 0)
+  if (nowMs === 0 || atMostMs === 0) return 0
+  const used = inWindow(group, time).reduce((sum, [, count]) => sum + count, 0)
   const recent = (group.delivered ?? 0) - Math.max(aged, group.aged ?? 0)
   return Math.max(0, group.rate.count - Math.max(used, recent))
 }
 
 /** For a group with a rate: when its allowance grows next. Null if the window is empty. */
-export function growsAtMs(group: Limited, nowMs: number): number | null {
-  const [oldest] = inWindow(group, nowMs)
+export function growsAtMs(group: Limited, time: RateTime): number | null {
+  const [oldest] = inWindow(group, time)
   return oldest === undefined ? null : oldest[0] + windowMsOf(group)
 }
 
-export function windowAfter(
-  group: Limited,
-  { nowMs = 0, aged = 0 }: RateTime,
-  count: number,
-): RateWindow {
+export function windowAfter(group: Limited, time: RateTime, count: number): RateWindow {
   return {
-    deliveries: withDelivered(group, nowMs, count),
+    deliveries: withDelivered(group, time, count),
     delivered: (group.delivered ?? 0) + count,
-    aged: Math.max(aged, group.aged ?? 0),
+    aged: Math.max(time.aged ?? 0, group.aged ?? 0),
   }
 }
 
-function withDelivered(group: Limited, nowMs: number, count: number): Deliveries {
-  const deliveries = inWindow(group, nowMs)
+function withDelivered(group: Limited, time: RateTime, count: number): Deliveries {
+  const nowMs = time.atMostMs ?? time.nowMs ?? 0
+  const deliveries = inWindow(group, time)
   const partOf = (ms: number): number => Math.floor((ms * PARTS) / windowMsOf(group))
   const last = deliveries.at(-1)
   if (last === undefined || partOf(nowMs) > partOf(last[0])) return [...deliveries, [nowMs, count]]
@@ -63,7 +61,9 @@ function withDelivered(group: Limited, nowMs: number, count: number): Deliveries
 
 const windowMsOf = ({ rate }: Limited): number => 1_000 * rate!.seconds
 
-function inWindow(group: Limited, nowMs: number): Deliveries {
+function inWindow(group: Limited, { nowMs = 0, atMostMs = nowMs }: RateTime): Deliveries {
   const sinceMs = nowMs - windowMsOf(group)
-  return (group.deliveries ?? []).filter(([atMs]) => atMs > sinceMs && atMs <= nowMs + AHEAD_MS_MAX)
+  return (group.deliveries ?? []).filter(
+    ([atMs]) => atMs > sinceMs && atMs <= atMostMs + AHEAD_MS_MAX,
+  )
 }

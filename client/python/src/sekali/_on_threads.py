@@ -3,6 +3,7 @@
 import inspect
 import os
 import queue
+import ssl
 import threading
 import time
 from collections.abc import Callable, Coroutine
@@ -26,6 +27,7 @@ def run(work: Coroutine[Any, Any, T]) -> T:
 class OnThreads(Runtime):
     def __init__(self, verify: SSLContext | bool, transport: httpx.BaseTransport | None) -> None:
         self._given = transport
+        self._given_verify = verify
         self._verify = httpx.create_ssl_context(verify=verify) if transport is None else verify
         # A child that used its parent's connections would read its parent's responses.
         self._by_process = {os.getpid(): transport or self._connect()}
@@ -35,6 +37,9 @@ class OnThreads(Runtime):
     def _connect(self) -> httpx.BaseTransport:
         if self._given:
             self._given.close()  # It cannot be copied, but this empties its pool.
+        elif not isinstance(self._verify, ssl.SSLContext):
+            # gevent has patched `ssl` since, as in a worker of gunicorn with --preload.
+            self._verify = httpx.create_ssl_context(verify=self._given_verify)
         return self._given or httpx.HTTPTransport(verify=self._verify, limits=POOL)
 
     def disconnect(self) -> None:
