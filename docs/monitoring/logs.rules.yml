@@ -21,14 +21,16 @@ groups:
       - record: topic:sekali_logs_silence:seconds
         expr: time() - max by (topic) (sekali_search_last_arrival_timestamp_seconds{job="sekali-errors"})
 
-      # A topic is watched if it was heard within two minutes at 260 of a day's 288 samples, or has fired within a day.
-      # In place of logs.example, name those that must be watched from their first line on.
+      # The topic was heard within two minutes at 260 of a day's 288 samples.
+      - record: topic:sekali_logs_steady:count1d
+        expr: count_over_time((topic:sekali_logs_silence:seconds < 120)[1d:5m]) >= 260
+
+      # In place of logs.example, name the topics that must be watched from their first line on.
       - alert: LogsServiceSilent
         expr: >-
           (topic:sekali_logs_silence:seconds > 600 < 86400 and on (topic) (
-          count_over_time((topic:sekali_logs_silence:seconds < 120)[1d:5m]) >= 260
-          or topic:sekali_logs_silence:seconds{topic=~"logs.example"}
-          or last_over_time(ALERTS{alertname="LogsServiceSilent", alertstate="firing"}[1d])))
+          last_over_time(topic:sekali_logs_steady:count1d[1d])
+          or topic:sekali_logs_silence:seconds{topic=~"logs.example"}))
           or (max by (topic) (ALERTS{alertname="LogsServiceSilent", alertstate="firing"})
           unless on () up{job="sekali-errors"} == 1)
         # It takes ten more minutes to see that the silence is back.

@@ -167,5 +167,5 @@ test('promtool accepts the documented files, and a scrape whose labels have any 
   const checked = await run(promtool, ['check', 'config', 'logs.prometheus.yml'], {
     cwd: MONITORING,
   })
-  expect(checked).toEqual({ code: 0, output: expect.stringContaining('6 rules found') })
+  expect(checked).toEqual({ code: 0, output: expect.stringContaining('7 rules found') })
 })
