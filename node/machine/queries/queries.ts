@@ -42,6 +42,20 @@ import type {
 } from './types.ts'
 
 export const PAGE_BYTES_MAX = 8 * 1024 * 1024
+/** A seek costs about as much as passing `gapBytes`, or `gapGroups`. */
+const LONG_READ = {
+  events: 100,
+  bytes: 256 * 1024,
+  gapBytes: 64 * 1024,
+  gapGroups: 16,
+  gapEvents: 256,
+}
+
+/** If the next groups are like this one. */
+function distanceWorthReading({ bytes, count }: { bytes: Uint8Array; count: number }): number {
+  const groups = Math.min(LONG_READ.gapGroups, LONG_READ.gapBytes / bytes.length)
+  return Math.min(LONG_READ.gapEvents, groups * count)
+}
 /** The topic of a CloudEvent is in its group, which can have megabytes. */
 const TOPICS_AT_ONCE = 8
 const FORGOTTEN = new Uint8Array(0)
@@ -140,17 +154,23 @@ export class StoreQueries {
     const isForgotten = this.#hiding()
     const events: Uint8Array[] = []
     let bytes = 0
+    let distanceMax = READ_TOGETHER_DISTANCE_MAX
     while (events.length < positions.length) {
       const first = events.length
       let end = first + 1
-      while (positions[end]! - positions[end - 1]! <= READ_TOGETHER_DISTANCE_MAX) end += 1
+      while (positions[end]! - positions[end - 1]! <= distanceMax) end += 1
       const span = { from: positions[first]!, to: positions[end - 1]!, descending: false }
-      for await (const group of this.#groups.all(span)) {
+      const isLong = end - first > LONG_READ.events
+      for await (const group of this.#groups.all(
+        isLong ? { ...span, readBytes: LONG_READ.bytes } : span,
+      )) {
         const { firstPosition, cursor } = group
+        if (positions.length > LONG_READ.events) distanceMax = distanceWorthReading(cursor)
         const passDeletedBefore = (end: number): void => {
           while (positions[events.length]! < end) events.push(FORGOTTEN)
         }
-        for (const position of positionsIn(group, span)) {
+        // A group is read once, however far apart its wanted positions are.
+        for (const position of positionsIn(group, { ...span, to: positions.at(-1)! })) {
           passDeletedBefore(position)
           if (position !== positions[events.length]) continue
           const event = isForgotten(cursor, position) ? FORGOTTEN : render(cursor, position)
@@ -158,9 +178,9 @@ export class StoreQueries {
           if (bytes > PAGE_BYTES_MAX && events.length > 0) return events
           events.push(event)
         }
-        passDeletedBefore(Math.min(firstPosition + cursor.count, span.to + 1))
+        passDeletedBefore(firstPosition + cursor.count)
       }
-      if (events.length < end || positions[end - 1]! > last) {
+      if (events.length < end || positions[events.length - 1]! > last) {
         throw missing(positions[events.length]!)
       }
     }

@@ -13,6 +13,7 @@ import { DueEvents, type DueSource, matchOf } from './due-events.ts'
 const FOUND_IN_MEMORY_MAX = 4_000
 const PAGE_MATCHES_MAX = 2_000
 const PAGE_SCAN_MAX = 20_000
+const READ_AHEAD_MATCHES_MIN = 200
 const START: Point = { frontier: 0, cursor: SCHEDULE_START }
 const NO_TEXT = new Uint8Array(0)
 
@@ -135,6 +136,7 @@ export class Finder {
     if (due.length === 0 && this.#dueEvents.mayFind) {
       const page = await this.#dueEvents.read(cursor)
       due = page.matches
+      if (due.length >= READ_AHEAD_MATCHES_MIN) await this.#readAhead(due)
       cursor = laterPlace(cursor, page.reached)
     }
     let hasAllPlain = false
@@ -150,6 +152,17 @@ export class Finder {
     this.#merge(plain, due, hasAllPlain)
     this.#isInBacklog = !hasAllPlain || this.#unmerged.plain.length > 0 || this.#dueEvents.mayFind
     this.#mayHaveMore ||= this.#isInBacklog
+  }
+
+  /** Due events are scattered over the store. Read in its order, many share a group or a pack. */
+  async #readAhead(due: readonly Match[]): Promise<void> {
+    const { events, onFound } = this.#options
+    const ascending = due.map(([position]) => position).sort((one, other) => one - other)
+    await events.at(ascending, (event, position) => {
+      onFound(event, position)
+      // With large events, the read then ends at the size of a page.
+      return event.bytes.subarray(event.start, event.end)
+    })
   }
 
   async #readPlain(after: number): Promise<{ plain: Plain[]; reached: number; isAll: boolean }> {
