@@ -157,7 +157,22 @@ export const groupQuerySchema = z.object({
     description: 'The group to remove. The list has all groups if none is named.',
   }),
 })
-export const groupsAnswerSchema = z.object({ groups: z.array(groupSchema) }).meta({ id: 'Groups' })
+export const groupsQuerySchema = groupQuerySchema.extend({
+  limit: z.int().min(1).max(PAGE_LIMIT_MAX).optional().meta({
+    description:
+      'Only so many groups, those with the most dead messages first. It spares counting the others.',
+  }),
+})
+export const groupsAnswerSchema = z
+  .object({
+    groups: z.array(groupSchema),
+    total: z
+      .int()
+      .nonnegative()
+      .optional()
+      .meta({ description: 'With limit: how many groups match.' }),
+  })
+  .meta({ id: 'Groups' })
 
 export const groupRemovedSchema = z
   .object({

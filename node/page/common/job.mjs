@@ -10,7 +10,7 @@ import { counted, localTime } from './format.mjs'
 const CLOCK_MARGIN_MS = 300_000
 
 /** @type {Record<string, string>} */
-const TONES = { done: 'good', retrying: 'warn', dead: 'bad' }
+export const TONES = { done: 'good', retrying: 'warn', dead: 'bad' }
 
 /**
  * @param {string} path

@@ -28,6 +28,8 @@ const samples = /** @type {{ atMs: number, done: Map<string, number> }[]} */ ([]
 const ranks = /** @type {Map<string, number>} */ (new Map())
 let groups = /** @type {Group[]} */ ([])
 let listedState = ''
+/** Groups that the node was not asked to count. */
+let unloaded = 0
 let rowsMax = FIRST_ROWS
 
 const keyOf = (/** @type {Group} */ { topic, group }) => JSON.stringify([topic, group])
@@ -36,17 +38,27 @@ byId('columns', HTMLTableRowElement).append(
   ...['group', ...COUNTED, 'done/s', 'oldest'].map((name) => element('th', { scope: 'col' }, name)),
   element('td'),
 )
-filter.addEventListener('input', draw)
+filter.addEventListener('input', widen)
 more.addEventListener('click', () => {
   rowsMax = Number.POSITIVE_INFINITY
-  draw()
+  widen()
 })
 
+function widen() {
+  draw()
+  if (unloaded > 0) document.dispatchEvent(new Event('widened'))
+}
+
+/** A thousand groups take seconds to count, so only a filter or a click asks for all. */
+export const groupsWanted = () =>
+  filter.value === '' && rowsMax === FIRST_ROWS ? FIRST_ROWS : null
+
 /**
- * @param {readonly Group[]} all
+ * @param {import('./requests.mjs').Answers['/queue/groups']} answer
  * @param {string} [state] whose messages the page lists
  */
-export function showGroups(all, state = '') {
+export function showGroups({ groups: all, total = all.length }, state = '') {
+  unloaded = total - all.length
   for (const group of all.toSorted((one, other) => other.dead - one.dead))
     if (!ranks.has(keyOf(group))) ranks.set(keyOf(group), ranks.size)
   const rankOf = (/** @type {Group} */ group) => ranks.get(keyOf(group)) ?? 0
@@ -67,13 +79,18 @@ function draw() {
   )
   reconcile(body, matching.slice(0, rowsMax), keyOf, makeRow, fillRow)
   filter.hidden = groups.length <= ROWS_WITHOUT_FILTER && filter.value === ''
-  more.hidden = matching.length <= rowsMax
-  setText(more, `Show all ${counted(matching.length, 'group')}`)
+  const isLoading = unloaded > 0 && groupsWanted() === null
+  more.hidden = isLoading || matching.length + unloaded <= rowsMax
+  setText(more, `Show all ${counted(matching.length + unloaded, 'group')}`)
   const none =
     groups.length === 0
       ? 'There is no consumer group that you may see. A group appears when its first worker starts.'
       : 'No group matches the filter.'
-  setText(byId('groups-note', HTMLParagraphElement), matching.length === 0 ? none : '')
+  const note = matching.length === 0 ? none : ''
+  setText(
+    byId('groups-note', HTMLParagraphElement),
+    isLoading ? 'Loading the other groups …' : note,
+  )
 }
 
 /** @param {Group} names */

@@ -3,7 +3,7 @@
 import { AskError } from '../common/ask.mjs'
 import { byId, setAttributes, setText } from '../common/dom.mjs'
 import { address } from '../common/job.mjs'
-import { COUNTED, showGroups } from './group-table.mjs'
+import { COUNTED, groupsWanted, showGroups } from './group-table.mjs'
 import { showBulk, showMessages, showReasons } from './lists.mjs'
 import { get, shard } from './requests.mjs'
 
@@ -24,7 +24,7 @@ async function showView() {
   const { id, topic, group = 'default' } = asked
   if (id) return showJob(id)
   if (topic) return showGroup(topic, group)
-  showGroups((await get('/queue/groups', {})).groups)
+  showGroups(await get('/queue/groups', { limit: groupsWanted() }))
 }
 
 /** @type {(topic: string, group: string) => Promise<void>} */
@@ -33,7 +33,7 @@ async function showGroup(topic, group) {
   asked.state ??= BY_URGENCY.find((state) => groups[0]?.[state]) ?? 'done'
   const listing = { topic, group, state: asked.state, reason: asked.reason ?? null }
   const counted = COUNTED.find((state) => state === listing.state && listing.reason === null)
-  showGroups(groups, listing.state)
+  showGroups({ groups }, listing.state)
   showBulk({ ...listing, count: (counted && groups[0]?.[counted]) ?? 0 })
   await showPage(listing)
   if (listing.state !== 'dead') return
@@ -110,7 +110,7 @@ async function refresh() {
 
 async function keepFresh() {
   let due = Promise.withResolvers()
-  for (const type of ['steered', 'visibilitychange'])
+  for (const type of ['steered', 'widened', 'visibilitychange'])
     document.addEventListener(type, () => due.resolve(null))
   for (; ; due = Promise.withResolvers()) {
     const startMs = performance.now()

@@ -45,13 +45,17 @@ export function stock(groups: Groups, group: Group, { after, to, matches, cursor
   group.marks.removeUpTo(group, taken.length + CHANGED_PER_ENTRY_MAX)
 }
 
-export function isPassed([position, , runAtMs]: Match, { frontier, cursor }: Point): boolean {
+export function isPassed(match: Match, point: Point): boolean {
+  const runAtMs = match[2]
   return runAtMs === undefined
-    ? position <= frontier
-    : comparePlaces([runAtMs, position], cursor) <= 0
+    ? match[0] <= point.frontier
+    : comparePlaces([runAtMs, match[0]], point.cursor) <= 0
 }
 
-export function pointAfter([position, , runAtMs, reached = position]: Match, before: Point): Point {
+export function pointAfter(match: Match, before: Point): Point {
+  const position = match[0]
+  const runAtMs = match[2]
+  const reached = match[3] ?? position
   const cursor =
     runAtMs === undefined ? before.cursor : laterPlace(before.cursor, [runAtMs, position])
   return { frontier: Math.max(before.frontier, reached), cursor }

@@ -12,6 +12,7 @@ import {
   groupSchema,
   groupSettingsSchema,
   groupsAnswerSchema,
+  groupsQuerySchema,
 } from '../../../client/contract/api/queue.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import type { Caller } from '../../access/caller.ts'
@@ -86,9 +87,9 @@ export function groupRoutes(api: QueueApi) {
         answer: groupsAnswerSchema,
         problems: ['no_leader', 'behind', 'group_not_found', 'forbidden', 'other_shard'],
       }),
-      query(groupQuerySchema, { topic: 'orders', group: 'default' }),
+      query(groupsQuerySchema, { topic: 'orders', group: 'default' }),
       async (c) => {
-        const { topic, group: name } = c.req.valid('query')
+        const { topic, group: name, limit } = c.req.valid('query')
         const maySee = visibleTo(c.get('caller'), topic)
         await service.catchUp()
         const found = [...service.machine.groups].filter(({ record }) => {
@@ -100,7 +101,9 @@ export function groupRoutes(api: QueueApi) {
         })
         if (name !== undefined && found.length === 0) throw notFound(name)
         found.sort((one, other) => one.number - other.number)
-        return c.json<GroupsAnswer>({ groups: await Promise.all(found.map(figures)) })
+        if (limit) found.sort((one, other) => other.deadCount - one.deadCount)
+        const groups = await Promise.all(found.slice(0, limit).map(figures))
+        return c.json<GroupsAnswer>(limit ? { groups, total: found.length } : { groups })
       },
     )
     .get(

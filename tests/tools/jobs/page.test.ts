@@ -166,6 +166,9 @@ test(
       console.log(`/jobs${query} has its first rows after ${Math.round(shownMs)} ms`)
       if (IS_FULL) expect.soft(shownMs).toBeLessThan(1_000)
       await sees(page, HOSTILE)
+      if (query !== '') continue
+      await page.locator('#filter').fill('tenant.59')
+      await sees(page, 'tenant.59')
     }
     await press(page, `Discard ${count}`)
     await sees(page, `Discard ${count} dead messages of the group default?`)
