@@ -1,5 +1,5 @@
 // All errors of requests in one table: the code, its HTTP status, and whether the same request may
-// succeed later. Messages may change, but codes never do.
+// succeed later. Messages may change, but codes never do. The released types fix the set of codes, too.
 
 interface ErrorKind {
   readonly status: number
@@ -34,7 +34,6 @@ export const ERROR_KINDS = {
   locked: kind(409, 'Another client has this lock', true),
   deadlock: kind(409, 'Waiting for this lock would never end'),
   not_held: kind(409, 'This is no longer held'),
-  wrong_state: kind(409, 'A message is not in the state that this needs'),
   version_conflict: kind(409, 'The key has another version'),
   group_exists: kind(409, 'The group exists with other settings'),
   position_ahead: kind(409, 'The cluster has never given out this position'),

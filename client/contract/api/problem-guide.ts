@@ -108,10 +108,6 @@ export const PROBLEM_GUIDE: Readonly<Record<ErrorCode, ProblemGuide>> = {
     'The request needs a lock or messages that have ended or belong to another client now. `positions` lists such messages. The request had no effect.',
     'Stop the work that needs them. Ask for them again, and check what has changed in the meantime.',
   ),
-  wrong_state: refused(
-    'A message that a worker holds cannot be discarded, and only one that is done and kept can be replayed. `positions` lists the others. The request had no effect.',
-    'Leave these positions out, or wait until their workers have finished.',
-  ),
   group_exists: refused(
     'The group was created with another `start` or `order`. These two can never change.',
     'Leave them out, or choose another name for the group.',

@@ -83,7 +83,7 @@ export class ConsumerGroup {
     return this.#change('setRate()', { rate }, options)
   }
 
-  /** Cancels scheduled, waiting, retrying or dead messages. A held one gives `wrong_state`. */
+  /** Cancels scheduled, waiting, retrying or dead messages. A held one gives `invalid_request`. */
   discard(which: WhichMessages): Promise<Steered> {
     const counted = discardAnswerSchema.transform(({ discarded }) => discarded.length)
     return this.#steer({ action: 'discard', counted }, which, WHICH_OPTIONS)
@@ -97,7 +97,7 @@ export class ConsumerGroup {
     return this.#steer({ action: 'redrive', fields, counted }, options, REDRIVE_OPTIONS)
   }
 
-  /** Delivers messages again that are done. Any other gives `wrong_state`. */
+  /** Delivers messages again that are done. Any other gives `invalid_request`. */
   replay(options: ReplayOptions): Promise<Steered> {
     const counted = replayAnswerSchema.transform(({ replayed }) => replayed)
     const fields = { name: options?.name, new_results: options?.newResults ?? false }

@@ -99,7 +99,7 @@ async function withoutRefused(
     return await send(positions, choice)
   } catch (error) {
     const refused = new Set(
-      error instanceof SekaliError && error.code === 'wrong_state' ? error.facts.positions : [],
+      error instanceof SekaliError && error.code === 'invalid_request' ? error.facts.positions : [],
     )
     const rest = positions.filter((position) => !refused.has(position))
     if (rest.length === positions.length) throw error

@@ -41,7 +41,7 @@ export class Steering {
       (at) => !kept.has(at) && !this.#machine.hasReplayed(group, replay.name, at),
     )
     if (forgotten.length > 0)
-      throw new SekaliError('wrong_state', 'the events at these positions are forgotten', {
+      throw new SekaliError('invalid_request', 'the events at these positions are forgotten', {
         field: 'positions',
         positions: forgotten,
       })

@@ -144,5 +144,8 @@ function noRoom({ record, messages }: Group): Refusal {
 }
 
 function wrongState(fault: string, positions: number[]): Refusal {
-  return new Refusal('wrong_state', `these positions ${fault}`, { field: 'positions', positions })
+  return new Refusal('invalid_request', `these positions ${fault}`, {
+    field: 'positions',
+    positions,
+  })
 }

@@ -32,7 +32,7 @@ const DISCARD = route('work', {
   summary: 'Cancel scheduled, waiting, retrying or dead messages',
   description: 'They then count as done in this group. The events and their ids stay.',
   answer: discardAnswerSchema,
-  problems: [...PROBLEMS, 'wrong_state', 'group_not_found', 'event_not_found'],
+  problems: [...PROBLEMS, 'group_not_found', 'event_not_found'],
 })
 
 const REPLAY = route('work', {
@@ -40,7 +40,7 @@ const REPLAY = route('work', {
   summary: 'Deliver messages again that are done',
   description: 'Each keeps its `key`, and has the name in `replay`.',
   answer: replayAnswerSchema,
-  problems: [...PROBLEMS, 'wrong_state', 'group_not_found'],
+  problems: [...PROBLEMS, 'group_not_found'],
 })
 
 export function steeringRoutes(api: QueueApi): Hono<Env> {

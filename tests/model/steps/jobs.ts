@@ -104,7 +104,7 @@ export const JOB_STEPS: Kinds = {
   replay: steering(['done'], async ({ real, which, events, inState, group }, model) => {
     const replay = { name: `r${++model.serial}`, newResults: model.serial % 2 === 0 }
     const call = () => real.replay({ ...which, ...replay })
-    if (inState('done').length < events.length) return refused(call(), 'wrong_state')
+    if (inState('done').length < events.length) return refused(call(), 'invalid_request')
     counted(await call(), events.length)
     counted(await call(), 0)
     for (const position of which.positions) {

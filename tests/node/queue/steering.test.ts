@@ -113,7 +113,7 @@ describe('discard', () => {
   })
 
   test.each([
-    [{ positions: [2, 4] }, { code: 'wrong_state', positions: [4] }],
+    [{ positions: [2, 4] }, { code: 'invalid_request', positions: [4] }],
     [{ positions: [2, 99] }, { code: 'invalid_request', positions: [99] }],
     [{ id: 'misspelt' }, { code: 'event_not_found', field: 'id' }],
     [
@@ -204,13 +204,13 @@ describe('replay', () => {
     await oneInEachState(jobs)
     const all = { name: 'fix', positions: [1, 2, 3, 4, 5, 6, 7] }
     expect((await jobs.queue('replay', all)).body).toMatchObject({
-      code: 'wrong_state',
+      code: 'invalid_request',
       positions: [2, 3, 4, 5, 6, 7],
     })
 
     await jobs.ok(jobs.request('/forget', { ids: [{ topic: 'jobs', event_id: 'done' }] }))
     expect((await jobs.queue('replay', replay)).body).toMatchObject({
-      code: 'wrong_state',
+      code: 'invalid_request',
       positions: [1],
     })
   })

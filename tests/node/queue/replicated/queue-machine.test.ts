@@ -445,7 +445,7 @@ test('a group from before log format 8 replays nothing before the position of it
 
   expect(
     trial.ask({ type: 'replay', group, matches: [[5]], replay: { name: 'fix' } }),
-  ).toMatchObject({ code: 'wrong_state' })
+  ).toMatchObject({ code: 'invalid_request' })
 })
 
 test('the cursor does not pass scheduled events that a lost request told of', () => {
