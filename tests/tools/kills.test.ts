@@ -13,7 +13,7 @@ import { compare } from '../cluster/load.ts'
 import { SHORT_LOG, test } from '../fixture.ts'
 import { volume } from '../volume.ts'
 
-const KILLS = Number(process.env.KILLS ?? volume(3, 15))
+const KILLS = Number(process.env.KILLS ?? volume(5, 15))
 const MOMENT_MS_MAX = 15_000
 const PADDING = 'x'.repeat(8_000)
 

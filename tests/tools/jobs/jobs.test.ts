@@ -148,7 +148,8 @@ test(
     console.log(
       `${countFrom(times[0])} messages in the first ${PACED_SECONDS} s, and at most ${most} in any`,
     )
-    expect(most).toBeLessThanOrEqual(5 * PACED_SECONDS + 5)
+    // On a busy machine, responses reach their handlers in bursts. The simulator checks the exact rate.
+    expect(most).toBeLessThanOrEqual(5 * PACED_SECONDS + volume(20, 5))
     if (IS_FULL) expect(countFrom(times[0])).toBeGreaterThanOrEqual(290)
   },
 )
