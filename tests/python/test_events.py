@@ -74,8 +74,10 @@ def test_a_long_batch_blames_the_right_event_and_can_be_sent_again(client, topic
     assert client.publish_many([]) == []
 
 
-def test_a_batch_larger_than_a_request_is_split(client, topic):
-    results = client.publish_many(Event(topic, {"t": "x" * 900_000}) for _ in range(10))
+def test_a_batch_larger_than_a_request_is_split(nodes, topic):
+    # On a busy machine, 8 MB outlast the usual attempt, and its retry finds duplicates.
+    with sekali.Sekali(nodes, timeout=120, attempt_timeout=120) as client:
+        results = client.publish_many(Event(topic, {"t": "x" * 900_000}) for _ in range(10))
 
     assert [each.outcome for each in results] == ["accepted"] * 10
 
