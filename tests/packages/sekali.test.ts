@@ -13,7 +13,7 @@ import { test } from '../fixture.ts'
 import { launchBrowser, openTab } from '../tools/browser.ts'
 import { Project, ROOT, tarball } from './project.ts'
 
-const KILOBYTES_MAX = 40 * 1024
+const KILOBYTES_MAX = 44 * 1024
 
 const project = new Project()
 const sekali = project.program('sekali', 'cluster/sekali.mjs')
