@@ -42,3 +42,7 @@ export async function openTab(browser: Browser, options: BrowserContextOptions =
   page.on('request', (request) => requested.push(request.url()))
   return { page, complaints, requested }
 }
+
+/** Chromium has many codes for a server that is gone, by the moment of the request at which it died. */
+export const withoutNetworkErrors = (complaints: readonly string[]): string[] =>
+  complaints.filter((text) => !text.includes('Failed to load resource: net::ERR_'))

@@ -5,7 +5,7 @@ import path from 'node:path'
 import { expect } from 'vitest'
 import { until } from '../cluster/follow-world.ts'
 import { test } from '../fixture.ts'
-import { launchBrowser, openTab } from './browser.ts'
+import { launchBrowser, openTab, withoutNetworkErrors } from './browser.ts'
 
 const START = path.join(import.meta.dirname, '../../cluster/commands/start.ts')
 
@@ -42,5 +42,5 @@ test('a button kills the leader, and another one brings it back', async ({
   await page.getByRole('button', { name: `Restart ${leader}` }).click()
   await title.filter({ hasText: /^n\d is the leader in term \d+\.$/ }).waitFor()
 
-  expect(complaints.filter((text) => !text.includes('ERR_CONNECTION'))).toEqual([])
+  expect(withoutNetworkErrors(complaints)).toEqual([])
 })

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { Sekali } from '../../client/index.ts'
 import { clusterOfFile } from '../fixture.ts'
 import { IS_FULL } from '../volume.ts'
-import { launchBrowser, openTab, type Tab } from './browser.ts'
+import { launchBrowser, openTab, type Tab, withoutNetworkErrors } from './browser.ts'
 
 const WIDE = { width: 1_280, height: 900 }
 const NARROW = { width: 360, height: 780 }
@@ -248,6 +248,6 @@ describe('the page, in front of a cluster', () => {
 
     await page.getByText('the same on all 3 nodes').waitFor()
     expect(await page.locator('.node[data-fresh=yes]').count()).toBe(3)
-    expect(tab.complaints.filter((text) => !text.includes('net::ERR_CONNECTION_'))).toEqual([])
+    expect(withoutNetworkErrors(tab.complaints)).toEqual([])
   })
 })
