@@ -329,6 +329,8 @@ export class Sekali {
   async count(given: CountQuery = {}): Promise<GroupCounts> {
     const query = checked('count()', given, COUNT_OPTIONS)
     if (query.stepMs && !query.since) throw new TypeError('count() needs since for stepMs')
+    if (query.stepDays && (query.stepMs || !query.since))
+      throw new TypeError('count() needs since, and no stepMs, for stepDays')
     if (query.mask && !query.by) throw new TypeError("count() needs by for mask, such as 'message'")
     const end = query.since && { until: new Date(this.#connection.ports.wallMs()) }
     return countOf(await this.#target.connectionsFor(query.topic), { ...end, ...query })

@@ -172,6 +172,8 @@ export interface CountQuery extends ReadOptions, Filters {
   readonly mask?: boolean
   /** Also counts each interval of this length. It needs `since`. */
   readonly stepMs?: number
+  /** Likewise, in calendar days of this process's time zone, which can have 23 or 25 hours. */
+  readonly stepDays?: number
 }
 
 export const COUNT_OPTIONS: Rules<CountQuery> = {
@@ -179,6 +181,7 @@ export const COUNT_OPTIONS: Rules<CountQuery> = {
   by: text,
   of: text,
   mask: flag,
+  stepDays: whole(1, 36_600),
 }
 
 type Numbers = Readonly<Omit<Series, 'counts' | 'sketches'>>
@@ -190,7 +193,9 @@ export interface CountedGroup extends Numbers {
   readonly example?: string
   /** With `mask` and `since`: the range of the same length before lacks it. Null if that range was cut. */
   readonly new?: boolean | null
-  /** With `stepMs`. */
+  /** If `count` may be too low: the most events that can have this value. */
+  readonly count_max?: number
+  /** With `stepMs` or `stepDays`. */
   readonly intervals?: readonly (Numbers & { readonly since: string })[]
 }
 
@@ -199,8 +204,10 @@ export interface GroupCounts {
   readonly count: number
   /** The largest first. */
   readonly groups: readonly CountedGroup[]
-  /** If true, there were too many values: the groups' counts are lower bounds, and `other` has the rest. */
+  /** If true, there were too many values: the commonest have groups, and `other` has the rest. */
   readonly cut: boolean
+  /** With `cut`: the most events that a value without a group can have. */
+  readonly unlisted_max?: number
   readonly other?: Omit<CountedGroup, 'value'>
 }
 

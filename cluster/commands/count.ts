@@ -3,6 +3,7 @@
 // The result goes to standard output, and notes to standard error. A count of 0 is a success.
 
 import { stepMsOf } from '../../client/contract/api/search.ts'
+import { asInstant } from '../../client/contract/instant.ts'
 import { notesAbout } from '../../client/contract/query/query-notes.mjs'
 import { SekaliError } from '../../client/errors.ts'
 import { type CountQuery, Sekali } from '../../client/sekali.ts'
@@ -12,7 +13,7 @@ import { Complaints, tokenOf } from './common/nodes.ts'
 import { scopeOf } from './common/shards.ts'
 import { endWithReader, printEvents, say } from './common/terminal.ts'
 import { notesOf, rowsOf, tableOf } from './search/count-table.ts'
-import { hintsFor, hintsFromFields } from './search/hints.ts'
+import { hintsFor } from './search/hints.ts'
 
 await runCommand('count', async (values) => {
   const filters = filtersOf(values, Date.now())
@@ -31,8 +32,7 @@ await runCommand('count', async (values) => {
     const lines = values.json ? rows.map((row) => JSON.stringify(row)) : tableOf(rows, query)
     if (rows.length > 0) await printEvents(lines, values.json ? 'json' : 'text')
     say(...notesAbout(query.q ?? ''), ...notesOf(counted, query))
-    if (counted.count === 0)
-      say('No event was found.', ...(await hintsFromFields(sekali, filters)), ...hintsFor(filters))
+    if (counted.count === 0) say('No event was found.', ...(await hintsFor(sekali, filters)))
     return 0
   } catch (error) {
     if (!(error instanceof SekaliError)) throw error
@@ -55,10 +55,12 @@ function groupingOf({
       `--step must be a whole duration such as 30s, 5m, 1h or 1d, not ${JSON.stringify(step)}`,
     )
   if (stepMs !== undefined && since === undefined) throw new UsageError('--step needs --since')
+  // A start with an offset fixes the zone, so its days have 24 hours.
+  const [, days] = (!asInstant(since ?? '') && /^(\d{1,4})d$/.exec(step ?? '')) || []
   return {
     ...(by !== undefined && { by }),
     ...(of !== undefined && { of }),
     ...(mask && { mask }),
-    ...(stepMs !== undefined && { stepMs }),
+    ...(stepMs !== undefined && (days ? { stepDays: Number(days) } : { stepMs })),
   }
 }

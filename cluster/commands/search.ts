@@ -18,7 +18,7 @@ import { Screen } from './common/screen.ts'
 import { scopeOf } from './common/shards.ts'
 import { endWithReader, printEvents } from './common/terminal.ts'
 import { type Row, Runs } from './search/context.ts'
-import { hintsFor, hintsFromFields } from './search/hints.ts'
+import { hintsFor } from './search/hints.ts'
 import { lineOf, unfoldedLinesOf } from './search/line.ts'
 import { SearchProgress } from './search/progress.ts'
 
@@ -87,7 +87,7 @@ async function main(values: ValuesOf<'search'>): Promise<number> {
     }
     if (fault !== null)
       throw new UsageError(`--query ${fault.message}. No event has it as plain text either`)
-    const hints = [...(await hintsFromFields(sekali, filters)), ...hintsFor(filters)]
+    const hints = await hintsFor(sekali, filters)
     if (isOneShard) hints.push('The other shards were not searched.')
     for (const hint of ['No event was found.', ...notes, ...hints]) say(hint)
     return EXIT.nothing

@@ -29,7 +29,7 @@ function valuesOf(query: string, known: ReadonlyMap<string, Parameter>): Map<str
   if (query === '') return values
   const parts = query.split('&')
   if (parts.length > PARAMETERS_MAX) throw badParameter('the query', 'has too many parameters')
-  for (const part of parts) {
+  for (const part of parts.filter(Boolean)) {
     const equals = part.indexOf('=')
     const name = decode(equals === -1 ? part : part.slice(0, equals), 'a parameter name')
     if (!known.has(name)) throw badParameter(showInput(name), 'is not known here')

@@ -114,7 +114,15 @@ export class Maintenance {
 
   #coldWork(last: number = this.#state.journal.position): ColdWork {
     const { format, cuts } = this.#state.records
-    return { last, mayIndex: format >= COLUMNS_LOG_FORMAT, forgottenTo: cuts.upToFor(ALL_TOPICS) }
+    const { blocks } = this.#state.journal.segments
+    const purgedSpans = new Set<number>()
+    for (const [, to] of cuts.all()) purgedSpans.add(blocks.spanOf(to).from)
+    return {
+      last,
+      mayIndex: format >= COLUMNS_LOG_FORMAT,
+      forgottenTo: cuts.upToFor(ALL_TOPICS),
+      purgedSpans,
+    }
   }
 
   get mayPack(): boolean {

@@ -136,7 +136,16 @@ const counts = z.array(count)
 const statistic = z.number().nullable().optional()
 
 const sketchSchema = z
-  .object({ sum: z.number(), min: z.number(), max: z.number(), keys: z.array(z.int()), counts })
+  .object({
+    sum: z.number(),
+    min: z.number(),
+    max: z.number(),
+    keys: z.array(z.int()),
+    counts,
+    events: count
+      .optional()
+      .meta({ description: 'The events that have these numbers, if some have several.' }),
+  })
   .meta({
     id: 'Sketch',
     description:
@@ -170,6 +179,9 @@ const groupSchema = z.object({
     .optional()
     .meta({ description: 'With `mask`: a value that has this pattern.' }),
   ...seriesSchema.shape,
+  count_max: count
+    .optional()
+    .meta({ description: 'If `count` may be too low: the most events that can have this value.' }),
 })
 
 export const histogramSchema = z
@@ -196,6 +208,9 @@ export const histogramSchema = z
       .optional()
       .meta({ description: 'If true, there were too many values, and `other` has the rest.' }),
     other: seriesSchema.optional(),
+    unlisted_max: count
+      .optional()
+      .meta({ description: 'With `cut`: the most events that a value without a group can have.' }),
     next,
     last_position: z.int().nonnegative().meta({ description: 'The newest event of this node.' }),
   })

@@ -1,138 +1,130 @@
 // The counts of GET /histogram by interval and group. A node adds events to them, and a client adds responses.
 //
+// Of too many values it keeps the commonest, as a mergeable Space-Saving summary (Metwally et al., 2005).
+// Invariant: a value has from `count` to `countMax` events if it has a group, and else at most #unlistedMax.
+//
 // This is JavaScript, because the explorer loads it as it is.
 
-import { Sketch } from './sketch.mjs'
+import { Group } from './group.mjs'
 
 /**
- * @typedef {import('../api/search.ts').Series} Series
  * @typedef {import('../api/search.ts').Histogram} Histogram
- * @typedef {Pick<Histogram, 'counts' | 'by_level' | 'groups' | 'other'>} Counted
+ * @typedef {Pick<Histogram, 'counts' | 'by_level' | 'groups' | 'other' | 'unlisted_max'>} Counted
  */
 
 const HISTOGRAM_GROUPS_MAX = 2_000
 /** Groups times intervals. */
 const HISTOGRAM_CELLS_MAX = 200_000
 
-/** An empty sketch takes as much memory as so many buckets. */
-const SKETCH_BUCKETS = 8
-
 /** Of one response. */
 export const groupsMaxOf = (/** @type {number} */ intervals) =>
   Math.min(HISTOGRAM_GROUPS_MAX, Math.floor(HISTOGRAM_CELLS_MAX / intervals))
-
-export class Group {
-  /** @type {string | undefined} */
-  example
-
-  /**
-   * @param {number} intervals
-   * @param {boolean} hasNumbers
-   */
-  constructor(intervals, hasNumbers) {
-    this.counts = new Float64Array(intervals)
-    /** @type {(Sketch | null)[]} */
-    this.sketches = new Array(hasNumbers ? intervals : 0).fill(null)
-  }
-
-  /** @param {number} interval */
-  sketchAt(interval) {
-    this.sketches[interval] ??= new Sketch()
-    return this.sketches[interval]
-  }
-
-  /** @param {Pick<Series, 'counts' | 'sketches'>} series */
-  merge({ counts, sketches = [] }) {
-    addTo(this.counts, counts)
-    for (const [interval, sketch] of sketches.entries())
-      if (sketch) this.sketchAt(interval).merge(sketch)
-  }
-
-  /** @returns {Series} */
-  toJSON() {
-    const counts = Array.from(this.counts)
-    const count = counts.reduce((sum, one) => sum + one, 0)
-    if (this.sketches.length === 0) return { count, counts }
-    const sketches = this.sketches.map((sketch) => sketch?.toJSON() ?? null)
-    const all = sketches.reduce((sum, one) => (one ? sum.merge(one) : sum), new Sketch())
-    return { count, without_number: count - all.count, ...all.statistics(), counts, sketches }
-  }
-}
 
 export class Groups {
   /** Null stands for the events without the field. */
   byValue = /** @type {Map<string | null, Group>} */ (new Map())
   #hasNumbers
-  #room
+  #groupsMax
+  #unlistedMax = 0
 
   /**
    * @param {number} intervals
    * @param {boolean} hasNumbers
-   * @param {number} groupsMax the first so many values get groups, and all later ones share `other`
+   * @param {number} groupsMax the commonest so many values keep their groups, and all others share `other`
    */
   constructor(intervals, hasNumbers, groupsMax = groupsMaxOf(intervals)) {
     /** An event counts once here, however many groups it is in. */
     this.counts = new Float64Array(intervals)
     this.other = new Group(intervals, hasNumbers)
     this.#hasNumbers = hasNumbers
-    this.#room = groupsMax
+    this.#groupsMax = groupsMax
   }
 
   /** In all sketches. Nothing else grows without a bound. */
   get buckets() {
-    let buckets = 0
-    for (const { sketches } of [this.other, ...this.byValue.values()])
-      for (const sketch of sketches) buckets += sketch ? SKETCH_BUCKETS + sketch.buckets.size : 0
+    let { buckets } = this.other
+    for (const group of this.byValue.values()) buckets += group.buckets
     return buckets
   }
 
-  /** @param {string | null} value */
+  /**
+   * It may evict other groups.
+   * @param {string | null} value
+   */
   of(value) {
-    let group = this.byValue.get(value)
+    const group = this.byValue.get(value)
     if (group !== undefined) return group
-    if (value !== null && this.#room-- <= 0) return this.other
-    group = new Group(this.counts.length, this.#hasNumbers)
-    // A copy, because a slice would keep its whole text alive.
-    this.byValue.set(structuredClone(value), group)
-    return group
+    if (this.byValue.size > 2 * this.#groupsMax) this.#evictRarest()
+    return this.#open(value)
   }
 
-  /** @param {Counted} response */
-  merge({ counts, by_level, groups, other }) {
-    addTo(this.counts, counts)
-    if (other) this.other.merge(other)
-    for (const series of groups ?? []) {
-      const group = this.of(series.value)
-      group.merge(series)
+  /**
+   * @param {Counted} response
+   * @param {number} first the interval at which it begins
+   */
+  merge({ counts, by_level, groups, other, unlisted_max }, first = 0) {
+    for (const [place, count] of counts.entries())
+      this.counts[first + place] = (this.counts[first + place] ?? 0) + count
+    if (groups === undefined) {
+      for (const [level, own] of Object.entries(by_level ?? { none: counts }))
+        this.of(level === 'none' ? null : level).merge({ counts: own }, first)
+      return
+    }
+    if (other) this.other.merge(other, first)
+    for (const series of groups) {
+      const group = this.byValue.get(series.value) ?? this.#open(series.value)
+      group.merge(series, first)
+      group.missedMax += (series.count_max ?? series.count) - series.count
       group.example ??= series.example
     }
-    if (groups) return
-    for (const [level, own] of Object.entries(by_level ?? { none: counts }))
-      this.of(level === 'none' ? null : level).merge({ counts: own })
+    // An older node gives no bound.
+    const unlistedMax = unlisted_max ?? other?.count ?? 0
+    const listed = new Set(groups.map(({ value }) => value))
+    for (const [value, group] of this.byValue)
+      if (value !== null && !listed.has(value)) group.missedMax += unlistedMax
+    this.#unlistedMax += unlistedMax
+    this.#evictRarest()
   }
 
   /** The largest groups come first. */
   toJSON() {
+    this.#evictRarest()
     const groups = [...this.byValue]
-      .filter(([, { counts }]) => counts.some(Boolean))
+      .filter(([, { count }]) => count > 0)
       .map(([value, group]) => ({
         value,
         ...(group.example !== undefined && { example: group.example }),
         ...group.toJSON(),
+        ...(group.missedMax > 0 && { count_max: group.countMax }),
       }))
       .sort(
         (a, b) =>
           b.count - a.count ||
           (b.value === null || (a.value !== null && a.value < b.value) ? -1 : 1),
       )
-    const other = this.other.toJSON()
-    const cut = other.count > 0
-    return { counts: Array.from(this.counts), groups, cut, ...(cut && { other }) }
+    const cut = this.other.count > 0
+    const rest = cut && { other: this.other.toJSON(), unlisted_max: this.#unlistedMax }
+    return { counts: Array.from(this.counts), groups, cut, ...rest }
   }
-}
 
-/** @type {(sums: Float64Array, counts: readonly number[]) => void} */
-function addTo(sums, counts) {
-  for (let interval = 0; interval < counts.length; interval++)
-    sums[interval] = (sums[interval] ?? 0) + (counts[interval] ?? 0)
+  /** @param {string | null} value */
+  #open(value) {
+    const group = new Group(this.counts.length, this.#hasNumbers)
+    if (value !== null) group.missedMax = this.#unlistedMax
+    this.byValue.set(value, group)
+    return group
+  }
+
+  /** The events without the field always keep their group. */
+  #evictRarest() {
+    if (this.byValue.size <= this.#groupsMax) return
+    const ranked = [...this.byValue]
+      .filter(([value]) => value !== null)
+      .sort((a, b) => b[1].countMax - a[1].countMax || b[1].count - a[1].count)
+    for (const [value, group] of ranked.slice(this.#groupsMax)) {
+      this.#unlistedMax = Math.max(this.#unlistedMax, group.countMax)
+      group.evictTo(this.other)
+      this.byValue.delete(value)
+    }
+  }
 }

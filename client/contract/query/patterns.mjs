@@ -1,34 +1,17 @@
 // The pattern of a text, which texts share if they differ only in numbers and ids, and the exception of a record.
 // Patterns are not stored, and depend on no other text, so all pages, nodes and shards agree on them.
-// Invariant: each run of letters and spaces in a pattern occurs in the text or the type. The filter relies on it.
 //
 // This is JavaScript, because the explorer loads it as it is.
 
 import { uncoloured } from '../logs/colours.mjs'
 import { MESSAGE_PATHS } from '../logs/log-record.mjs'
+import { maskSkeleton, maskWords, skeletonOf } from './masking.mjs'
 
-export const PLACEHOLDER = '<*>'
 /** Longer values are grouped by their beginnings. */
 const GROUP_VALUE_LENGTH_MAX = 300
 const TYPE_LENGTH_MAX = 120
-
-/** Without Thai, Chinese, Japanese and Korean, in which a number can touch a whole sentence. */
-const WORD = /(?:[\w%-]|[^\P{L}A-Za-z\u0e00-\u0e7f\u3040-\ud7af])+/gu
-const VARIES = /\d|^[a-f-]{8,}$/i
-const ADDRESS = /(?<![\w.+-])[\w.+-]{1,64}@[\w-]{1,63}\.[\w.-]{1,190}/g
-const TOKEN_LENGTH_MIN = 16
-/** Such a key says that its value is an id, even one without digits. */
-const NAMED_ID =
-  /((?:\b|_)(?:id|user|username|token|session)=["']?|[a-z]I[dD]=["']?)[\p{L}.<*>_-]+/gu
-/** The rest of a host name that has a number. */
-const DOMAIN =
-  /<\*>(?:\.[a-z-]{1,63}){0,5}\.(?:com|net|org|edu|gov|internal|local)(?:\.[a-z]{2})?(?![\w-]|\.\w)/g
-/** Programs choose these by the size of the number. */
-const UNIT =
-  /<\*> (?:[kKMGT]i?B|B|[nµum]?s|sec|min|(?:byte|second|minute|hour|day)s?)(?![\p{L}=_-])/gu
-const DATE_WORD =
-  /\b(?:(?:Mon|Tue|Wed|Thu|Fri|Sat|Sun),? )?(?:(?:Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)[ /]{1,2})?<\*>/g
-const NEIGHBOURS = /<\*>(?:[ .,:/+]{1,2}<\*>)+/g
+/** Of all skeletons that one search remembers. */
+const REMEMBERED_LENGTH_MAX = 100_000
 
 /** @param {string} text */
 export const shortened = (text) =>
@@ -49,32 +32,44 @@ export function firstLineOf(text) {
  * @param {string} text
  * @param {string} [exception] its type
  */
-export function patternOf(text, exception) {
-  const line = firstLineOf(text)
-  const pattern = shortened(
-    (line.includes('@') ? line.replace(ADDRESS, PLACEHOLDER) : line)
-      .replace(WORD, (word) => (VARIES.test(word) || isToken(word) ? PLACEHOLDER : word))
-      .replace(NAMED_ID, `$1${PLACEHOLDER}`)
-      .replace(DOMAIN, PLACEHOLDER)
-      .replace(UNIT, PLACEHOLDER)
-      .replace(DATE_WORD, PLACEHOLDER)
-      .replace(NEIGHBOURS, PLACEHOLDER),
-  )
-  return exception === undefined || pattern.includes(exception)
-    ? pattern
-    : `${pattern} (${exception})`
+export const patternOf = (text, exception) => new Masker().patternOf(firstLineOf(text), exception)
+
+/** For the lines of one search, which mostly share their skeletons. */
+export class Masker {
+  #bySkeleton = /** @type {Map<string, string>} */ (new Map())
+  #length = 0
+  #sought
+
+  /** @param {string} [sought] the pattern of a filter. A line also gets it if it had it in release 0.5. */
+  constructor(sought) {
+    this.#sought = sought
+  }
+
+  /**
+   * @param {string} line from firstLineOf()
+   * @param {string} [exception]
+   */
+  patternOf(line, exception) {
+    const pattern = withException(this.#masked(skeletonOf(line)), exception)
+    if (this.#sought === undefined || this.#sought === pattern) return pattern
+    const released = withException(shortened(maskWords(line)), exception)
+    return released === this.#sought ? released : pattern
+  }
+
+  /** @param {string} skeleton */
+  #masked(skeleton) {
+    const known = this.#bySkeleton.get(skeleton)
+    if (known !== undefined) return known
+    const pattern = shortened(maskSkeleton(skeleton))
+    this.#length += skeleton.length
+    if (this.#length <= REMEMBERED_LENGTH_MAX) this.#bySkeleton.set(skeleton, pattern)
+    return pattern
+  }
 }
 
-/**
- * One random id of 21 characters in 35 has no digit. About half of its letters are capitals, unlike those of a name.
- * @param {string} word
- */
-function isToken(word) {
-  if (word.length < TOKEN_LENGTH_MIN) return false
-  const capitals = word.replace(/[^A-Z]/g, '').length
-  const humps = word.match(/[a-z][A-Z]/g)?.length ?? 0
-  return humps >= 3 && 3 * capitals >= word.length
-}
+/** @type {(pattern: string, exception: string | undefined) => string} */
+const withException = (pattern, exception) =>
+  exception === undefined || pattern.includes(exception) ? pattern : `${pattern} (${exception})`
 
 const PLACES = [[], ['fields'], ['attributes'], ['data']]
 const TYPE_FIELDS = [

@@ -6,7 +6,7 @@ import { parseQuery, queryFault } from './query.mjs'
 /** @typedef {readonly (readonly [habit: RegExp, advice: string])[]} Habits The first that fits counts. */
 
 const FIELD = 'A field is written without spaces, as in status:500, -status:500 or status:>=500.'
-const EITHER = 'Each value needs the name of its field, as in (status:500 OR status:502).'
+const EITHER = 'Several values need OR between them, as in status:(500 OR 502).'
 const WILDCARD = 'The only pattern is one * at the end of a value, as in status:5*.'
 const RANGE = 'Only numbers and levels have ranges, as in status:>=500 status:<600.'
 const NEGATION = 'A minus excludes a term, as in -timeout or -status:500.'
@@ -32,7 +32,7 @@ const OF_WORD = [
 
 /** @type {Habits} */
 const OF_VALUE = [
-  [/^(?:in)?\(|\w(?:,|\|\|?)\w/, EITHER],
+  [/^in\(|^\((?![\w.*-]+\)$)|\w(?:,|\|\|?)\w/, EITHER],
   [/^[[{]|^\d+\.\.\d+$|^\d00-\d99$/, RANGE],
   [/^!/, NEGATION],
   [/^=/, FIELD],
@@ -71,7 +71,7 @@ export function notesAbout(q) {
     else if (node.type === 'text' && node.or) visit(node.or)
     else if (node.type === 'text' && !beginsQuoted) check(OF_WORD, node.text, 'text')
     if (node.type === 'field' && !beginsQuoted) check(OF_PATH, node.path, 'the name of a field')
-    if ('test' in node && 'value' in node.test && !/[:=]\s*"/.test(written)) {
+    if ('test' in node && 'value' in node.test && !/[:=]\s*"|"\*?\)*$/.test(written)) {
       const { is, value } = node.test
       check(OF_VALUE, is === 'prefix' ? `${value}*` : value, 'a plain value')
     }

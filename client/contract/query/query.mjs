@@ -59,6 +59,9 @@ const PAIR =
 const QUOTED_PAIR = /[\p{L}_@$][\p{L}\p{N}_@$.-]*[!=]?="(?:[^"\\]|\\.)*"\*?(?=[\s)]|$)/suy
 /** Lucene's. A brace excludes its bound. */
 const RANGE = /^([^:]+):([[{])([\w.*-]+) TO ([\w.*-]+)([\]}])(?=[\s)]|$)/
+/** One value in parentheses, or a first value with an operator beside it. */
+const VALUE_LIST =
+  /^:\((?:(\w[\w.*-]*)\)(?=[\s)]|$)|"[^"\\]*"\)(?=[\s)]|$)|[\s(]*(?:NOT|(?:-?"(?:[^"\\]|\\.)*"\*?|[^\s"()]+)\s+(?:OR|AND))[\s(])/s
 const NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?$/
 
 /** As JSON spells one. */
@@ -95,6 +98,8 @@ class Parser {
   #at = 0
   #terms = 0
   #parentheses = 0
+  /** Within `status:(500 OR 502)`: reads a value of that field. */
+  #readValue = /** @type {(() => Term) | null} */ (null)
 
   /** @param {string} text */
   constructor(text) {
@@ -119,7 +124,8 @@ class Parser {
   /** @param {number} depth */
   #all(depth) {
     const of = [this.#one(depth)]
-    while (this.#takes('AND') || !this.#isAtEnd()) of.push(this.#one(depth))
+    // Between values, a space means OR in Lucene and AND here, so it means neither.
+    while (this.#takes('AND') || !(this.#isAtEnd() || this.#readValue)) of.push(this.#one(depth))
     return joined('and', of)
   }
 
@@ -138,19 +144,47 @@ class Parser {
       const inner = this.#one(depth + 1)
       return { type: 'not', of: [inner], from, to: inner.to }
     }
-    if (this.#text[from] !== '(') return { ...this.#term(), from, to: this.#at }
+    if (this.#text[from] !== '(')
+      return { ...(this.#valueList(depth) ?? this.#term()), from, to: this.#at }
     this.#at += 1
     this.#parentheses += 1
     const inner = this.#any(depth + 1)
+    if (!this.#isAtEnd()) throw new QueryError('needs OR or AND between two values', this.#at)
     if (this.#text[this.#at] !== ')') throw new QueryError('has a ( that is not closed', from)
     this.#parentheses -= 1
     return { ...inner, from, to: ++this.#at }
   }
 
+  /**
+   * `status:(500 OR 502)`. Null if no such list begins here.
+   * @param {number} depth
+   * @returns {Term | Operation | null}
+   */
+  #valueList(depth) {
+    const from = this.#at
+    const field = this.#readValue ? null : fieldAtStartOf(this.#text.slice(from))
+    const [list, onlyWord] = (field && VALUE_LIST.exec(field.rest)) ?? []
+    if (field === null || list === undefined) return null
+    this.#at = this.#text.length - field.rest.length + 1
+    this.#readValue = () => this.#fieldTerm(field.name, this.#test(), from, field.isQuoted)
+    const values = this.#one(depth)
+    this.#readValue = null
+    if (onlyWord === undefined) return values
+    // Programs write values such as `(none)`.
+    const written = this.#fieldTerm(
+      field.name,
+      { is: '=', value: `(${onlyWord})` },
+      from,
+      field.isQuoted,
+    )
+    return { type: 'or', of: [values, { ...written, from, to: this.#at }] }
+  }
+
   /** @returns {Term | Operation} */
   #term() {
     const from = this.#at
-    const term = this.#text[from] === '"' ? this.#quotedTerm() : this.#bareTerm()
+    const term =
+      this.#readValue?.() ?? (this.#text[from] === '"' ? this.#quotedTerm() : this.#bareTerm())
     if (!/^[\s)]?$/.test(this.#text.charAt(this.#at))) {
       throw new QueryError('needs a space behind the closing quote', this.#at)
     }
@@ -159,16 +193,13 @@ class Parser {
     throw new QueryError(`has more than ${QUERY_TERMS_MAX} terms`, from)
   }
 
-  /**
-   * A path in quotes is always that of a field, also if it is `level`.
-   * @returns {Term}
-   */
+  /** @returns {Term} */
   #quotedTerm() {
     const from = this.#at
     const text = this.#quoted()
     if (text === '') throw new QueryError('has quotes without a text', from)
     if (!this.#take(/:\s*/y)) return { type: 'text', text }
-    return { type: 'field', path: text, test: this.#numeric(this.#test(), from) }
+    return this.#fieldTerm(text, this.#test(), from, true)
   }
 
   /** @returns {Term | Operation} */
@@ -192,7 +223,18 @@ class Parser {
       return { type: 'text', text, or: placed(parseQuery(own), from, this.#at) }
     }
     this.#at += path.length + 1
-    const test = this.#test()
+    return this.#fieldTerm(path, this.#test(), from, false)
+  }
+
+  /**
+   * @param {string} path
+   * @param {Test} test
+   * @param {number} from
+   * @param {boolean} isQuoted then it is always the path of a field, also if it is `level`
+   * @returns {Term}
+   */
+  #fieldTerm(path, test, from, isQuoted) {
+    if (isQuoted) return { type: 'field', path, test: this.#numeric(test, from) }
     const levels = path === 'level' ? levelsOf(test, from) : null
     if (levels !== null) return { type: 'level', levels }
     const isOwn = path === 'host' || path === 'topic' || path === 'source' || path === 'event_id'

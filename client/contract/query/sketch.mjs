@@ -21,6 +21,8 @@ const middleOf = (/** @type {number} */ key) =>
 
 export class Sketch {
   count = 0
+  /** Fewer than `count` if some have arrays. */
+  events = 0
   sum = 0
   min = Number.POSITIVE_INFINITY
   max = Number.NEGATIVE_INFINITY
@@ -29,14 +31,22 @@ export class Sketch {
   /** @param {number} number finite */
   add(number, key = bucketOf(number)) {
     this.count += 1
+    this.events += 1
     this.sum += number
     if (number < this.min) this.min = number
     if (number > this.max) this.max = number
     this.buckets.set(key, (this.buckets.get(key) ?? 0) + 1)
   }
 
+  /** @param {readonly number[]} numbers at least one */
+  addOfOneEvent(numbers) {
+    for (const number of numbers) this.add(number)
+    this.events -= numbers.length - 1
+  }
+
   /** @param {SketchJson} other */
-  merge({ sum, min, max, keys, counts }) {
+  merge({ sum, min, max, keys, counts, events }) {
+    this.events += events ?? counts.reduce((all, count) => all + count, 0)
     this.sum += sum
     this.min = Math.min(this.min, min)
     this.max = Math.max(this.max, max)
@@ -78,9 +88,10 @@ export class Sketch {
 
   /** @returns {SketchJson} */
   toJSON() {
-    const { min, max, buckets } = this
+    const { min, max, buckets, events } = this
     // JSON has no infinity.
     const sum = Math.min(Math.max(this.sum, -Number.MAX_VALUE), Number.MAX_VALUE)
-    return { sum, min, max, keys: [...buckets.keys()], counts: [...buckets.values()] }
+    const json = { sum, min, max, keys: [...buckets.keys()], counts: [...buckets.values()] }
+    return events === this.count ? json : { ...json, events }
   }
 }

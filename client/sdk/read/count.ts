@@ -1,13 +1,12 @@
 // count(): adds up the groups of all pages and shards as they arrive, so its memory is that of one result.
 
 import { histogramSchema, type Series } from '../../contract/api/search.ts'
-import { asInstant } from '../../contract/instant.ts'
 import { Groups } from '../../contract/query/groups.mjs'
 import { Sketch } from '../../contract/query/sketch.mjs'
-import { type Time, timeText } from '../base/filters.ts'
 import type { Connection } from '../call/connection.ts'
 import type { CountedGroup, CountQuery, GroupCounts } from '../client-options.ts'
 import { eachResponse } from './counts.ts'
+import { msOf, runsOf, startOf } from './intervals.ts'
 
 /** The extremes of RFC 3339. */
 const ALL_TIME = { since: '0000-01-01T00:00:00+23:59', until: '9999-12-31T23:59:59.999-23:59' }
@@ -17,11 +16,17 @@ export async function countOf(
   connections: readonly Connection[],
   query: CountQuery,
 ): Promise<GroupCounts> {
-  const { counts, groups, cut, other } = (await sumOf(connections, query)).toJSON()
+  const {
+    counts,
+    groups,
+    cut,
+    other,
+    unlisted_max = 0,
+  } = (await sumOf(connections, query)).toJSON()
   const earlier = groups.length > 0 ? await patternsBefore(connections, query) : null
   const isNew = (value: string | null): boolean | null => {
-    if (earlier!.byValue.get(value)?.counts[0]) return false
-    return earlier!.other.counts[0] ? null : true
+    if (earlier!.byValue.get(value)?.count) return false
+    return earlier!.other.count ? null : true
   }
   return {
     count: counts.reduce((sum, count) => sum + count, 0),
@@ -31,34 +36,30 @@ export async function countOf(
       ...numbersOf(series, query),
     })),
     cut,
-    ...(other && { other: numbersOf(other, query) }),
+    ...(other && { other: numbersOf(other, query), unlisted_max }),
   }
 }
 
 async function sumOf(
   connections: readonly Connection[],
-  { by, of, mask, stepMs = Number.MAX_SAFE_INTEGER, ...query }: CountQuery,
+  { by, of, mask, ...query }: CountQuery,
 ): Promise<Groups> {
-  const own = { by, of, mask: mask ? 'true' : undefined, step: stepMs }
   let sum: Groups | undefined
-  await eachResponse(
-    connections,
-    'histogram',
-    histogramSchema,
-    { ...ALL_TIME, ...query },
-    own,
-    (page) => {
-      sum ??= new Groups(page.counts.length, of !== undefined)
-      sum.merge(page)
-    },
-  )
+  for (const { first, range } of runsOf(query)) {
+    const { stepMs = Number.MAX_SAFE_INTEGER, ...filters } = { ...ALL_TIME, ...query, ...range }
+    const own = { by, of, mask: mask ? 'true' : undefined, step: stepMs }
+    await eachResponse(connections, 'histogram', histogramSchema, filters, own, (page) => {
+      sum ??= new Groups(first + page.counts.length, of !== undefined)
+      sum.merge(page, first)
+    })
+  }
   return sum!
 }
 
 /** Of the range of the same length that ends where this one begins. */
 async function patternsBefore(
   connections: readonly Connection[],
-  { of, stepMs, since, until, ...query }: CountQuery,
+  { of, stepMs, stepDays, since, until, ...query }: CountQuery,
 ): Promise<Groups | null> {
   if (!query.mask || !since || !until || msOf(since) <= YEAR_ZERO_MS) return null
   const lengthMs = Math.max(1, msOf(until) - msOf(since))
@@ -68,21 +69,17 @@ async function patternsBefore(
 
 function numbersOf(
   { counts, sketches, ...whole }: Series,
-  { since, stepMs }: CountQuery,
+  query: CountQuery,
 ): Omit<CountedGroup, 'value'> {
-  if (stepMs === undefined) return whole
-  const sinceMs = msOf(since!)
+  if (!query.stepMs && !query.stepDays) return whole
   const intervals = counts.map((count, place) => {
     const sketch = new Sketch()
     if (sketches?.[place]) sketch.merge(sketches[place])
     return {
-      since: new Date(sinceMs + place * stepMs).toISOString(),
+      since: startOf(query, place).toISOString(),
       count,
-      ...(sketches && { without_number: count - sketch.count, ...sketch.statistics() }),
+      ...(sketches && { without_number: count - sketch.events, ...sketch.statistics() }),
     }
   })
   return { ...whole, intervals }
 }
-
-/** A node has accepted the time. Date knows no leap second. */
-const msOf = (time: Time): number => Date.parse(asInstant(timeText(time))!.replace(':60', ':59'))

@@ -70,14 +70,15 @@ export function scrapeRoutes(api: EventsApi) {
       const askedMs = 1_000 * Number(c.req.header('x-prometheus-scrape-timeout-seconds'))
       const allowedMs = askedMs > SCRAPE_MS ? Math.min(askedMs, SCRAPE_MS_MAX) : SCRAPE_MS
       const deadlineMs = api.monotonicMs() + allowedMs
+      const isGone = (): boolean => c.env.outgoing.closed
       const refuseIfLate = (): void => {
-        if (c.env.outgoing.closed || api.monotonicMs() >= deadlineMs) throw tooSlow(allowedMs)
+        if (isGone() || api.monotonicMs() >= deadlineMs) throw tooSlow(allowedMs)
       }
       const untilMs = nowMsOf(api) + 1
       const filters = { ...filtersOf(given), sinceMs: untilMs - stepMsOf(given.window)!, untilMs }
       await refuseIfUnreadable(api)
       await waitForEarlierWrites(api.backend, deadlineMs)
-      const groups = await countWindow(api, filters, { by, of, mask }, refuseIfLate)
+      const groups = await countWindow(api, filters, { by, of, mask }, refuseIfLate, isGone)
       const gauges = gaugesOf(given, groups, await arrivals.of(topic, refuseIfLate))
       return c.body(await metricsText(gauges, '_total'), 200, { 'content-type': PROMETHEUS_TEXT })
     },

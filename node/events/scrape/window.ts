@@ -14,15 +14,19 @@ export async function countWindow(
   filters: Filters & { readonly sinceMs: number; readonly untilMs: number },
   grouping: Pick<AggregationQuery, 'by' | 'of' | 'mask'>,
   refuseIfLate: () => void,
+  isGone: () => boolean,
 ): Promise<Groups> {
   const { sinceMs, untilMs } = filters
   const query = { ...grouping, sinceMs, stepMs: untilMs - sinceMs, intervals: 1 }
   const total = new Groups(1, grouping.of !== undefined)
   for (let after: number | null = backend.events.stats().lastPosition + 1; after !== null; ) {
     refuseIfLate()
-    const page: Counts = await pages.run((reader) => new Counting(reader, filters, query, after!))
+    const page: Counts = await pages.run(
+      (reader) => new Counting(reader, filters, query, after!),
+      isGone,
+    )
     total.merge(page.groups.toJSON())
-    if (total.other.counts[0]! > 0) throw tooMany('by', 'histogramGroupsMax', groupsMaxOf(1))
+    if (total.other.count > 0) throw tooMany('by', 'histogramGroupsMax', groupsMaxOf(1))
     if (total.buckets > SCRAPE_BUCKETS_MAX)
       throw tooMany('of', 'scrapeBucketsMax', SCRAPE_BUCKETS_MAX)
     after = page.next

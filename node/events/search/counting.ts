@@ -7,6 +7,9 @@ import type { Visitor } from '../../machine/queries/types.ts'
 import type { Filters } from '../../machine/search/filters.ts'
 import { SEARCH_HOLDS_BYTES_MAX, type Search, type SearchReader, STEP_EVENTS } from './search.ts'
 
+/** An event takes so many times as long if it is masked. */
+const MASK_COST = 8
+
 export interface Counts {
   readonly groups: Groups
   readonly next: number | null
@@ -15,6 +18,7 @@ export interface Counts {
 export class Counting implements Search<Counts> {
   readonly #reader: SearchReader
   readonly #filters: Filters
+  readonly #query: AggregationQuery
   readonly #aggregation: Aggregation
   #after: number | null
 
@@ -22,6 +26,7 @@ export class Counting implements Search<Counts> {
   constructor(reader: SearchReader, filters: Filters, query: AggregationQuery, after: number) {
     this.#reader = reader
     this.#filters = filters
+    this.#query = query
     this.#aggregation = new Aggregation(query)
     this.#after = after
   }
@@ -39,7 +44,7 @@ export class Counting implements Search<Counts> {
       ...this.#filters,
       after: this.#after!,
       order: 'desc',
-      scanMax: STEP_EVENTS,
+      scanMax: this.#query.mask ? Math.ceil(STEP_EVENTS / MASK_COST) : STEP_EVENTS,
     } as const
     this.#after = await this.#reader.scan(query, this.#visitor)
   }
@@ -54,7 +59,7 @@ export class Counting implements Search<Counts> {
       return 'go on'
     },
     fold: {
-      query: () => this.#aggregation.rest,
+      query: () => this.#query,
       add: ({ counted }) => {
         this.#aggregation.groups.merge(counted!)
         return this.bytes >= SEARCH_HOLDS_BYTES_MAX ? 'stop' : 'go on'

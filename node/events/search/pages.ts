@@ -52,7 +52,7 @@ export class Pages {
     let page: Search<Result>
     try {
       memory.refuseIfFull()
-      page = begin(this.#reader())
+      page = begin(this.#reader(isGone))
       await page.step()
       while (goesOn(QUICK_MS)) await nextTurn().then(() => page.step())
     } finally {
@@ -73,13 +73,13 @@ export class Pages {
     return page.result()
   }
 
-  #reader(): SearchReader {
+  #reader(isGone: () => boolean): SearchReader {
     const { events, turns } = this.#options
     return {
       turns,
       lastPosition: events.stats().lastPosition,
-      page: (query) => events.page({ ...query, turns }),
-      scan: (query, visitor) => events.scan({ ...query, turns }, visitor),
+      page: (query) => events.page({ ...query, turns, isGone }),
+      scan: (query, visitor) => events.scan({ ...query, turns, isGone }, visitor),
       timesIn: (from, to) => events.timesIn(from, to),
     }
   }

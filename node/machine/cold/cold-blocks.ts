@@ -11,6 +11,8 @@ const HOT_BLOCKS = 1
 const STEP_BYTES = 4 * 1024 * 1024
 /** A run opens an iterator and writes a batch, however little it reads. */
 const RUN_BYTES_MIN = 128 * 1024
+/** Each round of the purge drops the segment at a rule's watermark, so that span has small ones until it moves on. */
+const PIECES_AT_WATERMARK = 16
 
 export interface ColdWork {
   readonly mayIndex: boolean
@@ -19,7 +21,12 @@ export interface ColdWork {
   /** No search reads the events up to there. */
   readonly forgottenTo: number
   readonly last: number
+  /** The first positions of the spans in which a rule has its watermark. */
+  readonly purgedSpans: ReadonlySet<number>
 }
+
+const isSettled = ({ from, to }: Extent, { last, purgedSpans }: ColdWork): boolean =>
+  to <= last && !purgedSpans.has(from)
 
 export class ColdBlocks {
   readonly #packs: Packs
@@ -60,9 +67,10 @@ export class ColdBlocks {
     }
   }
 
-  #holes({ forgottenTo, last }: ColdWork): Extent[] {
+  #holes(work: ColdWork): Extent[] {
     const { catalog, blocks } = this.#segments
-    return catalog.holesIn({ from: forgottenTo + 1, to: blocks.wholeTo(last) }, last)
+    const searched = { from: work.forgottenTo + 1, to: blocks.wholeTo(work.last) }
+    return catalog.holesIn(searched, (span) => isSettled(span, work))
   }
 
   /** Goes on where packing has ended. */
@@ -97,9 +105,13 @@ export class ColdBlocks {
     return bytes
   }
 
-  #taskFor({ from, to }: Extent, { last }: ColdWork): SegmentTask {
-    const span = this.#segments.blocks.spanOf(from)
-    return { from, to: Math.min(to, span.to), openSpanSize: span.to > last ? sizeOf(span) : 0 }
+  #taskFor({ from, to }: Extent, work: ColdWork): SegmentTask {
+    const { blocks } = this.#segments
+    const span = blocks.spanOf(from)
+    const pieces = work.purgedSpans.has(span.from) ? PIECES_AT_WATERMARK : 1
+    const end = blocks.wholeTo(from - 1 + Math.max(blocks.size, blocks.spanSize / pieces))
+    const openSpanSize = isSettled(span, work) ? 0 : sizeOf(span)
+    return { from, to: Math.min(to, span.to, end), openSpanSize }
   }
 
   /** Builds one segment, and packs what it reads up to `coldTo`. Returns the bytes that it has read. */

@@ -28,7 +28,7 @@ const TURN_BYTES = 16 * 1024
 const PROVISIONAL_FILL_MAX = 0.25
 
 export interface SegmentTask extends Extent {
-  /** 0 if its span is whole. */
+  /** 0 if its span is whole, and no rule is purging it. */
   readonly openSpanSize: number
 }
 

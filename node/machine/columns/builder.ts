@@ -5,6 +5,7 @@ import type { EventCursor } from '../formats/command.ts'
 import { levelAndHostAt } from '../search/record-bytes.ts'
 import { isNumeral } from '../search/tokens.ts'
 import { Cells } from './cells.ts'
+import { levelBitOf } from './directory.ts'
 import { encodeColumns } from './encode.ts'
 import { encodeHead } from './head.ts'
 import { HOST, ID, LEVEL, Names, OPAQUE, SOURCE, TOPIC } from './names.ts'
@@ -20,6 +21,8 @@ export class SegmentBuilder {
   readonly #shredder: Shredder
   readonly #times = new TimesBuilder()
   readonly #names: Names
+  /** By row. */
+  readonly #levels: number[] = []
   #bytes = 0
 
   /** `cells`: those of a finished builder, whose memory this one takes over. */
@@ -56,6 +59,7 @@ export class SegmentBuilder {
     cells.add(row, names.valueAt(SOURCE, event, sourceAt, timestampAt))
     const isShredded = this.#shredder.add(event, row, topic)
     const { level, host } = isShredded ? names.levelAndHostOf(event, first) : levelAndHostAt(event)
+    this.#levels[row] = levelBitOf(level)
     if (level !== undefined) cells.add(row, names.valueOfName(LEVEL, level))
     if (host !== undefined) cells.add(row, names.valueOfName(HOST, host))
     if (hasWords(bytes, eventIdAt, sourceAt))
@@ -67,16 +71,20 @@ export class SegmentBuilder {
   /** Returns its parts. */
   finish(rows: number, isProvisional: boolean): Uint8Array[] {
     const [bytes, { leastMs, greatestMs, count }] = [this.#bytes, this.#times]
-    const { parts, ...directory } = encodeColumns(this.#cells, bytes)
+    const { parts, directory, filters } = encodeColumns(this.#cells, {
+      bytes,
+      count,
+      levels: this.#levels,
+    })
     const head = {
       leastMs,
       greatestMs,
       bytes,
       isProvisional,
       isDense: count === rows,
-      ...directory,
+      filters,
     }
-    return [encodeHead(head), this.#times.finish(rows), ...parts]
+    return [encodeHead(head, directory), this.#times.finish(rows), ...parts]
   }
 }
 

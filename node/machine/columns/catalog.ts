@@ -6,7 +6,8 @@ import { type Head, NO_TIMES, type Summary, type TimeRange } from './head.ts'
 export interface Segment extends Extent, Summary {
   /** Its parts are gone. Its times still bound its events, so a search of another time need not scan them. */
   isStale: boolean
-  readonly columns: number
+  /** Of the names of its columns. */
+  readonly nameBytes: number
 }
 
 export class Catalog {
@@ -28,8 +29,8 @@ export class Catalog {
     return this.#segments[this.#placeOf(segment.from)] === segment && !segment.isStale
   }
 
-  add({ from, to }: Extent, head: Summary & Pick<Head, 'columns'>): void {
-    const { leastMs, greatestMs, bytes, isProvisional, columns } = head
+  add({ from, to }: Extent, head: Summary & Partial<Head>): void {
+    const { leastMs, greatestMs, bytes, isProvisional, directory } = head
     this.remove({ from, to })
     this.#segments.splice(this.#placeOf(from), 0, {
       from,
@@ -39,7 +40,7 @@ export class Catalog {
       bytes,
       isProvisional,
       isStale: false,
-      columns: columns.length,
+      nameBytes: directory?.nameBytes ?? 0,
     })
   }
 
@@ -63,13 +64,13 @@ export class Catalog {
     }
   }
 
-  /** Ascending. Stale segments, and provisional ones of the spans up to `wholeTo`, count as missing. */
-  holesIn({ from, to }: Extent, wholeTo = 0): Extent[] {
+  /** Ascending. Stale segments, and provisional ones of settled spans, count as missing. */
+  holesIn({ from, to }: Extent, isSettled?: (span: Extent) => boolean): Extent[] {
     const holes: Extent[] = []
     let due = from
     for (const segment of this.within({ from, to })) {
       if (segment.isStale) continue
-      if (segment.isProvisional && this.#blocks.spanOf(segment.from).to <= wholeTo) continue
+      if (segment.isProvisional && isSettled?.(this.#blocks.spanOf(segment.from))) continue
       if (due < segment.from) holes.push({ from: due, to: segment.from - 1 })
       due = segment.to + 1
     }

@@ -1,74 +1,104 @@
 // Turns cells into pages and filters, within a share of the size of their events. Random bytes would be stored
 // a second time, so beyond that share the largest pages become blind, and the largest sets of tokens are left out.
 
-import { type ByKind, TOKEN_KINDS, Tokenizer } from '../search/tokens.ts'
+import { addPathTokens } from '../search/path-tokens.ts'
+import { type ByKind, Tokenizer, type TokenKind } from '../search/tokens.ts'
 import type { Cells } from './cells.ts'
+import { encodeDirectory, IS_BLIND, IS_UNINDEXED, type PageEntry } from './directory.ts'
 import { Writer } from './frames.ts'
-import { type Head, IS_BLIND, IS_UNINDEXED, TIMES_PART } from './head.ts'
-import { type LaidOut, pagesOf } from './layout.ts'
+import { FIRST_PAGE_PART, type Head } from './head.ts'
+import { bytesOf, type LaidOut, pagesOf } from './layout.ts'
 import { dictionaryFrame, entriesFrame } from './page.ts'
 import { partitionsOf, TOKEN_BYTES, TokenSet } from './token-filter.ts'
 
 const SHARE_MAX = { dictionaries: 0.15, tokens: 0.05, bytesMin: 4_096 }
 /** Of one page. No language has more trigrams. */
-const TOKENS_MAX = { words: 32_768, ids: 131_072 }
-const FIRST_PART = TIMES_PART + 1
+const TOKENS_MAX = { words: 32_768, ids: 131_072, paths: 131_072 }
+/** Beyond their share. Ids are what people search for over all time, and a UUID takes about 14. */
+const ID_BYTES_PER_EVENT = 96
+
+interface Events {
+  readonly count: number
+  readonly bytes: number
+  /** By row, the bit of its level. */
+  readonly levels: readonly number[]
+}
 
 interface Draft extends LaidOut {
   readonly part: number
   dictionary: Uint8Array | null
   words: Int32Array | null
   ids: Int32Array | null
+  paths: Int32Array | null
 }
 
 let sets: ByKind<TokenSet> | undefined
 
 export function encodeColumns(
   cells: Cells,
-  eventBytes: number,
-): Pick<Head, 'columns' | 'filters'> & { parts: Uint8Array[] } {
+  events: Events,
+): Pick<Head, 'filters'> & { directory: Uint8Array; parts: Uint8Array[] } {
   const writer = new Writer()
   const drafts = draftsOf(cells, writer)
-  const roomFor = (share: number): number => Math.max(SHARE_MAX.bytesMin, share * eventBytes)
+  const roomFor = (share: number): number => Math.max(SHARE_MAX.bytesMin, share * events.bytes)
   // Rights and retention need each row's topic.
   const dispensable = drafts.filter(({ column }) => cells.columns[column]!.kind !== 'topic')
   trim(dispensable, 'dictionary', roomFor(SHARE_MAX.dictionaries))
-  for (const kind of TOKEN_KINDS) trim(drafts, kind, roomFor(SHARE_MAX.tokens) / TOKEN_BYTES)
+  trim(drafts, 'words', roomFor(SHARE_MAX.tokens) / TOKEN_BYTES)
+  trim(drafts, 'ids', (roomFor(SHARE_MAX.tokens) + events.count * ID_BYTES_PER_EVENT) / TOKEN_BYTES)
 
   const parts: Uint8Array[] = drafts.map(({ entries, dictionary }) =>
     dictionary === null
       ? entriesFrame(writer, { ...entries, values: 1 })
       : Buffer.concat([entriesFrame(writer, entries), dictionary]),
   )
-  const columns = [...byColumn(drafts)].map(([column, own]) => ({
-    ...cells.columns[column]!,
-    pages: own.map(
-      (page) => [page.part, parts[page.part - FIRST_PART]!.length, flagsOf(page)] as const,
-    ),
-  }))
-  const addFilter = (kind: 'words' | 'ids'): [number, number] => {
+  const pages = drafts.map(
+    (page, place): PageEntry => ({
+      column: cells.columns[page.column]!,
+      flags: flagsOf(page),
+      levels: levelsIn(page.entries.rows, events),
+      storedBytes: parts[place]!.length,
+      valueBytes: page.dictionary ? bytesOf(cells, page.values) : 0,
+      values: page.dictionary ? page.values.length : 0,
+    }),
+  )
+  const addFilter = (kind: TokenKind): [number, number] => {
     const indexed = drafts.filter((page) => page[kind] !== null)
     const partitions = partitionsOf(new Map(indexed.map((page) => [page.part, page[kind]!])))
-    return [FIRST_PART + parts.push(...partitions) - partitions.length, partitions.length]
+    return [FIRST_PAGE_PART + parts.push(...partitions) - partitions.length, partitions.length]
   }
-  return { parts, columns, filters: { words: addFilter('words'), ids: addFilter('ids') } }
+  const filters = { words: addFilter('words'), ids: addFilter('ids'), paths: addFilter('paths') }
+  return { parts, directory: encodeDirectory(pages), filters }
+}
+
+function levelsIn(rows: Uint16Array, { levels }: Events): number {
+  let all = 0
+  for (let entry = 0; entry < rows.length; entry++) all |= levels[rows[entry]!]!
+  return all
 }
 
 function draftsOf(cells: Cells, writer: Writer): Draft[] {
-  sets ??= { words: new TokenSet(TOKENS_MAX.words), ids: new TokenSet(TOKENS_MAX.ids) }
-  const [{ words, ids }, { bytes, starts, columns }] = [sets, cells]
+  sets ??= {
+    words: new TokenSet(TOKENS_MAX.words),
+    ids: new TokenSet(TOKENS_MAX.ids),
+    paths: new TokenSet(TOKENS_MAX.paths),
+  }
+  const { words, ids, paths } = sets
+  const { bytes, starts, columns } = cells
   const tokenizer = new Tokenizer(sets)
   const isBlind = (column: number): boolean => ['id', 'opaque'].includes(columns[column]!.kind)
   return pagesOf(cells, isBlind).map((page, place) => {
+    const isOpaque = columns[page.column]!.kind === 'opaque'
     for (const value of page.values) {
+      if (isOpaque) addPathTokens(bytes, starts[value]!, starts[value + 1]!, paths)
       if (!words.isOverfull || !ids.isOverfull)
         tokenizer.add(bytes, starts[value]!, starts[value + 1]!)
     }
-    const tokens = { words: words.take(), ids: ids.take() }
+    const tokens = { words: words.take(), ids: ids.take(), paths: paths.take() }
     // The store has an exact index of the ids of events.
     if (columns[page.column]!.kind === 'id') tokens.ids = null
     const dictionary = isBlind(page.column) ? null : dictionaryFrame(writer, cells, page.values)
-    return { ...page, ...tokens, part: FIRST_PART + place, dictionary }
+    return { ...page, ...tokens, part: FIRST_PAGE_PART + place, dictionary }
   })
 }
 
@@ -90,5 +120,8 @@ function trim(
 const byColumn = (drafts: readonly Draft[]): Map<number, Draft[]> =>
   Map.groupBy(drafts, ({ column }) => column)
 
-const flagsOf = ({ dictionary, words, ids }: Draft): number =>
-  (dictionary ? 0 : IS_BLIND) | (words ? 0 : IS_UNINDEXED.words) | (ids ? 0 : IS_UNINDEXED.ids)
+const flagsOf = ({ dictionary, words, ids, paths }: Draft): number =>
+  (dictionary ? 0 : IS_BLIND) |
+  (words ? 0 : IS_UNINDEXED.words) |
+  (ids ? 0 : IS_UNINDEXED.ids) |
+  (paths ? 0 : IS_UNINDEXED.paths)

@@ -93,5 +93,9 @@ function cut(cells: Cells, clusters: readonly (readonly number[])[]): Int32Array
   return clusters.length > 1 ? lists.map((values) => values.sort()) : lists
 }
 
-const bytesOf = ({ starts }: Cells, values: readonly number[]): number =>
-  values.reduce((sum, value) => sum + starts[value + 1]! - starts[value]!, 0)
+export function bytesOf({ starts }: Cells, values: ArrayLike<number>): number {
+  let bytes = 0
+  for (let at = 0; at < values.length; at++)
+    bytes += starts[values[at]! + 1]! - starts[values[at]!]!
+  return bytes
+}

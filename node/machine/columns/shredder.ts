@@ -1,5 +1,6 @@
-// Splits payloads into cells, with one column for each path. It refuses a payload that would bring too many
-// columns, and one that repeats a key, because columns do not keep the order of members.
+// Splits payloads into cells, with one column for each path. Members whose paths get none (paths.ts), and the ends
+// of long arrays, go into the opaque column, each within the keys that lead to it. It refuses a payload that
+// repeats a key, because columns do not keep the order of members.
 
 import type { EventCursor } from '../formats/command.ts'
 import {
@@ -7,6 +8,7 @@ import {
   CLOSE_BRACKET,
   endOfLiteral,
   endOfString,
+  endOfValue,
   nextToken,
   OPEN_BRACE,
   OPEN_BRACKET,
@@ -14,55 +16,30 @@ import {
 } from '../search/json-bytes.ts'
 import { mayHaveKeys, valuesUpToCopy } from '../search/line-copy.ts'
 import type { Cells } from './cells.ts'
+import { OPAQUE } from './names.ts'
+import { type Path, Paths } from './paths.ts'
 
-const PAYLOAD_MAX = { bytes: 64 * 1024, values: 1_024, pathLength: 512 }
-/** In one segment. A topic with ids as its keys must not take the columns of all others. */
-const PATHS_MAX = { all: 1_024, ofTopic: 256 }
+const PAYLOAD_BYTES_MAX = 64 * 1024
+/** Once a payload has so many cells, further elements of arrays are opaque. */
+const PAYLOAD_CELLS_MAX = 1_024
 const REFUSED = -1
 
 /** The forms of a value. One path has a column for each. */
 const [SCALAR, COPY, EMPTY_OBJECT, EMPTY_ARRAY] = [0, 1, 2, 3]
 const PLACEHOLDERS = ['""', '""', '{}', '[]']
-
-class Path {
-  /** The JSON around a value at this path. */
-  readonly before: string
-  readonly behind: string
-  /** Its last key with the quotes, as the first event has spelled it. */
-  readonly key: Uint8Array
-  /** Null stands for the elements of an array. */
-  readonly children = new Map<string | null, Path>()
-  readonly columns = [-1, -1, -1, -1]
-  /** Events mostly have their keys in the order of the last one. */
-  firstChild: Path | null = null
-  nextSibling: Path | null = null
-  /** The last object that had this key. */
-  seenIn = 0
-  isDropped = false
-
-  constructor(before: string, behind: string, key: Uint8Array) {
-    this.before = before
-    this.behind = behind
-    this.key = key
-  }
-
-  isAt(bytes: Uint8Array, from: number): boolean {
-    const { key } = this
-    for (let at = 1; at < key.length; at++) if (key[at] !== bytes[from + at]) return false
-    return !this.isDropped
-  }
-}
+/** The forms of what is opaque: values at a path, and members of the object at a path. */
+const VALUES = 4
+const MEMBERS = 5
 
 /** For one segment. */
 export class Shredder {
   readonly #cells: Cells
-  readonly #root = new Path('', '', new Uint8Array(0))
-  readonly #pathsByTopic = new Map<number, number>()
-  #paths = 0
+  readonly #paths = new Paths()
   #objects = 0
   /** The rest is about the present event. */
   #topic = 0
-  readonly #newPaths: (readonly [parent: Path, name: string | null])[] = []
+  /** Of the keys that are repeated around opaque parts. */
+  #repeatedBytes = 0
   readonly #found: { path: Path; form: number; from: number; to: number }[] = []
   #count = 0
 
@@ -74,17 +51,23 @@ export class Shredder {
   add(event: EventCursor, row: number, topic: number): boolean {
     const { bytes, payloadAt, end } = event
     const copies = valuesUpToCopy(event)
-    if (end - payloadAt > PAYLOAD_MAX.bytes || bytes[payloadAt] !== OPEN_BRACE || copies > 1)
+    if (end - payloadAt > PAYLOAD_BYTES_MAX || bytes[payloadAt] !== OPEN_BRACE || copies > 1)
       return false
     this.#topic = topic
     this.#count = 0
-    const isTaken = this.#walk(event, payloadAt, this.#root) !== REFUSED
-    if (this.#newPaths.length > 0) this.#settlePaths(isTaken)
-    if (!isTaken) return false
+    this.#repeatedBytes = 0
+    if (this.#walk(event, payloadAt, this.#paths.root) === REFUSED) return false
+    if (this.#repeatedBytes > 2 * (end - payloadAt)) return false
     const [cells, first] = [this.#cells, this.#found[0]!]
-    if (copies > 0 && mayHaveKeys(bytes, first.from, first.to)) first.form = COPY
+    if (copies > 0 && first.form === SCALAR && mayHaveKeys(bytes, first.from, first.to))
+      first.form = COPY
     for (let place = 0; place < this.#count; place++) {
       const { path, form, from, to } = this.#found[place]!
+      if (form >= VALUES) {
+        const json = form === MEMBERS ? `{${event.text(from, to)}}` : event.text(from, to)
+        cells.add(row, cells.intern(OPAQUE, Buffer.from(path.before + json + path.behind)))
+        continue
+      }
       if (path.columns[form] === -1) {
         const shape = path.before + PLACEHOLDERS[form] + path.behind
         path.columns[form] = cells.addColumn({ kind: form === COPY ? 'copy' : 'field', shape })
@@ -105,9 +88,11 @@ export class Shredder {
     const at = nextToken(bytes, from + 1)
     if (bytes[at] === CLOSE_BRACE) return this.#note(path, EMPTY_OBJECT, from, at + 1)
     if (bytes[at] === CLOSE_BRACKET) return this.#note(path, EMPTY_ARRAY, from, at + 1)
-    return first === OPEN_BRACE
-      ? this.#walkMembers(event, at, path)
-      : this.#walkElements(event, at, path)
+    if (first === OPEN_BRACE) return this.#walkMembers(event, at, path)
+    const inner = this.#paths.childOf(path, null, path.key, this.#topic)
+    return inner === null
+      ? this.#noteOpaque(bytes, path, VALUES, from, endOfValue(bytes, from, end))
+      : this.#walkElements(event, at, inner)
   }
 
   #walkMembers(event: EventCursor, from: number, parent: Path): number {
@@ -119,12 +104,18 @@ export class Shredder {
       if (path?.isAt(bytes, at)) at += path.key.length
       else {
         const keyEnd = endOfString(bytes, at + 1, end) + 1
-        path = this.#childOf(parent, JSON.parse(event.text(at, keyEnd)), bytes.subarray(at, keyEnd))
+        const name = JSON.parse(event.text(at, keyEnd))
+        path = this.#paths.childOf(parent, name, bytes.subarray(at, keyEnd), this.#topic)
+        if (path === null) {
+          const to = endOfValue(bytes, nextToken(bytes, keyEnd), end)
+          at = nextToken(bytes, this.#noteOpaque(bytes, parent, MEMBERS, at, to))
+          continue
+        }
         if (previous === null) parent.firstChild = path
         else previous.nextSibling = path
         at = keyEnd
       }
-      if (path === null || path.seenIn === object) return REFUSED
+      if (path.seenIn === object) return REFUSED
       path.seenIn = object
       previous = path
       at = this.#walk(event, nextToken(bytes, at), path)
@@ -134,20 +125,21 @@ export class Shredder {
     return at + 1
   }
 
-  #walkElements(event: EventCursor, from: number, parent: Path): number {
-    const path = this.#childOf(parent, null, parent.key)
-    if (path === null) return REFUSED
+  #walkElements(event: EventCursor, from: number, path: Path): number {
+    const { bytes, end } = event
     let at = from
-    while (event.bytes[at] !== CLOSE_BRACKET) {
-      at = this.#walk(event, at, path)
+    while (bytes[at] !== CLOSE_BRACKET) {
+      at =
+        this.#count < PAYLOAD_CELLS_MAX
+          ? this.#walk(event, at, path)
+          : this.#noteOpaque(bytes, path, VALUES, at, endOfValue(bytes, at, end))
       if (at === REFUSED) return REFUSED
-      at = nextToken(event.bytes, at)
+      at = nextToken(bytes, at)
     }
     return at + 1
   }
 
   #note(path: Path, form: number, from: number, to: number): number {
-    if (this.#count === PAYLOAD_MAX.values) return REFUSED
     if (this.#count === this.#found.length) this.#found.push({ path, form, from, to })
     const found = this.#found[this.#count++]!
     found.path = path
@@ -157,28 +149,14 @@ export class Shredder {
     return to
   }
 
-  #childOf(parent: Path, name: string | null, key: Uint8Array): Path | null {
-    const known = parent.children.get(name)
-    if (known !== undefined) return known
-    const ofTopic = this.#pathsByTopic.get(this.#topic) ?? 0
-    const room = Math.min(PATHS_MAX.all - this.#paths, PATHS_MAX.ofTopic - ofTopic)
-    const before = parent.before + (name === null ? '[' : `{${JSON.stringify(name)}:`)
-    if (this.#newPaths.length === room || before.length > PAYLOAD_MAX.pathLength) return null
-    const path = new Path(before, (name === null ? ']' : '}') + parent.behind, new Uint8Array(key))
-    parent.children.set(name, path)
-    this.#newPaths.push([parent, name])
-    return path
-  }
-
-  #settlePaths(areKept: boolean): void {
-    for (const [{ children }, name] of this.#newPaths.splice(0)) {
-      if (areKept) {
-        this.#paths += 1
-        this.#pathsByTopic.set(this.#topic, (this.#pathsByTopic.get(this.#topic) ?? 0) + 1)
-      } else {
-        children.get(name)!.isDropped = true
-        children.delete(name)
-      }
+  /** Neighbours share one cell. */
+  #noteOpaque(bytes: Uint8Array, path: Path, form: number, from: number, to: number): number {
+    const last = this.#found[this.#count - 1]
+    if (last?.path === path && last.form === form && nextToken(bytes, last.to) === from) {
+      last.to = to
+      return to
     }
+    this.#repeatedBytes += path.before.length
+    return this.#note(path, form, from, to)
   }
 }

@@ -1,13 +1,17 @@
 // Counts matches by interval and group: one event at a time, or all sure rows of a segment.
 
-import { type Group, Groups } from '../../../client/contract/query/groups.mjs'
+import type { Group } from '../../../client/contract/query/group.mjs'
+import { Groups } from '../../../client/contract/query/groups.mjs'
 import { bucketOf } from '../../../client/contract/query/sketch.mjs'
 import { instantOf } from '../../util/timestamp.ts'
 import type { EventCursor } from '../formats/command.ts'
 import { type Field, Grouping, type Key, numberField } from '../search/grouping.ts'
+import type { ColumnReader } from './column-tests.ts'
 import { type ByRow, keysByRow, NONE, noValues, textsByRow } from './column-values.ts'
+import { EventNumbers } from './event-numbers.ts'
 import { type Mask, nextYes, UNSURE, wordsOf, YES } from './mask.ts'
-import type { ColumnReader, SegmentView } from './segment-view.ts'
+import type { SegmentView } from './segment-view.ts'
+import { workOfKeys } from './work.ts'
 
 export interface AggregationQuery {
   readonly sinceMs: number
@@ -17,8 +21,6 @@ export interface AggregationQuery {
   readonly by?: string | undefined
   readonly of?: string | undefined
   readonly mask?: boolean | undefined
-  /** The values that have a group already. They must not land in `other`, or their counts would be too low. */
-  readonly known?: readonly (string | null)[]
 }
 
 /** Of one segment. */
@@ -38,38 +40,42 @@ export class Aggregation {
   readonly groups: Groups
   readonly #query: AggregationQuery
   readonly #by: Grouping | null
-  readonly #of: (Field & ColumnReader) | null
+  readonly #of: (Pick<Field, 'sourceOf'> & ColumnReader) | null
+  readonly #numbers: EventNumbers | null
 
-  constructor({ sinceMs, stepMs, intervals, by, of, mask = false, known = [] }: AggregationQuery) {
+  constructor({ sinceMs, stepMs, intervals, by, of, mask = false }: AggregationQuery) {
     const numbers = of === undefined ? null : numberField(of)
     this.#query = { sinceMs, stepMs, intervals, by, of, mask }
     this.#by = by === undefined ? null : new Grouping(by, mask)
     this.#of = numbers && { ...numbers, testOf: numbers.sourceOf }
     this.groups = new Groups(intervals, numbers !== null)
-    for (const value of known) this.groups.of(value)
-  }
-
-  /** For an aggregation whose groups will be merged into these. */
-  get rest(): AggregationQuery {
-    return { ...this.#query, known: [...this.groups.byValue.keys()] }
+    this.#numbers = of === undefined ? null : new EventNumbers(of, this.#by)
   }
 
   get readers(): ColumnReader[] {
     return [this.#by, this.#of].filter((reader) => reader !== null)
   }
 
-  /** An event with several values counts in the group of each. Of several numbers, the first one counts. */
+  /** An event with several values counts in the group of each. */
   add(event: EventCursor): void {
     const interval = this.#intervalOf(instantOf(event.bytes, event.timestampAt, event.payloadAt))
-    const keys = this.#by?.keysOf(event) ?? []
-    const number = this.#of?.textsOf(event)[0]
     this.groups.counts[interval]! += 1
-    for (const group of keys.length > 1
-      ? new Set(keys.map(this.#groupOf))
-      : [this.#groupOf(keys[0])]) {
-      group.counts[interval]! += 1
-      if (number !== undefined) group.sketchAt(interval).add(Number(number))
+    if (this.#numbers === null) {
+      const keys = this.#by?.keysOf(event) ?? []
+      const distinct =
+        keys.length > 1 ? new Map(keys.map((key) => [key.value, key])).values() : [keys[0]]
+      for (const key of distinct) this.#groupOf(key).add(interval, 1)
+      return
     }
+    for (const { key, numbers } of this.#numbers.sharesOf(event)) {
+      const group = this.#groupOf(key)
+      group.add(interval, 1)
+      if (numbers.length > 0) group.sketchAt(interval).addOfOneEvent(numbers)
+    }
+  }
+
+  workOf(view: SegmentView): number {
+    return this.#by === null ? 0 : workOfKeys(view.candidatesOf(this.#by))
   }
 
   needsTimes({ head }: SegmentView): boolean {
@@ -121,10 +127,11 @@ export class Aggregation {
       const place = places[row]!
       let end = row + 1
       while (end < to && mask[end] === YES && places[end] === place) end++
-      groups[place + 1] ??= this.#groupOf(place === NONE ? undefined : keys.values[place])
+      if (groups[place + 1]?.isEvicted !== false)
+        groups[place + 1] = this.#groupOf(place === NONE ? undefined : keys.values[place])
       const group = groups[place + 1]!
       counts[interval]! += end - row
-      group.counts[interval]! += end - row
+      group.add(interval, end - row)
       if (rows.numberPlaces !== null) addNumbers(rows, row, end, group, interval)
       row = nextYes(mask, words, end)
     }
@@ -141,7 +148,7 @@ export class Aggregation {
 
   readonly #groupOf = (key: Key | undefined): Group => {
     const group = this.groups.of(key?.value ?? null)
-    if (key?.example !== undefined) group.example ??= structuredClone(key.example)
+    group.example ??= key?.example
     return group
   }
 }

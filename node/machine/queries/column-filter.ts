@@ -1,11 +1,12 @@
-// The filters of one query, for the columns of a segment. Each value is tested once, however many rows have it.
+// The filters of one query, for the columns of a segment.
 
+import { LEVELS } from '../../../client/contract/logs/log-record.mjs'
 import { parseTopicPattern } from '../../util/topic-pattern.ts'
 import type { Extent } from '../columns/blocks.ts'
-import type { Entries, Page } from '../columns/page.ts'
+import { levelBitOf } from '../columns/directory.ts'
+import type { Entries } from '../columns/page.ts'
 import type { Hidden } from '../erasures/cuts.ts'
 import { TopicCuts } from '../erasures/topic-cuts.ts'
-import type { ColumnTest } from '../search/column.ts'
 import {
   asCondition,
   type Condition,
@@ -18,7 +19,9 @@ import { scalarText } from '../search/json-bytes.ts'
 import { type Leaf, nameLeaf, nameTestLeaf, needleFor } from '../search/leaves.ts'
 import { keysByRow } from './column-values.ts'
 import { and, isEmpty, type Mask, NO, newMask, not, or, UNSURE, YES } from './mask.ts'
+import { verdictsOf } from './page-verdicts.ts'
 import type { Candidate, SegmentView } from './segment-view.ts'
+import { workOfKeys, workOfTests } from './work.ts'
 
 export class ColumnFilter {
   readonly leaves: readonly Leaf[]
@@ -46,6 +49,20 @@ export class ColumnFilter {
     this.leaves = [this.#topic, ...leavesOf(this.#condition)]
     for (const [scope, to] of hidden.cuts) this.#cuts.move(scope, to)
     this.#erased = hidden.positions
+  }
+
+  /** The bits of the levels that a match can have. */
+  get levels(): number {
+    return [undefined, ...LEVELS]
+      .filter((level) => mayHold(this.#condition, ({ levels }) => levels?.includes(level!) ?? true))
+      .reduce((bits, level) => bits | levelBitOf(level), 0)
+  }
+
+  workOf(view: SegmentView): number {
+    return this.leaves.reduce(
+      (sum, leaf) => sum + (leaf.group ? workOfKeys : workOfTests)(view.candidatesOf(leaf)),
+      0,
+    )
   }
 
   /** Null if no row can match. */
@@ -122,14 +139,15 @@ function leafMask(view: SegmentView, leaf: Leaf, within: Mask): Mask {
       if (mask[row] === YES && values[places[row]!]?.value !== group.value) mask[row] = NO
     return mask
   }
-  for (const { part, test, isBlind } of candidates) {
+  for (const candidate of candidates) {
+    const { part, test, isBlind } = candidate
     const page = view.page(part)
     // The copy of a line mostly has a text where one of its fields has it, too.
     if (test.isUnsure && page.entries().rows.every((row) => mask[row] !== NO || within[row] === NO))
       continue
     const verdict = test.isUnsure || (isBlind && test.passes) ? UNSURE : YES
     const verdicts =
-      isBlind || !(test.passes || test.needle) ? null : verdictsOf(page, test, verdict)
+      isBlind || !(test.passes || test.needle) ? null : verdictsOf(view, candidate, within, verdict)
     if (verdicts?.includes(verdict) === false) continue
     const entries = page.entries()
     mark(mask, entries, verdicts ?? new Uint8Array(entries.values).fill(verdict))
@@ -142,25 +160,4 @@ function mark(mask: Mask, { rows, codes }: Entries, verdicts: Uint8Array): void 
     const verdict = verdicts[codes[entry]!]!
     if (verdict !== NO) mask[rows[entry]!]! |= verdict
   }
-}
-
-/** By code. */
-function verdictsOf(
-  page: Page,
-  { passes, needle, isNeedleEnough }: ColumnTest,
-  verdict: number,
-): Uint8Array {
-  const { bytes, starts } = page.dictionary()
-  const verdicts = new Uint8Array(starts.length - 1)
-  needle?.begin(bytes)
-  if (needle?.mayBeIn(0, bytes.length) === false) return verdicts
-  const trustsNeedle = isNeedleEnough && !bytes.includes('\\u')
-  for (let code = 0; code < verdicts.length; code++) {
-    const from = starts[code]!
-    const to = starts[code + 1]!
-    if (needle?.mayBeIn(from, to) === false) continue
-    if ((trustsNeedle && needle?.isBefore(to)) || passes?.(bytes, from, to) !== false)
-      verdicts[code] = verdict
-  }
-  return verdicts
 }

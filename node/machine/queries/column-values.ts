@@ -5,6 +5,7 @@ import type { ColumnSource, Field, Grouping, Key } from '../search/grouping.ts'
 import { QUOTE, scalarText } from '../search/json-bytes.ts'
 import { type Mask, UNSURE, YES } from './mask.ts'
 import type { Candidate, SegmentView } from './segment-view.ts'
+import { WORK } from './work.ts'
 
 export interface ByRow<Value> {
   /** For each row, the place of its value, or NONE. */
@@ -17,7 +18,7 @@ const UNREAD = -2
 /** It is faster to read so many values than to find out which are needed. */
 const FEW_VALUES = 64
 
-type SourcePage = Candidate & ColumnSource
+type SourcePage = Pick<Candidate, 'column' | 'part' | 'isBlind'> & ColumnSource
 
 export const noValues = ({ rows }: SegmentView): { places: Int32Array; values: never[] } => ({
   places: borrow(Int32Array, rows).fill(NONE),
@@ -28,13 +29,16 @@ export const noValues = ({ rows }: SegmentView): { places: Int32Array; values: n
 export function textsByRow(
   view: SegmentView,
   candidates: readonly Candidate[],
-  field: Field,
+  field: Pick<Field, 'sourceOf'>,
   mask: Mask,
 ): ByRow<string> {
   const pages = candidates
     .flatMap((candidate) => {
       const source = field.sourceOf(candidate.column)
-      return source === null ? [] : { ...candidate, ...source }
+      if (source === null) return []
+      const { column, part, isBlind } = candidate
+      const { rank, read, needsEvent = false } = source
+      return { column, part, isBlind: isBlind || needsEvent, rank, read }
     })
     .sort((one, other) => one.rank - other.rank)
   const plain = pages.length === 1 ? ofOnlyPage(view, pages[0]!) : null
@@ -81,7 +85,7 @@ function nextMatch(rows: Uint16Array, mask: Mask, from: number): number {
 
 function textAt(view: SegmentView, { part, read }: SourcePage, code: number): string | undefined {
   const { bytes, starts } = view.page(part).dictionary()
-  view.texts += 1
+  view.work += WORK.number
   return read(scalarText(bytes, starts[code]!, starts[code + 1]!), bytes[starts[code]!] === QUOTE)
 }
 
@@ -93,7 +97,11 @@ export function keysByRow(
   mask: Mask,
 ): ByRow<Key> {
   const { places, values: texts } = textsByRow(view, candidates, grouping.field, mask)
-  const values = texts.map((text) => (text === undefined ? text : grouping.keyOf(text)))
+  const keyOf = (text: string, exception?: string): Key => {
+    view.work += WORK.key + text.length * WORK.keyByte
+    return grouping.keyOf(text, exception)
+  }
+  const values = texts.map((text) => (text === undefined ? text : keyOf(text)))
   const exceptions = grouping.exception && textsByRow(view, candidates, grouping.exception, mask)
   const pairs = new Map<number, number>()
   for (let row = 0; exceptions?.values.length && row < places.length; row++) {
@@ -101,10 +109,7 @@ export function keysByRow(
     if (exception === NONE || mask[row] !== YES || texts[places[row]!] === undefined) continue
     const pair = exception * texts.length + places[row]!
     if (!pairs.has(pair))
-      pairs.set(
-        pair,
-        values.push(grouping.keyOf(texts[places[row]!]!, exceptions.values[exception])) - 1,
-      )
+      pairs.set(pair, values.push(keyOf(texts[places[row]!]!, exceptions.values[exception])) - 1)
     places[row] = pairs.get(pair)!
   }
   return { places, values }

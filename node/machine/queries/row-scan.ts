@@ -79,7 +79,7 @@ export class RowScan {
   /** Returns the position at which the step ends, or null if it may go on behind this span. */
   async run(span: Rows): Promise<number | null> {
     const { topic, isSelective } = this.filter
-    const { limit = Infinity, turns } = this.#query
+    const { limit = Infinity, turns, isGone } = this.#query
     const left = span.mayEnd === false ? Infinity : this.eventsLeft
     const expected = Math.min(left, span.to - span.from + 1, isSelective ? Infinity : limit)
     const wanted = Math.max(READ_BYTES.least, expected * READ_BYTES.perEvent)
@@ -97,7 +97,8 @@ export class RowScan {
       const work = this.#scanGroup(group, span)
       let step: IteratorResult<void, number | null>
       do step = isLong && turns !== undefined ? await turns.run(() => work.next()) : work.next()
-      while (!step.done)
+      while (!step.done && !isGone?.())
+      if (!step.done || isGone?.()) return span.descending ? span.from : span.to
       if (step.value === null) continue
       this.bytesLeft = 0
       return step.value

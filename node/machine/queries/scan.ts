@@ -12,8 +12,8 @@ import type { ScanQuery, Visitor } from './types.ts'
 
 /** Segments in one task. Common matches fill a page in the first one, so the look ahead begins narrow. */
 const WIDTH = { first: 1, most: 64, growth: 4 }
-/** Of the segments of one task. It parses all their heads, even if it ends in the first. */
-const COLUMNS_MAX = 4_096
+/** Of the columns of one task, divided by its terms. It reads them all, even if it ends in the first segment. */
+const NAME_BYTES_MAX = { inThread: 2 * 1024 * 1024, inPlace: 256 * 1024 }
 /** Of one task, in unpacked bytes. On the main thread, it must be short. */
 const WORK_MAX = { inThread: 16 * 1024 * 1024, inPlace: 2 * 1024 * 1024 }
 /** A byte of a column costs so much of a byte of an event. */
@@ -58,6 +58,7 @@ export class Scan {
         segments === null
           ? ((await rows.run(part)) ?? endOf(part, part))
           : await this.#select(segments, part)
+      if (this.#query.isGone?.()) return end
       // A segment is lost, and the next round scans its events.
       if (reached === null) continue
       if (reached === end || rows.isOver) return reached
@@ -90,19 +91,21 @@ export class Scan {
       descending ? { ...span, from: Math.max(from, last) } : { ...span, to: Math.min(to, last) }
     const segments: Segment[] = []
     let reached: number | null = null
-    let columns = 0
+    const nameBytesMax = NAME_BYTES_MAX[this.#query.turns ? 'inThread' : 'inPlace']
+    let room = nameBytesMax / Math.max(1, this.#rows.filter.passes)
     for (const segment of this.#store.segments.catalog.within(span, descending)) {
       const before = descending ? segment.to + 1 : segment.from - 1
       if (reached === null && from <= before && before <= to)
         return { part: upTo(before), segments: null }
       if (reached !== null && reached !== before) break
-      if (segments.length === width || columns >= COLUMNS_MAX) break
+      if (segments.length === width || room <= 0) break
       const isOutside = segment.greatestMs < sinceMs! || segment.leastMs >= untilMs!
       if (segment.bytes > 0 && !isOutside) {
         if (segment.isStale && reached !== null) break
         if (segment.isStale) return { part: upTo(endOf(segment, span)), segments: null }
         segments.push(segment)
-        columns += segment.columns
+        // A segment in which one task has ended may fill the next one, too.
+        room = segment.from < from || segment.to > to ? 0 : room - segment.nameBytes
       }
       reached = endOf(segment, span)
     }
@@ -129,8 +132,10 @@ export class Scan {
       },
     }
     const byStart = new Map(segments.map((segment) => [segment.from, segment]))
-    const selection = await (inThread ?? selectInPlace)(task, (wanted) =>
-      store.segments.read(wanted.map(([from, part]) => [byStart.get(from)!, part])),
+    const selection = await (inThread ?? selectInPlace)(task, async (wanted) =>
+      this.#query.isGone?.()
+        ? null
+        : store.segments.read(wanted.map(([from, part]) => [byStart.get(from)!, part])),
     )
     if (selection === null) return null
     const isFull = fold?.add(selection) === 'stop'

@@ -2,55 +2,28 @@
 
 import { returnAll } from '../columns/arena.ts'
 import { type Extent, sizeOf } from '../columns/blocks.ts'
+import { IS_BLIND, IS_UNINDEXED, type PageSizes } from '../columns/directory.ts'
 import type { Frames } from '../columns/frames.ts'
-import {
-  type ColumnHead,
-  type Head,
-  IS_BLIND,
-  IS_UNINDEXED,
-  type PageHead,
-  TIMES_PART,
-} from '../columns/head.ts'
+import { FIRST_PAGE_PART, type Head, TIMES_PART } from '../columns/head.ts'
 import { Page } from '../columns/page.ts'
 import { decodeTimes } from '../columns/times.ts'
 import { mayHave, partitionOf } from '../columns/token-filter.ts'
 import type { Column, ColumnTest, Need } from '../search/column.ts'
-import { TOKEN_KINDS, type Tokens } from '../search/tokens.ts'
-
-/** A leaf, a grouping or a field. */
-export interface ColumnReader {
-  testOf(column: Column): ColumnTest | null
-}
+import { TOKEN_KINDS, type TokenKind } from '../search/tokens.ts'
+import type { ColumnReader, ColumnTests, Plan } from './column-tests.ts'
 
 export interface Candidate {
   readonly column: Column
   readonly test: ColumnTest
   readonly part: number
-  readonly storedBytes: number
+  readonly sizes: PageSizes
   readonly isBlind: boolean
 }
 
-/** Segments mostly have the same columns, so a query asks each of its readers once about each. */
-export class ColumnTests {
-  readonly #readers: readonly ColumnReader[]
-  readonly #known = new Map<string, (readonly [ColumnReader, ColumnTest])[]>()
-
-  constructor(readers: readonly ColumnReader[]) {
-    this.#readers = readers
-  }
-
-  of(column: Column): readonly (readonly [ColumnReader, ColumnTest])[] {
-    const key = column.kind === 'field' ? column.shape : column.kind + column.shape
-    let tests = this.#known.get(key)
-    if (tests === undefined) {
-      tests = this.#readers.flatMap((reader) => {
-        const test = reader.testOf(column)
-        return test === null ? [] : [[reader, test] as const]
-      })
-      this.#known.set(key, tests)
-    }
-    return tests
-  }
+interface Probe {
+  readonly token: number
+  readonly partition: Uint8Array
+  readonly unindexedFlag: number
 }
 
 export class SegmentView implements Extent {
@@ -59,10 +32,13 @@ export class SegmentView implements Extent {
   readonly rows: number
   readonly head: Head
   readonly parts = new Map<number, Uint8Array>()
-  /** How many values have become strings, which costs more than their bytes. */
-  texts = 0
+  /** What its values have cost beyond unpacking them (work.ts). */
+  work = 0
+  /** It is evaluated in several slices of rows, so each must leave the values of the others alone. */
+  isSliced = false
   readonly #frames: Frames
-  readonly #tested = new Map<ColumnReader, (readonly [ColumnHead, ColumnTest])[]>()
+  readonly #plan: Plan
+  readonly #levels: number
   readonly #candidates = new Map<ColumnReader, Candidate[]>()
   readonly #pages = new Map<number, Page>()
   #times: Float64Array | undefined
@@ -73,35 +49,44 @@ export class SegmentView implements Extent {
     this.rows = sizeOf(extent)
     this.head = head
     this.#frames = frames
-    for (const column of head.columns) {
-      for (const [reader, test] of tests.of(column)) {
-        if (!this.#tested.get(reader)?.push([column, test]))
-          this.#tested.set(reader, [[column, test]])
-      }
-    }
+    this.#plan = tests.planFor(head.directory)
+    this.#levels = tests.levels
   }
 
   /** The parts that candidatesOf() needs. */
   partitions(): Set<number> {
     const parts = new Set<number>()
-    const needs = new Set([...this.#tested.values()].flat().map(([, { need }]) => need))
-    for (const tokens of [...needs].flatMap((need) => need ?? []))
-      for (const kind of TOKEN_KINDS)
-        for (const token of tokens[kind]) parts.add(this.#partOf(kind, token))
+    for (const need of this.#plan.needs)
+      for (const tokens of need)
+        for (const kind of TOKEN_KINDS)
+          for (const token of tokens[kind] ?? []) parts.add(this.#partOf(kind, token))
     return parts
   }
 
-  /** Those whose test is unsure come last. */
+  /** Those whose test is unsure come last. A page is left out if none of its rows has the level of a match. */
   candidatesOf(reader: ColumnReader): readonly Candidate[] {
     const known = this.#candidates.get(reader)
     if (known !== undefined) return known
+    const { directory } = this.head
+    const { tested, places } = this.#plan.byReader.get(reader)!
     const candidates: Candidate[] = []
-    this.#candidates.set(reader, candidates)
-    for (const [column, test] of this.#tested.get(reader) ?? []) {
-      for (const [part, storedBytes, flags] of this.#mayMeet(column.pages, test.need)) {
-        candidates.push({ column, test, part, storedBytes, isBlind: (flags & IS_BLIND) !== 0 })
+    let probes: Probe[][] | undefined
+    for (let order = 0; order < tested.length; order++) {
+      const { column, test } = tested[order]!
+      if (order === 0 || test.need !== tested[order - 1]!.test.need)
+        probes = test.need && this.#probesOf(test.need)
+      const first = directory.firstPageOf(places[order]!)
+      const end = first + directory.pagesOf(places[order]!)
+      for (let page = first; page < end; page++) {
+        const part = FIRST_PAGE_PART + page
+        const flags = directory.flagsOf(page)
+        if ((directory.levelsOf(page) & this.#levels) === 0) continue
+        if (probes !== undefined && !passesAny(probes, part, flags)) continue
+        const isBlind = (flags & IS_BLIND) !== 0
+        candidates.push({ column, test, part, sizes: directory.sizesOf(page), isBlind })
       }
     }
+    this.#candidates.set(reader, candidates)
     return candidates.sort((a, b) => Number(a.test.isUnsure ?? 0) - Number(b.test.isUnsure ?? 0))
   }
 
@@ -123,27 +108,32 @@ export class SegmentView implements Extent {
     returnAll()
   }
 
-  #mayMeet(pages: readonly PageHead[], need: Need | undefined): Iterable<PageHead> {
-    if (need === undefined) return pages
-    if (need.length === 1) return this.#mayHave(pages, need[0]!)
-    return new Set(need.flatMap((tokens) => this.#mayHave(pages, tokens)))
-  }
-
-  #mayHave(pages: readonly PageHead[], tokens: Tokens): readonly PageHead[] {
-    let left = pages
-    for (const kind of TOKEN_KINDS) {
-      const isUnindexed = IS_UNINDEXED[kind]
-      for (const token of tokens[kind]) {
-        if (left.length === 0) return left
-        const partition = this.parts.get(this.#partOf(kind, token))!
-        left = left.filter((page) => page[2] & isUnindexed || mayHave(partition, token, page[0]))
+  #probesOf(need: Need): Probe[][] {
+    return need.map((tokens) => {
+      const probes: Probe[] = []
+      for (const kind of TOKEN_KINDS) {
+        for (const token of tokens[kind] ?? []) {
+          const partition = this.parts.get(this.#partOf(kind, token))!
+          probes.push({ token, partition, unindexedFlag: IS_UNINDEXED[kind] })
+        }
       }
-    }
-    return left
+      return probes
+    })
   }
 
-  #partOf(kind: 'words' | 'ids', token: number): number {
+  #partOf(kind: TokenKind, token: number): number {
     const [first, partitions] = this.head.filters[kind]
     return first + partitionOf(token, partitions)
   }
+}
+
+function passesAny(alternatives: readonly Probe[][], part: number, flags: number): boolean {
+  for (const probes of alternatives) if (passesAll(probes, part, flags)) return true
+  return false
+}
+
+function passesAll(probes: readonly Probe[], part: number, flags: number): boolean {
+  for (const { token, partition, unindexedFlag } of probes)
+    if ((flags & unindexedFlag) === 0 && !mayHave(partition, token, part)) return false
+  return true
 }

@@ -10,13 +10,15 @@ import type { Span } from '../formats/event-groups.ts'
 import type { Filters } from '../search/filters.ts'
 import { Aggregation, type AggregationQuery } from './aggregation.ts'
 import { ColumnFilter } from './column-filter.ts'
+import { ColumnTests } from './column-tests.ts'
 import { countYes, has, isEmpty, type Mask, NO, UNSURE, YES } from './mask.ts'
-import { ColumnTests, SegmentView } from './segment-view.ts'
+import { SegmentView } from './segment-view.ts'
+import { WORK } from './work.ts'
 
 /** Stored bytes of pages that are read together. */
 const READ_BYTES = 256 * 1024
-/** Work is counted in unpacked bytes. These take as long. */
-const WORK = { column: 1_024, row: 2, text: 512 }
+/** Of the work of a task. A dearer segment is evaluated in slices of rows, and the task can end after each. */
+const SLICE_SHARE = 0.5
 /** Reading one event unpacks about so many. */
 const NEIGHBOURS = 256
 /** With more buckets in its sketches, an aggregation ends its step and its page. */
@@ -88,13 +90,14 @@ export class Select {
 
   *run(): Selecting {
     const { segments, span } = this.#task
-    const tests = new ColumnTests([...this.#filter.leaves, ...(this.#aggregation?.readers ?? [])])
+    const readers = [...this.#filter.leaves, ...(this.#aggregation?.readers ?? [])]
+    const tests = new ColumnTests(readers, this.#filter.levels)
     const heads = yield segments.map(({ from }) => [from, HEAD_PART])
     const views = segments.map(
       (extent, place) => new SegmentView(extent, decodeHead(heads[place]!)!, tests, this.#frames),
     )
     // It must not end the task, because the next one would parse the same heads.
-    const headWork = views.reduce((sum, { head }) => sum + head.columns.length * WORK.column, 0)
+    const headWork = views.reduce((sum, { head }) => sum + head.directory.columns * WORK.column, 0)
     yield* load(new Map(views.map((view) => [view, view.partitions()])))
     const stoppedAt = yield* this.#evaluateAll(views)
     return {
@@ -108,7 +111,8 @@ export class Select {
 
   /** Returns the last position that is done, if it ends early. */
   *#evaluateAll(views: SegmentView[]): Selecting<number | null> {
-    const [filter, aggregation, { max, span }] = [this.#filter, this.#aggregation, this.#task]
+    const filter = this.#filter
+    const aggregation = this.#aggregation
     while (views.length > 0) {
       const wanted = new Map<SegmentView, Set<number>>()
       for (let bytes = 0; views.length > 0 && bytes < READ_BYTES; ) {
@@ -118,23 +122,37 @@ export class Select {
         for (const reader of aggregation?.readers ?? []) pages.push(...view.candidatesOf(reader))
         const times = filter.needsTimes(view) || aggregation?.needsTimes(view) ? [TIMES_PART] : []
         wanted.set(view, new Set([...times, ...pages.map(({ part }) => part)]))
-        bytes += pages.reduce((sum, { storedBytes }) => sum + storedBytes, times.length * view.rows)
+        bytes += pages.reduce((sum, { sizes }) => sum + sizes.storedBytes, times.length * view.rows)
       }
       yield* load(wanted)
       for (const view of wanted.keys()) {
         const stoppedAt = this.#evaluate(view)
         view.release()
-        this.#work += view.rows * filter.leaves.length * WORK.row + view.texts * WORK.text
+        this.#work += view.work
         if (stoppedAt !== null) return stoppedAt
-        const isFull = (aggregation?.groups.buckets ?? 0) > BUCKETS_MAX
-        if (isFull || this.#work + this.#frames.bytes >= max.work) return endOf(view, span)
       }
     }
     return null
   }
 
   #evaluate(view: SegmentView): number | null {
-    const mask = this.#filter.maskOf(view, this.#task.span)
+    const { max, span } = this.#task
+    const work = this.#filter.workOf(view) + (this.#aggregation?.workOf(view) ?? 0)
+    const rows = Math.ceil(view.rows / Math.max(1, work / (max.work * SLICE_SHARE)))
+    view.isSliced = rows < view.rows
+    for (const slice of slicesOf(view, span, rows)) {
+      const stoppedAt = this.#evaluateSlice(view, slice)
+      view.work += view.rows * this.#filter.leaves.length * WORK.row
+      if (stoppedAt !== null) return stoppedAt
+      const isFull = (this.#aggregation?.groups.buckets ?? 0) > BUCKETS_MAX
+      if (isFull || this.#work + view.work + this.#frames.bytes >= max.work)
+        return endOf(slice, span)
+    }
+    return null
+  }
+
+  #evaluateSlice(view: SegmentView, slice: Extent): number | null {
+    const mask = this.#filter.maskOf(view, slice)
     if (isEmpty(mask)) return null
     const count = this.#aggregation?.prepare(view, mask)
     const stoppedAt = this.#chooseReads(view, mask)
@@ -166,6 +184,17 @@ export class Select {
 /** The last position of an extent in the order of a scan. */
 export const endOf = ({ from, to }: Extent, { descending }: Span): number =>
   descending ? from : to
+
+/** The positions that are in both, in the order of the scan. */
+function* slicesOf(segment: Extent, span: Span, rows: number): Generator<Extent> {
+  const from = Math.max(segment.from, span.from)
+  const to = Math.min(segment.to, span.to)
+  for (let done = 0; from + done <= to; done += rows) {
+    yield span.descending
+      ? { from: Math.max(from, to - done - rows + 1), to: to - done }
+      : { from: from + done, to: Math.min(to, from + done + rows - 1) }
+  }
+}
 
 function* load(wanted: ReadonlyMap<SegmentView, ReadonlySet<number>>): Selecting<void> {
   const all = [...wanted].flatMap(([view, parts]) => [...parts].map((part) => ({ view, part })))

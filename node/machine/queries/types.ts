@@ -31,6 +31,8 @@ export interface ScanQuery extends Filters {
    */
   readonly scanMax?: number
   readonly upTo?: number
+  /** Once it is true, nobody waits for the result. The scan then ends at once, and its result means nothing. */
+  readonly isGone?: () => boolean
   /** Delays long work while this turn of the event loop is used up. */
   readonly turns?: { run<T>(work: () => T): Promise<T> }
 }

@@ -8,7 +8,7 @@ import type { Tokens } from './tokens.ts'
  * - field: the scalars at one path of the payload.
  * - copy: a field that may be the copy of a line (line-copy.ts).
  * - id: the ids that have words. Its pages are blind.
- * - opaque: the payloads that have no other columns. Its pages are blind, too.
+ * - opaque: the payloads, and the parts of payloads, that have no other columns. Its pages are blind, too.
  */
 export type ColumnKind = 'topic' | 'source' | 'level' | 'host' | 'field' | 'copy' | 'id' | 'opaque'
 

@@ -61,8 +61,11 @@ function compiled(whole: Query): Condition {
 }
 
 function fieldCondition(term: Exclude<Term, { type: 'text' | 'printed' }>): Condition {
-  if (term.type === 'level')
-    return asCondition(nameLeaf('level', (name) => term.levels.some((level) => level === name)))
+  if (term.type === 'level') {
+    const { levels } = term
+    const leaf = nameLeaf('level', (name) => levels.some((level) => level === name))
+    return asCondition({ ...leaf, levels })
+  }
   const { type, test } = term
   if (type === 'field') return asCondition(fieldLeaf(term.path, test, 'wide'))
   const own = asCondition(type === 'event_id' ? idLeaf(test) : nameTestLeaf(type, test))

@@ -38,18 +38,24 @@ type Comparison = Exclude<Test, { is: 'present' }>
 
 export class FieldFilter {
   readonly passes: ValueTest
+  /** While `passes` runs: where the array elements around its value begin, and how much of the path leads to each. */
+  readonly elements: { at: number; readonly pathBytes: number }[] = []
   readonly #path: Buffer
+  /** Is in each shape that has the path. */
+  readonly #word: string
   readonly #isWide: boolean
 
   /** `wide` is the reading of a query, which also looks into arrays and PLACES. `where` does not. */
   constructor(path: string, test: Test | ValueTest, reading: 'exact' | 'wide') {
     this.passes = typeof test === 'function' ? test : valueTest(test)
     this.#path = Buffer.from(path)
+    this.#word = /\w*/.exec(lastKeyOf(path))![0]
     this.#isWide = reading === 'wide'
   }
 
-  holdsFor(json: string): boolean {
-    const bytes = Buffer.from(json)
+  holdsFor(shape: string): boolean {
+    if (!shape.includes(this.#word)) return false
+    const bytes = Buffer.from(shape)
     return this.holds(bytes, 0, bytes.length)
   }
 
@@ -92,18 +98,22 @@ export class FieldFilter {
     const stepsIn = !isWhole && reached !== NOWHERE && path[reached] === DOT
     if (stepsIn && bytes[from] === OPEN_BRACE) return this.#inObject(bytes, from, to, reached + 1)
     if (isWhole && this.passes === isPresent) return FOUND
-    if ((isWhole || stepsIn) && this.#isWide && bytes[from] === OPEN_BRACKET) {
-      let at = nextToken(bytes, from + 1)
-      while (at < to && bytes[at] !== CLOSE_BRACKET) {
-        const end = this.#inValue(bytes, at, to, reached)
-        if (end === FOUND) return FOUND
-        at = nextToken(bytes, end)
-      }
-      return at + 1
-    }
+    if ((isWhole || stepsIn) && this.#isWide && bytes[from] === OPEN_BRACKET)
+      return this.#inArray(bytes, from, to, reached)
     const end = endOfValue(bytes, from, to)
     const isScalar = bytes[from] === QUOTE || !isPunctuation(bytes[from]!)
     return isWhole && isScalar && this.passes(bytes, from, end) ? FOUND : end
+  }
+
+  #inArray(bytes: Uint8Array, from: number, to: number, reached: number): number {
+    const element = { at: nextToken(bytes, from + 1), pathBytes: reached }
+    this.elements.push(element)
+    while (element.at !== FOUND && element.at < to && bytes[element.at] !== CLOSE_BRACKET) {
+      const end = this.#inValue(bytes, element.at, to, reached)
+      element.at = end === FOUND ? FOUND : nextToken(bytes, end)
+    }
+    this.elements.pop()
+    return element.at === FOUND ? FOUND : element.at + 1
   }
 }
 

@@ -5,21 +5,23 @@ import {
   EXCEPTION_SOURCES,
   exceptionOf,
   firstLineOf,
-  patternOf,
+  Masker,
   type Source,
   shortened,
 } from '../../../client/contract/query/patterns.mjs'
 import { fieldAtStartOf, isNumber } from '../../../client/contract/query/query.mjs'
 import type { EventCursor } from '../formats/command.ts'
-import type { Column, ColumnTest } from './column.ts'
-import { FieldFilter, lastKeyOf } from './field-filter.ts'
+import type { Column, ColumnTest, Need } from './column.ts'
+import { FieldFilter } from './field-filter.ts'
 import { scalarText } from './json-bytes.ts'
+import { pathTokensOf } from './path-tokens.ts'
 import { messageAt, NAMES } from './record-bytes.ts'
-import { textTokensOf } from './tokens.ts'
 
 export interface ColumnSource extends Pick<ColumnTest, 'need'> {
   /** The lowest rank that has a text for a row hides all others. */
   readonly rank: number
+  /** Only the event can tell what its values mean. */
+  readonly needsEvent?: boolean
   /** Undefined if this scalar does not count. */
   read(text: string, isString: boolean): string | undefined
 }
@@ -28,6 +30,9 @@ export interface Field {
   textsOf(event: EventCursor): string[]
   sourceOf(column: Column): ColumnSource | null
 }
+
+/** The key of a longer text is copied, because a slice would keep the whole text alive. */
+const SHARED_LENGTH_MAX = 600
 
 const ANY: ColumnSource = { rank: 0, read: (text) => text }
 
@@ -51,7 +56,7 @@ function pathField(
       return found.splice(0)
     },
     sourceOf({ kind, shape }) {
-      if (kind === 'opaque') return { ...ANY, need: [textTokensOf(lastKeyOf(path))] }
+      if (kind === 'opaque') return { ...ANY, need: [pathTokensOf(path)] }
       return reach.holdsFor(shape) ? { rank: 0, read } : null
     },
   }
@@ -68,6 +73,11 @@ function nameField(name: keyof typeof NAMES, also?: Field): Field {
   }
 }
 
+function needOf(paths: readonly (readonly string[])[]): Need {
+  const all = paths.map((path) => pathTokensOf(path.join('.')))
+  return [...new Map(all.map((tokens) => [tokens.paths![0], tokens])).values()]
+}
+
 function firstOf(
   sources: readonly Source[],
   textOf: (event: EventCursor) => string | undefined,
@@ -77,9 +87,10 @@ function firstOf(
     const shape = path.reduceRight((inner, key) => `{${JSON.stringify(key)}:${inner}}`, '""')
     byShape.set(shape, { rank, read: (text, isString) => (isString ? read(text) : undefined) })
   }
+  const opaque = { ...ANY, need: needOf(sources.map(({ path }) => path)) }
   return {
     textsOf: (event) => listOf(textOf(event)),
-    sourceOf: ({ kind, shape }) => (kind === 'opaque' ? ANY : (byShape.get(shape) ?? null)),
+    sourceOf: ({ kind, shape }) => (kind === 'opaque' ? opaque : (byShape.get(shape) ?? null)),
   }
 }
 
@@ -98,11 +109,20 @@ const SPECIAL = new Map([
   ['source', nameField('source', pathField('source'))],
 ])
 
-/** Its texts spell finite numbers. */
-export const numberField = (written: string): Field =>
-  pathField(fieldAtStartOf(written)!.name, (text) =>
-    isNumber(text) && Number.isFinite(Number(text)) ? text : undefined,
-  )
+export const isFiniteNumber = (text: string): boolean =>
+  isNumber(text) && Number.isFinite(Number(text))
+
+/** Its texts spell finite numbers. Columns do not say which element of an array has a number. */
+export function numberField(written: string): Pick<Field, 'sourceOf'> {
+  const { name } = fieldAtStartOf(written)!
+  const field = pathField(name, (text) => (isFiniteNumber(text) ? text : undefined))
+  return {
+    sourceOf(column) {
+      const source = field.sourceOf(column)
+      return source && { ...source, needsEvent: column.shape.includes(':[') }
+    },
+  }
+}
 
 export interface Key {
   readonly value: string
@@ -112,18 +132,23 @@ export interface Key {
 export class Grouping {
   readonly field: Field
   readonly exception: Field | null
-  readonly #masks: boolean
+  /** Unless it is a name with a special meaning. */
+  readonly path: string | undefined
+  readonly #masker: Masker | null
 
-  /** `written`: a field as a query names it. */
-  constructor(written: string, masks: boolean) {
-    this.field = SPECIAL.get(written) ?? pathField(fieldAtStartOf(written)!.name)
+  /** `written`: a field as a query names it. `sought`: the pattern of a filter. */
+  constructor(written: string, masks: boolean, sought?: string) {
+    this.path = SPECIAL.has(written) ? undefined : fieldAtStartOf(written)!.name
+    this.field = SPECIAL.get(written) ?? pathField(this.path!)
     this.exception = masks && this.field === MESSAGE ? EXCEPTION : null
-    this.#masks = masks
+    this.#masker = masks ? new Masker(sought) : null
   }
 
   keyOf(text: string, exception?: string): Key {
-    if (!this.#masks) return { value: shortened(text) }
-    return { value: patternOf(text, exception), example: shortened(firstLineOf(text)) }
+    const part = this.#masker === null ? shortened(text) : firstLineOf(text)
+    const own = text.length > SHARED_LENGTH_MAX ? structuredClone(part) : part
+    if (this.#masker === null) return { value: own }
+    return { value: this.#masker.patternOf(own, exception), example: shortened(own) }
   }
 
   keysOf(event: EventCursor): Key[] {
@@ -133,6 +158,7 @@ export class Grouping {
   }
 
   testOf(column: Column): ColumnTest | null {
-    return this.field.sourceOf(column) ?? this.exception?.sourceOf(column) ?? null
+    // The sources of an exception include those of the message.
+    return (this.exception ?? this.field).sourceOf(column)
   }
 }

@@ -1,7 +1,7 @@
 // The terms of a search. Each says side by side how it tests an event, in linear time, and how it tests a column.
 
 import { hasEscape } from '../../../client/contract/logs/colours.mjs'
-import { LEVELS } from '../../../client/contract/logs/log-record.mjs'
+import { LEVELS, type Level } from '../../../client/contract/logs/log-record.mjs'
 import {
   fieldAtStartOf,
   foldCase,
@@ -17,6 +17,7 @@ import { Grouping } from './grouping.ts'
 import { scalarText } from './json-bytes.ts'
 import { valuesUpToCopy } from './line-copy.ts'
 import { Needle } from './needle.ts'
+import { pathTokensOf } from './path-tokens.ts'
 import { PrintedText } from './printed.ts'
 import { levelAt, NAMES } from './record-bytes.ts'
 import { textTokensOf, valueTokensOf } from './tokens.ts'
@@ -27,6 +28,8 @@ export interface Leaf {
   holds(event: EventCursor, position: number): boolean
   /** Null if the column does not matter. */
   testOf(column: Column): ColumnTest | null
+  /** It holds for the events of these levels. */
+  readonly levels?: readonly Level[]
   /** It holds for the events of this group. Its tests then only choose the pages to read. */
   readonly group?: { readonly grouping: Grouping; readonly value: string }
 }
@@ -54,11 +57,7 @@ export function fieldLeaf(path: string, test: Test, reading: 'exact' | 'wide'): 
       const need = test.is === '=' ? valueTokensOf(value) : [textTokensOf(value)]
       if (kind !== 'opaque')
         return test.is === 'present' ? {} : { passes: filter.passes, need, needle }
-      const key = textTokensOf(lastKeyOf(path)).words
-      return {
-        isUnsure: true,
-        need: need.map(({ words, ids }) => ({ words: [...words, ...key], ids })),
-      }
+      return { isUnsure: true, need: need.map((tokens) => ({ ...tokens, ...pathTokensOf(path) })) }
     },
   }
 }
@@ -124,10 +123,10 @@ export function wordLeaf(text: string, values: EventTexts, copy: EventTexts): Le
       if (has(event, position, skipped)) return true
       return skipped > 0 && has(event, position) && copyHas(event, position)
     },
-    testOf: (column) =>
-      isOfPayload(column)
-        ? { ...test, isUnsure: column.kind === 'copy' && !isForLineAsWritten }
-        : null,
+    testOf(column) {
+      if (column.kind === 'copy') return { ...test, isUnsure: !isForLineAsWritten }
+      return isOfPayload(column) ? test : null
+    },
   }
 }
 
@@ -159,7 +158,8 @@ export function printedLeaf(part: string, shown: EventTexts): Leaf {
 /** `filter` is FIELD:PATTERN. Masking is slow, so a first leaf looks for a word of the pattern. */
 export function patternLeaves(filter: string): Leaf[] {
   const { rest } = fieldAtStartOf(filter)!
-  const [grouping, value] = [new Grouping(filter.slice(0, -rest.length), true), rest.slice(1)]
+  const value = rest.slice(1)
+  const grouping = new Grouping(filter.slice(0, -rest.length), true, value)
   const holds: Leaf['holds'] = (event) => grouping.keysOf(event).some((key) => key.value === value)
   const word = longestOf(value.split(/[^A-Za-z ]+/)).trim()
   const hasWord = { need: [textTokensOf(word)], needle: needleFor(word) }

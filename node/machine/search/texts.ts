@@ -80,7 +80,7 @@ export class Texts {
   }
 }
 
-function isKeyEnd(bytes: Uint8Array, quoteAt: number): boolean {
+export function isKeyEnd(bytes: Uint8Array, quoteAt: number): boolean {
   let at = quoteAt + 1
   while (bytes[at]! <= SPACE) at++
   return bytes[at] === COLON

@@ -30,12 +30,18 @@ const LOWER_E = 0x65
 
 const [DIGITS, GRAM, WINDOW] = [5, 8, 12]
 const WHOLE_BYTES_MAX = 64
+/** A word that no trigram equals. An address has one token, which some of a thousand pages would pass by chance. */
+const ANY_ADDRESS = 1 << 24
 /** Each may cost a read in every segment. */
 const PROBED_MAX = { words: 16, ids: 3 }
 
-export const TOKEN_KINDS = ['words', 'ids'] as const
-export type ByKind<T> = Readonly<Record<(typeof TOKEN_KINDS)[number], T>>
-export type Tokens = ByKind<readonly number[]>
+/** path-tokens.ts makes the first kind. */
+export const TOKEN_KINDS = ['paths', 'words', 'ids'] as const
+export type TokenKind = (typeof TOKEN_KINDS)[number]
+export type ByKind<T> = Readonly<Record<TokenKind, T>>
+export type Tokens = Partial<ByKind<readonly number[]>>
+type TextTokens = Omit<Required<Tokens>, 'paths'>
+type TextSinks = Omit<ByKind<TokenSink>, 'paths'>
 
 export interface TokenSink {
   add(token: number): void
@@ -60,13 +66,13 @@ const FOLDED = { withKeys: true, fold: 'all' } as const
 const queries = new Texts(FOLDED)
 
 export class Tokenizer {
-  readonly #sinks: ByKind<TokenSink>
+  readonly #sinks: TextSinks
   readonly #coloured = new Texts({ ...FOLDED, withColours: true })
   readonly #uncoloured = new Texts(FOLDED)
   /** `\u0041` is the longest spelling of a byte. */
   readonly #unescaped = Buffer.allocUnsafe(6 * WHOLE_BYTES_MAX + 2)
 
-  constructor(sinks: ByKind<TokenSink>) {
+  constructor(sinks: TextSinks) {
     this.#sinks = sinks
   }
 
@@ -106,7 +112,7 @@ export class Tokenizer {
 const beginsScalar = (byte: number): boolean => byte === QUOTE || !isPunctuation(byte)
 
 /** A key or value that contains this text, in any case, has them all. */
-export function textTokensOf(text: string): Tokens {
+export function textTokensOf(text: string): TextTokens {
   const found = { words: new Set<number>(), ids: new Set<number>() }
   const folded = queries.wanted(text)
   addTextTokens(folded, 0, folded.length, IN_TEXT, found)
@@ -117,7 +123,7 @@ export function textTokensOf(text: string): Tokens {
 }
 
 /** A scalar that equals this value has all tokens of one of these. */
-export function valueTokensOf(value: string): Tokens[] {
+export function valueTokensOf(value: string): TextTokens[] {
   const [bytes, { words, ids }, whole] = [
     Buffer.from(value),
     textTokensOf(value),
@@ -150,7 +156,7 @@ function addTextTokens(
   from: number,
   to: number,
   kinds: Uint8Array,
-  { words, ids }: ByKind<TokenSink>,
+  { words, ids }: TextSinks,
 ): boolean {
   // The last eight bytes.
   let older = 0
@@ -168,7 +174,8 @@ function addTextTokens(
     if ((flags & second & third & (IS_TEXT | IS_NUMERAL)) === IS_TEXT) words.add(newer & 0xffffff)
     third = second
     second = flags
-    if (bytes[at] === DOT && digits > 0) addAddressToken(bytes, at - 1, to, ids)
+    if (bytes[at] === DOT && digits > 0 && addAddressToken(bytes, at - 1, to, ids))
+      words.add(ANY_ADDRESS)
     digits = flags & IS_DIGIT ? digits + 1 : 0
     idLength = flags & IS_OF_ID ? idLength + 1 : 0
     if (digits >= DIGITS) ids.add(newer ^ ((older & 0xf) << 4))
@@ -181,13 +188,18 @@ function addTextTokens(
   return true
 }
 
-function addAddressToken(bytes: Uint8Array, from: number, to: number, ids: TokenSink): void {
+/** Returns false if no address is there. */
+function addAddressToken(bytes: Uint8Array, from: number, to: number, ids: TokenSink): boolean {
   for (let at = from, dots = 0, hash = start(1); at < to; at++) {
     hash = mix(hash, bytes[at]!)
     if (bytes[at] === DOT) dots++
-    else if (bytes[at]! < ZERO || bytes[at]! > NINE) return
-    else if (dots >= 3) return void ids.add(hash)
+    else if (bytes[at]! < ZERO || bytes[at]! > NINE) return false
+    else if (dots >= 3) {
+      ids.add(hash)
+      return true
+    }
   }
+  return false
 }
 
 /** One step of FNV-1a. The Bloom filter mixes the result. */

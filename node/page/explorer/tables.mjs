@@ -1,6 +1,7 @@
 // The two tables of groups: that of the chart's split, and that of the patterns. A click on a group shows its events.
 
-import { PLACEHOLDER, shortened } from '../../../client/contract/query/patterns.mjs'
+import { PLACEHOLDER } from '../../../client/contract/query/masking.mjs'
+import { shortened } from '../../../client/contract/query/patterns.mjs'
 import { quote } from '../../../client/contract/query/query.mjs'
 import { button, byId, element, reconcile, setAttributes, setText } from '../common/dom.mjs'
 import { counted, measure, timeRange, whole } from '../common/format.mjs'
@@ -88,7 +89,7 @@ function filterOf(value, { by, mask }, q) {
 /** @param {Counted | null} result */
 const cutText = (result) =>
   result?.other
-    ? `There are too many groups, so these counts lack ${counted(result.other.count, 'event')}. Narrow the search.`
+    ? `There are too many groups, so these counts lack ${counted(result.other.count, 'event')}, at most ${whole(result.unlisted_max ?? 0)} of each value. Narrow the search.`
     : ''
 
 /**
