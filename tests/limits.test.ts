@@ -26,6 +26,10 @@ const FIXED: Readonly<Record<string, string>> = {
   'a page of `sort=time`': 'TIME_PAGE_BYTES_MAX',
   'intervals of a histogram': 'HISTOGRAM_INTERVALS_MAX',
   'its groups': 'HISTOGRAM_GROUPS_MAX',
+  'pairs of a group and a number in one event, if `by` and `of` name separate arrays':
+    'REPEATED_NUMBERS_MAX',
+  'paths with columns among 65,536 neighbouring events': 'COLUMN_PATHS_MAX',
+  'paths with columns in one topic among them': 'TOPIC_PATHS_MAX',
   'its groups times its intervals': 'HISTOGRAM_CELLS_MAX',
   "characters of a group's value or pattern": 'GROUP_VALUE_LENGTH_MAX',
   'characters of `by`, `of`, `pattern`': 'FILTER_LENGTH_MAX',

@@ -10,6 +10,14 @@ import { WAYS } from './scale/ways.ts'
 
 const MAIN = path.join(import.meta.dirname, 'scale/main.ts')
 
+test('it gets the right results from the wide lines of many services', async ({ directory }) => {
+  const options = ['--data', directory, '--shape', 'platform', '--lines', '5000']
+
+  expect((await promisify(execFile)(process.execPath, [MAIN, ...options])).stdout).toContain(
+    'a UUID',
+  )
+})
+
 test.for(rowsOf(WAYS, ['lines']))(
   'it measures a store that is filled by %s, and does not take it for a larger one',
   async ([way], { directory }) => {

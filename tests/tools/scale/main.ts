@@ -9,12 +9,15 @@ import { holdsWithin } from '../../../cluster/commands/common/poll.ts'
 import { anonymousBytesOf, diskBytesOf, usageOf } from '../../../cluster/verify/bench/accounting.ts'
 import { figure } from '../../../cluster/verify/bench/report.ts'
 import { spreadOf } from '../../../cluster/verify/chaos/meter.ts'
-import { questionsFor, REQUEST_LINES } from './shop.ts'
+import * as platform from './platform.ts'
+import * as shop from './shop.ts'
+import { REQUEST_LINES } from './shop.ts'
 import { startSekali, startVictoriaLogs } from './stores.ts'
 import { WAYS } from './ways.ts'
 
+const SHAPES = { shop, platform }
 const USAGE = `usage: npx node tests/tools/scale/main.ts --data DIR [--lines 32000000] [--victoria-logs PROGRAM]
-  [--way ${Object.keys(WAYS).join('|')}]
+  [--shape shop|platform] [--way ${Object.keys(WAYS).join('|')}]
 DIR is kept. A second run with the same options only searches.`
 const RUNS = 5
 /** VictoriaLogs writes its buffers every five seconds. */
@@ -37,17 +40,19 @@ function optionsOf() {
     data: text,
     lines: text,
     way: text,
+    shape: text,
     'victoria-logs': text,
     help: { type: 'boolean' },
   }
-  const { data, way = 'lines', help, ...rest } = parseArgs({ options }).values
-  if (help || !data || !Object.hasOwn(WAYS, way)) throw new Error(USAGE)
+  const { data, way = 'lines', shape = 'shop', help, ...rest } = parseArgs({ options }).values
+  if (help || !data || !Object.hasOwn(WAYS, way) || !Object.hasOwn(SHAPES, shape))
+    throw new Error(USAGE)
   const lines = wholeNumber('--lines', rest.lines ?? '32000000', { min: 5_000, max: 2e9 })
   if (lines % REQUEST_LINES !== 0) throw new Error(`--lines must be a multiple of ${REQUEST_LINES}`)
-  return { data: path.resolve(data), way, lines, peer: rest['victoria-logs'] }
+  return { data: path.resolve(data), way, shape: SHAPES[shape], lines, peer: rest['victoria-logs'] }
 }
 
-async function main({ data, way, lines, peer }) {
+async function main({ data, way, shape, lines, peer }) {
   mkdirSync(data, { recursive: true })
   stores.set('sekali', await startSekali(path.join(data, way), way))
   if (peer)
@@ -56,7 +61,9 @@ async function main({ data, way, lines, peer }) {
     if ((await store.stored()) === 0) {
       console.log(`filling ${name} …`)
       console.log(
-        table(Object.entries(await fill(store, lines)).map(([what, n]) => [what, figure(n)])),
+        table(
+          Object.entries(await fill(store, shape, lines)).map(([what, n]) => [what, figure(n)]),
+        ),
       )
     } else await rest(store)
     const stored = await store.stored()
@@ -68,18 +75,18 @@ async function main({ data, way, lines, peer }) {
   // Without --parse, the lines of a file have neither their time nor fields.
   if (way === 'file') return
   const rows = [['median ms (first run)', ...stores.keys()]]
-  for (const question of questionsFor(lines)) rows.push(await timesOf(question))
+  for (const question of shape.questionsFor(lines)) rows.push(await timesOf(question))
   console.log(table(rows))
 }
 
-async function fill(store, lines) {
+async function fill(store, shape, lines) {
   const { pid, files } = store
   const [startMs, before] = [performance.now(), usageOf(pid)]
   let memory = 0
   const sampling = setInterval(() => {
     memory = Math.max(memory, anonymousBytesOf(pid))
   }, 1_000)
-  await store.fill(lines)
+  await store.fill(shape, lines)
   const seconds = (performance.now() - startMs) / 1_000
   await rest(store)
   clearInterval(sampling)

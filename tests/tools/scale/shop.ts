@@ -8,25 +8,34 @@ const DAY_LINES = 8_640_000
 const LINES_PER_REQUEST_ID = 4
 const USERS = 200_000
 const BACKENDS = ['basket', 'stock', 'accounts', 'catalog', 'payments']
-const ROUTES = ['/', '/basket', '/checkout', '/items', '/items/:id', '/me', '/signin', '/ping']
+export const ROUTES = [
+  '/',
+  '/basket',
+  '/checkout',
+  '/items',
+  '/items/:id',
+  '/me',
+  '/signin',
+  '/ping',
+]
 /** No other address begins with 172. */
-const NEEDLE = { number: 2_345, address: '172.19.4.88' }
+export const NEEDLE = { number: 2_345, address: '172.19.4.88' }
 
-const timeOf = (number) => new Date(Date.UTC(2026, 0, 1) + 10 * number)
+export const timeOf = (number) => new Date(Date.UTC(2026, 0, 1) + 10 * number)
 
 /** Returns a function that draws whole numbers below its argument. */
-function diceOf(seed) {
+export function diceOf(seed) {
   const random = seededRandom(seed)
   return (below) => Math.floor(random() * below)
 }
 
-function addressOf(user) {
+export function addressOf(user) {
   const roll = diceOf(user)
   return `10.${roll(256)}.${roll(256)}.${roll(256)}`
 }
 
 /** All records of a request to the store are of one service and host, as those of a shipper are. */
-function recordOf(number) {
+export function recordOf(number) {
   const batch = Math.floor(number / REQUEST_LINES)
   const [roll, shared] = [diceOf(number), diceOf(~Math.floor(number / LINES_PER_REQUEST_ID))]
   const half = () =>
@@ -56,15 +65,21 @@ function recordOf(number) {
   return record
 }
 
-export const recordsFrom = (first) =>
+export const topicOf = ([{ service }]) => `logs.${service}`
+
+export const recordsFrom = ({ recordOf }, first) =>
   Array.from({ length: REQUEST_LINES }, (_, place) => recordOf(first + place))
 
 export const textOf = (records) => records.map((record) => `${JSON.stringify(record)}\n`).join('')
 
+export function dayOf(lines) {
+  const first = Math.max(0, lines - DAY_LINES)
+  return { first, day: { since: timeOf(first), until: timeOf(lines) } }
+}
+
 /** Each row has a name, what to ask a store, and the number of lines that its result must cover. */
 export function questionsFor(lines) {
-  const first = Math.max(0, lines - DAY_LINES)
-  const day = { since: timeOf(first), until: timeOf(lines) }
+  const { first, day } = dayOf(lines)
   const found = { failed: 0, timedOut: 0, routed: 0, errors: 0 }
   for (let number = first; number < lines; number++) {
     const { status, msg, route, level } = recordOf(number)

@@ -41,7 +41,7 @@ export async function startSekali(directory, way) {
   return {
     pid: cluster.pid(id),
     files: path.join(dataDir.nodeDir(id), 'state'),
-    fill: (lines) => WAYS[way](url, lines, directory),
+    fill: (shape, lines) => WAYS[way](url, shape, lines, directory),
     isPacked: async () => /^sekali_pack_pending_blocks 0$/m.test(await get(`${url}/metrics`)),
     stored: () => count({}),
     find: async (q) => (await Array.fromAsync(client.events({ q }))).length,
@@ -73,7 +73,7 @@ export async function startVictoriaLogs(directory, program) {
   return {
     pid: server.pid,
     files: directory,
-    fill: (lines) => posting((records) => [route, textOf(records)])(url, lines),
+    fill: (shape, lines) => posting((records) => [route, textOf(records)])(url, shape, lines),
     isPacked: async () => !UNWRITTEN.test(await get(`${url}/metrics`)),
     stored: async () => total(await select('* | stats count() "count"')),
     find: async (q) => (await select(q)).length,

@@ -12,11 +12,11 @@ const IN_FLIGHT = 4
 const SEKALI = path.join(import.meta.dirname, '../../../cluster/sekali.mjs')
 
 /** `requestOf` turns records into a path and a body: text, or else JSON. */
-export const posting = (requestOf) => async (url, lines) => {
+export const posting = (requestOf) => async (url, shape, lines) => {
   let next = 0
   const lane = async () => {
     while (next < lines) {
-      const [route, body] = requestOf(recordsFrom(next))
+      const [route, body] = requestOf(recordsFrom(shape, next), shape)
       next += REQUEST_LINES
       await post(url + route, body)
     }
@@ -38,33 +38,41 @@ async function post(url, content) {
   await post(url, content)
 }
 
-const shipping = (options) => async (url, lines, directory) => {
+const shipping = (options) => async (url, shape, lines, directory) => {
   const file = path.join(directory, 'shop.log')
   for (let first = 0; first < lines; first += REQUEST_LINES)
-    appendFileSync(file, textOf(recordsFrom(first)))
+    appendFileSync(file, textOf(recordsFrom(shape, first)))
   const command = [SEKALI, 'publish', '--nodes', url, '--lines', file, ...options]
   const env = { ...process.env, XDG_STATE_HOME: directory }
   await promisify(execFile)(process.execPath, command, { env })
 }
 
-const topicOf = ([{ service }]) => `topic=logs.${service}`
 const nanosecondsOf = ({ time }) => `${time.getTime()}000000`
 
 export const WAYS = {
-  lines: posting((records) => [`/v1/lines?${topicOf(records)}`, textOf(records)]),
-  loki: posting((records) => {
+  lines: posting((records, { topicOf }) => [
+    `/v1/lines?topic=${topicOf(records)}`,
+    textOf(records),
+  ]),
+  loki: posting((records, { topicOf }) => {
     const values = records.map((record) => [nanosecondsOf(record), JSON.stringify(record)])
     const streams = [{ stream: { service_name: records[0].service }, values }]
-    return [`/loki/api/v1/push?${topicOf(records)}`, { streams }]
+    return [`/loki/api/v1/push?topic=${topicOf(records)}`, { streams }]
   }),
-  otlp: posting((records) => {
+  otlp: posting((records, { topicOf }) => {
     const logRecords = records.map((record) => ({
       timeUnixNano: nanosecondsOf(record),
       body: { stringValue: JSON.stringify(record) },
     }))
-    return [`/v1/logs?${topicOf(records)}`, { resourceLogs: [{ scopeLogs: [{ logRecords }] }] }]
+    return [
+      `/v1/logs?topic=${topicOf(records)}`,
+      { resourceLogs: [{ scopeLogs: [{ logRecords }] }] },
+    ]
   }),
-  'dedup-line': posting((records) => [`/v1/lines?dedup=line&${topicOf(records)}`, textOf(records)]),
+  'dedup-line': posting((records, { topicOf }) => [
+    `/v1/lines?dedup=line&topic=${topicOf(records)}`,
+    textOf(records),
+  ]),
   file: shipping([]),
   'parsed-file': shipping(['--parse']),
 }

@@ -12,7 +12,7 @@ test.each([
   ['no braces', ['{app="x"}', '{ app="x" }', '{app="x",env="y"}']],
   ['no @', ['@http.status:500', '-@http.status:500', '$.status=500']],
   ['A minus', ['!foo', '!status:500', 'status:!500']],
-  ['Each value', ['host:(db OR web-1)', 'status:500,502', 'status IN (500, 502)']],
+  ['Several values', ['host:(db web-1)', 'status:500,502', 'status IN (500, 502)']],
   ['only pattern', ['topic:shop.**', 'host:*-1', 'status:5xx', 'app=~"x.*"', 'path:/a.+/', 'a*b']],
   ['ranges', ['status:500..599', 'day:[a TO b]', 'time:>2026-03-04T10:00:00Z', 'took>5s']],
   ['double quotes', ["user='ana'", "'a b'"]],

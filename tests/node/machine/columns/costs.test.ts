@@ -53,7 +53,7 @@ test.each([{ topic: 'customers.471', sinceMs: 0 }, { source: 'till-471' }])(
 
     const { events } = await machine.page({ ...filters, limit: 10, order: 'asc' })
 
-    expect([events.length, unpacked.mock.calls.length]).toEqual([1, 1])
+    expect([events.length, new Set(unpacked.mock.contexts).size]).toEqual([1, 1])
   },
 )
 
@@ -86,4 +86,14 @@ test('a word in stack traces is found without unescaping them, and never within 
   expect(find('handler')).toEqual([0, 4])
   expect(mock.calls.filter(([bytes]) => String(bytes).includes('Handler'))).toEqual([])
   expect(['null', 'tat', '\\n', 'a\\'].map(find)).toEqual([[2, 3], [], [3], []])
+})
+
+test('a scan whose client has gone reads no further part and no event', async () => {
+  const { machine, headsRead } = await indexed(8, 10, () => ({ payload: { msg: 'late' } }))
+  const event = vi.fn()
+
+  await machine.scan({ contains: ['late'], order: 'asc', isGone: () => headsRead() > 0 }, { event })
+
+  expect(Segments.prototype.read).toHaveBeenCalledOnce()
+  expect(event).not.toHaveBeenCalled()
 })

@@ -14,6 +14,9 @@ export class InMemory {
   readonly parts: Uint8Array[]
   /** By the last query. */
   readBytes = 0
+  /** Of one task. With little, a query takes many slices and tasks. */
+  workMax = Infinity
+  tasks = 0
 
   /** A payload is an object, or its JSON. */
   constructor(events) {
@@ -46,31 +49,46 @@ export class InMemory {
 
   byColumns(filters) {
     const { masks, unsure } = this.#select(filters, 'masks')
-    const sure = [...this.events.keys()].filter((row) => masks[0]?.mask[row] === YES)
+    const sure = [...this.events.keys()].filter((row) =>
+      masks.some(({ mask }) => mask[row] === YES),
+    )
     return { sure, unsure, all: [...sure, ...this.byEvents(filters, unsure)].sort((a, b) => a - b) }
   }
 
   count(filters, query, by: 'events' | 'columns') {
     const aggregation = new Aggregation(query)
     const selected = by === 'columns' ? this.#select(filters, query) : null
-    if (selected) aggregation.groups.merge(selected.counted)
+    for (const counted of selected?.counted ?? []) aggregation.groups.merge(counted)
     for (const row of this.byEvents(filters, selected?.unsure)) aggregation.add(this.events[row])
     return aggregation.groups.toJSON()
   }
 
   #select(filters, fold) {
-    const span = { from: 1, to: this.events.length, descending: false }
-    const max = { work: Infinity, events: Infinity, bytes: Infinity }
-    const hidden = { cuts: [], positions: [] }
-    const selecting = new Select({ filters, fold, span, segments: [span], max, hidden }).run()
     this.readBytes = 0
+    const all = []
+    for (let from = 1; from <= this.events.length; from = all.at(-1).reached + 1)
+      all.push(this.#runTask(filters, fold, from))
+    this.tasks = all.length
+    return {
+      masks: all.flatMap(({ masks }) => masks),
+      counted: all.map(({ counted }) => counted),
+      unsure: all.flatMap(({ toRead }) => Array.from(toRead, (position) => position - 1)),
+    }
+  }
+
+  #runTask(filters, fold, from) {
+    const span = { from, to: this.events.length, descending: false }
+    const max = { work: this.workMax, events: Infinity, bytes: Infinity }
+    const hidden = { cuts: [], positions: [] }
+    const segments = [{ ...span, from: 1 }]
+    const selecting = new Select({ filters, fold, span, segments, max, hidden }).run()
     let step = selecting.next()
     while (!step.done) {
       const parts = step.value.map(([, part]) => this.parts[part])
       this.readBytes += Buffer.concat(parts).length
       step = selecting.next(parts)
     }
-    return { ...step.value, unsure: Array.from(step.value.toRead, (position) => position - 1) }
+    return step.value
   }
 }
 

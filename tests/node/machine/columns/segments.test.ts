@@ -147,6 +147,25 @@ test('a search of another time does not scan the events whose columns a purge ha
   expect((await find(node, { sinceMs: 100_000 })).read).toEqual(['51-100', '101-105'])
 })
 
+test('a moving rule rebuilds only the piece at its watermark, and the pieces are merged behind it', async () => {
+  const node = await filled()
+  const saves = vi.spyOn(Segments.prototype, 'save')
+  onTestFinished(() => saves.mockRestore())
+  const builtAfter = async (to: number) => {
+    saves.mockClear()
+    await node.forgetIds('logs.web0.info', to, 0)
+    await node.purge()
+    await index(node)
+    return saves.mock.calls.map(([{ from, to }]) => `${from}-${to}`)
+  }
+
+  expect(await builtAfter(21)).toHaveLength(5)
+  expect(await builtAfter(24)).toEqual(['21-30'])
+  expect(await builtAfter(27)).toEqual(['21-30'])
+  expect(await builtAfter(60)).toContain('1-50')
+  expect([await count(node), await wrongSegments(node.store, OPTIONS)]).toEqual([86, []])
+})
+
 test('deleted events keep no segment', async () => {
   const node = await filled()
   await node.forgetIds('logs.**', 98)
@@ -154,7 +173,7 @@ test('deleted events keep no segment', async () => {
   await index(node)
 
   // The last event of each topic stays as a tombstone.
-  expect(await stored(node.store)).toEqual(['57-100'])
+  expect(await stored(node.store)).toEqual(['57-60', '92-100'])
   expect([await count(node), node.machine.summaries().pending]).toEqual([7, 0])
 })
 
@@ -199,7 +218,7 @@ test.each([
   const store = Object.assign(checked, { makeDurable: raw.makeDurable }) as never
   let node = await filled(store)
   const [before, checkpoint] = [await storedSegments(store, OPTIONS), await node.record()]
-  const { key } = before.get('51-100').at(what.endsWith('head') ? 0 : -1)
+  const { key } = before.get('51-100').at(what.endsWith('head') ? 0 : -2)
   const batch = raw.batch()
   if (what.startsWith('missing')) batch.del(key)
   else batch.put(key, Buffer.alloc(60, 1))
@@ -226,8 +245,7 @@ test.each(['erased', 'erased after a restart', 'expired', 'sent again as a tombs
     const dictionary = parts.find((part) => part.includes('91C04D5FA'))
     const traces = [
       '91C04D5FA',
-      '{\\"note\\"',
-      ...[dictionary, ...parts.slice(-2)].map((part) => part.toString('latin1')),
+      ...[dictionary, parts[0], ...parts.slice(-3, -1)].map((part) => part.toString('latin1')),
     ]
     const onDisk = () => {
       const files = readdirSync(directory).map((file) => path.join(directory, file))

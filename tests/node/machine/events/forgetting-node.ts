@@ -66,13 +66,13 @@ export class ForgettingNode {
   }
 
   /** Forgets events and their ids up to a position, as a rule does. */
-  async forgetIds(topic: string, to: number): Promise<void> {
+  async forgetIds(topic: string, to: number, idsTo = to): Promise<void> {
     await this.ask({
       type: 'set',
       rules: [{ topic, maxAgeSec: this.log.length, maxIdAgeSec: 1e9 }],
     })
     const rule = this.machine.records.store.lastNumber
-    await this.ask({ type: 'vote', node: 'n1', members: 1, votes: [[rule, to, to]] })
+    await this.ask({ type: 'vote', node: 'n1', members: 1, votes: [[rule, to, idsTo]] })
   }
 
   async record(): Promise<Checkpoint> {

@@ -1,7 +1,7 @@
 // `sekali count`, and `--pattern` in the other commands.
 
 import { join } from 'node:path'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { run } from '../../../tools/programs.ts'
 import { servedNode } from './world.ts'
 
@@ -75,6 +75,41 @@ test('--step gives the numbers of each interval', async () => {
     'Events without a number in ms: 1.',
     '',
   ])
+})
+
+test('days are those of the calendar when summer time begins, and sums keep their cents', async () => {
+  vi.stubEnv('TZ', 'Europe/Berlin')
+  onTestFinished(() => void vi.unstubAllEnvs())
+  const times = ['2025-03-29T22:30', '2025-03-30T21:30', '2025-03-30T22:30', '2025-03-31T21:30']
+  const sekali = await commandOver(times.map((time) => [time, { price: 619.99 }]))
+
+  const table = await sekali('count --of price --step 1d --since 2025-03-29 --until 2025-04-01')
+
+  expect(table.match(/^2025\S+ +\d +\S+/gm).map((row) => row.split(/ +/))).toEqual([
+    ['2025-03-28T23:00:00.000Z', '1', '619.99'],
+    ['2025-03-29T23:00:00.000Z', '1', '619.99'],
+    ['2025-03-30T22:00:00.000Z', '2', '1,239.98'],
+  ])
+})
+
+test('an empty search advises --parse only for lines without it, and a URL may end in &', async () => {
+  const node = await servedNode()
+  await node.publish([
+    { topic: 'plain', event_id: '1', payload: { line: 'a=1' } },
+    { topic: 'parsed', event_id: '1', payload: { line: 'a=1', a: '1' } },
+  ])
+  const search = (topic) =>
+    run(process.execPath, [
+      COMMAND,
+      'search',
+      '--query=a:2',
+      `--topic=${topic}`,
+      `--nodes=${node.url}`,
+    ])
+
+  expect((await search('plain')).output).toContain('--parse')
+  expect((await search('parsed')).output).not.toContain('--parse')
+  expect((await fetch(`${node.url}/events?&topic=plain&`)).status).toBe(200)
 })
 
 test('it says when a result, or the range before it, is cut', async () => {

@@ -68,10 +68,12 @@ function expectNumbers(counted, events, { of }) {
   expect(counted.count).toBe(events.length)
   if (of === undefined) return
   const numbers = events
-    .map(({ fields }) => Number.parseFloat(fields.ms))
+    .flatMap(({ fields }) => [fields.ms].flat().map(Number.parseFloat))
     .filter(Number.isFinite)
     .sort((a, b) => a - b)
-  const without_number = events.length - numbers.length
+  const without_number = events.filter(({ fields }) =>
+    Number.isNaN(Number.parseFloat(fields.ms)),
+  ).length
   expect(counted).toMatchObject({
     without_number,
     min: numbers[0] ?? null,

@@ -14,6 +14,8 @@ import fc from '../../../../properties.ts'
 
 const KEYS = ['k', 'n', 'k.n', '', 'é', 'data', 'fields', 'attributes', 'line', 'body', 'msg']
 KEYS.push('level', 'host', 'source', 'err', 'type', 'stack', 'line_base64')
+// These look like ids, so they are opaque until they recur.
+KEYS.push('k1234', 'k1234.n', 'data.k1234')
 const TEXTS = [
   ...['', 'warn', 'Timed out', 'user 17 left', 'user 123456 left', '10.201.13.77', '1.2.3.4.5'],
   ...['req-0A1b2c3d4e5f6', 'a"b\\', 'É😀', 'ΣΊΣΥΦΟΣ', '1.0', '{"k":1}', 'k=1 n=warn', '{}', '[ ]'],
@@ -73,7 +75,7 @@ const aggregation = fc.record({
     '"level"',
     ...KEYS.filter(Boolean).map(pathText),
   ]),
-  of: of([undefined, 'k', 'n', 'k.n']),
+  of: of([undefined, 'k', 'n', 'k.n', 'k1234']),
   mask: fc.boolean(),
 })
 
@@ -84,28 +86,33 @@ test('for any events, columns select and count what the events do', () => {
     minLength: 20,
     maxLength: 20,
   })
-  const property = fc.property(events, asked, (events, asked) => {
-    const stored = new InMemory(events)
-    for (const [filters, given, tenths] of asked) {
-      const { sure, unsure, all } = stored.byColumns(filters)
-      expect(all, JSON.stringify(filters)).toEqual(stored.byEvents(filters))
-      seen.sure += sure.length
-      seen.unsure += unsure.length
+  const property = fc.property(
+    events,
+    asked,
+    of([Infinity, Infinity, 3_000]),
+    (events, asked, workMax) => {
+      const stored = Object.assign(new InMemory(events), { workMax })
+      for (const [filters, given, tenths] of asked) {
+        const { sure, unsure, all } = stored.byColumns(filters)
+        expect(all, JSON.stringify(filters)).toEqual(stored.byEvents(filters))
+        seen.sure += sure.length
+        seen.unsure += unsure.length
 
-      const query = { ...given, stepMs: 2 - Math.min(0, given.sinceMs), intervals: 4 }
-      const timed = { ...filters, sinceMs: query.sinceMs, untilMs: 2 + tenths / 10 }
-      const counted = stored.count(timed, query, 'columns')
-      expect(comparable(counted), JSON.stringify(query)).toEqual(
-        comparable(stored.count(timed, query, 'events')),
-      )
-      for (const { value, count } of query.mask ? counted.groups : []) {
-        if (value === null) continue
-        const pattern = `${query.by}:${value}`
-        expect(stored.byColumns({ ...timed, pattern }).all, pattern).toHaveLength(count)
-        seen.patterns += 1
+        const query = { ...given, stepMs: 2 - Math.min(0, given.sinceMs), intervals: 4 }
+        const timed = { ...filters, sinceMs: query.sinceMs, untilMs: 2 + tenths / 10 }
+        const counted = stored.count(timed, query, 'columns')
+        expect(comparable(counted), JSON.stringify(query)).toEqual(
+          comparable(stored.count(timed, query, 'events')),
+        )
+        for (const { value, count } of query.mask ? counted.groups : []) {
+          if (value === null) continue
+          const pattern = `${query.by}:${value}`
+          expect(stored.byColumns({ ...timed, pattern }).all, pattern).toHaveLength(count)
+          seen.patterns += 1
+        }
       }
-    }
-  })
+    },
+  )
   fc.assert(property, { numRuns: Number(process.env.SEARCH_RUNS ?? 100) })
 
   expect(Math.min(seen.sure / 2, seen.patterns * 10)).toBeGreaterThan(1_000)
@@ -149,7 +156,7 @@ describe('among many log records', () => {
     expect(stored.readBytes / Buffer.concat(stored.parts).length).toBeLessThan(share)
   })
 
-  test('a field with too many values keeps exact groups, and has the rest in one', () => {
+  test('a field with too many values keeps some groups, and has the rest in one', () => {
     const query = { sinceMs: 0, stepMs: 1, intervals: 1, by: 'trace', of: 'ms' }
     const { groups, other, cut } = stored.count({}, query, 'columns')
 
