@@ -12,7 +12,7 @@ export const FORMAT_VERSION = 2
 export const FORMAT_WITH_PACKS = 3
 /** With runs of ids and a saved filter. Older releases would accept duplicates, and let the filter go stale. */
 export const FORMAT_WITH_RUNS = 4
-/** With events that have `run_at`, which older releases would misread. */
+/** With events that have `run_at`, short tombstones and runs with checks, which older releases would misread. */
 export const FORMAT_WITH_SCHEDULE = 5
 /** Releases of format 1 read only the first byte, and refuse the store. */
 export const FORMAT_VALUE = withChecksum(FORMAT_MARK, Uint8Array.of(FORMAT_VERSION)).slice()

@@ -142,8 +142,13 @@ export class DedupStateMachine extends ReplicatedState implements EventReader {
     return this.read(async () => {})
   }
 
-  positionsOf(ids: readonly EventId[]): Promise<readonly (number | null)[]> {
-    return this.read((position) => this.#queries.positionsOf(ids, position))
+  columnShare(from: number, to: number): number {
+    return this.#journal.segments.catalog.shareIn({ from, to })
+  }
+
+  positionsOf(ids: readonly EventId[], areMostlyNew = false): Promise<readonly (number | null)[]> {
+    const mayHold = (key: Uint8Array): boolean => !areMostlyNew || this.#journal.filter.mayHold(key)
+    return this.read((position) => this.#queries.positionsOf(ids, position, mayHold))
   }
 
   positionsInRuns(ids: readonly { readonly key: Uint8Array }[]): Promise<(number | null)[]> {

@@ -9,7 +9,11 @@ import type { ColdWork } from './cold/cold-blocks.ts'
 import { Scope } from './erasures/scope.ts'
 import type { EventJournal } from './event-journal.ts'
 import { Scrubber } from './events/scrubber.ts'
-import { COLUMNS_LOG_FORMAT, PACKS_LOG_FORMAT } from './formats/log-format.ts'
+import {
+  COLUMNS_LOG_FORMAT,
+  PACKS_LOG_FORMAT,
+  SHORT_FINGERPRINTS_LOG_FORMAT,
+} from './formats/log-format.ts'
 import type { Totals } from './formats/totals.ts'
 import { IMAGE_KEYS } from './images.ts'
 import type { PurgeStep } from './purge/purge.ts'
@@ -208,6 +212,7 @@ export class Maintenance {
       purge.next({
         cuts: records.cuts,
         applied: state.appliedIndex(),
+        shortens: records.format >= SHORT_FINGERPRINTS_LOG_FORMAT,
         recorded: state.recordedIndex(),
         stepEvents: state.purgeStepEvents,
         betweenEntries: state.betweenEntries,

@@ -434,7 +434,7 @@ export class ReplicatedState implements StateMachine<EntryResult> {
       this.#bases?.note(step.totals)
       if (entry.index === 1) this.records.firstEntryTerm = entry.term
       if (nextTurn && content?.type === 'events') {
-        const steps = step.decideInSteps(this.records.dueToMs)
+        const steps = step.decideInSteps(this.records.dueToMs, this.records.format)
         let last = steps.next()
         for (; !last.done; last = steps.next()) await nextTurn()
         results.push(last.value)
@@ -449,7 +449,7 @@ export class ReplicatedState implements StateMachine<EntryResult> {
     if (type === 'config') this.records.configure(decodePins(data).map(({ node }) => node))
     switch (content?.type) {
       case 'events':
-        return step.decide(this.records.dueToMs)
+        return step.decide(this.records.dueToMs, this.records.format)
       case 'requests':
         return content.requests.map((request) => this.#carryOut(request, step))
       case 'clock':
@@ -472,7 +472,10 @@ export class ReplicatedState implements StateMachine<EntryResult> {
       if (command !== null) step.skip()
       return answers
     }
-    return { answers, outcome: command === null ? null : step.decide(this.records.dueToMs) }
+    return {
+      answers,
+      outcome: command === null ? null : step.decide(this.records.dueToMs, this.records.format),
+    }
   }
 
   async #emptyAtNextStartIfForeign<T>(work: Promise<T>): Promise<T> {

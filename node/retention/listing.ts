@@ -6,6 +6,7 @@ import { nextTurn } from '../admission/turns.ts'
 import type { Node } from '../api.ts'
 import { placeAfter, type SchedulePlace } from '../machine/formats/schedule-keys.ts'
 import { OneAtATime } from '../util/one-at-a-time.ts'
+import { estimateDisk } from './disk-estimate.ts'
 import type { Terms } from './ops.ts'
 import type { RetentionMachine } from './retention-machine.ts'
 import { overrides, type ScopedRule, scopeOf } from './rules.ts'
@@ -83,10 +84,21 @@ export class Listing {
       )
       const { to, events, bytes, isAll } = verdict!
       const { scheduled, isCounted } = await this.#scheduledIn(rules[place]!, to, untilMs)
+      const forgotten = {
+        scope: scopeOf(rules[place]!),
+        after: rule.forgotten_to,
+        to,
+        events,
+        bytes,
+      }
+      const disk =
+        events > 0 &&
+        (await this.#searches.run(() => estimateDisk(this.#node.backend.events, forgotten)))
       rule.would_forget = {
         to,
         events,
         bytes,
+        ...disk,
         ...(scheduled > 0 && { scheduled }),
         more: !isAll || !isCounted,
       }

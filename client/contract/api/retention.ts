@@ -129,6 +129,14 @@ const standingRuleSchema = z.object({
       to: position,
       events: z.int().nonnegative(),
       bytes: z.int().nonnegative(),
+      freed_bytes: z
+        .int()
+        .nonnegative()
+        .optional()
+        .meta({ description: 'An estimate of the disk that their content frees on each node.' }),
+      id_bytes: z.int().nonnegative().optional().meta({
+        description: 'An estimate of the disk that their ids keep on each node, until they expire.',
+      }),
       scheduled: z.int().positive().optional().meta({
         description: 'Scheduled events that it would forget before their run_at, now or later.',
       }),

@@ -26,7 +26,7 @@ export async function answerSeen(
   for (let start = 0; start < ids.length; start += IDS_A_TURN) {
     if (start > 0) await nextTurn()
     const part = ids.slice(start, start + IDS_A_TURN)
-    const positions = await api.backend.events.positionsOf(part)
+    const positions = await api.backend.events.positionsOf(part, part.length > 1)
     const found = part.map((id, place) => ({ ...id, position: positions[place] ?? null }))
     results.push(JSON.stringify(found).slice(1, -1))
   }

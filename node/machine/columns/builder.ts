@@ -80,6 +80,7 @@ export class SegmentBuilder {
       leastMs,
       greatestMs,
       bytes,
+      storedBytes: parts.reduce((sum, { length }) => sum + length, 0),
       isProvisional,
       isDense: count === rows,
       filters,

@@ -30,7 +30,7 @@ export class Catalog {
   }
 
   add({ from, to }: Extent, head: Summary & Partial<Head>): void {
-    const { leastMs, greatestMs, bytes, isProvisional, directory } = head
+    const { leastMs, greatestMs, bytes, storedBytes, isProvisional, directory } = head
     this.remove({ from, to })
     this.#segments.splice(this.#placeOf(from), 0, {
       from,
@@ -38,6 +38,7 @@ export class Catalog {
       leastMs,
       greatestMs,
       bytes,
+      storedBytes,
       isProvisional,
       isStale: false,
       nameBytes: directory?.nameBytes ?? 0,
@@ -75,6 +76,13 @@ export class Catalog {
       due = segment.to + 1
     }
     return due <= to ? [...holes, { from: due, to }] : holes
+  }
+
+  /** The size of these segments, as a share of that of their events. */
+  shareIn(extent: Extent): number {
+    const sumOf = (size: 'bytes' | 'storedBytes'): number =>
+      this.within(extent).reduce((sum, segment) => sum + segment[size], 0)
+    return sumOf('storedBytes') / Math.max(1, sumOf('bytes'))
   }
 
   /** Infinite if a position has no segment. */

@@ -1,6 +1,7 @@
 // Turns cells into pages and filters, within a share of the size of their events. Random bytes would be stored
 // a second time, so beyond that share the largest pages become blind, and the largest sets of tokens are left out.
 
+import { isEcho } from '../search/echo.ts'
 import { addPathTokens } from '../search/path-tokens.ts'
 import { type ByKind, Tokenizer, type TokenKind } from '../search/tokens.ts'
 import type { Cells } from './cells.ts'
@@ -86,7 +87,8 @@ function draftsOf(cells: Cells, writer: Writer): Draft[] {
   const { words, ids, paths } = sets
   const { bytes, starts, columns } = cells
   const tokenizer = new Tokenizer(sets)
-  const isBlind = (column: number): boolean => ['id', 'opaque'].includes(columns[column]!.kind)
+  const isBlind = (column: number): boolean =>
+    ['id', 'opaque'].includes(columns[column]!.kind) || isEcho(columns[column]!)
   return pagesOf(cells, isBlind).map((page, place) => {
     const isOpaque = columns[page.column]!.kind === 'opaque'
     for (const value of page.values) {

@@ -27,6 +27,8 @@ export const NO_TIMES: TimeRange = { leastMs: Number.MAX_VALUE, greatestMs: -Num
 export interface Summary extends TimeRange {
   /** Of its events as they were published. Tombstones do not count. */
   readonly bytes: number
+  /** Of its pages and filters. */
+  readonly storedBytes: number
   /** It is small, and is built again with its neighbours once their span is whole. */
   readonly isProvisional: boolean
 }

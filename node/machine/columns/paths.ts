@@ -23,7 +23,7 @@ export class Path {
   /** Null stands for the elements of an array. */
   readonly children = new Map<string | null, Path>()
   /** By the form of the value. */
-  readonly columns = [-1, -1, -1, -1]
+  readonly columns = [-1, -1, -1, -1, -1, -1]
   /** Events mostly have their keys in the order of the last one. */
   firstChild: Path | null = null
   nextSibling: Path | null = null

@@ -74,7 +74,7 @@ export class Segments {
     const head = built.parts[HEAD_PART]
     this.catalog.add(
       built,
-      head ? decodeHead(head)! : { ...NO_TIMES, bytes: 0, isProvisional: false },
+      head ? decodeHead(head)! : { ...NO_TIMES, bytes: 0, storedBytes: 0, isProvisional: false },
     )
   }
 

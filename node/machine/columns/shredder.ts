@@ -3,6 +3,8 @@
 // repeats a key, because columns do not keep the order of members.
 
 import type { EventCursor } from '../formats/command.ts'
+import type { ColumnKind } from '../search/column.ts'
+import { ECHO_SHAPE, echoesFields } from '../search/echo.ts'
 import {
   CLOSE_BRACE,
   CLOSE_BRACKET,
@@ -26,10 +28,16 @@ const REFUSED = -1
 
 /** The forms of a value. One path has a column for each. */
 const [SCALAR, COPY, EMPTY_OBJECT, EMPTY_ARRAY] = [0, 1, 2, 3]
-const PLACEHOLDERS = ['""', '""', '{}', '[]']
+const ECHO = 4
+const ECHOED_MESSAGE = 5
+const PLACEHOLDERS = ['""', '""', '{}', '[]', '""', '""']
+const KINDS: readonly ColumnKind[] = ['field', 'copy', 'field', 'field', 'echo', 'echoed-message']
+const NO_TEXT = Buffer.from('""')
+/** The usual ones. Each comes before `line` as the message of a record. */
+const MESSAGE_KEYS = ['msg', 'message']
 /** The forms of what is opaque: values at a path, and members of the object at a path. */
-const VALUES = 4
-const MEMBERS = 5
+const VALUES = 6
+const MEMBERS = 7
 
 /** For one segment. */
 export class Shredder {
@@ -60,7 +68,7 @@ export class Shredder {
     if (this.#repeatedBytes > 2 * (end - payloadAt)) return false
     const [cells, first] = [this.#cells, this.#found[0]!]
     if (copies > 0 && first.form === SCALAR && mayHaveKeys(bytes, first.from, first.to))
-      first.form = COPY
+      first.form = this.#formOfCopy(event)
     for (let place = 0; place < this.#count; place++) {
       const { path, form, from, to } = this.#found[place]!
       if (form >= VALUES) {
@@ -70,11 +78,28 @@ export class Shredder {
       }
       if (path.columns[form] === -1) {
         const shape = path.before + PLACEHOLDERS[form] + path.behind
-        path.columns[form] = cells.addColumn({ kind: form === COPY ? 'copy' : 'field', shape })
+        path.columns[form] = cells.addColumn({ kind: KINDS[form]!, shape })
       }
-      cells.add(row, cells.intern(path.columns[form]!, bytes, from, to))
+      const column = path.columns[form]!
+      cells.add(
+        row,
+        form >= ECHO ? cells.intern(column, NO_TEXT) : cells.intern(column, bytes, from, to),
+      )
     }
     return true
+  }
+
+  #formOfCopy(event: EventCursor): number {
+    const copy = this.#found[0]!
+    if (!ECHO_SHAPE.startsWith(copy.path.before) || !echoesFields(event, copy.from, copy.to))
+      return COPY
+    const messages = MESSAGE_KEYS.map((key) => this.#paths.root.children.get(key))
+    for (let place = 1; place < this.#count; place++) {
+      const { path, form, from, to } = this.#found[place]!
+      const isText = form === SCALAR && event.bytes[from] === QUOTE && to - from > NO_TEXT.length
+      if (isText && messages.includes(path)) return ECHO
+    }
+    return ECHOED_MESSAGE
   }
 
   /** Returns the end of the value, or REFUSED. */

@@ -17,8 +17,10 @@ import {
   KEY_SPACE_SOURCE,
   openCommand,
   partOf,
+  SHORT_FINGERPRINT_BYTES,
 } from '../formats/command.ts'
 import type { HashedKey } from '../formats/hashed-key.ts'
+import { hasIdOfLine } from '../formats/id-shapes.ts'
 import {
   DEDUP_FINGERPRINT_AT,
   DEDUP_VALUE_BYTES,
@@ -34,19 +36,22 @@ import {
   topicKey,
   topicValue,
 } from '../formats/keys.ts'
+import { SHORT_FINGERPRINTS_LOG_FORMAT } from '../formats/log-format.ts'
 import type { ReadSet, TouchedTopic } from '../formats/read-set.ts'
 import { ACCEPTED, CONFLICT, DUPLICATE, type EntryOutcome } from '../formats/results.ts'
 import { deferringTopicKey, schedulePairsOf } from '../formats/schedule-keys.ts'
 import { countedWith } from '../formats/stripped.ts'
 import { addToDigest, encodeTotals, type Totals } from '../formats/totals.ts'
 import { hashOfKey } from '../ids/filter-tables.ts'
-import { extentsOf, membersIn, NO_RUN, type Runs } from '../ids/runs.ts'
+import { NO_RUN, type Runs } from '../ids/runs.ts'
 import type { RequestEvents } from '../records/contract.ts'
 
 export interface View {
   readonly dedup: readonly (Uint8Array | undefined)[]
   readonly runs: Runs
   readonly runIdsMin: number
+  /** These begin with one id, because the next lines of a followed file will join it. */
+  readonly hasCheckedRuns: boolean
   readonly topicCounts: readonly TopicCount[]
   /**
    * By position. The id of a CloudEvent does not contain its topic. Null if nobody needs this, because
@@ -66,11 +71,11 @@ export class Decision {
   readonly keys: Uint8Array[] = []
   readonly values: Uint8Array[] = []
   readonly newIds: { readonly id: HashedKey; readonly value: Uint8Array }[] = []
-  /** Two numbers for each of `newIds`: what the filter of ids needs of its key. */
+  /** Two numbers for each key of `newIds` that the filter of ids may lack. */
   readonly filterHashes: number[] = []
   /** Where in `values` the groups with runs are. */
   readonly groupsWithRuns: number[] = []
-  /** So many of `newIds` replace a run. */
+  /** So many of those keys replace a run. */
   runsExtended = 0
   /** The earliest `run_at` among the new deferred events. */
   firstRunAtMs = Number.POSITIVE_INFINITY
@@ -139,8 +144,8 @@ export class Decision {
   }
 
   /** `dueToMs`: the watermark of time, up to which no event is deferred any more. */
-  decide(dueToMs = 0): EntryOutcome {
-    const steps = this.decideInSteps(dueToMs)
+  decide(dueToMs = 0, logFormat = 0): EntryOutcome {
+    const steps = this.decideInSteps(dueToMs, logFormat)
     for (;;) {
       const step = steps.next()
       if (step.done) return step.value
@@ -148,7 +153,7 @@ export class Decision {
   }
 
   /** It yields only within a long command. */
-  *decideInSteps(dueToMs = 0): Generator<void, EntryOutcome> {
+  *decideInSteps(dueToMs = 0, logFormat = 0): Generator<void, EntryOutcome> {
     const cursor = withoutOverdue(this.#commands[this.#commandIndex++]!, dueToMs)
     const positions = new Float64Array(cursor.count)
     const flags = new Uint8Array(cursor.count)
@@ -166,7 +171,7 @@ export class Decision {
       if (known !== undefined && at < known.length) {
         const position = positionIn(known, at)
         if (!this.#isIdForgotten(this.#eventIndex, position)) {
-          const differs = !sameFingerprint(known, at, cursor)
+          const differs = !sameFingerprint(known, at, cursor, logFormat)
           positions[place] = position
           flags[place] = differs ? CONFLICT : DUPLICATE
           if (differs) conflicts += 1
@@ -251,7 +256,9 @@ export class Decision {
   #putGroup(first: number, value: Uint8Array): void {
     let hasRun = false
     for (const [run, ids] of this.#candidates) {
-      const formsRun = ids.length >= this.#view.runIdsMin && value.length <= RUN_GROUP_BYTES_MAX
+      const { runs, runIdsMin, hasCheckedRuns } = this.#view
+      const pays = runs.isChecked(run) ? hasCheckedRuns : ids.length >= runIdsMin
+      const formsRun = pays && value.length <= RUN_GROUP_BYTES_MAX
       if (formsRun) this.#putRun(run, ids, first)
       else for (const id of ids) this.#putId(this.#reads.ids[id]!, this.#known[id]!)
       hasRun ||= formsRun
@@ -264,21 +271,27 @@ export class Decision {
   /** Later members stay: they may be of a complete snapshot, which the log has not reached yet. */
   #putRun(run: number, ids: readonly number[], first: number): void {
     const { runs } = this.#view
-    if (runs.values[run] !== undefined) this.runsExtended += 1
-    const members = membersIn(runs.values[run])
+    const members = runs.membersOf(run)
+    // A member from `first` on may be of a write whose entry in the filter's journal a power cut has taken.
+    const isInFilter = runs.isChecked(run) && members.values().some((position) => position < first)
+    if (members.size > 0 && !isInFilter) this.runsExtended += 1
     for (const id of ids) {
       const position = positionIn(this.#known[id]!)
       const stored = members.get(runs.memberOf[id]!) ?? position
       if (stored >= first && stored !== position) throw foreign(position)
-      members.set(runs.memberOf[id]!, position)
+      if (members.has(runs.memberOf[id]!) || runs.hasRoom(run, members))
+        members.set(runs.memberOf[id]!, position)
+      else this.#putId(this.#reads.ids[id]!, this.#known[id]!)
     }
-    runs.values[run] = extentsOf(members)
-    this.#putId(runs.keys[run]!, runs.values[run])
+    runs.values[run] = runs.encode(run, members)
+    this.#putId(runs.keys[run]!, runs.values[run], isInFilter)
   }
 
-  #putId(id: HashedKey, value: Uint8Array): void {
-    const hash = hashOfKey(id.key)
-    this.filterHashes.push(hash[0], hash[1])
+  #putId(id: HashedKey, value: Uint8Array, isInFilter = false): void {
+    if (!isInFilter) {
+      const hash = hashOfKey(id.key)
+      this.filterHashes.push(hash[0], hash[1])
+    }
     this.newIds.push({ id, value })
     this.#put(id.key, value)
   }
@@ -353,10 +366,21 @@ function refuseOther(known: Uint8Array, at: number, position: number, cursor: Ev
 const foreign = (position: number): ForeignStoreError =>
   new ForeignStoreError(`the store holds something else at position ${position}`)
 
-function sameFingerprint(dedupValue: Uint8Array, at: number, cursor: EventCursor): boolean {
-  for (let i = 0; i < FINGERPRINT_BYTES; i++) {
-    const own = cursor.bytes[cursor.start + FINGERPRINT_AT + i]
-    if (dedupValue[at + DEDUP_FINGERPRINT_AT + i] !== own) return false
-  }
-  return true
+/** From its log format on, all nodes compare as little as one that has only a short tombstone. */
+function sameFingerprint(
+  dedupValue: Uint8Array,
+  at: number,
+  cursor: EventCursor,
+  logFormat = 0,
+): boolean {
+  const storedAt = at + DEDUP_FINGERPRINT_AT
+  const ownAt = cursor.start + FINGERPRINT_AT
+  let same = 0
+  while (same < FINGERPRINT_BYTES && dedupValue[storedAt + same] === cursor.bytes[ownAt + same])
+    same++
+  if (same === FINGERPRINT_BYTES) return true
+  if (same < SHORT_FINGERPRINT_BYTES || !hasIdOfLine(cursor)) return false
+  // A snapshot or a backup can bring such a tombstone before the log has reached that format.
+  const rest = dedupValue.subarray(storedAt + SHORT_FINGERPRINT_BYTES, storedAt + FINGERPRINT_BYTES)
+  return logFormat >= SHORT_FINGERPRINTS_LOG_FORMAT || !rest.some(Boolean)
 }

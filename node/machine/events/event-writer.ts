@@ -5,7 +5,7 @@
 // memory, and share the write that stored() begins. A crash loses nothing: the entries are in the log.
 
 import { isRun } from '../../leveldb/key-kinds.ts'
-import { FORMAT_WITH_RUNS } from '../../leveldb/marks.ts'
+import { FORMAT_WITH_RUNS, FORMAT_WITH_SCHEDULE } from '../../leveldb/marks.ts'
 import type { SortedStore, StoreBatch } from '../../leveldb/sorted-store.ts'
 import { StoreDamagedError } from '../../leveldb/store-errors.ts'
 import { Cuts } from '../erasures/cuts.ts'
@@ -130,7 +130,9 @@ export class EventWriter {
     const topicCounts = reads.topics.map((topic) => this.#counts.of(topic))
     const topicsOfCloudEvents = mayForgetIds ? await this.#topicsOf(reads.ids, dedup) : null
     const runIdsMin = this.#hasRuns ? this.#runIdsMin : Number.POSITIVE_INFINITY
-    const view = { dedup, runs, runIdsMin, topicCounts, topicsOfCloudEvents }
+    const hasCheckedRuns =
+      Number.isFinite(runIdsMin) && this.#packs.format.has(FORMAT_WITH_SCHEDULE)
+    const view = { dedup, runs, runIdsMin, hasCheckedRuns, topicCounts, topicsOfCloudEvents }
     return new Decision(commands, reads, view, this.#totals, forgottenIds)
   }
 

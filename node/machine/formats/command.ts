@@ -50,6 +50,9 @@ export const HAS_RUN_AT = 16
 export const IS_DEFERRED = 32
 /** Only between the encoder and the proposer: `run_at` still counts from now. */
 export const IS_DELAY = 64
+/** With IS_STRIPPED: the fingerprint has zeros behind its first SHORT_FINGERPRINT_BYTES. */
+export const IS_SHORT = 128
+export const SHORT_FINGERPRINT_BYTES = 4
 export const RUN_AT_BYTES = 6
 /** Stands for events in a row that are deleted whole: size u32 · kind · count u32. */
 export const DELETED = 4

@@ -95,9 +95,10 @@ export function writeDedupHead(
 }
 
 export function idKey(keySpace: number, scope: string, eventId: string): Uint8Array {
-  const scopeBytes = Buffer.from(scope)
-  const key = Buffer.concat([Buffer.alloc(DEDUP_HEAD_BYTES), scopeBytes, Buffer.from(eventId)])
-  writeDedupHead(key, 0, keySpace, scopeBytes.length)
+  const idAt = DEDUP_HEAD_BYTES + Buffer.byteLength(scope)
+  const key = Buffer.allocUnsafe(idAt + Buffer.byteLength(eventId))
+  writeDedupHead(key, 0, keySpace, key.write(scope, DEDUP_HEAD_BYTES))
+  key.write(eventId, idAt)
   return key
 }
 

@@ -8,6 +8,7 @@ export const COMPRESSED_COPIES_LOG_FORMAT = 6
 export const RUNS_LOG_FORMAT = 7
 export const COLUMNS_LOG_FORMAT = 7
 export const JOBS_LOG_FORMAT = 8
+export const SHORT_FINGERPRINTS_LOG_FORMAT = 8
 
 /**
  * Add 1 if your change writes something that older releases cannot read (see README.md).
@@ -23,6 +24,6 @@ export const JOBS_LOG_FORMAT = 8
  *   Snapshots are streamed between nodes that know it, and backups are compressed once it is in use.
  * - 7: no new entries. Nodes store ids in runs, save their filter of ids (ids/), and build columns.
  * - 8: events can have `run_at`. Groups of the queue can be paused and have a rate, and messages can be
- *   discarded, run early, put off and replayed.
+ *   discarded, run early, put off and replayed. The ids of log lines compare four bytes of their fingerprints.
  */
 export const NEWEST_LOG_FORMAT: number = 8

@@ -24,14 +24,17 @@ import {
   FINGERPRINT_BYTES,
   HAS_RUN_AT,
   IS_BORROWED,
+  IS_SHORT,
   IS_STRIPPED,
   joined,
   KEY_SPACE_AT,
   openCommand,
   SALT_AT,
+  SHORT_FINGERPRINT_BYTES,
   writeEventHead,
 } from './command.ts'
 import { FORM_OF_STRIPPED } from './entry.ts'
+import { hasIdOfLine } from './id-shapes.ts'
 import type { TopicCount } from './keys.ts'
 import { addToDigest, writeDigest } from './totals.ts'
 
@@ -45,12 +48,13 @@ export type Fate = 'stays' | 'stripped' | 'borrowed' | 'deleted' | TopicCount
 
 /**
  * `first` is the position of the first event. While `fateOf` runs, the cursor is at its event.
- * Returns null if nothing changes.
+ * Returns null if nothing changes. `shortens`: the log format lets the tombstones of log lines be short.
  */
 export function stripped(
   cursor: EventCursor,
   first: number,
   fateOf: (position: number) => Fate,
+  shortens = false,
 ): Uint8Array | null {
   const value = cursor.bytes
   const head = new Uint8Array(value.subarray(0, COMMAND_HEAD_BYTES))
@@ -73,7 +77,7 @@ export function stripped(
     const strips = fate !== 'stays' && !isDone
     parts.push(
       strips
-        ? withoutContent(cursor, totals, fate === 'borrowed')
+        ? withoutContent(cursor, totals, fate === 'borrowed', shortens && hasIdOfLine(cursor))
         : value.subarray(cursor.start, cursor.end),
     )
     hasChanged ||= strips
@@ -129,6 +133,7 @@ function withoutContent(
   cursor: EventCursor,
   totals: TopicCount | null,
   isBorrowed: boolean,
+  isShort: boolean,
 ): Uint8Array {
   const { bytes, start, topicAt, eventIdAt, sourceAt, timestampAt } = cursor
   const names = bytes.subarray(topicAt, cursor.isCloudEvent ? timestampAt : sourceAt)
@@ -141,7 +146,7 @@ function withoutContent(
   const event = new Uint8Array(size)
   const kind =
     (bytes[start + KEY_SPACE_AT]! & ~HAS_RUN_AT) | IS_STRIPPED | (isBorrowed ? IS_BORROWED : 0)
-  writeEventHead(event, 0, size, kind, [
+  writeEventHead(event, 0, size, kind | (isShort ? IS_SHORT : 0), [
     bytes.subarray(topicAt, eventIdAt),
     bytes.subarray(eventIdAt, sourceAt),
     cursor.isCloudEvent ? bytes.subarray(sourceAt, timestampAt) : NOTHING,
@@ -149,7 +154,8 @@ function withoutContent(
     NOTHING,
   ])
   const fingerprintAt = start + FINGERPRINT_AT
-  event.set(bytes.subarray(fingerprintAt, fingerprintAt + FINGERPRINT_BYTES), FINGERPRINT_AT)
+  const kept = isShort ? SHORT_FINGERPRINT_BYTES : FINGERPRINT_BYTES
+  event.set(bytes.subarray(fingerprintAt, fingerprintAt + kept), FINGERPRINT_AT)
   event.set(names, EVENT_HEAD_BYTES)
   writeUint32(event, payloadAt, cursor.size)
   if (totals !== null) {

@@ -12,7 +12,7 @@ import {
   withoutEvents,
 } from '../formats/keys.ts'
 import { idKeyOf } from '../formats/read-set.ts'
-import { extentsOf, membersIn, Runs } from './runs.ts'
+import { Runs } from './runs.ts'
 
 interface Id {
   readonly key: Uint8Array
@@ -37,16 +37,30 @@ export async function readRuns(
   mayHold = (_key: Uint8Array): boolean => true,
 ): Promise<Runs> {
   const runs = new Runs(ids)
-  const asked = [...runs.keys.keys()].filter((run) => mayHold(runs.keys[run]!.key))
-  const found = asked.length > 0 ? await store.getMany(asked.map((run) => runs.keys[run]!.key)) : []
-  for (const [place, run] of asked.entries()) runs.values[run] = found[place]
+  runs.values = await valuesOf(store, runs.keys, mayHold)
   return runs
 }
 
+async function valuesOf(
+  store: SortedStore,
+  ids: readonly Id[],
+  mayHold: (key: Uint8Array) => boolean,
+): Promise<(Uint8Array | undefined)[]> {
+  const values = new Array<Uint8Array | undefined>(ids.length).fill(undefined)
+  const asked = [...ids.keys()].filter((id) => mayHold(ids[id]!.key))
+  const found = asked.length > 0 ? await store.getMany(asked.map((id) => ids[id]!.key)) : []
+  for (const [place, id] of asked.entries()) values[id] = found[place]
+  return values
+}
+
 /** For each id, the positions of its events, the newest first. */
-export async function positionsOfIds(store: SortedStore, ids: readonly Id[]): Promise<number[][]> {
+export async function positionsOfIds(
+  store: SortedStore,
+  ids: readonly Id[],
+  mayHold = (_key: Uint8Array): boolean => true,
+): Promise<number[][]> {
   const runs = new Runs(ids)
-  const found = await store.getMany([...ids, ...runs.keys].map(({ key }) => key))
+  const found = await valuesOf(store, [...ids, ...runs.keys], mayHold)
   runs.values = found.splice(ids.length)
   return found.map((own, id) => {
     const positions = own === undefined ? [] : [...positionsIn(own)]
@@ -139,8 +153,8 @@ export async function removeIds(
     if (value !== undefined) replace(shared[place]!, withoutEvents(value, isGone))
   for (const [run, extents] of runs.values.entries()) {
     if (extents === undefined) continue
-    const left = new Map([...membersIn(extents)].filter(([, position]) => !isGone(position)))
-    replace(runs.keys[run]!.key, left.size === 0 ? null : extentsOf(left))
+    const left = new Map([...runs.membersOf(run)].filter(([, position]) => !isGone(position)))
+    replace(runs.keys[run]!.key, left.size === 0 ? null : runs.encode(run, left))
   }
   return deleted
 }

@@ -1,7 +1,7 @@
 // The stored form of packed groups of events. Each group keeps its key `e` (formats/keys.ts). The first
 // group of a pack has the pack as its value, and each other one a pointer to it:
 //
-//   pack:     6 · id u32 · size of the content u32 · events u32 · their fingerprints · the content as a zstd frame
+//   pack:     6 · id u32 · size of the content u32 · size of the fingerprints / 16 u32 · these · the content as a zstd frame
 //   pointer:  7 · id u32 · distance u16
 //   content:  for each group: distance u16 · size u32 · its value (formats/command.ts)
 //
@@ -9,11 +9,20 @@
 // so a pointer never leads into another version of its pack.
 //
 // In the frame, fingerprints are zeros. They are random, and would spoil the Huffman code of the text.
+// That of a short tombstone takes only its four bytes.
 
 import { crc32 } from 'node:zlib'
 import { StoreDamagedError } from '../../leveldb/store-errors.ts'
 import { readUint16, readUint32, writeUint16, writeUint32 } from '../../util/numbers.ts'
-import { FINGERPRINT_AT, FINGERPRINT_BYTES, joined, openCommand } from '../formats/command.ts'
+import {
+  FINGERPRINT_AT,
+  FINGERPRINT_BYTES,
+  IS_SHORT,
+  joined,
+  KEY_SPACE_AT,
+  openCommand,
+  SHORT_FINGERPRINT_BYTES,
+} from '../formats/command.ts'
 import { FORM_OF_PACK, FORM_OF_POINTER } from '../formats/entry.ts'
 import { isGap } from '../formats/gaps.ts'
 import type { Zstd } from './zstd.ts'
@@ -27,7 +36,7 @@ export const PACKS_AT_ONCE = 8
 
 const ID_AT = 1
 const SIZE_AT = 5
-const EVENTS_AT = 9
+const UNITS_AT = 9
 const FINGERPRINTS_AT = 13
 const DISTANCE_AT = 5
 const POINTER_BYTES = 7
@@ -87,14 +96,15 @@ export function release({ buffer }: Uint8Array): void {
 /** The values share one buffer. */
 export async function unpacked(first: number, pack: Uint8Array, zstd: Zstd): Promise<Values> {
   const bytes = contentBytesOf(pack)
-  const frameAt = FINGERPRINTS_AT + readUint32(pack, EVENTS_AT) * FINGERPRINT_BYTES
+  const frameAt = FINGERPRINTS_AT + readUint32(pack, UNITS_AT) * FINGERPRINT_BYTES
   const content = await zstd.decompress(pack.subarray(frameAt), bytes)
   if (content?.length !== bytes)
     throw new StoreDamagedError(`the pack at position ${first} cannot be unpacked`)
   const groups = groupsIn(first, content)
   const [source, target] = [wordsOf(pack), wordsOf(content)]
-  for (const [event, at] of fingerprintsIn(content, groups).entries())
-    copyFingerprint(source, FINGERPRINTS_AT + event * FINGERPRINT_BYTES, target, at)
+  let from = FINGERPRINTS_AT
+  for (const at of fingerprintsIn(content, groups))
+    from += copyFingerprint(source, from, target, at, sizeAt(content, at))
   return groups
 }
 
@@ -118,15 +128,26 @@ function fingerprintsIn(content: Uint8Array, groups: Values): number[] {
   return places
 }
 
+const sizeAt = (content: Uint8Array, place: number): number =>
+  content[place - FINGERPRINT_AT + KEY_SPACE_AT]! & IS_SHORT
+    ? SHORT_FINGERPRINT_BYTES
+    : FINGERPRINT_BYTES
+
 const wordsOf = ({ buffer, byteOffset, length }: Uint8Array): DataView =>
   new DataView(buffer, byteOffset, length)
 
 const ZEROS = wordsOf(new Uint8Array(FINGERPRINT_BYTES))
 
-/** For so few bytes, a native call takes longer. */
-function copyFingerprint(source: DataView, from: number, target: DataView, to: number): void {
-  for (let at = 0; at < FINGERPRINT_BYTES; at += 4)
-    target.setInt32(to + at, source.getInt32(from + at))
+/** For so few bytes, a native call takes longer. Returns `size`. */
+function copyFingerprint(
+  source: DataView,
+  from: number,
+  target: DataView,
+  to: number,
+  size: number,
+): number {
+  for (let at = 0; at < size; at += 4) target.setInt32(to + at, source.getInt32(from + at))
+  return size
 }
 
 function* packsOf(groups: Values): Generator<Values> {
@@ -158,17 +179,22 @@ async function packOf(first: number, members: Values, zstd: Zstd): Promise<Uint8
     at += GROUP_HEAD_BYTES + value.length
   }
   const places = fingerprintsIn(content, groupsIn(first, content))
-  const head = new Uint8Array(FINGERPRINTS_AT + places.length * FINGERPRINT_BYTES)
+  const units = Math.ceil(
+    places.reduce((sum, place) => sum + sizeAt(content, place), 0) / FINGERPRINT_BYTES,
+  )
+  const head = new Uint8Array(FINGERPRINTS_AT + units * FINGERPRINT_BYTES)
   const [source, target] = [wordsOf(content), wordsOf(head)]
-  for (const [event, place] of places.entries()) {
-    copyFingerprint(source, place, target, FINGERPRINTS_AT + event * FINGERPRINT_BYTES)
-    copyFingerprint(ZEROS, 0, source, place)
+  let to = FINGERPRINTS_AT
+  for (const place of places) {
+    const size = sizeAt(content, place)
+    to += copyFingerprint(source, place, target, to, size)
+    copyFingerprint(ZEROS, 0, source, place, size)
   }
   const pack = joined([head, await zstd.compress(content)])
   release(content)
   pack[0] = FORM_OF_PACK
   writeUint32(pack, SIZE_AT, bytes)
-  writeUint32(pack, EVENTS_AT, places.length)
+  writeUint32(pack, UNITS_AT, units)
   writeUint32(pack, ID_AT, crc32(pack.subarray(SIZE_AT)))
   return pack
 }

@@ -46,6 +46,8 @@ export type PurgeStep = 'done' | 'checkpoint' | 'more' | 'behind' | 'compact' | 
 export interface PurgeState {
   readonly cuts: Cuts
   readonly applied: Index
+  /** The log format at `applied` compares short fingerprints. */
+  readonly shortens?: boolean
   /** The last checkpoint that is in the log. */
   readonly recorded: Index
   readonly betweenEntries: BetweenEntries
@@ -94,6 +96,8 @@ export class Purge {
   #progress = new PurgeProgress()
   #plannedVersion = -1
   #plannedIndex: Index = 0
+  /** As of #plannedIndex, so no entry that compares whole fingerprints is applied again afterwards. */
+  #shortens = false
   #touchedIndex: Index = 0
   #tasks: Task[] = []
   /** Read or written since the last compaction. Null if there was no step since then. */
@@ -228,10 +232,11 @@ export class Purge {
     return events > BEHIND.events || events * this.#bytesPerPosition > BEHIND.bytes
   }
 
-  #plan({ cuts, applied }: PurgeState): void {
+  #plan({ cuts, applied, shortens = false }: PurgeState): void {
     if (this.#plannedVersion === cuts.version) return
     this.#plannedVersion = cuts.version
     this.#plannedIndex = applied
+    this.#shortens = shortens
     const spansOf = (all: Iterable<readonly [string, number]>, fate: SpanTask['fate']) =>
       [...all].flatMap(([text, to]) => this.#spanOf(text, 0, to, fate))
     this.#tasks = [
@@ -308,12 +313,13 @@ export class Purge {
     const entries = new Map<number, Uint8Array>()
     const unscheduled: Uint8Array[] = []
     for (const { firstPosition, cursor } of step.groups) {
-      const value = stripped(cursor, firstPosition, (position) => {
+      const fateAt = (position: number): Fate => {
         const fate = fateOf(cursor.text(cursor.topicAt, cursor.eventIdAt), position)
         if (fate !== 'stays')
           for (const [key] of schedulePairsOf(cursor, position)) unscheduled.push(key)
         return fate
-      })
+      }
+      const value = stripped(cursor, firstPosition, fateAt, this.#shortens)
       if (value !== null) entries.set(firstPosition, value)
     }
     if (entries.size === 0) return step

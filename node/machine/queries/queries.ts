@@ -187,7 +187,11 @@ export class StoreQueries {
     return events
   }
 
-  async positionsOf(ids: readonly EventId[], last: number): Promise<(number | null)[]> {
+  async positionsOf(
+    ids: readonly EventId[],
+    last: number,
+    mayHold?: (key: Uint8Array) => boolean,
+  ): Promise<(number | null)[]> {
     const keys = ids.map((id) =>
       'id' in id
         ? idKey(KEY_SPACE_SOURCE, id.source, id.id)
@@ -196,6 +200,7 @@ export class StoreQueries {
     const found = await positionsOfIds(
       this.#store,
       keys.map((key) => ({ key })),
+      mayHold,
     )
     const positions = found.map((all, i) =>
       isWellFormed(ids[i]!) ? (all.find((position) => position <= last) ?? null) : null,

@@ -123,7 +123,8 @@ export interface EventReader {
    */
   at(positions: readonly number[], render?: RenderEvent): Promise<readonly Uint8Array[]>
   onTopics(listener: TopicsListener): void
-  positionsOf(ids: readonly EventId[]): Promise<readonly (number | null)[]>
+  /** `areMostlyNew`: the filter of ids is asked first, as for a publish. */
+  positionsOf(ids: readonly EventId[], areMostlyNew?: boolean): Promise<readonly (number | null)[]>
   /** Unwanted topics cost no read of their counts, but count towards the limit. */
   topics(
     after: string | null,
@@ -151,6 +152,8 @@ export interface EventReader {
   /** Blocks that have columns, and those that wait for them. */
   summaries(): { readonly built: number; readonly pending: number }
   packing(): Packing
+  /** The stored size of the columns of these positions, as a share of the bytes of their events. */
+  columnShare(from: number, to: number): number
   /** The keys in the filter of ids, as a share of those that its memory is meant for. */
   readonly idFilterFill: number
   /** Up to this position, this node has deleted the content of forgotten events. */

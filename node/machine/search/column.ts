@@ -7,10 +7,22 @@ import type { Tokens } from './tokens.ts'
  * - topic, source, level, host: of the event, as JSON strings.
  * - field: the scalars at one path of the payload.
  * - copy: a field that may be the copy of a line (line-copy.ts).
+ * - echo: a copy that only repeats the fields (echo.ts). Its pages are blind, and have no tokens.
+ * - echoed-message: the same, of an event whose message it may be.
  * - id: the ids that have words. Its pages are blind.
  * - opaque: the payloads, and the parts of payloads, that have no other columns. Its pages are blind, too.
  */
-export type ColumnKind = 'topic' | 'source' | 'level' | 'host' | 'field' | 'copy' | 'id' | 'opaque'
+export type ColumnKind =
+  | 'topic'
+  | 'source'
+  | 'level'
+  | 'host'
+  | 'field'
+  | 'copy'
+  | 'echo'
+  | 'echoed-message'
+  | 'id'
+  | 'opaque'
 
 export interface Column {
   readonly kind: ColumnKind

@@ -7,6 +7,7 @@ import type { Filters } from './filters.ts'
 import {
   caselessRuns,
   containsLeaf,
+  echoGuards,
   fieldLeaf,
   idLeaf,
   type Leaf,
@@ -30,19 +31,22 @@ export function conditionOf({ contains = [], where = [], query, pattern }: Filte
     const colon = filter.indexOf(':')
     return fieldLeaf(filter.slice(0, colon), { is: '=', value: filter.slice(colon + 1) }, 'exact')
   })
-  const texts = contains.map((text) => containsLeaf(text, keysAndValues))
+  const texts = contains.flatMap((text) => [
+    ...echoGuards(text, keysAndValues),
+    containsLeaf(text, keysAndValues),
+  ])
   if (pattern !== undefined) texts.push(...patternLeaves(pattern))
   return {
     type: 'and',
     of: [
       ...fields.map(asCondition),
-      ...(query ? [compiled(query)] : []),
+      ...(query ? [compiled(query, keysAndValues)] : []),
       ...texts.map(asCondition),
     ],
   }
 }
 
-function compiled(whole: Query): Condition {
+function compiled(whole: Query, keysAndValues: EventTexts): Condition {
   const hasCase = (text: string): boolean => caselessRuns(text).length > 1
   const beyondAscii = [...termsOf(whole)].some((term) => term.type === 'text' && hasCase(term.text))
   const options = { withKeys: false, fold: beyondAscii ? 'all' : 'ascii' } as const
@@ -54,7 +58,11 @@ function compiled(whole: Query): Condition {
       return { type: 'and', of: query.parts.map((part) => asCondition(printedLeaf(part, shown))) }
     }
     if (query.type !== 'text') return fieldCondition(query)
-    const text = asCondition(wordLeaf(query.text, values, copy))
+    const guards = query.text.includes('"') ? echoGuards(query.text, keysAndValues) : []
+    const text: Condition = {
+      type: 'and',
+      of: [...guards, wordLeaf(query.text, values, copy)].map(asCondition),
+    }
     return query.or ? { type: 'or', of: [compile(query.or), text] } : text
   }
   return compile(whole)

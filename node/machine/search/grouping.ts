@@ -90,7 +90,11 @@ function firstOf(
   const opaque = { ...ANY, need: needOf(sources.map(({ path }) => path)) }
   return {
     textsOf: (event) => listOf(textOf(event)),
-    sourceOf: ({ kind, shape }) => (kind === 'opaque' ? opaque : (byShape.get(shape) ?? null)),
+    sourceOf({ kind, shape }) {
+      if (kind === 'opaque') return opaque
+      // An echo has one line, so it names no exception either.
+      return kind === 'echo' ? null : (byShape.get(shape) ?? null)
+    },
   }
 }
 

@@ -11,6 +11,7 @@ import {
 import type { EventCursor } from '../formats/command.ts'
 import { eventJson } from '../formats/event-json.ts'
 import type { Column, ColumnTest } from './column.ts'
+import { isEcho, maySpanMembers } from './echo.ts'
 import type { EventTexts } from './event-texts.ts'
 import { FieldFilter, lastKeyOf, textTest } from './field-filter.ts'
 import { Grouping } from './grouping.ts'
@@ -43,6 +44,10 @@ const OF_WORD = /[g-su-y\P{ASCII}]/iu
 
 const isOfPayload = ({ kind, shape }: Column): boolean => shape !== '' || kind === 'opaque'
 
+const UNSURE: ColumnTest = { isUnsure: true }
+
+const echoTestOf = (text: string): ColumnTest | null => (maySpanMembers(text) ? UNSURE : null)
+
 export function fieldLeaf(path: string, test: Test, reading: 'exact' | 'wide'): Leaf {
   const filter = new FieldFilter(path, test, reading)
   const reach = test.is === 'present' ? filter : new FieldFilter(path, () => true, reading)
@@ -52,8 +57,11 @@ export function fieldLeaf(path: string, test: Test, reading: 'exact' | 'wide'): 
   return {
     needle: needle ?? needleFor(lastKeyOf(path)),
     holds: ({ bytes, payloadAt, end }) => filter.holds(bytes, payloadAt, end),
-    testOf({ kind, shape }) {
+    testOf(column) {
+      const { kind, shape } = column
       if (kind !== 'opaque' && !reach.holdsFor(shape)) return null
+      if (isEcho(column) && test.is !== 'present')
+        return /^(?:\{|$)/.test(test.value) ? UNSURE : null
       const need = test.is === '=' ? valueTokensOf(value) : [textTokensOf(value)]
       if (kind !== 'opaque')
         return test.is === 'present' ? {} : { passes: filter.passes, need, needle }
@@ -107,8 +115,17 @@ export function containsLeaf(text: string, texts: EventTexts): Leaf {
   return {
     needle: test.needle,
     holds: texts.having(text),
-    testOf: (column) => (isOfPayload(column) ? withKeys(column, test) : null),
+    testOf: (column) => (isOfPayload(column) ? withKeys(column, test, text) : null),
   }
+}
+
+/** Holds wherever this text is in a payload. It spares reading the echoes that lack its words. */
+export function echoGuards(text: string, texts: EventTexts): Leaf[] {
+  if (!maySpanMembers(text) || hasEscape(text) || text.includes('\\')) return []
+  const words = [...new Set(text.match(/[\w./-]{3,}/g))]
+  return [...new Set([words.at(-1), longestOf(['', ...words])])].flatMap((word) =>
+    word ? { ...containsLeaf(word, texts), needle: null, holds: () => true } : [],
+  )
 }
 
 /** For values alone. The copy of a line is parsed only if no other value has the text. */
@@ -125,6 +142,9 @@ export function wordLeaf(text: string, values: EventTexts, copy: EventTexts): Le
     },
     testOf(column) {
       if (column.kind === 'copy') return { ...test, isUnsure: !isForLineAsWritten }
+      if (isEcho(column)) return isForLineAsWritten ? echoTestOf(text) : null
+      // An echo also has the keys of its fields.
+      if (text.includes('=') && foldCase(column.shape).includes(foldCase(text))) return UNSURE
       return isOfPayload(column) ? test : null
     },
   }
@@ -149,8 +169,9 @@ export function printedLeaf(part: string, shown: EventTexts): Leaf {
       return isOneWord || printed.isIn(eventJson(event, position))
     },
     testOf(column) {
-      if (test !== null) return { ...withKeys(column, test), isUnsure: true }
-      return column.kind === 'topic' ? { isUnsure: true } : null
+      if (test === null) return column.kind === 'topic' ? UNSURE : null
+      const own = withKeys(column, test, inColumns!)
+      return own && { ...own, isUnsure: true }
     },
   }
 }
@@ -164,7 +185,11 @@ export function patternLeaves(filter: string): Leaf[] {
   const word = longestOf(value.split(/[^A-Za-z ]+/)).trim()
   const hasWord = { need: [textTokensOf(word)], needle: needleFor(word) }
   return [
-    { needle: null, holds: () => true, testOf: (column) => grouping.testOf(column) && hasWord },
+    {
+      needle: null,
+      holds: () => true,
+      testOf: (column) => grouping.testOf(column) && (isEcho(column) ? {} : hasWord),
+    },
     {
       needle: null,
       holds,
@@ -188,9 +213,10 @@ function textTestOf(text: string, sought: string, texts: EventTexts): TextTest {
   }
 }
 
-function withKeys({ shape }: Column, test: TextTest): ColumnTest {
-  const keys = Buffer.from(shape)
-  return test.passes(keys, 0, keys.length) ? {} : test
+function withKeys(column: Column, test: TextTest, text: string): ColumnTest | null {
+  const keys = Buffer.from(column.shape)
+  if (test.passes(keys, 0, keys.length)) return {}
+  return isEcho(column) ? echoTestOf(text) : test
 }
 
 export const needleFor = (text: string): Needle | null => (text === '' ? null : new Needle(text))
