@@ -118,6 +118,35 @@ export const COMMANDS = /** @type {const} */ ({
       concurrency: ['N', ''],
     },
   },
+  ship: {
+    summary: 'follows log files, and stores each record once with its time, level and fields',
+    operand: 'path',
+    options: {
+      path: ['FILE', 'a file, a folder or a quoted glob; may be repeated', 'many'],
+      exclude: [
+        'GLOB',
+        "leave out these files or folders, such as 'audit' or '*.bak'; may be repeated",
+        'many',
+      ],
+      topic: ['NAME', 'topic of the lines (logs, or logs.CONTAINER for a pod; or TOPIC)'],
+      source: ['NAME', 'source of the lines (none)'],
+      zone: ['ZONE', "zone of times without one, such as UTC or Asia/Jakarta (this machine's)"],
+      'time-format': ['FORMAT', "the format of the times, such as '%d/%m/%Y %H:%M:%S'"],
+      'dry-run': 'show the first records, and publish nothing',
+      once: 'read the files from their beginning to their present end, and exit',
+      complete: 'with --once: publish the last line, too, if it has no newline',
+      emptied: 'the file was emptied, and has the same lines again',
+      'file-id': ['NAME', 'name of a single file inside the ids (its inode number)'],
+      nodes: NODES,
+      rate: ['N', 'events per second (as many as possible; or RATE_PER_SEC)'],
+      deadline: [
+        'SECONDS',
+        'how long an event is sent again until a node answers (a day; with --once, 30)',
+      ],
+    },
+    notes:
+      'Its client needs the rights publish and read. Stop a `publish --follow` of the same files first.',
+  },
   tail: {
     summary: 'shows new events, one line each, until Ctrl-C',
     operand: 'topic',

@@ -41,8 +41,11 @@ if (name === undefined || name === '--help' || name === '-h' || name === 'help')
   const runsNode = name === 'node' && parameters.length === 0
   if (node === process.execPath) {
     if (runsNode) restartWithNodeFlags()
-    if (name === 'publish' && parameters.includes('--follow') && !IS_WINDOWS)
-      restartWithNodeFlags(FOLLOWER_FLAGS)
+    const follows =
+      name === 'ship'
+        ? !parameters.includes('--once')
+        : name === 'publish' && parameters.includes('--follow')
+    if (follows && !IS_WINDOWS) restartWithNodeFlags(FOLLOWER_FLAGS)
     // Node.js keeps what it has compiled, so the next command starts in half the time.
     module.enableCompileCache?.()
     // The package has JavaScript. With this, errors still name the lines of the TypeScript.

@@ -57,9 +57,16 @@ async function change(
   print(`before: ${wanted.topic}: ${limitsText(before)}`)
   print(`${yes ? 'now:   ' : 'after: '} ${wanted.topic}: ${limitsText(after)}`)
   if (after?.would_forget !== undefined) {
-    const { events, bytes, more } = after.would_forget
+    const { events, bytes, more, freed_bytes, id_bytes = 0 } = after.would_forget
     const count = `${more ? 'more than ' : ''}${events.toLocaleString('en')} events`
     print(`this rule would forget ${count} (${sizeText(bytes)}) now`)
+    const until = after.max_id_age_sec
+      ? 'until they expire'
+      : 'for ever, unless you add --max-id-age'
+    if (freed_bytes !== undefined)
+      print(
+        `on each node, that frees about ${sizeText(freed_bytes)} of disk; their ids keep about ${sizeText(id_bytes)} ${until}`,
+      )
   }
   const scheduled = preview!.after?.would_forget?.scheduled
   if (scheduled)

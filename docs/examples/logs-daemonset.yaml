@@ -34,8 +34,8 @@ spec:
       containers:
         - name: sekali-logs
           image: registry.example.com/sekali:0.5.0
-          command: [sekali, publish]
-          args: [--lines, '/var/log/pods/*/*/*.log', --parse, --follow, --source, '$(NODE_NAME)']
+          command: [sekali, ship]
+          args: ['/var/log/pods/*/*/*.log', --source, '$(NODE_NAME)']
           env:
             - name: NODE_NAME
               valueFrom: { fieldRef: { fieldPath: spec.nodeName } }

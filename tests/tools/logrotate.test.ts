@@ -1,4 +1,5 @@
-// One `sekali publish` follows the files of a machine, while logrotate rotates them and the command is killed.
+// One command follows the files of a machine, while logrotate rotates them and the command is killed. The first
+// is `publish` of release 0.5, and each later one `ship` or `publish`.
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -6,11 +7,14 @@ import fs from 'node:fs'
 import path from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import { expect, onTestFinished, test } from 'vitest'
+import { seededRandom } from '../../cluster/commands/publish/synthetic.ts'
 import { clusterOfFile, directoryOfFile } from '../fixture.ts'
+import { checkOut } from '../released/releases.ts'
 import { volume } from '../volume.ts'
 import { program, run } from './programs.ts'
 
 const SEKALI = path.join(import.meta.dirname, '../../cluster/sekali.mjs')
+const PUBLISH = ['publish', '--parse', '--follow', '--lines']
 const FILES = volume(20, 200)
 const LATE_FILES = FILES / 5
 const KILLS = volume(4, 20)
@@ -30,6 +34,8 @@ const sekali = cluster.client()
 const written = new Map<string, number>()
 
 test('each line that is still in some file is in exactly one event', async () => {
+  const random = seededRandom(1)
+  const released = releasedCommand()
   const writers = Array.from({ length: FILES - LATE_FILES }, (_, index) => new Writer(index))
   let turn = 0
   const writing = setInterval(() => {
@@ -50,7 +56,11 @@ test('each line that is still in some file is in exactly one event', async () =>
   const peaks: number[] = []
 
   for (let round = 0; round < KILLS; round++) {
-    const command = start()
+    const command = start(
+      round === 0
+        ? [released, ...PUBLISH]
+        : [SEKALI, ...(round === 1 || random() < 0.5 ? ['ship'] : PUBLISH)],
+    )
     await command.ships(writers[0]!.write())
     appear()
     if (round % 4 === 0) await rotate(2)
@@ -61,7 +71,7 @@ test('each line that is still in some file is in exactly one event', async () =>
     appear()
     await rotate([0, 1, 0, 2][round % 4]!)
   }
-  const command = start()
+  const command = start([SEKALI, ...PUBLISH])
   await command.ships(writers[0]!.write())
   clearInterval(writing)
   const { existing, torn } = readFiles()
@@ -129,9 +139,22 @@ async function logrotate(): Promise<void> {
   expect(code, output).toBe(0)
 }
 
-function start() {
-  const env = { ...process.env, SEKALI_NODES: cluster.urls[0], XDG_STATE_HOME: directory }
-  const command = [SEKALI, 'publish', '--lines', `${logs}/**/*.log`, '--parse', '--follow']
+function releasedCommand(): string {
+  const code = fs.mkdtempSync(path.join(directory, 'release-'))
+  checkOut('856617d', code)
+  fs.symlinkSync(path.join(SEKALI, '../../node_modules'), path.join(code, 'node_modules'))
+  return path.join(code, 'cluster/sekali.mjs')
+}
+
+function start(words: readonly string[]) {
+  // With SEKALI_SETUP, the release does not install its dependencies over ours.
+  const env = {
+    ...process.env,
+    SEKALI_SETUP: '1',
+    SEKALI_NODES: cluster.urls[0],
+    XDG_STATE_HOME: directory,
+  }
+  const command = [...words, `${logs}/**/*.log`]
   const child = spawn(process.execPath, command, { env, stdio: ['ignore', 'ignore', 'pipe'] })
   const closed = once(child, 'close')
   onTestFinished(() => void child.kill('SIGKILL'))

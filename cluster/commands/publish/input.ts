@@ -3,13 +3,18 @@
 // It also says how much has been read, and ends early when the user wants to stop.
 
 import { statSync } from 'node:fs'
+import { resolve } from 'node:path'
 import { performance } from 'node:perf_hooks'
 import type { TimeOptions } from '../../../client/contract/logs/log-time.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import { Follower } from '../../shipper/files/follow.ts'
 import { Once, type OnceOptions } from '../../shipper/files/once.ts'
 import { kindOf, type Match, search } from '../../shipper/files/patterns.ts'
-import { Destination, type DestinationOptions } from '../../shipper/lines/destination.ts'
+import {
+  DEFAULT_TOPIC,
+  Destination,
+  type DestinationOptions,
+} from '../../shipper/lines/destination.ts'
 import { streamEvents } from '../../shipper/lines/stream.ts'
 import type { Source, SourceItem } from '../../shipper/outgoing.ts'
 import { CommandError, UsageError } from '../common/args.ts'
@@ -55,7 +60,7 @@ export async function lineInput(
   const kinds = paths.map(kindOf)
   const hasMany = paths.length > 1 || kinds[0] === 'folder' || kinds[0] === 'glob'
   if (hasMany && options.fileId !== null)
-    throw new UsageError('--file-id names one file, so it needs one --lines FILE')
+    throw new UsageError('--file-id names one file, so it needs one FILE')
   if (hasMany && kinds.includes('stream'))
     throw new UsageError('standard input or a pipe must be the only --lines')
   const destination = new Destination({ ...options, tell: eachOnce(options.tell) }, times, hasMany)
@@ -68,14 +73,18 @@ export async function lineInput(
   }
   await only?.close()
   if (follow) {
-    const batches = new Follower({ ...wanted, ...clock }, destination).batches(stop)
+    const batches = afterCheck(
+      destination,
+      paths,
+      new Follower({ ...wanted, ...clock }, destination).batches(stop),
+    )
     return { ...input, source: itemsOf(batches, stop, true), share: () => null }
   }
   const once = new Once(wanted, destination)
   async function* batches(): AsyncGenerator<SourceItem[]> {
     const matches = new Map<string, Match>()
     for (const pattern of paths) {
-      const found = search(pattern, paths)
+      const found = search(pattern, paths, options.exclude)
       for (const match of found.matches)
         if (!matches.has(match.realPath)) matches.set(match.realPath, match)
       for (const note of found.notes) destination.options.tell(note)
@@ -83,7 +92,23 @@ export async function lineInput(
     }
     yield* once.batches([...matches.values()])
   }
-  return { ...input, source: itemsOf(batches(), stop), share: once.share }
+  return {
+    ...input,
+    source: itemsOf(afterCheck(destination, paths, batches()), stop),
+    share: once.share,
+  }
+}
+
+/** `ship` ends at its start if it may not read. The topics of pods are checked as their files are found. */
+async function* afterCheck(
+  destination: Destination,
+  paths: readonly string[],
+  batches: AsyncIterable<readonly SourceItem[]>,
+): AsyncGenerator<readonly SourceItem[]> {
+  const { topic } = destination.options
+  const areOfPods = paths.some((path) => /\/log\/(?:pods|containers)\b/.test(resolve(path)))
+  if (topic !== null || !areOfPods) await destination.needRead(topic ?? DEFAULT_TOPIC)
+  yield* batches
 }
 
 function isVirtual(path: string): boolean {

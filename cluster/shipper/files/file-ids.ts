@@ -53,11 +53,11 @@ async function idsOf(
   const { destination } = registry
   const { source, fileId, topic: named } = destination.options
   // The file of a pod stays in the default topic if it has begun there.
-  const firstId = new LineIds(fileId ?? life).next(first)
+  const { id, shipId } = new LineIds(fileId ?? life).both(first)
   const hasBegun =
     named === null &&
     registry.topic !== DEFAULT_TOPIC &&
-    (await destination.has(DEFAULT_TOPIC, firstId))
+    (await destination.has(DEFAULT_TOPIC, id, shipId))
   const topic = hasBegun ? DEFAULT_TOPIC : registry.topic
   if (fileId !== null || source === '' || isKnown) return { topic, fileId: fileId ?? life }
   // Machines that were made from one image give their files the same inode numbers.

@@ -4,6 +4,7 @@
 
 import path from 'node:path'
 import type { Destination } from '../lines/destination.ts'
+import { exclusionOf } from './exclusions.ts'
 import { CLOSED, type Match, search } from './patterns.ts'
 import { nameFor, recall, remember, stateDirectory } from './state-files.ts'
 import type { Walk } from './walk.ts'
@@ -38,7 +39,12 @@ export class PatternWatch {
     this.#options = options
     const name = nameFor(path.resolve(pattern), options.destination.options.topic)
     this.#file = path.join(stateDirectory(), 'patterns', name)
-    this.memory = recall<Memory>(this.#file) ?? { sinceMs: options.startedMs, matches: [] }
+    const { sinceMs = options.startedMs, matches = [] } = recall<Memory>(this.#file) ?? {}
+    const isExcluded = exclusionOf(options.destination.options.exclude)
+    this.memory = {
+      sinceMs,
+      matches: matches.filter((one) => !isExcluded(one.path) && !isExcluded(one.realPath)),
+    }
   }
 
   get folders(): number {
@@ -53,7 +59,7 @@ export class PatternWatch {
     if (last !== null && nowMs() - last.atMs < SEARCH_EVERY_MS && last.walk?.isCurrent())
       return false
     const { sinceMs, matches: earlier } = this.memory
-    const found = search(this.#pattern, paths)
+    const found = search(this.#pattern, paths, destination.options.exclude)
     for (const note of found.notes) tell(note)
     for (const { place, reason } of found.faults) {
       // A log is missing for a moment while it is rotated.

@@ -2,6 +2,7 @@
 
 import { readlinkSync, realpathSync, statSync } from 'node:fs'
 import path from 'node:path'
+import { exclusionOf } from './exclusions.ts'
 import { orElse } from './listing.ts'
 import { stateDirectory } from './state-files.ts'
 import { Walk } from './walk.ts'
@@ -36,15 +37,22 @@ export interface Search {
 }
 
 /** `all`: the patterns of the command. */
-export function search(pattern: string, all: readonly string[]): Search {
+export function search(
+  pattern: string,
+  all: readonly string[],
+  exclude?: readonly string[],
+): Search {
+  const isExcluded = exclusionOf(exclude)
   const walk = walkOf(pattern)
   const isNamed = walk === null
   const state = orElse(stateDirectory(), () => realpathSync(stateDirectory())) + path.sep
   const matches = new Map<string, Match>()
   const faults: Search['faults'][number][] = []
   for (const file of isNamed ? [path.resolve(pattern)] : [...walk.found].sort()) {
+    if (isExcluded(file)) continue
     try {
       const realPath = realpathSync.native(file)
+      if (isExcluded(realPath)) continue
       if (!statSync(realPath).isFile() || realPath.startsWith(state)) continue
       if (realPath !== file) walk?.watch(path.dirname(realPath))
       if (!matches.has(realPath)) matches.set(realPath, { path: file, realPath, isNamed })
@@ -60,13 +68,15 @@ export function search(pattern: string, all: readonly string[]): Search {
     }
   }
   if (matches.size === 0 && !isNamed) faults.push({ place: pattern, reason: 'matches no file' })
-  for (const place of walk?.closed ?? []) faults.push({ place, reason: CLOSED })
+  if (isNamed && isExcluded(path.resolve(pattern)))
+    faults.push({ place: pattern, reason: 'is left out by --exclude' })
+  for (const place of walk?.closed ?? [])
+    if (!isExcluded(place)) faults.push({ place, reason: CLOSED })
   const notes = [...(walk?.links ?? [])]
-    .filter((link) => !all.some((other) => path.resolve(other).startsWith(link)))
-    .map(
-      (link) =>
-        `${link} is a link to a folder, which is not searched; give it a --lines of its own`,
+    .filter(
+      (link) => !isExcluded(link) && !all.some((other) => path.resolve(other).startsWith(link)),
     )
+    .map((link) => `${link} is a link to a folder, which is not searched; name it by itself`)
   return { matches: [...matches.values()], faults, notes, walk }
 }
 

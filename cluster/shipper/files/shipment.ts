@@ -135,14 +135,29 @@ export class Shipment {
       if (found[0] && new LineIds(fileId, checkpoint.chain).next(found[0]) === checkpoint.id) {
         this.#cursor = cursor
         lines = found
+        checkpoint.stem ??= await stemBefore(checkpoint, file, fileId)
       } else cursor.end()
     }
     this.#events = await destination.eventsOf({
       ...{ topic, fileId, name: file.name, origin: originOf(path), isLive: follows },
+      isFile: true,
       resumed: lines.length > 0 ? checkpoint : undefined,
       storedTo: lines.length > 0 ? STORED_TO.get(checkpoint!) : undefined,
       newFrom: Math.max(joinedTo, checkpoint?.readTo ?? lives.newFrom),
     })
     return lines
   }
+}
+
+/** It sends nothing: lines whose ids have expired must not come back. */
+async function stemBefore({ offset }: Checkpoint, file: LogFile, fileId: string): Promise<string> {
+  const cursor = new LineCursor(file)
+  const ids = new LineIds(fileId)
+  for (let isThere = false; !isThere; await nextTurn()) {
+    const lines = await cursor.nextLines()
+    for (const line of lines) if (line.offset < offset) ids.next(line)
+    isThere = (lines.at(-1)?.offset ?? offset) >= offset
+  }
+  cursor.end()
+  return ids.stem
 }

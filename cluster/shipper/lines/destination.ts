@@ -3,6 +3,7 @@
 import { hostname } from 'node:os'
 import type { TimeOptions } from '../../../client/contract/logs/log-time.ts'
 import type { Sekali } from '../../../client/sekali.ts'
+import { CommandError } from '../../commands/common/args.ts'
 import type { RawLine } from '../../commands/input/lines.ts'
 import { Findings } from './findings.ts'
 import { LineIds } from './line.ts'
@@ -19,6 +20,10 @@ export interface DestinationOptions {
   readonly fileId: string | null
   /** Null if there is no cluster to ask. It must give payloads as text. */
   readonly sekali?: Pick<Sekali, 'seen' | 'get'> | null
+  /** The lines get the ids of `ship` (line.ts). */
+  readonly isShip?: boolean | undefined
+  /** Globs. */
+  readonly exclude?: readonly string[] | undefined
   /** The addresses of the cluster. */
   readonly nodes?: string
   /** For what the user should know. */
@@ -28,7 +33,7 @@ export interface DestinationOptions {
 export interface Input
   extends Pick<
     LineOptions,
-    'topic' | 'fileId' | 'newFrom' | 'resumed' | 'storedTo' | 'origin' | 'ifConflict'
+    'topic' | 'fileId' | 'isFile' | 'newFrom' | 'resumed' | 'storedTo' | 'origin' | 'ifConflict'
   > {
   /** For messages. */
   readonly name: string
@@ -55,6 +60,7 @@ export class Destination {
     const times = this.#times && { ...this.#times, isLive, isFormatOptional: hasMany }
     const isBare = times === undefined && !hasMany
     const store = isBare ? this.#unchecked(input.topic) : await this.#store(input.topic)
+    await this.needRead(input.topic)
     if (times && sekali && !store) {
       tell(
         `this client may not read ${input.topic}, so each line of a stack trace is an event of its own`,
@@ -68,15 +74,24 @@ export class Destination {
     })
   }
 
+  async needRead(topic: string): Promise<void> {
+    if (!this.options.isShip || !this.options.sekali || (await this.#store(topic))) return
+    // The right may be granted while the command runs.
+    this.#stores.delete(topic)
+    throw new CommandError(
+      `this client needs the right read for ${topic}, to see which lines are stored. \`publish --lines\` works without it`,
+    )
+  }
+
   /** A checkpoint holds only for a command with the same scope. */
   async scopeOf(topic: string): Promise<string> {
     const cluster = (await this.#store(topic)) === null ? this.options.nodes : 'verified'
     return `${this.#times ? 'parsed' : 'bare'} ${cluster}`
   }
 
-  /** Undefined if this client cannot know. */
-  async has(topic: string, id: string): Promise<boolean | undefined> {
-    return (await (await this.#store(topic))?.has([{ id }]))?.[0]
+  /** Any of them. Undefined if this client cannot know. */
+  async has(topic: string, ...ids: string[]): Promise<boolean | undefined> {
+    return (await (await this.#store(topic))?.has(ids))?.includes(true)
   }
 
   /** The source of the event that this first line has. Null without an event, and undefined if that is not known. */
@@ -85,7 +100,7 @@ export class Destination {
     fileId: string,
     first: RawLine,
   ): Promise<string | null | undefined> {
-    return (await this.#store(topic))?.sourceOf(new LineIds(fileId).next(first))
+    return (await this.#store(topic))?.sourceOf(new LineIds(fileId).both(first))
   }
 
   async #store(topic: string): Promise<LineStore | null> {
@@ -97,6 +112,7 @@ export class Destination {
   }
 
   #unchecked(topic: string): LineStore | null {
-    return this.options.sekali ? new LineStore(this.options.sekali, topic) : null
+    const { sekali, isShip = false } = this.options
+    return sekali ? new LineStore(sekali, topic, isShip) : null
   }
 }

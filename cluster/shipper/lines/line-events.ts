@@ -2,6 +2,7 @@
 // stored, and hands the others to the records.
 
 import { TimeZone } from '../../../client/contract/logs/time-zone.ts'
+import { SekaliError } from '../../../client/errors.ts'
 import { lossyTextOf, type RawLine, textOf } from '../../commands/input/lines.ts'
 import type { SourceItem } from '../outgoing.ts'
 import { Findings } from './findings.ts'
@@ -12,11 +13,14 @@ import {
   type ParseOptions,
   type ParserState,
 } from './line-parser.ts'
+import { OtherIds } from './other-ids.ts'
 import { type RecordOptions, Records } from './records.ts'
 import { asUnknown, StoredLines } from './stored-lines.ts'
 
 export interface LineOptions extends RecordOptions {
   readonly fileId: string
+  /** Only a file can also be read by the other command. */
+  readonly isFile?: boolean
   /** Only with `--parse`. */
   readonly times: ParseOptions | undefined
   /** From this offset on, the file has grown since it was last read. */
@@ -33,6 +37,8 @@ export type LastLine = Pick<Line, 'id' | 'offset'>
 /** A line that begins an event. Every record that begins before it is stored. */
 export interface Checkpoint extends Pick<Line, 'id' | 'number' | 'offset' | 'chain'> {
   readonly parser: ParserState | undefined
+  /** As in its line. The checkpoints of release 0.5 lack it. */
+  stem?: string
   /** The id of the last event. A cluster that lacks it is another one, or was restored. */
   readonly storedId: string
   /** The lines that begin before this offset had been read. */
@@ -47,20 +53,24 @@ export class LineEvents {
   readonly #ids: LineIds
   readonly #parser: LineParser | undefined
   readonly #records: Records
-  readonly #stored: StoredLines | undefined
+  #stored: StoredLines | undefined
   /** For each stream whose record may still go on: the line that begins its event, and its last line. */
   readonly #open = new Map<
     string,
     { readonly start: Omit<Checkpoint, 'storedId' | 'readTo'>; number: number }
   >()
   readonly #told = new Set<string>()
+  readonly #others: OtherIds | undefined
+  /** Some lines were not sent, because the cluster did not say whether it has them. */
+  #hasSkipped = false
   #readTo: number
 
   constructor(options: LineOptions) {
     const { fileId, resumed, times, findings, store, origin } = options
     this.#options = options
     this.#readTo = resumed?.readTo ?? 0
-    this.#ids = new LineIds(fileId, resumed?.chain)
+    this.#ids = new LineIds(fileId, resumed?.chain, resumed?.stem)
+    this.#others = store && options.isFile ? new OtherIds(store) : undefined
     this.#parser = times && new LineParser(times, findings, resumed?.parser)
     this.#records = new Records(options)
     // A bare line has the same payload each time, so it can just be sent again.
@@ -77,9 +87,18 @@ export class LineEvents {
       this.#parser?.notes(false) ?? (raws[0]!.number === 1 && wouldGain(lines) ? [WOULD_GAIN] : []),
     )
 
-    const stored = await (this.#stored?.among(lines) ?? this.#storedOtherwise(lines, raws))
+    const hasOther = (await this.#others?.among(lines)) ?? []
+    if (hasOther instanceof SekaliError) return this.#skip(lines, hasOther)
+    // Bare lines can be in the records of `ship`.
+    if (hasOther.includes(true))
+      this.#stored ??= new StoredLines(this.#options.store!, this.#options.findings)
+    const stored = await (this.#stored?.among(lines, hasOther) ??
+      this.#storedOtherwise(lines, raws))
     const items: SourceItem[] = stored.size === 0 ? [] : [{ type: 'stored', count: stored.size }]
     for (const line of lines) this.#take(line, stored.get(line), items)
+    const last = lines.findLastIndex((line) => stored.get(line) === 'first')
+    if (last !== -1)
+      this.#records.storedId = this.#options.store!.idOf(lines[last]!, hasOther[last])
     const { number, id, offset } = lines.at(-1)!
     this.last = { id, offset }
     for (const [stream, record] of this.#open) {
@@ -93,6 +112,7 @@ export class LineEvents {
   /** No more lines are there for now. A record that has not grown since the last pause is sent. */
   pause(): SourceItem[] {
     this.#stored?.caughtUp()
+    if (this.#others) this.#others.hasCaughtUp = true
     this.#parser?.wait()
     return this.#records.pause()
   }
@@ -114,12 +134,13 @@ export class LineEvents {
 
   /** An event may not be stored. */
   get hasFailed(): boolean {
-    return this.#records.hasFailed
+    return this.#records.hasFailed || this.#hasSkipped
   }
 
   /** Only when all events so far have their outcomes. */
   checkpoint(): Checkpoint | undefined {
-    const { storedId, hasFailed, firstUnsent } = this.#records
+    const { hasFailed } = this
+    const { storedId, firstUnsent } = this.#records
     const [start] = [...this.#open.values()]
       .map(({ start }) => start)
       .sort((a, b) => a.offset - b.offset)
@@ -130,15 +151,28 @@ export class LineEvents {
       : undefined
   }
 
+  /** They fail as if they had been sent in vain, so a follower reads them again later. */
+  #skip(lines: readonly Line[], error: SekaliError): SourceItem[] {
+    if (this.#stored !== undefined && !this.#others!.hasCaughtUp) throw error
+    const items: SourceItem[] = []
+    const reason = `${error.code}: ${error.message}`
+    this.#hasSkipped = true
+    for (const { stream, number } of lines) {
+      this.#records.close(stream, items)
+      items.push({ type: 'bad', place: `${this.#options.label}line ${number}`, reason })
+    }
+    return items
+  }
+
   #take(line: Line, stored: 'first' | 'rest' | undefined, items: SourceItem[]): void {
-    const { id, number, offset, chain, stream, parsed, fault } = line
+    const { id, number, offset, chain, stem, stream, parsed, fault } = line
     const isJoined =
       stored === undefined ? this.#options.joins && parsed?.continues : stored === 'rest'
     const record = this.#open.get(stream)
     if (isJoined) this.joinedTo = offset + line.bytes.length + 1
     if (!isJoined)
       this.#open.set(stream, {
-        start: { id, number, offset, chain, parser: parsed?.before },
+        start: { id, number, offset, chain, stem, parser: parsed?.before },
         number,
       })
     else if (record !== undefined) record.number = number
@@ -146,7 +180,6 @@ export class LineEvents {
     else if (stored === undefined && offset < (this.#options.resumed?.readTo ?? 0)) return
     this.#readTo = Math.max(this.#readTo, offset + 1)
 
-    if (stored === 'first') this.#records.storedId = id
     const { storedTo } = this.#options
     // A half line has another id once it is completed.
     const isNew = stored === undefined && offset >= (storedTo?.offset ?? 0) && id !== storedTo?.id
@@ -159,12 +192,15 @@ export class LineEvents {
 
   #lineOf(raw: RawLine, fault: string | undefined): Line {
     const { number, offset, bytes, length, zeros = 0 } = raw
-    const { chain } = this.#ids
+    const { chain, stem } = this.#ids
+    const { id, shipId } = this.#ids.both(raw)
     const exact = textOf(raw)
     const text = exact ?? lossyTextOf(raw)
     const parsed = this.#parser?.parse(text, number)
     return {
-      id: this.#ids.next(raw),
+      id,
+      shipId,
+      stem,
       number,
       offset,
       chain,
@@ -187,7 +223,7 @@ export class LineEvents {
       ({ isUtf8, fault }, at) => !isUtf8 || fault === NO_NEWLINE || raws[at]!.zeros,
     )
     const has =
-      doubtful.length === 0 ? [] : await this.#options.store?.has(doubtful).catch(asUnknown)
+      doubtful.length === 0 ? [] : await this.#options.store?.hasOwnIds(doubtful).catch(asUnknown)
     return new Map(doubtful.filter((_, at) => has?.[at]).map((line) => [line, 'first']))
   }
 

@@ -6,14 +6,24 @@
 // - If a file is published again, also after it has grown, each line is still stored once.
 // - Two files with one id share only the lines before their first difference.
 // - Equal lines in different places are different events.
+//
+// `ship` writes the same hash as `STEM-NUMBER-CHECK`, which nodes keep in runs. STEM is the HASH of the first line in
+// a block of 256, NUMBER counts within the block, and CHECK has the first 32 bits of the line's own HASH.
 
 import { hash } from 'node:crypto'
 import { REQUEST_LIMITS } from '../../../client/contract/api/limits.ts'
 import type { RawLine } from '../../commands/input/lines.ts'
 import type { Parsed } from './line-parser.ts'
 
-export interface Line {
+export interface BothIds {
+  /** Of `publish --lines`. The state directory knows a line by this one. */
   readonly id: string
+  readonly shipId: string
+}
+
+export interface Line extends BothIds {
+  /** That of the line before it. */
+  readonly stem: string
   readonly number: number
   readonly offset: number
   /** The hash of all lines before it. */
@@ -35,16 +45,27 @@ export interface Line {
 /** Nodes would refuse an event with a longer line. */
 export const LINE_BYTES_MAX = REQUEST_LIMITS.eventBytesMax
 const HASH_HEX_DIGITS = 32
+const CHECK_HEX_DIGITS = 8
+const BLOCK_LINES = 256
+const scratch = Buffer.allocUnsafeSlow(4_096)
 
 /** For the lines of one file, in their order. */
 export class LineIds {
   chain: string
+  stem: string
 
-  constructor(fileId: string, chain = hash('sha256', fileId)) {
+  constructor(fileId: string, chain = hash('sha256', fileId), stem = '') {
+    this.stem = stem
     this.chain = chain
   }
 
-  next({ offset, length, zeros, bytes }: RawLine): string {
+  both(line: RawLine): BothIds {
+    const id = this.next(line)
+    const check = this.chain.slice(0, CHECK_HEX_DIGITS)
+    return { id, shipId: `${this.stem}-${(line.number - 1) % BLOCK_LINES}-${check}` }
+  }
+
+  next({ number, offset, length, zeros, bytes }: RawLine): string {
     // Of a line that is too long, only the beginning is kept. So its length is part of the hash, too.
     const kept = zeros
       ? Buffer.concat([Buffer.alloc(Math.min(zeros, LINE_BYTES_MAX)), bytes]).subarray(
@@ -52,7 +73,12 @@ export class LineIds {
           LINE_BYTES_MAX,
         )
       : bytes
-    this.chain = hash('sha256', Buffer.concat([Buffer.from(`${this.chain}:${length}:`), kept]))
+    const head = `${this.chain}:${length}:`
+    const size = head.length + kept.length
+    const input = size > scratch.length ? Buffer.allocUnsafe(size) : scratch
+    input.set(kept, input.write(head, 'latin1'))
+    this.chain = hash('sha256', new Uint8Array(input.buffer, input.byteOffset, size))
+    if (number % BLOCK_LINES === 1) this.stem = this.chain.slice(0, HASH_HEX_DIGITS)
     return `${offset}-${this.chain.slice(0, HASH_HEX_DIGITS)}`
   }
 }

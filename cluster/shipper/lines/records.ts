@@ -167,7 +167,8 @@ export class Records {
     const first = lines[0]!
     const { timeNs = 0n } = first.parsed ?? {}
     const payload = isBare ? barePayload(first) : payloadOf(lines.slice(0, count), origin)
-    const event: Event = { topic, event_id: first.id, payload }
+    const id = store?.idOf(first) ?? first.id
+    const event: Event = { topic, event_id: id, payload }
     if (source !== '') event.source = source
     if (timeNs !== 0n) event.timestamp = timestampOf(timeNs)
     const place = this.#placeOf(lines)
@@ -179,10 +180,10 @@ export class Records {
       if (isBare) findings.bare += 1
       // It stays so if the stored event cannot be read.
       chain.isBroken = true
-      const rest = outcome.conflict && joins ? await store?.restOf(first) : null
+      const rest = outcome.conflict && joins ? await store?.restOf(id) : null
       chain.isBroken = false
       this.#unsettled -= 1
-      this.storedId = first.id
+      this.storedId = id
       if (outcome.conflict && ifConflict) return [{ type: 'bad', place, reason: ifConflict }]
       if (rest) chain.rest = rest
       return this.#rest(chain, lines.slice(rest ? 1 : count))

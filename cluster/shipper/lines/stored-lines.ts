@@ -6,7 +6,7 @@
 import { SekaliError } from '../../../client/errors.ts'
 import type { Sekali } from '../../../client/sekali.ts'
 import type { PayloadText } from '../../commands/common/payload-text.ts'
-import type { Line } from './line.ts'
+import type { BothIds, Line } from './line.ts'
 import { INTERRUPTION_LINES_MAX } from './line-parser.ts'
 
 const FRESH = { consistency: 'linearizable' } as const
@@ -15,16 +15,18 @@ const FRESH = { consistency: 'linearizable' } as const
 export class LineStore {
   readonly #sekali: Pick<Sekali, 'seen' | 'get'>
   readonly #topic: string
+  readonly isShip: boolean
 
   /** The client must give payloads as text. */
-  constructor(sekali: Pick<Sekali, 'seen' | 'get'>, topic: string) {
+  constructor(sekali: Pick<Sekali, 'seen' | 'get'>, topic: string, isShip: boolean) {
+    this.isShip = isShip
     this.#sekali = sekali
     this.#topic = topic
   }
 
   async mayRead(): Promise<boolean> {
     try {
-      await this.has([{ id: '0' }])
+      await this.has(['0'])
       return true
     } catch (error) {
       if (error instanceof SekaliError && error.code === 'forbidden') return false
@@ -32,21 +34,35 @@ export class LineStore {
     }
   }
 
-  async has(lines: readonly Pick<Line, 'id'>[]): Promise<boolean[]> {
-    const ids = lines.map(({ id }) => ({ topic: this.#topic, event_id: id }))
+  /** `isOther`: the one that this command does not send. */
+  idOf({ id, shipId }: BothIds, isOther = false): string {
+    return this.isShip === isOther ? id : shipId
+  }
+
+  hasOwnIds(lines: readonly BothIds[]): Promise<boolean[]> {
+    return this.has(lines.map((line) => this.idOf(line)))
+  }
+
+  hasOtherIds(lines: readonly BothIds[]): Promise<boolean[]> {
+    return this.has(lines.map((line) => this.idOf(line, true)))
+  }
+
+  async has(eventIds: readonly string[]): Promise<boolean[]> {
+    const ids = eventIds.map((id) => ({ topic: this.#topic, event_id: id }))
     return (await this.#sekali.seen(ids, FRESH)).map(({ position }) => position !== null)
   }
 
   /** Null without such an event, and undefined if its content is forgotten. */
-  async sourceOf(id: string): Promise<string | null | undefined> {
-    const [isStored] = await this.has([{ id }])
-    if (!isStored) return null
+  async sourceOf(line: BothIds): Promise<string | null | undefined> {
+    const ids = [line.id, line.shipId]
+    const id = ids[(await this.has(ids)).indexOf(true)]
+    if (id === undefined) return null
     const event = await this.#sekali.get(this.#topic, id, FRESH)
     return event === null ? undefined : (event.source ?? '')
   }
 
-  /** The lines that the event of this line has after it. Null if its content is forgotten. */
-  async restOf({ id }: Line): Promise<Rest | null> {
+  /** The lines that this event has after its first one. Null if its content is forgotten. */
+  async restOf(id: string): Promise<Rest | null> {
     const event = await this.#sekali.get(this.#topic, id, FRESH)
     if (event === null) return null
     const { line } = JSON.parse((event.payload as unknown as PayloadText).json)
@@ -96,11 +112,16 @@ export class StoredLines {
     for (const [stream, rest] of this.#rests) if (rest === null) this.#rests.delete(stream)
   }
 
-  /** Each stored line is the first of an event, or in its rest. */
-  async among(lines: readonly Line[]): Promise<Map<Line, 'first' | 'rest'>> {
+  /** Each stored line is the first of an event, or in its rest. `hasOther`: from other-ids.ts. */
+  async among(
+    lines: readonly Line[],
+    hasOther: readonly boolean[],
+  ): Promise<Map<Line, 'first' | 'rest'>> {
     const isAsked =
-      this.#asking === 'all' || (this.#asking === 'sample' && (await this.#hasSample(lines)))
-    const rests = isAsked ? await this.#restsOf(lines) : []
+      hasOther.includes(true) ||
+      this.#asking === 'all' ||
+      (this.#asking === 'sample' && (await this.#hasSample(lines)))
+    const rests = isAsked ? await this.#restsOf(lines, hasOther) : []
     const stored = new Map<Line, 'first' | 'rest'>()
     for (const [at, line] of isAsked || this.#rests.size > 0 ? lines.entries() : []) {
       const rest = rests[at]
@@ -118,19 +139,23 @@ export class StoredLines {
   async #hasSample(lines: readonly Line[]): Promise<boolean> {
     const firsts = lines.filter(({ parsed }) => !parsed?.mayContinue)
     const sample = firsts.filter((_, at) => at % SAMPLE_EVERY === 0 || at === firsts.length - 1)
-    return sample.length > 0 && (await this.#store.has(sample)).includes(true)
+    return sample.length > 0 && (await this.#store.hasOwnIds(sample)).includes(true)
   }
 
   /** Undefined for a line whose id is not stored. */
-  async #restsOf(lines: readonly Line[]): Promise<(Rest | null | undefined)[]> {
-    const has = await this.#store.has(lines)
+  async #restsOf(
+    lines: readonly Line[],
+    hasOther: readonly boolean[],
+  ): Promise<(Rest | null | undefined)[]> {
+    const has = (await this.#store.hasOwnIds(lines)).map((own, at) => own || hasOther[at] === true)
     const hasNext = new Map<string, boolean>()
     const rests: (Rest | Promise<Rest | null> | undefined)[] = lines.map(() => undefined)
     for (let at = lines.length - 1; at >= 0; at--) {
       const line = lines[at]!
       const isAlone =
         has[at + 1] && (hasNext.get(line.stream) ?? at + INTERRUPTION_LINES_MAX < lines.length)
-      if (has[at]) rests[at] = isAlone ? EMPTY : this.#store.restOf(line)
+      if (has[at])
+        rests[at] = isAlone ? EMPTY : this.#store.restOf(this.#store.idOf(line, hasOther[at]))
       hasNext.set(line.stream, has[at]!)
     }
     return Promise.all(rests)

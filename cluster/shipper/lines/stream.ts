@@ -39,7 +39,7 @@ async function eventsOf(
   const { source, fileId } = destination.options
   const topic = destination.options.topic ?? DEFAULT_TOPIC
   const input = { name, topic, origin: {}, isLive: id === null, fileId: fileId ?? id ?? STREAM_ID }
-  if ((fileId ?? id) !== null) return destination.eventsOf(input)
+  if ((fileId ?? id) !== null) return destination.eventsOf({ ...input, isFile: true })
 
   const stored = await destination.sourceOf(topic, STREAM_ID, first)
   const isOwn = stored !== undefined && stored !== source && (source !== '' || stored !== null)

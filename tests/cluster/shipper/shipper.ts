@@ -2,8 +2,10 @@
 
 import {
   appendFileSync,
+  globSync,
   mkdirSync,
   mkdtempSync,
+  readFileSync,
   realpathSync,
   rmSync,
   statSync,
@@ -69,7 +71,7 @@ export async function ship(sekali, paths, options = {}) {
     complete = false,
     emptied = false,
   } = options
-  const { topic = null, source = '', fileId = null, nodes } = options
+  const { topic = null, source = '', fileId = null, nodes, isShip, exclude } = options
   const left = [...(steps ?? [])]
   let [isAsked, nowMs] = [false, Date.now()]
   const stop = {
@@ -100,7 +102,16 @@ export async function ship(sekali, paths, options = {}) {
       clock,
       times: parse ? times : undefined,
     },
-    { topic, source, fileId, nodes, sekali: calls, tell: (text) => told.push(text) },
+    {
+      topic,
+      source,
+      fileId,
+      nodes,
+      isShip,
+      exclude,
+      sekali: calls,
+      tell: (text) => told.push(text),
+    },
     stop,
   )
   const publisher = new Publisher({
@@ -113,6 +124,12 @@ export async function ship(sekali, paths, options = {}) {
     if (error !== kill) throw error
   })
   return { ...publisher.tally, told, notes: [...told, ...input.notes()].join('\n') }
+}
+
+/** The checkpoints of release 0.5 have no stem. */
+export function asOfRelease(state) {
+  for (const file of globSync(`${state}/sekali/files/*/*`))
+    writeFileSync(file, readFileSync(file, 'utf8').replace(/"stem":"\w*",|,"stem":"\w*"/, ''))
 }
 
 /** A folder for logs, a state directory and a cluster, for one test. */

@@ -3,9 +3,21 @@
 // what nobody has asked for yet: a key that a damaged snapshot left behind, a topic's count that was added twice.
 
 import { digestText, EMPTY_SUM, sumOf } from '../../../node/machine/digest-sum.ts'
-import { IS_BORROWED, KEY_SPACE_AT, openCommand } from '../../../node/machine/formats/command.ts'
+import {
+  FINGERPRINT_AT,
+  IS_BORROWED,
+  IS_SHORT,
+  KEY_SPACE_AT,
+  openCommand,
+} from '../../../node/machine/formats/command.ts'
 import { isGap, shareOf } from '../../../node/machine/formats/gaps.ts'
-import { entryPosition, positionsIn } from '../../../node/machine/formats/keys.ts'
+import { hasIdOfLine } from '../../../node/machine/formats/id-shapes.ts'
+import {
+  DEDUP_VALUE_BYTES,
+  entryPosition,
+  positionsIn,
+} from '../../../node/machine/formats/keys.ts'
+import { idKeyOf } from '../../../node/machine/formats/read-set.ts'
 import type { SimNode } from '../world/sim-node.ts'
 import { broken } from './broken.ts'
 import { plainContentOf } from './pack-checks.ts'
@@ -61,11 +73,13 @@ async function contentOf(node: SimNode): Promise<ReadonlyMap<string, Uint8Array>
   let gap = { key: '', next: 0, share: EMPTY_SUM }
   const plain = withoutRuns(node.id, await plainContentOf(node))
   checkReturned(node.id, plain)
+  for (const [key, value] of plain) if (key[0] === 'd') content.set(key, Uint8Array.from(value))
   for (const [key, value] of plain) {
+    if (key[0] === 'd') continue
     if (OWN.includes(key[0]!)) continue
     const cursor = key[0] === 'e' ? openCommand(value) : null
     if (cursor === null || !isGap(cursor)) {
-      content.set(key, cursor === null ? value : withoutLoanMarks(value))
+      content.set(key, cursor === null ? value : shortened(withoutLoanMarks(value), content))
       continue
     }
     const firstPosition = entryPosition(Buffer.from(key, 'latin1'))
@@ -83,6 +97,18 @@ async function contentOf(node: SimNode): Promise<ReadonlyMap<string, Uint8Array>
 
 /** Keys are bytes, one a character. */
 const shown = (key: string): string => JSON.stringify(key)
+
+/** A node that has purged a line before the log format allowed a short tombstone keeps all 16 bytes. So does a key. */
+function shortened(value: Uint8Array, content: Map<string, Uint8Array>): Uint8Array {
+  for (const cursor = openCommand(value); cursor.next(); ) {
+    if (!cursor.isStripped || !hasIdOfLine(cursor)) continue
+    value[cursor.start + KEY_SPACE_AT]! |= IS_SHORT
+    value.fill(0, cursor.start + FINGERPRINT_AT + 4, cursor.start + FINGERPRINT_AT + 16)
+    const own = content.get(Buffer.from(idKeyOf(cursor)).toString('latin1'))
+    for (let end = own?.length ?? 0; end > 0; end -= DEDUP_VALUE_BYTES) own.fill(0, end - 12, end)
+  }
+  return value
+}
 
 /** Only a node whose disk was full has them. */
 function withoutLoanMarks(value: Uint8Array): Uint8Array {

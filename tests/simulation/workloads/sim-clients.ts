@@ -415,9 +415,12 @@ export class SimClients implements Observer {
 export function recordIdsOf(random: Stream, ids: number): string[] {
   const hash = `${random.below(Math.ceil(ids / 20))}`.padStart(32, 'a')
   let index = random.pick([0, 0, 0, 994]) + random.below(6)
-  return Array.from({ length: random.between(1, 8) }, () => {
+  const length = random.between(1, 8)
+  return Array.from({ length }, () => {
     index += random.chance(0.1) ? 2 : 1
-    return `${hash}-${random.chance(0.05) ? '0' : ''}${index - 1}`
+    const id = `${hash}-${random.chance(0.05) ? '0' : ''}${index - 1}`
+    // As `ship` makes them. Parts that overlap can give one number two checks.
+    return length % 3 === 0 ? `${id}-0000000${length}` : id
   })
 }
 

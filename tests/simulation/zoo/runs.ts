@@ -11,8 +11,38 @@ export const RUNS: readonly Plant[] = [
   withoutPower(
     'machine/events/decide.ts',
     'runs: the second part of a request replaces the run of the first',
-    'membersIn(runs.values[run])',
-    'membersIn()',
+    'runs.membersOf(run)',
+    'new Map()',
+  ),
+  withoutPower(
+    'machine/ids/checked-runs.ts',
+    'runs: ids that differ only in their checks are one member',
+    ' + numberIn(key, dashAt + 1, key.length, 16)',
+    '',
+  ),
+  withoutPower(
+    'machine/ids/checked-runs.ts',
+    'runs: an extent with checks goes on across other events',
+    ' || position !== extent.position + count',
+    '',
+  ),
+  withoutPower(
+    'machine/events/decide.ts',
+    'runs: a new run with checks stays out of the filter',
+    ' && members.values().some((position) => position < first)',
+    '',
+  ),
+  runs(
+    'machine/events/decide.ts',
+    'runs: a duplicate of a short tombstone is a conflict',
+    'same < SHORT_FINGERPRINT_BYTES ||',
+    'true ||',
+  ),
+  runs(
+    'machine/formats/stripped.ts',
+    'runs: the tombstone of any id is short',
+    'shortens && hasIdOfLine(cursor)',
+    'shortens',
   ),
   withoutPower(
     'machine/ids/runs.ts',
@@ -35,7 +65,7 @@ export const RUNS: readonly Plant[] = [
   runs(
     'machine/ids/stored-ids.ts',
     'runs: one expired id takes its whole run along',
-    'left.size === 0 ? null : extentsOf(left)',
+    'left.size === 0 ? null : runs.encode(run, left)',
     'null',
   ),
   runs(

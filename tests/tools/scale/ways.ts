@@ -42,7 +42,7 @@ const shipping = (options) => async (url, shape, lines, directory) => {
   const file = path.join(directory, 'shop.log')
   for (let first = 0; first < lines; first += REQUEST_LINES)
     appendFileSync(file, textOf(recordsFrom(shape, first)))
-  const command = [SEKALI, 'publish', '--nodes', url, '--lines', file, ...options]
+  const command = [SEKALI, ...options, file, '--nodes', url]
   const env = { ...process.env, XDG_STATE_HOME: directory }
   await promisify(execFile)(process.execPath, command, { env })
 }
@@ -73,6 +73,7 @@ export const WAYS = {
     `/v1/lines?dedup=line&topic=${topicOf(records)}`,
     textOf(records),
   ]),
-  file: shipping([]),
-  'parsed-file': shipping(['--parse']),
+  file: shipping(['publish']),
+  ship: shipping(['ship', '--once']),
+  'parsed-file': shipping(['publish', '--parse']),
 }

@@ -1,13 +1,22 @@
 // A model of a log and its rotation: at any step of either, the follower may look, stop, or be killed.
+// The first run leaves the ids and the state of release 0.5, and each later one is `ship` or `publish`.
 
 import fs from 'node:fs'
 import { gzipSync } from 'node:zlib'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Registry } from '../../../../cluster/shipper/files/registry.ts'
 import { Sightings } from '../../../../cluster/shipper/files/sightings.ts'
+import { OtherIds } from '../../../../cluster/shipper/lines/other-ids.ts'
 import { Records } from '../../../../cluster/shipper/lines/records.ts'
 import { LineStore, Rest } from '../../../../cluster/shipper/lines/stored-lines.ts'
-import { dated, kill, machine, refusing, waiting } from '../../../cluster/shipper/shipper.ts'
+import {
+  asOfRelease,
+  dated,
+  kill,
+  machine,
+  refusing,
+  waiting,
+} from '../../../cluster/shipper/shipper.ts'
 import fc from '../../../properties.ts'
 import { volume } from '../../../volume.ts'
 
@@ -38,7 +47,12 @@ function* life({ file, write, tick }, { actions, hasTimes, hasBanner, isWrapped 
       }
     }
     if (action === 'frame') log(`\tat frame(${written.length})`, stream)
-    else {
+    else if (action === 'half line') {
+      record(stream)
+      const rest = fs.readFileSync(file).subarray(flag ? -1 : -3)
+      yield fs.truncateSync(file, fs.statSync(file).size - rest.length)
+      fs.appendFileSync(file, rest)
+    } else {
       if (action !== 'record' && hasBanner) yield log('shop 1.0')
       record(stream)
     }
@@ -53,7 +67,10 @@ function* slowly(file, bytes) {
 
 const history = fc.record({
   actions: fc.array(
-    fc.tuple(fc.constantFrom('record', 'frame', 'frame', 'create', 'copytruncate'), fc.boolean()),
+    fc.tuple(
+      fc.constantFrom('record', 'frame', 'frame', 'half line', 'create', 'copytruncate'),
+      fc.boolean(),
+    ),
     { maxLength: 14, size: 'max' },
   ),
   runs: fc.array(
@@ -61,11 +78,13 @@ const history = fc.record({
       /** How many steps the log makes before the start, and between two looks. */
       gaps: fc.array(fc.integer({ min: 1, max: 6 }), { minLength: 1, maxLength: 5 }),
       isKilled: fc.boolean(),
+      isShip: fc.boolean(),
       /** So many of its publishes arrive. */
       arriving: fc.oneof(fc.nat(4), fc.constant(1_000)),
     }),
     { maxLength: 5 },
   ),
+  endsWithShip: fc.boolean(),
   paths: fc.constantFrom(['app.log'], ['*.log'], ['.']),
   ...{ hasTimes: fc.boolean(), hasBanner: fc.boolean(), isWrapped: fc.boolean() },
 })
@@ -76,27 +95,27 @@ const EMPTIED_AND_RENAMED = {
   paths: ['app.log'],
 }
 
-const property = fc.asyncProperty(history, async ({ runs, paths, ...program }) => {
+const property = fc.asyncProperty(history, async ({ runs, paths, endsWithShip, ...program }) => {
   const [world, written] = [machine(), []]
   const log = life(world, program, written)
   const advance = (steps) => () => Array.from({ length: steps }, () => log.next())
 
-  for (let {
-    gaps: [before, ...gaps],
-    isKilled,
-    arriving,
-  } of runs) {
+  for (const [place, run] of runs.entries()) {
+    const [before, ...gaps] = run.gaps
+    let { isKilled, arriving } = run
     advance(before)()
     const publish = (event) =>
       arriving-- > 0 ? world.cluster.publish(event) : refusing('outcome_unknown')()
     await world.publish({
       paths,
       steps: [...gaps.map(advance), ...(isKilled ? [kill] : [])],
+      isShip: place > 0 && run.isShip,
       through: { publish },
     })
+    if (place === 0) asOfRelease(world.state)
   }
   Array.from(log)
-  const { notes, errors } = await world.publish({ paths, steps: waiting(9) })
+  const { notes, errors } = await world.publish({ paths, steps: waiting(9), isShip: endsWithShip })
 
   expect(
     world
@@ -111,7 +130,34 @@ test('each line is in exactly one event', async () => {
   await fc.assert(property, { numRuns: volume(40, 1_000), examples: [[EMPTIED_AND_RENAMED]] })
 }, 1_200_000)
 
+test('after a power cut has taken the tail of a file, any commands store what publish alone stores', async () => {
+  const round = fc.record({
+    added: fc.constantFrom(1, 3, 150),
+    lostBytes: fc.constantFrom(0, 0, 1, 9, 70),
+    isShip: fc.boolean(),
+    follows: fc.boolean(),
+  })
+  const storedBy = async (rounds, mayShip) => {
+    const { write, publish, file, lines } = machine()
+    write(...Array.from({ length: 250 }, (_, line) => dated(line)))
+    for (const [place, { added, lostBytes, isShip, follows }] of rounds.entries()) {
+      write(...Array.from({ length: added }, (_, line) => dated(`${place} ${line}`)))
+      await publish({ isShip: mayShip && isShip, steps: follows ? waiting(3) : undefined })
+      fs.truncateSync(file, fs.statSync(file).size - lostBytes)
+    }
+    return lines()
+  }
+  const agrees = async (rounds) =>
+    void expect(await storedBy(rounds, true)).toEqual(await storedBy(rounds, false))
+
+  await fc.assert(fc.asyncProperty(fc.array(round, { minLength: 3, maxLength: 5 }), agrees), {
+    numRuns: volume(10, 300),
+  })
+})
+
 const PLANTS = {
+  'a command asks only for its own ids': () =>
+    vi.spyOn(OtherIds.prototype, 'among').mockResolvedValue([]),
   'a restart forgets the files': () => vi.spyOn(Registry.prototype, 'load').mockReturnValue(),
   'a half-written copy is read': () =>
     vi.spyOn(Sightings.prototype, 'isSettled').mockReturnValue(true),

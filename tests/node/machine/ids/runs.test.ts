@@ -188,15 +188,16 @@ const anyTopic = fc.constantFrom('logs.a', 'logs.b')
 const anyPart = fc
   .tuple(
     anyTopic,
-    fc.constantFrom(0, 995),
+    fc.constantFrom(0, 60, 995),
     fc.nat(8),
     fc.nat(8),
     fc.constantFrom('', '', '0'),
     fc.nat(1),
+    fc.constantFrom('', '', '-0000000a', '-f000000a'),
   )
-  .map(([topic, base, from, more, zero, variant]) =>
+  .map(([topic, base, from, more, zero, variant, check]) =>
     Array.from({ length: 1 + more }, (_, i) => ({
-      ...{ topic, event_id: idOf(`${zero}${base + from + i}`) },
+      ...{ topic, event_id: idOf(`${zero}${base + from + i}${check}`) },
       payload: { variant },
     })),
   )
@@ -241,7 +242,7 @@ test('outcomes and lookups equal those of a node with a key for each id', async 
         await node.apply(...plain.log.slice(node.log.length))
         if (typeof step === 'string') continue
         const events = step.flat()
-        expect(await node.machine.positionsOf(events)).toEqual(
+        expect(await node.machine.positionsOf(events, true)).toEqual(
           await plain.machine.positionsOf(events),
         )
         expect(await node.publish(events)).toEqual(await plain.publish(events))

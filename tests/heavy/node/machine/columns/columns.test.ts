@@ -42,15 +42,32 @@ const { object: payload } = fc.letrec((tie) => ({
     .map((all) => `{${all.map(([key, _, value]) => `${key}${_}:${_}${value}`)}}`),
 }))
 const tenthsOfMs = fc.integer({ min: 0, max: 60 })
+/** As a parsed line of JSON is stored. */
+const echoed = (json) =>
+  json === '{}' ? json : `{"line":${JSON.stringify(json)},"file":"f",${json.slice(1)}`
+const plain = fc.dictionary(
+  of(['k', 'n', 'msg', 'k=1', 'k1234']),
+  of([...TEXTS.slice(0, 6), 1, [1, true], 'k=1 n=warn']),
+)
 const event = fc.record({
-  payload,
+  payload: fc.oneof(
+    payload,
+    payload,
+    payload.map(echoed),
+    plain.map((fields) => echoed(JSON.stringify(fields))),
+  ),
   topic: of(['a', 'a.warn']),
   event_id: of(['17', 'warn-17']),
   source: of(['', 'warn', 'a"b\\']),
   timestamp: tenthsOfMs.map((n) => `1970-01-01T00:00:00.00${`${n}`.padStart(2, '0')}Z`),
 })
 const part = fc
-  .tuple(of([...TEXTS, ...KEYS, ...LITERALS]), fc.nat(4), fc.nat(30), fc.boolean())
+  .tuple(
+    of([...TEXTS, ...KEYS, ...LITERALS, '"msg":"warn",', ':[1,true]}', 'k=1']),
+    fc.nat(4),
+    fc.nat(30),
+    fc.boolean(),
+  )
   .map(
     ([text, from, length, isUpper]) =>
       [...(isUpper ? text.toUpperCase() : text)].slice(from, from + length).join('') || 'k',
@@ -162,6 +179,20 @@ describe('among many log records', () => {
 
     expect([groups.length, other.count, cut]).toEqual([2_000, 32_000, true])
     expect(new Set(groups.map(({ count }) => count))).toEqual(new Set([4]))
+  })
+})
+
+test('a parsed line of JSON is in the columns once, and only a text across its members needs events', () => {
+  const jsonOf = (row) => JSON.stringify({ msg: `user ${row} left`, trace: hex(row >> 3, 16) })
+  const stored = many(3_000, (row) => ({ payload: echoed(jsonOf(row)) }))
+  const fields = many(3_000, (row) => ({ payload: jsonOf(row) }))
+
+  expect(Buffer.concat(stored.parts).length / Buffer.concat(fields.parts).length).toBeLessThan(1.05)
+  for (const filters of [{ contains: ['user 7 '] }, { query: parseQuery('"user 7 " -status=500') }])
+    expect(stored.byColumns(filters)).toMatchObject({ sure: [7], unsure: [] })
+  expect(stored.byColumns({ contains: [`"trace":"${hex(0, 16)}"`] })).toMatchObject({
+    unsure: { length: 8 },
+    all: { length: 8 },
   })
 })
 

@@ -1,0 +1,221 @@
+// What `sekali publish` and `sekali ship` do. It reads the options and the environment, and shows the progress.
+// Exit code 0: everything is stored. Exit code 1: something is not stored, or nobody knows.
+
+import { randomBytes } from 'node:crypto'
+import { flushCompileCache } from 'node:module'
+import { performance } from 'node:perf_hooks'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { textFault, topicFault } from '../../../client/contract/api/topic.ts'
+import type { TimeOptions } from '../../../client/contract/logs/log-time.ts'
+import { parseTimeFormat } from '../../../client/contract/logs/time-formats.ts'
+import { isTimeZone, TimeZone, ZONE_FAULT } from '../../../client/contract/logs/time-zone.ts'
+import { Sekali } from '../../../client/sekali.ts'
+import type { DestinationOptions } from '../../shipper/lines/destination.ts'
+import { keepHeapSmall } from '../../shipper/small-heap.ts'
+import { decimalNumber, UsageError, type ValuesOf, wholeNumber } from '../common/args.ts'
+import { addressOf, Complaints, shardsOf, tokenOf } from '../common/nodes.ts'
+import { PAYLOADS_AS_TEXT } from '../common/payload-text.ts'
+import { listenForStop, type StopWish } from '../common/signals.ts'
+import { linesOf, print, say } from '../common/terminal.ts'
+import { Display } from './display.ts'
+import { dryRun } from './dry-run.ts'
+import { type Input, lineInput, ndjsonInput, untilStopped } from './input.ts'
+import { PublishLedger } from './ledger.ts'
+import { finalTable } from './progress.ts'
+import { Publisher } from './publisher.ts'
+import { syntheticEvents } from './synthetic.ts'
+
+const INTERRUPTED = 130
+const DEADLINE_S = 30
+const DEADLINE_S_MAX = 86_400
+
+export type Options = ValuesOf<'publish'> & Pick<DestinationOptions, 'isShip' | 'exclude'>
+
+export async function publish(values: Options): Promise<number> {
+  const { env } = process
+  const shards = shardsOf(values.nodes ?? oldUrls(values, env))
+  const rate = rateOf(values, env)
+  if (values.follow) {
+    // Node.js saves it at exit, which a follower may never reach. A start without it takes 12 MB more.
+    flushCompileCache()
+    keepHeapSmall()
+  }
+  // A follower that gives up on a line goes on behind it, and the file may be gone before a restart.
+  const usualS = String(values.follow ? DEADLINE_S_MAX : DEADLINE_S)
+  const deadlineS = decimalNumber('--deadline', values.deadline ?? usualS, {
+    min: 0.1,
+    max: DEADLINE_S_MAX,
+  })
+  const stop = listenForStop(() => process.exit(INTERRUPTED))
+  refuseMixture(values)
+  if (values.follow && values.deadline === undefined) void stop.asked.then(endInTime)
+  if (values['dry-run']) {
+    const input = await openInput(values, env, stop, { sekali: null, tell: say })
+    const code = await dryRun(input.source).finally(stop.release)
+    say(...input.notes!())
+    return code
+  }
+
+  const complaints = new Complaints(shards.flat(), (text) => display.print(text))
+  const sekali = new Sekali({
+    ...addressOf(shards),
+    token: tokenOf(),
+    deadlineMs: 1_000 * deadlineS,
+    ...PAYLOADS_AS_TEXT,
+    // The lines of a file are stored in their order.
+    inOrder: (values.lines ?? values.ndjson) !== undefined,
+    onRetry: (retry) => {
+      publisher.tally.retries += 1
+      complaints.retrying(retry)
+    },
+  })
+  const input = await openInput(values, env, stop, {
+    sekali,
+    nodes: shards.join(';'),
+    tell: (text) => display.print(text),
+  })
+  const ledger = values.ledger === undefined ? null : new PublishLedger(values.ledger, Date.now)
+  const publisher = new Publisher({
+    sekali,
+    ledger,
+    now: () => performance.now(),
+    sleep,
+    onFailure: (failure) => display.fail(failure),
+  })
+  const { tally } = publisher
+  const display: Display = new Display(tally, input)
+  try {
+    await publisher.run(input.source, rate)
+  } finally {
+    display.end()
+    await sekali.close()
+    ledger?.close()
+    stop.release()
+  }
+  say(...(input.notes?.() ?? []))
+  print(...linesOf(finalTable({ tally, elapsedMs: display.elapsedMs() })))
+  if (tally.errors > 0) return 1
+  return stop.isAsked() && !values.follow ? INTERRUPTED : 0
+}
+
+/** A stop does not wait for the end of an outage. */
+function endInTime(): void {
+  const end = (): void => {
+    say('some lines are not known to be stored; the next start sends them')
+    process.exit(1)
+  }
+  setTimeout(end, 1_000 * DEADLINE_S).unref()
+}
+
+/** The first release had these names, and the URLs could end with the path of the request. */
+function oldUrls({ url }: Options, env: NodeJS.ProcessEnv): string | undefined {
+  const urls = url ?? (env.SEKALI_NODES ? undefined : env.TARGET_URL)
+  return urls?.replaceAll(/\/publish(?=,|$)/g, '')
+}
+
+async function openInput(
+  values: Options,
+  env: NodeJS.ProcessEnv,
+  stop: StopWish,
+  cluster: Pick<DestinationOptions, 'sekali' | 'nodes' | 'tell'>,
+): Promise<Input> {
+  if (values.ndjson !== undefined) return ndjsonInput(values.ndjson, stop)
+  if (values.lines === undefined) return syntheticInput(values, env, stop)
+  const topic = values.topic ?? env.TOPIC ?? null
+  if (topic !== null)
+    refuseFault(values.topic === undefined ? 'TOPIC' : '--topic', topicFault(topic))
+  const source = values.source ?? ''
+  refuseFault('--source', textFault(source))
+  const { isShip, exclude } = values
+  const options = { ...cluster, isShip, exclude, topic, source, fileId: values['file-id'] ?? null }
+  const { lines, follow, complete, emptied } = values
+  const parsing = { isDryRun: values['dry-run'], times: values.parse ? timesOf(values) : undefined }
+  return lineInput(
+    { paths: [...new Set(lines)], follow, complete, emptied, ...parsing },
+    options,
+    stop,
+  )
+}
+
+function timesOf({ zone, 'time-format': written }: Options): TimeOptions {
+  if (zone !== undefined && !isTimeZone(zone))
+    throw new UsageError(`--zone ${JSON.stringify(zone)} ${ZONE_FAULT}`)
+  const format = written === undefined ? undefined : parseTimeFormat(written)
+  if (typeof format === 'string') throw new UsageError(`--time-format ${format}`)
+  return { zone: new TimeZone(zone), isZoneGuessed: zone === undefined, format, nowMs: Date.now }
+}
+
+function syntheticInput(values: Options, env: NodeJS.ProcessEnv, stop: StopWish): Input {
+  const events = wholeNumber('--events', values.events ?? '1000', { min: 0, max: 1e9 })
+  const shareName = values.duplicate === undefined ? 'DUP_RATE' : '--duplicate'
+  const share = values.duplicate ?? env.DUP_RATE ?? '0.2'
+  const seed =
+    values.seed === undefined
+      ? randomBytes(6).readUIntBE(0, 6)
+      : wholeNumber('--seed', values.seed, { min: 0, max: Number.MAX_SAFE_INTEGER })
+  if (values.seed === undefined) say(`seed ${seed}`)
+  const source = syntheticEvents({
+    events,
+    duplicateShare: decimalNumber(shareName, share, { min: 0, max: 1 }),
+    topics: topicsOf(values, env),
+    sources: wholeNumber('--sources', values.sources ?? '50', { min: 1, max: 1e6 }),
+    seed,
+    wallClock: Date.now,
+  })
+  return { source: untilStopped(source, stop), events, share: () => null }
+}
+
+/** If an option would have no effect, it is refused and not ignored. */
+function refuseMixture(values: Options): void {
+  if (values.lines !== undefined && values.ndjson !== undefined) {
+    throw new UsageError('use either --lines or --ndjson')
+  }
+  const forLines = ['topic', 'source', 'file-id'] as const
+  const forSynthetic = ['events', 'duplicate', 'topics', 'sources', 'seed'] as const
+  const idle = [
+    ...(values.lines === undefined ? forLines : forSynthetic),
+    ...(values.ndjson === undefined ? [] : forSynthetic),
+  ].find((name) => values[name] !== undefined)
+  if (idle !== undefined) {
+    const mode = values.lines ?? values.ndjson
+    throw new UsageError(
+      `--${idle} has no effect ${mode === undefined ? 'without --lines' : 'for events from a file'}`,
+    )
+  }
+  if (values.parse && values.lines === undefined) throw new UsageError('--parse needs --lines')
+  const forParse = (['zone', 'time-format', 'dry-run'] as const).find((name) => values[name])
+  if (forParse !== undefined && !values.parse) throw new UsageError(`--${forParse} needs --parse`)
+  if (values['dry-run'] && values.follow) throw new UsageError('use either --dry-run or --follow')
+  if (values.follow && (values.lines === undefined || values.lines.includes('-'))) {
+    throw new UsageError('--follow needs --lines FILE')
+  }
+  if (values.emptied && (values.lines ?? ['-']).includes('-')) {
+    throw new UsageError('--emptied needs --lines FILE')
+  }
+  if (values.complete && (values.lines === undefined || values.follow)) {
+    throw new UsageError('--complete needs --lines FILE, without --follow')
+  }
+}
+
+function topicsOf(values: Options, env: NodeJS.ProcessEnv): string[] {
+  const text = values.topics ?? env.TOPIC ?? '8'
+  const name = values.topics === undefined ? 'TOPIC' : '--topics'
+  if (/^\d+$/.test(text)) {
+    const count = wholeNumber(name, text, { min: 1, max: 100_000 })
+    return Array.from({ length: count }, (_, place) => `topic-${place + 1}`)
+  }
+  const topics = text.split(',').map((topic) => topic.trim())
+  for (const topic of topics) refuseFault(`${name}: ${JSON.stringify(topic)}`, topicFault(topic))
+  return topics
+}
+
+function rateOf(values: Options, env: NodeJS.ProcessEnv): number | null {
+  const text = values.rate ?? env.RATE_PER_SEC
+  if (text === undefined) return null
+  const name = values.rate === undefined ? 'RATE_PER_SEC' : '--rate'
+  return decimalNumber(name, text, { min: 0.01, max: 1e7 })
+}
+
+function refuseFault(what: string, fault: string | null): void {
+  if (fault !== null) throw new UsageError(`${what} ${fault}`)
+}

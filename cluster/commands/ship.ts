@@ -1,0 +1,18 @@
+// `sekali ship`: follows and parses log files. It is `publish --lines --parse --follow`, with ids that take less disk.
+
+import { COMMANDS } from '../commands.mjs'
+import { kindOf } from '../shipper/files/patterns.ts'
+import { parseCommand, runCommand, UsageError } from './common/args.ts'
+import { publish } from './publish/run.ts'
+
+await runCommand('ship', async ({ path: lines, once, ...values }) => {
+  if (lines === undefined) throw new UsageError('say what to ship, such as /var/log')
+  const stream = lines.find((path) => kindOf(path) === 'stream')
+  if (stream !== undefined)
+    throw new UsageError(`${stream} is no file; use \`publish --parse --lines ${stream}\``)
+  if (values.exclude?.includes('')) throw new UsageError('--exclude is empty')
+  const follow = !once && !values['dry-run']
+  if (values.complete && follow) throw new UsageError('--complete needs --once')
+  const unset = parseCommand(COMMANDS.publish, [])!
+  return publish({ ...unset, ...values, lines, follow, parse: true, isShip: true })
+})
