@@ -11,6 +11,8 @@ import { ZSTD_IN_PLACE } from '../machine/packs/zstd.ts'
 import type { EventReader, Visitor } from '../machine/queries/types.ts'
 
 const WINDOWS = 4
+/** Of the mean size of all events, to that of the sample. */
+const SKEW_MAX = 2
 const WINDOW = { bytes: 64 * 1024, scannedEvents: 2_048 }
 /** In LevelDB: an id in a run, a key without its id, and the keys and the head of a stored group. */
 const STORED_BYTES = { member: 1, checkedMember: 5, ownKey: 40, group: 100 }
@@ -23,13 +25,13 @@ interface Forgotten {
   readonly bytes: number
 }
 
-/** Null if the sample has found none of the events. */
+/** Null if the sample has none of the events, or has missed the large ones. */
 export async function estimateDisk(
   reader: EventReader,
   forgotten: Forgotten,
 ): Promise<{ freed_bytes: number; id_bytes: number } | null> {
-  const { copies, groups } = await sampleOf(reader, forgotten)
-  if (copies.length === 0) return null
+  const { copies, groups, sampledBytes } = await sampleOf(reader, forgotten)
+  if (!(SKEW_MAX * sampledBytes * forgotten.events > forgotten.bytes * copies.length)) return null
   const whole = encodeCommand(copies, 0, new Uint8Array(0))
   const tombstones = await packedBytesOf(stripped(openCommand(whole), 1, () => 'stripped', true)!)
   const content = (await packedBytesOf(whole)) - tombstones
@@ -49,9 +51,10 @@ export async function estimateDisk(
 async function sampleOf(
   reader: EventReader,
   { scope, after, to }: Forgotten,
-): Promise<{ copies: EventCursor[]; groups: number }> {
+): Promise<{ copies: EventCursor[]; groups: number; sampledBytes: number }> {
   const copies = new Map<number, EventCursor>()
   let groups = 0
+  let sampledBytes = 0
   for (let window = 1; window <= WINDOWS; window++) {
     let bytes = 0
     const event: Visitor['event'] = (cursor, position) => {
@@ -64,8 +67,9 @@ async function sampleOf(
     }
     const upTo = after + Math.ceil(((to - after) * window) / WINDOWS)
     await reader.scan({ upTo, order: 'desc', scanMax: WINDOW.scannedEvents }, { event })
+    sampledBytes += bytes
   }
-  return { copies: [...copies.values()], groups }
+  return { copies: [...copies.values()], groups, sampledBytes }
 }
 
 const packedBytesOf = async (group: Uint8Array): Promise<number> =>

@@ -23,39 +23,29 @@ const DATE_WORD =
   /\b(?:(?:Mon|Tue|Wed|Thu|Fri|Sat|Sun),? )?(?:(?:Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)[ /]{1,2})?<\*>/g
 const NEIGHBOURS = /<\*>(?:[ .,:/+]{1,2}<\*>)+/g
 
-const METHOD = '(?:GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS)'
-/** Up to a space, a quote or a bracket, and without the punctuation of the sentence. */
-const REST = String.raw`(?:[.,;:]{0,4}[^\s"'<>()[\].,;:])*`
-const URL_OR_PATH = new RegExp(
-  [
-    String.raw`\b[a-z][a-z+]{1,20}://${REST}`,
-    // The path of an access line stays, because it names the route. nginx also repeats it behind an error.
-    String.raw`/(?<=[\s"'=([]/)(?<!${METHOD} {1,8}"?/)(?=[\w.%~-])${REST}`,
-    `/(?<=request: "${METHOD} /)${REST}`,
-  ].join('|'),
-  'g',
-)
+/** With the character before it. It ends at a space, a quote, a bracket, a comma, or a script without spaces. */
+const URL_OR_PATH = /(\b[a-z]+:\/|[\s"'=([])(\/[\w/%~+=&?#@.:*$!\u00c0-\u04ff-]*)/g
+const BEFORE_ROUTE = /(?:GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS) {1,8}"?$/
+const CONTEXT_LENGTH = 20
 const QUERY_VALUE = /([?&][\w.%[\]-]{1,64}=)[^\s"'&]+/g
 const NUMBERED_WORD = /(?<![\w%-])[A-Za-z_%-]*\d[\w%-]*/g
 
-const STATUS = String.raw`[1-5]\d\d`
-const IS = `["']?(?: ?[=:] ?| )["'(]?`
-const REASON =
-  '(?:OK|Bad|Unauthorized|Forbidden|Not|Conflict|Unprocessable|Too Many|Internal|Service|Gateway|(?:Client|Server) Error)'
-/** The digits of a match stay, because another code is another cause. */
-const CODE = new RegExp(
-  `(?:${[
-    `(?:[Ss]tatus|HTTP|[Rr]esponded(?: with)?)${IS}${STATUS}`,
-    String.raw`(?:\bcode|exit status|signal)${IS}-?\d{1,3}`,
-    String.raw`(?:[Ee]rrno|(?:[Ee]rr(?:or)?|[Ee]xit|[Ss]tatus|[Rr]esponse)[ _]?[Cc]ode)${IS}-?[A-Z]{0,4}\d{1,6}`,
-    String.raw`[Ee]rror \d{1,5}(?=$|:| \(| (?:from|while|when|connecting)\b)|ERROR \d{4}(?= \()`,
-    String.raw`(?:returned|failed with) ${STATUS}(?=$|[,;:.]| (?:for|from|after|in|on)\b| \()`,
-    String.raw`SQLSTATE[ :=[]{1,2}[\dA-Z]{5}|\b(?:ORA-\d{5}|E11000)`,
-    String.raw`\b${STATUS}(?=:? ${REASON}\b)`,
-    String.raw` ${STATUS}(?<=(?:HTTP/\d(?:\.\d)?"?|${METHOD} /\S{0,200}(?: -| ->)?|:\d\d \||(?:/[+-]?\d{1,9}){4}) ...)`,
-  ].join('|')})(?![\\w%-]|[.,:/]\\d| (?:ms|bytes)\\b)`,
-  'g',
-)
+/** The last number of a match stays, because another code is another cause. */
+const CODES = [
+  /(?:[Ss]tatus|HTTP|[Rr]esponded(?: with)?)["'=: (]{1,4}[1-5]\d\d/g,
+  /(?:\bcode|(?:exit|with) status|signal)["'=: (]{1,4}-?\d{1,3}/g,
+  /(?:errno|(?:err|error|exit|status|response|http)[ _]?code)["'=: (]{1,4}-?[a-z]{0,4}\d{1,6}/gi,
+  /(?:[Ee]rror \d{1,5}|ERROR \d{4}|(?:returned|failed with) [1-5]\d\d)(?=$|[,;:.]| \(| (?:for|from|after|while|when|connecting) )/g,
+  /SQLSTATE[ :=[]{1,2}[\dA-Z]{5}|ORA-\d{5}|E11000/g,
+  /\b(?:200:? OK|404:? Not|[45][0-2]\d:? (?:Bad|Unauthorized|Forbidden|Conflict|Unprocessable|Too|Internal|Service|Gateway|Client|Server))/g,
+  // Access lines: the common log format, Gin, HAProxy, and those with the status behind the target.
+  /(?:HTTP\/\d(?:\.\d)?"?|:\d\d \||\/-?\d+\/-?\d+\/-?\d+\/\+?\d+) [1-5]\d\d/g,
+  /(?:GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS) [/0][^ ]{0,200} (?:->? ){0,3}[1-5]\d\d/g,
+]
+/** Each line with a code has one of these, and most other lines have none. */
+const MAY_HAVE_CODE = /status|code|signal|err|sqlstate|ora-|e11|\b[1-5]\d\d\b/i
+/** Then the digits are the beginning of a longer number, or a quantity. */
+const GOES_ON = /^(?:[\w%-]|[.,:/]\d| (?:[mµn]s|bytes)\b)/
 /** While a line is masked, noncharacters stand for the digits of its codes. */
 const KEPT_ZERO = 0xfdd0
 const KEPT_DIGIT = /[\ufdd0-\ufdd9]/g
@@ -75,16 +65,30 @@ export function skeletonOf(line) {
   let text = line
   if (text.includes('/')) {
     // A value that is only a URL or a path is grouped by its route.
-    if (text.includes(' ')) text = text.replace(URL_OR_PATH, '0')
+    if (text.includes(' ')) text = text.replace(URL_OR_PATH, withoutUrl)
     if (text.includes('?')) text = text.replace(QUERY_VALUE, (_, name) => `${name}0`)
   }
-  if (text.search(CODE) !== -1) text = text.replace(CODE, withKeptDigits)
+  if (MAY_HAVE_CODE.test(text)) for (const code of CODES) text = text.replace(code, withKeptDigits)
   return text.replace(NUMBERED_WORD, '0')
 }
 
-/** @param {string} code */
-const withKeptDigits = (code) =>
-  code.replace(/\d/g, (digit) => String.fromCharCode(KEPT_ZERO + Number(digit)))
+/** @type {(match: string, start: string, path: string, at: number, text: string) => string} */
+function withoutUrl(match, start, path, at, text) {
+  const punctuation = /[.:!?]{0,3}$/.exec(path)?.[0]
+  if (start.length > 1) return `0${punctuation}`
+  const before = text.slice(Math.max(0, at - CONTEXT_LENGTH), at + 1)
+  // The path of an access line names the route. nginx also repeats it behind an error.
+  const stays = BEFORE_ROUTE.test(before) ? !before.includes('request: "') : path === '/'
+  return stays ? match : `${start}0${punctuation}`
+}
+
+/** @type {(match: string, at: number, text: string) => string} */
+function withKeptDigits(match, at, text) {
+  if (GOES_ON.test(text.slice(at + match.length))) return match
+  const from = /^\d/.test(match) ? 0 : match.lastIndexOf(' ') + 1
+  const kept = (/** @type {string} */ digit) => String.fromCharCode(KEPT_ZERO + Number(digit))
+  return match.slice(0, from) + match.slice(from).replace(/\d/g, kept)
+}
 
 /** @param {string} skeleton */
 export const maskSkeleton = (skeleton) =>

@@ -37,7 +37,7 @@ export class PayloadJson {
     if (this.#stringify === undefined || event.payload === undefined) return JSON.stringify(event)
     const { payload, ...others } = event
     // A line of the outbox has no line breaks. In JSON, they are only spaces.
-    const text = this.#stringify(payload)?.replaceAll(/[\r\n]/g, ' ')
+    const text = this.#stringify(payload)?.replaceAll('\r', ' ').replaceAll('\n', ' ')
     if (text === undefined) throw new TypeError('stringifyPayload has returned no text')
     return `${JSON.stringify(others).slice(0, -1)},"payload":${text}}`
   }

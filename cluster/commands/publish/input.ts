@@ -3,18 +3,13 @@
 // It also says how much has been read, and ends early when the user wants to stop.
 
 import { statSync } from 'node:fs'
-import { resolve } from 'node:path'
 import { performance } from 'node:perf_hooks'
 import type { TimeOptions } from '../../../client/contract/logs/log-time.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import { Follower } from '../../shipper/files/follow.ts'
 import { Once, type OnceOptions } from '../../shipper/files/once.ts'
 import { kindOf, type Match, search } from '../../shipper/files/patterns.ts'
-import {
-  DEFAULT_TOPIC,
-  Destination,
-  type DestinationOptions,
-} from '../../shipper/lines/destination.ts'
+import { Destination, type DestinationOptions } from '../../shipper/lines/destination.ts'
 import { streamEvents } from '../../shipper/lines/stream.ts'
 import type { Source, SourceItem } from '../../shipper/outgoing.ts'
 import { CommandError, UsageError } from '../common/args.ts'
@@ -73,15 +68,12 @@ export async function lineInput(
   }
   await only?.close()
   if (follow) {
-    const batches = afterCheck(
-      destination,
-      paths,
-      new Follower({ ...wanted, ...clock }, destination).batches(stop),
-    )
+    const batches = new Follower({ ...wanted, ...clock }, destination).batches(stop)
     return { ...input, source: itemsOf(batches, stop, true), share: () => null }
   }
   const once = new Once(wanted, destination)
   async function* batches(): AsyncGenerator<SourceItem[]> {
+    await destination.checkRights(paths)
     const matches = new Map<string, Match>()
     for (const pattern of paths) {
       const found = search(pattern, paths, options.exclude)
@@ -94,21 +86,9 @@ export async function lineInput(
   }
   return {
     ...input,
-    source: itemsOf(afterCheck(destination, paths, batches()), stop),
+    source: itemsOf(batches(), stop),
     share: once.share,
   }
-}
-
-/** `ship` ends at its start if it may not read. The topics of pods are checked as their files are found. */
-async function* afterCheck(
-  destination: Destination,
-  paths: readonly string[],
-  batches: AsyncIterable<readonly SourceItem[]>,
-): AsyncGenerator<readonly SourceItem[]> {
-  const { topic } = destination.options
-  const areOfPods = paths.some((path) => /\/log\/(?:pods|containers)\b/.test(resolve(path)))
-  if (topic !== null || !areOfPods) await destination.needRead(topic ?? DEFAULT_TOPIC)
-  yield* batches
 }
 
 function isVirtual(path: string): boolean {

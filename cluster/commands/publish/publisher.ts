@@ -11,7 +11,9 @@ import { Latencies } from '../common/latencies.ts'
 import type { PublishLedger } from './ledger.ts'
 
 export interface PublisherPorts {
-  readonly sekali: Pick<Sekali, 'publish' | 'ready'>
+  readonly sekali: Pick<Sekali, 'ready'> & {
+    publish(event: OutgoingEvent['event']): Promise<Published>
+  }
   readonly ledger: Pick<PublishLedger, 'calling' | 'published' | 'failed'> | null
   /** A clock for measuring. Only differences matter. */
   now(): number
@@ -46,7 +48,8 @@ export class Publisher {
     latency: new Latencies(),
   }
   readonly #ports: PublisherPorts
-  readonly #underWay = new Set<Promise<void>>()
+  #underWay = 0
+  #onIdle: (() => void) | null = null
   /**
    * An error that has nothing to do with an event, such as a full disk. After it, nothing more is
    * sent.
@@ -66,7 +69,7 @@ export class Publisher {
     const startMs = now()
     for await (const item of source) {
       if (item.type !== 'event') {
-        if (item.type === 'barrier') await Promise.all(this.#underWay)
+        if (item.type === 'barrier') await this.#idle()
         if (this.#broken !== null) break
         this.#start(item)
         continue
@@ -77,17 +80,29 @@ export class Publisher {
       if (this.#broken !== null) break
       this.#start(item)
     }
-    await Promise.all(this.#underWay)
+    await this.#idle()
     if (this.#broken !== null) throw this.#broken.error
   }
 
   #start(item: SourceItem): void {
-    const handled: Promise<void> = this.#handle(item)
-      .catch((error: unknown) => {
-        this.#broken ??= { error }
-      })
-      .finally(() => this.#underWay.delete(handled))
-    this.#underWay.add(handled)
+    this.#underWay += 1
+    this.#handle(item).then(this.#ended, this.#broke)
+  }
+
+  readonly #ended = (): void => {
+    if (--this.#underWay === 0) this.#onIdle?.()
+  }
+
+  readonly #broke = (error: unknown): void => {
+    this.#broken ??= { error }
+    this.#ended()
+  }
+
+  #idle(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#onIdle = resolve
+      if (this.#underWay === 0) resolve()
+    })
   }
 
   async #handle(item: SourceItem): Promise<void> {

@@ -17,6 +17,7 @@ import { addressOf, Complaints, shardsOf, tokenOf } from '../common/nodes.ts'
 import { PAYLOADS_AS_TEXT } from '../common/payload-text.ts'
 import { listenForStop, type StopWish } from '../common/signals.ts'
 import { linesOf, print, say } from '../common/terminal.ts'
+import { Batching } from './batching.ts'
 import { Display } from './display.ts'
 import { dryRun } from './dry-run.ts'
 import { type Input, lineInput, ndjsonInput, untilStopped } from './input.ts'
@@ -76,7 +77,7 @@ export async function publish(values: Options): Promise<number> {
   })
   const ledger = values.ledger === undefined ? null : new PublishLedger(values.ledger, Date.now)
   const publisher = new Publisher({
-    sekali,
+    sekali: values.isShip ? new Batching(sekali, 1_000 * deadlineS) : sekali,
     ledger,
     now: () => performance.now(),
     sleep,

@@ -6,6 +6,7 @@ import { CommandError } from '../../commands/common/args.ts'
 import type { Destination } from '../lines/destination.ts'
 import { addCopy, covers, hasMoved, isLikeItsLog, originalOf } from './copies.ts'
 import { type Entry, entryOf } from './entry.ts'
+import { Exclusions } from './exclusions.ts'
 import { enter } from './file-ids.ts'
 import type { Head } from './head.ts'
 import { type FileInfo, filesIn, isClosed, type Listing, namesIn } from './listing.ts'
@@ -47,6 +48,8 @@ export class Family {
   readonly #closed = new WeakMap<Entry, number>()
   /** Since when the file of each is gone with lines that may be unread. Its copy may yet be found elsewhere. */
   readonly #missed = new Map<Entry, number>()
+  /** The logs that were added since the last listing, which cannot have their files. */
+  readonly #unlisted = new Set<string>()
   readonly #cluster: string
   #old: OldFollower | null = null
 
@@ -68,6 +71,7 @@ export class Family {
       ? undefined
       : [...this.matches].findLast(([, known]) => known.path === match.path)
     if (other !== undefined) this.#addBetween(name, other[0], match)
+    if (!this.matches.has(name)) this.#unlisted.add(name)
     this.matches.set(name, match)
   }
 
@@ -104,6 +108,7 @@ export class Family {
       registry.directory,
       new Set([...names, ...listing.namesOf(registry.directory, registry.family)]),
     )
+    this.#unlisted.clear()
     const due = this.sightings.note(this.files).filter(({ key, name, version }) => {
       const entry = entries.get(key)
       if (entry === undefined)
@@ -131,6 +136,11 @@ export class Family {
     const { registry } = this
     const { destination, emptied } = this.#options
     const { name } = listed
+    if (
+      !this.matches.has(name) &&
+      new Exclusions(destination.options.exclude).hasLogOf(registry.directory, name)
+    )
+      return null
     if (unpackedName(name) !== name) {
       if (
         this.files.some((other) => other.name === unpackedName(name)) &&
@@ -214,6 +224,7 @@ export class Family {
     old?.forget()
     this.#old = null
     const used = new Set([
+      ...this.#unlisted,
       ...this.files.flatMap(({ name }) => [name, logName(name)]),
       ...registry.entries.map(({ log }) => log),
     ])

@@ -34,6 +34,8 @@ export class Follower {
   readonly #watches: readonly PatternWatch[]
   /** When the last two searches began. The files that the earlier one has found have had their turn. */
   #discoveredMs = { earlier: 0, last: 0 }
+  /** Never older than the last search, or a log that was found in an outage would look as if it had no files. */
+  #listing = new Listing()
   readonly #dueMs = { discovery: 0, sleepers: 0, checkpoint: 0 }
 
   constructor(options: FollowOptions, destination: Destination) {
@@ -54,16 +56,18 @@ export class Follower {
     // An outage holds up the loop, and by its end a new log may have only rotated names.
     const discovering = setInterval(() => this.#discoverIfDue(), POLL_MS).unref()
     try {
+      this.#discoverIfDue()
+      await this.#destination.checkRights(this.#options.paths)
       while (!stop.isAsked()) {
         this.#discoverIfDue()
         const fromMs = nowMs()
         const searchedMs = this.#discoveredMs.earlier
-        const listing = new Listing()
+        this.#listing = new Listing()
         let hasMore = false
-        if (nowMs() >= this.#dueMs.sleepers) this.#pollSleepers(listing)
+        if (nowMs() >= this.#dueMs.sleepers) this.#pollSleepers(this.#listing)
         for (const [folder, tails] of this.#active) {
           if (stop.isAsked()) break
-          if (yield* tails.turn(listing)) hasMore = true
+          if (yield* tails.turn(this.#listing)) hasMore = true
           if (tails.isOver || tails.maySleep) this.#active.delete(folder)
           if (tails.isOver) this.#families.delete(folder)
         }
@@ -98,6 +102,7 @@ export class Follower {
     if (!this.#isDue('discovery', DISCOVER_EVERY_MS)) return
     const fromMs = nowMs()
     this.#discoveredMs = { earlier: this.#discoveredMs.last, last: fromMs }
+    this.#listing = new Listing()
     let folders = 0
     for (const watch of this.#watches) {
       if (watch.refresh()) this.#follow(watch)

@@ -4,7 +4,7 @@
 
 import path from 'node:path'
 import type { Destination } from '../lines/destination.ts'
-import { exclusionOf } from './exclusions.ts'
+import { Exclusions } from './exclusions.ts'
 import { CLOSED, type Match, search } from './patterns.ts'
 import { nameFor, recall, remember, stateDirectory } from './state-files.ts'
 import type { Walk } from './walk.ts'
@@ -40,10 +40,10 @@ export class PatternWatch {
     const name = nameFor(path.resolve(pattern), options.destination.options.topic)
     this.#file = path.join(stateDirectory(), 'patterns', name)
     const { sinceMs = options.startedMs, matches = [] } = recall<Memory>(this.#file) ?? {}
-    const isExcluded = exclusionOf(options.destination.options.exclude)
+    const exclusions = new Exclusions(options.destination.options.exclude)
     this.memory = {
       sinceMs,
-      matches: matches.filter((one) => !isExcluded(one.path) && !isExcluded(one.realPath)),
+      matches: matches.filter((one) => !exclusions.has(one.path, pattern)),
     }
   }
 

@@ -2,7 +2,7 @@
 
 import { readlinkSync, realpathSync, statSync } from 'node:fs'
 import path from 'node:path'
-import { exclusionOf } from './exclusions.ts'
+import { Exclusions } from './exclusions.ts'
 import { orElse } from './listing.ts'
 import { stateDirectory } from './state-files.ts'
 import { Walk } from './walk.ts'
@@ -42,7 +42,8 @@ export function search(
   all: readonly string[],
   exclude?: readonly string[],
 ): Search {
-  const isExcluded = exclusionOf(exclude)
+  const exclusions = new Exclusions(exclude)
+  const isExcluded = (file: string): boolean => exclusions.has(file, pattern)
   const walk = walkOf(pattern)
   const isNamed = walk === null
   const state = orElse(stateDirectory(), () => realpathSync(stateDirectory())) + path.sep
@@ -52,7 +53,6 @@ export function search(
     if (isExcluded(file)) continue
     try {
       const realPath = realpathSync.native(file)
-      if (isExcluded(realPath)) continue
       if (!statSync(realPath).isFile() || realPath.startsWith(state)) continue
       if (realPath !== file) walk?.watch(path.dirname(realPath))
       if (!matches.has(realPath)) matches.set(realPath, { path: file, realPath, isNamed })

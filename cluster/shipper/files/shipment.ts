@@ -83,7 +83,8 @@ export class Shipment {
   }
 
   pause(): SourceItem[] {
-    return this.#events?.pause() ?? []
+    const isNamedCopy = this.#options.destination.options.fileId !== null
+    return this.#events?.pause(this.hasHalfLine || isNamedCopy) ?? []
   }
 
   flush(): SourceItem[] {
@@ -135,7 +136,10 @@ export class Shipment {
       if (found[0] && new LineIds(fileId, checkpoint.chain).next(found[0]) === checkpoint.id) {
         this.#cursor = cursor
         lines = found
-        checkpoint.stem ??= await stemBefore(checkpoint, file, fileId)
+        if (!checkpoint.stem && checkpoint.offset > 0) {
+          checkpoint.stem = await stemBefore(checkpoint, file, fileId)
+          this.#options.registry?.save(entry)
+        }
       } else cursor.end()
     }
     this.#events = await destination.eventsOf({
@@ -149,8 +153,12 @@ export class Shipment {
   }
 }
 
-/** It sends nothing: lines whose ids have expired must not come back. */
-async function stemBefore({ offset }: Checkpoint, file: LogFile, fileId: string): Promise<string> {
+/** Empty if the file has changed. It sends nothing: lines whose ids have expired must not come back. */
+async function stemBefore(
+  { offset, chain }: Checkpoint,
+  file: LogFile,
+  fileId: string,
+): Promise<string> {
   const cursor = new LineCursor(file)
   const ids = new LineIds(fileId)
   for (let isThere = false; !isThere; await nextTurn()) {
@@ -159,5 +167,5 @@ async function stemBefore({ offset }: Checkpoint, file: LogFile, fileId: string)
     isThere = (lines.at(-1)?.offset ?? offset) >= offset
   }
   cursor.end()
-  return ids.stem
+  return ids.chain === chain ? ids.stem : ''
 }

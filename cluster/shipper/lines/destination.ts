@@ -1,6 +1,7 @@
 // Where the lines of a command go, and what its client may ask there.
 
 import { hostname } from 'node:os'
+import path from 'node:path'
 import type { TimeOptions } from '../../../client/contract/logs/log-time.ts'
 import type { Sekali } from '../../../client/sekali.ts'
 import { CommandError } from '../../commands/common/args.ts'
@@ -60,7 +61,7 @@ export class Destination {
     const times = this.#times && { ...this.#times, isLive, isFormatOptional: hasMany }
     const isBare = times === undefined && !hasMany
     const store = isBare ? this.#unchecked(input.topic) : await this.#store(input.topic)
-    await this.needRead(input.topic)
+    await this.#needRead(input.topic)
     if (times && sekali && !store) {
       tell(
         `this client may not read ${input.topic}, so each line of a stack trace is an event of its own`,
@@ -74,7 +75,14 @@ export class Destination {
     })
   }
 
-  async needRead(topic: string): Promise<void> {
+  /** `ship` ends at its start if it may not read. The topics of pods are checked as their files are found. */
+  async checkRights(paths: readonly string[]): Promise<void> {
+    const { topic } = this.options
+    const areOfPods = paths.some((one) => /\/log\/(?:pods|containers)\b/.test(path.resolve(one)))
+    if (topic !== null || !areOfPods) await this.#needRead(topic ?? DEFAULT_TOPIC)
+  }
+
+  async #needRead(topic: string): Promise<void> {
     if (!this.options.isShip || !this.options.sekali || (await this.#store(topic))) return
     // The right may be granted while the command runs.
     this.#stores.delete(topic)

@@ -63,6 +63,8 @@ export class LineEvents {
   readonly #others: OtherIds | undefined
   /** Some lines were not sent, because the cluster did not say whether it has them. */
   #hasSkipped = false
+  /** By stream, why its last record was skipped. Its rest must not become an event. */
+  readonly #skipped = new Map<string, string>()
   #readTo: number
 
   constructor(options: LineOptions) {
@@ -70,7 +72,8 @@ export class LineEvents {
     this.#options = options
     this.#readTo = resumed?.readTo ?? 0
     this.#ids = new LineIds(fileId, resumed?.chain, resumed?.stem)
-    this.#others = store && options.isFile ? new OtherIds(store) : undefined
+    this.#others =
+      store && options.isFile ? new OtherIds(store, !times && !('file' in origin)) : undefined
     this.#parser = times && new LineParser(times, findings, resumed?.parser)
     this.#records = new Records(options)
     // A bare line has the same payload each time, so it can just be sent again.
@@ -87,13 +90,19 @@ export class LineEvents {
       this.#parser?.notes(false) ?? (raws[0]!.number === 1 && wouldGain(lines) ? [WOULD_GAIN] : []),
     )
 
-    const hasOther = (await this.#others?.among(lines)) ?? []
+    const [hasOther = [], mayHaveOwn = false] = await Promise.all([
+      this.#others?.among(lines),
+      this.#stored?.mayHaveOwnIds(lines),
+    ])
     if (hasOther instanceof SekaliError) return this.#skip(lines, hasOther)
     // Bare lines can be in the records of `ship`.
-    if (hasOther.includes(true))
+    if (this.#parser === undefined && hasOther.includes(true)) {
       this.#stored ??= new StoredLines(this.#options.store!, this.#options.findings)
-    const stored = await (this.#stored?.among(lines, hasOther) ??
+      this.#stored.parser ??= anyParser(new Findings())
+    }
+    const stored = await (this.#stored?.among(lines, hasOther, mayHaveOwn) ??
       this.#storedOtherwise(lines, raws))
+    if (stored.size === 0) this.#others?.noteAllNew()
     const items: SourceItem[] = stored.size === 0 ? [] : [{ type: 'stored', count: stored.size }]
     for (const line of lines) this.#take(line, stored.get(line), items)
     const last = lines.findLastIndex((line) => stored.get(line) === 'first')
@@ -110,9 +119,9 @@ export class LineEvents {
   }
 
   /** No more lines are there for now. A record that has not grown since the last pause is sent. */
-  pause(): SourceItem[] {
+  pause(mayBeBehind = true): SourceItem[] {
     this.#stored?.caughtUp()
-    if (this.#others) this.#others.hasCaughtUp = true
+    this.#others?.caughtUp(mayBeBehind)
     this.#parser?.wait()
     return this.#records.pause()
   }
@@ -158,6 +167,7 @@ export class LineEvents {
     const reason = `${error.code}: ${error.message}`
     this.#hasSkipped = true
     for (const { stream, number } of lines) {
+      this.#skipped.set(stream, reason)
       this.#records.close(stream, items)
       items.push({ type: 'bad', place: `${this.#options.label}line ${number}`, reason })
     }
@@ -165,7 +175,9 @@ export class LineEvents {
   }
 
   #take(line: Line, stored: 'first' | 'rest' | undefined, items: SourceItem[]): void {
-    const { id, number, offset, chain, stem, stream, parsed, fault } = line
+    const { id, number, offset, chain, stem, stream, parsed } = line
+    if (!parsed?.continues) this.#skipped.delete(stream)
+    const fault = line.fault ?? this.#skipped.get(stream)
     const isJoined =
       stored === undefined ? this.#options.joins && parsed?.continues : stored === 'rest'
     const record = this.#open.get(stream)
@@ -243,12 +255,12 @@ const WOULD_GAIN =
   'lines that are stored without it stay as they are'
 const SAMPLED_LINES = 20
 
+const anyParser = (findings: Findings): LineParser =>
+  new LineParser({ zone: new TimeZone('UTC'), nowMs: Date.now, isLive: false }, findings)
+
 function wouldGain(lines: readonly Line[]): boolean {
   const findings = new Findings()
-  const parser = new LineParser(
-    { zone: new TimeZone('UTC'), nowMs: Date.now, isLive: false },
-    findings,
-  )
+  const parser = anyParser(findings)
   for (const { text, number } of lines.slice(0, SAMPLED_LINES)) parser.parse(text, number)
   return findings.times + findings.fields + parser.notes(false).length > 0
 }

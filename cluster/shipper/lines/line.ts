@@ -61,6 +61,8 @@ export class LineIds {
 
   both(line: RawLine): BothIds {
     const id = this.next(line)
+    // Up to the next block, `ship` then sends the id that both commands look up anyway.
+    if (this.stem === '') return { id, shipId: id }
     const check = this.chain.slice(0, CHECK_HEX_DIGITS)
     return { id, shipId: `${this.stem}-${(line.number - 1) % BLOCK_LINES}-${check}` }
   }

@@ -1,20 +1,35 @@
 // Finds the lines that the other one of `ship` and `publish --lines` has stored. The cluster would not know them
-// for duplicates, so a sample is not enough: each line is looked up, until the file has grown by lines that lack one.
+// for duplicates, so a sample is not enough: each line is looked up, as far as that command can have read.
 
 import { SekaliError } from '../../../client/errors.ts'
 import type { Line } from './line.ts'
 import type { LineStore } from './stored-lines.ts'
 
-/** This client will never be told. The first release has no such route. */
-const LASTING = ['forbidden', 'unauthenticated', 'not_found']
+/** This client will never be told. A proxy may pass only publishes, and the first release has no such route. */
+const LASTING: readonly unknown[] = ['forbidden', 403, 404, 405, 501]
 
 export class OtherIds {
   hasCaughtUp = false
   readonly #store: LineStore
   #isDone = false
+  #hasFound = false
+  #mayBeRefused: boolean
 
-  constructor(store: LineStore) {
+  /** `mayBeRefused`: nobody has checked yet that this client may read. */
+  constructor(store: LineStore, mayBeRefused: boolean) {
     this.#store = store
+    this.#mayBeRefused = mayBeRefused
+  }
+
+  /** `mayBeBehind`: the other command may have read further, as in a half line or in another copy. */
+  caughtUp(mayBeBehind: boolean): void {
+    this.#isDone ||= !this.hasCaughtUp && !mayBeBehind && !this.#hasFound
+    this.hasCaughtUp = true
+  }
+
+  /** A batch was in no stored event. Unknown ids do not prove that: the later lines of a record have none. */
+  noteAllNew(): void {
+    this.#isDone ||= this.hasCaughtUp
   }
 
   /** By line. After an error, nobody knows whether they may be sent. */
@@ -22,11 +37,13 @@ export class OtherIds {
     if (this.#isDone) return []
     try {
       const has = await this.#store.hasOtherIds(lines)
-      this.#isDone = this.hasCaughtUp && !has.includes(true)
+      this.#mayBeRefused = false
+      this.#hasFound ||= has.includes(true)
       return has
     } catch (error) {
       if (!(error instanceof SekaliError)) throw error
-      this.#isDone = !this.#store.isShip && LASTING.includes(error.code)
+      this.#isDone =
+        this.#mayBeRefused && [error.code, error.status].some((one) => LASTING.includes(one))
       return this.#isDone ? [] : error
     }
   }

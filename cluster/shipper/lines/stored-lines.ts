@@ -7,7 +7,7 @@ import { SekaliError } from '../../../client/errors.ts'
 import type { Sekali } from '../../../client/sekali.ts'
 import type { PayloadText } from '../../commands/common/payload-text.ts'
 import type { BothIds, Line } from './line.ts'
-import { INTERRUPTION_LINES_MAX } from './line-parser.ts'
+import { INTERRUPTION_LINES_MAX, type LineParser } from './line-parser.ts'
 
 const FRESH = { consistency: 'linearizable' } as const
 
@@ -49,7 +49,17 @@ export class LineStore {
 
   async has(eventIds: readonly string[]): Promise<boolean[]> {
     const ids = eventIds.map((id) => ({ topic: this.#topic, event_id: id }))
-    return (await this.#sekali.seen(ids, FRESH)).map(({ position }) => position !== null)
+    try {
+      return (await this.#sekali.seen(ids, FRESH)).map(({ position }) => position !== null)
+    } catch (error) {
+      const half = ids.length >> 1
+      if (!(error instanceof SekaliError && error.code === 'body_too_large' && half > 0))
+        throw error
+      return [
+        ...(await this.has(eventIds.slice(0, half))),
+        ...(await this.has(eventIds.slice(half))),
+      ]
+    }
   }
 
   /** Null without such an event, and undefined if its content is forgotten. */
@@ -100,6 +110,9 @@ export class StoredLines {
   /** Behind a batch without a stored line, a sample shows whether stored ones follow, as they do behind expired ids. */
   #asking: 'all' | 'sample' | 'none' = 'all'
 
+  /** For lines that come unparsed, although `ship` has joined them. */
+  parser: LineParser | undefined
+
   constructor(store: LineStore, counts: { forgotten: number }) {
     this.#counts = counts
     this.#store = store
@@ -112,25 +125,28 @@ export class StoredLines {
     for (const [stream, rest] of this.#rests) if (rest === null) this.#rests.delete(stream)
   }
 
+  async mayHaveOwnIds(lines: readonly Line[]): Promise<boolean> {
+    return this.#asking === 'all' || (this.#asking === 'sample' && this.#hasSample(lines))
+  }
+
   /** Each stored line is the first of an event, or in its rest. `hasOther`: from other-ids.ts. */
   async among(
     lines: readonly Line[],
     hasOther: readonly boolean[],
+    mayHaveOwn: boolean,
   ): Promise<Map<Line, 'first' | 'rest'>> {
-    const isAsked =
-      hasOther.includes(true) ||
-      this.#asking === 'all' ||
-      (this.#asking === 'sample' && (await this.#hasSample(lines)))
+    const isAsked = mayHaveOwn || hasOther.includes(true)
     const rests = isAsked ? await this.#restsOf(lines, hasOther) : []
     const stored = new Map<Line, 'first' | 'rest'>()
     for (const [at, line] of isAsked || this.#rests.size > 0 ? lines.entries() : []) {
       const rest = rests[at]
+      const parsed = line.parsed ?? this.parser?.parse(line.text, line.number)
       if (rest !== undefined) {
         this.#last = rest
         if (rest === EMPTY) this.#rests.delete(line.stream)
         else this.#rests.set(line.stream, rest)
         stored.set(line, 'first')
-      } else if (this.#isInRest(line)) stored.set(line, 'rest')
+      } else if (this.#isInRest(line, parsed?.mayContinue === true)) stored.set(line, 'rest')
     }
     if (isAsked) this.#asking = stored.size === 0 ? 'sample' : 'all'
     return stored
@@ -161,13 +177,12 @@ export class StoredLines {
     return Promise.all(rests)
   }
 
-  #isInRest(line: Line): boolean {
+  #isInRest(line: Line, mayContinue: boolean): boolean {
     const own = this.#rests.get(line.stream)
     const rest =
       this.#last?.isNext(line) || (this.#last === null && !own?.isNext(line)) ? this.#last : own
     // Sent again, a stack trace that was erased for its secret would come back.
-    const isIn =
-      rest === null ? line.parsed?.mayContinue === true && !line.isNew : rest?.takes(line) === true
+    const isIn = rest === null ? mayContinue && !line.isNew : rest?.takes(line) === true
     if (isIn && rest === null) this.#counts.forgotten += 1
     if (!isIn) this.#rests.delete(line.stream)
     this.#last = isIn ? rest : undefined

@@ -9,7 +9,7 @@ import { type Grouping, isFiniteNumber, type Key } from '../search/grouping.ts'
 import { scalarText } from '../search/json-bytes.ts'
 
 /** Two separate arrays give each group each number, which is quadratic. */
-const REPEATED_NUMBERS_MAX = 10_000
+const REPEATED_NUMBERS_MAX = 100_000
 /** Stands for the element of a value that is in no shared array. */
 const WHOLE_EVENT = 0
 

@@ -2,6 +2,7 @@
 
 import fs from 'node:fs'
 import { describe, expect, test } from 'vitest'
+import { Exclusions } from '../../../cluster/shipper/files/exclusions.ts'
 import { asOfRelease, dated, idle, machine, refusing, waiting } from './shipper.ts'
 
 const numbered = (length, from = 0) => Array.from({ length }, (_, n) => dated(`order ${from + n}`))
@@ -29,6 +30,17 @@ describe.each([false, true])('if the first command is ship: %s', (isShip) => {
     await publish({ ...second, steps: [idle, () => write('', dated('three')), ...waiting(3)] })
 
     expect(lines()).toEqual(['one', 'two', 'three'].map((text) => dated(text)))
+  })
+
+  test('a copy that grows by the rest of a stored record is still looked up', async () => {
+    const { write, writeTo, publish } = machine()
+    const all = [dated('failed'), '\tat frame(1)', dated('next')]
+    writeTo('whole.log', ...all)
+    await publish({ ...first, paths: ['whole.log'], fileId: 'app' })
+    write(all[0])
+    const steps = [idle, () => write(all[1]), idle, () => write(all[2]), ...waiting(3)]
+
+    expect(await publish({ ...second, fileId: 'app', steps })).toMatchObject({ accepted: 0 })
   })
 
   test('an erased stack trace does not come back', async () => {
@@ -60,10 +72,82 @@ test('without --parse, publish knows the records of ship, and sends nothing that
   await publish({ isShip: true })
 
   expect(await publish({ parse: false })).toMatchObject({ accepted: 0, duplicates: 2 })
+  expect(await publish({ parse: false, through: { get: async () => null } })).toMatchObject({
+    accepted: 0,
+  })
   expect(await publish({ parse: false, through: { seen: refusing('no_leader') } })).toMatchObject({
     accepted: 0,
     errors: 2,
   })
+})
+
+test('if the stem of an old checkpoint cannot be computed, ship makes none up', async () => {
+  const { write, publish, state, file } = machine()
+  const replace = (one, other) =>
+    fs.writeFileSync(file, fs.readFileSync(file, 'utf8').replace(one, other), { flag: 'r+' })
+  write(...numbered(300))
+  await publish({ steps: waiting(3) })
+  asOfRelease(state)
+  write(...numbered(10, 300))
+  replace('order 150', 'ORDER 150')
+  expect(await publish({ isShip: true, steps: waiting(3) })).toMatchObject({ accepted: 10 })
+
+  replace('ORDER 150', 'order 150')
+
+  expect(await publish({ isShip: true })).toMatchObject({ accepted: 0 })
+})
+
+test.each([
+  [
+    'audit.log',
+    ['audit.1.log', 'audit-2026-03-04.log.gz', 'a/audit.log.old', 'audit.log-20260304'],
+    ['audit-2.log'],
+  ],
+  ['10.0.0.5', ['10.0.0.5.1'], ['10.0.0.51']],
+  ['web', ['web', 'web/a'], ['web-01']],
+  ['*log', ['syslog'], ['messages']],
+  ['log/a', ['a'], ['b/a']],
+  ['/srv/log/a', ['a/b'], ['b/a']],
+])('--exclude %s matches %j, but not %j', (glob, excluded, others) => {
+  const has = (name) => new Exclusions([glob]).has(`/srv/log/${name}`, '/srv/log')
+
+  expect([...excluded, ...others].filter(has)).toEqual(excluded)
+})
+
+test('a lookup that is too large is halved, and one that is refused once is not given up', async () => {
+  const { write, publish, cluster } = machine()
+  const upTo = (most, code) => ({
+    seen: (ids) => (ids.length > most ? refusing(code)() : cluster.seen(ids)),
+  })
+  write(...numbered(50))
+  await publish({ isShip: true })
+  const forbidsOthers = (ids) =>
+    /-\d+-/.test(ids[0].event_id) ? refusing('forbidden')() : cluster.seen(ids)
+
+  expect(await publish({ parse: false, through: upTo(10, 'body_too_large') })).toMatchObject({
+    duplicates: 50,
+  })
+  await expect(publish({ through: { seen: forbidsOthers } })).rejects.toThrow('forbidden')
+})
+
+test('the rest of a record that could not be looked up is no event of its own', async () => {
+  const { write, publish, cluster, lines } = machine()
+  write(dated('one'))
+  await publish()
+  let isDown = false
+  const seen = (ids) => (isDown ? refusing('no_leader')() : cluster.seen(ids))
+  const step = (down, line) => () => {
+    isDown = down
+    write(line)
+  }
+
+  await publish({
+    isShip: true,
+    through: { seen },
+    steps: [step(true, dated('two')), step(false, '\tat f(1)'), ...waiting(80)],
+  })
+
+  expect(lines()).toEqual([dated('one'), `${dated('two')}\n\tat f(1)`])
 })
 
 test('ship says at its start that it needs the right read', async () => {
@@ -76,13 +160,21 @@ test('ship says at its start that it needs the right read', async () => {
 
 test('--exclude leaves out a log with its rotated files, and a folder, also if they were followed before', async () => {
   const { writeTo, publish, lines } = machine()
-  const names = ['syslog', 'auth.log', 'auth.log.1', 'audit/audit.log', 'web.log', 'web-2.log']
+  const names = [
+    'syslog',
+    'auth.log',
+    'auth.log.1',
+    'audit/audit.log',
+    'web.log',
+    'web-2.log',
+    'syslog-514',
+  ]
   const follow = (exclude) => publish({ paths: ['.'], isShip: true, steps: waiting(9), exclude })
   for (const name of names) writeTo(name, dated(name))
   await follow([])
   for (const name of names) writeTo(name, `more of ${name}`)
 
-  await follow(['auth.log', 'audit/', 'web-2.log'])
+  await follow(['auth.log', 'audit/', 'web-2.log', 'syslog-514'])
 
   expect(lines().slice(names.length).sort()).toEqual(['more of syslog', 'more of web.log'])
 })

@@ -25,6 +25,11 @@ const PATTERNS = [
   ['fetch of https://example.com/a?b=c failed, see /var/log/x.', 'fetch of <*> failed, see <*>.'],
   ['https://example.com/orders/7?q=red', 'https://example.com/orders/<*>?q=<*>'],
   ['query returned 502 rows; code 481516 was sent', 'query returned <*> rows; code <*> was sent'],
+  [
+    'x url=http://a/b,status=502 无法打开 /var/a.log，权限不足',
+    'x url=<*>,status=502 无法打开 <*>，权限不足',
+  ],
+  ['Order 417 Not Found; GET /h 123 µs', 'Order <*> Not Found; GET /h <*>'],
   ['订单17支付失败', '订单<*>支付失败'],
   ['\u001b[31mзаказ5 потерян\u001b[0m\r\n  at main', '<*> потерян'],
 ]
@@ -61,6 +66,8 @@ test.each([
   '[GIN] 2026/03/04 - 11:50:00 | 502 | 1ms',
   'shop shop/a 0/-1/-1/-1/0 502 217 - - SC--',
   '[Errno 502] unknown',
+  'Request finished HTTP/1.1 GET http://shop/pay - 502 0',
+  'http_code=502',
   'failed (SQLSTATE 23502)',
   'ORA-01502: index',
 ])('another code in %j is another pattern', (text) => {

@@ -32,7 +32,7 @@ test.each([
 })
 
 test('two long arrays are refused, with the id of their event', () => {
-  const long = [...Array(200).keys()]
+  const long = [...Array(400).keys()]
   const stored = new InMemory([{ event_id: 'e-1', payload: { a: long, b: long } }])
 
   expect(() => stored.count({}, { ...ALL_TIME, by: 'a', of: 'b' }, 'columns')).toThrow('"e-1"')
