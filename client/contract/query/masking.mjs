@@ -32,20 +32,20 @@ const NUMBERED_WORD = /(?<![\w%-])[A-Za-z_%-]*\d[\w%-]*/g
 
 /** The last number of a match stays, because another code is another cause. */
 const CODES = [
-  /(?:[Ss]tatus|HTTP|[Rr]esponded(?: with)?)["'=: (]{1,4}[1-5]\d\d/g,
-  /(?:\bcode|(?:exit|with) status|signal)["'=: (]{1,4}-?\d{1,3}/g,
-  /(?:errno|(?:err|error|exit|status|response|http)[ _]?code)["'=: (]{1,4}-?[a-z]{0,4}\d{1,6}/gi,
-  /(?:[Ee]rror \d{1,5}|ERROR \d{4}|(?:returned|failed with) [1-5]\d\d)(?=$|[,;:.]| \(| (?:for|from|after|while|when|connecting) )/g,
+  /(?:[Ss]tatus(?: of)?|STATUS|HTTP|[Rr]esponded(?: with)?)["'=: (]{1,4}[1-5]\d\d/g,
+  /(?:\bcode|(?:exit|with) status)["'=: (]{1,4}-?\d{1,3}|signal \d\d?|\bcode=\d{4,5}/g,
+  /(?:errno|(?:err|error|exit|status|response|http|return)[ _]?code)["'=: (]{1,4}(?:0x[\da-f]{8}|-?[a-z]{0,4}\d{1,6})/gi,
+  /(?:[Ee]rror:? \d{1,5}|ERROR \d{4}|(?:returned|failed with) [45][0-2]\d)(?=$|[,;:.]| \(| (?:for|from|after|while|when|connecting) )/g,
   /SQLSTATE[ :=[]{1,2}[\dA-Z]{5}|ORA-\d{5}|E11000/g,
   /\b(?:200:? OK|404:? Not|[45][0-2]\d:? (?:Bad|Unauthorized|Forbidden|Conflict|Unprocessable|Too|Internal|Service|Gateway|Client|Server))/g,
   // Access lines: the common log format, Gin, HAProxy, and those with the status behind the target.
-  /(?:HTTP\/\d(?:\.\d)?"?|:\d\d \||\/-?\d+\/-?\d+\/-?\d+\/\+?\d+) [1-5]\d\d/g,
+  /(?:HTTP\/\d(?:\.\d)?"?|:\d\d \||\/-?\d+\/-?\d+\/-?\d+\/\+?\d+) (?:[1-5]0|4[1-59])\d/g,
   /(?:GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS) [/0][^ ]{0,200} (?:->? ){0,3}[1-5]\d\d/g,
 ]
 /** Each line with a code has one of these, and most other lines have none. */
 const MAY_HAVE_CODE = /status|code|signal|err|sqlstate|ora-|e11|\b[1-5]\d\d\b/i
 /** Then the digits are the beginning of a longer number, or a quantity. */
-const GOES_ON = /^(?:[\w%-]|[.,:/]\d| (?:[mµn]s|bytes)\b)/
+const GOES_ON = /^(?:[\w%-]|[.,:/]\d| (?:[mµun]?s(?:ec)?|bytes)\b)/
 /** While a line is masked, noncharacters stand for the digits of its codes. */
 const KEPT_ZERO = 0xfdd0
 const KEPT_DIGIT = /[\ufdd0-\ufdd9]/g

@@ -32,7 +32,7 @@ const OF_WORD = [
 
 /** @type {Habits} */
 const OF_VALUE = [
-  [/^in\(|^\((?![\w.*-]+\)$)|\w(?:,|\|\|?)\w/, EITHER],
+  [/^in\(|^\((?![^\s"(),|]+\)$)|\w(?:,|\|\|?)\w/, EITHER],
   [/^[[{]|^\d+\.\.\d+$|^\d00-\d99$/, RANGE],
   [/^!/, NEGATION],
   [/^=/, FIELD],

@@ -20,7 +20,11 @@ export const msOf = (time: Time): number =>
 
 export function startOf({ since, stepMs, stepDays }: CountQuery, interval: number): Date {
   const start = new Date(msOf(since!) + interval * (stepMs ?? 0))
-  if (stepDays && interval > 0) start.setDate(start.getDate() + interval * stepDays)
+  if (!stepDays || interval === 0) return start
+  // Where summer time begins at midnight, that day begins at one o'clock.
+  const beginsDay = new Date(start).setHours(0, 0, 0, 0) === +start
+  start.setDate(start.getDate() + interval * stepDays)
+  if (beginsDay) start.setHours(0, 0, 0, 0)
   return start
 }
 

@@ -2,6 +2,7 @@
 // of long arrays, go into the opaque column, each within the keys that lead to it. It refuses a payload that
 // repeats a key, because columns do not keep the order of members.
 
+import { MESSAGE_PATHS } from '../../../client/contract/logs/log-record.mjs'
 import type { EventCursor } from '../formats/command.ts'
 import type { ColumnKind } from '../search/column.ts'
 import { ECHO_SHAPE, echoesFields } from '../search/echo.ts'
@@ -33,8 +34,13 @@ const ECHOED_MESSAGE = 5
 const PLACEHOLDERS = ['""', '""', '{}', '[]', '""', '""']
 const KINDS: readonly ColumnKind[] = ['field', 'copy', 'field', 'field', 'echo', 'echoed-message']
 const NO_TEXT = Buffer.from('""')
-/** The usual ones. Each comes before `line` as the message of a record. */
-const MESSAGE_KEYS = ['msg', 'message']
+/** The paths that come before `line` as the message of a record, as Path#before spells them. */
+const BETTER_MESSAGES = new Set(
+  MESSAGE_PATHS.slice(
+    0,
+    MESSAGE_PATHS.findIndex(([key]) => key === 'line'),
+  ).map((keys) => keys.map((key) => `{"${key}":`).join('')),
+)
 /** The forms of what is opaque: values at a path, and members of the object at a path. */
 const VALUES = 6
 const MEMBERS = 7
@@ -93,11 +99,10 @@ export class Shredder {
     const copy = this.#found[0]!
     if (!ECHO_SHAPE.startsWith(copy.path.before) || !echoesFields(event, copy.from, copy.to))
       return COPY
-    const messages = MESSAGE_KEYS.map((key) => this.#paths.root.children.get(key))
     for (let place = 1; place < this.#count; place++) {
       const { path, form, from, to } = this.#found[place]!
       const isText = form === SCALAR && event.bytes[from] === QUOTE && to - from > NO_TEXT.length
-      if (isText && messages.includes(path)) return ECHO
+      if (isText && BETTER_MESSAGES.has(path.before)) return ECHO
     }
     return ECHOED_MESSAGE
   }

@@ -122,7 +122,7 @@ export function containsLeaf(text: string, texts: EventTexts): Leaf {
 /** Holds wherever this text is in a payload. It spares reading the echoes that lack its words. */
 export function echoGuards(text: string, texts: EventTexts): Leaf[] {
   if (!maySpanMembers(text) || hasEscape(text) || text.includes('\\')) return []
-  const words = [...new Set(text.match(/[\w./-]+/g))]
+  const words = [...new Set(text.match(/[^\s"{}[\],:]+/g)?.flatMap(caselessRuns))]
   return [...new Set([words.at(-1), longestOf(['', ...words])])].flatMap((word) =>
     word ? { ...containsLeaf(word, texts), needle: null, holds: () => true } : [],
   )

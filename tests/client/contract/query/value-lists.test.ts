@@ -14,6 +14,7 @@ test.each([
   ['level:(warn OR error)', 'level:warn OR level:error'],
   ['"level":(NOT warn)', 'NOT "level":warn'],
   ['(peer:("a,b" OR db1:5432))', 'peer:"a,b" OR peer:"db1:5432"'],
+  ['ms:(>=100)', 'ms:>=100 OR ms:"(>=100)"'],
   ['user:(none)', 'user:none OR user:"(none)"'],
 ])('%s means %s', (text, plain) => {
   expect(meaningOf(text)).toBe(meaningOf(plain))

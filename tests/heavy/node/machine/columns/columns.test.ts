@@ -46,7 +46,7 @@ const tenthsOfMs = fc.integer({ min: 0, max: 60 })
 const echoed = (json) =>
   json === '{}' ? json : `{"line":${JSON.stringify(json)},"file":"f",${json.slice(1)}`
 const plain = fc.dictionary(
-  of(['k', 'n', 'msg', 'k=1', 'k1234']),
+  of(['k', 'n', 'msg', '@m', 'k=1', 'k1234']),
   of([...TEXTS.slice(0, 6), 1, [1, true], 'k=1 n=warn']),
 )
 const event = fc.record({
