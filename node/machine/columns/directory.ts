@@ -8,7 +8,7 @@
 import { LEVELS, type Level } from '../../../client/contract/logs/log-record.mjs'
 import type { Column, ColumnKind } from '../search/column.ts'
 import type { ByKind } from '../search/tokens.ts'
-import { Frames, Reader, Writer } from './frames.ts'
+import { type Frames, Reader, Writer } from './frames.ts'
 
 /** The page has its rows, but not their values. */
 export const IS_BLIND = 1
@@ -85,16 +85,17 @@ export class Directory {
     this.#pagesAt = this.columns * COLUMN_BYTES
   }
 
+  get pages(): number {
+    return (this.#table.length - this.#pagesAt) / PAGE_BYTES
+  }
+
   /** Unpacked. */
   get nameBytes(): number {
     return new Reader(this.#names).varint()
   }
 
-  names(): string[] {
-    const frames = new Frames()
-    const names = frames.open(this.#names).bytes.toString().split('\n', this.columns)
-    frames.release()
-    return names
+  names(frames: Frames): Buffer {
+    return frames.open(this.#names).bytes
   }
 
   hasColumnsOf(other: Directory): boolean {

@@ -65,6 +65,11 @@ export class ColumnFilter {
     )
   }
 
+  /** By the needs of the leaves alone. */
+  mayMatchIn(view: SegmentView): boolean {
+    return mayHold(this.#condition, ({ need }) => need === undefined || view.mayMeet(need))
+  }
+
   /** Null if no row can match. */
   pagesOf(view: SegmentView): Candidate[] | null {
     if (view.candidatesOf(this.#topic).length === 0) return null

@@ -1,7 +1,9 @@
 // Which columns matter to a query. Segments mostly have the same ones, so each reader is asked once about each.
 
 import { columnNamed, type Directory } from '../columns/directory.ts'
+import { Frames } from '../columns/frames.ts'
 import type { Column, ColumnTest, Need } from '../search/column.ts'
+import { NameLists } from './name-lists.ts'
 
 /** A leaf, a grouping or a field. */
 export interface ColumnReader {
@@ -11,6 +13,10 @@ export interface ColumnReader {
 interface Tested {
   readonly column: Column
   readonly test: ColumnTest
+  /** Its number. */
+  readonly reader: number
+  /** For the same column and another reader. */
+  readonly next: Tested | null
 }
 
 /** For one directory. */
@@ -24,8 +30,8 @@ export class ColumnTests {
   /** The bits of the levels that a match can have. */
   readonly levels: number
   readonly #readers: readonly ColumnReader[]
-  readonly #byName = new Map<string, (Tested & { readonly reader: ColumnReader })[]>()
-  #last: { readonly directory: Directory; readonly plan: Plan } | undefined
+  readonly #names = new NameLists((name) => this.#ask(name))
+  #last: { readonly directory: Directory; readonly frames: Frames; readonly plan: Plan } | undefined
 
   constructor(readers: readonly ColumnReader[], levels: number) {
     this.#readers = readers
@@ -38,26 +44,30 @@ export class ColumnTests {
       this.#readers.map((reader) => [reader, { tested: [], places: [] }]),
     )
     const needs = new Set<Need>()
-    directory.names().forEach((name, place) => {
-      for (const tested of this.#byName.get(name) ?? this.#ask(name)) {
-        const own = byReader.get(tested.reader)!
+    let need: Need | undefined
+    const lists = [...byReader.values()]
+    const frames = new Frames()
+    const columns = this.#names.valuesOf(directory.names(frames))
+    for (let place = 0; place < columns.length; place++) {
+      for (let tested = columns[place]; tested; tested = tested.next) {
+        const own = lists[tested.reader]!
         own.tested.push(tested)
         own.places.push(place)
-        if (tested.test.need) needs.add(tested.test.need)
+        if (tested.test.need === undefined || tested.test.need === need) continue
+        need = tested.test.need
+        needs.add(need)
       }
-    })
-    this.#last = { directory, plan: { byReader, needs } }
+    }
+    this.#last?.frames.release()
+    this.#last = { directory, frames, plan: { byReader, needs } }
     return this.#last.plan
   }
 
-  #ask(name: string): (Tested & { readonly reader: ColumnReader })[] {
+  #ask(name: string): Tested | null {
     const column = columnNamed(name)
-    const all = []
-    for (const reader of this.#readers) {
-      const test = reader.testOf(column)
-      if (test !== null) all.push({ reader, column, test })
-    }
-    this.#byName.set(name, all)
-    return all
+    return this.#readers.reduce((next: Tested | null, one, reader) => {
+      const test = one.testOf(column)
+      return test === null ? next : { column, test, reader, next }
+    }, null)
   }
 }

@@ -11,9 +11,9 @@ import { endOf, type RunSelect, type SelectTask, selectInPlace } from './select.
 import type { ScanQuery, Visitor } from './types.ts'
 
 /** Segments in one task. Common matches fill a page in the first one, so the look ahead begins narrow. */
-const WIDTH = { first: 1, most: 64, growth: 4 }
+const WIDTH = { first: 1, most: 64, growth: 8 }
 /** Of the columns of one task, divided by its terms. It reads them all, even if it ends in the first segment. */
-const NAME_BYTES_MAX = { inThread: 2 * 1024 * 1024, inPlace: 256 * 1024 }
+const NAME_BYTES_MAX = { inThread: 4 * 1024 * 1024, inPlace: 256 * 1024 }
 /** Of one task, in unpacked bytes. On the main thread, it must be short. */
 const WORK_MAX = { inThread: 16 * 1024 * 1024, inPlace: 2 * 1024 * 1024 }
 /** A byte of a column costs so much of a byte of an event. */

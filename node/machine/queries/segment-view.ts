@@ -37,8 +37,8 @@ export class SegmentView implements Extent {
   /** It is evaluated in several slices of rows, so each must leave the values of the others alone. */
   isSliced = false
   readonly #frames: Frames
-  readonly #plan: Plan
-  readonly #levels: number
+  readonly #tests: ColumnTests
+  #knownPlan: Plan | undefined
   readonly #candidates = new Map<ColumnReader, Candidate[]>()
   readonly #pages = new Map<number, Page>()
   #times: Float64Array | undefined
@@ -49,14 +49,27 @@ export class SegmentView implements Extent {
     this.rows = sizeOf(extent)
     this.head = head
     this.#frames = frames
-    this.#plan = tests.planFor(head.directory)
-    this.#levels = tests.levels
+    this.#tests = tests
   }
 
-  /** The parts that candidatesOf() needs. */
-  partitions(): Set<number> {
+  get #plan(): Plan {
+    this.#knownPlan ??= this.#tests.planFor(this.head.directory)
+    return this.#knownPlan
+  }
+
+  /** In any page. It needs only partitions([need]), and not the names of the columns. */
+  mayMeet(need: Need): boolean {
+    const { directory } = this.head
+    const probes = this.#probesOf(need)
+    for (let page = 0, { pages } = directory; page < pages; page++)
+      if (passesAny(probes, FIRST_PAGE_PART + page, directory.flagsOf(page))) return true
+    return false
+  }
+
+  /** By default, the parts that candidatesOf() needs. */
+  partitions(needs: Iterable<Need> = this.#plan.needs): Set<number> {
     const parts = new Set<number>()
-    for (const need of this.#plan.needs)
+    for (const need of needs)
       for (const tokens of need)
         for (const kind of TOKEN_KINDS)
           for (const token of tokens[kind] ?? []) parts.add(this.#partOf(kind, token))
@@ -80,7 +93,7 @@ export class SegmentView implements Extent {
       for (let page = first; page < end; page++) {
         const part = FIRST_PAGE_PART + page
         const flags = directory.flagsOf(page)
-        if ((directory.levelsOf(page) & this.#levels) === 0) continue
+        if ((directory.levelsOf(page) & this.#tests.levels) === 0) continue
         if (probes !== undefined && !passesAny(probes, part, flags)) continue
         const isBlind = (flags & IS_BLIND) !== 0
         candidates.push({ column, test, part, sizes: directory.sizesOf(page), isBlind })

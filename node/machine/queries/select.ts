@@ -98,8 +98,11 @@ export class Select {
     )
     // It must not end the task, because the next one would parse the same heads.
     const headWork = views.reduce((sum, { head }) => sum + head.directory.columns * WORK.column, 0)
-    yield* load(new Map(views.map((view) => [view, view.partitions()])))
-    const stoppedAt = yield* this.#evaluateAll(views)
+    const needs = this.#filter.leaves.flatMap(({ need }) => (need ? [need] : []))
+    yield* load(new Map(views.map((view) => [view, view.partitions(needs)])))
+    const left = views.filter((view) => this.#filter.mayMatchIn(view))
+    yield* load(new Map(left.map((view) => [view, view.partitions()])))
+    const stoppedAt = yield* this.#evaluateAll(left)
     return {
       reached: Math.min(Math.max(stoppedAt ?? endOf(span, span), span.from), span.to),
       work: headWork + this.#work + this.#frames.bytes,
@@ -197,7 +200,9 @@ function* slicesOf(segment: Extent, span: Span, rows: number): Generator<Extent>
 }
 
 function* load(wanted: ReadonlyMap<SegmentView, ReadonlySet<number>>): Selecting<void> {
-  const all = [...wanted].flatMap(([view, parts]) => [...parts].map((part) => ({ view, part })))
+  const all = [...wanted].flatMap(([view, parts]) =>
+    [...parts].filter((part) => !view.parts.has(part)).map((part) => ({ view, part })),
+  )
   if (all.length === 0) return
   const found = yield all.map(({ view, part }) => [view.from, part])
   for (const [place, { view, part }] of all.entries()) view.parts.set(part, found[place]!)

@@ -10,7 +10,7 @@ import {
 } from '../../../client/contract/query/query.mjs'
 import type { EventCursor } from '../formats/command.ts'
 import { eventJson } from '../formats/event-json.ts'
-import type { Column, ColumnTest } from './column.ts'
+import type { Column, ColumnTest, Need } from './column.ts'
 import { isEcho, maySpanMembers } from './echo.ts'
 import type { EventTexts } from './event-texts.ts'
 import { FieldFilter, lastKeyOf, textTest } from './field-filter.ts'
@@ -29,6 +29,8 @@ export interface Leaf {
   holds(event: EventCursor, position: number): boolean
   /** Null if the column does not matter. */
   testOf(column: Column): ColumnTest | null
+  /** The test of each column needs at least this. */
+  readonly need?: Need | undefined
   /** It holds for the events of these levels. */
   readonly levels?: readonly Level[]
   /** It holds for the events of this group. Its tests then only choose the pages to read. */
@@ -54,15 +56,16 @@ export function fieldLeaf(path: string, test: Test, reading: 'exact' | 'wide'): 
   const value = test.is === '=' || test.is === 'prefix' ? test.value : ''
   // A number has many spellings.
   const needle = test.is === '=' && isNumber(value) ? null : needleFor(value)
+  const need = test.is === '=' ? valueTokensOf(value) : [textTokensOf(value)]
+  const mayBeEcho = test.is === 'present' || /^(?:\{|$)/.test(test.value)
   return {
+    need: mayBeEcho || value === '' ? undefined : need,
     needle: needle ?? needleFor(lastKeyOf(path)),
     holds: ({ bytes, payloadAt, end }) => filter.holds(bytes, payloadAt, end),
     testOf(column) {
       const { kind, shape } = column
       if (kind !== 'opaque' && !reach.holdsFor(shape)) return null
-      if (isEcho(column) && test.is !== 'present')
-        return /^(?:\{|$)/.test(test.value) ? UNSURE : null
-      const need = test.is === '=' ? valueTokensOf(value) : [textTokensOf(value)]
+      if (isEcho(column) && test.is !== 'present') return mayBeEcho ? UNSURE : null
       if (kind !== 'opaque')
         return test.is === 'present' ? {} : { passes: filter.passes, need, needle }
       return { isUnsure: true, need: need.map((tokens) => ({ ...tokens, ...pathTokensOf(path) })) }
@@ -134,6 +137,7 @@ export function wordLeaf(text: string, values: EventTexts, copy: EventTexts): Le
   const [has, copyHas] = [values.having(text), copy.having(text)]
   const isForLineAsWritten = /[="]/.test(text) || hasEscape(text)
   return {
+    need: isForLineAsWritten ? undefined : test.need,
     needle: test.needle,
     holds(event, position) {
       const skipped = isForLineAsWritten ? 0 : valuesUpToCopy(event)
