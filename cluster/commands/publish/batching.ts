@@ -11,7 +11,11 @@ import { PayloadText } from '../common/payload-text.ts'
 /** `length`: of the payloads. */
 const BATCH_MAX = { events: 1_000, length: 400_000, ms: 5_000 }
 
+/** About what the client holds. In a short outage, these lines survive a file that is emptied. */
+const WAITING_MAX = { events: 5_000, length: 8_000_000 }
+
 interface Waiting extends PromiseWithResolvers<Published> {
+  readonly length: number
   readonly event: Event
 }
 
@@ -29,7 +33,7 @@ export class Batching {
   }
 
   get ready(): Promise<void> {
-    const isFull = this.#waiting.length >= BATCH_MAX.events || this.#length >= BATCH_MAX.length
+    const isFull = this.#waiting.length >= WAITING_MAX.events || this.#length >= WAITING_MAX.length
     return (isFull && this.#inFlight) || this.#sekali.ready
   }
 
@@ -37,8 +41,9 @@ export class Batching {
     if (this.#singles > 0) return this.#publishAlone(event)
     const { promise, resolve, reject } = Promise.withResolvers<Published>()
     const { payload } = event
-    this.#waiting.push({ event, promise, resolve, reject })
-    this.#length += (payload instanceof PayloadText ? payload.json : String(payload?.line)).length
+    const { length } = payload instanceof PayloadText ? payload.json : String(payload?.line)
+    this.#waiting.push({ event, length, promise, resolve, reject })
+    this.#length += length
     // The other lines of this chunk come within the same turn.
     this.#inFlight ??= new Promise((go) => setImmediate(go)).then(() => this.#sendNext())
     return promise
@@ -55,14 +60,19 @@ export class Batching {
       const results = await this.#sekali.publish(events, { deadlineMs: this.#deadlineMs })
       for (const [place, { resolve }] of batch.entries()) resolve(results[place]!)
     } catch {
-      for (const { event, resolve, reject } of [...batch, ...this.#take()])
+      this.#length = 0
+      for (const { event, resolve, reject } of [...batch, ...this.#waiting.splice(0)])
         this.#publishAlone(event).then(resolve, reject)
     }
   }
 
   #take(): Waiting[] {
-    this.#length = 0
-    return this.#waiting.splice(0)
+    const most = Math.min(this.#waiting.length, BATCH_MAX.events)
+    let count = 0
+    let length = 0
+    while (count < most && length < BATCH_MAX.length) length += this.#waiting[count++]!.length
+    this.#length -= length
+    return this.#waiting.splice(0, count)
   }
 
   #publishAlone(event: Event): Promise<Published> {

@@ -4,43 +4,63 @@ import { realpathSync } from 'node:fs'
 import path from 'node:path'
 import { escape as asLiteral, Minimatch } from 'minimatch'
 import { orElse } from './listing.ts'
-import { unpackedName } from './names.ts'
+import { logName, unpackedName } from './names.ts'
 
 const SYNTAX = { nocomment: true, nonegate: true, windowsPathsNoEscape: true, dot: true }
 /** `web-2.log` is another log than `web.log`. */
-const ROTATION = /^(?:\.(?:\d+|old|bak)$|[._-]\d{4}-?\d\d-?\d\d)/
-const EXTENSION = /\.(?!old$|bak$)[a-z]{1,8}$/
+const ROTATION = /^(?:\.(?:\d+|old|bak|backup)$|[._-]\d{4}-?\d\d-?\d\d)/
+const EXTENSION = /\.(?!old$|bak$|backup$)[a-z]{1,8}$/
 
 /** Without the number or the date at its end, or before its extension. */
 function unrotatedName(name: string): string {
   const plain = unpackedName(name)
+  const log = logName(plain)
+  if (log !== plain && EXTENSION.test(log)) return log
   const stem = plain.replace(EXTENSION, '')
   for (let at = 1; at < stem.length; at++)
     if (ROTATION.test(stem.slice(at))) return stem.slice(0, at) + plain.slice(stem.length)
   return plain
 }
 
+/** A name can have both a date of its program and a number of logrotate. */
+const earlierNames = (name: string): string[] => [
+  name,
+  unpackedName(name),
+  unrotatedName(name),
+  unrotatedName(unrotatedName(name)),
+]
+
+const realPathOf = (file: string): string => orElse(file, () => realpathSync.native(file))
+
 export class Exclusions {
   readonly #ofPaths: Minimatch[] = []
   readonly #ofNames: Minimatch[] = []
+  readonly #literals: readonly string[]
 
   /** As in .gitignore, a relative glob matches at any depth. One that begins with `./` or `../` is a path. */
   constructor(globs: readonly string[] = []) {
+    this.#literals = globs.map((glob) => glob.replace(/\/$/, ''))
     for (const glob of globs) {
       if (path.isAbsolute(glob) || /^\.\.?[/\\]/.test(glob))
-        this.#ofPaths.push(...withContent(path.resolve(asLiteral(process.cwd(), SYNTAX), glob)))
+        this.#ofPaths.push(
+          ...withContent(path.resolve(asLiteral(process.cwd(), SYNTAX), glob)),
+          ...withContent(asLiteral(realPathOf(path.resolve(glob)), SYNTAX)),
+        )
       else this.#ofNames.push(...withContent(`**/${glob.replace(/\/$/, '')}`))
     }
   }
 
-  /** `pattern`: that which has found it. The folders that it names are wanted, whatever they are called. */
+  /** `pattern`: that which has found it. A wildcard such as `*log` does not mean the folders that it names. */
   has(file: string, pattern: string): boolean {
     if (this.#ofPaths.length + this.#ofNames.length === 0) return false
     const named = path.resolve(pattern).split(path.sep)
-    return [file, orElse(file, () => realpathSync.native(file))].some((whole) => {
+    // The shell makes such patterns of `/var/log/*`.
+    if (this.#literals.includes(named.at(-1)!) && !named.at(-1)!.includes('*')) return true
+    return [file, realPathOf(file)].some((whole) => {
       const parts = whole.split(path.sep)
-      const first = whole === file ? parts.findIndex((part, at) => part !== named[at]) : -1
-      return [parts.at(-1)!, unrotatedName(parts.at(-1)!)].some((name) => {
+      const root = whole === file ? named : realRootOf(named)
+      const first = parts.findIndex((part, at) => part !== root[at])
+      return earlierNames(parts.at(-1)!).some((name) => {
         const all = parts.with(-1, name)
         const below = all.slice(first).join('/')
         const hasFolder = ({ globParts }: Minimatch) =>
@@ -55,8 +75,15 @@ export class Exclusions {
 
   /** For a file beside a followed log. If it is a rotated one, it may have the rest of that log. */
   hasLogOf(directory: string, name: string): boolean {
-    return this.has(path.join(directory, unrotatedName(name)), directory)
+    const log = path.join(directory, unrotatedName(name))
+    return this.has(log, log)
   }
+}
+
+/** The parts of the real path of a pattern, up to its first wildcard. */
+function realRootOf(named: readonly string[]): string[] {
+  const wild = named.findIndex((part) => /[*?[{]/.test(part))
+  return realPathOf((wild === -1 ? named : named.slice(0, wild)).join(path.sep)).split(path.sep)
 }
 
 const withContent = (glob: string): Minimatch[] =>

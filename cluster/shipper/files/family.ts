@@ -50,6 +50,8 @@ export class Family {
   readonly #missed = new Map<Entry, number>()
   /** The logs that were added since the last listing, which cannot have their files. */
   readonly #unlisted = new Set<string>()
+  /** The keys of the files that had the name of a followed log. Under another name, they have its rest. */
+  #wereLogs = new Set<string>()
   readonly #cluster: string
   #old: OldFollower | null = null
 
@@ -71,7 +73,10 @@ export class Family {
       ? undefined
       : [...this.matches].findLast(([, known]) => known.path === match.path)
     if (other !== undefined) this.#addBetween(name, other[0], match)
-    if (!this.matches.has(name)) this.#unlisted.add(name)
+    if (!this.matches.has(name)) {
+      this.#unlisted.add(name)
+      for (const { key } of filesIn(this.registry.directory, [name])) this.#wereLogs.add(key)
+    }
     this.matches.set(name, match)
   }
 
@@ -109,6 +114,14 @@ export class Family {
       new Set([...names, ...listing.namesOf(registry.directory, registry.family)]),
     )
     this.#unlisted.clear()
+    this.#wereLogs = new Set(
+      this.files
+        .filter(
+          ({ key, name }) =>
+            this.#wereLogs.has(key) || this.matches.has(entries.get(key)?.name ?? name),
+        )
+        .map(({ key }) => key),
+    )
     const due = this.sightings.note(this.files).filter(({ key, name, version }) => {
       const entry = entries.get(key)
       if (entry === undefined)
@@ -136,11 +149,6 @@ export class Family {
     const { registry } = this
     const { destination, emptied } = this.#options
     const { name } = listed
-    if (
-      !this.matches.has(name) &&
-      new Exclusions(destination.options.exclude).hasLogOf(registry.directory, name)
-    )
-      return null
     if (unpackedName(name) !== name) {
       if (
         this.files.some((other) => other.name === unpackedName(name)) &&
@@ -305,6 +313,8 @@ export class Family {
     const mayBeHalf =
       original?.isThere || (!isKnown && !original && (await isLikeItsLog(registry, info, head)))
     if (mayBeHalf && this.sightings.mayBeCopying(info)) return 'later'
+    const holdsRest = original !== undefined && this.matches.has(original.entry.name)
+    if (!holdsRest && this.#isExcluded(info)) return null
     let entry: Entry
     if (original && (log !== undefined || !original.isThere))
       entry = addCopy(registry, info, head, original, log)
@@ -340,9 +350,22 @@ export class Family {
     )?.log
   }
 
-  #isHistory({ name, changedMs }: FileInfo): boolean {
+  #isOrWasLog({ name, key }: FileInfo): boolean {
+    return this.matches.has(name) || this.#wereLogs.has(key)
+  }
+
+  #isExcluded(info: FileInfo): boolean {
+    const { exclude } = this.#options.destination.options
     return (
-      !this.matches.has(name) &&
+      !this.#isOrWasLog(info) &&
+      new Exclusions(exclude).hasLogOf(this.registry.directory, info.name)
+    )
+  }
+
+  #isHistory(info: FileInfo): boolean {
+    const { changedMs } = info
+    return (
+      !this.#isOrWasLog(info) &&
       changedMs < Math.min(this.#options.sinceMs, this.#old?.sinceMs ?? Number.POSITIVE_INFINITY)
     )
   }

@@ -102,7 +102,8 @@ export class LineEvents {
     }
     const stored = await (this.#stored?.among(lines, hasOther, mayHaveOwn) ??
       this.#storedOtherwise(lines, raws))
-    if (stored.size === 0) this.#others?.noteAllNew()
+    if (stored.size === 0 && lines.some((line) => this.#wouldHaveId(line)))
+      this.#others?.noteAllNew()
     const items: SourceItem[] = stored.size === 0 ? [] : [{ type: 'stored', count: stored.size }]
     for (const line of lines) this.#take(line, stored.get(line), items)
     const last = lines.findLastIndex((line) => stored.get(line) === 'first')
@@ -158,6 +159,13 @@ export class LineEvents {
     return isSafe && storedId !== undefined
       ? { ...start, storedId, readTo: this.#readTo }
       : undefined
+  }
+
+  /** If the other command had stored it. The later lines of an erased record leave no trace. */
+  #wouldHaveId({ fault, parsed }: Line): boolean {
+    return (
+      fault === undefined && (parsed ? !parsed.mayContinue : this.#stored?.parser === undefined)
+    )
   }
 
   /** They fail as if they had been sent in vain, so a follower reads them again later. */

@@ -6,13 +6,13 @@ import type { Line } from './line.ts'
 import type { LineStore } from './stored-lines.ts'
 
 /** This client will never be told. A proxy may pass only publishes, and the first release has no such route. */
-const LASTING: readonly unknown[] = ['forbidden', 403, 404, 405, 501]
+const isLasting = ({ code, status, message }: SekaliError): boolean =>
+  code === 'forbidden' || status === 404 || /\b(?:40[345]|501) from what is no node/.test(message)
 
 export class OtherIds {
   hasCaughtUp = false
   readonly #store: LineStore
   #isDone = false
-  #hasFound = false
   #mayBeRefused: boolean
 
   /** `mayBeRefused`: nobody has checked yet that this client may read. */
@@ -23,7 +23,7 @@ export class OtherIds {
 
   /** `mayBeBehind`: the other command may have read further, as in a half line or in another copy. */
   caughtUp(mayBeBehind: boolean): void {
-    this.#isDone ||= !this.hasCaughtUp && !mayBeBehind && !this.#hasFound
+    this.#isDone ||= !this.hasCaughtUp && !mayBeBehind
     this.hasCaughtUp = true
   }
 
@@ -34,17 +34,16 @@ export class OtherIds {
 
   /** By line. After an error, nobody knows whether they may be sent. */
   async among(lines: readonly Line[]): Promise<readonly boolean[] | SekaliError> {
-    if (this.#isDone) return []
+    if (this.#isDone || (this.#mayBeRefused && this.#store.wasRefused)) return []
     try {
       const has = await this.#store.hasOtherIds(lines)
       this.#mayBeRefused = false
-      this.#hasFound ||= has.includes(true)
       return has
     } catch (error) {
       if (!(error instanceof SekaliError)) throw error
-      this.#isDone =
-        this.#mayBeRefused && [error.code, error.status].some((one) => LASTING.includes(one))
-      return this.#isDone ? [] : error
+      if (!(this.#mayBeRefused && isLasting(error))) return error
+      this.#store.wasRefused = true
+      return []
     }
   }
 }

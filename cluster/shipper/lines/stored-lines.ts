@@ -16,6 +16,8 @@ export class LineStore {
   readonly #sekali: Pick<Sekali, 'seen' | 'get'>
   readonly #topic: string
   readonly isShip: boolean
+  /** Behind a proxy, it takes a whole deadline to find that out, so the next file does not ask. */
+  wasRefused = false
 
   /** The client must give payloads as text. */
   constructor(sekali: Pick<Sekali, 'seen' | 'get'>, topic: string, isShip: boolean) {

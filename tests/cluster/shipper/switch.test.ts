@@ -2,6 +2,7 @@
 
 import fs from 'node:fs'
 import { describe, expect, test } from 'vitest'
+import { SekaliError } from '../../../client/errors.ts'
 import { Exclusions } from '../../../cluster/shipper/files/exclusions.ts'
 import { asOfRelease, dated, idle, machine, refusing, waiting } from './shipper.ts'
 
@@ -103,6 +104,8 @@ test.each([
     ['audit.1.log', 'audit-2026-03-04.log.gz', 'a/audit.log.old', 'audit.log-20260304'],
     ['audit-2.log'],
   ],
+  ['audit.log', ['audit.log.2026-03', 'audit.log-1', 'audit.log.backup'], ['audit.logins']],
+  ['audit-*.log', ['audit-2026-03-04.log.gz', 'audit-2026-03-04.log.1'], ['audit.log']],
   ['10.0.0.5', ['10.0.0.5.1'], ['10.0.0.51']],
   ['web', ['web', 'web/a'], ['web-01']],
   ['*log', ['syslog'], ['messages']],
@@ -112,6 +115,36 @@ test.each([
   const has = (name) => new Exclusions([glob]).has(`/srv/log/${name}`, '/srv/log')
 
   expect([...excluded, ...others].filter(has)).toEqual(excluded)
+})
+
+test('a folder that the shell has put among the paths can be excluded by its name', () => {
+  expect(new Exclusions(['private']).has('/srv/log/private/a', '/srv/log/private')).toBe(true)
+})
+
+test.each(['renameSync', 'copyFileSync'])(
+  'the rest of a followed log is read from an excluded file, after %s',
+  async (rotate) => {
+    const { write, publish, lines, file } = machine()
+    const follow = () =>
+      publish({ paths: ['.'], isShip: true, steps: waiting(40), exclude: ['*-*.log'] })
+    write(dated('one'))
+    await follow()
+    write(dated('two'))
+    fs[rotate](file, file.replace(/\.log$/, '-1.log'))
+    fs.writeFileSync(file, '')
+
+    await follow()
+
+    expect(lines()).toEqual([dated('one'), dated('two')])
+  },
+)
+
+test('without --parse, publish works behind a proxy that passes no lookup', async () => {
+  const { write, publish } = machine()
+  const seen = () => Promise.reject(new SekaliError('unreachable', '403 from what is no node'))
+  write('one')
+
+  expect(await publish({ parse: false, through: { seen } })).toMatchObject({ accepted: 1 })
 })
 
 test('a lookup that is too large is halved, and one that is refused once is not given up', async () => {
@@ -133,7 +166,7 @@ test('a lookup that is too large is halved, and one that is refused once is not 
 test('the rest of a record that could not be looked up is no event of its own', async () => {
   const { write, publish, cluster, lines } = machine()
   write(dated('one'))
-  await publish()
+  await publish({ fileId: 'app' })
   let isDown = false
   const seen = (ids) => (isDown ? refusing('no_leader')() : cluster.seen(ids))
   const step = (down, line) => () => {
@@ -143,6 +176,7 @@ test('the rest of a record that could not be looked up is no event of its own', 
 
   await publish({
     isShip: true,
+    fileId: 'app',
     through: { seen },
     steps: [step(true, dated('two')), step(false, '\tat f(1)'), ...waiting(80)],
   })
