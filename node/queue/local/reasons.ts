@@ -5,18 +5,19 @@ import {
   REASON_PATTERNS_MAX,
   type ReasonsAnswer,
 } from '../../../client/contract/api/queue-states.ts'
-import { patternOf } from '../../../client/contract/query/patterns.mjs'
+import { maskWords } from '../../../client/contract/query/masking.mjs'
+import { firstLineOf, shortened } from '../../../client/contract/query/patterns.mjs'
 import type { Bundles } from '../replicated/bundles.ts'
 import type { Group } from '../replicated/group.ts'
 
 const REASONS_PER_TURN = 2_000
 
-/** Masking takes far longer than a lookup, and most reasons differ only in their digits, which no pattern keeps. */
+/** Masking takes far longer than a lookup, and most reasons differ only in their digits, which these patterns never keep. */
 export function rememberingPatterns(): (reason: string) => string {
   const known = new Map<string, string>()
   return (reason) => {
     const shape = reason.replace(/\d/g, '0')
-    if (!known.has(shape)) known.set(shape, patternOf(reason))
+    if (!known.has(shape)) known.set(shape, shortened(maskWords(firstLineOf(reason))))
     return known.get(shape)!
   }
 }
