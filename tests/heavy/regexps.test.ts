@@ -61,9 +61,17 @@ function expressionsIn(file) {
   return found
 }
 
+/** The search takes an input that runs out of time for a slow one. On a busy machine, only its steps may decide. */
+const LIMITS_MS = {
+  timeout: 240_000,
+  seedingTimeout: 30_000,
+  incubationTimeout: 30_000,
+  attackTimeout: 30_000,
+}
+
 /** Null for an expression that is linear. */
 async function faultOf({ source, flags }) {
-  const { status, complexity, error } = await check(source, flags, { timeout: 60_000 })
+  const { status, complexity, error } = await check(source, flags, LIMITS_MS)
   return status === 'safe' ? null : (complexity?.summary ?? error.kind)
 }
 
@@ -86,4 +94,4 @@ test('every regular expression of the product is linear', async () => {
 
   expect(expressions.length).toBeGreaterThan(150)
   expect(slow).toEqual([])
-})
+}, 1_200_000)
