@@ -33,13 +33,13 @@ const NUMBERED_WORD = /(?<![\w%-])[A-Za-z_%-]*\d[\w%-]*/g
 /** The last number of a match stays, because another code is another cause. */
 const CODES = [
   /(?:[Ss]tatus(?: of)?|STATUS|HTTP|[Rr]esponded(?: with)?)["'=: (]{1,4}[1-5]\d\d/g,
-  /(?:\bcode|(?:exit|with) status)["'=: (]{1,4}-?\d{1,3}|signal \d\d?|\bcode=\d{4,5}/g,
+  /(?:\bcode|(?:exit|with) status)["'=: (]{1,4}-?\d{1,3}|signal[=: ]{1,2}\d\d?|\bcode=\d{4,5}/g,
   /(?:errno|(?:err|error|exit|status|response|http|return)[ _]?code)["'=: (]{1,4}(?:0x[\da-f]{8}|-?[a-z]{0,4}\d{1,6})/gi,
   /(?:[Ee]rror:? \d{1,5}|ERROR \d{4}|(?:returned|failed with) [45][0-2]\d)(?=$|[,;:.]| \(| (?:for|from|after|while|when|connecting) )/g,
   /SQLSTATE[ :=[]{1,2}[\dA-Z]{5}|ORA-\d{5}|E11000/g,
-  /\b(?:200:? OK|404:? Not|[45][0-2]\d:? (?:Bad|Unauthorized|Forbidden|Conflict|Unprocessable|Too|Internal|Service|Gateway|Client|Server))/g,
+  /\b(?:200:? OK|(?:[34]04|501):? Not|405:? Method|[45][0-2]\d:? (?:Bad|Unauthorized|Forbidden|Conflict|Unprocessable|Too|Internal|Service|Gateway|Client|Server))/g,
   // Access lines: the common log format, Gin, HAProxy, and those with the status behind the target.
-  /(?:HTTP\/\d(?:\.\d)?"?|:\d\d \||\/-?\d+\/-?\d+\/-?\d+\/\+?\d+) (?:[1-5]0|4[1-59])\d/g,
+  /HTTP\/\d(?:\.\d)?"? [1-5]\d\d|(?::\d\d \||\/-?\d+\/-?\d+\/-?\d+\/\+?\d+) (?:[1-5]0|4[1-59])\d/g,
   /(?:GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS) [/0][^ ]{0,200} (?:->? ){0,3}[1-5]\d\d/g,
 ]
 /** Each line with a code has one of these, and most other lines have none. */
@@ -64,9 +64,9 @@ const CALENDAR_WORDS =
 export function skeletonOf(line) {
   let text = line
   if (text.includes('/')) {
+    if (text.includes('?')) text = text.replace(QUERY_VALUE, (_, name) => `${name}0`)
     // A value that is only a URL or a path is grouped by its route.
     if (text.includes(' ')) text = text.replace(URL_OR_PATH, withoutUrl)
-    if (text.includes('?')) text = text.replace(QUERY_VALUE, (_, name) => `${name}0`)
   }
   if (MAY_HAVE_CODE.test(text)) for (const code of CODES) text = text.replace(code, withKeptDigits)
   return text.replace(NUMBERED_WORD, '0')

@@ -3,6 +3,7 @@
 import { parseQuery, termsOf } from '../../../client/contract/query/query.mjs'
 import { hintsAbout } from '../../../client/contract/query/query-hints.mjs'
 import type { FieldsQuery, Sekali } from '../../../client/sekali.ts'
+import { payloads } from '../common/payload-text.ts'
 
 const SAMPLED_EVENTS = 100
 /** What a line has without `--parse`. Its timestamp is the time at which it was sent. */
@@ -22,7 +23,8 @@ async function hasOnlyPlainLines(sekali: Sekali, topic = '**'): Promise<boolean>
   let hasLines = false
   let left = SAMPLED_EVENTS
   const newest = sekali.events({ topic, order: 'desc', pageSize: left, onForgotten: () => {} })
-  for await (const { payload, timestamp, received_at } of newest) {
+  for await (const event of newest) {
+    const { payload, timestamp, received_at } = JSON.parse(payloads.stringifyEvent(event))
     if ('line' in payload) {
       if (Object.keys(payload).some((key) => !PLAIN_FIELDS.includes(key))) return false
       if (Math.abs(Date.parse(timestamp) - Date.parse(received_at)) > SENDING_MS_MAX) return false

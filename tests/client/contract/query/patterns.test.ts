@@ -75,6 +75,13 @@ test.each([
   expect(patternOf(text.replace('502', '504'))).not.toBe(patternOf(text))
 })
 
+test.each(['"GET /a HTTP/1.1" 511', '501 Not Implemented', 'signal=9'])(
+  '%j keeps its code',
+  (text) => {
+    expect(patternOf(text)).toContain(text.match(/\d+/g).at(-1))
+  },
+)
+
 test.each(['go-log', 'go-text', 'java', 'nginx', 'postgres', 'python-timed'])(
   'the recorded log of %s has the same patterns at any time and in any zone',
   (program) => {

@@ -95,7 +95,11 @@ test('days are those of the calendar when summer time begins, and sums keep thei
 test('an empty search advises --parse only for lines without it, and a URL may end in &', async () => {
   const node = await servedNode()
   await node.publish([
-    { topic: 'plain', event_id: '1', payload: { line: 'a=1' } },
+    {
+      topic: 'plain',
+      event_id: '1',
+      payload: { line: 'a=1' },
+    },
     { topic: 'parsed', event_id: '1', payload: { line: 'a=1', a: '1' } },
   ])
   const search = (topic) =>
