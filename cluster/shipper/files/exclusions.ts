@@ -8,7 +8,7 @@ import { logName, unpackedName } from './names.ts'
 
 const SYNTAX = { nocomment: true, nonegate: true, windowsPathsNoEscape: true, dot: true }
 /** `web-2.log` is another log than `web.log`. */
-const ROTATION = /^(?:\.(?:\d+|old|bak|backup)$|[._-]\d{4}-?\d\d-?\d\d)/
+const ROTATION = /^(?:\.(?:\d+|old|bak|backup)$|[._-]\d{4}(?:-\d\d|\d{4}))/
 const EXTENSION = /\.(?!old$|bak$|backup$)[a-z]{1,8}$/
 
 /** Without the number or the date at its end, or before its extension. */
@@ -45,6 +45,9 @@ export class Exclusions {
         this.#ofPaths.push(
           ...withContent(path.resolve(asLiteral(process.cwd(), SYNTAX), glob)),
           ...withContent(asLiteral(realPathOf(path.resolve(glob)), SYNTAX)),
+          ...withContent(
+            path.join(asLiteral(realPathOf(path.resolve(glob, '..')), SYNTAX), path.basename(glob)),
+          ),
         )
       else this.#ofNames.push(...withContent(`**/${glob.replace(/\/$/, '')}`))
     }
@@ -54,8 +57,9 @@ export class Exclusions {
   has(file: string, pattern: string): boolean {
     if (this.#ofPaths.length + this.#ofNames.length === 0) return false
     const named = path.resolve(pattern).split(path.sep)
-    // The shell makes such patterns of `/var/log/*`.
-    if (this.#literals.includes(named.at(-1)!) && !named.at(-1)!.includes('*')) return true
+    // The shell makes such patterns of `/var/log/*` and `/var/log/*/*.log`.
+    const ends = named.slice(path.resolve(pattern) === file ? -2 : -1)
+    if (ends.some((end) => this.#literals.includes(end) && !end.includes('*'))) return true
     return [file, realPathOf(file)].some((whole) => {
       const parts = whole.split(path.sep)
       const root = whole === file ? named : realRootOf(named)
@@ -76,7 +80,7 @@ export class Exclusions {
   /** For a file beside a followed log. If it is a rotated one, it may have the rest of that log. */
   hasLogOf(directory: string, name: string): boolean {
     const log = path.join(directory, unrotatedName(name))
-    return this.has(log, log)
+    return this.has(log, path.join(directory, '*'))
   }
 }
 

@@ -313,8 +313,10 @@ export class Family {
     const mayBeHalf =
       original?.isThere || (!isKnown && !original && (await isLikeItsLog(registry, info, head)))
     if (mayBeHalf && this.sightings.mayBeCopying(info)) return 'later'
-    const holdsRest = original !== undefined && this.matches.has(original.entry.name)
-    if (!holdsRest && this.#isExcluded(info)) return null
+    // Two logs can share a header, so only a line with a time proves that an excluded file is a copy.
+    const isCopy = original && head.timeAt !== -1 && head.timeAt < original.entry.head.length
+    const source = isCopy ? original.entry : own
+    if (!(source && this.#wasFollowedLog(source)) && this.#isExcluded(info)) return null
     let entry: Entry
     if (original && (log !== undefined || !original.isThere))
       entry = addCopy(registry, info, head, original, log)
@@ -352,6 +354,11 @@ export class Family {
 
   #isOrWasLog({ name, key }: FileInfo): boolean {
     return this.matches.has(name) || this.#wereLogs.has(key)
+  }
+
+  /** A log that is only guessed from the name does not count: `syslog-514` need not be a rotated `syslog`. */
+  #wasFollowedLog({ log, name, status }: Entry): boolean {
+    return status !== 'skipped' && this.matches.has(log) && (name === log || logName(name) !== log)
   }
 
   #isExcluded(info: FileInfo): boolean {

@@ -67,8 +67,15 @@ export function search(
         faults.push({ place: isNamed ? pattern : file, reason: `cannot be read (${code})` })
     }
   }
-  if (matches.size === 0 && !isNamed) faults.push({ place: pattern, reason: 'matches no file' })
-  if (isNamed && isExcluded(path.resolve(pattern)))
+  const isLeftOut = isExcluded(path.resolve(pattern))
+  if (matches.size === 0 && !isNamed && !isLeftOut)
+    faults.push({ place: pattern, reason: 'matches no file' })
+  // Among the paths that a shell has made of a glob, an excluded one is no mistake.
+  if (
+    isLeftOut &&
+    matches.size === 0 &&
+    all.every((other) => exclusions.has(path.resolve(other), other))
+  )
     faults.push({ place: pattern, reason: 'is left out by --exclude' })
   for (const place of walk?.closed ?? [])
     if (!isExcluded(place)) faults.push({ place, reason: CLOSED })

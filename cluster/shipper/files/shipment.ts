@@ -84,7 +84,7 @@ export class Shipment {
 
   pause(): SourceItem[] {
     const isNamedCopy = this.#options.destination.options.fileId !== null
-    return this.#events?.pause(this.hasHalfLine || isNamedCopy) ?? []
+    return this.#events?.pause({ mayBeBehind: this.hasHalfLine || isNamedCopy }) ?? []
   }
 
   flush(): SourceItem[] {

@@ -120,9 +120,9 @@ export class LineEvents {
   }
 
   /** No more lines are there for now. A record that has not grown since the last pause is sent. */
-  pause(mayBeBehind = true): SourceItem[] {
-    this.#stored?.caughtUp()
-    this.#others?.caughtUp(mayBeBehind)
+  pause(file?: { readonly mayBeBehind: boolean }): SourceItem[] {
+    this.#stored?.caughtUp(file === undefined)
+    this.#others?.caughtUp(file?.mayBeBehind ?? true)
     this.#parser?.wait()
     return this.#records.pause()
   }

@@ -5,9 +5,12 @@ import { SekaliError } from '../../../client/errors.ts'
 import type { Line } from './line.ts'
 import type { LineStore } from './stored-lines.ts'
 
-/** This client will never be told. A proxy may pass only publishes, and the first release has no such route. */
+/**
+ * This client will never be told. A proxy may pass only publishes, and the first release has no such route.
+ * A proxy's 404 does not count, because an ingress without a backend gives it during an outage.
+ */
 const isLasting = ({ code, status, message }: SekaliError): boolean =>
-  code === 'forbidden' || status === 404 || /\b(?:40[345]|501) from what is no node/.test(message)
+  code === 'forbidden' || status === 404 || /\b(?:40[35]|501) from what is no node/.test(message)
 
 export class OtherIds {
   hasCaughtUp = false
@@ -34,7 +37,7 @@ export class OtherIds {
 
   /** By line. After an error, nobody knows whether they may be sent. */
   async among(lines: readonly Line[]): Promise<readonly boolean[] | SekaliError> {
-    if (this.#isDone || (this.#mayBeRefused && this.#store.wasRefused)) return []
+    if (this.#isDone) return []
     try {
       const has = await this.#store.hasOtherIds(lines)
       this.#mayBeRefused = false
@@ -42,7 +45,7 @@ export class OtherIds {
     } catch (error) {
       if (!(error instanceof SekaliError)) throw error
       if (!(this.#mayBeRefused && isLasting(error))) return error
-      this.#store.wasRefused = true
+      this.#isDone = true
       return []
     }
   }

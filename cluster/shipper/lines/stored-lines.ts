@@ -16,8 +16,6 @@ export class LineStore {
   readonly #sekali: Pick<Sekali, 'seen' | 'get'>
   readonly #topic: string
   readonly isShip: boolean
-  /** Behind a proxy, it takes a whole deadline to find that out, so the next file does not ask. */
-  wasRefused = false
 
   /** The client must give payloads as text. */
   constructor(sekali: Pick<Sekali, 'seen' | 'get'>, topic: string, isShip: boolean) {
@@ -121,8 +119,10 @@ export class StoredLines {
   }
 
   /** The file has been read to its end, so no earlier run has seen what follows. */
-  caughtUp(): void {
+  caughtUp(isStream: boolean): void {
     this.#asking = 'none'
+    // A pipe can pause in the middle of an erased record.
+    if (isStream) return
     this.#last ??= undefined
     for (const [stream, rest] of this.#rests) if (rest === null) this.#rests.delete(stream)
   }

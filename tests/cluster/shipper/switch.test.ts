@@ -118,7 +118,8 @@ test.each([
 })
 
 test('a folder that the shell has put among the paths can be excluded by its name', () => {
-  expect(new Exclusions(['private']).has('/srv/log/private/a', '/srv/log/private')).toBe(true)
+  for (const given of ['/srv/log/private', '/srv/log/private/a'])
+    expect(new Exclusions(['private']).has('/srv/log/private/a', given)).toBe(true)
 })
 
 test.each(['renameSync', 'copyFileSync'])(
@@ -139,12 +140,46 @@ test.each(['renameSync', 'copyFileSync'])(
   },
 )
 
+test('an excluded file is not taken for a copy of a log that has the same header', async () => {
+  const { write, writeTo, publish, lines, file } = machine()
+  write('time,user')
+  writeTo('app-2.log', 'time,user', 'secret')
+  const steps = [...waiting(9), () => fs.writeFileSync(file, ''), ...waiting(40)]
+
+  await publish({ paths: ['.'], isShip: true, steps, exclude: ['app-2.log'] })
+
+  expect(lines()).toEqual(['time,user'])
+})
+
+test('a log that was renamed to an excluded name is still read after a restart', async () => {
+  const { write, writeTo, publish, lines, file } = machine()
+  const follow = (...first) =>
+    publish({
+      paths: ['.'],
+      isShip: true,
+      steps: [...first, ...waiting(9)],
+      exclude: ['app-*.log'],
+    })
+  write(dated('one'))
+  await follow(idle, () => fs.renameSync(file, file.replace(/\.log$/, '-1.log')))
+  writeTo('app-1.log', dated('two'))
+
+  await follow()
+
+  expect(lines()).toEqual([dated('one'), dated('two')])
+})
+
 test('without --parse, publish works behind a proxy that passes no lookup', async () => {
   const { write, publish } = machine()
-  const seen = () => Promise.reject(new SekaliError('unreachable', '403 from what is no node'))
+  const behind = (status) => {
+    const seen = () =>
+      Promise.reject(new SekaliError('unreachable', `${status} from what is no node`))
+    return publish({ parse: false, through: { seen } })
+  }
   write('one')
 
-  expect(await publish({ parse: false, through: { seen } })).toMatchObject({ accepted: 1 })
+  expect(await behind(404)).toMatchObject({ accepted: 0, errors: 1 })
+  expect(await behind(403)).toMatchObject({ accepted: 1 })
 })
 
 test('a lookup that is too large is halved, and one that is refused once is not given up', async () => {
