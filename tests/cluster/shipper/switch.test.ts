@@ -4,6 +4,7 @@ import fs from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { SekaliError } from '../../../client/errors.ts'
 import { Exclusions } from '../../../cluster/shipper/files/exclusions.ts'
+import { StoredLines } from '../../../cluster/shipper/lines/stored-lines.ts'
 import { asOfRelease, dated, idle, machine, refusing, waiting } from './shipper.ts'
 
 const numbered = (length, from = 0) => Array.from({ length }, (_, n) => dated(`order ${from + n}`))
@@ -54,6 +55,20 @@ describe.each([false, true])('if the first command is ship: %s', (isShip) => {
     })
   })
 })
+
+test.each([true, false])(
+  'an erased record goes on behind a pause only in a stream: %s',
+  async (isStream) => {
+    const erased = { hasOwnIds: async () => [true], idOf: () => '1', restOf: async () => null }
+    const stored = new StoredLines(erased, { forgotten: 0 })
+    const frame = { stream: '', text: '\tat secret(1)', parsed: { mayContinue: true } }
+    await stored.among([{ stream: '', text: dated('failed') }], [], true)
+
+    stored.caughtUp(isStream)
+
+    expect((await stored.among([frame], [], false)).has(frame)).toBe(isStream)
+  },
+)
 
 test('behind a checkpoint of release 0.5, ship has the ids of a whole read, and sends no expired line', async () => {
   const { write, publish, cluster, state } = machine()
