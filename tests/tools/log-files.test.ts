@@ -74,7 +74,7 @@ test('a dry run shows the records and stores nothing; a search then finds them b
   ])
   expect(await run('search', '--where', 'severity:ERROR')).toMatchObject({
     code: 1,
-    err: expect.stringMatching(/--query level:error.*publish --parse/s),
+    err: expect.stringMatching(/--query level:error(?!.*--parse)/s),
   })
 })
 
