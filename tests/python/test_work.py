@@ -10,6 +10,7 @@ import pytest
 import sekali
 from sekali import Event
 from sekali._models import STORED_FIELDS
+from sekali._on_threads import OnThreads, run
 
 from fakes import NODES, LosesFirstResponse, ok, problem
 from support import PATIENCE_SECONDS, until
@@ -72,6 +73,13 @@ def test_a_result_that_cannot_be_stored_is_dead_at_once(client, nodes, topic, re
 
     assert error.code == "result_refused"
     assert len(dead(nodes, topic)) == 1
+
+
+@pytest.mark.parametrize("seconds", [0, 1e-6])
+def test_a_wait_whose_timeout_ends_at_once_returns(seconds):
+    runtime = OnThreads(False, None)
+
+    assert not any(run(runtime.channel().get(seconds)) for _ in range(20_000))
 
 
 def test_a_conflicting_result_is_reported(client, topic):

@@ -85,7 +85,8 @@ class _Task:
 
 class _Channel:
     def __init__(self) -> None:
-        self._items: queue.SimpleQueue[Any] = queue.SimpleQueue()
+        # Before Python 3.13, SimpleQueue.get() waits for ever if its timeout ends within the call.
+        self._items: queue.Queue[Any] = queue.Queue()
 
     def put(self, item: Any) -> None:
         self._items.put(item)
