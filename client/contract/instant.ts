@@ -4,11 +4,16 @@
 const SHAPE =
   /^(\d{4})-(\d{2})-(\d{2})[Tt](\d{2}):(\d{2}):(\d{2})(?:\.\d+)?(?:[Zz]|([+-])(\d{2}):(\d{2}))$/
 
+/** Most times are in UTC, and on a day that each month has. */
+const SURELY_VALID =
+  /^\d{4}-(?:0[1-9]|1[0-2])-(?:0[1-9]|1\d|2[0-8])T(?:[01]\d|2[0-3]):[0-5]\d:[0-5]\d(?:\.\d+)?Z$/
+
 /** Longest text taken; a bound on the fraction. */
 export const INSTANT_LENGTH_MAX = 64
 
 export function isInstant(text: string): boolean {
   if (text.length > INSTANT_LENGTH_MAX) return false
+  if (SURELY_VALID.test(text)) return true
   const match = SHAPE.exec(text)
   if (match === null) return false
   const part = (group: number): number => Number(match[group] ?? 0)

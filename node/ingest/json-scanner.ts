@@ -255,14 +255,14 @@ export class JsonScanner {
       const m = order[i]!
       const next = order[i + 1]
       if (next !== undefined && compareKeys(out, members, m, next) === 0) continue
-      to = copy(out, members[m]!, members[m + 2]!, out, to)
+      to = move(out, members[m]!, members[m + 2]!, to)
       out[to++] = COMMA
     }
     out[to - 1] = CLOSE_BRACE
     this.outEnd = to
   }
 
-  /** Copies a string without escapes while it looks for its end. Returns false for any other. */
+  /** Copies a string that has only short escapes while it looks for its end. Returns false for any other. */
   #plainString(): boolean {
     const { text, out } = this
     let from = this.at
@@ -271,8 +271,12 @@ export class JsonScanner {
     out[to++] = QUOTE
     while (from < text.length) {
       const byte = text[from++]!
-      if (byte === BACKSLASH || byte < 0x20) break
+      if (byte < 0x20) break
       out[to++] = byte
+      if (byte === BACKSLASH) {
+        if (from === text.length || IS_SHORT_ESCAPE[text[from]!] !== 1) break
+        out[to++] = text[from++]!
+      }
       if (byte !== QUOTE) continue
       this.at = from
       this.outEnd = to
@@ -299,7 +303,7 @@ export class JsonScanner {
 
   #endOfEscape(at: number): number {
     const kind = this.text[at + 1]
-    if (kind !== undefined && SHORT_ESCAPES.includes(kind)) return at + 2
+    if (kind !== undefined && IS_SHORT_ESCAPE[kind] === 1) return at + 2
     this.#stringNeedsRewriting = true
     if (kind === SLASH) return at + 2
 
@@ -396,7 +400,8 @@ export class JsonScanner {
   }
 }
 
-const SHORT_ESCAPES = Buffer.from('"\\bfnrt')
+const IS_SHORT_ESCAPE = new Uint8Array(256)
+for (const byte of Buffer.from('"\\bfnrt')) IS_SHORT_ESCAPE[byte] = 1
 
 const FASTER_IN_LOOP_BYTES_MAX = 40
 /** Unlike set(), it needs no subarray. */
@@ -411,6 +416,13 @@ export function copy(
 ): number {
   if (end - start > FASTER_IN_LOOP_BYTES_MAX) copyNatively.call(from, to, at, start, end)
   else for (let i = start, o = at; i < end; i++, o++) to[o] = from[i]!
+  return at + end - start
+}
+
+/** Within one buffer, copyWithin() costs less than copy(). */
+function move(bytes: Uint8Array, start: number, end: number, at: number): number {
+  if (end - start > FASTER_IN_LOOP_BYTES_MAX) bytes.copyWithin(at, start, end)
+  else for (let i = start, o = at; i < end; i++, o++) bytes[o] = bytes[i]!
   return at + end - start
 }
 

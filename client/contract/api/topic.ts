@@ -5,6 +5,9 @@
 
 import { NAME_CODE_POINTS_MAX } from './limits.ts'
 
+/** Each publish checks its topic, and most need not be split for that. */
+const PLAIN_TOPIC = /^[\w-]+(?:\.[\w-]+)*$/
+
 /** Levels of a topic or pattern, without the one leading '/'. */
 export function topicLevels(topic: string): string[] {
   return (topic.startsWith('/') ? topic.slice(1) : topic).split(/[./]/)
@@ -13,7 +16,7 @@ export function topicLevels(topic: string): string[] {
 /** Says why no event can be published to this topic. */
 export function topicFault(topic: string): string | null {
   const fault = nameFault(topic)
-  if (fault !== null) return fault
+  if (fault !== null || PLAIN_TOPIC.test(topic)) return fault
   for (const level of topicLevels(topic)) {
     if (level === '') return 'has an empty level'
     if (isWildcard(level)) return `has a level ${level}, which only a pattern may have`

@@ -40,8 +40,8 @@ export function encodeEvent(
   const { topic } = event
   const eventId = 'event_id' in event ? (event as Event).event_id : makeId()
   const whole = { ...event, topic, event_id: eventId } // so that both are checked if missing
-  for (const [field, value] of Object.entries(whole)) {
-    const fault = faultOf(field, value)
+  for (const field of Object.keys(whole)) {
+    const fault = faultOf(field, whole[field as keyof typeof whole])
     if (fault !== null)
       throw new SekaliError('invalid_event', `${field} ${fault}`, { index, field })
   }

@@ -35,11 +35,11 @@ export class PayloadJson {
 
   stringifyEvent(event: Event): string {
     if (this.#stringify === undefined || event.payload === undefined) return JSON.stringify(event)
-    const { payload, ...others } = event
     // A line of the outbox has no line breaks. In JSON, they are only spaces.
-    const text = this.#stringify(payload)?.replaceAll('\r', ' ').replaceAll('\n', ' ')
+    const text = this.#stringify(event.payload)?.replaceAll('\r', ' ').replaceAll('\n', ' ')
     if (text === undefined) throw new TypeError('stringifyPayload has returned no text')
-    return `${JSON.stringify(others).slice(0, -1)},"payload":${text}}`
+    const others = JSON.stringify({ ...event, payload: undefined })
+    return `${others.slice(0, -1)},"payload":${text}}`
   }
 
   /** The event of a text that stringifyEvent() has made. If it is published again, it is equal. */

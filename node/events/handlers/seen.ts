@@ -27,8 +27,14 @@ export async function answerSeen(
     if (start > 0) await nextTurn()
     const part = ids.slice(start, start + IDS_A_TURN)
     const positions = await api.backend.events.positionsOf(part, part.length > 1)
-    const found = part.map((id, place) => ({ ...id, position: positions[place] ?? null }))
+    const found = part.map((id, place) => resultOf(id, positions[place] ?? null))
     results.push(JSON.stringify(found).slice(1, -1))
   }
   return answerJson(`{"results":[${results.join(',')}]}`)
 }
+
+/** A spread would take several times as long, and a shipper asks for each line. */
+const resultOf = (id: SeenRequest['ids'][number], position: number | null): object =>
+  'topic' in id
+    ? { topic: id.topic, event_id: id.event_id, position }
+    : { source: id.source, id: id.id, position }
