@@ -112,7 +112,8 @@ export class Follower {
     this.#dueMs.discovery = Math.max(this.#dueMs.discovery, fromMs + pauseMs)
   }
 
-  *#checkpoint(): Generator<readonly SourceItem[]> {
+  async *#checkpoint(): AsyncGenerator<readonly SourceItem[]> {
+    for (const tails of this.#families.values()) yield* tails.lookedUp()
     yield [BARRIER]
     for (const tails of this.#families.values()) tails.save()
     for (const watch of this.#watches) watch.save()

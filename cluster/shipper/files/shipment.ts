@@ -8,6 +8,7 @@ import type { Destination } from '../lines/destination.ts'
 import { LineIds } from '../lines/line.ts'
 import type { Checkpoint, LastLine, LineEvents } from '../lines/line-events.ts'
 import type { SourceItem } from '../outgoing.ts'
+import { Backlog } from './backlog.ts'
 import type { Entry } from './entry.ts'
 import { HEAD_LINES_MAX } from './head.ts'
 import type { Lives } from './lives.ts'
@@ -27,6 +28,8 @@ export interface ShipmentOptions {
   readonly follows: boolean
 }
 
+/** So many chunks of a followed file are read ahead of a lookup. In a short outage, they survive a file that is emptied. */
+const BACKLOG_CHUNKS_MAX = 64
 /** Those that this run has made or verified. If their ids expire, a rotated copy must not bring the whole log back. */
 const TRUSTED = new WeakSet<Checkpoint>()
 /** How far behind its checkpoint a file was stored when this run closed it. */
@@ -36,9 +39,11 @@ export class Shipment {
   readonly file: LogFile
   readonly entry: Entry
   readonly #options: ShipmentOptions
+  readonly #backlog = new Backlog()
   #cursor: LineCursor
   #events: LineEvents | undefined
   #scope = ''
+  #hasCaughtUp = false
 
   constructor(options: ShipmentOptions) {
     this.#options = options
@@ -61,43 +66,67 @@ export class Shipment {
 
   /** The events of the next chunk. */
   async next(): Promise<SourceItem[] | 'end' | 'emptied'> {
+    const backlog = this.#backlog
+    backlog.throwIfFailed()
     const lines = this.#events === undefined ? await this.#begin() : await this.#cursor.next()
     if (typeof lines === 'string') return lines
-    const { entry, registry } = this.#options
+    const { entry } = this
     const known = entry.head.length
     for (const { number, bytes } of lines) {
       if (number > Math.min(HEAD_LINES_MAX, entry.head.length + 1)) break
       entry.head[number - 1] ??= crc32(bytes)
       if (entry.head[number - 1] !== crc32(bytes)) return 'emptied'
     }
+    const hasHeadGrown = entry.head.length > known
+    backlog.add(() => this.#itemsOf(lines, hasHeadGrown))
+    if (!this.#hasCaughtUp || backlog.chunks >= BACKLOG_CHUNKS_MAX) await backlog.settled()
+    // Reading is synchronous, and responses and signals must not wait for the end of the file.
+    await nextTurn()
+    backlog.throwIfFailed()
+    return backlog.take()
+  }
+
+  async #itemsOf(lines: readonly RawLine[], hasHeadGrown: boolean): Promise<SourceItem[]> {
+    const { entry, registry } = this.#options
     const items = await this.#events!.add(lines)
     const joinedTo = Math.max(entry.joinedTo, this.#events!.joinedTo)
     const outgrowsCopy =
       entry.isCopied && this.bytesRead > this.file.info.size && this.file.isLinked()
     if (outgrowsCopy) entry.isCopied = false
-    if (entry.head.length > known || joinedTo > entry.joinedTo || outgrowsCopy)
+    if (hasHeadGrown || joinedTo > entry.joinedTo || outgrowsCopy)
       registry?.save(entry, { joinedTo })
-    // Reading is synchronous, and responses and signals must not wait for the end of the file.
-    await nextTurn()
     return items
   }
 
-  pause(): SourceItem[] {
-    const isNamedCopy = this.#options.destination.options.fileId !== null
-    return this.#events?.pause({ mayBeBehind: this.hasHalfLine || isNamedCopy }) ?? []
+  /** Waits for the lookups of all that is read. */
+  async lookedUp(): Promise<SourceItem[]> {
+    await this.#backlog.settled()
+    return this.#backlog.take()
   }
 
-  flush(): SourceItem[] {
-    return this.#events?.flush() ?? []
+  pause(): SourceItem[] {
+    this.#hasCaughtUp = true
+    const items = this.#backlog.take()
+    if (this.#backlog.chunks > 0 || this.#events === undefined) return items
+    const isNamedCopy = this.#options.destination.options.fileId !== null
+    return items.concat(this.#events.pause({ mayBeBehind: this.hasHalfLine || isNamedCopy }))
+  }
+
+  async flush(): Promise<SourceItem[]> {
+    await this.#backlog.settled()
+    this.#backlog.throwIfFailed()
+    return this.#backlog.take().concat(this.#events?.flush() ?? [])
   }
 
   /** `last`: what becomes of a last line without a newline. */
   async end(last: 'published' | 'reported'): Promise<SourceItem[]> {
+    const events = this.#events
     const line = this.#cursor.end()
-    return (await this.#events?.end(line, last === 'reported')) ?? []
+    if (events !== undefined) this.#backlog.add(() => events.end(line, last === 'reported'))
+    return this.flush()
   }
 
-  /** Only when all events so far have their outcomes. */
+  /** Only when all lines so far are looked up, and all events have their outcomes. */
   save(): void {
     const { entry, registry, lives, follows } = this.#options
     const checkpoint = follows ? this.#events?.checkpoint() : undefined

@@ -132,7 +132,7 @@ export class Tails {
         if (!tail.hasCaughtUp) return true
         hasMore = true
       } catch (error) {
-        yield tail.shipment.flush()
+        yield await tail.shipment.flush()
         this.#close(tail)
         yield this.#refusal(error, tail.shipment.file.info)
       }
@@ -144,7 +144,7 @@ export class Tails {
   async *flush(): Batches {
     const names = [...this.family.unbegun.values()]
     for (const { shipment, hasCaughtUp } of this.#tails) {
-      yield shipment.flush()
+      yield await shipment.flush()
       if (hasCaughtUp && shipment.hasHalfLine) names.push(shipment.entry.name)
     }
     for (const name of names)
@@ -153,7 +153,11 @@ export class Tails {
       )
   }
 
-  /** Only behind a barrier. */
+  async *lookedUp(): Batches {
+    for (const { shipment } of this.#tails) yield await shipment.lookedUp()
+  }
+
+  /** Only behind `lookedUp` and a barrier. */
   save(): void {
     const nowMs = this.#options.nowMs()
     this.family.registry.saveAgain()
@@ -242,7 +246,8 @@ export class Tails {
         tail.hasCaughtUp = true
         if (quiet !== null && (chunks === 0 || file.isPacked)) yield* this.#finish(tail, quiet)
         else if (this.#isDormant(tail)) yield* this.#closeDormant(tail)
-        else yield [...shipment.pause(), ...(this.#isReplaced(tail) ? shipment.pause() : [])]
+        else if (!this.#isReplaced(tail)) yield shipment.pause()
+        else yield [...(await shipment.lookedUp()), ...shipment.pause(), ...shipment.pause()]
         return false
       }
       tail.grownMs = this.#options.nowMs()
@@ -274,7 +279,7 @@ export class Tails {
     const info = family.files.find(({ key }) => key === shipment.entry.key)!
     if (this.#isQuiet({ ...tail, grownMs: info.changedMs })) return yield* this.#finish(tail, info)
     // The checkpoint must not be the half line, whose id changes if it is completed.
-    yield [...shipment.flush(), BARRIER]
+    yield [...(await shipment.flush()), BARRIER]
     shipment.save()
     yield [...(await shipment.end('published')), BARRIER]
     this.#close(tail)
@@ -318,7 +323,7 @@ export class Tails {
   async *#emptied(tail: Tail): Batches {
     const { shipment } = tail
     this.family.registry.save(shipment.entry, { isEmptied: true })
-    yield [...shipment.flush(), BARRIER]
+    yield [...(await shipment.flush()), BARRIER]
     shipment.save()
     this.#tails = this.#tails.filter((other) => other !== tail)
     try {

@@ -3,13 +3,12 @@
 import { hostname } from 'node:os'
 import path from 'node:path'
 import type { TimeOptions } from '../../../client/contract/logs/log-time.ts'
-import type { Sekali } from '../../../client/sekali.ts'
 import { CommandError } from '../../commands/common/args.ts'
 import type { RawLine } from '../../commands/input/lines.ts'
 import { Findings } from './findings.ts'
 import { LineIds } from './line.ts'
 import { LineEvents, type LineOptions } from './line-events.ts'
-import { LineStore } from './stored-lines.ts'
+import { type LineClient, LineStore } from './stored-lines.ts'
 
 export const DEFAULT_TOPIC = 'logs'
 
@@ -20,7 +19,7 @@ export interface DestinationOptions {
   /** A name from the user. It replaces the inode number in the ids. */
   readonly fileId: string | null
   /** Null if there is no cluster to ask. It must give payloads as text. */
-  readonly sekali?: Pick<Sekali, 'seen' | 'get'> | null
+  readonly sekali?: LineClient | null
   /** The lines get the ids of `ship` (line.ts). */
   readonly isShip?: boolean | undefined
   /** Globs. */

@@ -5,12 +5,14 @@ import { SekaliError } from '../../../client/errors.ts'
 import type { Line } from './line.ts'
 import type { LineStore } from './stored-lines.ts'
 
-/**
- * This client will never be told. A proxy may pass only publishes, and the first release has no such route.
- * A proxy's 404 does not count, because an ingress without a backend gives it during an outage.
- */
+/** This client will never be told. A proxy may pass only publishes, and the first release has no such route. */
 const isLasting = ({ code, status, message }: SekaliError): boolean =>
   code === 'forbidden' || status === 404 || /\b(?:40[35]|501) from what is no node/.test(message)
+
+const isMissingAtProxy = (error: unknown): boolean =>
+  error instanceof SekaliError && error.message.includes('404 from what is no node')
+
+const SECOND_LOOK_MS = 2_000
 
 export class OtherIds {
   hasCaughtUp = false
@@ -44,9 +46,16 @@ export class OtherIds {
       return has
     } catch (error) {
       if (!(error instanceof SekaliError)) throw error
-      if (!(this.#mayBeRefused && isLasting(error))) return error
+      if (!this.#mayBeRefused) return error
+      if (!isLasting(error) && !(await this.#passesOnlyPublishes(error))) return error
       this.#isDone = true
       return []
     }
+  }
+
+  /** An ingress without a backend also responds with 404, so that counts only right after a node was reached. */
+  async #passesOnlyPublishes(error: SekaliError): Promise<boolean> {
+    if (!isMissingAtProxy(error) || !(await this.#store.reachesNode())) return false
+    return this.#store.has(['0'], SECOND_LOOK_MS).then(() => false, isMissingAtProxy)
   }
 }

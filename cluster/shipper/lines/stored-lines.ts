@@ -5,20 +5,23 @@
 
 import { SekaliError } from '../../../client/errors.ts'
 import type { Sekali } from '../../../client/sekali.ts'
-import type { PayloadText } from '../../commands/common/payload-text.ts'
+import { PayloadText } from '../../commands/common/payload-text.ts'
 import type { BothIds, Line } from './line.ts'
 import { INTERRUPTION_LINES_MAX, type LineParser } from './line-parser.ts'
 
 const FRESH = { consistency: 'linearizable' } as const
 
+export type LineClient = Pick<Sekali, 'seen' | 'get' | 'publish'>
+
 /** The lines of one topic in the cluster. */
 export class LineStore {
-  readonly #sekali: Pick<Sekali, 'seen' | 'get'>
+  readonly #sekali: LineClient
   readonly #topic: string
   readonly isShip: boolean
+  #gathered: { readonly ids: string[]; readonly has: Promise<boolean[]> } | undefined
 
   /** The client must give payloads as text. */
-  constructor(sekali: Pick<Sekali, 'seen' | 'get'>, topic: string, isShip: boolean) {
+  constructor(sekali: LineClient, topic: string, isShip: boolean) {
     this.isShip = isShip
     this.#sekali = sekali
     this.#topic = topic
@@ -34,23 +37,49 @@ export class LineStore {
     }
   }
 
+  /** By the route of publishes, with an event that each node refuses. */
+  reachesNode(): Promise<boolean> {
+    const payload = new PayloadText('"no object"') as never
+    const isRefusal = (error: unknown): boolean =>
+      error instanceof SekaliError && error.code === 'invalid_event'
+    return this.#sekali
+      .publish({ topic: this.#topic, event_id: '0', payload })
+      .then(() => true, isRefusal)
+  }
+
   /** `isOther`: the one that this command does not send. */
   idOf({ id, shipId }: BothIds, isOther = false): string {
     return this.isShip === isOther ? id : shipId
   }
 
   hasOwnIds(lines: readonly BothIds[]): Promise<boolean[]> {
-    return this.has(lines.map((line) => this.idOf(line)))
+    return this.#hasSoon(lines.map((line) => this.idOf(line)))
   }
 
   hasOtherIds(lines: readonly BothIds[]): Promise<boolean[]> {
-    return this.has(lines.map((line) => this.idOf(line, true)))
+    return this.#hasSoon(lines.map((line) => this.idOf(line, true)))
   }
 
-  async has(eventIds: readonly string[]): Promise<boolean[]> {
+  /** The lookups of one turn share a request. */
+  async #hasSoon(ids: readonly string[]): Promise<boolean[]> {
+    this.#gathered ??= {
+      ids: [],
+      has: Promise.resolve().then(() => {
+        const all = this.#gathered!.ids
+        this.#gathered = undefined
+        return this.has(all)
+      }),
+    }
+    const { ids: all, has } = this.#gathered
+    const end = all.push(...ids)
+    return (await has).slice(end - ids.length, end)
+  }
+
+  async has(eventIds: readonly string[], deadlineMs?: number): Promise<boolean[]> {
     const ids = eventIds.map((id) => ({ topic: this.#topic, event_id: id }))
     try {
-      return (await this.#sekali.seen(ids, FRESH)).map(({ position }) => position !== null)
+      const options = deadlineMs === undefined ? FRESH : { ...FRESH, deadlineMs }
+      return (await this.#sekali.seen(ids, options)).map(({ position }) => position !== null)
     } catch (error) {
       const half = ids.length >> 1
       if (!(error instanceof SekaliError && error.code === 'body_too_large' && half > 0))

@@ -5,7 +5,6 @@ import {
   globSync,
   mkdirSync,
   mkdtempSync,
-  readFileSync,
   realpathSync,
   rmSync,
   statSync,
@@ -13,13 +12,14 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { onTestFinished, vi } from 'vitest'
+import { expect, onTestFinished, vi } from 'vitest'
 import { parseTimeFormat } from '../../../client/contract/logs/time-formats.ts'
 import { TimeZone } from '../../../client/contract/logs/time-zone.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import { PAYLOADS_AS_TEXT, PayloadText } from '../../../cluster/commands/common/payload-text.ts'
 import { lineInput } from '../../../cluster/commands/publish/input.ts'
 import { Publisher } from '../../../cluster/commands/publish/publisher.ts'
+import { recall, remember } from '../../../cluster/shipper/files/state-files.ts'
 
 export const idle = () => {}
 /** So many seconds pass. */
@@ -42,6 +42,7 @@ export class MapCluster {
       `${event.topic} ${event.event_id}`,
       PAYLOADS_AS_TEXT.stringifyPayload(payload),
     ]
+    if (!json.startsWith('{')) throw new SekaliError('invalid_event', 'payload must be an object')
     const old = this.stored.get(key)
     if (old)
       return {
@@ -128,8 +129,13 @@ export async function ship(sekali, paths, options = {}) {
 
 /** The checkpoints of release 0.5 have no stem. */
 export function asOfRelease(state) {
-  for (const file of globSync(`${state}/sekali/files/*/*`))
-    writeFileSync(file, readFileSync(file, 'utf8').replace(/"stem":"\w*",|,"stem":"\w*"/, ''))
+  const files = globSync(`${state}/sekali/published/files/*/*`)
+  expect(files).not.toEqual([])
+  for (const file of files) {
+    const entry = recall(file)
+    delete entry.checkpoint.stem
+    remember(file, entry, false)
+  }
 }
 
 /** A folder for logs, a state directory and a cluster, for one test. */

@@ -8,6 +8,8 @@ import { StoredLines } from '../../../cluster/shipper/lines/stored-lines.ts'
 import { asOfRelease, dated, idle, machine, refusing, waiting } from './shipper.ts'
 
 const numbered = (length, from = 0) => Array.from({ length }, (_, n) => dated(`order ${from + n}`))
+const proxyWith = (status) => () =>
+  Promise.reject(new SekaliError('unreachable', `${status} from what is no node`))
 
 describe.each([false, true])('if the first command is ship: %s', (isShip) => {
   const first = { isShip }
@@ -185,16 +187,74 @@ test('a log that was renamed to an excluded name is still read after a restart',
 })
 
 test('without --parse, publish works behind a proxy that passes no lookup', async () => {
-  const { write, publish } = machine()
-  const behind = (status) => {
-    const seen = () =>
-      Promise.reject(new SekaliError('unreachable', `${status} from what is no node`))
-    return publish({ parse: false, through: { seen } })
-  }
-  write('one')
+  for (const status of [403, 404]) {
+    const { write, publish, lines } = machine()
+    write('one')
 
-  expect(await behind(404)).toMatchObject({ accepted: 0, errors: 1 })
-  expect(await behind(403)).toMatchObject({ accepted: 1 })
+    await publish({ parse: false, through: { seen: proxyWith(status) } })
+
+    expect(lines()).toEqual(['one'])
+  }
+})
+
+test('the 404 of an ingress without a backend doubles nothing, whenever the outage ends', async () => {
+  for (const refused of [1, 2, 3]) {
+    const { write, publish, cluster, lines } = machine()
+    write(dated('one'))
+    await publish({ isShip: true })
+    let calls = 0
+    const flaky = (name) => (given) => (calls++ < refused ? proxyWith(404)() : cluster[name](given))
+    const through = { seen: flaky('seen'), publish: flaky('publish') }
+
+    expect(await publish({ parse: false, through })).toMatchObject({ accepted: 0, errors: 1 })
+    expect(lines()).toHaveLength(1)
+  }
+})
+
+describe.each([
+  ['a half line', {}, dated('half')],
+  ['a file with a --file-id', { fileId: 'app' }, ''],
+])('after a start at %s, while a lookup hangs', (_, options, half) => {
+  const follow = async (duringOutage, outcome = (seen) => seen) => {
+    const world = machine()
+    const { write, publish, cluster, file } = world
+    write(dated('one'))
+    fs.appendFileSync(file, half)
+    const outage = Promise.withResolvers()
+    let isDown = false
+    const seen = async (ids) => {
+      if (isDown) await outage.promise
+      return (isDown ? outcome(cluster.seen) : cluster.seen)(ids)
+    }
+    const steps = [
+      ...waiting(2),
+      () => {
+        isDown = true
+        write(...(half ? [''] : []), ...numbered(10))
+      },
+      () => write(...numbered(10, 10)),
+      () => {
+        duringOutage(world)
+        outage.resolve()
+      },
+      () => (isDown = false),
+      ...waiting(80),
+    ]
+    const { errors } = await publish({ ...options, isShip: true, through: { seen }, steps })
+    return { errors, lines: world.lines() }
+  }
+  const all = [dated('one'), ...(half ? [half] : []), ...numbered(20)]
+
+  test('the lines that were read meanwhile survive a file that is emptied', async () => {
+    expect(await follow(({ file }) => fs.truncateSync(file))).toEqual({ errors: 0, lines: all })
+  })
+
+  test('its failure is reported, and the lines are read again', async () => {
+    const { errors, lines } = await follow(idle, () => refusing('no_leader'))
+
+    expect(errors).toBeGreaterThan(0)
+    expect(lines.toSorted()).toEqual(all.toSorted())
+  })
 })
 
 test('a lookup that is too large is halved, and one that is refused once is not given up', async () => {
