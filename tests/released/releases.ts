@@ -1,7 +1,7 @@
 // The releases, each with a folder here that is named after its commit. record.ts has written them.
 
 import { execFileSync } from 'node:child_process'
-import { globSync, readFileSync, writeFileSync } from 'node:fs'
+import { globSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { gunzipSync, gzipSync } from 'node:zlib'
 import type { Document } from './api/openapi.ts'
@@ -50,4 +50,12 @@ export function checkOut(release: string, directory: string): void {
   const archive = path.join(directory, 'code.tar')
   execFileSync('git', ['archive', '--output', archive, release], { cwd: ROOT })
   execFileSync('tar', ['-xf', archive, '-C', directory])
+}
+
+/** The code of the release in a new folder of this directory, with our dependencies. Run its commands with SEKALI_SETUP. */
+export function codeOf(release: string, directory: string): string {
+  const code = mkdtempSync(path.join(directory, 'release-'))
+  checkOut(release, code)
+  symlinkSync(path.join(ROOT, 'node_modules'), path.join(code, 'node_modules'))
+  return code
 }

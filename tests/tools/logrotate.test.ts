@@ -1,5 +1,6 @@
 // One command follows the files of a machine, while logrotate rotates them and the command is killed. The first
-// is `publish` of release 0.5, and each later one `ship` or `publish`.
+// is `publish` of release 0.5, and each later one `ship` or `publish`. Some lines are written in two halves, and
+// one file loses its tail as in a power cut.
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -9,7 +10,7 @@ import { gunzipSync } from 'node:zlib'
 import { expect, onTestFinished, test } from 'vitest'
 import { seededRandom } from '../../cluster/commands/publish/synthetic.ts'
 import { clusterOfFile, directoryOfFile } from '../fixture.ts'
-import { checkOut } from '../released/releases.ts'
+import { codeOf } from '../released/releases.ts'
 import { volume } from '../volume.ts'
 import { program, run } from './programs.ts'
 
@@ -32,21 +33,28 @@ const cluster = await clusterOfFile({ count: 1 })
 const sekali = cluster.client()
 /** How often each line was written: all but the banner once. */
 const written = new Map<string, number>()
+/** Of the lines that a rotation has cut in two. */
+const halves: string[] = []
+/** It is odd while logrotate runs. */
+let rotation = 0
 
 test('each line that is still in some file is in exactly one event', async () => {
   const random = seededRandom(1)
-  const released = releasedCommand()
+  const released = path.join(codeOf('856617d', directory), 'cluster/sekali.mjs')
+  const unsynced = new UnsyncedLog()
   const writers = Array.from({ length: FILES - LATE_FILES }, (_, index) => new Writer(index))
   let turn = 0
   const writing = setInterval(() => {
     for (let left = RECORDS_PER_SECOND / 50; left > 0; left--)
-      writers[turn++ % writers.length]!.write()
+      writers[turn++ % writers.length]!.write(random() < 0.2)
   }, 20)
   onTestFinished(() => clearInterval(writing))
   const rotate = async (times: number) => {
     for (; times > 0; times--) {
+      rotation += 1
       await logrotate()
       for (const writer of writers) writer.reopen()
+      rotation += 1
     }
   }
   const appear = () => {
@@ -65,8 +73,12 @@ test('each line that is still in some file is in exactly one event', async () =>
     appear()
     if (round % 4 === 0) await rotate(2)
     const rotating = rotate(round % 4 === 2 ? 1 : 0)
+    await command.ships(unsynced.write(3))
+    unsynced.sync()
+    await command.ships(unsynced.write(3))
     await command.ships(writers[0]!.write())
     peaks.push(await command.end('SIGKILL'))
+    unsynced.loseTail()
     await rotating
     appear()
     await rotate([0, 1, 0, 2][round % 4]!)
@@ -74,6 +86,7 @@ test('each line that is still in some file is in exactly one event', async () =>
   const command = start([SEKALI, ...PUBLISH])
   await command.ships(writers[0]!.write())
   clearInterval(writing)
+  for (const writer of writers) writer.complete()
   const { existing, torn } = readFiles()
   await expect
     .poll(async () => surplus(existing, await stored()), { interval: 500, message: 'lost lines' })
@@ -86,7 +99,9 @@ test('each line that is still in some file is in exactly one event', async () =>
     `${writers.length} files, ${KILLS} kills: of ${written.size} lines, ${existing.size} are in files ` +
       `and ${lines.size} in events; peak RSS ${Math.round(peakBytes / 1e6)} MB`,
   )
-  expect(surplus(lines, count(torn, written)), 'doubled or invented lines').toEqual([])
+  expect(surplus(lines, count([...torn, ...halves], written)), 'doubled or invented lines').toEqual(
+    [],
+  )
   expect(peakBytes).toBeLessThanOrEqual(RSS_BYTES_MAX)
 }, 1_200_000)
 
@@ -96,6 +111,7 @@ class Writer {
   readonly #hasBanner: boolean
   #descriptor: number
   #records = 0
+  #half: { begun: string; rest: string; rotation: number } | undefined
 
   constructor(index: number) {
     this.#name = `${WAYS[index % WAYS.length]}/app${index}.log`
@@ -105,20 +121,34 @@ class Writer {
     this.write()
   }
 
-  /** Returns the first line of the record. */
-  write(): string {
+  /** Returns the first line of the record. `isHalved`: the end of its last line comes with the next write. */
+  write(isHalved = false): string {
+    this.complete()
     const mark = `${this.#name}:${++this.#records}`
     const hasTrace = this.#records % 7 === 0
     const first = `${new Date().toISOString()} ${hasTrace ? 'ERROR' : 'INFO'} order (${mark})`
     const lines = [first]
     if (hasTrace) lines.push(`java.io.IOException: ${mark}`, `\tat Shop.pay(${mark})`)
     if (this.#hasBanner && fs.fstatSync(this.#descriptor).size === 0) lines.unshift(BANNER)
-    fs.writeSync(this.#descriptor, `${lines.join('\n')}\n`)
+    const text = lines.join('\n')
+    const begun = lines.at(-1)!.slice(0, -4)
+    const rest = lines.at(-1)!.slice(-4)
+    if (isHalved) this.#half = { begun, rest, rotation }
+    fs.writeSync(this.#descriptor, isHalved ? text.slice(0, -rest.length) : `${text}\n`)
     count(lines, written)
     return first
   }
 
+  complete(): void {
+    const half = this.#half
+    if (half === undefined) return
+    fs.writeSync(this.#descriptor, `${half.rest}\n`)
+    if (half.rotation !== rotation || rotation % 2 === 1) halves.push(half.begun, half.rest)
+    this.#half = undefined
+  }
+
   reopen(): void {
+    this.complete()
     fs.closeSync(this.#descriptor)
     this.#descriptor = this.#open()
   }
@@ -130,6 +160,38 @@ class Writer {
   }
 }
 
+/** A power cut takes what was written since sync(), from this file and from the command's memory of its size. */
+class UnsyncedLog {
+  readonly #file = path.join(logs, 'unsynced/app.log')
+  #synced = new Map<string, Buffer>()
+  #records = 0
+
+  constructor() {
+    fs.mkdirSync(path.dirname(this.#file), { recursive: true })
+    // A change in the first hundred lines would make it another file.
+    this.write(150)
+  }
+
+  /** Returns the last line. */
+  write(length: number): string {
+    const line = () => `${new Date().toISOString()} INFO order (unsynced:${++this.#records})`
+    const lines = Array.from({ length }, line)
+    fs.appendFileSync(this.#file, `${lines.join('\n')}\n`)
+    count(lines, written)
+    return lines.at(-1)!
+  }
+
+  sync(): void {
+    const { dev, ino } = fs.statSync(this.#file)
+    const memory = path.join(directory, `sekali/published/${dev}-${ino}.json`)
+    this.#synced = new Map([this.#file, memory].map((file) => [file, fs.readFileSync(file)]))
+  }
+
+  loseTail(): void {
+    for (const [file, bytes] of this.#synced) fs.writeFileSync(file, bytes)
+  }
+}
+
 async function logrotate(): Promise<void> {
   const file = path.join(directory, 'logrotate.conf')
   const rules = WAYS.map((way) => `${logs}/${way}/*.log {\n${way.replaceAll('-', '\n')}\n}\n`)
@@ -137,13 +199,6 @@ async function logrotate(): Promise<void> {
   const options = ['--force', '--state', `${file}.state`, file]
   const { code, output } = await run(program('logrotate', 'logrotate'), options)
   expect(code, output).toBe(0)
-}
-
-function releasedCommand(): string {
-  const code = fs.mkdtempSync(path.join(directory, 'release-'))
-  checkOut('856617d', code)
-  fs.symlinkSync(path.join(SEKALI, '../../node_modules'), path.join(code, 'node_modules'))
-  return path.join(code, 'cluster/sekali.mjs')
 }
 
 function start(words: readonly string[]) {

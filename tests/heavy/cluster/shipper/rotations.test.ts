@@ -1,7 +1,8 @@
 // A model of a log and its rotation: at any step of either, the follower may look, stop, or be killed.
-// The first run leaves the ids and the state of release 0.5, and each later one is `ship` or `publish`.
+// The first run is the code of release 0.5, and each later one is `ship` or `publish`.
 
 import fs from 'node:fs'
+import path from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Registry } from '../../../../cluster/shipper/files/registry.ts'
@@ -9,16 +10,28 @@ import { Sightings } from '../../../../cluster/shipper/files/sightings.ts'
 import { OtherIds } from '../../../../cluster/shipper/lines/other-ids.ts'
 import { Records } from '../../../../cluster/shipper/lines/records.ts'
 import { LineStore, Rest } from '../../../../cluster/shipper/lines/stored-lines.ts'
-import {
-  asOfRelease,
-  dated,
-  kill,
-  machine,
-  refusing,
-  waiting,
-} from '../../../cluster/shipper/shipper.ts'
+import * as present from '../../../cluster/shipper/shipper.ts'
+import { directoryOfFile } from '../../../fixture.ts'
 import fc from '../../../properties.ts'
+import { codeOf } from '../../../released/releases.ts'
 import { volume } from '../../../volume.ts'
+
+const { dated, machine, waiting } = present
+const released = await import(
+  path.join(codeOf('856617d', directoryOfFile()), 'tests/cluster/publish/shipper.ts')
+)
+
+/** `code` is `present` or `released`. Each knows only its own classes of payloads and errors. */
+function runOf(code, world, { paths, arriving = Number.POSITIVE_INFINITY, ...options }) {
+  const cluster = new code.MapCluster()
+  cluster.stored = world.cluster.stored
+  let left = arriving
+  const through = {
+    publish: (event) => (left-- > 0 ? cluster.publish(event) : code.refusing('outcome_unknown')()),
+    get: (topic, id) => cluster.get(topic, id).then((event) => (event?.isErased ? null : event)),
+  }
+  return code.ship(cluster, paths.map(world.at), { ...options, through })
+}
 
 /** Each `yield` is a moment at which the follower can see the directory. */
 function* life({ file, write, tick }, { actions, hasTimes, hasBanner, isWrapped }, written) {
@@ -95,34 +108,31 @@ const EMPTIED_AND_RENAMED = {
   paths: ['app.log'],
 }
 
-const property = fc.asyncProperty(history, async ({ runs, paths, endsWithShip, ...program }) => {
+/** `erases`: after each run, the cluster forgets all content, and keeps the ids. */
+async function play({ runs, paths, endsWithShip, ...program }, erases = false) {
   const [world, written] = [machine(), []]
   const log = life(world, program, written)
   const advance = (steps) => () => Array.from({ length: steps }, () => log.next())
 
   for (const [place, run] of runs.entries()) {
     const [before, ...gaps] = run.gaps
-    let { isKilled, arriving } = run
+    const { isKilled, arriving, isShip } = run
+    const code = place === 0 ? released : present
     advance(before)()
-    const publish = (event) =>
-      arriving-- > 0 ? world.cluster.publish(event) : refusing('outcome_unknown')()
-    await world.publish({
-      paths,
-      steps: [...gaps.map(advance), ...(isKilled ? [kill] : [])],
-      isShip: place > 0 && run.isShip,
-      through: { publish },
-    })
-    if (place === 0) asOfRelease(world.state)
+    const steps = [...gaps.map(advance), ...(isKilled ? [code.kill] : [])]
+    await runOf(code, world, { paths, steps, arriving, isShip })
+    for (const event of world.cluster.stored.values()) event.isErased = erases
   }
   Array.from(log)
-  const { notes, errors } = await world.publish({ paths, steps: waiting(9), isShip: endsWithShip })
+  const last = await runOf(present, world, { paths, steps: waiting(9), isShip: endsWithShip })
+  const stored = world.lines().flatMap((text) => text.split('\n'))
+  return { ...last, stored: stored.sort(), written: written.sort() }
+}
 
-  expect(
-    world
-      .lines()
-      .flatMap((text) => text.split('\n'))
-      .sort(),
-  ).toEqual(written.sort())
+const property = fc.asyncProperty(history, async (given) => {
+  const { stored, written, errors, notes } = await play(given)
+
+  expect(stored).toEqual(written)
   expect([errors, notes]).toEqual([0, expect.not.stringContaining('missing')])
 })
 
@@ -130,25 +140,42 @@ test('each line is in exactly one event', async () => {
   await fc.assert(property, { numRuns: volume(40, 1_000), examples: [[EMPTIED_AND_RENAMED]] })
 }, 1_200_000)
 
-test('after a power cut has taken the tail of a file, any commands store what publish alone stores', async () => {
+test('no erased line comes back, and no record is left out', async () => {
+  const isFrame = (line) => line.includes('\tat frame')
+  const holds = async (given) => {
+    const { stored, written } = await play(given, true)
+
+    expect(stored.filter((line) => !isFrame(line))).toEqual(
+      written.filter((line) => !isFrame(line)),
+    )
+    // Nobody can tell whether an unsent frame belongs to an erased record, so it may be missing.
+    expect(stored.filter(isFrame)).toEqual([...new Set(stored.filter(isFrame))])
+  }
+
+  await fc.assert(fc.asyncProperty(history, holds), { numRuns: volume(30, 1_000) })
+}, 1_200_000)
+
+test('after a power cut has taken the tail of a file, any commands store what release 0.5 stores', async () => {
   const round = fc.record({
     added: fc.constantFrom(1, 3, 150),
     lostBytes: fc.constantFrom(0, 0, 1, 9, 70),
     isShip: fc.boolean(),
     follows: fc.boolean(),
   })
-  const storedBy = async (rounds, mayShip) => {
-    const { write, publish, file, lines } = machine()
+  const storedBy = async (rounds, later) => {
+    const world = machine()
+    const { write, file, lines } = world
     write(...Array.from({ length: 250 }, (_, line) => dated(line)))
     for (const [place, { added, lostBytes, isShip, follows }] of rounds.entries()) {
       write(...Array.from({ length: added }, (_, line) => dated(`${place} ${line}`)))
-      await publish({ isShip: mayShip && isShip, steps: follows ? waiting(3) : undefined })
+      const steps = follows ? waiting(3) : undefined
+      await runOf(place === 0 ? released : later, world, { paths: ['app.log'], isShip, steps })
       fs.truncateSync(file, fs.statSync(file).size - lostBytes)
     }
     return lines()
   }
   const agrees = async (rounds) =>
-    void expect(await storedBy(rounds, true)).toEqual(await storedBy(rounds, false))
+    void expect(await storedBy(rounds, present)).toEqual(await storedBy(rounds, released))
 
   await fc.assert(fc.asyncProperty(fc.array(round, { minLength: 3, maxLength: 5 }), agrees), {
     numRuns: volume(10, 300),
