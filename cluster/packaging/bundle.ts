@@ -3,7 +3,7 @@
 //
 //   node cluster/packaging/bundle.ts DIR     joins the program of a node into DIR/main.js (node-program.ts)
 
-import { globSync, readFileSync, renameSync } from 'node:fs'
+import { globSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { type Plugin, rolldown } from 'rolldown'
@@ -109,5 +109,7 @@ if (process.argv[1] === import.meta.filename) {
   const forThreads = nodeEntries().filter((file) => !LOOKS_FOR_DATA.test(sourceOf(file)))
   const input = { main: 'node/main.ts', ...inputOf(forThreads) }
   await join(input, unfinished, [samePlaces, movedPlaces])
+  // Without it, each start would parse the files twice to find out their kind.
+  writeFileSync(path.join(unfinished, 'package.json'), '{ "type": "module" }\n')
   renameSync(unfinished, directory)
 }
