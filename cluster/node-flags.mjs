@@ -30,9 +30,6 @@ export const FOLLOWER_FLAGS = [
   '--v8-pool-size=1',
 ]
 
-/** Lines in flight survive a scavenge, and V8 would then allocate all their successors as old objects. */
-export const BULK_FLAGS = ['--no-allocation-site-pretenuring']
-
 /**
  * glibc gives each thread a heap of its own, and a node's buffers pass from thread to thread. With one
  * heap, a leader under load needs 20 to 40 MB less, at the same speed.

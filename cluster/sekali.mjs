@@ -9,7 +9,6 @@ import module from 'node:module'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { COMMANDS, helpText } from './commands.mjs'
 import {
-  BULK_FLAGS,
   FOLLOWER_FLAGS,
   NODE_ENVIRONMENT,
   NODE_FLAGS,
@@ -46,8 +45,7 @@ if (name === undefined || name === '--help' || name === '-h' || name === 'help')
       name === 'ship'
         ? !parameters.includes('--once')
         : name === 'publish' && parameters.includes('--follow')
-    if ((follows || name === 'ship') && !IS_WINDOWS)
-      restartWithNodeFlags(follows ? FOLLOWER_FLAGS : BULK_FLAGS)
+    if (follows && !IS_WINDOWS) restartWithNodeFlags(FOLLOWER_FLAGS)
     // Node.js keeps what it has compiled, so the next command starts in half the time.
     module.enableCompileCache?.()
     // The package has JavaScript. With this, errors still name the lines of the TypeScript.

@@ -1,6 +1,6 @@
-// Keeps the heap of a follower small, because one runs on every machine.
+// Keeps the heap of the shipper small, because one runs on every machine.
 
-import { getHeapStatistics } from 'node:v8'
+import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 
 const LOOK_EVERY_MS = 50
 /** Whatever its flags say, V8 lets a heap of 25 MB double in a burst, and keeps the pages. */
@@ -21,4 +21,12 @@ export function keepHeapSmall(): void {
     gc()
     liveBytes = usedBytes()
   }, LOOK_EVERY_MS).unref()
+}
+
+/**
+ * Lines in flight survive a scavenge, and V8 would then allocate all their successors as old objects.
+ * A restart with this flag would close inherited descriptors, such as that of `flock`.
+ */
+export function keepLinesYoung(): void {
+  setFlagsFromString('--no-allocation-site-pretenuring')
 }

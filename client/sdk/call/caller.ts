@@ -24,6 +24,8 @@ import type { KnownNode, Roster } from './roster.ts'
 import { ShardCheck } from './shard-check.ts'
 import type { Span } from './span.ts'
 
+const FROM_NO_NODE = 'from what is no node'
+
 export interface Call<Value> {
   readonly method: HttpRequest['method']
   /** The path with its query. */
@@ -194,6 +196,9 @@ export class Caller {
       })
     } catch (error) {
       span.throwIfAborted()
+      // The status of a proxy says more than a read that the deadline has cut short.
+      const isCutShort = !writes && timeMs < tryMs && (error as Error).name === 'TimeoutError'
+      if (isCutShort && tries.last?.reason.endsWith(FROM_NO_NODE)) return null
       this.failed(tries, error, tries.isWriting && !wasNeverSent(error))
       return null
     }
@@ -218,7 +223,7 @@ export class Caller {
     answer.stream?.close()
     const { leader } = error?.facts ?? {}
     if (leader !== undefined) this.#roster.learn([leader])
-    const cause = error ?? new Error(`${answer.status} from what is no node`)
+    const cause = error ?? new Error(`${answer.status} ${FROM_NO_NODE}`)
     // If a proxy gave this answer, it may have sent the request to a node before. Then the request
     // may have had an effect.
     const open = writes && (error === null || OPEN_CODES.has(error.code))

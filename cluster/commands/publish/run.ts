@@ -11,7 +11,7 @@ import { parseTimeFormat } from '../../../client/contract/logs/time-formats.ts'
 import { isTimeZone, TimeZone, ZONE_FAULT } from '../../../client/contract/logs/time-zone.ts'
 import { Sekali } from '../../../client/sekali.ts'
 import type { DestinationOptions } from '../../shipper/lines/destination.ts'
-import { keepHeapSmall } from '../../shipper/small-heap.ts'
+import { keepHeapSmall, keepLinesYoung } from '../../shipper/small-heap.ts'
 import { decimalNumber, UsageError, type ValuesOf, wholeNumber } from '../common/args.ts'
 import { addressOf, Complaints, shardsOf, tokenOf } from '../common/nodes.ts'
 import { PAYLOADS_AS_TEXT } from '../common/payload-text.ts'
@@ -40,7 +40,7 @@ export async function publish(values: Options): Promise<number> {
     // Node.js saves it at exit, which a follower may never reach. A start without it takes 12 MB more.
     flushCompileCache()
     keepHeapSmall()
-  }
+  } else if (values.isShip) keepLinesYoung()
   // A follower that gives up on a line goes on behind it, and the file may be gone before a restart.
   const usualS = String(values.follow ? DEADLINE_S_MAX : DEADLINE_S)
   const deadlineS = decimalNumber('--deadline', values.deadline ?? usualS, {

@@ -1,29 +1,60 @@
-// The chunks of one file that are read, but wait for a lookup in the cluster. They become items in their order.
+// The lines of one file that are read, but wait for a lookup in the cluster. They become items in their order.
 
+import type { Line } from '../lines/line.ts'
 import type { SourceItem } from '../outgoing.ts'
 
+/** About what the client holds. In a short outage, these lines survive a file that is emptied. */
+const BACKLOG_LINES_MAX = 5_000
+const BACKLOG_BYTES_MAX = 4 * 1024 * 1024
+
 export class Backlog {
-  chunks = 0
+  readonly #itemsOf: (lines: readonly Line[]) => Promise<SourceItem[]>
+  /** They share the next lookup, so that an outage costs them one deadline. */
+  #waiting: Line[] = []
+  #waitingBytes = 0
+  #working: Promise<void> | null = null
   readonly #items: SourceItem[][] = []
-  #last: Promise<void> = Promise.resolve()
   #failure: { readonly error: unknown; isThrown: boolean } | null = null
 
-  /** After a failure, later chunks are dropped. The file is then read again from its checkpoint. */
-  add(itemsOfChunk: () => Promise<SourceItem[]>): void {
-    this.chunks += 1
-    this.#last = this.#last.then(async () => {
-      try {
-        if (this.#failure === null) this.#items.push(await itemsOfChunk())
-      } catch (error) {
-        this.#failure = { error, isThrown: false }
-      }
-      this.chunks -= 1
-    })
+  constructor(itemsOf: (lines: readonly Line[]) => Promise<SourceItem[]>) {
+    this.#itemsOf = itemsOf
   }
 
-  /** Resolves when no chunk waits. */
-  settled(): Promise<void> {
-    return this.#last
+  get isWaiting(): boolean {
+    return this.#working !== null
+  }
+
+  get isFull(): boolean {
+    return this.#waiting.length >= BACKLOG_LINES_MAX || this.#waitingBytes >= BACKLOG_BYTES_MAX
+  }
+
+  /** After a failure, later lines are dropped. The file is then read again from its checkpoint. */
+  add(lines: readonly Line[]): void {
+    if (lines.length === 0 || this.#failure !== null) return
+    for (const line of lines) {
+      this.#waiting.push(line)
+      this.#waitingBytes += line.bytes.length
+    }
+    this.#working ??= Promise.resolve().then(() => this.#work())
+  }
+
+  async #work(): Promise<void> {
+    try {
+      while (this.#waiting.length > 0) {
+        const lines = this.#waiting
+        this.#waiting = []
+        this.#waitingBytes = 0
+        this.#items.push(await this.#itemsOf(lines))
+      }
+    } catch (error) {
+      this.#failure = { error, isThrown: false }
+    }
+    this.#working = null
+  }
+
+  /** Resolves when no line waits. */
+  async settled(): Promise<void> {
+    await this.#working
   }
 
   take(): SourceItem[] {

@@ -5,7 +5,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import { crc32 } from 'node:zlib'
 import type { RawLine } from '../../commands/input/lines.ts'
 import type { Destination } from '../lines/destination.ts'
-import { LineIds } from '../lines/line.ts'
+import { type Line, LineIds } from '../lines/line.ts'
 import type { Checkpoint, LastLine, LineEvents } from '../lines/line-events.ts'
 import type { SourceItem } from '../outgoing.ts'
 import { Backlog } from './backlog.ts'
@@ -28,8 +28,6 @@ export interface ShipmentOptions {
   readonly follows: boolean
 }
 
-/** So many chunks of a followed file are read ahead of a lookup. In a short outage, they survive a file that is emptied. */
-const BACKLOG_CHUNKS_MAX = 64
 /** Those that this run has made or verified. If their ids expire, a rotated copy must not bring the whole log back. */
 const TRUSTED = new WeakSet<Checkpoint>()
 /** How far behind its checkpoint a file was stored when this run closed it. */
@@ -39,16 +37,18 @@ export class Shipment {
   readonly file: LogFile
   readonly entry: Entry
   readonly #options: ShipmentOptions
-  readonly #backlog = new Backlog()
+  readonly #backlog = new Backlog((lines) => this.#itemsOf(lines))
   #cursor: LineCursor
   #events: LineEvents | undefined
   #scope = ''
-  #hasCaughtUp = false
+  /** Of the lookups. Many files that catch up at once would fill the memory with their backlogs. */
+  #readsAhead: boolean
 
   constructor(options: ShipmentOptions) {
     this.#options = options
     this.file = options.file
     this.entry = options.entry
+    this.#readsAhead = options.follows && options.destination.isBare
     this.#cursor = new LineCursor(options.file)
   }
 
@@ -70,31 +70,29 @@ export class Shipment {
     backlog.throwIfFailed()
     const lines = this.#events === undefined ? await this.#begin() : await this.#cursor.next()
     if (typeof lines === 'string') return lines
-    const { entry } = this
+    const { entry, registry } = this.#options
     const known = entry.head.length
     for (const { number, bytes } of lines) {
       if (number > Math.min(HEAD_LINES_MAX, entry.head.length + 1)) break
       entry.head[number - 1] ??= crc32(bytes)
       if (entry.head[number - 1] !== crc32(bytes)) return 'emptied'
     }
-    const hasHeadGrown = entry.head.length > known
-    backlog.add(() => this.#itemsOf(lines, hasHeadGrown))
-    if (!this.#hasCaughtUp || backlog.chunks >= BACKLOG_CHUNKS_MAX) await backlog.settled()
+    const outgrowsCopy =
+      entry.isCopied && this.bytesRead > this.file.info.size && this.file.isLinked()
+    if (outgrowsCopy) entry.isCopied = false
+    if (entry.head.length > known || outgrowsCopy) registry?.save(entry)
+    backlog.add(this.#events!.read(lines))
+    if (!this.#readsAhead || backlog.isFull) await backlog.settled()
     // Reading is synchronous, and responses and signals must not wait for the end of the file.
     await nextTurn()
     backlog.throwIfFailed()
     return backlog.take()
   }
 
-  async #itemsOf(lines: readonly RawLine[], hasHeadGrown: boolean): Promise<SourceItem[]> {
-    const { entry, registry } = this.#options
-    const items = await this.#events!.add(lines)
-    const joinedTo = Math.max(entry.joinedTo, this.#events!.joinedTo)
-    const outgrowsCopy =
-      entry.isCopied && this.bytesRead > this.file.info.size && this.file.isLinked()
-    if (outgrowsCopy) entry.isCopied = false
-    if (hasHeadGrown || joinedTo > entry.joinedTo || outgrowsCopy)
-      registry?.save(entry, { joinedTo })
+  async #itemsOf(lines: readonly Line[]): Promise<SourceItem[]> {
+    const items = await this.#events!.itemsOf(lines)
+    const { joinedTo } = this.#events!
+    if (joinedTo > this.entry.joinedTo) this.#options.registry?.save(this.entry, { joinedTo })
     return items
   }
 
@@ -105,11 +103,12 @@ export class Shipment {
   }
 
   pause(): SourceItem[] {
-    this.#hasCaughtUp = true
+    this.#readsAhead = true
     const items = this.#backlog.take()
-    if (this.#backlog.chunks > 0 || this.#events === undefined) return items
-    const isNamedCopy = this.#options.destination.options.fileId !== null
-    return items.concat(this.#events.pause({ mayBeBehind: this.hasHalfLine || isNamedCopy }))
+    this.#events?.noteSilence()
+    if (this.#backlog.isWaiting || this.#events === undefined) return items
+    const mayBeCopy = this.#options.destination.options.fileId !== null
+    return items.concat(this.#events.pause({ mayBeCopy, hasHalfLine: this.hasHalfLine }))
   }
 
   async flush(): Promise<SourceItem[]> {
@@ -120,10 +119,11 @@ export class Shipment {
 
   /** `last`: what becomes of a last line without a newline. */
   async end(last: 'published' | 'reported'): Promise<SourceItem[]> {
-    const events = this.#events
+    await this.#backlog.settled()
+    this.#backlog.throwIfFailed()
     const line = this.#cursor.end()
-    if (events !== undefined) this.#backlog.add(() => events.end(line, last === 'reported'))
-    return this.flush()
+    const items = (await this.#events?.end(line, last === 'reported')) ?? []
+    return this.#backlog.take().concat(items)
   }
 
   /** Only when all lines so far are looked up, and all events have their outcomes. */

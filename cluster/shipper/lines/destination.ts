@@ -54,11 +54,15 @@ export class Destination {
     this.hasMany = hasMany
   }
 
+  /** One log, whose lines are not parsed. */
+  get isBare(): boolean {
+    return this.#times === undefined && !this.hasMany
+  }
+
   async eventsOf({ name, isLive, origin, ...input }: Input): Promise<LineEvents> {
     const { source, tell, sekali } = this.options
-    const { findings, hasMany } = this
+    const { findings, hasMany, isBare } = this
     const times = this.#times && { ...this.#times, isLive, isFormatOptional: hasMany }
-    const isBare = times === undefined && !hasMany
     const store = isBare ? this.#unchecked(input.topic) : await this.#store(input.topic)
     await this.#needRead(input.topic)
     if (times && sekali && !store) {

@@ -83,13 +83,22 @@ export class LineEvents {
 
   /** `fault`: why these lines cannot be published. */
   async add(raws: readonly RawLine[], fault?: string): Promise<SourceItem[]> {
+    return raws.length === 0 ? [] : this.itemsOf(this.read(raws, fault))
+  }
+
+  /** The first half of `add`, which may run ahead of the second. */
+  read(raws: readonly RawLine[], fault?: string): Line[] {
     if (raws.length === 0) return []
     const lines = raws.map((raw) => this.#lineOf(raw, fault))
     this.#parser?.check()
     this.#tell(
       this.#parser?.notes(false) ?? (raws[0]!.number === 1 && wouldGain(lines) ? [WOULD_GAIN] : []),
     )
+    return lines
+  }
 
+  /** For all lines that were read, in their order, and only when the call before has ended. */
+  async itemsOf(lines: readonly Line[]): Promise<SourceItem[]> {
     const [hasOther = [], mayHaveOwn = false] = await Promise.all([
       this.#others?.among(lines),
       this.#stored?.mayHaveOwnIds(lines),
@@ -101,7 +110,7 @@ export class LineEvents {
       this.#stored.parser ??= anyParser(new Findings())
     }
     const stored = await (this.#stored?.among(lines, hasOther, mayHaveOwn) ??
-      this.#storedOtherwise(lines, raws))
+      this.#storedOtherwise(lines))
     if (stored.size === 0 && lines.some((line) => this.#wouldHaveId(line)))
       this.#others?.noteAllNew()
     const items: SourceItem[] = stored.size === 0 ? [] : [{ type: 'stored', count: stored.size }]
@@ -119,11 +128,19 @@ export class LineEvents {
     return items
   }
 
-  /** No more lines are there for now. A record that has not grown since the last pause is sent. */
-  pause(file?: { readonly mayBeBehind: boolean }): SourceItem[] {
-    this.#stored?.caughtUp(file === undefined)
-    this.#others?.caughtUp(file?.mayBeBehind ?? true)
+  /** No more lines are there for now, so the time of the last one says nothing about the next. */
+  noteSilence(): void {
     this.#parser?.wait()
+  }
+
+  /**
+   * A record that has not grown since the last pause is sent.
+   * `mayBeCopy`: an earlier run may have seen what follows, as in a pipe or under a `--file-id`.
+   */
+  pause({ mayBeCopy = true, hasHalfLine = false } = {}): SourceItem[] {
+    this.#stored?.caughtUp(mayBeCopy)
+    this.#others?.caughtUp(mayBeCopy || hasHalfLine)
+    this.noteSilence()
     return this.#records.pause()
   }
 
@@ -226,6 +243,7 @@ export class LineEvents {
       chain,
       stream: parsed?.read.wrapper?.stream ?? '',
       bytes,
+      zeros,
       text,
       isUtf8: exact !== null,
       isNew: offset >= (this.#options.newFrom ?? Number.POSITIVE_INFINITY),
@@ -235,12 +253,9 @@ export class LineEvents {
   }
 
   /** Some releases store another payload for these lines, so sending them would be a conflict. */
-  async #storedOtherwise(
-    lines: readonly Line[],
-    raws: readonly RawLine[],
-  ): Promise<Map<Line, 'first'>> {
+  async #storedOtherwise(lines: readonly Line[]): Promise<Map<Line, 'first'>> {
     const doubtful = lines.filter(
-      ({ isUtf8, fault }, at) => !isUtf8 || fault === NO_NEWLINE || raws[at]!.zeros,
+      ({ isUtf8, fault, zeros }) => !isUtf8 || fault === NO_NEWLINE || zeros > 0,
     )
     const has =
       doubtful.length === 0 ? [] : await this.#options.store?.hasOwnIds(doubtful).catch(asUnknown)

@@ -31,6 +31,8 @@ export interface Line extends BothIds {
   /** Such as stderr, in a file that mixes the lines of several. */
   readonly stream: string
   readonly bytes: Buffer
+  /** So many stand before `bytes` in the file. */
+  readonly zeros: number
   /** Without the newline. Bytes that are not UTF-8 are U+FFFD. */
   readonly text: string
   readonly isUtf8: boolean

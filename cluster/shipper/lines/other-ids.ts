@@ -5,14 +5,13 @@ import { SekaliError } from '../../../client/errors.ts'
 import type { Line } from './line.ts'
 import type { LineStore } from './stored-lines.ts'
 
-/** This client will never be told. A proxy may pass only publishes, and the first release has no such route. */
-const isLasting = ({ code, status, message }: SekaliError): boolean =>
-  code === 'forbidden' || status === 404 || /\b(?:40[35]|501) from what is no node/.test(message)
+/** The client may not read, or the node is of the first release, which has no such route. */
+const isLasting = ({ code, status }: SekaliError): boolean => code === 'forbidden' || status === 404
 
-const isMissingAtProxy = (error: unknown): boolean =>
-  error instanceof SekaliError && error.message.includes('404 from what is no node')
+const isRefusedByProxy = (error: unknown): boolean =>
+  error instanceof SekaliError && /\b(?:40[345]|501) from what is no node/.test(error.message)
 
-const SECOND_LOOK_MS = 2_000
+const SECOND_LOOK_MS = 5_000
 
 export class OtherIds {
   hasCaughtUp = false
@@ -53,9 +52,9 @@ export class OtherIds {
     }
   }
 
-  /** An ingress without a backend also responds with 404, so that counts only right after a node was reached. */
+  /** An ingress without a backend refuses all routes, so its refusal counts only right after a node was reached. */
   async #passesOnlyPublishes(error: SekaliError): Promise<boolean> {
-    if (!isMissingAtProxy(error) || !(await this.#store.reachesNode())) return false
-    return this.#store.has(['0'], SECOND_LOOK_MS).then(() => false, isMissingAtProxy)
+    if (!isRefusedByProxy(error) || !(await this.#store.reachesNode())) return false
+    return this.#store.has(['0'], SECOND_LOOK_MS).then(() => false, isRefusedByProxy)
   }
 }

@@ -3,6 +3,7 @@
 // An event has the id of its first line, but may hold more lines, or fewer than the record has by now.
 // So where a stored id is followed by an unknown one, the event is read and compared with the file.
 
+import { REQUEST_LIMITS } from '../../../client/contract/api/limits.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import type { Sekali } from '../../../client/sekali.ts'
 import { PayloadText } from '../../commands/common/payload-text.ts'
@@ -37,9 +38,10 @@ export class LineStore {
     }
   }
 
-  /** By the route of publishes, with an event that each node refuses. */
+  /** By the route of publishes, with an event that each node refuses for its depth. */
   reachesNode(): Promise<boolean> {
-    const payload = new PayloadText('"no object"') as never
+    const depth = REQUEST_LIMITS.jsonDepthMax + 1
+    const payload = new PayloadText(`${'{"a":'.repeat(depth)}0${'}'.repeat(depth)}`) as never
     const isRefusal = (error: unknown): boolean =>
       error instanceof SekaliError && error.code === 'invalid_event'
     return this.#sekali
@@ -71,7 +73,8 @@ export class LineStore {
       }),
     }
     const { ids: all, has } = this.#gathered
-    const end = all.push(...ids)
+    for (const id of ids) all.push(id)
+    const end = all.length
     return (await has).slice(end - ids.length, end)
   }
 
@@ -148,10 +151,10 @@ export class StoredLines {
   }
 
   /** The file has been read to its end, so no earlier run has seen what follows. */
-  caughtUp(isStream: boolean): void {
+  caughtUp(mayBeCopy: boolean): void {
     this.#asking = 'none'
-    // A pipe can pause in the middle of an erased record.
-    if (isStream) return
+    // A pipe or a growing copy can pause in the middle of an erased record.
+    if (mayBeCopy) return
     this.#last ??= undefined
     for (const [stream, rest] of this.#rests) if (rest === null) this.#rests.delete(stream)
   }

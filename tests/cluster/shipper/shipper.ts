@@ -42,7 +42,8 @@ export class MapCluster {
       `${event.topic} ${event.event_id}`,
       PAYLOADS_AS_TEXT.stringifyPayload(payload),
     ]
-    if (!json.startsWith('{')) throw new SekaliError('invalid_event', 'payload must be an object')
+    if (json.endsWith('}'.repeat(65)))
+      throw new SekaliError('invalid_event', 'is nested too deeply')
     const old = this.stored.get(key)
     if (old)
       return {

@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest'
 import { SekaliError } from '../../../client/errors.ts'
 import { Exclusions } from '../../../cluster/shipper/files/exclusions.ts'
 import { StoredLines } from '../../../cluster/shipper/lines/stored-lines.ts'
-import { asOfRelease, dated, idle, machine, refusing, waiting } from './shipper.ts'
+import { asOfRelease, dated, idle, machine, refusing, textOf, waiting } from './shipper.ts'
 
 const numbered = (length, from = 0) => Array.from({ length }, (_, n) => dated(`order ${from + n}`))
 const proxyWith = (status) => () =>
@@ -197,25 +197,29 @@ test('without --parse, publish works behind a proxy that passes no lookup', asyn
   }
 })
 
-test('the 404 of an ingress without a backend doubles nothing, whenever the outage ends', async () => {
-  for (const refused of [1, 2, 3]) {
-    const { write, publish, cluster, lines } = machine()
-    write(dated('one'))
-    await publish({ isShip: true })
-    let calls = 0
-    const flaky = (name) => (given) => (calls++ < refused ? proxyWith(404)() : cluster[name](given))
-    const through = { seen: flaky('seen'), publish: flaky('publish') }
+test.each([403, 404])(
+  'the %i of an ingress without a backend doubles nothing, whenever the outage ends',
+  async (status) => {
+    for (const refused of [1, 2, 3]) {
+      const { write, publish, cluster, lines } = machine()
+      write(dated('one'))
+      await publish({ isShip: true })
+      let calls = 0
+      const flaky = (name) => (given) =>
+        calls++ < refused ? proxyWith(status)() : cluster[name](given)
+      const through = { seen: flaky('seen'), publish: flaky('publish') }
 
-    expect(await publish({ parse: false, through })).toMatchObject({ accepted: 0, errors: 1 })
-    expect(lines()).toHaveLength(1)
-  }
-})
+      expect(await publish({ parse: false, through })).toMatchObject({ accepted: 0, errors: 1 })
+      expect(lines()).toHaveLength(1)
+    }
+  },
+)
 
 describe.each([
   ['a half line', {}, dated('half')],
   ['a file with a --file-id', { fileId: 'app' }, ''],
 ])('after a start at %s, while a lookup hangs', (_, options, half) => {
-  const follow = async (duringOutage, outcome = (seen) => seen) => {
+  const follow = async (duringOutage, outcome = (seen) => seen, lastHalf = '') => {
     const world = machine()
     const { write, publish, cluster, file } = world
     write(dated('one'))
@@ -232,9 +236,10 @@ describe.each([
         isDown = true
         write(...(half ? [''] : []), ...numbered(10))
       },
-      () => write(...numbered(10, 10)),
+      () => fs.appendFileSync(file, textOf(numbered(10, 10)) + lastHalf),
+      ...duringOutage.slice(0, -1).map((step) => () => step(world)),
       () => {
-        duringOutage(world)
+        duringOutage.at(-1)(world)
         outage.resolve()
       },
       () => (isDown = false),
@@ -243,18 +248,70 @@ describe.each([
     const { errors } = await publish({ ...options, isShip: true, through: { seen }, steps })
     return { errors, lines: world.lines() }
   }
+  const truncate = ({ file }) => fs.truncateSync(file)
   const all = [dated('one'), ...(half ? [half] : []), ...numbered(20)]
 
   test('the lines that were read meanwhile survive a file that is emptied', async () => {
-    expect(await follow(({ file }) => fs.truncateSync(file))).toEqual({ errors: 0, lines: all })
+    expect(await follow([truncate])).toEqual({ errors: 0, lines: all })
+  })
+
+  test('a copy has the rest of a half line, which is then stored only whole', async () => {
+    const copy = ({ file }) => {
+      fs.copyFileSync(file, `${file}.1`)
+      fs.appendFileSync(`${file}.1`, '0 EUR\n')
+    }
+
+    const { lines } = await follow([copy, ...waiting(3), truncate], undefined, dated('charged 10'))
+
+    expect(lines).toEqual([...all, dated('charged 100 EUR')])
   })
 
   test('its failure is reported, and the lines are read again', async () => {
-    const { errors, lines } = await follow(idle, () => refusing('no_leader'))
+    const { errors, lines } = await follow([idle], () => refusing('no_leader'))
 
     expect(errors).toBeGreaterThan(0)
     expect(lines.toSorted()).toEqual(all.toSorted())
   })
+})
+
+test('a bare follower reads the new file of a rotation while its first lookup hangs', async () => {
+  const { write, publish, cluster, file, lines } = machine()
+  const outage = Promise.withResolvers()
+  let isDown = false
+  const seen = (ids) => (isDown ? outage.promise.then(() => cluster.seen(ids)) : cluster.seen(ids))
+  write('one')
+  const steps = [
+    () => fs.truncateSync(file),
+    ...waiting(9),
+    () => {
+      isDown = true
+      write('two')
+    },
+    ...waiting(2),
+    () => write('three'),
+    () => {
+      fs.truncateSync(file)
+      outage.resolve()
+    },
+    ...waiting(9),
+  ]
+
+  await publish({ parse: false, through: { seen }, steps })
+
+  expect(lines()).toEqual(['one', 'two', 'three'])
+})
+
+test('the rest of an erased stack trace does not come back from a copy that grows', async () => {
+  const { write, writeTo, publish } = machine()
+  const all = [dated('failed'), '\tat frame(1)', '\tat secret(2)']
+  writeTo('whole.log', ...all)
+  await publish({ isShip: true, paths: ['whole.log'], fileId: 'app' })
+  write(...all.slice(0, 2))
+  const steps = [...waiting(3), () => write(all[2]), ...waiting(3)]
+
+  expect(
+    await publish({ isShip: true, fileId: 'app', steps, through: { get: async () => null } }),
+  ).toMatchObject({ accepted: 0 })
 })
 
 test('a lookup that is too large is halved, and one that is refused once is not given up', async () => {

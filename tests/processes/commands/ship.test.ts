@@ -1,6 +1,8 @@
 // `sekali ship` with a real node: two ids that differ only in their checks never stand for each other.
 
+import { once } from 'node:events'
 import fs from 'node:fs'
+import { createServer, request } from 'node:http'
 import path from 'node:path'
 import { expect, vi } from 'vitest'
 import { test } from '../../fixture.ts'
@@ -58,4 +60,42 @@ test('a half line and its whole line are looked up, read, acked and erased apart
   expect([await textOf(unknown), await textOf(half)]).toEqual([undefined, 'card 4242'])
   await sekali.retention.forget({ ids: [half] })
   expect([await textOf(half), await textOf(whole)]).toEqual([undefined, 'card 4242 declined'])
+})
+
+test('a bare publish works behind a proxy that passes only publishes', async ({
+  newCluster,
+  directory,
+  teardown,
+}) => {
+  const cluster = await newCluster({ count: 1 })
+  const proxy = createServer((incoming, outgoing) => {
+    if (incoming.url !== '/publish') return void outgoing.writeHead(404).end('not found')
+    const { method, headers } = incoming
+    const passed = request(`${cluster.urls[0]}/publish`, { method, headers }, (response) =>
+      response.pipe(outgoing.writeHead(response.statusCode, response.headers)),
+    )
+    incoming.pipe(passed.on('error', () => outgoing.destroy()))
+  })
+  await once(proxy.listen(0, '127.0.0.1'), 'listening')
+  teardown.add(() => proxy.close())
+  vi.stubEnv('XDG_STATE_HOME', directory)
+  teardown.add(() => void vi.unstubAllEnvs())
+  const file = path.join(directory, 'app.log')
+  fs.writeFileSync(file, 'one\ntwo\n')
+  const nodes = `http://127.0.0.1:${proxy.address().port}`
+
+  const { code, output } = await run(process.execPath, [
+    SEKALI,
+    'publish',
+    '--lines',
+    file,
+    '--nodes',
+    nodes,
+    '--deadline',
+    '10',
+  ])
+
+  expect(code, output).toBe(0)
+  const events = await Array.fromAsync(cluster.client().events({ consistency: 'linearizable' }))
+  expect(events.map(({ payload }) => payload.line)).toEqual(['one', 'two'])
 })
