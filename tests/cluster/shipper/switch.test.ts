@@ -226,7 +226,10 @@ describe.each([
     fs.appendFileSync(file, half)
     const outage = Promise.withResolvers()
     let isDown = false
+    let hanging = 0
     const seen = async (ids) => {
+      // The second lookup is that of a copy, for which the follower waits.
+      if (isDown && ++hanging === 2) outage.resolve()
       if (isDown) await outage.promise
       return (isDown ? outcome(cluster.seen) : cluster.seen)(ids)
     }
