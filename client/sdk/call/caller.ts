@@ -63,6 +63,8 @@ export interface Retry {
 interface FailedTry extends Omit<Retry, 'pauseMs'> {
   /** The answer of the node, or the reason why none came. */
   readonly cause: unknown
+  /** The last earlier try that has failed for another reason. */
+  readonly before: Pick<Retry, 'url' | 'reason'> | undefined
 }
 
 /** What the client knows about all tries of one call so far. */
@@ -254,7 +256,10 @@ export class Caller {
     tries.open ||= open
     tries.failures += 1
     if (cause instanceof Error && cause.name === 'TimeoutError') tries.timeouts += 1
-    tries.last = { url: node.url, reason, open, cause }
+    const { last } = tries
+    const before =
+      last && last.reason !== reason ? { url: last.url, reason: last.reason } : last?.before
+    tries.last = { url: node.url, reason, open, cause, before }
     this.discovery.suspectChange()
     this.#roster.failed(node, retryAfterMs, this.#ports.monotonicMs())
   }
@@ -278,9 +283,17 @@ export function notStored(last: FailedTry | null): SekaliError {
   if (last === null || last.open) {
     return new SekaliError('unreachable', 'no node could be asked in time')
   }
-  const { url, reason, cause } = last
+  const { url, reason, cause, before } = last
   if (cause instanceof SekaliError) return cause
-  return new SekaliError('unreachable', `no node answered; last ${url}: ${reason}`, {}, { cause })
+  // A wrong address among the nodes would otherwise hide why the right ones have failed.
+  const earlier =
+    before && reason.endsWith(FROM_NO_NODE) ? `; before, ${before.url}: ${before.reason}` : ''
+  return new SekaliError(
+    'unreachable',
+    `no node answered; last ${url}: ${reason}${earlier}`,
+    {},
+    { cause },
+  )
 }
 
 export function outcomeUnknown(cause: unknown): SekaliError {

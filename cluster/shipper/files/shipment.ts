@@ -107,8 +107,8 @@ export class Shipment {
     const items = this.#backlog.take()
     this.#events?.noteSilence()
     if (this.#backlog.isWaiting || this.#events === undefined) return items
-    const mayBeCopy = this.#options.destination.options.fileId !== null
-    return items.concat(this.#events.pause({ mayBeCopy, hasHalfLine: this.hasHalfLine }))
+    const isNamedCopy = this.#options.destination.options.fileId !== null
+    return items.concat(this.#events.pause({ mayBeBehind: this.hasHalfLine || isNamedCopy }))
   }
 
   async flush(): Promise<SourceItem[]> {

@@ -243,6 +243,8 @@ export class Tails {
         return true
       }
       if (items === 'end') {
+        // Its lines come before those of the newer files.
+        if (!tail.hasCaughtUp && tail !== this.#tails.at(-1)) yield await shipment.lookedUp()
         tail.hasCaughtUp = true
         if (quiet !== null && (chunks === 0 || file.isPacked)) yield* this.#finish(tail, quiet)
         else if (this.#isDormant(tail)) yield* this.#closeDormant(tail)

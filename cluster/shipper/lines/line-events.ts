@@ -133,13 +133,10 @@ export class LineEvents {
     this.#parser?.wait()
   }
 
-  /**
-   * A record that has not grown since the last pause is sent.
-   * `mayBeCopy`: an earlier run may have seen what follows, as in a pipe or under a `--file-id`.
-   */
-  pause({ mayBeCopy = true, hasHalfLine = false } = {}): SourceItem[] {
-    this.#stored?.caughtUp(mayBeCopy)
-    this.#others?.caughtUp(mayBeCopy || hasHalfLine)
+  /** A record that has not grown since the last pause is sent. */
+  pause(file?: { readonly mayBeBehind: boolean }): SourceItem[] {
+    this.#stored?.caughtUp(file === undefined)
+    this.#others?.caughtUp(file?.mayBeBehind ?? true)
     this.noteSilence()
     return this.#records.pause()
   }

@@ -8,8 +8,11 @@ import type { LineStore } from './stored-lines.ts'
 /** The client may not read, or the node is of the first release, which has no such route. */
 const isLasting = ({ code, status }: SekaliError): boolean => code === 'forbidden' || status === 404
 
-const isRefusedByProxy = (error: unknown): boolean =>
-  error instanceof SekaliError && /\b(?:40[345]|501) from what is no node/.test(error.message)
+const REFUSAL = /last \S+ (?:40[345]|501) from what is no node/
+
+/** If any try has failed in another way, a node may have been there, and the message says so. */
+const isAlwaysRefused = (error: unknown): boolean =>
+  error instanceof SekaliError && REFUSAL.test(error.message) && !error.message.includes('; before')
 
 const SECOND_LOOK_MS = 5_000
 
@@ -54,7 +57,7 @@ export class OtherIds {
 
   /** An ingress without a backend refuses all routes, so its refusal counts only right after a node was reached. */
   async #passesOnlyPublishes(error: SekaliError): Promise<boolean> {
-    if (!isRefusedByProxy(error) || !(await this.#store.reachesNode())) return false
-    return this.#store.has(['0'], SECOND_LOOK_MS).then(() => false, isRefusedByProxy)
+    if (!REFUSAL.test(error.message) || !(await this.#store.reachesNode())) return false
+    return this.#store.has(['0'], SECOND_LOOK_MS).then(() => false, isAlwaysRefused)
   }
 }

@@ -151,10 +151,10 @@ export class StoredLines {
   }
 
   /** The file has been read to its end, so no earlier run has seen what follows. */
-  caughtUp(mayBeCopy: boolean): void {
+  caughtUp(isStream: boolean): void {
     this.#asking = 'none'
-    // A pipe or a growing copy can pause in the middle of an erased record.
-    if (mayBeCopy) return
+    // A pipe can pause in the middle of an erased record.
+    if (isStream) return
     this.#last ??= undefined
     for (const [stream, rest] of this.#rests) if (rest === null) this.#rests.delete(stream)
   }
@@ -199,16 +199,21 @@ export class StoredLines {
   ): Promise<(Rest | null | undefined)[]> {
     const has = (await this.#store.hasOwnIds(lines)).map((own, at) => own || hasOther[at] === true)
     const hasNext = new Map<string, boolean>()
-    const rests: (Rest | Promise<Rest | null> | undefined)[] = lines.map(() => undefined)
+    const rests: (Rest | null | undefined)[] = lines.map(() => undefined)
+    const toRead: number[] = []
     for (let at = lines.length - 1; at >= 0; at--) {
       const line = lines[at]!
       const isAlone =
         has[at + 1] && (hasNext.get(line.stream) ?? at + INTERRUPTION_LINES_MAX < lines.length)
-      if (has[at])
-        rests[at] = isAlone ? EMPTY : this.#store.restOf(this.#store.idOf(line, hasOther[at]))
+      if (has[at] && isAlone) rests[at] = EMPTY
+      else if (has[at]) toRead.push(at)
       hasNext.set(line.stream, has[at]!)
     }
-    return Promise.all(rests)
+    const read = async (at: number): Promise<void> => {
+      rests[at] = await this.#store.restOf(this.#store.idOf(lines[at]!, hasOther[at]))
+    }
+    while (toRead.length > 0) await Promise.all(toRead.splice(-READS_AT_ONCE).map(read))
+    return rests
   }
 
   #isInRest(line: Line, mayContinue: boolean): boolean {
@@ -226,6 +231,8 @@ export class StoredLines {
 
 const EMPTY = new Rest()
 const SAMPLE_EVERY = 64
+/** The deadline of a read also runs while it waits behind others. */
+const READS_AT_ONCE = 256
 
 /** If the cluster does not say which bare lines it has, they are sent, which is safe. */
 export function asUnknown(error: unknown): never[] {

@@ -8,8 +8,12 @@ import { StoredLines } from '../../../cluster/shipper/lines/stored-lines.ts'
 import { asOfRelease, dated, idle, machine, refusing, textOf, waiting } from './shipper.ts'
 
 const numbered = (length, from = 0) => Array.from({ length }, (_, n) => dated(`order ${from + n}`))
-const proxyWith = (status) => () =>
-  Promise.reject(new SekaliError('unreachable', `${status} from what is no node`))
+const proxyWith =
+  (status, before = '') =>
+  () =>
+    Promise.reject(
+      new SekaliError('unreachable', `last http://proxy: ${status} from what is no node${before}`),
+    )
 
 describe.each([false, true])('if the first command is ship: %s', (isShip) => {
   const first = { isShip }
@@ -304,17 +308,27 @@ test('a bare follower reads the new file of a rotation while its first lookup ha
   expect(lines()).toEqual(['one', 'two', 'three'])
 })
 
-test('the rest of an erased stack trace does not come back from a copy that grows', async () => {
-  const { write, writeTo, publish } = machine()
-  const all = [dated('failed'), '\tat frame(1)', '\tat secret(2)']
-  writeTo('whole.log', ...all)
-  await publish({ isShip: true, paths: ['whole.log'], fileId: 'app' })
-  write(...all.slice(0, 2))
-  const steps = [...waiting(3), () => write(all[2]), ...waiting(3)]
+test('with a --file-id, new lines without a time are stored behind an erased record', async () => {
+  const { write, publish } = machine()
+  write(dated('failed'))
+  await publish({ isShip: true, fileId: 'app' })
+  const steps = [...waiting(3), () => write('Starting server'), ...waiting(3)]
 
   expect(
     await publish({ isShip: true, fileId: 'app', steps, through: { get: async () => null } }),
-  ).toMatchObject({ accepted: 0 })
+  ).toMatchObject({ accepted: 1 })
+})
+
+test('the 404 of a wrong address beside a node that stalls doubles nothing', async () => {
+  const { write, publish } = machine()
+  write(dated('one'))
+  await publish({ isShip: true })
+  const seen = proxyWith(404, '; before, http://n1: no answer in time')
+
+  expect(await publish({ parse: false, through: { seen } })).toMatchObject({
+    accepted: 0,
+    errors: 1,
+  })
 })
 
 test('a lookup that is too large is halved, and one that is refused once is not given up', async () => {
