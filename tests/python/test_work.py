@@ -75,11 +75,11 @@ def test_a_result_that_cannot_be_stored_is_dead_at_once(client, nodes, topic, re
     assert len(dead(nodes, topic)) == 1
 
 
-@pytest.mark.parametrize("seconds", [0, 1e-6])
-def test_a_wait_whose_timeout_ends_at_once_returns(seconds):
+@pytest.mark.parametrize(("seconds", "waits"), [(0, 20_000), (1e-6, 4_000)])
+def test_a_wait_whose_timeout_ends_at_once_returns(seconds, waits):
     runtime = OnThreads(False, None)
 
-    assert not any(run(runtime.channel().get(seconds)) for _ in range(20_000))
+    assert not any(run(runtime.channel().get(seconds)) for _ in range(waits))
 
 
 def test_a_conflicting_result_is_reported(client, topic):

@@ -7,8 +7,9 @@ import { overridesOf } from '../../simulation/faults/swarm.ts'
 import { runSeeds, type SeedResult, type SeedRun } from '../../simulation/run/run-seed.ts'
 import { hunt } from '../../simulation/run/run-zoo.ts'
 import { ZOO } from '../../simulation/zoo.ts'
+import { volume } from '../../volume.ts'
 
-const SCENARIO_SEEDS = 2
+const SCENARIO_SEEDS = volume(1, 2)
 const SCENARIO_SECONDS = 30
 /** Clients fight over locks, share jobs, keep copies and forget events, and the nodes change their release, while nodes crash. */
 const SCENARIOS = [

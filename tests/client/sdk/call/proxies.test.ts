@@ -7,7 +7,7 @@ const IDS = [{ topic: 'logs', event_id: '1' }]
 const DEADLINES_MS = [3_500, 5_000, 8_000, 30_000]
 
 async function messageOf(world, nodes, deadlineMs) {
-  return (await world.failure(world.client({ nodes }).seen(IDS, { deadlineMs }))).message
+  return (await world.failure(world.client({ nodes }, () => 0.5).seen(IDS, { deadlineMs }))).message
 }
 
 test.each(DEADLINES_MS)('a slow proxy keeps its status at a deadline of %i ms', async (ms) => {
