@@ -3,7 +3,7 @@
 
 import { borrow } from './arena.ts'
 import { type Reader, Writer } from './frames.ts'
-import { NO_TIMES } from './head.ts'
+import { NO_TIMES, type TimeRange } from './head.ts'
 
 export class TimesBuilder {
   /** These two are not rounded. */
@@ -36,20 +36,81 @@ export class TimesBuilder {
   }
 }
 
-/** A row without a time gets NaN. */
-export function decodeTimes(reader: Reader, rows: number): Float64Array {
-  const [times, { bytes }] = [borrow(Float64Array, rows), reader]
-  for (let row = 0, ms = 0, at = 0; row < rows; row++) {
-    const byte = bytes[at]!
-    if (byte < 0x80) {
-      ms += byte & 1 ? byte >> 1 : 0 - (byte >> 1)
-      at += 1
-    } else {
-      reader.at = at
-      ms += Math.floor(reader.varint() / 2) * (byte & 1 ? 1 : -1)
-      at = reader.at
-    }
-    times[row] = byte === 0 ? Number.NaN : ms
+/** Neighbouring rows. `leastMs` and `greatestMs` are NaN if one of them has no time. */
+export interface Stretch extends TimeRange {
+  readonly from: number
+  /** Exclusive. */
+  readonly to: number
+  /** Where its varints begin, and the last time before them. */
+  readonly at: number
+  readonly beforeMs: number
+}
+
+const STRETCH_ROWS = 256
+
+/** Most stretches lie within one interval of a query, and then nobody needs the times of their rows. */
+export class RowTimes {
+  readonly stretches: Stretch[] = []
+  readonly #reader: Reader
+  readonly #times: Float64Array
+  readonly #decoded = new Set<Stretch>()
+  #lastMs = 0
+
+  constructor(reader: Reader, rows: number) {
+    this.#reader = reader
+    this.#times = borrow(Float64Array, rows)
+    for (let from = 0; from < rows; from += STRETCH_ROWS)
+      this.stretches.push(this.#survey(from, Math.min(rows, from + STRETCH_ROWS)))
   }
-  return times
+
+  /** By row of the segment, but valid only within this stretch. A row without a time gets NaN. */
+  of(stretch: Stretch): Float64Array {
+    const times = this.#times
+    if (this.#decoded.has(stretch)) return times
+    this.#decoded.add(stretch)
+    const reader = this.#reader
+    reader.at = stretch.at
+    for (let row = stretch.from, distance = 0; row < stretch.to; row++) {
+      const code = reader.varint()
+      distance += distanceOf(code)
+      times[row] = code === 0 ? Number.NaN : stretch.beforeMs + distance
+    }
+    return times
+  }
+
+  #survey(from: number, to: number): Stretch {
+    const reader = this.#reader
+    const { at, bytes } = reader
+    const beforeMs = this.#lastMs
+    let ms = beforeMs
+    let leastMs = Number.POSITIVE_INFINITY
+    let greatestMs = Number.NEGATIVE_INFINITY
+    for (let row = from; row < to; ) {
+      const code = reader.varint()
+      ms += distanceOf(code)
+      // The varints of one byte behind it are summed as small integers, which is several times as fast.
+      let sum = 0
+      let least = 0
+      let greatest = 0
+      let next = reader.at
+      for (row++; row < to; row++, next++) {
+        const byte = bytes[next]!
+        if (!(byte > 0 && byte < 0x80)) break
+        sum = (sum + (byte & 1 ? byte >> 1 : 0 - (byte >> 1))) | 0
+        if (sum > greatest) greatest = sum
+        else if (sum < least) least = sum
+      }
+      reader.at = next
+      leastMs = Math.min(leastMs, code === 0 ? Number.NaN : ms + least)
+      greatestMs = Math.max(greatestMs, code === 0 ? Number.NaN : ms + greatest)
+      ms += sum
+    }
+    this.#lastMs = ms
+    return { from, to, at, beforeMs, leastMs, greatestMs }
+  }
+}
+
+function distanceOf(code: number): number {
+  if (code < 0x80) return code & 1 ? code >> 1 : 0 - (code >> 1)
+  return Math.floor(code / 2) * (code % 2 === 1 ? 1 : -1)
 }

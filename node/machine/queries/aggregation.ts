@@ -4,6 +4,7 @@ import type { Group } from '../../../client/contract/query/group.mjs'
 import { Groups } from '../../../client/contract/query/groups.mjs'
 import { bucketOf } from '../../../client/contract/query/sketch.mjs'
 import { instantOf } from '../../util/timestamp.ts'
+import type { RowTimes } from '../columns/times.ts'
 import type { EventCursor } from '../formats/command.ts'
 import { type Field, Grouping, type Key, numberField } from '../search/grouping.ts'
 import type { ColumnReader } from './column-tests.ts'
@@ -86,9 +87,7 @@ export class Aggregation {
   prepare(view: SegmentView, mask: Mask): () => void {
     const [by, of, { sinceMs }] = [this.#by, this.#of, this.#query]
     const times = this.needsTimes(view) ? view.times() : null
-    for (let row = 0; times !== null && !Number.isInteger(sinceMs) && row < times.length; row++) {
-      if (this.#intervalOf(times[row]!) !== this.#intervalOf(times[row]! + 1)) mask[row]! &= UNSURE
-    }
+    if (times !== null && !Number.isInteger(sinceMs)) this.#doubtDivided(times, mask)
     const keys = by ? keysByRow(view, view.candidatesOf(by), by, mask) : noValues(view)
     const texts = of && textsByRow(view, view.candidatesOf(of), of, mask)
     const numbers = new Float64Array(texts?.values.map(Number) ?? [])
@@ -107,23 +106,46 @@ export class Aggregation {
         : this.#countByTime(rows, times)
   }
 
-  #countByTime(rows: Rows, times: Float64Array): void {
-    const { sinceMs, stepMs } = this.#query
-    for (let row = nextYes(rows.mask, rows.words, 0); row < times.length; ) {
-      const interval = this.#intervalOf(times[row]!)
-      const startMs = Math.ceil(sinceMs) + interval * stepMs
-      const end = endOfInterval(times, row, startMs, startMs + stepMs)
-      this.#count(rows, row, end, interval)
-      row = nextYes(rows.mask, rows.words, end)
+  /** Each time stands for a whole millisecond, which the start of an interval may divide. */
+  #doubtDivided(rowTimes: RowTimes, mask: Mask): void {
+    for (const stretch of rowTimes.stretches) {
+      if (this.#shareInterval(stretch.leastMs, stretch.greatestMs + 1)) continue
+      const times = rowTimes.of(stretch)
+      for (let row = stretch.from; row < stretch.to; row++)
+        if (this.#intervalOf(times[row]!) !== this.#intervalOf(times[row]! + 1))
+          mask[row]! &= UNSURE
     }
   }
 
-  /** Neighbours mostly share their group, and are counted together. */
-  #count(rows: Rows, from: number, to: number, interval: number): void {
+  #countByTime(rows: Rows, rowTimes: RowTimes): void {
+    const { sinceMs, stepMs } = this.#query
+    let row = nextYes(rows.mask, rows.words, 0)
+    for (const stretch of rowTimes.stretches) {
+      const { leastMs, greatestMs, to } = stretch
+      if (row < to && this.#shareInterval(leastMs, greatestMs))
+        row = this.#count(rows, row, to, this.#intervalOf(leastMs))
+      while (row < to) {
+        const times = rowTimes.of(stretch)
+        const interval = this.#intervalOf(times[row]!)
+        const startMs = Math.ceil(sinceMs) + interval * stepMs
+        const end = endOfInterval(times, row, to, startMs, startMs + stepMs)
+        row = this.#count(rows, row, end, interval)
+      }
+    }
+  }
+
+  /** False for NaN. */
+  #shareInterval(leastMs: number, greatestMs: number): boolean {
+    return leastMs <= greatestMs && this.#intervalOf(leastMs) === this.#intervalOf(greatestMs)
+  }
+
+  /** Neighbours mostly share their group, and are counted together. Returns the next row that is YES. */
+  #count(rows: Rows, from: number, to: number, interval: number): number {
     const { mask, words, keys, groups } = rows
     const { places } = keys
     const { counts } = this.groups
-    for (let row = nextYes(mask, words, from); row < to; ) {
+    let row = nextYes(mask, words, from)
+    while (row < to) {
       const place = places[row]!
       let end = row + 1
       while (end < to && mask[end] === YES && places[end] === place) end++
@@ -135,6 +157,7 @@ export class Aggregation {
       if (rows.numberPlaces !== null) addNumbers(rows, row, end, group, interval)
       row = nextYes(mask, words, end)
     }
+    return row
   }
 
   /** Rounding first gives an event and its row the same interval, however far away `sinceMs` is. */
@@ -170,11 +193,11 @@ function addNumbers(
 function endOfInterval(
   times: Float64Array,
   first: number,
+  to: number,
   sinceMs: number,
   untilMs: number,
 ): number {
   let end = first + 1
-  for (const { length } = times; end < length && times[end]! >= sinceMs && times[end]! < untilMs; )
-    end++
+  while (end < to && times[end]! >= sinceMs && times[end]! < untilMs) end++
   return end
 }

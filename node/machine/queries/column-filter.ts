@@ -5,6 +5,7 @@ import { parseTopicPattern } from '../../util/topic-pattern.ts'
 import type { Extent } from '../columns/blocks.ts'
 import { levelBitOf } from '../columns/directory.ts'
 import type { Entries } from '../columns/page.ts'
+import type { RowTimes } from '../columns/times.ts'
 import type { Hidden } from '../erasures/cuts.ts'
 import { TopicCuts } from '../erasures/topic-cuts.ts'
 import {
@@ -113,12 +114,21 @@ export class ColumnFilter {
   }
 
   /** Each time stands for a whole millisecond, which a bound may divide. */
-  #keepTimes(times: Float64Array, mask: Mask): void {
+  #keepTimes(rowTimes: RowTimes, mask: Mask): void {
     const { sinceMs = -Infinity, untilMs = Infinity } = this.#filters
-    for (let row = 0; row < times.length; row++) {
-      const ms = times[row]!
-      if (!(sinceMs <= ms && ms + 1 <= untilMs))
-        mask[row]! &= sinceMs < ms + 1 && ms < untilMs ? UNSURE : NO
+    for (const stretch of rowTimes.stretches) {
+      const { from, to, leastMs, greatestMs } = stretch
+      if (sinceMs <= leastMs && greatestMs + 1 <= untilMs) continue
+      if (greatestMs + 1 <= sinceMs || untilMs <= leastMs) {
+        mask.fill(NO, from, to)
+        continue
+      }
+      const times = rowTimes.of(stretch)
+      for (let row = from; row < to; row++) {
+        const ms = times[row]!
+        if (!(sinceMs <= ms && ms + 1 <= untilMs))
+          mask[row]! &= sinceMs < ms + 1 && ms < untilMs ? UNSURE : NO
+      }
     }
   }
 }

@@ -6,7 +6,7 @@ import { IS_BLIND, IS_UNINDEXED, type PageSizes } from '../columns/directory.ts'
 import type { Frames } from '../columns/frames.ts'
 import { FIRST_PAGE_PART, type Head, TIMES_PART } from '../columns/head.ts'
 import { Page } from '../columns/page.ts'
-import { decodeTimes } from '../columns/times.ts'
+import { RowTimes } from '../columns/times.ts'
 import { mayHave, partitionOf } from '../columns/token-filter.ts'
 import type { Column, ColumnTest, Need } from '../search/column.ts'
 import { TOKEN_KINDS, type TokenKind } from '../search/tokens.ts'
@@ -41,7 +41,7 @@ export class SegmentView implements Extent {
   #knownPlan: Plan | undefined
   readonly #candidates = new Map<ColumnReader, Candidate[]>()
   readonly #pages = new Map<number, Page>()
-  #times: Float64Array | undefined
+  #times: RowTimes | undefined
 
   constructor(extent: Extent, head: Head, tests: ColumnTests, frames: Frames) {
     this.from = extent.from
@@ -109,8 +109,8 @@ export class SegmentView implements Extent {
     return page
   }
 
-  times(): Float64Array {
-    this.#times ??= decodeTimes(this.#frames.open(this.parts.get(TIMES_PART)!), this.rows)
+  times(): RowTimes {
+    this.#times ??= new RowTimes(this.#frames.open(this.parts.get(TIMES_PART)!), this.rows)
     return this.#times
   }
 
