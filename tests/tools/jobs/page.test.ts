@@ -1,4 +1,5 @@
 // The page /jobs in Chromium: with the application of the guide, with hostile texts, and with very many jobs.
+// With `SCREENSHOTS=FOLDER`, `jobs-groups.png` is the README's picture.
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
