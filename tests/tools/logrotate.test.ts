@@ -121,8 +121,8 @@ class Writer {
     this.write()
   }
 
-  /** Returns the first line of the record. `isHalved`: the end of its last line comes with the next write. */
-  write(isHalved = false): string {
+  /** Returns the first line of the record. `mayBeHalved`: the end of its last line comes with the next write. */
+  write(mayBeHalved = false): string {
     this.complete()
     const mark = `${this.#name}:${++this.#records}`
     const hasTrace = this.#records % 7 === 0
@@ -130,6 +130,8 @@ class Writer {
     const lines = [first]
     if (hasTrace) lines.push(`java.io.IOException: ${mark}`, `\tat Shop.pay(${mark})`)
     if (this.#hasBanner && fs.fstatSync(this.#descriptor).size === 0) lines.unshift(BANNER)
+    // A file whose only whole line is the banner cannot be told from the next one that begins with it.
+    const isHalved = mayBeHalved && lines[0] !== BANNER
     const text = lines.join('\n')
     const begun = lines.at(-1)!.slice(0, -4)
     const rest = lines.at(-1)!.slice(-4)
