@@ -1,14 +1,13 @@
 // Measures what days of logs cost one node, and how fast it searches them. docs/performance.md has the method.
 
-import { mkdirSync, readFileSync } from 'node:fs'
+import { mkdirSync } from 'node:fs'
 import path from 'node:path'
 import { parseArgs } from 'node:util'
 import { wholeNumber } from '../../../cluster/commands/common/args.ts'
 import { table } from '../../../cluster/commands/common/format.ts'
-import { holdsWithin } from '../../../cluster/commands/common/poll.ts'
-import { anonymousBytesOf, diskBytesOf, usageOf } from '../../../cluster/verify/bench/accounting.ts'
 import { figure } from '../../../cluster/verify/bench/report.ts'
 import { spreadOf } from '../../../cluster/verify/chaos/meter.ts'
+import { costsOf, fill } from './fill.ts'
 import * as platform from './platform.ts'
 import * as shop from './shop.ts'
 import { REQUEST_LINES } from './shop.ts'
@@ -18,10 +17,8 @@ import { WAYS } from './ways.ts'
 const SHAPES = { shop, platform }
 const USAGE = `usage: npx node tests/tools/scale/main.ts --data DIR [--lines 32000000] [--victoria-logs PROGRAM]
   [--shape shop|platform] [--way ${Object.keys(WAYS).join('|')}]
-DIR is kept. A second run with the same options only searches.`
+DIR is kept. The next run continues where this one ended, also up to more --lines.`
 const RUNS = 5
-/** VictoriaLogs writes its buffers every five seconds. */
-const REST = { ms: 6_000, msMax: 3_600_000 }
 
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(130))
 const stores = new Map()
@@ -58,57 +55,16 @@ async function main({ data, way, shape, lines, peer }) {
   if (peer)
     stores.set('VictoriaLogs', await startVictoriaLogs(path.join(data, 'victoria-logs'), peer))
   for (const [name, store] of stores) {
-    if ((await store.stored()) === 0) {
-      console.log(`filling ${name} …`)
-      console.log(
-        table(
-          Object.entries(await fill(store, shape, lines)).map(([what, n]) => [what, figure(n)]),
-        ),
-      )
-    } else await rest(store)
+    console.log(`filling ${name} …`)
+    console.log(costsOf(await fill(store, shape, lines)))
     const stored = await store.stored()
-    if (stored !== lines)
-      throw new Error(
-        `${name} has ${stored} lines instead of ${lines}. After an interrupted run, use a new --data`,
-      )
+    if (stored !== lines) throw new Error(`${name} has ${stored} lines instead of ${lines}`)
   }
   // Without --parse, the lines of a file have neither their time nor fields.
   if (way === 'file') return
   const rows = [['median ms (first run)', ...stores.keys()]]
   for (const question of shape.questionsFor(lines)) rows.push(await timesOf(question))
   console.log(table(rows))
-}
-
-async function fill(store, shape, lines) {
-  const { pid, files } = store
-  const [startMs, before] = [performance.now(), usageOf(pid)]
-  let memory = 0
-  const sampling = setInterval(() => {
-    memory = Math.max(memory, anonymousBytesOf(pid))
-  }, 1_000)
-  await store.fill(shape, lines)
-  const seconds = (performance.now() - startMs) / 1_000
-  await rest(store)
-  clearInterval(sampling)
-  const [, written] = /^write_bytes: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))
-  return {
-    'lines a second': lines / seconds,
-    'µs of CPU time for a line': (1e6 * (usageOf(pid).cpuSeconds - before.cpuSeconds)) / lines,
-    'bytes written for a line': written / lines,
-    'bytes stored for a line': diskBytesOf(files) / lines,
-    'MB of anonymous memory at most': memory / 1e6,
-  }
-}
-
-async function rest(store) {
-  let bytes = null
-  const isAtRest = async () => {
-    const before = bytes
-    bytes = diskBytesOf(store.files)
-    return bytes === before && store.isPacked()
-  }
-  if (!(await holdsWithin(REST.msMax, isAtRest, REST.ms)))
-    throw new Error(`the files in ${store.files} keep changing`)
 }
 
 /** The stores take turns, so that a slow minute of the machine slows both. */

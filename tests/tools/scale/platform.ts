@@ -1,7 +1,7 @@
 // The log of a made-up platform: 60 services write interleaved lines of 1.3 kB into one topic, with 1,000 paths in
 // all. Each line has two UUIDs that no other has. As in shop.ts, a record is a function of its number.
 
-import { addressOf, dayOf, diceOf, NEEDLE, ROUTES, timeOf } from './shop.ts'
+import { addressOf, dayOf, diceOf, HEX, NEEDLE, ROUTES, timeOf } from './shop.ts'
 
 const NOUNS = 'basket stock account catalog payment invoice parcel review coupon search'.split(' ')
 const SERVICES = ['api', 'worker', 'gateway', 'sync', 'export', 'admin'].flatMap((role) =>
@@ -18,7 +18,6 @@ const AGENTS = [
 )
 /** Each is in one line of 30,000, so that no two segments have the same columns. */
 const RARE_FIELDS = 12
-const HEX = Array.from({ length: 65_536 }, (_, number) => number.toString(16).padStart(4, '0'))
 
 function uuidOf(roll) {
   const any = () => HEX[roll(65_536)]

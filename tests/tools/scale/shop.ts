@@ -23,6 +23,18 @@ export const NEEDLE = { number: 2_345, address: '172.19.4.88' }
 
 export const timeOf = (number) => new Date(Date.UTC(2026, 0, 1) + 10 * number)
 
+/** The load shares the processors with the store, and `Date` and `toString(16)` would take half of its time. */
+export const HEX = Array.from({ length: 65_536 }, (_, n) => n.toString(16).padStart(4, '0'))
+const hexOf = (word) => HEX[word >>> 16] + HEX[word & 0xffff]
+const lastSecond = { first: null, text: '' }
+
+function isoTimeOf(number) {
+  const first = number - (number % 100)
+  if (first !== lastSecond.first)
+    Object.assign(lastSecond, { first, text: timeOf(first).toJSON().slice(0, -4) })
+  return `${lastSecond.text}${String(number - first).padStart(2, '0')}0Z`
+}
+
 /** Returns a function that draws whole numbers below its argument. */
 export function diceOf(seed) {
   const random = seededRandom(seed)
@@ -38,13 +50,10 @@ export function addressOf(user) {
 export function recordOf(number) {
   const batch = Math.floor(number / REQUEST_LINES)
   const [roll, shared] = [diceOf(number), diceOf(~Math.floor(number / LINES_PER_REQUEST_ID))]
-  const half = () =>
-    shared(2 ** 32)
-      .toString(16)
-      .padStart(8, '0')
+  const half = () => hexOf(shared(2 ** 32))
   const [user, isError] = [shared(USERS), roll(100) === 0]
   const record = {
-    time: timeOf(number),
+    time: isoTimeOf(number),
     level: isError ? 'error' : 'info',
     service: BACKENDS[batch % 8] ?? 'frontend',
     host: `host-${batch % 5}`,

@@ -41,7 +41,8 @@ export async function startSekali(directory, way) {
   return {
     pid: cluster.pid(id),
     files: path.join(dataDir.nodeDir(id), 'state'),
-    fill: (shape, lines) => WAYS[way](url, shape, lines, directory),
+    journal: path.join(directory, 'steps.jsonl'),
+    fill: (shape, from, to) => WAYS[way](url, shape, from, to, directory),
     isPacked: async () => /^sekali_pack_pending_blocks 0$/m.test(await get(`${url}/metrics`)),
     stored: () => count({}),
     find: async (q) => (await Array.fromAsync(client.events({ q }))).length,
@@ -73,7 +74,8 @@ export async function startVictoriaLogs(directory, program) {
   return {
     pid: server.pid,
     files: directory,
-    fill: (shape, lines) => posting((records) => [route, textOf(records)])(url, shape, lines),
+    journal: `${directory}-steps.jsonl`,
+    fill: (shape, from, to) => posting((records) => [route, textOf(records)])(url, shape, from, to),
     isPacked: async () => !UNWRITTEN.test(await get(`${url}/metrics`)),
     stored: async () => total(await select('* | stats count() "count"')),
     find: async (q) => (await select(q)).length,

@@ -1,7 +1,7 @@
 // The ways on which the shop's lines reach a store.
 
 import { execFile } from 'node:child_process'
-import { appendFileSync } from 'node:fs'
+import { appendFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
@@ -12,10 +12,10 @@ const IN_FLIGHT = 4
 const SEKALI = path.join(import.meta.dirname, '../../../cluster/sekali.mjs')
 
 /** `requestOf` turns records into a path and a body: text, or else JSON. */
-export const posting = (requestOf) => async (url, shape, lines) => {
-  let next = 0
+export const posting = (requestOf) => async (url, shape, from, to) => {
+  let next = from
   const lane = async () => {
-    while (next < lines) {
+    while (next < to) {
       const [route, body] = requestOf(recordsFrom(shape, next), shape)
       next += REQUEST_LINES
       await post(url + route, body)
@@ -38,16 +38,17 @@ async function post(url, content) {
   await post(url, content)
 }
 
-const shipping = (options) => async (url, shape, lines, directory) => {
-  const file = path.join(directory, 'shop.log')
-  for (let first = 0; first < lines; first += REQUEST_LINES)
+const shipping = (options) => async (url, shape, from, to, directory) => {
+  const file = path.join(directory, `shop-${from}.log`)
+  writeFileSync(file, '')
+  for (let first = from; first < to; first += REQUEST_LINES)
     appendFileSync(file, textOf(recordsFrom(shape, first)))
   const command = [SEKALI, ...options, file, '--nodes', url]
   const env = { ...process.env, XDG_STATE_HOME: directory }
   await promisify(execFile)(process.execPath, command, { env })
 }
 
-const nanosecondsOf = ({ time }) => `${time.getTime()}000000`
+const nanosecondsOf = ({ time }) => `${new Date(time).getTime()}000000`
 
 export const WAYS = {
   lines: posting((records, { topicOf }) => [
