@@ -12,6 +12,7 @@ import { type PublishAnswer, publishAnswerSchema } from '../../client/contract/a
 import { eventsPageSchema } from '../../client/contract/api/read.ts'
 import { NodeClient } from '../../cluster/commands/common/node-client.ts'
 import { leasePorts } from '../../cluster/local/ports.ts'
+import { IS_FULL } from '../volume.ts'
 import {
   ALL_PROFILES,
   ComposeProject,
@@ -149,7 +150,7 @@ describe.skipIf(missing !== null)('three containers', () => {
     expect(bytes).toBeLessThan(IMAGE_BYTES_MAX)
   })
 
-  test('are published to and judged by the profile `demo`', async () => {
+  test.runIf(IS_FULL)('are published to and judged by the profile `demo`', async () => {
     await project.compose(['--profile', 'demo', 'up', '--detach'], { EVENTS: '600' })
 
     const code = await docker('wait', await project.container('verdict'))
@@ -172,30 +173,33 @@ describe.skipIf(missing !== null)('three containers', () => {
     await project.wholeUnder()
   })
 
-  test('have each line of the profile `logs` once, though their leaders were killed', async () => {
-    // It logs until it is stopped, so the kills are within its time on any machine.
-    await project.compose(['--profile', 'logs', 'up', '--detach'], { LINES_TO_LOG: '1000000' })
-    const [checkout, killer] = await Promise.all(
-      ['checkout', 'killer'].map((service) => project.container(service)),
-    )
-    const code = await docker('wait', killer!)
-    expect({ code, said: await docker('logs', killer!) }).toMatchObject({
-      code: '0',
-      said: expect.stringMatching(/^kill-leader, .*: 3 steps in .*^VERDICT +clean$/ms),
-    })
-    await docker('stop', checkout!)
-    await project.wholeUnder()
+  test.runIf(IS_FULL)(
+    'have each line of the profile `logs` once, though their leaders were killed',
+    async () => {
+      // It logs until it is stopped, so the kills are within its time on any machine.
+      await project.compose(['--profile', 'logs', 'up', '--detach'], { LINES_TO_LOG: '1000000' })
+      const [checkout, killer] = await Promise.all(
+        ['checkout', 'killer'].map((service) => project.container(service)),
+      )
+      const code = await docker('wait', killer!)
+      expect({ code, said: await docker('logs', killer!) }).toMatchObject({
+        code: '0',
+        said: expect.stringMatching(/^kill-leader, .*: 3 steps in .*^VERDICT +clean$/ms),
+      })
+      await docker('stop', checkout!)
+      await project.wholeUnder()
 
-    const said = await docker('logs', checkout!)
-    const [, count, link] = /^logged (\d+) lines: (.+)$/m.exec(said) ?? expect.unreachable(said)
-    expect(await ordersAt(link!)).toHaveLength(Number(count))
-    const placed = await ordersAt(`${link}+topic:logs.checkout+placed`)
-    expect(placed.length).toBeGreaterThan(500)
-    expect(placed).toEqual(placed.map((_, place) => place + 1))
-    const failed = await ordersAt(`${link}+level:error+topic:logs.payments`)
-    expect(failed.length).toBeGreaterThan(50)
-    expect(await ordersAt(`${link}+level:error+host:payments-2`)).toEqual(failed)
-  })
+      const said = await docker('logs', checkout!)
+      const [, count, link] = /^logged (\d+) lines: (.+)$/m.exec(said) ?? expect.unreachable(said)
+      expect(await ordersAt(link!)).toHaveLength(Number(count))
+      const placed = await ordersAt(`${link}+topic:logs.checkout+placed`)
+      expect(placed.length).toBeGreaterThan(500)
+      expect(placed).toEqual(placed.map((_, place) => place + 1))
+      const failed = await ordersAt(`${link}+level:error+topic:logs.payments`)
+      expect(failed.length).toBeGreaterThan(50)
+      expect(await ordersAt(`${link}+level:error+host:payments-2`)).toEqual(failed)
+    },
+  )
 
   test('answer on as two, without an error, when the leader is killed', async () => {
     load = spawn(

@@ -9,6 +9,7 @@ import ts from 'typescript'
 import { expect, test } from 'vitest'
 import { TEXT_FORMATS } from '../../client/contract/logs/log-formats.ts'
 import { ACCESS_LOG_FORMAT, KNOWN_FORMATS } from '../../client/contract/logs/time-formats.ts'
+import { volume } from '../volume.ts'
 
 const ROOT = path.join(import.meta.dirname, '../..')
 /** Its expression is made of a query: at most 48 literal bytes, without a quantifier. */
@@ -69,9 +70,11 @@ const LIMITS_MS = {
   attackTimeout: 30_000,
 }
 
+const SEARCH = { maxIteration: volume(1, 10), maxInitialGenerationSize: volume(50, 500) }
+
 /** Null for an expression that is linear. */
 async function faultOf({ source, flags }) {
-  const { status, complexity, error } = await check(source, flags, LIMITS_MS)
+  const { status, complexity, error } = await check(source, flags, { ...LIMITS_MS, ...SEARCH })
   return status === 'safe' ? null : (complexity?.summary ?? error.kind)
 }
 

@@ -11,6 +11,7 @@ import { NODE_FLAGS } from '../../cluster/node-flags.mjs'
 import { until } from '../cluster/follow-world.ts'
 import { test } from '../fixture.ts'
 import { launchBrowser, openTab } from '../tools/browser.ts'
+import { IS_FULL, volume } from '../volume.ts'
 import { Project, ROOT, tarball } from './project.ts'
 
 const KILOBYTES_MAX = 44 * 1024
@@ -64,11 +65,12 @@ describe('alone in a project', () => {
   beforeAll(async () => {
     const page = readFileSync(path.join(ROOT, 'docs/operations.md'), 'utf8')
     const [, flags] = /^npm install --prefix \S+ (.*?) ?git\+https:/m.exec(page)!
-    await installWithNpm12(alone, ...flags!.split(' '), `git+file://${ROOT}`)
+    const fromGit = [...flags!.split(' '), `git+file://${ROOT}`]
+    await installWithNpm12(alone, ...volume([tarball('sekali')], fromGit))
   })
   afterAll(() => alone.remove())
 
-  test('the URL of the repository brings the same files as the tarball', () => {
+  test.runIf(IS_FULL)('the URL of the repository brings the same files as the tarball', () => {
     expect(Object.keys(filesOf(alone)).length).toBeGreaterThan(50)
     expect(filesOf(alone)).toEqual(filesOf(project))
   })
@@ -93,14 +95,17 @@ describe('alone in a project', () => {
   })
 })
 
-test('npm 12 installs the tarball without a flag, and a node needs no install script', async () => {
-  const other = new Project()
-  onTestFinished(() => other.remove())
-  await installWithNpm12(other, tarball('sekali'))
-  other.write('first.mjs', FIRST_PROGRAM)
+test.runIf(IS_FULL)(
+  'npm 12 installs the tarball without a flag, and a node needs no install script',
+  async () => {
+    const other = new Project()
+    onTestFinished(() => other.remove())
+    await installWithNpm12(other, tarball('sekali'))
+    other.write('first.mjs', FIRST_PROGRAM)
 
-  expect(await other.run(nodeOf(24), ['first.mjs'])).toBe('accepted duplicate\n')
-})
+    expect(await other.run(nodeOf(24), ['first.mjs'])).toBe('accepted duplicate\n')
+  },
+)
 
 test('in Node.js 20, the client works, and all else says which version it needs', async ({
   newCluster,
@@ -165,7 +170,7 @@ async function loadEachPage(url: string): Promise<void> {
   expect(complaints).toEqual([])
 }
 
-describe.each([22, 24])('in Node.js %i', (version) => {
+describe.each(volume([22], [22, 24]))('in Node.js %i', (version) => {
   const isReady = (port: string) => () =>
     fetch(`http://127.0.0.1:${port}/readyz`).then(
       ({ ok }) => ok,

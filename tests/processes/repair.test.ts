@@ -19,6 +19,7 @@ import { backup } from '../cluster/commands/backup/tools.ts'
 import { until } from '../cluster/follow-world.ts'
 import { clusterOfFile, SHORT_LOG, test } from '../fixture.ts'
 import { idsIn } from '../node/retention/tools.ts'
+import { rowsOf } from '../volume.ts'
 import { nodeOf } from './last-copy.ts'
 
 const env = { ...SHORT_LOG, SCRUB_DAYS: '0.00001' }
@@ -86,11 +87,11 @@ const REPAIRED = {
   'one flipped bit in an event': (state) => overwrite(state, 'TEXT-struck', 'TEXT-strucj'),
 }
 
-test.for(Object.keys(REPAIRED))(
+test.for(rowsOf(REPAIRED, ['lost ids', 'one flipped bit in an event']))(
   '%s: the node repairs its store, without a supervisor',
-  async (harm, { newCluster }) => {
+  async ([, harm], { newCluster }) => {
     const { cluster, node } = await copy(newCluster)
-    await REPAIRED[harm](node.state)
+    await harm(node.state)
 
     cluster.start('n1')
 

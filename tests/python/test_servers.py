@@ -11,7 +11,7 @@ import redis
 import rq
 from celery import Celery
 
-from support import PATIENCE_SECONDS, PROGRAMS, example, python, until
+from support import PATIENCE_SECONDS, PROGRAMS, example, python, until, volume
 
 GUNICORN = "-m gunicorn --bind fd://{fd} --timeout 120"
 UWSGI = "run_uwsgi.py --http-socket fd://{fd} --die-on-term --need-app --module service:wsgi"
@@ -35,6 +35,7 @@ SERVERS = {
     "Celery threads": f"{CELERY} --concurrency 1 --pool threads",
     "RQ": "-m rq.cli worker --burst --url unix://{redis} --config service",
 }
+ONE_OF_EACH = ["uvicorn", "gunicorn gevent --preload", "uWSGI", "Celery prefork", "RQ"]
 
 
 @pytest.fixture
@@ -63,7 +64,7 @@ def send_both_tasks(server, broker):
     server.terminate()
 
 
-@pytest.mark.parametrize("name", SERVERS)
+@pytest.mark.parametrize("name", volume(ONE_OF_EACH, SERVERS))
 def test_each_record_is_stored_once(client, nodes, topic, tmp_path, broker, name):
     for file in ("logs.py", "shop.py"):
         (tmp_path / file).write_text(example(file).replace("logs.shop", topic))

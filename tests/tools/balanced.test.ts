@@ -128,7 +128,7 @@ test('a rolling restart loses no webhook', async () => {
   )
 })
 
-test.each(['leader', 'follower'])(
+test.each(volume(['leader'], ['leader', 'follower']))(
   'after kill -9 of a %s, only the webhooks that were in flight there fail',
   async (role) => {
     const { m, nodes, front, leadership, givenUp } = await balanced()

@@ -7,10 +7,10 @@ import { expect } from 'vitest'
 import { SekaliError } from '../../client/errors.ts'
 import { Sekali } from '../../client/sekali.ts'
 import { test } from '../fixture.ts'
-import { volume } from '../volume.ts'
+import { IS_FULL, volume } from '../volume.ts'
 
 const PROGRAMS = volume(5, 30)
-const CROWD = volume(100, 1_000)
+const CROWD = 1_000
 const KEYS = ['flags', 'prices', 'texts']
 const LEADERS = volume(3, 9)
 const LONGER_THAN_A_LEASE_MS = 7_000
@@ -88,17 +88,20 @@ test(`${PROGRAMS} programs never read an old value, whatever happens to ${LEADER
   console.log(counts)
 }, 300_000)
 
-test(`${CROWD} programs miss the same key at once, and one loads it`, async ({ cluster }) => {
-  const programs = Array.from({ length: CROWD }, () => cluster.client())
-  let loads = 0
-  const load = async () => {
-    loads += 1
-    await sleep(100)
-    return { from: 'the database' }
-  }
+test.runIf(IS_FULL)(
+  `${CROWD} programs miss the same key at once, and one loads it`,
+  async ({ cluster }) => {
+    const programs = Array.from({ length: CROWD }, () => cluster.client())
+    let loads = 0
+    const load = async () => {
+      loads += 1
+      await sleep(100)
+      return { from: 'the database' }
+    }
 
-  const found = await Promise.all(programs.map((one) => one.cache().get('catalogue', { load })))
+    const found = await Promise.all(programs.map((one) => one.cache().get('catalogue', { load })))
 
-  expect(loads).toBe(1)
-  expect(new Set(found.map(({ version }) => version)).size).toBe(1)
-})
+    expect(loads).toBe(1)
+    expect(new Set(found.map(({ version }) => version)).size).toBe(1)
+  },
+)

@@ -8,6 +8,7 @@ import { promisify } from 'node:util'
 import { afterAll, expect, test } from 'vitest'
 import { leasePorts } from '../../cluster/local/ports.ts'
 import { probe } from '../../cluster/verify/bench/delays/delays.ts'
+import { IS_FULL } from '../volume.ts'
 
 const BENCH = path.join(import.meta.dirname, '../../cluster/commands/bench.ts')
 const cwd = mkdtempSync(path.join(tmpdir(), 'sekali-delays-'))
@@ -21,18 +22,21 @@ async function bench(options, env = {}) {
   return JSON.parse(readFileSync(path.join(cwd, 'out.json'), 'utf8'))
 }
 
-test('a publish and an ack wait for a delayed sync and a delayed round trip', async () => {
-  const { probed, runs } = await bench(
-    '--sync-delay 30 --link-delay 20 --mode steady,workers --events 1000 --repeats 1 --seconds 1 --warm-up 0.2',
-  )
+test.runIf(IS_FULL)(
+  'a publish and an ack wait for a delayed sync and a delayed round trip',
+  async () => {
+    const { probed, runs } = await bench(
+      '--sync-delay 30 --link-delay 20 --mode steady,workers --events 1000 --repeats 1 --seconds 1 --warm-up 0.2',
+    )
 
-  for (const sync of ['fsyncMs', 'fdatasyncMs', 'dsyncWriteMs'])
-    expect(probed[sync]).toBeGreaterThan(30)
-  expect(probed.peerRoundTripMs).toBeGreaterThan(40)
-  const lines = runs.flatMap((run) => run.lines)
-  expect(lines).toHaveLength(5)
-  for (const { load } of lines) expect(load.p50Ms).toBeGreaterThan(30 + 40)
-})
+    for (const sync of ['fsyncMs', 'fdatasyncMs', 'dsyncWriteMs'])
+      expect(probed[sync]).toBeGreaterThan(30)
+    expect(probed.peerRoundTripMs).toBeGreaterThan(40)
+    const lines = runs.flatMap((run) => run.lines)
+    expect(lines).toHaveLength(5)
+    for (const { load } of lines) expect(load.p50Ms).toBeGreaterThan(30 + 40)
+  },
+)
 
 test('a delay that is not in force ends the run', async () => {
   await expect(probe(cwd, { syncMs: 60_000, linkMs: 0 })).rejects.toThrow('not in force')

@@ -6,7 +6,7 @@ import type { Browser } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { createApiServer } from '../../node/http/server.ts'
 import { startNode } from '../node/harness.ts'
-import { volume } from '../volume.ts'
+import { IS_FULL, volume } from '../volume.ts'
 import { launchBrowser, openTab } from './browser.ts'
 
 const AXE = createRequire(import.meta.url).resolve('axe-core/axe.min.js')
@@ -81,7 +81,7 @@ test('a problem page keeps its style under its own policy', async () => {
   expect(complaints).toEqual([])
 })
 
-test('a request can be tried: an event is published from the page', async () => {
+test.runIf(IS_FULL)('a request can be tried: an event is published from the page', async () => {
   const url = await listeningNode()
   const { page, complaints } = await openTab(browser)
 

@@ -7,7 +7,7 @@ import type { Browser, BrowserContextOptions, Page, Route } from 'playwright-cor
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFailed, test, vi } from 'vitest'
 import { hashToken } from '../../node/access/access.ts'
 import { clusterOfFile, directoryOfFile } from '../fixture.ts'
-import { volume } from '../volume.ts'
+import { IS_FULL, volume } from '../volume.ts'
 import { launchBrowser, openTab, type Tab } from './browser.ts'
 import { checkLooks } from './looks.ts'
 import { type LogEvent, shopLogs } from './shop-logs.ts'
@@ -196,21 +196,24 @@ describe('searching', () => {
     expect(complaints).toEqual([])
   })
 
-  test('a URL or a time is text, and a host with a port is found at the second try', async () => {
-    const { page } = await open('/explore?utm_source=mail')
+  test.runIf(IS_FULL)(
+    'a URL or a time is text, and a host with a port is found at the second try',
+    async () => {
+      const { page } = await open('/explore?utm_source=mail')
 
-    for (const pasted of [PASTED, '12:30:05']) {
-      await search(page, pasted)
+      for (const pasted of [PASTED, '12:30:05']) {
+        await search(page, pasted)
+        await finds(page, 1)
+        expect(await page.locator('#chips .term').textContent()).toBe(`contains ${pasted}`)
+        await says(page, '#second-try').toBe('')
+      }
+      await search(page, 'db1:5432')
+
+      await says(page, '#second-try').toMatch(/searched again as plain text/)
       await finds(page, 1)
-      expect(await page.locator('#chips .term').textContent()).toBe(`contains ${pasted}`)
-      await says(page, '#second-try').toBe('')
-    }
-    await search(page, 'db1:5432')
-
-    await says(page, '#second-try').toMatch(/searched again as plain text/)
-    await finds(page, 1)
-    expect(await rows(page).locator('mark').textContent()).toBe('db1:5432')
-  })
+      expect(await rows(page).locator('mark').textContent()).toBe('db1:5432')
+    },
+  )
 
   test('a click on a value, a source or a topic filters by it', async () => {
     const { page } = await open(`/explore?${ALL_LOGS}&q=upstream`)
@@ -235,22 +238,25 @@ describe('searching', () => {
     })
   })
 
-  test('Older goes on to the first match, and says that it is the first', async () => {
-    const { page } = await open(`/explore?${ALL_LOGS}&q=provider:bayar`)
-    const expected = LOGS.filter(has('bayar'))
-    expect(expected.length).toBeGreaterThan(100)
+  test.runIf(IS_FULL)(
+    'Older goes on to the first match, and says that it is the first',
+    async () => {
+      const { page } = await open(`/explore?${ALL_LOGS}&q=provider:bayar`)
+      const expected = LOGS.filter(has('bayar'))
+      expect(expected.length).toBeGreaterThan(100)
 
-    for (let listed = 100; listed < expected.length; listed += 100) {
-      await shows(page, expected, listed)
-      await button(page, 'Older').click()
-    }
+      for (let listed = 100; listed < expected.length; listed += 100) {
+        await shows(page, expected, listed)
+        await button(page, 'Older').click()
+      }
 
-    await shows(page, expected, expected.length)
-    await says(page, '#listed').toBe(`${expected.length} events listed. There are no older ones.`)
-    expect(await button(page, 'Older').isVisible()).toBe(false)
-  })
+      await shows(page, expected, expected.length)
+      await says(page, '#listed').toBe(`${expected.length} events listed. There are no older ones.`)
+      expect(await button(page, 'Older').isVisible()).toBe(false)
+    },
+  )
 
-  test('an event outside the time range is one click away', async () => {
+  test.runIf(IS_FULL)('an event outside the time range is one click away', async () => {
     const { page } = await open('/explore?topic=old')
 
     await says(page, '#advice').toContain(
@@ -283,7 +289,7 @@ describe('searching', () => {
     )
   })
 
-  test('an event from the future is listed and counted', async () => {
+  test.runIf(IS_FULL)('an event from the future is listed and counted', async () => {
     const times = [0, 10 * 60_000, 10 ** 12].map((ms) => new Date(Date.now() + ms).toISOString())
     await publish(times.map((timestamp) => ({ topic: 'ahead', event_id: timestamp, timestamp })))
 
@@ -305,7 +311,7 @@ describe('searching', () => {
     await says(page, '#advice').toContain(reason)
   })
 
-  test('an empty result names the other shards', async () => {
+  test.runIf(IS_FULL)('an empty result names the other shards', async () => {
     const { page } = await open('/explore')
     await page.route(/\/(events|histogram|fields)\?/, async (route) => {
       const response = await route.fetch()
@@ -342,7 +348,7 @@ describe('searching', () => {
     await shows(page, from('payments-1'))
   })
 
-  test('the keyboard completes a field and its value', async () => {
+  test.runIf(IS_FULL)('the keyboard completes a field and its value', async () => {
     const { page, complaints } = await open(`/explore?${ALL_LOGS}`)
     const offers = () => expect.poll(() => page.locator('#suggestions .name').allTextContents())
     const press = async (...keys: string[]) => {
@@ -377,7 +383,7 @@ describe('searching', () => {
   })
 })
 
-describe('the time range', () => {
+describe.runIf(IS_FULL)('the time range', () => {
   test('a drag over the histogram zooms into it, and Zoom out widens it again', async () => {
     const { page } = await open('/explore?topic=logs.**')
     await says(page, '#spoken').toContain('Searched')
@@ -478,20 +484,23 @@ describe('payloads', () => {
     expect(await field(page).inputValue()).toBe('n:12345678901234567891')
   })
 
-  test('a huge one is cut to what matches, and leads to the whole event', async () => {
-    const { page } = await open('/explore?topic=huge&q=needle')
+  test.runIf(IS_FULL)(
+    'a huge one is cut to what matches, and leads to the whole event',
+    async () => {
+      const { page } = await open('/explore?topic=huge&q=needle')
 
-    await rows(page).locator('summary').click()
-    await page.locator('.json summary').click()
-    await page.locator('.json pre').waitFor()
+      await rows(page).locator('summary').click()
+      await page.locator('.json summary').click()
+      await page.locator('.json pre').waitFor()
 
-    expect(await rows(page).locator('mark').allTextContents()).toEqual(['needle', 'needle'])
-    await page.getByText('19,801 more fields are not shown.').waitFor()
-    expect((await rows(page).textContent())!.length).toBeLessThan(60_000)
-    const href = await page.getByRole('link', { name: 'Whole event' }).getAttribute('href')
-    const whole = await page.request.get(new URL(href!, page.url()).href)
-    expect((await whole.json()).events[0].payload.dump).toHaveLength(600_006)
-  })
+      expect(await rows(page).locator('mark').allTextContents()).toEqual(['needle', 'needle'])
+      await page.getByText('19,801 more fields are not shown.').waitFor()
+      expect((await rows(page).textContent())!.length).toBeLessThan(60_000)
+      const href = await page.getByRole('link', { name: 'Whole event' }).getAttribute('href')
+      const whole = await page.request.get(new URL(href!, page.url()).href)
+      expect((await whole.json()).events[0].payload.dump).toHaveLength(600_006)
+    },
+  )
 })
 
 describe.each(['light', 'dark'] as const)('in the %s', (colorScheme) => {
@@ -536,7 +545,7 @@ describe.each(['light', 'dark'] as const)('in the %s', (colorScheme) => {
   )
 })
 
-describe('a search in progress', () => {
+describe.runIf(IS_FULL)('a search in progress', () => {
   /** Ends the first response of /histogram halfway, and holds the request for the rest. */
   async function halfway(page: Page): Promise<Route[]> {
     // Otherwise the page's own timeout would abort the held request, too.
@@ -607,7 +616,7 @@ describe('live', () => {
     expect([parameter(page, 'live'), complaints]).toEqual(['1', []])
   })
 
-  test('jumps to the newest events of a burst, and counts them all', async () => {
+  test.runIf(IS_FULL)('jumps to the newest events of a burst, and counts them all', async () => {
     const { page } = await open('/explore?topic=burst&live=1')
     await says(page, '#progress').toBe('Following new events.')
 
@@ -648,7 +657,7 @@ describe('refusals', () => {
     await says(page, '#fault-place mark').toBe('"')
   })
 
-  test('400 names the fault and marks the field', async () => {
+  test.runIf(IS_FULL)('400 names the fault and marks the field', async () => {
     const { page } = await open('/explore?topic=a.**.b')
 
     await says(page, '#error').toMatch(/topic/)
@@ -685,7 +694,7 @@ describe('refusals', () => {
     await says(page, '#total').toBe('2 events')
   })
 
-  test('429 is shown while the search waits, and then retried', async () => {
+  test.runIf(IS_FULL)('429 is shown while the search waits, and then retried', async () => {
     const { page } = await open('/explore?topic=digits')
     await finds(page, 2)
     const json = { title: 'Overloaded', detail: 'too many searches' }
@@ -701,13 +710,16 @@ describe('refusals', () => {
   })
 })
 
-test('a context that cannot be read says why, and no longer that it is loading', async () => {
-  const { page } = await open('/explore?topic=audit&context=999999999')
+test.runIf(IS_FULL)(
+  'a context that cannot be read says why, and no longer that it is loading',
+  async () => {
+    const { page } = await open('/explore?topic=audit&context=999999999')
 
-  await page.locator('#context-error', { hasText: 'never given out' }).waitFor()
+    await page.locator('#context-error', { hasText: 'never given out' }).waitFor()
 
-  expect(await page.locator('#context-about').textContent()).toBe('')
-})
+    expect(await page.locator('#context-about').textContent()).toBe('')
+  },
+)
 
 test('live mode counts groups and patterns anew, and their markup stays text', async () => {
   const line = (event_id: string) => ({
@@ -730,18 +742,21 @@ test('live mode counts groups and patterns anew, and their markup stays text', a
   expect(complaints).toEqual([])
 })
 
-test('patterns and a copied link say that they lack the events of a clock that is ahead', async () => {
-  await publish({ topic: 'early', event_id: 'e', timestamp: new Date(Date.now() + 3_600_000) })
-  const { page } = await open('/explore?topic=early&tab=patterns')
-  await finds(page, 1)
+test.runIf(IS_FULL)(
+  'patterns and a copied link say that they lack the events of a clock that is ahead',
+  async () => {
+    await publish({ topic: 'early', event_id: 'e', timestamp: new Date(Date.now() + 3_600_000) })
+    const { page } = await open('/explore?topic=early&tab=patterns')
+    await finds(page, 1)
 
-  await button(page, 'Copy link').click()
+    await button(page, 'Copy link').click()
 
-  await says(page, '#shown-range').toContain('1 from the future that no group or pattern counts')
-  await says(page, '#shared').toContain('leaves out the events from the future')
-})
+    await says(page, '#shown-range').toContain('1 from the future that no group or pattern counts')
+    await says(page, '#shared').toContain('leaves out the events from the future')
+  },
+)
 
-test('a download says so if the browser cannot keep all digits', async () => {
+test.runIf(IS_FULL)('a download says so if the browser cannot keep all digits', async () => {
   const { page } = await open('/explore?topic=digits')
   await finds(page, 2)
   await page.evaluate('delete JSON.rawJSON')
@@ -752,48 +767,57 @@ test('a download says so if the browser cannot keep all digits', async () => {
   await says(page, '#shared').toContain('Downloaded 2 events. This browser rounds')
 })
 
-test('a group whose value is cut within a character leads to its events', async () => {
-  await publish(
-    [`${'x'.repeat(299)}😀`, 'y'].map((k, n) => ({
-      topic: 'cut',
-      event_id: `${n}`,
-      payload: { k },
-    })),
-  )
-  const { page } = await open('/explore?topic=cut&by=k')
+test.runIf(IS_FULL)(
+  'a group whose value is cut within a character leads to its events',
+  async () => {
+    await publish(
+      [`${'x'.repeat(299)}😀`, 'y'].map((k, n) => ({
+        topic: 'cut',
+        event_id: `${n}`,
+        payload: { k },
+      })),
+    )
+    const { page } = await open('/explore?topic=cut&by=k')
 
-  await page.locator('#split-rows button').first().click()
+    await page.locator('#split-rows button').first().click()
 
-  await finds(page, 1)
-})
+    await finds(page, 1)
+  },
+)
 
-test('on the status page, an event that cannot be read hides only the arrival of its topic', async () => {
-  const { page } = await open('/explore?topic=audit')
-  await page.route(/\/events\?topic=audit/, (route) => route.abort())
+test.runIf(IS_FULL)(
+  'on the status page, an event that cannot be read hides only the arrival of its topic',
+  async () => {
+    const { page } = await open('/explore?topic=audit')
+    await page.route(/\/events\?topic=audit/, (route) => route.abort())
 
-  await page.getByRole('link', { name: 'Cluster' }).click()
+    await page.getByRole('link', { name: 'Cluster' }).click()
 
-  await says(page, '#topics li:has-text("audit") .hint').toBe('last arrival unknown')
-  await says(page, '#topics li:has-text("digits") .hint').toMatch(/\d$/)
-})
+    await says(page, '#topics li:has-text("audit") .hint').toBe('last arrival unknown')
+    await says(page, '#topics li:has-text("digits") .hint').toMatch(/\d$/)
+  },
+)
 
-test('events without a level have one colour, also in a bar of their own', async () => {
-  await publish([
-    { topic: 'mixed', event_id: '1', timestamp: '2020-01-01T00:00:00Z' },
-    { topic: 'mixed', event_id: '2', timestamp: '2020-02-01T00:00:00Z' },
-    {
-      topic: 'mixed',
-      event_id: '3',
-      timestamp: '2020-02-01T00:00:00Z',
-      payload: { level: 'info' },
-    },
-  ])
-  const { page } = await open('/explore?topic=mixed&since=all')
-  const parts = page.locator('#bars [data-level=none]')
-  await expect.poll(() => parts.count()).toBe(2)
+test.runIf(IS_FULL)(
+  'events without a level have one colour, also in a bar of their own',
+  async () => {
+    await publish([
+      { topic: 'mixed', event_id: '1', timestamp: '2020-01-01T00:00:00Z' },
+      { topic: 'mixed', event_id: '2', timestamp: '2020-02-01T00:00:00Z' },
+      {
+        topic: 'mixed',
+        event_id: '3',
+        timestamp: '2020-02-01T00:00:00Z',
+        payload: { level: 'info' },
+      },
+    ])
+    const { page } = await open('/explore?topic=mixed&since=all')
+    const parts = page.locator('#bars [data-level=none]')
+    await expect.poll(() => parts.count()).toBe(2)
 
-  const [alone, stacked] = await parts.evaluateAll((all) =>
-    all.map((part) => part.ownerDocument.defaultView.getComputedStyle(part).backgroundColor),
-  )
-  expect(alone).toBe(stacked)
-})
+    const [alone, stacked] = await parts.evaluateAll((all) =>
+      all.map((part) => part.ownerDocument.defaultView.getComputedStyle(part).backgroundColor),
+    )
+    expect(alone).toBe(stacked)
+  },
+)

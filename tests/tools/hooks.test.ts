@@ -11,7 +11,7 @@ import { clusterOfFile, directoryOfFile, test } from '../fixture.ts'
 import { rewritten } from '../processes/docs/doc-shell.ts'
 import { pages, ROOT } from '../processes/docs/pages.ts'
 import { unpackedText } from '../unpacked.ts'
-import { volume } from '../volume.ts'
+import { IS_FULL, volume } from '../volume.ts'
 import { type Delivery, fromGitHub, LONG, SENDERS } from './hook-senders.ts'
 
 const require = createRequire(import.meta.url)
@@ -94,32 +94,35 @@ describe('three nodes', () => {
     },
   )
 
-  test('all payloads of @octokit/webhooks-examples are stored, as JSON and as forms', async () => {
-    const definitions: {
-      name: string
-      examples: { action?: string }[]
-    }[] = require('@octokit/webhooks-examples')
-    const wanted = definitions.flatMap(({ name, examples }) =>
-      examples.map((payload, place) => ({ name, event_id: `${name}-${place}`, payload })),
-    )
+  test.runIf(IS_FULL)(
+    'all payloads of @octokit/webhooks-examples are stored, as JSON and as forms',
+    async () => {
+      const definitions: {
+        name: string
+        examples: { action?: string }[]
+      }[] = require('@octokit/webhooks-examples')
+      const wanted = definitions.flatMap(({ name, examples }) =>
+        examples.map((payload, place) => ({ name, event_id: `${name}-${place}`, payload })),
+      )
 
-    for (const [place, { name, event_id, payload }] of wanted.entries()) {
-      for (const isForm of [place % 2 === 0, place % 2 === 1]) {
-        const delivery = await fromGitHub(event_id, SECRET, name, JSON.stringify(payload), isForm)
-        expect((await deliver(place, 'examples', delivery)).status, event_id).toBe(200)
+      for (const [place, { name, event_id, payload }] of wanted.entries()) {
+        for (const isForm of [place % 2 === 0, place % 2 === 1]) {
+          const delivery = await fromGitHub(event_id, SECRET, name, JSON.stringify(payload), isForm)
+          expect((await deliver(place, 'examples', delivery)).status, event_id).toBe(200)
+        }
       }
-    }
 
-    const { events } = await read('hooks.examples.**')
-    expect(wanted.length).toBeGreaterThan(300)
-    expect(events.map(({ topic, event_id, payload }) => ({ topic, event_id, payload }))).toEqual(
-      wanted.map(({ name, event_id, payload }) => {
-        const topic = ['hooks.examples', name, payload.action ?? []].flat().join('.')
-        return { topic, event_id, payload }
-      }),
-    )
-    expect(await (await fetch(`${cluster.urls[0]}/stats`)).json()).toMatchObject({ conflicts: 0 })
-  })
+      const { events } = await read('hooks.examples.**')
+      expect(wanted.length).toBeGreaterThan(300)
+      expect(events.map(({ topic, event_id, payload }) => ({ topic, event_id, payload }))).toEqual(
+        wanted.map(({ name, event_id, payload }) => {
+          const topic = ['hooks.examples', name, payload.action ?? []].flat().join('.')
+          return { topic, event_id, payload }
+        }),
+      )
+      expect(await (await fetch(`${cluster.urls[0]}/stats`)).json()).toMatchObject({ conflicts: 0 })
+    },
+  )
 
   test('HOOKS_PORT serves nothing else, and the client port serves hooks, too', async () => {
     const delivery = await SENDERS.github.send('e-1', SECRET, now())

@@ -8,7 +8,7 @@ import { promisify } from 'node:util'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { clusterOfFile } from '../fixture.ts'
-import { volume } from '../volume.ts'
+import { IS_FULL, volume } from '../volume.ts'
 import { launchBrowser, openTab } from './browser.ts'
 import { checkLooks } from './looks.ts'
 
@@ -203,7 +203,7 @@ test.each(volume([LOOKS[0]], LOOKS))(
   },
 )
 
-test.each(volume([LOOKS[2]], LOOKS))(
+test.runIf(IS_FULL).each(LOOKS)(
   'clicks show the errors that are new since the failure, their rows, and a download of them (%s, %o)',
   async (colorScheme, viewport) => {
     const { page, complaints, requested } = await open('/explore', { colorScheme, viewport })
@@ -248,67 +248,76 @@ test.each(volume([LOOKS[2]], LOOKS))(
   },
 )
 
-test('a download has the matches of all pages, under the policy of the page', async () => {
-  const { page, complaints } = await open('/explore?since=all&of=ms', { bypassCSP: false })
+test.runIf(IS_FULL)(
+  'a download has the matches of all pages, under the policy of the page',
+  async () => {
+    const { page, complaints } = await open('/explore?since=all&of=ms', { bypassCSP: false })
 
-  const [head, ...lines] = await download(page, 'CSV')
+    const [head, ...lines] = await download(page, 'CSV')
 
-  expect(head).toMatch(/"timestamp","level",.*"route",.*"payload"/)
-  expect(lines.filter((line) => /^"\d{4}-/.test(line))).toHaveLength(logged.count)
-  expect(complaints).toEqual([])
-})
+    expect(head).toMatch(/"timestamp","level",.*"route",.*"payload"/)
+    expect(lines.filter((line) => /^"\d{4}-/.test(line))).toHaveLength(logged.count)
+    expect(complaints).toEqual([])
+  },
+)
 
-test('the status page shows free disks, last arrivals, and the logs that no rule limits', async () => {
-  const rules = [{ topic: 'logs.*', except: ['logs.gateway'], max_age_sec: 86_400 }]
-  await fetch(new URL('/retention', logged.link), {
-    method: 'PUT',
-    headers: { 'content-type': 'application/json' },
-    body: JSON.stringify({ rules }),
-  })
-  const { page } = await open('/explore')
-  const texts = (selector: string) => expect.poll(() => page.locator(selector).allTextContents())
+test.runIf(IS_FULL)(
+  'the status page shows free disks, last arrivals, and the logs that no rule limits',
+  async () => {
+    const rules = [{ topic: 'logs.*', except: ['logs.gateway'], max_age_sec: 86_400 }]
+    await fetch(new URL('/retention', logged.link), {
+      method: 'PUT',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ rules }),
+    })
+    const { page } = await open('/explore')
+    const texts = (selector: string) => expect.poll(() => page.locator(selector).allTextContents())
 
-  await page.getByRole('link', { name: 'Cluster' }).click()
+    await page.getByRole('link', { name: 'Cluster' }).click()
 
-  await texts('[data-fact=disk]').toEqual(Array(3).fill(expect.stringMatching(/\d [MGT]B$/)))
-  await texts('#topics .hint').toEqual(Array(3).fill(expect.stringMatching(/arrival .*:\d\d$/)))
-  await texts('#topics li:has(.unlimited:visible) a').toEqual(['logs.gateway'])
-  for (const width of [WIDE.width, PHONE.width]) {
-    await page.setViewportSize({ width, height: 1_100 })
-    await page.locator('#topics').scrollIntoViewIfNeeded()
-    await checkLooks(page, `status-${width}`)
-  }
-})
+    await texts('[data-fact=disk]').toEqual(Array(3).fill(expect.stringMatching(/\d [MGT]B$/)))
+    await texts('#topics .hint').toEqual(Array(3).fill(expect.stringMatching(/arrival .*:\d\d$/)))
+    await texts('#topics li:has(.unlimited:visible) a').toEqual(['logs.gateway'])
+    for (const width of [WIDE.width, PHONE.width]) {
+      await page.setViewportSize({ width, height: 1_100 })
+      await page.locator('#topics').scrollIntoViewIfNeeded()
+      await checkLooks(page, `status-${width}`)
+    }
+  },
+)
 
-test('the context of an event has an address, goes further back, and closes with Escape', async () => {
-  const { page, requested } = await open('/explore?q=reloaded&order=asc')
-  const neighbours = page.locator('#neighbours > li')
-  const link = page.getByRole('link', { name: 'Context' }).first()
-  const shared = await open((await link.getAttribute('href'))!)
-  await expect
-    .poll(() => shared.page.locator('#neighbours [aria-current]').textContent())
-    .toContain(CAUSE)
-  const searches = requested.filter((url) => url.includes('/histogram')).length
+test.runIf(IS_FULL)(
+  'the context of an event has an address, goes further back, and closes with Escape',
+  async () => {
+    const { page, requested } = await open('/explore?q=reloaded&order=asc')
+    const neighbours = page.locator('#neighbours > li')
+    const link = page.getByRole('link', { name: 'Context' }).first()
+    const shared = await open((await link.getAttribute('href'))!)
+    await expect
+      .poll(() => shared.page.locator('#neighbours [aria-current]').textContent())
+      .toContain(CAUSE)
+    const searches = requested.filter((url) => url.includes('/histogram')).length
 
-  await link.press('Enter')
-  await expect.poll(() => neighbours.count()).toBe(17)
-  await page.getByRole('button', { name: 'Earlier' }).click()
-  await expect.poll(() => neighbours.count()).toBe(67)
+    await link.press('Enter')
+    await expect.poll(() => neighbours.count()).toBe(17)
+    await page.getByRole('button', { name: 'Earlier' }).click()
+    await expect.poll(() => neighbours.count()).toBe(67)
 
-  const times = await neighbours
-    .locator('time')
-    .evaluateAll((all) => all.map((time) => Date.parse(time.getAttribute('datetime')!)))
-  expect(times).toEqual(times.toSorted((one, other) => one - other))
-  expect(new Set(await neighbours.locator('.host').allTextContents())).toEqual(
-    new Set(['payments-2']),
-  )
-  await page.keyboard.press('Escape')
-  await expect.poll(() => new URL(page.url()).search).toBe('?q=reloaded&order=asc')
-  expect(await page.evaluate('document.activeElement.className')).toBe('context-link')
-  expect(requested.filter((url) => url.includes('/histogram'))).toHaveLength(searches)
-})
+    const times = await neighbours
+      .locator('time')
+      .evaluateAll((all) => all.map((time) => Date.parse(time.getAttribute('datetime')!)))
+    expect(times).toEqual(times.toSorted((one, other) => one - other))
+    expect(new Set(await neighbours.locator('.host').allTextContents())).toEqual(
+      new Set(['payments-2']),
+    )
+    await page.keyboard.press('Escape')
+    await expect.poll(() => new URL(page.url()).search).toBe('?q=reloaded&order=asc')
+    expect(await page.evaluate('document.activeElement.className')).toBe('context-link')
+    expect(requested.filter((url) => url.includes('/histogram'))).toHaveLength(searches)
+  },
+)
 
-test('completion is accessible, too', async () => {
+test.runIf(IS_FULL)('completion is accessible, too', async () => {
   const { page } = await open('/explore')
 
   await page.getByRole('combobox', { name: 'Search' }).pressSequentially('level:>=warn host:pay')

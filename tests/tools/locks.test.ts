@@ -4,7 +4,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect } from 'vitest'
 import { test } from '../fixture.ts'
-import { volume } from '../volume.ts'
+import { IS_FULL, volume } from '../volume.ts'
 
 const CLIENTS = volume(20, 200)
 const LOCKS = volume(2, 20)
@@ -66,34 +66,37 @@ test(`${CLIENTS} clients, ${LOCKS} locks, ${KILLS} kills of the leader and a nod
   )
 }, 600_000)
 
-test('50 users take turns at one lock, and no request fails', async ({ cluster }) => {
-  const answers = new Map<string, number>()
-  let isOver = false
-  const use = async (user: number) => {
-    const url = cluster.urls[user % 3]!
-    const post = async (call: string, body: object) => {
-      const answer = await fetch(`${url}/locks/${call}`, {
-        method: 'POST',
-        headers: { 'content-type': 'application/json' },
-        body: JSON.stringify({ resource: 'hot', client_id: `user ${user}`, ...body }),
-      })
-      const kind = `${call} ${answer.status}`
-      answers.set(kind, (answers.get(kind) ?? 0) + 1)
-      return (await answer.json()) as { token: number }
+test.runIf(IS_FULL)(
+  '50 users take turns at one lock, and no request fails',
+  async ({ cluster }) => {
+    const answers = new Map<string, number>()
+    let isOver = false
+    const use = async (user: number) => {
+      const url = cluster.urls[user % 3]!
+      const post = async (call: string, body: object) => {
+        const answer = await fetch(`${url}/locks/${call}`, {
+          method: 'POST',
+          headers: { 'content-type': 'application/json' },
+          body: JSON.stringify({ resource: 'hot', client_id: `user ${user}`, ...body }),
+        })
+        const kind = `${call} ${answer.status}`
+        answers.set(kind, (answers.get(kind) ?? 0) + 1)
+        return (await answer.json()) as { token: number }
+      }
+      while (!isOver) {
+        const { token } = await post('acquire', { wait_ms: 30_000 })
+        await post('release', { token })
+      }
     }
-    while (!isOver) {
-      const { token } = await post('acquire', { wait_ms: 30_000 })
-      await post('release', { token })
-    }
-  }
-  const users = Array.from({ length: 50 }, (_, user) => use(user))
-  await sleep(HOT_SECONDS * 1_000)
-  isOver = true
-  await Promise.all(users)
+    const users = Array.from({ length: 50 }, (_, user) => use(user))
+    await sleep(HOT_SECONDS * 1_000)
+    isOver = true
+    await Promise.all(users)
 
-  expect([...answers.keys()].toSorted()).toEqual(['acquire 200', 'release 200'])
-  console.log(`${(answers.get('acquire 200')! * 2) / HOT_SECONDS} acquires and releases a second`)
-})
+    expect([...answers.keys()].toSorted()).toEqual(['acquire 200', 'release 200'])
+    console.log(`${(answers.get('acquire 200')! * 2) / HOT_SECONDS} acquires and releases a second`)
+  },
+)
 
 test('a holder that slept too long cannot publish, and another client goes on', async ({
   cluster,

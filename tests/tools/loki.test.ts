@@ -8,6 +8,7 @@ import { promisify } from 'node:util'
 import { beforeAll, expect, test } from 'vitest'
 import { LOOPBACK } from '../../cluster/local/ports.ts'
 import { clusterOfFile, directoryOfFile } from '../fixture.ts'
+import { volume } from '../volume.ts'
 import { Balancer } from './balancer.ts'
 import { program } from './programs.ts'
 
@@ -74,7 +75,7 @@ test.each([
   await expectEachLineOnce(name, 300, new Balancer(cluster, { lost: [] }))
 })
 
-test.each(['winston-loki', 'winston-loki-json'])(
+test.each(volume(['winston-loki'], ['winston-loki', 'winston-loki-json']))(
   '%s regroups its retries, and each of 10,000 lines is stored once',
   async (name) => {
     const balancer = new Balancer(cluster, FAULTS)

@@ -15,6 +15,7 @@ import { createApiServer } from '../../node/http/server.ts'
 import { MembersMachine } from '../../node/members/index.ts'
 import { REPORT_EVERY_MS } from '../../node/peers/gossip.ts'
 import { reachNewestFormat, startNodes, type TestNode } from '../node/harness.ts'
+import { IS_FULL } from '../volume.ts'
 
 const COMMAND = join(import.meta.dirname, '..', '..', 'cluster', 'sekali.mjs')
 const places = { orders: 0, mails: 1 }
@@ -164,7 +165,7 @@ test('a removal says what it costs, and fails if the cluster does not come to re
   })
 })
 
-test('a tenth member is refused without retries', async () => {
+test.runIf(IS_FULL)('a tenth member is refused without retries', async () => {
   const { node, url, connect } = await start(9)
   const problem = vi.spyOn(node.api.requests, 'problem')
   connect('n10')
@@ -173,26 +174,29 @@ test('a tenth member is refused without retries', async () => {
   expect(problem).toHaveBeenCalledExactlyOnceWith('limit_reached')
 })
 
-test('a change covers all shards or the one that is named, and goes on after one that fails', async () => {
-  const [zero, one] = await startShards()
-  const all = `${zero.url};${one.url}`
-  const wishes = (id: string) => [zero.wishOf(id), one.wishOf(id)]
-  one.connect('n4')
+test.runIf(IS_FULL)(
+  'a change covers all shards or the one that is named, and goes on after one that fails',
+  async () => {
+    const [zero, one] = await startShards()
+    const all = `${zero.url};${one.url}`
+    const wishes = (id: string) => [zero.wishOf(id), one.wishOf(id)]
+    one.connect('n4')
 
-  expect(await run(zero.url, 'remove n3')).toMatchObject({ code: 2 })
-  expect(await run(all, 'add n4 --wait 0')).toMatchObject({
-    code: 1,
-    stdout: expect.stringMatching(/^shard 1 of 2: n1 voter \(leader\).*n4 learner/),
-    stderr: expect.stringContaining('shard 0 of 2: n4 is not connected'),
-  })
-  expect(wishes('n4')).toEqual([undefined, 'member'])
-  expect(await run(all, 'remove n3 --shard 0 --wait 0')).toMatchObject({ code: 0 })
-  expect(wishes('n3')).toEqual(['leaving', 'member'])
-  expect(await run(all, 'remove n3 --wait 0')).toMatchObject({ code: 0 })
-  expect(wishes('n3')).toEqual(['leaving', 'leaving'])
-})
+    expect(await run(zero.url, 'remove n3')).toMatchObject({ code: 2 })
+    expect(await run(all, 'add n4 --wait 0')).toMatchObject({
+      code: 1,
+      stdout: expect.stringMatching(/^shard 1 of 2: n1 voter \(leader\).*n4 learner/),
+      stderr: expect.stringContaining('shard 0 of 2: n4 is not connected'),
+    })
+    expect(wishes('n4')).toEqual([undefined, 'member'])
+    expect(await run(all, 'remove n3 --shard 0 --wait 0')).toMatchObject({ code: 0 })
+    expect(wishes('n3')).toEqual(['leaving', 'member'])
+    expect(await run(all, 'remove n3 --wait 0')).toMatchObject({ code: 0 })
+    expect(wishes('n3')).toEqual(['leaving', 'leaving'])
+  },
+)
 
-test('a sharded client learns a new node for its shard alone', async () => {
+test.runIf(IS_FULL)('a sharded client learns a new node for its shard alone', async () => {
   const [zero, one] = await startShards()
   const sekali = new Sekali({ shards: [[zero.url], [one.url]] })
   onTestFinished(() => sekali.close())

@@ -11,7 +11,7 @@ import type { NodeEnv } from '../../cluster/local/processes.ts'
 import { startCluster } from '../../cluster/testing.ts'
 import { type Cluster, test } from '../fixture.ts'
 import { unpack } from '../released/releases.ts'
-import { volume } from '../volume.ts'
+import { IS_FULL, volume } from '../volume.ts'
 import { SteadyLoad } from './steady-load.ts'
 
 const ROOT = path.join(import.meta.dirname, '..', '..')
@@ -104,58 +104,56 @@ test.concurrent('1 → 3 → 5 → 3, then every machine is replaced, and no pub
   expect(await again).toMatchObject({ code: 4 })
 })
 
-test.concurrent('`start` grows the data of one node, and remembers who was removed', async ({
-  expect,
-  directory,
-  ports,
-  teardown,
-}) => {
-  unpack(RELEASE, 'store', directory)
-  const { basePort } = ports
-  const common = ['--data', directory, '--base-port', String(basePort)]
-  const start = (...more: string[]) => {
-    const child = spawn(process.execPath, [
-      path.join(ROOT, 'cluster', 'commands', 'start.ts'),
-      ...common,
-      ...more,
-    ])
-    const ended = once(child, 'close')
-    let text = ''
-    child.stdout.on('data', (data) => (text += data))
-    const stop = async () => void (child.kill() && (await ended))
-    teardown.add(stop)
-    return { stop, says: (part: string) => expect.poll(() => text, PATIENTLY).toContain(part) }
-  }
-  const urlOf = (number: number) => `http://127.0.0.1:${basePort + number - 1}`
-  const publishAt = (number: number) => {
-    const sekali = new Sekali({ nodes: urlOf(number) })
-    return sekali.publish(event('kept')).finally(() => sekali.close())
-  }
+test.concurrent.runIf(IS_FULL)(
+  '`start` grows the data of one node, and remembers who was removed',
+  async ({ expect, directory, ports, teardown }) => {
+    unpack(RELEASE, 'store', directory)
+    const { basePort } = ports
+    const common = ['--data', directory, '--base-port', String(basePort)]
+    const start = (...more: string[]) => {
+      const child = spawn(process.execPath, [
+        path.join(ROOT, 'cluster', 'commands', 'start.ts'),
+        ...common,
+        ...more,
+      ])
+      const ended = once(child, 'close')
+      let text = ''
+      child.stdout.on('data', (data) => (text += data))
+      const stop = async () => void (child.kill() && (await ended))
+      teardown.add(stop)
+      return { stop, says: (part: string) => expect.poll(() => text, PATIENTLY).toContain(part) }
+    }
+    const urlOf = (number: number) => `http://127.0.0.1:${basePort + number - 1}`
+    const publishAt = (number: number) => {
+      const sekali = new Sekali({ nodes: urlOf(number) })
+      return sekali.publish(event('kept')).finally(() => sekali.close())
+    }
 
-  const one = start('--nodes', '1')
-  await one.says('n1 leads')
-  const first = await publishAt(1)
-  await one.stop()
-  const three = start('--nodes', '3')
-  await three.says('The voters are now n1, n2, n3.')
-  await three.stop()
-  const five = start('--nodes', '5')
-  await five.says('The voters are now n1, n2, n3, n4, n5.')
-  for (const id of ['n1', 'n4']) {
-    expect((await fetch(`${urlOf(2)}/members/${id}`, { method: 'DELETE' })).status).toBe(200)
-    await five.says(`${id} is no member`)
-  }
-  await five.stop()
-  const fewer = await run('start', ...common, '--nodes', '1')
-  const again = start()
-  await again.says(`3 nodes: ${[2, 3, 5].map(urlOf).join('  ')}\n`)
+    const one = start('--nodes', '1')
+    await one.says('n1 leads')
+    const first = await publishAt(1)
+    await one.stop()
+    const three = start('--nodes', '3')
+    await three.says('The voters are now n1, n2, n3.')
+    await three.stop()
+    const five = start('--nodes', '5')
+    await five.says('The voters are now n1, n2, n3, n4, n5.')
+    for (const id of ['n1', 'n4']) {
+      expect((await fetch(`${urlOf(2)}/members/${id}`, { method: 'DELETE' })).status).toBe(200)
+      await five.says(`${id} is no member`)
+    }
+    await five.stop()
+    const fewer = await run('start', ...common, '--nodes', '1')
+    const again = start()
+    await again.says(`3 nodes: ${[2, 3, 5].map(urlOf).join('  ')}\n`)
 
-  expect(fewer).toEqual({ code: 1, text: expect.stringContaining('sekali members remove n5') })
-  expect(await publishAt(5)).toMatchObject({
-    ...{ outcome: 'duplicate', position: first.position },
-  })
-  expect(existsSync(path.join(directory, 'n1', 'state'))).toBe(true)
-})
+    expect(fewer).toEqual({ code: 1, text: expect.stringContaining('sekali members remove n5') })
+    expect(await publishAt(5)).toMatchObject({
+      ...{ outcome: 'duplicate', position: first.position },
+    })
+    expect(existsSync(path.join(directory, 'n1', 'state'))).toBe(true)
+  },
+)
 
 test('members that lose their disks come back, but never as a cluster of their own', async ({
   expect,
@@ -197,28 +195,28 @@ test('members that lose their disks come back, but never as a cluster of their o
   expect(log).toContain('sekali members add n2')
 })
 
-test('nodes find each other although PEERS names only the first, which is gone', async ({
-  expect,
-  newCluster,
-}) => {
-  const cluster = await newCluster({ count: 1 })
-  const start = (id: string) =>
-    cluster.start(id, { PEERS: `${id}=${cluster.peerUrl(id)},n1=${cluster.peerUrl('n1')}` })
-  const ids = [cluster.add(), cluster.add(), cluster.add()]
-  for (const id of ids) start(id)
-  for (const id of ids) await addMember(cluster, id)
-  await untilSettled(cluster)
-  await removeMember(cluster, 'n1')
-  await expect.poll(() => cluster.ids).toEqual(ids)
-  await untilSettled(cluster)
+test.runIf(IS_FULL)(
+  'nodes find each other although PEERS names only the first, which is gone',
+  async ({ expect, newCluster }) => {
+    const cluster = await newCluster({ count: 1 })
+    const start = (id: string) =>
+      cluster.start(id, { PEERS: `${id}=${cluster.peerUrl(id)},n1=${cluster.peerUrl('n1')}` })
+    const ids = [cluster.add(), cluster.add(), cluster.add()]
+    for (const id of ids) start(id)
+    for (const id of ids) await addMember(cluster, id)
+    await untilSettled(cluster)
+    await removeMember(cluster, 'n1')
+    await expect.poll(() => cluster.ids).toEqual(ids)
+    await untilSettled(cluster)
 
-  await Promise.all(ids.map((id) => cluster.kill(id)))
-  for (const id of ids) start(id)
-  await cluster.waitForAll()
+    await Promise.all(ids.map((id) => cluster.kill(id)))
+    for (const id of ids) start(id)
+    await cluster.waitForAll()
 
-  expect((await membersOf(cluster)).map(({ node_id }) => node_id)).toEqual(ids)
-  expect(readFileSync(cluster.logPath('n2'), 'utf8')).toContain('PEERS names n1, but')
-})
+    expect((await membersOf(cluster)).map(({ node_id }) => node_id)).toEqual(ids)
+    expect(readFileSync(cluster.logPath('n2'), 'utf8')).toContain('PEERS names n1, but')
+  },
+)
 
 test('a test cluster cuts the links to nodes that were added', async ({ expect }) => {
   await using cluster = await startCluster({ nodes: 3 })

@@ -189,7 +189,7 @@ describe('an alert fires', () => {
     expect(wordsOf(alert)).toMatch(/needs \d+(\.\d+)?m?s to flush a write/)
   })
 
-  test('when a node is started again and again: SekaliNodeRestarts', async () => {
+  test.runIf(IS_FULL)('when a node is started again and again: SekaliNodeRestarts', async () => {
     const starts = `changes(process_start_time_seconds{instance="${instance('n3')}"}[15m])`
     const seen = async () => (await prometheus.query(starts))[0]?.value ?? 0
     for (let times = await seen(); times < 3; times = await seen()) {
@@ -201,7 +201,7 @@ describe('an alert fires', () => {
     await prometheus.fires('SekaliNodeRestarts', { instance: instance('n3') })
   })
 
-  test('when leaders come and go: SekaliLeaderChanges', async () => {
+  test.runIf(IS_FULL)('when leaders come and go: SekaliLeaderChanges', async () => {
     await cluster.waitForAll()
     const newestTerm = async () =>
       Math.max(...[...(await cluster.stats()).values()].map((stats) => stats?.term ?? 0))

@@ -7,7 +7,7 @@ import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
 import { LOOPBACK } from '../../cluster/local/ports.ts'
 import { clusterOfFile, directoryOfFile } from '../fixture.ts'
-import { volume } from '../volume.ts'
+import { rowsOf, volume } from '../volume.ts'
 import { Balancer } from './balancer.ts'
 import { program } from './programs.ts'
 
@@ -52,35 +52,42 @@ async function inPython(): Promise<Service> {
   }
 }
 
-test.each([
-  ['node-protobuf', () => inNode('protobuf')],
-  ['node-json', () => inNode('json', { OTEL_EXPORTER_OTLP_COMPRESSION: 'gzip' })],
-  ['python', inPython],
-])('%s: each line is stored once', async (name, service) => {
-  const { command, env } = await service()
-  await cluster.up()
-  const sekali = cluster.client()
-  const duplicates = async () =>
-    Math.max(...[...(await cluster.stats()).values()].map((stats) => stats?.duplicate_dropped ?? 0))
-  const before = await duplicates()
-  const balancer = new Balancer(cluster, { lost: LOST_BATCHES, killing: KILLING_BATCH })
-  const own = {
-    OTEL_EXPORTER_OTLP_LOGS_ENDPOINT: `${await balancer.listen()}/v1/logs`,
-    OTEL_SERVICE_NAME: name,
-  }
+const SERVICES = {
+  'node-protobuf': () => inNode('protobuf'),
+  'node-json': () => inNode('json', { OTEL_EXPORTER_OTLP_COMPRESSION: 'gzip' }),
+  python: inPython,
+}
 
-  await run(command[0]!, command.slice(1), { env: { ...process.env, ...env, ...own } })
+test.each(rowsOf(SERVICES, ['node-protobuf']))(
+  '%s: each line is stored once',
+  async (name, service) => {
+    const { command, env } = await service()
+    await cluster.up()
+    const sekali = cluster.client()
+    const duplicates = async () =>
+      Math.max(
+        ...[...(await cluster.stats()).values()].map((stats) => stats?.duplicate_dropped ?? 0),
+      )
+    const before = await duplicates()
+    const balancer = new Balancer(cluster, { lost: LOST_BATCHES, killing: KILLING_BATCH })
+    const own = {
+      OTEL_EXPORTER_OTLP_LOGS_ENDPOINT: `${await balancer.listen()}/v1/logs`,
+      OTEL_SERVICE_NAME: name,
+    }
 
-  const copies = new Map<unknown, number>()
-  for await (const { payload } of sekali.events({
-    topic: `logs.${name}`,
-    consistency: 'linearizable',
-  })) {
-    copies.set(payload.body, (copies.get(payload.body) ?? 0) + 1)
-  }
-  const texts = Array.from({ length: LINES / 2 }, (_, number) => `line ${number}`)
-  expect(texts.filter((text) => copies.get(text) !== 2).slice(0, 10)).toEqual([])
-  expect(copies.size).toBe(texts.length)
-  expect(balancer).toMatchObject({ lost: LOST_BATCHES.length, killed: expect.any(String) })
-  await expect.poll(duplicates).toBeGreaterThan(before)
-})
+    await run(command[0]!, command.slice(1), { env: { ...process.env, ...env, ...own } })
+
+    const copies = new Map<unknown, number>()
+    for await (const { payload } of sekali.events({
+      topic: `logs.${name}`,
+      consistency: 'linearizable',
+    })) {
+      copies.set(payload.body, (copies.get(payload.body) ?? 0) + 1)
+    }
+    const texts = Array.from({ length: LINES / 2 }, (_, number) => `line ${number}`)
+    expect(texts.filter((text) => copies.get(text) !== 2).slice(0, 10)).toEqual([])
+    expect(copies.size).toBe(texts.length)
+    expect(balancer).toMatchObject({ lost: LOST_BATCHES.length, killed: expect.any(String) })
+    await expect.poll(duplicates).toBeGreaterThan(before)
+  },
+)

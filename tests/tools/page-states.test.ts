@@ -7,7 +7,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import type { Overview } from '../../client/contract/api/overview.ts'
 import { startNode, type TestNode } from '../node/harness.ts'
 import { overview, report, node as row } from '../node/page/status/samples.ts'
-import { volume } from '../volume.ts'
+import { IS_FULL, volume } from '../volume.ts'
 import { launchBrowser, openTab, type Tab } from './browser.ts'
 
 const ORIGIN = 'http://n2.test'
@@ -210,7 +210,7 @@ describe('by keyboard alone', () => {
   })
 })
 
-describe('time', () => {
+describe.runIf(IS_FULL)('time', () => {
   const asked = ({ requested }: Tab) => requested.filter((url) => url.endsWith('/overview')).length
   /** From now on, time passes in the page only in `clock.runFor()`, even if the machine is slow. */
   const stopClock = async ({ clock }: Page) => {

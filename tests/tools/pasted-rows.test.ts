@@ -12,11 +12,11 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { queryFault } from '../../client/contract/query/query.mjs'
 import { enteredText, plainQuery } from '../../node/page/explorer/second-try.mjs'
 import { clusterOfFile, directoryOfFile } from '../fixture.ts'
-import { volume } from '../volume.ts'
+import { IS_FULL } from '../volume.ts'
 import { launchBrowser, openTab } from './browser.ts'
 
 const { LOG_FILES } = process.env
-const PASTES = Number(process.env.PASTES ?? volume(4, 30))
+const PASTES = Number(process.env.PASTES ?? 30)
 const SEKALI = path.join(import.meta.dirname, '../../cluster/sekali.mjs')
 const WAIT_MS = 60_000
 const ROWS_A_PAGE = 100
@@ -170,7 +170,7 @@ test('a line with words that look like fields is found at the second try, which 
   )
 })
 
-test('a line that finds only another one as a query is one click away', async () => {
+test.runIf(IS_FULL)('a line that finds only another one as a query is one click away', async () => {
   await publishLines('shell', ['ran tar -x done', 'ran tar done'])
 
   await copy('ran tar -x done')
@@ -198,73 +198,81 @@ test('unfolded rows with odd keys, backslashes or an OR find their events', {
   await pasteRowsOf('odd', 1)
 })
 
-test('each row of a log line finds its event', { timeout: WAIT_MS + PASTES * 3_000 }, async () => {
-  const files = LOG_FILES === undefined ? [] : globSync(path.join(LOG_FILES, '*.log')).sort()
-  if (files.length === 0) {
-    await publishLines('lines.raw', LINES)
-    await publishLines('lines.parsed', LINES, '--parse')
-  }
-  for (const [place, file] of files.entries()) {
-    const all = readFileSync(file, 'utf8').trimEnd().split(/\r?\n/)
-    const count = Math.floor((PASTES + place) / files.length)
-    const lines = Array.from(
-      { length: count },
-      (_, at) => all[Math.floor((at * all.length) / count)]!,
+test.runIf(IS_FULL)(
+  'each row of a log line finds its event',
+  { timeout: WAIT_MS + PASTES * 3_000 },
+  async () => {
+    const files = LOG_FILES === undefined ? [] : globSync(path.join(LOG_FILES, '*.log')).sort()
+    if (files.length === 0) {
+      await publishLines('lines.raw', LINES)
+      await publishLines('lines.parsed', LINES, '--parse')
+    }
+    for (const [place, file] of files.entries()) {
+      const all = readFileSync(file, 'utf8').trimEnd().split(/\r?\n/)
+      const count = Math.floor((PASTES + place) / files.length)
+      const lines = Array.from(
+        { length: count },
+        (_, at) => all[Math.floor((at * all.length) / count)]!,
+      )
+      // With --parse, a line in an unknown format of time would be refused, or join the line before.
+      const parses = /Apache|Hadoop|Linux|Mac|OpenSSH|OpenStack|Windows|Zookeeper/.test(file)
+      await publishLines(`lines.${place}`, lines, ...(parses ? ['--parse'] : []))
+    }
+
+    await pasteRowsOf('lines.*')
+  },
+)
+
+test.runIf(IS_FULL)(
+  'each row of a JSON payload finds its event',
+  {
+    timeout: WAIT_MS + PASTES * 3_000,
+  },
+  async () => {
+    const hooks = createRequire(import.meta.url)('@octokit/webhooks-examples').flatMap(
+      ({ examples }) => examples,
     )
-    // With --parse, a line in an unknown format of time would be refused, or join the line before.
-    const parses = /Apache|Hadoop|Linux|Mac|OpenSSH|OpenStack|Windows|Zookeeper/.test(file)
-    await publishLines(`lines.${place}`, lines, ...(parses ? ['--parse'] : []))
-  }
+    const unit = fc.constantFrom(
+      ...'ab1 0.:="\\/(),-*[]{}\n\t\0é😀\u00a0\u2028…',
+      ' OR ',
+      'level',
+      'msg',
+    )
+    const text = fc.oneof(fc.string({ unit }), fc.string({ unit: 'grapheme' }), fc.lorem())
+    const key = fc.oneof(
+      text,
+      fc.constantFrom('level', 'msg', 'host', 'data', 'attributes', 'v4', '10'),
+    )
+    const values = [
+      text,
+      fc.integer(),
+      fc.double({ noNaN: true }),
+      fc.constantFrom(true, null, 'WARN', 50),
+    ]
+    const count = Math.min(hooks.length, Math.floor(PASTES / 4))
+    const made = fc.sample(fc.object({ key, values, maxDepth: 2 }), {
+      seed: 63,
+      numRuns: PASTES - count,
+    })
+    const payloads = [
+      ...Array.from({ length: count }, (_, at) => hooks[Math.floor((at * hooks.length) / count)]),
+      ...made,
+    ]
+    const events = payloads.map((payload, place) => ({
+      topic: 'json',
+      event_id: `e${place}`,
+      source: place % 2 === 0 ? `web-${place % 7}` : '',
+      timestamp: new Date(Date.now() - place ** 3 * 70).toISOString().replace('.000Z', 'Z'),
+      payload,
+    }))
+    const headers = { 'content-type': 'application/json' }
+    const response = await fetch(`${origin}/publish`, {
+      method: 'POST',
+      headers,
+      body: JSON.stringify(events),
+    })
+    expect(await response.json()).toMatchObject({ accepted: PASTES })
 
-  await pasteRowsOf('lines.*')
-})
-
-test('each row of a JSON payload finds its event', {
-  timeout: WAIT_MS + PASTES * 3_000,
-}, async () => {
-  const hooks = createRequire(import.meta.url)('@octokit/webhooks-examples').flatMap(
-    ({ examples }) => examples,
-  )
-  const unit = fc.constantFrom(
-    ...'ab1 0.:="\\/(),-*[]{}\n\t\0é😀\u00a0\u2028…',
-    ' OR ',
-    'level',
-    'msg',
-  )
-  const text = fc.oneof(fc.string({ unit }), fc.string({ unit: 'grapheme' }), fc.lorem())
-  const key = fc.oneof(
-    text,
-    fc.constantFrom('level', 'msg', 'host', 'data', 'attributes', 'v4', '10'),
-  )
-  const values = [
-    text,
-    fc.integer(),
-    fc.double({ noNaN: true }),
-    fc.constantFrom(true, null, 'WARN', 50),
-  ]
-  const count = Math.min(hooks.length, Math.floor(PASTES / 4))
-  const made = fc.sample(fc.object({ key, values, maxDepth: 2 }), {
-    seed: 63,
-    numRuns: PASTES - count,
-  })
-  const payloads = [
-    ...Array.from({ length: count }, (_, at) => hooks[Math.floor((at * hooks.length) / count)]),
-    ...made,
-  ]
-  const events = payloads.map((payload, place) => ({
-    topic: 'json',
-    event_id: `e${place}`,
-    source: place % 2 === 0 ? `web-${place % 7}` : '',
-    timestamp: new Date(Date.now() - place ** 3 * 70).toISOString().replace('.000Z', 'Z'),
-    payload,
-  }))
-  const headers = { 'content-type': 'application/json' }
-  const response = await fetch(`${origin}/publish`, {
-    method: 'POST',
-    headers,
-    body: JSON.stringify(events),
-  })
-  expect(await response.json()).toMatchObject({ accepted: PASTES })
-
-  await pasteRowsOf('json')
-})
+    await pasteRowsOf('json')
+  },
+)

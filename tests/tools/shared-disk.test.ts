@@ -16,7 +16,7 @@ import { volume } from '../volume.ts'
 import { program } from './programs.ts'
 
 const MIB = 1024 * 1024
-const ROUNDS = volume(2, 20)
+const ROUNDS = volume(1, 20)
 
 program('unshare', 'util-linux')
 

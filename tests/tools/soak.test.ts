@@ -74,22 +74,23 @@ test.for(rowsOf(FINDINGS, ['digest']))(
   },
 )
 
-test('a run under nohup, whose reader has left, still writes its page, in place of an older one', async ({
-  directory: cwd,
-}) => {
-  const page = path.join(cwd, 'soak.html')
-  writeFileSync(page, 'an older result')
-  const given = `--scenario soak --seconds 8 --rate 20 --base-port ${(await leasePorts()).basePort}`
-  const child = spawn(process.execPath, [CHAOS, ...given.split(' ')], { cwd })
+test.runIf(IS_FULL)(
+  'a run under nohup, whose reader has left, still writes its page, in place of an older one',
+  async ({ directory: cwd }) => {
+    const page = path.join(cwd, 'soak.html')
+    writeFileSync(page, 'an older result')
+    const given = `--scenario soak --seconds 8 --rate 20 --base-port ${(await leasePorts()).basePort}`
+    const child = spawn(process.execPath, [CHAOS, ...given.split(' ')], { cwd })
 
-  await once(child.stdout, 'data')
-  expect(readFileSync(page, 'utf8')).toContain('still runs, or was aborted')
-  child.stdout.destroy()
-  child.kill('SIGHUP')
+    await once(child.stdout, 'data')
+    expect(readFileSync(page, 'utf8')).toContain('still runs, or was aborted')
+    child.stdout.destroy()
+    child.kill('SIGHUP')
 
-  expect(await once(child, 'exit')).toEqual([0, null])
-  expect(readFileSync(page, 'utf8')).toContain('not everything was exercised')
-})
+    expect(await once(child, 'exit')).toEqual([0, null])
+    expect(readFileSync(page, 'utf8')).toContain('not everything was exercised')
+  },
+)
 
 test.runIf(IS_FULL)('a planted leak turns it red', async ({ directory: cwd }) => {
   const { code, text } = await soak(cwd, '--seconds 30 --rate 20', 'leak')

@@ -8,7 +8,7 @@ import { expect, onTestFinished } from 'vitest'
 import { type GroupsAnswer, groupsAnswerSchema } from '../../client/contract/api/queue.ts'
 import type { Sekali } from '../../client/sekali.ts'
 import { type Cluster, test } from '../fixture.ts'
-import { volume } from '../volume.ts'
+import { IS_FULL, volume } from '../volume.ts'
 
 const EVENTS = volume(4_000, 100_000)
 const WORKERS = volume(2, 8)
@@ -142,32 +142,33 @@ test('a poison message delays no other, and is done after a mended worker came',
   expect(await results(sekali)).toHaveLength(JOBS)
 }, 300_000)
 
-test('many sources and 64 messages at a time: each source in order, and a stuck one delays no other', async ({
-  cluster,
-  sekali,
-}) => {
-  const SOURCES = JOBS / 10
-  const STUCK = 's7'
-  await publishJobs(sekali, JOBS, (job) => ({ source: `s${job % SOURCES}` }))
-  const seen = new Map<string, number[]>()
-  const { promise: unstuck, resolve: free } = Promise.withResolvers<void>()
-  let others = 0
-  const workers = [0, 1].map(() =>
-    sekali.work('jobs', { order: 'source', concurrency: 32 }, async ({ source, payload }) => {
-      if (source === STUCK) await unstuck
-      else others += 1
-      seen.set(source, [...(seen.get(source) ?? []), payload.job as number])
-    }),
-  )
-  while (others < JOBS - 10) await sleep(POLL_MS)
-  expect(seen.get(STUCK)).toBeUndefined()
-  free()
-  await untilDone(cluster)
-  await Promise.all(workers.map((worker) => worker.stop()))
+test.runIf(IS_FULL)(
+  'many sources and 64 messages at a time: each source in order, and a stuck one delays no other',
+  async ({ cluster, sekali }) => {
+    const SOURCES = JOBS / 10
+    const STUCK = 's7'
+    await publishJobs(sekali, JOBS, (job) => ({ source: `s${job % SOURCES}` }))
+    const seen = new Map<string, number[]>()
+    const { promise: unstuck, resolve: free } = Promise.withResolvers<void>()
+    let others = 0
+    const workers = [0, 1].map(() =>
+      sekali.work('jobs', { order: 'source', concurrency: 32 }, async ({ source, payload }) => {
+        if (source === STUCK) await unstuck
+        else others += 1
+        seen.set(source, [...(seen.get(source) ?? []), payload.job as number])
+      }),
+    )
+    while (others < JOBS - 10) await sleep(POLL_MS)
+    expect(seen.get(STUCK)).toBeUndefined()
+    free()
+    await untilDone(cluster)
+    await Promise.all(workers.map((worker) => worker.stop()))
 
-  expect(seen.size).toBe(SOURCES)
-  for (const jobs of seen.values()) {
-    expect(jobs).toEqual([...jobs].sort((one, other) => one - other))
-    expect(jobs).toHaveLength(10)
-  }
-}, 300_000)
+    expect(seen.size).toBe(SOURCES)
+    for (const jobs of seen.values()) {
+      expect(jobs).toEqual([...jobs].sort((one, other) => one - other))
+      expect(jobs).toHaveLength(10)
+    }
+  },
+  300_000,
+)

@@ -64,14 +64,16 @@ test(`${SCENARIO_SEEDS} seeds of ${SCENARIO_SECONDS} virtual seconds for each of
 
 describe('the zoo', () => {
   // These are caught within a few seeds. `.ci/run --full zoo` hunts all.
-  test.each([
+  const BUGS = [
     'a vote is not saved',
     'a repeated proposal is appended again',
     'redo trusts the applied index of the store instead of the checkpoint',
     'readers pass a writer that waits',
     'the guard of a publish is checked after its events are stored',
     'a delayed message lets its key go on',
-  ])('is caught: %s', async (bug) => {
+  ]
+
+  test.each(volume(BUGS.slice(0, 2), BUGS))('is caught: %s', async (bug) => {
     const plant = ZOO.find((candidate) => candidate.bug === bug)!
 
     const { failure } = await hunt(plant, 40, SECONDS)

@@ -3,7 +3,7 @@
 
 import { expect, test, vi } from 'vitest'
 import { directoryOfFile } from '../../fixture.ts'
-import { volume } from '../../volume.ts'
+import { IS_FULL, volume } from '../../volume.ts'
 import { program } from '../programs.ts'
 import { KINDS, MODES, prepare } from './run.ts'
 
@@ -33,12 +33,15 @@ const SWALLOWED_CHECKPOINT = [
   { file: 'node/machine/images.ts', find: '|| this.#lacksChanges', put: '' },
 ]
 
-test('a planted bug is caught: a checkpoint fails, and the next one lacks its changes', async () => {
-  const planted = await prepare(directory, SWALLOWED_CHECKPOINT)
+test.runIf(IS_FULL)(
+  'a planted bug is caught: a checkpoint fails, and the next one lacks its changes',
+  async () => {
+    const planted = await prepare(directory, SWALLOWED_CHECKPOINT)
 
-  const hunt = async () => {
-    for (let at = 1; at <= calls[1]; at++) await planted({ kind: KINDS[1], at, mode: 'once' })
-  }
+    const hunt = async () => {
+      for (let at = 1; at <= calls[1]; at++) await planted({ kind: KINDS[1], at, mode: 'once' })
+    }
 
-  await expect(hunt()).rejects.toThrow(/does not hold it/)
-})
+    await expect(hunt()).rejects.toThrow(/does not hold it/)
+  },
+)

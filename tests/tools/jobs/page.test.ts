@@ -11,7 +11,7 @@ import { hashToken } from '../../../node/access/access.ts'
 import { test } from '../../fixture.ts'
 import { program as printed, ROOT } from '../../processes/docs/pages.ts'
 import { nodeOf } from '../../processes/last-copy.ts'
-import { IS_FULL, volume } from '../../volume.ts'
+import { IS_FULL } from '../../volume.ts'
 import { launchBrowser, openTab } from '../browser.ts'
 import { checkLooks } from '../looks.ts'
 
@@ -135,19 +135,19 @@ test(
   },
 )
 
-test(
+test.runIf(IS_FULL)(
   'many dead messages are grouped, texts stay text, and a button for many asks first',
   LONG,
   async ({ newCluster }) => {
     const cluster = await newCluster({ count: 1 })
-    const length = volume(1_200, 100_000)
+    const length = 100_000
     const count = length.toLocaleString('en')
     const figures = await kill(cluster, [
       HOSTILE,
       ...Array.from({ length }, (_, number) => `no customer ${number}`),
     ])
     const sekali = cluster.client()
-    for (let number = 1; number < volume(60, 1_000); number++) {
+    for (let number = 1; number < 1_000; number++) {
       await sekali.queue.group(`tenant.${number}`, HOSTILE).setUp()
       await sekali.publish({ topic: `tenant.${number}` })
     }
@@ -165,7 +165,7 @@ test(
         )
       ).jsonValue()
       console.log(`/jobs${query} has its first rows after ${Math.round(shownMs)} ms`)
-      if (IS_FULL) expect.soft(shownMs).toBeLessThan(1_000)
+      expect.soft(shownMs).toBeLessThan(1_000)
       await sees(page, HOSTILE)
       if (query !== '') continue
       await page.locator('#filter').fill('tenant.59')

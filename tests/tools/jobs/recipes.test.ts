@@ -8,6 +8,7 @@ import { clusterOfFile, directoryOfFile, test } from '../../fixture.ts'
 import { restored } from '../../node/restore/tools.ts'
 import { idsIn } from '../../node/retention/tools.ts'
 import { program as printed, ROOT } from '../../processes/docs/pages.ts'
+import { IS_FULL } from '../../volume.ts'
 import { program } from '../programs.ts'
 
 const cluster = await clusterOfFile({ count: 1 })
@@ -63,7 +64,7 @@ test('the copy of rclone restores, and only a complete run keeps the alert quiet
   expect((await shell('promtool test rules rules.test.yml')).stdout).toContain('SUCCESS')
 })
 
-test('the fixture gives pytest a node', { timeout: 300_000 }, async () => {
+test.runIf(IS_FULL)('the fixture gives pytest a node', { timeout: 300_000 }, async () => {
   for (const name of ['conftest.py', 'test_reminder.py']) write(name)
 
   const { stdout } = await shell(

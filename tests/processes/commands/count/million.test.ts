@@ -2,11 +2,13 @@
 
 import { expect } from 'vitest'
 import { test } from '../../../fixture.ts'
+import { volume } from '../../../volume.ts'
 
-const [VALUES, BATCH] = [1_000_000, 10_000]
+const VALUES = volume(50_000, 1_000_000)
+const BATCH = 10_000
 const RANGE = 'since=2000-01-01T00:00:00Z&until=2100-01-01T00:00:00Z'
 
-test('a million values give a small result, which says that it is cut', {
+test(`${VALUES} values give a small result, which says that it is cut`, {
   timeout: 300_000,
 }, async ({ newCluster }) => {
   const cluster = await newCluster({ count: 1, env: { NODE_OPTIONS: '--max-old-space-size=128' } })
@@ -35,7 +37,7 @@ test('a million values give a small result, which says that it is cut', {
   expect(rest).toMatchObject({
     count: VALUES,
     cut: true,
-    other: { count: 998_000, sum: 1_996_000 },
+    other: { count: VALUES - 2_000, sum: 2 * (VALUES - 2_000) },
   })
   expect(cluster.pid('n1')).toBe(pid)
 })

@@ -14,6 +14,7 @@ import { leasePorts } from '../../../../cluster/local/ports.ts'
 import { runDriver } from '../../../../cluster/verify/bench/driver-run.ts'
 import type { Report, Run } from '../../../../cluster/verify/bench/results.ts'
 import { driver as nats } from '../../../tools/nats/driver.mjs'
+import { IS_FULL } from '../../../volume.ts'
 
 const BENCH = path.join(import.meta.dirname, '../../../../cluster/commands/bench.ts')
 const STUB_DRIVER = path.join(
@@ -78,18 +79,21 @@ test('measures, checks every acknowledgement, compares with another system, and 
   expect(readdirSync(directory)).toEqual(['bench.json'])
 })
 
-test('a node that forgets one event is found out, and the data are kept', async () => {
-  const data = path.join(directory, 'kept')
+test.runIf(IS_FULL)(
+  'a node that forgets one event is found out, and the data are kept',
+  async () => {
+    const data = path.join(directory, 'kept')
 
-  const { code, text } = await bench(
-    ...['--mode', 'sdk', '--entry', FORGETFUL_NODE, '--node-env', 'FSYNC=off', '--data', data],
-  )
+    const { code, text } = await bench(
+      ...['--mode', 'sdk', '--entry', FORGETFUL_NODE, '--node-env', 'FSYNC=off', '--data', data],
+    )
 
-  expect(text).toMatch(/FAULT sdk 1: n2 lacks \w+\/[-\w]+, acknowledged at position 7$/m)
-  expect(text).toMatch(/sdk \(fsync off\)/)
-  expect(code).toBe(1)
-  expect(existsSync(path.join(data, 'sdk-1-sekali', 'n2'))).toBe(true)
-})
+    expect(text).toMatch(/FAULT sdk 1: n2 lacks \w+\/[-\w]+, acknowledged at position 7$/m)
+    expect(text).toMatch(/sdk \(fsync off\)/)
+    expect(code).toBe(1)
+    expect(existsSync(path.join(data, 'sdk-1-sekali', 'n2'))).toBe(true)
+  },
+)
 
 test('if a node does not start, its log is kept', async () => {
   const { code, text } = await bench('--mode', 'single', '--node-env', 'PEERS=nonsense')
