@@ -43,3 +43,12 @@ test.for(rowsOf(WAYS, ['lines']))(
     await expect(run('5000')).rejects.toThrow('has 6000 lines instead of 5000')
   },
 )
+
+test.runIf(IS_FULL)('it measures a start after a kill, and a purge', async ({ directory }) => {
+  const options = ['--data', directory, '--lines', '20000', '--upkeep']
+
+  const { stdout } = await promisify(execFile)(process.execPath, [MAIN, ...options])
+
+  expect(stdout).toMatch(/^seconds from the start to a stored line +\d/m)
+  expect(stdout).toMatch(/^lines purged, with their ids +2\d,\d00$/m)
+})

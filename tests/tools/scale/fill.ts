@@ -31,7 +31,7 @@ export async function fill(store, shape, lines) {
   return steps
 }
 
-async function stepOf(store, send, shouldRest) {
+export async function stepOf(store, work, shouldRest) {
   const { pid, files } = store
   const before = { cpuSeconds: usageOf(pid).cpuSeconds, writtenBytes: writtenBytesOf(pid) }
   const startMs = performance.now()
@@ -39,7 +39,7 @@ async function stepOf(store, send, shouldRest) {
   const sampling = setInterval(() => {
     memoryBytes = Math.max(memoryBytes, anonymousBytesOf(pid))
   }, 1_000)
-  await send()
+  await work()
   const seconds = (performance.now() - startMs) / 1_000
   if (shouldRest) await rest(store)
   clearInterval(sampling)
@@ -52,7 +52,7 @@ async function stepOf(store, send, shouldRest) {
   }
 }
 
-export const writtenBytesOf = (pid) =>
+const writtenBytesOf = (pid) =>
   Number(/^write_bytes: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))[1])
 
 export async function rest(store) {

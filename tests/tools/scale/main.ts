@@ -12,12 +12,14 @@ import * as platform from './platform.ts'
 import * as shop from './shop.ts'
 import { REQUEST_LINES } from './shop.ts'
 import { startSekali, startVictoriaLogs } from './stores.ts'
+import { purgeOfDay, startAfterKill } from './upkeep.ts'
 import { WAYS } from './ways.ts'
 
 const SHAPES = { shop, platform }
 const USAGE = `usage: npx node tests/tools/scale/main.ts --data DIR [--lines 32000000] [--victoria-logs PROGRAM]
-  [--shape shop|platform] [--way ${Object.keys(WAYS).join('|')}]
-DIR is kept. The next run continues where this one ended, also up to more --lines.`
+  [--shape shop|platform] [--way ${Object.keys(WAYS).join('|')}] [--upkeep]
+DIR is kept. The next run continues where this one ended, also up to more --lines.
+--upkeep ends with a kill -9 and the purge of the oldest day. After that, DIR is of no use for another run.`
 const RUNS = 5
 
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(130))
@@ -39,17 +41,32 @@ function optionsOf() {
     way: text,
     shape: text,
     'victoria-logs': text,
+    upkeep: { type: 'boolean' },
     help: { type: 'boolean' },
   }
-  const { data, way = 'lines', shape = 'shop', help, ...rest } = parseArgs({ options }).values
+  const {
+    data,
+    way = 'lines',
+    shape = 'shop',
+    help,
+    upkeep,
+    ...rest
+  } = parseArgs({ options }).values
   if (help || !data || !Object.hasOwn(WAYS, way) || !Object.hasOwn(SHAPES, shape))
     throw new Error(USAGE)
   const lines = wholeNumber('--lines', rest.lines ?? '32000000', { min: 5_000, max: 2e9 })
   if (lines % REQUEST_LINES !== 0) throw new Error(`--lines must be a multiple of ${REQUEST_LINES}`)
-  return { data: path.resolve(data), way, shape: SHAPES[shape], lines, peer: rest['victoria-logs'] }
+  return {
+    data: path.resolve(data),
+    way,
+    shape: SHAPES[shape],
+    lines,
+    upkeep,
+    peer: rest['victoria-logs'],
+  }
 }
 
-async function main({ data, way, shape, lines, peer }) {
+async function main({ data, way, shape, lines, upkeep, peer }) {
   mkdirSync(data, { recursive: true })
   stores.set('sekali', await startSekali(path.join(data, way), way))
   if (peer)
@@ -65,6 +82,13 @@ async function main({ data, way, shape, lines, peer }) {
   const rows = [['median ms (first run)', ...stores.keys()]]
   for (const question of shape.questionsFor(lines)) rows.push(await timesOf(question))
   console.log(table(rows))
+  if (!upkeep) return
+  print(await startAfterKill(stores.get('sekali'), shape, lines))
+  print(await purgeOfDay(stores.get('sekali')))
+}
+
+function print(figures) {
+  console.log(table(Object.entries(figures).map(([what, n]) => [what, figure(n)])))
 }
 
 /** The stores take turns, so that a slow minute of the machine slows both. */

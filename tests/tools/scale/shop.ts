@@ -4,7 +4,7 @@
 import { seededRandom } from '../../../cluster/commands/publish/synthetic.ts'
 
 export const REQUEST_LINES = 500
-const DAY_LINES = 8_640_000
+export const DAY_LINES = 8_640_000
 const LINES_PER_REQUEST_ID = 4
 const USERS = 200_000
 const BACKENDS = ['basket', 'stock', 'accounts', 'catalog', 'payments']

@@ -34,16 +34,23 @@ export async function startSekali(directory, way) {
     basePort: (await leasePorts()).basePort,
   })
   cluster.startAll()
-  const id = await cluster.waitForAll()
+  const id = await cluster.waitForAll(START_MS_MAX)
   const url = cluster.url(id)
   const client = new Sekali({ nodes: url })
   const count = async (query) => total((await client.count(query)).groups)
+  const hasMetric = async (line) => (await get(`${url}/metrics`)).includes(`\nsekali_${line}\n`)
   return {
-    pid: cluster.pid(id),
+    client,
+    get pid() {
+      return cluster.pid(id)
+    },
+    kill: () => cluster.kill(id),
+    start: () => cluster.start(id) && cluster.waitForAll(START_MS_MAX),
     files: path.join(dataDir.nodeDir(id), 'state'),
     journal: path.join(directory, 'steps.jsonl'),
     fill: (shape, from, to) => WAYS[way](url, shape, from, to, directory),
-    isPacked: async () => /^sekali_pack_pending_blocks 0$/m.test(await get(`${url}/metrics`)),
+    isPacked: () => hasMetric('pack_pending_blocks 0'),
+    isPurged: () => hasMetric('background_backlog_events{task="purge"} 0'),
     stored: () => count({}),
     find: async (q) => (await Array.fromAsync(client.events({ q }))).length,
     chart: (day, q) => count({ ...day, ...(q && { q }), by: 'level', stepMs: HOUR_MS }),
