@@ -66,8 +66,9 @@ export async function openBackground(
   const watch = await watchDirectory(directories.log, around.onFatal)
   defer(() => clearInterval(watch))
   const checkpoint = () => replica.checkpoint()
-  const jobs = [upkeep, ...jobsOf({ ...shared, checkpoint, disk: disk.reserve, pendingBytes })]
   const lastPosition = (): number => machine.stats().lastPosition
+  const options = { ...shared, checkpoint, disk: disk.reserve, pendingBytes, lastPosition }
+  const jobs = [upkeep, ...jobsOf(options)]
   const scheduler = new Scheduler(jobs, { load, lastPosition, monotonicMs, after: afterRealTime })
   defer(() => scheduler.stop())
   backend.throttle.ownPressure = () => scheduler.pressure

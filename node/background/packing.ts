@@ -22,6 +22,7 @@ const PENDING_BYTES_MAX = 16 * 1024 * 1024
 export interface PackingOptions extends JobSurroundings {
   readonly machine: Pick<Maintenance, 'pack' | 'packing' | 'packBacklog'>
   readonly load: Pick<Load, 'isBusy'>
+  readonly lastPosition: () => number
   /** Of the requests and unsent responses that this node holds. */
   readonly pendingBytes: () => number
   readonly disk: Pick<DiskReserve, 'bytes' | 'freeBytes' | 'isLow' | 'isPacking'>
@@ -32,18 +33,18 @@ export class Packing implements Job {
   readonly #options: PackingOptions
   #startMs = 0
   /** When it last had nothing to do. */
-  #doneMs: number
+  #done: { readonly atMs: number; readonly position: number }
   #compactedMs = Number.NEGATIVE_INFINITY
 
   constructor(options: PackingOptions) {
     this.health = new JobHealth('pack', STALLED_AFTER_MS, options)
     this.#options = options
-    this.#doneMs = options.monotonicMs()
+    this.#done = this.#now()
   }
 
   offer(): Offer {
     const { machine, pendingBytes } = this.#options
-    const deadlineMs = this.#doneMs + DUE_WITHIN_MS
+    const deadlineMs = this.#done.atMs + DUE_WITHIN_MS
     // Only up to the deadline: slow clients can hold the memory for hours.
     const yields = pendingBytes() > PENDING_BYTES_MAX && !this.#isTight
     const backlog = this.#mayGrow ? machine.packBacklog() : undefined
@@ -53,9 +54,15 @@ export class Packing implements Job {
 
   /** Waiting also saves work: the columns of a few blocks are provisional, and are built twice. */
   #burstEndMs(backlog: number): number {
-    const burstMs = backlog / BURST.eventsPerMs
+    const { lastPosition, load } = this.#options
+    // The backlog cannot tell the rate: it lacks the newest one or two blocks.
+    const burstMs = (lastPosition() - this.#done.position) / BURST.eventsPerMs
     const isBurst = burstMs > LOOK_EVERY_MS && backlog <= BURST.eventsMax
-    return isBurst && this.#options.load.isBusy && !this.#isTight ? this.#doneMs + burstMs : 0
+    return isBurst && load.isBusy && !this.#isTight ? this.#done.atMs + burstMs : 0
+  }
+
+  #now(): { atMs: number; position: number } {
+    return { atMs: this.#options.monotonicMs(), position: this.#options.lastPosition() }
   }
 
   async step(): Promise<void> {
@@ -65,8 +72,8 @@ export class Packing implements Job {
     const mayCompact = isAtRest && startMs - this.#compactedMs >= SMALL_COMPACTION_EVERY_MS
     const hasWorked = disk.freeBytes >= PACKING_STEP_BYTES && (await this.#pack(mayCompact))
     if (hasWorked && mayCompact) this.#compactedMs = startMs
-    if (!hasWorked || machine.packing().pendingBlocks === 0) this.#doneMs = monotonicMs()
-    if (!hasWorked) this.#startMs = this.#doneMs + LOOK_EVERY_MS
+    if (!hasWorked || machine.packing().pendingBlocks === 0) this.#done = this.#now()
+    if (!hasWorked) this.#startMs = this.#done.atMs + LOOK_EVERY_MS
     this.health.advanced()
   }
 

@@ -15,6 +15,7 @@ async function dutyOf({
   heldAt = (_ms) => 0,
   calls = [],
   pendingAt = (_ms) => 100,
+  eventsPerMs = 0,
   runMs = RUN_MS,
 }) {
   const clock = new Clock()
@@ -33,6 +34,7 @@ async function dutyOf({
     },
     pendingBytes: () => heldAt(clock.nowMs),
     load: { isBusy },
+    lastPosition: () => eventsPerMs * clock.nowMs,
     disk: { bytes: RESERVE, freeBytes, isLow: freeBytes < RESERVE },
     monotonicMs: clock.monotonicMs,
     log: { error: expect.fail },
@@ -46,16 +48,18 @@ test('an idle node packs without a pause', async () => {
 })
 
 test('beside clients, it takes no time from a burst, but some from lasting load', async () => {
-  expect(await dutyOf({ runMs: 14_000 })).toBe(0)
-  expect(await dutyOf({})).toBeGreaterThan(0.2)
+  const burst = { eventsPerMs: 1.1, pendingAt: (ms) => Math.floor((1.1 * ms) / 1_024) }
+
+  expect(await dutyOf({ ...burst, runMs: 14_000 })).toBe(0)
+  expect(await dutyOf(burst)).toBeGreaterThan(0.2)
 })
 
 test.each([
-  ['slow publishes', { pendingAt: () => 2 }],
+  ['slow publishes', { eventsPerMs: 0.9 }],
   ['a burst on a tight disk', { freeBytes: RESERVE }],
   ['more than a million events', { pendingAt: () => 1_000 }],
 ])('it does not wait for the end of %s', async (_, given) => {
-  expect(await dutyOf({ ...given, runMs: 14_000 })).toBeGreaterThan(0.04)
+  expect(await dutyOf({ eventsPerMs: 5, ...given, runMs: 14_000 })).toBeGreaterThan(0.04)
 })
 
 test('a backlog that keeps growing gets most of the time', async () => {
