@@ -98,3 +98,11 @@ const FREED_BYTES_MIN = 1024 * 1024
 export function free({ buffer }: Uint8Array): void {
   if (buffer.byteLength >= FREED_BYTES_MIN) (buffer as ArrayBuffer).transfer(0)
 }
+
+/**
+ * V8 optimizes code on the assumption that no buffer is ever detached, and discards all that code when a thread
+ * first frees or moves one. Called at the start of a thread, this spares it a second warm-up under load.
+ */
+export function expectDetachedBuffers(): void {
+  new ArrayBuffer(1).transfer(0)
+}

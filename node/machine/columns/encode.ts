@@ -33,7 +33,9 @@ interface Draft extends LaidOut {
   paths: Int32Array | null
 }
 
+/** Kept for all segments: for their memory, and so that V8 keeps the code that it has optimized for them. */
 let sets: ByKind<TokenSet> | undefined
+let keptTokenizer: Tokenizer | undefined
 
 export function encodeColumns(
   cells: Cells,
@@ -86,7 +88,8 @@ function draftsOf(cells: Cells, writer: Writer): Draft[] {
   }
   const { words, ids, paths } = sets
   const { bytes, starts, columns } = cells
-  const tokenizer = new Tokenizer(sets)
+  keptTokenizer ??= new Tokenizer(sets)
+  const tokenizer = keptTokenizer
   const isBlind = (column: number): boolean =>
     ['id', 'opaque'].includes(columns[column]!.kind) || isEcho(columns[column]!)
   return pagesOf(cells, isBlind).map((page, place) => {

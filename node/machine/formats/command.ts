@@ -161,6 +161,9 @@ export function receivedAtMsOf(command: Uint8Array): number {
 }
 
 export class EventCursor {
+  /** If a full collection finds no instance, V8 drops its shape, and with it the optimized code of all loops over events. */
+  static readonly keptAlive = new EventCursor(new Uint8Array(), 0, 0)
+
   readonly bytes: Uint8Array
   readonly count: number
   /** The number of the event in the list, from 1. Deleted events count, but next() leaves them out. */
