@@ -15,7 +15,7 @@ import {
   restartWithNodeFlags,
 } from './node-flags.mjs'
 import { IS_WINDOWS, notOnWindows } from './node-version.mjs'
-import { IS_CLONE, orExplain, programFile, setUp } from './setup.mjs'
+import { orExplain, programFile, setUp } from './setup.mjs'
 
 /** These run or control nodes, or write a backup. All other commands are only clients. */
 const NOT_ON_WINDOWS = ['start', 'node', 'kill', 'restart', 'backup', 'chaos', 'bench']
@@ -53,7 +53,7 @@ if (name === undefined || name === '--help' || name === '-h' || name === 'help')
     if (name === 'node') {
       const { endWithStarter } = await load('cluster/commands/common/starter')
       endWithStarter()
-      await (runsNode && IS_CLONE ? loadBundledNode() : load('node/main'))
+      await load('node/main')
     } else {
       process.argv.splice(2, 1)
       await load(`cluster/commands/${name}`)
@@ -72,11 +72,6 @@ function withHelpAsOption(words) {
 
 function load(program) {
   return import(pathToFileURL(programFile(program)).href)
-}
-
-async function loadBundledNode() {
-  const { nodeProgram } = await load('cluster/local/node-program')
-  await import(pathToFileURL(nodeProgram()).href)
 }
 
 function usage() {

@@ -14,7 +14,7 @@ import { IS_WINDOWS, isNewEnough, notOnWindows, TOO_OLD } from './node-version.m
 export const ROOT = path.dirname(path.dirname(fileURLToPath(import.meta.url)))
 
 /** A clone has TypeScript, and the npm package has JavaScript in dist/sekali. */
-export const IS_CLONE = existsSync(path.join(ROOT, 'cluster', 'commands', 'start.ts'))
+const IS_CLONE = existsSync(path.join(ROOT, 'cluster', 'commands', 'start.ts'))
 const BUILT = path.join(ROOT, 'dist', 'sekali')
 
 /** Where a program of ours is. `name`: for example `cluster/commands/start`. */
