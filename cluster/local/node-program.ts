@@ -38,10 +38,12 @@ function build(directory: string): void {
 }
 
 export function digestOfSources(root = ROOT): string {
-  const digest = createHash('sha256')
+  // A build finds pages and package.json by their absolute paths, so a moved clone needs a new one.
+  const digest = createHash('sha256').update(root)
   const sources = ['raft', 'node', 'client'].flatMap((folder) =>
     readdirSync(path.join(root, folder), { recursive: true, encoding: 'utf8' })
-      .filter((file) => /\.(?:ts|mjs)$/.test(file))
+      // Emacs locks a file with a dangling link whose name begins with a dot.
+      .filter((file) => /\.(?:ts|mjs)$/.test(file) && !path.basename(file).startsWith('.'))
       .map((file) => path.join(folder, file)),
   )
   for (const file of [...sources.sort(), 'cluster/packaging/bundle.ts', 'package-lock.json']) {

@@ -6,6 +6,7 @@ import {
   mkdirSync,
   mkdtempSync,
   readdirSync,
+  renameSync,
   rmSync,
   symlinkSync,
   writeFileSync,
@@ -66,16 +67,33 @@ test('a build that vanishes meanwhile, or a plain file, does not stop the deleti
   expect(readdirSync(builds)).toEqual(['.DS_Store', 'listed'])
 })
 
-test('a change of a JavaScript module of the contract needs a new build', () => {
+function emptyClone() {
   const root = mkdtempSync(path.join(tmpdir(), 'sekali-sources-'))
   onTestFinished(() => rmSync(root, { recursive: true, force: true }))
   for (const folder of ['raft', 'node', 'client', 'cluster/packaging'])
     mkdirSync(path.join(root, folder), { recursive: true })
   for (const file of ['client/query.mjs', 'cluster/packaging/bundle.ts', 'package-lock.json'])
     writeFileSync(path.join(root, file), '')
+  return root
+}
+
+test('a change of a JavaScript module of the contract needs a new build', () => {
+  const root = emptyClone()
   const before = digestOfSources(root)
 
   writeFileSync(path.join(root, 'client/query.mjs'), 'export {}')
 
   expect(digestOfSources(root)).not.toBe(before)
+})
+
+test('a clone that is moved needs a new build, but the lock of an editor does not', () => {
+  const root = emptyClone()
+  const before = digestOfSources(root)
+
+  symlinkSync('ayu@host.123', path.join(root, 'node/.#main.ts'))
+  expect(digestOfSources(root)).toBe(before)
+  renameSync(root, `${root}-moved`)
+  onTestFinished(() => rmSync(`${root}-moved`, { recursive: true }))
+
+  expect(digestOfSources(`${root}-moved`)).not.toBe(before)
 })
