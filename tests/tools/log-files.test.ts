@@ -9,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
 import { seededRandom } from '../../cluster/commands/publish/synthetic.ts'
 import { clusterOfFile, directoryOfFile } from '../fixture.ts'
-import { IS_FULL, volume } from '../volume.ts'
+import { volume } from '../volume.ts'
 
 const ROOT = path.join(import.meta.dirname, '../..')
 const KILLS = volume(4, 20)
@@ -89,31 +89,28 @@ test('the last record of a silent pipe is sent', async () => {
   expect(await linesIn('pipe')).toEqual(['2026-03-04T10:00:00Z ERROR a\n\tat b', '\tat c'])
 })
 
-test.runIf(IS_FULL)(
-  'a follower outlasts an outage that is longer than the usual deadline',
-  async () => {
-    const file = path.join(directory, 'outage.log')
-    writeFileSync(file, 'a\n')
-    const { child, ended } = start('publish', '--lines', file, '--topic', 'outage', '--follow')
-    await expect.poll(() => linesIn('outage')).toEqual(['a'])
+test('a follower outlasts an outage that is longer than the usual deadline', async () => {
+  const file = path.join(directory, 'outage.log')
+  writeFileSync(file, 'a\n')
+  const { child, ended } = start('publish', '--lines', file, '--topic', 'outage', '--follow')
+  await expect.poll(() => linesIn('outage')).toEqual(['a'])
 
-    await cluster.kill('n1')
-    appendFileSync(file, 'b\n')
-    // It reports its progress every five seconds.
-    let progress = ''
-    child.stderr.on('data', (text) => (progress += text))
-    await expect
-      .poll(() => progress.match(/retries/g)?.length ?? 0, { timeout: 60_000 })
-      .toBeGreaterThan(7)
-    cluster.startAll()
-    await cluster.waitForAll()
-    appendFileSync(file, 'c\n')
+  await cluster.kill('n1')
+  appendFileSync(file, 'b\n')
+  // It reports its progress every five seconds.
+  let progress = ''
+  child.stderr.on('data', (text) => (progress += text))
+  await expect
+    .poll(() => progress.match(/retries/g)?.length ?? 0, { timeout: 60_000 })
+    .toBeGreaterThan(7)
+  cluster.startAll()
+  await cluster.waitForAll()
+  appendFileSync(file, 'c\n')
 
-    await expect.poll(() => linesIn('outage'), { timeout: 20_000 }).toEqual(['a', 'b', 'c'])
-    child.kill('SIGTERM')
-    expect((await ended).code).toBe(0)
-  },
-)
+  await expect.poll(() => linesIn('outage'), { timeout: 20_000 }).toEqual(['a', 'b', 'c'])
+  child.kill('SIGTERM')
+  expect((await ended).code).toBe(0)
+})
 
 test(`a file is written and rotated while its follower is killed at least ${KILLS} times: each line is in one event`, async () => {
   const random = seededRandom(1)

@@ -58,7 +58,7 @@ const SERVICES = {
   python: inPython,
 }
 
-test.each(rowsOf(SERVICES, ['node-protobuf']))(
+test.each(rowsOf(SERVICES, ['node-protobuf', 'python']))(
   '%s: each line is stored once',
   async (name, service) => {
     const { command, env } = await service()

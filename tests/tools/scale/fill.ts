@@ -19,7 +19,7 @@ export async function fill(store, shape, lines) {
   let from = steps.at(-1)?.to ?? 0
   if (from > 0) await rest(store)
   while (from < lines) {
-    const to = Math.min(lines, from + STEP_LINES)
+    const to = Math.min(lines, from - (from % STEP_LINES) + STEP_LINES)
     // Otherwise, the compression of one end's lines would count for their neighbours.
     const shouldRest = [END_LINES, lines - END_LINES, lines].includes(to)
     const step = await stepOf(store, () => store.fill(shape, from, to), shouldRest)
@@ -69,24 +69,24 @@ export async function rest(store) {
 export function costsOf(steps) {
   const lines = steps.at(-1).to
   const columns = { 'all lines': steps }
-  if (lines >= 2 * END_LINES) {
+  if (lines >= 2 * END_LINES && lines % STEP_LINES === 0) {
     columns['the first 5 million'] = steps.filter(({ to }) => to <= END_LINES)
     columns['the last 5 million'] = steps.filter(({ to }) => to > lines - END_LINES)
   }
-  const costs = Object.values(columns).map(figuresOf)
+  const costs = Object.values(columns).map((some) => figuresOf(some, steps))
   const rows = Object.keys(costs[0]).map((name) => [name, ...costs.map((of) => figure(of[name]))])
   return table([['', ...Object.keys(columns)], ...rows])
 }
 
-function figuresOf(steps) {
+function figuresOf(steps, all) {
   const sum = (name) => steps.reduce((total, step) => total + step[name], 0)
   const lines = sum('to') - sum('from')
-  const { storedBytes, to } = steps.at(-1)
+  const storedBefore = all.find(({ to }) => to === steps[0].from)?.storedBytes ?? 0
   return {
     'lines a second': lines / sum('seconds'),
     'µs of CPU time for a line': (1e6 * sum('cpuSeconds')) / lines,
     'bytes written for a line': sum('writtenBytes') / lines,
-    'bytes stored for a line': storedBytes / to,
+    'bytes stored for a line': (steps.at(-1).storedBytes - storedBefore) / lines,
     'MB of anonymous memory at most': Math.max(...steps.map((step) => step.memoryBytes)) / 1e6,
   }
 }
