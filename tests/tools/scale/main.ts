@@ -18,7 +18,7 @@ import { WAYS } from './ways.ts'
 const SHAPES = { shop, platform }
 const USAGE = `usage: npx node tests/tools/scale/main.ts --data DIR [--lines 32000000] [--victoria-logs PROGRAM]
   [--shape shop|platform] [--way ${Object.keys(WAYS).join('|')}] [--upkeep]
-DIR is kept. The next run continues where this one ended, also up to more --lines.
+DIR is kept. The next run continues where this one ended, also up to more --lines. Only sekali's fill may be interrupted.
 --upkeep ends with a kill -9 and the purge of the oldest day. After that, DIR is of no use for another run.`
 const RUNS = 5
 
@@ -56,6 +56,7 @@ function optionsOf() {
     throw new Error(USAGE)
   const lines = wholeNumber('--lines', rest.lines ?? '32000000', { min: 5_000, max: 2e9 })
   if (lines % REQUEST_LINES !== 0) throw new Error(`--lines must be a multiple of ${REQUEST_LINES}`)
+  if (upkeep && way !== 'lines') throw new Error('--upkeep needs --way lines')
   return {
     data: path.resolve(data),
     way,
