@@ -43,8 +43,12 @@ export function startBackground(id: string, logs: Logs, group: Group, life: Life
   const { machine, backend, replica } = group
   const monotonicMs = () => world.nowMs
   const load = new Load(machine, monotonicMs)
+  const lastPosition = () => machine.stats().lastPosition
   const jobs = jobsOf({
-    ...{ load, monotonicMs, machine: machine.maintenance },
+    load,
+    monotonicMs,
+    lastPosition,
+    machine: machine.maintenance,
     log: { error: (_, facts) => world.fail(new Error(JSON.stringify(facts))) },
     checkpoint: () => replica.checkpoint(),
     pendingBytes: () => 0,
@@ -65,7 +69,6 @@ export function startBackground(id: string, logs: Logs, group: Group, life: Life
       isCancelled = true
     }
   }
-  const lastPosition = () => machine.stats().lastPosition
   const scheduler = new Scheduler(jobs, {
     load,
     lastPosition,
