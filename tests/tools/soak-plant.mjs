@@ -1,4 +1,4 @@
-// Loaded into each process of a soak. It gives n1 the bug that PLANTED names.
+// Loaded into each process of a soak. It gives n1 the bug that PLANTED names, or all nodes, or the shipper.
 
 import { openSync } from 'node:fs'
 import { Server } from 'node:https'
@@ -31,4 +31,11 @@ function respondTo(path, body = '{}') {
   }
 }
 
-if (isMainThread && process.env.NODE_ID === 'n1') PLANTS[process.env.PLANTED]?.()
+const { NODE_ID, PLANTED } = process.env
+if (isMainThread && NODE_ID === 'n1') PLANTS[PLANTED]?.()
+// One wrong clock would change nothing.
+if (PLANTED === 'schedule' && NODE_ID !== undefined) {
+  const { now } = Date
+  Date.now = () => now() + 2_000
+}
+if (PLANTED === 'ship' && process.argv[1]?.endsWith('ship.ts')) process.argv.push('--rate', '0.01')

@@ -38,6 +38,9 @@ test.runIf(IS_FULL)(
       'counts',
       'scrapes',
       'webhooks',
+      'scheduled jobs',
+      'lines written',
+      'kills of the shipper',
       'comparisons',
       'writes',
     ])
@@ -62,6 +65,8 @@ const FINDINGS = {
   erasure: /^FOUND .* n1 shows the erased mark_secrets_\d+_ by its id/m,
   scrape: /^FOUND .* a scrape: n\d counts \d+ of /m,
   digest: /^FOUND .* the digests at index \d+ differ/m,
+  schedule: /^FOUND .* the job mark_orders_\d+_ was delivered \d+ ms early/m,
+  ship: /^FOUND .* event \d+ of ship has not reached/m,
 }
 
 test.for(rowsOf(FINDINGS, ['digest']))(

@@ -13,7 +13,7 @@ import { topicOf } from './flows.ts'
 
 export const WEBHOOK_SECRET = `whsec_${randomBytes(24).toString('base64')}`
 
-/** Makes all clients of this process use them. Returns the settings of the nodes. */
+/** Makes all clients of this process and of its children use them. Returns the settings of the nodes. */
 export function issueCredentials(directory: string): NodeEnv {
   mkdirSync(directory, { recursive: true, mode: 0o700 })
   const fileOf = (name: string, content = ''): string => {
@@ -35,6 +35,7 @@ export function issueCredentials(directory: string): NodeEnv {
   }
   certify(env.TLS_CERT_FILE, env.TLS_KEY_FILE)
   setDefaultCACertificates([readFileSync(env.TLS_CERT_FILE)])
+  process.env.NODE_EXTRA_CA_CERTS = env.TLS_CERT_FILE
   process.env.SEKALI_TOKEN = token
   return env
 }

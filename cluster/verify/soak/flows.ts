@@ -1,9 +1,10 @@
 // Each sender numbers its events. So a reader can prove in bounded memory that it got each of them once.
 
+import { hash } from 'node:crypto'
 import type { StoredEvent } from '../../../client/contract/api/event.ts'
 
 /** `kept` never expires. `results` has the numbers of `orders`, whose workers store them. */
-const FLOWS = ['orders', 'otlp', 'loki', 'hooks', 'kept', 'results'] as const
+const FLOWS = ['orders', 'otlp', 'loki', 'ship', 'hooks', 'kept', 'results'] as const
 export type Flow = (typeof FLOWS)[number]
 
 /** For each flow, all numbers below this one were acknowledged. */
@@ -14,6 +15,12 @@ type Marked = Flow | 'secrets' | 'expiring'
 export const topicOf = (flow: Marked): string => `soak.${flow}`
 /** No mark is part of another one. */
 export const markOf = (flow: Marked, number: number): string => `mark_${flow}_${number}_`
+
+export function logLineOf(mark: string): string {
+  const id = hash('sha1', mark)
+  const level = id[0] === '0' ? 'error' : 'info'
+  return `level=${level} msg="request served" path=/orders/${id.slice(0, 4)} ms=${Number.parseInt(id.slice(4, 6), 16)} trace=${id} mark=${mark}`
+}
 
 export function markIn({ payload }: Pick<StoredEvent, 'payload'>): [flow: string, number: number] {
   const text = JSON.stringify(payload)

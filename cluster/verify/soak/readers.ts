@@ -73,12 +73,21 @@ export class Readers {
   /** Each try draws a new id, so that deduplication cannot hide a second result. */
   #work(sekali: Sekali): Promise<void> {
     return sekali.work(topicOf('orders'), WORK, (message) => {
+      this.#checkNotEarly(message.payload)
       if (message.deliveries === 1 && this.#soak.random() < FAILURE_SHARE)
         throw new Error('planned')
       this.#soak.count('messages worked on')
       const payload = { mark: markOf('results', markIn(message)[1]) }
       return { topic: topicOf('results'), event_id: randomUUID(), payload }
     }).ended
+  }
+
+  #checkNotEarly(payload: unknown): void {
+    const { mark, dueMs } = payload as { mark: string; dueMs?: number }
+    if (dueMs === undefined) return
+    const earlyMs = dueMs - Date.now()
+    if (earlyMs > 0) this.#soak.fail(`the job ${mark} was delivered ${earlyMs} ms early`)
+    this.#soak.count('scheduled jobs delivered')
   }
 
   async #push(sekali: Sekali): Promise<void> {

@@ -39,13 +39,14 @@ export interface SoakReport {
 export function soakLines(report: SoakReport): string[] {
   const { options, durationMs, counts, faults, lacking, missing, trends, content, findings } =
     report
-  const rate = (1_000 * (counts['events acknowledged'] ?? 0)) / durationMs
+  const sent = (counts['events acknowledged'] ?? 0) + (counts['lines written for the shipper'] ?? 0)
+  const rate = (1_000 * sent) / durationMs
   const kinds = [...Map.groupBy(faults, ({ type }) => type)].map(
     ([type, all]) => `${all.length} ${type}`,
   )
   return [
     `soak of ${seconds(durationMs / 1_000)}, seed ${options.seed}; faults: ${kinds.join(', ') || 'none'}`,
-    `${grouped(rate)} events a second were acknowledged, of ${grouped(options.rate)} asked for`,
+    `${grouped(rate)} events a second were acknowledged or logged, of ${grouped(options.rate)} asked for`,
     ...lacking.map((why) => `left out: ${why}`),
     ...(missing.length === 0 ? [] : [`not exercised: ${missing.join(', ')}`]),
     ...Object.entries(counts).map(([what, count]) => `${grouped(count).padStart(12)} ${what}`),

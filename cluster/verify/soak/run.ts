@@ -1,5 +1,6 @@
 // One soak: all features run at once, and faults come now and then. It checks as it goes, and once more at the end.
 
+import path from 'node:path'
 import { grouped } from '../../commands/common/format.ts'
 import { Latencies } from '../../commands/common/latencies.ts'
 import { NodeClient } from '../../commands/common/node-client.ts'
@@ -14,6 +15,7 @@ import { Soak, type SoakOptions } from './context.ts'
 import { startCounting } from './counting.ts'
 import { Erasures } from './erasures.ts'
 import { watchExpiry } from './expiry.ts'
+import type { Acknowledged } from './flows.ts'
 import { type Sample, Series, trendsOf, trendText } from './gauges.ts'
 import { Operator } from './operator.ts'
 import { Readers } from './readers.ts'
@@ -21,6 +23,7 @@ import type { SoakReport } from './report.ts'
 import { Sampler } from './sampler.ts'
 import { Senders } from './senders.ts'
 import { startSharing } from './sharing.ts'
+import { Shipping } from './shipping.ts'
 
 /** A sample must fit between two faults, because only then its p99 is judged. */
 const SAMPLES = { perRun: 720, everyMsMin: 1_000, everyMsMax: 10_000 }
@@ -31,7 +34,7 @@ const SHOW_EVERY_MS = 30_000
 
 interface SoakPorts {
   readonly engine: ProcessEngine
-  /** For the backups and the restore. */
+  /** For the backups, the restore and the shipper. */
   readonly directory: string
   readonly stopAsked: Promise<void>
   show(line: string): void
@@ -47,9 +50,11 @@ export async function runSoak(ports: SoakPorts, options: SoakOptions): Promise<S
   await operator.start()
   const expiring = soak.watch('retention', watchExpiry(soak))
   const senders = new Senders(soak)
-  const readers = new Readers(soak, () => senders.acknowledged)
+  const shipping = new Shipping(soak, path.join(ports.directory, 'shipper'))
+  const acknowledged = (): Acknowledged => ({ ...senders.acknowledged, ship: shipping.written })
+  const readers = new Readers(soak, acknowledged)
   startSharing(soak)
-  startCounting(soak, () => senders.acknowledged)
+  startCounting(soak, acknowledged)
   const series = startSampling(soak, engine.pid(engine.ids[0]!)!, senders, readers)
   soak.every(SHOW_EVERY_MS, 'the display', () => ports.show(progressOf(soak, series.newest)))
   soak.every(1_000, 'a node has ended', async () => {
@@ -68,13 +73,15 @@ export async function runSoak(ports: SoakPorts, options: SoakOptions): Promise<S
   const finish = async (): Promise<void> => {
     ports.show('checking the rest, and restoring the last backup …')
     await readers.finish()
-    content = await operator.finish(senders.acknowledged)
+    await shipping.stop()
+    content = await operator.finish(acknowledged())
     for (const crash of await engine.crashes()) soak.fail(crash)
   }
   if (soak.findings.length === 0) await soak.watch('at the end', finish())
   const { samples } = series
   const trends = trendsOf(samples, durationMs)
   for (const trend of trends) if (trend.verdict === 'rises') soak.fail(trendText(trend))
+  await shipping.stop()
   await soak.close()
   const lacking = [...engine.lacking].filter(([fault]) => faultsOf('soak').includes(fault))
   const unmet = faultsOf('soak').filter(

@@ -1,8 +1,9 @@
 // Sends events by the client library, OTLP, Loki's push API and a signed webhook. Every sender retries
 // until it gets an acknowledgement, and repeats some requests even then.
 
-import { createHmac, hash } from 'node:crypto'
+import { createHmac } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { Event } from '../../../client/contract/api/event.ts'
 import { failureText } from '../../../client/sdk/platform/transport.ts'
 import type { Sekali } from '../../../client/sekali.ts'
 import { Latencies } from '../../commands/common/latencies.ts'
@@ -10,13 +11,15 @@ import { tokenOf } from '../../commands/common/nodes.ts'
 import { Ledger } from '../ledger/ledger.ts'
 import { DEADLINE_MS, type Soak } from './context.ts'
 import { WEBHOOK_SECRET } from './credentials.ts'
-import { type Acknowledged, type Flow, markOf, topicOf } from './flows.ts'
+import { type Acknowledged, type Flow, logLineOf, markOf, topicOf } from './flows.ts'
 
 const TRY = { ms: 3_000, pauseMs: 100 }
 /** In a row, at one route of one node, while there is no fault. Fewer may come from an election. */
 const CALM_FAILURES_MAX = 20
 /** A ledger remembers each event, so a new one takes over after so many. */
 const LEDGER_EVENTS_MAX = 10_000
+/** The readers wait half a minute for the last results. */
+const DELAY_SECONDS_MAX = 10
 
 /** Prepares a request, and returns the function that sends it. */
 type Prepare = (marks: readonly string[]) => () => Promise<void>
@@ -35,17 +38,22 @@ export class Senders {
     this.#sekali = soak.client()
     const { rate } = soak.options
     this.#start('orders', 100, 0.2 * rate, (marks) => this.#publish('orders', marks))
-    this.#start('otlp', 500, 0.4 * rate, (marks) => this.#post(...otlpRequest(marks)))
-    this.#start('loki', 500, 0.4 * rate, (marks) => this.#post(...lokiRequest(marks)))
+    this.#start('otlp', 500, 0.3 * rate, (marks) => this.#post(...otlpRequest(marks)))
+    this.#start('loki', 500, 0.3 * rate, (marks) => this.#post(...lokiRequest(marks)))
     this.#start('hooks', 500, 2, ([mark]) => this.#post(...hookRequest(mark!)))
     this.#start('kept', 5_000, 0.2, (marks) => this.#publish('kept', marks))
   }
 
-  get acknowledged(): Acknowledged {
+  get acknowledged(): Omit<Acknowledged, 'ship'> {
     return { ...this.#next, results: this.#next.orders }
   }
 
-  #start(flow: Exclude<Flow, 'results'>, everyMs: number, rate: number, prepare: Prepare): void {
+  #start(
+    flow: Exclude<Flow, 'results' | 'ship'>,
+    everyMs: number,
+    rate: number,
+    prepare: Prepare,
+  ): void {
     const soak = this.#soak
     const length = Math.ceil((rate * everyMs) / 1_000)
     soak.every(everyMs, `sending ${flow}`, async () => {
@@ -64,7 +72,10 @@ export class Senders {
       this.#ledger = new Ledger({ exclusive: false })
     const [ledger, topic, { now, faults }] = [this.#ledger, topicOf(flow), this.#soak]
     const timestamp = new Date().toISOString()
-    const events = marks.map((mark) => ({ topic, event_id: mark, timestamp, payload: { mark } }))
+    const events = marks.map((mark) => {
+      const event = { topic, event_id: mark, timestamp, payload: { mark } }
+      return flow === 'orders' ? this.#scheduleSome(event) : event
+    })
     const sent = marks.map((eventId) => ({ topic, eventId, hash: eventId }))
     return async () => {
       const startMs = now()
@@ -79,6 +90,16 @@ export class Senders {
       ledger.return(call, { type: 'published', outcomes }, { node: 'a node', at: now(), tries })
       if (ledger.violations[0]) throw new Error(ledger.violations[0].sentence)
     }
+  }
+
+  /** The payload tells the worker when the job is due, so that it need not believe a node. */
+  #scheduleSome(event: Event & { payload: object }): Event {
+    const { random } = this.#soak
+    if (random() < 0.5) return event
+    const delay_sec = Math.ceil(random() * DELAY_SECONDS_MAX)
+    const dueMs = Date.now() + 1_000 * delay_sec
+    const time = random() < 0.5 ? { delay_sec } : { run_at: new Date(dueMs).toISOString() }
+    return { ...event, ...time, payload: { ...event.payload, dueMs } }
   }
 
   #post(...[path, body, own]: Request): () => Promise<void> {
@@ -117,22 +138,16 @@ type Request = [path: string, body: string, headers: Record<string, string>]
 const bearer = (): Request[2] => ({ authorization: `Bearer ${tokenOf()}` })
 const nowNs = (): string => `${Date.now()}000000`
 
-function lineOf(mark: string): string {
-  const id = hash('sha1', mark)
-  const level = id[0] === '0' ? 'error' : 'info'
-  return `level=${level} msg="request served" path=/orders/${id.slice(0, 4)} ms=${Number.parseInt(id.slice(4, 6), 16)} trace=${id} mark=${mark}`
-}
-
 function otlpRequest(marks: readonly string[]): Request {
   const logRecords = marks.map((mark) => {
-    return { timeUnixNano: nowNs(), body: { stringValue: lineOf(mark) } }
+    return { timeUnixNano: nowNs(), body: { stringValue: logLineOf(mark) } }
   })
   const body = JSON.stringify({ resourceLogs: [{ scopeLogs: [{ logRecords }] }] })
   return [`/v1/logs?topic=${topicOf('otlp')}`, body, bearer()]
 }
 
 function lokiRequest(marks: readonly string[]): Request {
-  const values = marks.map((mark) => [nowNs(), lineOf(mark)])
+  const values = marks.map((mark) => [nowNs(), logLineOf(mark)])
   const body = JSON.stringify({ streams: [{ stream: { job: 'soak' }, values }] })
   return [`/loki/api/v1/push?topic=${topicOf('loki')}`, body, bearer()]
 }
