@@ -7,7 +7,6 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { Guard } from '../local/guard.ts'
 import { refuseBusyPorts } from '../local/ports.ts'
 import { lacksDelays, probedText, runDelayed } from '../verify/bench/delays/delays.ts'
@@ -16,6 +15,7 @@ import { reportLines, runLine } from '../verify/bench/report.ts'
 import type { Run } from '../verify/bench/results.ts'
 import { runBench } from '../verify/bench/run.ts'
 import { runCommand, type ValuesOf } from './common/args.ts'
+import { commandFile } from './common/command-file.ts'
 import { Screen } from './common/screen.ts'
 import { listenForStop } from './common/signals.ts'
 
@@ -28,8 +28,12 @@ async function main(values: ValuesOf<'bench'>): Promise<number> {
   const options = benchOptions(values)
   if (lacksDelays(options.delays)) {
     const { execPath, execArgv, argv } = process
-    const program = fileURLToPath(new URL('../sekali.mjs', import.meta.url))
-    return runDelayed(options.delays, [execPath, ...execArgv, program, 'bench', ...argv.slice(2)])
+    return runDelayed(options.delays, [
+      execPath,
+      ...execArgv,
+      commandFile('bench'),
+      ...argv.slice(2),
+    ])
   }
   await refuseBusyPorts(3, options.basePort)
   const directory = values.data ?? mkdtempSync(path.join(tmpdir(), 'sekali-bench-'))

@@ -170,6 +170,23 @@ async function loadEachPage(url: string): Promise<void> {
   expect(complaints).toEqual([])
 }
 
+describe.runIf(IS_FULL)('a command finds the others that it starts', () => {
+  async function run(command: string): Promise<string> {
+    const port = String((await leasePorts()).basePort)
+    return project.run(nodeOf(24), [sekali, ...command.split(' '), '--base-port', port])
+  }
+
+  test('the soak its shipper', async () => {
+    expect(await run('chaos --scenario soak --seconds 5 --rate 20')).toMatch(/^clean so far/m)
+  })
+
+  test('the benchmark its backup, and itself under delays', async () => {
+    const output = await run('bench --mode backup --events 2000 --repeats 1 --sync-delay 1')
+
+    expect(output).toMatch(/^backup/m)
+  })
+})
+
 describe.each(volume([22], [22, 24]))('in Node.js %i', (version) => {
   const isReady = (port: string) => () =>
     fetch(`http://127.0.0.1:${port}/readyz`).then(

@@ -1,4 +1,4 @@
-// Loaded into each process of a soak. It gives n1 the bug that PLANTED names, or all nodes, or the shipper.
+// Loaded into each process of a soak. It gives n1 the bug that the query of its URL names, or all nodes, or the shipper.
 
 import { openSync } from 'node:fs'
 import { Server } from 'node:https'
@@ -31,7 +31,8 @@ function respondTo(path, body = '{}') {
   }
 }
 
-const { NODE_ID, PLANTED } = process.env
+const { NODE_ID } = process.env
+const PLANTED = new URL(import.meta.url).search.slice(1)
 if (isMainThread && NODE_ID === 'n1') PLANTS[PLANTED]?.()
 // One wrong clock would change nothing.
 if (PLANTED === 'schedule' && NODE_ID !== undefined) {

@@ -10,11 +10,11 @@ import { test } from '../fixture.ts'
 import { IS_FULL, rowsOf } from '../volume.ts'
 
 const CHAOS = path.join(import.meta.dirname, '../../cluster/commands/chaos.ts')
-const NODE_OPTIONS = `--import=${new URL('soak-plant.mjs', import.meta.url)}`
+const PLANT = new URL('soak-plant.mjs', import.meta.url)
 
-async function soak(cwd, options, PLANTED = '') {
+async function soak(cwd, options, planted = '') {
   const given = `--scenario soak --seed 1 --base-port ${(await leasePorts()).basePort} ${options}`
-  const env = { ...process.env, TMPDIR: cwd, NODE_OPTIONS, PLANTED }
+  const env = { ...process.env, TMPDIR: cwd, NODE_OPTIONS: `--import=${PLANT}?${planted}` }
   return new Promise((resolve) =>
     execFile(process.execPath, [CHAOS, ...given.split(' ')], { cwd, env }, (error, out, errors) =>
       resolve({ code: error?.code ?? 0, text: out + errors }),

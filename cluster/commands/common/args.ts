@@ -16,7 +16,7 @@ export type Values<Options extends Command['options']> = {
     : (Options[Name] extends readonly [string, string, 'many'] ? string[] : string) | undefined
 }
 
-type CommandName = keyof typeof COMMANDS
+export type CommandName = keyof typeof COMMANDS
 export type ValuesOf<Name extends CommandName> = Values<(typeof COMMANDS)[Name]['options']>
 
 /** The command line is wrong. The error is printed in one line, and the exit code is 2. */

@@ -4,16 +4,18 @@ import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { appendFileSync, closeSync, mkdirSync, openSync, renameSync, rmSync } from 'node:fs'
 import path from 'node:path'
+import { commandFile } from '../../commands/common/command-file.ts'
 import { FOLLOWER_FLAGS } from '../../node-flags.mjs'
-import { programFile } from '../../setup.mjs'
 import type { Soak } from './context.ts'
 import { logLineOf, markOf, topicOf } from './flows.ts'
 
 const WRITE_EVERY_MS = 500
 const RATE_SHARE = 0.2
 const ROTATIONS_PER_RETENTION = 3
-/** They outlast the events, so that a late line is a finding. They go before the ids, or their lines could come back. */
+/** They must go before their ids expire, or their lines could come back. */
 const ROTATED_FILES_KEPT = 3
+/** Other variables, such as RATE_PER_SEC and STARTER_PID, are meant for another program. */
+const INHERITED = ['SEKALI_TOKEN', 'NODE_EXTRA_CA_CERTS', 'NODE_OPTIONS']
 
 export class Shipping {
   readonly #soak: Soak
@@ -31,7 +33,8 @@ export class Shipping {
     mkdirSync(path.dirname(this.#log), { recursive: true })
     soak.every(WRITE_EVERY_MS, 'writing a log', () => this.#write())
     soak.every(soak.retentionMs / ROTATIONS_PER_RETENTION, 'a rotation', () => this.#rotate())
-    soak.every(0, 'the shipper', () => this.#live())
+    this.#start()
+    soak.every(0, 'the shipper', () => this.#restartLater())
   }
 
   /** Call this when the readers have all lines, or the run has failed. */
@@ -59,12 +62,13 @@ export class Shipping {
   }
 
   /** The last shipper outlives the load, because it has lines left to send. */
-  async #live(): Promise<void> {
+  async #restartLater(): Promise<void> {
     const soak = this.#soak
-    this.#start()
     await soak.sleep((0.5 + soak.random()) * soak.retentionMs)
     if (soak.isOver) return
     await this.stop()
+    if (soak.random() < 0.5) this.#rotate()
+    this.#start()
     soak.count('kills of the shipper')
   }
 
@@ -75,9 +79,12 @@ export class Shipping {
     const outputFile = path.join(this.#directory, 'output.log')
     const output = openSync(outputFile, 'a')
     // Ctrl-C must not reach it. It ends with its IPC channel, if this process is killed.
-    const shipper = fork(programFile('cluster/commands/ship'), parameters, {
+    const shipper = fork(commandFile('ship'), parameters, {
       execArgv: FOLLOWER_FLAGS,
-      env: { ...process.env, XDG_STATE_HOME: path.resolve(this.#directory, 'state') },
+      env: {
+        XDG_STATE_HOME: path.resolve(this.#directory, 'state'),
+        ...Object.fromEntries(INHERITED.map((name) => [name, process.env[name]])),
+      },
       stdio: ['ignore', output, output, 'ipc'],
       detached: true,
     })

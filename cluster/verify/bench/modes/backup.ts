@@ -5,7 +5,7 @@ import { execFile } from 'node:child_process'
 import { readdirSync, rmSync, statSync } from 'node:fs'
 import path from 'node:path'
 import { promisify } from 'node:util'
-import { programFile } from '../../../setup.mjs'
+import { commandFile } from '../../../commands/common/command-file.ts'
 import { fillUpTo, publishing } from '../load.ts'
 import { measure } from '../measure.ts'
 import type { Line } from '../results.ts'
@@ -26,7 +26,7 @@ export async function backup(bench: Bench): Promise<Line[]> {
   const save = async (): Promise<number> => {
     const startMs = performance.now()
     const nodes = ['--nodes', cluster.urls.join(',')]
-    await run(process.execPath, [programFile('cluster/commands/backup'), folder, ...nodes])
+    await run(process.execPath, [commandFile('backup'), folder, ...nodes])
     return (performance.now() - startMs) / 1_000
   }
   await fillUpTo(bench, options.events || STORED)
