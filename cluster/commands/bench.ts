@@ -30,6 +30,7 @@ async function main(values: ValuesOf<'bench'>): Promise<number> {
     const { execPath, execArgv, argv } = process
     return runDelayed(options.delays, [
       execPath,
+      '--enable-source-maps',
       ...execArgv,
       commandFile('bench'),
       ...argv.slice(2),

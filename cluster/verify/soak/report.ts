@@ -46,7 +46,7 @@ export function soakLines(report: SoakReport): string[] {
   )
   return [
     `soak of ${seconds(durationMs / 1_000)}, seed ${options.seed}; faults: ${kinds.join(', ') || 'none'}`,
-    `${grouped(rate)} events a second were acknowledged or logged, of ${grouped(options.rate)} asked for`,
+    `${grouped(rate)} events a second were acknowledged or written for the shipper, of ${grouped(options.rate)} asked for`,
     ...lacking.map((why) => `left out: ${why}`),
     ...(missing.length === 0 ? [] : [`not exercised: ${missing.join(', ')}`]),
     ...Object.entries(counts).map(([what, count]) => `${grouped(count).padStart(12)} ${what}`),

@@ -1,6 +1,6 @@
 // Writes and rotates a log, which `sekali ship` follows as a process of its own. That process is killed now and then.
 
-import { type ChildProcess, fork } from 'node:child_process'
+import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { appendFileSync, closeSync, mkdirSync, openSync, renameSync, rmSync } from 'node:fs'
 import path from 'node:path'
@@ -14,7 +14,7 @@ const RATE_SHARE = 0.2
 const ROTATIONS_PER_RETENTION = 3
 /** They must go before their ids expire, or their lines could come back. */
 const ROTATED_FILES_KEPT = 3
-/** Other variables, such as RATE_PER_SEC and STARTER_PID, are meant for another program. */
+/** Other variables, such as RATE_PER_SEC, are meant for another program. */
 const INHERITED = ['SEKALI_TOKEN', 'NODE_EXTRA_CA_CERTS', 'NODE_OPTIONS']
 
 export class Shipping {
@@ -78,16 +78,20 @@ export class Shipping {
     const parameters = [path.dirname(this.#log), '--topic', topicOf('ship'), '--nodes', nodes]
     const outputFile = path.join(this.#directory, 'output.log')
     const output = openSync(outputFile, 'a')
-    // Ctrl-C must not reach it. It ends with its IPC channel, if this process is killed.
-    const shipper = fork(commandFile('ship'), parameters, {
-      execArgv: FOLLOWER_FLAGS,
-      env: {
-        XDG_STATE_HOME: path.resolve(this.#directory, 'state'),
-        ...Object.fromEntries(INHERITED.map((name) => [name, process.env[name]])),
+    // Ctrl-C must not reach it. STARTER_PID ends it if this process is killed.
+    const shipper = spawn(
+      process.execPath,
+      [...FOLLOWER_FLAGS, commandFile('ship'), ...parameters],
+      {
+        env: {
+          STARTER_PID: String(process.pid),
+          XDG_STATE_HOME: path.resolve(this.#directory, 'state'),
+          ...Object.fromEntries(INHERITED.map((name) => [name, process.env[name]])),
+        },
+        stdio: ['ignore', output, output],
+        detached: true,
       },
-      stdio: ['ignore', output, output, 'ipc'],
-      detached: true,
-    })
+    )
     closeSync(output)
     this.#shipper = shipper
     shipper.on('error', (error) => soak.fail(`the shipper: ${error.message}`))
