@@ -1,6 +1,7 @@
 // Reads on in the open files of one family, and closes those that are quiet.
 
 import path from 'node:path'
+import { SekaliError } from '../../../client/errors.ts'
 import { BARRIER, type SourceItem } from '../outgoing.ts'
 import { Family, type FamilyOptions } from './family.ts'
 import { byAge, type FileInfo, filesIn, Listing, QUIET_POLL_MS } from './listing.ts'
@@ -347,7 +348,7 @@ export class Tails {
       error,
       this.family.matchOf(name),
       this.#options.destination,
-      isDenied(error),
+      isDenied(error) || error instanceof SekaliError,
     )
     const { isReported = false } = this.#resting.get(key) ?? {}
     // Finding the damage again would take a pass over the whole file.
