@@ -3,7 +3,7 @@
 
 import path from 'node:path'
 import { CommandError } from '../../commands/common/args.ts'
-import type { Destination } from '../lines/destination.ts'
+import type { Destination, DestinationOptions } from '../lines/destination.ts'
 import { addCopy, covers, hasMoved, isLikeItsLog, originalOf } from './copies.ts'
 import { type Entry, entryOf } from './entry.ts'
 import { Exclusions } from './exclusions.ts'
@@ -129,7 +129,7 @@ export class Family {
       if (entry.name !== name || entry.goneAtMs) registry.save(entry, { name, goneAtMs: undefined })
       this.#missed.delete(entry)
       if (entry.status === 'finished' && (entry.finishedFor ?? this.#cluster) !== this.#cluster)
-        this.#options.destination.options.tell(OF_OTHER_NODES)
+        this.#options.destination.options.tell(ofOtherNodes(this.#options.destination.options))
       const isDone =
         entry.status === 'finished' || (entry.status === 'skipped' && !this.matches.has(name))
       return !(isDone && entry.version === version)
@@ -385,7 +385,7 @@ export class Family {
   }
 
   #passedOver(info: FileInfo): null {
-    const note = `${this.matchOf(info.name).path} is not published. If it is a rotated file, let --lines match it`
+    const note = `${this.matchOf(info.name).path} is not published. If it is a rotated file, add a path or a glob that matches it`
     // Release 856617d has read such a file before it was compressed, and kept no entry of the copy.
     const isOfOldRelease =
       hasReason(info.name) &&
@@ -412,9 +412,10 @@ const shellWord = (text: string): string =>
 
 const GONE_UNBEGUN = 'is gone, and its only line was not published, because it had no newline'
 
-const OF_OTHER_NODES =
-  'rotated files that were sent to other --nodes are not sent again. If this is another cluster, publish them once ' +
-  'without --follow; followers for different clusters each need their own XDG_STATE_HOME'
+const ofOtherNodes = ({ isShip }: DestinationOptions): string =>
+  'rotated files that were sent to other --nodes are not sent again. If this is another cluster, ' +
+  (isShip ? 'ship them with --once' : 'publish them once without --follow') +
+  '; followers for different clusters each need their own XDG_STATE_HOME'
 
 const OF_HISTORY =
-  "files that were rotated before the first start of this command are not published; to add them, name them, as in --lines 'app.log.*'"
+  "files that were rotated before the first start of this command are not published; to add them, name them, as in 'app.log.*'"

@@ -105,9 +105,11 @@ test('a follower for a second cluster is told how to get the rotated files, whic
   await publish({ steps: [() => fs.renameSync(file, `${file}.1`), () => write(B), ...waiting(8)] })
 
   const { notes } = await ship(second, [file], { nodes: 'second', steps: [idle] })
+  const ofShip = await ship(second, [file], { nodes: 'second', steps: [idle], isShip: true })
   await ship(second, [`${file}*`], { nodes: 'second' })
 
   expect(notes).toContain('publish them once without --follow')
+  expect(ofShip.notes).toContain('ship them with --once')
   expect(second.stored.size).toBe(2)
 })
 

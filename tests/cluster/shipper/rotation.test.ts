@@ -72,7 +72,7 @@ test('files that were rotated while nobody followed are published first, and no 
   expect(second.notes).toContain('app-2.log is not published')
   expect(lines()).toEqual([dated('a'), '\tb', dated('c'), dated('d')])
 
-  expect(first.notes).toContain("name them, as in --lines 'app.log.*'")
+  expect(first.notes).toContain("name them, as in 'app.log.*'")
   await publish({ paths: ['app.log.[0-9]*'] })
   expect(lines().slice(4)).toEqual([dated('history')])
 })
