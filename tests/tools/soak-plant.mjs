@@ -35,8 +35,9 @@ const { NODE_ID } = process.env
 const PLANTED = new URL(import.meta.url).search.slice(1)
 if (isMainThread && NODE_ID === 'n1') PLANTS[PLANTED]?.()
 // One wrong clock would change nothing.
-if (PLANTED === 'schedule' && NODE_ID !== undefined) {
+const skewMs = { schedule: 2_000, delay: -7_000 }[PLANTED]
+if (skewMs !== undefined && NODE_ID !== undefined) {
   const { now } = Date
-  Date.now = () => now() + 2_000
+  Date.now = () => now() + skewMs
 }
 if (PLANTED === 'ship' && process.argv[1]?.endsWith('ship.ts')) process.argv.push('--rate', '0.01')

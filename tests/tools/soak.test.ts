@@ -66,6 +66,7 @@ const FINDINGS = {
   scrape: /^FOUND .* a scrape: n\d counts \d+ of /m,
   digest: /^FOUND .* the digests at index \d+ differ/m,
   schedule: /^FOUND .* the job mark_orders_\d+_ was delivered \d+ ms early/m,
+  delay: /^FOUND .* the job mark_orders_\d+_ was delivered \d+ ms late/m,
   ship: /^FOUND .* event \d+ of ship has not reached/m,
 }
 

@@ -9,6 +9,7 @@ const RECURRING = [
   'events read in pages',
   'messages worked on',
   'scheduled jobs delivered',
+  "checks of a job's delay",
   'webhooks pushed',
   'lines written for the shipper',
   'kills of the shipper',

@@ -26,8 +26,9 @@ export const GAUGES = {
   disk: { title: 'Disk in MiB', rise: 48 },
   p99: { title: 'p99 of publishes in ms', rise: 20 },
   backlog: { title: 'Backlog of workers and readers in events', rise: 100 },
-  packing: { title: 'Backlog of packing in blocks', rise: 20 },
-  summaries: { title: 'Backlog of search summaries in blocks', rise: 20 },
+  // These two move in steps of about 64 blocks.
+  packing: { title: 'Backlog of packing in blocks', rise: 70 },
+  summaries: { title: 'Backlog of search summaries in blocks', rise: 70 },
   erasures: { title: 'Backlog of the purge in erasures', rise: 10 },
 } satisfies Record<string, Gauge>
 

@@ -11,11 +11,16 @@ import { LOOPBACK } from '../../local/ports.ts'
 import { DEADLINE_MS, type Soak } from './context.ts'
 import { WEBHOOK_SECRET } from './credentials.ts'
 import { type Acknowledged, markIn, markOf, Tally, topicOf } from './flows.ts'
+import { DELAY_SECONDS_MAX } from './senders.ts'
 import { eventsAt } from './stored.ts'
 
 const EVERY_MS = 2_000
 /** Of the first deliveries. */
 const FAILURE_SHARE = 0.02
+/** The promise is one second. The rest is for the job's publish, and for a machine whose cores are all busy. */
+const LATE_MS_MAX = 5_000
+/** After a fault, a client may still wait for a response that will not come. */
+const RECOVERY_MS = 10_000
 /** Failures are planned, and the tallies show if a message gets lost. */
 const WORK = { concurrency: 16, retrySeconds: [1], timeoutSeconds: 10, onError: () => {} }
 
@@ -73,7 +78,7 @@ export class Readers {
   /** Each try draws a new id, so that deduplication cannot hide a second result. */
   #work(sekali: Sekali): Promise<void> {
     return sekali.work(topicOf('orders'), WORK, (message) => {
-      this.#checkNotEarly(message.payload)
+      this.#checkTime(message.payload, message.deliveries)
       if (message.deliveries === 1 && this.#soak.random() < FAILURE_SHARE)
         throw new Error('planned')
       this.#soak.count('messages worked on')
@@ -82,12 +87,18 @@ export class Readers {
     }).ended
   }
 
-  #checkNotEarly(payload: unknown): void {
+  #checkTime(payload: unknown, deliveries: number): void {
     const { mark, dueMs } = payload as { mark: string; dueMs?: number }
     if (dueMs === undefined) return
-    const earlyMs = dueMs - Date.now()
-    if (earlyMs > 0) this.#soak.fail(`the job ${mark} was delivered ${earlyMs} ms early`)
-    this.#soak.count('scheduled jobs delivered')
+    const soak = this.#soak
+    const lateMs = Date.now() - dueMs
+    if (lateMs < 0) soak.fail(`the job ${mark} was delivered ${-lateMs} ms early`)
+    soak.count('scheduled jobs delivered')
+
+    const earliestPublishMs = soak.now() - lateMs - 1_000 * DELAY_SECONDS_MAX
+    if (deliveries > 1 || !soak.isCalmSince(earliestPublishMs - RECOVERY_MS)) return
+    if (lateMs > LATE_MS_MAX) soak.fail(`the job ${mark} was delivered ${lateMs} ms late`)
+    soak.count("checks of a job's delay")
   }
 
   async #push(sekali: Sekali): Promise<void> {

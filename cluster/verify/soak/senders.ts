@@ -19,7 +19,7 @@ const CALM_FAILURES_MAX = 20
 /** A ledger remembers each event, so a new one takes over after so many. */
 const LEDGER_EVENTS_MAX = 10_000
 /** The readers wait half a minute for the last results. */
-const DELAY_SECONDS_MAX = 10
+export const DELAY_SECONDS_MAX = 10
 
 /** Prepares a request, and returns the function that sends it. */
 type Prepare = (marks: readonly string[]) => () => Promise<void>
