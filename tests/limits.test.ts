@@ -53,12 +53,12 @@ const FIXED: Readonly<Record<string, string>> = {
   'retries for a piece, one in each election timeout': 'ASKS_UNANSWERED_MAX',
   'election timeouts for which a leader keeps a snapshot that nobody needs':
     'OFFER_IDLE_TIMEOUTS_MAX',
-  'received events of a snapshot that a crash can cost': 'UNSAVED_BYTES_MAX',
+  'received events of a snapshot that must be sent again after a crash': 'UNSAVED_BYTES_MAX',
   'topics whose expired ids a restore leaves out': 'EXPIRED_TOPICS_MAX',
   'events by which a node may lag when it proposes an erasure or hands out messages':
     'BASIS_LAG_EVENTS_MAX',
   'events by which packing or the purge may fall behind': 'BACKLOG_EVENTS_MAX',
-  'events a second to which a backlog of packing or the purge slows batches down at most':
+  'events a second that a node still takes while a backlog of packing or the purge slows batches down':
     'THROTTLED_EVENTS_PER_SECOND_MIN',
   'pages that wait to be read': 'PAGES_WAITING_MAX',
   'long searches at once': 'SEARCHES_MAX',
@@ -81,7 +81,8 @@ const FIXED: Readonly<Record<string, string>> = {
   'lines of other streams between two lines of a record': 'INTERRUPTION_LINES_MAX',
   "lines of an exception's message, before its first frame": 'MESSAGE_LINES_MAX',
   'bytes of a record that the shipper joins': 'JOINED_BYTES_MAX',
-  'first lines, within 64 KiB, whose times `--parse` checks before sending': 'PART_LINES_MAX',
+  "lines of a file's first 64 KiB in which the shipper checks the format of times before it sends any":
+    'PART_LINES_MAX',
   'first lines of a pipe or a followed file that `--time-format` does not match':
     'LIVE_LINES_WITHOUT_TIME_MAX',
   'messages in one response': 'TAKE_MAX',
