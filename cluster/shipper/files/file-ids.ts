@@ -34,21 +34,27 @@ export async function enter(
   const ended = registry.entries.filter(
     (one) => one.key === key && one.isEmptied && one.head[0] === head.checksums[0],
   )
+  const { source, fileId } = registry.destination.options
+  const isUnchecked =
+    fileId === null && source !== '' && inode === undefined && (!isKnown || lives.isUnchecked())
   const life = lives.begin(
     head.first.bytes,
     ended.map((one) => one.life),
+    isUnchecked,
   )
   if (own?.life === life) return registry.save(own, seen)
   if (own !== undefined) registry.save(own, { isEmptied: true, name: own.log })
-  const ids = await idsOf(registry, inode ?? life, head, isKnown || inode !== undefined)
-  return registry.save(entryOf(info, head, { ...ids, life, log }))
+  const ids = await idsOf(registry, inode ?? life, head, isUnchecked)
+  const entry = registry.save(entryOf(info, head, { ...ids, life, log }))
+  lives.noteChecked()
+  return entry
 }
 
 async function idsOf(
   registry: Registry,
   life: string,
   { first }: Head,
-  isKnown: boolean,
+  isUnchecked: boolean,
 ): Promise<Pick<Entry, 'fileId' | 'topic'>> {
   const { destination } = registry
   const { source, fileId, topic: named } = destination.options
@@ -59,7 +65,7 @@ async function idsOf(
     registry.topic !== DEFAULT_TOPIC &&
     (await destination.has(DEFAULT_TOPIC, id, shipId))
   const topic = hasBegun ? DEFAULT_TOPIC : registry.topic
-  if (fileId !== null || source === '' || isKnown) return { topic, fileId: fileId ?? life }
+  if (!isUnchecked) return { topic, fileId: fileId ?? life }
   // Machines that were made from one image give their files the same inode numbers.
   const stored = await destination.sourceOf(topic, life, first)
   return { topic, fileId: stored && stored !== source ? `${life}@${source}` : life }

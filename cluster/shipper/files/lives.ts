@@ -25,6 +25,8 @@ interface Memory {
   /** How long the file was, and a hash of the last bytes of that. */
   readonly size: number
   readonly end: string
+  /** The cluster has not said yet whether another source uses the ids of this life. */
+  readonly isUnchecked?: true | undefined
 }
 
 const END_BYTES = 256
@@ -63,8 +65,19 @@ export class Lives {
     return known !== null && !this.#isNew(known, stat)
   }
 
-  /** Returns the name of the present life. `ended`: lives with this first line that the caller knows to be over. */
-  begin(firstLine: Uint8Array, ended: readonly (string | null)[] = []): string {
+  isUnchecked(): boolean {
+    return recall(this.#stat())?.isUnchecked === true
+  }
+
+  /**
+   * Returns the name of the present life. `ended`: lives with this first line that the caller knows to be over.
+   * `isUnchecked` is remembered until `noteChecked`, so that it survives an outage or a crash.
+   */
+  begin(
+    firstLine: Uint8Array,
+    ended: readonly (string | null)[] = [],
+    isUnchecked = false,
+  ): string {
     const { emptied, tell, nowMs = Date.now } = this.#options
     const { ino } = this.#stat()
     this.#present = this.#update((known, stat) => {
@@ -92,9 +105,17 @@ export class Lives {
         changed: String(stat.mtimeNs),
         size,
         end: this.#endAt(size),
+        isUnchecked: isUnchecked || undefined,
       }
     })
     return nameOf(ino, this.#present)
+  }
+
+  noteChecked(): void {
+    if (!this.#present?.isUnchecked) return
+    const now = { ...this.#present, isUnchecked: undefined }
+    this.#present = now
+    this.#update((known) => (known === null || isSameLife(known, now) ? now : known))
   }
 
   /** Called when so many bytes of the file have been read. */
