@@ -6,6 +6,7 @@ import type { Destination } from '../lines/destination.ts'
 import { BARRIER, type SourceItem } from '../outgoing.ts'
 import type { FamilyOptions } from './family.ts'
 import { Listing, QUIET_POLL_MS } from './listing.ts'
+import { isOutage } from './opening.ts'
 import { PatternWatch } from './pattern-watch.ts'
 import type { Match } from './patterns.ts'
 import { Registry } from './registry.ts'
@@ -57,7 +58,10 @@ export class Follower {
     const discovering = setInterval(() => this.#discoverIfDue(), POLL_MS).unref()
     try {
       this.#discoverIfDue()
-      await this.#destination.checkRights(this.#options.paths)
+      await this.#destination.checkRights(this.#options.paths).catch((error) => {
+        // The opening of each file checks them again.
+        if (!isOutage(error)) throw error
+      })
       while (!stop.isAsked()) {
         this.#discoverIfDue()
         const fromMs = nowMs()

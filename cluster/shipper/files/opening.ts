@@ -47,6 +47,10 @@ function requireDescriptors(match: Match): void {
   }
 }
 
+/** The cluster has not responded within the deadline. A refusal, such as that of a missing right, is no outage. */
+export const isOutage = (error: unknown): boolean =>
+  error instanceof SekaliError && (error.retryable || error.status >= 500)
+
 /** Throws if this is the only file of the command, unless the fault `mayPass`. A binary file that was merely found is no error. */
 export function refusalOf(
   error: unknown,

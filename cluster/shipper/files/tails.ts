@@ -1,11 +1,10 @@
 // Reads on in the open files of one family, and closes those that are quiet.
 
 import path from 'node:path'
-import { SekaliError } from '../../../client/errors.ts'
 import { BARRIER, type SourceItem } from '../outgoing.ts'
 import { Family, type FamilyOptions } from './family.ts'
 import { byAge, type FileInfo, filesIn, Listing, QUIET_POLL_MS } from './listing.ts'
-import { refusalOf } from './opening.ts'
+import { isOutage, refusalOf } from './opening.ts'
 import type { Match } from './patterns.ts'
 import type { Shipment } from './shipment.ts'
 import { HALF_LINE_MS_MAX, OPEN_QUIET_MS_MAX } from './sightings.ts'
@@ -165,6 +164,8 @@ export class Tails {
     for (const tail of this.#tails) {
       const { shipment } = tail
       shipment.save()
+      // The next fault of this file is then reported again.
+      if (tail.hasCaughtUp && !shipment.hasFailed) this.#resting.delete(shipment.entry.key)
       const isListed = () =>
         filesIn(this.family.registry.directory, [shipment.entry.name])[0]?.key ===
         shipment.entry.key
@@ -348,7 +349,7 @@ export class Tails {
       error,
       this.family.matchOf(name),
       this.#options.destination,
-      isDenied(error) || error instanceof SekaliError,
+      isDenied(error) || isOutage(error),
     )
     const { isReported = false } = this.#resting.get(key) ?? {}
     // Finding the damage again would take a pass over the whole file.

@@ -52,8 +52,49 @@ describe.each([
   )
 })
 
-test('ship ends if the nodes no longer know its token', async () => {
-  const run = follow({ isShip: true }, 'unauthenticated', MEANWHILE.grows)
+test.each(['unauthenticated', 'forbidden', 'wrong_host'])(
+  'ship FILE ends if the nodes refuse it with %s',
+  async (code) => {
+    await expect(follow({ isShip: true }, code, MEANWHILE.grows)).rejects.toThrow(code)
+  },
+)
 
-  await expect(run).rejects.toThrow('unauthenticated')
+test('ship starts during an outage, and reports a later one again', async () => {
+  const { write, publish, cluster, lines, file } = machine()
+  let isDown = true
+  const seen = (ids) => (isDown ? refusing('unreachable')() : cluster.seen(ids))
+  write(dated('first'))
+  const steps = [
+    ...waiting(30),
+    () => (isDown = false),
+    ...waiting(30),
+    () => (isDown = true),
+    () => fs.truncateSync(file),
+    () => write(dated('second')),
+    ...waiting(30),
+    () => (isDown = false),
+    ...waiting(70),
+  ]
+
+  const { failures } = await publish({ isShip: true, through: { seen }, steps })
+
+  expect(failures.filter(({ place }) => place === file)).toHaveLength(2)
+  expect(lines()).toEqual([dated('first'), dated('second')])
 })
+
+test.each([true, false])(
+  'a cloned machine keeps its own ids although its first lookup has failed; ship: %s',
+  async (isShip) => {
+    const { write, publish, events, state } = machine()
+    write(dated('started'))
+    await publish({ isShip, source: 'original' })
+    fs.rmSync(state, { recursive: true })
+    const clone = { isShip, source: 'clone' }
+    const through = { get: refusing('unreachable') }
+    await expect(publish({ ...clone, through })).rejects.toThrow('on purpose')
+
+    expect(await publish(clone)).toMatchObject({ accepted: 1 })
+    expect(await publish(clone)).toMatchObject({ accepted: 0 })
+    expect(events().map(({ source }) => source)).toEqual(['original', 'clone'])
+  },
+)
