@@ -10,12 +10,13 @@ export class AskError extends Error {
   /**
    * @param {string} message
    * @param {Response} [response] absent if none came
-   * @param {string} [field] the parameter that the node has refused
+   * @param {{ field?: string, positions?: number[] }} [refused] the parameter or the messages that the node has refused
    */
-  constructor(message, response, field) {
+  constructor(message, response, { field, positions = [] } = {}) {
     super(message)
     this.status = response?.status ?? null
     this.field = field
+    this.positions = positions
     this.shard = response?.headers.get('sekali-shard')
     this.retryAfterMs = 1_000 * Number(response?.headers.get('retry-after')) || null
     /** 502 and 504 come from a proxy whose node is away. */
@@ -86,8 +87,8 @@ export function limited(everyMs, refresh) {
  */
 function refusal(response, text) {
   try {
-    const { title, detail, field } = JSON.parse(text)
-    return new AskError(`${title}: ${detail}.`, response, field)
+    const { title, detail, field, positions } = JSON.parse(text)
+    return new AskError(`${title}: ${detail}.`, response, { field, positions })
   } catch {
     return new AskError(`This node answered with status ${response.status}.`, response)
   }

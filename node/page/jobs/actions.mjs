@@ -99,10 +99,28 @@ function confirms({ verb, effect }, { count, state, group, reason, one }, label)
 }
 
 /** @type {(action: Action, choice: Choice, pages: number[][]) => Promise<void>} */
-async function change({ route, done }, { topic, group, state, count }, pages) {
+async function change({ route, done }, choice, pages) {
+  const { state, count } = choice
   let changed = 0
   const summary = () => `${done} ${whole(changed)} of ${counted(count, 'message')}.`
   for (const positions of pages) {
+    changed += await changePage(route, choice, positions)
+    setText(outcome, summary())
+  }
+  if (changed < count)
+    setText(
+      outcome,
+      `${summary()} The others are no longer ${state}${route === RUNS.route ? ', or the group is full' : ''}.`,
+    )
+}
+
+/**
+ * A node refuses the whole request if one message has changed its state, as when a worker has taken it.
+ * @type {(route: string, choice: Choice, positions: number[]) => Promise<number>}
+ */
+async function changePage(route, choice, positions) {
+  const { topic, group, state, one } = choice
+  try {
     const answer = await send('POST', route, {
       topic,
       group,
@@ -111,14 +129,13 @@ async function change({ route, done }, { topic, group, state, count }, pages) {
     })
     const { redriven, discarded = [] } =
       /** @type {{ redriven?: number, discarded?: number[] }} */ (answer)
-    changed += redriven ?? discarded.length
-    setText(outcome, summary())
+    return redriven ?? discarded.length
+  } catch (error) {
+    const refused = new Set(error instanceof AskError ? error.positions : [])
+    const rest = positions.filter((position) => !refused.has(position))
+    if (one || rest.length === positions.length) throw error
+    return rest.length === 0 ? 0 : changePage(route, choice, rest)
   }
-  if (changed < count)
-    setText(
-      outcome,
-      `${summary()} The others are no longer ${state}${route === RUNS.route ? ', or the group is full' : ''}.`,
-    )
 }
 
 /** @param {Choice} choice */

@@ -184,6 +184,29 @@ test.runIf(IS_FULL)(
   },
 )
 
+test('a button for many leaves out the messages that a worker takes while it asks', async ({
+  newCluster,
+}) => {
+  const cluster = await newCluster({ count: 1 })
+  const sekali = cluster.client()
+  await sekali.queue.group('jobs').setUp()
+  await sekali.publish(['a', 'b', 'c'].map((event_id) => ({ topic: 'jobs', event_id })))
+  const { page } = await openTab(browser)
+  await page.goto(`${cluster.urls[0]}/jobs?topic=jobs&state=waiting`)
+  await press(page, 'Discard 3')
+  await sees(page, 'Discard 3 waiting messages')
+  await fetch(`${cluster.urls[0]}/queue/consume`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify({ topic: 'jobs', max: 1 }),
+  })
+
+  await press(page.getByRole('dialog'), 'Discard 3')
+
+  await sees(page, 'Discarded 2 of 3 messages. The others are no longer waiting.')
+  expect(await sekali.queue.groups({ topic: 'jobs' })).toMatchObject([{ waiting: 0 }])
+})
+
 test('neither another website nor a reader can press a button, and the page names its shard', async ({
   newCluster,
   directory,
