@@ -1,4 +1,4 @@
-// Loaded into each process of a soak. It gives n1 the bug that the query of its URL names, or all nodes, or the shipper.
+// Loaded into each process of a soak. It gives n1 the bug that the query of its URL names, or all nodes, the client or the shipper.
 
 import { openSync } from 'node:fs'
 import { Server } from 'node:https'
@@ -35,9 +35,14 @@ const { NODE_ID } = process.env
 const PLANTED = new URL(import.meta.url).search.slice(1)
 if (isMainThread && NODE_ID === 'n1') PLANTS[PLANTED]?.()
 // One wrong clock would change nothing.
-const skewMs = { schedule: 2_000, delay: -7_000 }[PLANTED]
-if (skewMs !== undefined && NODE_ID !== undefined) {
+if (PLANTED === 'schedule' && NODE_ID !== undefined) {
   const { now } = Date
-  Date.now = () => now() + skewMs
+  Date.now = () => now() + 2_000
+}
+// The client asks for a longer delay than its caller gave. Slow clocks would be found by a scrape first.
+if (PLANTED === 'delay' && NODE_ID === undefined) {
+  const { stringify } = JSON
+  JSON.stringify = (value, ...rest) =>
+    stringify(value?.delay_sec ? { ...value, delay_sec: value.delay_sec + 7 } : value, ...rest)
 }
 if (PLANTED === 'ship' && process.argv[1]?.endsWith('ship.ts')) process.argv.push('--rate', '0.01')

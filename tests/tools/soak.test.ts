@@ -61,12 +61,19 @@ test.runIf(IS_FULL)('a planted loss turns it red', async ({ directory: cwd }) =>
   expect(code).toBe(1)
 })
 
+// A fault excuses a late job, and the first fault of a longer run comes later.
+test.runIf(IS_FULL)('a planted delay of jobs turns it red', async ({ directory: cwd }) => {
+  const { code, text } = await soak(cwd, '--seconds 600 --rate 20', 'delay')
+
+  expect(text).toMatch(/^FOUND .* the job mark_orders_\d+_ was delivered \d+ ms late/m)
+  expect(code).toBe(1)
+})
+
 const FINDINGS = {
   erasure: /^FOUND .* n1 shows the erased mark_secrets_\d+_ by its id/m,
   scrape: /^FOUND .* a scrape: n\d counts \d+ of /m,
   digest: /^FOUND .* the digests at index \d+ differ/m,
   schedule: /^FOUND .* the job mark_orders_\d+_ was delivered \d+ ms early/m,
-  delay: /^FOUND .* the job mark_orders_\d+_ was delivered \d+ ms late/m,
   ship: /^FOUND .* event \d+ of ship has not reached/m,
 }
 

@@ -115,8 +115,8 @@ export class Soak {
     }
   }
 
-  isCalmSince(ms: number): boolean {
-    const last = this.faults.all.at(-1)
+  isCalmSince(ms: number, untilMs = Number.POSITIVE_INFINITY): boolean {
+    const last = this.faults.all.findLast(({ fromMs }) => fromMs <= untilMs)
     return last === undefined || (last.wholeMs !== null && last.wholeMs < ms)
   }
 

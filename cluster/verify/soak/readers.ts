@@ -95,8 +95,10 @@ export class Readers {
     if (lateMs < 0) soak.fail(`the job ${mark} was delivered ${-lateMs} ms early`)
     soak.count('scheduled jobs delivered')
 
-    const earliestPublishMs = soak.now() - lateMs - 1_000 * DELAY_SECONDS_MAX
-    if (deliveries > 1 || !soak.isCalmSince(earliestPublishMs - RECOVERY_MS)) return
+    const dueAtMs = soak.now() - lateMs
+    const earliestPublishMs = dueAtMs - 1_000 * DELAY_SECONDS_MAX
+    const isCalm = soak.isCalmSince(earliestPublishMs - RECOVERY_MS, dueAtMs + LATE_MS_MAX)
+    if (deliveries > 1 || !isCalm) return
     if (lateMs > LATE_MS_MAX) soak.fail(`the job ${mark} was delivered ${lateMs} ms late`)
     soak.count("checks of a job's delay")
   }
