@@ -46,7 +46,8 @@ export async function enter(
   if (own !== undefined) registry.save(own, { isEmptied: true, name: own.log })
   const ids = await idsOf(registry, inode ?? life, head, isUnchecked)
   const entry = registry.save(entryOf(info, head, { ...ids, life, log }))
-  lives.noteChecked()
+  // Otherwise the file asks again if it lacks an entry, as in another folder or for another topic.
+  if (ids.fileId === life) lives.noteChecked()
   return entry
 }
 

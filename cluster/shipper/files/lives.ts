@@ -25,7 +25,7 @@ interface Memory {
   /** How long the file was, and a hash of the last bytes of that. */
   readonly size: number
   readonly end: string
-  /** The cluster has not said yet whether another source uses the ids of this life. */
+  /** Another source may use the ids of this life: the cluster has said so, or has not responded yet. */
   readonly isUnchecked?: true | undefined
 }
 
@@ -112,10 +112,7 @@ export class Lives {
   }
 
   noteChecked(): void {
-    if (!this.#present?.isUnchecked) return
-    const now = { ...this.#present, isUnchecked: undefined }
-    this.#present = now
-    this.#update((known) => (known === null || isSameLife(known, now) ? now : known))
+    if (this.#present?.isUnchecked) this.#amend({ ...this.#present, isUnchecked: undefined })
   }
 
   /** Called when so many bytes of the file have been read. */
@@ -126,7 +123,11 @@ export class Lives {
     const [end, stat] = [this.#endAt(size), this.#stat()]
     // If it was emptied since, the memory must go on showing that.
     if (stat.size < size || this.#isNew(memory, stat)) return
-    const now = { ...memory, changed: String(stat.mtimeNs), size, end }
+    this.#amend({ ...memory, changed: String(stat.mtimeNs), size, end })
+  }
+
+  /** It leaves the stored memory alone if another command has begun the next life. */
+  #amend(now: Memory): void {
     this.#present = now
     this.#update((known) =>
       known === null || isSameLife(known, now) || JSON.stringify(known) === this.#stale
@@ -199,13 +200,15 @@ export function lastLifeOf(dev: bigint, ino: bigint): { life: string; changedNs:
   return memory && { life: nameOf(ino, memory), changedNs: memory.changed }
 }
 
-/** The first life of a file that began with such a line had its bare inode number as its name. */
+/** The first life of a file that began with such a line had its bare inode number as its name, unless another source uses that. */
 export function inodesByFirstLine(): Map<string, string> {
   const inodes = new Map<string, string>()
   for (const name of namesIn(stateDirectory())) {
     const [, dev, ino] = /^(\d+)-(\d+)\.json$/.exec(name) ?? []
     const memory = dev && ino ? recall({ dev: BigInt(dev), ino: BigInt(ino) }) : null
-    for (const line of memory?.firstLines ?? []) inodes.set(line, ino!)
+    const lines = memory?.firstLines ?? []
+    const isShared = memory?.isUnchecked && memory.life === ''
+    for (const line of isShared ? lines.slice(1) : lines) inodes.set(line, ino!)
   }
   return inodes
 }

@@ -83,6 +83,23 @@ test('a rotation brings back at most the last record of a log whose ids have exp
   expect(lines().filter((line) => line !== C)).toEqual([])
 })
 
+test('with a source, a new life that could not be remembered at first is not stored again', async () => {
+  const { file, write, publish, lines } = machineOfUser()
+  write(A, B)
+  await publish({ source: 'web' })
+  fs.truncateSync(file)
+  write(A)
+  fs.chmodSync(stateDirectory(), 0o500)
+  const mend = () => fs.chmodSync(stateDirectory(), 0o700)
+  const steps = [...waiting(3), mend, () => write(C), ...waiting(12)]
+  const { notes } = await publish({ source: 'web', steps })
+
+  await publish({ source: 'web' })
+
+  expect(notes).toContain('cannot be written')
+  expect(lines()).toEqual([A, B, A, C])
+})
+
 test('a copy that another follower has entered is not called missing', async () => {
   const { file, write, publish, lines } = machine()
   write(A, B)

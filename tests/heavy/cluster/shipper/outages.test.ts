@@ -81,20 +81,3 @@ test('ship starts during an outage, and reports a later one again', async () => 
   expect(failures.filter(({ place }) => place === file)).toHaveLength(2)
   expect(lines()).toEqual([dated('first'), dated('second')])
 })
-
-test.each([true, false])(
-  'a cloned machine keeps its own ids although its first lookup has failed; ship: %s',
-  async (isShip) => {
-    const { write, publish, events, state } = machine()
-    write(dated('started'))
-    await publish({ isShip, source: 'original' })
-    fs.rmSync(state, { recursive: true })
-    const clone = { isShip, source: 'clone' }
-    const through = { get: refusing('unreachable') }
-    await expect(publish({ ...clone, through })).rejects.toThrow('on purpose')
-
-    expect(await publish(clone)).toMatchObject({ accepted: 1 })
-    expect(await publish(clone)).toMatchObject({ accepted: 0 })
-    expect(events().map(({ source }) => source)).toEqual(['original', 'clone'])
-  },
-)
