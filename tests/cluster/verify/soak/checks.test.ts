@@ -3,6 +3,7 @@
 import { expect, test } from 'vitest'
 import { faultsOf, schedule } from '../../../../cluster/verify/chaos/scenarios.ts'
 import { Activity, STALLED_MS } from '../../../../cluster/verify/soak/activity.ts'
+import { Soak } from '../../../../cluster/verify/soak/context.ts'
 import { markOf, Tally } from '../../../../cluster/verify/soak/flows.ts'
 import { Series, trendsOf } from '../../../../cluster/verify/soak/gauges.ts'
 import { soakLines, soakPage } from '../../../../cluster/verify/soak/report.ts'
@@ -57,6 +58,16 @@ test.each([
   ['latency during faults', 'p99', (hour) => 900 * hour, { isCalm: false }, 'not judged'],
 ])('%s', (_, gauge, valueAt, options, verdict) => {
   expect(verdictOf(gauge, valueAt, options)).toBe(verdict)
+})
+
+test('a span is calm unless a fault overlaps it, also if a later fault has begun', () => {
+  const soak = new Soak({ ids: ['n1'] }, new Map(), { seed: 1, durationMs: HOUR_MS })
+  soak.faults.all.push({ fromMs: 10, wholeMs: 20 }, { fromMs: 50, wholeMs: null })
+
+  expect(soak.isCalmSince(21, 49)).toBe(true)
+  expect(soak.isCalmSince(19, 49)).toBe(false)
+  expect(soak.isCalmSince(21, 50)).toBe(false)
+  expect(soak.isCalmSince(21)).toBe(false)
 })
 
 test('a month of samples stays small, and evenly spread', () => {
