@@ -11,7 +11,7 @@ export interface TickerOptions {
   /** Calls `run` once, unless the returned function is called before. */
   readonly after: (ms: number, run: () => void) => () => void
   readonly tick: (ticks: number) => void
-  /** Called after the ticks of one moment. `lateMs`: of the timer, or null if it has not fired. */
+  /** Called after the ticks of one moment. `lateMs`: of the timer, or null if it was not due. */
   readonly ticked: (lateMs: number | null, nowMs: number) => void
 }
 
@@ -29,6 +29,8 @@ export class Ticker {
   #cancel: (() => void) | null = null
   #lastTickMs: number
   #dueMs = 0
+  /** How late the timers were that were due since the last wake, whether or not they fired. */
+  #lateMs: number | null = null
   #plannedTicks = 1
   /** The longest sleep that was planned since the last tick. */
   #ticksMax = 0
@@ -42,7 +44,9 @@ export class Ticker {
   /** Call this when the node may have more to do. */
   look(): void {
     if (this.#plannedTicks === 1 || this.#cancel === null) return
-    if (this.#options.sleepTicks() < this.#plannedTicks) this.#plan()
+    if (this.#options.sleepTicks() >= this.#plannedTicks) return
+    this.#countIfOverdue(this.#options.monotonicMs())
+    this.#plan()
   }
 
   /**
@@ -53,7 +57,9 @@ export class Ticker {
     const { tickMs, calmTicks, monotonicMs } = this.#options
     if (this.#plannedTicks <= calmTicks || this.#cancel === null) return
     const nowMs = monotonicMs()
-    if (nowMs - this.#lastTickMs >= calmTicks * tickMs) this.#wake(nowMs, null)
+    if (nowMs - this.#lastTickMs < calmTicks * tickMs) return
+    this.#countIfOverdue(nowMs)
+    this.#wake(nowMs)
   }
 
   /** Call this before a write may begin. Ticks that were slept before it would make it seem stalled. */
@@ -78,11 +84,23 @@ export class Ticker {
     this.#cancel?.()
     this.#cancel = after(waitMs, () => {
       const nowMs = monotonicMs()
-      this.#wake(nowMs, nowMs - this.#dueMs)
+      this.#countLateness(nowMs)
+      this.#wake(nowMs)
     })
   }
 
-  #wake(nowMs: number, lateMs: number | null): void {
+  /** After a stall, messages may be handled before the timer, which is then replaced and never fires. */
+  #countIfOverdue(nowMs: number): void {
+    if (nowMs > this.#dueMs) this.#countLateness(nowMs)
+  }
+
+  #countLateness(nowMs: number): void {
+    this.#lateMs = Math.max(this.#lateMs ?? 0, nowMs - this.#dueMs)
+  }
+
+  #wake(nowMs: number): void {
+    const lateMs = this.#lateMs
+    this.#lateMs = null
     this.#tick(nowMs)
     this.#ticksMax = 0
     this.#options.ticked(lateMs, nowMs)

@@ -21,7 +21,7 @@ export class EventLoopDelay {
     this.#nextSwapMs = nowMs + DELAY_PERIOD_MS / 2
   }
 
-  /** `lateMs` is null if a message has come before the timer. Old delays must expire then, too. */
+  /** `lateMs` is null if a message has come before the timer was due. Old delays must expire then, too. */
   record(lateMs: number | null, nowMs: number): void {
     if (lateMs !== null) {
       // A histogram has only whole numbers from 1 on.

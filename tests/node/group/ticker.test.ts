@@ -107,6 +107,33 @@ test('a long sleep that is cut short loses no time, and one that stood still gai
   now.mockRestore()
 })
 
+test('a stall is reported if a message is handled before the overdue timer', () => {
+  isIdle = true
+  vi.advanceTimersByTime(TICK_MS)
+  wakes = []
+
+  const now = vi.spyOn(performance, 'now').mockReturnValue(TICK_MS + 600)
+  ticker.catchUp()
+  now.mockRestore()
+
+  expect(wakes).toEqual([600 - IDLE_TICKS * TICK_MS])
+})
+
+test('a stall is reported once if new work replaces the overdue timer', () => {
+  isCalm = true
+  vi.advanceTimersByTime(TICK_MS)
+  wakes = []
+  const realNow = performance.now.bind(performance)
+  const now = vi.spyOn(performance, 'now').mockImplementation(() => realNow() + 600)
+
+  isCalm = false
+  ticker.look()
+  vi.advanceTimersByTime(2 * TICK_MS)
+  now.mockRestore()
+
+  expect(wakes).toEqual([600 - CALM_TICKS * TICK_MS, 0])
+})
+
 test('the ticks of a long sleep come before a write, and the timer keeps its time', () => {
   isIdle = true
   vi.advanceTimersByTime(13 * TICK_MS)
