@@ -45,6 +45,8 @@ export class Complaints {
   readonly #urls: readonly string[]
   readonly #tell: (text: string) => void
   readonly #told = new Set<string>()
+  /** The nodes that have failed since the last response of any node. */
+  readonly #failing = new Set<string>()
 
   constructor(urls: readonly string[], tell: (text: string) => void) {
     this.#urls = urls
@@ -52,15 +54,28 @@ export class Complaints {
   }
 
   readonly retrying = ({ url, reason }: Pick<Retry, 'url' | 'reason'>): void => {
-    if (this.#told.has(url)) return
+    if (this.#failing.has(url)) return
+    this.#failing.add(url)
+    if (!this.#told.has(url)) this.#tell(`${url}: ${reason}`)
     this.#told.add(url)
-    this.#tell(`${url}: ${reason}`)
-    if (this.#urls.every((each) => this.#told.has(each))) {
+    if (this.#isOutage()) {
       this.#tell(`No node answers; trying again until one does. ${IS_IT_RUNNING}`)
     }
   }
 
   answered(): void {
     this.#told.clear()
+    this.#failing.clear()
+  }
+
+  /** Like `answered`, for a stream of responses: a node that stays down is not named again after each. */
+  readonly stored = (): void => {
+    if (this.#failing.size === 0) return
+    if (this.#isOutage()) this.#told.clear()
+    this.#failing.clear()
+  }
+
+  #isOutage(): boolean {
+    return this.#urls.every((each) => this.#failing.has(each))
   }
 }

@@ -18,6 +18,7 @@ export interface PublisherPorts {
   /** A clock for measuring. Only differences matter. */
   now(): number
   sleep(ms: number): Promise<void>
+  readonly onStored?: () => void
   readonly onFailure?: ((failure: Failure) => void) | undefined
 }
 
@@ -132,6 +133,7 @@ export class Publisher {
     try {
       const published = await sekali.publish(event)
       ledger?.published(call, published)
+      this.#ports.onStored?.()
       tally.latency.add(now() - startMs)
       if (published.outcome === 'accepted') tally.accepted += 1
       else tally.duplicates += 1

@@ -81,6 +81,7 @@ export async function publish(values: Options): Promise<number> {
     ledger,
     now: () => performance.now(),
     sleep,
+    onStored: complaints.stored,
     onFailure: (failure) => display.fail(failure),
   })
   const { tally } = publisher

@@ -1,7 +1,7 @@
-// Which nodes a command asks, if there are several shards.
+// Which nodes a command asks, and what it says if they fail.
 
 import { afterEach, expect, test, vi } from 'vitest'
-import { addressOf, shardsOf } from '../../../../cluster/commands/common/nodes.ts'
+import { addressOf, Complaints, shardsOf } from '../../../../cluster/commands/common/nodes.ts'
 
 const [A, B, C] = ['http://a:1', 'http://b:1', 'http://c:1'] as const
 
@@ -14,4 +14,30 @@ test('a semicolon stands between the nodes of two shards, in the option and in t
   expect(shardsOf(undefined)).toEqual([[B], [C]])
   expect(addressOf([[A], [B]])).toEqual({ shards: [[A], [B]] })
   expect(addressOf([[A, B]])).toEqual({ nodes: [A, B] })
+})
+
+/** A step is the URL of a node that fails, or 'stored'. Returns the first words of each message. */
+function complaintsOf(...steps) {
+  const told = []
+  const complaints = new Complaints([A, B], (text) => told.push(text.split(/: |;/)[0]))
+  for (const url of steps) {
+    if (url === 'stored') complaints.stored()
+    else complaints.retrying({ url, reason: 'refused' })
+  }
+  return told
+}
+
+test('each outage is reported once', () => {
+  const outage = [A, B, 'No node answers']
+
+  expect(complaintsOf(A, B, A, B, 'stored', A, B, A)).toEqual([...outage, ...outage])
+})
+
+test('a node that stays down is named once while another one stores events', () => {
+  expect(complaintsOf(A, 'stored', A, 'stored', A)).toEqual([A])
+})
+
+test('a rolling restart is no outage, and does not hide a later one', () => {
+  expect(complaintsOf(A, 'stored', B, 'stored')).toEqual([A, B])
+  expect(complaintsOf(A, 'stored', B, 'stored', A, B)).toEqual([A, B, 'No node answers'])
 })
