@@ -52,6 +52,8 @@ export class Family {
   readonly #unlisted = new Set<string>()
   /** The keys of the files that had the name of a followed log. Under another name, they have its rest. */
   #wereLogs = new Set<string>()
+  /** By key: when each log that was older than the first start had last changed. */
+  readonly #backlogs = new Map<string, number>()
   readonly #cluster: string
   #old: OldFollower | null = null
 
@@ -77,6 +79,7 @@ export class Family {
       this.#unlisted.add(name)
       for (const { key } of filesIn(this.registry.directory, [name])) this.#wereLogs.add(key)
     }
+    if (match.backlog) this.#backlogs.set(match.backlog.key, match.backlog.changedMs)
     this.matches.set(name, match)
   }
 
@@ -352,8 +355,18 @@ export class Family {
     )?.log
   }
 
-  #isOrWasLog({ name, key }: FileInfo): boolean {
-    return this.matches.has(name) || this.#wereLogs.has(key)
+  #isOrWasLog(info: FileInfo): boolean {
+    return this.matches.has(info.name) || this.#wereLogs.has(info.key) || this.#isBacklog(info)
+  }
+
+  /** Renaming and compressing keep the time of the last write, so such a file looks like history. */
+  #isBacklog({ key, bornMs, changedMs }: FileInfo): boolean {
+    if (this.#backlogs.has(key)) return true
+    const mayBeCopy = bornMs === 0 || bornMs >= this.#options.sinceMs
+    // Some programs keep only the whole seconds.
+    const hasItsTime = (ms: number): boolean =>
+      Math.abs(changedMs - ms) < 1 || changedMs === Math.floor(ms / 1_000) * 1_000
+    return mayBeCopy && [...this.#backlogs.values()].some(hasItsTime)
   }
 
   /** A log that is only guessed from the name does not count: `syslog-514` need not be a rotated `syslog`. */

@@ -5,6 +5,7 @@
 import path from 'node:path'
 import type { Destination } from '../lines/destination.ts'
 import { Exclusions } from './exclusions.ts'
+import { filesIn } from './listing.ts'
 import { CLOSED, type Match, search } from './patterns.ts'
 import { nameFor, recall, remember, stateDirectory } from './state-files.ts'
 import type { Walk } from './walk.ts'
@@ -66,7 +67,13 @@ export class PatternWatch {
       if (place !== this.#pattern || earlier.length === 0 || reason === CLOSED)
         tell(`${place} ${reason}`)
     }
-    const matches = new Map(found.matches.map((match) => [match.realPath, match]))
+    const known = new Map(earlier.map((match) => [match.realPath, match]))
+    const matches = new Map<string, Match>()
+    for (const match of found.matches) {
+      const before = known.get(match.realPath)
+      const backlog = before === undefined ? backlogOf(match, sinceMs) : before.backlog
+      matches.set(match.realPath, { ...match, backlog })
+    }
     for (const match of earlier)
       if (!matches.has(match.realPath) && (last === null || isFollowed(match)))
         matches.set(match.realPath, match)
@@ -83,4 +90,10 @@ export class PatternWatch {
     this.#isSaved = fault === null
     if (fault !== null) this.#options.destination.options.tell(fault)
   }
+}
+
+function backlogOf({ realPath }: Match, sinceMs: number): Match['backlog'] {
+  const [file] = filesIn(path.dirname(realPath), [path.basename(realPath)])
+  if (file === undefined || file.size === 0 || file.changedMs >= sinceMs) return undefined
+  return { key: file.key, changedMs: file.changedMs }
 }

@@ -3,7 +3,7 @@
 import { readlinkSync, realpathSync, statSync } from 'node:fs'
 import path from 'node:path'
 import { Exclusions } from './exclusions.ts'
-import { orElse } from './listing.ts'
+import { type FileInfo, orElse } from './listing.ts'
 import { stateDirectory } from './state-files.ts'
 import { Walk } from './walk.ts'
 
@@ -14,6 +14,8 @@ export interface Match {
   readonly realPath: string
   /** The user has named this very file. */
   readonly isNamed: boolean
+  /** Of a followed log that was last written before the first start: its file when it was found. */
+  readonly backlog?: Pick<FileInfo, 'key' | 'changedMs'> | undefined
 }
 
 export type Kind = 'file' | 'folder' | 'glob' | 'stream'
