@@ -44,32 +44,47 @@ export async function enter(
   )
   if (own?.life === life) return registry.save(own, seen)
   if (own !== undefined) registry.save(own, { isEmptied: true, name: own.log })
-  const ids = await idsOf(registry, inode ?? life, head, isUnchecked)
-  const entry = registry.save(entryOf(info, head, { ...ids, life, log }))
-  // Otherwise the file asks again if it lacks an entry, as in another folder or for another topic.
-  if (ids.fileId === life) lives.noteChecked()
-  return entry
+  const { destination } = registry
+  const bareId = fileId ?? inode ?? life
+  const topic = await topicOf(registry, bareId, head)
+  const lookUp = { destination, topic, bareId, first: head.first }
+  if (isUnchecked) lives.noteChecked((await takesSource(lookUp)) ? source : undefined)
+  let suffix = fileId === null ? lives.source : undefined
+  if (inode !== undefined && source !== '' && (await hasSource(lookUp))) suffix = source
+  const ids = { topic, fileId: suffix === undefined ? bareId : `${bareId}@${suffix}` }
+  return registry.save(entryOf(info, head, { ...ids, life, log }))
 }
 
-async function idsOf(
-  registry: Registry,
-  life: string,
-  { first }: Head,
-  isUnchecked: boolean,
-): Promise<Pick<Entry, 'fileId' | 'topic'>> {
-  const { destination } = registry
-  const { source, fileId, topic: named } = destination.options
-  // The file of a pod stays in the default topic if it has begun there.
-  const { id, shipId } = new LineIds(fileId ?? life).both(first)
-  const hasBegun =
-    named === null &&
-    registry.topic !== DEFAULT_TOPIC &&
-    (await destination.has(DEFAULT_TOPIC, id, shipId))
-  const topic = hasBegun ? DEFAULT_TOPIC : registry.topic
-  if (!isUnchecked) return { topic, fileId: fileId ?? life }
-  // Machines that were made from one image give their files the same inode numbers.
-  const stored = await destination.sourceOf(topic, life, first)
-  return { topic, fileId: stored && stored !== source ? `${life}@${source}` : life }
+/** The file of a pod stays in the default topic if it has begun there. */
+async function topicOf(registry: Registry, fileId: string, { first }: Head): Promise<string> {
+  const { destination, topic } = registry
+  if (destination.options.topic !== null || topic === DEFAULT_TOPIC) return topic
+  const { id, shipId } = new LineIds(fileId).both(first)
+  return (await destination.has(DEFAULT_TOPIC, id, shipId)) ? DEFAULT_TOPIC : topic
+}
+
+interface LookUp {
+  readonly destination: Destination
+  readonly topic: string
+  readonly bareId: string
+  readonly first: Head['first']
+}
+
+/** Whether the file has begun with this command's source in its ids. A tombstone proves that, too. */
+async function hasSource({ destination, topic, bareId, first }: LookUp): Promise<boolean> {
+  const { id, shipId } = new LineIds(`${bareId}@${destination.options.source}`).both(first)
+  return (await destination.has(topic, id, shipId)) === true
+}
+
+/**
+ * Machines that were made from one image give their files the same inode numbers, so the ids contain the source.
+ * The exception is a file that this machine may have begun without it: with an older release, or with no source.
+ */
+async function takesSource(lookUp: LookUp): Promise<boolean> {
+  if (await hasSource(lookUp)) return true
+  const { destination, topic, bareId, first } = lookUp
+  const stored = await destination.sourceOf(topic, bareId, first)
+  return stored !== undefined && stored !== '' && stored !== destination.options.source
 }
 
 /** Of a rotated file without an original. Release be81193 has kept only the first line for each inode. */

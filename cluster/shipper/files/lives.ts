@@ -25,8 +25,10 @@ interface Memory {
   /** How long the file was, and a hash of the last bytes of that. */
   readonly size: number
   readonly end: string
-  /** Another source may use the ids of this life: the cluster has said so, or has not responded yet. */
+  /** The cluster has not said yet whether the ids of this life contain a source. */
   readonly isUnchecked?: true | undefined
+  /** The source that they contain. */
+  readonly source?: string | undefined
 }
 
 const END_BYTES = 256
@@ -91,8 +93,9 @@ export class Lives {
         return known
       }
       if (!isNew && size > known.size) this.newFrom = known.size
-      let { life = '', firstLines = [] } = known ?? {}
+      let { life = '', firstLines = [], source } = known ?? {}
       if (isNew || isTouched) {
+        source = undefined
         const line = hash('sha256', firstLine).slice(0, 32)
         const isRepeated = firstLines.includes(line) || ended.length > 0
         life = isRepeated ? String(Math.max(nowMs(), Number(life) + 1)) : ''
@@ -106,13 +109,19 @@ export class Lives {
         size,
         end: this.#endAt(size),
         isUnchecked: isUnchecked || undefined,
+        source,
       }
     })
     return nameOf(ino, this.#present)
   }
 
-  noteChecked(): void {
-    if (this.#present?.isUnchecked) this.#amend({ ...this.#present, isUnchecked: undefined })
+  /** Only after `begin`. */
+  get source(): string | undefined {
+    return this.#present?.source
+  }
+
+  noteChecked(source: string | undefined): void {
+    this.#amend({ ...this.#present!, isUnchecked: undefined, source })
   }
 
   /** Called when so many bytes of the file have been read. */
@@ -200,15 +209,15 @@ export function lastLifeOf(dev: bigint, ino: bigint): { life: string; changedNs:
   return memory && { life: nameOf(ino, memory), changedNs: memory.changed }
 }
 
-/** The first life of a file that began with such a line had its bare inode number as its name, unless another source uses that. */
+/** The first life of a file that began with such a line had its bare inode number as its name. */
 export function inodesByFirstLine(): Map<string, string> {
   const inodes = new Map<string, string>()
   for (const name of namesIn(stateDirectory())) {
     const [, dev, ino] = /^(\d+)-(\d+)\.json$/.exec(name) ?? []
     const memory = dev && ino ? recall({ dev: BigInt(dev), ino: BigInt(ino) }) : null
     const lines = memory?.firstLines ?? []
-    const isShared = memory?.isUnchecked && memory.life === ''
-    for (const line of isShared ? lines.slice(1) : lines) inodes.set(line, ino!)
+    const isUnsent = memory?.isUnchecked && memory.life === ''
+    for (const line of isUnsent ? lines.slice(1) : lines) inodes.set(line, ino!)
   }
   return inodes
 }

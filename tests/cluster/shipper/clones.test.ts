@@ -3,61 +3,121 @@
 import fs from 'node:fs'
 import { gzipSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
-import { dated, machine, refusing } from './shipper.ts'
+import { dated, MapCluster, machine, refusing } from './shipper.ts'
+
+/** The ids of a client that may not read contain no source, like those of release 0.5. */
+const WITHOUT_SOURCE = { isShip: false, through: { seen: refusing('forbidden') } }
+const ALL_FORGOTTEN = { get: async () => null }
 
 describe.each([true, false])('ship: %s', (isShip) => {
   /** The same file with a new state directory stands for the clone's file. */
-  async function clone() {
+  async function clone(original = { isShip }) {
     const world = machine()
     world.write(dated('started'))
-    await world.publish({ isShip, source: 'original' })
-    fs.rmSync(world.state, { recursive: true })
+    await world.publish({ source: 'original', ...original })
+    const loseState = () => fs.rmSync(world.state, { recursive: true })
+    loseState()
     const publish = (options) => world.publish({ isShip, source: 'clone', ...options })
     const failLookup = () =>
-      expect(publish({ through: { get: refusing('unreachable') } })).rejects.toThrow('on purpose')
+      expect(publish({ through: { seen: refusing('unreachable') } })).rejects.toThrow('on purpose')
     const sources = () => world.events().map(({ source }) => source)
-    return { ...world, publish, failLookup, sources }
+    return { ...world, publish, failLookup, loseState, sources }
   }
 
-  test('a clone keeps its own ids although its first lookup has failed', async () => {
-    const { publish, failLookup, sources } = await clone()
-    await failLookup()
+  describe.each([
+    ['with', { isShip }],
+    ['without', WITHOUT_SOURCE],
+  ])('the original has ids %s its source', (_, original) => {
+    test('a clone keeps its own ids although its first lookup has failed', async () => {
+      const { publish, failLookup, sources } = await clone(original)
+      await failLookup()
 
-    await publish()
-    await publish()
+      await publish()
+      await publish()
+
+      expect(sources()).toEqual(['original', 'clone'])
+    })
+
+    test('the same holds if its file is compressed after that lookup', async () => {
+      const { publish, failLookup, sources, file } = await clone(original)
+      await failLookup()
+      fs.writeFileSync(`${file}.1.gz`, gzipSync(fs.readFileSync(file)))
+      fs.rmSync(file)
+
+      await publish({ paths: ['app.log.1.gz'] })
+
+      expect(sources()).toEqual(['original', 'clone'])
+    })
+
+    test.each([true, false])(
+      "a clone's moved file is not stored again when the first lines are forgotten; with its state: %s",
+      async (hasState) => {
+        const { publish, write, loseState, sources, file, at } = await clone(original)
+        write(dated('only on the clone'))
+        await publish()
+        fs.renameSync(file, at('other.log'))
+        if (!hasState) loseState()
+
+        await publish({ paths: ['other.log'], through: ALL_FORGOTTEN })
+
+        expect(sources()).toEqual(['original', 'clone', 'clone'])
+      },
+    )
+
+    test.each([{}, ALL_FORGOTTEN])(
+      'the original goes on without its state (%#)',
+      async (through) => {
+        const { publish, write, lines } = await clone(original)
+        write(dated('later'))
+
+        await publish({ source: 'original', through })
+
+        expect(lines()).toEqual([dated('started'), dated('later')])
+      },
+    )
+  })
+
+  test("a clone stores its first lines although the original's are forgotten", async () => {
+    const { publish, sources } = await clone()
+
+    await publish({ through: ALL_FORGOTTEN })
 
     expect(sources()).toEqual(['original', 'clone'])
   })
 
-  test('the same holds if its file is compressed after that lookup', async () => {
-    const { publish, failLookup, sources, file } = await clone()
-    await failLookup()
+  test('two clones that look up at the same moment keep their lines apart', async () => {
+    const { publish, sources } = await clone()
+
+    await publish({ through: { seen: new MapCluster().seen } })
+
+    expect(sources()).toEqual(['original', 'clone'])
+  })
+
+  test('a compressed copy is known after its entry has expired', async () => {
+    const { write, publish, file, state } = machine()
+    write(dated('started'))
+    await publish({ isShip, source: 'web' })
     fs.writeFileSync(`${file}.1.gz`, gzipSync(fs.readFileSync(file)))
     fs.rmSync(file)
+    for (const folder of ['files', 'first-lines'])
+      fs.rmSync(`${state}/sekali/published/${folder}`, { recursive: true })
 
-    await publish({ paths: ['app.log.1.gz'] })
+    const { accepted } = await publish({ isShip, source: 'web', paths: ['app.log.1.gz'] })
 
-    expect(sources()).toEqual(['original', 'clone'])
+    expect(accepted).toBe(0)
   })
 
-  test("a clone's file is not stored again under another name", async () => {
-    const { publish, write, lines, file, at } = await clone()
-    write(dated('only on the clone'))
-    await publish()
-    fs.renameSync(file, at('other.log'))
-
-    await publish({ paths: ['other.log'] })
-
-    expect(lines()).toEqual(['started', 'started', 'only on the clone'].map((text) => dated(text)))
-  })
-
-  test('a machine that changes its source does not take itself for a clone', async () => {
+  test.each([
+    ['old', 'new'],
+    ['old', ''],
+    ['', 'new'],
+  ])('a machine may change its source from "%s" to "%s"', async (before, source) => {
     const { write, publish, file, at } = machine()
     write(dated('started'))
-    await publish({ isShip, source: 'old' })
+    await publish({ isShip, source: before })
     fs.renameSync(file, at('other.log'))
 
-    const { accepted } = await publish({ isShip, source: 'new', paths: ['other.log'] })
+    const { accepted } = await publish({ isShip, source, paths: ['other.log'] })
 
     expect(accepted).toBe(0)
   })
