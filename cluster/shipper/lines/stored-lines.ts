@@ -12,6 +12,9 @@ import { INTERRUPTION_LINES_MAX, type LineParser } from './line-parser.ts'
 
 const FRESH = { consistency: 'linearizable' } as const
 
+/** A lookup that outlasts an attempt is sent again at full size, so its size follows the speed of the link. */
+const LOOKUP = { idsFirst: 128, idsMin: 32, quickMs: 1_000, slowMs: 2_500 }
+
 export type LineClient = Pick<Sekali, 'seen' | 'get' | 'publish'>
 
 /** The lines of one topic in the cluster. */
@@ -19,6 +22,7 @@ export class LineStore {
   readonly #sekali: LineClient
   readonly #topic: string
   readonly isShip: boolean
+  #idsMax = LOOKUP.idsFirst
   #gathered: { readonly ids: string[]; readonly has: Promise<boolean[]> } | undefined
 
   /** The client must give payloads as text. */
@@ -69,13 +73,27 @@ export class LineStore {
       has: Promise.resolve().then(() => {
         const all = this.#gathered!.ids
         this.#gathered = undefined
-        return this.has(all)
+        return this.#hasInParts(all)
       }),
     }
     const { ids: all, has } = this.#gathered
     for (const id of ids) all.push(id)
     const end = all.length
     return (await has).slice(end - ids.length, end)
+  }
+
+  async #hasInParts(ids: readonly string[]): Promise<boolean[]> {
+    const parts: boolean[][] = []
+    for (let from = 0; from < ids.length; ) {
+      const part = ids.slice(from, from + this.#idsMax)
+      const startMs = performance.now()
+      parts.push(await this.has(part))
+      const tookMs = performance.now() - startMs
+      if (tookMs > LOOKUP.slowMs) this.#idsMax = Math.max(LOOKUP.idsMin, part.length >> 1)
+      else if (tookMs < LOOKUP.quickMs) this.#idsMax = Math.max(this.#idsMax, 2 * part.length)
+      from += part.length
+    }
+    return parts.flat()
   }
 
   async has(eventIds: readonly string[], deadlineMs?: number): Promise<boolean[]> {
