@@ -1,5 +1,6 @@
 // Finds the cluster for a command: the given nodes, or the cluster that runs on this machine.
 
+import { ERROR_KINDS } from '../../../client/contract/api/error-codes.ts'
 import type { Retry } from '../../../client/sdk/call/caller.ts'
 import type { SekaliOptions } from '../../../client/sekali.ts'
 import { nodeUrls } from './args.ts'
@@ -45,8 +46,8 @@ export class Complaints {
   readonly #urls: readonly string[]
   readonly #tell: (text: string) => void
   readonly #told = new Set<string>()
-  /** The nodes that have failed since the last response of any node. */
-  readonly #failing = new Set<string>()
+  /** The nodes that have failed since the last success, and whether each did so without a response. */
+  readonly #failing = new Map<string, boolean>()
 
   constructor(urls: readonly string[], tell: (text: string) => void) {
     this.#urls = urls
@@ -55,10 +56,10 @@ export class Complaints {
 
   readonly retrying = ({ url, reason }: Pick<Retry, 'url' | 'reason'>): void => {
     if (this.#failing.has(url)) return
-    this.#failing.add(url)
+    this.#failing.set(url, !Object.hasOwn(ERROR_KINDS, reason.split(':')[0]!))
     if (!this.#told.has(url)) this.#tell(`${url}: ${reason}`)
     this.#told.add(url)
-    if (this.#isOutage()) {
+    if (this.#urls.every((each) => this.#failing.get(each))) {
       this.#tell(`No node answers; trying again until one does. ${IS_IT_RUNNING}`)
     }
   }
@@ -69,13 +70,9 @@ export class Complaints {
   }
 
   /** Like `answered`, for a stream of responses: a node that stays down is not named again after each. */
-  readonly stored = (): void => {
+  readonly succeeded = (): void => {
     if (this.#failing.size === 0) return
-    if (this.#isOutage()) this.#told.clear()
+    if (this.#urls.every((each) => this.#failing.has(each))) this.#told.clear()
     this.#failing.clear()
-  }
-
-  #isOutage(): boolean {
-    return this.#urls.every((each) => this.#failing.has(each))
   }
 }

@@ -59,7 +59,8 @@ const jsonEscape = (character: string): string =>
 export function endWithReader(): void {
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
     if (error.code === 'EPIPE') process.exit(0)
-    throw error
+    say(`standard output cannot be written: ${error.message}`)
+    process.exit(1)
   })
 }
 

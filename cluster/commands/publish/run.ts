@@ -11,6 +11,7 @@ import { parseTimeFormat } from '../../../client/contract/logs/time-formats.ts'
 import { isTimeZone, TimeZone, ZONE_FAULT } from '../../../client/contract/logs/time-zone.ts'
 import { Sekali } from '../../../client/sekali.ts'
 import type { DestinationOptions } from '../../shipper/lines/destination.ts'
+import type { LineClient } from '../../shipper/lines/stored-lines.ts'
 import { keepHeapSmall, keepLinesYoung } from '../../shipper/small-heap.ts'
 import { decimalNumber, UsageError, type ValuesOf, wholeNumber } from '../common/args.ts'
 import { addressOf, Complaints, shardsOf, tokenOf } from '../common/nodes.ts'
@@ -71,7 +72,7 @@ export async function publish(values: Options): Promise<number> {
     },
   })
   const input = await openInput(values, env, stop, {
-    sekali,
+    sekali: notingLookups(sekali, complaints.succeeded),
     nodes: shards.join(';'),
     tell: (text) => display.print(text),
   })
@@ -81,7 +82,7 @@ export async function publish(values: Options): Promise<number> {
     ledger,
     now: () => performance.now(),
     sleep,
-    onStored: complaints.stored,
+    onStored: complaints.succeeded,
     onFailure: (failure) => display.fail(failure),
   })
   const { tally } = publisher
@@ -98,6 +99,19 @@ export async function publish(values: Options): Promise<number> {
   print(...linesOf(finalTable({ tally, elapsedMs: display.elapsedMs() })))
   if (tally.errors > 0) return 1
   return stop.isAsked() && !values.follow ? INTERRUPTED : 0
+}
+
+/** A lookup can be all that a command needs after an outage. */
+function notingLookups(sekali: Sekali, onResponse: () => void): LineClient {
+  return {
+    publish: sekali.publish.bind(sekali),
+    get: sekali.get.bind(sekali),
+    async seen(ids, options) {
+      const seen = await sekali.seen(ids, options)
+      onResponse()
+      return seen
+    },
+  }
 }
 
 /** A stop does not wait for the end of an outage. */

@@ -21,7 +21,7 @@ function complaintsOf(...steps) {
   const told = []
   const complaints = new Complaints([A, B], (text) => told.push(text.split(/: |;/)[0]))
   for (const url of steps) {
-    if (url === 'stored') complaints.stored()
+    if (url === 'stored') complaints.succeeded()
     else complaints.retrying({ url, reason: 'refused' })
   }
   return told
@@ -40,4 +40,13 @@ test('a node that stays down is named once while another one stores events', () 
 test('a rolling restart is no outage, and does not hide a later one', () => {
   expect(complaintsOf(A, 'stored', B, 'stored')).toEqual([A, B])
   expect(complaintsOf(A, 'stored', B, 'stored', A, B)).toEqual([A, B, 'No node answers'])
+})
+
+test('nodes that refuse are not said to be down', () => {
+  const told = []
+  const complaints = new Complaints([A], (text) => told.push(text))
+
+  complaints.retrying({ url: A, reason: 'disk_full: no space' })
+
+  expect(told).toEqual([`${A}: disk_full: no space`])
 })
