@@ -9,6 +9,7 @@ import { spawn, spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { withInstallLock } from './install-lock.mjs'
 import { IS_WINDOWS, isNewEnough, notOnWindows, TOO_OLD } from './node-version.mjs'
 
 export const ROOT = path.dirname(path.dirname(fileURLToPath(import.meta.url)))
@@ -42,7 +43,7 @@ export async function setUp(root = ROOT) {
   }
   // npm runs some of our scripts while it installs, and they come here again. They must not
   // install, too.
-  if (process.env.SEKALI_SETUP === undefined && !isInstalled(root)) await install(root)
+  if (process.env.SEKALI_SETUP === undefined && !isInstalled(root)) await installOnce(root)
   return chooseNode(root)
 }
 
@@ -80,7 +81,7 @@ export function chooseNode(root) {
       'The npm package `node` should have brought one, but node_modules/.bin/node ' +
       `${ownVersion === null ? 'is missing or does not run' : `is ${ownVersion}`}.\n` +
       'If npm is set to ignore install scripts, run: npm rebuild --ignore-scripts=false node\n' +
-      'Or install a newer Node.js and try again.',
+      'Or delete node_modules, or install a newer Node.js, and try again.',
   )
 }
 
@@ -89,13 +90,20 @@ function versionOf(binary) {
   return result.status === 0 ? result.stdout.trim() : null
 }
 
-async function install(root) {
+/** @param {string} root */
+async function installOnce(root) {
   if (IS_WINDOWS) {
     throw new SetupError(
       `${notOnWindows('A node of sekali')}\n` +
         'To use only the client, and commands such as publish and tail, run `npm ci` first.',
     )
   }
+  await withInstallLock(root, async () => {
+    if (!isInstalled(root)) await install(root)
+  })
+}
+
+async function install(root) {
   const startedAt = Date.now()
   const seconds = () => `${Math.round((Date.now() - startedAt) / 1000)} s`
   const onTerminal = process.stderr.isTTY

@@ -1,8 +1,11 @@
 // How a command finds out whether everything is installed, and whether Node.js is new enough.
 
-import { spawnSync } from 'node:child_process'
+import { spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { isNewEnough } from '../../cluster/node-version.mjs'
 
 // setup.mjs has no types, because it must run before anything is installed.
@@ -51,4 +54,57 @@ test('pnpm is stopped before it runs the script `publish` of a git dependency', 
 
   expect(stderr).toMatch(/^pnpm cannot install sekali from git.*tarball/)
   expect(status).toBe(1)
+})
+
+/** Its `npm ci` counts its runs, and goes on when the file `go` exists. */
+const NPM = `#!/bin/sh
+echo run >> runs
+until [ -e go ]; do sleep 0.05; done
+mkdir node_modules && cp package-lock.json node_modules/.package-lock.json
+`
+
+function cloneWithoutPackages() {
+  const root = mkdtempSync(path.join(tmpdir(), 'sekali-setup-'))
+  onTestFinished(() => rmSync(root, { recursive: true }))
+  const at = (name) => path.join(root, name)
+  mkdirSync(at('bin'))
+  writeFileSync(at('bin/npm'), NPM, { mode: 0o755 })
+  writeFileSync(at('package-lock.json'), JSON.stringify(LOCK))
+  const code = `(await import(process.env.SETUP)).setUp(process.cwd())`
+  const env = {
+    PATH: `${at('bin')}:${process.env.PATH}`,
+    SETUP: path.join(setup.ROOT, 'cluster', 'setup.mjs'),
+  }
+  function start() {
+    const args = ['--input-type=module', '--eval', code]
+    const child = spawn(process.execPath, args, { cwd: root, env, timeout: 60_000 })
+    return { said: once(child.stderr, 'data').then(String), ended: once(child, 'exit') }
+  }
+  return { root, at, start }
+}
+
+test('a second command waits for the first install, and does not repeat it', async () => {
+  const { root, at, start } = cloneWithoutPackages()
+  const first = start()
+  expect(await first.said).toMatch(/^Installing/)
+  const second = start()
+  const said = await second.said
+
+  writeFileSync(at('go'), '')
+
+  expect(said).toMatch(/^Another command is installing/)
+  expect([await first.ended, await second.ended].map(([code]) => code)).toEqual([0, 0])
+  expect(readFileSync(at('runs'), 'utf8')).toBe('run\n')
+  expect(readdirSync(root).filter((name) => name.startsWith('.'))).toEqual([])
+})
+
+test('the lock of an interrupted install holds up no other', async () => {
+  const { at, start } = cloneWithoutPackages()
+  writeFileSync(at(`.installing-${spawnSync('true').pid}`), '')
+  writeFileSync(at('go'), '')
+
+  const { said, ended } = start()
+
+  expect(await said).toMatch(/^Installing/)
+  expect(await ended).toEqual([0, null])
 })
