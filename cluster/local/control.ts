@@ -88,6 +88,7 @@ async function carryOut(
   const having = clusters.filter((each) => each.ids.includes(node))
   if (having.length === 0) return refusal(404, `there is no node ${node}`)
   if (action === 'restart') {
+    for (const each of having) each.reloadProgram()
     await Promise.all(having.map((each) => each.restart(node)))
     if (searchParams.has('wait')) await Promise.all(having.map((each) => untilReady(each, node)))
     return { status: 200, body: { node } }

@@ -12,7 +12,8 @@ import { isAlive, markOf } from '../commands/common/running.ts'
 
 const THIS_FILE = fileURLToPath(import.meta.url)
 const ROOT = path.join(THIS_FILE, '..', '..', '..')
-const BUILDS = path.join(ROOT, 'node_modules', '.cache', 'sekali')
+/** Outside node_modules, which `npm ci` deletes also while nodes run. */
+const BUILDS = path.join(ROOT, 'dist', 'clone')
 /** A node loads some files of its build only when it needs them. So each starter leaves its pid there. */
 const USED_BY = 'used-by-'
 const OLD_BUILD_MS = 24 * 60 * 60 * 1_000

@@ -117,7 +117,7 @@ export class ClusterProcesses extends EventEmitter<ClusterEvents> {
   readonly #secret: string
   readonly #logCheck: NodeJS.Timeout
   readonly #guard: Guard
-  readonly #entry: string
+  #entry: string
   #ids: readonly string[] = []
   /** Added, and not yet seen to follow a leader. */
   readonly #joining = new Set<string>()
@@ -295,6 +295,11 @@ export class ClusterProcesses extends EventEmitter<ClusterEvents> {
     await this.kill(id)
     const member = this.#member(id)
     if (member.lastExit !== null) this.#startLater(member, member.lastExit, awayMs)
+  }
+
+  /** Nodes that start from now on run the present source files, as after a `git pull`. */
+  reloadProgram(): void {
+    this.#entry = this.#options.entry ?? nodeProgram()
   }
 
   /** Stops the node in order, if it runs, and starts it. */

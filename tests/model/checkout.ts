@@ -96,7 +96,7 @@ export async function bundled(root: string): Promise<Checkout> {
   const sources = globSync(path.join(root, '{raft,node,client,cluster}/**/*.{ts,mjs}')).sort()
   for (const file of [...sources, ...helpers.map(([, file]) => file)])
     digest.update(`${file} ${statSync(file).mtimeMs}\n`)
-  const directory = path.join(ROOT, 'node_modules/.cache/sekali', `model-${digest.digest('hex')}`)
+  const directory = path.join(ROOT, 'dist/clone', `model-${digest.digest('hex')}`)
   if (!existsSync(directory)) {
     const input = { ...programsIn(root), ...Object.fromEntries(helpers) }
     const bundle = await rolldown({

@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { Control } from '../../../cluster/local/control.ts'
 import { DataDir } from '../../../cluster/local/data-dir.ts'
 import { leasePorts } from '../../../cluster/local/ports.ts'
@@ -70,6 +70,16 @@ test('nodes of two shards with the same name share a machine: they are killed an
   await order('/nodes/n2/restart')
 
   expect([cluster.running.length, other.running.length]).toEqual([3, 3])
+})
+
+test('restart loads the present program, and a kill keeps the old one', async () => {
+  const reloads = vi.spyOn(cluster, 'reloadProgram')
+
+  await order(`/nodes/n2/kill?for=${NEVER}`)
+  expect(reloads).not.toHaveBeenCalled()
+  await order('/nodes/n2/restart')
+
+  expect(reloads).toHaveBeenCalledOnce()
 })
 
 test('restart starts a killed node at once, and one that runs anew', async () => {

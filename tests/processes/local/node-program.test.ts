@@ -23,8 +23,7 @@ import {
 const ROOT = path.join(import.meta.dirname, '..', '..', '..')
 
 test('a node that is built from another folder finds its native packages, and has its threads', () => {
-  // Below node_modules, as nodeProgram() has it.
-  const directory = path.join(ROOT, 'node_modules', '.cache', `test-${process.pid}`)
+  const directory = path.join(ROOT, 'dist', 'clone', `test-${process.pid}`)
   onTestFinished(() => rmSync(directory, { recursive: true, force: true }))
   const run = (...args: string[]) =>
     execFileSync(process.execPath, args, { cwd: tmpdir(), encoding: 'utf8' })
@@ -34,6 +33,10 @@ test('a node that is built from another folder finds its native packages, and ha
   expect(run(path.join(directory, 'main.js'), '--help')).toContain('NODE_ID')
   for (const file of ['admission/reading-thread.js', 'ingest/read-publish.js'])
     expect(existsSync(path.join(directory, 'node', file))).toBe(true)
+})
+
+test('the build survives `npm ci`', () => {
+  expect(path.relative(ROOT, nodeProgram())).toMatch(/^dist\/clone\/\w+\/main\.js$/)
 })
 
 test('an old build is deleted only when no program that has started nodes from it runs', () => {
