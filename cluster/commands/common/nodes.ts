@@ -46,7 +46,7 @@ export class Complaints {
   readonly #urls: readonly string[]
   readonly #tell: (text: string) => void
   readonly #told = new Set<string>()
-  /** The nodes that have failed since the last success, and whether each did so without a response. */
+  /** The nodes that have failed since the last success, and whether the last try was without a response. */
   readonly #failing = new Map<string, boolean>()
 
   constructor(urls: readonly string[], tell: (text: string) => void) {
@@ -55,11 +55,11 @@ export class Complaints {
   }
 
   readonly retrying = ({ url, reason }: Pick<Retry, 'url' | 'reason'>): void => {
-    if (this.#failing.has(url)) return
+    const wasSilent = this.#isSilent()
     this.#failing.set(url, !Object.hasOwn(ERROR_KINDS, reason.split(':')[0]!))
     if (!this.#told.has(url)) this.#tell(`${url}: ${reason}`)
     this.#told.add(url)
-    if (this.#urls.every((each) => this.#failing.get(each))) {
+    if (!wasSilent && this.#isSilent()) {
       this.#tell(`No node answers; trying again until one does. ${IS_IT_RUNNING}`)
     }
   }
@@ -74,5 +74,9 @@ export class Complaints {
     if (this.#failing.size === 0) return
     if (this.#urls.every((each) => this.#failing.has(each))) this.#told.clear()
     this.#failing.clear()
+  }
+
+  #isSilent(): boolean {
+    return this.#urls.every((each) => this.#failing.get(each))
   }
 }

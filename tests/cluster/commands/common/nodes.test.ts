@@ -42,11 +42,13 @@ test('a rolling restart is no outage, and does not hide a later one', () => {
   expect(complaintsOf(A, 'stored', B, 'stored', A, B)).toEqual([A, B, 'No node answers'])
 })
 
-test('nodes that refuse are not said to be down', () => {
+test('nodes that refuse are not said to be down until they are', () => {
   const told = []
   const complaints = new Complaints([A], (text) => told.push(text))
 
   complaints.retrying({ url: A, reason: 'disk_full: no space' })
 
   expect(told).toEqual([`${A}: disk_full: no space`])
+  complaints.retrying({ url: A, reason: 'connection refused' })
+  expect(told.slice(1)).toEqual([expect.stringMatching(/^No node answers/)])
 })
