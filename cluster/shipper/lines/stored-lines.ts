@@ -12,7 +12,7 @@ import { INTERRUPTION_LINES_MAX, type LineParser } from './line-parser.ts'
 
 const FRESH = { consistency: 'linearizable' } as const
 
-/** A lookup that outlasts an attempt is sent again at full size, so its size follows the speed of the link. */
+/** A lookup that outlasts an attempt is sent again at full size, so its size follows the bandwidth. The times are those beyond a round trip. */
 const LOOKUP = { idsFirst: 128, idsMin: 32, quickMs: 1_000, slowMs: 2_500 }
 
 export type LineClient = Pick<Sekali, 'seen' | 'get' | 'publish'>
@@ -23,6 +23,8 @@ export class LineStore {
   readonly #topic: string
   readonly isShip: boolean
   #idsMax = LOOKUP.idsFirst
+  /** That of the quickest lookup. */
+  #roundTripMs = Number.POSITIVE_INFINITY
   #gathered: { readonly ids: string[]; readonly has: Promise<boolean[]> } | undefined
 
   /** The client must give payloads as text. */
@@ -88,7 +90,7 @@ export class LineStore {
       const part = ids.slice(from, from + this.#idsMax)
       const startMs = performance.now()
       parts.push(await this.has(part))
-      const tookMs = performance.now() - startMs
+      const tookMs = performance.now() - startMs - this.#roundTripMs
       if (tookMs > LOOKUP.slowMs) this.#idsMax = Math.max(LOOKUP.idsMin, part.length >> 1)
       else if (tookMs < LOOKUP.quickMs) this.#idsMax = Math.max(this.#idsMax, 2 * part.length)
       from += part.length
@@ -100,7 +102,10 @@ export class LineStore {
     const ids = eventIds.map((id) => ({ topic: this.#topic, event_id: id }))
     try {
       const options = deadlineMs === undefined ? FRESH : { ...FRESH, deadlineMs }
-      return (await this.#sekali.seen(ids, options)).map(({ position }) => position !== null)
+      const startMs = performance.now()
+      const seen = await this.#sekali.seen(ids, options)
+      this.#roundTripMs = Math.min(this.#roundTripMs, performance.now() - startMs)
+      return seen.map(({ position }) => position !== null)
     } catch (error) {
       const half = ids.length >> 1
       if (!(error instanceof SekaliError && error.code === 'body_too_large' && half > 0))
