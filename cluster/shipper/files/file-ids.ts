@@ -7,12 +7,12 @@ import { type Entry, entryOf } from './entry.ts'
 import { FirstLine } from './first-lines.ts'
 import type { Head } from './head.ts'
 import { type FileInfo, filesIn } from './listing.ts'
-import { inodesByFirstLine, type Lives } from './lives.ts'
+import { type FirstLife, inodesByFirstLine, type Lives } from './lives.ts'
 import { logName, unpackedName } from './names.ts'
 import type { Registry } from './registry.ts'
 
 /** Read once for each command. */
-const INODES = new WeakMap<Destination, ReadonlyMap<string, string>>()
+const INODES = new WeakMap<Destination, ReadonlyMap<string, FirstLife>>()
 
 /** `log`: the name under which it was written. */
 export async function enter(
@@ -30,13 +30,13 @@ export async function enter(
   if (own !== undefined && (own.life === null || !lives.hasMemory()))
     return registry.save(own, seen)
 
-  const inode = own || isKnown ? undefined : inodeOf(registry, info, head, log)
+  const earlier = own || isKnown ? undefined : inodeOf(registry, info, head, log)
   const ended = registry.entries.filter(
     (one) => one.key === key && one.isEmptied && one.head[0] === head.checksums[0],
   )
   const { source, fileId } = registry.destination.options
   const isUnchecked =
-    fileId === null && source !== '' && inode === undefined && (!isKnown || lives.isUnchecked())
+    fileId === null && source !== '' && earlier === undefined && (!isKnown || lives.isUnchecked())
   const life = lives.begin(
     head.first.bytes,
     ended.map((one) => one.life),
@@ -44,47 +44,55 @@ export async function enter(
   )
   if (own?.life === life) return registry.save(own, seen)
   if (own !== undefined) registry.save(own, { isEmptied: true, name: own.log })
-  const { destination } = registry
-  const bareId = fileId ?? inode ?? life
-  const topic = await topicOf(registry, bareId, head)
-  const lookUp = { destination, topic, bareId, first: head.first }
-  if (isUnchecked) lives.noteChecked((await takesSource(lookUp)) ? source : undefined)
-  let suffix = fileId === null ? lives.source : undefined
-  if (inode !== undefined && source !== '' && (await hasSource(lookUp))) suffix = source
-  const ids = { topic, fileId: suffix === undefined ? bareId : `${bareId}@${suffix}` }
-  return registry.save(entryOf(info, head, { ...ids, life, log }))
+  const bareId = fileId ?? earlier?.inode ?? life
+  const file = { destination: registry.destination, bareId, first: head.first }
+  const remembered = fileId === null ? (earlier ?? lives).source : undefined
+  const topic = await topicOf(registry, file, remembered ?? source)
+  let suffix = remembered
+  if (suffix === undefined && fileId === null && source !== '') {
+    const isWanted =
+      (await hasBegun(file, topic, source)) || (isUnchecked && (await needsSource(file, topic)))
+    if (earlier === undefined) lives.noteChecked(isWanted ? source : undefined)
+    if (isWanted) suffix = earlier === undefined ? lives.source : source
+  }
+  return registry.save(entryOf(info, head, { fileId: idOf(file, suffix), topic, life, log }))
 }
 
-/** The file of a pod stays in the default topic if it has begun there. */
-async function topicOf(registry: Registry, fileId: string, { first }: Head): Promise<string> {
-  const { destination, topic } = registry
-  if (destination.options.topic !== null || topic === DEFAULT_TOPIC) return topic
-  const { id, shipId } = new LineIds(fileId).both(first)
-  return (await destination.has(DEFAULT_TOPIC, id, shipId)) ? DEFAULT_TOPIC : topic
-}
-
-interface LookUp {
+interface NewFile {
   readonly destination: Destination
-  readonly topic: string
+  /** Its id without a source. */
   readonly bareId: string
   readonly first: Head['first']
 }
 
-/** Whether the file has begun with this command's source in its ids. A tombstone proves that, too. */
-async function hasSource({ destination, topic, bareId, first }: LookUp): Promise<boolean> {
-  const { id, shipId } = new LineIds(`${bareId}@${destination.options.source}`).both(first)
-  return (await destination.has(topic, id, shipId)) === true
+const idOf = ({ bareId }: NewFile, source = ''): string =>
+  source === '' ? bareId : `${bareId}@${source}`
+
+/** Whether the cluster has the first line with this source in its id. A tombstone counts, too. */
+async function hasBegun(file: NewFile, topic: string, source: string): Promise<boolean> {
+  const { id, shipId } = new LineIds(idOf(file, source)).both(file.first)
+  return (await file.destination.has(topic, id, shipId)) === true
 }
 
-/**
- * Machines that were made from one image give their files the same inode numbers, so the ids contain the source.
- * The exception is a file that this machine may have begun without it: with an older release, or with no source.
- */
-async function takesSource(lookUp: LookUp): Promise<boolean> {
-  if (await hasSource(lookUp)) return true
-  const { destination, topic, bareId, first } = lookUp
+/** The file of a pod stays in the default topic if it has begun there. */
+async function topicOf({ topic }: Registry, file: NewFile, source: string): Promise<string> {
+  if (file.destination.options.topic !== null || topic === DEFAULT_TOPIC) return topic
+  for (const one of new Set(['', source]))
+    if (await hasBegun(file, DEFAULT_TOPIC, one)) return DEFAULT_TOPIC
+  return topic
+}
+
+/** Machines that were made from one image give their files the same inode numbers. */
+async function needsSource(
+  { destination, bareId, first }: NewFile,
+  topic: string,
+): Promise<boolean> {
+  const { source, isShip = false } = destination.options
   const stored = await destination.sourceOf(topic, bareId, first)
-  return stored !== undefined && stored !== '' && stored !== destination.options.source
+  // A clone may be asking at this moment. `publish` must keep the ids that its releases give a new file.
+  if (stored === null) return isShip
+  // This machine may have begun the file without a source.
+  return stored !== undefined && stored !== '' && stored !== source
 }
 
 /** Of a rotated file without an original. Release be81193 has kept only the first line for each inode. */
@@ -93,13 +101,15 @@ function inodeOf(
   { name }: FileInfo,
   { first, timeAt, checksums }: Head,
   log: string,
-): string | undefined {
+): FirstLife | undefined {
   const isRotated = unpackedName(name) !== name || (logName(name) !== name && log !== name)
   if (name === registry.family || timeAt !== 0) return undefined
   if (new FirstLine(registry.topic, checksums[0]!).matches().length > 0) return undefined
   const inodes = INODES.get(registry.destination) ?? inodesByFirstLine()
   INODES.set(registry.destination, inodes)
-  const inode = inodes.get(hash('sha256', first.bytes).slice(0, 32))
-  const isOfLog = filesIn(registry.directory, [registry.family])[0]?.key.startsWith(`${inode}-`)
-  return isRotated || isOfLog ? inode : undefined
+  const life = inodes.get(hash('sha256', first.bytes).slice(0, 32))
+  const isOfLog = filesIn(registry.directory, [registry.family])[0]?.key.startsWith(
+    `${life?.inode}-`,
+  )
+  return isRotated || isOfLog ? life : undefined
 }

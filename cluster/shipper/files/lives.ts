@@ -27,8 +27,8 @@ interface Memory {
   readonly end: string
   /** The cluster has not said yet whether the ids of this life contain a source. */
   readonly isUnchecked?: true | undefined
-  /** The source that they contain. */
-  readonly source?: string | undefined
+  /** By the hashes in `firstLines`: the source in the ids of that life, if they contain one. */
+  readonly sources?: Readonly<Record<string, string>> | undefined
 }
 
 const END_BYTES = 256
@@ -93,9 +93,8 @@ export class Lives {
         return known
       }
       if (!isNew && size > known.size) this.newFrom = known.size
-      let { life = '', firstLines = [], source } = known ?? {}
+      let { life = '', firstLines = [] } = known ?? {}
       if (isNew || isTouched) {
-        source = undefined
         const line = hash('sha256', firstLine).slice(0, 32)
         const isRepeated = firstLines.includes(line) || ended.length > 0
         life = isRepeated ? String(Math.max(nowMs(), Number(life) + 1)) : ''
@@ -109,7 +108,7 @@ export class Lives {
         size,
         end: this.#endAt(size),
         isUnchecked: isUnchecked || undefined,
-        source,
+        sources: known?.sources,
       }
     })
     return nameOf(ino, this.#present)
@@ -117,11 +116,17 @@ export class Lives {
 
   /** Only after `begin`. */
   get source(): string | undefined {
-    return this.#present?.source
+    const { life, firstLines, sources } = this.#present!
+    return life === '' ? sources?.[firstLines[0]!] : undefined
   }
 
+  /** A life with a name of its own needs no source. */
   noteChecked(source: string | undefined): void {
-    this.#amend({ ...this.#present!, isUnchecked: undefined, source })
+    const { life, firstLines, sources: known = {} } = this.#present!
+    const kept = Object.entries(known).filter(([line]) => firstLines.includes(line))
+    if (source !== undefined && life === '') kept.push([firstLines[0]!, source])
+    const sources = kept.length === 0 ? undefined : Object.fromEntries(kept)
+    this.#amend({ ...this.#present!, isUnchecked: undefined, sources })
   }
 
   /** Called when so many bytes of the file have been read. */
@@ -209,15 +214,22 @@ export function lastLifeOf(dev: bigint, ino: bigint): { life: string; changedNs:
   return memory && { life: nameOf(ino, memory), changedNs: memory.changed }
 }
 
+/** The parts of a file's id. */
+export interface FirstLife {
+  readonly inode: string
+  readonly source: string | undefined
+}
+
 /** The first life of a file that began with such a line had its bare inode number as its name. */
-export function inodesByFirstLine(): Map<string, string> {
-  const inodes = new Map<string, string>()
+export function inodesByFirstLine(): Map<string, FirstLife> {
+  const inodes = new Map<string, FirstLife>()
   for (const name of namesIn(stateDirectory())) {
     const [, dev, ino] = /^(\d+)-(\d+)\.json$/.exec(name) ?? []
     const memory = dev && ino ? recall({ dev: BigInt(dev), ino: BigInt(ino) }) : null
     const lines = memory?.firstLines ?? []
     const isUnsent = memory?.isUnchecked && memory.life === ''
-    for (const line of isUnsent ? lines.slice(1) : lines) inodes.set(line, ino!)
+    for (const line of isUnsent ? lines.slice(1) : lines)
+      inodes.set(line, { inode: ino!, source: memory?.sources?.[line] })
   }
   return inodes
 }

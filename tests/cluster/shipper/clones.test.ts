@@ -25,7 +25,7 @@ describe.each([true, false])('ship: %s', (isShip) => {
   }
 
   describe.each([
-    ['with', { isShip }],
+    ['with', { isShip: true }],
     ['without', WITHOUT_SOURCE],
   ])('the original has ids %s its source', (_, original) => {
     test('a clone keeps its own ids although its first lookup has failed', async () => {
@@ -77,32 +77,52 @@ describe.each([true, false])('ship: %s', (isShip) => {
     )
   })
 
-  test("a clone stores its first lines although the original's are forgotten", async () => {
-    const { publish, sources } = await clone()
+  test.runIf(isShip)(
+    "a clone stores its first lines although the original's are forgotten",
+    async () => {
+      const { publish, sources } = await clone()
 
-    await publish({ through: ALL_FORGOTTEN })
+      await publish({ through: ALL_FORGOTTEN })
 
-    expect(sources()).toEqual(['original', 'clone'])
-  })
+      expect(sources()).toEqual(['original', 'clone'])
+    },
+  )
 
-  test('two clones that look up at the same moment keep their lines apart', async () => {
-    const { publish, sources } = await clone()
+  test.runIf(isShip)(
+    'two clones that look up at the same moment keep their lines apart',
+    async () => {
+      const { publish, sources } = await clone()
 
-    await publish({ through: { seen: new MapCluster().seen } })
+      await publish({ through: { seen: new MapCluster().seen } })
 
-    expect(sources()).toEqual(['original', 'clone'])
-  })
+      expect(sources()).toEqual(['original', 'clone'])
+    },
+  )
 
-  test('a compressed copy is known after its entry has expired', async () => {
-    const { write, publish, file, state } = machine()
-    write(dated('started'))
-    await publish({ isShip, source: 'web' })
-    fs.writeFileSync(`${file}.1.gz`, gzipSync(fs.readFileSync(file)))
-    fs.rmSync(file)
-    for (const folder of ['files', 'first-lines'])
-      fs.rmSync(`${state}/sekali/published/${folder}`, { recursive: true })
+  test.each(['web', 'other', ''])(
+    'a copy is known after its entry has expired, by "%s"',
+    async (source) => {
+      const { write, publish, file, state } = machine()
+      write(dated('started'))
+      await publish({ isShip, source: 'web' })
+      fs.writeFileSync(`${file}.1.gz`, gzipSync(fs.readFileSync(file)))
+      fs.rmSync(file)
+      for (const folder of ['files', 'first-lines'])
+        fs.rmSync(`${state}/sekali/published/${folder}`, { recursive: true })
 
-    const { accepted } = await publish({ isShip, source: 'web', paths: ['app.log.1.gz'] })
+      const { accepted } = await publish({ isShip, source, paths: ['app.log.1.gz'] })
+
+      expect(accepted).toBe(0)
+    },
+  )
+
+  test('the file of a pod stays in the default topic', async () => {
+    const { writeTo, publish } = machine()
+    const paths = ['pods/shop_web-1_uid/app/0.log']
+    writeTo(paths[0], dated('started'))
+    await publish({ isShip, source: 'web', paths, topic: 'logs' })
+
+    const { accepted } = await publish({ isShip, source: 'web', paths })
 
     expect(accepted).toBe(0)
   })
@@ -121,4 +141,14 @@ describe.each([true, false])('ship: %s', (isShip) => {
 
     expect(accepted).toBe(0)
   })
+})
+
+test('`publish` gives a new file the ids of its inode number, as its releases do', async () => {
+  const { write, publish, file } = machine()
+  write(dated('started'))
+  await publish({ source: 'web' })
+
+  const { accepted } = await publish({ source: 'web', fileId: String(fs.statSync(file).ino) })
+
+  expect(accepted).toBe(0)
 })

@@ -72,7 +72,7 @@ test('nodes of two shards with the same name share a machine: they are killed an
   expect([cluster.running.length, other.running.length]).toEqual([3, 3])
 })
 
-test('restart loads the present program, and a kill keeps the old one', async () => {
+test('restart loads the present program, and a kill does not', async () => {
   const reloads = vi.spyOn(cluster, 'reloadProgram')
 
   await order(`/nodes/n2/kill?for=${NEVER}`)
