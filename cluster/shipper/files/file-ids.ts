@@ -48,14 +48,15 @@ export async function enter(
   const file = { destination: registry.destination, bareId, first: head.first }
   const remembered = fileId === null ? (earlier ?? lives).source : undefined
   const topic = await topicOf(registry, file, remembered ?? source)
-  let suffix = remembered
-  if (suffix === undefined && fileId === null && source !== '') {
-    const isWanted =
-      (await hasBegun(file, topic, source)) || (isUnchecked && (await needsSource(file, topic)))
-    if (earlier === undefined) lives.noteChecked(isWanted ? source : undefined)
-    if (isWanted) suffix = earlier === undefined ? lives.source : source
+  let inIds = ''
+  if (remembered !== undefined) inIds = await sourceInTopic(file, topic, remembered)
+  else if (fileId === null && source !== '') {
+    const isOpen = earlier?.isUnchecked ?? isUnchecked
+    if ((await hasBegun(file, topic, source)) || (isOpen && (await needsSource(file, topic))))
+      inIds = source
+    if (earlier === undefined) lives.noteChecked(inIds || undefined)
   }
-  return registry.save(entryOf(info, head, { fileId: idOf(file, suffix), topic, life, log }))
+  return registry.save(entryOf(info, head, { fileId: idOf(file, inIds), topic, life, log }))
 }
 
 interface NewFile {
@@ -65,7 +66,7 @@ interface NewFile {
   readonly first: Head['first']
 }
 
-const idOf = ({ bareId }: NewFile, source = ''): string =>
+const idOf = ({ bareId }: NewFile, source: string): string =>
   source === '' ? bareId : `${bareId}@${source}`
 
 /** Whether the cluster has the first line with this source in its id. A tombstone counts, too. */
@@ -80,6 +81,13 @@ async function topicOf({ topic }: Registry, file: NewFile, source: string): Prom
   for (const one of new Set(['', source]))
     if (await hasBegun(file, DEFAULT_TOPIC, one)) return DEFAULT_TOPIC
   return topic
+}
+
+/** The source was chosen for one topic. In another, this machine may have begun the file without it. */
+async function sourceInTopic(file: NewFile, topic: string, remembered: string): Promise<string> {
+  if (await hasBegun(file, topic, remembered)) return remembered
+  const stored = await file.destination.sourceOf(topic, file.bareId, file.first)
+  return stored === remembered ? '' : remembered
 }
 
 /** Machines that were made from one image give their files the same inode numbers. */

@@ -27,7 +27,7 @@ interface Memory {
   readonly end: string
   /** The cluster has not said yet whether the ids of this life contain a source. */
   readonly isUnchecked?: true | undefined
-  /** By the hashes in `firstLines`: the source in the ids of that life, if they contain one. */
+  /** By `life`, or else by the hash in `firstLines`: the source in the ids of that life, if they contain one. */
   readonly sources?: Readonly<Record<string, string>> | undefined
 }
 
@@ -117,14 +117,13 @@ export class Lives {
   /** Only after `begin`. */
   get source(): string | undefined {
     const { life, firstLines, sources } = this.#present!
-    return life === '' ? sources?.[firstLines[0]!] : undefined
+    return sources?.[life || firstLines[0]!]
   }
 
-  /** A life with a name of its own needs no source. */
   noteChecked(source: string | undefined): void {
     const { life, firstLines, sources: known = {} } = this.#present!
     const kept = Object.entries(known).filter(([line]) => firstLines.includes(line))
-    if (source !== undefined && life === '') kept.push([firstLines[0]!, source])
+    if (source !== undefined) kept.push([life || firstLines[0]!, source])
     const sources = kept.length === 0 ? undefined : Object.fromEntries(kept)
     this.#amend({ ...this.#present!, isUnchecked: undefined, sources })
   }
@@ -218,6 +217,7 @@ export function lastLifeOf(dev: bigint, ino: bigint): { life: string; changedNs:
 export interface FirstLife {
   readonly inode: string
   readonly source: string | undefined
+  readonly isUnchecked: boolean
 }
 
 /** The first life of a file that began with such a line had its bare inode number as its name. */
@@ -226,10 +226,10 @@ export function inodesByFirstLine(): Map<string, FirstLife> {
   for (const name of namesIn(stateDirectory())) {
     const [, dev, ino] = /^(\d+)-(\d+)\.json$/.exec(name) ?? []
     const memory = dev && ino ? recall({ dev: BigInt(dev), ino: BigInt(ino) }) : null
-    const lines = memory?.firstLines ?? []
-    const isUnsent = memory?.isUnchecked && memory.life === ''
-    for (const line of isUnsent ? lines.slice(1) : lines)
-      inodes.set(line, { inode: ino!, source: memory?.sources?.[line] })
+    for (const line of memory?.firstLines ?? []) {
+      const { sources, isUnchecked = false } = memory!
+      inodes.set(line, { inode: ino!, source: sources?.[line], isUnchecked })
+    }
   }
   return inodes
 }

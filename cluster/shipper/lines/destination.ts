@@ -3,11 +3,13 @@
 import { hostname } from 'node:os'
 import path from 'node:path'
 import type { TimeOptions } from '../../../client/contract/logs/log-time.ts'
+import { SekaliError } from '../../../client/errors.ts'
 import { CommandError } from '../../commands/common/args.ts'
 import type { RawLine } from '../../commands/input/lines.ts'
 import { Findings } from './findings.ts'
 import { LineIds } from './line.ts'
 import { LineEvents, type LineOptions } from './line-events.ts'
+import { refusesLookups } from './other-ids.ts'
 import { type LineClient, LineStore } from './stored-lines.ts'
 
 export const DEFAULT_TOPIC = 'logs'
@@ -117,9 +119,20 @@ export class Destination {
   async #store(topic: string): Promise<LineStore | null> {
     if (!this.#stores.has(topic)) {
       const store = this.#unchecked(topic)
-      this.#stores.set(topic, (await store?.mayRead()) ? store : null)
+      this.#stores.set(topic, store && (await this.#mayRead(store)) ? store : null)
     }
     return this.#stores.get(topic)!
+  }
+
+  /** Bare lines need no lookups, so they also pass a proxy that refuses them. */
+  async #mayRead(store: LineStore): Promise<boolean> {
+    try {
+      return await store.mayRead()
+    } catch (error) {
+      const mayDoWithout = this.isBare && error instanceof SekaliError
+      if (mayDoWithout && (await refusesLookups(store, error))) return false
+      throw error
+    }
   }
 
   #unchecked(topic: string): LineStore | null {

@@ -16,6 +16,13 @@ const isAlwaysRefused = (error: unknown): boolean =>
 
 const SECOND_LOOK_MS = 5_000
 
+/** An ingress without a backend refuses all routes, so its refusal counts only right after a node was reached. */
+export async function refusesLookups(store: LineStore, error: SekaliError): Promise<boolean> {
+  if (isLasting(error)) return true
+  if (!REFUSAL.test(error.message) || !(await store.reachesNode())) return false
+  return store.has(['0'], SECOND_LOOK_MS).then(() => false, isAlwaysRefused)
+}
+
 export class OtherIds {
   hasCaughtUp = false
   readonly #store: LineStore
@@ -49,15 +56,9 @@ export class OtherIds {
     } catch (error) {
       if (!(error instanceof SekaliError)) throw error
       if (!this.#mayBeRefused) return error
-      if (!isLasting(error) && !(await this.#passesOnlyPublishes(error))) return error
+      if (!(await refusesLookups(this.#store, error))) return error
       this.#isDone = true
       return []
     }
-  }
-
-  /** An ingress without a backend refuses all routes, so its refusal counts only right after a node was reached. */
-  async #passesOnlyPublishes(error: SekaliError): Promise<boolean> {
-    if (!REFUSAL.test(error.message) || !(await this.#store.reachesNode())) return false
-    return this.#store.has(['0'], SECOND_LOOK_MS).then(() => false, isAlwaysRefused)
   }
 }

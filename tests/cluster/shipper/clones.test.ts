@@ -2,7 +2,7 @@
 
 import fs from 'node:fs'
 import { gzipSync } from 'node:zlib'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { dated, MapCluster, machine, refusing } from './shipper.ts'
 
 /** The ids of a client that may not read contain no source, like those of release 0.5. */
@@ -18,8 +18,10 @@ describe.each([true, false])('ship: %s', (isShip) => {
     const loseState = () => fs.rmSync(world.state, { recursive: true })
     loseState()
     const publish = (options) => world.publish({ isShip, source: 'clone', ...options })
-    const failLookup = () =>
-      expect(publish({ through: { seen: refusing('unreachable') } })).rejects.toThrow('on purpose')
+    // The check of the rights, which asks for the id 0, still succeeds.
+    const seen = (ids) =>
+      ids[0].event_id === '0' ? world.cluster.seen(ids) : refusing('unreachable')()
+    const failLookup = () => expect(publish({ through: { seen } })).rejects.toThrow('on purpose')
     const sources = () => world.events().map(({ source }) => source)
     return { ...world, publish, failLookup, loseState, sources }
   }
@@ -116,6 +118,45 @@ describe.each([true, false])('ship: %s', (isShip) => {
     },
   )
 
+  test('two clones whose logs are emptied in the same millisecond keep their lines apart', async () => {
+    const { write, publish, file, state, events } = machine()
+    const now = vi.spyOn(Date, 'now').mockReturnValue(Date.now())
+    onTestFinished(() => now.mockRestore())
+
+    for (const source of ['original', 'clone']) {
+      fs.rmSync(state, { recursive: true, force: true })
+      write('banner', `only on ${source}`)
+      await publish({ isShip, source })
+      fs.truncateSync(file)
+      write('banner')
+      await publish({ isShip, source })
+      fs.truncateSync(file)
+    }
+
+    const banners = events().filter(({ payload }) => payload.line === 'banner')
+    expect(banners.map(({ source }) => source)).toEqual(['original', 'original', 'clone', 'clone'])
+  })
+
+  test('a file is known after a lost state, a failed lookup and its compression', async () => {
+    const { publish, failLookup, sources, file } = await clone({ isShip, source: 'clone' })
+    await failLookup()
+    fs.writeFileSync(`${file}.1.gz`, gzipSync(fs.readFileSync(file)))
+    fs.rmSync(file)
+
+    await publish({ paths: ['app.log.1.gz'] })
+
+    expect(sources()).toEqual(['clone'])
+  })
+
+  test('a file keeps the ids with which it has begun in each topic', async () => {
+    const { publish } = await clone({ ...WITHOUT_SOURCE, source: 'clone' })
+    await publish({ isShip: true, topic: 'other' })
+
+    const { accepted } = await publish()
+
+    expect(accepted).toBe(0)
+  })
+
   test('the file of a pod stays in the default topic', async () => {
     const { writeTo, publish } = machine()
     const paths = ['pods/shop_web-1_uid/app/0.log']
@@ -151,4 +192,14 @@ test('`publish` gives a new file the ids of its inode number, as its releases do
   const { accepted } = await publish({ source: 'web', fileId: String(fs.statSync(file).ino) })
 
   expect(accepted).toBe(0)
+})
+
+test('`publish --source` of bare lines works with nodes that have no lookups', async () => {
+  const { write, publish } = machine()
+  write('started')
+  const through = { seen: refusing('not_found') }
+
+  const { accepted } = await publish({ source: 'web', parse: false, through })
+
+  expect(accepted).toBe(1)
 })
