@@ -174,7 +174,7 @@ const ASKS_UNANSWERED_MAX = 4
 /**
  * A snapshot that diverges is fetched again after a pause, which doubles up to so many timeouts.
  */
-const DIVERGED_PAUSE_TIMEOUTS_MAX = 8_192
+export const DIVERGED_PAUSE_TIMEOUTS_MAX = 8_192
 
 type Install = NonNullable<Ready['install']>
 

@@ -13,6 +13,8 @@ export interface KeptSeed {
   readonly changesMembers?: true
   readonly sleeps?: true
   readonly packs?: true
+  /** The seed decides the whole plan. */
+  readonly isAsDrawn?: true
   readonly story: string
 }
 
@@ -25,6 +27,7 @@ export function runKept(kept: KeptSeed): Promise<SeedResult> {
     sleeps = false,
     packs = false,
   } = kept
+  if (kept.isAsDrawn) return runSeed({ seed, seconds, overrides: {} })
   const overrides = scenario
     ? overridesOf(scenario)
     : { changesMembers, sleeps, packs, damagesKeys: false }
@@ -400,4 +403,11 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
       'A node came back with a copy of a store that had been replaced. The leader counted it, because that store had once voted for it.',
   },
   { seed: 1, story: 'A disk refuses a write of the log.' },
+  {
+    seed: 152788130,
+    seconds: 60,
+    isAsDrawn: true,
+    story:
+      'Eight snapshots in a row arrived damaged, so the pause before the next one outlasted the bound for a healed cluster.',
+  },
 ]

@@ -4,6 +4,7 @@
 // scenario, a test).
 
 import type { NodeId, StoreId, WireMessage } from '../../../raft/core/types.ts'
+import { DIVERGED_PAUSE_TIMEOUTS_MAX } from '../../../raft/snapshot-transfer.ts'
 import { Configs } from '../checks/configs.ts'
 import {
   HealthNeedsBothLinks,
@@ -110,6 +111,7 @@ export class SimCluster {
     })
     this.network.weather = plan.network
     this.network.silenceUs = plan.silenceUs
+    this.world.graceUs = () => this.#pauseAfterDamageUs()
     const around = {
       world: this.world,
       network: this.network,
@@ -138,6 +140,14 @@ export class SimCluster {
       this.machines.push(node)
       if (plan.members.includes(id)) this.nodes.push(node)
     }
+  }
+
+  /** A node takes a damaged snapshot for a fork, and pauses for twice as long after each. */
+  #pauseAfterDamageUs(): number {
+    const { damagedChunks, settings } = this.plan
+    const pauses = this.machines.some(({ running }) => running?.replica.divergedFrom)
+    if (damagedChunks === 0 || !pauses) return 0
+    return DIVERGED_PAUSE_TIMEOUTS_MAX * settings.raft.electionTicks * settings.tickUs
   }
 
   // ---- Who is there ----

@@ -31,6 +31,8 @@ export class World {
   steps = 0
   /** Looked at after each step; throws what it finds wrong. */
   afterStep: () => void = () => {}
+  /** How much longer a wait may take. It is asked once, when the bound of that wait has passed. */
+  graceUs: () => number = () => 0
   readonly #heap = new EventHeap()
   #sequence = 0
   #unsettled = true
@@ -71,14 +73,21 @@ export class World {
 
   /** Runs until the condition holds; rejects with NeverHappened when `withinUs` have passed first. */
   async until(condition: () => boolean, withinUs: number, what: string): Promise<void> {
+    if (await this.#holdsWithin(condition, withinUs)) return
+    const graceUs = this.graceUs()
+    if (graceUs > 0 && (await this.#holdsWithin(condition, graceUs))) return
+    throw new NeverHappened(`${what}: not within ${withinUs / SECOND} virtual seconds`)
+  }
+
+  async #holdsWithin(condition: () => boolean, withinUs: number): Promise<boolean> {
     const deadlineUs = this.nowUs + withinUs
     await this.#settle()
     while (!condition()) {
-      if (!this.#runNext(deadlineUs))
-        throw new NeverHappened(`${what}: not within ${withinUs / SECOND} virtual seconds`)
+      if (!this.#runNext(deadlineUs)) return false
       if (this.#mustSettle()) await this.#settle()
       this.#look()
     }
+    return true
   }
 
   /** Lets this much virtual time pass. */
