@@ -38,6 +38,9 @@ export function addressOf(
   return shards.length === 1 ? { nodes: shards[0]! } : { shards }
 }
 
+/** On a slow link, timeouts and successes take turns. */
+const OUTAGES_APART_MS_MIN = 60_000
+
 /**
  * Tells people why a command waits. The problem of each node is shown only once, until a node has
  * answered again.
@@ -48,23 +51,33 @@ export class Complaints {
   readonly #told = new Set<string>()
   /** The nodes that have failed since the last success, and whether the last try was without a response. */
   readonly #failing = new Map<string, boolean>()
+  readonly #nowMs: () => number
+  #quietToMs = Number.NEGATIVE_INFINITY
 
-  constructor(urls: readonly string[], tell: (text: string) => void) {
+  constructor(
+    urls: readonly string[],
+    tell: (text: string) => void,
+    nowMs = (): number => performance.now(),
+  ) {
+    this.#nowMs = nowMs
     this.#urls = urls
     this.#tell = tell
   }
 
   readonly retrying = ({ url, reason }: Pick<Retry, 'url' | 'reason'>): void => {
+    if (this.#nowMs() < this.#quietToMs) return
     const wasSilent = this.#isSilent()
     this.#failing.set(url, !Object.hasOwn(ERROR_KINDS, reason.split(':')[0]!))
     if (!this.#told.has(url)) this.#tell(`${url}: ${reason}`)
     this.#told.add(url)
     if (!wasSilent && this.#isSilent()) {
       this.#tell(`No node answers; trying again until one does. ${IS_IT_RUNNING}`)
+      this.#quietToMs = this.#nowMs() + OUTAGES_APART_MS_MIN
     }
   }
 
   answered(): void {
+    this.#quietToMs = Number.NEGATIVE_INFINITY
     this.#told.clear()
     this.#failing.clear()
   }

@@ -16,21 +16,26 @@ test('a semicolon stands between the nodes of two shards, in the option and in t
   expect(addressOf([[A, B]])).toEqual({ nodes: [A, B] })
 })
 
-/** A step is the URL of a node that fails, or 'stored'. Returns the first words of each message. */
+/** A step is the URL of a node that fails, 'stored', or a number of seconds that pass. Returns the first words of each message. */
 function complaintsOf(...steps) {
   const told = []
-  const complaints = new Complaints([A, B], (text) => told.push(text.split(/: |;/)[0]))
+  let nowMs = 0
+  const tell = (text) => told.push(text.split(/: |;/)[0])
+  const complaints = new Complaints([A, B], tell, () => nowMs)
   for (const url of steps) {
-    if (url === 'stored') complaints.succeeded()
+    if (typeof url === 'number') nowMs += 1_000 * url
+    else if (url === 'stored') complaints.succeeded()
     else complaints.retrying({ url, reason: 'refused' })
   }
   return told
 }
 
-test('each outage is reported once', () => {
+test('each outage is reported once, and at most one a minute', () => {
   const outage = [A, B, 'No node answers']
 
-  expect(complaintsOf(A, B, A, B, 'stored', A, B, A)).toEqual([...outage, ...outage])
+  expect(complaintsOf(A, B, 60, A, B, 'stored', A, B, A)).toEqual([...outage, ...outage])
+  expect(complaintsOf(A, B, 'stored', A, B)).toEqual(outage)
+  expect(complaintsOf(A, B, 'stored', A, B, 60, A, B)).toEqual([...outage, ...outage])
 })
 
 test('a node that stays down is named once while another one stores events', () => {
