@@ -109,7 +109,7 @@ const EMPTIED_AND_RENAMED = {
 }
 
 /** `erases`: after each run, the cluster forgets all content, and keeps the ids. */
-async function play({ runs, paths, endsWithShip, ...program }, erases = false) {
+async function play({ runs, paths, endsWithShip, source, ...program }, erases = false) {
   const [world, written] = [machine(), []]
   const log = life(world, program, written)
   const advance = (steps) => () => Array.from({ length: steps }, () => log.next())
@@ -120,11 +120,12 @@ async function play({ runs, paths, endsWithShip, ...program }, erases = false) {
     const code = place === 0 ? released : present
     advance(before)()
     const steps = [...gaps.map(advance), ...(isKilled ? [code.kill] : [])]
-    await runOf(code, world, { paths, steps, arriving, isShip })
+    await runOf(code, world, { paths, steps, arriving, isShip, source })
     for (const event of world.cluster.stored.values()) event.isErased = erases
   }
   Array.from(log)
-  const last = await runOf(present, world, { paths, steps: waiting(9), isShip: endsWithShip })
+  const steps = waiting(9)
+  const last = await runOf(present, world, { paths, steps, isShip: endsWithShip, source })
   const stored = world.lines().flatMap((text) => text.split('\n'))
   return { ...last, stored: stored.sort(), written: written.sort() }
 }
@@ -138,6 +139,16 @@ const property = fc.asyncProperty(history, async (given) => {
 
 test('each line is in exactly one event', async () => {
   await fc.assert(property, { numRuns: volume(40, 1_000), examples: [[EMPTIED_AND_RENAMED]] })
+}, 1_200_000)
+
+test('with a source, which `ship` puts into the ids, each line is in exactly one event', async () => {
+  const holds = async (given) => {
+    const { stored, written } = await play({ ...given, source: 'web' })
+
+    expect(stored).toEqual(written)
+  }
+
+  await fc.assert(fc.asyncProperty(history, holds), { numRuns: volume(30, 1_000) })
 }, 1_200_000)
 
 test('no erased line comes back, and no record is left out', async () => {
