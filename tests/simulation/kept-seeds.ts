@@ -410,4 +410,11 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     story:
       'Eight snapshots in a row arrived damaged, so the pause before the next one outlasted the bound for a healed cluster.',
   },
+  {
+    seed: 198375799,
+    seconds: 60,
+    isAsDrawn: true,
+    story:
+      'A node abandoned a damaged snapshot, and kept its mark that an older topic has deferred events.',
+  },
 ]

@@ -11,6 +11,7 @@ import {
   positionIn,
   returnedKey,
   topicKey,
+  topicState,
 } from '../formats/keys.ts'
 import { readSetOf } from '../formats/read-set.ts'
 import { deferringTopicKey, schedulePairsOf } from '../formats/schedule-keys.ts'
@@ -23,10 +24,19 @@ export async function clearContent(store: SortedStore): Promise<void> {
 
 export async function dropAbove(packs: Packs, position: number): Promise<void> {
   const { store } = packs
+  const deferring = new Set<string>()
   for await (const groups of packs.toDeleteAbove(position)) {
     const { topics } = readSetOf([...groups.values()].map(openCommand))
     const names = topics.map((topic) => nameKey(topic.bytes))
-    const firsts = await store.getMany([...names])
+    const marks = topics.map((topic) => deferringTopicKey(topic.bytes))
+    const stored = await store.getMany([...names, ...marks])
+    const staleMarks: Uint8Array[] = []
+    // A damaged chunk can defer an event, and so mark a topic that is older than the snapshot.
+    for (const [i, { key, bytes }] of topics.entries()) {
+      if (stored[names.length + i] === undefined || deferring.has(key)) continue
+      if (await hasDeferredUpTo(store, bytes, position)) deferring.add(key)
+      else staleMarks.push(marks[i]!)
+    }
     const batch = store.batch()
     await removeIds(store, batch, {
       events: [...groups].flatMap(([first, value]) => idsIn(first, value)),
@@ -34,11 +44,10 @@ export async function dropAbove(packs: Packs, position: number): Promise<void> {
       mayShareKey: (_, isInRun) => !isInRun,
     })
     names.forEach((name, i) => {
-      const first = firsts[i]
-      if (first === undefined || positionIn(first) <= position) return
-      batch.del(name)
-      batch.del(deferringTopicKey(topics[i]!.bytes))
+      const first = stored[i]
+      if (first !== undefined && positionIn(first) > position) batch.del(name)
     })
+    for (const mark of staleMarks) batch.del(mark)
     for (const [first, value] of groups) {
       for (const topic of readSetOf([openCommand(value)]).topics)
         batch.del(topicKey(topic.bytes, first))
@@ -49,6 +58,15 @@ export async function dropAbove(packs: Packs, position: number): Promise<void> {
     await batch.write()
   }
   await store.clear({ gte: returnedKey(position + 1), lte: CONTENT_RANGES.returned.lte })
+}
+
+async function hasDeferredUpTo(
+  store: SortedStore,
+  topic: Uint8Array,
+  position: number,
+): Promise<boolean> {
+  const last = await lastOf(store, { gte: topicKey(topic, 0), lte: topicKey(topic, position) })
+  return last !== undefined && topicState(last[1]).deferred > 0
 }
 
 export async function endsAt(store: SortedStore, position: number): Promise<boolean> {
