@@ -27,6 +27,8 @@ export async function originalOf(
   file: FileInfo,
   head: Head,
 ): Promise<Original | undefined> {
+  const moved = await beforeMove(home, file, head)
+  if (moved !== undefined) return moved
   const { name } = file
   const logs = [unpackedName(name), logName(name), home.family].filter((log) => log !== name)
   const shared = (entry: Entry): number => Math.min(entry.head.length, head.checksums.length)
@@ -47,6 +49,29 @@ export async function originalOf(
     if (isCopy(file, head, shared(entry), original)) return original
   }
   return head.timeAt === -1 ? undefined : originalElsewhere(home, file, head)
+}
+
+/** The entry that this very file has as a copy in another family. Any other file keeps its id through lives.ts. */
+async function beforeMove(
+  home: Registry,
+  { key, bornMs }: FileInfo,
+  { checksums, timeAt }: Head,
+): Promise<Original | undefined> {
+  // A new file with the same banner may have got this inode number.
+  if (bornMs === 0 && timeAt === -1) return undefined
+  // Thousands of families can share a banner. The copies of release 856617d are indexed only by their first line.
+  const index = new FirstLine(home.topic, checksums[0]!, timeAt === -1 ? key : undefined)
+  const isIt = (entry: Entry): boolean =>
+    entry.key === key &&
+    entry.life === null &&
+    !entry.isEmptied &&
+    beginsWith(checksums, entry.head)
+  for (const match of index.matches()) {
+    const registry = Registry.of(match, home.destination)
+    const entry = registry.entries.find(isIt)
+    if (entry) return { entry, registry, isThere: (await registry.find(entry)) !== undefined }
+  }
+  return undefined
 }
 
 /** The family does not explain it, so the file must have all lines that are known of the original, and their time. */

@@ -10,8 +10,11 @@ import { nameFor, recall, remember, stateDirectory } from './state-files.ts'
 export class FirstLine {
   readonly #folder: string
 
-  constructor(topic: string, checksum: number) {
-    this.#folder = path.join(stateDirectory(), 'first-lines', nameFor(topic, checksum))
+  /** With `copyKey`, only the families that know this very file as a copy. */
+  constructor(topic: string, checksum: number, copyKey?: string) {
+    const name =
+      copyKey === undefined ? nameFor(topic, checksum) : nameFor(topic, checksum, copyKey)
+    this.#folder = path.join(stateDirectory(), 'first-lines', name)
   }
 
   /** One file of each family. */

@@ -85,9 +85,7 @@ export class Registry {
     const name = nameOf(Object.assign(entry, change))
     const isNew = this.#unsaved.delete(entry) || !this.#entries.has(name)
     const fault = remember(path.join(this.#folder, name), entry, isNew && entry.life !== null)
-    const unlisted = isNew
-      ? new FirstLine(this.topic, entry.head[0]!).add(this.#folder, this.#match)
-      : null
+    const unlisted = isNew ? this.#index(entry) : null
     this.#entries.set(name, entry)
     const note = fault ?? unlisted
     if (note !== null) {
@@ -95,6 +93,13 @@ export class Registry {
       this.destination.options.tell(note)
     }
     return entry
+  }
+
+  /** Returns what the user must know if that fails. */
+  #index({ head, key, life }: Entry): string | null {
+    const add = (copyKey?: string): string | null =>
+      new FirstLine(this.topic, head[0]!, copyKey).add(this.#folder, this.#match)
+    return add() ?? (life === null ? add(key) : null)
   }
 
   saveAgain(): void {
@@ -106,6 +111,8 @@ export class Registry {
     this.#entries.delete(nameOf(entry))
     if (!this.entries.some(({ head }) => head[0] === entry.head[0]))
       new FirstLine(this.topic, entry.head[0]!).remove(this.#folder)
+    if (entry.life === null)
+      new FirstLine(this.topic, entry.head[0]!, entry.key).remove(this.#folder)
     orElse(null, () => {
       rmSync(path.join(this.#folder, nameOf(entry)))
       if (this.#entries.size === 0) rmdirSync(this.#folder)
