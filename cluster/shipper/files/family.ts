@@ -8,6 +8,7 @@ import { addCopy, covers, hasMoved, isLikeItsLog, originalOf } from './copies.ts
 import { type Entry, entryOf } from './entry.ts'
 import { Exclusions } from './exclusions.ts'
 import { enter } from './file-ids.ts'
+import { FormerLogs, mayBeCopyOf } from './former-logs.ts'
 import type { Head } from './head.ts'
 import { type FileInfo, filesIn, isClosed, type Listing, namesIn } from './listing.ts'
 import { Lives } from './lives.ts'
@@ -50,16 +51,16 @@ export class Family {
   readonly #missed = new Map<Entry, number>()
   /** The logs that were added since the last listing, which cannot have their files. */
   readonly #unlisted = new Set<string>()
-  /** The keys of the files that had the name of a followed log. Under another name, they have its rest. */
-  #wereLogs = new Set<string>()
-  /** By key: when each log that was older than the first start had last changed. */
-  readonly #backlogs = new Map<string, number>()
+  readonly #former: FormerLogs
+  /** The logs that had lines when they were found, until their first turn. */
+  readonly #unread = new Set<FileInfo>()
   readonly #cluster: string
   #old: OldFollower | null = null
 
   constructor(match: Match, options: FamilyOptions) {
     this.#options = options
     this.sightings = new Sightings(options.nowMs)
+    this.#former = new FormerLogs(options.sinceMs)
     this.#cluster = nameFor(options.destination.options.nodes)
     this.registry = Registry.of(match, options.destination)
   }
@@ -77,9 +78,12 @@ export class Family {
     if (other !== undefined) this.#addBetween(name, other[0], match)
     if (!this.matches.has(name)) {
       this.#unlisted.add(name)
-      for (const { key } of filesIn(this.registry.directory, [name])) this.#wereLogs.add(key)
+      for (const file of filesIn(this.registry.directory, [name])) {
+        this.#former.add(file, name)
+        if (file.size > 0) this.#unread.add(file)
+      }
     }
-    if (match.backlog) this.#backlogs.set(match.backlog.key, match.backlog.changedMs)
+    this.#former.addBacklog(name, match)
     this.matches.set(name, match)
   }
 
@@ -111,24 +115,28 @@ export class Family {
     const entries = new Map(
       this.#ownEntries().flatMap((entry) => (entry.isEmptied ? [] : [[entry.key, entry]])),
     )
-    const names = [...this.matches.keys(), ...[...entries.values()].map(({ name }) => name)]
+    const names = [
+      ...this.matches.keys(),
+      ...this.#former.names,
+      ...[...entries.values()].map(({ name }) => name),
+    ]
     this.files = filesIn(
       registry.directory,
       new Set([...names, ...listing.namesOf(registry.directory, registry.family)]),
     )
     this.#unlisted.clear()
-    this.#wereLogs = new Set(
-      this.files
-        .filter(
-          ({ key, name }) =>
-            this.#wereLogs.has(key) || this.matches.has(entries.get(key)?.name ?? name),
-        )
-        .map(({ key }) => key),
-    )
-    const due = this.sightings.note(this.files).filter(({ key, name, version }) => {
+    this.#former.noteListed(this.files, (file) => {
+      const { name } = entries.get(file.key) ?? file
+      return this.matches.has(name) ? name : undefined
+    })
+    const due = this.sightings.note(this.files).filter((file) => {
+      const { key, name, version } = file
       const entry = entries.get(key)
       if (entry === undefined)
-        return [name, logName(name), registry.family].some((log) => this.matches.has(log))
+        return (
+          [name, logName(name), registry.family].some((log) => this.matches.has(log)) ||
+          this.#formerLogOf(file) !== undefined
+        )
       if (entry.name !== name || entry.goneAtMs) registry.save(entry, { name, goneAtMs: undefined })
       this.#missed.delete(entry)
       if (entry.status === 'finished' && (entry.finishedFor ?? this.#cluster) !== this.#cluster)
@@ -198,6 +206,7 @@ export class Family {
   async account(reading: ReadonlySet<Entry>): Promise<boolean> {
     const { registry } = this
     if (this.files.length === 0 && isClosed(registry.directory)) return false
+    if (this.#accountForUnread()) return true
     const nowMs = this.#options.nowMs()
     const keys = new Set(this.files.map(({ key }) => key))
     for (const [key, name] of this.unbegun) {
@@ -242,6 +251,28 @@ export class Family {
     for (const [name, { isNamed }] of this.matches)
       if (!isNamed && !used.has(name)) this.matches.delete(name)
     return false
+  }
+
+  /** As `account`, for the logs that have gone before they got an entry. */
+  #accountForUnread(): boolean {
+    if (this.#unread.size === 0) return false
+    const sizes = new Map(this.files.map(({ key, size }) => [key, size]))
+    let isFound = false
+    for (const log of this.#unread) {
+      if (this.#unlisted.has(log.name)) continue
+      this.#unread.delete(log)
+      if ((sizes.get(log.key) ?? 0) >= log.size) continue
+      if (!sizes.has(log.key) && this.registry.entries.some(({ key }) => key === log.key)) continue
+      const renamed = sizes.has(log.key)
+        ? undefined
+        : filesIn(this.registry.directory).find(({ key }) => key === log.key)
+      if (renamed !== undefined) {
+        this.#former.add(renamed, log.name)
+        isFound = true
+      } else if (!this.files.some((file) => mayBeCopyOf(file, log)))
+        this.#options.destination.options.tell(`${this.matchOf(log.name).path} ${GONE_UNREAD}`)
+    }
+    return isFound
   }
 
   /** Unlike a finished file, it is verified against the cluster at the next start. */
@@ -300,6 +331,7 @@ export class Family {
     const own = registry.own(info, head)
     const log =
       this.#logOf(name) ??
+      this.#formerLogOf(info) ??
       (info.key.startsWith(`${this.#old?.inode}-`) ? this.#old?.log : undefined)
     this.unbegun.delete(info.key)
     if (head === null) return null
@@ -355,18 +387,13 @@ export class Family {
     )?.log
   }
 
-  #isOrWasLog(info: FileInfo): boolean {
-    return this.matches.has(info.name) || this.#wereLogs.has(info.key) || this.#isBacklog(info)
+  #formerLogOf(info: FileInfo): string | undefined {
+    const log = this.#former.logOf(info)
+    return log !== undefined && this.matches.has(log) ? log : undefined
   }
 
-  /** Renaming and compressing keep the time of the last write, so such a file looks like history. */
-  #isBacklog({ key, bornMs, changedMs }: FileInfo): boolean {
-    if (this.#backlogs.has(key)) return true
-    const mayBeCopy = bornMs === 0 || bornMs >= this.#options.sinceMs
-    // Some programs keep only the whole seconds.
-    const hasItsTime = (ms: number): boolean =>
-      Math.abs(changedMs - ms) < 1 || changedMs === Math.floor(ms / 1_000) * 1_000
-    return mayBeCopy && [...this.#backlogs.values()].some(hasItsTime)
+  #isOrWasLog(info: FileInfo): boolean {
+    return this.matches.has(info.name) || this.#former.logOf(info) !== undefined
   }
 
   /** A log that is only guessed from the name does not count: `syslog-514` need not be a rotated `syslog`. */
@@ -422,6 +449,9 @@ export class Family {
 
 const shellWord = (text: string): string =>
   /^[\w@.-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`
+
+const GONE_UNREAD =
+  'was emptied, moved or deleted before it could be read. If its lines are in a file that no path matches, add a path for it'
 
 const GONE_UNBEGUN = 'is gone, and its only line was not published, because it had no newline'
 

@@ -16,6 +16,8 @@ function compress(file, to, seconds) {
 
 const ROTATIONS = {
   renamed: (file) => fs.renameSync(file, `${file}.1`),
+  'renamed before its extension': (file) => fs.renameSync(file, file.replace(/log$/, '1.log')),
+  'renamed to .old': (file) => fs.renameSync(file, `${file}.old`),
   compressed: (file) => compress(file, `${file}.1.gz`, WRITTEN_S),
   'compressed with whole seconds': (file) => compress(file, `${file}.1.gz`, Math.floor(WRITTEN_S)),
 }
@@ -56,8 +58,9 @@ describe.each(Object.entries(ROTATIONS))('%s', (_, rotateOnly) => {
       return cluster.seen(ids)
     }
 
-    await follow({ through: { seen } })
+    const { notes } = await follow({ through: { seen } })
 
+    expect(notes).not.toContain('before it could be read')
     expect(lines()).toEqual([...BACKLOG, dated('next')])
   })
 
@@ -83,5 +86,40 @@ describe.each(Object.entries(ROTATIONS))('%s', (_, rotateOnly) => {
 
     expect(errors).toBe(0)
     expect(lines()).toEqual([...BACKLOG, dated('next')])
+  })
+})
+
+describe('a log that goes while the first lookup waits for the cluster', () => {
+  async function followed(rotate) {
+    const { write, publish, cluster, file, at, lines } = machine()
+    write(...BACKLOG)
+    fs.mkdirSync(at('old'))
+    let lookups = 0
+    function seen(ids) {
+      if (lookups++ === 0) {
+        rotate(file, at)
+        write(dated('next'))
+      }
+      return cluster.seen(ids)
+    }
+    const { told } = await publish({ isShip: true, steps: waiting(8), through: { seen } })
+    return { told, lines: lines() }
+  }
+
+  test('is found under any name in its directory', async () => {
+    const { told, lines } = await followed((file, at) => fs.renameSync(file, at('yesterday')))
+
+    expect(lines).toEqual([...BACKLOG, dated('next')])
+    expect(told).toEqual([])
+  })
+
+  test.each([
+    ['moved away', (file, at) => fs.renameSync(file, at('old/app.log.1'))],
+    ['deleted', (file) => fs.rmSync(file)],
+    ['emptied', (file) => fs.truncateSync(file)],
+  ])('is reported if it is %s', async (_, rotate) => {
+    const { told } = await followed(rotate)
+
+    expect(told).toEqual([expect.stringMatching(/app\.log was .* before it could be read/)])
   })
 })
