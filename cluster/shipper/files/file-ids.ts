@@ -87,7 +87,7 @@ async function topicOf({ topic }: Registry, file: NewFile, source: string): Prom
 async function sourceInTopic(file: NewFile, topic: string, remembered: string): Promise<string> {
   if (await hasBegun(file, topic, remembered)) return remembered
   const stored = await file.destination.sourceOf(topic, file.bareId, file.first)
-  return stored === remembered ? '' : remembered
+  return stored === null || isOfOther(stored, remembered) ? remembered : ''
 }
 
 /** Machines that were made from one image give their files the same inode numbers. */
@@ -99,9 +99,12 @@ async function needsSource(
   const stored = await destination.sourceOf(topic, bareId, first)
   // A clone may be asking at this moment. `publish` must keep the ids that its releases give a new file.
   if (stored === null) return isShip
-  // This machine may have begun the file without a source.
-  return stored !== undefined && stored !== '' && stored !== source
+  return isOfOther(stored, source)
 }
+
+/** A line without a source, or a forgotten one, may be this machine's, and must not be stored again. */
+const isOfOther = (stored: string | undefined, source: string): boolean =>
+  stored !== undefined && stored !== '' && stored !== source
 
 /** Of a rotated file without an original. Release be81193 has kept only the first line for each inode. */
 function inodeOf(

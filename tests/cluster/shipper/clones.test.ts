@@ -157,6 +157,18 @@ describe.each([true, false])('ship: %s', (isShip) => {
     expect(accepted).toBe(0)
   })
 
+  test.each([
+    ['has no source', '', {}],
+    ['is erased', 'clone', ALL_FORGOTTEN],
+  ])('the same holds if its first line %s', async (_, source, through) => {
+    const { publish } = await clone({ ...WITHOUT_SOURCE, source })
+    await publish({ isShip: true, topic: 'other' })
+
+    const { accepted } = await publish({ source, through })
+
+    expect(accepted).toBe(0)
+  })
+
   test('the file of a pod stays in the default topic', async () => {
     const { writeTo, publish } = machine()
     const paths = ['pods/shop_web-1_uid/app/0.log']
