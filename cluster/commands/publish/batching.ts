@@ -1,15 +1,16 @@
 // Joins the publishes of `ship` into one call of the client, which spares a deadline and several promises for each line.
 //
-// One batch is in flight at a time, so the order holds. If it fails or is slow, its events and all that wait are
-// published one by one: then each has its own error, and the client can shrink its requests for a slow link.
+// One batch is in flight at a time, so the order holds. If it is refused, or even the smallest one is slow, its events
+// and all that wait are published one by one: then each has its own error and the whole deadline.
 
 import type { Event } from '../../../client/contract/api/event.ts'
 import type { Published } from '../../../client/sdk/base/outcome.ts'
 import type { Sekali } from '../../../client/sekali.ts'
+import { LARGE_REQUEST_MS, RequestSize } from '../../shipper/request-size.ts'
 import { PayloadText } from '../common/payload-text.ts'
 
 /** `length`: of the payloads. */
-const BATCH_MAX = { events: 1_000, length: 400_000, ms: 5_000 }
+const BATCH_MAX = { events: 1_000, length: 400_000 }
 
 /** About what the client holds. In a short outage, these lines survive a file that is emptied. */
 const WAITING_MAX = { events: 5_000, length: 8_000_000 }
@@ -22,6 +23,7 @@ interface Waiting extends PromiseWithResolvers<Published> {
 export class Batching {
   readonly #sekali: Pick<Sekali, 'publish' | 'ready'>
   readonly #deadlineMs: number
+  readonly #size = new RequestSize(BATCH_MAX.events)
   #waiting: Waiting[] = []
   #length = 0
   #inFlight: Promise<void> | null = null
@@ -29,7 +31,7 @@ export class Batching {
 
   constructor(sekali: Pick<Sekali, 'publish' | 'ready'>, deadlineMs: number) {
     this.#sekali = sekali
-    this.#deadlineMs = Math.min(deadlineMs, BATCH_MAX.ms)
+    this.#deadlineMs = Math.min(deadlineMs, LARGE_REQUEST_MS)
   }
 
   get ready(): Promise<void> {
@@ -57,9 +59,16 @@ export class Batching {
   async #send(batch: readonly Waiting[]): Promise<void> {
     try {
       const events = batch.map(({ event }) => event)
+      const startMs = performance.now()
       const results = await this.#sekali.publish(events, { deadlineMs: this.#deadlineMs })
+      this.#size.noteResponse(batch.length, performance.now() - startMs)
       for (const [place, { resolve }] of batch.entries()) resolve(results[place]!)
-    } catch {
+    } catch (error) {
+      if (this.#size.shrinksAfter(error, batch.length)) {
+        this.#waiting.unshift(...batch)
+        for (const { length } of batch) this.#length += length
+        return
+      }
       this.#length = 0
       for (const { event, resolve, reject } of [...batch, ...this.#waiting.splice(0)])
         this.#publishAlone(event).then(resolve, reject)
@@ -67,7 +76,7 @@ export class Batching {
   }
 
   #take(): Waiting[] {
-    const most = Math.min(this.#waiting.length, BATCH_MAX.events)
+    const most = Math.min(this.#waiting.length, BATCH_MAX.events, this.#size.linesMax)
     let count = 0
     let length = 0
     while (count < most && length < BATCH_MAX.length) length += this.#waiting[count++]!.length

@@ -7,13 +7,13 @@ import { REQUEST_LIMITS } from '../../../client/contract/api/limits.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import type { Sekali } from '../../../client/sekali.ts'
 import { PayloadText } from '../../commands/common/payload-text.ts'
+import { LARGE_REQUEST_MS, RequestSize } from '../request-size.ts'
 import type { BothIds, Line } from './line.ts'
 import { INTERRUPTION_LINES_MAX, type LineParser } from './line-parser.ts'
 
 const FRESH = { consistency: 'linearizable' } as const
 
-/** A lookup that outlasts an attempt is sent again at full size, so its size follows the bandwidth. The times are those beyond a round trip. */
-const LOOKUP = { idsFirst: 128, idsMin: 32, quickMs: 1_000, slowMs: 2_500 }
+const LOOKUP_IDS_FIRST = 128
 
 export type LineClient = Pick<Sekali, 'seen' | 'get' | 'publish'>
 
@@ -22,9 +22,7 @@ export class LineStore {
   readonly #sekali: LineClient
   readonly #topic: string
   readonly isShip: boolean
-  #idsMax = LOOKUP.idsFirst
-  /** That of the quickest lookup. */
-  #roundTripMs = Number.POSITIVE_INFINITY
+  readonly #size = new RequestSize(LOOKUP_IDS_FIRST)
   #gathered: { readonly ids: string[]; readonly has: Promise<boolean[]> } | undefined
 
   /** The client must give payloads as text. */
@@ -87,13 +85,16 @@ export class LineStore {
   async #hasInParts(ids: readonly string[]): Promise<boolean[]> {
     const parts: boolean[][] = []
     for (let from = 0; from < ids.length; ) {
-      const part = ids.slice(from, from + this.#idsMax)
+      const part = ids.slice(from, from + this.#size.linesMax)
+      const isLarge = part.length > LOOKUP_IDS_FIRST
       const startMs = performance.now()
-      parts.push(await this.has(part))
-      const tookMs = performance.now() - startMs - this.#roundTripMs
-      if (tookMs > LOOKUP.slowMs) this.#idsMax = Math.max(LOOKUP.idsMin, part.length >> 1)
-      else if (tookMs < LOOKUP.quickMs) this.#idsMax = Math.max(this.#idsMax, 2 * part.length)
-      from += part.length
+      try {
+        parts.push(await this.has(part, isLarge ? LARGE_REQUEST_MS : undefined))
+        this.#size.noteResponse(part.length, performance.now() - startMs)
+        from += part.length
+      } catch (error) {
+        if (!(isLarge && this.#size.shrinksAfter(error, part.length))) throw error
+      }
     }
     return parts.flat()
   }
@@ -104,7 +105,7 @@ export class LineStore {
       const options = deadlineMs === undefined ? FRESH : { ...FRESH, deadlineMs }
       const startMs = performance.now()
       const seen = await this.#sekali.seen(ids, options)
-      this.#roundTripMs = Math.min(this.#roundTripMs, performance.now() - startMs)
+      this.#size.noteRoundTrip(performance.now() - startMs)
       return seen.map(({ position }) => position !== null)
     } catch (error) {
       const half = ids.length >> 1

@@ -1,6 +1,8 @@
-// The size of a lookup follows the speed of the link.
+// The size of a lookup or a batch follows the speed of the link.
 
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { SekaliError } from '../../../client/errors.ts'
+import { Batching } from '../../../cluster/commands/publish/batching.ts'
 import { LineStore } from '../../../cluster/shipper/lines/stored-lines.ts'
 
 const LINES = Array.from({ length: 1_000 }, (_, number) => ({ shipId: String(number) }))
@@ -32,4 +34,65 @@ test('on a slow link, the requests shrink until they fit into an attempt', async
 
   expect(first).toBe(128)
   expect(Math.max(...others)).toBe(64)
+})
+
+/** A request that outlasts its deadline fails. */
+function newLink(msPerLine) {
+  vi.useFakeTimers({ toFake: ['performance'] })
+  onTestFinished(() => vi.useRealTimers())
+  const link = {
+    msPerLine,
+    wastedMs: 0,
+    async send(lines, { deadlineMs = 30_000 } = {}) {
+      const ms = link.msPerLine * [lines].flat().length
+      vi.advanceTimersByTime(Math.min(ms, deadlineMs))
+      if (ms <= deadlineMs) return lines
+      link.wastedMs += deadlineMs
+      throw new SekaliError('unreachable', 'no answer in time')
+    },
+  }
+  return link
+}
+
+test('a link that turns slow costs one attempt of a lookup, and a dead one ends it', async () => {
+  const link = newLink(0)
+  const store = new LineStore({ seen: link.send }, 'logs', true)
+  await store.hasOwnIds(LINES)
+
+  link.msPerLine = 40
+  expect(await store.hasOwnIds(LINES)).toHaveLength(LINES.length)
+  expect(link.wastedMs).toBe(5_000)
+
+  link.msPerLine = Number.POSITIVE_INFINITY
+  await expect(store.hasOwnIds(LINES)).rejects.toThrow('no answer in time')
+})
+
+const EVENTS = Array.from({ length: 3_000 }, (_, number) => ({ event_id: String(number) }))
+
+test('batches shrink for a slow link, keep their order, and grow again', async () => {
+  const link = newLink(10)
+  const batches = []
+  async function publish(events, options) {
+    batches.push(await link.send(events, options))
+    return events
+  }
+  const batching = new Batching({ publish }, 30_000)
+  const publishAll = () => Promise.all(EVENTS.map((event) => batching.publish(event)))
+
+  expect(await publishAll()).toEqual(EVENTS)
+  expect(batches.flat()).toEqual(EVENTS)
+  expect(batches.length).toBeLessThan(30)
+  expect(link.wastedMs).toBe(5_000)
+
+  link.msPerLine = 0
+  await publishAll()
+  expect(batches.at(-2)).toHaveLength(1_000)
+})
+
+test('on a dead link, each event ends with its own error', async () => {
+  const batching = new Batching({ publish: newLink(Number.POSITIVE_INFINITY).send }, 30_000)
+
+  const ends = await Promise.allSettled(EVENTS.map((event) => batching.publish(event)))
+
+  expect(ends.filter(({ reason }) => reason?.code !== 'unreachable')).toEqual([])
 })
