@@ -2,6 +2,7 @@
 
 import { ERROR_KINDS } from '../../../client/contract/api/error-codes.ts'
 import type { Retry } from '../../../client/sdk/call/caller.ts'
+import { failureText } from '../../../client/sdk/platform/transport.ts'
 import type { SekaliOptions } from '../../../client/sekali.ts'
 import { nodeUrls } from './args.ts'
 import { clusterOn } from './running.ts'
@@ -39,7 +40,8 @@ export function addressOf(
 }
 
 /** On a slow link, timeouts and successes take turns. */
-const OUTAGES_APART_MS_MIN = 60_000
+const TIMEOUTS_APART_MS_MIN = 60_000
+const TIMED_OUT = failureText(new DOMException('', 'TimeoutError'))
 
 /**
  * Tells people why a command waits. The problem of each node is shown only once, until a node has
@@ -51,6 +53,7 @@ export class Complaints {
   readonly #told = new Set<string>()
   /** The nodes that have failed since the last success, and whether the last try was without a response. */
   readonly #failing = new Map<string, boolean>()
+  #failures = 0
   readonly #nowMs: () => number
   #quietToMs = Number.NEGATIVE_INFINITY
 
@@ -65,14 +68,15 @@ export class Complaints {
   }
 
   readonly retrying = ({ url, reason }: Pick<Retry, 'url' | 'reason'>): void => {
-    if (this.#nowMs() < this.#quietToMs) return
+    if (reason === TIMED_OUT && this.#nowMs() < this.#quietToMs) return
     const wasSilent = this.#isSilent()
+    this.#failures = this.#failing.size === 0 ? 1 : this.#failures + 1
     this.#failing.set(url, !Object.hasOwn(ERROR_KINDS, reason.split(':')[0]!))
     if (!this.#told.has(url)) this.#tell(`${url}: ${reason}`)
     this.#told.add(url)
     if (!wasSilent && this.#isSilent()) {
       this.#tell(`No node answers; trying again until one does. ${IS_IT_RUNNING}`)
-      this.#quietToMs = this.#nowMs() + OUTAGES_APART_MS_MIN
+      if (reason === TIMED_OUT) this.#quietToMs = this.#nowMs() + TIMEOUTS_APART_MS_MIN
     }
   }
 
@@ -90,6 +94,7 @@ export class Complaints {
   }
 
   #isSilent(): boolean {
-    return this.#urls.every((each) => this.#failing.get(each))
+    // From a single URL, the client may have learnt of other nodes, which it tries next.
+    return this.#failures > 1 && this.#urls.every((each) => this.#failing.get(each))
   }
 }

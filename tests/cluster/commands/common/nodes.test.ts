@@ -16,7 +16,7 @@ test('a semicolon stands between the nodes of two shards, in the option and in t
   expect(addressOf([[A, B]])).toEqual({ nodes: [A, B] })
 })
 
-/** A step is the URL of a node that fails, 'stored', or a number of seconds that pass. Returns the first words of each message. */
+/** A step is the URL of a node that refuses, a retry, 'stored', or a number of seconds that pass. Returns the first words of each message. */
 function complaintsOf(...steps) {
   const told = []
   let nowMs = 0
@@ -25,17 +25,37 @@ function complaintsOf(...steps) {
   for (const url of steps) {
     if (typeof url === 'number') nowMs += 1_000 * url
     else if (url === 'stored') complaints.succeeded()
-    else complaints.retrying({ url, reason: 'refused' })
+    else complaints.retrying({ url: url.url ?? url, reason: url.reason ?? 'refused' })
   }
   return told
 }
 
-test('each outage is reported once, and at most one a minute', () => {
-  const outage = [A, B, 'No node answers']
+const OUTAGE = [A, B, 'No node answers']
+const TIMEOUTS = [A, B].map((url) => ({ url, reason: 'no answer in time' }))
 
-  expect(complaintsOf(A, B, 60, A, B, 'stored', A, B, A)).toEqual([...outage, ...outage])
-  expect(complaintsOf(A, B, 'stored', A, B)).toEqual(outage)
-  expect(complaintsOf(A, B, 'stored', A, B, 60, A, B)).toEqual([...outage, ...outage])
+test('each outage is reported once', () => {
+  expect(complaintsOf(A, B, A, B, 'stored', A, B, A)).toEqual([...OUTAGE, ...OUTAGE])
+  expect(complaintsOf(A, B, 'stored', ...TIMEOUTS)).toEqual([...OUTAGE, ...OUTAGE])
+  expect(complaintsOf(...TIMEOUTS, 'stored', A, B)).toEqual([...OUTAGE, ...OUTAGE])
+})
+
+test('the timeouts of a slow link are reported once a minute', () => {
+  const steps = [...TIMEOUTS, 'stored', ...TIMEOUTS]
+
+  expect(complaintsOf(...steps)).toEqual(OUTAGE)
+  expect(complaintsOf(...steps, 60, ...TIMEOUTS)).toEqual([...OUTAGE, ...OUTAGE])
+})
+
+test('the only given node is no outage if the next try reaches another', () => {
+  const told = []
+  const complaints = new Complaints([A], (text) => told.push(text))
+
+  for (let restarts = 0; restarts < 2; restarts++) {
+    complaints.retrying({ url: A, reason: 'refused' })
+    complaints.succeeded()
+  }
+
+  expect(told).toEqual([`${A}: refused`, `${A}: refused`])
 })
 
 test('a node that stays down is named once while another one stores events', () => {
