@@ -7,13 +7,15 @@ const LINES_MIN = 32
 /** Beyond a round trip. */
 const QUICK_MS = 1_000
 const SLOW_MS = 2_500
+/** Between the two, so that no size is kept for ever. */
+const CAREFUL_GROWTH = 1.25
 
 /** The deadline of a request that can be repeated in parts. */
 export const LARGE_REQUEST_MS = 5_000
 
 export class RequestSize {
   linesMax: number
-  /** That of the quickest request. */
+  /** That of the last small request, or of a quicker one since. A slow disk changes it. */
   #roundTripMs = Number.POSITIVE_INFINITY
 
   constructor(linesFirst: number) {
@@ -25,16 +27,19 @@ export class RequestSize {
   }
 
   noteResponse(lines: number, tookMs: number): void {
-    this.noteRoundTrip(tookMs)
+    if (lines <= LINES_MIN) this.#roundTripMs = tookMs
+    else this.noteRoundTrip(tookMs)
     const transferMs = tookMs - this.#roundTripMs
-    if (transferMs > SLOW_MS) this.linesMax = Math.max(LINES_MIN, lines >> 1)
-    else if (transferMs < QUICK_MS) this.linesMax = Math.max(this.linesMax, 2 * lines)
+    const growth = transferMs < QUICK_MS ? 2 : CAREFUL_GROWTH
+    // Only a small request tells latency from bandwidth.
+    if (transferMs > SLOW_MS) this.linesMax = LINES_MIN
+    else this.linesMax = Math.max(this.linesMax, Math.floor(growth * lines))
   }
 
   /** True if a request has missed its deadline, and the next one is smaller. */
   shrinksAfter(error: unknown, lines: number): boolean {
-    if (!(error instanceof SekaliError && error.retryable)) return false
+    if (!(error instanceof SekaliError && error.retryable) || lines <= LINES_MIN) return false
     this.linesMax = LINES_MIN
-    return lines > LINES_MIN
+    return true
   }
 }

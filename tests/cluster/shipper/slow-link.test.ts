@@ -30,10 +30,10 @@ test.each([0, 3_000])('with a round trip of %i ms, a lookup soon takes one reque
 })
 
 test('on a slow link, the requests shrink until they fit into an attempt', async () => {
-  const [first, ...others] = await lookUp(30)
+  const [first, ...others] = await lookUp(45)
 
   expect(first).toBe(128)
-  expect(Math.max(...others)).toBe(64)
+  expect(45 * Math.max(...others)).toBeLessThan(5_000)
 })
 
 /** A request that outlasts its deadline fails. */
@@ -87,6 +87,23 @@ test('batches shrink for a slow link, keep their order, and grow again', async (
   link.msPerLine = 0
   await publishAll()
   expect(batches.at(-2)).toHaveLength(1_000)
+})
+
+test('slow commits keep no batch small', async () => {
+  const link = newLink(0)
+  const latenciesMs = [0, 3_000, 0]
+  const sizes = []
+  function publish(events) {
+    sizes.push(events.length)
+    vi.advanceTimersByTime(latenciesMs.shift() ?? 1_300)
+    return link.send(events)
+  }
+  const batching = new Batching({ publish }, 30_000)
+
+  await Promise.all([...EVENTS, ...EVENTS, ...EVENTS].map((event) => batching.publish(event)))
+
+  expect(sizes).toContain(32)
+  expect(sizes.at(-2)).toBe(1_000)
 })
 
 test('on a dead link, each event ends with its own error', async () => {
