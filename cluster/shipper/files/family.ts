@@ -203,10 +203,10 @@ export class Family {
   }
 
   /** When every listed file is known. Returns true if it has found a file under an unexpected name. */
-  async account(reading: ReadonlySet<Entry>): Promise<boolean> {
+  async account(reading: ReadonlySet<Entry>, listing: Listing): Promise<boolean> {
     const { registry } = this
     if (this.files.length === 0 && isClosed(registry.directory)) return false
-    if (this.#accountForUnread()) return true
+    if (this.#accountForUnread(listing)) return true
     const nowMs = this.#options.nowMs()
     const keys = new Set(this.files.map(({ key }) => key))
     for (const [key, name] of this.unbegun) {
@@ -254,22 +254,24 @@ export class Family {
   }
 
   /** As `account`, for the logs that have gone before they got an entry. */
-  #accountForUnread(): boolean {
+  #accountForUnread(listing: Listing): boolean {
     if (this.#unread.size === 0) return false
     const sizes = new Map(this.files.map(({ key, size }) => [key, size]))
+    const entered = new Set(this.registry.entries.map(({ key }) => key))
+    const byLog = Map.groupBy(this.files, ({ name }) => logName(name))
     let isFound = false
     for (const log of this.#unread) {
       if (this.#unlisted.has(log.name)) continue
       this.#unread.delete(log)
       if ((sizes.get(log.key) ?? 0) >= log.size) continue
-      if (!sizes.has(log.key) && this.registry.entries.some(({ key }) => key === log.key)) continue
+      if (!sizes.has(log.key) && entered.has(log.key)) continue
       const renamed = sizes.has(log.key)
         ? undefined
-        : filesIn(this.registry.directory).find(({ key }) => key === log.key)
+        : listing.fileOf(this.registry.directory, log.key)
       if (renamed !== undefined) {
         this.#former.add(renamed, log.name)
         isFound = true
-      } else if (!this.files.some((file) => mayBeCopyOf(file, log)))
+      } else if (!byLog.get(logName(log.name))?.some((file) => mayBeCopyOf(file, log)))
         this.#options.destination.options.tell(`${this.matchOf(log.name).path} ${GONE_UNREAD}`)
     }
     return isFound
@@ -393,7 +395,11 @@ export class Family {
   }
 
   #isOrWasLog(info: FileInfo): boolean {
-    return this.matches.has(info.name) || this.#former.logOf(info) !== undefined
+    return (
+      this.matches.has(info.name) ||
+      this.#former.logOf(info) !== undefined ||
+      this.#former.hasTimeOfBacklog(info)
+    )
   }
 
   /** A log that is only guessed from the name does not count: `syslog-514` need not be a rotated `syslog`. */
@@ -451,7 +457,7 @@ const shellWord = (text: string): string =>
   /^[\w@.-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`
 
 const GONE_UNREAD =
-  'was emptied, moved or deleted before it could be read. If its lines are in a file that no path matches, add a path for it'
+  'was rotated or deleted before it could be read. Its lines are published only if a path matches the file that has them now'
 
 const GONE_UNBEGUN = 'is gone, and its only line was not published, because it had no newline'
 

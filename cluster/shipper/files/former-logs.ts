@@ -45,22 +45,22 @@ export class FormerLogs {
   }
 
   /** The name under which its lines were written. */
-  logOf({ key, bornMs, changedMs }: FileInfo): string | undefined {
-    const known = this.#names.get(key) ?? this.#backlogs.get(key)
-    if (known !== undefined) return known.log
-    // Renaming and compressing keep the time of the last write, so such a file looks like history.
+  logOf({ key }: FileInfo): string | undefined {
+    return (this.#names.get(key) ?? this.#backlogs.get(key))?.log
+  }
+
+  /** Compressing keeps the time of the last write. It does not name the log, because two logs can share it. */
+  hasTimeOfBacklog({ bornMs, changedMs }: FileInfo): boolean {
     const mayBeCopy = bornMs === 0 || bornMs >= this.#sinceMs
     const hasItsTime = (ms: number): boolean =>
       Math.abs(changedMs - ms) < 1 || changedMs === wholeSeconds(ms)
-    if (!mayBeCopy) return undefined
-    return [...this.#backlogs.values()].find((backlog) => hasItsTime(backlog.changedMs))?.log
+    return mayBeCopy && this.#backlogs.values().some((backlog) => hasItsTime(backlog.changedMs))
   }
 }
 
-/** Only by its name and time, because the lines of an unread log are not known. */
-export function mayBeCopyOf(file: FileInfo, log: FileInfo): boolean {
-  const isRotated = logName(file.name) !== file.name && logName(file.name) === logName(log.name)
-  return isRotated && file.name !== log.name && file.changedMs >= wholeSeconds(log.changedMs)
+/** Only by its name and time, because the lines of an unread log are not known. Both have the same `logName`. */
+export function mayBeCopyOf({ name, changedMs }: FileInfo, log: FileInfo): boolean {
+  return changedMs >= wholeSeconds(log.changedMs) && name !== log.name && name !== logName(name)
 }
 
 /** Some programs give a copy only these. */

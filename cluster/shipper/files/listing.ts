@@ -77,6 +77,14 @@ export function isClosed(directory: string): boolean {
 export class Listing {
   readonly #families = new Map<string, Map<string, string[]>>()
   readonly #changedMs = new Map<string, number>()
+  readonly #byKey = new Map<string, Map<string, FileInfo>>()
+
+  fileOf(directory: string, key: string): FileInfo | undefined {
+    const files =
+      this.#byKey.get(directory) ?? new Map(filesIn(directory).map((file) => [file.key, file]))
+    this.#byKey.set(directory, files)
+    return files.get(key)
+  }
 
   namesOf(directory: string, family: string): string[] {
     const families = this.#families.get(directory) ?? Map.groupBy(namesIn(directory), familyOf)

@@ -224,12 +224,8 @@ export class Tails {
     const keys = new Set(family.files.map(({ key }) => key))
     for (const key of this.#resting.keys()) if (!keys.has(key)) this.#resting.delete(key)
     this.#isKnown = isKnown
-    if (
-      isKnown &&
-      (await family.account(new Set(this.#tails.map(({ shipment }) => shipment.entry))))
-    ) {
-      yield* this.#scan(new Listing())
-    }
+    const reading = new Set(this.#tails.map(({ shipment }) => shipment.entry))
+    if (isKnown && (await family.account(reading, listing))) yield* this.#scan(new Listing())
   }
 
   /** Returns true if there is more to read. */
