@@ -89,6 +89,15 @@ test('batches shrink for a slow link, keep their order, and grow again', async (
   expect(batches.at(-2)).toHaveLength(1_000)
 })
 
+test('a very slow link spends little of its time on batches that are too large', async () => {
+  const link = newLink(90)
+  const batching = new Batching({ publish: link.send }, 30_000)
+
+  await Promise.all(EVENTS.map((event) => batching.publish(event)))
+
+  expect(link.wastedMs).toBeLessThan(0.15 * 90 * EVENTS.length)
+})
+
 test('slow commits keep no batch small', async () => {
   const link = newLink(0)
   const latenciesMs = [0, 3_000, 0]
@@ -100,7 +109,12 @@ test('slow commits keep no batch small', async () => {
   }
   const batching = new Batching({ publish }, 30_000)
 
-  await Promise.all([...EVENTS, ...EVENTS, ...EVENTS].map((event) => batching.publish(event)))
+  await Promise.all(
+    Array(10)
+      .fill(EVENTS)
+      .flat()
+      .map((event) => batching.publish(event)),
+  )
 
   expect(sizes).toContain(32)
   expect(sizes.at(-2)).toBe(1_000)
