@@ -395,11 +395,7 @@ export class Family {
   }
 
   #isOrWasLog(info: FileInfo): boolean {
-    return (
-      this.matches.has(info.name) ||
-      this.#former.logOf(info) !== undefined ||
-      this.#former.hasTimeOfBacklog(info)
-    )
+    return this.matches.has(info.name) || this.#former.logOf(info) !== undefined
   }
 
   /** A log that is only guessed from the name does not count: `syslog-514` need not be a rotated `syslog`. */
@@ -419,6 +415,7 @@ export class Family {
     const { changedMs } = info
     return (
       !this.#isOrWasLog(info) &&
+      !this.#former.hasTimeOfBacklog(info) &&
       changedMs < Math.min(this.#options.sinceMs, this.#old?.sinceMs ?? Number.POSITIVE_INFINITY)
     )
   }

@@ -89,21 +89,22 @@ describe.each(Object.entries(ROTATIONS))('%s', (_, rotateOnly) => {
   })
 })
 
-test.each([{}, { paths: ['.'], exclude: ['app-2.log'] }])(
-  "another program's log with the same time is not shipped: %j",
-  async (options) => {
-    const { writeTo, publish, at, tick, lines } = machine()
-    for (const name of ['app.log', 'app-2.log']) {
-      writeTo(name, dated(name))
-      fs.utimesSync(at(name), WRITTEN_S, WRITTEN_S)
-    }
-    const rotate = () => compress(at('app-2.log'), at('app-2.log.1.gz'), WRITTEN_S)
+test.each([
+  ['app.log', 'app-2.log', {}],
+  ['app.log', 'app-2.log', { paths: ['.'], exclude: ['app-2.log'] }],
+  ['syslog', 'syslog-514', { paths: ['.'], exclude: ['syslog-514'] }],
+])('beside %s, %s with the same time is not shipped: %j', async (log, other, options) => {
+  const { writeTo, publish, at, tick, lines } = machine()
+  for (const name of [log, other]) {
+    writeTo(name, dated(name))
+    fs.utimesSync(at(name), WRITTEN_S, WRITTEN_S)
+  }
+  const rotate = () => compress(at(other), at(`${other}.1.gz`), WRITTEN_S)
 
-    await publish({ isShip: true, startedMs: tick(), steps: [rotate, ...waiting(8)], ...options })
+  await publish({ isShip: true, startedMs: tick(), steps: [rotate, ...waiting(8)], ...options })
 
-    expect(lines()).toEqual([dated('app.log')])
-  },
-)
+  expect(lines()).toEqual([dated(log)])
+})
 
 describe('a log that goes while the first lookup waits for the cluster', () => {
   async function followed(rotate) {
