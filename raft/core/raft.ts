@@ -471,6 +471,7 @@ export class Raft {
   #snapshotVerified(checkpoint: Checkpoint): void {
     const taken = this.#follower.snapshotVerified(checkpoint)
     if (taken === null) return
+    this.#roles.snapshotTaken()
     this.#unknownProposals.push(...this.#requests.proposals.skippedBySnapshot(checkpoint.term))
     if (taken.keepsLog) this.#restore = checkpoint
     const { offer } = taken

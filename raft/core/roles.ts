@@ -139,6 +139,12 @@ export class Roles {
     if (from === this.leaderId && this.#mayBeCandidate) this.#becomeCandidate(true)
   }
 
+  /** A candidacy counts among the voters with which it began, and a snapshot may bring others. */
+  snapshotTaken(): void {
+    this.#candidacyOfTerm = null
+    if (this.#candidacy !== null) this.becomeFollower(null)
+  }
+
   countOwnVote(): void {
     if (this.#candidacyOfTerm !== null && this.#persistence.isDurable)
       this.#countVote(this.#candidacyOfTerm, this.#config.id, true)

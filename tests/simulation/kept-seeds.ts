@@ -417,4 +417,11 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     story:
       'A node abandoned a damaged snapshot, and kept its mark that an older topic has deferred events.',
   },
+  {
+    seed: 198377223,
+    seconds: 60,
+    isAsDrawn: true,
+    story:
+      'A pre-candidate took a snapshot that removed it from the voters, and went on with its election.',
+  },
 ]

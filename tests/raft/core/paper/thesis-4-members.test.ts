@@ -180,6 +180,66 @@ describe('a change', () => {
   })
 })
 
+describe('a snapshot that brings other voters during an election', () => {
+  /** n3 has missed the changes, and is a pre-candidate while it installs them. It reaches only n2. */
+  function standWhileInstalling(net, changes) {
+    const n3 = net.get('n3')
+    net.isolate('n3')
+    for (const [how, node] of changes) expect(change(net, how, node)).toBe(true)
+    net.propose('n1', 'second')
+    net.get('n1').takeCheckpoint()
+    n3.slowInstall = true
+    net.heal()
+    net.tickUntil(() => n3.installing !== null)
+    for (const id of ['n2', 'n3']) {
+      for (const other of ['n1', 'n4', 'n5']) net.cutBetween(id, other)
+      net.lose(id, 'n1')
+    }
+    net.restart('n2')
+    expect(n3.status.role).toBe('preCandidate')
+    return n3
+  }
+
+  const preVoteFor = ({ id, status }) => ({
+    type: 'PreVoteResp',
+    from: 'n2',
+    to: id,
+    term: status.term + 1,
+    granted: true,
+  })
+
+  test('ends the pre-vote of a node that it removes', () => {
+    const net = cluster(IDS)
+    wish(net, ['n3'])
+    const n3 = standWhileInstalling(net, [['remove', 'n3']])
+
+    n3.finishInstall()
+    net.hand(preVoteFor(n3))
+
+    expect(n3.status).toMatchObject({ role: 'follower', term: 1, voters: ['n1', 'n2'] })
+  })
+
+  test('lets no majority of the old voters elect a leader of the new ones', () => {
+    const net = cluster(IDS, ['n4', 'n5'])
+    const n3 = standWhileInstalling(net, [
+      ['add', 'n4'],
+      ['add', 'n5'],
+    ])
+    // This pre-vote is of an earlier round, and the first request for a vote is lost.
+    net.hold = ({ type }) => type === 'Vote'
+    net.hand(preVoteFor(n3))
+    expect(commits(net, 'n1', 'only on n1, n4 and n5')).toBe(true)
+    expect(n3.status.role).toBe('candidate')
+    net.hold = () => false
+
+    n3.finishInstall()
+    net.tick(40, ['n3'])
+
+    expect(n3.status.voters).toHaveLength(5)
+    expect(n3.trace).not.toContain('leader')
+  })
+})
+
 describe('from one voter to more', () => {
   test('the second commits the entry that adds it', () => {
     const net = cluster(['n1'], ['n2'])
