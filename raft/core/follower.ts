@@ -51,6 +51,14 @@ export class Follower {
     this.#install = null
   }
 
+  /** The log is empty, but a snapshot of another cluster may be on its way. */
+  joinedCluster(): void {
+    this.#offer = null
+    this.#install = null
+    this.leaderCommit = 0
+    this.quorumMatch = 0
+  }
+
   get rebuilding(): boolean {
     return this.#rebuilding
   }

@@ -332,7 +332,7 @@ export class Raft {
     if (fault !== null) return this.#outgoing.note('refused', { from: message.from, fault })
     if (this.#introductions.ignoresMessages) return
     if (message.type === 'Introduce') return this.#introductions.sendRemembered(message.from)
-    if (message.type === 'Invite') return this.#introductions.onInvite(message, this.#leaderId)
+    if (message.type === 'Invite') return this.#onInvite(message)
     if (message.type === 'Remembered') {
       if (this.#introductions.onRemembered(message)) this.#roles.becomeFollower(null)
       return
@@ -351,6 +351,12 @@ export class Raft {
     if (message.type === 'ReadIndex' || message.type === 'Propose')
       this.#leader?.replication.clientsWaitAt(message.from)
     this.#dispatch(message)
+  }
+
+  #onInvite(message: PeerMessage & { type: 'Invite' }): void {
+    const wasInvited = this.#identities.current.invited
+    this.#introductions.onInvite(message, this.#leaderId)
+    if (!wasInvited && this.#identities.current.invited) this.#follower.joinedCluster()
   }
 
   #dispatch(message: PeerMessage): void {

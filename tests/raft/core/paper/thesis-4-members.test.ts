@@ -233,11 +233,30 @@ describe('a snapshot that brings other voters during an election', () => {
     net.hold = () => false
 
     n3.finishInstall()
+    net.hand({ type: 'VoteResp', from: 'n2', to: 'n3', term: n3.status.term, granted: true })
     net.tick(40, ['n3'])
 
     expect(n3.status.voters).toHaveLength(5)
     expect(n3.trace).not.toContain('leader')
   })
+})
+
+test('an empty node that joins another cluster takes no snapshot of its former one', () => {
+  const former = cluster(IDS)
+  former.get('n1').takeCheckpoint()
+  former.wipe('n3')
+  const n3 = former.restart('n3')
+  n3.slowInstall = true
+  former.tickUntil(() => n3.installing !== null)
+  const founders = ['m1', 'm2', 'm3']
+  const invite = { type: 'Invite', from: 'm1', to: 'n3', term: 1, founders, origin: null }
+
+  n3.step({ ...invite, leads: true, store: null, configIndex: 0 })
+  n3.finishInstall()
+  n3.settle()
+
+  expect(n3.status).toMatchObject({ founders, voters: founders, commit: 0, leaderCommit: 0 })
+  expect(n3.texts).toEqual([])
 })
 
 describe('from one voter to more', () => {
