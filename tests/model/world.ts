@@ -120,7 +120,8 @@ export class Node implements Seat {
     if (this.run === null) return
     const { child, ended } = this.run
     child.send(this.machine, () => {})
-    await Promise.race([new Promise((resolve) => child.once('message', resolve)), ended])
+    const signal = AbortSignal.timeout(this.#world.patienceMs)
+    await Promise.race([once(child, 'message', { signal }), ended])
   }
 
   /** Calls back when LevelDB writes to a table: at a start, a flush, a compaction or a purge. */

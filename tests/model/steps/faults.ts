@@ -137,6 +137,11 @@ export const FAULT_STEPS: Kinds = {
       node.start()
       await world.ready([node])
       rmSync(path.join(node.directory, 'state.damaged'), { recursive: true })
+      // A repair from events replaces the process, which closes the channel that sets its clock and disk.
+      if (node.run!.child.connected) return
+      await node.stop()
+      node.start()
+      await world.ready([node])
     },
     (step, model) => !hasPeers(step, model),
   ),
