@@ -72,7 +72,8 @@ export async function run(
 function shellTextOf(command: Command, basePort: number): string {
   const text = rewritten(command.text, basePort)
   if (!isEndless(command)) return text
-  return `{ IFS= read -r first < <(exec ${text}); kill $!; printf '%s\\n' "$first"; }`
+  // The command may have met the closed pipe and ended. One that prints no line fails `read`.
+  return `{ IFS= read -r first < <(exec ${text}); kill $! || true; printf '%s\\n' "$first"; }`
 }
 
 /** The same command for a cluster on other ports. */
