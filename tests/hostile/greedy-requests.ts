@@ -87,6 +87,8 @@ const STATUS_OF_EXAMPLE = {
   'GET /events/:topic/:event_id': 404,
   'GET /queue/groups': 404,
   'GET /queue/dead': 404,
+  'GET /queue/messages': 404,
+  'GET /queue/reasons': 404,
   'PUT /members/:id': 409,
 }
 /** The route has judged the body. */
