@@ -4,13 +4,15 @@
 //
 // This is decided before the event goes into the log. All nodes still compare only fingerprints.
 
+import { nextTurn } from '../admission/turns.ts'
 import {
   type EncodedEvents,
   EventCursor,
   FINGERPRINT_AT,
   FINGERPRINT_BYTES,
+  type RoundedFingerprint,
 } from '../machine/formats/command.ts'
-import type { EventReader } from '../machine/queries/types.ts'
+import type { EventReader, RenderEvent } from '../machine/queries/types.ts'
 import { readCloudEvents } from './read-cloud-events.ts'
 import { readPublish } from './read-publish.ts'
 
@@ -35,18 +37,40 @@ export async function withFirstFingerprints(
       : { topic: cursor.text(cursor.topicAt, cursor.eventIdAt), event_id }
   })
   const positions = await stored.positionsOf(ids)
-  for (const [index, position] of positions.entries()) {
-    if (position === null) continue
-    const { start, fingerprint } = rounded[index]!
-    const [exact] = await stored.at([position], (event) =>
-      fingerprintIn(event.bytes, event.start).equals(Buffer.from(fingerprint, 'latin1'))
-        ? exactFingerprint(event)
-        : NONE,
-    )
-    const own = fingerprintIn(batch.bytes, start)
-    if (own.equals(exact!)) own.write(fingerprint, 'latin1')
+  const sentAt = Map.groupBy(rounded, (_, index) => positions[index])
+  const copyIfRounded: RenderEvent = (event, position) => {
+    const kept = fingerprintIn(event.bytes, event.start).toString('latin1')
+    const isRounded = sentAt.get(position)!.some(({ fingerprint }) => fingerprint === kept)
+    return isRounded ? event.copy(Number.POSITIVE_INFINITY).bytes : NONE
+  }
+  // Events are stored in groups of up to a whole batch, so a read for each event would take quadratic time.
+  const known = [...new Set(positions)].filter((position) => position !== null)
+  known.sort((a, b) => a - b)
+  for (let done = 0; done < known.length; ) {
+    for (const copy of await stored.at(known.slice(done), copyIfRounded)) {
+      const sent = sentAt.get(known[done++])!
+      if (copy.length === 0) continue
+      roundIfEqual(batch, sent, copy)
+      // Parsing a whole page at once would delay the heartbeats.
+      await nextTurn()
+    }
   }
   return batch
+}
+
+/** Those of the `sent` events that have all the digits of the stored one get their rounded fingerprint. */
+function roundIfEqual(
+  batch: EncodedEvents,
+  sent: readonly RoundedFingerprint[],
+  stored: Uint8Array,
+): void {
+  const event = new EventCursor(stored, 0, 1)
+  event.next()
+  const exact = exactFingerprint(event)
+  for (const { start, fingerprint } of sent) {
+    const own = fingerprintIn(batch.bytes, start)
+    if (own.equals(exact)) own.write(fingerprint, 'latin1')
+  }
 }
 
 const NONE = Buffer.alloc(0)
