@@ -170,17 +170,15 @@ export class EventWriter {
     ids: readonly HashedKey[],
     dedup: readonly (Uint8Array | undefined)[],
   ): Promise<Map<number, string>> {
-    const topics = new Map<number, string>()
+    const positions: number[] = []
     for (const [place, value] of dedup.entries()) {
       if (value === undefined || keySpaceOf(ids[place]!.key) !== KEY_SPACE_SOURCE) continue
-      for (const position of positionsIn(value)) {
-        if (position > this.#totals.position) continue
-        await this.stored()
-        const topic = await this.#groups.topicAt(position).catch(rethrowFromStore)
-        if (topic !== null) topics.set(position, topic)
-      }
+      for (const position of positionsIn(value))
+        if (position <= this.#totals.position) positions.push(position)
     }
-    return topics
+    if (positions.length === 0) return new Map()
+    await this.stored()
+    return this.#groups.topicsAt(positions).catch(rethrowFromStore)
   }
 
   advance(decision: Decision, mark: Mark): void {

@@ -59,14 +59,27 @@ export class EventGroups {
     this.#store = store
   }
 
-  /** Null if the event is deleted. */
-  async topicAt(position: number): Promise<string | null> {
-    const span = { from: position, to: position, descending: false }
-    for await (const group of this.all(span)) {
-      const { cursor } = group
-      for (const _ of positionsIn(group, span)) return cursor.text(cursor.topicAt, cursor.eventIdAt)
+  /** By position, in any order, and without deleted events. It reads each of their groups once, and no other. */
+  async topicsAt(positions: readonly number[]): Promise<Map<number, string>> {
+    const wanted = new Set(positions)
+    const topics = new Map<number, string>()
+    let reached = 0
+    for (const from of positions.toSorted((a, b) => a - b)) {
+      if (from <= reached) continue
+      for await (const { firstPosition, cursor } of this.all({
+        from,
+        to: from,
+        descending: false,
+      })) {
+        reached = firstPosition + cursor.count - 1
+        while (cursor.next()) {
+          const position = firstPosition + cursor.seen - 1
+          if (wanted.has(position))
+            topics.set(position, cursor.text(cursor.topicAt, cursor.eventIdAt))
+        }
+      }
     }
-    return null
+    return topics
   }
 
   /** All groups that can have matching events. */

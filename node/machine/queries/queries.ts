@@ -56,8 +56,6 @@ function distanceWorthReading({ bytes, count }: { bytes: Uint8Array; count: numb
   const groups = Math.min(LONG_READ.gapGroups, LONG_READ.gapBytes / bytes.length)
   return Math.min(LONG_READ.gapEvents, groups * count)
 }
-/** The topic of a CloudEvent is in its group, which can have megabytes. */
-const TOPICS_AT_ONCE = 8
 const FORGOTTEN = new Uint8Array(0)
 
 export class StoreQueries {
@@ -212,18 +210,16 @@ export class StoreQueries {
     ids: readonly EventId[],
     positions: readonly (number | null)[],
   ): Promise<(number | null)[]> {
-    const knownAt = async (position: number | null, i: number): Promise<number | null> => {
+    const ofCloudEvents = positions.flatMap((position, i) =>
+      position === null || 'topic' in ids[i]! ? [] : position,
+    )
+    const topics = await this.#groups.topicsAt(ofCloudEvents)
+    return positions.map((position, i) => {
       if (position === null) return null
       const id = ids[i]!
-      const topic = 'topic' in id ? id.topic : await this.#groups.topicAt(position)
-      return topic === null || position <= this.#cuts.ids.upTo(topic) ? null : position
-    }
-    const known: (number | null)[] = []
-    for (let from = 0; from < positions.length; from += TOPICS_AT_ONCE) {
-      const some = positions.slice(from, from + TOPICS_AT_ONCE)
-      known.push(...(await Promise.all(some.map((position, i) => knownAt(position, from + i)))))
-    }
-    return known
+      const topic = 'topic' in id ? id.topic : topics.get(position)
+      return topic === undefined || position <= this.#cuts.ids.upTo(topic) ? null : position
+    })
   }
 
   async topics(

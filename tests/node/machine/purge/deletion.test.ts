@@ -1,7 +1,7 @@
 // Ids are forgotten, too, if a rule says so. Some nodes have deleted such events already, and others have
 // not. All of them must give the same answers.
 
-import { beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test, vi } from 'vitest'
 import { Blocks } from '../../../../node/machine/columns/blocks.ts'
 import { keyRanges } from '../../../../node/machine/columns/keys.ts'
 import { entryKey } from '../../../../node/machine/formats/keys.ts'
@@ -59,6 +59,20 @@ test('a forgotten id is new again, whatever the node has deleted', async () => {
   await node.purge()
   expect(await eventsIn(slow)).toEqual(await eventsIn(node))
   for (const one of both()) expect(await one.machine.maintenance.scrub()).toBe(true)
+})
+
+test('the lookup and the retry of a batch of CloudEvents do not read its group for each event', async () => {
+  const batch = Array.from({ length: 200 }, (_, id) => cloudEvent(id % 2 ? 'a' : 'b', `c-${id}`))
+  await node.publish(batch)
+  await node.forgetIds('a', LAST + batch.length)
+  const known = batch.map(({ topic }, place) => (topic === 'a' ? null : LAST + place + 1))
+  const again = batch.toReversed()
+  const reads = vi.spyOn(node.store, 'iterator')
+
+  const ids = again.map(({ source, event_id }) => ({ source, id: event_id }))
+  expect(await node.machine.positionsOf(ids)).toEqual(known.toReversed())
+  expect(await node.publish(again)).toMatchObject([{ accepted: 100 }])
+  expect(reads).toHaveBeenCalledTimes(2)
 })
 
 test('readers see no difference between a forgotten id and one that never was', async () => {
