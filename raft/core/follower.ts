@@ -33,6 +33,8 @@ export class Follower {
    */
   #rebuilding: boolean
   restoring = false
+  /** Since the start. The state machine may hold that snapshot, even if it never came into force. */
+  hasBegunSnapshot = false
 
   readonly #waitingBytesMax: number
 
@@ -51,10 +53,8 @@ export class Follower {
     this.#install = null
   }
 
-  /** The log is empty, but a snapshot of another cluster may be on its way. */
+  /** The log is empty, but the leader of another cluster may have told its indexes. */
   joinedCluster(): void {
-    this.#offer = null
-    this.#install = null
     this.leaderCommit = 0
     this.quorumMatch = 0
   }
@@ -142,6 +142,7 @@ export class Follower {
     if (same && known.checkpoint.index === checkpoint.index) return
     this.#outgoing.note('snapshot offered', { from, index: checkpoint.index })
     this.#install = { from, session, checkpoint }
+    this.hasBegunSnapshot = true
   }
 
   takeInstall(): Ready['install'] {

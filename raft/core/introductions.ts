@@ -48,20 +48,20 @@ export class Introductions {
     }
   }
 
-  onInvite(invite: Invite, leaderId: NodeId | null): void {
+  onInvite(invite: Invite, leaderId: NodeId | null, hasBegunSnapshot: boolean): void {
     const { identities } = this.#parts
     const { from, founders, origin, store, configIndex } = invite
     if (!sameNames(clusterName(founders, origin), clusterNameOf(identities.current)))
-      return this.#onStrangersInvite(invite)
+      return this.#onStrangersInvite(invite, hasBegunSnapshot)
     if (identities.isIntroducedTo(from) && identities.admitAhead(store, configIndex))
       this.#cleared(leaderId)
   }
 
   /** Only a leader proves that its cluster lives. Anybody else may be a survivor of an old one. */
-  #onStrangersInvite({ from, founders, origin, leads }: Invite): void {
+  #onStrangersInvite({ from, founders, origin, leads }: Invite, hasBegunSnapshot: boolean): void {
     const { identities, outgoing, persistence } = this.#parts
     if (this.#soleVoter.contest(from, leads) || !leads) return
-    if (identities.join(founders, origin)) {
+    if (!hasBegunSnapshot && identities.join(founders, origin)) {
       outgoing.note('invited', { by: from, founders: founders.join(' ') })
       // What it has said to the nodes with which it tried to found a cluster is void.
       outgoing.dropWaiting()

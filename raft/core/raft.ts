@@ -355,7 +355,7 @@ export class Raft {
 
   #onInvite(message: PeerMessage & { type: 'Invite' }): void {
     const wasInvited = this.#identities.current.invited
-    this.#introductions.onInvite(message, this.#leaderId)
+    this.#introductions.onInvite(message, this.#leaderId, this.#follower.hasBegunSnapshot)
     if (!wasInvited && this.#identities.current.invited) this.#follower.joinedCluster()
   }
 

@@ -241,22 +241,51 @@ describe('a snapshot that brings other voters during an election', () => {
   })
 })
 
-test('an empty node that joins another cluster takes no snapshot of its former one', () => {
-  const former = cluster(IDS)
-  former.get('n1').takeCheckpoint()
-  former.wipe('n3')
-  const n3 = former.restart('n3')
-  n3.slowInstall = true
-  former.tickUntil(() => n3.installing !== null)
+describe('a wiped node that the leader of another cluster invites', () => {
   const founders = ['m1', 'm2', 'm3']
-  const invite = { type: 'Invite', from: 'm1', to: 'n3', term: 1, founders, origin: null }
+  const INVITE = {
+    type: 'Invite',
+    from: 'm1',
+    to: 'n3',
+    term: 1,
+    founders,
+    origin: null,
+    leads: true,
+    store: null,
+    configIndex: 0,
+  }
 
-  n3.step({ ...invite, leads: true, store: null, configIndex: 0 })
-  n3.finishInstall()
-  n3.settle()
+  function copying() {
+    const net = cluster(IDS)
+    net.get('n1').takeCheckpoint()
+    net.wipe('n3')
+    const n3 = net.restart('n3')
+    n3.slowInstall = true
+    net.tickUntil(() => n3.installing !== null)
+    return net
+  }
 
-  expect(n3.status).toMatchObject({ founders, voters: founders, commit: 0, leaderCommit: 0 })
-  expect(n3.texts).toEqual([])
+  test('stays in the cluster whose snapshot it has begun', () => {
+    const net = copying()
+    const n3 = net.get('n3')
+
+    n3.step(INVITE)
+    n3.finishInstall()
+    net.tick(40)
+
+    expect(n3.status).toMatchObject({ founders: IDS, commit: net.get('n1').status.commit })
+  })
+
+  test('joins after a restart has ended that snapshot', () => {
+    const net = copying()
+    net.hold = () => true
+    const n3 = net.restart('n3')
+
+    n3.step(INVITE)
+    n3.settle()
+
+    expect(n3.status).toMatchObject({ founders, voters: founders, commit: 0, leaderCommit: 0 })
+  })
 })
 
 describe('from one voter to more', () => {
