@@ -8,14 +8,15 @@
 
 import { LEGACY_RESULT_ID, type LegacyResult } from '../../../client/contract/api/queue.ts'
 import type { Backend } from '../../api.ts'
-import { type RenderEvent, receivedAtMsOf } from '../../events/index.ts'
+import { receivedAtMsOf } from '../../events/index.ts'
+import { readEach } from '../local/due-events.ts'
 
 /** Different nodes have stamped the message and its result. */
 const CLOCK_SKEW_MS = 1_000
 
-const times: RenderEvent = (cursor) => {
-  const timestampMs = Date.parse(cursor.text(cursor.timestampAt, cursor.payloadAt))
-  return Buffer.from(JSON.stringify([receivedAtMsOf(cursor.bytes), timestampMs]))
+interface Times {
+  readonly receivedAtMs: number
+  readonly timestampMs: number
 }
 
 /** For each, whether the event with this id is a result of this very message. Null: undecided. */
@@ -26,25 +27,27 @@ export async function areStored(
   const positions = await events.positionsOf(
     results.map(({ topic, event_id }) => ({ topic, event_id })),
   )
-  const stored: (boolean | null)[] = []
-  for (const [place, result] of results.entries()) {
-    const position = positions[place] ?? null
-    stored.push(position !== null && (await belongsToMessage(events, result, position)))
-  }
-  return stored
+  const known = positions.filter((position) => position !== null)
+  const times = await readEach<Times>(events, known, (event) => ({
+    receivedAtMs: receivedAtMsOf(event.bytes),
+    timestampMs: Date.parse(event.text(event.timestampAt, event.payloadAt)) || 0,
+  }))
+  return positions.map(
+    (position, place) =>
+      position !== null && belongsToMessage(results[place]!, position, times.get(position)),
+  )
 }
 
-async function belongsToMessage(
-  events: Backend['events'],
+function belongsToMessage(
   { event_id, received_at, has_timestamp }: LegacyResult,
   position: number,
-): Promise<boolean | null> {
+  times: Times | undefined,
+): boolean | null {
   const [, otherShard, messagePosition] = LEGACY_RESULT_ID.exec(event_id)!
   const isSameShard = otherShard === undefined
   if (isSameShard && position <= Number(messagePosition)) return false
-  const [text] = await events.at([position], times)
-  if (text!.length === 0) return null
-  const [receivedAtMs, timestampMs] = JSON.parse(String(text)) as [number, number]
+  if (times === undefined) return null
+  const { receivedAtMs, timestampMs } = times
   // An import keeps the timestamp. Unless the worker sets it, it is the time of the first publish.
   const madeAtMs = has_timestamp ? receivedAtMs : timestampMs
   const isOlder = madeAtMs + CLOCK_SKEW_MS < Date.parse(received_at)
