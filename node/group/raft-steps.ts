@@ -30,7 +30,7 @@ const LOGGED_STEPS = new Set([
 ])
 
 const OTHER_CLUSTER =
-  'a node of another cluster takes this one for its member, and is ignored. Stop it if its cluster was replaced; if this DATA_DIR is the old one, move it aside'
+  'a node of another cluster takes this one for its member, and is ignored. Stop it if its cluster was replaced; if this DATA_DIR is the old one, move it aside and restart this node'
 
 const FORKED_LEADER =
   'the log of the leader contradicts what this node has committed, so its DATA_DIR is an old copy, and it is ignored. Keep the DATA_DIR of this node, and save it with `sekali backup --local`'

@@ -136,7 +136,7 @@ export class ReplicatedState implements StateMachine<EntryResult> {
     const mayResume = resumePointIn(this.#mark)?.start === position
     // The node has sometimes died before it could use a complete snapshot. Then it does not need that one.
     if (this.#mark !== null && !this.#verified(start) && !mayResume) {
-      await this.#changing.run(() => this.#dropUnchecked(position))
+      await this.#changing.run(() => this.#dropUnchecked(position, start.index))
     }
     // The log writes the later groups again, one by one.
     if (!mayResume) await this.#changing.run(() => packs.unpackAbove(position))
@@ -564,14 +564,16 @@ export class ReplicatedState implements StateMachine<EntryResult> {
   async #rewind(offer: Checkpoint, point: ResumePoint): Promise<void> {
     await this.#savePoint(offer, point)
     await this.#journal.dropAbove(point.reached.totals.position)
+    if (this.#index === 0) await this.#journal.erasures.clear()
     await this.#makeDurable()
   }
 
-  async #dropUnchecked(position: number): Promise<void> {
+  async #dropUnchecked(position: number, index: Index = this.#index): Promise<void> {
     // First, or a crash could leave a resume point without its events.
     if (resumePointIn(this.#mark) !== null)
       await this.#setMark(receivingMark(this.#mark!.offer, null))
     await this.#journal.dropAbove(position)
+    if (index === 0) await this.#journal.erasures.clear()
     await this.#makeDurable()
     await this.#setMark(null)
   }

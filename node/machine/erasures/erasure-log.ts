@@ -2,7 +2,8 @@
 // node has not purged yet. After the purge, the tombstone hides the event.
 //
 // The database may have erasures beyond `count`: from entries that a start applies again, or from a snapshot
-// that was given up. They are committed, and the same lines come again.
+// that was given up. They are committed, and the same lines come again. Only a node that has applied nothing
+// can still join another cluster, so it clears them with the snapshot.
 
 import { batchesOf, type KeyRange, type SortedStore } from '../../leveldb/sorted-store.ts'
 import { StoreDamagedError } from '../../leveldb/store-errors.ts'
@@ -63,6 +64,12 @@ export class ErasureLog {
   install(lines: readonly string[]): Promise<void> | null {
     for (const { number, erasure } of lines.map(erasureIn)) this.#unwritten.push([number, erasure])
     return this.stored()
+  }
+
+  /** Only for a state without erasures. */
+  async clear(): Promise<void> {
+    await this.#store.clear(ERASURE_KEYS)
+    await this.index.load()
   }
 
   /** Null if all is written. After a write has failed, it rejects until load(). */

@@ -176,3 +176,34 @@ test('a long search is remembered, and sees later erasures', async () => {
 
   expect(await node.machine.touchedTo(scope)).toBe(2)
 })
+
+test.each(
+  ['received', 'resumable', 'verified'].flatMap((phase) => [
+    [phase, 'log'],
+    [phase, 'snapshot'],
+  ]),
+)(
+  'an empty node keeps no erasure of a %s snapshot for the %s of another cluster',
+  async (phase, way) => {
+    const former = await ForgettingNode.open()
+    await former.publish([person(1, 'a')], [person(2, 'a')], [person(2, 'b')])
+    // As after a restore, both clusters have the same events, so a transfer can resume.
+    const other = await ForgettingNode.open()
+    for (const entry of former.log) await other.apply(entry)
+    await former.ask({ type: 'erase', erasure: { topic: 'people.2.mail', from: 0, to: 3 } })
+    await other.ask({ type: 'erase', erasure: { topic: 'people.1.mail', from: 0, to: 3 } })
+    const options = phase === 'resumable' ? { unsavedBytesMax: 1 } : {}
+    const { machine, store } = await ForgettingNode.open(undefined, null, [], options)
+    const offer = former.machine.offer()
+    for (let at = await machine.beginInstall(offer); !machine.installComplete(); )
+      at = await machine.installChunk((await former.machine.readChunk(offer, at, 100)).data)
+    if (phase === 'verified') await machine.verifyInstall()
+
+    const joined = await ForgettingNode.open(store)
+    if (way === 'snapshot') expect(await joined.installFrom(other)).toBe(true)
+    else for (const entry of other.log) await joined.apply(entry)
+
+    expect(await joined.machine.forgottenTo(new Scope('people.1.mail'))).toBe(3)
+    expect(await joined.machine.forgottenTo(new Scope('people.2.mail'))).toBe(0)
+  },
+)
