@@ -124,7 +124,7 @@ async function readableState(
   log.error(
     lines.hasAllRecords
       ? 'some erasures are lost: repeat those of the last minutes'
-      : 'the records are lost: consumer groups, locks and the cache are empty, and retention rules are paused or missing',
+      : 'the records are lost: consumer groups, locks and the cache are empty, and retention rules are paused or missing. Erasures may be lost, too: repeat those of the last minutes',
   )
   const kept = restoredRetention({
     lines: lines.records.filter((line) => lines.hasAllRecords || SELF_CONTAINED_RECORD.test(line)),
