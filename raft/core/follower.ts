@@ -33,7 +33,7 @@ export class Follower {
    */
   #rebuilding: boolean
   restoring = false
-  /** Since the start. The state machine may hold that snapshot, even if it never came into force. */
+  /** Since the start. The state machine may hold that snapshot, even if it was never used. */
   hasBegunSnapshot = false
 
   readonly #waitingBytesMax: number
