@@ -11,7 +11,9 @@ export async function setUpGroup(
   { service, backlog }: QueueApi,
   op: Omit<SetUp, 'type' | 'base'>,
 ): Promise<Group> {
-  if ((await service.find(op.topic, op.group)) !== null) return service.setUp(op)
+  // For an unknown group, this waits for earlier writes.
+  await service.find(op.topic, op.group)
+  // A known group needs the counts, too: if its removal is committed first, this op creates it again.
   const { passed: base, passedDeferred: deferredBase } = await backlog.count({
     topic: op.topic,
     frontier: op.after,

@@ -1,6 +1,6 @@
 // Events with `run_at` or `delay_sec`: stored at once, and delivered at their time.
 
-import { beforeEach, describe, expect, test } from 'vitest'
+import { beforeEach, describe, expect, test, vi } from 'vitest'
 import { reachNewestFormat, startNode, startNodes } from '../harness.ts'
 import { jobsOf, startJobs } from './jobs.ts'
 
@@ -135,6 +135,21 @@ test.each(['jobs', '*'])(
     expect(await jobs.figures()).toMatchObject({ scheduled: 1_000, waiting: 0, forgotten: 0 })
   },
 )
+
+test('a group that is removed during its change counts none before its new start as forgotten', async () => {
+  const late = { group: 'late', start: 'now' }
+  await jobs.publish({ before: { delay_sec: 60 } })
+  await jobs.setUp(late)
+  const { backend } = jobs.node
+  vi.spyOn(backend, 'request').mockImplementationOnce(async (ops, deadlineMs) => {
+    await jobs.ok(jobs.node.request('/queue/groups?topic=jobs&group=late', { method: 'DELETE' }))
+    return backend.request(ops, deadlineMs)
+  })
+
+  await jobs.setUp(late)
+
+  expect(await jobs.figures('late')).toMatchObject({ scheduled: 0, forgotten: 0 })
+})
 
 test('a new group gets those after its start, also if they fell due before it existed', async () => {
   await jobs.publish({ due: { delay_sec: 1 }, before: { delay_sec: 60 } })
