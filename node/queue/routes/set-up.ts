@@ -8,16 +8,22 @@ import type { Group } from '../replicated/group.ts'
 import type { SetUp } from '../replicated/ops.ts'
 
 export async function setUpGroup(
-  { service, backlog }: QueueApi,
+  { service, backlog, monotonicMs, publishDeadlineMs }: QueueApi,
   op: Omit<SetUp, 'type' | 'base'>,
 ): Promise<Group> {
-  // For an unknown group, this waits for earlier writes.
-  await service.find(op.topic, op.group)
+  const known = await service.find(op.topic, op.group)
+  const deadlineMs = monotonicMs() + publishDeadlineMs
   // A known group needs the counts, too: if its removal is committed first, this op creates it again.
   const { passed: base, passedDeferred: deferredBase } = await backlog.count({
     topic: op.topic,
     frontier: op.after,
   })
+  // The client may have given up, and a late pause would undo its resume through another node.
+  if (known !== null && monotonicMs() > deadlineMs)
+    throw new SekaliError(
+      'behind',
+      'the store of this node is slow; nothing is changed, ask another',
+    )
   return service.setUp({ ...op, base, deferredBase })
 }
 

@@ -151,6 +151,20 @@ test('a group that is removed during its change counts none before its new start
   expect(await jobs.figures('late')).toMatchObject({ scheduled: 0, forgotten: 0 })
 })
 
+test('a pause that a stalled store has held past its deadline takes no effect', async () => {
+  await jobs.setUp()
+  await jobs.publish({ one: {} })
+  vi.spyOn(jobs.node.backend.events, 'deferringTopics').mockImplementationOnce(async () => {
+    jobs.node.clock.advance(60_000)
+    return []
+  })
+
+  const { body } = await jobs.queue('groups', { paused: true }, 'PUT')
+
+  expect(body).toMatchObject({ code: 'behind', retryable: true })
+  expect(await jobs.work()).toEqual(['one'])
+})
+
 test('a new group gets those after its start, also if they fell due before it existed', async () => {
   await jobs.publish({ due: { delay_sec: 1 }, before: { delay_sec: 60 } })
   await jobs.fallDue(1)
