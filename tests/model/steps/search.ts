@@ -160,6 +160,17 @@ async function firstMessages(node: Node, names: object, count: number, world: Wo
   return positions
 }
 
+/** Plain events come in the order of their positions. A scheduled one may come anywhere, but once. */
+function areFirstOf(positions: readonly number[], due: readonly Event[]): boolean {
+  const plain = due.filter(({ dueDay }) => dueDay === undefined)
+  const scheduled = new Set(
+    due.filter(({ dueDay }) => dueDay !== undefined).map(({ position }) => position),
+  )
+  return positions
+    .filter((position) => !scheduled.delete(position))
+    .every((position, place) => position === plain[place]?.position)
+}
+
 /** Without all its nodes, a shard may still have a log format that has no summaries. */
 export async function waitForSummaries(model: Model, world: World): Promise<void> {
   for (const [number, { trouble }] of model.shards.entries())
@@ -289,12 +300,14 @@ export const SEARCH_STEPS: Kinds = {
         const names = { topic, group: 'late' }
         const events = shard.readable(topic)
         const first = events.findIndex((event) => timeOf(event) >= Date.parse(since))
-        const wanted = first === -1 ? [] : events.slice(first).map(({ position }) => position)
+        const later = first === -1 ? [] : events.slice(first)
+        const due = later.filter(({ dueDay }) => dueDay === undefined || dueDay <= shard.day)
+        const wanted = due.map(({ position }) => position)
         await world.eventually('a group can begin at a time', () =>
           send(node, 'PUT', '/queue/groups', JSON.stringify({ ...names, start: { since } })),
         )
         const got = await firstMessages(node, names, Math.min(wanted.length, MESSAGES_MAX), world)
-        const isRight = got.every((position, place) => position === wanted[place])
+        const isRight = areFirstOf(got, due)
         must(isRight, 'a group from a time begins with its first event', { got, wanted })
         await world.eventually('a group can be removed', () =>
           send(node, 'DELETE', `/queue/groups?${new URLSearchParams(names)}`),
