@@ -215,7 +215,7 @@ export const PROBLEM_GUIDE: Readonly<Record<ErrorCode, ProblemGuide>> = {
   ),
   behind: read(
     'This node lags: it did not reach the position or index of the request in time.',
-    'Ask again, or ask another node. The leader never lags.',
+    'Ask again, or ask another node.',
   ),
   unreachable: refused(
     'Only the SDK says this. It could connect to no node, so it sent nothing.',

@@ -66,14 +66,15 @@ export function groupRoutes(api: QueueApi) {
         // Before the position is read, so that all events up to this time are before it.
         const dueToMs = asked.start === 'now' ? api.backend.events.dueToMs : 0
         const after = await positionFor(asked, api)
-        const group = await setUpGroup(api, {
+        const op = {
           topic,
           group: name,
           start: recordedStart(asked.start),
           after,
           dueToMs,
           settings,
-        })
+        }
+        const group = await setUpGroup(api, op, () => c.env.outgoing.closed)
         return c.json(await figures(group))
       },
     )

@@ -10,6 +10,7 @@ import type { SetUp } from '../replicated/ops.ts'
 export async function setUpGroup(
   { service, backlog, monotonicMs, publishDeadlineMs }: QueueApi,
   op: Omit<SetUp, 'type' | 'base'>,
+  isClientGone: () => boolean = () => false,
 ): Promise<Group> {
   const known = await service.find(op.topic, op.group)
   const deadlineMs = monotonicMs() + publishDeadlineMs
@@ -18,8 +19,9 @@ export async function setUpGroup(
     topic: op.topic,
     frontier: op.after,
   })
-  // The client may have given up, and a late pause would undo its resume through another node.
-  if (known !== null && monotonicMs() > deadlineMs)
+  // A late pause would undo the resume that its client has sent to another node since.
+  // The deadline is for a partition, which hides that the client has closed its connection.
+  if (isClientGone() || (known !== null && monotonicMs() > deadlineMs))
     throw new SekaliError(
       'behind',
       'the store of this node is slow; nothing is changed, ask another',

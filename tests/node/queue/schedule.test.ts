@@ -165,6 +165,31 @@ test('a pause that a stalled store has held past its deadline takes no effect', 
   expect(await jobs.work()).toEqual(['one'])
 })
 
+test.for([
+  ['its count', 'deferringTopics', 'first'],
+  ['the search of its start', 'scan', { since: '2020-01-01T00:00:00Z' }],
+])('a pause whose client has left during %s undoes no resume', async ([, read, start]) => {
+  await jobs.setUp({ start })
+  await jobs.publish({ one: {} })
+  const client = new AbortController()
+  const { events } = jobs.node.backend
+  vi.spyOn(events, read).mockImplementationOnce(async (...args) => {
+    client.abort()
+    await jobs.publish({ two: {} })
+    await jobs.setUp({ paused: false })
+    return events[read](...args)
+  })
+
+  await jobs.node.request('/queue/groups', {
+    method: 'PUT',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify({ topic: 'jobs', start, paused: true }),
+    signal: client.signal,
+  })
+
+  expect(await jobs.work()).toEqual(['one', 'two'])
+})
+
 test('a new group gets those after its start, also if they fell due before it existed', async () => {
   await jobs.publish({ due: { delay_sec: 1 }, before: { delay_sec: 60 } })
   await jobs.fallDue(1)
