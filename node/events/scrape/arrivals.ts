@@ -10,6 +10,8 @@ import type { EventsApi } from '../needs.ts'
 
 const SCRAPE_TOPICS_MAX = 2_000
 const TOPICS_AT_ONCE = 256
+/** They share one read if they are of one batch. If not, each may unpack a block before the deadline is checked. */
+const ARRIVALS_AT_ONCE = 64
 const REMEMBERED_MAX = 20_000
 
 /** Null if the topic has no event. */
@@ -28,6 +30,10 @@ const render: RenderEvent = ({ bytes, timestampAt, payloadAt }, position) => {
   return Buffer.from(JSON.stringify({ position, ms, delayMs }))
 }
 
+/** A forgotten event has no bytes. */
+const parse = (rendered: Uint8Array | undefined): Arrival | null =>
+  rendered?.length ? JSON.parse(Buffer.from(rendered).toString()) : null
+
 export class Arrivals {
   readonly #api: EventsApi
   /** By the last position of a topic. Without it, each scrape would unpack a block for each quiet topic. */
@@ -45,13 +51,22 @@ export class Arrivals {
     if (version !== this.#version || this.#known.size > REMEMBERED_MAX) this.#known = new Map()
     this.#version = version
     const [known, pattern] = [this.#known, new TopicPattern(topics)]
-    const arrivals = new Map<string, Arrival | null>(pattern.exact ? [[topics, null]] : [])
-    for (const [topic, last] of await this.#lastPositions(pattern, refuseIfLate)) {
+    const lastPositions = await this.#lastPositions(pattern, refuseIfLate)
+    const outdated = [...lastPositions].filter(([topic, last]) => {
       const old = known.get(last)
-      if (old === undefined || (old !== null && cuts.logged()?.(topic, old.position)))
-        known.set(last, await this.#read(topic, last, refuseIfLate))
-      arrivals.set(topic, known.get(last) ?? null)
+      return old === undefined || (old !== null && cuts.logged()?.(topic, old.position))
+    })
+    outdated.sort(([, one], [, other]) => one - other)
+    while (outdated.length > 0) {
+      refuseIfLate()
+      const some = outdated.splice(0, ARRIVALS_AT_ONCE)
+      const positions = some.map(([, last]) => last)
+      const found = await this.#api.backend.events.at(positions, render)
+      for (const [place, [topic, last]] of some.entries())
+        known.set(last, parse(found[place]) ?? (await this.#before(topic, last, refuseIfLate)))
     }
+    const arrivals = new Map<string, Arrival | null>(pattern.exact ? [[topics, null]] : [])
+    for (const [topic, last] of lastPositions) arrivals.set(topic, known.get(last) ?? null)
     return arrivals
   }
 
@@ -83,13 +98,11 @@ export class Arrivals {
     return found
   }
 
-  async #read(topic: string, last: number, refuseIfLate: () => void): Promise<Arrival | null> {
-    const { backend, pages } = this.#api
-    refuseIfLate()
-    let [time] = await backend.events.at([last], render)
-    for (let after: number | null = last; !time?.length && after !== null; ) {
+  async #before(topic: string, last: number, refuseIfLate: () => void): Promise<Arrival | null> {
+    let arrival: Arrival | null = null
+    for (let after: number | null = last; arrival === null && after !== null; ) {
       refuseIfLate()
-      const page: Page = await pages.read({
+      const page: Page = await this.#api.pages.read({
         topic,
         after,
         order: 'desc',
@@ -97,10 +110,10 @@ export class Arrivals {
         endsWhenFull: true,
         render,
       })
-      time = page.events[0]
+      arrival = parse(page.events[0])
       after = page.next
     }
-    return time?.length ? JSON.parse(Buffer.from(time).toString()) : null
+    return arrival
   }
 }
 

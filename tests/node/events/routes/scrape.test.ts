@@ -67,6 +67,24 @@ test('the last arrival is that of the newest event that is not forgotten', async
   expect(await samples(node, '', ARRIVAL)).toEqual([])
 })
 
+test('the arrivals of many topics in one batch are read together, and each keeps its topic', async () => {
+  const node = await startNode()
+  const delays = Array.from({ length: 300 }, (_, seconds) => seconds)
+  await node.publish(
+    delays.map((seconds) => ({
+      topic: `t${seconds}`,
+      event_id: '1',
+      timestamp: new Date(node.clock.wallMs() - 1_000 * seconds),
+    })),
+  )
+  const reads = vi.spyOn(node.machine, 'at')
+
+  const found = await samples(node, '', 'last_delay_seconds')
+
+  expect(found.sort()).toEqual(delays.map((seconds) => `{topic="t${seconds}"} ${seconds}`).sort())
+  expect(reads.mock.calls.length).toBeLessThan(10)
+})
+
 test('local times that were read as UTC show as a delay', async () => {
   const node = await startNode()
   for (const [topic, hours] of Object.entries({ east: 7, west: -5 }))
