@@ -19,8 +19,8 @@ function eventOf(number: number): string {
   return `${JSON.stringify(head).slice(0, -1)},"payload":${payload}}`
 }
 
-export async function call(url: string, body?: string) {
-  const post = { method: 'POST', headers: { 'content-type': 'application/json' }, body }
+export async function call(url: string, body?: string, method = 'POST') {
+  const post = { method, headers: { 'content-type': 'application/json' }, body }
   const response = await fetch(url, body === undefined ? {} : post)
   const text = await response.text()
   if (!response.ok) throw new Error(`${url}: ${response.status} ${text}`)

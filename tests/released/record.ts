@@ -1,5 +1,5 @@
-// `node tests/released/record.ts COMMIT` adds a release: its own code writes a store and, if it can, a
-// backup. If it can erase, one topic is erased. Its OpenAPI documents and its types are saved, too.
+// `node tests/released/record.ts COMMIT` adds a release: its own code writes a store and a backup,
+// with events, jobs, shipped lines and two erased topics. Its OpenAPI documents and its types are saved, too.
 
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
@@ -12,6 +12,7 @@ import { ClusterProcesses } from '../../cluster/local/processes.ts'
 import { documentsOf } from './api/openapi.ts'
 import { schemaOfTypes } from './api/types.ts'
 import { call, contentOf, isAtRest, publishAll } from './content.ts'
+import { addJobs, ERASED_LOGS, jobsOf, shipLogs } from './jobs-and-logs.ts'
 import { checkOut, fileOf, saveApi } from './releases.ts'
 
 const [release] = process.argv.slice(2)
@@ -30,38 +31,36 @@ const url = cluster.url('n1')
 
 async function restart(): Promise<void> {
   await cluster.restart('n1')
-  // The /stats of an old release lack fields that waitForAll() needs.
-  while (!(await fetch(`${url}/readyz`).catch(() => null))?.ok) {
-    if (cluster.pid('n1') === null) throw new Error(`the node of ${release} has ended`)
-    await sleep(100)
-  }
+  await cluster.waitForAll()
+}
+
+async function isPurged(): Promise<boolean> {
+  const metrics = await (await fetch(`${url}/metrics`)).text()
+  return /^sekali_retention_unpurged_erasures 0$/m.test(metrics)
 }
 
 await restart()
 await publishAll(url)
-const { COMMANDS } = await import(own('cluster/commands.mjs'))
-if ('forget' in COMMANDS) await call(`${url}/forget`, '{"topic":"orders.paid"}')
-while (!(await isAtRest(url))) await sleep(100)
+await addJobs(url)
+await shipLogs(url, temporary, temporary)
+for (const topic of ['orders.paid', ERASED_LOGS])
+  await call(`${url}/forget`, JSON.stringify({ topic }))
+while ((await jobsOf(url)).messages.due.state === 'scheduled') await sleep(100)
+while (!(await isPurged()) || !(await isAtRest(url))) await sleep(100)
 // At a start, LevelDB turns its log into a table.
 await restart()
-const expected = await contentOf(url)
-const hasBackups = 'backup' in COMMANDS
-if (hasBackups)
-  execFileSync(process.execPath, [
-    own('cluster/sekali.mjs'),
-    'backup',
-    own('data/backup'),
-    '--nodes',
-    url,
-  ])
+const expected = { ...(await contentOf(url)), jobs: await jobsOf(url) }
+execFileSync(
+  process.execPath,
+  [own('cluster/sekali.mjs'), 'backup', own('data/backup'), '--nodes', url],
+  // Without it, the command would install all packages again, under the running node.
+  { env: { ...process.env, SEKALI_SETUP: '1' } },
+)
 const api = { documents: await documentsOf(url), types: schemaOfTypes(temporary) }
 await cluster.stop('n1')
 
 mkdirSync(fileOf(release, '.'))
-for (const [kind, folder] of Object.entries({
-  store: 'n1',
-  ...(hasBackups && { backup: 'backup' }),
-})) {
+for (const [kind, folder] of Object.entries({ store: 'n1', backup: 'backup' })) {
   const archive = fileOf(release, `${kind}.tar.xz`)
   execFileSync('tar', ['-cJf', archive, '--exclude=LOG*', '-C', own('data'), folder])
 }

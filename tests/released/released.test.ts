@@ -9,7 +9,8 @@ import { test } from '../fixture.ts'
 import { plainEvent, plainMatch } from '../node/machine/search/plain-scan.ts'
 import { volume } from '../volume.ts'
 import { call, contentOf, eventsOf, isAtRest, publishAll } from './content.ts'
-import { ARCHIVES, expectedOf, unpack } from './releases.ts'
+import { jobsOf, shipLogs, takeJobs } from './jobs-and-logs.ts'
+import { ARCHIVES, expectedOf, ROOT, unpack } from './releases.ts'
 
 const SAMPLES = volume(1, 8)
 
@@ -32,7 +33,7 @@ function queriesFor({ topic, source, timestamp, texts, fields }) {
 test.concurrent.for(ARCHIVES)(
   'the $kind of $release',
   async ({ release, kind }, { expect, directory, newCluster }) => {
-    const expected = expectedOf(release)
+    const { jobs, ...expected } = expectedOf(release)
     unpack(release, kind, directory)
     const source =
       kind === 'store'
@@ -56,6 +57,12 @@ test.concurrent.for(ARCHIVES)(
     const isWrong = ({ outcome, position }, place) =>
       outcome !== 'duplicate' || position !== place + 1
     expect((await publishAll(url)).filter(isWrong)).toEqual([])
+    if (jobs !== undefined) {
+      expect(await jobsOf(url)).toEqual(jobs)
+      expect(await takeJobs(url)).toEqual(['due', 'early', 'replayed', 'waiting'])
+      await shipLogs(url, ROOT, directory)
+      expect(await contentOf(url)).toEqual(expected)
+    }
     expect(await call(`${url}/stats`)).toMatchObject({ conflicts: 0 })
     // A node that cannot read its store would set it aside, and replay its log.
     expect(readdirSync(cluster.dataDir.nodeDir('n1'))).not.toContain('state.damaged')
