@@ -16,6 +16,11 @@ export interface Env {
   }
 }
 
+/** The socket knows it before the response, and also for a pipelined request. */
+export function isGone({ env: { incoming, outgoing } }: Context<Env>): boolean {
+  return outgoing.closed || incoming.socket.readable === false
+}
+
 export function onGone({ env: { outgoing } }: Context<Env>): OnGone {
   // One listener on the response for all of them: Node.js warns from eleven on.
   const listeners: (() => void)[] = []

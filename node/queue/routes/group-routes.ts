@@ -17,7 +17,7 @@ import {
 import { SekaliError } from '../../../client/errors.ts'
 import type { Caller } from '../../access/caller.ts'
 import { answerJson } from '../../http/answer.ts'
-import type { Env } from '../../http/env.ts'
+import { type Env, isGone } from '../../http/env.ts'
 import { WRITES } from '../../http/openapi/operation.ts'
 import { badParameter } from '../../http/query.ts'
 import { json, query, route } from '../../http/route.ts'
@@ -74,7 +74,7 @@ export function groupRoutes(api: QueueApi) {
           dueToMs,
           settings,
         }
-        const group = await setUpGroup(api, op, () => c.env.outgoing.closed)
+        const group = await setUpGroup(api, op, () => isGone(c))
         return c.json(await figures(group))
       },
     )

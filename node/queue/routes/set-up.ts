@@ -7,26 +7,32 @@ import type { QueueApi } from '../local/queue-service.ts'
 import type { Group } from '../replicated/group.ts'
 import type { SetUp } from '../replicated/ops.ts'
 
+type Uncounted = Omit<SetUp, 'type' | 'base'>
+
+async function counted({ backlog }: QueueApi, op: Uncounted): Promise<Omit<SetUp, 'type'>> {
+  const { passed, passedDeferred } = await backlog.count({ topic: op.topic, frontier: op.after })
+  return { ...op, base: passed, deferredBase: passedDeferred }
+}
+
 export async function setUpGroup(
-  { service, backlog, monotonicMs, publishDeadlineMs }: QueueApi,
-  op: Omit<SetUp, 'type' | 'base'>,
-  isClientGone: () => boolean = () => false,
+  api: QueueApi,
+  asked: Uncounted,
+  isClientGone: () => boolean,
 ): Promise<Group> {
-  const known = await service.find(op.topic, op.group)
+  const { service, monotonicMs, publishDeadlineMs } = api
+  // For an unknown group, this waits for earlier writes.
+  await service.find(asked.topic, asked.group)
+  // A partition hides that the client has closed its connection.
   const deadlineMs = monotonicMs() + publishDeadlineMs
   // A known group needs the counts, too: if its removal is committed first, this op creates it again.
-  const { passed: base, passedDeferred: deferredBase } = await backlog.count({
-    topic: op.topic,
-    frontier: op.after,
-  })
+  const op = await counted(api, asked)
+  // During this round trip, a node that was frozen reads the FIN behind the request.
+  await service.catchUp()
   // A late pause would undo the resume that its client has sent to another node since.
-  // The deadline is for a partition, which hides that the client has closed its connection.
-  if (isClientGone() || (known !== null && monotonicMs() > deadlineMs))
-    throw new SekaliError(
-      'behind',
-      'the store of this node is slow; nothing is changed, ask another',
-    )
-  return service.setUp({ ...op, base, deferredBase })
+  const isLate = isClientGone() || monotonicMs() > deadlineMs
+  if (isLate && service.machine.group(op.topic, op.group) !== undefined)
+    throw new SekaliError('behind', 'this node is slow; nothing is changed, ask another')
+  return service.setUp(op)
 }
 
 /** The first worker creates its group with the default settings. */
@@ -37,5 +43,5 @@ export async function groupFor(
   const known = await api.service.find(topic, group)
   if (known === null && create_group === false)
     throw new SekaliError('group_not_found', `the group ${group} was removed, or never created`)
-  return known ?? setUpGroup(api, { topic, group, after: 0, settings: {} })
+  return known ?? api.service.setUp(await counted(api, { topic, group, after: 0, settings: {} }))
 }

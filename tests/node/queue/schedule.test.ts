@@ -190,6 +190,25 @@ test.for([
   expect(await jobs.work()).toEqual(['one', 'two'])
 })
 
+test('a new group is created although the search of its start has outlasted its client', async () => {
+  await jobs.publish({ one: {} })
+  const client = new AbortController()
+  const { events } = jobs.node.backend
+  vi.spyOn(events, 'scan').mockImplementationOnce((...args) => {
+    client.abort()
+    return events.scan(...args)
+  })
+
+  await jobs.node.request('/queue/groups', {
+    method: 'PUT',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify({ topic: 'jobs', start: { since: '2020-01-01T00:00:00Z' } }),
+    signal: client.signal,
+  })
+
+  expect(await jobs.figures()).toMatchObject({ waiting: 1 })
+})
+
 test('a new group gets those after its start, also if they fell due before it existed', async () => {
   await jobs.publish({ due: { delay_sec: 1 }, before: { delay_sec: 60 } })
   await jobs.fallDue(1)
