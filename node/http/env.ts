@@ -1,5 +1,6 @@
 // What Hono gives to each handler and middleware of this node.
 
+import { setImmediate } from 'node:timers/promises'
 import type { HttpBindings } from '@hono/node-server'
 import type { Context } from 'hono'
 import type { Caller, Need } from '../access/caller.ts'
@@ -16,8 +17,11 @@ export interface Env {
   }
 }
 
-/** The socket knows it before the response, and also for a pipelined request. */
-export function isGone({ env: { incoming, outgoing } }: Context<Env>): boolean {
+export async function isGone({ env: { incoming, outgoing } }: Context<Env>): Promise<boolean> {
+  // A node that was frozen has not yet read the FIN behind the request. The loop polls between these two.
+  await setImmediate()
+  await setImmediate()
+  // The socket ends before the response closes, and also for a pipelined request.
   return outgoing.closed || incoming.socket.readable === false
 }
 

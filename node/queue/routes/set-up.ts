@@ -17,20 +17,17 @@ async function counted({ backlog }: QueueApi, op: Uncounted): Promise<Omit<SetUp
 export async function setUpGroup(
   api: QueueApi,
   asked: Uncounted,
-  isClientGone: () => boolean,
+  isClientGone: () => Promise<boolean>,
 ): Promise<Group> {
   const { service, monotonicMs, publishDeadlineMs } = api
-  // For an unknown group, this waits for earlier writes.
-  await service.find(asked.topic, asked.group)
+  const known = await service.find(asked.topic, asked.group)
   // A partition hides that the client has closed its connection.
   const deadlineMs = monotonicMs() + publishDeadlineMs
   // A known group needs the counts, too: if its removal is committed first, this op creates it again.
   const op = await counted(api, asked)
-  // During this round trip, a node that was frozen reads the FIN behind the request.
-  await service.catchUp()
   // A late pause would undo the resume that its client has sent to another node since.
-  const isLate = isClientGone() || monotonicMs() > deadlineMs
-  if (isLate && service.machine.group(op.topic, op.group) !== undefined)
+  const isLate = (await isClientGone()) || monotonicMs() > deadlineMs
+  if (isLate && (known ?? service.machine.group(op.topic, op.group)) !== undefined)
     throw new SekaliError('behind', 'this node is slow; nothing is changed, ask another')
   return service.setUp(op)
 }

@@ -190,6 +190,20 @@ test.for([
   expect(await jobs.work()).toEqual(['one', 'two'])
 })
 
+test('a late pause does not bring back a group that was removed meanwhile', async () => {
+  await jobs.setUp()
+  await jobs.publish({ one: {} })
+  vi.spyOn(jobs.node.backend.events, 'deferringTopics').mockImplementationOnce(async () => {
+    await jobs.ok(jobs.node.request('/queue/groups?topic=jobs', { method: 'DELETE' }))
+    jobs.node.clock.advance(60_000)
+    return []
+  })
+
+  await jobs.queue('groups', { paused: true }, 'PUT')
+
+  expect((await jobs.node.request('/queue/groups')).body).toMatchObject({ groups: [] })
+})
+
 test('a new group is created although the search of its start has outlasted its client', async () => {
   await jobs.publish({ one: {} })
   const client = new AbortController()
