@@ -28,9 +28,7 @@ test('a pause that was left with a frozen node undoes no later resume', async ({
   const leader = await cluster.waitForAll()
   const frozen = cluster.running.find((id) => id !== leader)
   // A pause needs the newest log format.
-  await expect
-    .poll(() => setUp(frozen, { paused: true }), { timeout: 30_000 })
-    .toMatchObject({ paused: true })
+  await expect.poll(() => setUp(frozen, { paused: true })).toMatchObject({ paused: true })
 
   cluster.signal(frozen, 'SIGSTOP')
   const isRead = once(await pauseAndLeave(cluster.url(frozen)), 'close')

@@ -78,5 +78,6 @@ export function openDesk({ running, process }: SimNode, world: World) {
 export async function putGroup(desk: Desk, kind: Kind, changes: Kind['settings'] = {}) {
   const dueToMs = kind.start === 'now' ? desk.backend.events.dueToMs : 0
   const after = await positionFor(kind, desk)
-  return setUpGroup(desk, { ...kind, after, dueToMs, settings: { ...kind.settings, ...changes } })
+  const settings = { ...kind.settings, ...changes }
+  return setUpGroup(desk, { ...kind, after, dueToMs, settings }, async () => false)
 }
