@@ -5,6 +5,7 @@
 // In the frame, fingerprints are zeros. They are random, and would spoil the Huffman code of the text.
 // Any other bytes, such as records, come back unchanged, too: no byte that leads to a fingerprint is part of one.
 
+/** It may free the buffer of `content`. */
 export type Compress = (content: Uint8Array) => Promise<Uint8Array>
 /** `bytes`: the size of the content. Null if the frame is damaged. */
 export type Decompress = (frame: Uint8Array, bytes: number) => Promise<Uint8Array | null>

@@ -10,17 +10,10 @@ import { openCommand } from '../formats/command.ts'
 import { damageIfMalformed } from '../formats/damage.ts'
 import { type EventGroup, missing } from '../formats/event-groups.ts'
 import { isGap } from '../formats/gaps.ts'
-import {
-  isPack,
-  isPacked,
-  packed,
-  packIdOf,
-  release,
-  unpacked,
-  type Values,
-} from '../packs/pack.ts'
+import { isPack, isPacked, packed, packIdOf, unpacked, type Values } from '../packs/pack.ts'
 import { lostPack } from '../packs/unpacking-store.ts'
 import { ZSTD_IN_PLACE, type Zstd } from '../packs/zstd.ts'
+import { release } from '../packs/zstd-buffers.ts'
 
 /** After so many bytes, other work may have a turn. They take less than a millisecond. */
 const TURN_BYTES = 16 * 1024

@@ -3,7 +3,7 @@
 //   frame: size of the content · stored size · the content, in zstd unless both sizes are equal
 
 import zlib from 'node:zlib'
-import { release } from '../packs/pack.ts'
+import { release } from '../packs/zstd-buffers.ts'
 
 const PARAMS = { [zlib.constants.ZSTD_c_compressionLevel]: 1 }
 const COMPRESSED_BYTES_MIN = 96

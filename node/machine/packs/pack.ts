@@ -26,6 +26,7 @@ import {
 import { FORM_OF_PACK, FORM_OF_POINTER } from '../formats/entry.ts'
 import { isGap } from '../formats/gaps.ts'
 import type { Zstd } from './zstd.ts'
+import { release } from './zstd-buffers.ts'
 
 /** A read of one event unpacks its whole pack. Only a single group makes a larger one. */
 const PACK_BYTES = 128 * 1024
@@ -83,14 +84,6 @@ async function storedFormOf(members: Values, zstd: Zstd): Promise<[number, Uint8
     throw new Error(`the new pack at position ${first} does not unpack to its events`)
   release(again.get(first)!)
   return positions.map((at) => [at, at === first ? pack : pointerTo(pack, at - first)])
-}
-
-/**
- * Frees the buffer of a content, through any view of it. A stream of zstd would keep it until a major
- * collection, and under load such buffers would cause several of those in a second.
- */
-export function release({ buffer }: Uint8Array): void {
-  if (buffer.byteLength > 2 * Buffer.poolSize) (buffer as ArrayBuffer).transfer(0)
 }
 
 /** The values share one buffer. */
@@ -191,7 +184,6 @@ async function packOf(first: number, members: Values, zstd: Zstd): Promise<Uint8
     copyFingerprint(ZEROS, 0, source, place, size)
   }
   const pack = joined([head, await zstd.compress(content)])
-  release(content)
   pack[0] = FORM_OF_PACK
   writeUint32(pack, SIZE_AT, bytes)
   writeUint32(pack, UNITS_AT, units)

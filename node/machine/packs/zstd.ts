@@ -3,6 +3,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import zlib, { type ZstdOptions } from 'node:zlib'
+import { release, takenOver } from './zstd-buffers.ts'
 
 const LEVEL = 1
 const FRAME_CHUNK_BYTES = 32 * 1024
@@ -10,6 +11,7 @@ const FRAME_CHUNK_BYTES = 32 * 1024
 const IN_PLACE_BYTES_MAX = 512 * 1024
 
 export interface Zstd {
+  /** Frees the buffer of `content`, which must be the caller's own. */
   compress(content: Uint8Array): Promise<Uint8Array>
   /** `bytes`: the size of the content. Null if the frame is damaged. */
   decompress(frame: Uint8Array, bytes: number): Promise<Uint8Array | null>
@@ -36,13 +38,15 @@ function zstdOf(compress: Call, decompress: Call): Zstd {
   return {
     async compress(content) {
       const options = { params, chunkSize: FRAME_CHUNK_BYTES, pledgedSrcSize: content.length }
-      return compress(content, options)
+      const frame = await compress(content, options)
+      release(content)
+      return takenOver(frame)
     },
     async decompress(frame, bytes) {
       // With room for all of it, zstd needs no window of its own, and Node.js joins no chunks.
       const chunkSize = bytes + zlib.constants.Z_MIN_CHUNK
       try {
-        return await decompress(frame, { chunkSize })
+        return takenOver(await decompress(frame, { chunkSize }))
       } catch (error) {
         // A lack of memory must not make the node give up its store.
         const { code = '' } = error as NodeJS.ErrnoException
