@@ -117,6 +117,7 @@ export class SegmentView implements Extent {
   release(): void {
     this.parts.clear()
     this.#pages.clear()
+    this.#times = undefined
     this.#frames.release()
     returnAll()
   }
