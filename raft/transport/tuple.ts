@@ -12,8 +12,9 @@ export function packFrame(kind: FrameKind, tuple: readonly unknown[]): Buffer {
   return sealFrame(kind, packr.pack(tuple, RESERVE_START_SPACE + FRAME_HEAD_BYTES))
 }
 
+/** A copy: a link keeps its hello, and the packer's buffer is four times its largest frame. */
 export function packTuple(tuple: readonly unknown[]): Buffer {
-  return packr.pack(tuple)
+  return Buffer.from(packr.pack(tuple))
 }
 
 /** The result shares memory with `payload`. So do not change `payload` later. */

@@ -7,7 +7,7 @@ import type { WireMessage } from '../../../raft/core/types.ts'
 import { decodeMessage, encodeMessage } from '../../../raft/transport/codec.ts'
 import { BadFrameError, FRAME, FRAME_HEAD_BYTES } from '../../../raft/transport/frame.ts'
 import { MESSAGE_BYTES_MAX } from '../../../raft/transport/limits.ts'
-import { unpackTuple } from '../../../raft/transport/tuple.ts'
+import { packFrame, packTuple, unpackTuple } from '../../../raft/transport/tuple.ts'
 import fc from '../../properties.ts'
 import { anyMessage, plain, SAMPLES } from './messages.ts'
 
@@ -211,3 +211,9 @@ function expectRefusedOrDecoded(kind: 'message' | 'entries', bytes: Buffer): voi
   const again = decodeMessage(kindOf(decoded), payloadOf(decoded))
   expect(plain(again)).toEqual(plain(decoded))
 }
+
+test('the tuple of a handshake does not keep the buffer of an earlier large frame alive', () => {
+  packFrame(FRAME.entries, [Buffer.alloc(FRAME_BYTES_MAX)])
+
+  expect(packTuple(['hello']).buffer.byteLength).toBeLessThan(FRAME_BYTES_MAX)
+})
