@@ -7,7 +7,7 @@ import { randomBytes, randomInt } from 'node:crypto'
 import { readFileSync, statSync, writeSync } from 'node:fs'
 import { flushCompileCache } from 'node:module'
 import { LastCopyError, LogDamageError } from '../raft/ports.ts'
-import { expectDetachedBuffers } from './admission/memory.ts'
+import { prepareBuffers } from './admission/memory.ts'
 import { ConfigError, printConfig, readConfig } from './config/config.ts'
 import { adviceFor, EXIT, exitCodeOf } from './exit-codes.ts'
 import { SALT_BYTES } from './machine/formats/command.ts'
@@ -46,7 +46,7 @@ const say = (text: string): void => {
 
 async function main(): Promise<void> {
   mapStacksOnlyWhenAsked()
-  expectDetachedBuffers()
+  prepareBuffers()
   // `sekali node` leaves its word in place, so that the same arguments can start the node again.
   const [flag, ...more] = process.argv.slice(process.argv[2] === 'node' ? 3 : 2)
   if (flag === '--help') return void writeSync(1, USAGE)

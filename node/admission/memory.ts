@@ -99,10 +99,14 @@ export function free({ buffer }: Uint8Array): void {
   if (buffer.byteLength >= FREED_BYTES_MIN) (buffer as ArrayBuffer).transfer(0)
 }
 
-/**
- * V8 optimizes code on the assumption that no buffer is ever detached, and discards all that code when a thread
- * first frees or moves one. Called at the start of a thread, this spares it a second warm-up under load.
- */
-export function expectDetachedBuffers(): void {
+const POOL_BYTES = 8 * 1024
+
+/** Each thread of a node calls this at its start. */
+export function prepareBuffers(): void {
+  // A small Buffer that lives long, such as a recent entry of the Raft log, keeps its whole pool alive.
+  // Some releases of Node.js have pools of 64 KiB.
+  Buffer.poolSize = POOL_BYTES
+  // V8 optimizes code on the assumption that no buffer is ever detached, and discards all that code when
+  // a thread first frees or moves one. Under load, that would be a second warm-up.
   new ArrayBuffer(1).transfer(0)
 }

@@ -3,7 +3,7 @@
 import { getHeapStatistics } from 'node:v8'
 import { isMarkedAsUntransferable, parentPort, workerData } from 'node:worker_threads'
 import { SekaliError } from '../../client/errors.ts'
-import { expectDetachedBuffers, free } from './memory.ts'
+import { free, prepareBuffers } from './memory.ts'
 import type { Done, Reader, Task } from './reading.ts'
 
 /** One body can leave 200 MB behind, on which V8 would let the next one pile its own. */
@@ -15,7 +15,7 @@ const GARBAGE_MS_MAX = 10_000
 const port = parentPort!
 let isCollectionDue = false
 
-expectDetachedBuffers()
+prepareBuffers()
 port.on('message', (task: Task) => void read(task).then(collectGarbage))
 
 async function read({ id, module, name, body, options }: Task): Promise<void> {

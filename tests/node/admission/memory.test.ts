@@ -1,7 +1,7 @@
 // The arithmetic of what clients make a node hold: nothing taken is kept, nothing refused is taken.
 
-import { expect, test } from 'vitest'
-import { Memory } from '../../../node/admission/memory.ts'
+import { expect, onTestFinished, test } from 'vitest'
+import { Memory, prepareBuffers } from '../../../node/admission/memory.ts'
 
 const REFUSAL = expect.objectContaining({
   code: 'overloaded',
@@ -30,4 +30,17 @@ test('an answer is counted whatever its size, and keeps others out until it is t
   expect(() => memory.take(1)).toThrow(REFUSAL)
   memory.giveBack(1_000)
   expect(memory.bytes).toBe(0)
+})
+
+test('a small Buffer keeps little more than 8 KiB alive, whatever the default of Node.js is', () => {
+  const { poolSize } = Buffer
+  onTestFinished(() => {
+    Buffer.poolSize = poolSize
+  })
+
+  prepareBuffers()
+
+  // The first of them use up the pool that was already there.
+  const small = Array.from({ length: 200 }, () => Buffer.allocUnsafe(1_000))
+  expect(small.at(-1).buffer.byteLength).toBeLessThan(9 * 1024)
 })
