@@ -48,12 +48,15 @@ const SUITES = {
   compose: { maxWorkers: 1, testTimeout: 600_000, hookTimeout: 600_000 },
 }
 
+const setupFiles = ['tests/node-buffers.ts']
+
 const project = (name: string, folder: string, extra: object) => ({
   test: {
     name,
     include: [`${folder}/**/*.test.ts`],
     env,
     experimental,
+    setupFiles,
     maxWorkers: 2,
     ...patience,
     ...extra,
@@ -66,7 +69,7 @@ const test: TestUserConfig = {
   projects: [
     project('quick', 'tests', {
       exclude: Object.keys(SUITES).map((name) => `tests/${name}/**`),
-      setupFiles: ['tests/cpu-time.ts'],
+      setupFiles: [...setupFiles, 'tests/cpu-time.ts'],
       ...shared,
     }),
   ],

@@ -101,7 +101,7 @@ export function free({ buffer }: Uint8Array): void {
 
 const POOL_BYTES = 8 * 1024
 
-/** Each thread of a node calls this at its start. */
+/** The main thread and the reading threads call this at their start. */
 export function prepareBuffers(): void {
   // A small Buffer that lives long, such as a recent entry of the Raft log, keeps its whole pool alive.
   // Some releases of Node.js have pools of 64 KiB.

@@ -1,6 +1,6 @@
 // The arithmetic of what clients make a node hold: nothing taken is kept, nothing refused is taken.
 
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { Memory, prepareBuffers } from '../../../node/admission/memory.ts'
 
 const REFUSAL = expect.objectContaining({
@@ -33,10 +33,7 @@ test('an answer is counted whatever its size, and keeps others out until it is t
 })
 
 test('a small Buffer keeps little more than 8 KiB alive, whatever the default of Node.js is', () => {
-  const { poolSize } = Buffer
-  onTestFinished(() => {
-    Buffer.poolSize = poolSize
-  })
+  Buffer.poolSize = 64 * 1024
 
   prepareBuffers()
 

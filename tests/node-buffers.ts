@@ -1,0 +1,5 @@
+// The size of the pool decides which Buffers are freed, moved and counted, so tests use that of a real node.
+
+import { prepareBuffers } from '../node/admission/memory.ts'
+
+prepareBuffers()
