@@ -18,7 +18,7 @@ export interface Intake {
   readonly read: () => Promise<readonly EncodedEvents[]>
   /** Without it, each batch gets `publishDeadlineMs`. */
   readonly deadline?: Deadline
-  /** A batch is stored only if none of these is refused. */
+  /** A batch is stored only if none of these is refused. `read` may add those that the body names. */
   readonly conditions?: readonly AddressedOp[]
 }
 

@@ -202,6 +202,7 @@ export const queuePublishAnswerSchema = z
     shard: z.string(),
     position: z.int().nonnegative(),
     outcome: z.enum(['accepted', 'duplicate']),
+    conflict: publishResultSchema.shape.conflict,
   })
   .meta({ id: 'QueuePublishAnswer' })
 

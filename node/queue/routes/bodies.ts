@@ -43,7 +43,6 @@ export const ACK_READER: Reader<EventOptions, AckBody> = {
 
 const publishSchema = queuePublishRequestSchema.omit({ payload: true })
 interface PublishBody {
-  readonly id: string
   readonly ifHeld: number | undefined
   readonly events: EncodedEvents
 }
@@ -61,7 +60,7 @@ export const PUBLISH_READER: Reader<EventOptions & { readonly defaultId: string 
     } = readJson(rest, publishSchema)
     const head = JSON.stringify({ topic, event_id: id, ...time }).slice(0, -1)
     const event = Buffer.concat([Buffer.from(`${head},"payload":`), text ?? EMPTY, END])
-    return { id, ifHeld, events: readPublish(event, { ...options, format: 'json' }) }
+    return { ifHeld, events: readPublish(event, { ...options, format: 'json' }) }
   },
 }
 

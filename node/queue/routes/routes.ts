@@ -27,8 +27,10 @@ import { type HotRequest, hot } from '../../http/hot.ts'
 import { jsonOf, READS_JSON, WRITES } from '../../http/openapi/operation.ts'
 import { json, jsonBody, query, route } from '../../http/route.ts'
 import { waitUntilFresh } from '../../http/wait.ts'
+import { ingest } from '../../ingest/ingest.ts'
 import { idsOf, needRights, resultsText } from '../../ingest/published.ts'
 import { mustHold } from '../../locks/index.ts'
+import type { AddressedOp } from '../../machine/records/contract.ts'
 import type { AckExtras, Asked, QueueApi } from '../local/queue-service.ts'
 import type { Group } from '../replicated/group.ts'
 import { TIME_RAN_OUT } from '../replicated/queue-machine.ts'
@@ -186,29 +188,26 @@ export function workerRoutes(api: QueueApi) {
 }
 
 async function publish(api: QueueApi, c: Context<Env>): Promise<Response> {
-  const { admission, limits, backend } = api
   const caller = c.get('caller')
-  admission.admit()
-  const receivedAtMs = api.wallMs()
-  const defaultId = `${receivedAtMs}-${api.random().toString().slice(2)}`
-  const options = { limits, receivedAtMs, defaultId }
-  const asked = await jsonBody(c, PUBLISH_READER, options)
-  const ids = await idsOf(asked.events)
-  needRights(caller, ids)
-  caller.countEvents(1)
-  const untilMs = api.monotonicMs() + api.publishDeadlineMs
-  const conditions = mustHold(asked.ifHeld, caller)
-  const { outcome } = await admission.run(() => backend.publish(asked.events, untilMs, conditions))
-  const [result] = JSON.parse(await resultsText(caller, ids, outcome))
-  const { topic, position, outcome: became } = result
-  const { id } = asked
+  const conditions: AddressedOp[] = []
+  const read = async () => {
+    const receivedAtMs = api.wallMs()
+    const defaultId = `${receivedAtMs}-${api.random().toString().slice(2)}`
+    const asked = await jsonBody(c, PUBLISH_READER, { limits: api.limits, receivedAtMs, defaultId })
+    conditions.push(...mustHold(asked.ifHeld, caller))
+    return [asked.events]
+  }
+  const [ingested] = await ingest(api, caller, { read, conditions })
+  const [result] = JSON.parse(await resultsText(caller, ingested!.ids, ingested!.outcome))
+  const { event_id: id, topic, position, outcome, conflict } = result
   return c.json({
     status: 'queued',
     id,
     topic,
     shard: `shard:${api.shard?.number ?? 0}`,
     position,
-    outcome: became,
+    outcome,
+    conflict,
   })
 }
 

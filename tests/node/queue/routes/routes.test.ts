@@ -349,3 +349,19 @@ describe('groups', () => {
     expect(text).toContain(`sekali_queue_group_oldest_waiting_seconds{${labels}} 5\n`)
   })
 })
+
+test('/queue/publish reports another job under a used id, and counts as a publish', async () => {
+  const node = await startNode()
+  const send = async (payload) =>
+    (await post(node, 'publish', { topic: 'orders', id: 'o1', payload })).body
+
+  expect(await send({ total: 1 })).toMatchObject({ id: 'o1', outcome: 'accepted' })
+  expect(await send({ total: 1 })).not.toHaveProperty('conflict')
+  expect(await send({ total: 2 })).toMatchObject({ outcome: 'duplicate', conflict: true })
+  const fenced = await post(node, 'publish', { topic: 'orders', id: 'o2', if_held: 7 })
+  expect(fenced.body.code).toBe('not_held')
+
+  const { text } = await node.request('/metrics')
+  expect(text).toContain('sekali_publish_requests_total 4\n')
+  expect(text).toContain('sekali_publish_rejected_total 1\n')
+})
