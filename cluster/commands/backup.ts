@@ -102,23 +102,31 @@ function described({ name, newEvents, position, url, unread }: Saved, isLocal: b
 
 async function list(dir: string, { check }: Values): Promise<number> {
   let count = 0
-  let isDamaged = false
+  let isFaulty = false
   for (const folder of [dir, ...shardFoldersIn(dir)]) {
     const backups = await listBackups(folder, check)
     if (backups.length === 0) continue
     count += backups.length
-    isDamaged ||= backups.some(({ damage }) => damage !== null)
+    const isMixed = backups.some(({ history }) => history !== null)
+    isFaulty ||= isMixed || backups.some(({ damage }) => damage !== null)
     print(`${folder}:`, ...linesOf(tableOf(backups)))
+    if (isMixed) {
+      warn(
+        `${folder} has backups of several clusters or histories. Keep the state files of only one ` +
+          'in it, or name a backup in RESTORE_TO when you restore',
+      )
+    }
   }
   if (count === 0) throw new CommandError(`${dir} has no backup`)
-  return isDamaged ? 1 : 0
+  return isFaulty ? 1 : 0
 }
 
 function tableOf(backups: readonly Listed[]): string {
   const rows = backups.map(({ name, savedAt, position }) => [name, savedAt, String(position)])
-  const notes = backups.map(({ damage, isLocal }) =>
-    damage === null ? (isLocal ? '  --local' : '') : `  broken: ${damage}`,
-  )
+  const notes = backups.map(({ damage, isLocal, history }) => {
+    const state = damage === null ? (isLocal ? '  --local' : '') : `  broken: ${damage}`
+    return history === null ? state : `  history ${history}${state}`
+  })
   const [head, ...lines] = table([['name', 'saved', 'position'], ...rows])
     .trimEnd()
     .split('\n')

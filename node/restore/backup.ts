@@ -1,7 +1,6 @@
 // Turns the chosen backup into the state with which a new cluster begins.
 
 import { BrokenBackupError, NewerBackupError } from '../../client/contract/files/backup.ts'
-import type { State } from '../../client/contract/files/backup-folder.ts'
 import type { Checkpoint } from '../../raft/core/types.ts'
 import { HISTORY_LOG_FORMAT, restoredLine } from '../backup/history.ts'
 import { ConfigError } from '../config/config.ts'
@@ -49,7 +48,7 @@ export async function openBackup(wanted: Wanted, log: Pick<Log, 'info' | 'warn'>
   const advise = (error: unknown) => withAdvice(error, chosen)
   const { state, events } = await filesOf(chosen).catch(advise)
   const { summary, records } = state
-  const later = wanted.forgotten ? [] : await laterRecords(chosen, state, log)
+  const later = wanted.forgotten ? [] : await laterRecords(chosen, log)
   log.info(
     wanted.forgotten
       ? 'this restore brings back all that was forgotten after its backup'
@@ -144,7 +143,7 @@ async function filesOf({ catalog, backup }: Chosen) {
 }
 
 /** The records that say what was forgotten after this backup. */
-async function laterRecords({ catalog, backup }: Chosen, own: State, log: Pick<Log, 'warn'>) {
+async function laterRecords({ catalog, backup }: Chosen, log: Pick<Log, 'warn'>) {
   if (backup === catalog.backups[0]) return []
   const newest = (await catalog.newestState())!
   if (newest.backup !== catalog.backups[0]) {
@@ -152,13 +151,7 @@ async function laterRecords({ catalog, backup }: Chosen, own: State, log: Pick<L
       erasures_from: newest.backup.name,
     })
   }
-  const { cluster, history } = own.summary
-  // Older releases do not say their cluster, and either backup can be theirs.
-  const isOther = cluster !== undefined && (newest.summary.cluster ?? cluster) !== cluster
-  if (!isOther && history === newest.summary.history) return newest.records
-  throw new BrokenBackupError(
-    `${newest.backup.name} is of another cluster than ${backup.name}: move it out of the folder`,
-  )
+  return newest.records
 }
 
 async function withAdvice(error: unknown, { catalog }: Chosen): Promise<never> {

@@ -57,8 +57,34 @@ export async function choose(wanted: Wanted, log: Pick<Log, 'warn'>): Promise<Ch
         `${positions.slice(0, POSITIONS_NAMED_MAX).join(', ')}; sekali backup ${from} --list shows all`,
     ])
   }
+  await keepOneHistory(wanted, catalog, backup)
   await checkShard(wanted, catalog, log)
   return { catalog, backup }
+}
+
+/** Positions order only the backups of one history: an abandoned cluster may have the highest. */
+async function keepOneHistory(
+  { from, to, setting = SETTING }: Wanted,
+  catalog: Catalog,
+  backup: Backup,
+): Promise<void> {
+  const histories = await catalog.histories()
+  if (histories.length <= 1) return
+  const others = histories.filter((history) => !history.includes(backup))
+  if (to === backup.name && others.length < histories.length) return catalog.leaveOut(others.flat())
+  const newest: string[] = []
+  for (const [last] of histories) {
+    const label = await catalog.labelOf(last!)
+    newest.push(label === null ? last!.name : `${last!.name} (saved ${label.saved_at})`)
+  }
+  const remedy =
+    setting === SETTING
+      ? 'Set RESTORE_TO to the name of an intact backup, on all nodes'
+      : 'Move the state files of the other histories out of the folder'
+  throw new ConfigError([
+    `${setting}=${from}: has backups of ${histories.length} clusters or histories, which end with ` +
+      `${newest.join(' and ')}. ${remedy}; sekali backup ${from} --list --check shows all`,
+  ])
 }
 
 function folderOf({ from, shard, setting = SETTING }: Wanted): string {

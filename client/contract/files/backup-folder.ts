@@ -148,6 +148,32 @@ export class Catalog {
     return null
   }
 
+  /**
+   * The backups whose state files are whole, grouped by the history that they continue, each group
+   * with its newest first. A run never adds a second history, but copying folders together does.
+   */
+  async histories(): Promise<Backup[][]> {
+    const found: { readonly backups: Backup[]; oldest: Summary }[] = []
+    for (const backup of this.backups) {
+      const state = await orDamage(this.stateOf(backup))
+      if (state instanceof BrokenBackupError) continue
+      const { summary } = state
+      const history = found.find(({ oldest }) => mayPrecede(summary, oldest))
+      if (history === undefined) found.push({ backups: [backup], oldest: summary })
+      else {
+        history.backups.push(backup)
+        history.oldest = { ...summary, cluster: summary.cluster ?? history.oldest.cluster }
+      }
+    }
+    return found.map(({ backups }) => backups)
+  }
+
+  /** From now on, the folder counts as not having these. */
+  leaveOut(backups: readonly Backup[]): void {
+    const unwanted = new Set(backups)
+    this.#backups = this.#backups.filter((backup) => !unwanted.has(backup))
+  }
+
   /** The files with all events of a backup, in their order. */
   chainOf(backup: Backup, label: Label | null): EventsFile[] {
     return [...this.#backwards(backup, label)].reverse()
@@ -249,6 +275,14 @@ export async function orDamage<Result>(work: Promise<Result>): Promise<Result | 
     if (error instanceof BrokenBackupError && !(error instanceof NewerBackupError)) return error
     throw error
   }
+}
+
+/** A cluster whose disks were rolled back keeps its names, but has a later term at an earlier position. */
+function mayPrecede(older: Summary, newer: Summary): boolean {
+  // Older releases do not say their cluster, and either backup can be theirs.
+  const isSameCluster = !older.cluster || !newer.cluster || older.cluster === newer.cluster
+  const isInOrder = older.index <= newer.index && older.term <= newer.term
+  return isSameCluster && older.history === newer.history && isInOrder
 }
 
 function backupNamed(name: string): Backup | null {

@@ -10,12 +10,18 @@ export interface Listed extends Pick<Backup, 'name' | 'position'> {
   readonly savedAt: string
   readonly isLocal: boolean
   readonly damage: string | null
+  /** Counted from 1, if the check has found several histories in the folder. */
+  readonly history: number | null
 }
 
 /** The oldest first. Without `checkAll`, it reads only the label of each backup. */
 export async function listBackups(dir: string, checkAll: boolean): Promise<Listed[]> {
   const catalog = catalogOf(dir)
   await catalog.settleOrder()
+  const histories = checkAll ? await catalog.histories() : []
+  const numbers = new Map(
+    histories.flatMap((backups, place) => backups.map((backup) => [backup, place + 1] as const)),
+  )
   const listed: Listed[] = []
   for (const backup of catalog.backups.toReversed()) {
     const { name, position } = backup
@@ -24,7 +30,8 @@ export async function listBackups(dir: string, checkAll: boolean): Promise<Liste
     const damage = broken ?? (checkAll ? await catalog.damageOf(backup) : null)
     const savedAt = label?.saved_at ?? statSync(path.join(dir, name)).mtime.toISOString()
     const isLocal = label?.local ?? false
-    listed.push({ name, position, savedAt, isLocal, damage: damage?.message ?? null })
+    const history = histories.length > 1 ? (numbers.get(backup) ?? null) : null
+    listed.push({ name, position, savedAt, isLocal, history, damage: damage?.message ?? null })
   }
   return listed
 }

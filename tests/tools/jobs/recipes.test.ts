@@ -35,7 +35,9 @@ test('three machines start one nightly job', async () => {
   expect(jobs).toMatchObject([{ event_id: '2040-03-04', run_at: '2040-03-04T03:00:00.000Z' }])
 })
 
-test('the copy of rclone restores, and only a complete run keeps the alert quiet', async () => {
+test('the copy of rclone restores, and only a complete run keeps the alert quiet', async ({
+  newCluster,
+}) => {
   program('rclone', 'rclone')
   for (const name of ['offsite.sh', 'offsite.rules.yml']) write(name)
   await expect(shell('offsite.sh backup misspelt:sekali sekali.prom')).rejects.toThrow('misspelt')
@@ -46,10 +48,21 @@ test('the copy of rclone restores, and only a complete run keeps the alert quiet
     await shell('offsite.sh backup :local:remote sekali.prom')
   }
 
-  expect(await idsIn(await restored(path.join(cwd, 'remote')), '?topic=orders')).toEqual([
-    'first',
-    'second',
-  ])
+  const successor = await newCluster({ count: 1 })
+  await successor.client().publish({ topic: 'orders', event_id: 'newest' })
+  await shell(
+    `mv backup abandoned; SEKALI_NODES=${successor.urls[0]} offsite.sh backup :local:remote sekali.prom`,
+  )
+
+  const offsiteOf = async (folder) => {
+    const name = readFileSync(path.join(cwd, folder, 'offsite-name'), 'utf8').trim()
+    return idsIn(await restored(path.join(cwd, 'remote', name)), '?topic=orders')
+  }
+  expect(await offsiteOf('abandoned')).toEqual(['first', 'second'])
+  expect(await offsiteOf('backup')).toEqual(['newest'])
+  await expect(
+    shell('cp backup/* abandoned; sekali backup abandoned --list --check'),
+  ).rejects.toThrow('several clusters')
   const [series] = readFileSync(path.join(cwd, 'sekali.prom'), 'utf8').split(' ')
   const at = (eval_time, exp_alerts) => ({ alertname: 'OffsiteBackupIsOld', eval_time, exp_alerts })
   const tests = [

@@ -1,0 +1,65 @@
+// A folder into which the backups of several clusters or histories were copied.
+
+import { cpSync, readFileSync, writeFileSync } from 'node:fs'
+import path from 'node:path'
+import { crc32 } from 'node:zlib'
+import { expect, test } from 'vitest'
+import { FRAME, framesIn, readSummary, sealFrame } from '../../../client/contract/files/backup.ts'
+import { listBackups } from '../../../cluster/commands/backup/list.ts'
+import {
+  backup,
+  joined,
+  newFolder,
+  publish,
+  served,
+  servedNode,
+  shown,
+} from '../../cluster/commands/backup/tools.ts'
+import { restored } from './tools.ts'
+
+async function abandoned() {
+  const node = await servedNode()
+  const folder = newFolder()
+  await publish(node, 'good')
+  const first = await backup(node, folder)
+  await publish(node, 'bad', 3)
+  const last = await backup(node, folder)
+  return { folder, first, last }
+}
+
+const historiesIn = async (folder) =>
+  (await listBackups(folder, true)).map(({ history }) => history)
+
+test.each([
+  ['was restored from it', async (folder) => served(await restored(folder, { to: 1 }))],
+  ['is another one', () => servedNode()],
+])('with backups of a cluster that %s, only a name chooses', async (_, successorOf) => {
+  const { folder, first, last } = await abandoned()
+  expect(await historiesIn(folder)).toEqual([null, null])
+  const successor = await successorOf(folder)
+  await publish(successor, 'newest', 2)
+  const own = newFolder()
+  const { name, position } = await backup(successor, own)
+
+  cpSync(own, folder, { recursive: true })
+
+  expect(await historiesIn(folder)).toEqual([1, 2, 1])
+  for (const to of [null, position])
+    await expect(restored(folder, { to })).rejects.toThrow(
+      new RegExp(`${last.name}.*${name}.*RESTORE_TO`),
+    )
+  expect(await shown(await restored(folder, { to: name }))).toEqual(await shown(successor))
+  expect(await shown(await restored(folder, { to: first.name }))).toEqual(['1 good'])
+})
+
+test('a later term at an earlier position shows that the disks were rolled back', async () => {
+  const { folder, first } = await abandoned()
+  const file = path.join(folder, first.name)
+  const frames = await Array.fromAsync(framesIn([readFileSync(file)], crc32))
+  const summary = { ...readSummary(frames.pop().content), term: 9 }
+  const end = sealFrame(FRAME.summary, Buffer.from(JSON.stringify(summary)), crc32)
+
+  writeFileSync(file, Buffer.concat([joined(frames), end]))
+
+  await expect(restored(folder)).rejects.toThrow('2 clusters or histories')
+})
