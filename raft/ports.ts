@@ -16,11 +16,16 @@ import type {
   WireMessage,
 } from './core/types.ts'
 
-export type LogWrite = Omit<AppendTask, 'seq' | 'thenSend'>
+export interface LogWrite extends Omit<AppendTask, 'seq' | 'thenSend' | 'commit'> {
+  /** Saved only if it is higher than the saved one. */
+  readonly commit?: Index
+}
 
 export interface LoadedLog {
   readonly identity: Identity
   readonly hardState: HardState
+  /** The last commit index that was saved. 0 after a release that saves none has used the log. */
+  readonly savedCommit: Index
   readonly checkpoint: Checkpoint | null
   /** The last entry that was deleted from the log, or ORIGIN (index 0) if none was deleted. */
   readonly base: EntryId

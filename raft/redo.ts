@@ -38,7 +38,7 @@ export async function redo(
   const lastIndex = lastIndexIn(loaded)
   const shown = stateMachine.shownApplied()
   const lostEnd = lacksEntry(loaded, shown)
-  const { checkpoint, entries } = loaded
+  const { checkpoint, entries, savedCommit } = loaded
   const isAlone = isRescue || isOnlyVoter(loaded, config.id)
   const lastCopy = (cause: unknown) => new LastCopyError(cause, namesOf(loaded.identity.pins))
   if (lostEnd && isRescue && lastIndex > 0) {
@@ -54,7 +54,7 @@ export async function redo(
     try {
       await stateMachine.redoFrom(checkpoint)
       // The tail of the log may have been acknowledged, and no leader is left to say so.
-      const commit = isRescue ? lastIndex : shown.index
+      const commit = isRescue ? lastIndex : Math.max(shown.index, savedCommit)
       return { checkpoint, entries, commit, lostEnd, rebuilding: false }
     } catch (error) {
       if (!(error instanceof StateDamagedError || error instanceof StoreBehindError)) throw error
@@ -65,7 +65,7 @@ export async function redo(
       if (!awaitsSnapshot || !(await resumesRebuild(stateMachine))) await stateMachine.empty()
     }
   }
-  const commit = isRescue ? lastIndex : (checkpoint?.index ?? 0)
+  const commit = isRescue ? lastIndex : Math.max(checkpoint?.index ?? 0, savedCommit)
   if (loaded.base.index > 0) return { checkpoint, entries, commit, lostEnd, rebuilding: true }
   if (!lostEnd) await stateMachine.redoFrom(null)
   const all = await readAll(log, 1, lastIndex)

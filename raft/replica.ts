@@ -346,7 +346,9 @@ export class Replica<Result> {
 
   async #append(task: AppendTask): Promise<void> {
     this.#appendTicks = 0
-    await this.#options.log.append(task)
+    // A rescue only assumes that its whole log is committed.
+    const write = this.#options.isRescue ? { ...task, commit: 0 } : task
+    await this.#options.log.append(write)
     this.#appendTicks = null
     if (this.#stopped) return
     if (task.identity !== null) this.#announce(task.identity)

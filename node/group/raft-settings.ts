@@ -8,6 +8,7 @@ import type { Config } from '../config/settings.ts'
 const TICK_MS_MAX = 10
 /** A disk that takes less for a write is never called slow. */
 const DISK_STALL_MS = 500
+const COMMIT_SAVE_MS = 500
 export const NODE_ENDS_AFTER_STALL_MS = 20_000
 const USUAL_NODES = 3
 const MIB = 1024 * 1024
@@ -43,6 +44,7 @@ export function raftSettings({ limits, peers, clusterSecret, isRescue }: Config)
       electionTicks: ticks(limits.electionTimeoutMs),
       listenTicks: clusterSecret === null || isRescue ? 0 : Math.round(limits.peerWaitMs / tickMs),
       diskStallTicks: ticks(DISK_STALL_MS),
+      commitSaveTicks: ticks(COMMIT_SAVE_MS),
       messageBytesMax: Math.min(
         MESSAGE_BYTES_MAX,
         Math.floor(limits.frameBytesMax / FRAME_PER_DATA),

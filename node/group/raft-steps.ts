@@ -33,11 +33,28 @@ const OTHER_CLUSTER =
   'a node of another cluster takes this one for its member, and is ignored. Stop it if its cluster was replaced; if this DATA_DIR is the old one, move it aside and restart this node'
 
 const FORKED_LEADER =
-  'the log of the leader contradicts what this node has committed, so its DATA_DIR is an old copy, and it is ignored. Keep the DATA_DIR of this node, and save it with `sekali backup --local`'
+  'the log of the leader contradicts what this node has committed, so it is ignored: a node was started on an old copy of its DATA_DIR. Keep the DATA_DIR of this node, save it with `sekali backup --local`, and follow "When the history has forked" in docs/monitoring/README.md'
+
+const FORKED_FOLLOWER =
+  'a peer has committed entries that this leader lacks: a node was started on an old copy of its DATA_DIR. Stop that peer, keep its DATA_DIR, and follow "When the history has forked" in docs/monitoring/README.md'
+
+const PEER_LOST_DATA =
+  'a peer has come back with less than it had acknowledged: its DATA_DIR was emptied, or is an old copy'
+
+const AWAIT_PEER =
+  'keep the other voters running: the peer catches up from them, and then votes again'
+
+const RESCUE_CLUSTER =
+  'too few voters have kept their data to elect a leader. Keep the DATA_DIR of this node, and follow "When the majority is lost" in docs/members.md'
 
 export function logStep(log: Log, { type, term, detail }: TraceEvent): void {
   if (type === 'other cluster') log.error(OTHER_CLUSTER, { peer: detail.told })
   if (type === 'forked leader') log.error(FORKED_LEADER, { peer: detail.by })
+  if (type === 'forked follower') log.error(FORKED_FOLLOWER, { peer: detail.by })
+  if (type === 'peer is suspect') {
+    const remedy = detail.canRecover ? AWAIT_PEER : RESCUE_CLUSTER
+    log.error(PEER_LOST_DATA, { peer: detail.peer, remedy })
+  }
   if (type === 'contested') log.error(contestedText(String(detail.by)))
   if (LOGGED_STEPS.has(type)) log.info(`raft: ${type}`, { term, ...detail })
 }

@@ -32,6 +32,8 @@ export interface RaftConfig {
   /** How long the only voter waits for other nodes after its start, before it elects itself. */
   readonly listenTicks?: number
   readonly diskStallTicks: number
+  /** After so long without a write, a new commit index gets a write of its own. */
+  readonly commitSaveTicks: number
   readonly applyBytesMax: number
   readonly memoryBytesMax: number
   readonly spareStore: StoreId
@@ -45,6 +47,8 @@ export interface RaftStart {
   readonly terms: readonly EntryId[]
   readonly entries: readonly Entry[]
   readonly commit: Index
+  /** What the log says. `commit` is higher if the state machine knows more. */
+  readonly savedCommit: Index
   readonly lostEnd: boolean
   readonly rebuilding: boolean
 }

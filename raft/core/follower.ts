@@ -1,6 +1,7 @@
 // Handles the messages of the leader. The last entries in the log of this follower may come from an
 // old leader. The follower commits only entries that the present leader has, too.
 
+import type { Identities } from './identity.ts'
 import type { RaftLog } from './log.ts'
 import type { Outgoing } from './outgoing.ts'
 import type { Parts } from './parts.ts'
@@ -37,8 +38,12 @@ export class Follower {
   hasBegunSnapshot = false
 
   readonly #waitingBytesMax: number
+  readonly #identities: Identities
+  readonly #commitAtStart: Index
 
-  constructor({ log, outgoing, persistence, config }: Parts, rebuilding: boolean) {
+  constructor({ log, identities, outgoing, persistence, config }: Parts, rebuilding: boolean) {
+    this.#identities = identities
+    this.#commitAtStart = log.commit
     this.#log = log
     this.#outgoing = outgoing
     this.#persistence = persistence
@@ -102,6 +107,7 @@ export class Follower {
       this.#outgoing.note('append refused', { prev: prev.index, hint: hint.index })
       return this.#outgoing.sendWhenDurable(from, { type: 'AppendConflict', session, prev, hint })
     }
+    if (this.#awaitsFirstSnapshot) return
     const cutBehind = this.#log.merge(entries)
     if (cutBehind !== null) {
       this.#outgoing.note('suffix overwritten', { behind: cutBehind })
@@ -111,6 +117,14 @@ export class Follower {
     this.#matchesLeaderTo = Math.max(this.#matchesLeaderTo, match)
     this.commitUpTo(message.commit)
     this.acknowledge(from, session, match)
+  }
+
+  /**
+   * An empty node cannot tell two clusters with the same names apart. If it took entries during a
+   * transfer, the snapshot of one could replace what it has acknowledged to the other.
+   */
+  get #awaitsFirstSnapshot(): boolean {
+    return this.#offer !== null && this.#log.last.index === 0 && !this.#identities.mayVote
   }
 
   commitUpTo(commit: Index): void {
@@ -135,6 +149,8 @@ export class Follower {
     if (this.#persistence.diskLow) return
     const { from, session, checkpoint } = message
     if (!this.#isOfUse(checkpoint)) return this.acknowledge(from, session, this.#log.commit)
+    // Only applied events can show that a snapshot is of another history, so the replay goes first.
+    if (!this.#rebuilding && this.#log.applied < this.#commitAtStart) return
     const known = this.#offerIsFromOldLeader ? null : this.#offer
     this.#offer = message
     this.#offerIsFromOldLeader = false
@@ -159,7 +175,7 @@ export class Follower {
   snapshotVerified(checkpoint: Checkpoint): { offer: Offer; keepsLog: boolean } | null {
     const offer = this.#offer
     // The leader has offered another snapshot since, and `offer` is that one.
-    if (offer?.checkpoint.index !== checkpoint.index) return null
+    if (offer?.checkpoint.index !== checkpoint.index || this.#install !== null) return null
     this.#offer = null
     if (!this.#isOfUse(checkpoint)) return null
     const isOnDisk = checkpoint.index <= this.#log.stable && this.#log.matches(checkpoint)

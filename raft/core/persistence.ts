@@ -1,6 +1,10 @@
 // Holds the term and the vote of this node, and decides what the next write to the disk contains.
 // Only one write runs at a time. Changes during a write wait for the next write.
+//
+// Each write also saves the commit index. Raft does not need that, but it lets a restarted node
+// refuse a leader whose disk was rolled back (raft/README.md, rule 16).
 
+import type { RaftConfig, RaftStart } from './config.ts'
 import { invariant } from './invariant.ts'
 import type { RaftLog } from './log.ts'
 import type { Outgoing } from './outgoing.ts'
@@ -20,12 +24,16 @@ export class Persistence {
   #hardState: HardState
   #savedHardState: HardState
   #savedIdentity: Identity
+  #savedCommit: Index
+  readonly #commitSaveTicks: number
   #unfinished: { task: AppendTask; thenSend: PeerMessage[]; stableAfter: Index } | null = null
   #ticksSinceWriteBegan = 0
   #newestSeq = 0
   #checkpointToWrite: { checkpoint: Checkpoint; base: boolean } | null = null
 
-  constructor(hardState: HardState, identity: Identity) {
+  constructor({ commitSaveTicks }: RaftConfig, { hardState, identity, savedCommit }: RaftStart) {
+    this.#commitSaveTicks = commitSaveTicks
+    this.#savedCommit = savedCommit
     this.#hardState = hardState
     this.#savedHardState = hardState
     this.#savedIdentity = identity
@@ -75,18 +83,35 @@ export class Persistence {
     const allIsDurable =
       !hardState && !newIdentity && !this.#checkpointToWrite && entries.length === 0
     if (allIsDurable) {
-      outgoing.sendAll(thenSend)
-      return null
+      // No message relies on the commit index, so none waits for its write.
+      outgoing.sendAll(thenSend.splice(0))
+      if (!this.#isSaveDue(log.commit)) return null
     }
     const seq = ++this.#newestSeq
     const { checkpoint = null, base = false } = this.#checkpointToWrite ?? {}
-    const task = { seq, hardState, identity: newIdentity, checkpoint, base, entries, thenSend }
+    const task = {
+      seq,
+      hardState,
+      identity: newIdentity,
+      checkpoint,
+      base,
+      entries,
+      commit: log.commit,
+      thenSend,
+    }
+    this.#savedCommit = log.commit
     this.#savedHardState = this.#hardState
     this.#savedIdentity = identity
     this.#checkpointToWrite = null
     this.#unfinished = { task, thenSend, stableAfter: log.last.index }
     this.#ticksSinceWriteBegan = 0
     return task
+  }
+
+  /** A low disk keeps its reserve for votes, and for the entries that free space. */
+  #isSaveDue(commit: Index): boolean {
+    const isQuiet = this.#ticksSinceWriteBegan >= this.#commitSaveTicks
+    return commit > this.#savedCommit && isQuiet && !this.diskLow
   }
 
   dropUnsent(): void {

@@ -77,7 +77,7 @@ export class Raft {
     const applied = start.checkpoint?.index ?? start.base.index
     const log = new RaftLog({ ...start, applied })
     log.commitTo(start.commit)
-    const persistence = new Persistence(start.hardState, start.identity)
+    const persistence = new Persistence(config, start)
     const outgoing = new Outgoing(id, () => persistence.term)
     const identities = new Identities(config, start, log)
     this.#lags = new Lags(config.diskStallTicks)
@@ -318,7 +318,11 @@ export class Raft {
     this.#introductions.linked.add(peer)
     this.#forked.delete(peer)
     if (this.#identities.voters.includes(peer) && !this.#identities.counts(peer))
-      this.#outgoing.note('peer is suspect', { peer, store })
+      this.#outgoing.note('peer is suspect', {
+        peer,
+        store,
+        canRecover: this.#identities.canClearSuspects,
+      })
     this.#introductions.sendRemembered(peer)
     this.#leader?.met(peer)
     this.#roles.met(peer)

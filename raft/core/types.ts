@@ -244,6 +244,8 @@ export interface AppendTask {
   readonly base: boolean
   /** These entries replace all old entries with the same or a higher index. */
   readonly entries: readonly Entry[]
+  /** The commit index. Never beyond the last entry that the log has after this write. */
+  readonly commit: Index
   /** These messages must wait until the write is durable. */
   readonly thenSend: readonly PeerMessage[]
 }

@@ -5,7 +5,7 @@ import type { Index } from '../core/types.ts'
 import type { LogWrite } from '../ports.ts'
 
 export function checkWrite(
-  { base, checkpoint, entries }: LogWrite,
+  { base, checkpoint, entries, commit = 0 }: LogWrite,
   lastIndex: Index,
   lastCheckpoint: Index,
 ): void {
@@ -24,6 +24,7 @@ export function checkWrite(
     if (index !== next) throw new Error(`entry ${index} stands where ${next} belongs`)
     next += 1
   }
+  if (commit >= next) throw new Error(`commit index ${commit} is beyond the log's end, ${next - 1}`)
   if (checkpoint !== null && checkpoint.index >= next) {
     throw new Error(`a checkpoint at ${checkpoint.index} is beyond the log's end, ${next - 1}`)
   }

@@ -76,11 +76,12 @@ export class LogOnDisk implements LogStorage {
       if (this.#active !== null) throw new Error('load() was called twice')
       const found = await findLog(this.#options.files, this.#options.directory)
       await ('state' in found ? this.#goOn(found) : this.#create(found.unfinished))
-      const { identity, hardState, checkpoint } = this.#state
+      const { identity, hardState, commit, checkpoint } = this.#state
       const { beforeFirst, last, termStarts } = this.#entries
       return {
         identity,
         hardState,
+        savedCommit: commit,
         checkpoint,
         base: beforeFirst,
         terms: [...termStarts],
@@ -90,10 +91,13 @@ export class LogOnDisk implements LogStorage {
     })
   }
 
-  append(write: LogWrite): Promise<void> {
+  append(given: LogWrite): Promise<void> {
     return this.#alone(async () => {
       const active = this.#active
       if (active === null) throw new Error('append() was called before load()')
+      const { hardState, commit } = this.#stateAfter(given)
+      // The commit index travels in the record of term and vote.
+      const write = commit > this.#state.commit ? { ...given, hardState, commit } : given
       checkWrite(write, this.#entries.last.index, this.#state.checkpoint?.index ?? 0)
       const bytes = writeBytesMax(write)
       if (bytes === 0) return
@@ -176,6 +180,7 @@ export class LogOnDisk implements LogStorage {
       node: nodeId,
       identity: foundingIdentity(store, members),
       hardState: { term: 0, vote: null },
+      commit: 0,
       checkpoint: null,
     }
     await this.#beginSegment(NOTHING)
@@ -209,7 +214,7 @@ export class LogOnDisk implements LogStorage {
     const writer = this.#writer
     const { hardState, identity, checkpoint, entries } = write
     writer.begin(active.name.nameCrc, this.#lastWriteNumber + 1)
-    if (hardState) writer.hardState(hardState)
+    if (hardState) writer.hardState(hardState, this.#stateAfter(write).commit)
     if (identity) writer.identity(identity)
     if (checkpoint) writer.checkpoint(checkpoint)
     const entryOffsets = entries.map((entry) => writer.entry(entry))
@@ -253,11 +258,12 @@ export class LogOnDisk implements LogStorage {
     await old?.file.close()
   }
 
-  #stateAfter({ identity, hardState, checkpoint }: LogWrite): LogState {
+  #stateAfter({ identity, hardState, commit = 0, checkpoint }: LogWrite): LogState {
     return {
       node: this.#options.nodeId,
       identity: identity ?? this.#state.identity,
       hardState: hardState ?? this.#state.hardState,
+      commit: Math.max(commit, this.#state.commit),
       checkpoint: checkpoint ?? this.#state.checkpoint,
     }
   }

@@ -4,7 +4,8 @@
 //   2  u8   type            1 head of the file, 2 term and vote, 3 store ids, 4 checkpoint, 5 entry
 //   3  u8   flags           1 first record of its write, 2 last record of its write
 //   4  u32  body length
-//   8  u64  index           of the entry or checkpoint; type 1: of the entry before this file
+//   8  u64  index           of the entry or checkpoint; type 1: of the entry before this file;
+//                           type 2: the commit index, which releases up to 0.6 ignore
 //  16  u64  term            of the same entry; type 2: the current term
 //  24  u64  write           the number of the write that the record belongs to
 //  32  u32  CRC32 of the body
@@ -25,6 +26,7 @@ import type {
   EntryId,
   HardState,
   Identity,
+  Index,
   NodeId,
 } from '../core/types.ts'
 import type { LogWrite } from '../ports.ts'
@@ -57,6 +59,7 @@ export interface LogState {
   readonly node: NodeId
   readonly identity: Identity
   readonly hardState: HardState
+  readonly commit: Index
   readonly checkpoint: Checkpoint | null
 }
 
@@ -108,8 +111,8 @@ export class RecordWriter {
     this.#whole('head', entryBefore, body)
   }
 
-  hardState({ term, vote }: HardState): void {
-    this.#whole('hardState', { index: 0, term }, Buffer.from(JSON.stringify(vote)))
+  hardState({ term, vote }: HardState, commit: Index): void {
+    this.#whole('hardState', { index: commit, term }, Buffer.from(JSON.stringify(vote)))
   }
 
   identity(identity: Identity): void {
@@ -232,6 +235,8 @@ export function isUndamaged(bytes: Buffer, offset: number, header: RecordHeader)
 export function decodeHead(bytes: Buffer, offset: number, header: RecordHeader): SegmentHead {
   const { checkpoint, ...rest } = JSON.parse(bodyOf(bytes, offset, header).toString())
   return {
+    // A release that saves no commit index may have truncated below that of an earlier segment.
+    commit: 0,
     ...rest,
     checkpoint: checkpoint && {
       ...checkpoint,
@@ -251,7 +256,9 @@ export function decodeState(
   const body = bodyOf(bytes, offset, header)
   if (type === 'checkpoint') return { checkpoint: { index, term, state: new Uint8Array(body) } }
   const value = JSON.parse(body.toString())
-  return type === 'hardState' ? { hardState: { term, vote: value } } : { identity: value }
+  return type === 'hardState'
+    ? { hardState: { term, vote: value }, commit: index }
+    : { identity: value }
 }
 
 /** The entry's data are not copied. So `bytes` must not change while the entry is in use. */

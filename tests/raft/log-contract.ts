@@ -81,6 +81,7 @@ export function logContract(
       })
       expect(rest).toEqual({
         hardState: { term: 0, vote: null },
+        savedCommit: 0,
         checkpoint: null,
         base: { index: 0, term: 0 },
         terms: [],
@@ -88,6 +89,28 @@ export function logContract(
         notes: [],
       })
       expect(again.identity).toEqual(identity)
+    })
+
+    test('the highest commit index outlasts restarts and compaction, and changes no vote', async () => {
+      const hardState = { term: 1, vote: 'n2' }
+      let log = world.open()
+      await log.load()
+      for (const [write, savedCommit] of [
+        [{ hardState, entries: entries(1, 5, 1), commit: 2 }, 2],
+        [{ commit: 4 }, 4],
+        [{}, 4],
+        [{ hardState, commit: 1 }, 4],
+        [{ checkpoint: checkpointAt(3, 1) }, 4],
+        [{ checkpoint: checkpointAt(9, 1), base: true, commit: 9 }, 9],
+      ]) {
+        await log.append({ ...NOTHING, ...write })
+        await log.removeBefore(100)
+        await log.close()
+        log = world.open()
+
+        expect(await log.load()).toMatchObject({ hardState, savedCommit })
+      }
+      await expect(log.append({ ...NOTHING, commit: 10 })).rejects.toThrow("beyond the log's end")
     })
 
     test('a node that is its whole cluster may vote at once', async () => {
@@ -371,12 +394,14 @@ export function logContract(
 interface Model {
   identity: Identity | null
   hardState: { term: number; vote: NodeId | null }
+  commit: number
   checkpoint: Checkpoint | null
   base: EntryId
   entries: readonly Entry[]
 }
 
 const EMPTY: Model = {
+  commit: 0,
   identity: null,
   hardState: { term: 0, vote: null },
   checkpoint: null,
@@ -391,6 +416,7 @@ function written(model: Model, write: LogWrite): Model {
   return {
     identity: write.identity ?? model.identity,
     hardState: write.hardState ?? model.hardState,
+    commit: Math.max(write.commit ?? 0, model.commit),
     checkpoint: write.checkpoint ?? model.checkpoint,
     base: { index: base.index, term: base.term },
     entries: [...kept, ...write.entries],
@@ -407,6 +433,7 @@ function expectedOf(model: Model, held: EntryId): Omit<LoadedLog, 'notes'> {
   return {
     identity: model.identity!,
     hardState: model.hardState,
+    savedCommit: model.commit,
     checkpoint: model.checkpoint,
     base: held,
     terms: entries
@@ -613,6 +640,7 @@ class Walk {
       checkpoint: shape.checkpoint !== null && at ? checkpointAt(at.index, at.term) : null,
       base: false,
       entries: added,
+      commit: covered,
     }
   }
 

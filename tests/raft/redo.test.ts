@@ -121,6 +121,7 @@ test('an older, longer tail where the store shows another entry is a lost end, t
 const trimmedLog = (members: string[]): LoadedLog => ({
   identity: { store: '1', members, pins: [], member: true, configIndex: 0 },
   hardState: { term: 2, vote: null },
+  savedCommit: 0,
   checkpoint: checkpointAt(8, 2),
   base: { index: 6, term: 1 },
   terms: [{ index: 7, term: 2 }],

@@ -61,6 +61,7 @@ class HandLog implements LogStorage {
     return {
       identity: { store: STORE, members: this.#members, pins, member: true, configIndex: 0 },
       hardState: { term: 0, vote: null },
+      savedCommit: 0,
       checkpoint: null,
       base: ORIGIN,
       terms: [],

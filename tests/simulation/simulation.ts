@@ -11,6 +11,7 @@ import type { MarkCounts } from './checks/marks.ts'
 import { TimeMovesByEntries } from './checks/time-checks.ts'
 import { strike } from './faults/faults.ts'
 import { healMajority } from './faults/healed-majority.ts'
+import { Rollback } from './faults/rollback.ts'
 import type { Plan } from './faults/swarm.ts'
 import { Trace } from './run/trace.ts'
 import { CacheClients } from './workloads/sim-cache.ts'
@@ -126,7 +127,9 @@ export class Simulation {
     await this.jobs?.ended()
     await this.clients.forgetting?.ended()
     this.jobs?.checkIndexes()
-    return this.#report(await this.verdict())
+    const verdict = await this.verdict()
+    if (plan.endsWithRollback) await new Rollback(cluster).run()
+    return this.#report(verdict)
   }
   #safety = true
 

@@ -27,6 +27,7 @@ import { RECORDS } from './zoo/records.ts'
 import { REMEDIES } from './zoo/remedies.ts'
 import { REPLICATION } from './zoo/replication.ts'
 import { RETENTION } from './zoo/retention.ts'
+import { ROLLBACKS } from './zoo/rollbacks.ts'
 import { RUNS } from './zoo/runs.ts'
 import { SLEEPS } from './zoo/sleeps.ts'
 import { SNAPSHOTS } from './zoo/snapshots.ts'
@@ -61,4 +62,5 @@ export const ZOO: readonly Plant[] = [
   ...PACKS,
   ...RUNS,
   ...JOBS,
+  ...ROLLBACKS,
 ]

@@ -22,6 +22,7 @@ const SCENARIOS = [
   'forgetting',
   'packing',
   'lost-keys',
+  'volume-snapshots',
 ] as const
 const SECONDS = 60
 const WORKERS = Math.min(2, availableParallelism())
@@ -67,13 +68,14 @@ describe('the zoo', () => {
   const BUGS = [
     'a vote is not saved',
     'a repeated proposal is appended again',
+    'a start takes the commit index from the unsynced store alone',
     'redo trusts the applied index of the store instead of the checkpoint',
     'readers pass a writer that waits',
     'the guard of a publish is checked after its events are stored',
     'a delayed message lets its key go on',
   ]
 
-  test.each(volume(BUGS.slice(0, 2), BUGS))('is caught: %s', async (bug) => {
+  test.each(volume(BUGS.slice(0, 3), BUGS))('is caught: %s', async (bug) => {
     const plant = ZOO.find((candidate) => candidate.bug === bug)!
 
     const { failure } = await hunt(plant, 40, SECONDS)

@@ -17,6 +17,7 @@ import type {
 export class Disk {
   identity: Identity
   hardState: HardState
+  savedCommit: Index
   checkpoint: Checkpoint | null
   base: EntryId
   /** All entries behind base. */
@@ -29,6 +30,7 @@ export class Disk {
   constructor(start: RaftStart) {
     this.identity = start.identity
     this.hardState = start.hardState
+    this.savedCommit = start.savedCommit
     this.checkpoint = start.checkpoint
     this.base = start.base
     this.entries = [...start.entries]
@@ -46,6 +48,7 @@ export class Disk {
 
   write(task: AppendTask): void {
     if (task.hardState !== null) this.hardState = task.hardState
+    this.savedCommit = task.commit
     if (task.identity !== null) this.identity = task.identity
     if (task.checkpoint !== null) {
       this.checkpoint = task.checkpoint
@@ -101,6 +104,7 @@ export class Disk {
       terms: runs.map(({ index, term }) => ({ index, term })),
       entries: this.entries.filter((entry) => entry.index > applied),
       commit: this.storeLost || lostEnd ? applied : Math.max(applied, this.shown),
+      savedCommit: this.savedCommit,
       lostEnd,
       rebuilding: this.storeLost && this.base.index > 0,
     }

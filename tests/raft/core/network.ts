@@ -24,6 +24,7 @@ export const CONFIG: Omit<RaftConfig, 'id' | 'seed' | 'spareStore'> = {
   heartbeatTicks: 1,
   startTicks: 20, // longer than any timeout, so that the tests say who stands first
   diskStallTicks: 20,
+  commitSaveTicks: 50,
   messageBytesMax: 64 * 1024,
   inflightMessagesMax: 16,
   inflightBytesMax: 1024 * 1024,
@@ -71,6 +72,7 @@ export function startOf(
     terms: runs.map(({ index, term }) => ({ index, term })),
     entries,
     commit: have.commit ?? 0,
+    savedCommit: have.commit ?? 0,
     lostEnd: false,
     rebuilding: false,
   }

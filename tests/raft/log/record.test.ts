@@ -50,7 +50,7 @@ function fixture(): Buffer {
   const writer = new RecordWriter()
   writer.begin(NAME_CRC, 41)
   writer.head(HEAD)
-  writer.hardState({ term: 6, vote: 'n2' })
+  writer.hardState({ term: 6, vote: 'n2' }, 0)
   writer.identity(IDENTITY)
   writer.checkpoint({ index: 8, term: 4, state: new Uint8Array([1, 2, 3]) })
   writer.entry(ENTRY)
@@ -98,9 +98,9 @@ test('what was written is read back', () => {
   const bytes = fixture()
   const [head, hardState, identity, checkpoint, entry, noop] = recordsIn(bytes)
 
-  expect(decodeHead(bytes, head!.offset, head!.header)).toEqual(HEAD)
+  expect(decodeHead(bytes, head!.offset, head!.header)).toEqual({ ...HEAD, commit: 0 })
   const stateIn = (record: typeof head) => decodeState(bytes, record!.offset, record!.header)
-  expect(stateIn(hardState)).toEqual({ hardState: { term: 6, vote: 'n2' } })
+  expect(stateIn(hardState)).toEqual({ hardState: { term: 6, vote: 'n2' }, commit: 0 })
   expect(stateIn(identity)).toEqual({ identity: IDENTITY })
   expect(stateIn(checkpoint)).toEqual({
     checkpoint: { index: 8, term: 4, state: new Uint8Array([1, 2, 3]) },

@@ -82,6 +82,24 @@ export class Observers implements Required<Observer> {
     this.push(...observers)
   }
 
+  dismissAll(): void {
+    const all = [
+      this.#loaded,
+      this.#writing,
+      this.#durable,
+      this.#removing,
+      this.#sent,
+      this.#applied,
+      this.#restored,
+      this.#turned,
+      this.#noted,
+      this.#reached,
+      this.#died,
+      this.#forgot,
+    ]
+    for (const looking of all) looking.length = 0
+  }
+
   push(...observers: readonly Observer[]): void {
     for (const observer of observers) {
       if (looksAt(observer, 'loaded')) this.#loaded.push(observer)

@@ -70,6 +70,7 @@ export const SCENARIOS = {
   'broken-disk': ['failing disk', 'hanging disk'],
   wipe: ['lose the directory', 'lose the directory after a vote', 'lose the log alone'],
   rollback: ['set the directory back', 'cut the end of the log', 'lie about an overwrite'],
+  'volume-snapshots': ['power-cut a node', 'hand over'],
   store: [
     'lose the store',
     'lose the store, then the power',

@@ -65,6 +65,8 @@ export interface Plan {
   readonly logs: Logs
   /** Keys may be damaged. Nodes verify their reads, and compare their digests by gossip. */
   readonly damagesKeys: boolean
+  /** After the verdict, disks go back to older snapshots (rollback.ts). */
+  readonly endsWithRollback?: boolean
   readonly faults: readonly FaultKind[]
   /** Mean time between two faults. */
   readonly faultEveryUs: number
@@ -81,6 +83,7 @@ export const CALM_PLAN: Omit<Plan, 'seed' | 'members' | 'tickRates'> = {
       startTicks: 10,
       electionTicks: 50,
       diskStallTicks: 100,
+      commitSaveTicks: 50,
       messageBytesMax: 256 * 1024,
       inflightMessagesMax: 64,
       inflightBytesMax: 4 * 1024 * 1024,
@@ -157,6 +160,7 @@ export interface Overrides {
   readonly packs?: boolean
   readonly logs?: Logs
   readonly damagesKeys?: boolean
+  readonly endsWithRollback?: boolean
   /** The mean pause of a client between two requests. */
   readonly thinkUs?: number
 }
@@ -230,6 +234,13 @@ const SCENARIO_LIMITS: Partial<Record<Scenario, Overrides>> = {
   'forgetting-with-damaged-keys': { damagesKeys: true, forgets: true, packs: true },
   'lost-keys': { damagesKeys: true, forgets: true, damagedChunks: 0, keepEntries: 0 },
   'shifted-erasure': { damagesKeys: true, forgets: true, damagedChunks: 0, keepEntries: 0 },
+  // With `damagesKeys`, nodes compare their digests, which shows a fork within one term.
+  'volume-snapshots': {
+    endsWithRollback: true,
+    damagesKeys: true,
+    damagedChunks: 0,
+    thinkUs: 5 * SECOND,
+  },
   images: { lockClients: 4 },
   // A write that takes long would make it hard to say what a leader could know when it began.
   upgrade: { isUpgraded: true, calm: ['disk'] },
@@ -291,6 +302,7 @@ export function planOf(seed: number, safetySeconds = 60, overrides: Overrides = 
   if (cacheClients !== undefined) plan = { ...plan, cacheClients }
   if (lockClients !== undefined) plan = { ...plan, lockClients }
   if (queueWorkers !== undefined) plan = { ...plan, queueWorkers }
+  if (overrides.endsWithRollback) plan = { ...plan, endsWithRollback: true }
   if (overrides.jobs) plan = { ...plan, jobs: true }
   if (forgets !== undefined) plan = { ...plan, forgets }
   if (isUpgraded !== undefined) plan = { ...plan, isUpgraded }
@@ -444,6 +456,7 @@ function drawSettings(random: Stream): NodeSettings {
       startTicks: 2 * heartbeatTicks,
       electionTicks,
       listenTicks: ticks(SECOND),
+      commitSaveTicks: ticks(500 * MS),
       diskStallTicks: tiny(10, ticks(1 * SECOND), ticks(2 * SECOND)),
       messageBytesMax: tiny(100, 256 * 1024, 10_000),
       inflightMessagesMax: tiny(1, 64, 8),

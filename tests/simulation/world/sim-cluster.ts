@@ -5,6 +5,7 @@
 
 import type { NodeId, StoreId, WireMessage } from '../../../raft/core/types.ts'
 import { DIVERGED_PAUSE_TIMEOUTS_MAX } from '../../../raft/snapshot-transfer.ts'
+import { NoFalseFork } from '../checks/commit-checks.ts'
 import { Configs } from '../checks/configs.ts'
 import {
   HealthNeedsBothLinks,
@@ -86,6 +87,7 @@ export class SimCluster {
       new LeadsOnlyWhoIsHeard(this),
       new VotersChangeByOne(this.configs, this.memories, this.world),
       new MatchNeverFalls(),
+      new NoFalseFork(),
       new LowDisksDoNotFill(plan),
       new HandsOverWell(this),
       new OnlyTheForgetfulAreSuspected(this.memories),

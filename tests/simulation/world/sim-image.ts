@@ -19,6 +19,7 @@ export interface Image {
   readonly node: NodeId
   readonly identity: Identity
   readonly hardState: HardState
+  readonly commit: Index
   readonly checkpoint: Checkpoint | null
   readonly base: EntryId
   readonly bytesSinceCheckpoint: number
@@ -33,6 +34,7 @@ export function newImage(node: NodeId, identity: Identity): Image {
     node,
     identity,
     hardState: { term: 0, vote: null },
+    commit: 0,
     checkpoint: null,
     base: ORIGIN,
     bytesSinceCheckpoint: 0,
@@ -67,6 +69,7 @@ export function written(image: Image, write: LogWrite): Image {
     node: image.node,
     identity: write.identity ?? image.identity,
     hardState: write.hardState ?? image.hardState,
+    commit: Math.max(write.commit ?? 0, image.commit),
     checkpoint: write.checkpoint ?? image.checkpoint,
     base: { index: base.index, term: base.term },
     bytesSinceCheckpoint: write.checkpoint
@@ -95,6 +98,7 @@ export function loadedFrom(image: Image, notes: readonly string[]): LoadedLog {
   return {
     identity,
     hardState,
+    savedCommit: image.commit,
     checkpoint,
     base,
     terms: held

@@ -6,8 +6,8 @@ export const DURABILITY: readonly Plant[] = [
   raft(
     'replica.ts',
     'promises leave before the write they rest on (the canary)',
-    'await this.#options.log.append(task)\n    this.#appendTicks = null',
-    'const written = this.#options.log.append(task)\n    for (const message of task.thenSend) this.#options.transport.send(message)\n    await written\n    this.#appendTicks = null',
+    'await this.#options.log.append(write)\n    this.#appendTicks = null',
+    'const written = this.#options.log.append(write)\n    for (const message of task.thenSend) this.#options.transport.send(message)\n    await written\n    this.#appendTicks = null',
   ),
   core(
     'leader.ts',
@@ -18,8 +18,8 @@ export const DURABILITY: readonly Plant[] = [
   raft(
     'replica.ts',
     'a node goes on after its disk has refused a write',
-    'await this.#options.log.append(task)\n    this.#appendTicks = null',
-    'await this.#options.log.append(task).catch(() => undefined)\n    this.#appendTicks = null',
+    'await this.#options.log.append(write)\n    this.#appendTicks = null',
+    'await this.#options.log.append(write).catch(() => undefined)\n    this.#appendTicks = null',
   ),
   raft(
     'applying.ts',
@@ -54,15 +54,15 @@ export const DURABILITY: readonly Plant[] = [
   core(
     'raft.ts',
     'term and vote are forgotten at a restart',
-    'new Persistence(start.hardState, start.identity)',
-    'new Persistence({ term: start.entries.at(-1)?.term ?? 0, vote: null }, start.identity)',
+    'new Persistence(config, start)',
+    'new Persistence(config, { ...start, hardState: { term: start.entries.at(-1)?.term ?? 0, vote: null } })',
   ),
   {
     ...core(
       'raft.ts',
       'a restart keeps the term and forgets the vote',
-      'new Persistence(start.hardState, start.identity)',
-      'new Persistence({ ...start.hardState, vote: null }, start.identity)',
+      'new Persistence(config, start)',
+      'new Persistence(config, { ...start, hardState: { ...start.hardState, vote: null } })',
     ),
     scenario: 'crash-voters',
   },

@@ -1,0 +1,121 @@
+// Volumes go back to snapshots of different ages: by mistake, and by the steps of docs/backup.md.
+
+import { cpSync, renameSync, rmSync } from 'node:fs'
+import path from 'node:path'
+import { expect } from 'vitest'
+import { FIRST_HISTORY, HEADERS } from '../../client/contract/api/headers.ts'
+import { realFiles } from '../../raft/log/files.ts'
+import { findLog } from '../../raft/log/recovery.ts'
+import { backup, newFolder } from '../cluster/commands/backup/tools.ts'
+import { until } from '../cluster/follow-world.ts'
+import { test } from '../fixture.ts'
+import { nodeOf } from './last-copy.ts'
+
+const ORDERS = '/events?topic=orders&consistency=linearizable'
+const order = (node, event_id) => node.post('/publish', { topic: 'orders', event_id })
+const ordersAt = async (node) => (await node.json(ORDERS)).events.map((event) => event.event_id)
+const tokenAt = async (node) =>
+  (await node.post('/locks/acquire', { resource: 'books', client_id: 'clerk' })).token
+const snapshot = ({ folder }, part = '') =>
+  cpSync(path.join(folder, part), path.join(`${folder}.snapshot`, part), { recursive: true })
+
+/** All snapshots have `early`. Only the log of the third has `paid`, because a store is not synced. */
+async function withSnapshots(newCluster) {
+  const cluster = await newCluster({ env: { ELECTION_TIMEOUT_MS: '1200' } })
+  const nodes = cluster.ids.map((id) => nodeOf(cluster, id))
+  const newest = nodes[2]
+  await order(newest, 'early')
+  for (const node of nodes) await node.untilOk(ORDERS)
+  await Promise.all(nodes.map(({ id }) => cluster.kill(id, 'SIGKILL')))
+  for (const node of nodes) snapshot(node, node === newest ? 'state' : '')
+  await cluster.up()
+  await order(newest, 'paid')
+  const commit = await newest.metric('raft_commit_index')
+  await until('the commit index is saved', async () => {
+    const found = await findLog(realFiles, path.join(newest.folder, 'log')).catch(() => null)
+    return found?.state.commit >= commit
+  })
+  snapshot(newest, 'log')
+  const rollBack = async (...chosen) => {
+    await Promise.all(chosen.map(({ id }) => cluster.kill(id, 'SIGKILL')))
+    for (const { folder } of chosen) {
+      rmSync(folder, { recursive: true })
+      renameSync(`${folder}.snapshot`, folder)
+    }
+  }
+  return { cluster, nodes, newest, rollBack }
+}
+
+test('a node whose log alone has an acknowledged event keeps it from the two older ones', async ({
+  newCluster,
+}) => {
+  const { cluster, nodes, newest, rollBack } = await withSnapshots(newCluster)
+  const { term } = await newest.json('/stats')
+  await rollBack(...nodes)
+  await until('the older nodes have a later term', async () => {
+    for (const id of ['n1', 'n2']) if (cluster.pid(id) !== null) await cluster.kill(id, 'SIGKILL')
+    for (const id of ['n1', 'n2']) cluster.start(id)
+    await nodes[0].untilOk('/readyz')
+    return (await nodes[0].json('/stats')).term > term
+  })
+
+  cluster.start(newest.id)
+
+  await expect.poll(async () => (await newest.json('/stats'))?.node.diverged_from).toBeTruthy()
+  expect(newest.output()).toMatch(/"level":50.*When the history has forked/)
+  expect((await newest.get('/readyz')).status).toBe(503)
+  const saved = await newest.savedAndRestored()
+  expect((await saved.request('/events/orders/paid')).status).toBe(200)
+})
+
+test('a node that sees both peers come back empty names the remedy', async ({ cluster }) => {
+  const [first, second, survivor] = cluster.ids.map((id) => nodeOf(cluster, id))
+  await order(survivor, 'paid')
+  for (const { id, folder } of [first, second]) {
+    await cluster.kill(id, 'SIGKILL')
+    rmSync(folder, { recursive: true })
+  }
+
+  cluster.start(first.id)
+  await expect.poll(survivor.output).toMatch(/"level":50.*keep the other voters running/)
+  cluster.start(second.id)
+  await expect.poll(survivor.output).toMatch(/"level":50.*When the majority is lost/)
+})
+
+test('the steps for all nodes begin a new history with higher tokens, and those for one keep it', async ({
+  newCluster,
+}) => {
+  const { cluster, nodes, newest, rollBack } = await withSnapshots(newCluster)
+  const lostToken = await tokenAt(newest)
+  await order(newest, 'after the snapshots')
+  const history = (await newest.get(ORDERS)).headers.get(HEADERS.history) ?? FIRST_HISTORY
+  await rollBack(...nodes)
+
+  const logs = []
+  for (const node of nodes) {
+    cluster.start(node.id, { RESCUE: 'on' })
+    await node.untilOk('/livez')
+    logs.push({ node, ...(await node.json('/stats')).node.last_entry })
+  }
+  logs.sort((one, other) => other.term - one.term || other.index - one.index)
+  const saved = newFolder()
+  await backup(logs[0].node, saved, { consistency: 'local' })
+  for (const { id, folder } of nodes) {
+    await cluster.stop(id)
+    renameSync(folder, `${folder}.aside`)
+  }
+  for (const { id } of nodes) cluster.start(id, { RESTORE_FROM: saved })
+  for (const node of nodes) await node.untilOk('/readyz')
+
+  expect(await ordersAt(nodes[0])).toEqual(['early', 'paid'])
+  expect(await tokenAt(nodes[0])).toBeGreaterThan(lostToken)
+  const read = await nodes[0].json(`${ORDERS}&after=3&history=${history}`)
+  expect(read).toMatchObject({ code: 'history_changed', shared_position: 2 })
+
+  await order(nodes[0], 'later')
+  await cluster.kill(newest.id, 'SIGKILL')
+  rmSync(newest.folder, { recursive: true })
+  cluster.start(newest.id)
+  await newest.untilOk('/readyz')
+  expect(await ordersAt(newest)).toEqual(['early', 'paid', 'later'])
+})
