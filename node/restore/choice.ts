@@ -57,7 +57,7 @@ export async function choose(wanted: Wanted, log: Pick<Log, 'warn'>): Promise<Ch
         `${positions.slice(0, POSITIONS_NAMED_MAX).join(', ')}; sekali backup ${from} --list shows all`,
     ])
   }
-  await keepOneHistory(wanted, catalog, backup)
+  await keepOneHistory(wanted, { catalog, backup }, log)
   await checkShard(wanted, catalog, log)
   return { catalog, backup }
 }
@@ -65,13 +65,18 @@ export async function choose(wanted: Wanted, log: Pick<Log, 'warn'>): Promise<Ch
 /** Positions order only the backups of one history: an abandoned cluster may have the highest. */
 async function keepOneHistory(
   { from, to, setting = SETTING }: Wanted,
-  catalog: Catalog,
-  backup: Backup,
+  { catalog, backup }: Chosen,
+  log: Pick<Log, 'warn'>,
 ): Promise<void> {
   const histories = await catalog.histories()
   if (histories.length <= 1) return
   const others = histories.filter((history) => !history.includes(backup))
-  if (to === backup.name && others.length < histories.length) return catalog.leaveOut(others.flat())
+  if (to === backup.name && others.length < histories.length) {
+    log.warn('this restore ignores the other histories in its folder: repeat their erasures', {
+      from,
+    })
+    return catalog.leaveOut(others.flat())
+  }
   const newest: string[] = []
   for (const [last] of histories) {
     const label = await catalog.labelOf(last!)

@@ -4,7 +4,6 @@
 import type { RaftConfig, RaftStart } from './config.ts'
 import { checkChange, type IdentityState, stateAtStart } from './identity-states.ts'
 import type { RaftLog } from './log.ts'
-import { majority } from './quorum.ts'
 import {
   type EntryId,
   type Glance,
@@ -147,14 +146,6 @@ export class Identities {
   unpinned(peer: NodeId): StoreId | null {
     const shown = this.shown(peer)
     return shown === this.trusted(peer) || !this.voters.includes(peer) ? null : shown
-  }
-
-  /** Only a majority of voters that have kept their stores can commit the entry that does so. */
-  get canClearSuspects(): boolean {
-    const intact = this.voters.filter((node) =>
-      node === this.#self ? this.#state !== 'suspect' : this.unpinned(node) === null,
-    )
-    return intact.length >= majority(this.voters.length)
   }
 
   isIntroducedTo(peer: NodeId): boolean {

@@ -41,7 +41,6 @@ export class Replication {
   readonly #parts: Parts
   readonly #hasState: boolean
   readonly #progress = new Map<NodeId, Progress>()
-  readonly #forked = new Set<NodeId>()
   #peers: readonly NodeId[] = []
   #newestSession: number
   #ticks = 0
@@ -241,17 +240,11 @@ export class Replication {
     if (progress === null) return
     progress.heard()
     const { log, identities, persistence } = this.#parts
-    if (match > log.last.index) return this.#noteFork(peer)
+    if (match > log.last.index) return
     if (!progress.acknowledged(match)) return
     const term = log.term(match)
     if (term !== null)
       identities.observe(peer, { term: persistence.term, match: { index: match, term } })
-  }
-
-  /** The peer has committed more than this leader has. Both histories have this term (rule 16). */
-  #noteFork(peer: NodeId): void {
-    if (!this.#forked.has(peer)) this.#parts.outgoing.note('forked follower', { by: peer })
-    this.#forked.add(peer)
   }
 
   conflicted({ from: peer, session, prev, hint }: PeerMessage & { type: 'AppendConflict' }): void {

@@ -65,6 +65,13 @@ export interface State {
   readonly summary: Summary
 }
 
+/** The label and the summary are those of its newest backup. */
+interface History extends Omit<State, 'records'> {
+  readonly backups: Backup[]
+  /** Of the files of events that its backups consist of. */
+  readonly eventsIds: Set<string>
+}
+
 export function eventsName(first: number, last: number, id: string, previousId: string): string {
   return `events-${first}-${last}-${id}${previousId === '' ? '' : `-after-${previousId}`}`
 }
@@ -149,23 +156,30 @@ export class Catalog {
   }
 
   /**
-   * The backups whose state files are whole, grouped by the history that they continue, each group
-   * with its newest first. A run never adds a second history, but copying folders together does.
+   * The backups, grouped by their history, each group with its newest first. Folders that were copied
+   * together have several. A run builds only on a backup of its own history, so most need only their
+   * label read. Those whose damage hides their history are left out.
    */
   async histories(): Promise<Backup[][]> {
-    const found: { readonly backups: Backup[]; oldest: Summary }[] = []
-    for (const backup of this.backups) {
-      const state = await orDamage(this.stateOf(backup))
-      if (state instanceof BrokenBackupError) continue
-      const { summary } = state
-      const history = found.find(({ oldest }) => mayPrecede(summary, oldest))
-      if (history === undefined) found.push({ backups: [backup], oldest: summary })
-      else {
-        history.backups.push(backup)
-        history.oldest = { ...summary, cluster: summary.cluster ?? history.oldest.cluster }
-      }
-    }
+    const found: History[] = []
+    for (const backup of this.backups) await orDamage(this.#addToHistory(backup, found))
     return found.map(({ backups }) => backups)
+  }
+
+  async #addToHistory(backup: Backup, found: History[]): Promise<void> {
+    const label = await this.labelOf(backup)
+    const continued = found.find(({ eventsIds }) => eventsIds.has(label?.events_id ?? ''))
+    if (continued !== undefined) return void continued.backups.push(backup)
+
+    const { summary } = await this.stateOf(backup)
+    const own: History = { label, summary, backups: [], eventsIds: new Set() }
+    const history = found.find((newer) => mayPrecede(own, newer)) ?? own
+    if (history === own) found.push(own)
+    history.backups.push(backup)
+    for (const { id } of this.#backwards(backup, label)) {
+      if (id === '' || history.eventsIds.has(id)) break
+      history.eventsIds.add(id)
+    }
   }
 
   /** From now on, the folder counts as not having these. */
@@ -277,12 +291,14 @@ export async function orDamage<Result>(work: Promise<Result>): Promise<Result | 
   }
 }
 
-/** A cluster whose disks were rolled back keeps its names, but has a later term at an earlier position. */
-function mayPrecede(older: Summary, newer: Summary): boolean {
+/** A cluster whose disks were rolled back keeps its names, but saves a lower position later. */
+function mayPrecede(older: History, newer: History): boolean {
+  const { cluster, history, position } = older.summary
   // Older releases do not say their cluster, and either backup can be theirs.
-  const isSameCluster = !older.cluster || !newer.cluster || older.cluster === newer.cluster
-  const isInOrder = older.index <= newer.index && older.term <= newer.term
-  return isSameCluster && older.history === newer.history && isInOrder
+  const isOtherCluster = cluster !== undefined && (newer.summary.cluster ?? cluster) !== cluster
+  if (isOtherCluster || history !== newer.summary.history) return false
+  if (older.label === null || newer.label === null) return true
+  return position === newer.summary.position || older.label.saved_at <= newer.label.saved_at
 }
 
 function backupNamed(name: string): Backup | null {

@@ -4,7 +4,7 @@ import { cpSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { crc32 } from 'node:zlib'
 import { expect, test } from 'vitest'
-import { FRAME, framesIn, readSummary, sealFrame } from '../../../client/contract/files/backup.ts'
+import { FRAME, framesIn, readLabel, sealFrame } from '../../../client/contract/files/backup.ts'
 import { listBackups } from '../../../cluster/commands/backup/list.ts'
 import {
   backup,
@@ -52,14 +52,22 @@ test.each([
   expect(await shown(await restored(folder, { to: first.name }))).toEqual(['1 good'])
 })
 
-test('a later term at an earlier position shows that the disks were rolled back', async () => {
-  const { folder, first } = await abandoned()
-  const file = path.join(folder, first.name)
-  const frames = await Array.fromAsync(framesIn([readFileSync(file)], crc32))
-  const summary = { ...readSummary(frames.pop().content), term: 9 }
-  const end = sealFrame(FRAME.summary, Buffer.from(JSON.stringify(summary)), crc32)
+test('a lower position that was saved later shows that the disks were rolled back', async () => {
+  const node = await servedNode()
+  const rolledBack = newFolder()
+  const folder = newFolder()
+  await publish(node, 'orders')
+  const { name } = await backup(node, rolledBack)
+  await publish(node, 'orders')
+  await backup(node, folder)
+  cpSync(rolledBack, folder, { recursive: true })
+  expect(await historiesIn(folder)).toEqual([null, null])
+  const file = path.join(folder, name)
+  const [first, ...rest] = await Array.fromAsync(framesIn([readFileSync(file)], crc32))
+  const label = { ...readLabel(first.content), saved_at: '2099-01-01T00:00:00.000Z' }
+  const head = sealFrame(FRAME.label, Buffer.from(JSON.stringify(label)), crc32)
 
-  writeFileSync(file, Buffer.concat([joined(frames), end]))
+  writeFileSync(file, Buffer.concat([head, joined(rest)]))
 
   await expect(restored(folder)).rejects.toThrow('2 clusters or histories')
 })
