@@ -26,14 +26,14 @@ export interface Redone {
 
 type Circumstances = Pick<
   ReplicaOptions<unknown>,
-  'onStateDamaged' | 'onLostEnd' | 'isRescue' | 'hadData'
+  'onStateDamaged' | 'onStoreOutdated' | 'onLostEnd' | 'isRescue' | 'hadData'
 > & { readonly config: { readonly id: NodeId } }
 
 export async function redo(
   log: LogStorage,
   stateMachine: StateMachine<unknown>,
   loaded: LoadedLog,
-  { config, onStateDamaged, onLostEnd, isRescue }: Circumstances,
+  { config, onStateDamaged, onStoreOutdated, onLostEnd, isRescue }: Circumstances,
 ): Promise<Redone> {
   const lastIndex = lastIndexIn(loaded)
   const shown = stateMachine.shownApplied()
@@ -62,6 +62,8 @@ export async function redo(
       if (isAlone && (loaded.base.index > 0 || lastIndex === 0)) throw lastCopy(error)
       if (error instanceof StateDamagedError) onStateDamaged?.(error)
       const awaitsSnapshot = error instanceof StoreBehindError && loaded.base.index > 0
+      const isOutdated = shown.index > 0 && shown.index < (checkpoint?.index ?? 0)
+      if (awaitsSnapshot && isOutdated) await onStoreOutdated?.()
       if (!awaitsSnapshot || !(await resumesRebuild(stateMachine))) await stateMachine.empty()
     }
   }

@@ -26,6 +26,7 @@ import type { Assembly } from './assembly.ts'
 import { removeMark } from './catch-up-mark.ts'
 import { markedFork, markFork } from './fork-mark.ts'
 import type { Links } from './links.ts'
+import { keepLogWithStore } from './outdated-store.ts'
 import type { Storage } from './storage.ts'
 import { StoreThreads } from './store-threads.ts'
 
@@ -160,6 +161,7 @@ function observers(
       meters.damageFound += 1
       void reportDamage(error, storage.database.verifier, log)
     },
+    onStoreOutdated: () => keepLogWithStore(storage, log),
     onRebuildPutOff: () =>
       log.error('the rebuild must wait: no other node can lead, so the damaged store stays', {
         remedy:

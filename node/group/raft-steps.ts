@@ -35,26 +35,18 @@ const OTHER_CLUSTER =
 const FORKED_LEADER =
   'the log of the leader contradicts what this node has committed, so it is ignored: a node was started on an old copy of its DATA_DIR. Keep the DATA_DIR of this node, save it with `sekali backup --local`, and follow "When the history has forked" in docs/monitoring/README.md'
 
-const FORKED_FOLLOWER =
-  'a peer has committed entries that this leader lacks: a node was started on an old copy of its DATA_DIR. Stop that peer, keep its DATA_DIR, and follow "When the history has forked" in docs/monitoring/README.md'
-
 const PEER_LOST_DATA =
   'a peer has come back with less than it had acknowledged: its DATA_DIR was emptied, or is an old copy'
 
-const AWAIT_PEER =
-  'keep the other voters running: the peer catches up from them, and then votes again'
-
-const RESCUE_CLUSTER =
-  'too few voters have kept their data to elect a leader. Keep the DATA_DIR of this node, and follow "When the majority is lost" in docs/members.md'
+/** A node that was away cannot tell which case it is, because its pins may be outdated. */
+const PEER_REMEDY =
+  'if the cluster has a leader, the peer catches up by itself. If it has none although all voters run, keep the DATA_DIR of this node, and follow "When the majority is lost" in docs/members.md'
 
 export function logStep(log: Log, { type, term, detail }: TraceEvent): void {
   if (type === 'other cluster') log.error(OTHER_CLUSTER, { peer: detail.told })
   if (type === 'forked leader') log.error(FORKED_LEADER, { peer: detail.by })
-  if (type === 'forked follower') log.error(FORKED_FOLLOWER, { peer: detail.by })
-  if (type === 'peer is suspect') {
-    const remedy = detail.canRecover ? AWAIT_PEER : RESCUE_CLUSTER
-    log.error(PEER_LOST_DATA, { peer: detail.peer, remedy })
-  }
+  if (type === 'peer is suspect')
+    log.error(PEER_LOST_DATA, { peer: detail.peer, remedy: PEER_REMEDY })
   if (type === 'contested') log.error(contestedText(String(detail.by)))
   if (LOGGED_STEPS.has(type)) log.info(`raft: ${type}`, { term, ...detail })
 }

@@ -39,11 +39,11 @@ export class Follower {
 
   readonly #waitingBytesMax: number
   readonly #identities: Identities
-  readonly #commitAtStart: Index
+  readonly commitAtStart: Index
 
   constructor({ log, identities, outgoing, persistence, config }: Parts, rebuilding: boolean) {
     this.#identities = identities
-    this.#commitAtStart = log.commit
+    this.commitAtStart = log.commit
     this.#log = log
     this.#outgoing = outgoing
     this.#persistence = persistence
@@ -150,7 +150,7 @@ export class Follower {
     const { from, session, checkpoint } = message
     if (!this.#isOfUse(checkpoint)) return this.acknowledge(from, session, this.#log.commit)
     // Only applied events can show that a snapshot is of another history, so the replay goes first.
-    if (!this.#rebuilding && this.#log.applied < this.#commitAtStart) return
+    if (!this.#rebuilding && this.#log.applied < this.commitAtStart) return
     const known = this.#offerIsFromOldLeader ? null : this.#offer
     this.#offer = message
     this.#offerIsFromOldLeader = false

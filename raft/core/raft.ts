@@ -318,11 +318,7 @@ export class Raft {
     this.#introductions.linked.add(peer)
     this.#forked.delete(peer)
     if (this.#identities.voters.includes(peer) && !this.#identities.counts(peer))
-      this.#outgoing.note('peer is suspect', {
-        peer,
-        store,
-        canRecover: this.#identities.canClearSuspects,
-      })
+      this.#outgoing.note('peer is suspect', { peer, store })
     this.#introductions.sendRemembered(peer)
     this.#leader?.met(peer)
     this.#roles.met(peer)
@@ -436,8 +432,11 @@ export class Raft {
     this.#outgoing.send(from, { type: 'ReadIndexResp', readId, index: null })
   }
 
-  #onReadIndexResp({ readId, index }: PeerMessage & { type: 'ReadIndexResp' }): void {
-    if (index !== null) this.#requests.readAnswered({ readId, index })
+  #onReadIndexResp({ from, readId, index }: PeerMessage & { type: 'ReadIndexResp' }): void {
+    if (index === null || !this.#requests.reads.has(readId)) return
+    // A read index covers all earlier commits. This shows a fork even if its terms are the same.
+    if (index < this.#follower.commitAtStart) return this.#ignoreForked(from)
+    this.#requests.readAnswered({ readId, index })
   }
 
   #onPropose(message: PeerMessage & { type: 'Propose' }): void {

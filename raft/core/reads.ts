@@ -81,6 +81,10 @@ export class OwnReads {
     return readId
   }
 
+  has(readId: number): boolean {
+    return this.#ticksUntilAsked.has(readId)
+  }
+
   remove(readId: number): boolean {
     return this.#ticksUntilAsked.delete(readId)
   }

@@ -8,7 +8,7 @@ import { realFiles } from '../../raft/log/files.ts'
 import { findLog } from '../../raft/log/recovery.ts'
 import { backup, newFolder } from '../cluster/commands/backup/tools.ts'
 import { until } from '../cluster/follow-world.ts'
-import { test } from '../fixture.ts'
+import { SHORT_LOG, test } from '../fixture.ts'
 import { nodeOf } from './last-copy.ts'
 
 const ORDERS = '/events?topic=orders&consistency=linearizable'
@@ -50,14 +50,9 @@ test('a node whose log alone has an acknowledged event keeps it from the two old
   newCluster,
 }) => {
   const { cluster, nodes, newest, rollBack } = await withSnapshots(newCluster)
-  const { term } = await newest.json('/stats')
   await rollBack(...nodes)
-  await until('the older nodes have a later term', async () => {
-    for (const id of ['n1', 'n2']) if (cluster.pid(id) !== null) await cluster.kill(id, 'SIGKILL')
-    for (const id of ['n1', 'n2']) cluster.start(id)
-    await nodes[0].untilOk('/readyz')
-    return (await nodes[0].json('/stats')).term > term
-  })
+  for (const id of ['n1', 'n2']) cluster.start(id)
+  await nodes[0].untilOk('/readyz')
 
   cluster.start(newest.id)
 
@@ -66,6 +61,31 @@ test('a node whose log alone has an acknowledged event keeps it from the two old
   expect((await newest.get('/readyz')).status).toBe(503)
   const saved = await newest.savedAndRestored()
   expect((await saved.request('/events/orders/paid')).status).toBe(200)
+})
+
+test('a store that is older than the checkpoint is reported, and kept with its log for a rescue', async ({
+  newCluster,
+}) => {
+  const cluster = await newCluster({ env: { ...SHORT_LOG, LOG_KEEP_BYTES: '1048576' } })
+  const node = nodeOf(cluster, 'n3')
+  await node.compactLog()
+  await cluster.stop(node.id)
+  snapshot(node, 'state')
+  await cluster.up()
+  await order(node, 'paid')
+  await cluster.stop(node.id)
+  rmSync(node.state, { recursive: true })
+  renameSync(`${node.folder}.snapshot/state`, node.state)
+
+  cluster.start(node.id)
+  await node.untilOk('/readyz')
+
+  expect(node.output()).toMatch(/"level":50.*the store is an old copy/)
+  await cluster.stop(node.id)
+  const DATA_DIR = `${node.folder}.snapshot`
+  renameSync(`${node.state}.damaged/raft-log`, `${DATA_DIR}/log`)
+  cluster.start(node.id, { DATA_DIR, RESCUE: 'on', RESCUE_FROM: `${node.state}.damaged` })
+  await node.untilOk('/events/orders/paid')
 })
 
 test('a node that sees both peers come back empty names the remedy', async ({ cluster }) => {
@@ -77,7 +97,6 @@ test('a node that sees both peers come back empty names the remedy', async ({ cl
   }
 
   cluster.start(first.id)
-  await expect.poll(survivor.output).toMatch(/"level":50.*keep the other voters running/)
   cluster.start(second.id)
   await expect.poll(survivor.output).toMatch(/"level":50.*When the majority is lost/)
 })

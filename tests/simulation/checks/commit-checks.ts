@@ -5,11 +5,9 @@ import type { LogWrite } from '../../../raft/ports.ts'
 import { broken } from './broken.ts'
 import type { Observed, Observer } from './observer.ts'
 
-export const FORK_NOTES = ['forked leader', 'forked follower']
-
 export class NoFalseFork implements Observer {
   noted({ id }: Observed, { type, detail }: TraceEvent): void {
-    if (FORK_NOTES.includes(type)) broken('I32', `${id} reports a fork with ${detail.by}`)
+    if (type === 'forked leader') broken('I32', `${id} reports a fork with ${detail.by}`)
   }
 
   writing(node: Observed, { commit = 0 }: LogWrite): void {

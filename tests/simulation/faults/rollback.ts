@@ -5,7 +5,6 @@
 
 import { readPublish } from '../../../node/ingest/read-publish.ts'
 import { broken } from '../checks/broken.ts'
-import { FORK_NOTES } from '../checks/commit-checks.ts'
 import { converged } from '../checks/converged.ts'
 import type { SimCluster } from '../world/sim-cluster.ts'
 import type { SimDirectory, SimNode } from '../world/sim-node.ts'
@@ -25,7 +24,6 @@ export class Rollback {
   readonly #cluster: SimCluster
   readonly #acknowledged: string[] = []
   #published = 0
-  #isReported = false
 
   constructor(cluster: SimCluster) {
     this.#cluster = cluster
@@ -35,11 +33,6 @@ export class Rollback {
     const { world, nodes, observers } = this.#cluster
     const random = world.streams.faults
     observers.dismissAll()
-    observers.push({
-      noted: (_, { type }) => {
-        this.#isReported ||= FORK_NOTES.includes(type)
-      },
-    })
     const snapshots = await this.#takeSnapshots(random.between(1, nodes.length))
     for (const [node, { directory }] of snapshots) node.putBack(directory)
 
@@ -110,7 +103,7 @@ export class Rollback {
     if (lost) broken('I32', `${node.id} knew that ${lost} was committed, and has lost it`)
     const leader = this.#cluster.leader()
     const hasDiverged = ({ running }: SimNode) => running!.backend.divergedFrom
-    if (leader === null || this.#isReported || this.#cluster.nodes.some(hasDiverged)) return
+    if (leader === null || this.#cluster.nodes.some(hasDiverged)) return
     const lacked = await this.#firstMissing(leader, ids)
     if (lacked) broken('I32', `${leader.id} leads without ${lacked}, and no node reports a fork`)
   }

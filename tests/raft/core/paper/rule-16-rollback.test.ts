@@ -55,15 +55,16 @@ test('a low disk puts that write off until it has space', () => {
   expect(solo.member.disk.savedCommit).toBe(2)
 })
 
-test('a leader reports, once, a follower that has committed more in the same term', () => {
+test('a node ignores a leader of the same term whose read index is below what it had committed', () => {
   const n3 = startOf('n3', IDS, { entries: entriesOf([1, 1, 1]), commit: 3 })
   const network = new Network(IDS, { n3 })
   network.history.clear() // The other two go on with another history.
 
   network.elect('n1')
-  network.tick(5)
+  network.get('n3').raft.readIndex()
+  network.tick(3 * CONFIG.electionTicks)
 
-  expect(network.get('n1').trace.filter((note) => note === 'forked follower')).toHaveLength(1)
+  expect(network.get('n3').raft.forkedLeader).toBe('n1')
 })
 
 test('a restarted node takes no snapshot until it has replayed what it knew to be committed', () => {
