@@ -14,7 +14,9 @@ def ok(body=None, **headers):
 
 
 def problem(status, code, headers=None):
-    return httpx.Response(status, json={"code": code, "detail": "why"}, headers=headers)
+    return httpx.Response(
+        status, json={"code": code, "detail": "why", "retryable": status >= 429}, headers=headers
+    )
 
 
 class World(OnThreads):

@@ -66,7 +66,8 @@ class OldNode(httpx.HTTPTransport):
         if "create_group" in body or body.get("mode") == "later":
             field = "mode" if "mode" in body else "create_group"
             return httpx.Response(
-                422, json={"code": "invalid_request", "detail": "", "field": field}
+                422,
+                json={"code": "invalid_request", "detail": "", "retryable": False, "field": field},
             )
         return super().handle_request(request)
 

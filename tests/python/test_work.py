@@ -16,11 +16,12 @@ from fakes import NODES, LosesFirstResponse, ok, problem
 from support import PATIENCE_SECONDS, until
 
 
-def work_once(client, topic, handler, **options):
+def work_once(client, topic, handler, before=lambda: None, **options):
     """Returns the reported errors."""
     stop, errors = threading.Event(), []
 
     def handle(message):
+        before()
         stop.set()
         return handler(message)
 
@@ -37,7 +38,6 @@ def test_handlers_run_together_and_lost_responses_repeat_no_work(nodes, topic):
     together, keys = threading.Barrier(4, timeout=PATIENCE_SECONDS), []
 
     def handle(message):
-        together.wait()
         keys.append((message.key, message.deliveries))
         return [None, Event(f"{topic}.done")]
 
@@ -45,7 +45,7 @@ def test_handlers_run_together_and_lost_responses_repeat_no_work(nodes, topic):
     with sekali.Sekali(nodes, transport=transport) as client:
         client.publish_many(Event(topic) for _ in range(6))
 
-        assert work_once(client, topic, handle, concurrency=4, group="g") == []
+        assert work_once(client, topic, handle, together.wait, concurrency=4, group="g") == []
 
         ids = {event.event_id for event in client.events(f"{topic}.done")}
     assert [deliveries for _, deliveries in keys] == [1] * 4

@@ -18,6 +18,7 @@ from ._lease import Lock as Lock
 from ._log_capture import capture_logs as capture_logs
 from ._log_handler import LogHandler as LogHandler
 from ._message import Message as Message
+from ._message import current_job as current_job
 from ._models import Event as Event
 from ._models import Published as Published
 from ._models import StoredEvent as StoredEvent
@@ -29,6 +30,9 @@ from ._queue_models import MessagesPage as MessagesPage
 from ._queue_models import Reason as Reason
 from ._queue_models import Reasons as Reasons
 from ._queue_models import Steered as Steered
+from ._schema import PayloadError as PayloadError
 from ._sync import Sekali as Sekali
 from ._sync_queue import ConsumerGroup as ConsumerGroup
 from ._sync_queue import Queue as Queue
+from ._topic import AsyncTopic as AsyncTopic
+from ._topic import Topic as Topic

@@ -15,7 +15,7 @@ import httpx
 from ._lease import Lock
 from ._lock import LOCK_TTL_SECONDS, Hold
 from ._message import Message
-from ._models import Event, Published, StoredEvent, new_id
+from ._models import Event, P, Published, StoredEvent, new_id
 from ._on_asyncio import OnAsyncio
 from ._publish import publish
 from ._queue import AsyncQueue
@@ -23,7 +23,9 @@ from ._read import EventsOptions, Follower, FollowOptions, Reader
 from ._results import Results
 from ._router import Router
 from ._settings import ATTEMPT_SECONDS, TIMEOUT_SECONDS, Nodes, Settings
-from ._work import Worker, WorkOptions
+from ._topic import AsyncTopic
+from ._work import Worker
+from ._work_options import WorkOptions
 
 if TYPE_CHECKING:
     from typing_extensions import Self, Unpack
@@ -108,6 +110,10 @@ class AsyncSekali:
     ) -> None:
         """Handles messages until `stop` is set, and stores the events that `handler` returns."""
         await Worker(self._router, topic, handler, **options).run()
+
+    def topic(self, name: str, model: type[P] | None = None) -> AsyncTopic[P]:
+        """A topic or pattern whose payloads are instances of a dataclass or a pydantic model."""
+        return AsyncTopic(self, name, model)
 
     @asynccontextmanager
     async def lock(

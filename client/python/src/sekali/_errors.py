@@ -86,11 +86,18 @@ _BY_STATUS: dict[int, type[SekaliError]] = {
 }
 
 
+def is_outage(error: SekaliError) -> bool:
+    """Whether a worker or a lease must wait it out. Only a node's own refusal is final."""
+    return (error.retryable and error.code != "upgrading") or error.code == "bad_response"
+
+
 def error_of(url: str, status: int, body: Any) -> SekaliError:
-    if isinstance(body, dict) and isinstance(body.get("code"), str) and "detail" in body:
+    # A gateway may send a code and a detail, too.
+    if isinstance(body, dict) and body.keys() >= {"code", "detail", "retryable"}:
         other = OutcomeUnknown if status >= 500 else SekaliError
         kind = _BY_CODE.get(body["code"]) or _BY_STATUS.get(status, other)
-        return kind(body["code"], body["detail"], body)
+        return kind(body["code"], body["detail"], body | {"url": url})
     # A proxy may have passed the request on before it failed.
     kind = _BY_STATUS.get(status, SekaliError) if 300 <= status < 500 else OutcomeUnknown
-    return kind("bad_response", f"{url} responded with {status}, but not as a node of sekali")
+    detail = f"{url} responded with {status}, but not as a node of sekali"
+    return kind("bad_response", detail, {"status": status})

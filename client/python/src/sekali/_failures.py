@@ -1,6 +1,7 @@
 """What a handler raises, and the nack that follows from it."""
 
 import math
+from contextlib import suppress
 from datetime import timedelta
 from typing import Any
 
@@ -16,6 +17,8 @@ REASON_BYTES_MAX = 200
 class RetryLater(Exception):
     """Raise it in a handler to get the message again later. It counts as no failure."""
 
+    _sekali_mode = "later"
+
     def __init__(self, seconds: float | timedelta, reason: str = "put off by its handler") -> None:
         super().__init__(seconds, reason)
         wait = in_range("seconds", seconds_of(seconds), -math.inf, math.inf)
@@ -26,16 +29,46 @@ class RetryLater(Exception):
 class GiveUp(Exception):
     """Raise it in a handler, with a reason, if no retry can help. The message is dead at once."""
 
+    # `isinstance` would fail for the classes of another copy of this package.
+    _sekali_mode = "dead"
+
 
 def how_back(error: Exception) -> dict[str, Any]:
-    if isinstance(error, RetryLater):
-        return {"mode": "later", "delay_sec": error.seconds, "reason": _cut(text_of(error.reason))}
-    if isinstance(error, GiveUp):
-        return {"mode": "dead", "reason": _cut(text_of(error)) or "its handler gave up"}
-    return {"mode": "dead" if isinstance(error, ResultError) else "retry", "reason": _reason(error)}
+    mode = "dead" if isinstance(error, ResultError) else "retry"
+    try:
+        return _requested_by(error) or {"mode": mode, "reason": _reason(error)}
+    except Exception:
+        return {"mode": mode, "reason": type(error).__name__}
+
+
+def first_issue(error: Any) -> tuple[list[str], str]:
+    """The path and the message of the first fault in a ValidationError of pydantic."""
+    issue = error.errors()[0]
+    return [str(step) for step in issue["loc"]], issue["msg"]
+
+
+def _requested_by(error: Any) -> dict[str, Any] | None:
+    """In a group, an ordinary error outranks GiveUp, which outranks the longest RetryLater."""
+    mode = getattr(type(error), "_sekali_mode", None)
+    if mode == "later":
+        return {"mode": mode, "delay_sec": error.seconds, "reason": _cut(text_of(error.reason))}
+    if mode == "dead":
+        return {"mode": mode, "reason": _cut(text_of(error)) or "its handler gave up"}
+    requests = [how for member in _members(error) if (how := _requested_by(member))]
+    if not requests or len(requests) < len(_members(error)):
+        return None
+    return max(requests, key=lambda how: how.get("delay_sec", math.inf))
+
+
+def _members(error: BaseException) -> tuple[BaseException, ...]:
+    """Of an ExceptionGroup, or of its backport."""
+    members = getattr(error, "exceptions", None)
+    return members if isinstance(members, tuple) else ()
 
 
 def _reason(error: BaseException) -> str:
+    while members := _members(error):
+        error = next((each for each in members if not _requested_by(each)), members[0])
     own = _described(error)
     root = _root(error)
     if root is error or (text_of(root) or type(root).__name__) in _cut(own):
@@ -50,9 +83,8 @@ def _root(error: BaseException) -> BaseException:
     seen = set()
     while id(error) not in seen:
         seen.add(id(error))
-        members = getattr(error, "exceptions", None)  # of an ExceptionGroup
         causes = (
-            members[0] if isinstance(members, tuple) and members else None,
+            *_members(error),
             error.__cause__,
             *error.args,  # HTTP libraries wrap an error this way, and hide its context.
             None if error.__suppress_context__ else error.__context__,
@@ -62,7 +94,14 @@ def _root(error: BaseException) -> BaseException:
 
 
 def _described(error: BaseException) -> str:
-    return f"{type(error).__name__}: {text_of(error)}".removesuffix(": ")
+    """Dead messages are grouped by the first line of their reason, so it must tell them apart."""
+    text = text_of(error).strip()
+    if text.partition("\n")[0].rstrip().endswith((":", "[", "{", "(")):
+        text = " ".join(text.split())
+    with suppress(AttributeError, TypeError, LookupError):
+        steps, fault = first_issue(error)
+        text = f"{'.'.join(steps)}: {fault}".removeprefix(": ")
+    return f"{type(error).__name__}: {text}".removesuffix(": ")
 
 
 def _cut(text: str, size: int = REASON_BYTES_MAX) -> str:

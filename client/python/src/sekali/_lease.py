@@ -8,7 +8,7 @@ from collections.abc import Callable
 from typing import Any
 
 from ._cluster import Cluster
-from ._errors import LeaseLost, SekaliError, log
+from ._errors import LeaseLost, SekaliError, is_outage, log
 from ._runtime import Runtime, Task
 
 # Fractions of the TTL. An attempt is so short that a frozen node leaves time for the others.
@@ -100,4 +100,7 @@ class Keeper:
                 raise LeaseLost("not_held", "the cluster has ended it")
             lease._age = age
         except SekaliError as error:
-            lease._why_lost = lease._why_lost or f"its renewal failed ({error})"
+            if is_outage(error) and lease._age() < lease._ttl * RELIED_ON:
+                await self._runtime.sleep(min(attempt / 4, lease._ttl * (1 - RELIED_ON) / 4))
+            else:
+                lease._why_lost = lease._why_lost or f"its renewal failed ({error})"

@@ -17,6 +17,7 @@ import httpx
 
 from ._log_record import payload_of
 from ._log_shipper import THREAD_NAME, Shipper, warn
+from ._message import current_job
 from ._models import Event
 from ._on_threads import OnThreads, run
 from ._router import WILDCARDS, Router, levels
@@ -79,6 +80,9 @@ class LogHandler(logging.Handler):
         try:
             message = self.format(record) if self.formatter else record.getMessage()
             payload = payload_of(record, message, self._host)
+            if job := current_job():
+                named = {"job_id": job.event_id, "job_topic": job.topic, "job_group": job.group}
+                payload |= {name: value for name, value in named.items() if name not in payload}
             created = datetime.fromtimestamp(record.created, timezone.utc)
             event = Event(self._topic, payload, source=self._source, timestamp=created)
             self._shipper.add(encode(event_fields(event)))

@@ -1,57 +1,126 @@
-"""The requests of a worker that depend on the state of its group, or on the release of the node.
+"""The requests of a consumer to its group, in the form that the release of the node understands.
 
 A worker creates its group only when it starts. A group that it created again later would have the
 default settings, and deliver all history once more.
 """
 
 import math
+from contextlib import suppress
 from typing import Any
 
-from ._cluster import Cluster, Reply
-from ._errors import InvalidRequest, SekaliError
+from ._cluster import Cluster
+from ._errors import InvalidRequest, SekaliError, is_outage
+from ._lease import Lease
+from ._message import Message
+from ._reporter import Reporter
+from ._results import acknowledge, conflict_of, result_events
+from ._router import Router
 from ._wire import plain
+from ._work_options import WorkSettings
 
 # After this time, the nodes may have been upgraded.
 OLD_NODE_SECONDS = 60
+# For a request without which the worker can go on.
+OPTIONAL_SECONDS = 1
 
 
 class Membership:
-    def __init__(self, names: dict[str, str], settings: dict[str, Any]) -> None:
-        self._names = names
-        self._settings = settings
+    def __init__(
+        self, router: Router, topic: str, settings: WorkSettings, reporter: Reporter
+    ) -> None:
+        self.settings = settings
+        self.reporter = reporter
+        self._router = router
+        self._names = {"topic": topic, "group": settings.group}
         self._has_joined = False
         self._old_until = -math.inf
 
-    async def consume(self, cluster: Cluster, wanted: dict[str, Any]) -> dict[str, Any]:
-        async def ask(**more: object) -> Reply:
-            body = {**self._names, **wanted, **more}
-            return await cluster.call("POST /queue/consume", body, wait=wanted["wait_sec"])
+    async def poll(self, wanted: dict[str, Any]) -> tuple[Cluster, dict[str, Any]]:
+        async def attempt(timeout: float) -> tuple[Cluster, dict[str, Any]]:
+            cluster = await self._cluster(timeout)
+            if self.settings.of_group and not self._has_joined:
+                body = self._names | self.settings.of_group
+                await cluster.call("PUT /queue/groups", body, timeout=timeout)
+                self._has_joined = True
+            return cluster, await self._consume(cluster, wanted, timeout)
 
-        if self._settings and not self._has_joined:
-            await cluster.call("PUT /queue/groups", self._names | self._settings)
+        return await self.reporter.persist(attempt, self.settings.is_stopping)
+
+    async def withdraw(self, wanted: dict[str, Any]) -> None:
+        """Releases what a poll without a response has taken. The same attempt gets it again."""
+        self._has_joined = True
+        with suppress(SekaliError):
+            cluster = await self._cluster(OPTIONAL_SECONDS)
+            again = wanted | {"max": 1, "wait_sec": 0}
+            if token := (await self._consume(cluster, again, OPTIONAL_SECONDS)).get("token"):
+                body = {**self._names, "token": token, "mode": "release"}
+                await cluster.call("POST /queue/nack", body, timeout=OPTIONAL_SECONDS)
+
+    async def ack(self, message: Message, returned: object) -> None:
+        events = result_events(returned, self.settings.group, message)
+        is_late = message.lease.lost  # An ack ends the lease, so a later loss proves nothing.
+        with self._router.runtime.reporting():
+            conflicts = await self.reporter.persist(
+                lambda timeout: acknowledge(
+                    self._router, self._names, message, events, is_late, timeout
+                ),
+                # Timeouts pause without a leader, so even a lease that seems lost may still hold.
+                until=lambda: self.settings.is_stopping() and message.lease.lost,
+            )
+        for event_id in conflicts:
+            await self.reporter.error(conflict_of(event_id, message), message)
+
+    async def nack(self, lease: Lease, message: Message | None, how: dict[str, Any]) -> None:
+        """Without a message, it returns all of the lease. If it fails, the lease expires."""
+        body = self._names | how | {"token": lease.token}
+        if message is not None:
+            body["positions"] = [message.position]
+        try:
+            with self._router.runtime.reporting():
+                await self.reporter.persist(
+                    lambda timeout: lease._cluster.call(
+                        "POST /queue/nack", body, timeout=timeout, final="upgrading"
+                    ),
+                    until=lambda: lease.lost,
+                )
+        except SekaliError as error:
+            is_old = error.code == "upgrading" or error.facts.get("field") == "mode"
+            if how["mode"] == "later" and is_old:
+                await self.nack(lease, message, how | {"mode": "retry"})
+                detail = "RetryLater counts as a failure until all nodes are upgraded"
+                await self.reporter.error(SekaliError("upgrading", detail), message)
+            elif error.code != "not_held" and not is_outage(error):
+                await self.reporter.error(error, None)
+
+    async def group(self) -> dict[str, Any]:
+        """The settings of the group, or nothing if they are not known in time."""
+        with suppress(SekaliError, IndexError):
+            cluster = await self._cluster(OPTIONAL_SECONDS)
+            query = plain(self._names)
+            reply = await cluster.call("GET /queue/groups", query=query, timeout=OPTIONAL_SECONDS)
+            return dict(reply.body["groups"][0])
+        return {}
+
+    async def _cluster(self, timeout: float) -> Cluster:
+        return await self._router.cluster_of(self._names["topic"], timeout)
+
+    async def _consume(
+        self, cluster: Cluster, wanted: dict[str, Any], timeout: float
+    ) -> dict[str, Any]:
+        async def ask(**more: object) -> dict[str, Any]:
+            body = {**self._names, **wanted, **more}
+            wait = wanted["wait_sec"]
+            reply = await cluster.call("POST /queue/consume", body, wait=wait, timeout=timeout)
             self._has_joined = True
+            return reply.body
+
         if self._has_joined:
             if cluster.runtime.monotonic() >= self._old_until:
                 try:
-                    return (await ask(create_group=False)).body
+                    return await ask(create_group=False)
                 except InvalidRequest as error:
                     if error.facts.get("field") != "create_group":
                         raise
                     self._old_until = cluster.runtime.monotonic() + OLD_NODE_SECONDS
-            await cluster.call("GET /queue/groups", query=plain(self._names))
-        reply = await ask()
-        self._has_joined = True
-        return reply.body
-
-    async def nack(self, cluster: Cluster, how: dict[str, Any], timeout: float | None) -> None:
-        """Until all nodes know the mode `later`, it sends `retry`, and then raises to say so."""
-        body = self._names | how
-        try:
-            await cluster.call("POST /queue/nack", body, timeout=timeout, final="upgrading")
-        except SekaliError as error:
-            is_old = error.code == "upgrading" or error.facts.get("field") == "mode"
-            if how["mode"] != "later" or not is_old:
-                raise
-            await cluster.call("POST /queue/nack", body | {"mode": "retry"})
-            detail = "RetryLater counts as a failure until all nodes are upgraded"
-            raise SekaliError("upgrading", detail) from error
+            await cluster.call("GET /queue/groups", query=plain(self._names), timeout=timeout)
+        return await ask()

@@ -3,18 +3,20 @@
 from __future__ import annotations
 
 import math
+from contextvars import ContextVar
 from dataclasses import dataclass, field
 from hashlib import sha256
 from typing import Any, cast
 
 from ._cluster import Cluster
 from ._lease import Lease
-from ._models import STORED_FIELDS, _Stored
+from ._models import STORED_FIELDS, P, _Stored
+from ._schema import dump
 from ._wire import decode, encode
 
 
 @dataclass(slots=True)
-class Message(_Stored):
+class Message(_Stored[P]):
     """An event as a worker gets it. `key` is its idempotency key for other systems."""
 
     key: str
@@ -24,12 +26,13 @@ class Message(_Stored):
     replay: str | None = None
     """The name of the replay that delivers it again."""
     new_results: bool = False
+    group: str = "default"
 
     @classmethod
-    def of(cls, payload: dict[str, Any], **fields: Any) -> Message:
-        """Makes a message for a unit test. The payload passes through JSON, as a real one does."""
+    def of(cls, payload: Any, **fields: Any) -> Message[Any]:
+        """Makes a message for a unit test. A dict passes through JSON, as a real one does."""
         names = fields.get("topic"), fields.get("event_id")
-        key = sha256(encode([names, payload])).hexdigest()[:32]
+        key = sha256(encode([names, dump(payload)])).hexdigest()[:32]
         defaults: dict[str, Any] = {
             "topic": "test",
             "event_id": key,
@@ -41,10 +44,20 @@ class Message(_Stored):
             "deliveries": 1,
             "lease": Lease(cast(Cluster, None), "a message of a test", 1, math.inf, lambda: 0),
         }
-        return cls(payload=decode(encode(payload)), **defaults | fields)
+        if isinstance(payload, dict):
+            payload = decode(encode(payload))
+        return cls(payload=payload, **defaults | fields)
 
 
-def message_of(delivered: dict[str, Any], lease: Lease) -> Message:
+running_job: ContextVar[Message | None] = ContextVar("sekali_job", default=None)
+
+
+def current_job() -> Message | None:
+    """The message whose handler has called this code, with its payload as it is stored."""
+    return running_job.get()
+
+
+def message_of(delivered: dict[str, Any], group: str, lease: Lease) -> Message:
     names = *STORED_FIELDS, "key", "deliveries", "run_at", "replay", "new_results"
     fields = {name: delivered[name] for name in names if name in delivered}
-    return Message(**fields | {"event_id": delivered["id"]}, lease=lease)
+    return Message(**fields | {"event_id": delivered["id"]}, group=group, lease=lease)

@@ -6,7 +6,17 @@ import os
 import time
 from dataclasses import KW_ONLY, dataclass, field, fields
 from datetime import datetime, timedelta
-from typing import Any, Literal
+from typing import TYPE_CHECKING, Any, Generic, Literal
+
+# The type of a payload. Before Python 3.13, only a type checker knows defaults.
+if TYPE_CHECKING:
+    from typing_extensions import TypeVar
+
+    P = TypeVar("P", default=dict[str, Any])
+else:
+    from typing import TypeVar
+
+    P = TypeVar("P")
 
 
 def new_id() -> str:
@@ -59,10 +69,10 @@ class Published:
 
 
 @dataclass(slots=True)
-class _Stored:
+class _Stored(Generic[P]):
     topic: str
     event_id: str
-    payload: dict[str, Any]
+    payload: P
     position: int
     source: str
     timestamp: str
@@ -73,7 +83,7 @@ STORED_FIELDS = tuple(_Stored.__annotations__)
 
 
 @dataclass(slots=True)
-class StoredEvent(_Stored):
+class StoredEvent(_Stored[P]):
     """An event as it is read. To resume after it, save `position` and `history`."""
 
     history: str

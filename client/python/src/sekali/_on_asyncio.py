@@ -2,14 +2,21 @@
 
 import asyncio
 import inspect
-from collections.abc import Callable, Coroutine
-from contextlib import aclosing
+from collections.abc import AsyncIterator, Callable, Coroutine, Iterator
+from contextlib import aclosing, asynccontextmanager, contextmanager
 from ssl import SSLContext
 from typing import Any
 
 import httpx
 
-from ._runtime import POOL, Channel, Runtime, Task, TimedBody
+from ._django import own_connections
+from ._runtime import POOL, Call, Channel, Outcome, Runtime, Task, TimedBody, Work
+
+# When handlers have blocked the loop for so long, the next one waits for the acks in flight.
+BURST_SECONDS = 0.05
+# A request of httpx takes dozens of turns, so one turn between two handlers would not do.
+NETWORK_SECONDS = 0.002
+ACKS_WAIT_SECONDS = 1
 
 
 class OnAsyncio(Runtime):
@@ -19,6 +26,9 @@ class OnAsyncio(Runtime):
         self.transport = transport or httpx.AsyncHTTPTransport(verify=verify, limits=POOL)
         self._loop: asyncio.AbstractEventLoop | None = None
         self._cleanups: set[asyncio.Task[None]] = set()
+        self._turn = asyncio.Lock()
+        self._blocked_seconds = 0.0
+        self._reports = 0
 
     async def send(self, request: httpx.Request) -> httpx.Response:
         self._loop = self._loop or asyncio.get_running_loop()
@@ -35,6 +45,30 @@ class OnAsyncio(Runtime):
     async def invoke(self, function: Callable[..., Any], *arguments: object) -> Any:
         value = function(*arguments)
         return await value if inspect.isawaitable(value) else value
+
+    def isolated(self, work: Work) -> Call:
+        return _Call(work)
+
+    @asynccontextmanager
+    async def turn(self) -> AsyncIterator[None]:
+        async with self._turn:
+            end = self.monotonic() + min(self._blocked_seconds, ACKS_WAIT_SECONDS)
+            while self._blocked_seconds > BURST_SECONDS:
+                await asyncio.sleep(NETWORK_SECONDS)
+                if not self._reports or self.monotonic() > end:
+                    self._blocked_seconds = 0
+            yield
+            start = self.monotonic()
+            await asyncio.sleep(0)  # The handler runs up to its first suspension.
+            self._blocked_seconds += self.monotonic() - start
+
+    @contextmanager
+    def reporting(self) -> Iterator[None]:
+        self._reports += 1
+        try:
+            yield
+        finally:
+            self._reports -= 1
 
     async def clean_up(self, work: Coroutine[Any, Any, None]) -> None:
         task = asyncio.create_task(work)
@@ -65,8 +99,30 @@ class _Task:
     def cancel(self) -> None:
         self._task.cancel()
 
-    async def join(self) -> None:
-        await asyncio.wait([self._task])
+    def done(self) -> bool:
+        return self._task.done()
+
+
+class _Call:
+    def __init__(self, work: Work) -> None:
+        self._task = asyncio.create_task(self._run(work))
+
+    def cancel(self) -> None:
+        self._task.cancel()
+
+    async def outcome(self) -> Outcome:
+        try:
+            await asyncio.wait([self._task])
+        finally:
+            self.cancel()
+        return (None, asyncio.CancelledError()) if self._task.cancelled() else self._task.result()
+
+    async def _run(self, work: Work) -> Outcome:
+        async with own_connections():
+            try:
+                return await work(), None
+            except BaseException as error:
+                return None, error
 
 
 class _Channel:

@@ -8,12 +8,14 @@ import threading
 import time
 from collections.abc import Callable, Coroutine
 from contextlib import closing
+from contextvars import copy_context
 from ssl import SSLContext
 from typing import Any, cast
 
 import httpx
 
-from ._runtime import POOL, Channel, Runtime, T, Task, TimedBody
+from ._django import close_stale_connections
+from ._runtime import POOL, Call, Channel, Outcome, Runtime, T, Task, TimedBody, Work
 
 
 def run(work: Coroutine[Any, Any, T]) -> T:
@@ -64,6 +66,9 @@ class OnThreads(Runtime):
             raise TypeError("an async function needs AsyncSekali")
         return value
 
+    def isolated(self, work: Work) -> Call:
+        return _Call(work)
+
     def spawn(self, work: Coroutine[Any, Any, None]) -> Task:
         return _Task(work)
 
@@ -79,8 +84,28 @@ class _Task:
     def cancel(self) -> None:
         """A thread cannot be interrupted, so it finishes its work."""
 
-    async def join(self) -> None:
-        self._thread.join()
+    def done(self) -> bool:
+        return not self._thread.is_alive()
+
+
+class _Call:
+    def __init__(self, work: Work) -> None:
+        self._work = work
+
+    def cancel(self) -> None:
+        """A thread cannot be interrupted, so it finishes its work."""
+
+    async def outcome(self) -> Outcome:
+        return copy_context().run(self._run)
+
+    def _run(self) -> Outcome:
+        close_stale_connections()
+        try:
+            return run(self._work()), None
+        except BaseException as error:
+            return None, error
+        finally:
+            close_stale_connections()
 
 
 class _Channel:

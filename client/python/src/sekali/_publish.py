@@ -15,7 +15,10 @@ BODY_BYTES_MAX = 8 * 1024 * 1024
 
 
 async def publish(
-    router: Router, given: Iterable[Event], if_held: Lock | None = None
+    router: Router,
+    given: Iterable[Event],
+    if_held: Lock | None = None,
+    timeout: float | None = None,
 ) -> list[Published]:
     events = list(given)
     for event in events:
@@ -34,7 +37,7 @@ async def publish(
         # All parts are encoded first, so that a value without a JSON form stores nothing.
         parts = [(shard, *part) for shard, own in shards.items() for part in _parts(events, own)]
         for cluster, indexes, body in parts:
-            reply = await cluster.call("POST /publish", body, query=query)
+            reply = await cluster.call("POST /publish", body, query=query, timeout=timeout)
             for index, result in zip(indexes, reply.body["results"], strict=True):
                 outcome, conflict = result["outcome"], "conflict" in result
                 own = reply.repeated and outcome == "duplicate" and not conflict

@@ -8,7 +8,7 @@ import re
 from dataclasses import replace
 from hashlib import sha256
 
-from ._errors import InvalidRequest, ResultError, SekaliError
+from ._errors import InvalidRequest, LeaseLost, ResultError, SekaliError
 from ._message import Message
 from ._models import Event, GeneratedId
 from ._publish import publish
@@ -37,7 +37,12 @@ def result_events(returned: object, group: str, message: Message) -> list[Event]
 
 
 async def acknowledge(
-    router: Router, names: dict[str, str], message: Message, events: list[Event], is_late: bool
+    router: Router,
+    names: dict[str, str],
+    message: Message,
+    events: list[Event],
+    is_late: bool,
+    timeout: float,
 ) -> list[str]:
     """Returns the ids of results that conflict with a stored event. It is safe to repeat."""
     cluster = message.lease._cluster
@@ -47,19 +52,33 @@ async def acknowledge(
         for event in events:
             (here if await router.cluster_of(event.topic) is cluster else elsewhere).append(event)
         results = without_none(publish=[event_fields(event) for event in here] or None)
-        conflicts = [each.event_id for each in await publish(router, elsewhere) if each.conflict]
+        published = await publish(router, elsewhere, timeout=timeout)
+        conflicts = [each.event_id for each in published if each.conflict]
         body = {**names, **results, "token": message.lease.token, "positions": [message.position]}
-        ack = (await cluster.call("POST /queue/ack", body)).body
+        ack = (await cluster.call("POST /queue/ack", body, timeout=timeout)).body
     except SekaliError as error:
         if re.search('(run_at|delay_sec)"? is no field of an event', error.detail):
             raise  # The node is yet to be upgraded, so a later delivery can succeed.
+        if error.code == "bad_response" and error.facts.get("status") != 413:
+            raise
+        if error.code == "not_held" and is_late:
+            raise _lateness(message) from error
         is_misplaced = error.code in ("forbidden", "other_shard", "spans_shards")
         if events and (is_misplaced or isinstance(error, InvalidRequest)):
             raise ResultError("result_refused", f"the result cannot be stored: {error}") from error
         raise
     if is_late and not ack["acked"]:
-        message.lease.check()
+        raise _lateness(message)
     return conflicts + [each["event_id"] for each in ack.get("results", ()) if "conflict" in each]
+
+
+def _lateness(message: Message) -> LeaseLost:
+    detail = (
+        f"done too late, so another worker has got it, too ({message.lease._why_lost}). "
+        "Handlers that block the event loop add up: use a lower concurrency or a longer "
+        "visibility_timeout, or compute in a thread"
+    )
+    return LeaseLost("not_held", detail)
 
 
 def conflict_of(event_id: str, message: Message) -> ResultError:

@@ -29,7 +29,7 @@ class Router:
         if level in WILDCARDS:
             # A shard would respond with its own part, as if that were all.
             if first.shard is None:
-                await first.call("GET /cluster")
+                await first.call("GET /cluster", timeout=timeout)
             if first.shard is not None and first.shard[1] > 1:
                 detail = f"{name!r} spans all shards; name its first level, as in 'orders.**'"
                 raise ShardError("spans_shards", detail)

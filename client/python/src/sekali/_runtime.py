@@ -9,6 +9,7 @@ Requests go straight to a transport of httpx, whose clients would log each of th
 import time
 from abc import ABC, abstractmethod
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator
+from contextlib import AbstractAsyncContextManager, AbstractContextManager, nullcontext
 from random import SystemRandom
 from typing import Any, Protocol, TypeVar
 
@@ -58,7 +59,18 @@ class Channel(Protocol[T]):
 class Task(Protocol):
     def cancel(self) -> None: ...
 
-    async def join(self) -> None: ...
+    def done(self) -> bool: ...
+
+
+Work = Callable[[], Coroutine[Any, Any, object]]
+Outcome = tuple[object, BaseException | None]
+
+
+class Call(Protocol):
+    def cancel(self) -> None: ...
+
+    async def outcome(self) -> Outcome:
+        """What the call has returned, or what it has raised."""
 
 
 class Runtime(ABC):
@@ -79,6 +91,18 @@ class Runtime(ABC):
     @abstractmethod
     async def invoke(self, function: Callable[..., Any], *arguments: object) -> Any:
         """Calls a function of the program."""
+
+    @abstractmethod
+    def isolated(self, work: Work) -> Call:
+        """Runs code of the program with no context variable or stale connection of earlier code."""
+
+    def turn(self) -> AbstractAsyncContextManager[None]:
+        """Surrounds the start of a handler."""
+        return nullcontext()
+
+    def reporting(self) -> AbstractContextManager[None]:
+        """Surrounds an ack or nack, which should get out before the next handler blocks."""
+        return nullcontext()
 
     async def clean_up(self, work: Coroutine[Any, Any, None]) -> None:
         """Runs the work to its end, even if the caller is cancelled meanwhile."""

@@ -15,7 +15,7 @@ import httpx
 from ._lease import Lock
 from ._lock import LOCK_TTL_SECONDS, Hold
 from ._message import Message
-from ._models import Event, Published, StoredEvent, new_id
+from ._models import Event, P, Published, StoredEvent, new_id
 from ._on_threads import OnThreads, run
 from ._publish import publish
 from ._queue import AsyncQueue
@@ -24,7 +24,9 @@ from ._results import Results
 from ._router import Router
 from ._settings import ATTEMPT_SECONDS, TIMEOUT_SECONDS, Nodes, Settings
 from ._sync_queue import Queue
-from ._work import Worker, WorkOptions
+from ._topic import Topic
+from ._work import Worker
+from ._work_options import WorkOptions
 
 if TYPE_CHECKING:
     from typing_extensions import Self, Unpack
@@ -102,6 +104,10 @@ class Sekali:
         if inspect.iscoroutinefunction(handler):
             raise TypeError("an async handler needs AsyncSekali")
         run(Worker(self._router, topic, handler, **options).run())
+
+    def topic(self, name: str, model: type[P] | None = None) -> Topic[P]:
+        """A topic or pattern whose payloads are instances of a dataclass or a pydantic model."""
+        return Topic(self, name, model)
 
     @contextmanager
     def lock(

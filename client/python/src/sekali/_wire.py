@@ -5,6 +5,7 @@ import math
 from collections.abc import Mapping
 from datetime import date, datetime, timedelta
 from decimal import Decimal
+from itertools import dropwhile
 from typing import Any
 from uuid import UUID
 
@@ -17,6 +18,12 @@ NAME_LENGTH_MAX = 255
 def encode(value: object) -> bytes:
     try:
         return _ENCODER.encode(value).encode()
+    except _NoJsonForm as error:
+        field = ".".join(map(str, dropwhile(lambda step: step != "payload", error.path_in(value))))
+        detail = f"a value of type {type(error.args[0]).__name__} cannot be written as JSON"
+        raise InvalidRequest(
+            "malformed_json", f"{field}: {detail}".removeprefix(": "), {"field": field}
+        ) from None
     except (TypeError, ValueError, RecursionError) as error:
         raise InvalidRequest("malformed_json", str(error)) from error
 
@@ -80,7 +87,19 @@ def _as_text(value: object) -> str:
         return value.isoformat()
     if isinstance(value, UUID | Decimal):
         return str(value)
-    raise TypeError(f"a value of type {type(value).__name__} cannot be written as JSON")
+    raise _NoJsonForm(value)
+
+
+class _NoJsonForm(Exception):
+    def path_in(self, outer: object) -> list[object]:
+        """It searches in the encoder's order, so it meets no cycle before the value."""
+        if isinstance(outer, dict | list | tuple):
+            for step, inner in outer.items() if isinstance(outer, dict) else enumerate(outer):
+                if inner is self.args[0]:
+                    return [step]
+                if rest := self.path_in(inner):
+                    return [step, *rest]
+        return []
 
 
 def _long_integer(digits: str) -> int | Decimal:

@@ -1,0 +1,143 @@
+"""One delivery of a message: the call of its handler, and then its ack or nack."""
+
+import math
+import threading
+from collections.abc import Callable
+from dataclasses import replace
+
+from ._failures import how_back
+from ._lease import Keeper, Lease
+from ._membership import Membership
+from ._message import Message, running_job
+
+
+class Job:
+    def __init__(
+        self,
+        message: Message,
+        keeper: Keeper,
+        membership: Membership,
+        on_finished: Callable[["Job"], None],
+    ) -> None:
+        self.keeper = keeper
+        self._message = message
+        self._membership = membership
+        self._settings = membership.settings
+        self._on_finished = on_finished
+        self._runtime = keeper.lease._cluster.runtime
+        self._arrived = self._runtime.monotonic()
+        self._signal = _Signal(keeper.lease)
+        self._cancel: Callable[[], object] = lambda: None
+        # The slot and the supervisor race for it. The winner finishes the job.
+        self._outcome = threading.Lock()
+        self._has_returned = False
+
+    @property
+    def age(self) -> float:
+        return self._runtime.monotonic() - self._arrived
+
+    async def run(self, handler: Callable[[Message], object]) -> bool:
+        """Returns False if the handler was late, so that another slot has taken over."""
+        async with self._runtime.turn():
+            if not self.keeper.lease.lost:
+                await self.keeper.confirm()
+            may_begin = not (self._settings.is_stopping() or self.keeper.lease.lost)
+            if may_begin:
+                call = self._runtime.isolated(lambda: self._call(handler))
+                self._cancel = call.cancel
+        if not may_begin:
+            await self.release()
+            return True
+        returned, error = await call.outcome()
+        if not self._outcome.acquire(blocking=False):
+            return False
+        if isinstance(error, SystemExit | KeyboardInterrupt):
+            self._on_finished(self)
+            raise error
+        await self.finish(returned, error)
+        return True
+
+    def expire(self) -> TimeoutError | None:
+        """If the handler runs beyond its limit, the caller must finish the job with this error."""
+        if self._has_returned or not self._signal.is_late:
+            return None
+        if not self._outcome.acquire(blocking=False):
+            return None
+        self._cancel()
+        return self._timeout()
+
+    def interrupt(self) -> None:
+        if not self._has_returned:
+            self._signal.is_interrupted = True
+            self._cancel()
+
+    async def finish(self, returned: object, error: BaseException | None) -> None:
+        try:
+            if error is not None:
+                return await self._give_back(error)
+            try:
+                await self._membership.ack(self._message, returned)
+            except Exception as refusal:
+                await self._give_back(refusal)
+        finally:
+            self._on_finished(self)
+
+    async def release(self) -> None:
+        try:
+            if not self.keeper.lease.lost:
+                await self._membership.nack(self.keeper.lease, self._message, {"mode": "release"})
+        finally:
+            self._on_finished(self)
+
+    async def _call(self, handler: Callable[[Message], object]) -> object:
+        message = replace(self._message, lease=self._signal)
+        running_job.set(message)
+        self._signal.deadline = self._runtime.monotonic() + self._settings.max_seconds
+        try:
+            return await self._runtime.invoke(handler, message)
+        finally:
+            self._has_returned = True
+            if self._signal.is_late:
+                raise self._timeout() from None
+
+    async def _give_back(self, error: BaseException) -> None:
+        lease = self.keeper.lease
+        if not isinstance(error, Exception):
+            cause = error
+            error = RuntimeError(f"the handler has ended with {type(cause).__name__}")
+            error.__cause__ = cause
+        how = how_back(error)
+        if how["mode"] == "retry" and self._signal.is_interrupted:
+            how = {"mode": "release"}
+        if how["mode"] in ("retry", "dead"):
+            await self._membership.reporter.error(error, self._message)
+        # After a lost lease, a nack would clear the suspicion of a message that blocks workers.
+        if how["mode"] == "dead" or not lease.lost:
+            await self._membership.nack(lease, self._message, how)
+
+    def _timeout(self) -> TimeoutError:
+        return TimeoutError(f"not done after {self._settings.max_seconds:g} s")
+
+
+class _Signal(Lease):
+    """The lease as a handler sees it: it also ends with its time limit and with the grace time."""
+
+    def __init__(self, shared: Lease) -> None:
+        super().__init__(shared._cluster, shared.name, shared.token, shared._ttl, shared._age)
+        self.deadline = math.inf
+        self.is_interrupted = False
+        self._shared = shared
+
+    @property
+    def is_late(self) -> bool:
+        return self._cluster.runtime.monotonic() >= self.deadline
+
+    @property
+    def lost(self) -> bool:
+        if self.is_late:
+            self._why_lost = "max_seconds are over"
+        elif self.is_interrupted:
+            self._why_lost = "the worker stops"
+        elif self._shared.lost:
+            self._why_lost = self._shared._why_lost
+        return self._why_lost is not None

@@ -1,0 +1,182 @@
+"""Converts between a payload and its class, which is a dataclass or a model of pydantic 2.
+
+As in pydantic, unknown fields are ignored, so an older worker can read a newer payload.
+"""
+
+import dataclasses
+import sys
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+from datetime import date, datetime
+from decimal import Decimal
+from enum import Enum
+from types import NoneType, UnionType
+from typing import Any, Literal, Union, get_args, get_origin, get_type_hints
+from uuid import UUID
+
+from ._failures import first_issue
+from ._wire import encode
+
+# Takes a value of JSON and its path.
+Load = Callable[[Any, str], Any]
+
+_FROM_TEXT: dict[type, Callable[[str], object]] = {
+    # Before Python 3.11, it does not know the Z that JavaScript writes.
+    datetime: lambda text: datetime.fromisoformat(text.replace("Z", "+00:00")),
+    date: date.fromisoformat,
+    UUID: UUID,
+    Decimal: Decimal,
+}
+
+
+class PayloadError(ValueError):
+    """A payload does not fit the class of its topic."""
+
+    position: int | None = None
+    """Of the stored event. A follower skips it by resuming after this."""
+
+    def __init__(self, field: str, fault: str) -> None:
+        super().__init__(field, fault)
+        self.field = field
+        self.fault = fault
+
+    def __str__(self) -> str:
+        return f"{self.field}: {self.fault}"
+
+
+def dump(value: Any) -> Any:
+    """Leaves to the encoder what it knows, or refuses."""
+    if serializer := getattr(value, "__pydantic_serializer__", None):
+        options = {"by_alias": True, "round_trip": True, "warnings": False}
+        return serializer.to_python(value, mode="json", **options)
+    if dataclasses.is_dataclass(value):
+        return {each.name: dump(getattr(value, each.name)) for each in dataclasses.fields(value)}
+    if isinstance(value, dict):
+        return {key: dump(inner) for key, inner in value.items()}
+    if isinstance(value, list | tuple):
+        return [dump(inner) for inner in value]
+    return value.value if isinstance(value, Enum) else value
+
+
+def loader_of(model: type) -> Load:
+    """Raises TypeError for a field whose type cannot be checked."""
+    if not (isinstance(model, type) and (_is_pydantic(model) or dataclasses.is_dataclass(model))):
+        raise TypeError(f"a topic needs a dataclass or a model of pydantic 2, not {model!r}")
+    return _loader(model, {})
+
+
+def _loader(kind: Any, classes: dict[type, Load]) -> Load:
+    origin = get_origin(kind) or kind
+    if kind in (Any, object):
+        return lambda value, _: value
+    if hasattr(kind, "__supertype__"):  # a NewType
+        return _loader(kind.__supertype__, classes)
+    if _is_pydantic(kind):
+        return _of_pydantic(kind)
+    if isinstance(kind, type) and dataclasses.is_dataclass(kind):
+        return classes.get(kind) or _of_dataclass(kind, classes)
+    if origin is Literal:
+        return _one_of(get_args(kind))
+    if isinstance(origin, type) and issubclass(origin, Enum):
+        return _one_of(tuple(origin))
+    if kind in _FROM_TEXT:
+        return _of_text(kind)
+    if kind in (str, int, float, bool, NoneType):
+        return lambda value, path: _need(kind, value, path)
+    arguments = get_args(kind) or (Any, ...)
+    inner = [_loader(each, classes) for each in arguments if each is not ...]
+    if origin in (Union, UnionType):
+        return _any_of(inner)
+    if origin in (list, Sequence, tuple):
+        return _of_list(origin, inner, is_fixed=origin is tuple and ... not in arguments)
+    if origin in (dict, Mapping) and arguments[0] in (str, Any):
+        return lambda value, path: {
+            key: inner[-1](each, f"{path}.{key}") for key, each in _need(dict, value, path).items()
+        }
+    raise TypeError(f"a dataclass cannot have {kind!r} in a payload; use a model of pydantic")
+
+
+def _is_pydantic(kind: object) -> bool:
+    return hasattr(kind, "__pydantic_validator__")
+
+
+def _of_pydantic(kind: type) -> Load:
+    pydantic = sys.modules["pydantic"]
+    adapter = pydantic.TypeAdapter(kind)
+
+    def load(value: object, path: str) -> object:
+        try:
+            return adapter.validate_json(encode(value))
+        except pydantic.ValidationError as error:
+            steps, fault = first_issue(error)
+            raise PayloadError(".".join([path, *steps]), fault) from None
+
+    return load
+
+
+def _of_dataclass(kind: type, classes: dict[type, Load]) -> Load:
+    def load(value: Any, path: str) -> object:
+        _need(dict, value, path)
+        given = {}
+        for field, load_field in fields:
+            if field.name in value:
+                given[field.name] = load_field(value[field.name], f"{path}.{field.name}")
+            elif field.default is field.default_factory is dataclasses.MISSING:
+                raise PayloadError(f"{path}.{field.name}", "is missing")
+        return kind(**given)
+
+    classes[kind] = load  # A field may refer to its own class.
+    hints = get_type_hints(kind)
+    fields: list[tuple[Any, Load]] = [
+        (each, _loader(hints[each.name], classes)) for each in dataclasses.fields(kind) if each.init
+    ]
+    return load
+
+
+def _of_list(origin: type, inner: list[Load], is_fixed: bool) -> Load:
+    def load(value: Any, path: str) -> object:
+        if len(_need(list, value, path)) != len(inner) and is_fixed:
+            raise PayloadError(path, f"must have {len(inner)} items")
+        items = [inner[n if is_fixed else 0](each, f"{path}.{n}") for n, each in enumerate(value)]
+        return tuple(items) if origin is tuple else items
+
+    return load
+
+
+def _of_text(kind: type) -> Load:
+    def load(value: object, path: str) -> object:
+        with suppress(ValueError, ArithmeticError):
+            return _FROM_TEXT[kind](str(value))
+        raise PayloadError(path, f"is no valid {kind.__name__}")
+
+    return load
+
+
+def _one_of(choices: tuple[object, ...]) -> Load:
+    values = [dump(choice) for choice in choices]
+
+    def load(value: object, path: str) -> object:
+        if value not in values:
+            raise PayloadError(path, f"must be one of {values}")
+        return choices[values.index(value)]
+
+    return load
+
+
+def _any_of(choices: list[Load]) -> Load:
+    def load(value: object, path: str) -> object:
+        errors = []
+        for choice in choices:
+            try:
+                return choice(value, path)
+            except PayloadError as error:
+                errors.append(error)
+        raise max(errors, key=lambda error: len(error.field))
+
+    return load
+
+
+def _need(kind: type, value: Any, path: str) -> Any:
+    if type(value) is kind or (kind is float and type(value) is int):
+        return value
+    raise PayloadError(path, f"must be {kind.__name__}, not {type(value).__name__}")

@@ -1,0 +1,177 @@
+"""Typed topics, and what surrounds a job in Python: its log records and Django's connections."""
+
+import asyncio
+import enum
+import logging
+import os
+import subprocess
+import sys
+import threading
+from dataclasses import dataclass, field
+from datetime import datetime, timezone
+from decimal import Decimal
+from typing import Literal
+
+import pydantic
+import pytest
+import sekali
+
+from support import PACKAGE, PROGRAMS, python
+
+DUE = datetime(2030, 1, 7, tzinfo=timezone.utc)
+
+
+class Unit(enum.Enum):
+    PIECE = "piece"
+
+
+@dataclass
+class Line:
+    price: Decimal
+    unit: Unit = Unit.PIECE
+    size: tuple[int, float] | None = None
+    parts: "dict[str, Line]" = field(default_factory=dict)
+
+
+@dataclass
+class Invoice:
+    amount: int
+    due: datetime | None = None
+    currency: Literal["EUR"] = "EUR"
+    lines: list[Line] = field(default_factory=list)
+
+
+class Model(pydantic.BaseModel):
+    amount: int
+    due: datetime | None = None
+    currency: Literal["EUR"] = "EUR"
+    lines: list[Line] = []
+
+
+models = pytest.mark.parametrize("model", [Invoice, Model])
+
+
+@models
+def test_a_payload_comes_back_as_an_instance(client, nodes, topic, model):
+    line = Line(Decimal("1.10"), size=(1, 2.5), parts={"lid": Line(Decimal(1))})
+    invoice = model(amount=5, due=DUE, lines=[line])
+    got = []
+    stop = threading.Event()
+
+    def handle(message):
+        got.append(message.payload)
+        stop.set()
+
+    async def with_asyncio():
+        async with sekali.AsyncSekali(nodes) as other:
+            typed = other.topic(topic, model)
+            assert not (await typed.publish("i-1", invoice)).conflict
+            await typed.work(handle, group="async", stop=stop)
+            got.append((await anext(typed.follow(after=0))).payload)
+
+    invoices = client.topic(topic, model)
+    invoices.publish("i-1", invoice)
+    invoices.work(handle, group="threads", stop=stop)
+    got.append(next(invoices.follow(after=0)).payload)
+    stop.clear()
+    asyncio.run(with_asyncio())
+
+    assert got == [invoice] * 4
+    assert sekali.Message.of(invoice).payload == invoice
+
+
+@models
+@pytest.mark.parametrize(
+    ("wrong", "path"),
+    [
+        ({"amount": "much"}, "amount"),
+        ({}, "amount"),
+        ({"amount": 1, "due": "soon"}, "due"),
+        ({"amount": 1, "currency": "XXX"}, "currency"),
+        ({"amount": 1, "lines": [{"price": "1", "size": [1, "x"]}]}, "lines.0.size.1"),
+    ],
+)
+def test_a_wrong_payload_is_refused_by_its_field(client, topic, model, wrong, path):
+    invoices = client.topic(topic, model)
+    stop = threading.Event()
+
+    with pytest.raises(sekali.InvalidRequest, match=f"payload.{path}:"):
+        invoices.publish("i-1", wrong)
+    stored = client.publish(topic, wrong, event_id="i-1")
+    with pytest.raises(sekali.PayloadError) as unfit:
+        next(invoices.follow(after=0))
+    options = {"stop": stop, "on_error": lambda *_: stop.set(), "retry_seconds": [600]}
+    invoices.work(print, group="g", **options)
+
+    [state] = client.queue.states(topic, "i-1")
+    assert (stored.outcome, unfit.value.position) == ("accepted", stored.position)
+    assert state.state == "retrying"
+    assert state.reason.startswith(f"PayloadError: payload.{path}:")
+
+
+def test_a_topic_refuses_what_it_cannot_do(client):
+    with pytest.raises(sekali.InvalidRequest, match="pattern"):
+        client.topic("a.*").publish("1", {})
+    with pytest.raises(TypeError, match="group"):
+        client.topic("a").work(print)
+    with pytest.raises(TypeError, match="dataclass"):
+        client.topic("a", int)
+
+
+def test_mypy_names_the_field(tmp_path):
+    pytest.importorskip("mypy")
+    program = """
+import dataclasses, pydantic, sekali
+@dataclasses.dataclass
+class Invoice:
+    amount: int
+class Model(pydantic.BaseModel):
+    total: int
+def plain(message: sekali.Message) -> None:
+    print(message.payload["any"])
+client = sekali.Sekali()
+client.work("a", plain)
+client.topic("a").publish("1", {"any": 1})
+client.topic("a", Invoice).publish("1", Invoice(amount="x"))
+client.topic("a", Model).publish("1", Model(total="x"))
+client.topic("a", Invoice).work(lambda message: print(message.payload.amont), group="g")
+client.topic("a", Invoice).publish("1", Model(total=1))
+"""
+    command = [sys.executable, "-m", "mypy", "--strict", "--cache-dir", tmp_path, "-c", program]
+    env = os.environ | {"MYPYPATH": str(PACKAGE / "src")}
+
+    output = subprocess.run(command, env=env, capture_output=True, text=True, check=False).stdout
+
+    errors = [line for line in output.splitlines() if " error: " in line]
+    for error, name in zip(errors, ["amount", "total", "amont", "Invoice"], strict=True):
+        assert f'"{name}"' in error
+
+
+def test_a_log_record_names_its_job(client, nodes, topic):
+    logger = logging.getLogger(topic)
+    logger.addHandler(handler := sekali.LogHandler(nodes, topic=f"logs.{topic}"))
+    stop = threading.Event()
+
+    def handle(_):
+        logger.warning("plain")
+        logger.warning("own", extra={"job_id": 7})
+        stop.set()
+
+    client.publish(topic, event_id="i-1")
+    client.work(topic, handle, group="mailer", stop=stop)
+    logger.warning("outside")
+    handler.close()
+
+    records = [each.payload for each in client.events(f"logs.{topic}", consistency="linearizable")]
+    assert [each.get("job_id") for each in records] == ["i-1", 7, None]
+    assert (records[0]["job_topic"], records[0]["job_group"]) == (topic, "mailer")
+
+
+@pytest.mark.parametrize("runtime", ["threads", "asyncio"])
+def test_no_job_inherits_a_broken_connection_of_django(client, nodes, topic, tmp_path, runtime):
+    client.publish_many(sekali.Event(topic) for _ in range(3))
+
+    with python(nodes, PROGRAMS / "django_worker.py", topic, runtime, cwd=tmp_path) as worker:
+        assert worker.wait() == 0
+
+    assert client.queue.group(topic).info()[0].done == 3
