@@ -22,7 +22,7 @@ export * from './contract/api/topic.ts'
 export * from './contract/instant.ts'
 export * from './errors.ts'
 export type { Publisher, PublisherOptions, Refused } from './publisher.ts'
-export type { NewEvent } from './sdk/base/encode.ts'
+export type { EventInput, NewEvent } from './sdk/base/encode.ts'
 export { eventIds } from './sdk/base/event-id.ts'
 export type { FieldValue, Filters, Time } from './sdk/base/filters.ts'
 export {
@@ -31,6 +31,7 @@ export {
   PublishError,
   type Published,
 } from './sdk/base/outcome.ts'
+export { PayloadError, type PayloadSchema } from './sdk/base/schema.ts'
 export type {
   CacheCalls as Cache,
   Cached,
@@ -65,13 +66,17 @@ export type {
   StandingRule,
 } from './sdk/retention/retention-types.ts'
 export { GiveUp, RetryLater } from './sdk/work/failures.ts'
+export { currentJob, messageOf } from './sdk/work/jobs.ts'
 export { ResultError } from './sdk/work/results.ts'
-export type { WorkerCalls as Worker } from './sdk/work/work.ts'
 export type {
   Handler,
+  Job,
+  JobHandler,
   KeyedHandler,
   KeyedMessage,
   Results,
   WorkOptions,
 } from './sdk/work/work-options.ts'
+export type { WorkerCalls as Worker } from './sdk/work/worker.ts'
 export * from './sekali.ts'
+export type { Topic, TopicEvent, TopicPublishOptions, TopicWorkOptions } from './topic.ts'

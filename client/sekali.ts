@@ -12,10 +12,11 @@ import type { StoredEvent } from './contract/api/event.ts'
 import type { EventsPage } from './contract/api/read.ts'
 import { type Cluster, clusterSchema, type Stats, statsSchema } from './contract/api/state.ts'
 import { Publisher, type PublisherOptions } from './publisher.ts'
-import { encodeEvent, type NewEvent } from './sdk/base/encode.ts'
+import { type EventInput, encodeEvent } from './sdk/base/encode.ts'
 import { eventIds } from './sdk/base/event-id.ts'
 import { checked } from './sdk/base/options.ts'
 import type { Published } from './sdk/base/outcome.ts'
+import type { PayloadSchema } from './sdk/base/schema.ts'
 import { CACHE_OPTIONS, type CacheCalls as Cache, type CacheOptions } from './sdk/cache/cache.ts'
 import { CALL_OPTIONS, type CallOptions, Connection } from './sdk/call/connection.ts'
 import { type Ports, systemPorts } from './sdk/call/ports.ts'
@@ -52,8 +53,13 @@ import { ShardList } from './sdk/shards/shard-list.ts'
 import { oneCluster } from './sdk/target/one-cluster.ts'
 import { router } from './sdk/target/router.ts'
 import type { SenderCalls, Target } from './sdk/target/target.ts'
-import type { WorkerCalls as Worker } from './sdk/work/work.ts'
-import type { KeyedHandler, WorkOptions } from './sdk/work/work-options.ts'
+import type { JobHandler, WorkOptions } from './sdk/work/work-options.ts'
+import {
+  Worker as RunningWorker,
+  type Work,
+  type WorkerCalls as Worker,
+} from './sdk/work/worker.ts'
+import { Topic } from './topic.ts'
 
 export type {
   CountedGroup,
@@ -134,14 +140,14 @@ export class Sekali {
    * const results = await sekali.publish([order, { topic: 'invoices', event_id: 'i-1' }])
    * ```
    */
-  publish(event: NewEvent, options?: PublishOptions): Promise<Published>
-  publish(events: readonly NewEvent[], options?: PublishOptions): Promise<Published[]>
+  publish(event: EventInput, options?: PublishOptions): Promise<Published>
+  publish(events: readonly EventInput[], options?: PublishOptions): Promise<Published[]>
   async publish(
-    given: NewEvent | readonly NewEvent[],
+    given: EventInput | readonly EventInput[],
     givenOptions?: PublishOptions,
   ): Promise<Published | Published[]> {
     const options = givenOptions ? checked('publish()', givenOptions, PUBLISH_OPTIONS) : {}
-    const list: readonly NewEvent[] = Array.isArray(given) ? given : [given as NewEvent]
+    const list: readonly EventInput[] = Array.isArray(given) ? given : [given as EventInput]
     const events = list.map((event, index) =>
       encodeEvent(event, index, this.#makeId, this.#connection.payloads),
     )
@@ -195,12 +201,29 @@ export class Sekali {
    * process.once('SIGTERM', () => worker.stop())
    * ```
    */
-  work(topic: string, handler: KeyedHandler): Worker
-  work(topic: string, options: WorkOptions, handler: KeyedHandler): Worker
-  work(topic: string, given: WorkOptions | KeyedHandler, last?: KeyedHandler): Worker {
-    this.#connection.throwIfClosed()
-    const [options, handler] = typeof given === 'function' ? [{}, given] : [given, last!]
-    return this.#adopt(this.#target.work(topic, options, handler))
+  work(topic: string, handler: JobHandler): Worker
+  work(topic: string, options: WorkOptions, handler: JobHandler): Worker
+  work(topic: string, given: WorkOptions | JobHandler, last?: JobHandler): Worker {
+    if (typeof given === 'function') return this.#start({ topic, options: {}, handler: given })
+    return this.#start({ topic, options: given, handler: last! })
+  }
+
+  /**
+   * A topic or pattern with the type of its payloads. A schema also checks them at run time. It can be
+   * any Standard Schema, such as one of zod or Valibot.
+   *
+   * @example
+   * ```ts
+   * const invoices = sekali.topic<{ amount: number }>('invoices')
+   * await invoices.publish('inv-17', { amount: 1200 }, { delay_sec: 60 })
+   * invoices.work({ group: 'mailer' }, ({ payload }) => console.log(payload.amount))
+   * ```
+   */
+  topic<Input = Record<string, unknown>, Output = Input>(
+    name: string,
+    schema?: PayloadSchema<Input, Output>,
+  ): Topic<Input, Output> {
+    return new Topic(this, this.#connection.payloads, name, schema)
   }
 
   /**
@@ -215,11 +238,7 @@ export class Sekali {
    * ```
    */
   push(topic: string, options: PushOptions): Worker {
-    this.#connection.throwIfClosed()
-    const { ports } = this.#connection
-    return this.#adopt(
-      new Pusher(ports, topic, options, (...work) => this.#target.work(topic, ...work)),
-    )
+    return new Pusher(this.#connection.ports, topic, options, (work) => this.#start(work)).worker
   }
 
   /**
@@ -478,10 +497,13 @@ export class Sekali {
   }
 
   /** close() stops the worker. */
-  #adopt(worker: Worker): Worker {
+  #start(work: Work): RunningWorker {
+    const connection = this.#connection
+    connection.throwIfClosed()
+    const { homesOf } = this.#target
+    const worker = new RunningWorker({ connection, makeId: this.#makeId, homesOf }, work)
     this.#workers.add(worker)
-    const forget = () => void this.#workers.delete(worker)
-    worker.ended.then(forget, forget)
+    void worker.finished.then(() => this.#workers.delete(worker))
     return worker
   }
 
@@ -505,7 +527,8 @@ export class Sekali {
 
   #router(): Target {
     const all = this.#shards.map((client) => ({ client, connection: client.#connection }))
-    const publish = (events: readonly NewEvent[]) => this.publish(events)
-    return router(new ShardList(all), this.#connection, { publish, makeId: this.#makeId })
+    return router(new ShardList(all), this.#connection, (events, options) =>
+      this.publish(events, options),
+    )
   }
 }

@@ -210,6 +210,10 @@ export const COMMANDS = /** @type {const} */ ({
         'SECONDS',
         'a command that takes longer is stopped, and has failed (no limit)',
       ],
+      grace: [
+        'SECONDS',
+        'so long after SIGTERM, running commands are stopped and count no failure (never)',
+      ],
       count: ['N', 'end after this many messages'],
       nodes: NODES,
       shard: SHARD,
@@ -239,6 +243,10 @@ export const COMMANDS = /** @type {const} */ ({
       waits: ['SECONDS,…', 'after each failure of a message (5,300,1800,7200,18000,36000,43200)'],
       tries: ['N', 'after this many failures, a message is dead (10)'],
       timeout: ['SECONDS', 'after how long others get its messages if this command dies (30)'],
+      grace: [
+        'SECONDS',
+        'so long after SIGTERM, open requests are aborted and count no failure (never)',
+      ],
       nodes: NODES,
       shard: SHARD,
     },

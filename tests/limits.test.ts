@@ -91,7 +91,10 @@ const FIXED: Readonly<Record<string, string>> = {
   'waiting messages that `GET /queue/groups` checks for an erasure by id': 'BACKLOG_READ_MAX',
   'visibility timeout': 'VISIBILITY_SECONDS_MAX',
   'the wait of `RetryLater`': 'VISIBILITY_SECONDS_MAX',
-  '`maxSeconds` of a worker': 'HANDLER_SECONDS_MAX',
+  '`maxSeconds` or `graceSeconds` of a worker': 'HANDLER_SECONDS_MAX',
+  'time for a handler to end after `graceSeconds`': 'WIND_DOWN_MS_MAX',
+  'time that a message waits for a slot in a worker over several topics or shards':
+    'SLOT_WAIT_MS_MAX',
   'consumer groups': 'GROUPS_MAX',
   '`delay_sec` of an event': 'DELAY_SECONDS_MAX',
   '`count` of a rate': 'RATE_COUNT_MAX',
@@ -186,7 +189,7 @@ function fixedLimits(): Map<string, number> {
   const files = globSync(
     [
       '{node,client/contract,cluster/commands/input,cluster/commands/publish,cluster/commands/queue,cluster/shipper}/**/*.{ts,mjs}',
-      'client/sdk/work/work-options.ts',
+      'client/sdk/work/{work-options,worker,runner}.ts',
       'raft/*.ts',
       'raft/transport/limits.ts',
     ],

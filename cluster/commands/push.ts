@@ -17,7 +17,7 @@ import { deliveryText } from '../../client/sdk/work/work-options.ts'
 import { Sekali } from '../../client/sekali.ts'
 import { CommandError, runCommand, UsageError, type ValuesOf, wholeNumber } from './common/args.ts'
 import { sayIfHeldBack } from './common/group-note.ts'
-import { Complaints, tokenOf } from './common/nodes.ts'
+import { tokenOf } from './common/nodes.ts'
 import { scopeOf } from './common/shards.ts'
 import { listenForStop } from './common/signals.ts'
 import { say } from './common/terminal.ts'
@@ -37,19 +37,15 @@ async function main(values: ValuesOf<'push'>): Promise<number> {
   const { address, shards } = await scopeOf(values, { topic, waitMs: Number.POSITIVE_INFINITY })
   if (values.shard !== undefined && shards[0]!.name !== null) say(`only ${shards[0]!.name}`)
   const stop = listenForStop(() => process.exit(1))
-  const complaints = new Complaints(
-    shards.flatMap(({ urls }) => urls),
-    say,
-  )
-  const sekali = new Sekali({ ...address, token: tokenOf(), onRetry: complaints.retrying })
+  const sekali = new Sekali({ ...address, token: tokenOf() })
   let delivered = 0
   let failed = 0
   // The path and the query may hold a token.
   say(`pushing ${topic} to ${new URL(options.url).origin}`)
   const pusher = sekali.push(topic, {
     ...options,
+    onWarning: say,
     onDelivered: () => {
-      complaints.answered()
       delivered += 1
     },
     onProbing: (isProbing) =>
@@ -66,7 +62,8 @@ async function main(values: ValuesOf<'push'>): Promise<number> {
   })
   void sayIfHeldBack(sekali.queue.group(topic, values.group), pusher.ended)
   void stop.asked.then(() => {
-    say(`stopping: requests in flight get up to ${PUSH_RESPONSE_MS_MAX / 1_000} s`)
+    const seconds = Math.min(options.graceSeconds ?? Infinity, PUSH_RESPONSE_MS_MAX / 1_000)
+    say(`stopping: requests in flight get up to ${seconds} s`)
     return pusher.stop()
   })
   try {
@@ -111,7 +108,7 @@ async function endpointOf(
 }
 
 function groupOf(values: ValuesOf<'push'>): Partial<PushOptions> {
-  const { group, concurrency, tries, timeout } = values
+  const { group, concurrency, tries, timeout, grace } = values
   const order = WORK_ORDERS.find((known) => known === values.order)
   if (order !== values.order)
     throw new UsageError(`--order must be one of ${WORK_ORDERS.join(', ')}`)
@@ -130,6 +127,7 @@ function groupOf(values: ValuesOf<'push'>): Partial<PushOptions> {
     ...(tries !== undefined && {
       maxDeliveries: wholeNumber('--tries', tries, { min: 1, max: DELIVERIES_MAX }),
     }),
+    ...(grace !== undefined && { graceSeconds: wholeNumber('--grace', grace, SECONDS) }),
     ...(timeout !== undefined && { timeoutSeconds: wholeNumber('--timeout', timeout, SECONDS) }),
   }
 }

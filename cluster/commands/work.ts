@@ -10,9 +10,9 @@ import { Sekali } from '../../client/sekali.ts'
 import { CommandError, runCommand, UsageError, type ValuesOf, wholeNumber } from './common/args.ts'
 import { timeOf } from './common/filters.ts'
 import { sayIfHeldBack } from './common/group-note.ts'
-import { Complaints, tokenOf } from './common/nodes.ts'
+import { tokenOf } from './common/nodes.ts'
 import { PAYLOADS_AS_TEXT, payloads } from './common/payload-text.ts'
-import { runMessage } from './common/run-message.ts'
+import { isStop, runMessage } from './common/run-message.ts'
 import { scopeOf } from './common/shards.ts'
 import { listenForStop } from './common/signals.ts'
 import { say } from './common/terminal.ts'
@@ -31,21 +31,20 @@ async function main(values: ValuesOf<'work'>): Promise<number> {
   const concurrency = numberOf(values, 'concurrency') ?? 1
   const timeoutSeconds = numberOf(values, 'timeout') ?? 30
   const maxSeconds = numberOf(values, 'max-seconds', HANDLER_SECONDS_MAX)
+  const graceSeconds = numberOf(values, 'grace', HANDLER_SECONDS_MAX)
   const since = timeOf('--since', values.since, Date.now())
+  if (graceSeconds !== undefined && values.count !== undefined)
+    throw new UsageError(
+      '--count waits for its last command; limit that with --max-seconds, not --grace',
+    )
 
   const { address, shards } = await scopeOf(values, { topic, waitMs: Number.POSITIVE_INFINITY })
   if (values.shard !== undefined && shards[0]!.name !== null) say(`only ${shards[0]!.name}`)
   const stop = listenForStop(() => process.exit(1))
-  const complaints = new Complaints(
-    shards.flatMap(({ urls }) => urls),
-    say,
-  )
-  const sekali = new Sekali({
-    ...{ ...address, token: tokenOf(), onRetry: complaints.retrying },
-    ...PAYLOADS_AS_TEXT,
-  })
+  const sekali = new Sekali({ ...address, token: tokenOf(), ...PAYLOADS_AS_TEXT })
   let done = 0
   let begun = 0
+  let released = 0
   const options = {
     ...(group !== undefined && { group }),
     ...(values.order !== undefined && { order }),
@@ -53,16 +52,21 @@ async function main(values: ValuesOf<'work'>): Promise<number> {
     concurrency: Math.min(concurrency, count),
     timeoutSeconds,
     ...(maxSeconds !== undefined && { maxSeconds }),
+    ...(graceSeconds !== undefined && { graceSeconds }),
+    onWarning: say,
     onError: (error: unknown, message?: Message) => {
       const { message: why } = error as Error
       if (message !== undefined) say(`${deliveryText(message, group)}: ${why}`)
     },
   }
   const worker = sekali.work(topic, options, async (message, { signal }) => {
-    complaints.answered()
     begun += 1
     if (begun >= count) void worker.stop()
-    await runMessage(exec, `${payloads.stringifyEvent(message as unknown as Event)}\n`, signal)
+    const input = `${payloads.stringifyEvent(message as unknown as Event)}\n`
+    await runMessage(exec, input, signal).catch((error) => {
+      if (isStop(error)) released += 1
+      throw error
+    })
     done += 1
   })
   void sayIfHeldBack(sekali.queue.group(topic, group), worker.ended)
@@ -76,12 +80,12 @@ async function main(values: ValuesOf<'work'>): Promise<number> {
     stop.release()
     say(`${done} of ${begun} messages are done`)
   }
-  return done === begun ? 0 : 1
+  return done + released === begun ? 0 : 1
 }
 
 function numberOf(
   values: ValuesOf<'work'>,
-  name: 'count' | 'concurrency' | 'timeout' | 'max-seconds',
+  name: 'count' | 'concurrency' | 'timeout' | 'max-seconds' | 'grace',
   max = 43_200,
 ): number | undefined {
   const value = values[name]

@@ -20,6 +20,14 @@ export type NewEvent = Omit<Event, 'event_id' | 'run_at'> & {
   run_at?: Date | string | undefined
 }
 
+/** What the calls accept for a NewEvent. Its payload may be typed by an interface. */
+export interface EventInput extends Omit<NewEvent, 'payload' | 'timestamp' | 'run_at'> {
+  readonly payload?: object | undefined
+  readonly timestamp?: Date | string | undefined
+  /** Null, as from a column of a database, means now. */
+  readonly run_at?: Date | string | null | undefined
+}
+
 export interface EncodedEvent {
   readonly topic: string
   readonly eventId: string
@@ -30,7 +38,7 @@ export interface EncodedEvent {
 
 /** `index`: its place in the list. Throws SekaliError, or TypeError if it cannot be JSON. */
 export function encodeEvent(
-  event: NewEvent,
+  event: EventInput,
   index: number,
   makeId: () => string,
   payloads = new PayloadJson(),
@@ -40,6 +48,7 @@ export function encodeEvent(
   const { topic } = event
   const eventId = 'event_id' in event ? (event as Event).event_id : makeId()
   const whole = { ...event, topic, event_id: eventId } // so that both are checked if missing
+  if (whole.run_at === null) whole.run_at = undefined
   for (const field of Object.keys(whole)) {
     const fault = faultOf(field, whole[field as keyof typeof whole])
     if (fault !== null)
@@ -52,7 +61,7 @@ export function encodeEvent(
   }
   // A delay comes first, where withFixedTime() finds it. JSON writes a Date as RFC 3339.
   const ordered = delay_sec === undefined ? whole : { delay_sec, ...whole }
-  const json = payloads.stringifyEvent(ordered as Event)
+  const json = payloads.stringifyEvent(ordered as Event, index)
   const bytes = byteLength(json)
   if (bytes > REQUEST_LIMITS.eventBytesMax) {
     const limit = { name: 'eventBytesMax', value: REQUEST_LIMITS.eventBytesMax }
@@ -97,7 +106,7 @@ function faultOf(field: string, value: unknown): string | null {
     const fits = typeof value === 'number' && value >= 0 && value <= DELAY_SECONDS_MAX
     return fits ? null : `must be a number of seconds from 0 to ${DELAY_SECONDS_MAX}`
   }
-  if (field === 'run_at' && typeof value !== 'string') {
+  if ((field === 'run_at' || field === 'timestamp') && typeof value !== 'string') {
     const isValid = value instanceof Date && asInstant(value.toJSON() ?? '') !== null
     return isValid ? null : 'is neither a valid Date nor a string'
   }

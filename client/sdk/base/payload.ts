@@ -5,6 +5,7 @@
 
 import type { Event } from '../../contract/api/event.ts'
 import { isObject } from '../../contract/is-object.ts'
+import { refuseDroppedData } from './dropped-data.ts'
 
 export type Payload = NonNullable<Event['payload']>
 
@@ -24,6 +25,15 @@ interface Carrier {
   readonly payload?: Payload | undefined
 }
 
+/** Stands in for a payload on which `parsePayload` has failed. */
+export class UnparsedPayload {
+  readonly error: unknown
+
+  constructor(error: unknown) {
+    this.error = error
+  }
+}
+
 export class PayloadJson {
   readonly #parse: PayloadOptions['parsePayload']
   readonly #stringify: PayloadOptions['stringifyPayload']
@@ -33,8 +43,26 @@ export class PayloadJson {
     this.#stringify = stringifyPayload
   }
 
-  stringifyEvent(event: Event): string {
-    if (this.#stringify === undefined || event.payload === undefined) return JSON.stringify(event)
+  /** For a worker, where a parser that throws must fail one message, and not the whole response. */
+  deferringErrors(): PayloadJson {
+    if (this.#parse === undefined) return this
+    const parsePayload = (json: string): unknown => {
+      try {
+        return this.#parseOne(json)
+      } catch (error) {
+        return new UnparsedPayload(error)
+      }
+    }
+    return new PayloadJson({ parsePayload })
+  }
+
+  /** `index`: the place of the event in its list, for an error. */
+  stringifyEvent(event: Event, index = 0): string {
+    if (this.#stringify === undefined || event.payload === undefined) {
+      const json = JSON.stringify(event)
+      if (json.includes('{}')) refuseDroppedData(event.payload, index)
+      return json
+    }
     // A line of the outbox has no line breaks. In JSON, they are only spaces.
     const text = this.#stringify(event.payload)?.replaceAll('\r', ' ').replaceAll('\n', ' ')
     if (text === undefined) throw new TypeError('stringifyPayload has returned no text')
@@ -61,10 +89,14 @@ export class PayloadJson {
     const texts = payloadTexts(text)
     return items.map((item) => {
       if (item.payload === undefined) return item
-      const payload = this.#parse!(texts.next().value!)
-      if (isObject(payload)) return { ...item, payload }
-      throw new TypeError('parsePayload must return an object')
+      return { ...item, payload: this.#parseOne(texts.next().value!) }
     })
+  }
+
+  #parseOne(json: string): Payload {
+    const payload = this.#parse!(json)
+    if (isObject(payload)) return payload
+    throw new TypeError('parsePayload must return an object')
   }
 }
 

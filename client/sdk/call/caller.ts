@@ -10,6 +10,7 @@ import { problemFactsSchema } from '../../contract/api/problem.ts'
 import { spansShards } from '../../contract/api/shards.ts'
 import { SekaliError } from '../../errors.ts'
 import { isUnknownParameter } from '../base/filters.ts'
+import { guarded } from '../base/guarded.ts'
 import {
   failureText,
   type HttpAnswer,
@@ -164,7 +165,11 @@ export class Caller {
       if (pauseMs >= span.leftMs()) break
       if (tries.last !== null) {
         const { url, reason, open } = tries.last
-        this.#options.onRetry?.({ url, reason, open, pauseMs })
+        const tell = (): unknown => this.#options.onRetry?.({ url, reason, open, pauseMs })
+        span.onFailure?.(`${url}: ${reason}`)
+        // An error of onRetry ends a call of the program, but not one of a worker.
+        if (span.onFailure === undefined) tell()
+        else guarded('onRetry', tell)
       }
       if (pauseMs > 0) await span.sleep(pauseMs)
       if (span.leftMs() <= 0) break
@@ -306,8 +311,12 @@ export function outcomeUnknown(cause: unknown): SekaliError {
   )
 }
 
-/** The fields of every problem. A newer node may send more fields and unknown codes. */
-const anyProblemSchema = problemFactsSchema.extend({ code: z.string(), detail: z.string() })
+/** The fields of every problem. A newer node may send more fields and unknown codes. A gateway lacks `retryable`. */
+const anyProblemSchema = problemFactsSchema.extend({
+  code: z.string(),
+  detail: z.string(),
+  retryable: z.boolean(),
+})
 
 /** Returns null if the answer does not come from a node. */
 function errorOf(status: number, body: unknown): SekaliError | null {
@@ -318,7 +327,7 @@ function errorOf(status: number, body: unknown): SekaliError | null {
       ? new SekaliError('body_too_large', 'a proxy refused the size of the body')
       : null
   }
-  const { code, detail, ...facts } = problem.data
+  const { code, detail, retryable: _, ...facts } = problem.data
   return new SekaliError(knownCode(code, status), detail, facts)
 }
 

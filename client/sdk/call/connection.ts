@@ -189,6 +189,11 @@ export class Connection {
     return this.#closing.signal.aborted
   }
 
+  /** True if the program has ended all calls with the client's signal. */
+  get isAborted(): boolean {
+    return this.#options.signal?.aborted === true
+  }
+
   throwIfClosed(): void {
     if (this.isClosed) throw new Error('this client is closed')
   }

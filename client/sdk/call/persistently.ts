@@ -5,7 +5,7 @@ import type { Span } from './span.ts'
 
 const AGAIN_MS = 1_000
 
-/** Tries once, and again after each retryable error until the span ends. */
+/** Tries once, and again after each retryable error or fault of a node, until the span ends. */
 export async function persistently<Result>(
   span: Span,
   work: () => Promise<Result>,
@@ -14,7 +14,9 @@ export async function persistently<Result>(
     try {
       return await work()
     } catch (error) {
-      if (!(error instanceof SekaliError && error.retryable)) throw error
+      if (!(error instanceof SekaliError && (error.retryable || error.code === 'internal')))
+        throw error
+      span.onFailure?.(`${error.code}: ${error.message}`)
       await span.sleep(AGAIN_MS)
     }
   }

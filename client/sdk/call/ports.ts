@@ -18,6 +18,8 @@ export interface Ports extends Clock, EventIdPorts {
   readonly transport: Transport
   /** @internal Shared by all clients that die together. By default, each worker has its own. */
   readonly quarantine?: Quarantine
+  /** @internal Resolves in the next turn of the event loop. By default, the platform does that. */
+  readonly nextTurn?: () => Promise<void>
   /** Like `after`, but never keeps the program alive. Where no timer can do that, it does nothing. */
   whenIdle?(ms: number, callback: () => void): () => void
   /** Random numbers from 0 up to 1. */

@@ -6,6 +6,8 @@
 import type { Clock } from './ports.ts'
 
 export class Span {
+  /** Set for the calls of a worker, which has no deadline to learn of an outage by. */
+  onFailure: ((cause: string) => void) | undefined
   readonly #clock: Clock
   readonly #endMs: number
   readonly #signals: readonly AbortSignal[]
@@ -114,7 +116,7 @@ const callbacksOf = new WeakMap<AbortSignal, Callbacks>()
  * slow, and Node.js 20 warns about more than ten. The function that it returns removes the
  * callback.
  */
-function onAbort(signal: AbortSignal, callback: () => void): () => void {
+export function onAbort(signal: AbortSignal, callback: () => void): () => void {
   const callbacks = callbacksOf.get(signal) ?? new Callbacks()
   callbacksOf.set(signal, callbacks)
   if (callbacks.size === 0) signal.addEventListener('abort', callbacks)

@@ -50,7 +50,7 @@ export class Leases<Thing extends Held> {
   readonly #tokensMax: number
   readonly #renewTokens: Renew
   readonly #leases = new Map<Thing, Lease>()
-  #isRenewing = false
+  #renewal: Promise<void> | null = null
   #cancelLook: (() => void) | null = null
   /** How late the next check is. It is late if the program stands still, or if it is frozen. */
   #lateMs: () => number = () => 0
@@ -81,6 +81,12 @@ export class Leases<Thing extends Held> {
     return wasHeld
   }
 
+  /** Renews what is due now, without waiting for the timer. */
+  async whenRenewed(): Promise<void> {
+    this.#look()
+    await this.#renewal
+  }
+
   /** Ends all renewals. */
   close(): void {
     this.#cancelLook?.()
@@ -94,10 +100,9 @@ export class Leases<Thing extends Held> {
     const leases = [...this.#leases.values()]
     if (leases.length === 0) return
     const isDue = leases.some(({ ttlMs, passedMs }) => passedMs() >= ttlMs * RENEWED_AFTER)
-    if (isDue && !this.#isRenewing) {
-      this.#isRenewing = true
-      void this.#renew(this.things, Math.max(...leases.map(leftMs))).then(() => {
-        this.#isRenewing = false
+    if (isDue && this.#renewal === null) {
+      this.#renewal = this.#renew(this.things, Math.max(...leases.map(leftMs))).then(() => {
+        this.#renewal = null
       })
     }
     const pauses = leases.map((lease) => Math.min(lease.ttlMs / LOOKS, leftMs(lease)))

@@ -6,6 +6,7 @@
 
 /// <reference path="./undici-pool.d.ts" />
 
+import './bundled-require.ts'
 import type { Dispatcher, Pool } from 'undici'
 import PoolOfClients from 'undici/lib/dispatcher/pool.js'
 import { STREAM_MEDIA_TYPE } from '../../contract/api/subscribe.ts'
@@ -18,6 +19,8 @@ import {
   type Transport,
   type TransportOptions,
 } from './transport.ts'
+
+export { jobScope, nextTurn, noteFailure, runningJob } from './node-jobs.ts'
 
 const CONNECTIONS_PER_NODE = 16
 /** Half the time of a first try. So a new client does not wait long for a machine that is down. */

@@ -43,3 +43,24 @@ const encoder = new TextEncoder()
 
 /** In UTF-8. */
 export const byteLength = (text: string): number => encoder.encode(text).length
+
+let running: unknown
+
+/** Browsers have no async context, so a handler knows its job only until its first `await`. */
+export const runningJob = (): unknown => running
+
+export function jobScope(): <Result>(job: unknown, call: () => Result) => Result {
+  return (job, call) => {
+    running = job
+    try {
+      return call()
+    } finally {
+      running = undefined
+    }
+  }
+}
+
+export const nextTurn = (): Promise<void> => new Promise((resolve) => setTimeout(resolve))
+
+/** There is no exit code. */
+export function noteFailure(): void {}

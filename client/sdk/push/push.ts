@@ -13,19 +13,15 @@ import {
   PUSH_TRIES_DEFAULT,
 } from '../../contract/api/push.ts'
 import { type Message, VISIBILITY_SECONDS_MAX } from '../../contract/api/queue.ts'
+import { guarded } from '../base/guarded.ts'
 import { checked } from '../base/options.ts'
 import { PayloadJson } from '../base/payload.ts'
 import type { Ports } from '../call/ports.ts'
 import { parseRetryAfter } from '../call/retry.ts'
 import { Span } from '../call/span.ts'
 import { Nack } from '../work/failures.ts'
-import type { WorkerCalls } from '../work/work.ts'
-import {
-  type KeyedHandler,
-  type KeyedMessage,
-  type WorkOptions,
-  warning,
-} from '../work/work-options.ts'
+import type { KeyedHandler, KeyedMessage } from '../work/work-options.ts'
+import type { Work, Worker } from '../work/worker.ts'
 import { Breaker, type Outcome } from './breaker.ts'
 import { Endpoint, networkFailure, type Reply } from './endpoint.ts'
 import { PUSH_OPTIONS, type PushedMessage, type PushOptions } from './push-options.ts'
@@ -44,12 +40,6 @@ export class PushError extends Error {
 
 type Context = Parameters<KeyedHandler>[1]
 
-type StartWorker = (
-  options: WorkOptions,
-  handler: KeyedHandler,
-  payloads: PayloadJson,
-) => WorkerCalls
-
 /** Whatever parser the client has, the endpoint gets the text that was published. */
 const AS_TEXT = new PayloadJson({ parsePayload: (json) => ({ json }) })
 /** With these, Retry-After is about the endpoint, and not only about one message. */
@@ -64,52 +54,40 @@ const RATE_PAUSE_SECONDS_MIN = 1
 const JITTER = 0.2
 const GONE = 410
 
-export class Pusher implements WorkerCalls {
-  /** Resolves after stop(). Rejects after a 410, or if the cluster does not allow the work. */
-  readonly ended: Promise<void>
+/** @internal */
+export class Pusher {
+  /** It also ends after a 410. */
+  readonly worker: Worker
   readonly #ports: Ports
   readonly #options: PushOptions
-  readonly #tell: NonNullable<PushOptions['onError']>
   readonly #retrySeconds: readonly number[]
   readonly #endpoint: Endpoint
   readonly #breaker: Breaker
-  readonly #worker: WorkerCalls
-  readonly #stopping = new AbortController()
-  #failure: Error | null = null
 
-  constructor(ports: Ports, topic: string, given: PushOptions, start: StartWorker) {
+  constructor(ports: Ports, topic: string, given: PushOptions, start: (work: Work) => Worker) {
     const options = checked('push()', given, PUSH_OPTIONS)
-    const { url, secret, raw, headers, fetch, onDelivered, onProbing, ...ofWorker } = options
+    const { url, secret, raw, headers, fetch, onDelivered, onProbing, onError, ...ofWorker } =
+      options
     this.#ports = ports
     this.#options = options
-    this.#tell = options.onError ?? warning(topic, options.group)
     this.#retrySeconds = options.retrySeconds ?? PUSH_RETRY_SECONDS_DEFAULT
     this.#endpoint = new Endpoint(options)
-    this.#breaker = new Breaker(ports, onProbing ?? (() => {}))
-    const onError = (error: unknown, message?: Message): void => {
-      if (message === undefined) this.#stopping.abort()
-      this.#tell(error, message && withoutPayload(message))
-    }
-    this.#worker = start(
-      { maxDeliveries: PUSH_TRIES_DEFAULT, ...ofWorker, retrySeconds: this.#retrySeconds, onError },
-      (message, context) => this.#deliver(message, context),
-      AS_TEXT,
+    this.#breaker = new Breaker(ports, (isProbing) =>
+      guarded('onProbing', () => onProbing?.(isProbing)),
     )
-    this.ended = this.#worker.ended.then(() => {
-      if (this.#failure !== null) throw this.#failure
+    this.worker = start({
+      topic,
+      options: {
+        maxDeliveries: PUSH_TRIES_DEFAULT,
+        ...ofWorker,
+        retrySeconds: this.#retrySeconds,
+        ...(onError && {
+          onError: (error, message) => onError(error, message && withoutPayload(message)),
+        }),
+      },
+      handler: (message, context) => this.#deliver(message, context),
+      payloads: AS_TEXT,
     })
-    this.ended.catch(() => {}) // onError reports it, too
-  }
-
-  /** Finishes the requests in flight, and releases the messages that wait. */
-  async stop(): Promise<void> {
-    const stopped = this.#worker.stop()
-    this.#stopping.abort()
-    await stopped
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.stop()
   }
 
   async #deliver(message: KeyedMessage, context: Context): Promise<void> {
@@ -120,12 +98,12 @@ export class Pusher implements WorkerCalls {
       reply.status === TOO_MANY_REQUESTS && this.#askedSeconds(reply) <= PUSH_PAUSE_SECONDS_MAX
     if (isRateLimit) reply = await this.#send(id, message, context)
     if (!isSuccess(reply)) throw this.#retry(errorOf(reply), message, this.#askedSeconds(reply))
-    this.#options.onDelivered?.(withoutPayload(message))
+    guarded('onDelivered', () => this.#options.onDelivered?.(withoutPayload(message)))
   }
 
   /** One request, when the breaker admits it. */
   async #send(id: string, message: Message, { signal: lost, isStale }: Context): Promise<Reply> {
-    const span = new Span(this.#ports, PUSH_HOLD_MS_MAX, [lost, this.#stopping.signal])
+    const span = new Span(this.#ports, PUSH_HOLD_MS_MAX, [lost, this.worker.stopping])
     const leave = await this.#breaker.enter(span).catch(() => {
       lost.throwIfAborted()
       throw new Nack({ mode: 'release' })
@@ -194,11 +172,7 @@ export class Pusher implements WorkerCalls {
 
   /** Ends the worker for a reason that is not the fault of the message. */
   #end(error: Error): Nack {
-    if (this.#failure === null) {
-      this.#failure = error
-      void this.stop()
-      this.#tell(error)
-    }
+    this.worker.fail(error)
     return new Nack({ mode: 'release' })
   }
 }

@@ -8,7 +8,6 @@ import { Queue } from '../queue/queue.ts'
 import { followEvents } from '../read/follow.ts'
 import { eventsPages, getEvent, seenIds, topicSummaries } from '../read/reads.ts'
 import { Retention } from '../retention/retention.ts'
-import { Worker } from '../work/work.ts'
 import type { Target } from './target.ts'
 
 export function oneCluster(connection: Connection, makeId: () => string): Target {
@@ -27,8 +26,7 @@ export function oneCluster(connection: Connection, makeId: () => string): Target
     sender: (options) => new Sender(connection, options),
     lock: (resource, options) => locks.acquire(resource, options),
     cache: ({ near }) => (near ? nearCache : cache),
-    work: (topic, options, handler, payloads) =>
-      new Worker(connection, makeId, topic, options, handler, null, payloads),
+    homesOf: async (topic) => [{ topic, connection, shards: null }],
     seen: (ids, options) => seenIds(connection, ids, options),
     get: (id, options) => getEvent(connection, id, options),
     eventsPages: (query) => eventsPages(connection, query),

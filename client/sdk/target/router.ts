@@ -13,16 +13,24 @@ import type { ShardList } from '../shards/shard-list.ts'
 import { ShardedCache } from '../shards/sharded-cache.ts'
 import { shardedRetention } from '../shards/sharded-retention.ts'
 import { ShardedSender } from '../shards/sharded-sender.ts'
-import { ShardedWorker, type Work } from '../shards/sharded-worker.ts'
+import type { OtherShards } from '../work/results.ts'
 import type { Target } from './target.ts'
 
 /** `connection` sends nothing. It ends workers and streams when the client is closed. */
 export function router(
   shards: ShardList,
   connection: Connection,
-  results: Pick<Work, 'publish' | 'makeId'>,
+  publish: OtherShards['publish'],
 ): Target {
   const span = (signal?: AbortSignal) => connection.spanUntilClosed(signal)
+  const othersOf = (own: number): OtherShards => ({
+    own,
+    publish,
+    async connectionOf(topic) {
+      const shard = (await shards.map()).of(topic) ?? own
+      return shard === own ? null : shards.all[shard]!.connection
+    },
+  })
   return {
     retention: shardedRetention(shards),
     queue: new Queue(connection, (topic, _, call) => shards.atAll(topic, call)),
@@ -32,8 +40,10 @@ export function router(
     sender: (options, ifHeld) => new ShardedSender(shards, options, ifHeld),
     lock: (resource, options) => shards.at(resource, (client) => client.lock(resource, options)),
     cache: (options) => new ShardedCache(shards, options),
-    work: (topic, options, handler, payloads) =>
-      new ShardedWorker(shards, { topic, options, handler, payloads, span, ...results }),
+    homesOf: (topic) =>
+      shards.atAll(topic, async (found) =>
+        found.map(({ connection, shard }) => ({ topic, connection, shards: othersOf(shard) })),
+      ),
     seen: (ids, options) => seenInShards(shards, ids, options),
     get: ({ topic, event_id }, options) =>
       shards.at(topic, (client) => client.get(topic, event_id, options)),

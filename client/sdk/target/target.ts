@@ -2,7 +2,6 @@
 
 import type { StoredEvent } from '../../contract/api/event.ts'
 import type { EventsPage } from '../../contract/api/read.ts'
-import type { PayloadJson } from '../base/payload.ts'
 import type { CacheCalls, CacheOptions } from '../cache/cache.ts'
 import type { CallOptions, Connection, Schema } from '../call/connection.ts'
 import type {
@@ -17,8 +16,7 @@ import type { Sender, SenderOptions } from '../publish/sender.ts'
 import type { Queue } from '../queue/queue.ts'
 import type { FollowQuery } from '../read/follow.ts'
 import type { RetentionCalls } from '../retention/retention.ts'
-import type { WorkerCalls } from '../work/work.ts'
-import type { KeyedHandler, WorkOptions } from '../work/work-options.ts'
+import type { Home } from '../work/parts.ts'
 
 export type SenderCalls = Pick<Sender, 'send' | 'keepOrder'>
 
@@ -34,12 +32,8 @@ export interface Target {
   sender(options: SenderOptions, ifHeld?: Lock): SenderCalls
   lock(resource: string, options: LockOptions): Promise<Lock>
   cache(options: CacheOptions): CacheCalls
-  work(
-    topic: string,
-    options: WorkOptions,
-    handler: KeyedHandler,
-    payloads?: PayloadJson,
-  ): WorkerCalls
+  /** Where a worker finds the messages of this topic or pattern. */
+  homesOf(topic: string): Promise<readonly Home[]>
   seen(ids: readonly EventId[], options: ReadOptions): Promise<SeenId[]>
   get(id: EventId, options: ReadOptions): Promise<StoredEvent | null>
   eventsPages(query: EventsQuery): AsyncGenerator<EventsPage, void, undefined>

@@ -6,6 +6,9 @@ import { ResultError } from './results.ts'
 
 export type HowBack = Pick<NackRequest, 'mode' | 'delay_sec' | 'reason'>
 
+/** Marks GiveUp and RetryLater, because `instanceof` fails for those of another copy of this package. */
+const MODE = Symbol.for('sekali.nackMode')
+
 /** Throw it from a handler to get the message again later. It counts as no failure. */
 export class RetryLater extends Error {
   override readonly name = 'RetryLater'
@@ -14,6 +17,7 @@ export class RetryLater extends Error {
 
   constructor(seconds: number, reason = 'put off by its handler') {
     super(reason)
+    Object.defineProperty(this, MODE, { value: 'later' })
     if (typeof seconds !== 'number' || Number.isNaN(seconds))
       throw new TypeError(
         `RetryLater needs a number of seconds, not the ${typeof seconds} ${seconds}`,
@@ -28,6 +32,7 @@ export class GiveUp extends Error {
 
   constructor(reason: string, options?: ErrorOptions) {
     super(reason || 'its handler gave up', options)
+    Object.defineProperty(this, MODE, { value: 'dead' })
   }
 }
 
@@ -41,11 +46,28 @@ export class Nack extends Error {
   }
 }
 
-export function howBack(error: unknown): HowBack {
-  if (error instanceof Nack) return { reason: cutReason(error.message), ...error.how }
-  if (error instanceof RetryLater)
-    return { mode: 'later', delay_sec: error.seconds, reason: cutReason(error.message) }
-  if (error instanceof ResultError || error instanceof GiveUp)
-    return { mode: 'dead', reason: cutReason(error.message) }
-  return { mode: 'retry', reason: reasonOf(error) }
+/** `cause` is what the program is told. Never throws, whatever the getters of `thrown` do. */
+export function howBack(thrown: unknown): { readonly how: HowBack; readonly cause: unknown } {
+  try {
+    if (thrown instanceof Nack)
+      return { how: { reason: cutReason(thrown.message), ...thrown.how }, cause: thrown.cause }
+    const how = requestedBy(thrown)
+    if (how !== null) return { how, cause: thrown }
+  } catch {
+    // It is an ordinary failure.
+  }
+  return { how: { mode: 'retry', reason: reasonOf(thrown) }, cause: thrown }
+}
+
+/** In an AggregateError, an ordinary error outranks GiveUp, which outranks the longest RetryLater. */
+function requestedBy(thrown: unknown): HowBack | null {
+  const { [MODE]: mode, name, message, seconds, errors } = Object(thrown)
+  if (mode === 'later') return { mode, delay_sec: seconds, reason: cutReason(message) }
+  if (mode === 'dead' || thrown instanceof ResultError)
+    return { mode: 'dead', reason: cutReason(message) }
+  if (name !== 'AggregateError') return null
+  const all = (errors as unknown[]).map(requestedBy)
+  if (!all.every((how) => how !== null)) return null
+  const delayOf = ({ delay_sec = Number.MAX_VALUE }: HowBack): number => delay_sec
+  return all.sort((one, other) => delayOf(other) - delayOf(one))[0] ?? null
 }

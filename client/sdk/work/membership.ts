@@ -1,61 +1,184 @@
-// The requests of a worker that depend on the state of its group, or on the release of the node.
+// The requests of a consumer to its group, in the form that the release of the node understands.
 //
 // A worker creates its group only when it starts. A group that it created again later would have the
 // default settings, and deliver all history once more.
 
 import {
+  type AckAnswer,
+  type AckRequest,
+  ackAnswerSchema,
   type ConsumeAnswer,
   type ConsumeRequest,
   consumeAnswerSchema,
+  extendAnswerSchema,
   type Group,
-  type NackRequest,
   nackAnswerSchema,
 } from '../../contract/api/queue.ts'
 import { SekaliError } from '../../errors.ts'
-import type { Connection, RequestOptions } from '../call/connection.ts'
-import type { Span } from '../call/span.ts'
+import type { Connection } from '../call/connection.ts'
+import { persistently } from '../call/persistently.ts'
+import { Span } from '../call/span.ts'
+import type { HowBack } from './failures.ts'
+import type { Home, WorkerParts } from './parts.ts'
 import { type GroupNames, readGroup, setUpGroup } from './set-up.ts'
-import type { WorkOptions } from './work-options.ts'
+import type { Job } from './work-options.ts'
 
 /** After this time, the nodes may have been upgraded. */
 const OLD_NODE_MS = 60_000
 /** For so long, a delivery or a read of the group counts as current. */
 const FRESH_MS = 1_000
 const LOOK_MS_MAX = 3_000
+/** A stop waits so long to learn whether its last poll has taken messages. */
+const LAST_POLL_MS = 1_000
+
+type Wanted = Omit<ConsumeRequest, keyof GroupNames> & { readonly wait_sec: number }
 
 export class Membership {
   readonly #connection: Connection
+  readonly #parts: WorkerParts
   readonly #names: GroupNames
   #hasJoined = false
   #oldUntilMs = Number.NEGATIVE_INFINITY
   #seen: { readonly atMs: number; readonly group: Promise<Group | 'removed' | 'unknown'> } | null =
     null
 
-  constructor(connection: Connection, names: GroupNames) {
+  constructor({ connection, topic }: Home, parts: WorkerParts) {
     this.#connection = connection
-    this.#names = names
+    this.#parts = parts
+    this.#names = { topic, group: parts.options.group }
   }
 
-  /** Without settings, the first consume creates the group. */
-  async join(options: WorkOptions, span: Span): Promise<void> {
+  /** Without settings, the first poll creates the group. */
+  join(): Promise<void> {
+    const { options, stopping } = this.#parts
     const { start, order, perKey, maxDeliveries, retrySeconds } = options
-    if ((start ?? order ?? perKey ?? maxDeliveries ?? retrySeconds) === undefined) return
-    await setUpGroup(this.#connection, this.#names, options, span)
-    this.#hasJoined = true
+    return this.#until(stopping, async (span) => {
+      await this.#connection.caller.checkShard(this.#names.topic, span)
+      if ((start ?? order ?? perKey ?? maxDeliveries ?? retrySeconds) === undefined) return
+      await setUpGroup(this.#connection, this.#names, options, span)
+      this.#hasJoined = true
+    })
   }
 
-  async consume(
-    wanted: Omit<ConsumeRequest, keyof GroupNames>,
-    options: RequestOptions & { readonly span: Span },
-  ): Promise<ConsumeAnswer> {
+  async poll(wanted: Wanted): Promise<ConsumeAnswer> {
+    const { stopping } = this.#parts
+    try {
+      return await this.#until(stopping, (span) => this.#consume(wanted, span))
+    } catch (error) {
+      if (!stopping.aborted) throw error
+      // The stop may have cut off a response with messages, whose timeout would count as a failure.
+      // The same attempt gets them again, so that they can be released.
+      const span = this.#connection.span({ deadlineMs: LAST_POLL_MS })
+      return this.#consume({ ...wanted, max: 1, wait_sec: 0 }, span)
+    }
+  }
+
+  /** `events`: the results, each as JSON. */
+  async ack(
+    ack: Omit<AckRequest, keyof GroupNames>,
+    events: readonly string[],
+    lost: AbortSignal,
+  ): Promise<AckAnswer> {
+    const { payloads, stopping } = this.#parts
+    const head = JSON.stringify({ ...this.#names, ...ack })
+    const body = events.length === 0 ? head : `${head.slice(0, -1)},"publish":[${events}]}`
+    const send = (span: Span): Promise<AckAnswer> =>
+      this.#connection.ask('POST /queue/ack', ackAnswerSchema, { body, span, payloads })
+    return this.#until(lost, send).catch((error) => {
+      if (!lost.aborted) throw error
+      // Perhaps only the response was lost. If another worker has the message, this is refused.
+      return this.#until(stopping, send)
+    })
+  }
+
+  /**
+   * Never rejects: without a nack, the message comes back when its lease expires. Until all nodes know
+   * the mode `later`, it becomes `retry`.
+   */
+  async nack(token: number, job: Job, how: HowBack): Promise<void> {
+    const { reporter, abandoned } = this.#parts
+    const body = { ...this.#names, token, positions: [job.position], ...how }
+    try {
+      await reporter.watch(this.#connection.span({ signal: abandoned }), (span) =>
+        this.#connection.ask('POST /queue/nack', nackAnswerSchema, {
+          body,
+          span,
+          final: 'upgrading',
+        }),
+      )
+    } catch (cause) {
+      const isUpgrading = cause instanceof SekaliError && cause.code === 'upgrading'
+      if (how.mode !== 'later' || !(isUpgrading || refuses(cause, 'mode'))) return
+      await this.nack(token, job, { ...how, mode: 'retry' })
+      const detail = 'RetryLater counts as a failure until all nodes are upgraded'
+      reporter.error(new SekaliError('upgrading', detail, {}, { cause }), job)
+    }
+  }
+
+  /** False if the lease has ended. */
+  async extend(token: number, deadlineMs: number): Promise<boolean> {
+    const { options, ports, reporter, abandoned } = this.#parts
+    const body = { token, visibility_timeout_sec: options.timeoutSeconds }
+    try {
+      await reporter.watch(new Span(ports, deadlineMs, [abandoned]), (span) =>
+        this.#connection.ask('POST /queue/extend', extendAnswerSchema, { body, span }),
+      )
+      return true
+    } catch (error) {
+      if (isNotHeld(error)) return false
+      throw error
+    }
+  }
+
+  async isRemoved(): Promise<boolean> {
+    return (await this.#look()) === 'removed'
+  }
+
+  async hasRate(): Promise<boolean> {
+    const group = await this.#look()
+    return typeof group !== 'string' && Boolean(group.rate)
+  }
+
+  /**
+   * True if a message that has waited in this process must not begin: its group is paused or removed,
+   * or its delivery has left the window of the rate, which has admitted others in its place.
+   */
+  async isStale(arrivedMs: number): Promise<boolean> {
+    const waitedMs = this.#parts.ports.monotonicMs() - arrivedMs
+    if (waitedMs <= FRESH_MS) return false
+    const group = await this.#look()
+    if (typeof group === 'string') return group === 'removed'
+    return group.paused || waitedMs > 1_000 * (group.rate?.seconds ?? Number.POSITIVE_INFINITY)
+  }
+
+  /** Waits out any outage. */
+  async #until<Result>(
+    signal: AbortSignal,
+    call: (span: Span) => Promise<Result>,
+  ): Promise<Result> {
+    const { reporter, fail } = this.#parts
+    const result = await reporter.watch(this.#connection.spanUntilClosed(signal), (span) =>
+      persistently(span, () => call(span)),
+    )
+    try {
+      this.#connection.caller.shardCheck.need(this.#names.topic)
+    } catch (error) {
+      fail(error) // The cluster has become a shard. The messages of this response are released.
+    }
+    return result
+  }
+
+  async #consume(wanted: Wanted, span: Span): Promise<ConsumeAnswer> {
     const connection = this.#connection
+    const options = { span, waitMs: 1_000 * wanted.wait_sec, payloads: this.#parts.payloads }
     const ask = (more?: object): Promise<ConsumeAnswer> => {
       const body = { ...this.#names, ...wanted, ...more }
       return connection.ask('POST /queue/consume', consumeAnswerSchema, { ...options, body })
     }
-    if (!this.#hasJoined) {
+    if (!this.#hasJoined && !this.#parts.stopping.aborted) {
+      const first = await ask()
       this.#hasJoined = true
-      return ask()
+      return first
     }
     if (connection.ports.monotonicMs() >= this.#oldUntilMs) {
       try {
@@ -65,40 +188,8 @@ export class Membership {
         this.#oldUntilMs = connection.ports.monotonicMs() + OLD_NODE_MS
       }
     }
-    await readGroup(connection, this.#names, options.span)
+    await readGroup(connection, this.#names, span)
     return ask()
-  }
-
-  /** Until all nodes know the mode `later`, it becomes `retry`, and `onCounted` gets the cause. */
-  async nack(
-    how: Omit<NackRequest, keyof GroupNames>,
-    onCounted: (error: SekaliError) => void,
-  ): Promise<void> {
-    const body = { ...this.#names, ...how }
-    try {
-      await this.#connection.ask('POST /queue/nack', nackAnswerSchema, { body, final: 'upgrading' })
-    } catch (cause) {
-      const isUpgrading = cause instanceof SekaliError && cause.code === 'upgrading'
-      if (how.mode !== 'later' || !(isUpgrading || refuses(cause, 'mode'))) throw cause
-      await this.nack({ ...how, mode: 'retry' }, onCounted)
-      const detail = 'RetryLater counts as a failure until all nodes are upgraded'
-      onCounted(new SekaliError('upgrading', detail, {}, { cause }))
-    }
-  }
-
-  async isRemoved(): Promise<boolean> {
-    return (await this.#look()) === 'removed'
-  }
-
-  /**
-   * True if a message that has waited in this process must not begin: its group is paused or removed,
-   * or its delivery has left the window of the rate, which has admitted others in its place.
-   */
-  async isStale(waitedMs: number): Promise<boolean> {
-    if (waitedMs <= FRESH_MS) return false
-    const group = await this.#look()
-    if (typeof group === 'string') return group === 'removed'
-    return group.paused || waitedMs > 1_000 * (group.rate?.seconds ?? Number.POSITIVE_INFINITY)
   }
 
   #look(): Promise<Group | 'removed' | 'unknown'> {
@@ -111,6 +202,10 @@ export class Membership {
     this.#seen = { atMs, group }
     return group
   }
+}
+
+export function isNotHeld(error: unknown): boolean {
+  return error instanceof SekaliError && error.code === 'not_held'
 }
 
 function refuses(error: unknown, field: string): boolean {

@@ -1,6 +1,7 @@
 // Turns what a handler has thrown into the reason of a failure: its type, code, message and root cause.
 
 import { REASON_LENGTH_MAX } from '../../contract/api/queue.ts'
+import { issueText } from '../base/schema.ts'
 
 /** Causes can form a cycle. */
 const DEPTH_MAX = 8
@@ -35,11 +36,19 @@ function rootOf(error: unknown): unknown {
   return root
 }
 
+/** Dead messages are grouped by the first line of their reason, so that line must tell failures apart. */
+function textOf({ issues, message, error: detail }: Thrown): string {
+  if (Array.isArray(issues) && typeof issues[0]?.message === 'string') return issueText(issues[0])
+  const text = ([message, detail].find((value) => typeof value === 'string') ?? '').trim()
+  const isHeading = /[:[{(]$/.test(text.split('\n', 1)[0]!.trimEnd())
+  return isHeading ? text.replaceAll(/\s+/g, ' ') : text
+}
+
 /** Other fields are left out, because they often hold a request with its credentials. */
 function described(error: unknown): string {
   if (typeof error !== 'object' || error === null) return String(error) || 'an empty string'
-  const { name, code, status, statusCode, message, error: detail } = error as Thrown
-  const text = [message, detail].find((value) => typeof value === 'string') ?? ''
+  const { name, code, status, statusCode } = error as Thrown
+  const text = textOf(error as Thrown)
   const type = [name, error.constructor?.name].find(
     (value) => value && value !== 'Error' && value !== 'Object',
   )

@@ -8,17 +8,17 @@ import { sha256 } from '@noble/hashes/sha2.js'
 import { bytesToHex } from '@noble/hashes/utils.js'
 import type { ErrorCode } from '../../contract/api/error-codes.ts'
 import { publishAnswerSchema } from '../../contract/api/publish.ts'
-import {
-  LEGACY_RESULTS_MAX,
-  legacyResultsAnswerSchema,
-  type Message,
-} from '../../contract/api/queue.ts'
+import { LEGACY_RESULTS_MAX, legacyResultsAnswerSchema } from '../../contract/api/queue.ts'
 import { nameFault } from '../../contract/api/topic.ts'
 import { isObject } from '../../contract/is-object.ts'
 import { SekaliError } from '../../errors.ts'
-import { type EncodedEvent, encodeEvent, type NewEvent } from '../base/encode.ts'
+import { type EncodedEvent, type EventInput, encodeEvent } from '../base/encode.ts'
 import type { Published } from '../base/outcome.ts'
-import type { Connection } from '../call/connection.ts'
+import type { CallOptions, Connection } from '../call/connection.ts'
+import type { Job } from './work-options.ts'
+
+/** For each request. The worker repeats it, and learns of an outage in between. */
+const REQUEST_MS = 12_000
 
 /**
  * A result of a handler is not stored.
@@ -37,11 +37,11 @@ export class ResultError extends Error {
 }
 
 export interface Result {
-  readonly message: Message
+  readonly message: Job
   /** Its number among the results of the message. */
   readonly place: number
   /** As the handler has returned it. */
-  readonly given: NewEvent
+  readonly given: EventInput
   readonly encoded: EncodedEvent
 }
 
@@ -50,7 +50,7 @@ export interface OtherShards {
   readonly own: number
   /** Null for a topic of the worker's own shard. */
   connectionOf(topic: string): Promise<Connection | null>
-  publish(events: readonly NewEvent[]): Promise<readonly Published[]>
+  publish(events: readonly EventInput[], options: CallOptions): Promise<readonly Published[]>
 }
 
 export interface PreparedResults {
@@ -72,12 +72,12 @@ export class ResultWriter {
   }
 
   /** Throws a ResultError if the handler has returned something that cannot be stored. */
-  encode(message: Message, returned: unknown): Result[] {
+  encode(message: Job, returned: unknown): Result[] {
     return [returned].flat().flatMap((given, place) => {
       if (given === undefined || given === null) return []
       try {
         if (!isObject(given)) throw new TypeError('it is no object')
-        const result = { message, place, given: given as NewEvent }
+        const result = { message, place, given: given as object as EventInput }
         return [this.#named(result, this.#keyId(message, place))]
       } catch (cause) {
         throw notAnEvent(given, cause)
@@ -86,7 +86,8 @@ export class ResultWriter {
   }
 
   /** Gives each result its final id, and publishes those of other shards. Safe to repeat. */
-  async prepare(results: readonly Result[]): Promise<PreparedResults> {
+  async prepare(results: readonly Result[], signal: AbortSignal): Promise<PreparedResults> {
+    const options = { signal, deadlineMs: REQUEST_MS }
     const byShard = new Map<Connection | null, Result[]>()
     for (const result of results) {
       const other = (await this.#shards?.connectionOf(result.encoded.topic)) ?? null
@@ -97,13 +98,17 @@ export class ResultWriter {
     const elsewhere: Result[] = []
     for (const [other, own] of byShard) {
       for (let start = 0; start < own.length; start += LEGACY_RESULTS_MAX) {
-        const some = await this.#withLegacyIds(own.slice(start, start + LEGACY_RESULTS_MAX), other)
+        const some = await this.#withLegacyIds(
+          own.slice(start, start + LEGACY_RESULTS_MAX),
+          other,
+          options,
+        )
         ;(other === null ? here : elsewhere).push(...some)
       }
     }
     if (elsewhere.length === 0) return { here, conflicts: [] }
     const events = elsewhere.map(({ given, encoded }) => ({ event_id: encoded.eventId, ...given }))
-    const outcomes = await this.#shards!.publish(events)
+    const outcomes = await this.#shards!.publish(events, options)
     return { here, conflicts: elsewhere.filter((_, place) => outcomes[place]!.conflict) }
   }
 
@@ -111,7 +116,11 @@ export class ResultWriter {
    * Earlier releases name a result after the position of its message. It keeps that id if it is
    * stored under it already, or if a node of such a release is involved.
    */
-  async #withLegacyIds(results: readonly Result[], other: Connection | null): Promise<Result[]> {
+  async #withLegacyIds(
+    results: readonly Result[],
+    other: Connection | null,
+    options: CallOptions,
+  ): Promise<Result[]> {
     const shard = other === null ? '' : `${this.#shards!.own}:`
     const legacyId = ({ message, place }: Result) =>
       `${this.#group}/${shard}${message.position}/${place}`
@@ -121,7 +130,7 @@ export class ResultWriter {
     })
     const asked = unnamed.filter(({ message }) => hasKey(message))
     const connection = other ?? this.#connection
-    const found = await areStored(connection, asked, legacyId)
+    const found = await areStored(connection, asked, legacyId, options)
     const stored = await Promise.all(
       asked.map((result, place) => {
         const isStored = found === null || found[place]
@@ -137,7 +146,7 @@ export class ResultWriter {
     )
   }
 
-  #keyId(message: Message, place: number): string {
+  #keyId(message: Job, place: number): string {
     const suffix = message.new_results ? `@${message.replay}` : ''
     const rest = `/${hasKey(message) ? message.key : message.position}/${place}${suffix}`
     if (nameFault(this.#group + rest) === null) return this.#group + rest
@@ -152,7 +161,7 @@ export class ResultWriter {
 }
 
 /** Nodes of earlier releases send neither a key nor the time. */
-function hasKey({ received_at }: Message): boolean {
+function hasKey({ received_at }: Job): boolean {
   return received_at !== undefined
 }
 
@@ -161,6 +170,7 @@ async function areStored(
   connection: Connection,
   results: readonly Result[],
   idOf: (result: Result) => string,
+  options: CallOptions,
 ): Promise<readonly (boolean | null)[] | null> {
   if (results.length === 0) return []
   const body = {
@@ -174,7 +184,7 @@ async function areStored(
   const isRedelivered = results.some(({ message }) => message.deliveries > 1)
   const query = { consistency: isRedelivered ? 'linearizable' : undefined }
   try {
-    const wanted = { body, query }
+    const wanted = { body, query, span: connection.span(options) }
     return (await connection.ask('POST /queue/legacy_results', legacyResultsAnswerSchema, wanted))
       .stored
   } catch (error) {

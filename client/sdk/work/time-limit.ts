@@ -4,16 +4,16 @@
 import type { Clock } from '../call/ports.ts'
 import { Span } from '../call/span.ts'
 import { askFirst } from '../locks/leases.ts'
-import type { KeyedHandler, Results } from './work-options.ts'
+import type { JobHandler, Returned } from './work-options.ts'
 
 export function withTimeLimit(
-  handler: KeyedHandler,
+  handler: JobHandler,
   maxSeconds: number | undefined,
   clock: Clock,
-): KeyedHandler {
+): JobHandler {
   if (maxSeconds === undefined) return handler
   return (message, { signal: lost }) =>
-    new Promise<Results>((resolve, reject) => {
+    new Promise<Returned>((resolve, reject) => {
       const span = new Span(clock, 1_000 * maxSeconds, [lost])
       const own = new AbortController()
       let isRunning = true
@@ -31,9 +31,9 @@ export function withTimeLimit(
       }
       const cancel = span.onEnd(expire, (reason) => own.abort(reason))
       askFirst(own.signal, look)
-      const run = async (): Promise<Results> => {
+      const run = async (): Promise<Returned> => {
         try {
-          return (await handler(message, { signal: own.signal })) as Results
+          return (await handler(message, { signal: own.signal })) as Returned
         } finally {
           look()
           isRunning = false

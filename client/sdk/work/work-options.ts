@@ -6,14 +6,16 @@ import {
   type Message,
   PER_KEY_MAX,
   RETRIES_MAX,
+  VISIBILITY_SECONDS_DEFAULT,
   VISIBILITY_SECONDS_MAX,
   WORK_ORDERS,
   type WorkOrder,
 } from '../../contract/api/queue.ts'
-import type { NewEvent } from '../base/encode.ts'
+import type { EventInput, NewEvent } from '../base/encode.ts'
 import { type Time, time } from '../base/filters.ts'
 import {
   callback,
+  checked,
   either,
   listOf,
   oneOf,
@@ -49,6 +51,13 @@ export interface WorkOptions {
    */
   readonly maxSeconds?: number
   /**
+   * So long after stop(), the signals of running handlers abort. One that throws then counts no
+   * failure. By default, stop() waits until all handlers have ended.
+   */
+  readonly graceSeconds?: number
+  /** Gets a line when the worker cannot reach the cluster, and when it can again. By default console.warn. */
+  readonly onWarning?: (text: string) => void
+  /**
    * Called when a message has failed, when a result is not stored (a ResultError), or when the worker
    * has ended (then without a message). By default, the process prints a warning.
    */
@@ -77,8 +86,41 @@ export const WORK_OPTIONS: Rules<WorkOptions> = {
     takesNumbers: true,
     holds: (value) => typeof value === 'number' && value > 0 && value <= HANDLER_SECONDS_MAX,
   },
+  graceSeconds: {
+    must: `a number from 0 to ${HANDLER_SECONDS_MAX}`,
+    takesNumbers: true,
+    holds: (value) => typeof value === 'number' && value >= 0 && value <= HANDLER_SECONDS_MAX,
+  },
   onError: callback,
+  onWarning: callback,
 }
+
+const DEFAULTS = {
+  group: GROUP_DEFAULT,
+  concurrency: 1,
+  timeoutSeconds: VISIBILITY_SECONDS_DEFAULT,
+}
+
+export type Settings = WorkOptions & typeof DEFAULTS
+
+export function settingsOf(given: WorkOptions): Settings {
+  return { ...DEFAULTS, ...checked('work()', given, WORK_OPTIONS) }
+}
+
+/** A message as its handler gets it. */
+export type Job<Payload = Message['payload']> = Omit<KeyedMessage, 'payload'> & {
+  readonly group: string
+  payload: Payload
+}
+
+/** Like Results, but a payload may be typed by an interface. */
+export type Returned = EventInput | readonly EventInput[] | undefined | ReturnType<() => void>
+
+/** `signal` aborts when another worker may have the message, after `maxSeconds`, or after `graceSeconds`. */
+export type JobHandler<Payload = Message['payload']> = (
+  job: Job<Payload>,
+  context: Parameters<KeyedHandler>[1],
+) => Returned | Promise<Returned>
 
 /** Events to store: one, several or none. */
 export type Results = NewEvent | readonly NewEvent[] | undefined
@@ -106,15 +148,18 @@ export type Handler = (
  * Nodes of earlier releases send no key. Reading it then throws, so that the message fails: with
  * `undefined`, another system would take all messages for one.
  */
-export function keyed(message: Message): KeyedMessage {
-  if (message.key !== undefined) return message as KeyedMessage
+export function keyed<Item extends Pick<Message, 'key'>>(message: Item): Item & { key: string } {
+  if (message.key !== undefined) return message as Item & { key: string }
   const get = (): never => {
     throw new Error(
       'this message has no key, because its node runs an older release; upgrade the nodes',
     )
   }
-  return Object.defineProperty({ ...message }, 'key', { get }) as KeyedMessage
+  return Object.defineProperty({ ...message }, 'key', { get }) as Item & { key: string }
 }
+
+export const jobOf = (message: Message, group: string): Job =>
+  keyed(Object.assign(message, { group }))
 
 type Failed = Pick<Message, 'topic' | 'id' | 'deliveries'>
 
@@ -124,18 +169,4 @@ export function deliveryText(
   group: string = GROUP_DEFAULT,
 ): string {
   return `message ${id} of ${topic}, group ${group}, delivery ${deliveries}`
-}
-
-/** The default of onError. */
-export function warning(
-  topic: string,
-  group: string = GROUP_DEFAULT,
-): (error: unknown, message?: Failed) => void {
-  return (error, message) => {
-    const what = message
-      ? deliveryText(message, group)
-      : `the worker of ${topic}, group ${group}, ended`
-    // An id may contain %, so it stays out of the format.
-    console.warn('sekali: %s:', what, error)
-  }
 }

@@ -5,8 +5,10 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import type { Socket } from 'node:net'
 import { relay } from './terminal.ts'
 
-/** If a command fails, the reason has so many characters: its status and the end of its standard error. */
+/** If a command fails, the reason has so many characters: its status and a line of its standard error. */
 const REASON_LENGTH = 200
+/** The end of the standard error in which that line is sought. */
+const KEPT_LENGTH = 8_192
 /** Between SIGTERM and SIGKILL. */
 const GRACE_SECONDS = 2
 
@@ -34,7 +36,7 @@ export function runMessage(command: string, input: string, signal: AbortSignal):
     ;(child.stderr as Socket).unref()
     child.stderr!.setEncoding('utf8').on('data', (text: string) => {
       relay(text)
-      errors = (errors + text).slice(-REASON_LENGTH)
+      errors = (errors + text).slice(-KEPT_LENGTH)
     })
     child.stdin!.on('error', () => {}) // the command may ignore its input
     child.stdin!.end(input)
@@ -42,14 +44,27 @@ export function runMessage(command: string, input: string, signal: AbortSignal):
     child.on('error', reject)
     child.on('exit', (code, killedBy) => {
       signal.removeEventListener('abort', stopAll)
-      if (code === 0 && !signal.aborted) return dismiss(resolve)
+      if (code === 0 && (!signal.aborted || isStop(signal.reason))) return dismiss(resolve)
       stopAll()
       const status = `the command ended with ${code ?? killedBy}`
-      const last = errors.trim().slice(`${status}: `.length - REASON_LENGTH)
+      const last = tellingLine(errors).slice(0, REASON_LENGTH - `${status}: `.length)
       const failure = new Error(last === '' ? status : `${status}: ${last}`)
       reject(signal.aborted ? signal.reason : failure)
     })
   })
+}
+
+/** True for the reason with which a worker interrupts its handlers after its grace time. */
+export function isStop(reason: unknown): boolean {
+  return reason instanceof DOMException && reason.name === 'AbortError'
+}
+
+/** Stack traces indent their frames, and have their message before or after them. */
+function tellingLine(errors: string): string {
+  const lines = errors.trim().split(/[\r\n]+/)
+  const isMessage = (line: string): boolean =>
+    /^\S/.test(line) && /error|exception|panic|fatal/i.test(line)
+  return lines.slice(lines.findLastIndex(isMessage)).join(' ').replaceAll(/\s+/g, ' ')
 }
 
 interface Started {

@@ -13,7 +13,7 @@ import {
 } from '../../../client/contract/api/queue.ts'
 import { systemPorts } from '../../../client/sdk/call/ports.ts'
 import type { HttpAnswer, HttpRequest, Transport } from '../../../client/sdk/platform/transport.ts'
-import type { WorkerCalls as Worker } from '../../../client/sdk/work/work.ts'
+import type { WorkerCalls as Worker } from '../../../client/sdk/work/worker.ts'
 import { Sekali } from '../../../client/sekali.ts'
 import { answerOf, type NodeClient } from '../../commands/common/node-client.ts'
 import { holdsWithin } from '../../commands/common/poll.ts'

@@ -45,6 +45,8 @@ export class World {
   /** What comes of asking for a stream. */
   open: (url: string, request: HttpRequest) => Promise<HttpAnswer> = () =>
     Promise.reject(Object.assign(new Error('connect'), { code: 'ECONNREFUSED' }))
+  /** Each turn that a worker has asked for is one in which something can happen. */
+  #yields = 0
   readonly #scripts = new Map<string, Behaviour[]>()
   readonly #timers = new Set<{ readonly atMs: number; readonly callback: () => void }>()
 
@@ -71,6 +73,10 @@ export class World {
       monotonicMs: this.clock.monotonicMs,
       wallMs: this.clock.wallMs,
       after: (ms, callback) => this.#after(ms, callback),
+      nextTurn: () => {
+        this.#yields += 1
+        return new Promise((resolve) => setImmediate(resolve))
+      },
       random,
       randomFill: (bytes) => {
         filled += 1
@@ -99,7 +105,8 @@ export class World {
 
   /** Lets everything happen that waits for nothing but its turn. */
   async turns(): Promise<void> {
-    for (let turn = 0; turn < 8; turn += 1) await new Promise((resolve) => setImmediate(resolve))
+    for (let turn = this.#yields; turn < this.#yields + 8; turn += 1)
+      await new Promise((resolve) => setImmediate(resolve))
   }
 
   /** Lets time pass whenever nothing else can happen, until the promise is settled. */

@@ -78,7 +78,7 @@ test('a histogram is the sum of its pages, for the same intervals at each node',
 test('the refusal of an older node says that it needs an upgrade', async () => {
   const world = new World()
   const refusal = (status: number, code: string, detail: string, field?: string) => async () =>
-    json(status, { code, detail, field })
+    json(status, { code, detail, field, retryable: false })
   const unknown = refusal(400, 'bad_parameter', 'where is not known here', 'where')
   world.script(A, unknown, refusal(404, 'not_found', 'no such route'))
   world.open = unknown
@@ -98,7 +98,11 @@ test('the refusal of an older node says that it needs an upgrade', async () => {
 const outdated =
   (code = 'bad_parameter') =>
   async () =>
-    json(code === 'not_found' ? 404 : 400, { code, detail: 'q is not known here' })
+    json(code === 'not_found' ? 404 : 400, {
+      code,
+      detail: 'q is not known here',
+      retryable: false,
+    })
 
 test('in a rolling upgrade, a read goes on to a node that knows its route and its parameters', async () => {
   const world = new World()
@@ -116,7 +120,7 @@ test('a follower waits for its upgraded node, although an old one refuses it aga
   const world = new World()
   const event = (position: number) => async () =>
     streamOf(`id: ${position}\ndata: ${JSON.stringify(stored(position))}\n\n`)
-  const away = async () => json(503, { code: 'no_leader', detail: 'it restarts' })
+  const away = async () => json(503, { code: 'no_leader', detail: 'it restarts', retryable: true })
   const ofA = [event(1), away, away, away, event(2)]
   world.open = (url) => (url === A ? ofA.shift()! : outdated())()
   const events = world.client({ nodes: [A, B] }).follow({ q: 'a', after: 0 })
@@ -132,7 +136,12 @@ test('pages do not go on in another history, where their cursor would skip event
     A,
     () => json(200, { events: [stored(4)], next: '4' }),
     () => json(200, { events: [stored(5)], next: null }, restored),
-    () => json(409, { code: 'history_changed', detail: 'restored', shared_position: 2 }, restored),
+    () =>
+      json(
+        409,
+        { code: 'history_changed', detail: 'restored', shared_position: 2, retryable: false },
+        restored,
+      ),
   )
   const events = world.client().events()
   await world.drive(events.next())

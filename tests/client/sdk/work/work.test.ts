@@ -147,9 +147,7 @@ describe('a worker', () => {
 
   test('a group that exists with another order ends the worker, and says why', async () => {
     const scene = await openScene()
-    await scene.world.drive(
-      scene.sekali.work('orders', { order: 'source' }, () => undefined).stop(),
-    )
+    await scene.world.drive(scene.sekali.queue.group('orders').setUp({ order: 'source' }))
     const told: unknown[] = []
     const options = { order: 'topic', onError: (error: unknown) => told.push(error) } as const
 

@@ -219,7 +219,7 @@ describe('a failure', () => {
 
     expect(error).toMatchObject({ name: 'PushError', status: 410, message: 'HTTP 410: closed' })
     expect(errors).toEqual([error])
-    expect(sent).toHaveLength(3)
+    expect(sent).toHaveLength(1)
     expect(await triesOfWaiting(scene)).toEqual([1, 1, 1, 1, 1])
   })
 })

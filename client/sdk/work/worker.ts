@@ -1,0 +1,153 @@
+// The life of a worker, from its start to its stop. It has one consumer (work.ts) for each of its
+// topics in each shard.
+
+import { jobScope, noteFailure } from '#platform'
+import { Deferred } from '../base/deferred.ts'
+import type { PayloadJson } from '../base/payload.ts'
+import type { Connection } from '../call/connection.ts'
+import { persistently } from '../call/persistently.ts'
+import type { Home, WorkerParts } from './parts.ts'
+import { Reporter } from './reporter.ts'
+import { Slots } from './slots.ts'
+import { withTimeLimit } from './time-limit.ts'
+import { Consumer } from './work.ts'
+import { type JobHandler, type KeyedHandler, settingsOf, type WorkOptions } from './work-options.ts'
+
+/** After its signal, a handler has so long to end, and its message to be acknowledged or released. */
+const WIND_DOWN_MS_MAX = 3_000
+
+/** What programs see of a worker. It is a class because they may write `typeof Worker`. */
+export declare class WorkerCalls {
+  constructor(
+    connection: Connection,
+    makeId: () => string,
+    topic: string,
+    given: WorkOptions,
+    handler: KeyedHandler,
+  )
+  /** Resolves when the worker has stopped. Rejects if the cluster does not allow it to work. */
+  get ended(): Promise<void>
+  /** Begins no more messages. Resolves when the running ones are finished, or soon after `graceSeconds`. */
+  stop(): Promise<void>
+  [Symbol.asyncDispose](): Promise<void>
+}
+
+/** @internal */
+export interface Work {
+  readonly topic: string
+  readonly options: WorkOptions
+  readonly handler: JobHandler
+  /** In place of the client's parser. */
+  readonly payloads?: PayloadJson
+}
+
+/** @internal */
+export interface WorkClient {
+  readonly connection: Connection
+  readonly makeId: () => string
+  readonly homesOf: (topic: string) => Promise<readonly Home[]>
+}
+
+/** @internal */
+export class Worker implements WorkerCalls {
+  /** Like `ended`, but it never rejects, and does not count as handling a failure. */
+  readonly finished: Promise<void>
+  readonly #client: WorkClient
+  readonly #parts: WorkerParts
+  readonly #stopping = new AbortController()
+  readonly #interrupted = new AbortController()
+  readonly #abandoned = new AbortController()
+  readonly #timeIsUp = new Deferred<void>()
+  #cancelTimer: (() => void) | undefined
+  #failure: { readonly error: unknown } | null = null
+  #ended: Promise<void> | null = null
+
+  constructor(client: WorkClient, work: Work) {
+    const { topic, handler, payloads = client.connection.payloads } = work
+    const options = settingsOf(work.options)
+    if (typeof handler !== 'function') throw new TypeError('work() needs a handler')
+    const { ports } = client.connection
+    const inJob = jobScope()
+    const limited = withTimeLimit(handler, options.maxSeconds, ports)
+    this.#client = client
+    this.#parts = {
+      options,
+      handler: (job, context) => inJob(job, () => limited(job, context)),
+      ports,
+      payloads: payloads.deferringErrors(),
+      makeId: client.makeId,
+      reporter: new Reporter(topic, options, ports),
+      slots: new Slots(options.concurrency, ports),
+      stopping: this.#stopping.signal,
+      interrupted: this.#interrupted.signal,
+      abandoned: this.#abandoned.signal,
+      fail: (error) => this.fail(error),
+    }
+    const consumed = this.#consume(topic).catch(this.#parts.fail)
+    this.finished = Promise.race([consumed, this.#timeIsUp.promise]).then(() => this.#end())
+  }
+
+  get ended(): Promise<void> {
+    this.#ended ??= this.finished.then(() => {
+      if (this.#failure !== null) throw this.#failure.error
+    })
+    this.#ended.catch(() => {}) // The reporter has told it, too.
+    return this.#ended
+  }
+
+  get stopping(): AbortSignal {
+    return this.#stopping.signal
+  }
+
+  stop(): Promise<void> {
+    const { options, ports } = this.#parts
+    if (!this.stopping.aborted && options.graceSeconds !== undefined)
+      this.#cancelTimer = ports.after(1_000 * options.graceSeconds, () => this.#interrupt())
+    this.#stopping.abort(new Error('the worker stops'))
+    return this.finished
+  }
+
+  fail(error: unknown): void {
+    if (this.stopping.aborted) return
+    void this.stop()
+    if (this.#client.connection.isClosed) return
+    this.#failure = { error }
+    this.#parts.reporter.error(error)
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stop()
+  }
+
+  async #consume(topic: string): Promise<void> {
+    const { connection, homesOf } = this.#client
+    const { options, reporter } = this.#parts
+    const homes = await reporter.watch(connection.spanUntilClosed(this.stopping), (span) =>
+      persistently(span, () => homesOf(topic)),
+    )
+    if (homes.length > 1 && typeof options.start === 'number' && options.start > 0) {
+      throw new RangeError(
+        `start is ${options.start}, but positions of different shards cannot be compared. Create the group in each shard first, with sekali.shards[number].work()`,
+      )
+    }
+    await Promise.all(homes.map((home) => new Consumer(home, this.#parts).run()))
+  }
+
+  #interrupt(): void {
+    const { ports, reporter } = this.#parts
+    this.#cancelTimer = ports.after(WIND_DOWN_MS_MAX, () => {
+      reporter.warn('has stopped with unfinished messages. They come back when their leases expire')
+      this.#timeIsUp.resolve()
+    })
+    this.#interrupted.abort(new DOMException('the worker stops', 'AbortError'))
+  }
+
+  #end(): void {
+    this.#cancelTimer?.()
+    this.#parts.reporter.close()
+    this.#abandoned.abort(new Error('the worker has stopped'))
+    const isHandled = this.#ended !== null || this.#parts.options.onError !== undefined
+    const isWanted = this.#client.connection.isAborted
+    if (this.#failure !== null && !isHandled && !isWanted) noteFailure()
+  }
+}

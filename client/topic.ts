@@ -1,0 +1,121 @@
+// A topic with the type of its payloads: a thin layer over publish(), work() and follow().
+
+import { isPattern, patternFault } from './contract/api/topic.ts'
+import { SekaliError } from './errors.ts'
+import { type EventInput, encodeEvent } from './sdk/base/encode.ts'
+import { anything, checked, type Rules } from './sdk/base/options.ts'
+import type { Published } from './sdk/base/outcome.ts'
+import type { PayloadJson } from './sdk/base/payload.ts'
+import { PayloadError, type PayloadSchema, pathOf } from './sdk/base/schema.ts'
+import { type FollowedEvent, PUBLISH_OPTIONS, type PublishOptions } from './sdk/client-options.ts'
+import type { FollowQuery } from './sdk/read/follow.ts'
+import { type JobHandler, keyed, type WorkOptions } from './sdk/work/work-options.ts'
+import type { WorkerCalls } from './sdk/work/worker.ts'
+
+export interface TopicPublishOptions
+  extends PublishOptions,
+    Pick<EventInput, 'source' | 'timestamp' | 'run_at' | 'delay_sec'> {}
+
+export interface TopicWorkOptions extends WorkOptions {
+  /** Workers with the same topic and group share the messages. */
+  readonly group: string
+}
+
+export type TopicEvent<Payload> = Omit<FollowedEvent, 'payload'> & { readonly payload: Payload }
+
+const TOPIC_PUBLISH_OPTIONS: Rules<TopicPublishOptions> = {
+  ...PUBLISH_OPTIONS,
+  // They are checked as fields of the event.
+  source: anything,
+  timestamp: anything,
+  run_at: anything,
+  delay_sec: anything,
+}
+
+interface Client {
+  publish(event: EventInput, options: PublishOptions): Promise<Published>
+  work(topic: string, options: WorkOptions, handler: JobHandler): WorkerCalls
+  follow(query: FollowQuery): AsyncIterable<FollowedEvent>
+}
+
+/** Programs publish an `Input`. Handlers and followers get the `Output` that the schema makes of it. */
+export class Topic<Input, Output = Input> {
+  readonly #client: Client
+  readonly #payloads: PayloadJson
+  readonly #name: string
+  readonly #schema: PayloadSchema<Input, Output>['~standard'] | undefined
+
+  /** @internal */
+  constructor(
+    client: Client,
+    payloads: PayloadJson,
+    name: string,
+    schema?: PayloadSchema<Input, Output>,
+  ) {
+    const fault = typeof name === 'string' ? patternFault(name) : 'is not a string'
+    if (fault !== null) throw new RangeError(`the topic ${name} ${fault}`)
+    this.#client = client
+    this.#payloads = payloads
+    this.#name = name
+    this.#schema = schema?.['~standard']
+    if (schema !== undefined && typeof this.#schema?.validate !== 'function')
+      throw new TypeError('topic() needs a Standard Schema, such as one of zod 3.24 or later')
+  }
+
+  /** Stores the payload once under this id. If a worker would refuse it, this rejects with `invalid_event`. */
+  async publish(id: string, payload: Input, given: TopicPublishOptions = {}): Promise<Published> {
+    const topic = this.#name
+    if (isPattern(topic))
+      throw new RangeError(`${topic} is a pattern; publish to one of its topics`)
+    const { source, timestamp, run_at, delay_sec, ...options } = checked(
+      'publish()',
+      given,
+      TOPIC_PUBLISH_OPTIONS,
+    )
+    const event = {
+      topic,
+      event_id: id,
+      payload: payload as object,
+      source,
+      timestamp,
+      run_at,
+      delay_sec,
+    }
+    if (this.#schema !== undefined) {
+      const { json } = encodeEvent(event, 0, () => id, this.#payloads)
+      const [stored] = this.#payloads.exact([JSON.parse(json)], json)
+      const verdict = this.#schema.validate(stored.payload ?? {})
+      // Without an await, flush() and close() see this call at once.
+      const { issues } = 'then' in verdict ? await verdict : verdict
+      if (issues) {
+        const field = ['payload', ...pathOf(issues[0])].join('.')
+        throw new SekaliError('invalid_event', `${field}: ${issues[0]?.message}`, { field })
+      }
+    }
+    return this.#client.publish(event, options)
+  }
+
+  /** A message that does not fit the schema fails with a PayloadError, and is retried like any other. */
+  work(options: TopicWorkOptions, handler: JobHandler<Output>): WorkerCalls {
+    if (typeof options?.group !== 'string' || typeof handler !== 'function')
+      throw new TypeError("work() needs a group and a handler: work({ group: 'mailer' }, handler)")
+    return this.#client.work(this.#name, options, async (job, context) =>
+      handler(keyed({ ...job, payload: await this.#parse(job) }), context),
+    )
+  }
+
+  /** Throws a PayloadError at an event that does not fit the schema. */
+  async *follow(
+    query: Omit<FollowQuery, 'topic'> = {},
+  ): AsyncGenerator<TopicEvent<Output>, void, undefined> {
+    for await (const event of this.#client.follow({ ...query, topic: this.#name }))
+      yield { ...event, payload: await this.#parse(event) }
+  }
+
+  async #parse({ payload, position }: { payload: unknown; position: number }): Promise<Output> {
+    if (this.#schema === undefined) return payload as Output
+    const verdict = await this.#schema.validate(payload)
+    if (verdict.issues) throw new PayloadError(verdict.issues, position)
+    return verdict.value
+  }
+}
