@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { clusterOfFile } from '../fixture.ts'
+import { program as printed } from '../processes/docs/pages.ts'
 import { Project, ROOT, tarball } from './project.ts'
 
 const NODE_VERSIONS = [20, 22, 24]
@@ -14,7 +15,7 @@ const [url] = cluster.urls
 
 beforeAll(async () => {
   const runtimes = NODE_VERSIONS.map((version) => `node${version}@npm:node@${version}`)
-  await project.install(tarball('sekali-client'), ...runtimes, 'bun', 'deno')
+  await project.install(tarball('sekali-client'), ...runtimes, 'bun', 'deno', 'esbuild', 'pino')
 })
 
 afterAll(() => project.remove())
@@ -59,6 +60,102 @@ test.each([
   )
 })
 
+test.each([
+  ['esm', 'use.mjs'],
+  ['cjs', 'use.cjs'],
+])('so does a bundle of esbuild in the format %s', async (format, file) => {
+  project.write(file, MODULES[file])
+  const flags = [
+    '--bundle',
+    '--minify',
+    '--platform=node',
+    `--format=${format}`,
+    `--outfile=out/${file}`,
+  ]
+  await project.run(project.program('.bin', 'esbuild'), [file, ...flags])
+
+  for (const node of [project.program('node20', 'bin/node'), process.execPath])
+    expect(await use(node, [`out/${file}`])).toMatch(/ accepted duplicate 42\n$/)
+})
+
+test('so does Jest in a CommonJS project, with the setting of its page', async () => {
+  const other = new Project()
+  onTestFinished(() => other.remove())
+  await other.install(tarball('sekali-client'), 'jest@30', '@babel/preset-env@7')
+  other.write('package.json', '{}')
+  other.write('jest.config.js', printed('client/README.md', 'jest.config.js'))
+  other.write(
+    'use.test.js',
+    `const { Sekali } = require('sekali-client')\ntest('it works', async () => {${USE}}, 60_000)`,
+  )
+
+  const output = await other.run(process.execPath, [other.program('jest', 'bin/jest.js')], {
+    SEKALI_NODES: url,
+    TOPIC: 'jest',
+  })
+
+  expect(output).toContain('accepted accepted duplicate 42')
+})
+
+test.each(NODE_VERSIONS)(
+  'the logger of the manual names the job in Node.js %i',
+  async (version) => {
+    project.write('logger.mjs', printed('docs/workers.md', 'logger.mjs'))
+    project.write(
+      'logged.mjs',
+      `import { Sekali } from 'sekali-client'
+    import { logger } from './logger.mjs'
+    const sekali = new Sekali({ nodes: process.env.SEKALI_NODES })
+    const topic = sekali.topic(process.env.TOPIC)
+    await topic.publish('i-1', {})
+    await new Promise((resolve) => topic.work({ group: 'mailer' }, () => resolve(logger.info('sent'))))
+    await sekali.close()`,
+    )
+
+    const line = await use(project.program(`node${version}`, 'bin/node'), ['logged.mjs'])
+
+    expect(JSON.parse(line)).toMatchObject({ job_id: 'i-1', job_group: 'mailer' })
+  },
+)
+
+test('TypeScript takes interfaces as payloads, and names the field of a wrong one', async () => {
+  project.write(
+    'typed.ts',
+    `import { type Handler, type JobHandler, messageOf, Sekali } from 'sekali-client'
+    import { z } from 'zod'
+    interface Mail { to: string }
+    declare const mail: Mail, old: Handler, handler: JobHandler<Mail>, sekali: Sekali
+    await sekali.publish({ topic: 'mails', payload: mail, timestamp: new Date(), run_at: null })
+    sekali.work('mails', async () => ({ topic: 'sent', payload: mail }))
+    sekali.work('mails', old)
+    sekali.topic<Mail>('mails').work({ group: 'g' }, handler)
+    await handler(messageOf(mail), new AbortController())
+    const invoices = sekali.topic('invoices', z.object({ amount: z.number(), due: z.coerce.date() }))
+    for await (const { payload } of invoices.follow()) payload.due.getTime()
+    await invoices.publish('1', { due: '' })
+    invoices.work({ group: 'g' }, ({ payload }) => console.log(payload.amont))
+    const wrong = { to: 1 }
+    await sekali.topic<Mail>('mails').publish('1', wrong)`,
+  )
+  const compilerOptions = {
+    strict: true,
+    target: 'es2022',
+    module: 'nodenext',
+    noEmit: true,
+    types: [],
+  }
+  project.write('typed.json', JSON.stringify({ compilerOptions, files: ['typed.ts'] }))
+  const tsc = path.join(ROOT, 'node_modules', 'typescript', 'bin', 'tsc')
+
+  const { message } = await project
+    .run(process.execPath, [tsc, '-p', 'typed.json'])
+    .catch((error) => error)
+
+  expect(message.split(' error ').slice(1)).toEqual(
+    ["'amount'", "'amont'", "'to'"].map((field) => expect.stringContaining(field)),
+  )
+})
+
 async function use(program: string, args: readonly string[]): Promise<string> {
   const TOPIC = `t.${path.basename(program)}.${expect.getState().currentTestName!.replace(/\W+/g, '-')}`
   return project.run(program, args, { SEKALI_NODES: url, TOPIC })
@@ -84,7 +181,7 @@ test('TypeScript, strict, checks the types of the package and finds a mistake in
 
 test('its types show neither the quarantine nor what only the SDK gives to a worker', () => {
   const sdk = path.join(project.directory, 'node_modules', 'sekali-client', 'sdk')
-  const types = ['call/ports.d.ts', 'work/work.d.ts'].map((file) =>
+  const types = ['call/ports.d.ts', 'work/worker.d.ts'].map((file) =>
     readFileSync(path.join(sdk, file), 'utf8'),
   )
 

@@ -154,3 +154,38 @@ test('a worker of 856617d works through the upgrade, and then also gets schedule
   await expect.poll(() => worked.at(-1), patiently).toBe('n1')
   expect(await compare(cluster.urls)).toMatchObject({ code: 0 })
 }, 400_000)
+
+test('the workers of 0.6 and of today both work with the nodes of either', async ({
+  directory,
+  newCluster,
+  teardown,
+}) => {
+  const { cluster, NEW } = await clusterOf('36fe3db', directory, newCluster)
+  const { Sekali } = await import(path.join(directory, 'client/index.ts'))
+  const old = new Sekali({ nodes: cluster.urls })
+  teardown.add(() => old.close())
+  const jobs = cluster.client().topic('jobs')
+  const worked = { old: [], new: [] }
+  const optionsOf = (group) => ({ group, retrySeconds: [1], onError() {} })
+  const failingOnce = (group) => (message) => {
+    if (message.deliveries === 1) throw new Error('not yet')
+    worked[group].push(message.id)
+  }
+  old.work('jobs', optionsOf('old'), failingOnce('old'))
+  jobs.work({ ...optionsOf('new'), onWarning() {} }, failingOnce('new'))
+  const published = []
+  const expectWork = async (id) => {
+    await jobs.publish(id, {})
+    published.push(id)
+    await expect.poll(() => worked, { timeout: 60_000 }).toEqual({ old: published, new: published })
+  }
+
+  await expectWork('before')
+  for (const id of cluster.ids) {
+    await cluster.stop(id)
+    cluster.start(id, NEW)
+    await cluster.waitForAll()
+    await expectWork(id)
+  }
+  expect(await compare(cluster.urls)).toMatchObject({ code: 0 })
+}, 300_000)

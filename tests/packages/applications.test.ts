@@ -1,0 +1,138 @@
+// The example applications, outside the clone and on the built packages, while everything around them fails.
+
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { cpSync } from 'node:fs'
+import path from 'node:path'
+import { expect } from 'vitest'
+import { test } from '../fixture.ts'
+import { Project, ROOT, tarball } from './project.ts'
+import { startPostgres, startProxy } from './services.ts'
+
+const JOBS_PER_FAULT = 400
+
+const APPLICATIONS = {
+  hono: {
+    table: 'bookings',
+    install: (project) =>
+      project.run('npm', ['install', '--no-audit', '--no-fund', tarball('sekali-client')]),
+    command: (part) => [process.execPath, `${part}.ts`],
+  },
+  django: {
+    table: 'shop_booking',
+    async install(project, env) {
+      await project.run('python3', ['-m', 'venv', 'venv'])
+      await project.run('venv/bin/pip', [
+        'install',
+        '-r',
+        'requirements.txt',
+        `${ROOT}/client/python`,
+      ])
+      await project.run('venv/bin/python', ['manage.py', 'migrate', '--run-syncdb'], env)
+    },
+    command(part, port) {
+      const words = {
+        server: ['runserver', '--noreload', port],
+        relay: ['relay'],
+        worker: ['work'],
+      }
+      return ['venv/bin/python', 'manage.py', ...words[part]]
+    },
+  },
+}
+
+/** Each booking takes so long that a fault meets jobs at work. */
+const slowDown = (table) => `
+  CREATE FUNCTION slow() RETURNS trigger AS 'BEGIN PERFORM pg_sleep(0.15); RETURN NEW; END' LANGUAGE plpgsql;
+  CREATE TRIGGER slow BEFORE INSERT ON ${table} FOR EACH ROW EXECUTE FUNCTION slow()`
+
+test.for(Object.keys(APPLICATIONS))(
+  '%s books each job once',
+  async (name, { cluster, sekali, directory, teardown }) => {
+    const { table, install, command } = APPLICATIONS[name]
+    const project = new Project()
+    teardown.add(() => project.remove())
+    const database = await startPostgres(directory, cluster.ports.spare())
+    teardown.add(database.stop)
+    const proxy = await startProxy(cluster.urls)
+    teardown.add(proxy.close)
+    const env = {
+      ...process.env,
+      ...database.env,
+      SEKALI_NODES: proxy.url,
+      PORT: `${cluster.ports.spare()}`,
+    }
+    cpSync(path.join(ROOT, 'docs/examples', name), project.directory, { recursive: true })
+    await install(project, env)
+
+    const outputs = []
+    const start = (part) => {
+      const [program, ...args] = command(part, env.PORT)
+      const child = spawn(program, args, {
+        cwd: project.directory,
+        env,
+        stdio: ['ignore', 'pipe', 'ignore'],
+      })
+      const place = outputs.push('') - 1
+      child.stdout.on('data', (text) => (outputs[place] += text))
+      teardown.add(() => child.kill('SIGKILL'))
+      return child
+    }
+    const deliveriesOf = (fault) =>
+      Array.from(outputs.join().matchAll(`booked ${fault}-\\d+ in delivery (\\d+)`), ([, count]) =>
+        Number(count),
+      )
+    const order = (id, amount) =>
+      fetch(`http://127.0.0.1:${env.PORT}/orders/${id}`, {
+        method: 'PUT',
+        body: JSON.stringify({ amount }),
+      }).then(({ status }) => status)
+    start('server')
+    await expect.poll(() => order('invalid', -1)).toBe(422)
+    await database.query(slowDown(table))
+    start('relay')
+    const workers = [start('worker'), start('worker')]
+    const replace = async (signal) => {
+      const old = workers.shift()
+      workers.push(start('worker'))
+      old.kill(signal)
+      return (await once(old, 'close'))[0]
+    }
+
+    const faults = {
+      deploy: async () =>
+        expect([await replace('SIGTERM'), await replace('SIGTERM')]).toEqual([0, 0]),
+      database: database.restart,
+      async proxy() {
+        for (const status of [404, 502]) {
+          Object.assign(proxy, { status, refused: 0 })
+          await expect.poll(() => proxy.refused).toBeGreaterThan(30)
+        }
+        proxy.status = null
+      },
+      leader: async () => cluster.kill(await cluster.waitForLeader(), 'SIGKILL'),
+      crash: () => replace('SIGKILL'),
+    }
+    let jobs = 0
+    for (const [fault, strike] of Object.entries(faults)) {
+      const striking = expect
+        .poll(() => deliveriesOf(fault).length)
+        .toBeGreaterThan(50)
+        .then(strike)
+      for (let count = 0; count < JOBS_PER_FAULT; count++) {
+        jobs += 1
+        // A client of the application retries while the database is down.
+        await expect.poll(() => order(`${fault}-${count}`, jobs)).toBe(202)
+      }
+      await striking
+      await expect
+        .poll(() => sekali.queue.groups(), { interval: 250 })
+        .toMatchObject([{ done: jobs, dead: 0 }])
+      expect(workers.map(({ exitCode }) => exitCode)).toEqual([null, null])
+    }
+
+    expect(await database.query(`SELECT count(*), sum(amount) FROM ${table}`)).toBe('2000|2001000')
+    for (const fault of ['deploy', 'proxy'])
+      expect(deliveriesOf(fault)).toEqual(Array(JOBS_PER_FAULT).fill(1))
+  },
+)

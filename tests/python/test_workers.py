@@ -1,0 +1,200 @@
+"""One list of scenarios for every worker: TypeScript, threads, asyncio, and the two commands."""
+
+import sys
+import time
+from contextlib import ExitStack
+
+import httpx
+import pytest
+import sekali
+
+from actors import COMMANDS, LIBRARIES, Stage
+from support import PATIENCE_SECONDS, real_cluster, until, volume
+
+pytestmark = pytest.mark.skipif(sys.version_info < (3, 11), reason="the actor has a TaskGroup")
+libraries = pytest.mark.parametrize("kind", LIBRARIES)
+all_workers = pytest.mark.parametrize("kind", LIBRARIES + COMMANDS)
+
+
+@pytest.fixture(scope="module")
+def nodes(tmp_path_factory):
+    with real_cluster(tmp_path_factory.mktemp("single"), 1) as command:
+        yield command("heal")
+
+
+@pytest.fixture
+def stage(kind, client, nodes, topic, tmp_path):
+    with Stage(kind, client, nodes[0], topic, tmp_path) as stage:
+        yield stage
+        print(stage.text)
+
+
+@libraries
+def test_blocking_handlers_use_up_neither_the_limit_nor_the_lease_of_others(stage):
+    ids = stage.publish(*["block"] * 14, seconds=0.5)
+
+    stage.start(concurrency=14, max_seconds=4, visibility_timeout=6, max_deliveries=1)
+
+    for each in ids:
+        stage.reaches(each, "done")
+    assert sorted(stage.said("began")) == sorted([each] for each in ids)
+
+
+@libraries
+def test_an_ack_gets_out_before_the_next_handler_blocks(stage):
+    first, *_ = stage.publish("block", "block", seconds=1)
+    stage.publish("block", seconds=10 * PATIENCE_SECONDS)
+
+    stage.start(concurrency=3)
+
+    assert stage.reaches(first, "done")
+
+
+@libraries
+@pytest.mark.parametrize("on_error", [None, "throw", "reject", "hang"])
+def test_each_slot_comes_back(stage, on_error):
+    *failing, last = stage.publish("throw no error", "throw the unprintable", "hang", "return")
+
+    worker = stage.start(on_error=on_error, max_seconds=1, retry_seconds=[600])
+
+    stage.reaches(last, "done")
+    assert [stage.reaches(each, "retrying").failures for each in failing] == [1, 1, 1]
+    assert worker.poll() is None
+
+
+def test_a_worker_that_cannot_work_says_so_once_and_says_when_it_can(
+    client, nodes, tmp_path_factory
+):
+    """All kinds wait together. A proxy's response is an outage, even if it looks like a refusal."""
+    faults = [
+        httpx.Response(404, text="404 page not found"),
+        httpx.Response(401, json={"code": "not_authenticated", "detail": "log in"}),
+        httpx.Response(400),
+        httpx.Response(502),
+    ]
+    with ExitStack() as stack:
+        stages = []
+        for kind in LIBRARIES + COMMANDS:
+            directory = tmp_path_factory.mktemp("outage")
+            stage = stack.enter_context(Stage(kind, client, nodes[0], directory.name, directory))
+            stage.start()
+            stage.reaches(*stage.publish("return"), "done")
+            stages.append(stage)
+
+        began = time.monotonic()
+
+        def all_have_told():
+            for stage in stages:
+                stage.fault = faults[int(time.monotonic() - began) % len(faults)]
+            return all("cannot work" in stage.text for stage in stages)
+
+        all_have_told()
+        # The open polls bring these, so their acks meet the outage.
+        ids = [stage.publish("return")[0] for stage in stages]
+        until(all_have_told)
+        assert time.monotonic() - began < volume(PATIENCE_SECONDS, 15)
+
+        for stage in stages:
+            stage.fault = None
+        for stage, event_id in zip(stages, ids, strict=True):
+            stage.reaches(event_id, "done")
+            until(lambda stage=stage: "works again" in stage.text)
+            [line] = [line for line in stage.text.splitlines() if "cannot work" in line]
+            assert stage.url in line
+            assert any(f" {fault.status_code}" in line for fault in faults)
+            assert stage.said("began").count([event_id]) == (stage.kind in LIBRARIES)
+
+
+@all_workers
+def test_a_refusal_ends_the_process_with_a_failure(stage):
+    worker = stage.start()
+    stage.reaches(*stage.publish("return"), "done")
+
+    stage.http.delete("/queue/groups", params={"topic": stage.topic})
+
+    assert worker.wait(PATIENCE_SECONDS) == 1
+    assert "removed" in stage.text
+
+
+@libraries
+def test_give_up_and_retry_later_keep_their_meaning(stage):
+    outcomes = {
+        "give up from a copy": ("dead", 1),
+        "give up together": ("dead", 1),
+        "retry later from a copy": ("retrying", 0),
+        "retry later together": ("retrying", 0),
+        "give up as a cause": ("retrying", 1),
+    }
+    ids = stage.publish(*outcomes)
+
+    stage.start(retry_seconds=[600])
+
+    for each, (state, failures) in zip(ids, outcomes.values(), strict=True):
+        assert (stage.reaches(each, state).failures or 0) == failures
+
+
+@libraries
+def test_a_job_starts_clean(stage):
+    *_, last = stage.publish(*["leave a tenant"] * 3)
+
+    stage.start()
+
+    stage.reaches(last, "done")
+    assert stage.said("found") == [[None]] * 3
+
+
+@all_workers
+def test_a_deploy_costs_no_failure(stage):
+    outcomes = {"throw at the signal": "waiting"}
+    if stage.kind != "sekali push":
+        outcomes["return at the signal"] = "done"
+    if stage.kind in LIBRARIES:
+        outcomes |= {"sleep": "done", "hang": "held"}
+    ids = stage.publish(*outcomes, seconds=0.5)
+    worker = stage.start(concurrency=len(ids), grace_seconds=2)
+    until(lambda: len(stage.said("began")) == len(ids))
+
+    worker.terminate()
+
+    assert worker.wait(PATIENCE_SECONDS) == 0
+    for each, state in zip(ids, outcomes.values(), strict=True):
+        assert not stage.reaches(each, state).failures
+
+
+@libraries
+def test_a_stop_releases_what_an_unanswered_poll_has_taken(stage):
+    [taken] = stage.publish("return")
+    stage.holds_messages = True
+    worker = stage.start()
+    stage.reaches(taken, "held")
+
+    worker.terminate()
+
+    assert worker.wait(PATIENCE_SECONDS) == 0
+    assert not stage.reaches(taken, "waiting").failures
+
+
+@libraries
+def test_code_in_a_handler_knows_its_job(stage):
+    ids = stage.publish("log", "log", "log")
+
+    stage.start(concurrency=3, group="mailer")
+
+    until(lambda: len(stage.said("job")) == 3)
+    assert sorted(stage.said("job")) == [[each, stage.topic, "mailer"] for each in sorted(ids)]
+    assert sekali.current_job() is None
+
+
+@libraries
+def test_the_first_line_of_a_reason_names_the_field(stage):
+    ids = [
+        *stage.publish("publish a promise", "publish a set"),
+        *stage.publish("validate", amount="much", email="a"),
+        *stage.publish("validate", amount=1),
+    ]
+
+    stage.start(max_deliveries=1)
+
+    fields = "payload.user.name", "payload.user.roles", "amount", "email"
+    for each, field in zip(ids, fields, strict=True):
+        assert field in stage.reaches(each, "dead").reason.splitlines()[0]
