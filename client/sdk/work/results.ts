@@ -73,6 +73,7 @@ export class ResultWriter {
 
   /** Throws a ResultError if the handler has returned something that cannot be stored. */
   encode(message: Job, returned: unknown): Result[] {
+    if (returned === undefined) return []
     return [returned].flat().flatMap((given, place) => {
       if (given === undefined || given === null) return []
       try {

@@ -46,8 +46,7 @@ export class Runner {
       const { signal } = delivery.interruption
       if (stopping.aborted || signal.aborted) throw released()
       if (job.payload instanceof UnparsedPayload) throw job.payload.error
-      // Not enumerable, because programs pass the context on as the options of a call.
-      return await handler(job, Object.defineProperty({ signal }, 'isStale', { value: isStale }))
+      return await handler(job, new Context(signal, isStale))
     } catch (error) {
       throw interrupted.aborted && howBack(error).how.mode === 'retry' ? released() : error
     } finally {
@@ -96,15 +95,36 @@ export class Runner {
   async #startBurst(): Promise<void> {
     const { ports } = this.#parts
     const { nextTurn: yieldTurn = nextTurn } = ports
-    const endMs = ports.monotonicMs() + BURST_MS
+    let endMs: number | undefined
+    const startNext = (): void => {
+      const nowMs = ports.monotonicMs()
+      endMs ??= nowMs + BURST_MS
+      if (nowMs < endMs) this.#waiting.shift()!()
+    }
     this.#burst = new Deferred()
     await yieldTurn()
     do {
-      this.#waiting.shift()!()
+      // Turns that are queued together cost no poll for I/O each.
+      for (const _ of this.#waiting) void yieldTurn().then(startNext)
       await yieldTurn()
-    } while (this.#waiting.length > 0 && ports.monotonicMs() < endMs)
+    } while (this.#waiting.length > 0 && ports.monotonicMs() < endMs!)
     this.#burst.resolve()
     this.#burst = null
+  }
+}
+
+/** Only `signal` is enumerable, because programs pass the context on as the options of a call. */
+class Context {
+  readonly signal: AbortSignal
+  readonly #isStale: () => Promise<boolean>
+
+  constructor(signal: AbortSignal, isStale: () => Promise<boolean>) {
+    this.signal = signal
+    this.#isStale = isStale
+  }
+
+  get isStale(): () => Promise<boolean> {
+    return this.#isStale
   }
 }
 
