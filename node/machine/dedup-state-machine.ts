@@ -24,9 +24,10 @@ import {
   type ScheduleQuery,
 } from './queries/schedule.ts'
 import type { RunSelect } from './queries/select.ts'
+import { readTopicNames } from './queries/topics.ts'
 import type {
-  Counted,
   EventBlock,
+  EventCount,
   EventId,
   EventReader,
   Packing,
@@ -35,6 +36,7 @@ import type {
   RenderEvent,
   ScanQuery,
   StoreStats,
+  TopicAt,
   TopicsListener,
   Visitor,
 } from './queries/types.ts'
@@ -253,8 +255,16 @@ export class DedupStateMachine extends ReplicatedState implements EventReader {
     return this.read((position) => this.#queries.topics(after, limit, position, isWanted))
   }
 
-  countUpTo(topic: string, position: number, what: Counted = 'events'): Promise<number> {
-    return this.read((last) => this.#queries.countUpTo(topic, Math.min(position, last), what))
+  countsUpTo(asked: readonly TopicAt[]): Promise<EventCount[]> {
+    return this.read((last) => this.#queries.countsUpTo(asked, last))
+  }
+
+  cutsOf(topics: readonly string[]): Promise<number[]> {
+    return this.read(() => this.#queries.cutsOf(topics))
+  }
+
+  topicNames(): Promise<readonly string[]> {
+    return this.read(() => readTopicNames(this.#store))
   }
 
   get jumps(): number {

@@ -7,10 +7,14 @@ export const PROMETHEUS_TEXT = 'text/plain; version=0.0.4; charset=utf-8'
 
 export async function metricsText(metrics: Metrics, endOfCounters: '' | '_total'): Promise<string> {
   let text = ''
-  for (const [name, { type, help, read }] of Object.entries(metrics)) {
+  // All reads begin in one tick, so that families can share their work.
+  const values = await Promise.all(
+    Object.values(metrics).map(({ read }) => Promise.resolve(read()).catch(withoutSamples)),
+  )
+  for (const [place, [name, { type, help }]] of Object.entries(metrics).entries()) {
     const described = type === 'counter' ? name.replace(/_total$/, endOfCounters) : name
     text += `# HELP ${described} ${help}\n# TYPE ${described} ${type}\n`
-    const found = await Promise.resolve(read()).catch(withoutSamples)
+    const found = values[place]!
     const samples = isList(found) ? found : [{ value: found }]
     const boundText = endOfCounters === '' ? openMetricsNumber : String
     for (const sample of samples) text += linesOf(name, sample, boundText)

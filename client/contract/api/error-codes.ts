@@ -35,6 +35,7 @@ export const ERROR_KINDS = {
   deadlock: kind(409, 'Waiting for this lock would never end'),
   not_held: kind(409, 'This is no longer held'),
   version_conflict: kind(409, 'The key has another version'),
+  group_overlaps: kind(409, 'A group of this name works on some of these topics'),
   group_exists: kind(409, 'The group exists with other settings'),
   position_ahead: kind(409, 'The cluster has never given out this position'),
   history_changed: kind(409, 'The cluster has other events after a restore'),

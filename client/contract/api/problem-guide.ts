@@ -108,9 +108,13 @@ export const PROBLEM_GUIDE: Readonly<Record<ErrorCode, ProblemGuide>> = {
     'The request needs a lock or messages that have ended or belong to another client now. `positions` lists such messages. The request had no effect.',
     'Stop the work that needs them. Ask for them again, and check what has changed in the meantime.',
   ),
+  group_overlaps: refused(
+    'A group of this name exists for an overlapping topic, so a new group would repeat the jobs which that one has finished or cancelled. Nothing was created.',
+    'Give the worker a list with the old topic and the new ones. If it should run all jobs again, choose another name for the group, or remove the old one.',
+  ),
   group_exists: refused(
-    'The group was created with another `start` or `order`. These two can never change.',
-    'Leave them out, or choose another name for the group.',
+    'The group exists with another `start` or `order`. `field` says which.',
+    'Leave out `start`, which cannot change. To change the order, add `change_order`.',
   ),
   position_ahead: read(
     'The position (or log index) in `field` is higher than any that this cluster has given out. It belongs to another cluster, or to an earlier one with the same address: the nodes began again with empty folders, or with an older copy. `last_position` is the last one that exists.',

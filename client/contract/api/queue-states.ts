@@ -1,7 +1,7 @@
 // What has become of an event in each consumer group. None of it is stored for a message that is done.
 
 import { z } from 'zod'
-import { eventIdSchema, topicSchema } from './event.ts'
+import { eventIdSchema, topicSchema, writtenTimestampSchema } from './event.ts'
 import { PAGE_LIMIT_DEFAULT } from './limits.ts'
 import { GROUP_DEFAULT, TAKE_MAX } from './queue.ts'
 import { nameSchema, textSchema } from './text.ts'
@@ -20,6 +20,7 @@ export const MESSAGE_STATES = [
 export type MessageState = (typeof MESSAGE_STATES)[number]
 
 export const REASON_PATTERNS_MAX = 100
+export const PREVIEW_BYTES_MAX = 200
 
 const group = nameSchema('The name of a consumer group.')
 const position = z.int().positive()
@@ -40,6 +41,11 @@ export const messagesQuerySchema = z.object({
     .string()
     .optional()
     .meta({ description: 'Only with the state dead: a pattern from /queue/reasons.' }),
+  due_since: writtenTimestampSchema.optional().meta({
+    description:
+      'Only with the state done: lists the scheduled messages that fell due at this time or later, by their due_at.',
+  }),
+  preview: z.boolean().optional().meta({ description: 'Adds source and payload_start.' }),
   after: z
     .string()
     .regex(/^(\d{1,15}-)?\d{1,14}$/)
@@ -81,6 +87,16 @@ export const messageStatusSchema = z
         'When a scheduled or retrying message runs, or the visibility timeout of a held one ends.',
     }),
     replay: z.string().optional(),
+    discarded: z.literal(true).optional().meta({
+      description: 'A scheduled message that was cancelled has this until its time.',
+    }),
+    source: z.string().optional(),
+    payload_start: z
+      .string()
+      .optional()
+      .meta({
+        description: `The payload as JSON text, cut after ${PREVIEW_BYTES_MAX} bytes.`,
+      }),
   })
   .meta({ id: 'MessageStatus' })
 

@@ -104,6 +104,17 @@ export const groupSettingsSchema = z
       description:
         'At most `count` deliveries in any span of `seconds`, over all workers and nodes of a shard. Null removes the limit.',
     }),
+    exclusive: z.boolean().optional().meta({
+      description:
+        'Refuse to create the group if one of this name has an overlapping topic in this shard, because it would repeat the jobs of that one.',
+    }),
+    change_order: z.boolean().optional().meta({
+      description:
+        'Allow `order` to differ from that of the existing group. It holds for events that are not messages yet.',
+    }),
+    create_group: z.boolean().optional().meta({
+      description: 'With false, a group that does not exist gives group_not_found.',
+    }),
   })
   .meta({ id: 'GroupSettings' })
 
@@ -137,14 +148,23 @@ export const groupSchema = z
     }),
     oldest_seconds: z.number().nonnegative().nullable().meta({
       description:
-        'Seconds since the oldest waiting message was published, or fell due. Null if none waits.',
+        'Seconds since the oldest waiting message began to wait: when it was published, fell due, was redriven or replayed, or its backoff ended. Null if none waits.',
     }),
     oldest_unfinished_seconds: z.number().nonnegative().nullable().optional().meta({
-      description: 'The same for the oldest message that is waiting, held or retrying.',
+      description:
+        'The same for the oldest message that is waiting, held or retrying. A retry does not reset it.',
     }),
     done: z.int().nonnegative().optional().meta({
       description:
         'Messages that are finished or discarded. A replay lowers it until they are done again.',
+    }),
+    stalled: z.literal(true).optional().meta({
+      description:
+        'Nothing is running, although messages have waited for a minute, and no pause, rate or retry explains that.',
+    }),
+    counted_at: z.string().nullable().optional().meta({
+      description:
+        'Only for a group over many topics: when its events were counted. Later ones are missing in scheduled and waiting. Null in the response to a PUT, if they were not counted yet.',
     }),
   })
   .meta({ id: 'Group' })

@@ -43,6 +43,24 @@ export function isPattern(topic: string): boolean {
   return topicLevels(topic).some(isWildcard)
 }
 
+/** True if some topic matches both patterns. */
+export function patternsOverlap(one: string, other: string): boolean {
+  if (!isPattern(one) && !isPattern(other)) return one === other
+  const own = topicLevels(one)
+  const others = topicLevels(other)
+  // Without a leading '/', only a wildcard at the beginning matches a topic that has one.
+  if (one.startsWith('/') !== other.startsWith('/'))
+    if (!isWildcard((one.startsWith('/') ? others : own)[0]!)) return false
+  for (let place = 0; place < Math.max(own.length, others.length); place += 1) {
+    const pair = [own[place], others[place]]
+    if (pair.includes('**')) return true
+    if (pair.includes(undefined)) return false
+    if (pair.includes('>')) return true
+    if (!pair.includes('*') && pair[0] !== pair[1]) return false
+  }
+  return true
+}
+
 /** Says why this is no topic or event_id. Its length is counted in code points. */
 export function nameFault(name: string): string | null {
   if (name === '') return 'must not be empty'

@@ -9,6 +9,7 @@ export const RUNS_LOG_FORMAT = 7
 export const COLUMNS_LOG_FORMAT = 7
 export const JOBS_LOG_FORMAT = 8
 export const SHORT_FINGERPRINTS_LOG_FORMAT = 8
+export const FAIR_QUEUE_LOG_FORMAT = 9
 
 /**
  * Add 1 if your change writes something that older releases cannot read (see README.md).
@@ -25,5 +26,7 @@ export const SHORT_FINGERPRINTS_LOG_FORMAT = 8
  * - 7: no new entries. Nodes store ids in runs, save their filter of ids (ids/), and build columns.
  * - 8: events can have `run_at`. Groups of the queue can be paused and have a rate, and messages can be
  *   discarded, run early, put off and replayed. The ids of log lines compare four bytes of their fingerprints.
+ * - 9: retries take turns with waiting messages, dead messages leave room for live ones, a group can change
+ *   its order, and a message notes when it began to wait.
  */
-export const NEWEST_LOG_FORMAT: number = 8
+export const NEWEST_LOG_FORMAT: number = 9

@@ -2,7 +2,7 @@
 
 import type { TopicsPage } from '../../../client/contract/api/read.ts'
 import { SekaliError } from '../../../client/errors.ts'
-import { lastOf, pairsOf, type SortedStore } from '../../leveldb/sorted-store.ts'
+import { pairsOf, type SortedStore } from '../../leveldb/sorted-store.ts'
 import type { TimeRange } from '../columns/head.ts'
 import type { Cuts } from '../erasures/cuts.ts'
 import type { ErasureLog } from '../erasures/erasure-log.ts'
@@ -19,25 +19,19 @@ import {
   type Span,
 } from '../formats/event-groups.ts'
 import { eventJson } from '../formats/event-json.ts'
-import {
-  CONTENT_RANGES,
-  idKey,
-  nameIn,
-  nameKey,
-  positionIn,
-  topicKey,
-  topicState,
-} from '../formats/keys.ts'
+import { CONTENT_RANGES, idKey, nameIn, nameKey, positionIn } from '../formats/keys.ts'
 import { positionsOfIds } from '../ids/stored-ids.ts'
 import { Scan, type Scanned } from './scan.ts'
+import { countEvents } from './topics.ts'
 import type {
-  Counted,
   EventBlock,
+  EventCount,
   EventId,
   Page,
   PageQuery,
   RenderEvent,
   ScanQuery,
+  TopicAt,
   Visitor,
 } from './types.ts'
 
@@ -245,24 +239,19 @@ export class StoreQueries {
     return { topics, next: null }
   }
 
-  async countUpTo(name: string, asked: number, what: Counted): Promise<number> {
-    const position = Math.max(asked, this.#cuts.ids.upTo(name)) // What comes before may be deleted.
-    const topic = Buffer.from(name)
-    const range = { gte: topicKey(topic, 0), lte: topicKey(topic, position) }
-    const found = await lastOf(this.#store, range)
-    if (found === undefined) return 0
-    const { [what]: events, lastPosition } = topicState(found[1])
-    if (lastPosition <= position || events === 0) return events
-    // The position is within a group of events. Their count includes those that come later.
-    const from = position + 1
-    let later = 0
-    for await (const group of this.#groups.all({ from, to: lastPosition, descending: false })) {
-      for (const _ of positionsIn(group, { from, to: lastPosition, descending: false })) {
-        if (hasTopic(group.cursor, topic) && (what === 'events' || group.cursor.isDeferred))
-          later += 1
-      }
-    }
-    return events - later
+  countsUpTo(asked: readonly TopicAt[], last: number): Promise<EventCount[]> {
+    // What comes before the cut of a topic's ids may be deleted.
+    const kept = asked.map(([topic, position]): TopicAt => {
+      return [topic, Math.max(Math.min(position, last), this.#cuts.ids.upTo(topic))]
+    })
+    return countEvents(this.#store, this.#groups, kept)
+  }
+
+  async cutsOf(topics: readonly string[]): Promise<number[]> {
+    const { index } = this.#erasures
+    const scopes = topics.map((topic) => new Scope(topic))
+    const erased = index.highest === 0 ? [] : await index.upTo(scopes)
+    return scopes.map((scope, place) => Math.max(this.#cuts.upToFor(scope), erased[place] ?? 0))
   }
 
   /** All events of the scope up to there are forgotten. Exact only if that is `from` or later. */
@@ -311,8 +300,4 @@ function isWellFormed(id: EventId): boolean {
   return 'id' in id
     ? id.source.isWellFormed() && id.id.isWellFormed()
     : id.topic.isWellFormed() && id.event_id.isWellFormed()
-}
-
-function hasTopic(cursor: EventCursor, topic: Buffer): boolean {
-  return topic.equals(cursor.bytes.subarray(cursor.topicAt, cursor.eventIdAt))
 }

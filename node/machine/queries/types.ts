@@ -98,7 +98,15 @@ export interface Packing {
 /** `topics` decodes the names, which only some listeners need. `firstRunAtMs`: of the deferred events, or infinite. */
 export type TopicsListener = (topics: () => readonly string[], firstRunAtMs: number) => void
 
-export type Counted = 'events' | 'deferred'
+export type TopicAt = readonly [topic: string, position: number]
+
+export interface EventCount {
+  /** With the deferred ones. */
+  events: number
+  deferred: number
+  /** None of them is after this position. */
+  readonly lastPosition: number
+}
 
 export interface EventReader {
   /** Changes when the store is given up. What was read before may have had wrong positions. */
@@ -158,8 +166,11 @@ export interface EventReader {
   readonly idFilterFill: number
   /** Up to this position, this node has deleted the content of forgotten events. */
   purgedTo(pattern: string): number
-  /** How many events this topic has up to this position. It takes as long for many as for few. */
-  countUpTo(topic: string, position: number, what?: Counted): Promise<number>
+  /** How many events each topic has up to its position. It takes as long for many events as for few. */
+  countsUpTo(asked: readonly TopicAt[]): Promise<EventCount[]>
+  /** `forgottenTo` for each of these topics. */
+  cutsOf(topics: readonly string[]): Promise<number[]>
+  topicNames(): Promise<readonly string[]>
   /** The watermark of time. A read that begins now finds all deferred events up to it, and no more can come. */
   readonly dueToMs: number
   /** Deferred events, by their `run_at`. */

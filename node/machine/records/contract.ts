@@ -83,8 +83,9 @@ export class Refusal {
   }
 }
 
-export function limitReached(name: string, value: number): Refusal {
-  return new Refusal('limit_reached', `this cluster has reached ${name}, which is ${value}`, {
+export function limitReached(name: string, value: number, remedy?: string): Refusal {
+  const fact = `this cluster has reached ${name}, which is ${value}`
+  return new Refusal('limit_reached', remedy === undefined ? fact : `${fact}; ${remedy}`, {
     limit: { name, value },
   })
 }

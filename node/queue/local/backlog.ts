@@ -4,15 +4,13 @@
 import type { Backend } from '../../api.ts'
 import { type RenderEvent, receivedAtMsOf } from '../../events/index.ts'
 import { Scope } from '../../machine/erasures/scope.ts'
-import type { Counted } from '../../machine/queries/types.ts'
-import { parseTopicPattern, TopicPattern } from '../../util/topic-pattern.ts'
+import type { EventCursor } from '../../machine/formats/command.ts'
+import { parseTopicPattern } from '../../util/topic-pattern.ts'
 import type { GroupRecord } from '../replicated/bundle.ts'
 import { BACKLOG_READ_MAX } from '../replicated/limits.ts'
 import { readEach } from './due-events.ts'
+import { remembered, TopicTotals } from './topic-totals.ts'
 
-const ALL_TOPICS: ReadonlySet<string> = new Set(['**', '>'])
-const REMEMBERED_MAX = 20_000
-const TOPICS_A_PAGE = 1_000
 /** If the oldest waiting event is far from the frontier, so many topics are searched for it. */
 const TOPICS_SEARCHED_MAX = 100
 const COPIED_BYTES_MAX = 32 * 1024
@@ -27,12 +25,6 @@ const whole: RenderEvent = ({ bytes, start, end }) =>
     : bytes.subarray(start, end)
 
 type Cursor = Pick<GroupRecord, 'topic' | 'frontier'>
-
-interface TopicTotal {
-  readonly topic: string
-  readonly events: number
-  readonly lastPosition: number
-}
 
 /** Together, these are all plain events, or all deferred ones, that match the topic of a group. */
 export interface BacklogCount {
@@ -51,16 +43,19 @@ interface Window {
 
 export class Backlog {
   readonly #events: Backend['events']
-  /** Stored events never change, so neither does a count up to a position. */
-  readonly #counts = new Map<string, Promise<number>>()
+  readonly #totals: TopicTotals
   /** These two are by the version of the cuts, because forgetting changes them. */
   readonly #windows = new Map<string, Promise<Window>>()
   readonly #arrivals = new Map<string, Promise<number | null>>()
-  #totals: { readonly at: string; readonly topics: Promise<readonly TopicTotal[]> } | null = null
-  #deferring = new Map<string, Promise<readonly string[]>>()
 
   constructor(events: Backend['events']) {
     this.#events = events
+    this.#totals = new TopicTotals(events)
+  }
+
+  /** How many topics `count` has to look up. */
+  async costOf({ topic, frontier }: Cursor): Promise<number> {
+    return (await this.#totals.toCount(topic, frontier)).topics.length
   }
 
   /**
@@ -73,8 +68,7 @@ export class Backlog {
   ): Promise<BacklogCount & { readonly passedDeferred: number }> {
     const { kept, keptDeferred, reached } = await this.#windowAfter(cursor)
     const { lastPosition } = this.#events.stats()
-    const all = await this.#countByCuts(parseTopicPattern(cursor.topic), reached, lastPosition)
-    const deferred = await this.deferred(cursor.topic, reached, lastPosition)
+    const { events: all, deferred } = await this.#totals.split(cursor.topic, reached, lastPosition)
     const passedDeferred = deferred.passed - keptDeferred
     const skipped = await this.#countKept(cursor.topic, discarded, reached)
     return {
@@ -93,17 +87,8 @@ export class Backlog {
   }
 
   /** The deferred events up to `last`. Those that were forgotten one by one are `unread`. */
-  async deferred(pattern: string, after: number, last: number): Promise<BacklogCount> {
-    const count = { unread: 0, passed: 0 }
-    for (const topic of await this.#deferringTopics(parseTopicPattern(pattern), last)) {
-      const all = await this.#countUpTo(topic, last, 'deferred')
-      if (all === 0) continue
-      const { cut } = await this.#cutOf(new TopicPattern(topic), after)
-      const passed = await this.#countUpTo(topic, Math.min(cut, last), 'deferred')
-      count.unread += all - passed
-      count.passed += passed
-    }
-    return count
+  deferred(pattern: string, after: number, last: number): Promise<BacklogCount> {
+    return this.#totals.splitDeferred(pattern, after, last)
   }
 
   /**
@@ -113,12 +98,9 @@ export class Backlog {
   async skipDeferred(text: string, after: number): Promise<number> {
     const pattern = parseTopicPattern(text)
     let high = this.#events.stats().lastPosition
-    const all = pattern.exact ? [{ topic: text, lastPosition: high }] : await this.#topicsAt(high)
-    const topics = all.filter(
-      ({ topic, lastPosition }) => lastPosition > after && pattern.matches(topic),
-    )
+    const topics = pattern.exact ? [text] : await this.#totals.activeAfter(text, after)
     if (topics.length > TOPICS_SEARCHED_MAX) return after
-    for (const { topic } of topics) {
+    for (const topic of topics) {
       const { version } = this.#events.cuts
       const before = await this.#plainUpTo(topic, after)
       for (let low = after, probe = high; low < high; probe = Math.ceil((low + high) / 2)) {
@@ -132,15 +114,8 @@ export class Backlog {
   }
 
   async #plainUpTo(topic: string, position: number): Promise<number> {
-    const all = await this.#events.countUpTo(topic, position)
-    return all - (await this.#events.countUpTo(topic, position, 'deferred'))
-  }
-
-  async #deferringTopics(pattern: TopicPattern, last: number): Promise<readonly string[]> {
-    const at = `${this.#events.generation} ${last}`
-    if (!this.#deferring.has(at)) this.#deferring = new Map()
-    const all = await remembered(this.#deferring, at, () => this.#events.deferringTopics())
-    return all.filter((topic) => pattern.matches(topic))
+    const [count] = await this.#events.countsUpTo([[topic, position]])
+    return count!.events - count!.deferred
   }
 
   /** When the oldest waiting event arrived: that at position `first`, or else the first unread one. */
@@ -170,115 +145,34 @@ export class Backlog {
     })
   }
 
-  async #countByCuts(
-    pattern: TopicPattern,
-    position: number,
-    lastPosition: number,
-  ): Promise<BacklogCount> {
-    const { cut, isEven } = await this.#cutOf(pattern, position)
-    if (isEven && ALL_TOPICS.has(pattern.text)) {
-      return { unread: Math.max(0, lastPosition - cut), passed: cut }
-    }
-    if (pattern.exact) {
-      const passed = await this.#countUpTo(pattern.text, cut)
-      const all = await this.#countUpTo(pattern.text, Math.max(lastPosition, cut))
-      return { unread: all - passed, passed }
-    }
-    let [unread, passed] = [0, 0]
-    for (const { topic, events, lastPosition: last } of await this.#topicsAt(lastPosition)) {
-      if (!pattern.matches(topic)) continue
-      const own =
-        isEven || last <= cut ? cut : (await this.#cutOf(new TopicPattern(topic), cut)).cut
-      const before = last <= own ? events : await this.#countUpTo(topic, own)
-      // The totals may be of a later moment, and the deferred events are counted up to `lastPosition`.
-      const all = last > lastPosition ? await this.#countUpTo(topic, lastPosition) : events
-      unread += Math.max(0, all - before)
-      passed += before
-    }
-    return { unread, passed }
-  }
-
-  /**
-   * All matching events up to `cut` are before `position` or forgotten. `isEven`: no matching topic has
-   * a higher cut of its own.
-   */
-  async #cutOf(pattern: TopicPattern, position: number): Promise<{ cut: number; isEven: boolean }> {
-    const scope = new Scope(pattern.text)
-    const cut = Math.max(position, await this.#events.forgottenTo(scope))
-    return { cut, isEven: pattern.exact || (await this.#events.touchedTo(scope, cut)) <= cut }
-  }
-
+  /** Of the first plain event. */
   async #firstAfter(topic: string, frontier: number): Promise<number | null> {
-    const { unread } = await this.deferred(topic, frontier, this.#events.stats().lastPosition)
-    const after = unread === 0 ? frontier : await this.skipDeferred(topic, frontier)
-    const query = { limit: 1, order: 'asc', render: receivedAt, scanMax: BACKLOG_READ_MAX } as const
-    const {
-      events: [found],
-      next,
-    } = await this.#events.page({ ...query, topic, after })
-    if (found !== undefined) return Number(found)
-    if (next === null) return null
+    const { arrivalMs, next } = await this.#firstOfPage(topic, frontier)
+    if (arrivalMs !== null || next === null) return arrivalMs
     // The page has ended before a match. The index of each topic leads to it without a scan.
-    const pattern = parseTopicPattern(topic)
     const arrivals: number[] = []
-    for (const total of await this.#topicsAt(this.#events.stats().lastPosition)) {
-      if (total.lastPosition <= next || !pattern.matches(total.topic)) continue
-      const { events } = await this.#events.page({
-        ...query,
-        topic: total.topic,
-        after: next,
-        scanMax: Number.POSITIVE_INFINITY,
-      })
-      if (events.length > 0 && arrivals.push(Number(events[0])) === TOPICS_SEARCHED_MAX) break
+    const topics = await this.#totals.activeAfter(topic, next)
+    for (const name of topics.slice(0, TOPICS_SEARCHED_MAX)) {
+      let own = await this.#firstOfPage(name, next)
+      if (own.arrivalMs === null && own.next !== null)
+        own = await this.#firstOfPage(name, await this.skipDeferred(name, own.next))
+      if (own.arrivalMs !== null) arrivals.push(own.arrivalMs)
     }
     return arrivals.length === 0 ? null : Math.min(...arrivals)
   }
 
-  #countUpTo(topic: string, position: number, what: Counted = 'events'): Promise<number> {
-    if (position === 0) return Promise.resolve(0)
-    const count = () => this.#events.countUpTo(topic, position, what)
-    return remembered(
-      this.#counts,
-      `${this.#events.generation} ${what} ${position} ${topic}`,
-      count,
-    )
-  }
-
-  #topicsAt(position: number): Promise<readonly TopicTotal[]> {
-    const at = `${this.#events.generation} ${position}`
-    if (this.#totals?.at !== at) {
-      const topics = this.#readTopics()
-      this.#totals = { at, topics }
-      topics.catch(() => {
-        this.#totals = null
-      })
+  async #firstOfPage(
+    topic: string,
+    after: number,
+  ): Promise<{ arrivalMs: number | null; next: number | null }> {
+    let arrivalMs: number | null = null
+    const event = ({ isDeferred, bytes, runAtMs }: EventCursor): 'stop' | 'go on' => {
+      if (isDeferred) return 'go on'
+      arrivalMs = Math.max(receivedAtMsOf(bytes), runAtMs ?? 0)
+      return 'stop'
     }
-    return this.#totals!.topics
+    const query = { topic, after, order: 'asc', scanMax: BACKLOG_READ_MAX } as const
+    const next = await this.#events.scan(query, { event })
+    return { arrivalMs, next }
   }
-
-  async #readTopics(): Promise<readonly TopicTotal[]> {
-    const totals: TopicTotal[] = []
-    for (let after: string | null = null; ; ) {
-      const { topics, next } = await this.#events.topics(after, TOPICS_A_PAGE)
-      for (const { topic, events, last_position: lastPosition } of topics) {
-        totals.push({ topic, events, lastPosition })
-      }
-      if (next === null) return totals
-      after = next
-    }
-  }
-}
-
-function remembered<Value>(
-  known: Map<string, Promise<Value>>,
-  key: string,
-  read: () => Promise<Value>,
-): Promise<Value> {
-  const before = known.get(key)
-  if (before !== undefined) return before
-  if (known.size >= REMEMBERED_MAX) known.clear()
-  const value = read()
-  known.set(key, value)
-  value.catch(() => known.delete(key))
-  return value
 }

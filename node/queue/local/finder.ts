@@ -32,9 +32,9 @@ interface Plain {
 }
 
 export class Finder {
-  readonly #record: GroupRecord
   readonly #options: FinderOptions
-  readonly #dueEvents: DueEvents
+  #record: GroupRecord
+  #dueEvents: DueEvents
   /** All events from the group's point up to `#mergedTo`. */
   #found: Match[] = []
   #mergedTo = START
@@ -92,7 +92,15 @@ export class Finder {
     const after = pointAfterAll(this.#found.slice(0, proposed), point)
     this.#proposedCount += matches.length
     const to = this.#proposedCount === count ? this.#mergedTo : pointAfterAll(matches, after)
-    const op = { type: 'stock', group, after: after.frontier, to: to.frontier, matches } as const
+    const { order } = this.#record
+    const op: Stock = {
+      type: 'stock',
+      group,
+      after: after.frontier,
+      to: to.frontier,
+      matches,
+      order,
+    }
     // Also without a deferred match: an op that overtakes its predecessor must change no order.
     const hasCursor = comparePlaces(to.cursor, SCHEDULE_START) > 0
     return hasCursor ? { ...op, cursors: [after.cursor, to.cursor] } : op
@@ -106,6 +114,14 @@ export class Finder {
     this.#readTo = START
     this.#proposedCount = 0
     this.noteNewEvents()
+  }
+
+  /** What was found under another order has the wrong keys. */
+  followOrder(record: GroupRecord): void {
+    if (record.order === this.#record.order) return
+    this.#record = record
+    this.#dueEvents = new DueEvents(record, this.#options.events)
+    this.startOver()
   }
 
   proposeAgain(): void {

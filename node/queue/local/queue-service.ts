@@ -18,7 +18,6 @@ import {
   NOTHING_TAKEN,
   QUEUE,
   type QueueOp,
-  type Redriven,
   type Returned,
   type SetUp,
   type Taken,
@@ -27,7 +26,7 @@ import { QueueMachine } from '../replicated/queue-machine.ts'
 import { isAhead } from '../replicated/steering.ts'
 import { AgedDeliveries } from './aged-deliveries.ts'
 import { Backlog } from './backlog.ts'
-import type { DeferredCounts } from './deferred-counts.ts'
+import type { Figures } from './figures.ts'
 import { Finder, type OnFound } from './finder.ts'
 import type { Messages } from './messages.ts'
 import { lookUp, Steering } from './steering.ts'
@@ -38,7 +37,7 @@ import { Watermark } from './watermark.ts'
 export interface QueueApi extends Node {
   readonly service: QueueService
   readonly backlog: Backlog
-  readonly deferred: DeferredCounts
+  readonly figures: Figures
   readonly messages: Messages
   readonly sweep: { catchUp(group: Group): Promise<void> }
 }
@@ -86,7 +85,7 @@ export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNod
     super(QUEUE, QueueMachine, node)
     const { events } = node.backend
     this.backlog = new Backlog(events)
-    this.steering = new Steering(events, this.machine, (op) => this.ask(op))
+    this.steering = new Steering(node.backend, this.machine, (op) => this.ask(op))
     this.#aged = new AgedDeliveries(this.machine, node.monotonicMs)
     const watermark = new Watermark(node, (op) => this.ask(op))
     events.onTopics((topics, firstRunAtMs) => {
@@ -187,16 +186,6 @@ export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNod
     return this.ask({ type: 'extend', token, ttlMs })
   }
 
-  async redrive({ number }: Group, positions: readonly number[] | undefined): Promise<number> {
-    let count = 0
-    for (let isMore = true; isMore; ) {
-      const some = await this.ask<Redriven>({ type: 'redrive', group: number, positions })
-      count += some.redriven
-      isMore = some.isMore
-    }
-    return count
-  }
-
   async remove({ number }: Group): Promise<void> {
     await this.ask({ type: 'remove', group: number })
   }
@@ -247,6 +236,7 @@ export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNod
       finder,
       group: () => machine.groupAt(number),
       isFull: (group) => machine.isFull(group),
+      hasTooManyDead: (group) => machine.hasTooManyDead(group),
       request: (ops) => backend.request(ops, this.deadline()),
       catchUp: () => this.catchUp(),
       rateTimeOf: (group) => ({

@@ -13,7 +13,7 @@ import {
   tagOf,
 } from '../replicated/bundle.ts'
 import { lettersIn, recordOf } from '../replicated/dead-letters.ts'
-import { TIME_RAN_OUT } from '../replicated/queue-machine.ts'
+import { isExpiry } from '../replicated/queue-machine.ts'
 
 type Reader = Pick<EventReader, 'at'>
 
@@ -70,7 +70,7 @@ async function cleanBundle(record: BundleRecord, events: Reader): Promise<Bundle
 }
 
 function isFromWorker(reason = ''): boolean {
-  return reason !== '' && reason !== TIME_RAN_OUT
+  return reason !== '' && !isExpiry(reason)
 }
 
 /** A record does not know the topic of a message, so this reads the events. */

@@ -1,6 +1,10 @@
 // Derives the state of an event in a consumer group from the group's records and cursors.
 
-import type { MessageState, MessageStatus } from '../../../client/contract/api/queue-states.ts'
+import {
+  type MessageState,
+  type MessageStatus,
+  PREVIEW_BYTES_MAX,
+} from '../../../client/contract/api/queue-states.ts'
 import { eventKey } from '../../events/index.ts'
 import { type EventCursor, receivedAtMsOf } from '../../machine/formats/command.ts'
 import type { GroupRecord, State } from '../replicated/bundle.ts'
@@ -20,11 +24,17 @@ export const SHOWN_STATES: Readonly<Record<State, MessageState>> = {
 
 /** What the statuses of an event have in common. */
 export interface Subject
-  extends Pick<MessageStatus, 'position' | 'topic' | 'id' | 'key' | 'received_at'> {
+  extends Pick<
+    MessageStatus,
+    'position' | 'topic' | 'id' | 'key' | 'received_at' | 'source' | 'payload_start'
+  > {
   readonly match: Match
 }
 
-type Progress = Pick<MessageStatus, 'state' | 'failures' | 'reason' | 'due_at' | 'replay'>
+type Progress = Pick<
+  MessageStatus,
+  'state' | 'failures' | 'reason' | 'due_at' | 'replay' | 'discarded'
+>
 
 const timeOf = (ms: number): string => new Date(ms).toISOString()
 
@@ -36,6 +46,19 @@ export function subjectOf(event: EventCursor, position: number): Subject {
     key: eventKey(event),
     received_at: timeOf(receivedAtMsOf(event.bytes)),
     match: matchOf(event, position, 'none'),
+  }
+}
+
+export function previewOf(event: EventCursor, position: number): Subject {
+  const end = Math.min(event.end, event.payloadAt + PREVIEW_BYTES_MAX)
+  // As a stream, so that half a character at the end is left out.
+  const start = new TextDecoder().decode(event.bytes.subarray(event.payloadAt, end), {
+    stream: true,
+  })
+  return {
+    ...subjectOf(event, position),
+    source: event.text(event.sourceAt, event.timestampAt),
+    payload_start: end < event.end ? `${start}…` : start,
   }
 }
 
@@ -77,6 +100,7 @@ function progressOf(match: Match, group: Group, { service, wallMs }: QueueApi): 
     return runAtMs > dueToMs
       ? { state: 'scheduled', due_at: timeOf(runAtMs) }
       : { state: 'waiting' }
+  if (group.marks.isDiscarded(position)) return { state: 'done', discarded: true }
   const start = startOf(group.record)
   if (start !== null) return { state: position <= start ? 'skipped' : 'done' }
   return { state: position <= (group.record.startedBy ?? group.frontier) ? 'unknown' : 'done' }

@@ -2,15 +2,18 @@
 // key of each. The caller has caught up with the cluster.
 
 import { SekaliError } from '../../../client/errors.ts'
+import type { Backend } from '../../api.ts'
 import type { EventReader } from '../../events/index.ts'
 import { Scope } from '../../machine/erasures/scope.ts'
 import { placeAfter, type SchedulePlace } from '../../machine/formats/schedule-keys.ts'
 import type { Group } from '../replicated/group.ts'
 import { CHANGED_PER_ENTRY_MAX } from '../replicated/limits.ts'
-import type { Ended, Match, QueueOp, Replay } from '../replicated/ops.ts'
+import type { Ended, Match, QueueOp, Redriven, Replay } from '../replicated/ops.ts'
 import type { QueueMachine } from '../replicated/queue-machine.ts'
 import { isAhead } from '../replicated/steering.ts'
+import { deadAfter } from './dead-list.ts'
 import { matchesOf, matchOf, readEach } from './due-events.ts'
+import { ForgottenMarks } from './forgotten-marks.ts'
 
 type Ask = <Result>(op: QueueOp) => Promise<Result>
 
@@ -18,11 +21,46 @@ export class Steering {
   readonly #events: EventReader
   readonly #machine: QueueMachine
   readonly #ask: Ask
+  readonly #nowMs: () => number
 
-  constructor(events: EventReader, machine: QueueMachine, ask: Ask) {
-    this.#events = events
+  constructor(backend: Pick<Backend, 'events' | 'sharedMs'>, machine: QueueMachine, ask: Ask) {
+    const marks = new ForgottenMarks(backend.events, machine, ask)
+    this.#events = backend.events
     this.#machine = machine
-    this.#ask = ask
+    this.#ask = (op) => marks.freeingAtLimit(() => ask(op))
+    this.#nowMs = () => backend.sharedMs()
+  }
+
+  /** It goes through the positions once, so one that dies again meanwhile is not run twice. */
+  async redrive(group: Group, named?: readonly number[]): Promise<number> {
+    let count = 0
+    for (const positions of named ? [named] : this.#dead(group.number)) {
+      const keyed = group.record.order === 'none' ? [] : positions
+      const { matches } = await lookUp(this.#events, group, keyed)
+      const { redriven } = await this.#ask<Redriven>({
+        type: 'redrive',
+        group: group.number,
+        positions,
+        matches,
+        nowMs: this.#nowMs(),
+      })
+      count += redriven
+      // Going on would let later messages overtake those that had no room.
+      if (redriven < positions.length && group.deadLetters.get(positions.at(-1)!)) break
+    }
+    return count
+  }
+
+  *#dead(number: number): Generator<number[]> {
+    const { lastPosition } = this.#events.stats()
+    for (let after = 0; after < lastPosition; ) {
+      const group = this.#machine.groupAt(number)
+      if (group === undefined) return
+      const letters = deadAfter(after, group, this.#machine.bundles).take(CHANGED_PER_ENTRY_MAX)
+      const positions = Array.from(letters, ({ position }) => position)
+      if (positions.length > 0) yield positions
+      after = positions[CHANGED_PER_ENTRY_MAX - 1] ?? lastPosition
+    }
   }
 
   async discard(group: Group, positions: readonly number[]): Promise<readonly number[]> {
@@ -45,7 +83,7 @@ export class Steering {
         field: 'positions',
         positions: forgotten,
       })
-    return this.#ask({ type: 'replay', group: group.number, matches, replay })
+    return this.#ask({ type: 'replay', group: group.number, matches, replay, nowMs: this.#nowMs() })
   }
 
   /** Without positions, those that are retrying now. One that fails again meanwhile is not run twice. */
@@ -54,7 +92,12 @@ export class Steering {
     let count = 0
     do {
       const some = left.splice(0, CHANGED_PER_ENTRY_MAX)
-      count += await this.#ask<number>({ type: 'retryNow', group: group.number, positions: some })
+      count += await this.#ask<number>({
+        type: 'retryNow',
+        group: group.number,
+        positions: some,
+        nowMs: this.#nowMs(),
+      })
     } while (left.length > 0)
     return count
   }
@@ -62,7 +105,7 @@ export class Steering {
   /** Without positions, as many as the group has room for, the earliest first. */
   async runNow(group: Group, positions?: readonly number[]): Promise<number> {
     const run = (matches: readonly Match[]): Promise<number> =>
-      this.#ask({ type: 'runNow', group: group.number, matches })
+      this.#ask({ type: 'runNow', group: group.number, matches, nowMs: this.#nowMs() })
     if (positions !== undefined) {
       const matches = await this.#own(group, positions)
       return run(matches.filter(([, , runAtMs = 0]) => runAtMs > this.#events.dueToMs))

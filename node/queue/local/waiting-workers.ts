@@ -20,6 +20,7 @@ export interface WaitingWorkersOptions {
   readonly finder: Finder
   readonly group: () => Group | undefined
   readonly isFull: (group: Group) => boolean
+  readonly hasTooManyDead: (group: Group) => boolean
   readonly request: (ops: readonly AddressedOp[]) => Promise<readonly unknown[]>
   readonly catchUp: () => Promise<void>
   readonly monotonicMs: () => number
@@ -114,7 +115,8 @@ export class WaitingWorkers {
     if (group === undefined || this.#supplyOf(group, wanted) <= 0 || !this.#mayTake(group))
       return []
     const { number, finder } = this.#options
-    const ready = group.readyCount - group.suspectCount
+    // Without retries, or enough of them would keep new events out for ever.
+    const ready = group.readyCount - group.counts.back
     const missing = this.#messagesInFlight + wanted.max + SPARE_MESSAGES - ready
     const stock = missing > 0 ? finder.stock(number, group, missing, REFILL_EXTRA) : null
     const take: Take = {
@@ -162,6 +164,7 @@ export class WaitingWorkers {
       this.close(new SekaliError('group_not_found', 'the group was removed'))
       return
     }
+    this.#options.finder.followOrder(group.record)
     while (this.#waiting.length > 0 && this.#supplyOf(group, {}) > 0 && this.#mayTake(group)) {
       const worker = this.#waiting.find(({ wanted }) => this.#supplyOf(group, wanted) > 0)
       if (worker === undefined) break
@@ -184,7 +187,7 @@ export class WaitingWorkers {
       !group.record.paused &&
       finder.mayFind &&
       !isFull(group) &&
-      this.#supplyOf(group, { skipsSuspects: true }) < wanted
+      this.#supplyOf(group, {}) - group.counts.back < wanted
     ) {
       this.#read(group)
       return
@@ -192,7 +195,8 @@ export class WaitingWorkers {
     if (this.#messagesInFlight > 0) return
     for (const worker of this.#waiting.filter(({ state }) => state === 'ends')) {
       this.#leave(worker)
-      if (isFull(group) && this.#mayTake(group)) worker.fail(full(group))
+      if (isFull(group) && this.#mayTake(group))
+        worker.fail(full(group, this.#options.hasTooManyDead(group)))
       else worker.end(NOTHING_TAKEN)
     }
   }
@@ -232,11 +236,11 @@ export class WaitingWorkers {
   }
 }
 
-function full({ record, messages, counts, deadCount }: Group): SekaliError {
-  const detail =
-    `the group ${record.group} of ${record.topic} is full: ${counts.held} of its messages are with ` +
-    `workers, ${counts.later} wait for their next try and ${deadCount} are dead. It gets new ones when ` +
-    'workers finish some. /queue/dead lists the dead ones, and /queue/redrive sends them again'
+function full({ record, messages, counts, deadCount }: Group, isOfDead: boolean): SekaliError {
+  const cause = isOfDead
+    ? `${deadCount} of its messages are dead. Redrive or discard them`
+    : `${counts.held} of its messages are with workers, and ${counts.later} wait for their next try. It gets new ones when these finish. To end the wait, redrive or discard those that are retrying`
+  const detail = `the group ${record.group} of ${record.topic} is full: ${cause}`
   const limit = { name: 'unfinishedMessagesMax', value: messages.size }
   return new SekaliError('limit_reached', detail, { limit })
 }

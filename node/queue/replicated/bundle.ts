@@ -31,6 +31,8 @@ export interface GroupRecord extends Settings, RateWindow {
   /** `base` and `stocked` leave out deferred events, which these two count. A mark releases its event. */
   readonly deferredBase?: number
   readonly released?: number
+  /** From log format 9 on: the last take has put retries before a waiting message, so the next one does not. */
+  readonly isWaitingNext?: boolean
 }
 
 /**
@@ -52,6 +54,8 @@ export type Turn = readonly [position: number, number: number]
 export interface Tag {
   readonly turn?: Turn
   readonly replay?: ReplayTag
+  /** By the `wall` clock: when it was redriven, replayed or run early. */
+  readonly sinceMs?: number
 }
 
 /** A suspect may be what kills its workers (rows.ts). */
@@ -91,6 +95,8 @@ export interface BundleRecord {
   readonly requests?: readonly string[] | null
   readonly reason?: string
   readonly had?: number
+  /** Makes its messages *retries*, from log format 9 on: when their backoff or lease ended, by the `wall` clock. */
+  readonly backAtMs?: number
 }
 
 /** Messages that died in the same way. `runs` are pairs: the first position in the record, and how many. */
@@ -110,6 +116,7 @@ export interface DeadRecord {
 export interface MarkRecord {
   readonly group: number
   readonly place: SchedulePlace
+  readonly isDiscarded?: true
 }
 
 export interface ReplayRecord {

@@ -35,7 +35,7 @@ export class Bundles {
   }
 
   load(group: Group, number: number, bundle: BundleRecord): void {
-    for (const row of bundle.messages) group.add(row, bundle.state, number)
+    for (const row of bundle.messages) group.add(row, bundle.state, number, bundle.backAtMs)
     if (bundle.attempt !== undefined) {
       this.#tokenByAttempt.set(nameOf(group.number, bundle.attempt), bundle.token)
     }

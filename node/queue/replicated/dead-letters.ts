@@ -14,6 +14,8 @@ const DEATH_BYTES = 64
 /** What all groups together take. */
 export interface SharedUsage {
   bytes: number
+  /** A part of `bytes`. */
+  deadBytes: number
   marks: number
 }
 
@@ -130,6 +132,7 @@ export class DeadLetters {
     this.count += size.count - before.count
     this.bytes += size.bytes - before.bytes
     this.#usage.bytes += size.bytes - before.bytes
+    this.#usage.deadBytes += size.bytes - before.bytes
     if (size.count === 0) this.#sizes.delete(part)
     else this.#sizes.set(part, size)
   }

@@ -18,6 +18,8 @@ export interface Message {
   readonly tag: Tag | undefined
   readonly state: State
   readonly bundle: number
+  /** Only a retry has it. */
+  readonly backAtMs: number | undefined
 }
 
 /**
@@ -37,12 +39,20 @@ export function bytesOf(key: string | undefined): number {
   return MESSAGE_BYTES_WITHOUT_KEY + (key?.length ?? 0)
 }
 
-function isBefore(one: Message, other: Message): boolean {
+export function isBefore(one: Message, other: Message): boolean {
   const own = one.tag?.turn
   const others = other.tag?.turn
   const distance = (own?.[0] ?? one.position) - (others?.[0] ?? other.position)
   return distance === 0 ? (own?.[1] ?? 0) < (others?.[1] ?? 0) : distance < 0
 }
+
+/** Each failure moves a message into a bundle with a higher number, and so behind the other retries. */
+function isRetriedBefore(one: Message, other: Message): boolean {
+  const distance = rankOf(one) - rankOf(other)
+  return distance === 0 ? isBefore(one, other) : distance < 0
+}
+
+const rankOf = ({ backAtMs, bundle }: Message): number => (backAtMs === undefined ? 0 : bundle)
 
 export class Group {
   readonly number: number
@@ -57,10 +67,13 @@ export class Group {
   suspectCount = 0
   /** The highest number of a turn since the group was loaded. No decision may depend on it. */
   lastTurn = 0
+  /** The same for the token of the last take. */
+  lastToken = 0
   #bytes = 0
   /** Each change of a message makes a new object. Its old ones stay in the heaps until they come first. */
   readonly #candidates = new Heap(isBefore)
-  readonly #suspects = new Heap(isBefore)
+  readonly #retries = new Heap(isRetriedBefore)
+  readonly #suspects = new Heap(isRetriedBefore)
   readonly #byKey = new Map<string, MessagesOfKey>()
 
   readonly #usage: SharedUsage
@@ -79,9 +92,13 @@ export class Group {
     this.deadLetters = deadLetters
   }
 
-  /** What counts for the room of this group. Dead messages never stop it, so they cost little. */
-  get bytes(): number {
-    return this.#bytes + this.deadLetters.bytes
+  get liveBytes(): number {
+    return this.#bytes
+  }
+
+  /** True if a message that is no retry can begin. */
+  get hasWaiting(): boolean {
+    return this.#first() !== undefined
   }
 
   get deadCount(): number {
@@ -111,15 +128,15 @@ export class Group {
     return this.messages.has(position) || this.deadLetters.get(position) !== undefined
   }
 
-  add(row: Row, state: State, bundle: number): void {
+  add(row: Row, state: State, bundle: number, backAtMs?: number): void {
     const [position, failures, , isSuspect = false, tag] = row
     const key = keyOf(row)
-    const message = { position, failures, key, isSuspect, tag, state, bundle }
+    const message = { position, failures, key, isSuspect, tag, state, bundle, backAtMs }
     this.messages.set(position, message)
     if (tag?.turn !== undefined) this.lastTurn = Math.max(this.lastTurn, tag.turn[1])
     this.#count(1, state, key)
     if (state === 'back' && isSuspect) this.suspectCount += 1
-    if (state === 'back') (isSuspect ? this.#suspects : this.#candidates).add(message)
+    if (state === 'back') this.#heapOf(message).add(message)
     if (state !== 'waiting') return
     if (key === undefined) this.#candidates.add(message)
     else this.#ofKey(key).waiting.add(message)
@@ -137,10 +154,7 @@ export class Group {
   takeOut(max: number, skipsSuspects = false): Message[] {
     const taken: Message[] = []
     while (taken.length < max) {
-      const message = earlier(
-        this.#first(),
-        skipsSuspects ? undefined : this.#firstCurrentOf(this.#suspects),
-      )
+      const message = this.#next(skipsSuspects)
       if (message === undefined) break
       const isAlone = message.isSuspect || message.failures >= ALONE_AFTER_FAILURES
       if (isAlone && taken.length > 0) break
@@ -154,20 +168,22 @@ export class Group {
     return taken
   }
 
-  /** Without replays: their events can be of any age. */
-  firstPositionIn(...states: State[]): number | undefined {
-    let first: Message | undefined
-    if (states.every((state) => this.counts[state] === 0)) return undefined
-    for (const message of this.messages.values()) {
-      if (states.includes(message.state) && message.tag?.replay === undefined)
-        first = earlier(first, message)
-    }
-    return first?.position
-  }
-
   in(state: State): Message[] {
     const found = [...this.messages.values()].filter((message) => message.state === state)
     return found.sort((one, other) => one.position - other.position)
+  }
+
+  #heapOf({ isSuspect, backAtMs }: Message): Heap<Message> {
+    if (isSuspect) return this.#suspects
+    return backAtMs === undefined ? this.#candidates : this.#retries
+  }
+
+  #next(skipsSuspects: boolean): Message | undefined {
+    const waiting = this.#first()
+    const suspect = skipsSuspects ? undefined : this.#firstCurrentOf(this.#suspects)
+    const again = earlier(this.#firstCurrentOf(this.#retries), suspect)
+    if (again?.backAtMs === undefined) return earlier(waiting, again)
+    return this.record.isWaitingNext ? (waiting ?? again) : again
   }
 
   #first(): Message | undefined {
@@ -230,7 +246,7 @@ export class Group {
 }
 
 function earlier(one: Message | undefined, other: Message | undefined): Message | undefined {
-  return one === undefined || (other !== undefined && isBefore(other, one)) ? other : one
+  return one === undefined || (other !== undefined && isRetriedBefore(other, one)) ? other : one
 }
 
 function isBegun(state: State): boolean {

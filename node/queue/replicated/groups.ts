@@ -1,6 +1,6 @@
 // The consumer groups of the queue: their records, and what they share.
 
-import { JOBS_LOG_FORMAT } from '../../machine/formats/log-format.ts'
+import { FAIR_QUEUE_LOG_FORMAT, JOBS_LOG_FORMAT } from '../../machine/formats/log-format.ts'
 import { placeAfter } from '../../machine/formats/schedule-keys.ts'
 import { limitReached, type Records, Refusal } from '../../machine/records/contract.ts'
 import {
@@ -25,7 +25,7 @@ import { CHANGED_PER_ENTRY_MAX, GROUPS_MAX, WAITING_BUNDLE_MAX } from './limits.
 import { Marks } from './marks.ts'
 import { DEFAULTS, FORMAT_OF_LOSSES, type GroupNumber, type Point, type SetUp } from './ops.ts'
 import { Replays } from './replays.ts'
-import { type Room, roomOf } from './room.ts'
+import { hasTooManyDead, type Room, roomOf } from './room.ts'
 
 const END: Point = { frontier: Number.MAX_SAFE_INTEGER, cursor: [Number.MAX_SAFE_INTEGER, 0] }
 
@@ -33,7 +33,7 @@ export class Groups {
   readonly records: Records<QueueRecord>
   readonly bundles: Bundles
   readonly replays: Replays
-  readonly usage: SharedUsage = { bytes: 0, marks: 0 }
+  readonly usage: SharedUsage = { bytes: 0, deadBytes: 0, marks: 0 }
   readonly #byNumber = new Map<number, Group>()
   readonly #byName = new Map<string, Group>()
 
@@ -51,6 +51,10 @@ export class Groups {
     return this.records.format >= FORMAT_OF_LOSSES
   }
 
+  get isFair(): boolean {
+    return this.records.format >= FAIR_QUEUE_LOG_FORMAT
+  }
+
   named(topic: string, name: string): Group | undefined {
     return this.#byName.get(nameOf(topic, name))
   }
@@ -65,6 +69,7 @@ export class Groups {
     this.#byNumber.clear()
     this.#byName.clear()
     this.usage.bytes = 0
+    this.usage.deadBytes = 0
     this.usage.marks = 0
     const all = Object.groupBy(this.records.entries(), ([key]) => kindOf(key))
     const ownerOf = (record: QueueRecord): Group =>
@@ -84,19 +89,15 @@ export class Groups {
     const known = this.named(topic, name)
     if (known !== undefined) {
       const { record } = known
-      const differs =
-        (start !== undefined && start !== record.start) ||
-        (settings.order !== undefined && settings.order !== record.order)
-      if (differs) {
-        const { start: begin, order } = record
-        const detail = `${name} exists: it begins at ${begin}, and its order is ${order}`
-        return new Refusal('group_exists', detail)
-      }
+      const refusal = conflictOf(op, record)
+      if (refusal !== null) return refusal
       this.change(known, settings)
       if (known.record.perKey !== record.perKey) this.load()
       return { group: known.number }
     }
-    if (this.#byName.size >= GROUPS_MAX) return limitReached('groupsMax', GROUPS_MAX)
+    if (op.mustExist) return new Refusal('group_not_found', 'the group was removed')
+    if (this.#byName.size >= GROUPS_MAX)
+      return limitReached('groupsMax', GROUPS_MAX, 'remove a group with DELETE /queue/groups')
     const begins = { start: start ?? ('first' as const), frontier: after }
     const counts = this.countsLosses && base !== undefined && { base }
     const defers = this.records.format >= JOBS_LOG_FORMAT && {
@@ -149,9 +150,24 @@ export class Groups {
     return roomOf(group, this.usage, this.records.format)
   }
 
+  /** For events that are not messages yet. A redrive needs only `roomOf`, so it can always free this. */
+  roomForNew(group: Group): Room {
+    if (this.isFair && hasTooManyDead(group, this.usage)) return { count: 0, bytes: 0 }
+    return this.roomOf(group)
+  }
+
   /** Behind all messages so far, and before the events after `frontier`. */
   turnAfter(frontier: number): Turn {
     return [frontier, this.records.nextNumber()]
+  }
+
+  addRetries(
+    group: Group,
+    number: number,
+    bundle: Omit<BundleRecord, 'group'>,
+    backAtMs: number = this.records.now.wall,
+  ): void {
+    this.bundles.add(group, number, { ...bundle, state: 'back', ...(this.isFair && { backAtMs }) })
   }
 
   addWaiting(group: Group, rows: readonly Row[]): void {
@@ -169,6 +185,17 @@ export class Groups {
     this.#byNumber.set(number, group)
     if (!record.removed) this.#byName.set(nameOf(record.topic, record.group), group)
   }
+}
+
+function conflictOf({ start, settings, changesOrder }: SetUp, record: GroupRecord): Refusal | null {
+  const group = `the group ${record.group} of ${record.topic}`
+  if (start !== undefined && start !== record.start) {
+    const detail = `start is "${start}", but ${group} was created with "${record.start}", which cannot change. Leave out start to continue with that group`
+    return new Refusal('group_exists', detail, { field: 'start' })
+  }
+  if (changesOrder || (settings.order ?? record.order) === record.order) return null
+  const detail = `order is "${settings.order}", but ${group} has "${record.order}". To change it and keep the group's progress, set change_order (changeOrder in TypeScript, --change-order in commands)`
+  return new Refusal('group_exists', detail, { field: 'order' })
 }
 
 function nameOf(topic: string, group: string): string {

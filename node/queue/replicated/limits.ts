@@ -16,6 +16,8 @@ export const QUEUE_BYTES_MAX_1 = 16 * MIB
  */
 export const QUEUE_BYTES_MAX = 32 * MIB
 export const GROUP_BYTES_MIN = 64 * KIB
+/** From log format 9 on, and shared in the same way. Beyond it, dead messages lose their reasons. */
+export const REASONS_BYTES_MAX = 16 * MIB
 export const MESSAGE_BYTES_WITHOUT_KEY = 160
 const EMOJI_LENGTH = 2
 const KEY_LENGTH_MAX = NAME_CODE_POINTS_MAX * EMOJI_LENGTH

@@ -20,6 +20,7 @@ export class Marks {
   readonly #usage: SharedUsage
   /** With the time of each place. */
   readonly #positions = new Map<number, number>()
+  readonly #discarded = new Set<number>()
   readonly #plain = new Heap(isBefore)
   readonly #deferred = new Heap(isBefore)
 
@@ -47,7 +48,32 @@ export class Marks {
     this.load(record)
   }
 
-  load({ place }: MarkRecord): void {
+  isDiscarded(position: number): boolean {
+    return this.#discarded.has(position)
+  }
+
+  /** Only the mark of a deferred event notes that. */
+  setDiscarded(position: number, isDiscarded: boolean): void {
+    const runAtMs = this.#positions.get(position)
+    if (!runAtMs) return
+    const record: MarkRecord = { group: this.#group, place: [runAtMs, position] }
+    this.#records.put(
+      markKey(this.#group, position),
+      isDiscarded ? { ...record, isDiscarded } : record,
+    )
+    if (isDiscarded) this.#discarded.add(position)
+    else this.#discarded.delete(position)
+  }
+
+  /** A due event keeps its mark, because a node may have read it before it was forgotten. */
+  removeScheduled(positions: readonly number[], dueToMs: number): void {
+    for (const position of positions)
+      if ((this.#positions.get(position) ?? 0) > dueToMs) this.#delete(position)
+    this.#deferred.keepOnly(([, position]) => this.#positions.has(position))
+  }
+
+  load({ place, isDiscarded }: MarkRecord): void {
+    if (isDiscarded) this.#discarded.add(place[1])
     const heap = place[0] === 0 ? this.#plain : this.#deferred
     heap.add(place)
     this.#positions.set(place[1], place[0])
@@ -66,9 +92,14 @@ export class Marks {
     for (let count = 0; count < max && heap.first && !isBefore(upTo, heap.first); count++) {
       const [, position] = heap.first
       heap.removeFirst()
-      this.#records.delete(markKey(this.#group, position))
-      this.#positions.delete(position)
-      this.#usage.marks -= 1
+      this.#delete(position)
     }
+  }
+
+  #delete(position: number): void {
+    this.#records.delete(markKey(this.#group, position))
+    this.#positions.delete(position)
+    this.#discarded.delete(position)
+    this.#usage.marks -= 1
   }
 }

@@ -2,7 +2,11 @@
 // old commands, so never remove a field (see node/machine/README.md).
 
 import type { Rate, WorkOrder } from '../../../client/contract/api/queue.ts'
-import { FIRST_LOG_FORMAT, JOBS_LOG_FORMAT } from '../../machine/formats/log-format.ts'
+import {
+  FAIR_QUEUE_LOG_FORMAT,
+  FIRST_LOG_FORMAT,
+  JOBS_LOG_FORMAT,
+} from '../../machine/formats/log-format.ts'
 import type { SchedulePlace } from '../../machine/formats/schedule-keys.ts'
 
 export const QUEUE = 'queue'
@@ -18,6 +22,7 @@ export type QueueOp =
   | Extend
   | Redrive
   | Drop
+  | Unmark
   | SetBase
   | Advance
   | Steer
@@ -32,7 +37,10 @@ export function formatOf(op: QueueOp): number {
     case 'drop':
     case 'setBase':
       return FORMAT_OF_LOSSES
+    case 'unmark':
+      return FAIR_QUEUE_LOG_FORMAT
     case 'setUp':
+      if (op.changesOrder || op.mustExist) return FAIR_QUEUE_LOG_FORMAT
       return 'paused' in op.settings || 'rate' in op.settings ? JOBS_LOG_FORMAT : FIRST_LOG_FORMAT
     case 'nack':
       return op.mode === 'later' ? JOBS_LOG_FORMAT : FIRST_LOG_FORMAT
@@ -84,6 +92,9 @@ export interface SetUp {
   /** All deferred events up to this time are before the start. */
   readonly dueToMs?: number | undefined
   readonly settings: Partial<Settings>
+  readonly changesOrder?: true
+  /** It lacks the counts that a new group needs. */
+  readonly mustExist?: true
 }
 
 export interface Remove {
@@ -121,6 +132,8 @@ export interface Stock {
   readonly matches: readonly Match[]
   /** They never pass the watermark that the proposer had applied before its read. */
   readonly cursors?: readonly [after: SchedulePlace, to: SchedulePlace]
+  /** The order for which the keys were read. If the group has another one by now, the op is ignored. */
+  readonly order?: WorkOrder
 }
 
 export interface Take extends RateTime {
@@ -176,10 +189,18 @@ export interface Extend {
   readonly ttlMs: number
 }
 
+/** For ops with which messages begin to wait. Log formats before 9 ignore it. */
+export interface Timed {
+  /** By the `wall` clock of the records, which stands still between two clock entries. */
+  readonly nowMs?: number
+}
+
 /** Gives dead messages to workers again. A message is dead after too many failures. */
-export interface Redrive {
+export interface Redrive extends Timed {
   readonly type: 'redrive'
   readonly group: number
+  /** The ordering keys of `positions`. From log format 9 on, dead messages do not keep them. */
+  readonly matches?: readonly Match[]
   readonly positions?: readonly number[] | undefined
 }
 
@@ -189,6 +210,13 @@ export interface Drop {
   readonly group: number
   readonly positions: readonly number[]
   readonly token?: number | undefined
+}
+
+/** Removes the marks of scheduled events that are forgotten. */
+export interface Unmark {
+  readonly type: 'unmark'
+  readonly group: number
+  readonly positions: readonly number[]
 }
 
 /** A group from before log format 3 begins to count. Only the first one has an effect. */
@@ -205,14 +233,14 @@ export interface Advance {
 }
 
 /** Ends the backoff of these messages. In this op and the next three, no position comes twice. */
-export interface RetryNow {
+export interface RetryNow extends Timed {
   readonly type: 'retryNow'
   readonly group: number
   readonly positions: readonly number[]
 }
 
 /** Runs scheduled messages before their time. */
-export interface RunNow {
+export interface RunNow extends Timed {
   readonly type: 'runNow'
   readonly group: number
   readonly matches: readonly Match[]
@@ -224,7 +252,7 @@ export interface Discard {
   readonly matches: readonly Match[]
 }
 
-export interface Replay {
+export interface Replay extends Timed {
   readonly type: 'replay'
   readonly group: number
   readonly matches: readonly Match[]

@@ -40,12 +40,14 @@ import {
   type Withdraw,
 } from './ops.ts'
 import { allowanceOf, windowAfter } from './rate.ts'
-import { FORMAT_OF_ROOMS } from './room.ts'
+import { FORMAT_OF_ROOMS, hasTooManyDead, keepsReasons } from './room.ts'
 import { byDelay, deliveryOf, failedOnce, putOff, suspected } from './rows.ts'
 import { discard, redrive, replay, retryNow, runNow } from './steering.ts'
 import { stock } from './stock.ts'
 
-export const TIME_RAN_OUT = 'the time of its worker ran out'
+const LEASE_EXPIRED = 'the lease expired: its worker has crashed, hangs or cannot be reached'
+const LEASE_EXPIRED_BEFORE_FORMAT_9 = 'the time of its worker ran out'
+const REASON_NOT_KEPT = 'the reason was not kept, because there are too many dead messages'
 
 export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
   readonly bundles: Bundles
@@ -68,6 +70,10 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
 
   get hasSchedule(): boolean {
     return this.#records.format >= JOBS_LOG_FORMAT
+  }
+
+  get isFair(): boolean {
+    return this.#groups.isFair
   }
 
   get dueToMs(): number {
@@ -114,6 +120,9 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
         return group ? redrive(this.#groups, group, op) : { redriven: 0, isMore: false }
       case 'drop':
         return this.#drop(op)
+      case 'unmark':
+        group?.marks.removeScheduled(op.positions, this.dueToMs)
+        return null
       case 'setBase':
         if (group && group.record.base === undefined) this.#groups.change(group, { base: op.base })
         return null
@@ -145,7 +154,7 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
     const group = this.#groups.numbered(owner)!
     const messages = this.bundles.remove(group, messagesIn(bundle, group))
     if (bundle.state === 'held') this.#endTime(group, number, messages)
-    else this.bundles.add(group, number, { ...bundle, state: 'back' })
+    else this.#groups.addRetries(group, number, bundle)
   }
 
   load(): void {
@@ -153,8 +162,12 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
   }
 
   isFull(group: Group): boolean {
-    const { count, bytes } = this.#groups.roomOf(group)
+    const { count, bytes } = this.#groups.roomForNew(group)
     return count <= 0 || bytes < MESSAGE_BYTES_MAX
+  }
+
+  hasTooManyDead(group: Group): boolean {
+    return hasTooManyDead(group, this.#groups.usage)
   }
 
   #take(op: Take): Taken {
@@ -170,13 +183,18 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
       return { token: held, messages: messages.map(deliveryOf) }
     }
     const max = Math.min(op.max, allowanceOf(group.record, op))
-    const messages = this.bundles.removeFromRecords(group.takeOut(max, op.skipsSuspects))
+    const taken = group.takeOut(max, op.skipsSuspects)
+    const messages = this.bundles.removeFromRecords(taken)
     if (messages.length === 0) return NOTHING_TAKEN
     if (group.record.rate)
       this.#groups.change(group, windowAfter(group.record, op, messages.length))
     const token = this.#records.nextNumber()
     const bundle = { state: 'held', token, messages, attempt, requests: [request] } as const
     this.bundles.add(group, token, bundle, due)
+    group.lastToken = token
+    const isWaitingNext = taken[0]!.backAtMs !== undefined && group.hasWaiting
+    if (isWaitingNext !== (group.record.isWaitingNext ?? false))
+      this.#groups.change(group, { isWaitingNext })
     return { token, messages: messages.map(deliveryOf) }
   }
 
@@ -286,10 +304,10 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
     const left = failed.filter(([, failures]) => failures < maxDeliveries)
     const messages = this.countsLosses ? left.map((row) => suspected(row, group.record)) : left
     const dead = failed.filter(([, failures]) => failures >= maxDeliveries)
-    const reason = TIME_RAN_OUT
+    const reason = this.isFair ? LEASE_EXPIRED : LEASE_EXPIRED_BEFORE_FORMAT_9
     if (messages.length > 0) {
       const bundle = { state: 'back', token, messages, reason, had: rows.length } as const
-      this.bundles.add(group, token, bundle)
+      this.#groups.addRetries(group, token, bundle)
     }
     this.#bury(group, token, dead, reason)
   }
@@ -298,12 +316,14 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
     if (this.#records.format < FORMAT_OF_ROOMS) {
       return this.#addIfAny(group, { state: 'dead', token, messages: rows, reason })
     }
+    const { isFair, usage } = this.#groups
+    const kept = !isFair || keepsReasons(group, usage) ? reason : REASON_NOT_KEPT
     group.deadLetters.add(
       rows.map((row) => ({
         position: row[0],
         failures: row[1],
-        key: keyOf(row),
-        reason,
+        key: isFair ? undefined : keyOf(row),
+        reason: kept,
         replay: tagOf(row)?.replay,
       })),
     )
@@ -342,6 +362,10 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
       this.bundles.add(group, this.#records.nextNumber(), bundle)
     }
   }
+}
+
+export function isExpiry(reason: string | undefined): boolean {
+  return reason === LEASE_EXPIRED || reason === LEASE_EXPIRED_BEFORE_FORMAT_9
 }
 
 function messagesIn({ messages }: Pick<BundleRecord, 'messages'>, group: Group): Message[] {

@@ -1,12 +1,14 @@
 // Says how many more messages a group may have. All groups share the memory of the queue, but no
 // group can take it all.
 
+import { FAIR_QUEUE_LOG_FORMAT } from '../../machine/formats/log-format.ts'
 import type { SharedUsage } from './dead-letters.ts'
 import { bytesOf, type Group } from './group.ts'
 import {
   GROUP_BYTES_MIN,
   QUEUE_BYTES_MAX,
   QUEUE_BYTES_MAX_1,
+  REASONS_BYTES_MAX,
   UNFINISHED_PER_GROUP_MAX,
 } from './limits.ts'
 import type { Match } from './ops.ts'
@@ -19,7 +21,9 @@ export interface Room {
   readonly bytes: number
 }
 
-export function roomOf({ messages, counts, bytes }: Group, all: SharedUsage, format: number): Room {
+export function roomOf(group: Group, all: SharedUsage, format: number): Room {
+  const { messages, counts, liveBytes, deadLetters } = group
+  const bytes = format < FAIR_QUEUE_LOG_FORMAT ? liveBytes + deadLetters.bytes : liveBytes
   if (format < FORMAT_OF_ROOMS) {
     return {
       count: UNFINISHED_PER_GROUP_MAX - messages.size,
@@ -30,6 +34,15 @@ export function roomOf({ messages, counts, bytes }: Group, all: SharedUsage, for
     count: UNFINISHED_PER_GROUP_MAX - messages.size + counts.dead,
     bytes: Math.max(GROUP_BYTES_MIN, QUEUE_BYTES_MAX - all.bytes) - bytes,
   }
+}
+
+export function keepsReasons({ deadLetters }: Group, all: SharedUsage): boolean {
+  return deadLetters.bytes < Math.max(GROUP_BYTES_MIN, REASONS_BYTES_MAX - all.deadBytes)
+}
+
+/** Even without reasons, dead messages must not grow for ever. It takes millions that are no neighbours. */
+export function hasTooManyDead({ deadLetters }: Group, all: SharedUsage): boolean {
+  return all.deadBytes >= QUEUE_BYTES_MAX && deadLetters.bytes > GROUP_BYTES_MIN
 }
 
 /** How many of the first matches fit. */

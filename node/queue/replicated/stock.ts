@@ -11,12 +11,14 @@ import { CHANGED_PER_ENTRY_MAX } from './limits.ts'
 import type { Match, Point, Stock } from './ops.ts'
 import { countFitting } from './room.ts'
 
-export function stock(groups: Groups, group: Group, { after, to, matches, cursors }: Stock): void {
+export function stock(groups: Groups, group: Group, op: Stock): void {
+  const { after, to, matches, cursors, order = group.record.order } = op
+  if (order !== group.record.order) return
   const [cursorAfter, cursorTo] = cursors ?? [group.cursor, group.cursor]
   const wouldSkipEvents = after > group.frontier || comparePlaces(cursorAfter, group.cursor) > 0
   if (wouldSkipEvents) return
   const fresh = matches.filter((match) => !isPassed(match, group))
-  const taken = fresh.slice(0, countFitting(fresh, groups.roomOf(group)))
+  const taken = fresh.slice(0, countFitting(fresh, groups.roomForNew(group)))
   const rows: Row[] = []
   let point: Point = group
   let { stocked = 0, released = 0 } = group.record

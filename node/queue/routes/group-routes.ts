@@ -22,19 +22,19 @@ import { WRITES } from '../../http/openapi/operation.ts'
 import { badParameter } from '../../http/query.ts'
 import { json, query, route } from '../../http/route.ts'
 import { waitForPosition } from '../../http/wait.ts'
+import { deadAfter } from '../local/dead-list.ts'
+import type { GroupFigures } from '../local/figures.ts'
 import type { QueueApi } from '../local/queue-service.ts'
 import type { DeadLetter } from '../replicated/dead-letters.ts'
 import type { Group } from '../replicated/group.ts'
-import { deadAfter } from './dead-list.ts'
-import { figuresOf } from './figures.ts'
 import { setUpGroup } from './set-up.ts'
-import { positionFor, recordedStart } from './start.ts'
+import { positionFor, recordedStart, shownStart } from './start.ts'
 
 export function groupRoutes(api: QueueApi) {
   const { service } = api
   const figures = async (group: Group) => {
     await api.sweep.catchUp(group)
-    return figuresOf(group, api, api.wallMs())
+    return { ...settingsOf(group), ...(await api.figures.of(group)) }
   }
   return new Hono<Env>()
     .put(
@@ -44,9 +44,16 @@ export function groupRoutes(api: QueueApi) {
         summary: 'Create or change a group',
         description:
           'If nobody has created the group, its first worker creates it with default settings. ' +
-          'Settings that you leave out do not change. `start` and `order` can never change.',
+          'Settings that you leave out do not change. `start` can never change.',
         answer: groupSchema,
-        problems: [...WRITES, 'group_exists', 'position_ahead', 'limit_reached'],
+        problems: [
+          ...WRITES,
+          'group_exists',
+          'group_overlaps',
+          'group_not_found',
+          'position_ahead',
+          'limit_reached',
+        ],
       }),
       json(groupSettingsSchema, { topic: 'orders', max_deliveries: 2 }),
       async (c) => {
@@ -74,8 +81,8 @@ export function groupRoutes(api: QueueApi) {
           dueToMs,
           settings,
         }
-        const group = await setUpGroup(api, op, () => isGone(c))
-        return c.json(await figures(group))
+        const group = await setUpGroup(api, op, asked, () => isGone(c))
+        return c.json({ ...settingsOf(group), ...(await api.figures.promptly(group)) })
       },
     )
     .get(
@@ -170,6 +177,20 @@ export function groupRoutes(api: QueueApi) {
         return c.json({ status: 'ok', removed: group !== null })
       },
     )
+}
+
+function settingsOf({ record }: Group): Omit<GroupsAnswer['groups'][number], keyof GroupFigures> {
+  return {
+    topic: record.topic,
+    group: record.group,
+    start: shownStart(record.start),
+    order: record.order,
+    per_key: record.perKey,
+    max_deliveries: record.maxDeliveries,
+    retry_seconds: [...record.retrySeconds],
+    paused: record.paused ?? false,
+    rate: record.rate ?? null,
+  }
 }
 
 /** Refuses a caller who could see none of the groups that it asks for. */

@@ -7,7 +7,7 @@ import { badParameter } from '../../http/query.ts'
 import type { EventReader } from '../../machine/queries/types.ts'
 import { parseTopicPattern } from '../../util/topic-pattern.ts'
 import { readEach } from '../local/due-events.ts'
-import { type Subject, subjectOf } from '../local/statuses.ts'
+import { previewOf, type Subject, subjectOf } from '../local/statuses.ts'
 
 const TOPICS_FOR_ID_MAX = 50_000
 const EVENTS_OF_ID_MAX = 100
@@ -16,7 +16,7 @@ const TOPICS_A_PAGE = 1_000
 /** Never empty. It looks only in topics that the caller may see. */
 export async function eventsNamed(
   events: EventReader,
-  { topic, id, position }: MessagesQuery,
+  { topic, id, position, preview }: MessagesQuery,
   caller: Caller,
 ): Promise<Subject[]> {
   const pattern = parseTopicPattern(topic)
@@ -34,9 +34,8 @@ export async function eventsNamed(
     }
   }
   const stored = named.filter((at) => at <= events.stats().lastPosition)
-  const kept = [...(await readEach(events, stored, subjectOf)).values()].filter((event) =>
-    isWanted(event.topic),
-  )
+  const found = await readEach(events, stored, preview ? previewOf : subjectOf)
+  const kept = [...found.values()].filter((event) => isWanted(event.topic))
   if (kept.length > 0) return kept
   const field = id === undefined ? 'position' : 'id'
   if (id !== undefined && stored.length > 0)

@@ -33,7 +33,7 @@ import { mustHold } from '../../locks/index.ts'
 import type { AddressedOp } from '../../machine/records/contract.ts'
 import type { AckExtras, Asked, QueueApi } from '../local/queue-service.ts'
 import type { Group } from '../replicated/group.ts'
-import { TIME_RAN_OUT } from '../replicated/queue-machine.ts'
+import { isExpiry } from '../replicated/queue-machine.ts'
 import { ACK_READER, CONSUME_READER, PUBLISH_READER } from './bodies.ts'
 import { areStored } from './legacy-results.ts'
 import { type Named, positionsOf } from './named-messages.ts'
@@ -179,8 +179,7 @@ export function workerRoutes(api: QueueApi) {
         c.get('caller').need('work', topic, 'topic')
         await service.catchUp()
         const group = service.machine.group(topic, name)
-        const isLate = (bundle: number) =>
-          service.machine.bundles.get(bundle)!.reason === TIME_RAN_OUT
+        const isLate = (bundle: number) => isExpiry(service.machine.bundles.get(bundle)!.reason)
         const back = group?.in('back').filter(({ bundle }) => isLate(bundle)) ?? []
         return c.json({ status: 'ok', requeued: back.length })
       },

@@ -1,8 +1,9 @@
 // Creates or changes a group. A new one notes how many events it will never have to work on, so that
 // it can count the ones that are forgotten later.
 
-import type { ConsumeRequest } from '../../../client/contract/api/queue.ts'
+import type { ConsumeRequest, GroupSettings } from '../../../client/contract/api/queue.ts'
 import { SekaliError } from '../../../client/errors.ts'
+import { TopicPattern } from '../../util/topic-pattern.ts'
 import type { QueueApi } from '../local/queue-service.ts'
 import type { Group } from '../replicated/group.ts'
 import type { SetUp } from '../replicated/ops.ts'
@@ -17,19 +18,51 @@ async function counted({ backlog }: QueueApi, op: Uncounted): Promise<Omit<SetUp
 export async function setUpGroup(
   api: QueueApi,
   asked: Uncounted,
+  how: Pick<GroupSettings, 'exclusive' | 'change_order' | 'create_group'>,
   isClientGone: () => Promise<boolean>,
 ): Promise<Group> {
   const { service, monotonicMs, publishDeadlineMs } = api
-  const known = await service.find(asked.topic, asked.group)
+  const hasExisted = (await service.find(asked.topic, asked.group)) !== null
   // A partition hides that the client has closed its connection.
   const deadlineMs = monotonicMs() + publishDeadlineMs
-  // A known group needs the counts, too: if its removal is committed first, this op creates it again.
-  const op = await counted(api, asked)
-  // A late pause would undo the resume that its client has sent to another node since.
-  const isLate = (await isClientGone()) || monotonicMs() > deadlineMs
-  if (isLate && (known ?? service.machine.group(op.topic, op.group)) !== undefined)
-    throw new SekaliError('behind', 'this node is slow; nothing is changed, ask another')
-  return service.setUp(op)
+  const propose = async (op: Omit<SetUp, 'type'>): Promise<Group> => {
+    // A late pause would undo the resume that its client has sent to another node since.
+    const isLate = (await isClientGone()) || monotonicMs() > deadlineMs
+    const known = service.machine.group(op.topic, op.group)
+    if (isLate && (hasExisted || known !== undefined))
+      throw new SekaliError('behind', 'this node is slow; nothing is changed, ask another')
+    // During an upgrade, only a real change has to wait.
+    const mayDiffer = service.machine.isFair || (known && known.record.order !== op.settings.order)
+    const changesOrder = how.change_order && op.settings.order !== undefined && mayDiffer
+    return service.setUp(changesOrder ? { ...op, changesOrder } : op)
+  }
+  if (hasExisted) {
+    // Without `mustExist`, the op creates the group again if its removal is committed first.
+    if (!service.machine.isFair) return propose(await counted(api, asked))
+    try {
+      return await propose({ ...asked, mustExist: true })
+    } catch (error) {
+      if (!(error instanceof SekaliError && error.code === 'group_not_found')) throw error
+    }
+  }
+  if (how.create_group === false) throw missing(asked)
+  if (how.exclusive) refuseOverlap(api, asked)
+  return propose(await counted(api, asked))
+}
+
+function refuseOverlap({ service }: QueueApi, { topic, group }: Uncounted): void {
+  const pattern = new TopicPattern(topic)
+  for (const { record } of service.machine.groups) {
+    if (record.group !== group || record.topic === topic) continue
+    if (!pattern.overlaps(new TopicPattern(record.topic))) continue
+    const detail = `the topic ${topic} overlaps that of the group ${group} of ${record.topic}, so a new group repeats jobs which that one has finished or cancelled. To add topics, give the worker a list of ${record.topic} and the new ones. To begin anew, choose another group name, or remove the old group`
+    throw new SekaliError('group_overlaps', detail, { field: 'topic' })
+  }
+}
+
+function missing({ topic, group }: Pick<SetUp, 'topic' | 'group'>): SekaliError {
+  const detail = `the group ${group} of ${topic} was removed, or never created`
+  return new SekaliError('group_not_found', detail, { field: 'group' })
 }
 
 /** The first worker creates its group with the default settings. */
@@ -38,7 +71,6 @@ export async function groupFor(
   { topic, group, create_group }: ConsumeRequest & { readonly group: string },
 ): Promise<Group> {
   const known = await api.service.find(topic, group)
-  if (known === null && create_group === false)
-    throw new SekaliError('group_not_found', `the group ${group} was removed, or never created`)
+  if (known === null && create_group === false) throw missing({ topic, group })
   return known ?? api.service.setUp(await counted(api, { topic, group, after: 0, settings: {} }))
 }

@@ -5,11 +5,11 @@ import type { MessageState } from '../../../client/contract/api/queue-states.ts'
 import { Scope } from '../../machine/erasures/scope.ts'
 import { laterPlace, placeAfter, type SchedulePlace } from '../../machine/formats/schedule-keys.ts'
 import type { RenderEvent } from '../../machine/queries/types.ts'
+import { deadAfter } from '../local/dead-list.ts'
 import type { QueueApi } from '../local/queue-service.ts'
 import { rememberingPatterns } from '../local/reasons.ts'
 import { SHOWN_STATES, startOf } from '../local/statuses.ts'
 import type { Group } from '../replicated/group.ts'
-import { deadAfter } from './dead-list.ts'
 
 const STATE_SCAN_MAX = 20_000
 const SCHEDULE_SCAN_MAX = 2_000
@@ -21,6 +21,7 @@ export interface Listing {
   readonly reason: string | undefined
   readonly after: SchedulePlace
   readonly limit: number
+  readonly dueSinceMs: number | undefined
 }
 
 interface Candidates {
@@ -29,7 +30,9 @@ interface Candidates {
 }
 
 export async function candidatesOf(api: QueueApi, listing: Listing): Promise<Candidates> {
-  const { group, state } = listing
+  const { group, state, dueSinceMs } = listing
+  if (dueSinceMs !== undefined)
+    return deferred(api, listing, [Math.floor(dueSinceMs), 0], group.cursor)
   const start = startOf(group.record)
   switch (state) {
     case 'scheduled':

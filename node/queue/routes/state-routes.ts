@@ -18,11 +18,12 @@ import type { Caller } from '../../access/caller.ts'
 import type { Env } from '../../http/env.ts'
 import { badParameter } from '../../http/query.ts'
 import { query, route } from '../../http/route.ts'
+import { instantOfText } from '../../util/timestamp.ts'
 import { parseTopicPattern } from '../../util/topic-pattern.ts'
 import { readEach } from '../local/due-events.ts'
 import type { QueueApi } from '../local/queue-service.ts'
 import { reasonsOf } from '../local/reasons.ts'
-import { statusOf, subjectOf } from '../local/statuses.ts'
+import { previewOf, statusOf, subjectOf } from '../local/statuses.ts'
 import type { Group } from '../replicated/group.ts'
 import { eventsNamed } from './named-events.ts'
 import { candidatesOf } from './state-list.ts'
@@ -101,8 +102,10 @@ function refuseUnclear(asked: MessagesQuery): void {
     throw badParameter('reason', 'needs state=dead')
   for (const name of ['after', 'limit'] as const)
     if (first !== 'state' && asked[name] !== undefined) throw badParameter(name, 'needs state')
-  const fitsState =
-    asked.state === 'waiting' || asked.after?.includes('-') === (asked.state === 'scheduled')
+  if (asked.due_since !== undefined && asked.state !== 'done')
+    throw badParameter('due_since', 'needs state=done')
+  const isByTime = asked.state === 'scheduled' || asked.due_since !== undefined
+  const fitsState = asked.state === 'waiting' || asked.after?.includes('-') === isByTime
   if (asked.after !== undefined && !fitsState)
     throw badParameter('after', 'must be `next` of a page of this state')
 }
@@ -140,14 +143,24 @@ async function inState(
     reason,
     limit,
     after: [ms, position],
+    dueSinceMs: asked.due_since === undefined ? undefined : instantOfText(asked.due_since),
   } as const
   const { positions, next } = await candidatesOf(api, listing)
-  const events = await readEach(api.backend.events, positions, subjectOf)
+  const events = await readEach(
+    api.backend.events,
+    positions,
+    asked.preview ? previewOf : subjectOf,
+  )
   // A snapshot may have replaced the group during the reads.
   const group = groupOf(api, asked)
   const messages = positions
     .flatMap((at) => events.get(at) ?? [])
-    .map((event) => statusOf(event, group, api))
+    .map((event) => {
+      const status = statusOf(event, group, api)
+      return asked.due_since
+        ? { ...status, due_at: new Date(event.match[2]!).toISOString() }
+        : status
+    })
     .filter((message) => message.state === state)
   return { messages, next: next && (next[0] === 0 ? String(next[1]) : next.join('-')) }
 }

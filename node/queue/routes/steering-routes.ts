@@ -52,7 +52,7 @@ export function steeringRoutes(api: QueueApi): Hono<Env> {
       const group = await steered(api, c, asked, 'not_held')
       const positions = asked.id === undefined ? asked.positions : await positionsIn(api, asked)
       const run = {
-        dead: () => service.redrive(group, positions),
+        dead: () => steering.redrive(group, positions),
         retrying: () => steering.retryNow(group, positions),
         scheduled: () => steering.runNow(group, positions),
       }

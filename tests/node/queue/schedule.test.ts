@@ -151,33 +151,32 @@ test('a group that is removed during its change counts none before its new start
   expect(await jobs.figures('late')).toMatchObject({ scheduled: 0, forgotten: 0 })
 })
 
-test('a pause that a stalled store has held past its deadline takes no effect', async () => {
+test('a pause takes effect while the store stalls', async () => {
   await jobs.setUp()
   await jobs.publish({ one: {} })
-  vi.spyOn(jobs.node.backend.events, 'deferringTopics').mockImplementationOnce(async () => {
-    jobs.node.clock.advance(60_000)
-    return []
+  const { events } = jobs.node.backend
+  let worked: unknown
+  vi.spyOn(events, 'countsUpTo').mockImplementationOnce(async (asked) => {
+    worked = await jobs.work()
+    return events.countsUpTo(asked)
   })
 
-  const { body } = await jobs.queue('groups', { paused: true }, 'PUT')
+  await jobs.setUp({ paused: true })
 
-  expect(body).toMatchObject({ code: 'behind', retryable: true })
-  expect(await jobs.work()).toEqual(['one'])
+  expect(worked).toEqual([])
 })
 
-test.for([
-  ['its count', 'deferringTopics', 'first'],
-  ['the search of its start', 'scan', { since: '2020-01-01T00:00:00Z' }],
-])('a pause whose client has left during %s undoes no resume', async ([, read, start]) => {
+test('a pause whose client has left during the search of its start undoes no resume', async () => {
+  const start = { since: '2020-01-01T00:00:00Z' }
   await jobs.setUp({ start })
   await jobs.publish({ one: {} })
   const client = new AbortController()
   const { events } = jobs.node.backend
-  vi.spyOn(events, read).mockImplementationOnce(async (...args) => {
+  vi.spyOn(events, 'scan').mockImplementationOnce(async (...args) => {
     client.abort()
     await jobs.publish({ two: {} })
     await jobs.setUp({ paused: false })
-    return events[read](...args)
+    return events.scan(...args)
   })
 
   await jobs.node.request('/queue/groups', {
@@ -193,10 +192,10 @@ test.for([
 test('a late pause does not bring back a group that was removed meanwhile', async () => {
   await jobs.setUp()
   await jobs.publish({ one: {} })
-  vi.spyOn(jobs.node.backend.events, 'deferringTopics').mockImplementationOnce(async () => {
+  const { backend } = jobs.node
+  vi.spyOn(backend, 'request').mockImplementationOnce(async (ops, deadlineMs) => {
     await jobs.ok(jobs.node.request('/queue/groups?topic=jobs', { method: 'DELETE' }))
-    jobs.node.clock.advance(60_000)
-    return []
+    return backend.request(ops, deadlineMs).finally(() => jobs.node.clock.advance(60_000))
   })
 
   await jobs.queue('groups', { paused: true }, 'PUT')

@@ -39,6 +39,8 @@ interface Run {
   /** By a redrive or a replay, whatever its time is. */
   isForced?: boolean
   wasDelivered?: boolean
+  /** It was a message already when the order changed. */
+  hasOldOrder?: boolean
   /** The number that its next delivery must have, after a nack `later`. */
   deliveries?: number | undefined
 }
@@ -54,6 +56,7 @@ export class GroupModel {
   #settings = DEFAULTS
   #deliveredAtMs: number[] = []
   #lastToken = 0
+  #hasChangedOrder = false
 
   constructor(setUp: SetUp, jobs: Iterable<Job>) {
     this.#setUp = setUp
@@ -75,7 +78,12 @@ export class GroupModel {
       this.open.set(job.position, { job })
   }
 
-  change(settings: Partial<Settings>): void {
+  /** `group` is as it was before the op, if it existed. */
+  change(settings: Partial<Settings>, group?: Group): void {
+    if (group && (settings.order ?? this.#settings.order) !== this.#settings.order) {
+      this.#hasChangedOrder = true
+      for (const [at, run] of this.open) run.hasOldOrder ||= group.has(at)
+    }
     this.#settings = { ...this.#settings, ...settings }
     if ('rate' in settings) this.#deliveredAtMs = []
   }
@@ -157,10 +165,15 @@ export class GroupModel {
     return run
   }
 
-  #checkOrder({ job, isForced, wasDelivered }: Run, begun: readonly number[]): void {
+  #checkOrder(own: Run, begun: readonly number[]): void {
     const { order, perKey } = this.#settings
-    if (order === 'none') return
-    const rivals = this.#kept.filter((run) => run.job !== job && run.job[order] === job[order])
+    const { job, isForced, wasDelivered } = own
+    // An operator's op may have been proposed before the change.
+    const isBound = (run: Run) => !run.hasOldOrder && !(run.isForced && this.#hasChangedOrder)
+    if (order === 'none' || !isBound(own)) return
+    const rivals = this.#kept
+      .filter(isBound)
+      .filter((run) => run.job !== job && run.job[order] === job[order])
     if (rivals.filter((run) => begun.includes(run.job.position)).length >= perKey)
       this.#broken(`delivers ${job.position} while its key is busy`)
     if (isForced || wasDelivered) return

@@ -110,7 +110,7 @@ export class JobWitness implements Observer {
     if (op.type === 'setUp') {
       const model = this.groups.get(answer.group) ?? new GroupModel(op, this.jobs.values())
       this.groups.set(answer.group, model)
-      model.change(op.settings)
+      model.change(op.settings, this.#queue.groupAt(answer.group))
     } else if (op.type === 'remove') this.groups.delete(op.group)
     else if ('group' in op)
       this.groups.get(op.group)?.see(op, answer, this.#queue.groupAt(op.group)!, this.#world.wallMs)

@@ -3,8 +3,10 @@
 import { Admission } from '../../../node/admission/admission.ts'
 import type { EventReader } from '../../../node/events/index.ts'
 import { DeferredCounts } from '../../../node/queue/local/deferred-counts.ts'
+import { Figures } from '../../../node/queue/local/figures.ts'
 import { Messages } from '../../../node/queue/local/messages.ts'
 import { QueueService } from '../../../node/queue/local/queue-service.ts'
+import { Stalls } from '../../../node/queue/local/stalls.ts'
 import { Sweep } from '../../../node/queue/local/sweep.ts'
 import type { SetUp } from '../../../node/queue/replicated/ops.ts'
 import { setUpGroup } from '../../../node/queue/routes/set-up.ts'
@@ -52,6 +54,7 @@ export function openDesk({ running, process }: SimNode, world: World) {
     backend,
     admission: new Admission(PENDING_MAX, { refuseIfFull: () => {} }),
     monotonicMs: () => world.nowMs,
+    wallMs: () => world.wallMs,
     publishDeadlineMs: DEADLINE_MS,
     random: () => world.streams.jobs.float(),
     after: (ms, run) => process.after(ms * MS, 'a rate allows more', run),
@@ -67,7 +70,7 @@ export function openDesk({ running, process }: SimNode, world: World) {
     ...node,
     service,
     backlog,
-    deferred,
+    figures: new Figures({ ...node, backlog, deferred, stalls: new Stalls(service.machine, node) }),
     messages,
     sweep,
     retention: new RetentionService(node),
@@ -79,5 +82,10 @@ export async function putGroup(desk: Desk, kind: Kind, changes: Kind['settings']
   const dueToMs = kind.start === 'now' ? desk.backend.events.dueToMs : 0
   const after = await positionFor(kind, desk)
   const settings = { ...kind.settings, ...changes }
-  return setUpGroup(desk, { ...kind, after, dueToMs, settings }, async () => false)
+  return setUpGroup(
+    desk,
+    { ...kind, after, dueToMs, settings },
+    { change_order: true },
+    async () => false,
+  )
 }

@@ -5,7 +5,6 @@ import { SekaliError } from '../../../client/errors.ts'
 import { EventCursor } from '../../../node/machine/formats/command.ts'
 import { JOBS_LOG_FORMAT, NEWEST_LOG_FORMAT } from '../../../node/machine/formats/log-format.ts'
 import type { Group } from '../../../node/queue/replicated/group.ts'
-import { figuresOf } from '../../../node/queue/routes/figures.ts'
 import { broken } from '../checks/broken.ts'
 import { ROUNDING_MS } from '../checks/job-model.ts'
 import { JobWitness } from '../checks/job-witness.ts'
@@ -88,7 +87,10 @@ export class Jobs {
     this.#phase = 'drain'
     this.#startWorkers()
     const resume = (kind: Kind) => async (desk: Desk) =>
-      desk.service.redrive(await putGroup(desk, kind, { paused: false, rate: null }), undefined)
+      desk.service.steering.redrive(
+        await putGroup(desk, kind, { paused: false, rate: null }),
+        undefined,
+      )
     for (const kind of KINDS) this.#repeat(1 * SECOND, () => this.#ask(resume(kind)))
     const endMs = this.#world.wallMs + ALL_DONE_US / MS
     const left = () => [...this.#witness.groups.values()].flatMap((model) => model.dueBy(endMs))
@@ -113,8 +115,9 @@ export class Jobs {
     if (plan.changes !== null) return
     if (machines.length > 2) random.pick(machines).wallOffsetMs = random.pick([YEAR_MS, -YEAR_MS])
     if (random.chance(0.75)) return
+    const oldFormat = random.between(JOBS_LOG_FORMAT - 1, NEWEST_LOG_FORMAT - 1)
     for (const node of machines) {
-      node.newestFormat = JOBS_LOG_FORMAT - 1
+      node.newestFormat = oldFormat
       this.#world.after((random.float() * plan.safetyUs) / 6, 'another release', () => {
         node.crash('kill')
         node.newestFormat = NEWEST_LOG_FORMAT
@@ -236,6 +239,8 @@ export class Jobs {
       const model = group && this.#witness.groups.get(group.number)
       if (model === undefined) return
       if (random.chance(0.01)) return service.remove(group)
+      if (random.chance(0.05))
+        return putGroup(desk, kind, { order: random.pick(['none', 'source', 'topic']) })
       const open = this.#someOf(model.open.keys())
       const done = this.#someOf(model.done.keys())
       const replay = { name: random.pick(['fix', 'again']), hasNewResults: false }
@@ -245,7 +250,7 @@ export class Jobs {
         () => steering.replay(group, random.chance(0.7) ? done : open.slice(0, 1), replay),
         () => steering.runNow(group, random.pick([open, open, done, undefined])),
         () => steering.retryNow(group, random.pick([open, undefined])),
-        () => service.redrive(group, undefined),
+        () => service.steering.redrive(group, undefined),
         () => putGroup(desk, kind, { paused: random.chance(0.25) }),
         () => putGroup(desk, kind, random.pick([{ rate }, { rate: null }, {}])),
       ])()
@@ -287,7 +292,7 @@ export class Jobs {
       service.machine.groupAt(group.number) === group
     for (const group of this.#random.shuffle([...service.machine.groups])) {
       await sweep.catchUp(group)
-      const figures = await figuresOf(group, desk, this.#world.wallMs)
+      const figures = await desk.figures.of(group)
       if (!isAtRest(group)) return false
       this.#witness.groups.get(group.number)!.checkFigures(figures, group, service.machine.dueToMs)
     }

@@ -197,7 +197,7 @@ export class QueueWorkers implements Observer {
       await this.#connections.pause(1 * SECOND)
       await this.#connections.ask(async (service) => {
         for (const group of service.machine.groups) {
-          if (group.deadCount > 0) await service.redrive(group, undefined)
+          if (group.deadCount > 0) await service.steering.redrive(group, undefined)
         }
       }, DEADLINE_MS)
     }

@@ -45,9 +45,9 @@ const BELOW_THE_FRONTIER = [
     '|| group.has(match[0]) || match[0] > group.frontier',
   ),
   job(
-    'queue/routes/figures.ts',
+    'queue/local/figures.ts',
     'a due job below the frontier does not count as waiting',
-    'unread + later.due',
+    'unread + ahead.due',
     'unread',
   ),
   job(
@@ -114,6 +114,18 @@ const INDEX = [
 ]
 
 const STEERING = [
+  job(
+    'queue/replicated/stock.ts',
+    'events get the keys of an order that the group no longer has',
+    'if (order !== group.record.order) return',
+    '',
+  ),
+  job(
+    'queue/local/steering.ts',
+    'a redriven message loses its ordering key',
+    "group.record.order === 'none' ? [] : positions",
+    '[]',
+  ),
   job(
     'queue/replicated/stock.ts',
     'a job that was discarded or run early comes again at its time',

@@ -255,10 +255,10 @@ test('topics whose earlier events are all in different packs expire in several w
   expect(await firstOf(node.store, CONTENT_RANGES.dedup, 999)).toHaveLength(280)
   const other = await ForgettingNode.open(undefined, null, [], OPTIONS)
   expect(await other.installFrom(node, 1_000_000)).toBe(true)
-  expect([other.machine.stats().digest, await other.machine.countUpTo('users.139', 420)]).toEqual([
-    digest,
-    2,
-  ])
+  expect([
+    other.machine.stats().digest,
+    (await other.machine.countsUpTo([['users.139', 420]]))[0].events,
+  ]).toEqual([digest, 2])
 })
 
 test('a start that finds the progress of packing damaged counts the packs again', async () => {

@@ -94,8 +94,8 @@ test('readers see no difference between a forgotten id and one that never was', 
     ).toMatchObject([{ length: 0 }, { length: 1 }, { length: 0 }, { length: 0 }, { length: 1 }])
     expect((await machine.page({ limit: 10, order: 'desc' })).events).toHaveLength(3)
     expect((await machine.page({ topic: 'a', limit: 10, order: 'asc' })).events).toHaveLength(1)
-    expect(await machine.countUpTo('a', 8)).toBe(6)
-    expect(await machine.countUpTo('a', 3)).toBe(5)
+    expect((await machine.countsUpTo([['a', 8]]))[0].events).toBe(6)
+    expect((await machine.countsUpTo([['a', 3]]))[0].events).toBe(5)
     expect(await machine.topics(null, 10)).toMatchObject({
       topics: [{ topic: 'a', events: 6, last_position: 8 }, { topic: 'b' }, { topic: 'c' }],
     })

@@ -5,6 +5,7 @@ import { describe, expect, test } from 'vitest'
 import { NEWEST_LOG_FORMAT } from '../../../../node/machine/formats/log-format.ts'
 import { NO_EVENTS, type Records } from '../../../../node/machine/records/contract.ts'
 import { ReplicatedRecords } from '../../../../node/machine/records/replicated-records.ts'
+import { deadAfter } from '../../../../node/queue/local/dead-list.ts'
 import {
   GROUP_BYTES_MIN,
   MESSAGE_BYTES_WITHOUT_KEY,
@@ -13,7 +14,6 @@ import {
 } from '../../../../node/queue/replicated/limits.ts'
 import type { Match } from '../../../../node/queue/replicated/ops.ts'
 import { QueueMachine } from '../../../../node/queue/replicated/queue-machine.ts'
-import { deadAfter } from '../../../../node/queue/routes/dead-list.ts'
 import { QueueTrial, TIME_IS_OVER_MS } from './queue-trial.ts'
 
 const NEW_RESULT = { count: 1, known: 0 }
@@ -127,15 +127,15 @@ describe('time', () => {
 
   test('from the second failure on, a message is given out alone', () => {
     const queue = new QueueTrial()
-    queue.stock([1, 2, 3])
+    queue.stock([1, 2])
     for (let time = 0; time < 2; time += 1) {
       queue.take(2)
       queue.pass(TIME_IS_OVER_MS)
     }
+    queue.stock([3, 4])
 
-    expect(queue.positions(10)).toEqual([1])
-    expect(queue.positions(10)).toEqual([2])
-    expect(queue.positions(10)).toEqual([3])
+    const takes = [1, 2, 3].map(() => queue.positions(10))
+    expect(takes.sort()).toEqual([[1], [2], [3, 4]])
   })
 
   test('a message that failed too often is dead, until it is sent again', () => {
@@ -175,7 +175,7 @@ describe('time', () => {
 
     expect(queue.group.deadCount).toBe(3_000)
     expect(queue.store.count, 'records beside the group').toBe(1 + 3)
-    expect(queue.group.bytes).toBeLessThan(300)
+    expect(queue.group.deadLetters.bytes).toBeLessThan(300)
     const [first] = deadAfter(2_000, queue.group, queue.machine.bundles)
     expect(first).toEqual({ position: 2_001, failures: 1, key: undefined, reason: 'down' })
   })

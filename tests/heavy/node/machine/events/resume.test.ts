@@ -44,7 +44,7 @@ async function expectWholeCopyOf(node: ForgettingNode): Promise<void> {
   expect(await receiver.installFrom(node)).toBe(true)
   expect(await receiver.machine.maintenance.scrub()).toBe(true)
   expect(await receiver.machine.topics(null, 9)).toEqual(await other.machine.topics(null, 9))
-  expect(await receiver.machine.countUpTo('a', 8)).toBe(4)
+  expect((await receiver.machine.countsUpTo([['a', 8]]))[0].events).toBe(4)
 }
 
 async function expireIds(): Promise<void> {

@@ -1,9 +1,9 @@
 // The figures of a group all come from one instant, although reading them takes a while.
 
 import { expect, test } from 'vitest'
+import { Figures } from '../../../../node/queue/local/figures.ts'
 import type { DeadLetters } from '../../../../node/queue/replicated/dead-letters.ts'
 import { Group } from '../../../../node/queue/replicated/group.ts'
-import { figuresOf } from '../../../../node/queue/routes/figures.ts'
 
 test('a message that is sent again meanwhile is dead or waiting, and never missing', async () => {
   const record = {
@@ -16,7 +16,9 @@ test('a message that is sent again meanwhile is dead or waiting, and never missi
   })
   group.add([5, 3], 'dead', 2)
   const backlog = {
+    costOf: async () => 1,
     count: async () => {
+      await null
       group.remove(5)
       group.add([5, 0], 'waiting', 3)
       return { unread: 0, passed: 0 }
@@ -26,7 +28,12 @@ test('a message that is sent again meanwhile is dead or waiting, and never missi
 
   const deferred = { of: async () => ({ scheduled: 0, due: 0, forgotten: 0, dueSinceMs: null }) }
 
-  const figures = await figuresOf(group, { backlog, deferred }, 0)
+  const figures = await new Figures({
+    backlog,
+    deferred,
+    stalls: { isStalled: () => false },
+    monotonicMs: () => 0,
+  }).of(group)
 
   expect(figures).toMatchObject({ waiting: 0, held: 0, retrying: 0, dead: 1 })
 })

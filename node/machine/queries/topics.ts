@@ -1,0 +1,59 @@
+// Reads the names of topics, and counts their events by the topic index.
+
+import { batchesOf, lastOf, type SortedStore } from '../../leveldb/sorted-store.ts'
+import { type EventGroups, positionsIn } from '../formats/event-groups.ts'
+import { CONTENT_RANGES, nameIn, topicKey, topicState } from '../formats/keys.ts'
+import type { EventCount, TopicAt } from './types.ts'
+
+const READS_AT_ONCE = 16
+
+export async function readTopicNames(store: SortedStore): Promise<string[]> {
+  const names: string[] = []
+  for await (const pairs of batchesOf(store, CONTENT_RANGES.name))
+    for (const [key] of pairs) names.push(Buffer.from(nameIn(key)).toString())
+  return names
+}
+
+/** No topic comes twice. */
+export async function countEvents(
+  store: SortedStore,
+  groups: EventGroups,
+  asked: readonly TopicAt[],
+): Promise<EventCount[]> {
+  const counts: EventCount[] = []
+  for (let first = 0; first < asked.length; first += READS_AT_ONCE) {
+    const some = asked.slice(first, first + READS_AT_ONCE)
+    counts.push(...(await Promise.all(some.map((one) => indexed(store, one)))))
+  }
+  // The index counts whole groups of events, and a position can lie within one.
+  const tooHigh = asked
+    .map(([topic, position], place) => ({ topic, position, count: counts[place]! }))
+    .filter(({ position, count }) => count.lastPosition > position)
+  for (const [position, items] of Map.groupBy(tooHigh, (item) => item.position))
+    await subtractAfter(position, new Map(items.map(({ topic, count }) => [topic, count])), groups)
+  return counts
+}
+
+async function indexed(store: SortedStore, [name, position]: TopicAt): Promise<EventCount> {
+  const topic = Buffer.from(name)
+  const found = await lastOf(store, { gte: topicKey(topic, 0), lte: topicKey(topic, position) })
+  return found === undefined ? { events: 0, deferred: 0, lastPosition: 0 } : topicState(found[1])
+}
+
+async function subtractAfter(
+  after: number,
+  byTopic: ReadonlyMap<string, EventCount>,
+  groups: EventGroups,
+): Promise<void> {
+  const to = byTopic.values().reduce((last, count) => Math.max(last, count.lastPosition), 0)
+  const span = { from: after + 1, to, descending: false }
+  for await (const group of groups.all(span)) {
+    for (const position of positionsIn(group, span)) {
+      const { cursor } = group
+      const count = byTopic.get(cursor.text(cursor.topicAt, cursor.eventIdAt))
+      if (count === undefined || position > count.lastPosition) continue
+      count.events -= 1
+      if (cursor.isDeferred) count.deferred -= 1
+    }
+  }
+}
