@@ -53,7 +53,7 @@ import { ShardList } from './sdk/shards/shard-list.ts'
 import { oneCluster } from './sdk/target/one-cluster.ts'
 import { router } from './sdk/target/router.ts'
 import type { SenderCalls, Target } from './sdk/target/target.ts'
-import type { JobHandler, WorkOptions } from './sdk/work/work-options.ts'
+import type { JobHandler, Topics, WorkOptions } from './sdk/work/work-options.ts'
 import {
   Worker as RunningWorker,
   type Work,
@@ -201,16 +201,16 @@ export class Sekali {
    * process.once('SIGTERM', () => worker.stop())
    * ```
    */
-  work(topic: string, handler: JobHandler): Worker
-  work(topic: string, options: WorkOptions, handler: JobHandler): Worker
-  work(topic: string, given: WorkOptions | JobHandler, last?: JobHandler): Worker {
+  work(topic: Topics, handler: JobHandler): Worker
+  work(topic: Topics, options: WorkOptions, handler: JobHandler): Worker
+  work(topic: Topics, given: WorkOptions | JobHandler, last?: JobHandler): Worker {
     if (typeof given === 'function') return this.#start({ topic, options: {}, handler: given })
     return this.#start({ topic, options: given, handler: last! })
   }
 
   /**
    * A topic or pattern with the type of its payloads. A schema also checks them at run time. It can be
-   * any Standard Schema, such as one of zod or Valibot.
+   * any Standard Schema, such as one of zod or Valibot. A list of topics can only be worked on.
    *
    * @example
    * ```ts
@@ -220,7 +220,7 @@ export class Sekali {
    * ```
    */
   topic<Input = Record<string, unknown>, Output = Input>(
-    name: string,
+    name: Topics,
     schema?: PayloadSchema<Input, Output>,
   ): Topic<Input, Output> {
     return new Topic(this, this.#connection.payloads, name, schema)

@@ -1,6 +1,6 @@
 // A topic with the type of its payloads: a thin layer over publish(), work() and follow().
 
-import { isPattern, patternFault } from './contract/api/topic.ts'
+import { isPattern } from './contract/api/topic.ts'
 import { SekaliError } from './errors.ts'
 import { type EventInput, encodeEvent } from './sdk/base/encode.ts'
 import { anything, checked, type Rules } from './sdk/base/options.ts'
@@ -9,7 +9,13 @@ import type { PayloadJson } from './sdk/base/payload.ts'
 import { PayloadError, type PayloadSchema, pathOf } from './sdk/base/schema.ts'
 import { type FollowedEvent, PUBLISH_OPTIONS, type PublishOptions } from './sdk/client-options.ts'
 import type { FollowQuery } from './sdk/read/follow.ts'
-import { type JobHandler, keyed, type WorkOptions } from './sdk/work/work-options.ts'
+import {
+  checkedTopics,
+  type JobHandler,
+  keyed,
+  type Topics,
+  type WorkOptions,
+} from './sdk/work/work-options.ts'
 import type { WorkerCalls } from './sdk/work/worker.ts'
 
 export interface TopicPublishOptions
@@ -34,7 +40,7 @@ const TOPIC_PUBLISH_OPTIONS: Rules<TopicPublishOptions> = {
 
 interface Client {
   publish(event: EventInput, options: PublishOptions): Promise<Published>
-  work(topic: string, options: WorkOptions, handler: JobHandler): WorkerCalls
+  work(topic: Topics, options: WorkOptions, handler: JobHandler): WorkerCalls
   follow(query: FollowQuery): AsyncIterable<FollowedEvent>
 }
 
@@ -42,21 +48,19 @@ interface Client {
 export class Topic<Input, Output = Input> {
   readonly #client: Client
   readonly #payloads: PayloadJson
-  readonly #name: string
+  readonly #names: readonly string[]
   readonly #schema: PayloadSchema<Input, Output>['~standard'] | undefined
 
   /** @internal */
   constructor(
     client: Client,
     payloads: PayloadJson,
-    name: string,
+    name: Topics,
     schema?: PayloadSchema<Input, Output>,
   ) {
-    const fault = typeof name === 'string' ? patternFault(name) : 'is not a string'
-    if (fault !== null) throw new RangeError(`the topic ${name} ${fault}`)
     this.#client = client
     this.#payloads = payloads
-    this.#name = name
+    this.#names = checkedTopics(name)
     this.#schema = schema?.['~standard']
     if (schema !== undefined && typeof this.#schema?.validate !== 'function')
       throw new TypeError('topic() needs a Standard Schema, such as one of zod 3.24 or later')
@@ -64,7 +68,7 @@ export class Topic<Input, Output = Input> {
 
   /** Stores the payload once under this id. If a worker would refuse it, this rejects with `invalid_event`. */
   async publish(id: string, payload: Input, given: TopicPublishOptions = {}): Promise<Published> {
-    const topic = this.#name
+    const topic = this.#onlyName('publish()')
     if (isPattern(topic))
       throw new RangeError(`${topic} is a pattern; publish to one of its topics`)
     const { source, timestamp, run_at, delay_sec, ...options } = checked(
@@ -99,7 +103,8 @@ export class Topic<Input, Output = Input> {
   work(options: TopicWorkOptions, handler: JobHandler<Output>): WorkerCalls {
     if (typeof options?.group !== 'string' || typeof handler !== 'function')
       throw new TypeError("work() needs a group and a handler: work({ group: 'mailer' }, handler)")
-    return this.#client.work(this.#name, options, async (job, context) =>
+    const exclusive = options.exclusive ?? true
+    return this.#client.work(this.#names, { ...options, exclusive }, async (job, context) =>
       handler(keyed({ ...job, payload: await this.#parse(job) }), context),
     )
   }
@@ -108,8 +113,15 @@ export class Topic<Input, Output = Input> {
   async *follow(
     query: Omit<FollowQuery, 'topic'> = {},
   ): AsyncGenerator<TopicEvent<Output>, void, undefined> {
-    for await (const event of this.#client.follow({ ...query, topic: this.#name }))
+    for await (const event of this.#client.follow({ ...query, topic: this.#onlyName('follow()') }))
       yield { ...event, payload: await this.#parse(event) }
+  }
+
+  #onlyName(call: string): string {
+    if (this.#names.length === 1) return this.#names[0]!
+    throw new RangeError(
+      `${call} needs one topic; call topic() with one of ${this.#names.join(', ')}`,
+    )
   }
 
   async #parse({ payload, position }: { payload: unknown; position: number }): Promise<Output> {

@@ -21,6 +21,7 @@ const NODES = /** @type {const} */ ([
 const SHARD = /** @type {const} */ (['N', 'only this shard (all that the job concerns)'])
 
 /** Of `search`, `count` and `tail`; see filters.ts. */
+const CHANGE_ORDER = 'allow --order to differ from that of the existing group'
 const FILTERS = /** @type {const} */ ({
   topic: ['TOPIC', "a topic, or a pattern such as 'orders.**' (all)"],
   contains: ['TEXT', 'the payload has this text, in upper or lower case; may be repeated', 'many'],
@@ -204,6 +205,7 @@ export const COMMANDS = /** @type {const} */ ({
       group: ['NAME', 'workers of one group share the messages (default)'],
       since: ['TIME', 'a new group begins at this time: 15m ago, or 2026-03-04 (the first event)'],
       order: ['ORDER', 'topic or source: work on the messages of each in their order (none)'],
+      'change-order': CHANGE_ORDER,
       concurrency: ['N', 'how many at the same time (1)'],
       timeout: ['SECONDS', 'after how long others get its messages if this worker dies (30)'],
       'max-seconds': [
@@ -239,6 +241,7 @@ export const COMMANDS = /** @type {const} */ ({
       group: ['NAME', 'pushers of one group share the messages; one for each endpoint (default)'],
       'from-now': 'a new group begins with the next event, not with the oldest',
       order: ['ORDER', 'topic or source: deliver the messages of each in their order (none)'],
+      'change-order': CHANGE_ORDER,
       concurrency: ['N', 'how many requests at the same time (1)'],
       waits: ['SECONDS,…', 'after each failure of a message (5,300,1800,7200,18000,36000,43200)'],
       tries: ['N', 'after this many failures, a message is dead (10)'],
@@ -256,7 +259,7 @@ export const COMMANDS = /** @type {const} */ ({
     summary: 'shows consumer groups and their messages, and steers them',
     operand: ['action', 'topic', 'id'],
     options: {
-      action: ['ACTION', 'list, show, pause, resume, retry, discard or replay (list)'],
+      action: ['ACTION', 'list, show, set-up, pause, resume, retry, discard or replay (list)'],
       topic: [
         'TOPIC',
         'the topic or pattern of the group; for one message, the topic of its event',
@@ -269,6 +272,10 @@ export const COMMANDS = /** @type {const} */ ({
       since: FILTERS.since,
       until: FILTERS.until,
       query: FILTERS.query,
+      'include-scheduled': 'with replay --since: also older jobs that fell due in that time',
+      order: ['ORDER', 'with set-up: none, topic or source'],
+      'change-order': CHANGE_ORDER,
+      exclusive: 'with set-up: refuse if a group of this name has an overlapping topic',
       name: ['NAME', 'with replay: a name replays each message once'],
       'new-results': 'with replay: store its results beside the old ones',
       yes: 'change many messages; without it, there is only a preview',

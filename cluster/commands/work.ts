@@ -48,6 +48,7 @@ async function main(values: ValuesOf<'work'>): Promise<number> {
   const options = {
     ...(group !== undefined && { group }),
     ...(values.order !== undefined && { order }),
+    changeOrder: values['change-order'],
     ...(since !== undefined && { start: { since } }),
     concurrency: Math.min(concurrency, count),
     timeoutSeconds,

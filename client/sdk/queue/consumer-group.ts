@@ -12,10 +12,11 @@ import {
   type ReasonsAnswer,
   reasonsAnswerSchema,
 } from '../../contract/api/queue-states.ts'
+import { timeText } from '../base/filters.ts'
 import { checked, type Rules } from '../base/options.ts'
 import { CALL_OPTIONS, type CallOptions, type Connection } from '../call/connection.ts'
 import type { Span } from '../call/span.ts'
-import { type GroupNames, type GroupSetup, readGroup, setUpGroup } from '../work/set-up.ts'
+import { type GroupNames, type GroupSetup, readGroup, refuses, setUpGroup } from '../work/set-up.ts'
 import { type AtHomes, type Home, inEach, inShard, isMissingGroup } from './homes.ts'
 import {
   type GroupInfo,
@@ -126,6 +127,8 @@ export class ConsumerGroup {
         ...this.#names,
         state,
         reason: options.reason,
+        due_since: options.dueSince && timeText(options.dueSince),
+        preview: options.preview ? 'true' : undefined,
         limit: options.pageSize,
         after,
       }
@@ -158,9 +161,14 @@ export class ConsumerGroup {
 
   async #change(name: string, settings: GroupSetup, options: CallOptions): Promise<void> {
     await this.#inEach(name, options, async ({ connection }, span) => {
-      // A PUT alone would create a misspelled group, and report success.
-      await readGroup(connection, this.#names, span)
-      await setUpGroup(connection, this.#names, settings, span)
+      try {
+        await setUpGroup(connection, this.#names, { ...settings, createsGroup: false }, span)
+      } catch (error) {
+        if (!refuses(error, 'create_group')) throw error
+        // An older node would create a misspelled group, and report success.
+        await readGroup(connection, this.#names, span)
+        await setUpGroup(connection, this.#names, settings, span)
+      }
     })
   }
 

@@ -48,7 +48,14 @@ export function withNote(cause: unknown, note: string): unknown {
 }
 
 /** The client has checked these fields, so only an older node refuses them. */
-const NEW_FIELDS: readonly unknown[] = ['paused', 'rate', 'state']
+const NEW_FIELDS: readonly unknown[] = [
+  'paused',
+  'rate',
+  'state',
+  'exclusive',
+  'change_order',
+  'preview',
+]
 
 function explained(error: unknown): unknown {
   if (!(error instanceof SekaliError)) return error

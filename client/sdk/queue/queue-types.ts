@@ -12,6 +12,7 @@ import {
   type MessageState,
   type MessageStatus,
 } from '../../contract/api/queue-states.ts'
+import { type Time, time } from '../base/filters.ts'
 import { flag, oneOf, type Rule, type Rules, text, whole } from '../base/options.ts'
 import { CALL_OPTIONS, type CallOptions } from '../call/connection.ts'
 import type { GroupSetup } from '../work/set-up.ts'
@@ -66,6 +67,10 @@ export interface ReplayOptions extends WhichMessages {
 export interface ListOptions extends CallOptions {
   /** With the state `dead`: a pattern from reasons(). */
   readonly reason?: string
+  /** With the state `done`: only scheduled messages that fell due at this time or later. */
+  readonly dueSince?: Time
+  /** Adds `source` and `payload_start`. */
+  readonly preview?: boolean
   /** `next` of a page. */
   readonly after?: string
   readonly pageSize?: number
@@ -83,6 +88,8 @@ export const SET_UP_OPTIONS: Rules<SetUpOptions> = {
   ...CALL_OPTIONS,
   start: WORK_OPTIONS.start,
   order: WORK_OPTIONS.order,
+  changeOrder: flag,
+  exclusive: flag,
   perKey: WORK_OPTIONS.perKey,
   maxDeliveries: WORK_OPTIONS.maxDeliveries,
   retrySeconds: WORK_OPTIONS.retrySeconds,
@@ -116,6 +123,8 @@ export const LIST_OPTIONS: Rules<ListOptions & { state: MessageState }> = {
   ...CALL_OPTIONS,
   state: oneOf(MESSAGE_STATES),
   reason: text,
+  dueSince: time,
+  preview: flag,
   after: text,
   pageSize: whole(1, TAKE_MAX),
 }

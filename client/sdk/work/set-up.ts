@@ -15,7 +15,10 @@ export interface GroupNames {
 }
 
 export interface GroupSetup
-  extends Pick<WorkOptions, 'start' | 'order' | 'perKey' | 'maxDeliveries' | 'retrySeconds'> {
+  extends Pick<
+    WorkOptions,
+    'start' | 'order' | 'changeOrder' | 'exclusive' | 'perKey' | 'maxDeliveries' | 'retrySeconds'
+  > {
   readonly paused?: boolean
   /** Null removes the limit. */
   readonly rate?: Rate | null
@@ -24,9 +27,10 @@ export interface GroupSetup
 export async function setUpGroup(
   connection: Connection,
   names: GroupNames,
-  { start, order, perKey, maxDeliveries, retrySeconds, paused, rate }: GroupSetup,
+  setup: GroupSetup & { readonly createsGroup?: false },
   span: Span,
 ): Promise<void> {
+  const { start, order, perKey, maxDeliveries, retrySeconds, paused, rate } = setup
   const put = async (begin: unknown): Promise<void> => {
     const body = {
       ...names,
@@ -37,6 +41,10 @@ export async function setUpGroup(
       retry_seconds: retrySeconds,
       paused,
       rate,
+      // Nodes before 0.7 refuse these three.
+      change_order: setup.changeOrder || undefined,
+      exclusive: setup.exclusive || undefined,
+      create_group: setup.createsGroup,
     }
     await connection.ask('PUT /queue/groups', groupSchema, { body, span, tries: new Tries() })
   }
@@ -51,6 +59,13 @@ export async function setUpGroup(
     const isUnknown = error.facts.field === 'start' && asInstant(since) !== null
     throw isUnknown ? needsUpgrade(error, 'groups that begin at a time') : error
   }
+}
+
+/** True if the node does not know the field, or this value of it. */
+export function refuses(error: unknown, field: string): boolean {
+  return (
+    error instanceof SekaliError && error.code === 'invalid_request' && error.facts.field === field
+  )
 }
 
 export async function readGroup(

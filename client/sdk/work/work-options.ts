@@ -11,12 +11,14 @@ import {
   WORK_ORDERS,
   type WorkOrder,
 } from '../../contract/api/queue.ts'
+import { patternFault, patternsOverlap } from '../../contract/api/topic.ts'
 import type { EventInput, NewEvent } from '../base/encode.ts'
 import { type Time, time } from '../base/filters.ts'
 import {
   callback,
   checked,
   either,
+  flag,
   listOf,
   oneOf,
   type Rules,
@@ -35,6 +37,13 @@ export interface WorkOptions {
   readonly start?: 'first' | 'now' | number | { readonly since: Time }
   /** With `topic` or `source`, the messages of each are worked on one after another. */
   readonly order?: WorkOrder
+  /** Allows `order` to differ from that of the existing group, which keeps its progress. */
+  readonly changeOrder?: boolean
+  /**
+   * Refuses to create the group if one of this name has an overlapping topic, because it would repeat
+   * the jobs of that one. By default, a worker only warns, unless it is that of a typed topic.
+   */
+  readonly exclusive?: boolean
   /** With an order: how many messages of one topic or source may be worked on at the same time. */
   readonly perKey?: number
   /** After this many failures, a message is dead. By default 10. */
@@ -76,6 +85,8 @@ export const WORK_OPTIONS: Rules<WorkOptions> = {
       time.holds((value as { since: unknown }).since),
   }),
   order: oneOf(WORK_ORDERS),
+  changeOrder: flag,
+  exclusive: flag,
   perKey: whole(1, PER_KEY_MAX),
   maxDeliveries: whole(1, DELIVERIES_MAX),
   retrySeconds: listOf(whole(1, VISIBILITY_SECONDS_MAX), RETRIES_MAX),
@@ -105,6 +116,24 @@ export type Settings = WorkOptions & typeof DEFAULTS
 
 export function settingsOf(given: WorkOptions): Settings {
   return { ...DEFAULTS, ...checked('work()', given, WORK_OPTIONS) }
+}
+
+/** One topic or pattern, or several that do not overlap. */
+export type Topics = string | readonly string[]
+
+export function checkedTopics(given: Topics): readonly string[] {
+  const topics: readonly string[] = [given].flat()
+  if (topics.length === 0) throw new RangeError('the list of topics is empty')
+  for (const [place, topic] of topics.entries()) {
+    const fault = typeof topic === 'string' ? patternFault(topic) : 'is not a string'
+    if (fault !== null) throw new RangeError(`the topic ${topic} ${fault}`)
+    const other = topics.slice(0, place).find((earlier) => patternsOverlap(earlier, topic))
+    if (other !== undefined)
+      throw new RangeError(
+        `the topics ${other} and ${topic} overlap, so jobs would run twice; list only topics that have no event in common`,
+      )
+  }
+  return topics
 }
 
 /** A message as its handler gets it. */

@@ -11,7 +11,14 @@ import { Reporter } from './reporter.ts'
 import { Slots } from './slots.ts'
 import { withTimeLimit } from './time-limit.ts'
 import { Consumer } from './work.ts'
-import { type JobHandler, type KeyedHandler, settingsOf, type WorkOptions } from './work-options.ts'
+import {
+  checkedTopics,
+  type JobHandler,
+  type KeyedHandler,
+  settingsOf,
+  type Topics,
+  type WorkOptions,
+} from './work-options.ts'
 
 /** After its signal, a handler has so long to end, and its message to be acknowledged or released. */
 const WIND_DOWN_MS_MAX = 3_000
@@ -34,7 +41,7 @@ export declare class WorkerCalls {
 
 /** @internal */
 export interface Work {
-  readonly topic: string
+  readonly topic: Topics
   readonly options: WorkOptions
   readonly handler: JobHandler
   /** In place of the client's parser. */
@@ -66,6 +73,8 @@ export class Worker implements WorkerCalls {
     const { topic, handler, payloads = client.connection.payloads } = work
     const options = settingsOf(work.options)
     if (typeof handler !== 'function') throw new TypeError('work() needs a handler')
+    // The node checks a single topic, and its refusal ends the worker.
+    const topics = Array.isArray(topic) ? checkedTopics(topic) : [topic as string]
     const { ports } = client.connection
     const inJob = jobScope()
     const limited = withTimeLimit(handler, options.maxSeconds, ports)
@@ -76,14 +85,14 @@ export class Worker implements WorkerCalls {
       ports,
       payloads: payloads.deferringErrors(),
       makeId: client.makeId,
-      reporter: new Reporter(topic, options, ports),
+      reporter: new Reporter(topics.join(' and '), options, ports),
       slots: new Slots(options.concurrency, ports),
       stopping: this.#stopping.signal,
       interrupted: this.#interrupted.signal,
       abandoned: this.#abandoned.signal,
       fail: (error) => this.fail(error),
     }
-    const consumed = this.#consume(topic).catch(this.#parts.fail)
+    const consumed = Promise.all(topics.map((one) => this.#consume(one).catch(this.#parts.fail)))
     this.finished = Promise.race([consumed, this.#timeIsUp.promise]).then(() => this.#end())
   }
 

@@ -2,6 +2,7 @@
 // so a message that fails again meanwhile is not taken twice.
 
 import { GROUP_DEFAULT, TAKE_MAX } from '../../../client/contract/api/queue.ts'
+import { SekaliError } from '../../../client/errors.ts'
 import type { ConsumerGroup } from '../../../client/sdk/queue/consumer-group.ts'
 import type { MessageInfo } from '../../../client/sdk/queue/queue-types.ts'
 import { CommandError } from '../common/args.ts'
@@ -55,9 +56,10 @@ async function chooseOne(call: ShardCall, request: QueueRequest): Promise<Choice
 /** The matches of the search that the group has finished. */
 async function* finished(
   { sekali, print }: ShardCall,
-  { filters, state = 'done' }: QueueRequest,
+  request: QueueRequest,
   group: ConsumerGroup,
 ): AsyncGenerator<MessageInfo> {
+  const { filters, state = 'done' } = request
   await group.info()
   const left = new Set<number>()
   let early = 0
@@ -67,10 +69,19 @@ async function* finished(
   })) {
     // It counts as done if it was cancelled, and a replay would run it at once.
     if (run_at !== undefined && Date.parse(run_at) > Date.now()) early += 1
-    else if (left.add(position).size > REPLAYED_AT_ONCE_MAX)
-      throw new CommandError(
-        `more than ${grouped(REPLAYED_AT_ONCE_MAX)} events match; replay them in parts, with --since and --until`,
-      )
+    else if (left.add(position).size > REPLAYED_AT_ONCE_MAX) throw tooMany()
+  }
+  const scheduled = state === 'done' ? await scheduledInto(sekali, request, group, left) : []
+  if (request['include-scheduled']) {
+    if (scheduled === null)
+      throw new CommandError('--include-scheduled needs nodes of 0.7 or later')
+    if (scheduled.length + left.size > REPLAYED_AT_ONCE_MAX) throw tooMany()
+    yield* scheduled
+  } else if (scheduled?.length !== 0) {
+    const count = scheduled === null ? 'these nodes cannot count them' : grouped(scheduled.length)
+    print(
+      `left out, because they were published earlier and scheduled into this time (--include-scheduled replays them): ${count}`,
+    )
   }
   yield* takenFrom(left, group, state)
   const { length: unknown } = await Array.fromAsync(takenFrom(left, group, 'unknown'))
@@ -80,6 +91,45 @@ async function* finished(
       `left out, because they may be from before the group's start (--state unknown replays them): ${grouped(unknown)}`,
     )
   if (left.size > 0) print(`left out, because they are not ${state}: ${grouped(left.size)}`)
+}
+
+/** The finished jobs that fell due in the span, but whose timestamps are outside it. Null with older nodes. */
+async function scheduledInto(
+  sekali: ShardCall['sekali'],
+  { filters: { since, until, ...others }, query }: QueueRequest,
+  group: ConsumerGroup,
+  chosen: ReadonlySet<number>,
+): Promise<MessageInfo[] | null> {
+  if (since === undefined) return []
+  const due = new Map<number, MessageInfo>()
+  try {
+    for await (const message of group.messages('done', { dueSince: since, pageSize: TAKE_MAX })) {
+      if (until !== undefined && Date.parse(message.due_at!) >= Date.parse(until)) break
+      if (!chosen.has(message.position)) due.set(message.position, message)
+      if (due.size > REPLAYED_AT_ONCE_MAX) return [...due.values()]
+    }
+  } catch (error) {
+    if (error instanceof SekaliError && error.facts.field === 'due_since') return null
+    throw error
+  }
+  if (query === undefined || due.size === 0) return [...due.values()]
+  const positions = [...due.keys()].sort((one, other) => one - other)
+  const matching: MessageInfo[] = []
+  for await (const { position } of sekali.events({
+    ...others,
+    after: positions[0]! - 1,
+    consistency: 'linearizable',
+  })) {
+    if (position > positions.at(-1)!) break
+    if (due.has(position)) matching.push(due.get(position)!)
+  }
+  return matching
+}
+
+function tooMany(): CommandError {
+  return new CommandError(
+    `more than ${grouped(REPLAYED_AT_ONCE_MAX)} events match; replay them in parts, with --since and --until`,
+  )
 }
 
 /** `positions` ascend, and lose those that are in this state. */

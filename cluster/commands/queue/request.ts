@@ -1,6 +1,7 @@
 // Reads the arguments of `sekali queue`. An option that the action would ignore is refused, because it was
 // probably meant to narrow what the action touches.
 
+import { WORK_ORDERS, type WorkOrder } from '../../../client/contract/api/queue.ts'
 import { MESSAGE_STATES, type MessageState } from '../../../client/contract/api/queue-states.ts'
 import { isPattern } from '../../../client/contract/api/topic.ts'
 import { UsageError, type ValuesOf, wholeNumber } from '../common/args.ts'
@@ -18,11 +19,12 @@ const LISTED_DEFAULT = '100'
 const OPTIONS = {
   list: [...BY_STATE, 'limit', 'json'],
   show: [...ONE, 'json'],
+  'set-up': ['order', 'change-order', 'exclusive'],
   pause: [],
   resume: [],
   retry: [...ONE, ...BY_STATE, 'yes'],
   discard: [...ONE, ...BY_STATE, 'yes'],
-  replay: [...ONE, ...BY_SEARCH, 'state', 'name', 'new-results', 'yes'],
+  replay: [...ONE, ...BY_SEARCH, 'include-scheduled', 'state', 'name', 'new-results', 'yes'],
 } satisfies Record<string, Option[]>
 
 type Action = keyof typeof OPTIONS
@@ -39,6 +41,7 @@ export interface QueueRequest extends Omit<Values, 'limit'> {
   /** Names one event of `topic`. */
   readonly one: string | { readonly position: number } | undefined
   readonly state: MessageState | undefined
+  readonly order: WorkOrder | undefined
   readonly limit: number
   readonly filters: ReturnType<typeof filtersOf>
 }
@@ -56,6 +59,7 @@ export function requestOf(values: Values, nowMs: number): QueueRequest {
     one: position === undefined ? id : { position: wholeNumber('--position', position, NUMBERS) },
     state:
       state === undefined ? undefined : oneOf('--state', state, STATES[action] ?? MESSAGE_STATES),
+    order: values.order === undefined ? undefined : oneOf('--order', values.order, WORK_ORDERS),
     limit: limit === 'all' ? Number.POSITIVE_INFINITY : wholeNumber('--limit', limit, NUMBERS),
     filters: filtersOf(values, nowMs),
   }
@@ -79,6 +83,8 @@ function refuseUnclear(action: Action, values: Values): void {
     must(!isPattern(values.topic!), 'for one message, give the topic of its event, and no pattern')
   }
   if (values.limit !== undefined) must(first, '--limit needs --state')
+  if (values['change-order']) must(values.order, '--change-order needs --order')
+  if (values['include-scheduled']) must(values.since, '--include-scheduled needs --since')
   if (action === 'discard') must(first, 'say which messages: an id, --state or --reason')
   if (action !== 'replay') return
   must(given([...ONE, ...BY_SEARCH])[0], 'say which messages: an id, --since, --until or --query')

@@ -74,9 +74,11 @@ export const nameOf = ({ group, group_topic }: MessageInfo): string => `${group}
 export const messageLine = (message: MessageInfo): string =>
   `${message.position}  ${message.topic}  ${message.id}  ${stateText(message)}`
 
-function stateText({ state, due_at, failures, replay, reason }: MessageInfo): string {
+function stateText(message: MessageInfo): string {
+  const { state, discarded, due_at, failures, replay, reason } = message
   const parts = [
     state,
+    discarded && 'discarded',
     due_at && `${state === 'held' ? 'until' : 'due at'} ${due_at}`,
     replay && `in the replay ${replay}`,
     failures && (failures === 1 ? '1 failure' : `${failures} failures`),
@@ -89,7 +91,11 @@ function tableOf(groups: readonly GroupInfo[]): string[] {
     `${info.group} of ${info.topic}`,
     ...COUNTS.map((name) => grouped(info[name] ?? 0)),
     ageText(info.oldest_unfinished_seconds ?? info.oldest_seconds),
-    [info.paused && 'paused', info.rate && `${info.rate.count} in ${info.rate.seconds} s`]
+    [
+      info.stalled && 'nothing is running',
+      info.paused && 'paused',
+      info.rate && `${info.rate.count} in ${info.rate.seconds} s`,
+    ]
       .filter(Boolean)
       .join(', '),
   ])

@@ -12,6 +12,13 @@ import { messageLine } from './show.ts'
 
 type Send = (positions: readonly number[], choice: Choice) => Promise<Steered>
 
+export async function setUp({ sekali, print }: ShardCall, request: QueueRequest): Promise<void> {
+  const { topic, group = GROUP_DEFAULT, order, exclusive } = request
+  const changeOrder = request['change-order']
+  await sekali.queue.group(topic!, group).setUp({ ...(order && { order }), changeOrder, exclusive })
+  print(`${group} of ${topic} is set up${order ? `, with the order ${order}` : ''}`)
+}
+
 export async function pause(
   { sekali, print }: ShardCall,
   { topic, group = GROUP_DEFAULT }: QueueRequest,

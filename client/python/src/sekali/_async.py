@@ -25,7 +25,7 @@ from ._router import Router
 from ._settings import ATTEMPT_SECONDS, TIMEOUT_SECONDS, Nodes, Settings
 from ._topic import AsyncTopic
 from ._work import Worker
-from ._work_options import WorkOptions
+from ._work_options import Topics, WorkOptions
 
 if TYPE_CHECKING:
     from typing_extensions import Self, Unpack
@@ -104,14 +104,14 @@ class AsyncSekali:
 
     async def work(
         self,
-        topic: str,
+        topic: Topics,
         handler: Callable[[Message], Awaitable[Results]],
         **options: Unpack[WorkOptions],
     ) -> None:
         """Handles messages until `stop` is set, and stores the events that `handler` returns."""
         await Worker(self._router, topic, handler, **options).run()
 
-    def topic(self, name: str, model: type[P] | None = None) -> AsyncTopic[P]:
+    def topic(self, name: Topics, model: type[P] | None = None) -> AsyncTopic[P]:
         """A topic or pattern whose payloads are instances of a dataclass or a pydantic model."""
         return AsyncTopic(self, name, model)
 

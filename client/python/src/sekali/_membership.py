@@ -9,7 +9,7 @@ from contextlib import suppress
 from typing import Any
 
 from ._cluster import Cluster
-from ._errors import InvalidRequest, SekaliError, is_outage
+from ._errors import InvalidRequest, SekaliError, is_outage, log
 from ._lease import Lease
 from ._message import Message
 from ._reporter import Reporter
@@ -22,6 +22,8 @@ from ._work_options import WorkSettings
 OLD_NODE_SECONDS = 60
 # For a request without which the worker can go on.
 OPTIONAL_SECONDS = 1
+# Nodes before 0.7 refuse them.
+NEW_SETTINGS = ("exclusive", "change_order")
 
 
 class Membership:
@@ -38,10 +40,8 @@ class Membership:
     async def poll(self, wanted: dict[str, Any]) -> tuple[Cluster, dict[str, Any]]:
         async def attempt(timeout: float) -> tuple[Cluster, dict[str, Any]]:
             cluster = await self._cluster(timeout)
-            if self.settings.of_group and not self._has_joined:
-                body = self._names | self.settings.of_group
-                await cluster.call("PUT /queue/groups", body, timeout=timeout)
-                self._has_joined = True
+            if not self._has_joined:
+                await self._set_up(cluster, {"exclusive": True} | self.settings.of_group, timeout)
             return cluster, await self._consume(cluster, wanted, timeout)
 
         return await self.reporter.persist(attempt, self.settings.is_stopping)
@@ -100,6 +100,25 @@ class Membership:
             reply = await cluster.call("GET /queue/groups", query=query, timeout=OPTIONAL_SECONDS)
             return dict(reply.body["groups"][0])
         return {}
+
+    async def _set_up(self, cluster: Cluster, settings: dict[str, Any], timeout: float) -> None:
+        """A worker that has not set `exclusive` asks for it too, so that it can warn."""
+        given = self.settings.of_group
+        try:
+            await cluster.call("PUT /queue/groups", self._names | settings, timeout=timeout)
+            self._has_joined = True
+        except SekaliError as error:
+            if error.code == "group_overlaps" and not given.get("exclusive"):
+                log.warning("%s creates its group, although %s", self.reporter.name, error)
+                return await self._set_up(cluster, settings | {"exclusive": False}, timeout)
+            if error.facts.get("field") not in settings.keys() & NEW_SETTINGS:
+                raise
+            if any(map(given.get, NEW_SETTINGS)):
+                text = "%s can neither check for overlapping groups nor change an order until the "
+                log.warning(text + "nodes are upgraded", self.reporter.name)
+            # Without settings, the first poll creates the group.
+            if old := {name: settings[name] for name in settings.keys() - NEW_SETTINGS}:
+                await self._set_up(cluster, old, timeout)
 
     async def _cluster(self, timeout: float) -> Cluster:
         return await self._router.cluster_of(self._names["topic"], timeout)

@@ -160,9 +160,16 @@ class AsyncConsumerGroup:
 
     async def _change(self, settings: Mapping[str, object], creates: bool = False) -> None:
         async def put(cluster: Cluster) -> None:
-            if not creates:  # A PUT alone would create a misspelled group, and report success.
+            body = {**self._names, **settings}
+            guard = {} if creates else {"create_group": False}
+            try:
+                await cluster.call("PUT /queue/groups", body | guard)
+            except SekaliError as error:
+                if error.facts.get("field") != "create_group":
+                    raise
+                # An older node would create a misspelled group, and report success.
                 await cluster.call("GET /queue/groups", query=plain(self._names))
-            await cluster.call("PUT /queue/groups", {**self._names, **settings})
+                await cluster.call("PUT /queue/groups", body)
 
         await in_each(await self._clusters(), put, writes=True)
 

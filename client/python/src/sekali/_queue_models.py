@@ -15,6 +15,10 @@ class GroupSettings(TypedDict, total=False):
     per_key: int
     max_deliveries: int
     retry_seconds: Sequence[int]
+    change_order: bool
+    """Allows `order` to differ from that of the existing group, which keeps its progress."""
+    exclusive: bool
+    """Refuses to create the group if one of this name has an overlapping topic."""
 
 
 class Rate(TypedDict):
@@ -68,6 +72,10 @@ class GroupInfo:
     scheduled: int = 0
     paused: bool = False
     rate: Rate | None = None
+    stalled: bool = False
+    """Nothing is running, although messages have waited for a minute without a reason."""
+    counted_at: str | None = None
+    """Only for a group over many topics, whose counts can be a minute old."""
 
 
 @dataclass(slots=True)
@@ -87,6 +95,8 @@ class MessageInfo:
     reason: str | None = None
     due_at: str | None = None
     replay: str | None = None
+    discarded: bool = False
+    """A scheduled message that was cancelled has this until its time."""
 
 
 @dataclass(slots=True)

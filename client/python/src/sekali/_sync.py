@@ -26,7 +26,7 @@ from ._settings import ATTEMPT_SECONDS, TIMEOUT_SECONDS, Nodes, Settings
 from ._sync_queue import Queue
 from ._topic import Topic
 from ._work import Worker
-from ._work_options import WorkOptions
+from ._work_options import Topics, WorkOptions
 
 if TYPE_CHECKING:
     from typing_extensions import Self, Unpack
@@ -98,14 +98,14 @@ class Sekali:
         return _iterate(Follower(self._router, topic, options))
 
     def work(
-        self, topic: str, handler: Callable[[Message], Results], **options: Unpack[WorkOptions]
+        self, topic: Topics, handler: Callable[[Message], Results], **options: Unpack[WorkOptions]
     ) -> None:
         """Handles messages until `stop` is set, and stores the events that `handler` returns."""
         if inspect.iscoroutinefunction(handler):
             raise TypeError("an async handler needs AsyncSekali")
         run(Worker(self._router, topic, handler, **options).run())
 
-    def topic(self, name: str, model: type[P] | None = None) -> Topic[P]:
+    def topic(self, name: Topics, model: type[P] | None = None) -> Topic[P]:
         """A topic or pattern whose payloads are instances of a dataclass or a pydantic model."""
         return Topic(self, name, model)
 

@@ -17,7 +17,7 @@ from ._results import Results
 from ._router import WILDCARDS, levels
 from ._schema import PayloadError, dump, loader_of
 from ._wire import decode, encode
-from ._work_options import WorkerOptions
+from ._work_options import Topics, WorkerOptions, checked_topics
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -37,11 +37,15 @@ class PublishOptions(TypedDict, total=False):
 
 
 class _Typed:
-    def __init__(self, name: str, model: type | None) -> None:
-        if not isinstance(name, str):
-            raise TypeError(f"a topic must be a str, not {name!r}")
-        self._name = name
+    def __init__(self, name: Topics, model: type | None) -> None:
+        self._names = checked_topics(name)
         self._load = None if model is None else loader_of(model)
+
+    @property
+    def _name(self) -> str:
+        if len(self._names) > 1:
+            raise ValueError(f"this call needs one topic; call topic() with one of {self._names}")
+        return self._names[0]
 
     def _stored(self, payload: object) -> Any:
         """Checks the payload as a worker will see it."""
@@ -68,7 +72,7 @@ class _Typed:
 
 
 class Topic(_Typed, Generic[P]):
-    def __init__(self, client: Sekali, name: str, model: type[P] | None) -> None:
+    def __init__(self, client: Sekali, name: Topics, model: type[P] | None) -> None:
         super().__init__(name, model)
         self._client = client
 
@@ -86,8 +90,9 @@ class Topic(_Typed, Generic[P]):
         """A message that does not fit fails with a PayloadError, and is retried like any other."""
         if not callable(handler) or inspect.iscoroutinefunction(handler):
             raise TypeError("the handler must be a function, and an async one needs AsyncSekali")
+        options.setdefault("exclusive", True)
         self._client.work(
-            self._name, lambda message: handler(self._typed(message)), group=group, **options
+            self._names, lambda message: handler(self._typed(message)), group=group, **options
         )
 
     def follow(self, **options: Unpack[FollowOptions]) -> Iterator[StoredEvent[P]]:
@@ -96,7 +101,7 @@ class Topic(_Typed, Generic[P]):
 
 
 class AsyncTopic(_Typed, Generic[P]):
-    def __init__(self, client: AsyncSekali, name: str, model: type[P] | None) -> None:
+    def __init__(self, client: AsyncSekali, name: Topics, model: type[P] | None) -> None:
         super().__init__(name, model)
         self._client = client
 
@@ -117,8 +122,9 @@ class AsyncTopic(_Typed, Generic[P]):
         """A message that does not fit fails with a PayloadError, and is retried like any other."""
         if not callable(handler):
             raise TypeError("the handler must be a function")
+        options.setdefault("exclusive", True)
         await self._client.work(
-            self._name, lambda message: handler(self._typed(message)), group=group, **options
+            self._names, lambda message: handler(self._typed(message)), group=group, **options
         )
 
     def follow(self, **options: Unpack[FollowOptions]) -> AsyncIterator[StoredEvent[P]]:

@@ -18,7 +18,7 @@ from ._message import Message
 from ._reporter import Reporter
 from ._router import Router
 from ._runtime import Channel, Task
-from ._work_options import WorkSettings
+from ._work_options import Topics, WorkSettings, checked_topics
 
 HUNG_HANDLERS_MAX = 100
 # After its signal, a handler has so long to end, and its message to be acknowledged or released.
@@ -29,19 +29,22 @@ TICK_SECONDS = 0.05
 
 class Worker:
     def __init__(
-        self, router: Router, topic: str, handler: Callable[[Message], object], **options: Any
+        self, router: Router, topic: Topics, handler: Callable[[Message], object], **options: Any
     ) -> None:
         if not callable(handler):
             raise TypeError("the handler must be a function")
+        topics = checked_topics(topic)
         self._runtime = router.runtime
         self._handler = handler
         self._settings = settings = WorkSettings(**options)
         self._failures: list[BaseException] = []
-        self._reporter = Reporter(self._runtime, topic, settings, self._fail)
+        self._reporter = Reporter(self._runtime, " and ".join(topics), settings, self._fail)
         # One item for each message that arrives. None ends a slot.
         self._arrivals: Channel[bool | None] = self._runtime.channel()
         # In the order of their turns.
-        self._consumers = [Consumer(router, topic, settings, self._reporter, self._arrivals)]
+        self._consumers = [
+            Consumer(router, each, settings, self._reporter, self._arrivals) for each in topics
+        ]
         self._turns = threading.Lock()
         self._tasks: list[Task] = []
         self._running: set[Job] = set()

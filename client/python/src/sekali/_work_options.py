@@ -1,13 +1,15 @@
 """What a program gives to `work`."""
 
 import math
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from datetime import timedelta
+from itertools import combinations, zip_longest
 from typing import Any, Protocol
 
 from ._failures import VISIBILITY_SECONDS_MAX
 from ._message import Message
 from ._queue_models import GroupSettings
+from ._router import WILDCARDS, levels
 from ._settings import in_range
 from ._wire import seconds_of
 
@@ -15,6 +17,7 @@ CONCURRENCY_MAX = 1_000
 HANDLER_SECONDS_MAX = 604_800
 VISIBILITY_SECONDS = 30
 
+Topics = str | Sequence[str]
 OnError = Callable[[Exception, Message | None], object]
 
 
@@ -50,6 +53,9 @@ class WorkSettings:
     ) -> None:
         if unknown := of_group.keys() - GroupSettings.__annotations__.keys():
             raise TypeError(f"unexpected keyword argument {min(unknown)!r}")
+        for name in ("exclusive", "change_order"):
+            if not isinstance(of_group.get(name, False), bool):
+                raise TypeError(f"{name} must be True or False")
         if not (on_error is None or callable(on_error)):
             raise TypeError("on_error must be a function")
         in_range("concurrency", concurrency, 1, CONCURRENCY_MAX, whole=True)
@@ -69,6 +75,34 @@ class WorkSettings:
         if self._stop is not None and self._stop.is_set():
             self.is_ending = True
         return self.is_ending
+
+
+def checked_topics(given: Topics) -> list[str]:
+    topics = list(given) if isinstance(given, Sequence) and not isinstance(given, str) else [given]
+    if not topics or not all(isinstance(topic, str) for topic in topics):
+        raise TypeError(f"a topic must be a str, or a list with at least one, not {given!r}")
+    for one, other in combinations(topics, 2):
+        if _overlap(one, other):
+            raise ValueError(
+                f"the topics {one} and {other} overlap, so jobs would run twice; "
+                "list only topics that have no event in common"
+            )
+    return topics
+
+
+def _overlap(one: str, other: str) -> bool:
+    if set(levels(one) + levels(other)).isdisjoint(WILDCARDS):
+        return one == other
+    # Without a leading "/", only a wildcard at the beginning matches a topic that has one.
+    bare = [topic for topic in (one, other) if not topic.startswith("/")]
+    if len(bare) == 1 and levels(bare[0])[0] not in WILDCARDS:
+        return False
+    for pair in zip_longest(levels(one), levels(other)):
+        if "**" in pair or (">" in pair and None not in pair):
+            return True
+        if None in pair or ("*" not in pair and pair[0] != pair[1]):
+            return False
+    return True
 
 
 def _limit(name: str, span: float | timedelta | None, least: float) -> float:

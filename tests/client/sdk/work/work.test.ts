@@ -230,7 +230,7 @@ describe('a worker', () => {
     await publish(scene, 1)
     for (const url of [A, B]) {
       scene.world.script(url, (request) => {
-        if (request.path === '/queue/consume') return throughApp(scene.node, request)
+        if (/consume|groups/.test(request.path)) return throughApp(scene.node, request)
         throw new Error('connection refused')
       })
     }
