@@ -1,5 +1,5 @@
 # Three containers with https, and clients that need tokens. It needs the folder `production`, readable for the
-# user 1000, who runs the nodes. docs/operations.md, "Set up a cluster in ten minutes", makes this folder:
+# user 1000, who runs the nodes. docs/operations/deployment.md, "Set up a cluster in ten minutes", makes this folder:
 #
 #   docker compose -f docker-compose.yml -f docker-compose.production.yml up --build
 

@@ -1,5 +1,5 @@
 # Three nodes in three containers: `docker compose up --build`, then publish to http://localhost:8001, 8002 or 8003.
-# Read by docker-compose 1.29 and by the Compose of today. docs/operations.md, "With Docker", has the rest.
+# Read by docker-compose 1.29 and by the Compose of today. docs/operations/deployment.md, "With Docker", has the rest.
 #
 #   PORT_PREFIX      the client ports without their last digit: 1800 publishes 18001, 18002, 18003
 #   EVENTS, RATE_PER_SEC, DUP_RATE   of the publisher in the profile `demo`

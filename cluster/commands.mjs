@@ -54,7 +54,7 @@ export const COMMANDS = /** @type {const} */ ({
     summary: 'runs one node with the settings of the environment, for a server',
     options: { 'print-config': 'show what is in force, without secrets, and exit' },
     notes:
-      'NODE_ID=n1 PEERS=n1=http://127.0.0.1:9001 sekali node   is a cluster of one node. docs/operations.md has all settings.',
+      'NODE_ID=n1 PEERS=n1=http://127.0.0.1:9001 sekali node   is a cluster of one node. docs/reference/settings.md has all settings.',
   },
   kill: {
     summary: 'kills a node of the cluster that `start` runs, as a power cut would',

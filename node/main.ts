@@ -35,7 +35,7 @@ let mayRepair = DAMAGE === undefined
 
 const USAGE = `Usage: node node/main.ts [--print-config]
 
-One node of a cluster. It is configured by its environment: NODE_ID, PEERS, PORT, DATA_DIR, … (docs/operations.md).
+One node of a cluster. It is configured by its environment: NODE_ID, PEERS, PORT, DATA_DIR, … (docs/reference/settings.md).
   --print-config   show what is in force, without secrets, and exit
   --help           this text
 `

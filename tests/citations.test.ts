@@ -68,7 +68,7 @@ test('a citation that leads nowhere is found', () => {
   expect(lost('see DESIGN.md, rule 4')).toHaveLength(1)
   expect(lost('(raft/README.md, "No such heading")')).toHaveLength(1)
   expect(lost('rule 99 and I99')).toHaveLength(2)
-  expect(lost('[no](../nowhere.md)', 'docs/guide.md')).toHaveLength(1)
+  expect(lost('[no](../nowhere.md)', 'docs/guides/getting-started.md')).toHaveLength(1)
   expect(lost('raft/README.md, rule 4 and "Snapshots"; README.md; I7')).toEqual([])
   expect(lost('(raft/README.md, "Snapshots")')).toEqual([])
 })

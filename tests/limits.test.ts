@@ -147,7 +147,7 @@ const FIXED: Readonly<Record<string, string>> = {
 }
 
 test('the table of limits shows what the code has', () => {
-  const rows = ['docs/api.md', 'raft/README.md'].flatMap((page) =>
+  const rows = ['docs/reference/api.md', 'raft/README.md'].flatMap((page) =>
     rowsOf(readFileSync(path.join(ROOT, page), 'utf8')),
   )
   const fixed = fixedLimits()

@@ -35,12 +35,15 @@ test('every link to a heading leads to one that its page has', () => {
   expect(lost).toEqual([])
 })
 
-test('the index leads to every page of docs', () => {
+/** Messages of releases name these pages, so they stay, and link to where their content is now. */
+const SIGNPOSTS = ['docs/monitoring/README.md', 'docs/operations.md']
+
+test('the index leads to every page of docs, except those that only point elsewhere', () => {
   const index = 'docs/README.md'
   const reached = new Set(inside.filter(({ from }) => from === index).map(({ to }) => to))
   const pagesOfDocs = [...PAGES.keys()].filter((file) => file.startsWith('docs/') && file !== index)
 
-  expect(pagesOfDocs.filter((file) => !reached.has(file))).toEqual([])
+  expect(pagesOfDocs.filter((file) => !reached.has(file))).toEqual(SIGNPOSTS)
 })
 
 test('a heading becomes what GitHub makes of it', () => {

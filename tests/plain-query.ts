@@ -1,4 +1,4 @@
-// Random queries, each with what it means according to docs/search.md: a naive reading of parsed events, which
+// Random queries, each with what it means according to docs/guides/search.md: a naive reading of parsed events, which
 // shares neither the parser nor the matching with the product.
 
 import fc from 'fast-check'

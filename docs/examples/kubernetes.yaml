@@ -1,6 +1,6 @@
 # Three nodes on Kubernetes. Fill in the image and the secret, then: kubectl apply -f kubernetes.yaml
 #
-# Clients use http://sekali:8001. docs/operations.md, "With Kubernetes", has the rest.
+# Clients use http://sekali:8001. docs/operations/deployment.md, "With Kubernetes", has the rest.
 
 apiVersion: v1
 kind: Secret
@@ -51,12 +51,12 @@ metadata:
   name: sekali
 spec:
   serviceName: sekali-nodes
-  # PEERS names exactly these pods. To change them, see docs/members.md.
+  # PEERS names exactly these pods. To change them, see docs/operations/members.md.
   replicas: 3
   # The first node is ready when it has found a second one.
   podManagementPolicy: Parallel
   # A rolling update ignores the disruption budget, and would delete a pod while another is not ready.
-  # So a change takes effect when you evict the pods: docs/operations.md, "With Kubernetes".
+  # So a change takes effect when you evict the pods: docs/operations/deployment.md, "With Kubernetes".
   updateStrategy: { type: OnDelete }
   selector:
     matchLabels: { app: sekali }

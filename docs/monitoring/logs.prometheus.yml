@@ -1,4 +1,4 @@
-# Settings for Prometheus that turn the logs in sekali into alerts (docs/counts.md). List every node.
+# Settings for Prometheus that turn the logs in sekali into alerts (docs/guides/counts.md). List every node.
 # To watch the nodes as well, add the job and the rules of prometheus.yml.
 
 global:

@@ -12,5 +12,5 @@ scrape_configs:
   - job_name: sekali
     static_configs:
       - targets: ['127.0.0.1:8001', '127.0.0.1:8002', '127.0.0.1:8003']
-        # With several shards (docs/shards.md), each has a list of its own:
+        # With several shards (docs/operations/shards.md), each has a list of its own:
         # labels: { shard: '0' }

@@ -71,7 +71,7 @@ groups:
           description: >-
             The cluster works while most of its voters are up. A learner is never needed for that.
           runbook: >-
-            Look at the exit code and at the last line of the log. docs/operations.md explains the
+            Look at the exit code and at the last line of the log. docs/operations/troubleshooting.md explains the
             exit codes. With an exit code from 2 to 8, you must correct something first. With 9, install
             the release that ran before. Otherwise start the node again. It copies what it missed.
             If you have removed the node from the cluster, remove it from the targets, too.
@@ -245,7 +245,7 @@ groups:
             The nodes check their stores, and the damaged one rebuilds itself. If the alert
             stays, run `npm run compare`. It shows which node has another digest than the others.
             Keep its data folder, which may have the last copy of acknowledged events, and follow
-            "When the history has forked" in docs/monitoring/README.md.
+            "When the history has forked" in docs/operations/repair.md.
 
       - alert: SekaliNodeLags
         expr: max by (job, shard, peer) (sekali_raft_peer_lag_entries) > 10000

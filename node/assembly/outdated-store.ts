@@ -22,6 +22,6 @@ export async function keepLogWithStore({ directories }: Storage, log: Log): Prom
   for (const folder of [kept, directories.store]) await syncDirectory(realFiles, folder)
   log.error('the store is an old copy, so this node copies the data of the leader', {
     remedy:
-      'if other nodes were started on old copies too, state.damaged may have the last copy of acknowledged events: follow "When the history has forked" in docs/monitoring/README.md',
+      'if other nodes were started on old copies too, state.damaged may have the last copy of acknowledged events: follow "When the history has forked" in docs/operations/repair.md',
   })
 }

@@ -1,4 +1,4 @@
-// The repository's own docker-compose.yml as a project of its own name and ports, driven by the commands that docs/operations.md
+// The repository's own docker-compose.yml as a project of its own name and ports, driven by the commands that docs/operations/deployment.md
 // tells people to type. Its name follows from where the repository stands, so that clones do not meet and each finds
 // what an earlier run of its own left behind.
 

@@ -100,7 +100,7 @@ test('so does Jest in a CommonJS project, with the setting of its page', async (
 test.each(NODE_VERSIONS)(
   'the logger of the manual names the job in Node.js %i',
   async (version) => {
-    project.write('logger.mjs', printed('docs/workers.md', 'logger.mjs'))
+    project.write('logger.mjs', printed('docs/guides/workers.md', 'logger.mjs'))
     project.write(
       'logged.mjs',
       `import { Sekali } from 'sekali-client'

@@ -63,7 +63,7 @@ describe('alone in a project', () => {
 
   // npm packs the last commit. With changes that are not committed, the files differ.
   beforeAll(async () => {
-    const page = readFileSync(path.join(ROOT, 'docs/operations.md'), 'utf8')
+    const page = readFileSync(path.join(ROOT, 'docs/operations/deployment.md'), 'utf8')
     const [, flags] = /^npm install --prefix \S+ (.*?) ?git\+https:/m.exec(page)!
     const fromGit = [...flags!.split(' '), `git+file://${ROOT}`]
     await installWithNpm12(alone, ...volume([tarball('sekali')], fromGit))

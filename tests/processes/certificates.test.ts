@@ -109,9 +109,9 @@ test('the certificates of the manual pass the strict verification of Python 3.13
       .stdout
   mkdirSync(cwd)
 
-  await follow('docs/operations.md', directory)
+  await follow('docs/operations/deployment.md', directory)
   expect(await verify()).toContain('OK')
 
-  await follow('docs/certificates.md', cwd)
+  await follow('docs/operations/certificates.md', cwd)
   expect(await verify()).toContain('OK')
 })

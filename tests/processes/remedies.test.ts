@@ -1,5 +1,5 @@
 // Real nodes with compacted logs and damaged stores. What is intact on all disks together holds every
-// acknowledged event, so the remedies of docs/monitoring/README.md must bring back all of them.
+// acknowledged event, so the remedies of docs/operations/repair.md must bring back all of them.
 
 import { once } from 'node:events'
 import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'

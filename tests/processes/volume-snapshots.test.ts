@@ -1,4 +1,4 @@
-// Volumes go back to snapshots of different ages: by mistake, and by the steps of docs/backup.md.
+// Volumes go back to snapshots of different ages: by mistake, and by the steps of docs/operations/backup.md.
 
 import { cpSync, renameSync, rmSync } from 'node:fs'
 import path from 'node:path'

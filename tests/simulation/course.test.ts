@@ -1,4 +1,4 @@
-// The experiments of docs/course.md, run as they stand there: each shows what the page lets a student find out.
+// The experiments of docs/design/course.md, run as they stand there: each shows what the page lets a student find out.
 
 import { expect, test } from 'vitest'
 import { program } from '../processes/docs/pages.ts'
@@ -7,7 +7,7 @@ import { simulated } from './index.ts'
 /** Everything that an experiment prints. */
 async function printed(name: string): Promise<string> {
   const lines: string[] = []
-  const code = program('docs/course.md', name)
+  const code = program('docs/design/course.md', name)
   const module = `export default async (simulated, console) => {${code}}`
   const { default: experiment } = await import(
     /* @vite-ignore */ `data:text/javascript,${encodeURIComponent(module)}`
@@ -19,7 +19,7 @@ async function printed(name: string): Promise<string> {
 test('the first experiment tells the story that the page shows', async () => {
   const cluster = await simulated({ seed: 1 })
 
-  expect(cluster.story()).toBe(program('docs/course.md', 'story'))
+  expect(cluster.story()).toBe(program('docs/design/course.md', 'story'))
 })
 
 test('a dead leader is replaced in the next term', async () => {

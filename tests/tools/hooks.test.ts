@@ -211,7 +211,7 @@ test("the guide's three lines show an event from Stripe", async ({
   teardown,
 }) => {
   const { basePort } = ports
-  const guide = pages().find(({ file }) => file === 'docs/guide.md')!
+  const guide = pages().find(({ file }) => file === 'docs/guides/getting-started.md')!
   const lines = guide.blocks.find(({ reason }) => reason === 'asks')!.commands
   const children: ReturnType<typeof spawn>[] = []
   const run = (text: string) => {

@@ -1,4 +1,4 @@
-// Go and the generated clients of docs/clients.md, as they stand there. They are not in `npm test`, since Go compiles
+// Go and the generated clients of docs/guides/clients.md, as they stand there. They are not in `npm test`, since Go compiles
 // its library first and the generators come from PyPI and the Go module proxy.
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
@@ -11,7 +11,7 @@ import { pages, program as shown } from '../processes/docs/pages.ts'
 import { IS_FULL } from '../volume.ts'
 import { program, run } from './programs.ts'
 
-const PAGE = 'docs/clients.md'
+const PAGE = 'docs/guides/clients.md'
 /** Installing, generating and compiling. */
 const GENERATED_MS = 600_000
 

@@ -1,4 +1,4 @@
-// The first steps of docs/operations.md, followed literally: all their commands in one shell, then what they promise. The
+// The first steps of docs/operations/deployment.md, followed literally: all their commands in one shell, then what they promise. The
 // page in Chromium, Prometheus, curl, our client and the SDK of CloudEvents work with the rights that they were given, and with
 // no others.
 
@@ -30,7 +30,7 @@ const otherPorts = (text: string) =>
 const PORTS = [0, 1, 2].map((place) => basePort + place)
 const NODES = PORTS.map((port) => `https://localhost:${port}`)
 
-const page = readFileSync(path.join(ROOT, 'docs/operations.md'), 'utf8')
+const page = readFileSync(path.join(ROOT, 'docs/operations/deployment.md'), 'utf8')
 const blocksOf = (info: string) =>
   [...page.matchAll(new RegExp(`^\`\`\`${info}\n(.*?)^\`\`\``, 'gms'))].map(([, text]) => text!)
 

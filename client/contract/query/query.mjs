@@ -1,4 +1,4 @@
-// The query language of `q`: its parser, and how a program writes a term. docs/search.md describes it.
+// The query language of `q`: its parser, and how a program writes a term. docs/guides/search.md describes it.
 //
 //   level:>=warn -path:/health* (host:web-1 OR host:web-2) "connection reset" ms:>=500
 //

@@ -83,7 +83,7 @@ function isRemembered(model: Model, { topic, drafts }: Pick<Export, 'topic' | 'd
 
 const shortHash = (content: string | Buffer): string => hash('sha256', content).slice(0, 32)
 
-/** A log file, with the ids that docs/logs.md gives its lines. */
+/** A log file, with the ids that docs/guides/logs.md gives its lines. */
 class LogFile {
   readonly topic: string
   readonly name: string

@@ -45,7 +45,7 @@ describe('a cluster that npm start has started', () => {
       )
       return !(await Promise.all(ready)).includes(false)
     })
-    // A new cluster is ready before it has raised its log format, which docs/upgrades.md shows.
+    // A new cluster is ready before it has raised its log format, which docs/operations/upgrades.md shows.
     await until('the cluster has the newest log format', async () => {
       const response = await fetch(`http://127.0.0.1:${BASE_PORT}/cluster`)
       return ((await response.json()) as { log_format: number }).log_format === NEWEST_LOG_FORMAT

@@ -1,4 +1,4 @@
-// What docs/jobs.md promises for one consumer group. It keeps a record of every job, and so needs no
+// What docs/guides/jobs.md promises for one consumer group. It keeps a record of every job, and so needs no
 // cursors, marks or counters. Only leases and backoffs are read from the real group: queue-witness.ts checks those.
 
 import type { Group as Figures } from '../../../client/contract/api/queue.ts'

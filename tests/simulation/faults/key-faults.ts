@@ -56,7 +56,7 @@ function strike(
   return node
 }
 
-/** If the only intact store is behind all compacted logs, it takes an operator (docs/monitoring/README.md). */
+/** If the only intact store is behind all compacted logs, it takes an operator (docs/operations/repair.md). */
 function haveEqualLogs({ voters, memories }: SimCluster): boolean {
   const logs = voters.map(({ id }) => memories.of(id))
   return new Set(logs.map((log) => `${log.last} ${log.termAt(log.last)}`)).size === 1

@@ -62,7 +62,7 @@ async function kill(cluster, ids) {
 
 test.for(['hooks.json', 'billing.py', 'mailer.ts'])('the guide shows the real %s', (name) => {
   expect(readFileSync(path.join(EXAMPLE, name), 'utf8')).toContain(
-    printed('docs/guide.md', name).trim(),
+    printed('docs/guides/getting-started.md', name).trim(),
   )
 })
 

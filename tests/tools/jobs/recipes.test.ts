@@ -1,4 +1,4 @@
-// Runs the scripts of docs/recipes.md as they are printed.
+// Runs the scripts of docs/guides/recipes.md as they are printed.
 
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
@@ -20,7 +20,7 @@ const env = {
   SEKALI_NODES: cluster.urls[0],
 }
 const shell = (command) => run('sh', ['-ec', command], { cwd, env })
-const write = (name, text = printed('docs/recipes.md', name)) =>
+const write = (name, text = printed('docs/guides/recipes.md', name)) =>
   writeFileSync(path.join(cwd, name), text, { mode: 0o755 })
 
 write('sekali', `#!/bin/sh\nexec '${process.execPath}' '${ROOT}/cluster/sekali.mjs' "$@"\n`)

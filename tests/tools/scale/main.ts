@@ -1,4 +1,4 @@
-// Measures what days of logs cost one node, and how fast it searches them. docs/performance.md has the method.
+// Measures what days of logs cost one node, and how fast it searches them. docs/design/performance.md has the method.
 
 import { mkdirSync } from 'node:fs'
 import path from 'node:path'

@@ -1,4 +1,4 @@
-"""Finds the shard of a topic or lock, as docs/shards.md defines it."""
+"""Finds the shard of a topic or lock, as docs/operations/shards.md defines it."""
 
 from functools import lru_cache
 from hashlib import sha256

@@ -51,7 +51,9 @@ test('so do the rules', async () => {
 })
 
 test('its page names every metric of ours, in full or by its end, and every alert', async () => {
-  const page = readFileSync(path.join(MONITORING, 'README.md'), 'utf8')
+  const page = ['docs/operations/monitoring.md', 'docs/reference/metrics.md']
+    .map((name) => readFileSync(path.join(MONITORING, '../..', name), 'utf8'))
+    .join('')
   const rules = readFileSync(path.join(MONITORING, 'sekali.rules.yml'), 'utf8')
   const families = [...(await shownText()).matchAll(/^# TYPE (sekali_\S+)/gm)]
   const unnamed = families.filter(([, name]) => {
