@@ -115,5 +115,8 @@ class Stage(ExitStack):
             "sekali work": ["work", "--exec", SHELL_ACTS],
             "sekali push": ["push", "--url", f"{self.url}/hook", "--secret-file", secret],
         }
-        flags = [f"--{name.removesuffix('_seconds')}={value}" for name, value in options.items()]
+        flags = [
+            f"--{name.removesuffix('_seconds').replace('_', '-')}={value}".removesuffix("=True")
+            for name, value in options.items()
+        ]
         return [NODE, ROOT / "cluster/sekali.mjs", *words[self.kind], self.topic, *flags]

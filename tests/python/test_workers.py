@@ -198,3 +198,55 @@ def test_the_first_line_of_a_reason_names_the_field(stage):
     fields = "payload.user.name", "payload.user.roles", "amount", "email"
     for each, field in zip(ids, fields, strict=True):
         assert field in stage.reaches(each, "dead").reason.splitlines()[0]
+
+
+@libraries
+def test_topics_share_the_slots_and_take_turns(stage):
+    urgent = f"{stage.topic}.urgent"
+    stage.publish(*["sleep"] * 100, seconds=0.2)
+    stage.start(topic=[stage.topic, urgent], concurrency=1)
+    until(lambda: stage.said("began"))
+
+    stage.client.publish_many([sekali.Event(urgent, {"act": "return"}, event_id="urgent")])
+    before = len(stage.said("began"))
+
+    until(lambda: ["urgent"] in stage.said("began"))
+    assert stage.said("began").index(["urgent"]) <= before + volume(20, 3)
+
+
+@libraries
+def test_a_wider_topic_is_refused_or_warned_of_but_a_longer_list_repeats_nothing(stage):
+    pay = stage.topic
+    stage.topic = f"{pay}.paid"
+    first = stage.start()
+    [paid] = stage.publish("return")
+    stage.reaches(paid, "done")
+    first.terminate()
+
+    assert stage.start(topic=f"{pay}.*", exclusive=True).wait(PATIENCE_SECONDS) == 1
+    assert stage.start(topic=[f"{pay}.*", f"{pay}.paid"]).wait(PATIENCE_SECONDS) == 1
+    assert f"a list of {pay}.paid" in stage.text
+
+    stage.topic = f"{pay}.refunded"
+    stage.start(topic=[f"{pay}.paid", stage.topic], exclusive=True)
+    [refunded] = stage.publish("return")
+    stage.reaches(refunded, "done")
+    assert stage.said("began") == [[paid], [refunded]]
+
+    told = len(stage.text)
+    stage.start(topic=f"{pay}.*")
+    until(lambda: len(stage.said("began")) == 4)
+    assert "overlaps" in stage.text[told:].split('["began"')[0]
+
+
+@all_workers
+def test_the_order_changes_only_on_request(stage):
+    stage.http.put("/queue/groups", json={"topic": stage.topic})
+
+    assert stage.start(order="source").wait(PATIENCE_SECONDS) == 1
+    assert "change_order" in stage.text
+
+    stage.start(order="source", change_order=True)
+    stage.reaches(*stage.publish("return"), "done")
+    [group] = stage.http.get("/queue/groups", params={"topic": stage.topic}).json()["groups"]
+    assert group["order"] == "source"

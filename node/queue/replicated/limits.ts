@@ -18,6 +18,8 @@ export const QUEUE_BYTES_MAX = 32 * MIB
 export const GROUP_BYTES_MIN = 64 * KIB
 /** From log format 9 on, and shared in the same way. Beyond it, dead messages lose their reasons. */
 export const REASONS_BYTES_MAX = 16 * MIB
+/** Of all groups together. Beyond it, those with many dead messages get no new ones. */
+export const DEAD_BYTES_MAX = 32 * MIB
 export const MESSAGE_BYTES_WITHOUT_KEY = 160
 const EMOJI_LENGTH = 2
 const KEY_LENGTH_MAX = NAME_CODE_POINTS_MAX * EMOJI_LENGTH

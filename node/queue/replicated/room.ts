@@ -5,6 +5,7 @@ import { FAIR_QUEUE_LOG_FORMAT } from '../../machine/formats/log-format.ts'
 import type { SharedUsage } from './dead-letters.ts'
 import { bytesOf, type Group } from './group.ts'
 import {
+  DEAD_BYTES_MAX,
   GROUP_BYTES_MIN,
   QUEUE_BYTES_MAX,
   QUEUE_BYTES_MAX_1,
@@ -42,7 +43,7 @@ export function keepsReasons({ deadLetters }: Group, all: SharedUsage): boolean 
 
 /** Even without reasons, dead messages must not grow for ever. It takes millions that are no neighbours. */
 export function hasTooManyDead({ deadLetters }: Group, all: SharedUsage): boolean {
-  return all.deadBytes >= QUEUE_BYTES_MAX && deadLetters.bytes > GROUP_BYTES_MIN
+  return all.deadBytes >= DEAD_BYTES_MAX && deadLetters.bytes > GROUP_BYTES_MIN
 }
 
 /** How many of the first matches fit. */

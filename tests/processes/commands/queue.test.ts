@@ -114,3 +114,31 @@ test.each([
 ])('%s is a usage error', async (words, message) => {
   expect(await run('no node is asked', words)).toMatch(new RegExp(`${message}.*exit 2`, 's'))
 })
+
+test('a replay since a time warns of the jobs that were scheduled into it, or includes them', async () => {
+  const { jobs, queue } = await start()
+  await jobs.publish({ old: {}, reminder: { delay_sec: 600 } })
+  const since = jobs.inSeconds(300)
+  await jobs.fallDue(600)
+  await jobs.publish({ recent: {} })
+  await jobs.work()
+  const replay = `replay jobs --name fix --since ${since} --yes`
+
+  expect(await queue(replay)).toContain('--include-scheduled replays them): 1')
+  expect(await jobs.work()).toEqual(['recent'])
+  await queue(replay, '--include-scheduled')
+  expect(await jobs.work()).toEqual(['reminder'])
+})
+
+test('it edits a group only in safe ways, and says when nothing is running', async () => {
+  const { jobs, queue } = await start()
+  await jobs.setUp()
+  await jobs.publish({ a: {} })
+  jobs.node.clock.advance(60_000)
+
+  expect(await queue('set-up * --exclusive')).toMatch(/overlaps.*exit 1/s)
+  expect(await queue('set-up jobs --order source')).toMatch(/--change-order.*exit 1/s)
+  await queue('set-up jobs --order source --change-order')
+  expect(await jobs.figures()).toMatchObject({ order: 'source' })
+  expect(await queue('list')).toContain('nothing is running')
+})

@@ -1,0 +1,70 @@
+// Every job gets its turn, and every limit has a remedy that works.
+
+import { once } from 'node:events'
+import { Worker } from 'node:worker_threads'
+import { expect, onTestFinished, test } from 'vitest'
+import { volume } from '../../volume.ts'
+
+async function outcomeWith(edits) {
+  const workerData = { edits, seeds: volume(20, 400) }
+  const thread = new Worker(new URL('thread.ts', import.meta.url), { workerData })
+  onTestFinished(() => thread.terminate())
+  const [outcome] = await once(thread, 'message')
+  return outcome
+}
+
+test('the queue makes progress, and the histories reach every limit', async () => {
+  expect(await outcomeWith([])).toEqual({
+    violation: null,
+    remedies: [
+      'DELETE',
+      'Erase',
+      'discard dead',
+      'discard retrying',
+      'redrive dead',
+      'redrive retrying',
+      'workers finish',
+    ],
+  })
+})
+
+test.for([
+  {
+    bug: 'retries always go first',
+    file: 'replicated/group.ts',
+    find: 'this.record.isWaitingNext ?',
+    put: 'false ?',
+    violation: 'starves while it is waiting',
+  },
+  {
+    bug: 'the oldest retries always go first',
+    file: 'replicated/group.ts',
+    find: 'rankOf(one) - rankOf(other)',
+    put: '0',
+    violation: 'starves while it is retrying',
+  },
+  {
+    bug: 'dead messages take the room of live ones',
+    file: 'replicated/room.ts',
+    find: 'format < FAIR_QUEUE_LOG_FORMAT ?',
+    put: 'true ?',
+    violation: /is full with|had room|starves/,
+  },
+  {
+    bug: 'too many dead messages stop a redrive',
+    file: 'replicated/steering.ts',
+    find: 'countFitting(keys, groups.roomOf(group))',
+    put: 'countFitting(keys, groups.roomForNew(group))',
+    violation: /a redrive ran 0|the remedy does not work/,
+  },
+  {
+    bug: 'an erased job keeps its place among the cancellations',
+    file: 'local/forgotten-marks.ts',
+    find: '!kept.has(position)',
+    put: 'false',
+    violation: 'the remedy does not work',
+  },
+])('it finds the planted bug: $bug', async ({ file, find, put, violation }) => {
+  const outcome = await outcomeWith([{ file: `node/queue/${file}`, find, put }])
+  expect(outcome.violation).toMatch(violation)
+})
