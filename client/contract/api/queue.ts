@@ -263,7 +263,10 @@ export const messageSchema = z
 
 const wanted = {
   visibility_timeout_sec: visibility.default(VISIBILITY_SECONDS_DEFAULT),
-  max: z.int().min(1).max(TAKE_MAX).optional().meta({ description: 'Messages. Default 1.' }),
+  max: z.int().min(0).max(TAKE_MAX).optional().meta({
+    description:
+      'Messages. Default 1. With 0, the wait ends when one may be available, but none is taken.',
+  }),
   wait_sec: z.int().min(0).max(WAIT_SECONDS_MAX).default(0).meta({
     description: 'How long to wait for the first message.',
   }),

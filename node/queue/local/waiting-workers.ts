@@ -112,8 +112,8 @@ export class WaitingWorkers {
 
   #opsFor(wanted: Wanted): AddressedOp[] {
     const group = this.#options.group()
-    if (group === undefined || this.#supplyOf(group, wanted) <= 0 || !this.#mayTake(group))
-      return []
+    if (group === undefined || wanted.max === 0) return []
+    if (this.#supplyOf(group, wanted) <= 0 || !this.#mayTake(group)) return []
     const { number, finder } = this.#options
     // Without retries, or enough of them would keep new events out for ever.
     const ready = group.readyCount - group.counts.back
@@ -169,6 +169,10 @@ export class WaitingWorkers {
       const worker = this.#waiting.find(({ wanted }) => this.#supplyOf(group, wanted) > 0)
       if (worker === undefined) break
       this.#leave(worker)
+      if (worker.wanted.max === 0) {
+        worker.end(NOTHING_TAKEN)
+        continue
+      }
       this.take(worker.wanted, this.#options.request).then((taken) => {
         if (taken.token !== 0) return worker.end(taken)
         // Other nodes have already given these messages to their workers. Wait for new ones.

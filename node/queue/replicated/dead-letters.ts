@@ -154,10 +154,24 @@ function byPart<Item>(
   return parts
 }
 
+/** Each death writes its neighbours again, so their names are kept. */
+const deathNames = new WeakMap<DeadLetter, string>()
+
+function deathOf(letter: DeadLetter): string {
+  const { failures, reason, key, replay } = letter
+  let name = deathNames.get(letter)
+  if (name === undefined) {
+    name = JSON.stringify([failures, reason, key, replay])
+    deathNames.set(letter, name)
+  }
+  return name
+}
+
 export function recordOf(group: number, part: number, sorted: readonly DeadLetter[]): DeadRecord {
   const deaths = new Map<string, SameDeath & { readonly runs: number[] }>()
-  for (const { position, failures, key, reason, replay } of sorted) {
-    const name = JSON.stringify([failures, reason, key, replay])
+  for (const letter of sorted) {
+    const { position, failures, key, reason, replay } = letter
+    const name = deathOf(letter)
     const death = deaths.get(name) ?? {
       failures,
       reason,

@@ -190,7 +190,7 @@ export class Groups {
 function conflictOf({ start, settings, changesOrder }: SetUp, record: GroupRecord): Refusal | null {
   const group = `the group ${record.group} of ${record.topic}`
   if (start !== undefined && start !== record.start) {
-    const detail = `start is "${start}", but ${group} was created with "${record.start}", which cannot change. Leave out start to continue with that group`
+    const detail = `start is "${start}", but ${group} was created with "${record.start}", which cannot change. Leave out start to continue with that group. If another topic of the worker needs this start, set up its group first`
     return new Refusal('group_exists', detail, { field: 'start' })
   }
   if (changesOrder || (settings.order ?? record.order) === record.order) return null

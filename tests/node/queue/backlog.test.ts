@@ -95,3 +95,13 @@ test('a group over many topics is counted once a minute, and says when', async (
   pass(60)
   expect(await jobs.figures('wide')).toMatchObject({ waiting: 492, counted_at: jobs.inSeconds(0) })
 })
+
+test('a poll for no message ends when one is available, and writes nothing', async () => {
+  const polled = jobs.take({ max: 0, wait_sec: 30 })
+  await jobs.publish({ a: {} })
+  const { length } = jobs.node.sequencer.entries
+
+  expect((await polled).messages).toEqual([])
+  expect(jobs.node.sequencer.entries).toHaveLength(length)
+  expect(await jobs.work()).toEqual(['a'])
+})
