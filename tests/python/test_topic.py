@@ -175,3 +175,49 @@ def test_no_job_inherits_a_broken_connection_of_django(client, nodes, topic, tmp
         assert worker.wait() == 0
 
     assert client.queue.group(topic).info()[0].done == 3
+
+
+@dataclass
+class Charge:
+    order: str
+
+
+@dataclass
+class Refund:
+    order: str
+    amount: int
+
+
+@dataclass
+class Void:
+    order: str
+
+
+@dataclass
+class Booking:
+    action: Charge | Refund | Void
+
+
+class Login(pydantic.BaseModel):
+    password: pydantic.SecretStr | None = None
+    dry_run: bool = pydantic.Field(False, serialization_alias="dryRun")
+
+
+def test_a_union_arrives_as_the_class_that_fits_best(client, topic):
+    bookings = client.topic(topic, Booking)
+    bookings.publish("1", Booking(Refund("o", 5)))
+
+    assert next(bookings.follow(after=0)).payload == Booking(Refund("o", 5))
+
+
+@pytest.mark.parametrize(
+    ("payload", "field"),
+    [
+        (Booking(Void("o")), "action"),
+        (Login(password="abc"), "password"),
+        (Login(dry_run=True), "dry_run"),
+    ],
+)
+def test_a_payload_that_would_arrive_changed_is_refused(client, topic, payload, field):
+    with pytest.raises(sekali.InvalidRequest, match=f"payload.{field}: would arrive"):
+        client.topic(topic, type(payload)).publish("1", payload)

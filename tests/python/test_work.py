@@ -143,7 +143,7 @@ def test_an_exit_in_a_handler_ends_the_worker(client, topic):
 def test_a_process_holds_one_suspect_and_a_refusal_ends_the_worker():
     message = dict.fromkeys([*STORED_FIELDS, "id", "key", "deliveries", "suspect"], 1)
     offers = [ok({"messages": [message], "token": token}) for token in (1, 2)]
-    sent = {"consume": [], "ack": [], "nack": []}
+    sent = {"groups": [], "consume": [], "ack": [], "nack": []}
 
     def respond(request):
         name = request.url.path.removeprefix("/queue/")

@@ -250,3 +250,18 @@ def test_the_order_changes_only_on_request(stage):
     stage.reaches(*stage.publish("return"), "done")
     [group] = stage.http.get("/queue/groups", params={"topic": stage.topic}).json()["groups"]
     assert group["order"] == "source"
+
+
+@libraries
+def test_a_busy_worker_leaves_the_jobs_of_its_other_topics_to_others(stage):
+    topics = [stage.topic, f"{stage.topic}.urgent"]
+    stage.start(topic=topics, concurrency=1)
+    stage.reaches(*stage.publish("hang"), "held")
+    stage.topic = topics[1]
+    [urgent] = stage.publish("return")
+    stage.reaches(urgent, "waiting")
+
+    time.sleep(1)  # Nothing must happen.
+
+    taken = stage.http.post("/queue/consume", json={"topic": stage.topic}).json()
+    assert taken["id"] == urgent

@@ -20,7 +20,7 @@ import {
 import { Discovery, jsonOf, rosterSchema } from './discovery.ts'
 import { LeaderWatch } from './leader-watch.ts'
 import type { Ports } from './ports.ts'
-import { parseRetryAfter, pauseBeforeTry, shouldRetry } from './retry.ts'
+import { PROXY_RETRY_AFTER_MS_MAX, parseRetryAfter, pauseBeforeTry, shouldRetry } from './retry.ts'
 import type { KnownNode, Roster } from './roster.ts'
 import { ShardCheck } from './shard-check.ts'
 import type { Span } from './span.ts'
@@ -235,7 +235,8 @@ export class Caller {
     // may have had an effect.
     const open = writes && (error === null || OPEN_CODES.has(error.code))
     const retryAfterMs = parseRetryAfter(answer.header('retry-after'), this.#ports.wallMs())
-    this.failed(tries, cause, open, retryAfterMs)
+    const pauseMs = error ? retryAfterMs : Math.min(retryAfterMs, PROXY_RETRY_AFTER_MS_MAX)
+    this.failed(tries, cause, open, pauseMs)
     return null
   }
 

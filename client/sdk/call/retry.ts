@@ -34,3 +34,6 @@ export function parseRetryAfter(header: string | null, nowMs: number): number {
   const ms = Number.isNaN(seconds) ? Date.parse(header) - nowMs : seconds * 1000
   return Math.max(0, ms || 0)
 }
+
+/** A proxy's maintenance page may ask for an hour, and be gone after a minute. */
+export const PROXY_RETRY_AFTER_MS_MAX = 10_000

@@ -30,6 +30,8 @@ const FRESH_MS = 1_000
 const LOOK_MS_MAX = 3_000
 /** A stop waits so long to learn whether its last poll has taken messages. */
 const LAST_POLL_MS = 1_000
+/** Nodes before 0.7 cannot wait for a message without taking it, so they are asked this often. */
+const OLD_NODE_POLL_MS = 250
 
 type Wanted = Omit<ConsumeRequest, keyof GroupNames> & { readonly wait_sec: number }
 
@@ -67,6 +69,16 @@ export class Membership {
       const span = this.#connection.span({ deadlineMs: LAST_POLL_MS })
       return this.#consume({ ...wanted, max: 1, wait_sec: 0 }, span)
     }
+  }
+
+  /** Resolves when a message may be available. */
+  awaitMessages(wait_sec: number, skip_suspects: boolean): Promise<unknown> {
+    return this.#until(this.#parts.stopping, (span) =>
+      this.#consume({ max: 0, wait_sec, skip_suspects }, span).catch((error) => {
+        if (!refuses(error, 'max')) throw error
+        return span.sleep(OLD_NODE_POLL_MS)
+      }),
+    )
   }
 
   /** `events`: the results, each as JSON. */
@@ -128,11 +140,6 @@ export class Membership {
 
   async isRemoved(): Promise<boolean> {
     return (await this.#look()) === 'removed'
-  }
-
-  async hasRate(): Promise<boolean> {
-    const group = await this.#look()
-    return typeof group !== 'string' && Boolean(group.rate)
   }
 
   /**

@@ -16,7 +16,7 @@ export function reasonOf(error: unknown): string {
     const cause = `; caused by ${root}`
     // A long message leaves half of the room to its cause.
     const room = Math.max(REASON_LENGTH_MAX / 2, REASON_LENGTH_MAX - cause.length)
-    return cutReason(own.slice(0, room) + cause)
+    return cutReason(own.split('\n', 1)[0]!.slice(0, room) + cause)
   } catch {
     return 'the handler threw a value that cannot be printed'
   }

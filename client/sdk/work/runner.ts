@@ -1,4 +1,4 @@
-// Starts the handlers of a consumer, each in a turn of the event loop of its own. So one that blocks
+// Starts the handlers of a worker, each in a turn of the event loop of its own. So one that blocks
 // uses up neither the time limit of another, nor the lease of those that wait behind it.
 
 import { nextTurn } from '#platform'
@@ -7,41 +7,32 @@ import { UnparsedPayload } from '../base/payload.ts'
 import { Span } from '../call/span.ts'
 import type { Deliveries, Delivery } from './deliveries.ts'
 import { howBack, Nack } from './failures.ts'
-import type { Membership } from './membership.ts'
 import type { WorkerParts } from './parts.ts'
-import type { Lane } from './slots.ts'
 import type { Job } from './work-options.ts'
 
 /** Handlers that start within so long share an ack. Then the network gets its turn. */
 const BURST_MS = 20
 /** Enough to write a request, and to open a connection nearby. */
 const NETWORK_MS = 2
-/** A message that gets no slot for so long is offered to other workers. */
-const SLOT_WAIT_MS_MAX = 10_000
 
 export class Runner {
-  readonly #membership: Membership
-  readonly #deliveries: Deliveries
+  /** Of all consumers. */
+  readonly deliveries: Deliveries[] = []
   readonly #parts: WorkerParts
-  readonly #lane: Lane
   readonly #waiting: (() => void)[] = []
   #isStarting = false
   #burst: Deferred<void> | null = null
 
-  constructor(membership: Membership, deliveries: Deliveries, parts: WorkerParts) {
-    this.#membership = membership
-    this.#deliveries = deliveries
+  constructor(parts: WorkerParts) {
     this.#parts = parts
-    this.#lane = parts.slots.newLane()
   }
 
   /** Resolves with what the handler returns. Rejects with what it throws, or with a Nack. */
-  async run(job: Job, delivery: Delivery): Promise<unknown> {
+  async run(job: Job, delivery: Delivery, isStale: () => Promise<boolean>): Promise<unknown> {
     const { slots, stopping, interrupted, handler } = this.#parts
-    const isStale = () => this.#membership.isStale(delivery.arrivedMs)
-    await delivery.confirmed
-    if (!slots.takeFree(this.#lane)) await this.#waitForSlot(delivery, isStale)
+    if (!slots.enter()) throw released()
     try {
+      await delivery.confirmed
       await this.#turn()
       const { signal } = delivery.interruption
       if (stopping.aborted || signal.aborted) throw released()
@@ -50,28 +41,13 @@ export class Runner {
     } catch (error) {
       throw interrupted.aborted && howBack(error).how.mode === 'retry' ? released() : error
     } finally {
-      slots.pass()
+      slots.leave()
     }
   }
 
   /** Resolves when no further handler is about to start. */
   async whenStarted(): Promise<void> {
     await this.#burst?.promise
-  }
-
-  /** Only with several topics or shards can all slots be taken when a message arrives. */
-  async #waitForSlot({ lost }: Delivery, isStale: () => Promise<boolean>): Promise<void> {
-    const { slots, ports, stopping } = this.#parts
-    const span = new Span(ports, undefined, [lost.signal, stopping])
-    const cancel = ports.after(SLOT_WAIT_MS_MAX, async () => {
-      // Each delivery counts for a rate, so releasing could use all of it up.
-      if (!(await this.#membership.hasRate())) span.abort(null)
-    })
-    const hasSlot = await slots.wait(this.#lane, span)
-    cancel()
-    if (hasSlot && !(await isStale())) return
-    if (hasSlot) slots.keep(this.#lane)
-    throw released()
   }
 
   #turn(): Promise<void> {
@@ -86,7 +62,7 @@ export class Runner {
     await this.#startBurst()
     while (this.#waiting.length > 0) {
       await new Span(this.#parts.ports).sleep(NETWORK_MS)
-      await this.#deliveries.whenRenewed()
+      await Promise.all(this.deliveries.map((ofConsumer) => ofConsumer.whenRenewed()))
       await this.#startBurst()
     }
     this.#isStarting = false

@@ -1,79 +1,67 @@
-// Shares the `concurrency` of a worker among its consumers. A free slot goes to the consumer that has
-// waited longest for one, so a backlog in one topic or shard does not hold up another.
+// Shares the `concurrency` of a worker among its consumers. They claim free slots in turn, and only then
+// take messages. So a backlog in one topic or shard holds up no other, and no message waits in a busy worker.
 
 import type { Clock } from '../call/ports.ts'
-import type { Span } from '../call/span.ts'
 
-/** Enough to release a message and take it again. */
-const KEPT_MS = 1_000
+/** After so long, a shard that does not respond leaves its slots to the others. */
+const CLAIM_MS_MAX = 1_000
 
-/** The place of one consumer in the round. */
-export interface Lane {
-  readonly waiting: Set<() => void>
-  /** For each slot that it keeps, the function that cancels its timer. */
-  readonly kept: (() => void)[]
-  lastServed: number
+export interface Claim {
+  readonly count: number
+  readonly end: () => void
 }
 
 export class Slots {
+  readonly #count: number
   readonly #clock: Clock
-  readonly #lanes: Lane[] = []
-  #free: number
-  #served = 0
+  readonly #line: (() => void)[] = []
+  #running = 0
+  #claimed = 0
 
   constructor(count: number, clock: Clock) {
-    this.#free = count
+    this.#count = count
     this.#clock = clock
   }
 
-  newLane(): Lane {
-    const lane: Lane = { waiting: new Set(), kept: [], lastServed: 0 }
-    this.#lanes.push(lane)
-    return lane
+  /** While others wait in line, no slot is free. */
+  claimFree(max: number): Claim {
+    let count = Math.max(0, Math.min(max, this.#free))
+    const end = (): void => {
+      cancel()
+      this.#claimed -= count
+      count = 0
+      this.#serve()
+    }
+    const cancel = this.#clock.after(CLAIM_MS_MAX, end)
+    this.#claimed += count
+    return { count, end }
   }
 
-  takeFree(lane: Lane): boolean {
-    if (lane.kept.length > 0) lane.kept.shift()!()
-    else if (this.#free > 0) this.#free -= 1
-    else return false
-    lane.lastServed = ++this.#served
+  /** `max` is asked when the turn has come. */
+  claimInTurn(max: () => number): Promise<Claim> {
+    return new Promise((resolve) => {
+      this.#line.push(() => resolve(this.claimFree(max())))
+      this.#serve()
+    })
+  }
+
+  /** It can fail only after a claim has expired. */
+  enter(): boolean {
+    if (this.#running === this.#count) return false
+    this.#running += 1
     return true
   }
 
-  /** False if the span ends first. */
-  wait(lane: Lane, span: Span): Promise<boolean> {
-    return new Promise<boolean>((resolve) => {
-      span.throwIfAborted()
-      const end = (hasSlot: boolean): void => {
-        unlisten()
-        lane.waiting.delete(admit)
-        resolve(hasSlot)
-      }
-      const admit = (): void => end(true)
-      const giveUp = (): void => end(false)
-      const unlisten = span.onEnd(giveUp, giveUp)
-      lane.waiting.add(admit)
-    }).catch(() => false)
+  leave(): void {
+    this.#running -= 1
+    this.#serve()
   }
 
-  /** A lane keeps the slot of a stale message for its next one, which would go stale in line, too. */
-  keep(lane: Lane): void {
-    const expire = (): void => {
-      lane.kept.shift()
-      this.pass()
-    }
-    lane.kept.push(this.#clock.after(KEPT_MS, expire))
+  get #free(): number {
+    return this.#count - this.#running - this.#claimed
   }
 
-  pass(): void {
-    let next: Lane | undefined
-    for (const lane of this.#lanes)
-      if (lane.waiting.size > 0 && lane.lastServed < (next?.lastServed ?? Infinity)) next = lane
-    if (next === undefined) this.#free += 1
-    else {
-      next.lastServed = ++this.#served
-      const [admit] = next.waiting
-      admit!()
-    }
+  #serve(): void {
+    while (this.#free > 0 && this.#line.length > 0) this.#line.shift()!()
   }
 }

@@ -12,7 +12,8 @@ import { Deliveries, type Delivery } from './deliveries.ts'
 import { howBack, Nack } from './failures.ts'
 import { Membership } from './membership.ts'
 import type { Home, WorkerParts } from './parts.ts'
-import { Runner } from './runner.ts'
+import type { Runner } from './runner.ts'
+import type { Claim } from './slots.ts'
 import { type Job, jobOf } from './work-options.ts'
 
 /** Of a long poll. A node that hangs is noticed only after it. */
@@ -27,21 +28,26 @@ export class Consumer {
   readonly #runner: Runner
   readonly #acks: Acks
   readonly #quarantine: Quarantine
+  /** False if other consumers share the worker's slots. */
+  readonly #isAlone: boolean
+  #mayHaveMore = true
   #held = 0
   /** Requests in flight that can bring messages. */
   #takes = 0
   #changed: Deferred<void> | null = null
 
-  constructor(home: Home, parts: WorkerParts) {
+  constructor(home: Home, parts: WorkerParts, runner: Runner, isAlone: boolean) {
+    this.#isAlone = isAlone
     this.#parts = parts
     this.#quarantine = parts.ports.quarantine ?? new Quarantine()
     this.#membership = new Membership(home, parts)
     this.#deliveries = new Deliveries(this.#membership, parts)
-    this.#runner = new Runner(this.#membership, this.#deliveries, parts)
+    this.#runner = runner
+    runner.deliveries.push(this.#deliveries)
     this.#acks = new Acks(home, parts, {
       membership: this.#membership,
       whenStarted: () => this.#runner.whenStarted(),
-      takeWith: (ending, ack) => this.#take(this.#roomAfter(ending), ack, ending),
+      takeWith: (ending, ack) => this.#take(this.#claim(this.#roomAfter(ending)), ack, ending),
     })
   }
 
@@ -51,8 +57,9 @@ export class Consumer {
     try {
       await this.#membership.join()
       while (!stopping.aborted) {
-        if (this.#free > 0 && this.#takes === 0) await this.#take(this.#free, this.#poll)
-        else await this.#nextChange()
+        if (this.#free <= 0 || this.#takes > 0) await this.#nextChange()
+        else
+          await this.#take(this.#isAlone ? this.#claim(this.#free) : await this.#turn(), this.#poll)
       }
     } catch (error) {
       fail(error)
@@ -60,35 +67,48 @@ export class Consumer {
     while (this.#held > 0) await this.#nextChange()
   }
 
-  readonly #poll: Ask<Taken> = (wanted) => {
-    const wait_sec = this.#quarantine.isTaken() ? WAIT_SECONDS_WITH_SUSPECT : WAIT_SECONDS
-    return this.#membership.poll({ ...wanted, wait_sec })
+  readonly #poll: Ask<Taken> = async (wanted) => {
+    if (wanted === undefined || this.#parts.stopping.aborted) return {}
+    return this.#membership.poll({ ...wanted, wait_sec: this.#isAlone ? this.#waitSeconds : 0 })
   }
 
-  /** Asks for up to `room` messages, in a poll or in the ack of those that are `ending`. */
+  #claim(count: number): Claim {
+    return this.#isAlone ? { count, end() {} } : this.#parts.slots.claimFree(count)
+  }
+
+  /** A long poll would keep its slots from the other consumers, so this waits for messages without any. */
+  async #turn(): Promise<Claim> {
+    if (!this.#mayHaveMore)
+      await this.#membership.awaitMessages(this.#waitSeconds, this.#quarantine.isTaken())
+    return this.#parts.slots.claimInTurn(() => this.#free)
+  }
+
+  /** Asks for a message for each claimed slot, in a poll or in the ack of those that are `ending`. */
   async #take<Answer extends Taken>(
-    room: number,
+    claim: Claim,
     ask: Ask<Answer>,
     ending: readonly Message[] = [],
   ): Promise<Answer> {
-    if (room <= 0) return ask(undefined)
+    if (claim.count <= 0) return ask(undefined).finally(claim.end)
     const { ports, makeId, options } = this.#parts
     const ageMs = stopwatch(ports)
     this.#takes += 1
     try {
       const answer = await ask({
-        max: Math.min(room, TAKE_MAX),
+        max: Math.min(claim.count, TAKE_MAX),
         attempt_id: makeId(),
         visibility_timeout_sec: options.timeoutSeconds,
         ...(this.#quarantine.isTaken(ending) && { skip_suspects: true }),
       })
       this.#quarantine.release(ending)
       const { token, messages = [] } = answer
+      this.#mayHaveMore = messages.length === claim.count
       if (token === undefined) return answer
       const delivery = this.#deliveries.begin(token, messages.length, ageMs)
       for (const message of messages) void this.#work(jobOf(message, options.group), delivery)
       return answer
     } finally {
+      claim.end()
       this.#takes -= 1
       this.#noteChange()
     }
@@ -98,7 +118,8 @@ export class Consumer {
     this.#held += 1
     try {
       if (!this.#quarantine.admit(job)) throw new Nack({ mode: 'release' })
-      const returned = await this.#runner.run(job, delivery)
+      const isStale = () => this.#membership.isStale(delivery.arrivedMs)
+      const returned = await this.#runner.run(job, delivery, isStale)
       await this.#acks.acknowledge(job, delivery, returned)
     } catch (error) {
       await this.#giveBack(job, delivery, error)
@@ -116,6 +137,10 @@ export class Consumer {
     // Its lease expires by itself. A nack would clear the suspicion of a message that blocks workers.
     if (lost.signal.aborted && how.mode !== 'dead') return
     await this.#membership.nack(token, job, how)
+  }
+
+  get #waitSeconds(): number {
+    return this.#quarantine.isTaken() ? WAIT_SECONDS_WITH_SUSPECT : WAIT_SECONDS
   }
 
   get #free(): number {

@@ -8,6 +8,7 @@ import type { Connection } from '../call/connection.ts'
 import { persistently } from '../call/persistently.ts'
 import type { Home, WorkerParts } from './parts.ts'
 import { Reporter } from './reporter.ts'
+import { Runner } from './runner.ts'
 import { Slots } from './slots.ts'
 import { withTimeLimit } from './time-limit.ts'
 import { Consumer } from './work.ts'
@@ -92,7 +93,10 @@ export class Worker implements WorkerCalls {
       abandoned: this.#abandoned.signal,
       fail: (error) => this.fail(error),
     }
-    const consumed = Promise.all(topics.map((one) => this.#consume(one).catch(this.#parts.fail)))
+    const runner = new Runner(this.#parts)
+    const consumed = Promise.all(
+      topics.map((one) => this.#consume(one, runner, topics.length).catch(this.#parts.fail)),
+    )
     this.finished = Promise.race([consumed, this.#timeIsUp.promise]).then(() => this.#end())
   }
 
@@ -128,7 +132,7 @@ export class Worker implements WorkerCalls {
     return this.stop()
   }
 
-  async #consume(topic: string): Promise<void> {
+  async #consume(topic: string, runner: Runner, topicCount: number): Promise<void> {
     const { connection, homesOf } = this.#client
     const { options, reporter } = this.#parts
     const homes = await reporter.watch(connection.spanUntilClosed(this.stopping), (span) =>
@@ -139,7 +143,8 @@ export class Worker implements WorkerCalls {
         `start is ${options.start}, but positions of different shards cannot be compared. Create the group in each shard first, with sekali.shards[number].work()`,
       )
     }
-    await Promise.all(homes.map((home) => new Consumer(home, this.#parts).run()))
+    const isAlone = topicCount * homes.length === 1
+    await Promise.all(homes.map((home) => new Consumer(home, this.#parts, runner, isAlone).run()))
   }
 
   #interrupt(): void {

@@ -94,6 +94,7 @@ function tableOf(groups: readonly GroupInfo[]): string[] {
     [
       info.stalled && 'nothing is running',
       info.paused && 'paused',
+      info.counted_at && `counted at ${info.counted_at}`,
       info.rate && `${info.rate.count} in ${info.rate.seconds} s`,
     ]
       .filter(Boolean)

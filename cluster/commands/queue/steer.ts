@@ -13,10 +13,19 @@ import { messageLine } from './show.ts'
 type Send = (positions: readonly number[], choice: Choice) => Promise<Steered>
 
 export async function setUp({ sekali, print }: ShardCall, request: QueueRequest): Promise<void> {
-  const { topic, group = GROUP_DEFAULT, order, exclusive } = request
+  const { topic, group: name = GROUP_DEFAULT, order, exclusive } = request
   const changeOrder = request['change-order']
-  await sekali.queue.group(topic!, group).setUp({ ...(order && { order }), changeOrder, exclusive })
-  print(`${group} of ${topic} is set up${order ? `, with the order ${order}` : ''}`)
+  const group = sekali.queue.group(topic!, name)
+  // A misspelt name must not create a group, in place of changing one.
+  if (changeOrder) await group.info()
+  const settings = { ...(order && { order }), changeOrder }
+  await group.setUp({ ...settings, exclusive: true }).catch((error) => {
+    if (exclusive || error.code !== 'group_overlaps') throw error
+    print(`the group is created, although ${error.message}`)
+    return group.setUp(settings)
+  })
+  print(`${name} of ${topic} is set up${order ? `, with the order ${order}` : ''}`)
+  if (changeOrder) print('messages that the group has already read keep the old order')
 }
 
 export async function pause(

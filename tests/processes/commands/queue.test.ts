@@ -138,6 +138,8 @@ test('it edits a group only in safe ways, and says when nothing is running', asy
 
   expect(await queue('set-up * --exclusive')).toMatch(/overlaps.*exit 1/s)
   expect(await queue('set-up jobs --order source')).toMatch(/--change-order.*exit 1/s)
+  expect(await queue('set-up job --order source --change-order')).toContain('exit 1')
+  expect(await queue('set-up jobs.**')).toMatch(/although.*exit 0/s)
   await queue('set-up jobs --order source --change-order')
   expect(await jobs.figures()).toMatchObject({ order: 'source' })
   expect(await queue('list')).toContain('nothing is running')

@@ -56,7 +56,7 @@ async function dead(sekali) {
 
 async function backlog(sekali) {
   await fill(sekali, 1_000_000, (number) => ({ topic: 'bulk', event_id: `${number}` }))
-  let began
+  let began = Promise.withResolvers()
   sekali.work(['bulk', 'urgent'], { concurrency: 8 }, async ({ topic }) => {
     if (topic === 'urgent') began.resolve()
     await sleep(20)

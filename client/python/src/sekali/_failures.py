@@ -73,6 +73,7 @@ def _reason(error: BaseException) -> str:
     root = _root(error)
     if root is error or (text_of(root) or type(root).__name__) in _cut(own):
         return _cut(own)
+    own = own.partition("\n")[0]
     cause = f"; caused by {_described(root)}"
     # A long message leaves half of the room to its cause.
     room = max(REASON_BYTES_MAX // 2, REASON_BYTES_MAX - len(cause.encode()))

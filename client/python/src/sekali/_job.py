@@ -25,16 +25,11 @@ class Job:
         self._settings = membership.settings
         self._on_finished = on_finished
         self._runtime = keeper.lease._cluster.runtime
-        self._arrived = self._runtime.monotonic()
         self._signal = _Signal(keeper.lease)
         self._cancel: Callable[[], object] = lambda: None
         # The slot and the supervisor race for it. The winner finishes the job.
         self._outcome = threading.Lock()
-        self._has_returned = False
-
-    @property
-    def age(self) -> float:
-        return self._runtime.monotonic() - self._arrived
+        self.has_returned = False
 
     async def run(self, handler: Callable[[Message], object]) -> bool:
         """Returns False if the handler was late, so that another slot has taken over."""
@@ -52,14 +47,15 @@ class Job:
         if not self._outcome.acquire(blocking=False):
             return False
         if isinstance(error, SystemExit | KeyboardInterrupt):
-            self._on_finished(self)
+            self._settings.is_ending = True
+            await self.finish(None, error)
             raise error
         await self.finish(returned, error)
         return True
 
     def expire(self) -> TimeoutError | None:
         """If the handler runs beyond its limit, the caller must finish the job with this error."""
-        if self._has_returned or not self._signal.is_late:
+        if self.has_returned or not self._signal.is_late:
             return None
         if not self._outcome.acquire(blocking=False):
             return None
@@ -67,7 +63,7 @@ class Job:
         return self._timeout()
 
     def interrupt(self) -> None:
-        if not self._has_returned:
+        if not self.has_returned:
             self._signal.is_interrupted = True
             self._cancel()
 
@@ -96,7 +92,7 @@ class Job:
         try:
             return await self._runtime.invoke(handler, message)
         finally:
-            self._has_returned = True
+            self.has_returned = True
             if self._signal.is_late:
                 raise self._timeout() from None
 

@@ -20,6 +20,8 @@ from ._work_options import WorkSettings
 
 # After this time, the nodes may have been upgraded.
 OLD_NODE_SECONDS = 60
+# Nodes before 0.7 cannot wait for a message without taking it, so they are asked this often.
+OLD_NODE_POLL_SECONDS = 0.25
 # For a request without which the worker can go on.
 OPTIONAL_SECONDS = 1
 # Nodes before 0.7 refuse them.
@@ -42,7 +44,13 @@ class Membership:
             cluster = await self._cluster(timeout)
             if not self._has_joined:
                 await self._set_up(cluster, {"exclusive": True} | self.settings.of_group, timeout)
-            return cluster, await self._consume(cluster, wanted, timeout)
+            try:
+                return cluster, await self._consume(cluster, wanted, timeout)
+            except InvalidRequest as error:
+                if wanted["max"] or error.facts.get("field") != "max":
+                    raise
+            await cluster.runtime.sleep(OLD_NODE_POLL_SECONDS)
+            return cluster, {"messages": []}
 
         return await self.reporter.persist(attempt, self.settings.is_stopping)
 
@@ -91,15 +99,6 @@ class Membership:
                 await self.reporter.error(SekaliError("upgrading", detail), message)
             elif error.code != "not_held" and not is_outage(error):
                 await self.reporter.error(error, None)
-
-    async def group(self) -> dict[str, Any]:
-        """The settings of the group, or nothing if they are not known in time."""
-        with suppress(SekaliError, IndexError):
-            cluster = await self._cluster(OPTIONAL_SECONDS)
-            query = plain(self._names)
-            reply = await cluster.call("GET /queue/groups", query=query, timeout=OPTIONAL_SECONDS)
-            return dict(reply.body["groups"][0])
-        return {}
 
     async def _set_up(self, cluster: Cluster, settings: dict[str, Any], timeout: float) -> None:
         """A worker that has not set `exclusive` asks for it too, so that it can warn."""

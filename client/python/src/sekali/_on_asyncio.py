@@ -17,6 +17,8 @@ BURST_SECONDS = 0.05
 # A request of httpx takes dozens of turns, so one turn between two handlers would not do.
 NETWORK_SECONDS = 0.002
 ACKS_WAIT_SECONDS = 1
+# A job's connections close behind any query that it has left running. Its ack waits only so long.
+CLEANUP_WAIT_SECONDS = 0.5
 
 
 class OnAsyncio(Runtime):
@@ -105,24 +107,29 @@ class _Task:
 
 class _Call:
     def __init__(self, work: Work) -> None:
+        self._outcome: asyncio.Future[Outcome] = asyncio.get_running_loop().create_future()
         self._task = asyncio.create_task(self._run(work))
 
     def cancel(self) -> None:
-        self._task.cancel()
+        if not self._outcome.done():
+            self._task.cancel()
 
     async def outcome(self) -> Outcome:
+        ends: list[asyncio.Future[Any]] = [self._outcome, self._task]
         try:
-            await asyncio.wait([self._task])
+            await asyncio.wait(ends, return_when=asyncio.FIRST_COMPLETED)
         finally:
             self.cancel()
-        return (None, asyncio.CancelledError()) if self._task.cancelled() else self._task.result()
+        if not self._task.done():
+            await asyncio.wait([self._task], timeout=CLEANUP_WAIT_SECONDS)
+        return self._outcome.result() if self._outcome.done() else (None, asyncio.CancelledError())
 
-    async def _run(self, work: Work) -> Outcome:
+    async def _run(self, work: Work) -> None:
         async with own_connections():
             try:
-                return await work(), None
+                self._outcome.set_result((await work(), None))
             except BaseException as error:
-                return None, error
+                self._outcome.set_result((None, error))
 
 
 class _Channel:

@@ -58,6 +58,37 @@ def dump(value: Any) -> Any:
     return value.value if isinstance(value, Enum) else value
 
 
+def need_same(sent: Any, loaded: Any, path: str) -> None:
+    """Refuses what JSON changes in silence, such as a masked secret or a one-way alias."""
+    if _fields_of(sent) is not None and (names := _fields_of(loaded)) is not None:
+        if not isinstance(sent, type(loaded)):
+            kind = type(loaded).__name__
+            raise PayloadError(path, f"would arrive as {kind}; tell them apart by a Literal field")
+        for name in names:
+            need_same(getattr(sent, name), getattr(loaded, name), f"{path}.{name}")
+    elif isinstance(sent, dict) and isinstance(loaded, dict) and len(sent) == len(loaded):
+        for key in sent.keys() & loaded.keys():
+            need_same(sent[key], loaded[key], f"{path}.{key}")
+    elif (
+        isinstance(sent, list | tuple)
+        and isinstance(loaded, list | tuple)
+        and len(sent) == len(loaded)
+    ):
+        for place, each in enumerate(sent):
+            need_same(each, loaded[place], f"{path}.{place}")
+    elif type(loaded) in (type(sent), NoneType) and sent != loaded:
+        raise PayloadError(path, "would arrive with another value; check its alias and serializer")
+
+
+def _fields_of(value: Any) -> list[str] | None:
+    """Those that travel. None unless the value is a model."""
+    if dataclasses.is_dataclass(value):
+        return [each.name for each in dataclasses.fields(value) if each.init]
+    if _is_pydantic(type(value)):
+        return [name for name, each in type(value).model_fields.items() if not each.exclude]
+    return None
+
+
 def loader_of(model: type) -> Load:
     """Raises TypeError for a field whose type cannot be checked."""
     if not (isinstance(model, type) and (_is_pydantic(model) or dataclasses.is_dataclass(model))):
@@ -166,11 +197,16 @@ def _one_of(choices: tuple[object, ...]) -> Load:
 def _any_of(choices: list[Load]) -> Load:
     def load(value: object, path: str) -> object:
         errors = []
+        fitting = []
         for choice in choices:
             try:
-                return choice(value, path)
+                fitting.append(choice(value, path))
             except PayloadError as error:
                 errors.append(error)
+        if fitting:
+            # Unknown fields are ignored, so a class with fewer fields fits, too.
+            given = set(value) if isinstance(value, dict) else set()
+            return min(fitting, key=lambda each: len(given ^ set(_fields_of(each) or given)))
         raise max(errors, key=lambda error: len(error.field))
 
     return load

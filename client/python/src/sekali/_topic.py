@@ -15,7 +15,7 @@ from ._models import P, Published, StoredEvent
 from ._read import FollowOptions
 from ._results import Results
 from ._router import WILDCARDS, levels
-from ._schema import PayloadError, dump, loader_of
+from ._schema import PayloadError, dump, loader_of, need_same
 from ._wire import decode, encode
 from ._work_options import Topics, WorkerOptions, checked_topics
 
@@ -56,7 +56,8 @@ class _Typed:
             return payload
         stored = dump(payload)
         try:
-            self._load(decode(encode({"payload": stored}))["payload"], "payload")
+            loaded = self._load(decode(encode({"payload": stored}))["payload"], "payload")
+            need_same(payload, loaded, "payload")
         except PayloadError as error:
             raise InvalidRequest("invalid_event", str(error), {"field": error.field}) from None
         return stored

@@ -6,7 +6,6 @@ as a database connection.
 """
 
 import math
-import threading
 from asyncio import CancelledError
 from collections.abc import Callable, Coroutine
 from typing import Any
@@ -18,6 +17,8 @@ from ._message import Message
 from ._reporter import Reporter
 from ._router import Router
 from ._runtime import Channel, Task
+from ._settings import ATTEMPT_SECONDS
+from ._slots import Slots
 from ._work_options import Topics, WorkSettings, checked_topics
 
 HUNG_HANDLERS_MAX = 100
@@ -39,19 +40,19 @@ class Worker:
         self._settings = settings = WorkSettings(**options)
         self._failures: list[BaseException] = []
         self._reporter = Reporter(self._runtime, " and ".join(topics), settings, self._fail)
-        # One item for each message that arrives. None ends a slot.
-        self._arrivals: Channel[bool | None] = self._runtime.channel()
-        # In the order of their turns.
+        # None ends a slot.
+        self._arrivals: Channel[Job | None] = self._runtime.channel()
+        self._slots = Slots(self._runtime, settings.concurrency)
         self._consumers = [
-            Consumer(router, each, settings, self._reporter, self._arrivals) for each in topics
+            Consumer(router, each, settings, self._reporter, self._slots) for each in topics
         ]
-        self._turns = threading.Lock()
         self._tasks: list[Task] = []
         self._running: set[Job] = set()
         self._interrupt_at = math.inf
 
     async def run(self) -> None:
-        consuming = [self._spawn(consumer.run()) for consumer in self._consumers]
+        is_alone = len(self._consumers) == 1
+        consuming = [self._spawn(each.run(self._arrivals, is_alone)) for each in self._consumers]
         grace = self._settings.grace_seconds
         try:
             for _ in range(self._settings.concurrency):
@@ -75,6 +76,7 @@ class Worker:
     async def _supervise(self, is_over: Callable[[], bool]) -> None:
         while not is_over():
             await self._runtime.sleep(TICK_SECONDS)
+            self._slots.tick()
             for job in self._running.copy():
                 if timeout := job.expire():
                     self._spawn(self._replace_slot(job, timeout))
@@ -96,11 +98,15 @@ class Worker:
                 job.interrupt()
             end = now() + WIND_DOWN_SECONDS_MAX
             await self._supervise(lambda: (is_drained() and self._reporter.is_idle) or now() >= end)
+            # An ack or release that has met a hung node gets the time to reach another.
+            end += ATTEMPT_SECONDS
+            await self._supervise(lambda: not self._is_reporting() or now() >= end)
             if not all(consumer.is_empty for consumer in self._consumers):
                 text = "%s has stopped with unfinished messages, whose leases will expire"
                 log.warning(text, self._reporter.name)
         finally:
             self._reporter.close()
+            self._slots.close()
             for consumer in self._consumers:
                 consumer.abandon()
             for task in self._tasks:
@@ -108,12 +114,17 @@ class Worker:
                 task.cancel()
         await self._runtime.sleep(0)  # The cancelled tasks end.
 
+    def _is_reporting(self) -> bool:
+        return any(job.has_returned for job in self._running.copy())
+
     async def _slot(self) -> None:
-        while await self._arrivals.get():
-            if not (job := await self._next_job()):
-                continue
+        while job := await self._arrivals.get():
             self._running.add(job)
-            is_in_time = await job.run(self._handler)
+            try:
+                is_in_time = await job.run(self._handler)
+            except (SystemExit, KeyboardInterrupt) as error:
+                self._fail(error)
+                is_in_time = True
             self._running.remove(job)
             if not is_in_time:
                 return
@@ -121,16 +132,6 @@ class Worker:
     async def _replace_slot(self, late: Job, timeout: TimeoutError) -> None:
         await late.finish(None, timeout)
         await self._slot()
-
-    async def _next_job(self) -> Job | None:
-        """Topics take turns, so that a backlog in one does not hold up another."""
-        with self._turns:
-            for consumer in self._consumers:
-                if job := consumer.next_job():
-                    others = [each for each in self._consumers if each is not consumer]
-                    self._consumers = [*others, consumer]
-                    break
-        return await consumer.fresh(job) if job and others else job
 
     def _spawn(self, work: Coroutine[Any, Any, None]) -> Task:
         async def guarded() -> None:

@@ -115,6 +115,15 @@ describe('Retry-After', () => {
     ])
   })
 
+  test('of a proxy is waited for only briefly', async () => {
+    const world = new World()
+    world.script(A, () => json(503, 'maintenance', { 'retry-after': '3600' }), 'answers')
+
+    await world.drive(world.client({ nodes: A }).publish(EVENT))
+
+    expect(world.asked.map(({ atMs }) => atMs)).toEqual([0, 10_000])
+  })
+
   test('is waited for when every node said it, by later calls too', async () => {
     const world = new World()
     world.script(A, { code: 'overloaded', retryAfter: '2' }, 'answers')

@@ -63,6 +63,10 @@ test.each([
   ['no paper', new Error('no paper')],
   ['no such customer', new GiveUp('no such customer')],
   [
+    `Failed query; caused by ${refused.message}`,
+    new Error('Failed query\nparams: 1', { cause: refused }),
+  ],
+  [
     `TypeError: fetch failed; caused by ${refused.message}`,
     new TypeError('fetch failed', { cause: new AggregateError([refused]) }),
   ],
