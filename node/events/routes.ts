@@ -107,7 +107,7 @@ export function eventsRoutes(api: EventsApi) {
         description:
           'The answer comes when more than half of the nodes have the events on disk. Either all events of a request are stored ' +
           'or none. If no answer comes, send the same events again: each is stored once. This call also takes CloudEvents and ' +
-          'one event per line (NDJSON), which [/openapi-formats.json](/openapi-formats.json) describes.',
+          'one event per line (NDJSON), which [/openapi-formats.json](./openapi-formats.json) describes.',
         headers: {
           schema: z.object(encodingHeader),
         },

@@ -90,7 +90,7 @@ export const refuseForeignPages: MiddlewareHandler<Env> = (c, next) => {
   ) {
     throw new SekaliError(
       'foreign_origin',
-      'a web page of another site may not change anything here',
+      "a web page of another site may not change anything here. If this is the node's own page behind a proxy, the proxy must pass on the Host header with its port; in nginx: proxy_set_header Host $http_host",
       { field: 'origin' },
     )
   }

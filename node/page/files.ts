@@ -26,9 +26,9 @@ export function serveByName(root: string, folders: readonly string[]): Handler<E
   }
 }
 
-/** Makes each import lead to the URL of its module. */
+/** Makes each import lead to the URL of its module, without leaving the path under which a proxy serves the node. */
 function withoutFolders(text: string): string {
   return text
     .replaceAll(/(?<=['"])\.\.\/\w+\//g, './')
-    .replaceAll(/(?<=\/client\/contract\/)\w+\//g, '')
+    .replaceAll(/(?:\.\.\/)+client\/contract\/\w+\//g, '../client/contract/')
 }

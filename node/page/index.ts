@@ -1,6 +1,8 @@
 // Serves the web pages: the cluster at GET /, the event explorer at GET /explore, the jobs at GET /jobs, and their
 // files. Their headers forbid the browser to run other scripts. All but the first are the same for
 // everybody, so any token opens them: the routes that they call check the rights.
+//
+// A proxy may serve the node under a path. So all links are relative, and all pages are at the top level.
 
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'

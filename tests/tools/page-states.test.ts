@@ -166,7 +166,7 @@ describe('what users and peers say is text', () => {
     await page.getByText('cloudevent', { exact: true }).waitFor()
     const href = await page.getByRole('link', { name: 'Whole event' }).getAttribute('href')
 
-    const { body } = await node.request(href!)
+    const { body } = await node.request(`/${href}`)
     expect(body.events).toMatchObject([{ topic: 'paid', event_id: '..', cloudevent: true }])
   })
 })

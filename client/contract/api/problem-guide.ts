@@ -58,7 +58,7 @@ export const PROBLEM_GUIDE: Readonly<Record<ErrorCode, ProblemGuide>> = {
   ),
   foreign_origin: refused(
     'A browser sent this request for a web page of another site. Such pages may never change anything here.',
-    'Let the server of your site publish, or put the page behind the same address as the node.',
+    'Let the server of your site publish, or put the page behind the same address as the node. A proxy must pass on the `Host` header with its port; in nginx: `proxy_set_header Host $http_host`.',
   ),
   wrong_host: refused(
     'The `Host` header has a name that could belong to any web site. A page can point its own name to this node to read from it.',

@@ -40,7 +40,7 @@ says what happened. An event is identified by its \`topic\` and its \`event_id\`
 Every answer, also an error, has the headers ${Object.keys(HEADERS_OF_EVERY_ANSWER)
   .map((name) => `\`${name}\``)
   .join(', ')}.
-Errors have the format of RFC 9457. The \`type\` of an error is the address of [a page](/problems) that explains it.
+Errors have the format of RFC 9457. The \`type\` of an error is the address of [a page](./problems) that explains it.
 After a 4xx, or a 503 with \`no_leader\` or \`stopping\`, the event is *certainly not stored*. After a 503 with
 \`outcome_unknown\` or a lost connection, it may be stored. Then send the event again with the same id.
 

@@ -26,14 +26,14 @@ const PAGE = `<!doctype html>
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <title>sekali: API</title>
 <link rel="icon" href="data:,">
-<link rel="stylesheet" href="/docs/swagger-ui.css">
-<link rel="stylesheet" href="/docs/page.css">
-<script src="/docs/swagger-ui-bundle.js" defer></script>
-<script src="/docs/start.js" defer></script>
+<link rel="stylesheet" href="docs/swagger-ui.css">
+<link rel="stylesheet" href="docs/page.css">
+<script src="docs/swagger-ui-bundle.js" defer></script>
+<script src="docs/start.js" defer></script>
 </head>
 <body>
 <div id="swagger-ui"></div>
-<noscript><p>This page needs JavaScript. Without it, read <a href="/openapi.json">openapi.json</a> and the <a href="/problems">list of errors</a>.</p></noscript>
+<noscript><p>This page needs JavaScript. Without it, read <a href="openapi.json">openapi.json</a> and the <a href="problems">list of errors</a>.</p></noscript>
 </body>
 </html>
 `
@@ -42,7 +42,11 @@ const START = `const dark = matchMedia('(prefers-color-scheme: dark)')
 const paint = () => document.documentElement.classList.toggle('dark-mode', dark.matches)
 dark.addEventListener('change', paint)
 paint()
-SwaggerUIBundle({ url: '/openapi.json', dom_id: '#swagger-ui', deepLinking: true, validatorUrl: null })
+// The document names / as its server, but a proxy may serve the node under a path.
+const root = location.origin + location.pathname.slice(0, -'/docs'.length)
+const requestInterceptor = (request) =>
+  request.loadSpec ? request : Object.assign(request, { url: request.url.replace(location.origin, () => root) })
+SwaggerUIBundle({ url: root + '/openapi.json', requestInterceptor, dom_id: '#swagger-ui', deepLinking: true, validatorUrl: null })
 `
 
 const STYLE = `body { margin: 0; background: #fafafa }

@@ -29,10 +29,10 @@ export const problemPage: Handler = (c) => {
 function listOfProblems(): string {
   const rows = CODES.map((code) => {
     const { status, title, retryable } = ERROR_KINDS[code]
-    const link = `<a href="${problemType(code)}"><code>${code}</code></a>`
+    const link = `<a href=".${problemType(code)}"><code>${code}</code></a>`
     return `<tr><td>${status}</td><td>${link}</td><td>${escapeHtml(title)}.${retryable ? ' <span class="faint">Try again.</span>' : ''}</td></tr>`
   })
-  return `<nav><a href="/docs">API</a></nav>
+  return `<nav><a href="docs">API</a></nav>
 <main>
 <h1>Problems</h1>
 <p>The body of an error is <code>application/problem+json</code> (RFC 9457). Your program should look at its <code>code</code>, which never changes. The other fields are for people.</p>
@@ -46,7 +46,7 @@ function pageOf(code: ErrorCode): string {
   const { status, title, retryable } = ERROR_KINDS[code]
   const { meaning, stored, remedy } = PROBLEM_GUIDE[code]
   const shown = { type: problemType(code), title, status, code, retryable }
-  return `<nav><a href="/problems">Problems</a> · <a href="/docs">API</a></nav>
+  return `<nav><a href="../problems">Problems</a> · <a href="../docs">API</a></nav>
 <main>
 <h1>${escapeHtml(title)}</h1>
 <p class="faint"><code>${code}</code> · status ${status}</p>

@@ -25,15 +25,21 @@ export class AskError extends Error {
 }
 
 /**
- * @param {string} path
+ * It leaves out a name and a password in the address of the page: fetch() refuses them, and a copied
+ * link must not have them.
+ * @param {string} link relative to the page
+ */
+export const urlOf = (link) => new URL(link, location.origin + location.pathname).href
+
+/**
+ * @param {string} path as the node sees it, such as `/topics`
  * @param {RequestInit} [init]
  * @param {(text: string, headers: Headers) => unknown} [read] converts the text; by default, from JSON
  * @returns {Promise<unknown>}
  */
 export async function ask(path, init = {}, read = parseExactly) {
   const signal = AbortSignal.timeout(ASK_TIMEOUT_MS)
-  // If the address of the page contains a name and a password, fetch() refuses a path alone.
-  const url = new URL(path, location.origin)
+  const url = urlOf(`.${path}`)
   let answer
   let text
   try {

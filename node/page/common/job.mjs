@@ -27,7 +27,7 @@ export function address(path, parameters) {
 export function groupLink({ group, group_topic: topic, state }) {
   return element(
     'a',
-    { href: address('/jobs', { topic, group, state }), title: topic },
+    { href: address('jobs', { topic, group, state }), title: topic },
     element('bdi', {}, group),
   )
 }
@@ -52,7 +52,7 @@ export function stateOf({ state, due_at, failures, replay, reason }) {
 export function linksOf({ group, key, id, topic, state, received_at }) {
   const since = new Date(Date.parse(received_at) - CLOCK_MARGIN_MS).toISOString()
   /** @type {(text: string, q: string) => HTMLElement} */
-  const link = (text, q) => element('a', { href: address('/explore', { q, since }) }, text)
+  const link = (text, q) => element('a', { href: address('explore', { q, since }) }, text)
   const logs = link('Logs', `${quote(id)} -(${fieldTerm('topic', topic)} -level:*)`)
   return state === 'done'
     ? [logs, link('Results', `event_id:${quote(`${group}/${key}/`)}*`)]

@@ -60,7 +60,7 @@ export function addressOf({ q, topic, source, since, until, live, order, context
     ...{ live: live ? '1' : '', order: order === 'asc' && !live ? order : '', context },
     ...{ pattern, by, mask: by && mask ? 'true' : '', of, tab: tab === 'patterns' ? tab : '' },
   })
-  return `/explore${given.size > 0 ? '?' : ''}${String(given).replaceAll('%3A', ':')}`
+  return `explore${given.size > 0 ? '?' : ''}${String(given).replaceAll('%3A', ':')}`
 }
 
 /** @param {Record<string, string | undefined>} parameters */
@@ -77,7 +77,7 @@ function withoutEmpty(parameters) {
  */
 export function addressOfEvent({ position, topic, event_id, source = '', cloudevent }) {
   const id = cloudevent ? { source, where: `id:${event_id}` } : { event_id }
-  return `/events?${new URLSearchParams({ topic, ...id, after: String(position - 1), limit: '1' })}`
+  return `events?${new URLSearchParams({ topic, ...id, after: String(position - 1), limit: '1' })}`
 }
 
 /**

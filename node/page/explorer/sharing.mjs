@@ -1,6 +1,6 @@
 // The buttons that take a search elsewhere: "Copy link" and "Download".
 
-import { AskError } from '../common/ask.mjs'
+import { AskError, urlOf } from '../common/ask.mjs'
 import { byId, element, setText } from '../common/dom.mjs'
 import { counted } from '../common/format.mjs'
 import { csvWith, fileOf, NDJSON } from './download.mjs'
@@ -31,7 +31,7 @@ export function clearSharingNote() {
 
 /** @param {Search} search */
 async function copyLink(search) {
-  const link = location.origin + addressOf(search.fixedQuery)
+  const link = urlOf(addressOf(search.fixedQuery))
   try {
     await navigator.clipboard.writeText(link)
   } catch {

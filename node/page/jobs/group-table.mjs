@@ -96,7 +96,7 @@ function draw() {
 /** @param {Group} names */
 function makeRow({ topic, group }) {
   const link = (/** @type {string | null} */ state, text = '') =>
-    element('a', { href: address('/jobs', { topic, group, state }) }, text)
+    element('a', { href: address('jobs', { topic, group, state }) }, text)
   const pause = button(
     {},
     ({ detail }) => detail > 1 || setPaused({ topic, group }, pause.textContent === 'Pause'),

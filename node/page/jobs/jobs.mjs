@@ -62,7 +62,7 @@ async function showPage(listing) {
       page.messages.length > 0
         ? ''
         : `There is none${page.next || asked.after ? ' on this page' : ''}.`,
-    next: page.next && address('/jobs', { ...listing, after: page.next }),
+    next: page.next && address('jobs', { ...listing, after: page.next }),
   })
 }
 
@@ -128,6 +128,6 @@ setText(byId('title', HTMLHeadingElement), title)
 document.title = `${title} · sekali`
 byId('find', HTMLFormElement).addEventListener('submit', (submit) => {
   submit.preventDefault()
-  location.assign(address('/jobs', { id: idField.value.trim() }))
+  location.assign(address('jobs', { id: idField.value.trim() }))
 })
 void keepFresh()

@@ -51,7 +51,7 @@ export function showReasons(listing, { reasons, others }) {
     JSON.stringify,
     ({ pattern: reason, count, example }) => {
       const link = {
-        href: address('/jobs', { ...listing, reason }),
+        href: address('jobs', { ...listing, reason }),
         title: example,
         'aria-current': reason === listing.reason && 'true',
       }
@@ -74,12 +74,12 @@ export function showReasons(listing, { reasons, others }) {
 /** @type {(status: Status, namesGroup: boolean) => HTMLElement} */
 function messageRow(status, namesGroup) {
   const { id, topic, group, group_topic, state, received_at } = status
-  const event = address('/explore', { topic, q: fieldTerm('event_id', id), since: 'all' })
+  const event = address('explore', { topic, q: fieldTerm('event_id', id), since: 'all' })
   const name = namesGroup
     ? groupLink(status)
     : element(
         'a',
-        { href: address('/jobs', { topic, id, position: status.position }) },
+        { href: address('jobs', { topic, id, position: status.position }) },
         element('bdi', {}, id),
       )
   return element(

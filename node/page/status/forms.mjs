@@ -1,7 +1,7 @@
 // The forms with which people can try the node: publish a test event, ask whether an event is stored,
 // and start a search in the explorer.
 
-import { AskError, post } from '../common/ask.mjs'
+import { AskError, post, urlOf } from '../common/ask.mjs'
 import { byId, element, setText } from '../common/dom.mjs'
 import { whole } from '../common/format.mjs'
 import { addressOf } from '../explorer/query.mjs'
@@ -39,7 +39,7 @@ answering('seen', async (id) => {
   const [{ position }] = /** @type {{ results: [{ position: number | null }] }} */ (found).results
   if (position === null)
     return ['warn', `No: this node has stored no event ${id.event_id} in ${id.topic}.`]
-  const href = `/events?after=${position - 1}&limit=1`
+  const href = `events?after=${position - 1}&limit=1`
   return ['good', 'Yes, at position ', element('a', { href }, whole(position)), '.']
 })
 
@@ -58,7 +58,7 @@ const toSend = answering('send', async (id) => {
  */
 function showExample() {
   const quoted = JSON.stringify(toSend()).replaceAll("'", "'\\''")
-  const url = `${location.origin}/publish`
+  const url = urlOf('publish')
   const example = `curl ${url} -H 'content-type: application/json' -d '${quoted}'`
   setText(byId('send-example', HTMLPreElement), example)
 }

@@ -29,6 +29,17 @@ test.each([
   expect(stored).toBe(0)
 })
 
+test('behind a proxy that replaces Host, the refusal names the remedy', async () => {
+  const { reply } = await publish({
+    origin: 'http://jobs.test',
+    host: '10.0.0.1:8001',
+    'x-forwarded-host': 'jobs.test',
+  })
+
+  expect(reply.status).toBe(403)
+  expect(reply.body.detail).toMatch(/Host header.*proxy_set_header Host \$http_host/)
+})
+
 test.each([
   ['curl', {}],
   ['the page of this node', { 'sec-fetch-site': 'same-origin', origin: 'http://localhost:8001' }],

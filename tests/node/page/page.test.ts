@@ -34,7 +34,8 @@ describe('GET /', () => {
       }
 
       const { text } = await node.request(page)
-      for (const [, path] of text.matchAll(/(?:src|href)="(\/assets\/[^"]+)"/g)) await load(path!)
+      for (const [, path] of text.matchAll(/(?:src|href)="(assets\/[^"]+)"/g))
+        await load(`/${path}`)
 
       expect(seen.size).toBeGreaterThan(10)
       expect(new Set(seen.values())).toEqual(
@@ -44,7 +45,7 @@ describe('GET /', () => {
           'text/javascript; charset=utf-8',
         ]),
       )
-      expect(text).not.toMatch(/(?:src|href)="(?:https?:)?\/\//)
+      expect(text).not.toMatch(/(?:src|href)="(?:https?:)?\//)
     },
   )
 

@@ -44,8 +44,8 @@ describe('problems', () => {
 
     const { text } = await node.request('/problems')
 
-    expect(references(text).filter((target) => target.startsWith('/problems/'))).toEqual(
-      CODES.map(problemType),
+    expect(references(text).filter((target) => target.startsWith('./problems/'))).toEqual(
+      CODES.map((code) => `.${problemType(code)}`),
     )
   })
 
@@ -61,7 +61,7 @@ describe('problems', () => {
 
 describe('every page', () => {
   test.each(['/docs', '/problems', '/problems/behind'])(
-    '%s refers only to what this node has',
+    '%s refers only to what this node has, also under the path of a proxy',
     async (path) => {
       const node = await startNode()
       const { text } = await node.request(path)
@@ -69,7 +69,10 @@ describe('every page', () => {
       const targets = references(text).filter((target) => target !== 'data:,')
 
       expect(targets.length).toBeGreaterThan(1)
-      for (const target of targets) expect((await node.request(target)).status, target).toBe(200)
+      for (const target of targets) {
+        const [, proxied] = new URL(target, `http://proxy/sekali${path}`).pathname.split('/sekali')
+        expect(proxied && (await node.request(proxied)).status, target).toBe(200)
+      }
     },
   )
 

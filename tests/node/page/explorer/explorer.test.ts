@@ -24,9 +24,9 @@ describe('the address', () => {
   test('of a whole event names its topic, for the rights, and its id', () => {
     const event = { position: 7, topic: 'a&b', event_id: '..', source: '/s' }
 
-    expect(addressOfEvent(event)).toBe('/events?topic=a%26b&event_id=..&after=6&limit=1')
+    expect(addressOfEvent(event)).toBe('events?topic=a%26b&event_id=..&after=6&limit=1')
     expect(addressOfEvent({ ...event, cloudevent: true })).toBe(
-      '/events?topic=a%26b&source=%2Fs&where=id%3A..&after=6&limit=1',
+      'events?topic=a%26b&source=%2Fs&where=id%3A..&after=6&limit=1',
     )
   })
 
@@ -44,13 +44,11 @@ describe('the address', () => {
     }
 
     expect(readQuery(new URL(addressOf(query), 'http://n1.test').search)).toEqual(query)
-    expect(addressOf(readQuery(''))).toBe('/explore')
+    expect(addressOf(readQuery(''))).toBe('explore')
   })
 
   test('ignores what it does not know, and is never live with the oldest first', () => {
-    expect(addressOf(readQuery('?utm_source=mail&context=x&order=asc&live'))).toBe(
-      '/explore?live=1',
-    )
+    expect(addressOf(readQuery('?utm_source=mail&context=x&order=asc&live'))).toBe('explore?live=1')
   })
 
   test('with only an end, begins at the first event and is not live', () => {
