@@ -84,6 +84,9 @@ export function reconcile(parent, items, keyOf, make, update = () => {}) {
     const row = /** @type {Row} */ (child)
     rows.set(row.getAttribute('data-key') ?? '', row)
   }
+  // First, because the rows behind these would otherwise be moved, and lose the focus.
+  const keys = new Set(items.map((item) => keyOf(item)))
+  for (const [key, row] of rows) if (!keys.has(key)) row.remove()
   const kept = /** @type {Set<Element>} */ (new Set())
   let place = parent.firstElementChild
   for (const item of items) {

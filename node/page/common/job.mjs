@@ -1,6 +1,6 @@
 // The state of a message in one consumer group, as the explorer and the page of jobs both show it.
 
-import { fieldTerm, quote } from '../../../client/contract/query/query.mjs'
+import { fieldTerm, queryFault, quote } from '../../../client/contract/query/query.mjs'
 import { element } from './dom.mjs'
 import { counted, localTime } from './format.mjs'
 
@@ -33,8 +33,9 @@ export function groupLink({ group, group_topic: topic, state }) {
 }
 
 /** @param {Status} status */
-export function stateOf({ state, due_at, failures, replay, reason }) {
+export function stateOf({ state, due_at, failures, replay, reason, discarded }) {
   const facts = [
+    discarded && 'discarded before its time',
     due_at && `${state === 'held' ? 'until' : 'due'} ${localTime(Date.parse(due_at), 1_000)}`,
     failures && counted(failures, 'failure'),
     replay && `replay ${replay}`,
@@ -49,12 +50,28 @@ export function stateOf({ state, due_at, failures, replay, reason }) {
 }
 
 /** @param {Status} status */
-export function linksOf({ group, key, id, topic, state, received_at }) {
+export function linksOf(status) {
+  const { group, key, state, received_at, discarded } = status
   const since = new Date(Date.parse(received_at) - CLOCK_MARGIN_MS).toISOString()
   /** @type {(text: string, q: string) => HTMLElement} */
   const link = (text, q) => element('a', { href: address('explore', { q, since }) }, text)
-  const logs = link('Logs', `${quote(id)} -(${fieldTerm('topic', topic)} -level:*)`)
-  return state === 'done'
+  const logs = link('Logs', logsQuery(status))
+  return state === 'done' && !discarded
     ? [logs, link('Results', `event_id:${quote(`${group}/${key}/`)}*`)]
     : [logs]
+}
+
+/**
+ * The id as a text would also find every longer id. And it names a job only within a topic and a group.
+ * @param {Pick<Status, 'id' | 'topic' | 'group'>} job
+ */
+export function logsQuery({ id, topic, group }) {
+  /** @type {(name: string, value: string) => string} */
+  const unlessOther = (name, value) => `(${fieldTerm(name, value)} OR -${name}:*)`
+  const byId = fieldTerm('job_id', id)
+  const byFields = `${byId} ${unlessOther('job_topic', topic)} ${unlessOther('job_group', group)}`
+  // What the workers of both clients write of a failure, also into plain text. `*:` minds the case.
+  const failure = `*:${quote(`message ${id} of ${topic}, group ${group}, delivery`)}`
+  // Long names can exceed the limits of a query.
+  return [`${byFields} OR ${failure}`, byFields].find((query) => queryFault(query) === null) ?? byId
 }

@@ -3,6 +3,7 @@
 import { AskError } from '../common/ask.mjs'
 import { button, byId, setAttributes, setText } from '../common/dom.mjs'
 import { counted, whole } from '../common/format.mjs'
+import { noteFocus } from './focus.mjs'
 import { get, send } from './requests.mjs'
 
 /**
@@ -70,9 +71,7 @@ async function steer(action, shown) {
  */
 export function setPaused({ topic, group }, paused) {
   return report(async () => {
-    // A PUT alone would create a group again that was removed.
-    await get('/queue/groups', { topic, group })
-    await send('PUT', '/queue/groups', { topic, group, paused })
+    await send('PUT', '/queue/groups', { topic, group, paused, create_group: false })
     setText(
       outcome,
       `The group ${group} is ${paused ? 'paused. Its workers finish what they have' : 'resumed'}.`,
@@ -81,7 +80,7 @@ export function setPaused({ topic, group }, paused) {
 }
 
 /** @type {(action: Action, choice: Choice, label: string) => Promise<boolean>} */
-function confirms({ verb, effect }, { count, state, group, reason, one }, label) {
+async function confirms({ verb, effect }, { count, state, group, reason, one }, label) {
   setText(
     byId('question-title', HTMLHeadingElement),
     `${verb} ${one?.id ?? counted(count, `${state} message`)} of the group ${group}?`,
@@ -92,10 +91,12 @@ function confirms({ verb, effect }, { count, state, group, reason, one }, label)
   )
   setText(yes, label)
   dialog.returnValue = ''
+  // A refresh can replace the button to which the dialog would return the focus.
+  const restoreFocus = noteFocus()
   dialog.showModal()
-  return new Promise((resolve) =>
-    dialog.addEventListener('close', () => resolve(dialog.returnValue === 'yes'), { once: true }),
-  )
+  await new Promise((resolve) => dialog.addEventListener('close', resolve, { once: true }))
+  restoreFocus()
+  return dialog.returnValue === 'yes'
 }
 
 /** @type {(action: Action, choice: Choice, pages: number[][]) => Promise<void>} */

@@ -1,9 +1,10 @@
 // The table of consumer groups. Each count links to the messages of its state.
 
 import { button, byId, element, reconcile, setAttributes, setText } from '../common/dom.mjs'
-import { coarseSpan, counted, rate, whole } from '../common/format.mjs'
+import { coarseSpan, counted, localTime, rate, whole } from '../common/format.mjs'
 import { address, TONES } from '../common/job.mjs'
 import { setPaused } from './actions.mjs'
+import { noteFocus } from './focus.mjs'
 
 /** @typedef {import('./requests.mjs').Group} Group */
 
@@ -40,6 +41,8 @@ byId('columns', HTMLTableRowElement).append(
 )
 filter.addEventListener('input', widen)
 more.addEventListener('click', () => {
+  // The button vanishes, and the new rows begin below this one.
+  body.lastElementChild?.querySelector('a')?.focus()
   rowsMax = Number.POSITIVE_INFINITY
   widen()
 })
@@ -74,6 +77,7 @@ export function showGroups({ groups: all, total = all.length }, state = '') {
 }
 
 function draw() {
+  const restoreFocus = noteFocus()
   const matching = groups.filter(({ group, topic }) =>
     `${group} ${topic}`.toLowerCase().includes(filter.value.toLowerCase()),
   )
@@ -91,6 +95,7 @@ function draw() {
     byId('groups-note', HTMLParagraphElement),
     isLoading ? 'Loading the other groups …' : note,
   )
+  restoreFocus()
 }
 
 /** @param {Group} names */
@@ -101,6 +106,7 @@ function makeRow({ topic, group }) {
     {},
     ({ detail }) => detail > 1 || setPaused({ topic, group }, pause.textContent === 'Pause'),
   )
+  const stall = element('span', { class: 'stall', 'data-tone': 'bad' }, 'nothing is running')
   return element(
     'tr',
     {},
@@ -112,7 +118,9 @@ function makeRow({ topic, group }) {
       element('span', { class: 'badge', 'data-tone': 'warn' }, 'paused'),
       element('bdi', { class: 'hint' }),
     ),
-    ...COUNTED.map((state) => element('td', { 'data-label': state }, link(state))),
+    ...COUNTED.map((state) =>
+      element('td', { 'data-label': state }, link(state), state === 'waiting' ? stall : null),
+    ),
     element('td', { 'data-label': 'done/s' }),
     element('td', { 'data-label': 'oldest' }),
     element('td', {}, pause),
@@ -137,6 +145,7 @@ function fillRow(row, group) {
     group.rate && `at most ${whole(group.rate.count)} in ${whole(group.rate.seconds)} s`,
     group.order !== 'none' && `ordered by ${group.order}`,
     group.forgotten && `${whole(group.forgotten)} forgotten before they were done`,
+    group.counted_at && `counted ${localTime(Date.parse(group.counted_at), 1_000)}`,
   ]
   const seconds = group.oldest_unfinished_seconds ?? null
   setText(part('.hint'), facts.filter(Boolean).join(' · '))
@@ -144,6 +153,7 @@ function fillRow(row, group) {
   setText(part('[data-label="oldest"]'), seconds === null ? '–' : coarseSpan(1_000 * seconds))
   setText(part('button'), group.paused ? 'Resume' : 'Pause')
   part('.badge').hidden = !group.paused
+  part('.stall').hidden = !group.stalled
 }
 
 /**

@@ -1,5 +1,6 @@
 // The page of jobs. Its address chooses one of three views: all groups, one state of a group, or one id.
 
+import { fieldTerm } from '../../../client/contract/query/query.mjs'
 import { AskError } from '../common/ask.mjs'
 import { byId, setAttributes, setText } from '../common/dom.mjs'
 import { address } from '../common/job.mjs'
@@ -34,8 +35,15 @@ async function showGroup(topic, group) {
   const listing = { topic, group, state: asked.state, reason: asked.reason ?? null }
   const counted = COUNTED.find((state) => state === listing.state && listing.reason === null)
   showGroups({ groups }, listing.state)
-  showBulk({ ...listing, count: (counted && groups[0]?.[counted]) ?? 0 })
-  await showPage(listing)
+  const mayList = (await showPage(listing).catch(nullFor(403))) !== null
+  showBulk({ ...listing, count: (mayList && counted && groups[0]?.[counted]) || 0 })
+  if (!mayList) {
+    const rights = listing.reason === null ? 'read or work' : 'work, or read and observe'
+    return showMessages([], {
+      title: 'Messages',
+      note: `To see them, you need the right ${rights}.`,
+    })
+  }
   if (listing.state !== 'dead') return
   const reasons = await get('/queue/reasons', { topic, group }).catch(nullFor(403))
   if (reasons !== null) showReasons(listing, reasons)
@@ -49,13 +57,14 @@ async function showGroup(topic, group) {
 /** @param {Listing} listing */
 async function showPage(listing) {
   const { state, reason } = listing
-  let page = await get('/queue/messages', { ...listing, after: asked.after, limit: PAGE_ROWS })
+  const wanted = { ...listing, limit: PAGE_ROWS, preview: 'true' }
+  let page = await get('/queue/messages', { ...wanted, after: asked.after })
   for (
     let pages = 0;
     page.messages.length === 0 && page.next !== null && pages < EMPTY_PAGES_MAX;
     pages++
   )
-    page = await get('/queue/messages', { ...listing, after: page.next, limit: PAGE_ROWS })
+    page = await get('/queue/messages', { ...wanted, after: page.next })
   showMessages(page.messages, {
     title: `Messages that are ${state}${reason ? `: ${reason}` : ''}`,
     note:
@@ -69,7 +78,8 @@ async function showPage(listing) {
 /** @param {string} id */
 async function showJob(id) {
   const { topic = '**', position } = asked
-  const answer = await get('/queue/messages', position ? { topic, position } : { topic, id }).catch(
+  const event = position ? { position } : { id }
+  const answer = await get('/queue/messages', { topic, ...event, preview: 'true' }).catch(
     nullFor(404),
   )
   // After a restore, the position in a link can be that of another event.
@@ -77,7 +87,7 @@ async function showJob(id) {
   const note =
     answer?.messages.length === 0
       ? 'The event is stored, but no consumer group has its topic.'
-      : `No event that you may read has this id${shard === null ? '' : ' in this shard'}. For a CloudEvent, search the events for event_id:${id}.`
+      : `No event that you may read has this id${shard === null ? '' : ' in this shard'}. For a CloudEvent, search the events for ${fieldTerm('event_id', id)}.`
   showMessages(messages, {
     title: 'Its state in each group',
     note: messages.length === 0 ? note : '',

@@ -5,6 +5,7 @@ import { byId, element, reconcile, setAttributes, setText } from '../common/dom.
 import { localTime, whole } from '../common/format.mjs'
 import { address, groupLink, linksOf, stateOf } from '../common/job.mjs'
 import { buttonsFor } from './actions.mjs'
+import { noteFocus } from './focus.mjs'
 
 /**
  * @typedef {import('../common/job.mjs').Status} Status
@@ -16,23 +17,38 @@ import { buttonsFor } from './actions.mjs'
  * @param {{ title: string, note: string, next?: string | null, namesGroups?: boolean }} frame
  */
 export function showMessages(messages, { title, note, next, namesGroups = false }) {
+  const restoreFocus = noteFocus()
   byId('messages-panel', HTMLElement).hidden = false
   setText(byId('messages-title', HTMLHeadingElement), title)
   setText(byId('messages-note', HTMLParagraphElement), note)
   setAttributes(byId('next', HTMLAnchorElement), { href: next, hidden: !next })
-  // `due_at` wavers by milliseconds, and a new row would take the focus from its button.
-  const keyOf = (/** @type {Status} */ status) =>
-    JSON.stringify({ ...status, due_at: status.due_at?.slice(0, -6) })
-  reconcile(byId('messages', HTMLUListElement), messages, keyOf, (status) =>
-    messageRow(status, namesGroups),
+  reconcile(
+    byId('messages', HTMLUListElement),
+    messages,
+    ({ group_topic, group, position }) => JSON.stringify([group_topic, group, position]),
+    () => element('li'),
+    // `due_at` wavers by milliseconds.
+    (row, status) =>
+      fill(
+        row,
+        { ...status, due_at: status.due_at?.slice(0, -6) },
+        messageCells(status, namesGroups),
+      ),
   )
+  restoreFocus()
 }
 
 /** @param {Choice} choice */
 export function showBulk(choice) {
-  reconcile(byId('bulk', HTMLDivElement), choice.count > 1 ? [choice] : [], JSON.stringify, () =>
-    actions(...buttonsFor(choice)),
+  const restoreFocus = noteFocus()
+  reconcile(
+    byId('bulk', HTMLDivElement),
+    choice.count > 1 ? [choice] : [],
+    ({ state }) => state,
+    () => actions(),
+    (row) => fill(row, choice, buttonsFor(choice)),
   )
+  restoreFocus()
 }
 
 /**
@@ -40,6 +56,7 @@ export function showBulk(choice) {
  * @param {import('./requests.mjs').Answers['/queue/reasons']} answer
  */
 export function showReasons(listing, { reasons, others }) {
+  const restoreFocus = noteFocus()
   byId('reasons-panel', HTMLElement).hidden = reasons.length === 0
   setText(
     byId('reasons-note', HTMLParagraphElement),
@@ -48,16 +65,15 @@ export function showReasons(listing, { reasons, others }) {
   reconcile(
     byId('reasons', HTMLUListElement),
     reasons,
-    JSON.stringify,
-    ({ pattern: reason, count, example }) => {
+    ({ pattern }) => pattern,
+    () => element('li'),
+    (row, { pattern: reason, count, example }) => {
       const link = {
         href: address('jobs', { ...listing, reason }),
         title: example,
         'aria-current': reason === listing.reason && 'true',
       }
-      return element(
-        'li',
-        {},
+      fill(row, { count, example }, [
         element(
           'div',
           {},
@@ -66,14 +82,25 @@ export function showReasons(listing, { reasons, others }) {
           element('a', link, element('bdi', {}, reason || 'no reason given')),
         ),
         actions(...buttonsFor({ ...listing, reason, count })),
-      )
+      ])
     },
   )
+  restoreFocus()
 }
 
-/** @type {(status: Status, namesGroup: boolean) => HTMLElement} */
-function messageRow(status, namesGroup) {
-  const { id, topic, group, group_topic, state, received_at } = status
+/**
+ * Does not touch a row that shows the same facts already, so that selected text stays selected.
+ * @type {(row: HTMLElement, facts: object, children: HTMLElement[]) => void}
+ */
+function fill(row, facts, children) {
+  const shown = JSON.stringify(facts)
+  if (row.dataset.shown !== shown) row.replaceChildren(...children)
+  row.dataset.shown = shown
+}
+
+/** @type {(status: Status, namesGroup: boolean) => HTMLElement[]} */
+function messageCells(status, namesGroup) {
+  const { id, topic, group, group_topic, state, received_at, source, payload_start } = status
   const event = address('explore', { topic, q: fieldTerm('event_id', id), since: 'all' })
   const name = namesGroup
     ? groupLink(status)
@@ -82,22 +109,18 @@ function messageRow(status, namesGroup) {
         { href: address('jobs', { topic, id, position: status.position }) },
         element('bdi', {}, id),
       )
-  return element(
-    'li',
-    {},
-    element(
-      'div',
-      {},
-      name,
-      element('bdi', { class: 'hint' }, `${localTime(Date.parse(received_at), 1_000)} · ${topic}`),
-    ),
+  const facts = [localTime(Date.parse(received_at), 1_000), topic, source && `from ${source}`]
+  const hasPayload = payload_start && payload_start !== '{}'
+  return [
+    element('div', {}, name, element('bdi', { class: 'hint' }, facts.filter(Boolean).join(' · '))),
     stateOf(status),
     actions(
       element('a', { href: event }, 'Event'),
       ...linksOf(status),
       ...buttonsFor({ topic: group_topic, group, state, count: 1, one: status }),
     ),
-  )
+    ...(hasPayload ? [element('bdi', { class: 'hint payload' }, payload_start)] : []),
+  ]
 }
 
 const actions = (/** @type {HTMLElement[]} */ ...children) =>

@@ -96,7 +96,7 @@ test(
     await sees(page, /^dead 2 failures.*KeyError: 'ID'/)
     await checkBothLooks(page, 'one')
     await follow(page, 'Logs')
-    await page.locator('li summary').first().click()
+    await page.locator('#events summary').first().click()
     await sees(page, /Traceback.*billing\.py.*KeyError/s)
     await checkLooks(page, 'jobs-traceback')
 
