@@ -29,7 +29,7 @@ export interface TopicWorkOptions extends WorkOptions {
 
 export type TopicEvent<Payload> = Omit<FollowedEvent, 'payload'> & { readonly payload: Payload }
 
-const TOPIC_PUBLISH_OPTIONS: Rules<TopicPublishOptions> = {
+export const TOPIC_PUBLISH_OPTIONS: Rules<TopicPublishOptions> = {
   ...PUBLISH_OPTIONS,
   // They are checked as fields of the event.
   source: anything,

@@ -60,14 +60,14 @@ export interface CacheSetOptions extends CallOptions {
 
 export const CACHE_OPTIONS: Rules<CacheOptions> = { near: flag }
 
-const SET_OPTIONS: Rules<CacheSetOptions> = {
+export const SET_OPTIONS: Rules<CacheSetOptions> = {
   ...CALL_OPTIONS,
   ttlMs: whole(1, CACHE_TTL_MS_MAX),
   ifVersion: whole(0),
   ifHeld: lock,
 }
 
-const GET_OPTIONS: Rules<CacheGetOptions<unknown>> = {
+export const GET_OPTIONS: Rules<CacheGetOptions<unknown>> = {
   ...CALL_OPTIONS,
   load: callback,
   ttlMs: whole(1, CACHE_TTL_MS_MAX),

@@ -35,7 +35,7 @@ export interface LockOptions {
   readonly deadlineMs?: number
 }
 
-const LOCK_OPTIONS: Rules<LockOptions> = {
+export const LOCK_OPTIONS: Rules<LockOptions> = {
   ...CALL_OPTIONS,
   mode: oneOf(LOCK_MODES),
   waitMs: wait,

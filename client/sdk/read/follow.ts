@@ -40,7 +40,7 @@ export interface FollowQuery extends Filters {
   readonly onForgotten?: OnForgotten
 }
 
-const FOLLOW_OPTIONS: Rules<FollowQuery & CallOptions> = {
+export const FOLLOW_OPTIONS: Rules<FollowQuery & CallOptions> = {
   ...CALL_OPTIONS, // a deadline has no effect, but every call takes one
   ...FILTER_OPTIONS,
   after: whole(0),

@@ -50,20 +50,20 @@ test('so do the rules', async () => {
   expect(asked.filter((name) => !shown.has(name))).toEqual([])
 })
 
-test('its page names every metric of ours, in full or by its end, and every alert', async () => {
-  const page = ['docs/operations/monitoring.md', 'docs/reference/metrics.md']
-    .map((name) => readFileSync(path.join(MONITORING, '../..', name), 'utf8'))
-    .join('')
-  const rules = readFileSync(path.join(MONITORING, 'sekali.rules.yml'), 'utf8')
-  const families = [...(await shownText()).matchAll(/^# TYPE (sekali_\S+)/gm)]
-  const unnamed = families.filter(([, name]) => {
-    const ends = name!.split('_').map((_, from, words) => words.slice(from).join('_'))
-    return ![name, ...ends.map((end) => `_${end}`)].some((told) => page.includes(`\`${told}`))
-  })
-  const alerts = [...rules.matchAll(/- alert: (\w+)/g)]
+const pageOf = (file: string) => readFileSync(path.join(MONITORING, '../..', file), 'utf8')
+const found = (text: string, pattern: RegExp) =>
+  [...text.matchAll(pattern)].map((match) => match.slice(1).join(' ')).sort()
 
-  expect(unnamed.map(([, name]) => name)).toEqual([])
-  expect(alerts.filter(([, name]) => !page.includes(name!))).toEqual([])
+test('the reference lists every metric with its type and a meaning', async () => {
+  const listed = found(pageOf('docs/reference/metrics.md'), /^\| `(\w+)` \| (\w+) \|[^|]+\| \S/gm)
+
+  expect(listed).toEqual(found(await shownText(), /^# TYPE (\S+) (\w+)/gm))
+})
+
+test('the page on troubleshooting has a row for every alert', () => {
+  const listed = found(pageOf('docs/operations/troubleshooting.md'), /^\| (Sekali\w+) \|/gm)
+
+  expect(listed).toEqual(found(pageOf('docs/monitoring/sekali.rules.yml'), /- alert: (\w+)/g))
 })
 
 describe('the dashboard', () => {
