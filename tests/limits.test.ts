@@ -95,6 +95,10 @@ const FIXED: Readonly<Record<string, string>> = {
   'time for a handler to end after `graceSeconds`': 'WIND_DOWN_MS_MAX',
   'time that a message waits for a slot in a worker over several topics or shards':
     'SLOT_WAIT_MS_MAX',
+  'memory for dead messages with their reasons, in all groups': 'REASONS_BYTES_MAX',
+  '`payload_start` of a listed message': 'PREVIEW_BYTES_MAX',
+  'topics of a group that are counted anew for each request': 'TOPICS_COUNTED_AT_ONCE_MAX',
+  "age of a group's reused count": 'COUNT_AGE_MS_MAX',
   'consumer groups': 'GROUPS_MAX',
   '`delay_sec` of an event': 'DELAY_SECONDS_MAX',
   '`count` of a rate': 'RATE_COUNT_MAX',

@@ -1,0 +1,149 @@
+// Runs the TypeScript examples of the guides as they are printed, against a real node.
+
+import { EventEmitter, once } from 'node:events'
+import { stripTypeScriptTypes } from 'node:module'
+import { DatabaseSync } from 'node:sqlite'
+import { expect, onTestFinished } from 'vitest'
+import * as library from '../../../client/index.ts'
+import { clusterOfFile, test } from '../../fixture.ts'
+import { pages, program } from './pages.ts'
+
+const GUIDE = 'docs/guides/from-bullmq-or-celery.md'
+const AsyncFunction = (async () => {}).constructor
+const cluster = await clusterOfFile({ count: 1 })
+const sekali = cluster.client()
+const textOf = (page: string) => pages().find(({ file }) => file === page)!.text
+const stored = (topic: string) => Array.fromAsync(sekali.events({ topic }))
+const stateOf = async (topic: string, id: string) => (await sekali.queue.states(topic, id))[0]
+
+/** `given` has the names that the code takes for granted. Returns the value of the expression `result`. */
+function evaluate(code: string, given: object, result = '') {
+  const client = cluster.client()
+  onTestFinished(() => client.close())
+  const body = stripTypeScriptTypes(code)
+    .replaceAll(/^import (\w+) from/gm, 'import { default: $1 } from')
+    .replaceAll(/^import (.+) from (.+)/gm, 'const $1 = await load($2)')
+    .replace("const sekali = new Sekali({ nodes: 'http://127.0.0.1:8001' })", '')
+  const load = (name: string) => (name === 'sekali-client' ? library : import(name))
+  const scope = { sekali: client, load, ...given }
+  return AsyncFunction(...Object.keys(scope), `${body}\nreturn ${result}`)(...Object.values(scope))
+}
+
+const run = (name: string, given = {}, result = '') => evaluate(program(GUIDE, name), given, result)
+
+async function firstLineOf(code: string, given = {}) {
+  const { promise, resolve } = Promise.withResolvers()
+  await evaluate(code, { ...given, console: { log: (...words) => resolve(words) } })
+  return promise
+}
+
+test.for([
+  ['README.md', ['o-1', 42]],
+  ['docs/guides/getting-started.md', [42]],
+  ['docs/guides/workers.md', ['inv-17 is over 1200']],
+  ['docs/guides/queue.md', [300]],
+  ['docs/guides/jobs.md', [16]],
+  [GUIDE, ['ada@example.com']],
+])('the first example of %s works', async ([page, printed]) => {
+  await sekali.publish({ topic: 'orders', event_id: 'o-1', payload: { total: 42 } })
+  const [, code] = /^```ts.*?\n(.*?)^```/ms.exec(textOf(page))!
+
+  expect(await firstLineOf(code.replace('3 * 86_400', '0'))).toEqual(printed)
+})
+
+test('no example for users of BullMQ or Celery has more than 15 lines', () => {
+  const examples = [...textOf(GUIDE).matchAll(/^```\w.*?\n(.*?)\n```/gms)].map(([, code]) => code)
+
+  expect(examples.filter((code) => code.split('\n').length > 15)).toEqual([])
+})
+
+test('two relays publish the job of a transaction once', async () => {
+  const db = new DatabaseSync(':memory:')
+  db.exec('CREATE TABLE users (id, email); CREATE TABLE outbox (id, email)')
+  const transaction = (write) => [db.exec('BEGIN'), write(), db.exec('COMMIT')]
+  const { signUp, relay } = await run('outbox.ts', { db, transaction }, '{ signUp, relay }')
+
+  signUp('17', 'ada@example.com')
+  await Promise.all([relay(), relay()])
+
+  expect(await stored('signups')).toMatchObject([{ event_id: 'signup-17' }])
+  expect(db.prepare('SELECT * FROM outbox').all()).toEqual([])
+})
+
+test('a moved reminder is scheduled only under its new id', async () => {
+  await run('reminder.ts')
+
+  expect(await stateOf('reminders', 'visit-17-v1')).toMatchObject({ state: 'done' })
+  expect(await stateOf('reminders', 'visit-17-v2')).toMatchObject({ state: 'scheduled' })
+})
+
+test('a recurring job is stored once for each slot, and follows daylight saving time', async () => {
+  const schedule = await run('recurring.ts', {}, 'scheduleReports')
+
+  await schedule(new Date('2040-03-23T00:00Z'))
+  await schedule(new Date('2040-03-24T00:00Z'))
+
+  expect((await stored('reports')).map(({ run_at }) => run_at)).toEqual(
+    ['23T08', '24T08', '25T07', '26T07'].map((slot) => `2040-03-${slot}:00:00.000Z`),
+  )
+})
+
+test('an urgent job runs beside a backlog that never ends', async () => {
+  const bulk = { topic: 'mails.bulk' }
+  await sekali.publish([...Array(100).fill(bulk), { topic: 'mails.urgent', event_id: 'reset' }])
+
+  await run('urgent.ts', { send: () => bulk })
+
+  await expect.poll(() => stateOf('mails.urgent', 'reset')).toMatchObject({ state: 'done' })
+})
+
+test('a busy tenant gets two slots, and holds up no other', async () => {
+  await sekali.publish(Array(20).fill({ topic: 'imports', source: 'busy' }))
+  const { promise, resolve } = Promise.withResolvers()
+
+  await run('tenants.ts', { runImport: ({ source }) => (source === 'busy' ? promise : undefined) })
+  onTestFinished(() => resolve(undefined))
+
+  await expect
+    .poll(() => sekali.queue.groups({ topic: 'imports' }))
+    .toMatchObject([{ held: 2, waiting: 18, done: 1 }])
+})
+
+test('a caller gets its result, also if it asks again', async () => {
+  const render = ({ invoice }) => `/${invoice}.pdf`
+  const renderAndWait = await run('result.ts', { render }, 'renderAndWait')
+
+  for (const invoice of [1, 2, 1])
+    expect(await renderAndWait(`pdf-${invoice}`, { invoice })).toBe(`/${invoice}.pdf`)
+})
+
+test('progress goes from 0 to 100', async () => {
+  const progressOf = await run('progress.ts', { encode() {} }, 'progressOf')
+  expect(await progressOf('v-1')).toBe(0)
+
+  await sekali.publish({ topic: 'videos', event_id: 'v-1', payload: { parts: 4 } })
+
+  await expect.poll(() => progressOf('v-1')).toBe(100)
+})
+
+test('a log line has the trace id of its job', async () => {
+  expect(await firstLineOf(program(GUIDE, 'trace.ts'), { traceId: 'abc' })).toMatchObject([
+    { trace_id: 'abc' },
+  ])
+})
+
+test('a deploy gives a running job back without a failure', async () => {
+  await sekali.publish({ topic: 'uploads', event_id: 'u-1' })
+  const process = new EventEmitter()
+  const upload = (_, signal) => {
+    process.emit('SIGTERM')
+    return once(process, 'never', { signal })
+  }
+
+  await evaluate(program(GUIDE, 'deploy.ts').replace(': 20', ': 0'), { process, upload })
+
+  await expect.poll(() => stateOf('uploads', 'u-1')).toMatchObject({ state: 'waiting' })
+  expect((await stateOf('uploads', 'u-1')).failures ?? 0).toBe(0)
+})
+
+test('the unit test of a handler passes', () => run('handler.test.ts'))

@@ -1,0 +1,94 @@
+"""The examples of the guides run, and the reference lists every option."""
+
+import inspect
+import re
+import subprocess
+
+import pytest
+import sekali
+from sekali._queue_models import GroupSettings, SetUpOptions, Which
+from sekali._read import EventsOptions
+from sekali._work_options import WorkOptions
+
+from support import ROOT, python, real_cluster
+
+GUIDE = "from-bullmq-or-celery"
+
+
+def names(*sources):
+    return {
+        name
+        for one in sources
+        for name in getattr(one, "__optional_keys__", None) or inspect.signature(one).parameters
+    } - {"self", "which"}
+
+
+GROUP = sekali.AsyncConsumerGroup
+OPTIONS = {
+    "The client": names(sekali.Sekali, sekali.AsyncSekali),
+    "Publishing": names(sekali.Sekali.publish) - {"topic", "payload"},
+    "Workers": names(WorkOptions) - names(GroupSettings),
+    "Group settings": names(SetUpOptions),
+    "Steering and listing jobs": names(Which, GROUP.redrive, GROUP.replay, GROUP.page),
+    "Reading": names(EventsOptions) | {"topic"},
+    "Locks": names(sekali.Sekali.lock) - {"resource"},
+    "Logging": names(sekali.LogHandler) - names(sekali.Sekali),
+}
+
+
+@pytest.mark.parametrize("heading", OPTIONS)
+def test_the_reference_lists_every_option(heading):
+    page = (ROOT / "docs/reference/client-options.md").read_text()
+    section = page.split(f"\n## {heading}\n")[1].split("\n## ")[0]
+
+    assert set(re.findall(r"^\|[^|\n]+\| `(\w+)` \|", section, re.MULTILINE)) == OPTIONS[heading]
+
+
+@pytest.fixture(scope="module")
+def nodes(tmp_path_factory):
+    """The examples have fixed topics, which other tests use too."""
+    with real_cluster(tmp_path_factory.mktemp("manual"), 1) as command:
+        yield command("heal")
+
+
+def example(guide, name=""):
+    page = (ROOT / f"docs/guides/{guide}.md").read_text()
+    return re.search(rf"```python[^\n]*{name}\n(.*?)```", page, re.DOTALL)[1]
+
+
+def first_line(nodes, code):
+    code = code.replace("http://127.0.0.1:8001", nodes[0]).replace("days=3", "days=0")
+    with python(nodes, "-uc", code, stdout=subprocess.PIPE) as process:
+        return process.stdout.readline().strip()
+
+
+@pytest.mark.parametrize(
+    ("guide", "printed"),
+    [
+        ("getting-started", "42"),
+        ("workers", "inv-17 is over 1200"),
+        ("queue", "300"),
+        ("jobs", "16"),
+        (GUIDE, "ada@example.com"),
+    ],
+)
+def test_the_first_example_works(nodes, guide, printed):
+    assert first_line(nodes, example(guide)) == printed
+
+
+def test_a_moved_reminder_is_scheduled_only_under_its_new_id(client):
+    exec(example(GUIDE, "reminder.py"), {"client": client})
+
+    scheduled = client.queue.group("reminders", "mailer").messages("scheduled")
+    assert [message.event_id for message in scheduled] == ["visit-17-v2"]
+
+
+def test_a_worker_takes_urgent_jobs(nodes, client):
+    client.publish("mails.urgent", event_id="reset")
+    given = "import sekali; client = sekali.Sekali(); send = lambda job: print(job.event_id)\n"
+
+    assert first_line(nodes, given + example(GUIDE, "urgent.py")) == "reset"
+
+
+def test_the_unit_test_of_a_handler_passes():
+    exec(example(GUIDE, "test_handler.py"), {"sekali": sekali})
