@@ -14,14 +14,15 @@
 /** All commands that use a cluster have these options; see nodes.ts. */
 const NODES = /** @type {const} */ ([
   'URL,…',
-  'the nodes (SEKALI_NODES, or the cluster that runs here)',
+  'URLs of the nodes (SEKALI_NODES, or the cluster that `start` runs here)',
 ])
 
 /** For commands whose job can concern several shards; see shards.ts. */
-const SHARD = /** @type {const} */ (['N', 'only this shard (all that the job concerns)'])
+const SHARD = /** @type {const} */ (['N', 'only this shard (all shards that the command concerns)'])
+
+const CHANGE_ORDER = 'allow --order to differ from that of the existing group'
 
 /** Of `search`, `count` and `tail`; see filters.ts. */
-const CHANGE_ORDER = 'allow --order to differ from that of the existing group'
 const FILTERS = /** @type {const} */ ({
   topic: ['TOPIC', "a topic, or a pattern such as 'orders.**' (all)"],
   contains: ['TEXT', 'the payload has this text, in upper or lower case; may be repeated', 'many'],
@@ -45,14 +46,14 @@ export const COMMANDS = /** @type {const} */ ({
       ],
       data: ['DIR', 'where data and logs are kept (./data)'],
       fresh: 'first delete the data of an earlier start',
-      nodes: ['N', 'how many nodes, 1 to 9 (those of the data, or 3); more than it has are added'],
+      nodes: ['N', 'how many nodes, 1 to 9 (as many as before, or 3); a higher number adds nodes'],
       shards: ['N', 'how many clusters share the topics (1), 1 to 9; their ports are 10 apart'],
       'node-env': ['NAME=VALUE,…', 'more environment variables for every node, such as FSYNC=off'],
     },
   },
   node: {
     summary: 'runs one node with the settings of the environment, for a server',
-    options: { 'print-config': 'show what is in force, without secrets, and exit' },
+    options: { 'print-config': 'show the effective settings, without secrets, and exit' },
     notes:
       'NODE_ID=n1 PEERS=n1=http://127.0.0.1:9001 sekali node   is a cluster of one node. docs/reference/settings.md has all settings.',
   },
@@ -61,7 +62,7 @@ export const COMMANDS = /** @type {const} */ ({
     operand: 'node',
     options: {
       node: ['NODE', '`leader`, or a node such as n2'],
-      for: ['SECONDS', 'after how long it is started again (5)'],
+      for: ['SECONDS', 'restart it after this time (5)'],
       data: ['DIR', 'where that cluster keeps its data (./data)'],
     },
   },
@@ -90,7 +91,7 @@ export const COMMANDS = /** @type {const} */ ({
       parse: 'with --lines: take time, level and fields from each line, and join stack traces',
       zone: [
         'ZONE',
-        "with --parse: zone of times without one, such as UTC or Asia/Jakarta (this machine's)",
+        "with --parse: time zone for timestamps that have none, such as UTC or Asia/Jakarta (this machine's)",
       ],
       'time-format': [
         'FORMAT',
@@ -99,21 +100,25 @@ export const COMMANDS = /** @type {const} */ ({
       'dry-run': 'with --parse: show the first records, and publish nothing',
       follow: 'with --lines FILE: continue when files grow, are rotated or appear',
       complete: 'with --lines FILE: publish the last line, too, if it has no newline',
-      emptied: 'with --lines FILE: the file was emptied, and has the same lines again',
+      emptied:
+        'with --lines FILE: store the lines again, because the file was emptied and refilled with equal ones',
       topic: [
         'NAME',
         'with --lines: topic of the lines (logs, or logs.CONTAINER for a pod; or TOPIC)',
       ],
       source: ['NAME', 'with --lines: source of the lines (none)'],
-      'file-id': ['NAME', 'with --lines: name of the file inside the ids (its inode number)'],
+      'file-id': [
+        'NAME',
+        'with --lines: identifies the file in the ids of its lines (its inode number)',
+      ],
       ndjson: ['FILE|-', 'publish events, one JSON object per line'],
       nodes: NODES,
       rate: ['N', 'events per second (as many as possible; or RATE_PER_SEC)'],
       deadline: [
         'SECONDS',
-        'how long an event is sent again until a node answers (30; with --follow, a day)',
+        'how long to retry an event before giving up (30; with --follow, a day)',
       ],
-      ledger: ['FILE', 'write down what was sent and answered, for `sekali check`'],
+      ledger: ['FILE', 'record each publish and its response, for `sekali check`'],
       url: ['URL,…', ''], // the same as --nodes
       batch: ['N', ''], // the client now chooses the size and the number of requests
       concurrency: ['N', ''],
@@ -131,19 +136,19 @@ export const COMMANDS = /** @type {const} */ ({
       ],
       topic: ['NAME', 'topic of the lines (logs, or logs.CONTAINER for a pod; or TOPIC)'],
       source: ['NAME', 'source of the lines (none)'],
-      zone: ['ZONE', "zone of times without one, such as UTC or Asia/Jakarta (this machine's)"],
+      zone: [
+        'ZONE',
+        "time zone for timestamps that have none, such as UTC or Asia/Jakarta (this machine's)",
+      ],
       'time-format': ['FORMAT', "the format of the times, such as '%d/%m/%Y %H:%M:%S'"],
       'dry-run': 'show the first records, and publish nothing',
       once: 'read the files from their beginning to their present end, and exit',
       complete: 'with --once: publish the last line, too, if it has no newline',
-      emptied: 'the file was emptied, and has the same lines again',
-      'file-id': ['NAME', 'name of a single file inside the ids (its inode number)'],
+      emptied: 'store the lines again, because the file was emptied and refilled with equal ones',
+      'file-id': ['NAME', 'identifies a single file in the ids of its lines (its inode number)'],
       nodes: NODES,
       rate: ['N', 'events per second (as many as possible; or RATE_PER_SEC)'],
-      deadline: [
-        'SECONDS',
-        'how long an event is sent again until a node answers (a day; with --once, 30)',
-      ],
+      deadline: ['SECONDS', 'how long to retry an event before giving up (a day; with --once, 30)'],
     },
     notes:
       'Its client needs the rights publish and read. Stop a `publish --follow` of the same files first.',
@@ -155,12 +160,12 @@ export const COMMANDS = /** @type {const} */ ({
       ...FILTERS,
       after: [
         'POSITION',
-        'begin after this position, or a place such as 0:71,1:9 (with new events)',
+        'begin after this position, or after one for each shard: 0:71,1:9 (only new events)',
       ],
       'from-start': 'begin with the first event',
       count: ['N', 'end after this many events'],
       existing: 'end after the events that are stored now (begins with the first one)',
-      local: 'with --existing: what the node has, also without a leader, as in a rescue',
+      local: 'with --existing: read the data of one node, even without a leader, as in a rescue',
       nodes: NODES,
       shard: SHARD,
       json: 'whole events, one JSON object per line',
@@ -194,7 +199,7 @@ export const COMMANDS = /** @type {const} */ ({
       shard: SHARD,
       json: 'one JSON object for each group',
     },
-    notes: `${TIMES}\nA pattern is new if the range of the same length before --since lacks it.`,
+    notes: `${TIMES}\nA pattern is new if it does not occur in the equally long period before --since.`,
   },
   work: {
     summary: 'runs a command for each event that no worker of its group has finished',
@@ -204,17 +209,23 @@ export const COMMANDS = /** @type {const} */ ({
       exec: ['COMMAND', 'gets the message as JSON on standard input; exit code 0 means done'],
       group: ['NAME', 'workers of one group share the messages (default)'],
       since: ['TIME', 'a new group begins at this time: 15m ago, or 2026-03-04 (the first event)'],
-      order: ['ORDER', 'topic or source: work on the messages of each in their order (none)'],
+      order: [
+        'ORDER',
+        'topic or source: handle messages of the same topic or source in order (none)',
+      ],
       'change-order': CHANGE_ORDER,
-      concurrency: ['N', 'how many at the same time (1)'],
-      timeout: ['SECONDS', 'after how long others get its messages if this worker dies (30)'],
+      concurrency: ['N', 'how many commands run at the same time (1)'],
+      timeout: [
+        'SECONDS',
+        'the lease: if this worker dies, its messages are redelivered after this time (30)',
+      ],
       'max-seconds': [
         'SECONDS',
         'a command that takes longer is stopped, and has failed (no limit)',
       ],
       grace: [
         'SECONDS',
-        'so long after SIGTERM, running commands are stopped and count no failure (never)',
+        'after SIGTERM, wait this long, then stop running commands without counting a failure (no limit)',
       ],
       count: ['N', 'end after this many messages'],
       nodes: NODES,
@@ -229,7 +240,7 @@ export const COMMANDS = /** @type {const} */ ({
       url: ['URL', 'gets a POST for each event; 2xx within 15 s means done'],
       'secret-file': [
         'FILE',
-        'holds the secret, whsec_…; during a rotation two, one a line',
+        'holds the secret, whsec_…; during a rotation, both secrets on separate lines',
         'many',
       ],
       raw: 'send the payload alone, not {type, timestamp, data}',
@@ -238,17 +249,29 @@ export const COMMANDS = /** @type {const} */ ({
         'one more header, or a file of them; may be repeated',
         'many',
       ],
-      group: ['NAME', 'pushers of one group share the messages; one for each endpoint (default)'],
+      group: [
+        'NAME',
+        'pushers of one group share the messages; use one group for each endpoint (default)',
+      ],
       'from-now': 'a new group begins with the next event, not with the oldest',
-      order: ['ORDER', 'topic or source: deliver the messages of each in their order (none)'],
+      order: [
+        'ORDER',
+        'topic or source: deliver messages of the same topic or source in order (none)',
+      ],
       'change-order': CHANGE_ORDER,
       concurrency: ['N', 'how many requests at the same time (1)'],
-      waits: ['SECONDS,…', 'after each failure of a message (5,300,1800,7200,18000,36000,43200)'],
+      waits: [
+        'SECONDS,…',
+        'the backoff after each failure of a message (5,300,1800,7200,18000,36000,43200)',
+      ],
       tries: ['N', 'after this many failures, a message is dead (10)'],
-      timeout: ['SECONDS', 'after how long others get its messages if this command dies (30)'],
+      timeout: [
+        'SECONDS',
+        'the lease: if this command dies, its messages are redelivered after this time (30)',
+      ],
       grace: [
         'SECONDS',
-        'so long after SIGTERM, open requests are aborted and count no failure (never)',
+        'after SIGTERM, wait this long, then abort open requests without counting a failure (no limit)',
       ],
       nodes: NODES,
       shard: SHARD,
@@ -256,7 +279,8 @@ export const COMMANDS = /** @type {const} */ ({
     notes: 'To make a secret: echo whsec_$(openssl rand -base64 32) > FILE',
   },
   queue: {
-    summary: 'shows consumer groups and their messages, and steers them',
+    summary:
+      'shows consumer groups and their messages, and pauses, retries, cancels or replays them',
     operand: ['action', 'topic', 'id'],
     options: {
       action: ['ACTION', 'list, show, set-up, pause, resume, retry, discard or replay (list)'],
@@ -265,10 +289,13 @@ export const COMMANDS = /** @type {const} */ ({
         'the topic or pattern of the group; for one message, the topic of its event',
       ],
       id: ['ID', 'only the message with this id'],
-      position: ['N', 'in place of the id, as for a CloudEvent'],
+      position: ['N', 'only the message at this position; use it for a CloudEvent'],
       group: ['NAME', 'the consumer group (default)'],
       state: ['STATE', 'the messages that are scheduled, waiting, held, retrying, dead or done'],
-      reason: ['PATTERN', 'the dead messages with a pattern that `show TOPIC` has printed'],
+      reason: [
+        'PATTERN',
+        'the dead messages whose reason has this pattern, as `show TOPIC` prints it',
+      ],
       since: FILTERS.since,
       until: FILTERS.until,
       query: FILTERS.query,
@@ -276,9 +303,12 @@ export const COMMANDS = /** @type {const} */ ({
       order: ['ORDER', 'with set-up: none, topic or source'],
       'change-order': CHANGE_ORDER,
       exclusive: 'with set-up: refuse if a group of this name has an overlapping topic',
-      name: ['NAME', 'with replay: a name replays each message once'],
+      name: [
+        'NAME',
+        'with replay: its name; repeating it with the same name replays nothing twice',
+      ],
       'new-results': 'with replay: store its results beside the old ones',
-      yes: 'change many messages; without it, there is only a preview',
+      yes: 'confirm a change of many messages; without it, you only see a preview',
       limit: ['N|all', 'with list --state: end after this many messages of a shard (100)'],
       nodes: NODES,
       shard: SHARD,
@@ -295,14 +325,14 @@ export const COMMANDS = /** @type {const} */ ({
         'TIME',
         'forget older events: 90m (minutes), 24h or 30d; none removes this limit',
       ],
-      'max-size': ['SIZE', 'forget the oldest events if there are more: 500MB or 50GB'],
+      'max-size': ['SIZE', 'forget the oldest events beyond this size: 500MB or 50GB'],
       'max-id-age': [
         'TIME',
         'forget the ids of forgotten events, too, when they are older than this',
       ],
       except: ['PATTERN', 'leave these topics to other rules; may be repeated', 'many'],
       'remove-except': ['PATTERN', 'remove this exception; may be repeated', 'many'],
-      resume: 'let a rule go on that a restore has paused',
+      resume: 'resume a rule that a restore has paused',
       remove: 'remove the rule of the topic. What is forgotten stays forgotten',
       yes: 'change the rule; limits that you do not name stay. Without it, you only see a preview',
       nodes: NODES,
@@ -310,7 +340,7 @@ export const COMMANDS = /** @type {const} */ ({
     },
   },
   forget: {
-    summary: 'forgets an event, or all events that a topic has now',
+    summary: 'deletes an event for good, or all events that a topic has now',
     operand: ['topic', 'id'],
     options: {
       topic: ['TOPIC', "a topic; without an id also a pattern such as 'customers.4711.**'"],
@@ -328,7 +358,7 @@ export const COMMANDS = /** @type {const} */ ({
     options: {
       action: [
         'ACTION',
-        '`add`, `rotate` (a new token; the old ones end later), `remove` or `list`',
+        '`add`, `rotate` (a new token; the old ones expire later), `remove` or `list`',
       ],
       name: ['NAME', 'the client'],
       publish: ['PATTERN,…', 'with add: topics that it may publish to'],
@@ -345,7 +375,7 @@ export const COMMANDS = /** @type {const} */ ({
       streams: ['N', 'with add: how many streams it may hold open at each node (no limit)'],
       days: [
         'N',
-        'with add: days until the token ends (never); with rotate: until the old ones end (7)',
+        'with add: days until the token expires (never); with rotate: until the old ones expire (7)',
       ],
       file: ['FILE', 'the file (CLIENTS_FILE, or clients.json)'],
     },
@@ -358,18 +388,21 @@ export const COMMANDS = /** @type {const} */ ({
       name: ['NAME', 'the hook; its sender delivers to /hooks/NAME'],
       kind: ['KIND', 'with add: standard, github, stripe, shopify, slack or custom'],
       'secret-file': ['FILE|-', "with add: the sender's signing secret (standard input)"],
-      topic: ['TOPIC', 'with add: what its topics begin with (hooks.NAME)'],
+      topic: ['TOPIC', 'with add: the prefix of its topics (hooks.NAME)'],
       'source-field': [
         'PATH',
-        'with add: the field of the body with the source; of several, the first that it has',
+        'with add: the field of the body to use as the source; if repeated, the first one present',
         'many',
       ],
-      'signature-header': ['HEADER', 'custom: has the HMAC-SHA256 of the body, in hex or base64'],
-      'token-header': ['HEADER', 'custom, instead: has the secret itself'],
-      'id-header': ['HEADER', 'custom: has the id'],
-      'id-field': ['PATH', 'custom, instead: the field of the body with the id, such as data.id'],
-      'type-header': ['HEADER', 'custom: has the type (none)'],
-      'type-field': ['PATH', 'custom, instead: the field of the body with the type'],
+      'signature-header': [
+        'HEADER',
+        'custom: the header with the HMAC-SHA256 of the body, in hex or base64',
+      ],
+      'token-header': ['HEADER', 'custom: or the header with the secret itself'],
+      'id-header': ['HEADER', 'custom: the header with the id'],
+      'id-field': ['PATH', 'custom: or the field of the body with the id, such as data.id'],
+      'type-header': ['HEADER', 'custom: the header with the type (none)'],
+      'type-field': ['PATH', 'custom: or the field of the body with the type'],
       rotate: 'with add: give an existing hook a second secret',
       'old-secret': 'with remove: remove only the older of its two secrets',
       file: ['FILE', 'the file (HOOKS_FILE, or hooks.json)'],
@@ -383,14 +416,14 @@ export const COMMANDS = /** @type {const} */ ({
       id: ['ID', 'the NODE_ID; a removed one can never be used again'],
       wait: [
         'SECONDS',
-        'for the node to connect (15), and for the cluster to come to rest (120, or as long as a copy advances); 0 does not wait',
+        'how long to wait for the node to connect (15), and for the change to finish (120, or as long as copying makes progress); 0 does not wait',
       ],
       nodes: NODES,
       shard: SHARD,
     },
     notes:
       'Start a new node with an empty DATA_DIR, the secret of the cluster, and PEERS that names itself and a member.\n' +
-      'The number of voters stays odd; a node beyond that is a learner. To replace a node, add first, then remove.',
+      'The number of voters stays odd; an extra node is a learner, which does not vote. To replace a node, add first, then remove.',
   },
   backup: {
     summary: 'saves everything into a folder: first all events, then only the new ones',
@@ -399,8 +432,8 @@ export const COMMANDS = /** @type {const} */ ({
       dir: ['DIR', 'the folder; nodes with RESTORE_FROM read it'],
       nodes: NODES,
       shard: SHARD,
-      local: 'save what one node has, also if the cluster has no leader',
-      check: 'read all old files again, and not only some',
+      local: 'save what one node has, even if the cluster has no leader',
+      check: 'verify all files of earlier backups, and not only some',
       list: 'only list the backups of the folder; with --check, also say which are broken',
     },
   },
@@ -410,7 +443,7 @@ export const COMMANDS = /** @type {const} */ ({
       nodes: NODES,
       shard: SHARD,
       wait: ['SECONDS', 'how long they may take to reach a common applied index (10)'],
-      'allow-missing': 'compare the nodes that answer; two must',
+      'allow-missing': 'compare only the nodes that respond, which must be at least two',
     },
   },
   check: {
@@ -431,7 +464,7 @@ export const COMMANDS = /** @type {const} */ ({
       seconds: ['N', 'how long (60)'],
       cycles: ['N', 'how many faults'],
       seed: ['N', 'the same seed plans the same faults (random)'],
-      engine: ['process|compose', 'what the nodes are (process)'],
+      engine: ['process|compose', 'run the nodes as processes or in containers (process)'],
       attach: ['URL,…', 'nodes that run already; they get load, and no faults (see --engine)'],
       nodes: ['N', 'how many nodes (3), 3 to 9'],
       rate: ['N', 'events per second (600; in a soak 300)'],
@@ -445,7 +478,7 @@ export const COMMANDS = /** @type {const} */ ({
     notes:
       'Scenarios: kill-leader, kill-random, kill-all, pause-leader, partition-leader, one-way, flap, slow-disk,\n' +
       'rolling-restart, members, mixed, soak (all features at once, for as long as you like; it needs Linux and openssl).\n' +
-      'From a container of their project, --attach with --engine compose harms running nodes, too.',
+      'With --engine compose, --attach also injects faults, if it runs in a container of the same Compose project.',
   },
   bench: {
     summary: 'measures new clusters of three nodes, and checks every acknowledged event',
@@ -469,7 +502,7 @@ export const COMMANDS = /** @type {const} */ ({
         'PORT',
         'client port of n1 (8201); n2 has the next one, peers use ports 1000 above',
       ],
-      data: ['DIR', 'directory for the clusters, which decides the disk (a temporary one)'],
+      data: ['DIR', 'directory for the clusters, on the disk to be measured (a temporary one)'],
       entry: ['FILE', 'program of a node (node/main.ts)'],
     },
     notes: `Modes:
@@ -520,7 +553,7 @@ export function helpText(name, { summary, options, operand, notes }) {
     const [value, help] = described
     return [operands.includes(option) ? `[--${option}] ${value}` : `--${option} ${value}`, help]
   })
-  rows.push(['--help', 'this text'])
+  rows.push(['--help', 'this text; defaults are in parentheses'])
   const width = Math.max(...rows.map(([left]) => left.length))
   const lines = rows.map(([left, help]) => `  ${left.padEnd(width)}  ${help}`)
   const end = notes === undefined ? [] : ['', notes]

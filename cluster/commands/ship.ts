@@ -9,7 +9,9 @@ await runCommand('ship', async ({ path: lines, once, ...values }) => {
   if (lines === undefined) throw new UsageError('say what to ship, such as /var/log')
   const stream = lines.find((path) => kindOf(path) === 'stream')
   if (stream !== undefined)
-    throw new UsageError(`${stream} is no file; use \`publish --parse --lines ${stream}\``)
+    throw new UsageError(
+      `${stream} is not a regular file; use \`publish --parse --lines ${stream}\``,
+    )
   if (values.exclude?.includes('')) throw new UsageError('--exclude is empty')
   const follow = !once && !values['dry-run']
   if (values.complete && follow) throw new UsageError('--complete needs --once')

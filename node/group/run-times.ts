@@ -34,7 +34,7 @@ export function hasDelay({ bytes, count }: EncodedEvents): boolean {
 
 export function clocksDisagree(): SekaliError {
   const detail =
-    'delay_sec needs the time, and the clocks that this node has heard disagree; nothing is stored'
+    'delay_sec cannot be turned into a time, because of clock skew or because too few nodes have reported their clocks; nothing is stored. Retry, or use run_at'
   return new SekaliError('no_leader', detail)
 }
 
@@ -95,7 +95,7 @@ function judgeAt(
   const strictest = new Map<string, (typeof rules)[number] | undefined>()
   return (topic, runAtMs) => {
     if (wereSetBack && runAtMs <= dueToMs)
-      return `would run at once: the clocks were set back after all up to ${new Date(dueToMs).toISOString()} had fallen due`
+      return `would run at once: the clocks were set back after all jobs up to ${new Date(dueToMs).toISOString()} had fallen due`
     if (!strictest.has(topic))
       strictest.set(
         topic,

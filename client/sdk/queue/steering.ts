@@ -25,9 +25,10 @@ export function checkWhich({ action }: Steering, group: GroupNames, which: Which
   const meansAll = action === 'redrive' && !('id' in which || 'positions' in which)
   if (named.length !== 1 && !meansAll)
     throw new TypeError(`${action}() needs either id or positions`)
-  if (topic !== undefined && id === undefined) throw new TypeError('topic goes with id')
+  if (topic !== undefined && id === undefined)
+    throw new TypeError('topic can only be used together with id')
   if (shard !== undefined && positions === undefined)
-    throw new TypeError('shard goes with positions')
+    throw new TypeError('shard can only be used together with positions')
   if (id !== undefined && isPattern(topic ?? group.topic))
     throw new TypeError('in a group over a pattern, id needs the topic of its event')
 }
@@ -64,8 +65,7 @@ export async function steer(
 
 function chosen(homes: readonly Home[], { positions, shard }: WhichMessages): readonly Home[] {
   const own = homes.filter((home) => shard === undefined || home.shard === shard)
-  if (own.length === 0)
-    throw new RangeError(`shard is ${shard}, where this client has no such group`)
+  if (own.length === 0) throw new RangeError(`this client has no such group in shard ${shard}`)
   if (own.length > 1 && positions !== undefined)
     throw new TypeError('the group spans several shards, so positions need their shard')
   return own

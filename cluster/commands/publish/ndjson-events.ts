@@ -52,7 +52,9 @@ function toItem(record: RawLine): SourceItem {
   const bad = (reason: string): SourceItem => ({ type: 'bad', place, reason })
   if (record.length > record.bytes.length) {
     const { eventBytesMax } = REQUEST_LIMITS
-    return bad(`is too long: ${record.length} bytes, of ${eventBytesMax} an event may have`)
+    return bad(
+      `is too long: ${record.length} bytes, and an event may have at most ${eventBytesMax}`,
+    )
   }
   if (!isUtf8(record.bytes)) return bad('is not UTF-8')
 

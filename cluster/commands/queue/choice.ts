@@ -44,7 +44,7 @@ async function chooseOne(call: ShardCall, request: QueueRequest): Promise<Choice
   const isRepeated = action === 'replay' && message.replay === request.name
   if (!STATES[action]!.includes(message.state) && !isRepeated)
     throw new CommandError(
-      `it is ${message.state} in ${nameOf(message)}, and ${action} is for: ${STATES[action]!.join(', ')}`,
+      `it is ${message.state} in ${nameOf(message)}, and ${action} works only in these states: ${STATES[action]!.join(', ')}`,
     )
   return {
     group: call.sekali.queue.group(message.group_topic, message.group),

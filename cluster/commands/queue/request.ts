@@ -80,7 +80,10 @@ function refuseUnclear(action: Action, values: Values): void {
   must(values.topic !== undefined || (action === 'list' && !first), 'say which topic')
   if (first && ONE.includes(first)) {
     must(!second, `--${first} names one message, so leave out --${second}`)
-    must(!isPattern(values.topic!), 'for one message, give the topic of its event, and no pattern')
+    must(
+      !isPattern(values.topic!),
+      'for one message, give the topic of its event instead of a pattern',
+    )
   }
   if (values.limit !== undefined) must(first, '--limit needs --state')
   if (values['change-order']) must(values.order, '--change-order needs --order')

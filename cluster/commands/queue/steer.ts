@@ -69,7 +69,7 @@ export async function replay(call: ShardCall, request: QueueRequest): Promise<vo
   const isAll = await change(call, request, 'replayed', (positions, { group }) =>
     group.replay({ ...options, positions }),
   )
-  if (!isAll) call.print('this name has replayed the others before, or they are no longer done')
+  if (!isAll) call.print('the others were already replayed under this name, or are no longer done')
 }
 
 /** False if some of the chosen messages have stayed as they were. */

@@ -444,8 +444,8 @@ export class Family {
 
   #tellMissed(log: string, fileId: string): void {
     this.#options.destination.options.tell(
-      `${this.matchOf(log).path} was emptied, moved or deleted, and no copy lies beside it. ` +
-        `Its last lines may be missing: publish a copy with --file-id ${shellWord(fileId)}`,
+      `${this.matchOf(log).path} was emptied, moved or deleted, and no rotated copy was found in its folder. ` +
+        `Its last lines may be missing. If you have a copy, publish it with --file-id ${shellWord(fileId)}`,
     )
   }
 }
@@ -454,14 +454,14 @@ const shellWord = (text: string): string =>
   /^[\w@.-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`
 
 const GONE_UNREAD =
-  'was rotated or deleted before it could be read. Its lines are published only if a path matches the file that has them now'
+  'was rotated or deleted before it could be read. Its lines are published only if one of the given paths matches the rotated file'
 
 const GONE_UNBEGUN = 'is gone, and its only line was not published, because it had no newline'
 
 const ofOtherNodes = ({ isShip }: DestinationOptions): string =>
   'rotated files that were sent to other --nodes are not sent again. If this is another cluster, ' +
   (isShip ? 'ship them with --once' : 'publish them once without --follow') +
-  '; followers for different clusters each need their own XDG_STATE_HOME'
+  '. To follow the same files for several clusters, give each command its own XDG_STATE_HOME'
 
 const OF_HISTORY =
   "files that were rotated before the first start of this command are not published; to add them, name them, as in 'app.log.*'"

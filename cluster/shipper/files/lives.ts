@@ -253,5 +253,5 @@ function isSameLife(one: Memory, other: Memory): boolean {
 }
 
 const TOUCHED =
-  'was written since the last time, but has the same lines. They count as duplicates. ' +
+  'was modified since it was last read, but has the same lines. They count as duplicates. ' +
   'If the file was emptied and these are new lines, publish it with --emptied'

@@ -85,7 +85,10 @@ export function search(
     .filter(
       (link) => !isExcluded(link) && !all.some((other) => path.resolve(other).startsWith(link)),
     )
-    .map((link) => `${link} is a link to a folder, which is not searched; name it by itself`)
+    .map(
+      (link) =>
+        `${link} is a link to a folder, which is not searched; give the link as a path of its own`,
+    )
   return { matches: [...matches.values()], faults, notes, walk }
 }
 

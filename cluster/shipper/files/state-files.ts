@@ -66,7 +66,7 @@ export function overwrite(file: string, text: string): void {
 
 export const cannotRemember = (cause: string | undefined): string =>
   `${stateDirectory()} cannot be written (${cause}). So the first lines of a new file may be taken for ` +
-  'duplicates, and a restart may miss or double a rotated file. ' +
+  'duplicates, and a restart may miss a rotated file or store it twice. ' +
   (descriptorAdvice(cause) ?? 'Set XDG_STATE_HOME to another directory')
 
 /** Undefined unless the cause is a lack of file descriptors. */

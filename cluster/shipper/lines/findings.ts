@@ -21,9 +21,9 @@ export class Findings {
       isParsed &&
         `of ${grouped(lines)} lines, ${time} have a time, ${level} a level and ${field} fields; ${rest} continue a record`,
       bare > 0 &&
-        `${grouped(bare)} lines are stored without their fields, which an event cannot have`,
+        `${grouped(bare)} lines are stored without their fields, because these would make the event invalid`,
       forgotten > 0 &&
-        `${grouped(forgotten)} lines continue forgotten events, and count as forgotten`,
+        `${grouped(forgotten)} lines belong to multi-line records that were deleted, so they count as forgotten too`,
     ].filter((note) => note !== false)
   }
 }

@@ -268,7 +268,7 @@ export class LineEvents {
 }
 
 const tooLong = (length: number): string =>
-  `is too long: ${length} bytes, of ${LINE_BYTES_MAX} an event may have`
+  `is too long: ${length} bytes, and an event may have at most ${LINE_BYTES_MAX}`
 
 const WOULD_GAIN =
   'these lines have times or fields of their own. Only with --parse can a search use them, and ' +

@@ -209,4 +209,4 @@ export class LineParser {
 }
 
 const NO_TIMES =
-  'no time was recognised, so each line has that of its publish; --time-format names any other format'
+  'no time was recognised, so each line gets the time at which it is published; if the lines have times, give --time-format'

@@ -151,7 +151,7 @@ export class Records {
       {
         type: 'bad',
         place: this.#placeOf(left),
-        reason: 'is the rest of a record that may not be stored',
+        reason: 'is the rest of a multi-line record whose beginning is not known to be stored',
       },
     ]
   }

@@ -54,7 +54,7 @@ async function eventsOf(
 }
 
 const BEGINS_ALIKE =
-  'begins like an earlier one, so its equal first lines count as duplicates. Give each machine and run its own --file-id'
+  'begins like an earlier input, so the first lines that are the same in both count as duplicates. Give each machine and run its own --file-id'
 const OF_ANOTHER =
   'is not stored, because another source has sent an equal line. Give each machine and run its own --file-id'
 

@@ -117,7 +117,8 @@ export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNod
   async setUp(op: Omit<SetUp, 'type'>): Promise<Group> {
     const { group: number } = await this.ask<GroupNumber>({ type: 'setUp', ...op })
     const group = this.machine.groupAt(number)
-    if (group === undefined) throw new SekaliError('group_not_found', 'it was removed just now')
+    if (group === undefined)
+      throw new SekaliError('group_not_found', 'the group was removed just now')
     return group
   }
 

@@ -137,7 +137,7 @@ export class Steering {
   async #own(group: Group, positions: readonly number[]): Promise<Match[]> {
     const { matches, foreign } = await lookUp(this.#events, group, positions)
     if (foreign.length === 0) return matches
-    const detail = `positions has some without an event of ${group.record.topic}`
+    const detail = `some of these positions have no event of ${group.record.topic}`
     throw new SekaliError('invalid_request', detail, { field: 'positions', positions: foreign })
   }
 }

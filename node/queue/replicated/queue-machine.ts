@@ -379,5 +379,9 @@ function isDone(position: number, group: Group | undefined): boolean {
 }
 
 function notHeld(positions: number[]): Refusal {
-  return new Refusal('not_held', 'these messages are not yours, or no longer', { positions })
+  return new Refusal(
+    'not_held',
+    'this token does not hold these messages; its lease may have expired',
+    { positions },
+  )
 }

@@ -205,5 +205,8 @@ function visibleTo(caller: Caller, asked: string | undefined): (topic: string) =
 }
 
 function notFound(name: string): SekaliError {
-  return new SekaliError('group_not_found', `nobody has used the group ${name} yet`)
+  return new SekaliError(
+    'group_not_found',
+    `the group ${name} does not exist; its first worker, or PUT /queue/groups, creates it`,
+  )
 }

@@ -39,9 +39,13 @@ export async function eventsNamed(
   if (kept.length > 0) return kept
   const field = id === undefined ? 'position' : 'id'
   if (id !== undefined && stored.length > 0)
-    throw new SekaliError('event_forgotten', 'the event is forgotten, so no group has it', {
-      field,
-    })
+    throw new SekaliError(
+      'event_forgotten',
+      'the event was erased or has expired, so no group has it',
+      {
+        field,
+      },
+    )
   throw new SekaliError('event_not_found', `${topic} has no event with this ${field}`, { field })
 }
 
@@ -58,6 +62,6 @@ async function* topicPages(
   }
   throw badParameter(
     'topic',
-    `must be that of the event, because there are more than ${TOPICS_FOR_ID_MAX} topics`,
+    `must be the exact topic of the event, because there are more than ${TOPICS_FOR_ID_MAX} topics`,
   )
 }

@@ -38,7 +38,8 @@ export function refuseUnclear({ topic, id, key, positions, token }: Named): void
   const wrong = (field: string, detail: string) =>
     new SekaliError('invalid_request', detail, { field })
   if (id === undefined) {
-    if (key !== undefined) throw wrong('key', 'key needs the id of the message beside it')
+    if (key !== undefined)
+      throw wrong('key', 'key can only be used together with the id of the message')
     if (positions !== undefined || token !== undefined) return
     throw new SekaliError('invalid_request', 'say which messages: id, positions or token')
   }
@@ -80,7 +81,7 @@ async function positionOfId(api: QueueApi, named: Named, id: string): Promise<nu
   throw new SekaliError(
     'not_held',
     key === undefined
-      ? 'no message with this id is yours; for a CloudEvent, add the token or use positions'
+      ? 'you hold no message with this id; for a CloudEvent, add the token or use positions'
       : 'no message has this id and this key',
   )
 }

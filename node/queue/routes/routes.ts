@@ -285,5 +285,5 @@ function askedBy(
 async function groupOf({ service }: QueueApi, { topic, group }: Named): Promise<Group> {
   const found = await service.find(topic, group)
   if (found !== null) return found
-  throw new SekaliError('not_held', `nobody has got a message of ${group} yet`)
+  throw new SekaliError('not_held', `no worker has taken a message of ${group} yet`)
 }

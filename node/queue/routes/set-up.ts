@@ -30,7 +30,10 @@ export async function setUpGroup(
     const isLate = (await isClientGone()) || monotonicMs() > deadlineMs
     const known = service.machine.group(op.topic, op.group)
     if (isLate && (hasExisted || known !== undefined))
-      throw new SekaliError('behind', 'this node is slow; nothing is changed, ask another')
+      throw new SekaliError(
+        'behind',
+        'this node took too long, and has changed nothing; try another node',
+      )
     // During an upgrade, only a real change has to wait.
     const mayDiffer = service.machine.isFair || (known && known.record.order !== op.settings.order)
     const changesOrder = how.change_order && op.settings.order !== undefined && mayDiffer

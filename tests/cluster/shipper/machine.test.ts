@@ -152,7 +152,7 @@ test.each(['app', 'app/**/*.log'])(
     writeTo('../data/deep/a.log', 'a')
     fs.symlinkSync(at('../data'), at('app'))
 
-    expect((await publish({ paths: ['**/*.log'] })).notes).toContain('name it by itself')
+    expect((await publish({ paths: ['**/*.log'] })).notes).toContain('a path of its own')
     await publish({ paths: [own] })
 
     expect(lines()).toEqual(['a'])

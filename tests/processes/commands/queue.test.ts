@@ -105,7 +105,7 @@ test('two groups of one name are told apart by their patterns', async () => {
 })
 
 test.each([
-  ['discard jobs.* one', 'no pattern'],
+  ['discard jobs.* one', 'instead of a pattern'],
   ['discard jobs --yes', 'say which messages'],
   ['retry jobs  --yes', '--id is empty'],
   ['retry jobs --since 1h', 'retry does not take --since'],

@@ -184,7 +184,7 @@ test('a line that is not UTF-8 is found by its text, and is no conflict with wha
   expect(await lines('contains=timeout')).toEqual(['timeout for caf\ufffd'])
 })
 
-describe('the rest of a record', () => {
+describe('the rest of a multi-line record', () => {
   test('that was sent before its end is an event of its own, also after a restart', async () => {
     const { publish, lines } = await world()
     write(head('a'))
@@ -235,7 +235,7 @@ describe('the rest of a record', () => {
     const { notes } = await publish()
 
     expect(await lines()).toEqual(['Segmentation fault'])
-    expect(notes).toContain('1 lines continue forgotten events')
+    expect(notes).toContain('1 lines belong to multi-line records that were deleted')
   })
 
   test('is an event for each line if the client may not read', async () => {
