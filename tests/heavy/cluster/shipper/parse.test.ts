@@ -184,7 +184,7 @@ test('a line that is not UTF-8 is found by its text, and is no conflict with wha
   expect(await lines('contains=timeout')).toEqual(['timeout for caf\ufffd'])
 })
 
-describe('the rest of a multi-line record', () => {
+describe('the rest of a record', () => {
   test('that was sent before its end is an event of its own, also after a restart', async () => {
     const { publish, lines } = await world()
     write(head('a'))
