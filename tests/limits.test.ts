@@ -93,8 +93,6 @@ const FIXED: Readonly<Record<string, string>> = {
   'the wait of `RetryLater`': 'VISIBILITY_SECONDS_MAX',
   '`maxSeconds` or `graceSeconds` of a worker': 'HANDLER_SECONDS_MAX',
   'time for a handler to end after `graceSeconds`': 'WIND_DOWN_MS_MAX',
-  'time that a message waits for a slot in a worker over several topics or shards':
-    'SLOT_WAIT_MS_MAX',
   'memory for dead messages with their reasons, in all groups': 'REASONS_BYTES_MAX',
   '`payload_start` of a listed message': 'PREVIEW_BYTES_MAX',
   'topics of a group that are counted anew for each request': 'TOPICS_COUNTED_AT_ONCE_MAX',
@@ -193,7 +191,7 @@ function fixedLimits(): Map<string, number> {
   const files = globSync(
     [
       '{node,client/contract,cluster/commands/input,cluster/commands/publish,cluster/commands/queue,cluster/shipper}/**/*.{ts,mjs}',
-      'client/sdk/work/{work-options,worker,runner}.ts',
+      'client/sdk/work/{work-options,worker}.ts',
       'raft/*.ts',
       'raft/transport/limits.ts',
     ],
