@@ -97,6 +97,7 @@ const FIXED: Readonly<Record<string, string>> = {
   '`payload_start` of a listed message': 'PREVIEW_BYTES_MAX',
   'topics of a group that are counted anew for each request': 'TOPICS_COUNTED_AT_ONCE_MAX',
   "age of a group's reused count": 'COUNT_AGE_MS_MAX',
+  'time for which a worker reserves free slots for the poll of one topic or shard': 'CLAIM_MS_MAX',
   'consumer groups': 'GROUPS_MAX',
   '`delay_sec` of an event': 'DELAY_SECONDS_MAX',
   '`count` of a rate': 'RATE_COUNT_MAX',
@@ -191,7 +192,7 @@ function fixedLimits(): Map<string, number> {
   const files = globSync(
     [
       '{node,client/contract,cluster/commands/input,cluster/commands/publish,cluster/commands/queue,cluster/shipper}/**/*.{ts,mjs}',
-      'client/sdk/work/{work-options,worker}.ts',
+      'client/sdk/work/{work-options,worker,slots}.ts',
       'raft/*.ts',
       'raft/transport/limits.ts',
     ],
