@@ -58,7 +58,7 @@ export function readingOfBody(record: LogRecord, { limits, times }: Decoding): R
   if (text === '' || (hasBytes && text.includes('\0'))) return null
   const line = text.startsWith('{') ? lineOf(text, limits) : undefined
   const read = readText(text, limits, line)
-  const isPlain = read.fields === null && read.wrapper === null && read.row?.level === undefined
+  const isPlain = read.fields === null && read.wrapper === null && !(read.level ?? read.row?.level)
   const level = isPlain || severityNumber !== 0 ? undefined : hiddenLevelOf(read)
   const isAsParsed = read.wrapper === null && read.inner === null && level === undefined
   let decoded =

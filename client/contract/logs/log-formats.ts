@@ -7,10 +7,12 @@ export interface TextFormat {
   readonly name: string
   /** Every such line contains it, which spares most other lines the pattern. */
   readonly mark: string
-  /** Its named groups become fields. With a `status`, the line is a request, and an error if that is a 5xx. */
+  /** Its named groups become fields, unless one is the line's `level`. With a `status`, the line is a request, and an error if that is a 5xx. */
   readonly pattern: RegExp
   /** Unless the line names a higher one. */
   readonly level?: Level
+  /** The line begins with a time of day, and has no date. */
+  readonly hasClock?: true
   /** What the line is in the report of the error before it. */
   readonly part?: 'exception' | 'frame' | 'gap'
 }
@@ -25,6 +27,7 @@ const STATUS = String.raw`(?<status>[1-5]\d\d)`
 /** Apache escapes a quote within the request. */
 const RESPONSE = String.raw`[^]*?(?<!\\)" ${STATUS}(?: (?<bytes>\d{1,15}))?(?: |$)`
 const TIME = String.raw`\[[^\]]{20,32}\]`
+const CLOCK = String.raw`\d\d:\d\d:\d\d`
 /** Rails repeats the tags of a request in each line of a record. */
 const TAGS = String.raw`(?:\[[^\]]{1,64}\] ){0,8}`
 const RUBY_HEADER = String.raw`(?:[A-Z], \[[^\]]{20,48}\] [ A-Z]{5} -- : )?`
@@ -77,6 +80,25 @@ export const TEXT_FORMATS: readonly TextFormat[] = [
     mark: 'cgroup out of memory',
     pattern: /^[^"]{0,99}Memory cgroup out of memory: Kill/,
     level: 'error',
+  },
+  {
+    name: 'a worker of Celery',
+    mark: '] ',
+    pattern: /^\[[\d :,-]{23}: (?<level>DEBUG|INFO|WARNING|ERROR|CRITICAL)\/[^\]]{1,64}\] /,
+  },
+  {
+    name: 'a failure of RQ',
+    mark: ' Worker ',
+    pattern: pattern`^${CLOCK} Worker \S{1,99}: (?:job \S{1,99} (?:exception raised|failed|has exceeded)|failed to|found an unhandled|Redis connection timeout|could not connect)`,
+    level: 'error',
+    hasClock: true,
+  },
+  {
+    name: 'a worker of RQ',
+    mark: ':',
+    pattern: pattern`^${CLOCK} (?:Worker \S{1,99}: |\*{3} Listening on |Successfully completed )`,
+    level: 'info',
+    hasClock: true,
   },
   {
     name: 'a request of Rails',

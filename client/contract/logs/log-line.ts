@@ -31,6 +31,8 @@ export interface LogLine {
   readonly inner: LogLine | null
   /** For plain text of a known program. */
   readonly row?: TextFormat | undefined
+  /** That which its row has found. */
+  readonly level?: Level | undefined
 }
 
 interface Reading {
@@ -70,6 +72,7 @@ export function readContent(
     fields: known?.fields ?? null,
     inner: null,
     row: known?.row,
+    level: known?.level,
   }
 }
 
@@ -120,8 +123,9 @@ export function levelOfLine(line: LogLine): Level | undefined {
   if ((stated ?? 'info') === 'info' && hasServerError(fields)) return 'error'
   if (stated === 'info' && typeof fields.msg === 'string' && fields.msg.includes(GO_SERVER_PANIC))
     return 'error'
-  // To journald, all that a service prints is info.
-  if (inner !== null && (stated ?? 'info') === 'info') return levelOfLine(inner) ?? stated
+  // To journald, all that a service prints is info, and all that a container prints to stderr an error.
+  const isOfStream = (stated ?? 'info') === 'info' || 'CONTAINER_ID' in fields
+  if (inner !== null && isOfStream) return levelOfLine(inner) ?? stated
   return (
     stated ??
     levelOfMongo(fields) ??
@@ -129,12 +133,12 @@ export function levelOfLine(line: LogLine): Level | undefined {
   )
 }
 
-function levelOfText({ text, fields, row }: LogLine): Level | undefined {
+function levelOfText({ text, fields, row, level }: LogLine): Level | undefined {
   const status = fields?.status
   // Behind its quote, a request has the words of a stranger.
   if (typeof status === 'number')
     return status >= 500 ? 'error' : (levelInText(text.slice(0, text.indexOf('"'))) ?? 'info')
-  const named = levelInText(text)
+  const named = level ?? levelInText(text)
   return row?.level === undefined || isAtLeast(named, row.level) ? named : row.level
 }
 
@@ -163,7 +167,11 @@ export const stampOf = ({ wrapper }: LogLine, times: TimeReader): bigint =>
   wrapper?.stamp ? times.inField(wrapper.stamp) : 0n
 
 /** The time that the program has written. */
-export function ownTimeOf({ text, format, fields, inner }: LogLine, times: TimeReader): bigint {
+export function ownTimeOf(
+  { text, format, fields, inner, row }: LogLine,
+  times: TimeReader,
+): bigint {
+  if (row?.hasClock) return times.ofClock(text)
   if (format === 'text' || fields === null) return times.inText(text)
   const timeNs = timeAmong(fields, times)
   return inner === null || 'MESSAGE' in fields ? timeNs : timeOfShipped(inner, timeNs, times)

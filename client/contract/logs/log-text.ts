@@ -1,16 +1,20 @@
 // The fields of a log line that is no JSON: logfmt, or a row of log-formats.ts.
 
 import { NUMERIC_FIELDS, TEXT_FORMATS, type TextFormat } from './log-formats.ts'
+import { type Level, levelNamed } from './log-level.mjs'
 
 export interface KnownLine {
   readonly row: TextFormat
+  readonly level: Level | undefined
   readonly fields: Readonly<Record<string, string | number>> | null
 }
 
 export function knownLine(line: string): KnownLine | null {
   for (const row of TEXT_FORMATS) {
     const match = line.includes(row.mark) ? row.pattern.exec(line) : null
-    if (match !== null) return { row, fields: match.groups ? fieldsOf(match.groups) : null }
+    if (match === null) continue
+    const level = levelNamed(match.groups?.level)
+    return { row, level, fields: match.groups && !level ? fieldsOf(match.groups) : null }
   }
   return null
 }

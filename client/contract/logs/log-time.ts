@@ -40,6 +40,9 @@ const IN_BROKEN_LOGFMT = new RegExp(
 const EPOCH_FIELD = /^[12]\d{9}(?:\d{3}){0,3}(?:\.\d+)?$/
 /** A line that is ahead by less is not a year old: its clock or its zone is wrong. */
 const AHEAD_MS_MAX = 86_400_000
+/** The same for a time without a date, which is otherwise yesterday's. */
+const CLOCK_AHEAD_MS_MAX = 600_000
+const DAY_MS = 86_400_000
 const IN_UTC = /^[\d-]{10}T[\d:]{8}(?:\.\d{1,9})?Z$/
 const SECOND_CHARACTERS = '2026-03-04T10:00:00'.length
 const NS_DIGITS = 19
@@ -55,6 +58,8 @@ export interface TimeOptions {
   /** The known formats still count where `format` does not match. */
   readonly isFormatOptional?: boolean
   readonly nowMs: () => number
+  /** When the input was last written, if that is not now. */
+  readonly writtenMs?: (() => number) | undefined
   /** Nobody has said that the times are in `zone`. */
   readonly isZoneGuessed?: boolean
   /** The fixed reading of node/logs/identity.ts, which also ignores the names of zones. */
@@ -96,6 +101,19 @@ export class TimeReader {
     if (timeNs !== 0n) return timeNs
     const [, quoted, bare] = IN_BROKEN_LOGFMT.exec(head) ?? []
     return this.inField(quoted ?? bare)
+  }
+
+  /** For a line that begins with `HH:MM:SS`: the last such time before the input was last written. */
+  ofClock(line: string): bigint {
+    const { nowMs, writtenMs = nowMs } = this.#options
+    const lastMs = writtenMs() + CLOCK_AHEAD_MS_MAX
+    // The local date differs from that of UTC by at most a day.
+    for (let days = 1; days >= -2; days--) {
+      const date = new Date(lastMs + days * DAY_MS).toISOString().slice(0, 'YYYY-MM-DD'.length)
+      const timeNs = this.#timeOf(this.#dateAt(`${date} ${line.slice(0, 'HH:MM:SS'.length)}`, 0))
+      if (timeNs / NS_PER_MS <= lastMs) return timeNs
+    }
+    return 0n
   }
 
   /** `value`: a text, or a number of seconds, milliseconds, microseconds or nanoseconds. */

@@ -129,7 +129,9 @@ function expectedAfter(record: Shape, line: Seen): Expecting | null {
   if (expecting === 'possibleSource') return mayBeSource(line) ? 'caret' : null
   if (expecting === 'caret') return /^\^+$/.test(text.trim()) ? 'exception' : null
   if (line.isRequest) return null
-  if (line.part !== undefined && expecting !== 'nothing' && isAtLeast(record.level, 'error')) {
+  // Sidekiq logs the frames of a failed job as a warning.
+  const least = line.part === 'frame' ? 'warn' : 'error'
+  if (line.part !== undefined && expecting !== 'nothing' && isAtLeast(record.level, least)) {
     if (line.part === 'gap') return expecting
     if (line.part === 'frame') return 'frames'
     if (expecting === 'indented') return 'message'
