@@ -15,8 +15,8 @@ for option; do
       ;;
   esac
 done
-# In the pipe below, a failure would not end the script.
-journalctl --lines 1 "$@" > /dev/null
+# In the pipe below, a failure would not end the script. This option of env needs coreutils 8.31.
+env --default-signal=PIPE journalctl --lines 1 "$@" > /dev/null
 
 # Prints the status. The token goes through a pipe, because other users can see arguments.
 post() {
@@ -26,10 +26,16 @@ post() {
 }
 
 while true; do
-  if [ -s cursor ]; then from="--after-cursor=$(cat cursor)"; else from="--since=${SINCE:-@0}"; fi
+  known=$(cat cursor)
+  # Unlike --cursor, --after-cursor can skip an entry if that of the cursor was deleted.
+  if [ -n "$known" ]; then from="--cursor=$known"; else from="--since=${SINCE:-@0}"; fi
   # Without --all, a long message is null. A batch ends with the entry that exceeds 1 MB.
-  journalctl --output json --all "$from" "$@" |
-    awk '/^[{]/ { print; bytes += length($0) } bytes > 1000000 { exit }' > batch
+  # SIGPIPE must then end journalctl, but a service of systemd ignores that signal by default.
+  env --default-signal=PIPE journalctl --output json --all "$from" "$@" |
+    awk -v known="$known" '
+      !/^[{]/ || (!entries++ && known != "" && index($0, "\"" known "\"")) { next }
+      { print; bytes += length($0) }
+      bytes > 1000000 { exit }' > batch
   : > response
   if [ ! -s batch ]; then
     sleep 2

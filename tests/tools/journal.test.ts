@@ -11,7 +11,7 @@ import { nodeOf } from '../processes/last-copy.ts'
 const SCRIPT = path.join(import.meta.dirname, '../../docs/examples/ship-journal.sh')
 const ENTRIES = 300
 
-test('each entry is stored once, despite an outage and a lost cursor', async ({
+test('each entry is stored once, despite an outage, a lost cursor and a vacuum', async ({
   newCluster,
   directory,
   teardown,
@@ -20,12 +20,13 @@ test('each entry is stored once, despite an outage and a lost cursor', async ({
   const entryOf = (_, number) =>
     `__REALTIME_TIMESTAMP=${1e15 + number}\n__MONOTONIC_TIMESTAMP=${1 + number}\n_BOOT_ID=${'a'.repeat(32)}\n` +
     `PRIORITY=6\n_SYSTEMD_UNIT=shop.service\nMESSAGE=\x1b[31mERROR\x1b[0m declined ${'x'.repeat(5_000)}\n\n`
-  const input = Array.from({ length: ENTRIES }, entryOf).join('')
-  execFileSync('systemd-journal-remote', ['--output', file, '-'], {
-    input,
-    stdio: 'pipe',
-    env: { PATH: '/lib/systemd' },
-  })
+  const writeJournal = (input) =>
+    execFileSync('systemd-journal-remote', ['--output', file, '-'], {
+      input,
+      stdio: 'pipe',
+      env: { PATH: '/lib/systemd' },
+    })
+  writeJournal(Array.from({ length: ENTRIES }, entryOf).join(''))
   const cluster = await newCluster({ count: 1 })
   const env = { ...process.env, SEKALI_URL: cluster.urls[0] }
   const start = () => {
@@ -34,8 +35,8 @@ test('each entry is stored once, despite an outage and a lost cursor', async ({
     return script
   }
   const cursor = path.join(directory, 'cursor')
-  const reachesEnd = () =>
-    expect.poll(() => readFileSync(cursor, 'utf8')).toContain(`;i=${ENTRIES.toString(16)};`)
+  const reachesEnd = (entries = ENTRIES) =>
+    expect.poll(() => readFileSync(cursor, 'utf8')).toContain(`;i=${entries.toString(16)};`)
 
   await cluster.kill('n1')
   const first = start()
@@ -45,13 +46,19 @@ test('each entry is stored once, despite an outage and a lost cursor', async ({
   first.kill()
   await once(first, 'exit')
   rmSync(cursor)
-  start()
+  const second = start()
   await reachesEnd()
+  second.kill()
+  await once(second, 'exit')
+  rmSync(file)
+  writeJournal(entryOf(null, ENTRIES) + entryOf(null, ENTRIES + 1))
+  start()
+  await reachesEnd(2)
 
   const q = 'level:error declined _SYSTEMD_UNIT:shop.service'
-  expect(await Array.fromAsync(cluster.client().events({ q }))).toHaveLength(ENTRIES)
+  expect(await Array.fromAsync(cluster.client().events({ q }))).toHaveLength(ENTRIES + 2)
   expect(await nodeOf(cluster, 'n1').json('/stats')).toMatchObject({
-    unique_processed: ENTRIES,
+    unique_processed: ENTRIES + 2,
     conflicts: 0,
   })
 })
