@@ -18,8 +18,9 @@ export interface Entry extends Pick<FileInfo, 'key' | 'bornMs'> {
   head: number[]
   /** No event has a line behind this offset as its rest. */
   joinedTo: number
-  checkpoint?: (Checkpoint & { readonly scope: string }) | undefined
-  /** Whether a follower must still publish lines of it. `skipped`: it was rotated before the first start. */
+  /** `nodes`: a hash of the addresses of the cluster to which its position belongs. */
+  checkpoint?: (Checkpoint & { readonly scope: string; readonly nodes?: string }) | undefined
+  /** Whether a follower must still publish lines of it. `published`: not opened by this release yet. `skipped`: it was rotated before the first start. */
   status: 'published' | 'followed' | 'finished' | 'skipped'
   /** Of the file, when it was finished or skipped. */
   version?: string
@@ -47,3 +48,6 @@ export function entryOf(
     createdMs: Date.now(),
   }
 }
+
+export const beginsWith = (checksums: readonly number[], start: readonly number[]): boolean =>
+  start.every((checksum, at) => checksums[at] === checksum)

@@ -20,7 +20,7 @@ const SECOND_LOOK_MS = 5_000
 export async function refusesLookups(store: LineStore, error: SekaliError): Promise<boolean> {
   if (isLasting(error)) return true
   if (!REFUSAL.test(error.message) || !(await store.reachesNode())) return false
-  return store.has(['0'], SECOND_LOOK_MS).then(() => false, isAlwaysRefused)
+  return store.positionsOf(['0'], SECOND_LOOK_MS).then(() => false, isAlwaysRefused)
 }
 
 export class OtherIds {

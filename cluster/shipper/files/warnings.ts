@@ -1,0 +1,20 @@
+// What the user is told where the promise may not hold. Each text follows the path of a file.
+
+export const WARNINGS = {
+  foreign: 'is not published. If it is a rotated file, add a path or a glob that matches it',
+  edited: 'was edited or written anew. Any lines that it has kept may be stored again',
+  unremembered:
+    'looks rotated, and is older than the state directory. It is published, so its lines may be stored twice if they were sent with another state directory',
+  lacking:
+    'is read from its beginning, because the cluster lacks its last line, as after a restore. Lines whose ids have expired are stored again',
+  unverified:
+    'was sent before and is not sent again, but this cluster may lack it. To add it, name it in `ship --once`, or in `publish` without --follow',
+  unread:
+    'was rotated or deleted before it could be read. Its lines are published only if a path matches the file that has them now',
+  halfLine: 'ends in a line without a newline, which is not published yet',
+}
+
+export function missed(fileId: string): string {
+  const word = /^[\w@.-]+$/.test(fileId) ? fileId : `'${fileId.replaceAll("'", `'\\''`)}'`
+  return `was emptied, moved or deleted, and no copy lies beside it. Its last lines may be missing: publish a copy with --file-id ${word}`
+}
