@@ -85,7 +85,8 @@ export function decide(file: Observed): Verdict {
   const log = logOf(file)
   const isMatched = logs.has(info.name)
   const isHistory = file.isOld && !isMatched && file.formerLog === undefined
-  if (own?.entry.status === 'finished' && own.entry.version === info.version) {
+  const isUnchanged = own?.place === 'family' && own.entry.version === info.version
+  if (isUnchanged && own.entry.status === 'finished') {
     // Without a position, an id that has expired looks like one that a restore has lost.
     const isLost = own.standing === 'lacking' && (!follows || own.entry.checkpoint?.position)
     const isDoubtful = own.standing === 'lacking' || own.standing === 'elsewhere'
@@ -117,7 +118,8 @@ export function decide(file: Observed): Verdict {
     }
   }
   if (own && (log !== undefined || logs.has(own.entry.log))) {
-    const action = own.entry.status === 'skipped' && isHistory ? 'history' : 'read'
+    const action =
+      (own.entry.status === 'skipped' || own.place !== 'family') && isHistory ? 'history' : 'read'
     return { action, log: log ?? info.name, ...startOf(own, follows) }
   }
   if (log !== undefined) return { action: isHistory ? 'history' : 'read', log, ...asNew(file, log) }

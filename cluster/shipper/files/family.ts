@@ -192,7 +192,8 @@ export class Family {
     }
     // Once its event is sent again, the checkpoint would vouch for earlier ones that have failed.
     const checkpoint = verdict.warning === 'lacking' ? undefined : entry.checkpoint
-    registry.save(entry, { status: 'followed', checkpoint })
+    if (entry.status !== 'followed' || checkpoint !== entry.checkpoint)
+      registry.save(entry, { status: 'followed', checkpoint })
     this.losses.closed.delete(entry)
     const beside = path.join(this.matchOf(info.name).path, '..', entry.log)
     const logPath = this.matches.get(entry.log)?.path ?? beside

@@ -2,25 +2,28 @@
 
 import { DEFAULT_TOPIC, type Destination } from '../lines/destination.ts'
 import { LineIds } from '../lines/line.ts'
-import type { Listed, Reading } from './decide.ts'
+import type { Observed, Reading } from './decide.ts'
 import { type Entry, entryOf } from './entry.ts'
 import type { Head } from './head.ts'
 import type { Lives } from './lives.ts'
 import type { Registry } from './registry.ts'
 
+const STATUS = { read: 'followed', history: 'skipped' } as const
+
 export async function enter(
   home: Registry,
-  file: Listed,
+  file: Observed,
   reading: Reading,
   lives: Lives,
 ): Promise<Entry> {
   const { info, head } = file
-  const { log, original, old } = reading
+  const { action, log, original, old } = reading
   const { isStateless, fileId } = home.destination.options
   const given = isStateless ? { fileId: fileId ?? info.key, topic: home.topic } : old
   const ids = original?.entry ?? given
   if (ids === undefined) return enterLife(home, file, reading, lives)
-  const copy = entryOf(info, head, { fileId: ids.fileId, topic: ids.topic, log, life: null })
+  const names = { fileId: ids.fileId, topic: ids.topic, log, life: null }
+  const copy = entryOf(info, head, { ...names, status: STATUS[action] })
   if (old) old.isWanting = false
   if (original === undefined) return home.save(copy)
 
@@ -34,8 +37,8 @@ export async function enter(
 
 async function enterLife(
   registry: Registry,
-  { info, head }: Listed,
-  { log, earlier }: Reading,
+  { info, head, own: known }: Observed,
+  { action, log, earlier }: Reading,
   lives: Lives,
 ): Promise<Entry> {
   const { key, name } = info
@@ -73,7 +76,10 @@ async function enterLife(
       inIds = source
     if (earlier === undefined) lives.noteChecked(inIds || undefined)
   }
-  return registry.save(entryOf(info, head, { fileId: idOf(file, inIds), topic, life, log }))
+  const status = STATUS[action]
+  const entry = entryOf(info, head, { fileId: idOf(file, inIds), topic, life, log, status })
+  const isMoved = own === undefined && known?.entry.fileId === entry.fileId
+  return registry.save(entry, isMoved ? { checkpoint: known.entry.checkpoint } : {})
 }
 
 interface NewFile {

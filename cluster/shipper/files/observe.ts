@@ -6,6 +6,9 @@ import { firstLifeOf, type Lives } from './lives.ts'
 import { logName } from './names.ts'
 import type { Registry } from './registry.ts'
 
+/** Of those that share a banner, so many are asked for a moved file. It keeps its id in any case. */
+const FAMILIES_ASKED = 20
+
 export async function observe(file: Listed, home: Registry, lives: Lives): Promise<Observed> {
   const { info, head } = file
   const { destination, topic, family } = home
@@ -15,8 +18,12 @@ export async function observe(file: Listed, home: Registry, lives: Lives): Promi
     standing: await standingOf(saved.entry, file, destination),
   })
   const entry = home.own(info, head)
-  const own = entry && (await verified({ entry, registry: home, place: 'family', isThere: true }))
-  if (own || lives.look()?.isKnown) return { ...file, own, isKnown: true, relatives: [] }
+  if (entry || lives.look()?.isKnown) {
+    const own: Saved | undefined = entry
+      ? { entry, registry: home, place: 'family', isThere: true }
+      : beforeMove(file, home)
+    return { ...file, own: own && (await verified(own)), isKnown: true, relatives: [] }
+  }
 
   // Thousands of families can share a banner, so without a time only a moved copy is looked for.
   const others = home.sharing(head.checksums[0]!, head.timeAt === -1 ? info.key : undefined)
@@ -42,4 +49,12 @@ export async function observe(file: Listed, home: Registry, lives: Lives): Promi
   const earlier = isOrphan ? firstLifeOf(head.first.bytes, destination) : undefined
   const hadEvents = (destination.hasMany || mayBeCopy) && (await destination.hadEvents(topic))
   return { ...file, isKnown: false, relatives, isLikeItsLog, earlier, hadEvents }
+}
+
+function beforeMove({ info, head }: Listed, home: Registry): Saved | undefined {
+  for (const registry of home.sharing(head.checksums[0]!, undefined, FAMILIES_ASKED)) {
+    const entry = registry.own(info, head)
+    if (entry) return { entry, registry, place: 'elsewhere', isThere: true }
+  }
+  return undefined
 }

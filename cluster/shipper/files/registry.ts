@@ -91,9 +91,10 @@ export class Registry {
   }
 
   /** The families that have a file with this first line. With `copyKey`, only those that know this very file as a copy. */
-  sharing(checksum: number, copyKey?: string): Registry[] {
+  sharing(checksum: number, copyKey?: string, most?: number): Registry[] {
     const folder = this.#indexOf(checksum, copyKey)
     return namesIn(folder)
+      .slice(0, most)
       .flatMap((name) => recall<Match>(path.join(folder, name)) ?? [])
       .map((match) => Registry.of(match, this.destination))
   }

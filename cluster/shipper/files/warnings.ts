@@ -10,11 +10,11 @@ export const WARNINGS = {
   unverified:
     'was sent before and is not sent again, but this cluster may lack it. To add it, name it in `ship --once`, or in `publish` without --follow',
   unread:
-    'was rotated or deleted before it could be read. Its lines are published only if a path matches the file that has them now',
+    'was rotated or deleted before it could be read. Its lines are published only if one of the given paths matches the rotated file',
   halfLine: 'ends in a line without a newline, which is not published yet',
 }
 
 export function missed(fileId: string): string {
   const word = /^[\w@.-]+$/.test(fileId) ? fileId : `'${fileId.replaceAll("'", `'\\''`)}'`
-  return `was emptied, moved or deleted, and no copy lies beside it. Its last lines may be missing: publish a copy with --file-id ${word}`
+  return `was emptied, moved or deleted, and no rotated copy was found in its folder. Its last lines may be missing. If you have a copy, publish it with --file-id ${word}`
 }

@@ -84,6 +84,16 @@ describe.each([
     expect(await ship()).toMatchObject({ accepted: 1, told: [] })
   })
 
+  test('brings back no expired line of a file that was moved', async () => {
+    const { cluster, file, at, write, ship } = shipper({ steps, paths: ['.'] })
+    write(A, B)
+    await ship()
+    cluster.expire()
+    fs.renameSync(file, at('other.log'))
+
+    expect(await ship()).toMatchObject({ accepted: 0, told: [] })
+  })
+
   test('adds the rotated lines that a restore has lost, also after a failed try', async () => {
     const { cluster, write, ship, compress, lines } = shipper({ steps })
     write(A, B, C)

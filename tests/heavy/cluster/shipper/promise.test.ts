@@ -164,6 +164,9 @@ class Model {
 
   loseState(): void {
     fs.rmSync(this.world.state, { recursive: true })
+    // Only the state knows the id of a file that has begun anew with an old first line.
+    for (const lines of fs.globSync(this.world.at('**/*.log*')).map(linesIn))
+      if (this.edited.has(lines[0]!)) for (const line of lines) this.edited.add(line)
     this.markAll(this.orphaned)
     this.markAll(this.uncovered)
   }
