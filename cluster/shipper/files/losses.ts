@@ -1,14 +1,21 @@
 // Tells the user of the files of a family that have gone with lines that may be unread, and expires their entries.
 
 import type { Entry } from './entry.ts'
-import type { Family } from './family.ts'
 import type { FileInfo } from './listing.ts'
+import type { Registry } from './registry.ts'
 import { missed, WARNINGS } from './warnings.ts'
 
 /** A closed file that is deleted after so long has been cleaned up, and is not reported. */
 const ABANDONED_MS = 86_400_000
 /** The entry of a file that is gone waits so long for the file, or a copy, to turn up. */
 const GONE_MS_MAX = 86_400_000
+
+interface Family {
+  readonly registry: Registry
+  readonly files: readonly FileInfo[]
+  readonly entries: readonly Entry[]
+  tell(name: string, text: string): void
+}
 
 export class Losses {
   /** Since when the file of each is gone. Its copy may yet be found elsewhere. */
