@@ -111,6 +111,7 @@ export class Family {
   list(listing: Listing): FileInfo[] {
     const { registry, matches } = this
     const { directory, family, destination } = registry
+    if (!this.#options.follow) registry.load()
     const entries = new Map(this.entries.flatMap((one) => (one.isEmptied ? [] : [[one.key, one]])))
     const former = this.#former
     const known = [...former.values(), ...entries.values()].map(({ name }) => name)
@@ -157,7 +158,7 @@ export class Family {
       )
       if (!isNeeded && !this.#former.has(key) && this.#isOld(listed)) return this.#skipped(name)
     }
-    this.registry.load()
+    if (follow) this.registry.load()
     const { file, head } = await openLog(this.matchOf(name))
     let shipment: Shipment | 'later' | null = null
     try {

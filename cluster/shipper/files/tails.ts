@@ -69,6 +69,8 @@ export class Tails {
   /** Closed, but their last events are on their way. */
   readonly #ended: { shipment: Shipment; info: FileInfo; isFinal: boolean }[] = []
   #closedBytes = 0
+  /** Of a single run: the listed files that wait to be opened. */
+  #queue: FileInfo[] | undefined
   /** By key. */
   readonly #resting = new Map<string, Rest>()
   /** The last scan has told what each listed file is. */
@@ -125,7 +127,7 @@ export class Tails {
     const everyMs = Math.max(LIST_EVERY_MS, QUIET_POLL_MS * this.family.files.length)
     const isDue = this.#mustList || this.#options.nowMs() - this.#listedMs >= everyMs
     const changedMs = listing.changedMs(this.family.registry.directory)
-    if (isDue || changedMs !== this.#directoryChangedMs) yield* this.#scan(listing)
+    if (isDue || changedMs !== this.#directoryChangedMs) yield* this.#scan(listing, this.#queue)
     this.#directoryChangedMs = changedMs
     this.#isIdle = false
     let hasMore = false
@@ -195,7 +197,7 @@ export class Tails {
     for (const tail of this.#tails) this.#close(tail)
   }
 
-  async *#scan(listing: Listing): Batches {
+  async *#scan(listing: Listing, due = this.family.list(listing)): Batches {
     const { family } = this
     const { follow } = this.#options
     const nowMs = this.#options.nowMs()
@@ -206,11 +208,13 @@ export class Tails {
     let isKnown = true
     this.#listedMs = nowMs
     this.#mustList = false
-    for (const info of family.list(listing)) {
+    this.#queue = undefined
+    for (const info of due) {
       if (open.has(info.key) || isResting(this.#resting.get(info.key), info, nowMs)) continue
       const isFull = () => [...this.#tails, ...found].filter(isUnread).length >= OLD_FILES_AT_ONCE
       if ((!follow || this.#isOld(info)) && isFull()) {
         this.#mustList = true
+        if (!follow) this.#queue = due
         break
       }
       try {

@@ -38,6 +38,15 @@ describe('a single run', () => {
     expect(lines()).toEqual([A, B])
   })
 
+  test('keeps the order of more rotated files than it opens at once', async () => {
+    const { writeTo, ship, lines } = shipper({ paths: ['.'] })
+    for (let age = 34; age >= 0; age--) writeTo(age ? `app.log.${age}` : 'app.log', LINES[34 - age])
+
+    await ship()
+
+    expect(lines()).toEqual(LINES.slice(0, 35))
+  })
+
   test('names a rotated file that it cannot read, and goes on', async () => {
     const { file, write, ship } = shipper({ startedMs: 0 })
     write(A)
