@@ -6,7 +6,8 @@ import { statfsSync, statSync } from 'node:fs'
 import { performance } from 'node:perf_hooks'
 import type { TimeOptions } from '../../../client/contract/logs/log-time.ts'
 import { SekaliError } from '../../../client/errors.ts'
-import { Follower, type FollowOptions } from '../../shipper/files/follow.ts'
+import type { RunOptions } from '../../shipper/files/family.ts'
+import { Follower } from '../../shipper/files/follow.ts'
 import { kindOf } from '../../shipper/files/patterns.ts'
 import { Destination, type DestinationOptions } from '../../shipper/lines/destination.ts'
 import { streamEvents } from '../../shipper/lines/stream.ts'
@@ -30,7 +31,7 @@ export interface Input {
 }
 
 /** Its `paths` may also be one stream. */
-export interface LinesWanted extends Omit<FollowOptions, 'nowMs' | 'startedMs'> {
+export interface LinesWanted extends Omit<RunOptions, 'nowMs' | 'startedMs'> {
   /** It leaves no trace. */
   readonly isDryRun?: boolean
   /** Only with `--parse`. */

@@ -24,6 +24,9 @@ import { Sightings } from './sightings.ts'
 import { missed, WARNINGS } from './warnings.ts'
 
 export interface RunOptions {
+  /** Files, folders and globs. */
+  readonly paths: readonly string[]
+  readonly startedMs: number
   /** Otherwise it stops at the present end of each file. */
   readonly follow: boolean
   /** Nobody writes to the files any more. So their last lines are whole, also without a newline. */

@@ -19,14 +19,8 @@ const DISCOVER_EVERY_MS = 2_000
 const DISCOVERY_SHARE_MAX = 0.05
 const HELD_UP_MS = 5_000
 
-export interface FollowOptions extends RunOptions {
-  /** Files, folders and globs. */
-  readonly paths: readonly string[]
-  readonly startedMs: number
-}
-
 export class Follower {
-  readonly #options: FollowOptions
+  readonly #options: RunOptions
   readonly #destination: Destination
   readonly #families = new Map<string, Tails>()
   readonly #watches: readonly PatternWatch[]
@@ -38,7 +32,7 @@ export class Follower {
   /** Of the files that the paths have matched. */
   #bytes = 0
 
-  constructor(options: FollowOptions, destination: Destination) {
+  constructor(options: RunOptions, destination: Destination) {
     this.#options = options
     this.#destination = destination
     const isFollowed = (match: Match): boolean => {

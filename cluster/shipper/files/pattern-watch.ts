@@ -5,6 +5,7 @@
 import path from 'node:path'
 import type { Destination } from '../lines/destination.ts'
 import { Exclusions } from './exclusions.ts'
+import type { RunOptions } from './family.ts'
 import { filesIn } from './listing.ts'
 import { CLOSED, type Match, type Search, search } from './patterns.ts'
 import { nameFor, recall, remember, stateDirectory } from './state-files.ts'
@@ -19,11 +20,7 @@ interface Memory {
   readonly matches: readonly Match[]
 }
 
-interface WatchOptions {
-  readonly paths: readonly string[]
-  readonly follow: boolean
-  readonly startedMs: number
-  readonly nowMs: () => number
+interface WatchOptions extends RunOptions {
   readonly destination: Destination
   readonly isFollowed: (match: Match) => boolean
 }

@@ -33,7 +33,7 @@ export interface DestinationOptions {
   readonly exclude?: readonly string[] | undefined
   /** The addresses of the cluster. */
   readonly nodes?: string
-  /** For what the user should know. */
+  /** For what the user should know. It must leave out repeats. */
   readonly tell: (text: string) => void
 }
 

@@ -63,7 +63,6 @@ export class LineEvents {
     string,
     { readonly start: Omit<Checkpoint, 'storedId' | 'readTo'>; number: number }
   >()
-  readonly #told = new Set<string>()
   readonly #others: OtherIds | undefined
   /** Some lines were not sent, because the cluster did not say whether it has them. */
   #hasSkipped = false
@@ -151,16 +150,13 @@ export class LineEvents {
   async end(last: RawLine | null, mayGrow = false): Promise<SourceItem[]> {
     this.#whole = { place: this.#place() }
     const items = await this.add(last === null ? [] : [last], mayGrow ? NO_NEWLINE : undefined)
-    this.#records.flush(items)
     this.#tell(this.#parser?.notes(true) ?? [])
-    return items
+    return this.#records.flush(items)
   }
 
   /** Sends the records that wait for their next line. */
   flush(): SourceItem[] {
-    const items: SourceItem[] = []
-    this.#records.flush(items)
-    return items
+    return this.#records.flush()
   }
 
   /** An event may not be stored. */
@@ -263,15 +259,12 @@ export class LineEvents {
       ({ isUtf8, fault, zeros }) => !isUtf8 || fault === NO_NEWLINE || zeros > 0,
     )
     const has =
-      doubtful.length === 0 ? [] : await this.#options.store?.hasOwnIds(doubtful).catch(asUnknown)
+      doubtful.length === 0 ? [] : await this.#options.store?.hasIds(doubtful).catch(asUnknown)
     return new Map(doubtful.filter((_, at) => has?.[at]).map((line) => [line, 'first']))
   }
 
   #tell(notes: readonly string[]): void {
-    for (const note of notes) {
-      if (!this.#told.has(note)) this.#options.tell(this.#options.label + note)
-      this.#told.add(note)
-    }
+    for (const note of notes) this.#options.tell(this.#options.label + note)
   }
 }
 

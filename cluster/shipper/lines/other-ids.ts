@@ -50,7 +50,7 @@ export class OtherIds {
   async among(lines: readonly Line[]): Promise<readonly boolean[] | SekaliError> {
     if (this.#isDone) return []
     try {
-      const has = await this.#store.hasOtherIds(lines)
+      const has = await this.#store.hasIds(lines, { isOther: true })
       this.#mayBeRefused = false
       return has
     } catch (error) {

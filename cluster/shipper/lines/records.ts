@@ -116,8 +116,9 @@ export class Records {
   }
 
   /** Sends what the records have so far. */
-  flush(items: SourceItem[]): void {
+  flush(items: SourceItem[] = []): SourceItem[] {
     while (this.#waiting.length > 0) this.#sendFirst(items)
+    return items
   }
 
   #sendDue(items: SourceItem[]): void {

@@ -59,16 +59,8 @@ export class LineStore {
     return this.isShip === isOther ? id : shipId
   }
 
-  hasOwnIds(lines: readonly BothIds[]): Promise<boolean[]> {
-    return this.#hasSoon(lines, false)
-  }
-
-  hasOtherIds(lines: readonly BothIds[]): Promise<boolean[]> {
-    return this.#hasSoon(lines, true)
-  }
-
   /** The lookups of one turn share a request. */
-  async #hasSoon(lines: readonly BothIds[], isOther: boolean): Promise<boolean[]> {
+  async hasIds(lines: readonly BothIds[], { isOther = false } = {}): Promise<boolean[]> {
     this.#gathered ??= {
       ids: [],
       has: Promise.resolve().then(() => {
@@ -200,7 +192,10 @@ export class StoredLines {
   }
 
   async mayHaveOwnIds(lines: readonly Line[]): Promise<boolean> {
-    return this.#asking === 'all' || (this.#asking === 'sample' && this.#hasSample(lines))
+    if (this.#asking !== 'sample') return this.#asking === 'all'
+    const firsts = lines.filter(({ parsed }) => !parsed?.mayContinue)
+    const sample = firsts.filter((_, at) => at % SAMPLE_EVERY === 0 || at === firsts.length - 1)
+    return sample.length > 0 && (await this.#store.hasIds(sample)).includes(true)
   }
 
   /** Each stored line is the first of an event, or in its rest. `hasOther`: from other-ids.ts. */
@@ -226,18 +221,12 @@ export class StoredLines {
     return stored
   }
 
-  async #hasSample(lines: readonly Line[]): Promise<boolean> {
-    const firsts = lines.filter(({ parsed }) => !parsed?.mayContinue)
-    const sample = firsts.filter((_, at) => at % SAMPLE_EVERY === 0 || at === firsts.length - 1)
-    return sample.length > 0 && (await this.#store.hasOwnIds(sample)).includes(true)
-  }
-
   /** Undefined for a line whose id is not stored. */
   async #restsOf(
     lines: readonly Line[],
     hasOther: readonly boolean[],
   ): Promise<(Rest | null | undefined)[]> {
-    const has = (await this.#store.hasOwnIds(lines)).map((own, at) => own || hasOther[at] === true)
+    const has = (await this.#store.hasIds(lines)).map((own, at) => own || hasOther[at] === true)
     const hasNext = new Map<string, boolean>()
     const rests: (Rest | null | undefined)[] = lines.map(() => undefined)
     const toRead: number[] = []
