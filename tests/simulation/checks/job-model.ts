@@ -170,7 +170,8 @@ export class GroupModel {
     const { job, isForced, wasDelivered } = own
     // An operator's op may have been proposed before the change.
     const isBound = (run: Run) => !run.hasOldOrder && !(run.isForced && this.#hasChangedOrder)
-    if (order === 'none' || !isBound(own)) return
+    // A forgotten job has no key after a redrive. The node drops it, and no worker sees it.
+    if (order === 'none' || !isBound(own) || job.isForgotten) return
     const rivals = this.#kept
       .filter(isBound)
       .filter((run) => run.job !== job && run.job[order] === job[order])
