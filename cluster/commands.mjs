@@ -350,7 +350,7 @@ export const COMMANDS = /** @type {const} */ ({
       shard: SHARD,
     },
     notes:
-      'This cannot be undone. The ids stay known, so forgotten events can never be stored again.',
+      'This cannot be undone. The ids stay known, so a retry cannot store a forgotten event again until its id expires.',
   },
   client: {
     summary: 'writes CLIENTS_FILE: the clients, their tokens and their rights',
@@ -423,7 +423,7 @@ export const COMMANDS = /** @type {const} */ ({
     },
     notes:
       'Start a new node with an empty DATA_DIR, the secret of the cluster, and PEERS that names itself and a member.\n' +
-      'The number of voters stays odd; an extra node is a learner, which does not vote. To replace a node, add first, then remove.',
+      'A new node that would make the number of voters even stays a learner, which does not vote. To replace a node, add first, then remove.',
   },
   backup: {
     summary: 'saves everything into a folder: first all events, then only the new ones',

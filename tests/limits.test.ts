@@ -94,6 +94,8 @@ const FIXED: Readonly<Record<string, string>> = {
   '`maxSeconds` or `graceSeconds` of a worker': 'HANDLER_SECONDS_MAX',
   'time for a handler to end after `graceSeconds`': 'WIND_DOWN_MS_MAX',
   'memory for dead messages with their reasons, in all groups': 'REASONS_BYTES_MAX',
+  'memory for dead messages, also without their reasons, in all groups': 'DEAD_BYTES_MAX',
+  'wait of the TypeScript client for a `Retry-After` of a proxy': 'PROXY_RETRY_AFTER_MS_MAX',
   '`payload_start` of a listed message': 'PREVIEW_BYTES_MAX',
   'topics of a group that are counted anew for each request': 'TOPICS_COUNTED_AT_ONCE_MAX',
   "age of a group's reused count": 'COUNT_AGE_MS_MAX',
