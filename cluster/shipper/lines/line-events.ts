@@ -27,22 +27,20 @@ export interface LineOptions extends RecordOptions {
   readonly newFrom?: number
   /** The first line that is added is this one. */
   readonly resumed?: Checkpoint | undefined
+  /** This run has stored all lines up to this one, even if their ids have expired since. */
+  readonly storedTo?: LastLine | undefined
   readonly tell: (text: string) => void
 }
 
-type LastLine = Pick<Line, 'id' | 'offset'>
+export type LastLine = Pick<Line, 'id' | 'offset'>
 
 /** A line that begins an event. Every record that begins before it is stored. */
 export interface Checkpoint extends Pick<Line, 'id' | 'number' | 'offset' | 'chain'> {
   readonly parser: ParserState | undefined
   /** As in its line. The checkpoints of release 0.5 lack it. */
   stem?: string
-  /** The id of the last event. A cluster that lacks it is another one, was restored, or has let it expire. */
+  /** The id of the last event. A cluster that lacks it is another one, or was restored. */
   readonly storedId: string
-  /** Of that event. The checkpoints of releases up to 0.6 lack this and `storedTo`. */
-  readonly position?: number | undefined
-  /** The lines before this offset are stored, and the one there if it has this id. */
-  readonly storedTo?: LastLine | undefined
   /** The lines that begin before this offset had been read. */
   readonly readTo: number
 }
@@ -50,9 +48,7 @@ export interface Checkpoint extends Pick<Line, 'id' | 'number' | 'offset' | 'cha
 export class LineEvents {
   /** Where the last line ends that belongs to the event of an earlier one. */
   joinedTo = 0
-  #last: LastLine | undefined
-  /** Before a last line without a newline, whose id changes if it is completed. */
-  #whole: { readonly place: Omit<Checkpoint, 'storedId'> | undefined } | undefined
+  last: LastLine | undefined
   readonly #options: LineOptions
   readonly #ids: LineIds
   readonly #parser: LineParser | undefined
@@ -63,6 +59,7 @@ export class LineEvents {
     string,
     { readonly start: Omit<Checkpoint, 'storedId' | 'readTo'>; number: number }
   >()
+  readonly #told = new Set<string>()
   readonly #others: OtherIds | undefined
   /** Some lines were not sent, because the cluster did not say whether it has them. */
   #hasSkipped = false
@@ -119,12 +116,10 @@ export class LineEvents {
     const items: SourceItem[] = stored.size === 0 ? [] : [{ type: 'stored', count: stored.size }]
     for (const line of lines) this.#take(line, stored.get(line), items)
     const last = lines.findLastIndex((line) => stored.get(line) === 'first')
-    if (last !== -1) {
-      const storedId = this.#options.store!.idOf(lines[last]!, hasOther[last])
-      this.#records.stored = { storedId, position: lines[last]!.position }
-    }
-    const { number, id, offset, fault } = lines.at(-1)!
-    this.#last = { id: fault === undefined ? id : '', offset }
+    if (last !== -1)
+      this.#records.storedId = this.#options.store!.idOf(lines[last]!, hasOther[last])
+    const { number, id, offset } = lines.at(-1)!
+    this.last = { id, offset }
     for (const [stream, record] of this.#open) {
       if (number - record.number <= INTERRUPTION_LINES_MAX) continue
       this.#open.delete(stream)
@@ -148,15 +143,17 @@ export class LineEvents {
 
   /** `last`: a line without a newline. `mayGrow`: a program may still be writing it. */
   async end(last: RawLine | null, mayGrow = false): Promise<SourceItem[]> {
-    this.#whole = { place: this.#place() }
     const items = await this.add(last === null ? [] : [last], mayGrow ? NO_NEWLINE : undefined)
+    this.#records.flush(items)
     this.#tell(this.#parser?.notes(true) ?? [])
-    return this.#records.flush(items)
+    return items
   }
 
   /** Sends the records that wait for their next line. */
   flush(): SourceItem[] {
-    return this.#records.flush()
+    const items: SourceItem[] = []
+    this.#records.flush(items)
+    return items
   }
 
   /** An event may not be stored. */
@@ -166,16 +163,16 @@ export class LineEvents {
 
   /** Only when all events so far have their outcomes. */
   checkpoint(): Checkpoint | undefined {
-    const { stored, firstUnsent } = this.#records
-    const place = this.#whole ? this.#whole.place : this.#place()
-    const storedTo = firstUnsent ? { id: '', offset: firstUnsent.offset } : this.#last
-    if (!place || !stored || this.hasFailed || place.offset > storedTo!.offset) return undefined
-    return { ...place, ...stored, storedTo }
-  }
-
-  #place(): Omit<Checkpoint, 'storedId'> | undefined {
-    const [first] = [...this.#open.values()].sort((a, b) => a.start.offset - b.start.offset)
-    return first && { ...first.start, readTo: this.#readTo }
+    const { hasFailed } = this
+    const { storedId, firstUnsent } = this.#records
+    const [start] = [...this.#open.values()]
+      .map(({ start }) => start)
+      .sort((a, b) => a.offset - b.offset)
+    const isSafe =
+      start !== undefined && !hasFailed && start.offset <= (firstUnsent?.offset ?? start.offset)
+    return isSafe && storedId !== undefined
+      ? { ...start, storedId, readTo: this.#readTo }
+      : undefined
   }
 
   /** If the other command had stored it. The later lines of an erased record leave no trace. */
@@ -217,7 +214,7 @@ export class LineEvents {
     else if (stored === undefined && offset < (this.#options.resumed?.readTo ?? 0)) return
     this.#readTo = Math.max(this.#readTo, offset + 1)
 
-    const storedTo = this.#options.resumed?.storedTo
+    const { storedTo } = this.#options
     // A half line has another id once it is completed.
     const isNew = stored === undefined && offset >= (storedTo?.offset ?? 0) && id !== storedTo?.id
     if (isNew && fault === undefined) this.#records.add(line, items)
@@ -237,7 +234,6 @@ export class LineEvents {
     return {
       id,
       shipId,
-      position: undefined,
       stem,
       number,
       offset,
@@ -259,12 +255,15 @@ export class LineEvents {
       ({ isUtf8, fault, zeros }) => !isUtf8 || fault === NO_NEWLINE || zeros > 0,
     )
     const has =
-      doubtful.length === 0 ? [] : await this.#options.store?.hasIds(doubtful).catch(asUnknown)
+      doubtful.length === 0 ? [] : await this.#options.store?.hasOwnIds(doubtful).catch(asUnknown)
     return new Map(doubtful.filter((_, at) => has?.[at]).map((line) => [line, 'first']))
   }
 
   #tell(notes: readonly string[]): void {
-    for (const note of notes) this.#options.tell(this.#options.label + note)
+    for (const note of notes) {
+      if (!this.#told.has(note)) this.#options.tell(this.#options.label + note)
+      this.#told.add(note)
+    }
   }
 }
 
@@ -286,6 +285,6 @@ function wouldGain(lines: readonly Line[]): boolean {
   return findings.times + findings.fields + parser.notes(false).length > 0
 }
 
-export const NO_NEWLINE =
+const NO_NEWLINE =
   'has no newline yet, so it was not published. Publish the file again when it has grown, or with ' +
   '--complete if nobody writes to it any more'

@@ -58,8 +58,8 @@ interface Chain {
 }
 
 export class Records {
-  /** The last event that is known to be stored. */
-  stored: { readonly storedId: string; readonly position: number | undefined } | undefined
+  /** Of the last event that is known to be stored. */
+  storedId: string | undefined
   readonly #options: RecordOptions
   /** The last record of each stream. */
   readonly #open = new Map<string, Gathered>()
@@ -116,9 +116,8 @@ export class Records {
   }
 
   /** Sends what the records have so far. */
-  flush(items: SourceItem[] = []): SourceItem[] {
+  flush(items: SourceItem[]): void {
     while (this.#waiting.length > 0) this.#sendFirst(items)
-    return items
   }
 
   #sendDue(items: SourceItem[]): void {
@@ -184,7 +183,7 @@ export class Records {
       const rest = outcome.conflict && joins ? await store?.restOf(id) : null
       chain.isBroken = false
       this.#unsettled -= 1
-      this.stored = { storedId: id, position: outcome.position }
+      this.storedId = id
       if (outcome.conflict && ifConflict) return [{ type: 'bad', place, reason: ifConflict }]
       if (rest) chain.rest = rest
       return this.#rest(chain, lines.slice(rest ? 1 : count))

@@ -6,7 +6,6 @@ import { beforeEach, expect, test } from 'vitest'
 import { idle, machine } from './shipper.ts'
 
 const BOOT = 'service started\nlistening\n'
-const EMPTIED = expect.stringContaining('was emptied')
 
 let world: ReturnType<typeof machine>
 let file: string
@@ -40,7 +39,7 @@ test('a file that was emptied and has fewer or other lines since is a new one', 
 
   truncateSync(file)
   appendFileSync(file, BOOT)
-  expect(await publish()).toEqual({ accepted: 2, note: EMPTIED })
+  expect(await publish()).toEqual({ accepted: 2, note: null })
   expect(await publish()).toEqual({ accepted: 0, note: null })
 
   writeFileSync(file, `${BOOT}failed, and a longer line\n`)
@@ -57,7 +56,7 @@ test('a file that was written since and looks the same is told, and --emptied st
   expect(accepted).toBe(0)
   expect(note).toContain('publish it with --emptied')
 
-  expect(await publish({ emptied: true })).toEqual({ accepted: 2, note: EMPTIED })
+  expect(await publish({ emptied: true })).toEqual({ accepted: 2, note: null })
   expect(await publish({ emptied: true })).toEqual({ accepted: 0, note: null })
   expect(await publish()).toEqual({ accepted: 0, note: null })
 })
@@ -68,7 +67,7 @@ test('lines that come while the file is followed are stored each time it is empt
 
   expect(await publish({ steps: [...boot, ...boot] })).toEqual({
     accepted: 6,
-    note: EMPTIED,
+    note: expect.stringContaining('was emptied'),
   })
   expect(await publish({ steps: [] })).toEqual({ accepted: 0, note: null })
 })

@@ -36,10 +36,6 @@ export const textOf = (lines) => lines.map((line) => `${line}\n`).join('')
 
 export class MapCluster {
   stored = new Map()
-  history = 'first'
-  /** Ids and events up to this position have expired. */
-  forgottenTo = 0
-  lastPosition = 0
 
   async publish({ payload, ...event }) {
     const [key, json] = [
@@ -52,43 +48,16 @@ export class MapCluster {
     if (old)
       return {
         outcome: 'duplicate',
-        position: old.position ?? 1,
         conflict: old.payload.json !== json || old.source !== event.source,
       }
-    const position = ++this.lastPosition
-    this.stored.set(key, { ...event, position, payload: new PayloadText(json) })
-    return { outcome: 'accepted', position }
-  }
-
-  /** Returns the events that have expired. */
-  expire(to = this.lastPosition) {
-    const expired = [...this.stored].filter(([, { position }]) => position <= to)
-    for (const [key] of expired) this.stored.delete(key)
-    this.forgottenTo = Math.max(this.forgottenTo, to)
-    return expired.map(([, event]) => event)
-  }
-
-  restore(to) {
-    for (const [key, { position }] of this.stored) if (position > to) this.stored.delete(key)
-    this.lastPosition = to
-    this.history += '+'
-  }
-
-  async *eventsPages({ topic, after }) {
-    const events = [...this.stored.values()].filter(
-      (event) => event.topic === topic && event.position > after,
-    )
-    yield {
-      events,
-      ...(after > 0 && this.forgottenTo > after && { forgotten_to: this.forgottenTo }),
-    }
+    this.stored.set(key, { ...event, payload: new PayloadText(json) })
+    return { outcome: 'accepted' }
   }
 
   seen = async (ids) =>
-    ids.map(({ topic, event_id }) => {
-      const event = this.stored.get(`${topic} ${event_id}`)
-      return { position: event ? (event.position ?? 1) : null }
-    })
+    ids.map(({ topic, event_id }) => ({
+      position: this.stored.has(`${topic} ${event_id}`) ? 1 : null,
+    }))
   get = async (topic, id) => this.stored.get(`${topic} ${id}`) ?? null
 }
 
@@ -117,9 +86,7 @@ export async function ship(sekali, paths, options = {}) {
     },
   }
   const calls = { ready: Promise.resolve(), ...through }
-  for (const name of ['publish', 'seen', 'get', 'eventsPages'])
-    calls[name] ??= sekali[name].bind(sekali)
-  Object.defineProperty(calls, 'history', { get: () => sekali.history })
+  for (const name of ['publish', 'seen', 'get']) calls[name] ??= sekali[name].bind(sekali)
   const told = []
   const clock = { startedMs, nowMs: () => nowMs }
   const times = {
@@ -161,13 +128,13 @@ export async function ship(sekali, paths, options = {}) {
   return { ...publisher.tally, told, notes: [...told, ...input.notes()].join('\n') }
 }
 
-/** The checkpoints of release 0.5 have fewer fields. */
+/** The checkpoints of release 0.5 have no stem. */
 export function asOfRelease(state) {
   const files = globSync(`${state}/sekali/published/files/*/*`)
   expect(files).not.toEqual([])
   for (const file of files) {
     const entry = recall(file)
-    for (const field of ['stem', 'position', 'storedTo']) delete entry.checkpoint[field]
+    delete entry.checkpoint.stem
     remember(file, entry, false)
   }
 }

@@ -21,12 +21,12 @@ describe.each([false, true])('if the first command is ship: %s', (isShip) => {
 
   test('a few stored lines among thousands are found without the state directory', async () => {
     const { write, publish, cluster, state } = machine()
-    write(...numbered(3_000))
+    write(...numbered(5_000))
     await publish(first)
-    for (const key of [...cluster.stored.keys()].toSpliced(2_501, 3)) cluster.stored.delete(key)
+    for (const key of [...cluster.stored.keys()].toSpliced(4_001, 3)) cluster.stored.delete(key)
     fs.rmSync(state, { recursive: true })
 
-    expect(await publish(second)).toMatchObject({ accepted: 2_997, duplicates: 3 })
+    expect(await publish(second)).toMatchObject({ accepted: 4_997, duplicates: 3 })
   })
 
   test('a stored line that gets its newline later stays one event', async () => {
@@ -65,7 +65,7 @@ describe.each([false, true])('if the first command is ship: %s', (isShip) => {
 test.each([true, false])(
   'an erased record goes on behind a pause only in a stream: %s',
   async (isStream) => {
-    const erased = { hasIds: async () => [true], idOf: () => '1', restOf: async () => null }
+    const erased = { hasOwnIds: async () => [true], idOf: () => '1', restOf: async () => null }
     const stored = new StoredLines(erased, { forgotten: 0 })
     const frame = { stream: '', text: '\tat secret(1)', parsed: { mayContinue: true } }
     await stored.among([{ stream: '', text: dated('failed') }], [], true)

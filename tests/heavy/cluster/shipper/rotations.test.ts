@@ -138,7 +138,7 @@ const property = fc.asyncProperty(history, async (given) => {
 })
 
 test('each line is in exactly one event', async () => {
-  await fc.assert(property, { numRuns: volume(25, 1_000), examples: [[EMPTIED_AND_RENAMED]] })
+  await fc.assert(property, { numRuns: volume(40, 1_000), examples: [[EMPTIED_AND_RENAMED]] })
 }, 1_200_000)
 
 test('with a source, which `ship` puts into the ids, each line is in exactly one event', async () => {
@@ -148,7 +148,7 @@ test('with a source, which `ship` puts into the ids, each line is in exactly one
     expect(stored).toEqual(written)
   }
 
-  await fc.assert(fc.asyncProperty(history, holds), { numRuns: volume(15, 1_000) })
+  await fc.assert(fc.asyncProperty(history, holds), { numRuns: volume(30, 1_000) })
 }, 1_200_000)
 
 test('no erased line comes back, and no record is left out', async () => {
@@ -163,7 +163,7 @@ test('no erased line comes back, and no record is left out', async () => {
     expect(stored.filter(isFrame)).toEqual([...new Set(stored.filter(isFrame))])
   }
 
-  await fc.assert(fc.asyncProperty(history, holds), { numRuns: volume(15, 1_000) })
+  await fc.assert(fc.asyncProperty(history, holds), { numRuns: volume(30, 1_000) })
 }, 1_200_000)
 
 test('after a power cut has taken the tail of a file, any commands store what release 0.5 stores', async () => {
