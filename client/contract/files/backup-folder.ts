@@ -291,12 +291,13 @@ export async function orDamage<Result>(work: Promise<Result>): Promise<Result | 
   }
 }
 
-/** A cluster whose disks were rolled back keeps its names, but saves a lower position later. */
+/** A cluster whose disks were rolled back keeps its names, but its positions, log indexes and times are out of order. */
 function mayPrecede(older: History, newer: History): boolean {
-  const { cluster, history, position } = older.summary
+  const { cluster, history, position, index, term } = older.summary
   // Older releases do not say their cluster, and either backup can be theirs.
   const isOtherCluster = cluster !== undefined && (newer.summary.cluster ?? cluster) !== cluster
   if (isOtherCluster || history !== newer.summary.history) return false
+  if (index > newer.summary.index || term > newer.summary.term) return false
   if (older.label === null || newer.label === null) return true
   return position === newer.summary.position || older.label.saved_at <= newer.label.saved_at
 }
