@@ -195,6 +195,7 @@ function fixedLimits(): Map<string, number> {
     [
       '{node,client/contract,cluster/commands/input,cluster/commands/publish,cluster/commands/queue,cluster/shipper}/**/*.{ts,mjs}',
       'client/sdk/work/{work-options,worker,slots}.ts',
+      'client/sdk/call/retry.ts',
       'raft/*.ts',
       'raft/transport/limits.ts',
     ],

@@ -265,3 +265,13 @@ def test_a_busy_worker_leaves_the_jobs_of_its_other_topics_to_others(stage):
 
     taken = stage.http.post("/queue/consume", json={"topic": stage.topic}).json()
     assert taken["id"] == urgent
+
+
+@libraries
+def test_a_worker_sets_up_all_its_groups_although_it_has_no_free_slot(stage):
+    stage.publish("hang")
+    topics = [stage.topic, f"{stage.topic}.new"]
+
+    stage.start(topic=topics, concurrency=1)
+
+    until(lambda: stage.http.get("/queue/groups", params={"topic": topics[1]}).json().get("groups"))

@@ -44,6 +44,8 @@ class Consumer:
         self._surplus: set[Job] = set()
 
     async def run(self, arrivals: Channel[Job | None], is_alone: bool) -> None:
+        if not self._settings.is_stopping():
+            await self._membership.join()
         while not self._settings.is_stopping():
             free = await self._slots.claim(self)
             jobs = await self._take(free, WORK_POLL_SECONDS if is_alone else 0)

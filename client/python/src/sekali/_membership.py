@@ -39,11 +39,20 @@ class Membership:
         self._has_joined = False
         self._old_until = -math.inf
 
+    async def join(self) -> None:
+        async def attempt(timeout: float) -> None:
+            settings = {"exclusive": True} | self.settings.of_group
+            await self._set_up(await self._cluster(timeout), settings, timeout)
+
+        try:
+            await self.reporter.persist(attempt, self.settings.is_stopping)
+        except SekaliError:
+            if not self.settings.is_stopping():
+                raise
+
     async def poll(self, wanted: dict[str, Any]) -> tuple[Cluster, dict[str, Any]]:
         async def attempt(timeout: float) -> tuple[Cluster, dict[str, Any]]:
             cluster = await self._cluster(timeout)
-            if not self._has_joined:
-                await self._set_up(cluster, {"exclusive": True} | self.settings.of_group, timeout)
             try:
                 return cluster, await self._consume(cluster, wanted, timeout)
             except InvalidRequest as error:

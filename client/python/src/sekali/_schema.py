@@ -61,7 +61,8 @@ def dump(value: Any) -> Any:
 def need_same(sent: Any, loaded: Any, path: str) -> None:
     """Refuses what JSON changes in silence, such as a masked secret or a one-way alias."""
     if _fields_of(sent) is not None and (names := _fields_of(loaded)) is not None:
-        if not isinstance(sent, type(loaded)):
+        generic = getattr(loaded, "__pydantic_generic_metadata__", {}).get("origin")
+        if not isinstance(sent, generic or type(loaded)):
             kind = type(loaded).__name__
             raise PayloadError(path, f"would arrive as {kind}; tell them apart by a Literal field")
         for name in names:
@@ -76,6 +77,8 @@ def need_same(sent: Any, loaded: Any, path: str) -> None:
     ):
         for place, each in enumerate(sent):
             need_same(each, loaded[place], f"{path}.{place}")
+    elif isinstance(loaded, datetime):
+        return  # Serializers round it, and in the hour of a clock change, equal times differ.
     elif type(loaded) in (type(sent), NoneType) and sent != loaded:
         raise PayloadError(path, "would arrive with another value; check its alias and serializer")
 
@@ -197,16 +200,20 @@ def _one_of(choices: tuple[object, ...]) -> Load:
 def _any_of(choices: list[Load]) -> Load:
     def load(value: object, path: str) -> object:
         errors = []
-        fitting = []
+        partial = []
         for choice in choices:
             try:
-                fitting.append(choice(value, path))
+                loaded = choice(value, path)
             except PayloadError as error:
                 errors.append(error)
-        if fitting:
+                continue
             # Unknown fields are ignored, so a class with fewer fields fits, too.
-            given = set(value) if isinstance(value, dict) else set()
-            return min(fitting, key=lambda each: len(given ^ set(_fields_of(each) or given)))
+            names = _fields_of(loaded)
+            if names is None or not isinstance(value, dict) or value.keys() <= set(names):
+                return loaded
+            partial.append((len(value.keys() - names), loaded))
+        if partial:
+            return min(partial, key=lambda each: each[0])[1]
         raise max(errors, key=lambda error: len(error.field))
 
     return load
