@@ -174,6 +174,7 @@ export class Shipment {
     this.#events = await destination.eventsOf({
       ...{ topic, fileId, name: file.name, origin: originOf(path), isLive: follows },
       isFile: true,
+      writtenMs: () => file.presentInfo().changedMs,
       resumed: lines.length > 0 ? checkpoint : undefined,
       storedTo: lines.length > 0 ? STORED_TO.get(checkpoint!) : undefined,
       newFrom: Math.max(joinedTo, checkpoint?.readTo ?? lives.newFrom),

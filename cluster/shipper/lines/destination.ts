@@ -40,6 +40,7 @@ export interface Input
   /** For messages. */
   readonly name: string
   readonly isLive: boolean
+  readonly writtenMs?: () => number
 }
 
 export class Destination {
@@ -61,10 +62,10 @@ export class Destination {
     return this.#times === undefined && !this.hasMany
   }
 
-  async eventsOf({ name, isLive, origin, ...input }: Input): Promise<LineEvents> {
+  async eventsOf({ name, isLive, writtenMs, origin, ...input }: Input): Promise<LineEvents> {
     const { source, tell, sekali } = this.options
     const { findings, hasMany, isBare } = this
-    const times = this.#times && { ...this.#times, isLive, isFormatOptional: hasMany }
+    const times = this.#times && { ...this.#times, isLive, writtenMs, isFormatOptional: hasMany }
     const store = isBare ? this.#unchecked(input.topic) : await this.#store(input.topic)
     await this.#needRead(input.topic)
     if (times && sekali && !store) {

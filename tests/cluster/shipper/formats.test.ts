@@ -1,6 +1,6 @@
 // A sample for each row of log-formats.ts, read from a file and by the routes.
 
-import { readFileSync } from 'node:fs'
+import { readFileSync, utimesSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { TEXT_FORMATS } from '../../../client/contract/logs/log-formats.ts'
 import { readLine } from '../../../client/contract/logs/log-line.ts'
@@ -8,7 +8,7 @@ import { levelOf } from '../../../client/contract/logs/log-record.mjs'
 import { startNode } from '../../node/harness.ts'
 import { dated, machine } from './shipper.ts'
 
-/** Written by tests/log-samples/record-formats.sh. */
+/** Written by tests/log-samples/record-formats.sh and record-workers.sh. */
 const recorded = (name) =>
   readFileSync(new URL(`../../log-samples/formats/${name}.txt`, import.meta.url), 'utf8')
     .trimEnd()
@@ -25,6 +25,19 @@ const SAMPLES = Object.entries({
   rails: ['- - error', 'level:error ArgumentError'],
   'rails-timed': ['info info error fatal', 'level:error status:500'],
   php: ['error info warn', 'level:warn stock'],
+  celery: ['info info info info info warn info info error', 'level:error "raised unexpected"'],
+  rq: [`${'info '.repeat(10)}error info info`, 'level:error "exception raised"'],
+  sidekiq: [
+    `${'info '.repeat(5)}error info info info warn warn warn info info info info info`,
+    'level:error stock',
+  ],
+  'stderr of a container in the journal': [
+    'info warn error',
+    'level:error',
+    ['INFO:     Application startup complete.', '{"level":"warn"}', 'no level'].map((MESSAGE) =>
+      JSON.stringify({ PRIORITY: '3', CONTAINER_ID: 'ab', MESSAGE }),
+    ),
+  ],
   postgres: [
     'info',
     'duration_ms:>250',
@@ -101,4 +114,31 @@ test.each([
   await publish()
 
   expect(events()[0].timestamp).toBe(`2026-07-01T${hour}:00:00.000Z`)
+})
+
+test.each(['celery', 'rq', 'sidekiq'])(
+  'each record of %s has the time of its line',
+  async (name) => {
+    const { write, publish, events } = machine()
+    write(...recorded(name))
+
+    await publish()
+
+    for (const { timestamp, payload } of events())
+      expect(payload.line.slice(0, 24)).toContain(timestamp.slice(11, 19))
+  },
+)
+
+test('a time of RQ, which has no date, is the last one before its file was written', async () => {
+  const { file, write, publish, events } = machine()
+  const written = new Date('2026-03-05T00:00:09+07:00')
+  write('23:59:58 Worker shop: started', '00:00:09 Worker shop: done, quitting')
+  utimesSync(file, written, written)
+
+  await publish({ zone: 'Asia/Jakarta' })
+
+  expect(events().map(({ timestamp }) => timestamp)).toEqual([
+    '2026-03-04T16:59:58.000Z',
+    '2026-03-04T17:00:09.000Z',
+  ])
 })
