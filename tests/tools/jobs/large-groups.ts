@@ -77,10 +77,14 @@ async function topics(sekali, node) {
   const scrape = async () => (await fetch(`${node}/metrics`)).text()
   const cpuSeconds = async () => Number(/^process_cpu_seconds_total (.*)/m.exec(await scrape())[1])
   await fill(sekali, 5 * count, eventOf)
-  const group = sekali.queue.group('tenants.*', 'default')
-  await group.setUp()
   let sent = 0
   const arrivals = setInterval(() => sekali.publish(eventOf(sent++)), 100)
+  await sleep(20_000)
+  const filled = await cpuSeconds()
+  await sleep(30_000)
+  const without = ((await cpuSeconds()) - filled) / 30
+  const group = sekali.queue.group('tenants.*', 'default')
+  await group.setUp()
   const pauses = []
   const scrapes = []
   const before = await cpuSeconds()
@@ -93,7 +97,7 @@ async function topics(sekali, node) {
   await sleep(5_000)
   const cores = ((await cpuSeconds()) - before) / 95
   clearInterval(arrivals)
-  return `with ${count} topics, a pause took at most ${Math.max(...pauses)} ms and a scrape ${Math.max(...scrapes)} ms; the whole node used ${cores.toFixed(3)} cores`
+  return `with ${count} topics, a pause took at most ${Math.max(...pauses)} ms and a scrape ${Math.max(...scrapes)} ms; the whole node used ${cores.toFixed(3)} cores, and ${without.toFixed(3)} without the group`
 }
 
 const named = process.argv.slice(2)
