@@ -30,5 +30,5 @@ export function serveByName(root: string, folders: readonly string[]): Handler<E
 function withoutFolders(text: string): string {
   return text
     .replaceAll(/(?<=['"])\.\.\/\w+\//g, './')
-    .replaceAll(/(?:\.\.\/)+client\/contract\/\w+\//g, '../client/contract/')
+    .replaceAll(/(?:\.\.\/){1,9}client\/contract\/\w+\//g, '../client/contract/')
 }

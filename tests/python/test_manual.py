@@ -66,7 +66,7 @@ def first_line(nodes, code):
     ("guide", "printed"),
     [
         ("getting-started", "42"),
-        ("workers", "inv-17 is over 1200"),
+        ("workers", "inv-17 is for 1200"),
         ("queue", "300"),
         ("jobs", "16"),
         (GUIDE, "ada@example.com"),

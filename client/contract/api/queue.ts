@@ -110,7 +110,7 @@ export const groupSettingsSchema = z
     }),
     change_order: z.boolean().optional().meta({
       description:
-        'Allow `order` to differ from that of the existing group. It holds for events that are not messages yet.',
+        'Allow `order` to differ from that of the existing group. It holds for events that the group has not read yet.',
     }),
     create_group: z.boolean().optional().meta({
       description: 'With false, a group that does not exist gives group_not_found.',

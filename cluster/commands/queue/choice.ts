@@ -80,7 +80,7 @@ async function* finished(
   } else if (scheduled?.length !== 0) {
     const count = scheduled === null ? 'these nodes cannot count them' : grouped(scheduled.length)
     print(
-      `left out, because they were published earlier and scheduled into this time (--include-scheduled replays them): ${count}`,
+      `left out, because they were published before --since, although they were scheduled for a time after it (--include-scheduled replays them): ${count}`,
     )
   }
   yield* takenFrom(left, group, state)

@@ -20,7 +20,7 @@ import { countFitting } from './room.ts'
 import { isPassed } from './stock.ts'
 
 const MARKS_REMEDY =
-  'a job that was cancelled or run early counts until it is due and the workers of its group have passed it. Erase the events of cancelled scheduled jobs, or remove groups that have no workers'
+  'a job that was cancelled or run early counts against this limit until its original time has come and its group has read that far. Erase the events of cancelled scheduled jobs, or remove groups that have no workers'
 
 export function redrive(groups: Groups, group: Group, op: Redrive): Redriven {
   const chosen = op.positions && new Set(op.positions)

@@ -40,7 +40,7 @@ async function firstLineOf(code: string, given = {}) {
 test.for([
   ['README.md', ['o-1', 42]],
   ['docs/guides/getting-started.md', [42]],
-  ['docs/guides/workers.md', ['inv-17 is over 1200']],
+  ['docs/guides/workers.md', ['inv-17 is for 1200']],
   ['docs/guides/queue.md', [300]],
   ['docs/guides/jobs.md', [16]],
   [GUIDE, ['ada@example.com']],
