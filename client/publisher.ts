@@ -86,7 +86,7 @@ export interface Refused {
 type HookCode = 'bad_signature' | 'no_event_id' | 'unavailable'
 
 type PublishCause = SekaliError & {
-  readonly code: Exclude<SekaliError['code'], HookCode | MemberCode>
+  readonly code: Exclude<SekaliError['code'], HookCode | MemberCode | 'group_overlaps'>
 }
 
 /** A refused event of the outbox. It has the fields of `Refused`, which are not printed with it. */

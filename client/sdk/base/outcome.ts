@@ -22,7 +22,7 @@ export class PublishError extends SekaliError {
   /** A publish reads no events and asks for no position. */
   declare readonly code: Exclude<
     ErrorCode,
-    'position_ahead' | 'history_changed' | 'event_forgotten' | MemberCode
+    'position_ahead' | 'history_changed' | 'event_forgotten' | 'group_overlaps' | MemberCode
   >
   /** All events of the call with their ids. If you publish these again, nothing is stored twice. */
   readonly events: readonly Event[]
