@@ -30,7 +30,10 @@ export const queue: Capability & Replicated = {
     formatOf,
     namesPositions,
   },
-  tags: { queue: 'Groups of workers share events: each event goes to one worker at a time, until it is acknowledged.' },
+  tags: {
+    queue:
+      'Groups of workers share events: each event goes to one worker at a time, until it is acknowledged.',
+  },
   open(node) {
     const { backend, log } = node
     const messages = new Messages(backend)
