@@ -14,7 +14,7 @@ export interface StateOptions {
   readonly filterSavedAfter?: number | undefined
   /** The fewest ids of one group that form a run (ids/runs.ts). With Infinity, each id keeps its own key. */
   readonly runIdsMin?: number | undefined
-  /** A group with a run is packed as it is written if it has so many bytes. */
+  /** The groups of one write are packed before it if they have so many bytes together. */
   readonly packedAtOnceBytes?: number | undefined
   /** How many keys one step of the sweep reads (machine/purge/sweep.ts). */
   readonly sweptKeys?: number | undefined

@@ -73,8 +73,8 @@ export class Decision {
   readonly newIds: { readonly id: HashedKey; readonly value: Uint8Array }[] = []
   /** Two numbers for each key of `newIds` that the filter of ids may lack. */
   readonly filterHashes: number[] = []
-  /** Where in `values` the groups with runs are. */
-  readonly groupsWithRuns: number[] = []
+  /** Of the new groups together. */
+  groupBytes = 0
   /** So many of those keys replace a run. */
   runsExtended = 0
   /** The earliest `run_at` among the new deferred events. */
@@ -254,17 +254,15 @@ export class Decision {
   }
 
   #putGroup(first: number, value: Uint8Array): void {
-    let hasRun = false
     for (const [run, ids] of this.#candidates) {
       const { runs, runIdsMin, hasCheckedRuns } = this.#view
       const pays = runs.isChecked(run) ? hasCheckedRuns : ids.length >= runIdsMin
       const formsRun = pays && value.length <= RUN_GROUP_BYTES_MAX
       if (formsRun) this.#putRun(run, ids, first)
       else for (const id of ids) this.#putId(this.#reads.ids[id]!, this.#known[id]!)
-      hasRun ||= formsRun
     }
     if (this.#candidates.size > 0) this.#candidates.clear()
-    if (hasRun) this.groupsWithRuns.push(this.values.length)
+    this.groupBytes += value.length
     this.#put(entryKey(first), value)
   }
 

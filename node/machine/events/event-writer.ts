@@ -34,10 +34,10 @@ const NOTHING_FORGOTTEN = new Cuts().ids
 const A_TURN = { puts: 4_096, keyBytes: 512 * 1024, newTopics: 256 }
 const RUN_IDS_MIN = 4
 /**
- * Log records are a tenth of their size in a pack, and LevelDB writes each byte about ten times. A smaller
- * group compresses better with its neighbours, later.
+ * LevelDB writes each byte about ten times, so the groups of a write are packed before it. A smaller write
+ * compresses better with its neighbours, later. A larger one would be in memory three more times.
  */
-const PACKED_AT_ONCE_BYTES = 64 * 1024
+const PACKED_AT_ONCE_BYTES = { min: 64 * 1024, max: LARGE_GROUP_BYTES * 1.5 }
 
 /** A metadata key that is written in the same batch as the events. */
 export interface Mark {
@@ -77,7 +77,7 @@ export class EventWriter {
     this.#packs = packs
     this.#isRescue = isRescue === true
     this.#runIdsMin = runIdsMin ?? RUN_IDS_MIN
-    this.#packedAtOnceBytes = packedAtOnceBytes ?? PACKED_AT_ONCE_BYTES
+    this.#packedAtOnceBytes = packedAtOnceBytes ?? PACKED_AT_ONCE_BYTES.min
     this.#verifier = verifier
     this.#nextTurn = nextTurn
     this.#recent = new RecentIds(recentIdsBytes)
@@ -202,10 +202,13 @@ export class EventWriter {
     const { position } = this.#totals
     this.#unwritten = null
     const written = this.#written.then(async () => {
+      if (this.#isWorthPacking(decisions)) {
+        // If this fails, the groups stay plain, and the background job reports why.
+        await this.#packs.packNew(decisions).catch(() => {})
+      }
       const hashes: number[] = []
       for (const decision of decisions.splice(0)) {
         for (const half of decision.filterHashes) hashes.push(half)
-        if (decision.groupsWithRuns.length > 0) await this.#packLarge(decision)
         const { keys, values } = decision
         for (let i = 0, keyBytes = 0; i < keys.length; i++) {
           keyBytes += keys[i]!.length
@@ -228,14 +231,9 @@ export class EventWriter {
     return written
   }
 
-  /** Each alone: a pack without pointers can take the place of its plain group in any order of writes. */
-  async #packLarge({ keys, values, groupsWithRuns }: Decision): Promise<void> {
-    const large = groupsWithRuns.filter((place) => values[place]!.length >= this.#packedAtOnceBytes)
-    await Promise.all(
-      large.map(async (place) => {
-        values[place] = await this.#packs.packedAlone(entryPosition(keys[place]!), values[place]!)
-      }),
-    )
+  #isWorthPacking(decisions: readonly Decision[]): boolean {
+    const bytes = decisions.reduce((sum, { groupBytes }) => sum + groupBytes, 0)
+    return this.#hasRuns && bytes >= this.#packedAtOnceBytes && bytes <= PACKED_AT_ONCE_BYTES.max
   }
 
   /** Call this when somebody else has changed ids in the database, after stored(). */

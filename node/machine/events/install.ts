@@ -115,7 +115,8 @@ export class Install {
       this.#obstacle = 'counts'
       return
     }
-    if (mayPack) await this.#packs.packNew(decision)
+    // Also a small chunk: the disk may have no room for plain groups.
+    if (mayPack) await this.#packs.packNew([decision])
     this.#writer.advance(decision, mark)
     await this.#writer.stored()
     // The purge may change them before the next chunk.

@@ -57,6 +57,11 @@ export interface Replacement {
   write(batch: StoreBatch, options?: { readonly sync: true }): Promise<void>
 }
 
+interface Pairs {
+  readonly keys: readonly Uint8Array[]
+  readonly values: Uint8Array[]
+}
+
 interface ReadSpan {
   readonly from: number
   readonly last: number
@@ -177,21 +182,25 @@ export class Packs {
     return this.#write(this.#raw.batch(), new Map(), progress)
   }
 
-  /** For the pairs of a snapshot's chunk, before they are written: the disk may have no room for plain groups. */
-  async packNew({ keys, values }: { keys: Uint8Array[]; values: Uint8Array[] }): Promise<void> {
-    const places = new Map<number, number>()
-    for (const [place, key] of keys.entries())
-      if (isEntryKey(key)) places.set(entryPosition(key), place)
-    const groups = new Map([...places].map(([at, place]) => [at, values[place]!]))
-    for (const [at, value] of await packed(groups, this.#zstd)) values[places.get(at)!] = value
+  /**
+   * Packs the consecutive groups among these pairs, which must then go into one write. That write needs no
+   * sync: a power cut takes each pack together with its pointers, and leaves plain groups or none.
+   */
+  async packNew(writes: readonly Pairs[]): Promise<void> {
+    const groups = new Map<number, Uint8Array>()
+    for (const { keys, values } of writes) {
+      for (let place = 0; place < keys.length; place++)
+        if (isEntryKey(keys[place]!)) groups.set(entryPosition(keys[place]!), values[place]!)
+    }
+    if (groups.values().some(isPacked)) return
+    const stored = await packed(groups, this.#zstd)
     await this.format.raise(FORMAT_WITH_PACKS)
-  }
-
-  /** What to store for a new group. If packing fails, the group stays plain, and the background job reports why. */
-  async packedAlone(position: number, value: Uint8Array): Promise<Uint8Array> {
-    if (isPacked(value)) return value
-    const stored = await packed(new Map([[position, value]]), this.#zstd).catch(() => null)
-    return stored?.get(position) ?? value
+    for (const { keys, values } of writes) {
+      for (let place = 0; place < keys.length; place++) {
+        if (!isEntryKey(keys[place]!)) continue
+        values[place] = stored.get(entryPosition(keys[place]!)) ?? values[place]!
+      }
+    }
   }
 
   /** Packed groups stay packed, so a purge never needs the room of their neighbours' plain values. */

@@ -31,7 +31,7 @@ export function optionsForLogs(id: string, logs: Logs, life: Life) {
   }
   return {
     runIdsMin: id === KEEPS_EACH_KEY ? Number.POSITIVE_INFINITY : id === 'n1' ? 1 : 2,
-    packedAtOnceBytes: 400,
+    packedAtOnceBytes: id === KEEPS_EACH_KEY ? Number.POSITIVE_INFINITY : id === 'n1' ? 200 : 600,
     filterSavedAfter: 100,
     sweptKeys: 4,
     throttle: { eventsPerSecMin: 4, batchMin: logs === 'flood' ? 1 : Number.POSITIVE_INFINITY },

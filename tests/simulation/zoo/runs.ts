@@ -8,6 +8,12 @@ const hunted =
 const [runs, withoutPower, flood] = [hunted('runs'), hunted('runs-without-power'), hunted('flood')]
 
 export const RUNS: readonly Plant[] = [
+  runs(
+    'machine/packs/packs.ts',
+    'runs: a write has a pack, and plain groups in the place of its pointers',
+    'const stored = await packed(groups, this.#zstd)',
+    'const stored = new Map([...(await packed(groups, this.#zstd))].filter(([, one]) => isPack(one)))',
+  ),
   withoutPower(
     'machine/events/decide.ts',
     'runs: the second part of a request replaces the run of the first',

@@ -17,7 +17,9 @@ import { unpackedText, unpacking } from '../../../unpacked.ts'
 import { ForgettingNode } from '../events/forgetting-node.ts'
 import { JournalStore } from '../events/journal-store.ts'
 
-const OPTIONS = { blockPositions: 10 }
+const OPTIONS = { blockPositions: 10, packedAtOnceBytes: Number.POSITIVE_INFINITY }
+/** Two groups are enough. */
+const AT_ONCE = { ...OPTIONS, packedAtOnceBytes: 8_000 }
 const SECRET_AT = 57
 const line = (number) => `GET /orders/${number} was answered in time `.repeat(20)
 const eventOf = (number, textOf = line) => ({
@@ -56,11 +58,12 @@ async function shownBy(node: ForgettingNode) {
   return [machine.stats(), texts, hash('sha256', await node.snapshot())]
 }
 
-async function onDisk(events?) {
+async function onDisk(events?, options = OPTIONS) {
   const directory = mkdtempSync(path.join(tmpdir(), 'sekali-packs-'))
   const { store, ...database } = await openLevel(directory)
   onTestFinished(() => store.close().then(() => rmSync(directory, { recursive: true })))
-  const node = await filled(Object.assign(store, database), { zstd: ZSTD_IN_THREADS }, events)
+  const threaded = { ...options, zstd: ZSTD_IN_THREADS }
+  const node = await filled(Object.assign(store, database), threaded, events)
   await database.compact({})
   const files = () => readdirSync(directory).map((name) => path.join(directory, name))
   const data = () => files().filter((file) => /\.(ldb|log)$/.test(file))
@@ -103,7 +106,7 @@ test('events of random bytes take no more room with packs and a text index', asy
 })
 
 test('nothing is packed or indexed while a rollback is possible', async () => {
-  const node = await ForgettingNode.open(undefined, null, [], OPTIONS)
+  const node = await ForgettingNode.open(undefined, null, [], AT_ONCE)
   await node.raise(4)
   await node.publish(...groups(0, 15))
   const other = await ForgettingNode.open(undefined, null, [], OPTIONS)
@@ -152,6 +155,61 @@ test('a power cut after any write of packing or of its purge loses nothing', asy
     await (await pack(again)).purge()
     expect(await shownBy(again)).toEqual(due)
     expect((await pack(again)).machine.packing()).toEqual(node.machine.packing())
+    cuts += 1
+  }
+  expect(cuts).toBeGreaterThan(10)
+})
+
+test('the groups of a large write are packed before it, and a small write waits for the job', async () => {
+  const node = await filled(undefined, AT_ONCE, groups(0, 14))
+  await node.publish(...groups(14, 15))
+  const plain = await filled(undefined, {}, groups(0, 14))
+  await plain.publish(...groups(14, 15))
+
+  expect([await packedGroups(node), await packedGroups(plain)]).toEqual([14, 0])
+  expect(await shownBy(node)).toEqual(await shownBy(plain))
+})
+
+test('a write whose packing fails stores its groups plain', async () => {
+  const zstd = { ...ZSTD_IN_PLACE, decompress: async () => null }
+  const node = await filled(undefined, { ...AT_ONCE, zstd })
+
+  expect(await packedGroups(node)).toBe(0)
+  expect(await shownBy(node)).toEqual(await shownBy(await filled()))
+})
+
+test('an erased event that was packed before its write is in no file after the purge', async () => {
+  const { node, files } = await onDisk(undefined, AT_ONCE)
+  const isOnDisk = () => files().some((file) => unpackedText(file).includes('TOP-SECRET'))
+  await pack(node)
+  await node.ask(ERASE)
+  expect(isOnDisk()).toBe(true)
+
+  await node.purge()
+
+  expect(isOnDisk()).toBe(false)
+})
+
+test('power cuts lose nothing if the replay packs the groups with other neighbours', async () => {
+  const node = await filled(undefined, AT_ONCE, groups(0, 3))
+  const checkpoint = await node.record()
+  const from = node.store.batches
+  for (let first = 3; first < 15; first += 3) await node.publish(...groups(first, first + 3))
+  await pack(node)
+  const due = await shownBy(node)
+  const { index } = checkpoint
+  const replayed = async (store, entries) => {
+    const again = await ForgettingNode.open(store, checkpoint, node.log.slice(0, index), AT_ONCE)
+    while (again.log.length < node.log.length)
+      await again.apply(...node.log.slice(again.log.length, again.log.length + entries))
+    return pack(again)
+  }
+
+  let cuts = 0
+  for await (const store of node.store.cutAfterEach(from)) {
+    const again = await replayed(store, 2)
+    const last = await replayed(await again.store.crashed((batch) => batch % 2 === cuts % 2), 5)
+    expect([await shownBy(again), await shownBy(last)]).toEqual([due, due])
     cuts += 1
   }
   expect(cuts).toBeGreaterThan(10)
