@@ -26,7 +26,7 @@ export const LIMITS = {
   /** How much of the old log the node keeps for followers that are behind. */
   logKeepBytes: [64 * MIB, 0, 65_536 * MIB],
   /** The node makes a checkpoint after this many bytes of new log entries. */
-  checkpointBytes: [8 * MIB, MIB, 4_096 * MIB],
+  checkpointBytes: [24 * MIB, MIB, 4_096 * MIB],
   /** The Bloom filter of ids needs 2.5 bytes for each id that is in no run. */
   idFilterBytesMax: [ID_FILTER_BYTES_DEFAULT, MIB, 2_048 * MIB],
   /** If a node must still apply more log entries than this, it reports that it is not ready. */

@@ -22,9 +22,16 @@ import { TableVerifier } from './table-verifier.ts'
 import { verifiedStore } from './verified-store.ts'
 import { WriteGuard } from './write-guard.ts'
 
-const WRITE_BUFFER_BYTES = 8 * 1024 * 1024
-/** The fewest that LevelDB allows. It maps each open table into memory. */
-const FEWEST_OPEN_FILES = 74
+/**
+ * Holds the events between two checkpoints. Each compaction of level 0 rewrites all ids of the next two
+ * levels, so the fewer there are, the less each id costs.
+ */
+const WRITE_BUFFER_BYTES = 16 * 1024 * 1024
+/**
+ * Opening a table costs more than a lookup in it, and ids are spread over all their tables. LevelDB maps up
+ * to 1,000 tables, which takes neither descriptors nor anonymous memory.
+ */
+const OPEN_TABLES_MAX = 1_000
 const AFTER_ALL_KEYS = ALL_KEYS.lte
 const UNUSED_MARK = Buffer.from('munused')
 const FLUSH_TRIES_MAX = 100
@@ -58,7 +65,7 @@ export async function openLevel(
     keyEncoding: 'view',
     valueEncoding: 'view',
     // Compression would make the database half as large, but it takes too much processor time.
-    ...{ writeBufferSize: WRITE_BUFFER_BYTES, maxOpenFiles: FEWEST_OPEN_FILES, compression: false },
+    ...{ writeBufferSize: WRITE_BUFFER_BYTES, maxOpenFiles: OPEN_TABLES_MAX, compression: false },
     // The ids of log records share long prefixes. Against the default of 16, each takes 2 bytes less.
     ...{ blockRestartInterval: 32 },
   }) as LevelStore

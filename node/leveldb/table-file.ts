@@ -13,7 +13,7 @@ import { compareKeys, type KeySpan } from './sorted-store.ts'
 import { DamagedTableError, isRefusalOfTheSystem } from './store-errors.ts'
 import { type Extent, isIntact, TableIndex } from './table-index.ts'
 
-/** For about as many tables of ids as LevelDB keeps open. */
+/** For about a hundred tables of ids. */
 const CACHED_INDEX_BYTES_MAX = 6 * 1024 * 1024
 const READ_BYTES = 512 * 1024
 const SCRATCH = Buffer.allocUnsafeSlow(READ_BYTES)

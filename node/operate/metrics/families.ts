@@ -1,6 +1,7 @@
 // The metrics about this node: its role in the cluster, its disk and its process. Names that do not
 // begin with `sekali_` are common names, which every Prometheus dashboard knows.
 
+import { readFileSync } from 'node:fs'
 import { ROLES, standingSchema, UNREADY_REASONS } from '../../../client/contract/api/state.ts'
 import type { TransportNoteType } from '../../../raft/transport/notes.ts'
 import type { Node } from '../../api.ts'
@@ -222,6 +223,10 @@ export function metricsOfNode(node: Node): Metrics {
     process_resident_memory_bytes: gauge('Memory of this process that is in RAM.', () =>
       process.memoryUsage.rss(),
     ),
+    sekali_anonymous_memory_bytes: gauge(
+      'Memory in RAM without the mapped files of the store, which the system can take back. Outside Linux, it includes them.',
+      anonymousBytes,
+    ),
     process_start_time_seconds: gauge(
       'When this process was started, in seconds since 1970.',
       () => startedSeconds,
@@ -276,5 +281,13 @@ function certificateMetrics(instruments: Node['instruments']): Metrics {
       'The earliest expiry in TLS_CLIENT_CA_FILE, in seconds since 1970. Absent without that file.',
       () => seconds(instruments.clientCaExpiryMs()),
     ),
+  }
+}
+
+function anonymousBytes(): number {
+  try {
+    return 1024 * Number(/^RssAnon:\s+(\d+)/m.exec(readFileSync('/proc/self/status', 'utf8'))![1])
+  } catch {
+    return process.memoryUsage.rss()
   }
 }
