@@ -9,8 +9,9 @@ export const NODE_FLAGS = [
   // V8 also counts the network buffers that pass through, and would collect too often below 64 MB.
   '--initial-heap-size=64',
   // By default, one burst can let the heap grow fourfold before the next major collection. The dead buffers
-  // that pile up meanwhile enlarge glibc's heap by up to 60 MB, which it seldom returns.
-  '--heap-growing-percent=30',
+  // that pile up meanwhile enlarge glibc's heap by up to 60 MB, which it seldom returns. With much less,
+  // a busy node spends a tenth of its CPU time on marking.
+  '--heap-growing-percent=70',
   // Half of the usual young generation saves memory.
   '--max-semi-space-size=8',
   // Requests in flight survive a scavenge, and V8 would then allocate their successors as old objects.

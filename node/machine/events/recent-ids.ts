@@ -43,7 +43,8 @@ export class RecentIds {
   trim(): void {
     if (this.#young.bytes < this.#bytes) return
     this.#old = this.#young
-    this.#young = new Generation()
+    // With room for the write that fills it, so that it need not grow in steps.
+    this.#young = new Generation(this.#bytes + this.#bytes / 8, this.#old.slots)
   }
 
   /** Call this only while all ids are in the database. */
@@ -55,11 +56,20 @@ export class RecentIds {
 
 class Generation {
   /** For each id: length u32 · key · length u32 · value. */
-  #pairs = new Uint8Array(FIRST_BYTES)
+  #pairs: Uint8Array
   bytes = 0
   /** Open addressing. A slot has two numbers: a hash, and where its key begins, or 0 if it is free. */
-  #slots = new Int32Array(2 * FIRST_SLOTS)
+  #slots: Int32Array
   #count = 0
+
+  constructor(bytes = FIRST_BYTES, slots = FIRST_SLOTS) {
+    this.#pairs = new Uint8Array(Math.ceil(bytes))
+    this.#slots = new Int32Array(2 * slots)
+  }
+
+  get slots(): number {
+    return this.#slots.length / 2
+  }
 
   get(id: HashedKey): Uint8Array | undefined {
     const keyAt = this.#slots[this.#slotOf(id) + 1]!
