@@ -9,6 +9,7 @@ import { codingOf } from '../http/codings.ts'
 import type { Env } from '../http/env.ts'
 import { Deadline } from '../ingest/deadline.ts'
 import { type Intake, ingest } from '../ingest/ingest.ts'
+import { idAt } from '../ingest/published.ts'
 import { renamed } from '../ingest/renamed.ts'
 import { ACCEPTED, CONFLICT } from '../machine/formats/results.ts'
 import type { Deliveries } from './deliveries.ts'
@@ -81,7 +82,7 @@ export class Receiver {
       ;[ingested] = await commit(async () => [own])
     }
 
-    const { topic, event_id } = ingested!.ids[0]!
+    const { topic, event_id } = idAt(ingested!.batch, 0)
     const flag = ingested!.outcome.flags[0]
     const outcome = flag === ACCEPTED ? 'accepted' : 'duplicate'
     if (flag === CONFLICT && !rewritesRetries)

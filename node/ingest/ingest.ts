@@ -8,7 +8,7 @@ import type { EncodedEvents } from '../machine/formats/command.ts'
 import { CONFLICT, type EntryOutcome } from '../machine/formats/results.ts'
 import type { AddressedOp } from '../machine/records/contract.ts'
 import type { Deadline } from './deadline.ts'
-import { idsOf, needRights, type PublishedId } from './published.ts'
+import { idAt, needRights, type PublishedId } from './published.ts'
 
 export interface Intake {
   /**
@@ -24,8 +24,6 @@ export interface Intake {
 
 export interface Ingested {
   readonly batch: EncodedEvents
-  /** Empty if the request has several batches: all their ids can take more memory than the events. */
-  readonly ids: readonly PublishedId[]
   readonly firstConflict: PublishedId | undefined
   readonly outcome: EntryOutcome
 }
@@ -49,12 +47,9 @@ export async function ingest(node: Node, caller: Caller, intake: Intake): Promis
     // Throws if the client has already reached its limit.
     caller.countEvents(0)
     const batches = await intake.read()
-    let ids: readonly PublishedId[] = []
     for (const batch of batches) {
       if (batch !== batches[0]) await nextTurn()
-      const own = await idsOf(batch)
-      needRights(caller, own)
-      if (batches.length === 1) ids = own
+      await needRights(caller, batch)
     }
     caller.countEvents(batches.reduce((sum, { count }) => sum + count, 0))
 
@@ -63,8 +58,8 @@ export async function ingest(node: Node, caller: Caller, intake: Intake): Promis
       const { outcome } =
         batch.count === 0 ? { outcome: NOTHING } : await propose(node, batch, intake)
       const place = outcome.flags.indexOf(CONFLICT)
-      const firstConflict = place === -1 ? undefined : (ids[place] ?? (await idsOf(batch))[place])
-      ingested.push({ batch, ids, firstConflict, outcome })
+      const firstConflict = place === -1 ? undefined : idAt(batch, place)
+      ingested.push({ batch, firstConflict, outcome })
     }
     return ingested
   } catch (error) {

@@ -11,8 +11,8 @@ import type { Answer } from '../../http/answer.ts'
 import { mediaType } from '../../http/body.ts'
 import type { HotHandler, HotRequest } from '../../http/hot.ts'
 import { badParameter } from '../../http/query.ts'
-import { type Intake, ingest } from '../../ingest/ingest.ts'
-import { type PublishedId, resultsBody } from '../../ingest/published.ts'
+import { type Ingested, type Intake, ingest } from '../../ingest/ingest.ts'
+import { resultsBody } from '../../ingest/published.ts'
 import { PUBLISH_READER, type PublishOptions } from '../../ingest/read-publish.ts'
 import { mustHold } from '../../locks/index.ts'
 import type { EntryOutcome } from '../../machine/formats/results.ts'
@@ -35,8 +35,9 @@ export function publish(api: EventsApi): HotHandler<PublishQuery> {
   return async (request) => {
     const { caller } = request
     const [ingested] = await ingest(api, caller, intakeOf(api, request))
+    const answer = await publishAnswer(caller, ingested!)
     free(ingested!.batch.bytes)
-    return publishAnswer(caller, ingested!.ids, ingested!.outcome)
+    return answer
   }
 }
 
@@ -79,16 +80,12 @@ function bodyFormat(contentType: string | undefined): PublishOptions['format'] {
   )
 }
 
-async function publishAnswer(
-  caller: Caller,
-  ids: readonly PublishedId[],
-  outcome: EntryOutcome,
-): Promise<Answer> {
+async function publishAnswer(caller: Caller, { batch, outcome }: Ingested): Promise<Answer> {
   const { count, accepted } = outcome
   const before = `{"status":"committed","count":${count},"accepted":${accepted},"duplicates":${count - accepted},"results":`
   return {
     headers: { [HEADERS.outcome]: outcomeOf(outcome) },
-    body: await resultsBody(caller, ids, outcome, { before, after: '}' }),
+    body: await resultsBody(caller, batch, outcome, { before, after: '}' }),
   }
 }
 

@@ -110,8 +110,12 @@ export function partOf(command: Uint8Array, extents: readonly number[]): Uint8Ar
   const part = new Uint8Array(size)
   part.set(head)
   const from = Buffer.from(command.buffer, command.byteOffset, command.length)
-  for (let i = 0, at = head.length; i < extents.length; i += 2)
-    at += from.copy(part, at, extents[i], extents[i + 1])
+  for (let i = 0, at = head.length; i < extents.length; i += 2) {
+    const start = extents[i]!
+    // Neighbours share one native call.
+    while (i + 2 < extents.length && extents[i + 1] === extents[i + 2]) i += 2
+    at += from.copy(part, at, start, extents[i + 1])
+  }
   return part
 }
 

@@ -28,7 +28,7 @@ import { jsonOf, READS_JSON, WRITES } from '../../http/openapi/operation.ts'
 import { json, jsonBody, query, route } from '../../http/route.ts'
 import { waitUntilFresh } from '../../http/wait.ts'
 import { ingest } from '../../ingest/ingest.ts'
-import { idsOf, needRights, resultsText } from '../../ingest/published.ts'
+import { needRights, resultsText } from '../../ingest/published.ts'
 import { mustHold } from '../../locks/index.ts'
 import type { AddressedOp } from '../../machine/records/contract.ts'
 import type { AckExtras, Asked, QueueApi } from '../local/queue-service.ts'
@@ -197,7 +197,7 @@ async function publish(api: QueueApi, c: Context<Env>): Promise<Response> {
     return [asked.events]
   }
   const [ingested] = await ingest(api, caller, { read, conditions })
-  const [result] = JSON.parse(await resultsText(caller, ingested!.ids, ingested!.outcome))
+  const [result] = JSON.parse(await resultsText(caller, ingested!.batch, ingested!.outcome))
   const { event_id: id, topic, position, outcome, conflict } = result
   return c.json({
     status: 'queued',
@@ -237,9 +237,8 @@ async function ack(api: QueueApi, request: HotRequest): Promise<Answer> {
   const asked = await readJsonBody(api, request, ACK_READER, options)
   const { topic, token, results, consume } = asked
   caller.need('work', topic, 'topic')
-  const ids = results === null ? [] : await idsOf(results)
-  needRights(caller, ids)
-  caller.countEvents(ids.length)
+  if (results !== null) await needRights(caller, results)
+  caller.countEvents(results?.count ?? 0)
   const conditions = mustHold(asked.if_held, caller)
   const next = consume === undefined ? null : askedBy(request, topic, consume)
   const extras: AckExtras = { conditions, results, next }
@@ -251,8 +250,8 @@ async function ack(api: QueueApi, request: HotRequest): Promise<Answer> {
   if (asked.id !== undefined) parts.push(`"id":${JSON.stringify(asked.id)}`)
   parts.push(`"acked":[${acked}]`)
   if (acked.length === 0) parts.push('"repeated":true')
-  if (done.outcome !== null) {
-    parts.push(`"results":${await resultsText(caller, ids, done.outcome)}`)
+  if (results !== null && done.outcome !== null) {
+    parts.push(`"results":${await resultsText(caller, results, done.outcome)}`)
   }
   if (done.taken === null) return { body: `{${parts.join()}}` }
   const texts = await messages.read(service, group, done.taken)
