@@ -26,7 +26,7 @@ import { WriteGuard } from './write-guard.ts'
  * Holds the events between two checkpoints. Each compaction of level 0 rewrites all ids of the next two
  * levels, so the fewer there are, the less each id costs.
  */
-const WRITE_BUFFER_BYTES = 16 * 1024 * 1024
+const WRITE_BUFFER_BYTES = 20 * 1024 * 1024
 /**
  * Opening a table costs more than a lookup in it, and ids are spread over all their tables. LevelDB maps up
  * to 1,000 tables, which takes neither descriptors nor anonymous memory.
