@@ -40,7 +40,7 @@ const PEER_LOST_DATA =
 
 /** A node that was away cannot tell which case it is, because its pins may be outdated. */
 const PEER_REMEDY =
-  'if the cluster has a leader, the peer catches up by itself. If it has none although all voters run, keep the DATA_DIR of this node, and follow "When the majority is lost" in docs/operations/members.md'
+  'if the cluster has a leader, the peer catches up by itself. If it has none although all voters run, keep the DATA_DIR of every node, and follow "When the majority is lost" in docs/operations/members.md'
 
 export function logStep(log: Log, { type, term, detail }: TraceEvent): void {
   if (type === 'other cluster') log.error(OTHER_CLUSTER, { peer: detail.told })

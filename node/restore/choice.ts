@@ -13,9 +13,12 @@ import {
 import { ConfigError } from '../config/config.ts'
 import { ZSTD_IN_THREADS } from '../machine/packs/zstd.ts'
 import type { Log } from '../util/log.ts'
+import { forksAfter } from './forks.ts'
 
 const POSITIONS_NAMED_MAX = 10
 const SETTING = 'RESTORE_FROM'
+const OTHERS_IGNORED =
+  'this restore ignores the other histories in its folder: repeat their erasures'
 
 export interface Wanted {
   readonly from: string
@@ -58,6 +61,10 @@ export async function choose(wanted: Wanted, log: Pick<Log, 'warn'>): Promise<Ch
     ])
   }
   await keepOneHistory(wanted, { catalog, backup }, log)
+  // Erasures name positions, so those of a fork would hit other events.
+  const forks = await forksAfter(catalog, backup)
+  if (forks.length > 0) log.warn(OTHERS_IGNORED, { from })
+  catalog.leaveOut(forks)
   await checkShard(wanted, catalog, log)
   return { catalog, backup }
 }
@@ -72,9 +79,7 @@ async function keepOneHistory(
   if (histories.length <= 1) return
   const others = histories.filter((history) => !history.includes(backup))
   if (to === backup.name && others.length < histories.length) {
-    log.warn('this restore ignores the other histories in its folder: repeat their erasures', {
-      from,
-    })
+    log.warn(OTHERS_IGNORED, { from })
     return catalog.leaveOut(others.flat())
   }
   const newest: string[] = []

@@ -160,7 +160,7 @@ test('the workers of 0.6 and of today both work with the nodes of either', async
   newCluster,
   teardown,
 }) => {
-  const { cluster, NEW } = await clusterOf('36fe3db', directory, newCluster)
+  const { cluster, OLD, NEW } = await clusterOf('36fe3db', directory, newCluster)
   const { Sekali } = await import(path.join(directory, 'client/index.ts'))
   const old = new Sekali({ nodes: cluster.urls })
   teardown.add(() => old.close())
@@ -181,6 +181,13 @@ test('the workers of 0.6 and of today both work with the nodes of either', async
   }
 
   await expectWork('before')
+  // 0.6 must read a log that has saved commit indexes, also after a crash.
+  for (const release of [NEW, OLD]) {
+    await cluster.kill('n1', 'SIGKILL')
+    cluster.start('n1', release)
+    await cluster.waitForAll()
+    await expectWork(release === NEW ? 'upgraded' : 'rolled back')
+  }
   for (const id of cluster.ids) {
     await cluster.stop(id)
     cluster.start(id, NEW)

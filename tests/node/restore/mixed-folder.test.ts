@@ -10,6 +10,7 @@ import {
   backup,
   joined,
   newFolder,
+  post,
   publish,
   served,
   servedNode,
@@ -71,3 +72,39 @@ test('a lower position that was saved later shows that the disks were rolled bac
 
   await expect(restored(folder)).rejects.toThrow('2 clusters or histories')
 })
+
+test.each([
+  ['has other events', true, ['1 paid', '2 paid']],
+  ['has the same events in other files', false, ['1 paid']],
+])('a later backup of the same cluster that %s', async (_, isFork, due) => {
+  const node = await servedNode()
+  const folder = newFolder()
+  await publish(node, 'paid', 2)
+  const { name } = await backup(node, folder)
+  const later = isFork ? await servedNode() : node
+  if (isFork) await publish(later, 'paid', 2)
+  await publish(later, 'later')
+  const { events } = (await later.request('/events?after=1')).body
+  await post(later, '/forget', { ids: [{ topic: 'paid', event_id: events[0].event_id }] })
+  const own = newFolder()
+  const newest = await backup(later, own)
+  await claimCluster(path.join(own, newest.name), path.join(folder, name))
+
+  cpSync(own, folder, { recursive: true })
+
+  expect(await historiesIn(folder)).toEqual([null, null])
+  expect(await shown(await restored(folder, { to: name }))).toEqual(due)
+})
+
+/** Gives a backup the cluster id of another, as a rollback of disks does. */
+async function claimCluster(file, other) {
+  const framesOf = (name) => Array.fromAsync(framesIn([readFileSync(name)], crc32))
+  const summaryOf = (frames) => JSON.parse(Buffer.from(frames.at(-1).content).toString())
+  const frames = await framesOf(file)
+  const { cluster, history } = summaryOf(await framesOf(other))
+  const summary = Buffer.from(JSON.stringify({ ...summaryOf(frames), cluster, history }))
+  writeFileSync(
+    file,
+    Buffer.concat([joined(frames.slice(0, -1)), sealFrame(FRAME.summary, summary, crc32)]),
+  )
+}
