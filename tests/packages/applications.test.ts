@@ -14,12 +14,14 @@ const JOBS_PER_FAULT = 400
 const APPLICATIONS = {
   hono: {
     table: 'bookings',
+    outbox: 'outbox',
     install: (project) =>
       project.run('npm', ['install', '--no-audit', '--no-fund', tarball('sekali-client')]),
     command: (part) => [process.execPath, `${part}.ts`],
   },
   django: {
     table: 'shop_booking',
+    outbox: 'shop_outbox',
     async install(project, env) {
       await project.run('python3', ['-m', 'venv', 'venv'])
       await project.run('venv/bin/pip', [
@@ -49,7 +51,7 @@ const slowDown = (table) => `
 test.for(Object.keys(APPLICATIONS))(
   '%s books each job once',
   async (name, { cluster, sekali, directory, teardown }) => {
-    const { table, install, command } = APPLICATIONS[name]
+    const { table, outbox, install, command } = APPLICATIONS[name]
     const project = new Project()
     teardown.add(() => project.remove())
     const database = await startPostgres(directory, cluster.ports.spare())
@@ -90,6 +92,7 @@ test.for(Object.keys(APPLICATIONS))(
     start('server')
     await expect.poll(() => order('invalid', -1)).toBe(422)
     await database.query(slowDown(table))
+    await database.query(`INSERT INTO ${outbox} VALUES ('outdated', '{"sum":5}')`)
     start('relay')
     const workers = [start('worker'), start('worker')]
     const replace = async (signal) => {
@@ -132,6 +135,9 @@ test.for(Object.keys(APPLICATIONS))(
     }
 
     expect(await database.query(`SELECT count(*), sum(amount) FROM ${table}`)).toBe('2000|2001000')
+    await expect
+      .poll(() => database.query(`SELECT id, refusal LIKE '%amount%' FROM ${outbox}`))
+      .toBe('outdated|t')
     for (const fault of ['deploy', 'proxy'])
       expect(deliveriesOf(fault)).toEqual(Array(JOBS_PER_FAULT).fill(1))
   },

@@ -6,7 +6,7 @@ import { Payment, sql } from './shop.ts'
 
 await sql`
   CREATE TABLE IF NOT EXISTS orders (id text PRIMARY KEY, amount bigint NOT NULL);
-  CREATE TABLE IF NOT EXISTS outbox (id text PRIMARY KEY, payload jsonb NOT NULL);
+  CREATE TABLE IF NOT EXISTS outbox (id text PRIMARY KEY, payload jsonb NOT NULL, refusal text);
   CREATE TABLE IF NOT EXISTS bookings (key text PRIMARY KEY, amount bigint NOT NULL);
 `.simple()
 

@@ -9,6 +9,7 @@ class Order(models.Model):
 class Outbox(models.Model):
     id = models.CharField(primary_key=True, max_length=64)
     payload = models.JSONField()
+    refusal = models.TextField(null=True)
 
 
 class Booking(models.Model):

@@ -4,7 +4,7 @@ import sekali
 from django import db
 from django.core.management.base import BaseCommand
 
-from ...jobs import client
+from ...jobs import payments
 from ...models import Outbox
 
 
@@ -14,12 +14,21 @@ class Command(BaseCommand):
     def handle(self, **_: object) -> None:
         while True:
             try:
-                rows = list(Outbox.objects.all()[:500])
-                events = [sekali.Event("payments", row.payload, event_id=row.id) for row in rows]
-                client.publish_many(events)
-                Outbox.objects.filter(id__in=[row.id for row in rows]).delete()
+                rows = Outbox.objects.filter(refusal=None)[:500]
+                for row in rows:
+                    self.relay(row)
                 time.sleep(0 if rows else 0.2)
             except (db.Error, sekali.SekaliError) as error:
                 self.stderr.write(f"the relay tries again: {error}")
                 db.close_old_connections()
                 time.sleep(1)
+
+    def relay(self, row: Outbox) -> None:
+        """A row that no retry can publish stays with the reason, and holds up no other."""
+        try:
+            payments.publish(row.id, row.payload)
+        except sekali.InvalidRequest as error:
+            self.stderr.write(f"the row {row.id} is refused: {error}")
+            Outbox.objects.filter(id=row.id).update(refusal=str(error))
+        else:
+            row.delete()
