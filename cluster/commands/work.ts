@@ -5,6 +5,7 @@
 import type { Event } from '../../client/contract/api/event.ts'
 import { type Message, WORK_ORDERS } from '../../client/contract/api/queue.ts'
 import { patternFault } from '../../client/contract/api/topic.ts'
+import { Nack } from '../../client/sdk/work/failures.ts'
 import { deliveryText, HANDLER_SECONDS_MAX } from '../../client/sdk/work/work-options.ts'
 import { Sekali } from '../../client/sekali.ts'
 import { CommandError, runCommand, UsageError, type ValuesOf, wholeNumber } from './common/args.ts'
@@ -12,7 +13,7 @@ import { timeOf } from './common/filters.ts'
 import { sayIfHeldBack } from './common/group-note.ts'
 import { tokenOf } from './common/nodes.ts'
 import { PAYLOADS_AS_TEXT, payloads } from './common/payload-text.ts'
-import { isStop, runMessage } from './common/run-message.ts'
+import { isStop, OUTLASTS_SIGTERM, runMessage, Terminated } from './common/run-message.ts'
 import { scopeOf } from './common/shards.ts'
 import { listenForStop } from './common/signals.ts'
 import { say } from './common/terminal.ts'
@@ -45,6 +46,8 @@ async function main(values: ValuesOf<'work'>): Promise<number> {
   let done = 0
   let begun = 0
   let released = 0
+  let isStopping = false
+  const command = graceSeconds === undefined ? exec : OUTLASTS_SIGTERM + exec
   const options = {
     ...(group !== undefined && { group }),
     ...(values.order !== undefined && { order }),
@@ -64,14 +67,19 @@ async function main(values: ValuesOf<'work'>): Promise<number> {
     begun += 1
     if (begun >= count) void worker.stop()
     const input = `${payloads.stringifyEvent(message as unknown as Event)}\n`
-    await runMessage(exec, input, signal).catch((error) => {
-      if (isStop(error)) released += 1
-      throw error
+    await runMessage(command, input, signal).catch((error) => {
+      // By default, systemd sends its SIGTERM to all processes of a service.
+      if (!isStop(error) && !(isStopping && error instanceof Terminated)) throw error
+      released += 1
+      throw new Nack({ mode: 'release' })
     })
     done += 1
   })
   void sayIfHeldBack(sekali.queue.group(topic, group), worker.ended)
-  void stop.asked.then(() => worker.stop())
+  void stop.asked.then(() => {
+    isStopping = true
+    return worker.stop()
+  })
   try {
     await worker.ended
   } catch (error) {

@@ -18,8 +18,9 @@ COMMANDS = ["sekali work", "sekali push"]
 
 SHELL_ACTS = """
 case $(cat) in
-  *'return at the signal'*) trap 'exit 0' TERM; echo '["began"]'; sleep 600 & wait ;;
-  *'throw at the signal'*) echo '["began"]'; sleep 600 ;;
+  *'return at the signal'*) (trap 'exit 0' TERM; echo '["began"]'; sleep 600 & wait) ;;
+  *'throw at the signal'*) echo '["began"]'; sleep 600; true ;;
+  *'tell the group'*) (printf '["group", %d]\\n' $$; exec sleep 600) ;;
 esac"""
 
 

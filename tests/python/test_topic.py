@@ -177,6 +177,14 @@ def test_no_job_inherits_a_broken_connection_of_django(client, nodes, topic, tmp
     assert client.queue.group(topic).info()[0].done == 3
 
 
+@pytest.mark.parametrize("part", ["caches", "on_error", "async_to_sync"])
+def test_django_neither_opens_nor_closes_too_much(client, nodes, topic, tmp_path, part):
+    client.publish_many(sekali.Event(topic) for _ in range(3))
+
+    with python(nodes, PROGRAMS / "django_connections.py", topic, part, cwd=tmp_path) as worker:
+        assert worker.wait() == 0
+
+
 @dataclass
 class Charge:
     order: str
@@ -191,6 +199,11 @@ class Refund:
 @dataclass
 class Void:
     order: str
+
+
+@dataclass
+class Tip(Refund):
+    percent: int
 
 
 @dataclass
@@ -214,10 +227,11 @@ def test_a_union_arrives_as_the_class_that_fits_best(client, topic):
     ("payload", "field"),
     [
         (Booking(Void("o")), "action"),
+        (Booking(Tip("o", 5, 10)), "action.percent"),
         (Login(password="abc"), "password"),
         (Login(dry_run=True), "dry_run"),
     ],
 )
 def test_a_payload_that_would_arrive_changed_is_refused(client, topic, payload, field):
-    with pytest.raises(sekali.InvalidRequest, match=f"payload.{field}: would arrive"):
+    with pytest.raises(sekali.InvalidRequest, match=f"payload.{field}: would (not )?arrive"):
         client.topic(topic, type(payload)).publish("1", payload)

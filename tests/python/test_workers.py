@@ -1,5 +1,8 @@
 """One list of scenarios for every worker: TypeScript, threads, asyncio, and the two commands."""
 
+import os
+import re
+import signal
 import sys
 import time
 from contextlib import ExitStack
@@ -80,6 +83,15 @@ def test_a_worker_that_cannot_work_says_so_once_and_says_when_it_can(
             stage.start()
             stage.reaches(*stage.publish("return"), "done")
             stages.append(stage)
+        busy = []
+        for kind in LIBRARIES:
+            directory = tmp_path_factory.mktemp("busy")
+            stage = stack.enter_context(Stage(kind, client, nodes[0], directory.name, directory))
+            stage.start(visibility_timeout=24)
+            stage.reaches(*stage.publish("hang"), "held")
+            busy.append(stage)
+        for stage in busy:
+            stage.fault = faults[-1]
 
         began = time.monotonic()
 
@@ -96,6 +108,7 @@ def test_a_worker_that_cannot_work_says_so_once_and_says_when_it_can(
 
         for stage in stages:
             stage.fault = None
+        until(lambda: all("cannot work" in stage.text for stage in busy))
         for stage, event_id in zip(stages, ids, strict=True):
             stage.reaches(event_id, "done")
             until(lambda stage=stage: "works again" in stage.text)
@@ -107,13 +120,21 @@ def test_a_worker_that_cannot_work_says_so_once_and_says_when_it_can(
 
 @all_workers
 def test_a_refusal_ends_the_process_with_a_failure(stage):
-    worker = stage.start()
+    worker = stage.start(**({"on_error": "throw"} if stage.kind in LIBRARIES else {}))
     stage.reaches(*stage.publish("return"), "done")
 
     stage.http.delete("/queue/groups", params={"topic": stage.topic})
 
     assert worker.wait(PATIENCE_SECONDS) == 1
     assert "removed" in stage.text
+
+
+@libraries
+def test_the_end_of_a_worker_is_logged(stage):
+    stage.http.put("/queue/groups", json={"topic": stage.topic})
+
+    assert stage.start(order="source").wait(PATIENCE_SECONDS) == 1
+    assert re.search(f"the worker of {stage.topic}, group default, end.*change_order", stage.text)
 
 
 @libraries
@@ -161,6 +182,19 @@ def test_a_deploy_costs_no_failure(stage):
         assert not stage.reaches(each, state).failures
 
 
+@pytest.mark.parametrize("kind", ["sekali work"])
+def test_a_signal_for_all_processes_costs_no_failure(stage):
+    [running] = stage.publish("tell the group")
+    worker = stage.start(grace_seconds=600)
+    [[group]] = until(lambda: stage.said("group"))
+
+    worker.terminate()
+    os.killpg(group, signal.SIGTERM)
+
+    assert worker.wait(PATIENCE_SECONDS) == 0
+    assert not stage.reaches(running, "waiting").failures
+
+
 @libraries
 def test_a_stop_releases_what_an_unanswered_poll_has_taken(stage):
     [taken] = stage.publish("return")
@@ -191,11 +225,12 @@ def test_the_first_line_of_a_reason_names_the_field(stage):
         *stage.publish("publish a promise", "publish a set"),
         *stage.publish("validate", amount="much", email="a"),
         *stage.publish("validate", amount=1),
+        *stage.publish("give up the invalid", amount=1),
     ]
 
     stage.start(max_deliveries=1)
 
-    fields = "payload.user.name", "payload.user.roles", "amount", "email"
+    fields = "payload.user.name", "payload.user.roles", "amount", "email", "email"
     for each, field in zip(ids, fields, strict=True):
         assert field in stage.reaches(each, "dead").reason.splitlines()[0]
 

@@ -1,7 +1,7 @@
 // What a handler throws, and the nack that follows from it.
 
 import { type NackRequest, VISIBILITY_SECONDS_MAX } from '../../contract/api/queue.ts'
-import { cutReason, reasonOf } from './reason.ts'
+import { cutReason, reasonOf, textOf } from './reason.ts'
 import { ResultError } from './results.ts'
 
 export type HowBack = Pick<NackRequest, 'mode' | 'delay_sec' | 'reason'>
@@ -64,7 +64,7 @@ function requestedBy(thrown: unknown): HowBack | null {
   const { [MODE]: mode, name, message, seconds, errors } = Object(thrown)
   if (mode === 'later') return { mode, delay_sec: seconds, reason: cutReason(message) }
   if (mode === 'dead' || thrown instanceof ResultError)
-    return { mode: 'dead', reason: cutReason(message) }
+    return { mode: 'dead', reason: cutReason(textOf({ message })) }
   if (name !== 'AggregateError') return null
   const all = (errors as unknown[]).map(requestedBy)
   if (!all.every((how) => how !== null)) return null

@@ -37,7 +37,7 @@ function rootOf(error: unknown): unknown {
 }
 
 /** Dead messages are grouped by the first line of their reason, so that line must tell failures apart. */
-function textOf({ issues, message, error: detail }: Thrown): string {
+export function textOf({ issues, message, error: detail }: Thrown): string {
   if (Array.isArray(issues) && typeof issues[0]?.message === 'string') return issueText(issues[0])
   const text = ([message, detail].find((value) => typeof value === 'string') ?? '').trim()
   const isHeading = /[:[{(]$/.test(text.split('\n', 1)[0]!.trimEnd())

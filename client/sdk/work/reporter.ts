@@ -28,12 +28,18 @@ export class Reporter {
     this.#clock = clock
   }
 
-  /** Without a job, the worker has ended. */
-  error(error: unknown, job?: Job): void {
+  /** Without a job, the worker has ended. `ifUnhandled` runs if `onError` fails. */
+  error(error: unknown, job?: Job, ifUnhandled?: () => void): void {
     if (this.#isClosed) return
     const { onError, group } = this.#options
     const log = (): void => warn(job ? deliveryText(job, group) : `${this.#name} ended`, error)
-    this.#inJob(job, () => (onError ? guarded('onError', () => onError(error, job), log) : log()))
+    const instead = (): void => {
+      log()
+      ifUnhandled?.()
+    }
+    this.#inJob(job, () =>
+      onError ? guarded('onError', () => onError(error, job), instead) : log(),
+    )
   }
 
   /** `text` continues the sentence "the worker …". */

@@ -1,6 +1,7 @@
 // Shares the `concurrency` of a worker among its consumers. They claim free slots in turn, and only then
 // take messages. So a backlog in one topic or shard holds up no other, and no message waits in a busy worker.
 
+import { TAKE_MAX } from '../../contract/api/queue.ts'
 import type { Clock } from '../call/ports.ts'
 
 /** After so long, a shard that does not respond leaves its slots to the others. */
@@ -25,7 +26,7 @@ export class Slots {
 
   /** While others wait in line, no slot is free. */
   claimFree(max: number): Claim {
-    let count = Math.max(0, Math.min(max, this.#free))
+    let count = Math.max(0, Math.min(max, this.#free, TAKE_MAX))
     const end = (): void => {
       cancel()
       this.#claimed -= count

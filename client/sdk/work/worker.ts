@@ -125,7 +125,7 @@ export class Worker implements WorkerCalls {
     void this.stop()
     if (this.#client.connection.isClosed) return
     this.#failure = { error }
-    this.#parts.reporter.error(error)
+    this.#parts.reporter.error(error, undefined, () => this.#noteUnhandledEnd())
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -160,8 +160,11 @@ export class Worker implements WorkerCalls {
     this.#cancelTimer?.()
     this.#parts.reporter.close()
     this.#abandoned.abort(new Error('the worker has stopped'))
-    const isHandled = this.#ended !== null || this.#parts.options.onError !== undefined
-    const isWanted = this.#client.connection.isAborted
-    if (this.#failure !== null && !isHandled && !isWanted) noteFailure()
+    if (this.#failure !== null && this.#parts.options.onError === undefined)
+      this.#noteUnhandledEnd()
+  }
+
+  #noteUnhandledEnd(): void {
+    if (this.#ended === null && !this.#client.connection.isAborted) noteFailure()
   }
 }

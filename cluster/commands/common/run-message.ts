@@ -23,6 +23,16 @@ const GUARDED = `(
 exec /bin/sh -c "$0" 3<&-`
 
 /**
+ * A prefix for a command line. Its shell would die of SIGTERM at once, and hide how its program ends. With
+ * this, it waits for that program, and goes on only if it has succeeded.
+ */
+export const OUTLASTS_SIGTERM =
+  process.platform === 'win32' ? '' : "trap '[ $? = 0 ] || exit 143' TERM; "
+
+/** The command has died of a SIGTERM that came from elsewhere. */
+export class Terminated extends Error {}
+
+/**
  * Resolves when the command itself has ended with 0. It may leave a program behind in the background,
  * which still has the pipe of its standard error. Rejects with the text that it has written there, or
  * with the reason of the signal.
@@ -48,7 +58,8 @@ export function runMessage(command: string, input: string, signal: AbortSignal):
       stopAll()
       const status = `the command ended with ${code ?? killedBy}`
       const last = tellingLine(errors).slice(0, REASON_LENGTH - `${status}: `.length)
-      const failure = new Error(last === '' ? status : `${status}: ${last}`)
+      const Failure = code === 143 || killedBy === 'SIGTERM' ? Terminated : Error
+      const failure = new Failure(last === '' ? status : `${status}: ${last}`)
       reject(signal.aborted ? signal.reason : failure)
     })
   })

@@ -104,6 +104,11 @@ async def act(message):
             await client.publish(topic, {"user": {"roles": {1}}})
         case "validate":
             Order.model_validate(payload)
+        case "give up the invalid":
+            try:
+                Order.model_validate(payload)
+            except pydantic.ValidationError as error:
+                raise sekali.GiveUp(error) from None
 
 
 def adapted(function):

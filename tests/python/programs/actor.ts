@@ -21,6 +21,7 @@ const block = (seconds) =>
 const unprintable = () =>
   Object.defineProperties(new Error(), { stack: { get: raise }, message: { get: raise } })
 const forEver = (signal) => sleep(1e6, undefined, { signal })
+const Order = z.object({ amount: z.number(), email: z.string() })
 
 const acts = {
   return: () => {},
@@ -48,7 +49,8 @@ const acts = {
   },
   'publish a promise': () => sekali.publish({ topic, payload: { user: { name: never() } } }),
   'publish a set': () => sekali.publish({ topic, payload: { user: { roles: new Set([1]) } } }),
-  validate: (payload) => void z.object({ amount: z.number(), email: z.string() }).parse(payload),
+  validate: (payload) => void Order.parse(payload),
+  'give up the invalid': (payload) => raise(new GiveUp(Order.safeParse(payload).error.message)),
 }
 
 const callbacks = {

@@ -92,7 +92,7 @@ class Consumer:
             return []
         lease = Lease(cluster, f"a message of {self._topic}", taken["token"], ttl, age)
         renewal = {"token": lease.token, "visibility_timeout_sec": ttl}
-        keeper = Keeper(lease, "POST /queue/extend", renewal)
+        keeper = Keeper(lease, "POST /queue/extend", renewal, self._membership.reporter.persist)
         with suppress(CancelledError):  # The worker is stopping then.
             await keeper.confirm()
         if self._settings.is_stopping() or (

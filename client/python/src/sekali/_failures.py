@@ -1,6 +1,7 @@
 """What a handler raises, and the nack that follows from it."""
 
 import math
+import re
 from contextlib import suppress
 from datetime import timedelta
 from typing import Any
@@ -12,6 +13,8 @@ from ._wire import seconds_of
 
 VISIBILITY_SECONDS_MAX = 43_200
 REASON_BYTES_MAX = 200
+# A first line that only announces the others.
+HEADING = re.compile(r"([:\[{(]|\d validation errors? for \S+)\s*$")
 
 
 class RetryLater(Exception):
@@ -53,7 +56,7 @@ def _requested_by(error: Any) -> dict[str, Any] | None:
     if mode == "later":
         return {"mode": mode, "delay_sec": error.seconds, "reason": _cut(text_of(error.reason))}
     if mode == "dead":
-        return {"mode": mode, "reason": _cut(text_of(error)) or "its handler gave up"}
+        return {"mode": mode, "reason": _cut(_message(error)) or "its handler gave up"}
     requests = [how for member in _members(error) if (how := _requested_by(member))]
     if not requests or len(requests) < len(_members(error)):
         return None
@@ -94,11 +97,14 @@ def _root(error: BaseException) -> BaseException:
     return error
 
 
-def _described(error: BaseException) -> str:
+def _message(error: BaseException) -> str:
     """Dead messages are grouped by the first line of their reason, so it must tell them apart."""
     text = text_of(error).strip()
-    if text.partition("\n")[0].rstrip().endswith((":", "[", "{", "(")):
-        text = " ".join(text.split())
+    return " ".join(text.split()) if HEADING.search(text.partition("\n")[0][-200:]) else text
+
+
+def _described(error: BaseException) -> str:
+    text = _message(error)
     with suppress(AttributeError, TypeError, LookupError):
         steps, fault = first_issue(error)
         text = f"{'.'.join(steps)}: {fault}".removeprefix(": ")

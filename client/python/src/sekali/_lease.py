@@ -4,7 +4,7 @@ The holder must stop before the cluster gives the lease to another. So it counts
 at which it asked, and relies on only a part of the time. A lease that was lost stays lost.
 """
 
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from typing import Any
 
 from ._cluster import Cluster
@@ -15,6 +15,10 @@ from ._runtime import Runtime, Task
 RENEWED_AFTER = 1 / 3
 RELIED_ON = 0.9
 ATTEMPT = 1 / 6
+
+Attempt = Callable[[float], Awaitable[Any]]
+# Repeats an attempt, which gets its timeout, until the second function returns true.
+Persist = Callable[[Attempt, Callable[[], bool]], Awaitable[Any]]
 
 
 def stopwatch(runtime: Runtime) -> Callable[[], float]:
@@ -54,8 +58,11 @@ class Lock(Lease):
 
 
 class Keeper:
-    def __init__(self, lease: Lease, route: str, body: dict[str, Any]) -> None:
+    def __init__(
+        self, lease: Lease, route: str, body: dict[str, Any], persist: Persist | None = None
+    ) -> None:
         self.lease = lease
+        self._persist = persist
         self._renewal = route, body
         self._runtime = lease._cluster.runtime
         self._ended = self._runtime.channel()
@@ -94,8 +101,16 @@ class Keeper:
         lease, age = self.lease, stopwatch(self._runtime)
         cluster = lease._cluster
         attempt = min(lease._ttl * ATTEMPT, cluster.settings.attempt_timeout)
+
+        async def call(timeout: float) -> Any:
+            left = max(0.001, min(timeout, seconds - age()))
+            return await cluster.call(*self._renewal, timeout=left, attempt_timeout=attempt)
+
         try:
-            reply = await cluster.call(*self._renewal, timeout=seconds, attempt_timeout=attempt)
+            if self._persist is None:
+                reply = await call(seconds)
+            else:
+                reply = await self._persist(call, lambda: self._is_released or age() >= seconds)
             if reply.body.get("gone"):
                 raise LeaseLost("not_held", "the cluster has ended it")
             lease._age = age

@@ -14,7 +14,7 @@ from typing import Any, cast
 
 import httpx
 
-from ._django import close_stale_connections
+from ._django import close_connections, close_stale_connections, keep_caches
 from ._runtime import POOL, Call, Channel, Outcome, Runtime, T, Task, TimedBody, Work
 
 
@@ -78,7 +78,13 @@ class OnThreads(Runtime):
 
 class _Task:
     def __init__(self, work: Coroutine[Any, Any, None]) -> None:
-        self._thread = threading.Thread(target=run, args=(work,), name="sekali", daemon=True)
+        def run_and_close() -> None:
+            try:
+                run(work)
+            finally:
+                close_connections()
+
+        self._thread = threading.Thread(target=run_and_close, name="sekali", daemon=True)
         self._thread.start()
 
     def cancel(self) -> None:
@@ -96,6 +102,7 @@ class _Call:
         """A thread cannot be interrupted, so it finishes its work."""
 
     async def outcome(self) -> Outcome:
+        keep_caches()
         return copy_context().run(self._run)
 
     def _run(self) -> Outcome:

@@ -48,7 +48,10 @@ def dump(value: Any) -> Any:
     """Leaves to the encoder what it knows, or refuses."""
     if serializer := getattr(value, "__pydantic_serializer__", None):
         options = {"by_alias": True, "round_trip": True, "warnings": False}
-        return serializer.to_python(value, mode="json", **options)
+        try:
+            return serializer.to_python(value, mode="json", **options)
+        except ValueError as error:
+            raise PayloadError("payload", f"has no form in JSON: {error}") from error
     if dataclasses.is_dataclass(value):
         return {each.name: dump(getattr(value, each.name)) for each in dataclasses.fields(value)}
     if isinstance(value, dict):
@@ -62,9 +65,11 @@ def need_same(sent: Any, loaded: Any, path: str) -> None:
     """Refuses what JSON changes in silence, such as a masked secret or a one-way alias."""
     if _fields_of(sent) is not None and (names := _fields_of(loaded)) is not None:
         generic = getattr(loaded, "__pydantic_generic_metadata__", {}).get("origin")
+        kind = type(loaded).__name__
         if not isinstance(sent, generic or type(loaded)):
-            kind = type(loaded).__name__
             raise PayloadError(path, f"would arrive as {kind}; tell them apart by a Literal field")
+        if lost := [name for name in _fields_of(sent) or () if name not in names]:
+            raise PayloadError(f"{path}.{lost[0]}", f"would not arrive, because {kind} lacks it")
         for name in names:
             need_same(getattr(sent, name), getattr(loaded, name), f"{path}.{name}")
     elif isinstance(sent, dict) and isinstance(loaded, dict) and len(sent) == len(loaded):

@@ -54,8 +54,8 @@ class _Typed:
             raise InvalidRequest("invalid_event", detail, {"field": "topic"})
         if self._load is None:
             return payload
-        stored = dump(payload)
         try:
+            stored = dump(payload)
             loaded = self._load(decode(encode({"payload": stored}))["payload"], "payload")
             need_same(payload, loaded, "payload")
         except PayloadError as error:

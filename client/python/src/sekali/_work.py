@@ -145,5 +145,8 @@ class Worker:
         return task
 
     def _fail(self, error: BaseException) -> None:
+        # `run` raises it, but perhaps into a task that nobody awaits before the program ends.
+        if not self._failures and isinstance(error, Exception):
+            log.error("%s ends: %s", self._reporter.name, error)
         self._failures = self._failures or [error]
         self._settings.is_ending = True

@@ -144,3 +144,17 @@ test('neither parsePayload nor onRetry can end a worker', async () => {
   await reaches('b', 'done')
   expect(warn.mock.calls[0]).toContain('onRetry has failed')
 })
+
+test('a worker over several topics may have no limit on its concurrency', async () => {
+  const { sekali, until } = await openJobs()
+  const topics = ['orders', 'refunds']
+  const got = []
+  for (const topic of topics) await sekali.publish({ topic, event_id: topic })
+
+  const options = { concurrency: Number.POSITIVE_INFINITY }
+  const worker = sekali.work(topics, options, ({ id }) => void got.push(id))
+  await until(() => got.length === 2)
+
+  expect(got.sort()).toEqual(topics)
+  void worker.stop()
+})
