@@ -51,7 +51,7 @@ export async function openMember(assembly: Assembly, parts: Around): Promise<Mem
   const { config, around, meters, defer } = assembly
   const { storage, links } = parts
   const transport = links.forRaft(() => group.backend.formats.own)
-  const settings = raftSettings(config)
+  const settings = { ...raftSettings(config), checkpointBytes: storage.checkpointBytes }
   const onFirstCatchUp = (): void =>
     void removeMark(config.dataDir, group).catch((error) =>
       around.log.error('DATA_DIR still has the mark of a new node', { error: String(error) }),

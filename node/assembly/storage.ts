@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { filesOf } from '../../raft/log/files.ts'
 import { LogOnDisk } from '../../raft/log/log-on-disk.ts'
 import { QuickWrites } from '../../raft/log/quick-writes.ts'
+import { reserveOf } from '../background/disk-space.ts'
 import { upgradeFromFirstRelease } from '../first-release/upgrade.ts'
 import { type FoundStore, openStore } from '../leveldb/open-store.ts'
 import { observedFiles } from '../operate/metrics/observed.ts'
@@ -13,6 +14,7 @@ import { storeFromFiles } from '../restore/rescue-store.ts'
 import { restoreIfEmpty } from '../restore/restore.ts'
 import type { Assembly } from './assembly.ts'
 import { markIfEmpty } from './catch-up-mark.ts'
+import { flushSizes } from './flush-sizes.ts'
 import type { Links } from './links.ts'
 
 export interface Storage {
@@ -20,6 +22,7 @@ export interface Storage {
   readonly log: LogOnDisk
   readonly database: FoundStore
   readonly quickWrites: QuickWrites
+  readonly checkpointBytes: number
   /** It began with an empty disk, and has not caught up since. */
   readonly isCatchingUp: boolean
 }
@@ -55,9 +58,19 @@ export async function openStorage(
     ...target,
     openLinks: (store, onReport) => links.forRestore(store, onReport),
   })
+  const reserveBytes = await reserveOf(dataDir, config.diskReserveBytes)
+  const { writeBufferBytes, checkpointBytes } = flushSizes(reserveBytes, limits.checkpointBytes)
   const database = await openStore(directories.store, directories.log, around.wallMs(), {
     isRescue: config.isRescue,
     onWriteFailure: around.onFatal,
+    writeBufferBytes,
   })
-  return { directories, log: new LogOnDisk(logOptions), database, quickWrites, isCatchingUp }
+  return {
+    directories,
+    log: new LogOnDisk(logOptions),
+    database,
+    quickWrites,
+    checkpointBytes,
+    isCatchingUp,
+  }
 }

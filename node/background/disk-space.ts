@@ -13,6 +13,10 @@ export function defaultReserve(sizeBytes: number): number {
   return Math.min(Math.max(GIB, sizeBytes / 20), sizeBytes / 4)
 }
 
+export async function reserveOf(directory: string, setting: number | null): Promise<number> {
+  return setting ?? defaultReserve(spaceIn(await statfs(directory)).sizeBytes)
+}
+
 export class DiskReserve {
   readonly bytes: number
   isLow = false
@@ -45,8 +49,7 @@ export async function watchDiskSpace(
   reserveBytes: number | null,
   onChange: (reserve: DiskReserve, freeBytes: number) => void,
 ): Promise<DiskWatch> {
-  const { sizeBytes } = spaceIn(await statfs(directory))
-  const reserve = new DiskReserve(reserveBytes ?? defaultReserve(sizeBytes))
+  const reserve = new DiskReserve(await reserveOf(directory, reserveBytes))
   const look = async () => {
     const { freeBytes } = spaceIn(await statfs(directory))
     if (reserve.update(freeBytes)) onChange(reserve, freeBytes)

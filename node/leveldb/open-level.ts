@@ -22,11 +22,7 @@ import { TableVerifier } from './table-verifier.ts'
 import { verifiedStore } from './verified-store.ts'
 import { WriteGuard } from './write-guard.ts'
 
-/**
- * Holds the events between two checkpoints. Each compaction of level 0 rewrites all ids of the next two
- * levels, so the fewer there are, the less each id costs.
- */
-const WRITE_BUFFER_BYTES = 20 * 1024 * 1024
+const WRITE_BUFFER_BYTES = 8 * 1024 * 1024
 /**
  * Opening a table costs more than a lookup in it, and ids are spread over all their tables. LevelDB maps up
  * to 1,000 tables, which takes neither descriptors nor anonymous memory.
@@ -45,6 +41,7 @@ export interface LevelOptions {
   /** For damage that a compaction has read. Later reads of those keys fail, too. */
   readonly onDamage?: (error: StoreDamagedError) => void
   readonly onWriteFailure?: ((error: StoreWriteError) => void) | undefined
+  readonly writeBufferBytes?: number | undefined
   readonly needsEvidence?: (key: Uint8Array) => boolean
 }
 
@@ -64,10 +61,12 @@ export async function openLevel(
   const store = new Level(directory, {
     keyEncoding: 'view',
     valueEncoding: 'view',
+    writeBufferSize: options.writeBufferBytes ?? WRITE_BUFFER_BYTES,
+    maxOpenFiles: OPEN_TABLES_MAX,
     // Compression would make the database half as large, but it takes too much processor time.
-    ...{ writeBufferSize: WRITE_BUFFER_BYTES, maxOpenFiles: OPEN_TABLES_MAX, compression: false },
+    compression: false,
     // The ids of log records share long prefixes. Against the default of 16, each takes 2 bytes less.
-    ...{ blockRestartInterval: 32 },
+    blockRestartInterval: 32,
   }) as LevelStore
   try {
     await store.open({ createIfMissing: !exists })

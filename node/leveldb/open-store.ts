@@ -22,7 +22,7 @@ export interface FoundStore extends Required<Database> {
   onDamage(listener: (error: StoreDamagedError) => void): void
 }
 
-interface StoreOptions extends Pick<LevelOptions, 'onWriteFailure'> {
+interface StoreOptions extends Pick<LevelOptions, 'onWriteFailure' | 'writeBufferBytes'> {
   readonly isRescue?: boolean
 }
 
@@ -31,12 +31,13 @@ export async function openStore(
   directory: string,
   logDirectory: string,
   nowMs: number,
-  { isRescue, onWriteFailure }: StoreOptions = {},
+  { isRescue, onWriteFailure, writeBufferBytes }: StoreOptions = {},
 ): Promise<FoundStore> {
   let listener: LevelOptions['onDamage']
   const options: LevelOptions = {
     onDamage: (error) => listener?.(error),
     onWriteFailure,
+    writeBufferBytes,
     // A rescue saves what it can, but must not store an event twice.
     ...(isRescue && { needsEvidence: isId }),
   }
