@@ -202,6 +202,7 @@ export class EventWriter {
     const { position } = this.#totals
     this.#unwritten = null
     const written = this.#written.then(async () => {
+      for (const decision of decisions) this.#noteLargeGroups(decision)
       if (this.#isWorthPacking(decisions)) {
         // If this fails, the groups stay plain, and the background job reports why.
         await this.#packs.packNew(decisions).catch(() => {})
@@ -217,9 +218,6 @@ export class EventWriter {
             await this.#nextTurn?.()
           }
           batch.put(keys[i]!, values[i]!)
-          // Only the value of a group can be so large.
-          const { length } = values[i]!
-          if (length >= LARGE_GROUP_BYTES) noteGroup(this.#store, entryPosition(keys[i]!), length)
         }
       }
       if (this.#hasRuns) this.#filter.journal(batch, position, hashes)
@@ -229,6 +227,14 @@ export class EventWriter {
     })
     this.#written = written
     return written
+  }
+
+  #noteLargeGroups({ keys, values, groupBytes }: Decision): void {
+    if (groupBytes < LARGE_GROUP_BYTES) return
+    for (const [place, { length }] of values.entries()) {
+      // Only the value of a group can be so large.
+      if (length >= LARGE_GROUP_BYTES) noteGroup(this.#store, entryPosition(keys[place]!), length)
+    }
   }
 
   #isWorthPacking(decisions: readonly Decision[]): boolean {
