@@ -20,7 +20,7 @@ RUN npm install --ignore-scripts --no-audit --no-fund --loglevel=error /build/se
 # user and the same flags as in CMD.
 RUN install -d -o node compiled \
  && NODE_COMPILE_CACHE=/app/compiled setpriv --reuid=node --regid=node --clear-groups \
-      node --enable-source-maps --disable-warning=ExperimentalWarning --v8-pool-size=1 --initial-heap-size=64 --heap-growing-percent=30 --max-semi-space-size=8 --no-allocation-site-pretenuring --expose-gc \
+      node --enable-source-maps --disable-warning=ExperimentalWarning --v8-pool-size=1 --initial-heap-size=64 --heap-growing-percent=70 --max-semi-space-size=8 --no-allocation-site-pretenuring --expose-gc \
         node_modules/sekali/dist/sekali/node/main.js --help \
  && chown -R root:root compiled && chmod -R a+rX compiled
 
@@ -48,4 +48,4 @@ EXPOSE 8001 9001
 STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=5s --timeout=3s --retries=3 --start-period=10s CMD ["node", "node_modules/sekali/dist/sekali/node/healthcheck.js"]
 # Why these flags, and the MALLOC_ settings: cluster/node-flags.mjs.
-CMD ["node", "--enable-source-maps", "--disable-warning=ExperimentalWarning", "--v8-pool-size=1", "--initial-heap-size=64", "--heap-growing-percent=30", "--max-semi-space-size=8", "--no-allocation-site-pretenuring", "--expose-gc", "node_modules/sekali/dist/sekali/node/main.js"]
+CMD ["node", "--enable-source-maps", "--disable-warning=ExperimentalWarning", "--v8-pool-size=1", "--initial-heap-size=64", "--heap-growing-percent=70", "--max-semi-space-size=8", "--no-allocation-site-pretenuring", "--expose-gc", "node_modules/sekali/dist/sekali/node/main.js"]

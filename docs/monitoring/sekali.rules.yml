@@ -204,7 +204,7 @@ groups:
           description: 'A late scrub leaves damage unnoticed. A stalled purge or sweep leaves forgotten content on the disk.'
           runbook: >-
             Look at sekali_background_errors_total and at the log of the node. Without errors, the
-            node is too busy for its scrub (raise SCRUB_DAYS), or a backup holds up its purge.
+            node is too busy for its scrub (raise SCRUB_DAYS), or its disk is too slow for the purge.
 
       - alert: SekaliBackgroundFails
         expr: increase(sekali_background_errors_total[5m]) > 2

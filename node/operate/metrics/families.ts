@@ -216,6 +216,12 @@ export function metricsOfNode(node: Node): Metrics {
       '1: the disk has too little room, so this node gets no new events.',
       () => backend.process().diskLow,
     ),
+    ...processMetrics(startedSeconds),
+  }
+}
+
+function processMetrics(startedSeconds: number): Metrics {
+  return {
     process_cpu_seconds_total: counter('CPU time that this process has used.', () => {
       const { user, system } = process.cpuUsage()
       return (user + system) / 1e6
@@ -223,7 +229,7 @@ export function metricsOfNode(node: Node): Metrics {
     process_resident_memory_bytes: gauge('Memory of this process that is in RAM.', () =>
       process.memoryUsage.rss(),
     ),
-    sekali_anonymous_memory_bytes: gauge(
+    process_resident_memory_anon_bytes: gauge(
       'Memory in RAM without the mapped files of the store, which the system can take back. Outside Linux, it includes them.',
       anonymousBytes,
     ),
