@@ -13,7 +13,7 @@ import { timeOf } from './common/filters.ts'
 import { sayIfHeldBack } from './common/group-note.ts'
 import { tokenOf } from './common/nodes.ts'
 import { PAYLOADS_AS_TEXT, payloads } from './common/payload-text.ts'
-import { isStop, OUTLASTS_SIGTERM, runMessage, Terminated } from './common/run-message.ts'
+import { isStop, outlastingSigterm, runMessage, Terminated } from './common/run-message.ts'
 import { scopeOf } from './common/shards.ts'
 import { listenForStop } from './common/signals.ts'
 import { say } from './common/terminal.ts'
@@ -46,8 +46,7 @@ async function main(values: ValuesOf<'work'>): Promise<number> {
   let done = 0
   let begun = 0
   let released = 0
-  let isStopping = false
-  const command = graceSeconds === undefined ? exec : OUTLASTS_SIGTERM + exec
+  const command = graceSeconds === undefined ? exec : outlastingSigterm(exec)
   const options = {
     ...(group !== undefined && { group }),
     ...(values.order !== undefined && { order }),
@@ -69,17 +68,14 @@ async function main(values: ValuesOf<'work'>): Promise<number> {
     const input = `${payloads.stringifyEvent(message as unknown as Event)}\n`
     await runMessage(command, input, signal).catch((error) => {
       // By default, systemd sends its SIGTERM to all processes of a service.
-      if (!isStop(error) && !(isStopping && error instanceof Terminated)) throw error
+      if (!isStop(error) && !(stop.isAsked() && error instanceof Terminated)) throw error
       released += 1
       throw new Nack({ mode: 'release' })
     })
     done += 1
   })
   void sayIfHeldBack(sekali.queue.group(topic, group), worker.ended)
-  void stop.asked.then(() => {
-    isStopping = true
-    return worker.stop()
-  })
+  void stop.asked.then(() => worker.stop())
   try {
     await worker.ended
   } catch (error) {

@@ -18,9 +18,9 @@ COMMANDS = ["sekali work", "sekali push"]
 
 SHELL_ACTS = """
 case $(cat) in
-  *'return at the signal'*) (trap 'exit 0' TERM; echo '["began"]'; sleep 600 & wait) ;;
+  *'return at the signal'*) trap 'exit 0' TERM; echo '["began"]'; sleep 600 & wait ;;
   *'throw at the signal'*) echo '["began"]'; sleep 600; true ;;
-  *'tell the group'*) (printf '["group", %d]\\n' $$; exec sleep 600) ;;
+  *'tell the group'*) (printf '["group", %d]\\n' $(ps -o pgid= $$); exec sleep 600) ;;
 esac"""
 
 
@@ -112,8 +112,10 @@ class Stage(ExitStack):
             return [sys.executable, PROGRAMS / "actor.py", given, self.kind]
         secret = self.directory / "secret"
         secret.write_text("whsec_" + "A" * 32)
+        script = self.directory / "acts.sh"
+        script.write_text(SHELL_ACTS)
         words = {
-            "sekali work": ["work", "--exec", SHELL_ACTS],
+            "sekali work": ["work", "--exec", f"sh {script}"],
             "sekali push": ["push", "--url", f"{self.url}/hook", "--secret-file", secret],
         }
         flags = [

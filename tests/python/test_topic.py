@@ -235,3 +235,11 @@ def test_a_union_arrives_as_the_class_that_fits_best(client, topic):
 def test_a_payload_that_would_arrive_changed_is_refused(client, topic, payload, field):
     with pytest.raises(sekali.InvalidRequest, match=f"payload.{field}: would (not )?arrive"):
         client.topic(topic, type(payload)).publish("1", payload)
+
+
+def test_a_logging_filter_that_raises_hides_no_refusal(client, topic, monkeypatch):
+    client.queue.group(topic).set_up()
+    monkeypatch.setattr(logging.getLogger("sekali"), "filters", [lambda _: 1 / 0])
+
+    with pytest.raises(sekali.SekaliError, match="change_order"):
+        client.work(topic, print, order="source")

@@ -22,12 +22,18 @@ const GUARDED = `(
 )
 exec /bin/sh -c "$0" 3<&-`
 
+/** Whatever lets a command line run a second program. */
+const COMPOUND = /[|&;(`\n]/
+
 /**
- * A prefix for a command line. Its shell would die of SIGTERM at once, and hide how its program ends. With
- * this, it waits for that program, and goes on only if it has succeeded.
+ * The shell would die of SIGTERM at once, and hide how its program ends. Only with a single program may it
+ * wait instead: a longer line would go on without the part that was stopped, and could then report success.
  */
-export const OUTLASTS_SIGTERM =
-  process.platform === 'win32' ? '' : "trap '[ $? = 0 ] || exit 143' TERM; "
+export function outlastingSigterm(command: string): string {
+  return process.platform === 'win32' || COMPOUND.test(command)
+    ? command
+    : `trap : TERM; ${command}`
+}
 
 /** The command has died of a SIGTERM that came from elsewhere. */
 export class Terminated extends Error {}

@@ -2,11 +2,21 @@
 
 import logging
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from typing import Any
 
 from ._models import Event, Published
 
-log = logging.getLogger("sekali")
+
+class _Log(logging.LoggerAdapter):  # type: ignore[type-arg]
+    """A filter of the program's logging may raise, which must end no worker and no renewal."""
+
+    def log(self, level: int, msg: object, *args: object, **options: Any) -> None:
+        with suppress(Exception):
+            self.logger.log(level, msg, *args, stacklevel=2, **options)
+
+
+log = _Log(logging.getLogger("sekali"))
 
 
 class SekaliError(Exception):

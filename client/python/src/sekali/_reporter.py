@@ -3,7 +3,6 @@
 import math
 import threading
 from collections.abc import Awaitable, Callable
-from contextlib import suppress
 
 from ._errors import SekaliError, is_outage, log
 from ._message import Message, running_job
@@ -128,6 +127,5 @@ class Reporter:
                 "message %(event_id)s of %(topic)s, group %(group)s, delivery %(delivery)d failed"
             )
         outer = running_job.set(message)
-        with suppress(Exception):  # A filter of the program's logging may raise.
-            log.error(text, facts, exc_info=error, extra=facts)
+        log.error(text, facts, exc_info=error, extra=facts)
         running_job.reset(outer)

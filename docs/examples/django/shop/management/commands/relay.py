@@ -28,6 +28,8 @@ class Command(BaseCommand):
         try:
             payments.publish(row.id, row.payload)
         except sekali.InvalidRequest as error:
+            if error.code not in ("invalid_event", "event_too_large"):
+                raise
             self.stderr.write(f"the row {row.id} is refused: {error}")
             Outbox.objects.filter(id=row.id).update(refusal=str(error))
         else:
