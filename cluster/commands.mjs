@@ -85,7 +85,7 @@ export const COMMANDS = /** @type {const} */ ({
       seed: ['N', 'the same seed gives the same events (random)'],
       lines: [
         'FILE|-',
-        'publish log files, one event per line; also a folder or a quoted glob, and repeatedly',
+        'publish log files, one event per line; also a folder or a quoted glob; may be repeated',
         'many',
       ],
       parse: 'with --lines: take time, level and fields from each line, and join stack traces',
@@ -101,7 +101,7 @@ export const COMMANDS = /** @type {const} */ ({
       follow: 'with --lines FILE: continue when files grow, are rotated or appear',
       complete: 'with --lines FILE: publish the last line, too, if it has no newline',
       emptied:
-        'with --lines FILE: store the lines again, because the file was emptied and refilled with equal ones',
+        'with --lines FILE: store the lines again, because the file was emptied and refilled with identical lines',
       topic: [
         'NAME',
         'with --lines: topic of the lines (logs, or logs.CONTAINER for a pod; or TOPIC)',
@@ -144,7 +144,8 @@ export const COMMANDS = /** @type {const} */ ({
       'dry-run': 'show the first records, and publish nothing',
       once: 'read the files from their beginning to their present end, and exit',
       complete: 'with --once: publish the last line, too, if it has no newline',
-      emptied: 'store the lines again, because the file was emptied and refilled with equal ones',
+      emptied:
+        'store the lines again, because the file was emptied and refilled with identical lines',
       'file-id': ['NAME', 'identifies a single file in the ids of its lines (its inode number)'],
       nodes: NODES,
       rate: ['N', 'events per second (as many as possible; or RATE_PER_SEC)'],
@@ -184,7 +185,7 @@ export const COMMANDS = /** @type {const} */ ({
       shard: SHARD,
       json: 'whole events, one JSON object per line',
     },
-    notes: `${TIMES}\nAll filters must hold. Exits like grep: 0 if it found an event, 1 if none, 2 if it failed.`,
+    notes: `${TIMES}\nAn event must match all filters. Exits like grep: 0 if it found an event, 1 if none, 2 if it failed.`,
   },
   count: {
     summary: 'counts stored events by field, pattern and time, with percentiles',
@@ -302,7 +303,8 @@ export const COMMANDS = /** @type {const} */ ({
       'include-scheduled': 'with replay --since: also older jobs that fell due in that time',
       order: ['ORDER', 'with set-up: none, topic or source'],
       'change-order': CHANGE_ORDER,
-      exclusive: 'with set-up: refuse if a group of this name has an overlapping topic',
+      'allow-overlap':
+        'with set-up: create it although a group of this name has an overlapping topic',
       name: [
         'NAME',
         'with replay: its name; repeating it with the same name replays nothing twice',
@@ -465,7 +467,10 @@ export const COMMANDS = /** @type {const} */ ({
       cycles: ['N', 'how many faults'],
       seed: ['N', 'the same seed plans the same faults (random)'],
       engine: ['process|compose', 'run the nodes as processes or in containers (process)'],
-      attach: ['URL,…', 'nodes that run already; they get load, and no faults (see --engine)'],
+      attach: [
+        'URL,…',
+        'nodes that are already running; they get load, and no faults (see --engine)',
+      ],
       nodes: ['N', 'how many nodes (3), 3 to 9'],
       rate: ['N', 'events per second (600; in a soak 300)'],
       duplicate: ['SHARE', 'share of repeats among them, 0 to 1 (0.3)'],

@@ -61,29 +61,32 @@ async function* finished(
 ): AsyncGenerator<MessageInfo> {
   const { filters, state = 'done' } = request
   await group.info()
-  const left = new Set<number>()
+  /** With the time at which each became available. */
+  const left = new Map<number, number>()
   let early = 0
-  for await (const { position, run_at } of sekali.events({
+  for await (const { position, run_at, received_at } of sekali.events({
     ...filters,
     consistency: 'linearizable',
   })) {
     // It counts as done if it was cancelled, and a replay would run it at once.
-    if (run_at !== undefined && Date.parse(run_at) > Date.now()) early += 1
-    else if (left.add(position).size > REPLAYED_AT_ONCE_MAX) throw tooMany()
+    const runAtMs = run_at === undefined ? 0 : Date.parse(run_at)
+    if (runAtMs > Date.now()) early += 1
+    else left.set(position, Math.max(runAtMs, Date.parse(received_at)))
+    if (left.size > REPLAYED_AT_ONCE_MAX) throw tooMany()
   }
   const scheduled = state === 'done' ? await scheduledInto(sekali, request, group, left) : []
   if (request['include-scheduled']) {
     if (scheduled === null)
       throw new CommandError('--include-scheduled needs nodes of 0.7 or later')
     if (scheduled.length + left.size > REPLAYED_AT_ONCE_MAX) throw tooMany()
-    yield* scheduled
   } else if (scheduled?.length !== 0) {
     const count = scheduled === null ? 'these nodes cannot count them' : grouped(scheduled.length)
     print(
-      `left out, because they were published before --since, although they were scheduled for a time after it (--include-scheduled replays them): ${count}`,
+      `left out, because they were published before --since, although they were scheduled for a time after it (--include-scheduled replays them, even cancelled ones): ${count}`,
     )
   }
-  yield* takenFrom(left, group, state)
+  const due = request['include-scheduled'] ? scheduled! : []
+  yield* merged(due, takenFrom(left, group, state), new Map(left))
   const { length: unknown } = await Array.fromAsync(takenFrom(left, group, 'unknown'))
   if (early > 0) print(`left out, because their run_at has not come: ${grouped(early)}`)
   if (unknown > 0)
@@ -93,12 +96,27 @@ async function* finished(
   if (left.size > 0) print(`left out, because they are not ${state}: ${grouped(left.size)}`)
 }
 
+/** Both lists keep their order, and a job that fell due comes before the events that became available later. */
+async function* merged(
+  due: readonly MessageInfo[],
+  others: AsyncIterable<MessageInfo>,
+  availableMs: ReadonlyMap<number, number>,
+): AsyncGenerator<MessageInfo> {
+  let next = 0
+  for await (const message of others) {
+    const untilMs = availableMs.get(message.position)!
+    while (next < due.length && Date.parse(due[next]!.due_at!) <= untilMs) yield due[next++]!
+    yield message
+  }
+  yield* due.slice(next)
+}
+
 /** The finished jobs that fell due in the span, but whose timestamps are outside it. Null with older nodes. */
 async function scheduledInto(
   sekali: ShardCall['sekali'],
   { filters: { since, until, ...others }, query }: QueueRequest,
   group: ConsumerGroup,
-  chosen: ReadonlySet<number>,
+  chosen: ReadonlyMap<number, unknown>,
 ): Promise<MessageInfo[] | null> {
   if (since === undefined) return []
   const due = new Map<number, MessageInfo>()
@@ -114,16 +132,16 @@ async function scheduledInto(
   }
   if (query === undefined || due.size === 0) return [...due.values()]
   const positions = [...due.keys()].sort((one, other) => one - other)
-  const matching: MessageInfo[] = []
+  const matching = new Set<number>()
   for await (const { position } of sekali.events({
     ...others,
     after: positions[0]! - 1,
     consistency: 'linearizable',
   })) {
     if (position > positions.at(-1)!) break
-    if (due.has(position)) matching.push(due.get(position)!)
+    if (due.has(position)) matching.add(position)
   }
-  return matching
+  return [...due.values()].filter(({ position }) => matching.has(position))
 }
 
 function tooMany(): CommandError {
@@ -134,12 +152,12 @@ function tooMany(): CommandError {
 
 /** `positions` ascend, and lose those that are in this state. */
 async function* takenFrom(
-  positions: Set<number>,
+  positions: Map<number, unknown>,
   group: ConsumerGroup,
   state: MessageInfo['state'],
 ): AsyncGenerator<MessageInfo> {
   let listedTo = 0
-  for (const position of positions) {
+  for (const position of positions.keys()) {
     if (position <= listedTo) continue
     const { messages, next } = await group.page(state, {
       after: `${position - 1}`,

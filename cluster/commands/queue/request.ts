@@ -19,7 +19,7 @@ const LISTED_DEFAULT = '100'
 const OPTIONS = {
   list: [...BY_STATE, 'limit', 'json'],
   show: [...ONE, 'json'],
-  'set-up': ['order', 'change-order', 'exclusive'],
+  'set-up': ['order', 'change-order', 'allow-overlap'],
   pause: [],
   resume: [],
   retry: [...ONE, ...BY_STATE, 'yes'],

@@ -13,19 +13,21 @@ import { messageLine } from './show.ts'
 type Send = (positions: readonly number[], choice: Choice) => Promise<Steered>
 
 export async function setUp({ sekali, print }: ShardCall, request: QueueRequest): Promise<void> {
-  const { topic, group: name = GROUP_DEFAULT, order, exclusive } = request
+  const { topic, group: name = GROUP_DEFAULT, order } = request
   const changeOrder = request['change-order']
   const group = sekali.queue.group(topic!, name)
   // A misspelt name must not create a group, in place of changing one.
   if (changeOrder) await group.info()
-  const settings = { ...(order && { order }), changeOrder }
-  await group.setUp({ ...settings, exclusive: true }).catch((error) => {
-    if (exclusive || error.code !== 'group_overlaps') throw error
-    print(`the group is created, although ${error.message}`)
-    return group.setUp(settings)
+  const exclusive = !request['allow-overlap']
+  await group.setUp({ ...(order && { order }), changeOrder, exclusive }).catch((error) => {
+    if (error.code !== 'group_overlaps') throw error
+    throw new CommandError(`${error.message}. To create it all the same, add --allow-overlap`)
   })
   print(`${name} of ${topic} is set up${order ? `, with the order ${order}` : ''}`)
-  if (changeOrder) print('messages that the group has already read keep the old order')
+  if (changeOrder)
+    print(
+      'messages that the group has already read keep the old order, and new ones can overtake them',
+    )
 }
 
 export async function pause(
@@ -92,8 +94,8 @@ async function change(
   let count = 0
   let maybeMore = false
   try {
-    for (let first = 0; first < positions.length; first += TAKE_MAX) {
-      const steered = await withoutRefused(positions.slice(first, first + TAKE_MAX), choice, send)
+    for (const part of partsOf(positions, request.action === 'replay')) {
+      const steered = await withoutRefused(part, choice, send)
       count += steered.count
       maybeMore ||= steered.maybeMore === true
     }
@@ -103,6 +105,18 @@ async function change(
   if (maybeMore && count < positions.length)
     throw new CommandError('a response was lost; repeat the command to see what is left')
   return count === positions.length
+}
+
+/** A node sorts the positions of one request, so a part that `keepsOrder` must ascend. */
+function partsOf(positions: readonly number[], keepsOrder: boolean): number[][] {
+  const parts: number[][] = []
+  for (const position of positions) {
+    const last = parts.at(-1)
+    if (last && last.length < TAKE_MAX && !(keepsOrder && position < last.at(-1)!))
+      last.push(position)
+    else parts.push([position])
+  }
+  return parts
 }
 
 /** A node refuses the whole request if one message has changed its state. */

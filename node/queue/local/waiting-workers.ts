@@ -79,7 +79,7 @@ export class WaitingWorkers {
     const asked = ops.length === 0 ? 0 : wanted.max
     this.#messagesInFlight += asked
     const group = this.#options.group()
-    if (group && this.#options.finder.shouldReadAhead(group)) this.#read(group)
+    if (group && this.#shouldRead(group)) this.#read(group)
     let taken = NOTHING_TAKEN
     try {
       const answers = await send(ops)
@@ -108,6 +108,15 @@ export class WaitingWorkers {
     const place = this.#waiting.indexOf(worker)
     if (place !== -1) this.#waiting.splice(place, 1)
     return place !== -1
+  }
+
+  /** A worker that acks and takes in one request never waits while there are retries, so nothing else would look for new events. */
+  #shouldRead(group: Group): boolean {
+    const { finder } = this.#options
+    if (finder.shouldReadAhead(group)) return true
+    const hasOnlyRetries =
+      group.counts.back > 0 && !group.hasWaiting && finder.countAfter(group) === 0
+    return hasOnlyRetries && finder.mayFind && !finder.isReading
   }
 
   #opsFor(wanted: Wanted): AddressedOp[] {

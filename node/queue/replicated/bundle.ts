@@ -54,7 +54,7 @@ export type Turn = readonly [position: number, number: number]
 export interface Tag {
   readonly turn?: Turn
   readonly replay?: ReplayTag
-  /** By the `wall` clock: when it was redriven, replayed or run early. */
+  /** By the `wall` clock: when it was redriven, replayed, released or run early. */
   readonly sinceMs?: number
 }
 

@@ -168,7 +168,7 @@ export function workerRoutes(api: QueueApi) {
       '/queue/requeue_expired',
       route('work', {
         id: 'requeueExpired',
-        summary: 'How many messages wait again because a worker was too slow',
+        summary: 'How many messages wait again because their lease expired',
         description: 'They come back by themselves. This call changes nothing.',
         answer: requeueAnswerSchema,
         problems: WRITES,

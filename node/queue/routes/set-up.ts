@@ -58,7 +58,7 @@ function refuseOverlap({ service }: QueueApi, { topic, group }: Uncounted): void
   for (const { record } of service.machine.groups) {
     if (record.group !== group || record.topic === topic) continue
     if (!pattern.overlaps(new TopicPattern(record.topic))) continue
-    const detail = `the topic ${topic} overlaps ${record.topic}, for which the group ${group} already exists. A new group repeats the jobs that the existing one has finished or cancelled. To add topics, give the worker a list of ${record.topic} and new ones that it does not cover. To drop topics, keep ${record.topic} and let the handler skip them. To begin anew, choose another group name, or remove the old group`
+    const detail = `the topic ${topic} overlaps ${record.topic}, for which the group ${group} already exists. A new group repeats the jobs that the existing one has finished or cancelled. To add topics, give the worker a list of ${record.topic} and new ones that it does not cover. To drop topics, keep ${record.topic} and let the handler skip them. To begin anew, choose another group name, or remove the old group with DELETE /queue/groups`
     throw new SekaliError('group_overlaps', detail, { field: 'topic' })
   }
 }

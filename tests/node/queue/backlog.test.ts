@@ -32,6 +32,31 @@ test.for([
   expect(await jobs.figures()).toMatchObject({ waiting: 1, oldest_seconds: 7 })
 })
 
+test('a released message is as old as its new wait', async () => {
+  await jobs.publish({ a: {} })
+  const { token } = await jobs.take()
+  pass(600)
+
+  await jobs.send('nack', { token, mode: 'release' })
+  pass(7)
+
+  expect(await jobs.figures()).toMatchObject({ waiting: 1, oldest_seconds: 7 })
+})
+
+test('a new job takes turns with the retries of a worker that acks and takes in one request', async () => {
+  await jobs.publish(Object.fromEntries(Array.from({ length: 100 }, (_, id) => [id, {}])))
+  await jobs.send('nack', { token: (await jobs.take()).token, delay_sec: 1 })
+  await jobs.until(async () => (await jobs.figures()).waiting === 100)
+  let taken = await jobs.take({ max: 1 })
+
+  await jobs.publish({ new: {} })
+
+  let deliveries = 0
+  for (; taken.messages[0].id !== 'new'; deliveries += 1)
+    taken = await jobs.send('ack', { token: taken.token, consume: { max: 1 } })
+  expect(deliveries).toBeLessThan(50)
+})
+
 test('an old backlog is stalled until a worker comes', async () => {
   await jobs.publish({ a: {}, b: {} })
   pass(59)

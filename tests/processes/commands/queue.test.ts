@@ -124,10 +124,25 @@ test('a replay since a time warns of the jobs that were scheduled into it, or in
   await jobs.work()
   const replay = `replay jobs --name fix --since ${since} --yes`
 
-  expect(await queue(replay)).toContain('--include-scheduled replays them): 1')
+  expect(await queue(replay)).toContain('--include-scheduled replays them, even cancelled ones): 1')
   expect(await jobs.work()).toEqual(['recent'])
   await queue(replay, '--include-scheduled')
   expect(await jobs.work()).toEqual(['reminder'])
+})
+
+test('scheduled jobs are replayed in the order in which they became available', async () => {
+  const { jobs, queue } = await start()
+  await jobs.publish({ expire: { delay_sec: 600 } })
+  jobs.node.clock.advance(300_000)
+  const since = jobs.inSeconds(0)
+  await jobs.publish({ extend: {} })
+  await jobs.fallDue(301)
+  await jobs.publish({ renew: {} })
+  const order = await jobs.work()
+
+  await queue(`replay jobs --name fix --since ${since} --include-scheduled --yes`)
+
+  expect([order, await jobs.work()]).toEqual(Array(2).fill(['extend', 'expire', 'renew']))
 })
 
 test('it edits a group only in safe ways, and says when nothing is running', async () => {
@@ -136,10 +151,10 @@ test('it edits a group only in safe ways, and says when nothing is running', asy
   await jobs.publish({ a: {} })
   jobs.node.clock.advance(60_000)
 
-  expect(await queue('set-up * --exclusive')).toMatch(/overlaps.*exit 1/s)
+  expect(await queue('set-up *')).toMatch(/overlaps.*--allow-overlap.*exit 1/s)
   expect(await queue('set-up jobs --order source')).toMatch(/--change-order.*exit 1/s)
   expect(await queue('set-up job --order source --change-order')).toContain('exit 1')
-  expect(await queue('set-up jobs.**')).toMatch(/although.*exit 0/s)
+  expect(await queue('set-up jobs.** --allow-overlap')).toMatch(/is set up.*exit 0/s)
   await queue('set-up jobs --order source --change-order')
   expect(await jobs.figures()).toMatchObject({ order: 'source' })
   expect(await queue('list')).toContain('nothing is running')
