@@ -13,7 +13,7 @@ import { timeOf } from './common/filters.ts'
 import { sayIfHeldBack } from './common/group-note.ts'
 import { tokenOf } from './common/nodes.ts'
 import { PAYLOADS_AS_TEXT, payloads } from './common/payload-text.ts'
-import { isStop, outlastingSigterm, runMessage, Terminated } from './common/run-message.ts'
+import { isStop, runMessage, Terminated } from './common/run-message.ts'
 import { scopeOf } from './common/shards.ts'
 import { listenForStop } from './common/signals.ts'
 import { say } from './common/terminal.ts'
@@ -46,7 +46,6 @@ async function main(values: ValuesOf<'work'>): Promise<number> {
   let done = 0
   let begun = 0
   let released = 0
-  const command = graceSeconds === undefined ? exec : outlastingSigterm(exec)
   const options = {
     ...(group !== undefined && { group }),
     ...(values.order !== undefined && { order }),
@@ -66,7 +65,7 @@ async function main(values: ValuesOf<'work'>): Promise<number> {
     begun += 1
     if (begun >= count) void worker.stop()
     const input = `${payloads.stringifyEvent(message as unknown as Event)}\n`
-    await runMessage(command, input, signal).catch((error) => {
+    await runMessage(exec, input, signal).catch((error) => {
       // By default, systemd sends its SIGTERM to all processes of a service.
       if (!isStop(error) && !(stop.isAsked() && error instanceof Terminated)) throw error
       released += 1

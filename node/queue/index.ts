@@ -48,7 +48,13 @@ export const queue: Capability & Replicated = {
     const { machine, backlog } = service
     const deferred = new DeferredCounts(backend.events, backlog)
     const stalls = new Stalls(machine, node)
-    const figures = new Figures({ ...node, backlog, deferred, stalls })
+    const figures = new Figures({
+      ...node,
+      backlog,
+      deferred,
+      stalls,
+      bundles: service.machine.bundles,
+    })
     const sweep = new Sweep(node, service, backlog)
     backend.onMoved(() => {
       stalls.tick()

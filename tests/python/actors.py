@@ -115,7 +115,7 @@ class Stage(ExitStack):
         script = self.directory / "acts.sh"
         script.write_text(SHELL_ACTS)
         words = {
-            "sekali work": ["work", "--exec", f"sh {script}"],
+            "sekali work": ["work", "--exec", f"exec sh {script}"],
             "sekali push": ["push", "--url", f"{self.url}/hook", "--secret-file", secret],
         }
         flags = [

@@ -22,19 +22,6 @@ const GUARDED = `(
 )
 exec /bin/sh -c "$0" 3<&-`
 
-/** Whatever lets a command line run a second program. */
-const COMPOUND = /[|&;(`\n]/
-
-/**
- * The shell would die of SIGTERM at once, and hide how its program ends. Only with a single program may it
- * wait instead: a longer line would go on without the part that was stopped, and could then report success.
- */
-export function outlastingSigterm(command: string): string {
-  return process.platform === 'win32' || COMPOUND.test(command)
-    ? command
-    : `trap : TERM; ${command}`
-}
-
 /** The command has died of a SIGTERM that came from elsewhere. */
 export class Terminated extends Error {}
 

@@ -64,14 +64,17 @@ async function* finished(
   /** With the time at which each became available. */
   const left = new Map<number, number>()
   let early = 0
+  let receivedMs = 0
   for await (const { position, run_at, received_at } of sekali.events({
     ...filters,
     consistency: 'linearizable',
   })) {
     // It counts as done if it was cancelled, and a replay would run it at once.
     const runAtMs = run_at === undefined ? 0 : Date.parse(run_at)
+    // It never falls, although the clocks of the nodes differ.
+    receivedMs = Math.max(receivedMs, Date.parse(received_at))
     if (runAtMs > Date.now()) early += 1
-    else left.set(position, Math.max(runAtMs, Date.parse(received_at)))
+    else left.set(position, Math.max(runAtMs, receivedMs))
     if (left.size > REPLAYED_AT_ONCE_MAX) throw tooMany()
   }
   const scheduled = state === 'done' ? await scheduledInto(sekali, request, group, left) : []
@@ -85,8 +88,13 @@ async function* finished(
       `left out, because they were published before --since, although they were scheduled for a time after it (--include-scheduled replays them, even cancelled ones): ${count}`,
     )
   }
-  const due = request['include-scheduled'] ? scheduled! : []
-  yield* merged(due, takenFrom(left, group, state), new Map(left))
+  const availableMs = new Map(left)
+  const found = await Array.fromAsync(takenFrom(left, group, state))
+  const timeOf = ({ position, due_at }: MessageInfo): number =>
+    availableMs.get(position) ?? Date.parse(due_at!)
+  yield* request['include-scheduled']
+    ? [...scheduled!, ...found].sort((one, other) => timeOf(one) - timeOf(other))
+    : found
   const { length: unknown } = await Array.fromAsync(takenFrom(left, group, 'unknown'))
   if (early > 0) print(`left out, because their run_at has not come: ${grouped(early)}`)
   if (unknown > 0)
@@ -94,21 +102,6 @@ async function* finished(
       `left out, because they may be from before the group's start (--state unknown replays them): ${grouped(unknown)}`,
     )
   if (left.size > 0) print(`left out, because they are not ${state}: ${grouped(left.size)}`)
-}
-
-/** Both lists keep their order, and a job that fell due comes before the events that became available later. */
-async function* merged(
-  due: readonly MessageInfo[],
-  others: AsyncIterable<MessageInfo>,
-  availableMs: ReadonlyMap<number, number>,
-): AsyncGenerator<MessageInfo> {
-  let next = 0
-  for await (const message of others) {
-    const untilMs = availableMs.get(message.position)!
-    while (next < due.length && Date.parse(due[next]!.due_at!) <= untilMs) yield due[next++]!
-    yield message
-  }
-  yield* due.slice(next)
 }
 
 /** The finished jobs that fell due in the span, but whose timestamps are outside it. Null with older nodes. */

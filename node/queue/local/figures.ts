@@ -4,6 +4,7 @@
 import type { Group as Described, GroupSettings } from '../../../client/contract/api/queue.ts'
 import type { Node } from '../../api.ts'
 import type { GroupRecord, State } from '../replicated/bundle.ts'
+import type { Bundles } from '../replicated/bundles.ts'
 import { type Group, isBefore, type Message } from '../replicated/group.ts'
 import type { Backlog } from './backlog.ts'
 import type { DeferredCount, DeferredCounts } from './deferred-counts.ts'
@@ -20,6 +21,7 @@ export type GroupFigures = Omit<Described, keyof GroupSettings>
 interface Parts extends Pick<Node, 'backend' | 'wallMs' | 'monotonicMs'> {
   readonly backlog: Pick<Backlog, 'count' | 'costOf' | 'oldestMs'>
   readonly deferred: Pick<DeferredCounts, 'of'>
+  readonly bundles: Pick<Bundles, 'get'>
   readonly stalls: Pick<Stalls, 'isStalled'>
 }
 
@@ -107,7 +109,10 @@ export class Figures {
     // All of this is read before the first `await`, so that no message counts in two states.
     const { record, deadCount: dead } = group
     const { waiting, held, back, later: retrying } = group.counts
-    const oldestWaiting = oldestIn(group, ['waiting', 'back'], (one) => one.backAtMs)
+    const { bundles } = this.#parts
+    const backSince = ({ state, bundle, backAtMs }: Message): number | undefined =>
+      state === 'back' ? (backAtMs ?? bundles.get(bundle)!.releasedAtMs) : undefined
+    const oldestWaiting = oldestIn(group, ['waiting', 'back'], backSince)
     const oldestBegun = oldestIn(group, ['held', 'later', 'back'])
     const ahead = movedTo(record, await counted)
     const waitingSince = [

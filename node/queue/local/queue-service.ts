@@ -180,7 +180,8 @@ export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNod
 
   async nack(group: Group, op: Omit<Nack, 'type' | 'group'>): Promise<Returned> {
     await this.#refuseForeign(group, op.positions)
-    return this.ask({ type: 'nack', group: group.number, ...op })
+    const time = op.mode === 'release' && { nowMs: this.node.backend.sharedMs() }
+    return this.ask({ type: 'nack', group: group.number, ...op, ...time })
   }
 
   extend(token: number, ttlMs: number): Promise<Extended> {

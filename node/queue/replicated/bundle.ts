@@ -54,7 +54,7 @@ export type Turn = readonly [position: number, number: number]
 export interface Tag {
   readonly turn?: Turn
   readonly replay?: ReplayTag
-  /** By the `wall` clock: when it was redriven, replayed, released or run early. */
+  /** By the `wall` clock: when it was redriven, replayed or run early. */
   readonly sinceMs?: number
 }
 
@@ -97,6 +97,8 @@ export interface BundleRecord {
   readonly had?: number
   /** Makes its messages *retries*, from log format 9 on: when their backoff or lease ended, by the `wall` clock. */
   readonly backAtMs?: number
+  /** From log format 9 on, by the same clock: when a worker released its messages. They keep their place. */
+  readonly releasedAtMs?: number
 }
 
 /** Messages that died in the same way. `runs` are pairs: the first position in the record, and how many. */

@@ -173,7 +173,7 @@ export interface Ack {
 }
 
 /** A worker gives messages back. With the modes `release` and `later`, their failure count stays the same. */
-export interface Nack {
+export interface Nack extends Timed {
   readonly type: 'nack'
   readonly group: number
   readonly positions?: readonly number[] | undefined

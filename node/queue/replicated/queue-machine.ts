@@ -41,7 +41,7 @@ import {
 } from './ops.ts'
 import { allowanceOf, windowAfter } from './rate.ts'
 import { FORMAT_OF_ROOMS, hasTooManyDead, keepsReasons } from './room.ts'
-import { byDelay, deliveryOf, failedOnce, putOff, suspected, waitingSince } from './rows.ts'
+import { byDelay, deliveryOf, failedOnce, putOff, suspected } from './rows.ts'
 import { discard, redrive, replay, retryNow, runNow } from './steering.ts'
 import { stock } from './stock.ts'
 
@@ -282,10 +282,8 @@ export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
     if (group === undefined || refused.length > 0) return notHeld(refused)
     const rows = this.bundles.remove(group, held)
     if (mode === 'release') {
-      const messages = this.isFair
-        ? rows.map((row) => waitingSince(row, this.#records.now.wall))
-        : rows
-      this.#addIfAny(group, { state: 'back', token, messages })
+      const time = this.isFair && op.nowMs !== undefined && { releasedAtMs: op.nowMs }
+      this.#addIfAny(group, { state: 'back', token, messages: rows, ...time })
       return { returned: rows.map(positionOf), dead: [] }
     }
     const failed = rows.map(mode === 'later' ? putOff : failedOnce)

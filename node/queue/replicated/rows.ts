@@ -41,7 +41,3 @@ export function byDelay(
   }
   return delays
 }
-
-export function waitingSince(row: Row, sinceMs: number): Row {
-  return rowOf(row[0], row[1], keyOf(row), row[3], { ...tagOf(row), sinceMs })
-}

@@ -20,7 +20,7 @@ import { countFitting } from './room.ts'
 import { isPassed } from './stock.ts'
 
 const MARKS_REMEDY =
-  'a job that was cancelled or run early counts against this limit until its original time has come and its group has read that far. Erase the events of cancelled scheduled jobs. If waiting jobs were discarded, let a worker of their group pass over them: resume a paused group, with a low rate if its other jobs must not run yet. Or remove groups that have no workers'
+  'a job that was cancelled or run early counts against this limit until its original time has come and its group has read that far. Erase the events of cancelled scheduled jobs, resume paused groups whose waiting jobs were discarded, or remove groups that have no workers'
 
 export function redrive(groups: Groups, group: Group, op: Redrive): Redriven {
   const chosen = op.positions && new Set(op.positions)
@@ -145,17 +145,13 @@ function timeTag({ isFair }: Groups, { nowMs }: Timed): Tag | undefined {
 }
 
 function mark(groups: Groups, group: Group, matches: readonly Match[]): Refusal | null {
-  if (groups.usage.marks + matches.length > QUEUE_MARKS_MAX) return tooManyMarks(group)
+  if (groups.usage.marks + matches.length > QUEUE_MARKS_MAX)
+    return limitReached('queueMarksMax', QUEUE_MARKS_MAX, MARKS_REMEDY)
   for (const [position, , runAtMs = 0] of matches) group.marks.add([runAtMs, position])
   const { stocked = 0, released = 0 } = group.record
   const plain = matches.filter(([, , runAtMs]) => runAtMs === undefined).length
   groups.change(group, { stocked: stocked + plain, released: released + matches.length - plain })
   return null
-}
-
-function tooManyMarks({ marks }: Group): Refusal {
-  const remedy = `${marks.positions.size} of them belong to this group; ${MARKS_REMEDY}`
-  return limitReached('queueMarksMax', QUEUE_MARKS_MAX, remedy)
 }
 
 function noRoom({ record, messages }: Group): Refusal {

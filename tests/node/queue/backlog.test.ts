@@ -32,7 +32,7 @@ test.for([
   expect(await jobs.figures()).toMatchObject({ waiting: 1, oldest_seconds: 7 })
 })
 
-test('a released message is as old as its new wait', async () => {
+test('a released message is as old as its new wait, and stays as long unfinished', async () => {
   await jobs.publish({ a: {} })
   const { token } = await jobs.take()
   pass(600)
@@ -40,7 +40,7 @@ test('a released message is as old as its new wait', async () => {
   await jobs.send('nack', { token, mode: 'release' })
   pass(7)
 
-  expect(await jobs.figures()).toMatchObject({ waiting: 1, oldest_seconds: 7 })
+  expect(await jobs.figures()).toMatchObject({ oldest_seconds: 7, oldest_unfinished_seconds: 607 })
 })
 
 test('a new job takes turns with the retries of a worker that acks and takes in one request', async () => {

@@ -135,14 +135,14 @@ test('scheduled jobs are replayed in the order in which they became available', 
   await jobs.publish({ expire: { delay_sec: 600 } })
   jobs.node.clock.advance(300_000)
   const since = jobs.inSeconds(0)
-  await jobs.publish({ extend: {} })
-  await jobs.fallDue(301)
+  await jobs.publish({ remind: { delay_sec: 400 }, extend: {} })
+  await jobs.fallDue(401)
   await jobs.publish({ renew: {} })
   const order = await jobs.work()
 
   await queue(`replay jobs --name fix --since ${since} --include-scheduled --yes`)
 
-  expect([order, await jobs.work()]).toEqual(Array(2).fill(['extend', 'expire', 'renew']))
+  expect([order, await jobs.work()]).toEqual(Array(2).fill(['extend', 'expire', 'remind', 'renew']))
 })
 
 test('it edits a group only in safe ways, and says when nothing is running', async () => {

@@ -5,7 +5,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { outlastingSigterm, runMessage } from '../../../../cluster/commands/common/run-message.ts'
+import { runMessage } from '../../../../cluster/commands/common/run-message.ts'
 import { isAlive, markOf } from '../../../../cluster/commands/common/running.ts'
 
 const PATIENTLY = { timeout: 60_000 }
@@ -63,15 +63,4 @@ test('they end when the worker is killed', async () => {
   worker.kill('SIGKILL')
 
   await vi.waitUntil(() => !runs(), PATIENTLY)
-})
-
-test('a line whose inner program is stopped reports no success', async () => {
-  const { command, background } = commandWith('wait')
-  const stop = new AbortController()
-  const running = runMessage(outlastingSigterm(`echo "$(${command})"`), '', stop.signal)
-  await background()
-
-  stop.abort()
-
-  await expect(running).rejects.toThrow('aborted')
 })

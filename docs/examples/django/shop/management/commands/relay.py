@@ -28,7 +28,7 @@ class Command(BaseCommand):
         try:
             payments.publish(row.id, row.payload)
         except sekali.InvalidRequest as error:
-            if error.code not in ("invalid_event", "event_too_large"):
+            if error.code == "bad_response":  # It came from a proxy, and is not about the row.
                 raise
             self.stderr.write(f"the row {row.id} is refused: {error}")
             Outbox.objects.filter(id=row.id).update(refusal=str(error))
