@@ -87,7 +87,8 @@ def test_a_worker_that_cannot_work_says_so_once_and_says_when_it_can(
         for kind in LIBRARIES:
             directory = tmp_path_factory.mktemp("busy")
             stage = stack.enter_context(Stage(kind, client, nodes[0], directory.name, directory))
-            stage.start(visibility_timeout=24)
+            # Its renewal must keep trying for clearly longer than an outage takes to be reported.
+            stage.start(visibility_timeout=36)
             stage.reaches(*stage.publish("hang"), "held")
             busy.append(stage)
         for stage in busy:
