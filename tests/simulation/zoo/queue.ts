@@ -105,8 +105,8 @@ export const QUEUE: readonly Plant[] = [
   queue(
     'replicated/queue-machine.ts',
     'to release a message counts as a failure',
-    "this.#addIfAny(group, { state: 'back', token, messages: rows })",
-    "this.#addIfAny(group, { state: 'back', token, messages: rows.map(failedOnce) })",
+    "this.#addIfAny(group, { state: 'back', token, messages: rows, ...time })",
+    "this.#addIfAny(group, { state: 'back', token, messages: rows.map(failedOnce), ...time })",
   ),
   queue(
     'replicated/queue-machine.ts',
