@@ -6,7 +6,14 @@ import { DamagedValueError, StoreDamagedError } from '../../leveldb/store-errors
 import { CONTENT_RANGES } from '../formats/keys.ts'
 import type { StateOptions } from '../state-options.ts'
 import { FilterTables, hashOfKey, type KeyHash } from './filter-tables.ts'
-import { dropFilter, putDeleted, putHashes, readFilter, saveFilter } from './saved-filter.ts'
+import {
+  dropFilter,
+  type KeyCounts,
+  putDeleted,
+  putHashes,
+  readFilter,
+  saveFilter,
+} from './saved-filter.ts'
 
 export const ID_FILTER_BYTES_DEFAULT = 128 * 1024 * 1024
 const READ_AT_ONCE = { keys: 4_000, bytes: 256 * 1024 }
@@ -22,8 +29,11 @@ export class KeyFilter {
   #filling = false
   #abandoned = false
   /** The tables of which the store has an earlier state. */
-  #saved: FilterTables | null = null
-  #saving: { readonly tables: FilterTables; readonly steps: AsyncGenerator<void> } | null = null
+  #saved: { readonly tables: FilterTables; readonly counts: KeyCounts } | null = null
+  #saving: {
+    readonly tables: FilterTables
+    readonly steps: AsyncGenerator<void, KeyCounts>
+  } | null = null
   /** The work that a save would spare the next start, in hashes. */
   #unsaved = 0
   /** A save has begun and not ended, or the tables are new ones. */
@@ -92,7 +102,7 @@ export class KeyFilter {
     })
     if (found === null || this.#filling) return
     this.#tables = found.filter
-    this.#saved = found.filter
+    this.#saved = { tables: found.filter, counts: found.counts }
     this.#unsaved = found.journaled
     this.#filling = true
     this.#complete = !this.#abandoned
@@ -131,16 +141,18 @@ export class KeyFilter {
   async save(database: Database, position: number): Promise<void> {
     if (!this.isSaveDue) return
     if (this.#saving?.tables !== this.#tables) {
-      const [tables, isUpdate] = [this.#tables, this.#saved === this.#tables]
-      this.#saving = { tables, steps: saveFilter(database, tables, { position, isUpdate }) }
+      const tables = this.#tables
+      const earlier = this.#saved?.tables === tables ? this.#saved.counts : null
+      this.#saving = { tables, steps: saveFilter(database, tables, position, earlier) }
       this.#unsaved = 0
       this.#needsSave = true
     }
     const saving = this.#saving
     // A step that fails ends its generator, which must not count as saved.
     this.#saving = null
-    if ((await saving.steps.next()).done) {
-      this.#saved = saving.tables
+    const step = await saving.steps.next()
+    if (step.done) {
+      this.#saved = { tables: saving.tables, counts: step.value }
       this.#needsSave = saving.tables !== this.#tables
     } else this.#saving = saving
   }

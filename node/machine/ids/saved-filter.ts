@@ -38,6 +38,11 @@ interface Head {
   readonly tables: readonly (readonly [words: number, keys: number])[]
 }
 
+/** By table. */
+export type KeyCounts = readonly number[]
+
+const countsIn = ({ tables }: Head): KeyCounts => tables.map(([, keys]) => keys)
+
 const journalKey = (position: number): Uint8Array =>
   Buffer.concat([JOURNAL, positionValue(position)])
 
@@ -64,7 +69,7 @@ export function putDeleted(batch: StoreBatch, { deleted }: FilterTables): void {
 export async function readFilter(
   store: SortedStore,
   bytesMax: number,
-): Promise<{ filter: FilterTables; journaled: number } | null> {
+): Promise<{ filter: FilterTables; counts: KeyCounts; journaled: number } | null> {
   const [found, deleted] = await store.getMany([HEAD_KEY, DELETED_KEY])
   const head: Head | undefined = found && JSON.parse(Buffer.from(found).toString())
   if (head?.version !== VERSION || head.bytesMax !== bytesMax) return null
@@ -84,18 +89,20 @@ export async function readFilter(
       journaled += ENTRY_WEIGHT + hashes.length / HASH_BYTES
     }
   }
-  return { filter, journaled }
+  return { filter, counts: countsIn(head), journaled }
 }
 
 /**
  * Writes one part with each step, while keys are added. The filter has all keys up to `position`.
- * `isUpdate`: the store has an earlier state of these tables. They only gain bits, so a mix of both is valid.
+ * `earlier`: the store has an earlier state of these tables, in which they had at least so many keys each.
+ * They only gain bits, so a mix of both states is valid, and a table without new keys is not written again.
  */
 export async function* saveFilter(
   { store, makeDurable }: Database,
   filter: FilterTables,
-  { position, isUpdate }: { readonly position: number; readonly isUpdate: boolean },
-): AsyncGenerator<void> {
+  position: number,
+  earlier: KeyCounts | null,
+): AsyncGenerator<void, KeyCounts> {
   const write = (change: (batch: StoreBatch) => unknown, sync: boolean): Promise<void> => {
     const batch = store.batch()
     change(batch)
@@ -103,17 +110,21 @@ export async function* saveFilter(
   }
   const tables = filter.tables.map(({ words, keys }) => [words.length, keys] as const)
   const head: Head = { version: VERSION, bytesMax: filter.bytesMax, tables }
-  if (!isUpdate) {
+  if (earlier === null) {
     await write((batch) => batch.del(HEAD_KEY), true)
     await store.clear({ gte: CONTENT_RANGES.filter.gte, lte: JOURNAL })
   }
-  for (const [key, part] of partsOf(filter)) yield write((batch) => batch.put(key, part), false)
+  const counts = countsIn(head)
+  const hasNewKeys = (table: number): boolean => earlier?.[table] !== counts[table]
+  for (const [key, part] of partsOf(filter, hasNewKeys))
+    yield write((batch) => batch.put(key, part), false)
   await makeDurable()
   await write((batch) => {
     batch.put(HEAD_KEY, Buffer.from(JSON.stringify(head)))
     putDeleted(batch, filter)
   }, true)
   await store.clear({ gte: JOURNAL, lte: journalKey(position + 1) })
+  return counts
 }
 
 /** The head goes first: without it, nobody relies on the journal. */
@@ -124,8 +135,12 @@ export async function dropFilter(store: SortedStore): Promise<void> {
   await store.clear(CONTENT_RANGES.filter)
 }
 
-function* partsOf({ tables }: FilterTables): Generator<[key: Uint8Array, part: Uint8Array]> {
+function* partsOf(
+  { tables }: FilterTables,
+  isWanted = (_table: number): boolean => true,
+): Generator<[key: Uint8Array, part: Uint8Array]> {
   for (const [table, { words }] of tables.entries()) {
+    if (!isWanted(table)) continue
     const bytes = new Uint8Array(words.buffer)
     for (let at = 0; at < bytes.length; at += PART_BYTES)
       yield [partKey(table, at), bytes.subarray(at, at + PART_BYTES)]

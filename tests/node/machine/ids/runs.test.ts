@@ -139,6 +139,32 @@ test('after a restart, a saved filter knows all ids, and new ones are not looked
   expect(await accepted(node, records(0, 5_020))).toBe(0)
 })
 
+test.each([false, true])(
+  'a later save writes only the table with new keys (after a restart: %s)',
+  async (restarts) => {
+    const first = await withSavedFilter()
+    const node = restarts ? await restarted(first, SAVING) : first
+    const batch = node.store.batch.bind(node.store)
+    const written = []
+    vi.spyOn(node.store, 'batch').mockImplementation(() => {
+      const one = batch()
+      const put = one.put.bind(one)
+      one.put = (key, value) => {
+        if (Buffer.from(key).toString('latin1', 0, 2) === 'F\x01') written.push(key[2])
+        put(key, value)
+      }
+      return one
+    })
+
+    await node.publish(records(6_000, 1_000))
+    while (await node.machine.maintenance.saveFilter());
+
+    expect(written).toEqual([1])
+    const again = await restarted(node, SAVING)
+    expect(await accepted(again, [...records(0, 5_020), ...records(6_000, 1_000)])).toBe(0)
+  },
+)
+
 test('a log that overtakes a snapshot, and loses a write, takes no id out of the journal', async () => {
   const [sender, node] = [await withSavedFilter(), await withSavedFilter()]
   await sender.publish(records(7_000, 5), records(7_005, 5))
