@@ -24,6 +24,8 @@ import type { StateOptions } from './state-options.ts'
 const ALL_TOPICS = new Scope('**')
 /** While clients publish, each compaction first rewrites about 40 MB of new data. */
 const COMPACT_AFTER_BYTES = 128 * 1024 * 1024
+/** Large writes arrive packed. The few plain values between them are left to LevelDB's own compactions. */
+const FREED_SHARE_MIN = 1 / 16
 
 /** What the state machine lends to its maintenance. The functions are those of ReplicatedState. */
 export interface Maintained extends Pick<StateOptions, 'compact' | 'verifier' | 'purgeStepEvents'> {
@@ -190,10 +192,13 @@ export class Maintenance {
 
   async #compactPacked(): Promise<void> {
     const { store, journal, read, change, compact } = this.#state
-    const { compactedTo, to } = journal.packs.progress
-    const keys = journal.packs.keysOf(compactedTo, to)
-    await change(() => prepareCompaction(store, [keys]))
-    await read(async () => compact?.(keys))
+    const { compactedTo, to, storedBytes, uncompactedBytes } = journal.packs.progress
+    const rewrittenBytes = (storedBytes * (to - compactedTo)) / to
+    if (uncompactedBytes >= rewrittenBytes * FREED_SHARE_MIN) {
+      const keys = journal.packs.keysOf(compactedTo, to)
+      await change(() => prepareCompaction(store, [keys]))
+      await read(async () => compact?.(keys))
+    }
     await change(() => journal.packs.compacted(to))
   }
 

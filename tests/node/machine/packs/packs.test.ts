@@ -70,6 +70,24 @@ async function onDisk(events?, options = OPTIONS) {
   return { node, files, bytes: () => data().reduce((sum, file) => sum + statSync(file).size, 0) }
 }
 
+test.each([
+  [200, false],
+  [5, true],
+])('one plain group beside %i packed ones is worth a compaction: %s', async (count, compacts) => {
+  const compact = vi.fn()
+  const random = (number) => hash('sha512', `${number}`).repeat(6)
+  const node = await filled(new JournalStore(), { ...AT_ONCE, compact }, groups(0, 1, random))
+  await node.machine.stored()
+  await node.publish(...groups(1, 1 + count, random))
+  await node.machine.stored()
+  while (await node.machine.maintenance.pack({ compactsNow: false }));
+
+  await pack(node)
+
+  expect(compact.mock.calls.length > 0).toBe(compacts)
+  expect(await packedGroups(node)).toBe(1 + count)
+})
+
 test('reads, digests and snapshots are the same after packing, and the room comes back', async () => {
   const { node, bytes } = await onDisk()
   const [before, bytesBefore] = [await shownBy(node), bytes()]
