@@ -142,7 +142,7 @@ export const COMMANDS = /** @type {const} */ ({
       ],
       'time-format': ['FORMAT', "the format of the times, such as '%d/%m/%Y %H:%M:%S'"],
       'dry-run': 'show the first records, and publish nothing',
-      once: 'read the files from their beginning to their present end, and exit',
+      once: 'stop at the present end of the files; also adds what a restored cluster lacks',
       complete: 'with --once: publish the last line, too, if it has no newline',
       emptied:
         'store the lines again, because the file was emptied and refilled with identical lines',

@@ -2,13 +2,13 @@
 //
 // It also says how much has been read, and ends early when the user wants to stop.
 
-import { statSync } from 'node:fs'
+import { statfsSync, statSync } from 'node:fs'
 import { performance } from 'node:perf_hooks'
 import type { TimeOptions } from '../../../client/contract/logs/log-time.ts'
 import { SekaliError } from '../../../client/errors.ts'
+import type { RunOptions } from '../../shipper/files/family.ts'
 import { Follower } from '../../shipper/files/follow.ts'
-import { Once, type OnceOptions } from '../../shipper/files/once.ts'
-import { kindOf, type Match, search } from '../../shipper/files/patterns.ts'
+import { kindOf } from '../../shipper/files/patterns.ts'
 import { Destination, type DestinationOptions } from '../../shipper/lines/destination.ts'
 import { streamEvents } from '../../shipper/lines/stream.ts'
 import type { Source, SourceItem } from '../../shipper/outgoing.ts'
@@ -30,11 +30,10 @@ export interface Input {
   readonly notes?: () => readonly string[]
 }
 
-export interface LinesWanted extends OnceOptions {
-  /** Files, folders and globs, or one stream. */
-  readonly paths: readonly string[]
-  /** Continue when the files grow. */
-  readonly follow: boolean
+/** Its `paths` may also be one stream. */
+export interface LinesWanted extends Omit<RunOptions, 'nowMs' | 'startedMs' | 'readsRotated'> {
+  /** It leaves no trace. */
+  readonly isDryRun?: boolean
   /** Only with `--parse`. */
   readonly times?: TimeOptions | undefined
   readonly clock?: { readonly startedMs: number; nowMs(): number }
@@ -58,7 +57,9 @@ export async function lineInput(
     throw new UsageError('--file-id names one file, so it needs one FILE')
   if (hasMany && kinds.includes('stream'))
     throw new UsageError('standard input or a pipe must be the only --lines')
-  const destination = new Destination({ ...options, tell: eachOnce(options.tell) }, times, hasMany)
+  const isStateless = wanted.isDryRun || (!follow && options.fileId !== null)
+  const tell = eachOnce(options.tell)
+  const destination = new Destination({ ...options, isStateless, tell }, times, hasMany)
   const input = { events: null, notes: () => destination.findings.summary(times !== undefined) }
 
   const only = hasMany ? null : await openInput(paths[0]!, stop.asked)
@@ -67,33 +68,15 @@ export async function lineInput(
     return { ...input, source: itemsOf(streamEvents(only, destination), stop), share: only.share }
   }
   await only?.close()
-  if (follow) {
-    const batches = new Follower({ ...wanted, ...clock }, destination).batches(stop)
-    return { ...input, source: itemsOf(batches, stop, true), share: () => null }
-  }
-  const once = new Once(wanted, destination)
-  async function* batches(): AsyncGenerator<SourceItem[]> {
-    await destination.checkRights(paths)
-    const matches = new Map<string, Match>()
-    for (const pattern of paths) {
-      const found = search(pattern, paths, options.exclude)
-      for (const match of found.matches)
-        if (!matches.has(match.realPath)) matches.set(match.realPath, match)
-      for (const note of found.notes) destination.options.tell(note)
-      yield found.faults.map((fault) => ({ type: 'bad', ...fault }))
-    }
-    yield* once.batches([...matches.values()])
-  }
-  return {
-    ...input,
-    source: itemsOf(batches(), stop),
-    share: once.share,
-  }
+  const readsRotated = !isStateless && (follow || options.isShip === true)
+  const follower = new Follower({ ...wanted, ...clock, readsRotated }, destination)
+  return { ...input, source: itemsOf(follower.batches(stop), stop, follow), share: follower.share }
 }
 
+/** An empty file on a disk is none: it may be a log that was just rotated. */
 function isVirtual(path: string): boolean {
   const { size, nlink } = statSync(path)
-  return size === 0 || nlink === 0
+  return nlink === 0 || (size === 0 && statfsSync(path).blocks === 0)
 }
 
 function eachOnce(tell: (text: string) => void): (text: string) => void {

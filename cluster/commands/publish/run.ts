@@ -106,6 +106,10 @@ function notingLookups(sekali: Sekali, onResponse: () => void): LineClient {
   return {
     publish: sekali.publish.bind(sekali),
     get: sekali.get.bind(sekali),
+    eventsPages: sekali.eventsPages.bind(sekali),
+    get history() {
+      return sekali.history
+    },
     async seen(ids, options) {
       const seen = await sekali.seen(ids, options)
       onResponse()

@@ -18,8 +18,9 @@ export interface Entry extends Pick<FileInfo, 'key' | 'bornMs'> {
   head: number[]
   /** No event has a line behind this offset as its rest. */
   joinedTo: number
-  checkpoint?: (Checkpoint & { readonly scope: string }) | undefined
-  /** Whether a follower must still publish lines of it. `skipped`: it was rotated before the first start. */
+  /** `nodes`: a hash of the addresses of the cluster to which its position belongs. */
+  checkpoint?: (Checkpoint & { readonly scope: string; readonly nodes?: string }) | undefined
+  /** Whether a follower must still publish lines of it. `published`: by a single run of a release up to 0.6. `skipped`: it was rotated before the first start. */
   status: 'published' | 'followed' | 'finished' | 'skipped'
   /** Of the file, when it was finished or skipped. */
   version?: string
@@ -34,7 +35,7 @@ export interface Entry extends Pick<FileInfo, 'key' | 'bornMs'> {
 export function entryOf(
   { key, bornMs, name }: FileInfo,
   { checksums }: Head,
-  names: Pick<Entry, 'life' | 'fileId' | 'topic' | 'log'>,
+  names: Pick<Entry, 'life' | 'fileId' | 'topic' | 'log' | 'status'>,
 ): Entry {
   return {
     ...names,
@@ -43,7 +44,9 @@ export function entryOf(
     name,
     head: [...checksums],
     joinedTo: 0,
-    status: 'published',
     createdMs: Date.now(),
   }
 }
+
+export const beginsWith = (checksums: readonly number[], start: readonly number[]): boolean =>
+  start.every((checksum, at) => checksums[at] === checksum)

@@ -1,39 +1,48 @@
-// Decides which files of one family a follower reads: the logs that the user has named, and the files
-// that they were rotated to. It tells the user of lines that no file has any more.
+// The files of one family: the logs that the user has named, and those that they were rotated to.
+// It lists and opens them, and carries out the verdicts of decide.ts.
 
 import path from 'node:path'
 import { CommandError } from '../../commands/common/args.ts'
-import type { Destination, DestinationOptions } from '../lines/destination.ts'
-import { addCopy, covers, hasMoved, isLikeItsLog, originalOf } from './copies.ts'
-import { type Entry, entryOf } from './entry.ts'
+import type { Destination } from '../lines/destination.ts'
+import { decide, type Listed } from './decide.ts'
+import type { Entry } from './entry.ts'
 import { Exclusions } from './exclusions.ts'
 import { enter } from './file-ids.ts'
-import { FormerLogs, mayBeCopyOf } from './former-logs.ts'
 import type { Head } from './head.ts'
 import { type FileInfo, filesIn, isClosed, type Listing, namesIn } from './listing.ts'
 import { Lives } from './lives.ts'
 import type { LogFile } from './log-file.ts'
-import { hasReason, logName, patternOf, unpackedName } from './names.ts'
+import { Losses } from './losses.ts'
+import { logName, patternOf, unpackedName } from './names.ts'
+import { observe } from './observe.ts'
 import { type OldFollower, oldFollowerOf } from './old-follower.ts'
 import { openLog } from './opening.ts'
 import type { Match } from './patterns.ts'
 import { Registry } from './registry.ts'
 import { Shipment } from './shipment.ts'
-import { HALF_LINE_MS_MAX, Sightings } from './sightings.ts'
-import { nameFor } from './state-files.ts'
+import { Sightings } from './sightings.ts'
+import { missed, WARNINGS } from './warnings.ts'
 
-export interface FamilyOptions {
-  readonly destination: Destination
+export interface RunOptions {
+  /** Files, folders and globs. */
+  readonly paths: readonly string[]
+  readonly startedMs: number
+  /** Otherwise it stops at the present end of each file. */
+  readonly follow: boolean
+  /** Otherwise it reads only what the paths match now, and expects none of it to grow. */
+  readonly readsRotated: boolean
+  /** Nobody writes to the files any more. So their last lines are whole, also without a newline. */
+  readonly complete: boolean
+  /** The file was emptied since the last time; see lives.ts. */
   readonly emptied: boolean
-  /** When this command was first started. Files that were rotated before are history. */
-  readonly sinceMs: number
   readonly nowMs: () => number
 }
 
-/** A closed file that is deleted after so long has been cleaned up, and is not reported. */
-const ABANDONED_MS = 86_400_000
-/** The entry of a file that is gone waits so long for the file, or a copy, to turn up. */
-const GONE_MS_MAX = 86_400_000
+export interface FamilyOptions extends RunOptions {
+  readonly destination: Destination
+  /** When this command was first started. Files that were rotated before are history. */
+  readonly sinceMs: number
+}
 
 export class Family {
   readonly registry: Registry
@@ -42,48 +51,42 @@ export class Family {
   /** At the last listing, the oldest first. */
   files: FileInfo[] = []
   readonly sightings: Sightings
-  /** By key: the names of the logs that have nothing but half a line so far. */
-  readonly unbegun = new Map<string, string>()
+  readonly losses: Losses
+  /** By key: the logs that have text, but no entry yet. `isHalf`: it is only half a line. */
+  readonly unread = new Map<string, FileInfo & { readonly isHalf?: true }>()
   readonly #options: FamilyOptions
-  /** When each of the files that were closed for being quiet has last changed. */
-  readonly #closed = new WeakMap<Entry, number>()
-  /** Since when the file of each is gone with lines that may be unread. Its copy may yet be found elsewhere. */
-  readonly #missed = new Map<Entry, number>()
-  /** The logs that were added since the last listing, which cannot have their files. */
-  readonly #unlisted = new Set<string>()
-  readonly #former: FormerLogs
-  /** The logs that had lines when they were found, until their first turn. */
-  readonly #unread = new Set<FileInfo>()
-  readonly #cluster: string
+  /** By key: the files that have had the name of a log. An outage can keep them from getting an entry. */
+  #former = new Map<string, { readonly log: string; readonly name: string }>()
+  /** The cluster's history in which each finished file was last judged. */
+  readonly #judged = new WeakMap<Entry, string>()
   #old: OldFollower | null = null
 
   constructor(match: Match, options: FamilyOptions) {
     this.#options = options
     this.sightings = new Sightings(options.nowMs)
-    this.#former = new FormerLogs(options.sinceMs)
-    this.#cluster = nameFor(options.destination.options.nodes)
+    this.losses = new Losses(this, options.nowMs)
     this.registry = Registry.of(match, options.destination)
   }
 
-  get missesFiles(): boolean {
-    return this.#missed.size > 0
+  /** Other commands may follow other logs of the family. */
+  get entries(): Entry[] {
+    return this.registry.entries.filter(
+      ({ log, name }) => this.matches.has(log) || this.matches.has(name),
+    )
   }
 
   add(match: Match): void {
     const name = path.basename(match.realPath)
-    if (!this.matches.has(name)) this.#old ??= oldFollowerOf(match, this.#options.destination)
-    const other = this.matches.has(name)
-      ? undefined
-      : [...this.matches].findLast(([, known]) => known.path === match.path)
-    if (other !== undefined) this.#addBetween(name, other[0], match)
     if (!this.matches.has(name)) {
-      this.#unlisted.add(name)
+      this.#old ??= oldFollowerOf(match, this.#options.destination)
+      const other = [...this.matches].findLast(([, known]) => known.path === match.path)
+      if (other !== undefined) this.#addBetween(name, other[0], match)
+      if (match.backlog) this.#former.set(match.backlog.key, { name, log: name })
       for (const file of filesIn(this.registry.directory, [name])) {
-        this.#former.add(file, name)
-        if (file.size > 0) this.#unread.add(file)
+        this.#former.set(file.key, { name, log: name })
+        if (file.size > 0) this.unread.set(file.key, file)
       }
     }
-    this.#former.addBacklog(name, match)
     this.matches.set(name, match)
   }
 
@@ -111,42 +114,30 @@ export class Family {
 
   /** Returns the files that may have unpublished lines. A log comes before its copies, so that they can be recognised. */
   list(listing: Listing): FileInfo[] {
-    const { registry } = this
-    const entries = new Map(
-      this.#ownEntries().flatMap((entry) => (entry.isEmptied ? [] : [[entry.key, entry]])),
-    )
-    const names = [
-      ...this.matches.keys(),
-      ...this.#former.names,
-      ...[...entries.values()].map(({ name }) => name),
-    ]
-    this.files = filesIn(
-      registry.directory,
-      new Set([...names, ...listing.namesOf(registry.directory, registry.family)]),
-    )
-    this.#unlisted.clear()
-    this.#former.noteListed(this.files, (file) => {
-      const { name } = entries.get(file.key) ?? file
-      return this.matches.has(name) ? name : undefined
-    })
-    const due = this.sightings.note(this.files).filter((file) => {
-      const { key, name, version } = file
+    const { registry, matches } = this
+    const { directory, family, destination } = registry
+    if (!this.#options.follow) registry.load()
+    const entries = new Map(this.entries.flatMap((one) => (one.isEmptied ? [] : [[one.key, one]])))
+    const former = this.#former
+    const known = [...former.values(), ...entries.values()].map(({ name }) => name)
+    const names = [...matches.keys(), ...known, ...listing.namesOf(directory, family)]
+    this.files = filesIn(directory, new Set(names))
+    this.#former = new Map()
+    const due = this.sightings.note(this.files).filter(({ key, name, version }) => {
       const entry = entries.get(key)
+      const log = former.get(key)?.log ?? entry?.name ?? name
+      if (matches.has(log)) this.#former.set(key, { log, name })
+      if (!this.#options.readsRotated) return matches.has(name)
       if (entry === undefined)
-        return (
-          [name, logName(name), registry.family].some((log) => this.matches.has(log)) ||
-          this.#formerLogOf(file) !== undefined
-        )
+        return [log, name, logName(name), family].some((one) => matches.has(one))
       if (entry.name !== name || entry.goneAtMs) registry.save(entry, { name, goneAtMs: undefined })
-      this.#missed.delete(entry)
-      if (entry.status === 'finished' && (entry.finishedFor ?? this.#cluster) !== this.#cluster)
-        this.#options.destination.options.tell(ofOtherNodes(this.#options.destination.options))
-      const isDone =
-        entry.status === 'finished' || (entry.status === 'skipped' && !this.matches.has(name))
-      return !(isDone && entry.version === version)
+      this.losses.pending.delete(entry)
+      if (entry.version !== version) return true
+      if (entry.status === 'skipped') return matches.has(name)
+      return entry.status !== 'finished' || this.#judged.get(entry) !== destination.history
     })
     const isCopy = ({ key, name }: FileInfo): number =>
-      entries.has(key) ? 0 : name === registry.family ? 1 : logName(name) === name ? 2 : 3
+      entries.has(key) ? 0 : name === family ? 1 : logName(name) === name ? 2 : 3
     return due.sort((one, other) => isCopy(one) - isCopy(other))
   }
 
@@ -155,313 +146,159 @@ export class Family {
     return this.matches.get(name) ?? { path: file, realPath: file, isNamed: false }
   }
 
+  tell(name: string, text: string): void {
+    this.#options.destination.options.tell(`${this.matchOf(name).path} ${text}`)
+  }
+
   /** `later`: it cannot be told yet what this file is. Null if it has nothing for us while it stays as it is. */
   async open(listed: FileInfo): Promise<Shipment | 'later' | null> {
-    const { registry } = this
-    const { destination, emptied } = this.#options
-    const { name } = listed
+    const { destination, follow, sinceMs } = this.#options
+    const { name, key } = listed
+    // An archive can only be opened when it is whole, and an old one may have a format that we cannot read.
     if (unpackedName(name) !== name) {
-      if (
-        this.files.some((other) => other.name === unpackedName(name)) &&
-        !this.sightings.isSettled(listed)
+      const isPacking = this.files.some((other) => other.name === unpackedName(name))
+      if (follow && isPacking && !this.sightings.isSettled(listed)) return 'later'
+      const isNeeded = this.entries.some(
+        (one) => one.key === key || (one.status === 'followed' && one.createdMs < sinceMs),
       )
-        return 'later'
-      const mayHoldRest = this.#ownEntries().some(
-        ({ status, createdMs }) => status === 'followed' && createdMs < this.#options.sinceMs,
-      )
-      if (
-        this.#isHistory(listed) &&
-        !mayHoldRest &&
-        !registry.entries.some(({ key }) => key === listed.key)
-      )
-        return this.#skipped(name)
+      if (!isNeeded && !this.#former.has(key) && this.#isOld(listed)) return this.#skipped(name)
     }
-    registry.load()
+    if (follow) this.registry.load()
     const { file, head } = await openLog(this.matchOf(name))
-    let entry: Entry | 'later' | null = 'later'
+    let shipment: Shipment | 'later' | null = null
     try {
-      if (file.isPacked && this.matchOf(name).isNamed && !destination.hasMany) {
+      if (follow && file.isPacked && this.matchOf(name).isNamed && !destination.hasMany)
         throw new CommandError(`${file.name} is compressed, so it cannot be followed`)
-      }
-      const lives = new Lives(file, { emptied, tell: destination.options.tell })
-      if (file.info.key === listed.key) entry = await this.#entryOf(file, head, lives)
-      if (entry === null || entry === 'later') return entry
-      registry.save(entry, { status: 'followed' })
-      this.#closed.delete(entry)
-      return new Shipment({
-        file,
-        entry,
-        lives,
-        registry,
-        destination,
-        path: this.matchOf(entry.log).path,
-        follows: true,
-      })
+      if (file.info.key !== key) return 'later'
+      if (head === null) this.registry.own(file.info, head)
+      else shipment = await this.#judge(file, head)
+      return shipment
     } finally {
-      if (entry === null || entry === 'later') file.close()
+      if (!(shipment instanceof Shipment)) file.close()
     }
   }
 
-  /** When every listed file is known. Returns true if it has found a file under an unexpected name. */
+  async #judge(file: LogFile, head: Head): Promise<Shipment | 'later' | null> {
+    const { registry } = this
+    const { destination, emptied, follow: follows } = this.#options
+    const { info } = file
+    const lives = new Lives(file, { emptied, tell: destination.options.tell })
+    const observed = await observe(this.#listed(file, head), registry, lives)
+    const verdict = decide(observed)
+
+    if (verdict.warning) this.tell(info.name, WARNINGS[verdict.warning])
+    if (observed.own) this.#judged.set(observed.own.entry, destination.history)
+    if (verdict.action === 'unbegun') this.unread.set(info.key, { ...info, isHalf: true })
+    else if (this.unread.get(info.key)?.isHalf) this.unread.delete(info.key)
+    if (!('log' in verdict)) return verdict.action === 'later' ? 'later' : null
+    const entry = await enter(registry, observed, verdict, lives)
+    if (verdict.action === 'history') {
+      registry.save(entry, { status: 'skipped', version: info.version })
+      return verdict.original ? null : this.#skipped(info.name)
+    }
+    // Once its event is sent again, the checkpoint would vouch for earlier ones that have failed.
+    const checkpoint = verdict.warning === 'lacking' ? undefined : entry.checkpoint
+    if (entry.status !== 'followed' || checkpoint !== entry.checkpoint)
+      registry.save(entry, { status: 'followed', checkpoint })
+    this.losses.closed.delete(entry)
+    const beside = path.join(this.matchOf(info.name).path, '..', entry.log)
+    const logPath = this.matches.get(entry.log)?.path ?? beside
+    const resumes = verdict.from === checkpoint
+    return new Shipment({ file, entry, lives, registry, logPath, follows, resumes })
+  }
+
+  #listed({ info, isPacked }: LogFile, head: Head): Listed {
+    const { destination, follow, complete } = this.#options
+    const formerLog = this.#former.get(info.key)?.log
+    const isLog = this.matches.has(info.name) || formerLog !== undefined
+    const { exclude } = destination.options
+    return {
+      info,
+      head,
+      follows: follow,
+      logs: this.matches,
+      entries: this.entries,
+      files: this.files,
+      formerLog,
+      isExcluded: !isLog && new Exclusions(exclude).hasLogOf(this.registry.directory, info.name),
+      isOld: this.#isOld(info),
+      isComplete: isPacked || complete,
+      activity: this.sightings.activityOf(info),
+      old: this.#old,
+    }
+  }
+
+  /** Compressing keeps the time of the last write, so a young file with the time of a log may be its copy. */
+  #isOld({ key, bornMs, changedMs }: FileInfo): boolean {
+    const { sinceMs } = this.#options
+    const mayBeOriginal = ({ backlog: log }: Match): boolean =>
+      log !== undefined &&
+      log.key !== key &&
+      (Math.abs(changedMs - log.changedMs) < 1 || changedMs === wholeSeconds(log.changedMs))
+    if ((bornMs === 0 || bornMs >= sinceMs) && this.matches.values().some(mayBeOriginal))
+      return false
+    if (changedMs >= Math.min(sinceMs, this.#old?.sinceMs ?? sinceMs)) return false
+    return this.entries.every(({ createdMs }) => changedMs < createdMs)
+  }
+
+  finish(entry: Entry, version: string): void {
+    const { nodesHash, history } = this.#options.destination
+    this.registry.save(entry, { status: 'finished', version, finishedFor: nodesHash })
+    this.#judged.set(entry, history)
+  }
+
+  /** When every log is listed, and every listed file is known. Returns true if it has found a file under an unexpected name. */
   async account(reading: ReadonlySet<Entry>, listing: Listing): Promise<boolean> {
     const { registry } = this
-    if (this.files.length === 0 && isClosed(registry.directory)) return false
-    if (this.#accountForUnread(listing)) return true
-    const nowMs = this.#options.nowMs()
-    const keys = new Set(this.files.map(({ key }) => key))
-    for (const [key, name] of this.unbegun) {
-      if (keys.has(key)) continue
-      this.unbegun.delete(key)
-      this.#options.destination.options.tell(`${this.matchOf(name).path} ${GONE_UNBEGUN}`)
-    }
-    for (const entry of this.#ownEntries()) {
-      if (reading.has(entry) || (keys.has(entry.key) && !entry.isEmptied)) continue
-      // Its copy knows all that it knew, and the next life of its file has a name.
-      const hasNext = () =>
-        registry.entries.some(({ key, isEmptied }) => key === entry.key && !isEmptied)
-      if (
-        entry.isCopied &&
-        this.#copiesOf(entry).length > 0 &&
-        entry.goneAtMs !== undefined &&
-        (!entry.isEmptied || hasNext())
-      )
-        registry.remove(entry)
-      else if (entry.goneAtMs === undefined) {
-        const isMissed = entry.status === 'followed' && !entry.isCopied
-        const found = isMissed ? await registry.find(entry) : undefined
-        if (found) {
-          registry.save(entry, { name: found.name })
-          return true
-        }
-        if (isMissed && !this.#wasComplete(entry))
-          this.#missed.set(entry, this.#missed.get(entry) ?? nowMs)
-        else this.#noteGone(entry)
-      } else if (nowMs - entry.goneAtMs > GONE_MS_MAX) registry.remove(entry)
-    }
-    const old = this.#old
-    if (old && !registry.entries.some(({ fileId }) => fileId === old.fileId))
-      this.#tellMissed(old.log, old.fileId)
-    old?.forget()
-    this.#old = null
+    if (!this.#options.readsRotated) registry.prune()
+    const isHidden = this.files.length === 0 && isClosed(registry.directory)
+    if (isHidden || !this.#options.readsRotated) return false
+    if (this.#findUnread(listing)) return true
     const used = new Set([
-      ...this.#unlisted,
       ...this.files.flatMap(({ name }) => [name, logName(name)]),
+      ...this.#former.values().map(({ log }) => log),
       ...registry.entries.map(({ log }) => log),
     ])
     for (const [name, { isNamed }] of this.matches)
       if (!isNamed && !used.has(name)) this.matches.delete(name)
+    const old = this.#old
+    if (old && !registry.entries.some(({ fileId }) => fileId === old.fileId))
+      this.tell(old.log, missed(old.fileId))
+    old?.forget()
+    this.#old = null
+    return this.losses.account(reading)
+  }
+
+  #findUnread(listing: Listing): boolean {
+    for (const [key, log] of this.unread) {
+      const listed = this.files.find((file) => file.key === key)
+      if (listed && log.isHalf) continue
+      this.unread.delete(key)
+      if (listed ? listed.size >= log.size : this.entries.some((one) => one.key === key)) continue
+      const renamed = listed ? undefined : listing.fileOf(this.registry.directory, key)
+      if (renamed !== undefined) {
+        this.#former.set(key, { name: renamed.name, log: log.name })
+        return true
+      }
+      if (!this.files.some((file) => mayBeCopyOf(file, log))) this.tell(log.name, WARNINGS.unread)
+    }
     return false
   }
 
-  /** As `account`, for the logs that have gone before they got an entry. */
-  #accountForUnread(listing: Listing): boolean {
-    if (this.#unread.size === 0) return false
-    const sizes = new Map(this.files.map(({ key, size }) => [key, size]))
-    const entered = new Set(this.registry.entries.map(({ key }) => key))
-    const byLog = Map.groupBy(this.files, ({ name }) => logName(name))
-    let isFound = false
-    for (const log of this.#unread) {
-      if (this.#unlisted.has(log.name)) continue
-      this.#unread.delete(log)
-      if ((sizes.get(log.key) ?? 0) >= log.size) continue
-      if (!sizes.has(log.key) && entered.has(log.key)) continue
-      const renamed = sizes.has(log.key)
-        ? undefined
-        : listing.fileOf(this.registry.directory, log.key)
-      if (renamed !== undefined) {
-        this.#former.add(renamed, log.name)
-        isFound = true
-      } else if (!byLog.get(logName(log.name))?.some((file) => mayBeCopyOf(file, log)))
-        this.#options.destination.options.tell(`${this.matchOf(log.name).path} ${GONE_UNREAD}`)
-    }
-    return isFound
-  }
-
-  /** Unlike a finished file, it is verified against the cluster at the next start. */
-  noteClosed(entry: Entry, { changedMs }: FileInfo): void {
-    this.#closed.set(entry, changedMs)
-  }
-
-  finish(entry: Entry, version: string): void {
-    this.registry.save(entry, { status: 'finished', version, finishedFor: this.#cluster })
-  }
-
-  /** Tells of the files that were gone before `searchedMs`, when all folders were searched. */
-  giveUp(searchedMs: number): void {
-    for (const [entry, sinceMs] of this.#missed) {
-      if (sinceMs >= searchedMs) continue
-      // Another command may have entered the copy.
-      const isCopied = entry.isCopied || this.#copiesOf(entry).some((copy) => covers(copy, entry))
-      if (!isCopied && !hasMoved(this.registry, entry)) this.#tellMissed(entry.log, entry.fileId)
-      this.#noteGone(entry, { isCopied })
-    }
-  }
-
-  /** Whether nothing suggests that a file which was closed got more lines before it went. */
-  #wasComplete(entry: Entry): boolean {
-    const changedMs = this.#closed.get(entry)
-    if (changedMs === undefined) return false
-    // A file that had only half a line looks emptied when that line is completed.
-    if (entry.isEmptied) return entry.checkpoint === undefined
-    return entry.name !== entry.log || this.#options.nowMs() - changedMs > ABANDONED_MS
-  }
-
-  #noteGone(entry: Entry, change: Partial<Entry> = {}): void {
-    this.#missed.delete(entry)
-    this.registry.save(entry, { ...change, goneAtMs: this.#options.nowMs() })
-    this.registry.prune()
-  }
-
-  /** Among the listed files. */
-  #copiesOf(entry: Entry): Entry[] {
-    return this.registry.entries.filter(
-      ({ key, fileId, head }) =>
-        key !== entry.key &&
-        fileId === entry.fileId &&
-        head[0] === entry.head[0] &&
-        this.files.some((file) => file.key === key),
-    )
-  }
-
-  async #entryOf(
-    { info, isPacked }: LogFile,
-    head: Head | null,
-    lives: Lives,
-  ): Promise<Entry | 'later' | null> {
-    const { registry } = this
-    const { name } = info
-    const own = registry.own(info, head)
-    const log =
-      this.#logOf(name) ??
-      this.#formerLogOf(info) ??
-      (info.key.startsWith(`${this.#old?.inode}-`) ? this.#old?.log : undefined)
-    this.unbegun.delete(info.key)
-    if (head === null) return null
-    if (!head.isWhole && !isPacked) {
-      if (log === name && this.sightings.quietMs(info) < HALF_LINE_MS_MAX) {
-        this.unbegun.set(info.key, name)
-        return null
-      }
-      if (!this.sightings.isSettled(info)) return 'later'
-    }
-
-    const isKnown = own !== undefined || lives.isKnown()
-    const original = isKnown ? undefined : await originalOf(registry, info, head)
-    const mayBeHalf =
-      original?.isThere || (!isKnown && !original && (await isLikeItsLog(registry, info, head)))
-    if (mayBeHalf && this.sightings.mayBeCopying(info)) return 'later'
-    // Two logs can share a header, so only a line with a time proves that an excluded file is a copy.
-    const isCopy = original && head.timeAt !== -1 && head.timeAt < original.entry.head.length
-    const source = isCopy ? original.entry : own
-    if (!(source && this.#wasFollowedLog(source)) && this.#isExcluded(info)) return null
-    let entry: Entry
-    if (original && (log !== undefined || !original.isThere))
-      entry = addCopy(registry, info, head, original, log)
-    else if (log === undefined && !(own && this.matches.has(own.log))) return this.#passedOver(info)
-    else if (
-      this.#old?.isWanting &&
-      !isKnown &&
-      log !== name &&
-      info.changedMs >= this.#old.sinceMs
-    ) {
-      this.#old.isWanting = false
-      const { fileId, topic } = this.#old
-      entry = registry.save(entryOf(info, head, { fileId, topic, life: null, log: log! }))
-    } else entry = await enter(registry, info, head, lives, log ?? name)
-
-    const isNeverFollowed =
-      entry.status !== 'followed' &&
-      entry.status !== 'finished' &&
-      original?.entry.status !== 'followed'
-    const isOfSkipped = original?.entry.status === 'skipped' && !this.matches.has(name)
-    if (!(isOfSkipped || (isNeverFollowed && this.#isHistory(info)))) return entry
-    registry.save(entry, { status: 'skipped', version: info.version })
-    return isOfSkipped ? null : this.#skipped(name)
-  }
-
-  /** The name under which such a file was written. Undefined if it may be another program's, as `app-2.log` beside `app.log`. */
-  #logOf(name: string): string | undefined {
-    if (this.matches.has(logName(name))) return logName(name)
-    if (this.matches.has(name)) return unpackedName(name)
-    const pattern = patternOf(name)
-    return this.#ownEntries().find(
-      (entry) => entry.name !== entry.log && patternOf(entry.name) === pattern,
-    )?.log
-  }
-
-  #formerLogOf(info: FileInfo): string | undefined {
-    const log = this.#former.logOf(info)
-    return log !== undefined && this.matches.has(log) ? log : undefined
-  }
-
-  #isOrWasLog(info: FileInfo): boolean {
-    return this.matches.has(info.name) || this.#former.logOf(info) !== undefined
-  }
-
-  /** A log that is only guessed from the name does not count: `syslog-514` need not be a rotated `syslog`. */
-  #wasFollowedLog({ log, name, status }: Entry): boolean {
-    return status !== 'skipped' && this.matches.has(log) && (name === log || logName(name) !== log)
-  }
-
-  #isExcluded(info: FileInfo): boolean {
-    const { exclude } = this.#options.destination.options
-    return (
-      !this.#isOrWasLog(info) &&
-      new Exclusions(exclude).hasLogOf(this.registry.directory, info.name)
-    )
-  }
-
-  #isHistory(info: FileInfo): boolean {
-    const { changedMs } = info
-    return (
-      !this.#isOrWasLog(info) &&
-      !this.#former.hasTimeOfBacklog(info) &&
-      changedMs < Math.min(this.#options.sinceMs, this.#old?.sinceMs ?? Number.POSITIVE_INFINITY)
-    )
-  }
-
-  /** Other commands may follow other logs of the family. */
-  #ownEntries(): Entry[] {
-    return this.registry.entries.filter(
-      ({ log, name }) => this.matches.has(log) || this.matches.has(name),
-    )
-  }
-
-  #passedOver(info: FileInfo): null {
-    const note = `${this.matchOf(info.name).path} is not published. If it is a rotated file, add a path or a glob that matches it`
-    // Release 856617d has read such a file before it was compressed, and kept no entry of the copy.
-    const isOfOldRelease =
-      hasReason(info.name) &&
-      this.#ownEntries().every(({ createdMs }) => createdMs > info.changedMs)
-    if (!this.#isHistory(info) && !isOfOldRelease) this.#options.destination.options.tell(note)
-    return null
-  }
-
   #skipped(name: string): null {
-    if (this.#logOf(name) !== undefined) this.#options.destination.options.tell(OF_HISTORY)
+    if (this.matches.has(logName(name))) this.#options.destination.options.tell(OF_HISTORY)
     return null
-  }
-
-  #tellMissed(log: string, fileId: string): void {
-    this.#options.destination.options.tell(
-      `${this.matchOf(log).path} was emptied, moved or deleted, and no rotated copy was found in its folder. ` +
-        `Its last lines may be missing. If you have a copy, publish it with --file-id ${shellWord(fileId)}`,
-    )
   }
 }
 
-const shellWord = (text: string): string =>
-  /^[\w@.-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`
+/** Only by its name and time, because the lines of an unread log are not known. */
+function mayBeCopyOf({ name, changedMs }: FileInfo, log: FileInfo): boolean {
+  const isRotated = name !== logName(name) && logName(name) === logName(log.name)
+  return isRotated && name !== log.name && changedMs >= wholeSeconds(log.changedMs)
+}
 
-const GONE_UNREAD =
-  'was rotated or deleted before it could be read. Its lines are published only if one of the given paths matches the rotated file'
-
-const GONE_UNBEGUN = 'is gone, and its only line was not published, because it had no newline'
-
-const ofOtherNodes = ({ isShip }: DestinationOptions): string =>
-  'rotated files that were sent to other --nodes are not sent again. If this is another cluster, ' +
-  (isShip ? 'ship them with --once' : 'publish them once without --follow') +
-  '. To follow the same files for several clusters, give each command its own XDG_STATE_HOME'
+/** Some programs give a copy only these. */
+const wholeSeconds = (ms: number): number => Math.floor(ms / 1_000) * 1_000
 
 const OF_HISTORY =
   "files that were rotated before the first start of this command are not published; to add them, name them, as in 'app.log.*'"

@@ -1,42 +1,62 @@
-// Gives a file that is no copy the id from which the ids of its lines are made.
+// Gives a file its entry, with the id from which the ids of its lines are made.
 
-import { hash } from 'node:crypto'
 import { DEFAULT_TOPIC, type Destination } from '../lines/destination.ts'
 import { LineIds } from '../lines/line.ts'
+import type { Observed, Reading } from './decide.ts'
 import { type Entry, entryOf } from './entry.ts'
-import { FirstLine } from './first-lines.ts'
 import type { Head } from './head.ts'
-import { type FileInfo, filesIn } from './listing.ts'
-import { type FirstLife, inodesByFirstLine, type Lives } from './lives.ts'
-import { logName, unpackedName } from './names.ts'
+import type { Lives } from './lives.ts'
 import type { Registry } from './registry.ts'
 
-/** Read once for each command. */
-const INODES = new WeakMap<Destination, ReadonlyMap<string, FirstLife>>()
+const STATUS = { read: 'followed', history: 'skipped' } as const
 
-/** `log`: the name under which it was written. */
 export async function enter(
-  registry: Registry,
-  info: FileInfo,
-  head: Head,
+  home: Registry,
+  file: Observed,
+  reading: Reading,
   lives: Lives,
-  log: string,
+): Promise<Entry> {
+  const { info, head } = file
+  const { action, log, original, old } = reading
+  const { isStateless, fileId } = home.destination.options
+  const given = isStateless ? { fileId: fileId ?? info.key, topic: home.topic } : old
+  const ids = original?.entry ?? given
+  if (ids === undefined) return enterLife(home, file, reading, lives)
+  const names = { fileId: ids.fileId, topic: ids.topic, log, life: null }
+  const copy = entryOf(info, head, { ...names, status: STATUS[action] })
+  if (old) old.isWanting = false
+  if (original === undefined) return home.save(copy)
+
+  const { entry, isThere } = original
+  home.save(copy, { joinedTo: entry.joinedTo, checkpoint: entry.checkpoint })
+  // The copy shows how the original went on, so no later file with the same banner is taken for it.
+  if (!isThere && copy.head.length > entry.head.length) entry.head = [...copy.head]
+  original.registry.save(entry, { isCopied: true })
+  return copy
+}
+
+async function enterLife(
+  registry: Registry,
+  { info, head, own: known }: Observed,
+  { action, log, earlier }: Reading,
+  lives: Lives,
 ): Promise<Entry> {
   const { key, name } = info
   const own = registry.own(info, head)
-  const isKnown = lives.isKnown()
+  const memory = lives.look()
   const seen = { name, head: [...head.checksums] }
   // The number of a device, by which lives are kept, may change at a reboot.
-  if (own !== undefined && (own.life === null || !lives.hasMemory()))
-    return registry.save(own, seen)
+  if (own !== undefined && (own.life === null || memory === null)) return registry.save(own, seen)
 
-  const earlier = own || isKnown ? undefined : inodeOf(registry, info, head, log)
   const ended = registry.entries.filter(
     (one) => one.key === key && one.isEmptied && one.head[0] === head.checksums[0],
   )
   const { source, fileId } = registry.destination.options
   const isUnchecked =
-    fileId === null && source !== '' && earlier === undefined && (!isKnown || lives.isUnchecked())
+    fileId === null &&
+    source !== '' &&
+    earlier === undefined &&
+    (!memory?.isKnown || memory.isUnchecked)
   const life = lives.begin(
     head.first.bytes,
     ended.map((one) => one.life),
@@ -56,7 +76,10 @@ export async function enter(
       inIds = source
     if (earlier === undefined) lives.noteChecked(inIds || undefined)
   }
-  return registry.save(entryOf(info, head, { fileId: idOf(file, inIds), topic, life, log }))
+  const status = STATUS[action]
+  const entry = entryOf(info, head, { fileId: idOf(file, inIds), topic, life, log, status })
+  const isMoved = own === undefined && known?.entry.fileId === entry.fileId
+  return registry.save(entry, isMoved ? { checkpoint: known.entry.checkpoint } : {})
 }
 
 interface NewFile {
@@ -105,22 +128,3 @@ async function needsSource(
 /** A line without a source, or a forgotten one, may be this machine's, and must not be stored again. */
 const isOfOther = (stored: string | undefined, source: string): boolean =>
   stored !== undefined && stored !== '' && stored !== source
-
-/** Of a rotated file without an original. Release be81193 has kept only the first line for each inode. */
-function inodeOf(
-  registry: Registry,
-  { name }: FileInfo,
-  { first, timeAt, checksums }: Head,
-  log: string,
-): FirstLife | undefined {
-  const isRotated = unpackedName(name) !== name || (logName(name) !== name && log !== name)
-  if (name === registry.family || timeAt !== 0) return undefined
-  if (new FirstLine(registry.topic, checksums[0]!).matches().length > 0) return undefined
-  const inodes = INODES.get(registry.destination) ?? inodesByFirstLine()
-  INODES.set(registry.destination, inodes)
-  const life = inodes.get(hash('sha256', first.bytes).slice(0, 32))
-  const isOfLog = filesIn(registry.directory, [registry.family])[0]?.key.startsWith(
-    `${life?.inode}-`,
-  )
-  return isRotated || isOfLog ? life : undefined
-}

@@ -1,16 +1,16 @@
-// `--follow`: looks for new files, gives each log its turn, and saves checkpoints.
+// Looks for files, gives each log its turn, and saves checkpoints. A single run stops when all are at their ends.
 
 import path from 'node:path'
 import type { StopWish } from '../../commands/common/signals.ts'
 import type { Destination } from '../lines/destination.ts'
-import { BARRIER, type SourceItem } from '../outgoing.ts'
-import type { FamilyOptions } from './family.ts'
+import { BARRIER } from '../outgoing.ts'
+import type { FamilyOptions, RunOptions } from './family.ts'
 import { Listing, QUIET_POLL_MS } from './listing.ts'
 import { isOutage } from './opening.ts'
 import { PatternWatch } from './pattern-watch.ts'
 import type { Match } from './patterns.ts'
 import { Registry } from './registry.ts'
-import { Tails } from './tails.ts'
+import { type Batches, Tails } from './tails.ts'
 
 const POLL_MS = 250
 const CHECKPOINT_EVERY_MS = 10_000
@@ -19,27 +19,20 @@ const DISCOVER_EVERY_MS = 2_000
 const DISCOVERY_SHARE_MAX = 0.05
 const HELD_UP_MS = 5_000
 
-export interface FollowOptions {
-  readonly paths: readonly string[]
-  readonly emptied: boolean
-  readonly nowMs: () => number
-  readonly startedMs: number
-}
-
 export class Follower {
-  readonly #options: FollowOptions
+  readonly #options: RunOptions
   readonly #destination: Destination
   readonly #families = new Map<string, Tails>()
-  /** The others sleep: they have no open file, and are only polled for a change. */
-  readonly #active = new Map<string, Tails>()
   readonly #watches: readonly PatternWatch[]
   /** When the last two searches began. The files that the earlier one has found have had their turn. */
   #discoveredMs = { earlier: 0, last: 0 }
   /** Never older than the last search, or a log that was found in an outage would look as if it had no files. */
   #listing = new Listing()
-  readonly #dueMs = { discovery: 0, sleepers: 0, checkpoint: 0 }
+  readonly #dueMs = { discovery: 0, sleepers: 0, checkpoint: 0, listing: 0 }
+  /** Of the files that the paths have matched. */
+  #bytes = 0
 
-  constructor(options: FollowOptions, destination: Destination) {
+  constructor(options: RunOptions, destination: Destination) {
     this.#options = options
     this.#destination = destination
     const isFollowed = (match: Match): boolean => {
@@ -51,39 +44,30 @@ export class Follower {
     )
   }
 
-  async *batches(stop: StopWish): AsyncGenerator<readonly SourceItem[]> {
-    const { nowMs } = this.#options
-    const { tell } = this.#destination.options
+  /** How much of a single run is read, from 0 to 1. */
+  readonly share = (): number | null => {
+    if (this.#options.follow) return null
+    const read = this.#families.values().reduce((sum, { bytesRead }) => sum + bytesRead, 0)
+    return read / Math.max(1, read, this.#bytes)
+  }
+
+  async *batches(stop: StopWish): Batches {
+    const { follow, paths } = this.#options
     // An outage holds up the loop, and by its end a new log may have only rotated names.
-    const discovering = setInterval(() => this.#discoverIfDue(), POLL_MS).unref()
+    const discovering = setInterval(() => follow && this.#discoverIfDue(), POLL_MS).unref()
     try {
       this.#discoverIfDue()
-      await this.#destination.checkRights(this.#options.paths).catch((error) => {
+      await this.#destination.checkRights(paths).catch((error) => {
         // The opening of each file checks them again.
-        if (!isOutage(error)) throw error
+        if (!follow || !isOutage(error)) throw error
       })
-      while (!stop.isAsked()) {
-        this.#discoverIfDue()
-        const fromMs = nowMs()
-        const searchedMs = this.#discoveredMs.earlier
-        this.#listing = new Listing()
-        let hasMore = false
-        if (nowMs() >= this.#dueMs.sleepers) this.#pollSleepers(this.#listing)
-        for (const [folder, tails] of this.#active) {
-          if (stop.isAsked()) break
-          if (yield* tails.turn(this.#listing)) hasMore = true
-          if (tails.isOver || tails.maySleep) this.#active.delete(folder)
-          if (tails.isOver) this.#families.delete(folder)
-        }
-        for (const { family } of this.#active.values()) family.giveUp(searchedMs)
-        if (this.#isDue('checkpoint', CHECKPOINT_EVERY_MS)) yield* this.#checkpoint()
-        if (nowMs() - fromMs > HELD_UP_MS) tell(heldUp(nowMs() - fromMs))
-        if (!hasMore) await stop.sleep(POLL_MS)
-      }
+      if (!follow) yield* this.#toTheEnd()
+      else while (!stop.isAsked()) yield* this.#round(stop)
       for (const tails of this.#families.values()) {
-        tails.family.giveUp(Number.POSITIVE_INFINITY)
+        tails.family.losses.giveUp(Number.POSITIVE_INFINITY)
         yield* tails.flush()
       }
+      for (const watch of this.#watches) watch.prune()
       yield* this.#checkpoint()
     } finally {
       clearInterval(discovering)
@@ -91,11 +75,44 @@ export class Follower {
     }
   }
 
+  async *#round(stop: StopWish): Batches {
+    const { nowMs } = this.#options
+    this.#discoverIfDue()
+    const fromMs = nowMs()
+    const searchedMs = this.#discoveredMs.earlier
+    this.#listing = new Listing()
+    let hasMore = false
+    if (nowMs() >= this.#dueMs.sleepers) this.#pollSleepers(this.#listing)
+    for (const [folder, tails] of this.#families) {
+      if (stop.isAsked()) break
+      if (tails.sleeps) continue
+      if (yield* tails.turn(this.#listing)) hasMore = true
+      if (tails.isAtEnd && tails.family.matches.size === 0) this.#families.delete(folder)
+    }
+    for (const { family } of this.#families.values()) family.losses.giveUp(searchedMs)
+    if (this.#isDue('checkpoint', CHECKPOINT_EVERY_MS)) yield* this.#checkpoint()
+    if (nowMs() - fromMs > HELD_UP_MS) this.#destination.options.tell(heldUp(nowMs() - fromMs))
+    if (!hasMore) await stop.sleep(POLL_MS)
+  }
+
+  /** One family after the other, so that few files are open. */
+  async *#toTheEnd(): Batches {
+    for (const { faults } of this.#watches) yield faults.map((fault) => ({ type: 'bad', ...fault }))
+    for (const { family } of this.#families.values())
+      for (const { size } of family.unread.values()) this.#bytes += size
+    for (const tails of this.#families.values()) {
+      while (!tails.isAtEnd) {
+        if (this.#isDue('checkpoint', CHECKPOINT_EVERY_MS)) yield* this.#checkpoint()
+        if (this.#isDue('listing', POLL_MS)) this.#listing = new Listing()
+        yield* tails.turn(this.#listing)
+      }
+    }
+  }
+
   #pollSleepers(listing: Listing): void {
     let files = 0
-    for (const [folder, tails] of this.#families) {
-      if (this.#active.has(folder)) continue
-      if (tails.mustWake(listing)) this.#active.set(folder, tails)
+    for (const tails of this.#families.values().filter(({ sleeps }) => sleeps)) {
+      tails.poll(listing)
       files += tails.family.files.length || 1
     }
     this.#dueMs.sleepers = this.#options.nowMs() + QUIET_POLL_MS * files
@@ -116,14 +133,14 @@ export class Follower {
     this.#dueMs.discovery = Math.max(this.#dueMs.discovery, fromMs + pauseMs)
   }
 
-  async *#checkpoint(): AsyncGenerator<readonly SourceItem[]> {
+  async *#checkpoint(): Batches {
     for (const tails of this.#families.values()) yield* tails.lookedUp()
     yield [BARRIER]
     for (const tails of this.#families.values()) tails.save()
     for (const watch of this.#watches) watch.save()
   }
 
-  #isDue(job: 'discovery' | 'checkpoint', everyMs: number): boolean {
+  #isDue(job: 'discovery' | 'checkpoint' | 'listing', everyMs: number): boolean {
     const nowMs = this.#options.nowMs()
     if (nowMs < this.#dueMs[job]) return false
     this.#dueMs[job] = nowMs + everyMs
@@ -137,7 +154,7 @@ export class Follower {
       const folder = Registry.folderOf(match, destination)
       const tails = this.#families.get(folder) ?? new Tails(match, options)
       this.#families.set(folder, tails)
-      if (tails.add(match)) this.#active.set(folder, tails)
+      tails.add(match)
     }
   }
 }

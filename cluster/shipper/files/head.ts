@@ -60,6 +60,3 @@ export async function headOf(file: LogFile): Promise<Head | null> {
     isBinary,
   }
 }
-
-export const beginsWith = (checksums: readonly number[], start: readonly number[]): boolean =>
-  start.every((checksum, at) => checksums[at] === checksum)

@@ -38,7 +38,6 @@ export interface LivesOptions {
   /** If the file was written since, but ends as before, it was emptied and has the same lines again. */
   readonly emptied: boolean
   readonly tell: (text: string) => void
-  readonly nowMs?: () => number
 }
 
 /** For one reading of one open file. */
@@ -56,19 +55,11 @@ export class Lives {
     this.#options = options
   }
 
-  hasMemory(): boolean {
-    return recall(this.#stat()) !== null
-  }
-
-  /** Whether its present lines were published under its own inode number. */
-  isKnown(): boolean {
+  /** Null without a memory. `isKnown`: its present lines were published under its own inode number. */
+  look(): { readonly isKnown: boolean; readonly isUnchecked: boolean } | null {
     const stat = this.#stat()
     const known = recall(stat)
-    return known !== null && !this.#isNew(known, stat)
-  }
-
-  isUnchecked(): boolean {
-    return recall(this.#stat())?.isUnchecked === true
+    return known && { isKnown: !this.#isNew(known, stat), isUnchecked: known.isUnchecked === true }
   }
 
   /**
@@ -80,7 +71,7 @@ export class Lives {
     ended: readonly (string | null)[] = [],
     isUnchecked = false,
   ): string {
-    const { emptied, tell, nowMs = Date.now } = this.#options
+    const { emptied, tell } = this.#options
     const { ino } = this.#stat()
     this.#present = this.#update((known, stat) => {
       const size = this.#file.writtenBytes()
@@ -97,7 +88,7 @@ export class Lives {
       if (isNew || isTouched) {
         const line = hash('sha256', firstLine).slice(0, 32)
         const isRepeated = firstLines.includes(line) || ended.length > 0
-        life = isRepeated ? String(Math.max(nowMs(), Number(life) + 1)) : ''
+        life = isRepeated ? String(Math.max(Date.now(), Number(life) + 1)) : ''
         if (!isRepeated) firstLines = [line, ...firstLines].slice(0, FIRST_LINES_KEPT)
       }
       return {
@@ -220,10 +211,12 @@ export interface FirstLife {
   readonly isUnchecked: boolean
 }
 
-/** The first life of a file that began with such a line had its bare inode number as its name. */
-export function inodesByFirstLine(): Map<string, FirstLife> {
-  const inodes = new Map<string, FirstLife>()
-  for (const name of namesIn(stateDirectory())) {
+const FIRST_LIVES = new WeakMap<object, Map<string, FirstLife>>()
+
+/** The first life of a file that began with this line had its bare inode number as its name. Read once for each `run`. */
+export function firstLifeOf(first: Uint8Array, run: object): FirstLife | undefined {
+  const inodes = FIRST_LIVES.get(run) ?? new Map<string, FirstLife>()
+  for (const name of FIRST_LIVES.has(run) ? [] : namesIn(stateDirectory())) {
     const [, dev, ino] = /^(\d+)-(\d+)\.json$/.exec(name) ?? []
     const memory = dev && ino ? recall({ dev: BigInt(dev), ino: BigInt(ino) }) : null
     for (const line of memory?.firstLines ?? []) {
@@ -231,7 +224,8 @@ export function inodesByFirstLine(): Map<string, FirstLife> {
       inodes.set(line, { inode: ino!, source: sources?.[line], isUnchecked })
     }
   }
-  return inodes
+  FIRST_LIVES.set(run, inodes)
+  return inodes.get(hash('sha256', first).slice(0, 32))
 }
 
 type Inode = Pick<BigIntStats, 'dev' | 'ino'>

@@ -21,6 +21,7 @@ export interface OldFollower {
 }
 
 export function oldFollowerOf(match: Match, { options }: Destination): OldFollower | null {
+  if (options.isStateless) return null
   const topic = options.topic ?? DEFAULT_TOPIC
   const file = path.join(stateDirectory(), `follow-${nameFor(match.path, topic)}.json`)
   return orElse(null, () => {

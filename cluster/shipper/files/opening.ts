@@ -51,12 +51,12 @@ function requireDescriptors(match: Match): void {
 export const isOutage = (error: unknown): boolean =>
   error instanceof SekaliError && (error.retryable || error.status >= 500)
 
-/** Throws if this is the only file of the command, unless the fault `mayPass`. A binary file that was merely found is no error. */
+/** Throws if this is the only file of the command, unless the fault `mayPass`. A file that was merely found is no error if it is binary or not `isWanted`. */
 export function refusalOf(
   error: unknown,
   { path: place, isNamed }: Match,
   destination: Destination,
-  mayPass = false,
+  { mayPass, isWanted }: { readonly mayPass: boolean; readonly isWanted: boolean },
 ): SourceItem[] {
   const cause =
     error instanceof SekaliError
@@ -66,7 +66,8 @@ export function refusalOf(
   if (isForAll || !(cause instanceof CommandError) || (isNamed && !destination.hasMany && !mayPass))
     throw cause
   const reason = cause.message.replace(`${place} `, '')
-  if (isNamed || reason !== NO_TEXT.unreadable) return [{ type: 'bad', place, reason }]
+  if (isNamed || (isWanted && reason !== NO_TEXT.unreadable))
+    return [{ type: 'bad', place, reason }]
   destination.options.tell(`${place} ${reason}, and is skipped`)
   return []
 }

@@ -5,8 +5,9 @@
 import path from 'node:path'
 import type { Destination } from '../lines/destination.ts'
 import { Exclusions } from './exclusions.ts'
+import type { RunOptions } from './family.ts'
 import { filesIn } from './listing.ts'
-import { CLOSED, type Match, search } from './patterns.ts'
+import { CLOSED, type Match, type Search, search } from './patterns.ts'
 import { nameFor, recall, remember, stateDirectory } from './state-files.ts'
 import type { Walk } from './walk.ts'
 
@@ -19,28 +20,30 @@ interface Memory {
   readonly matches: readonly Match[]
 }
 
-interface WatchOptions {
-  readonly paths: readonly string[]
-  readonly startedMs: number
-  readonly nowMs: () => number
+interface WatchOptions extends RunOptions {
   readonly destination: Destination
   readonly isFollowed: (match: Match) => boolean
 }
 
 export class PatternWatch {
   memory: Memory
+  faults: Search['faults'] = []
   readonly #pattern: string
   readonly #options: WatchOptions
-  readonly #file: string
+  readonly #file: string | null
   #last: { readonly walk: Walk | null; readonly atMs: number } | null = null
-  #isSaved = false
+  #isSaved: boolean
 
   constructor(pattern: string, options: WatchOptions) {
     this.#pattern = pattern
     this.#options = options
     const name = nameFor(path.resolve(pattern), options.destination.options.topic)
-    this.#file = path.join(stateDirectory(), 'patterns', name)
-    const { sinceMs = options.startedMs, matches = [] } = recall<Memory>(this.#file) ?? {}
+    // A descriptor leads to an unrelated file each time.
+    const isFleeting = !options.readsRotated || /^\/dev\/(?:stdin|fd\/)/.test(pattern)
+    this.#file = isFleeting ? null : path.join(stateDirectory(), 'patterns', name)
+    const saved = this.#file === null ? null : recall<Memory>(this.#file)
+    const { sinceMs = options.startedMs, matches = [] } = saved ?? {}
+    this.#isSaved = saved !== null
     const exclusions = new Exclusions(options.destination.options.exclude)
     this.memory = {
       sinceMs,
@@ -54,15 +57,17 @@ export class PatternWatch {
 
   /** Returns false if nothing can have changed. */
   refresh(): boolean {
-    const { paths, nowMs, destination, isFollowed } = this.#options
+    const { paths, nowMs, destination } = this.#options
     const { tell } = destination.options
     const last = this.#last
     if (last !== null && nowMs() - last.atMs < SEARCH_EVERY_MS && last.walk?.isCurrent())
       return false
+    if (last !== null) this.prune()
     const { sinceMs, matches: earlier } = this.memory
     const found = search(this.#pattern, paths, destination.options.exclude)
     for (const note of found.notes) tell(note)
-    for (const { place, reason } of found.faults) {
+    this.faults = found.faults
+    for (const { place, reason } of this.#options.follow ? found.faults : []) {
       // A log is missing for a moment while it is rotated.
       if (place !== this.#pattern || earlier.length === 0 || reason === CLOSED)
         tell(`${place} ${reason}`)
@@ -75,17 +80,23 @@ export class PatternWatch {
       matches.set(match.realPath, { ...match, backlog })
     }
     for (const match of earlier)
-      if (!matches.has(match.realPath) && (last === null || isFollowed(match)))
-        matches.set(match.realPath, match)
-    this.#isSaved &&=
-      matches.size === earlier.length && earlier.every(({ realPath }) => matches.has(realPath))
+      if (!matches.has(match.realPath)) matches.set(match.realPath, match)
+    this.#isSaved &&= matches.size === earlier.length
     this.memory = { sinceMs, matches: [...matches.values()] }
     this.#last = { walk: found.walk, atMs: nowMs() }
     this.save()
     return true
   }
 
+  /** Forgets the logs of which no file and no entry is left. */
+  prune(): void {
+    const matches = this.memory.matches.filter(this.#options.isFollowed)
+    this.#isSaved &&= matches.length === this.memory.matches.length
+    this.memory = { ...this.memory, matches }
+  }
+
   save(): void {
+    if (this.#file === null) return
     const fault = this.#isSaved ? null : remember(this.#file, this.memory, true)
     this.#isSaved = fault === null
     if (fault !== null) this.#options.destination.options.tell(fault)

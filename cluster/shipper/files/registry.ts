@@ -5,9 +5,8 @@
 import { rmdirSync, rmSync } from 'node:fs'
 import path from 'node:path'
 import { DEFAULT_TOPIC, type Destination } from '../lines/destination.ts'
-import type { Entry } from './entry.ts'
-import { FirstLine } from './first-lines.ts'
-import { beginsWith, type Head, headOf } from './head.ts'
+import { beginsWith, type Entry } from './entry.ts'
+import { type Head, headOf } from './head.ts'
 import { type FileInfo, filesIn, namesIn, orElse } from './listing.ts'
 import { LogFile } from './log-file.ts'
 import { familyOf, hasReason, originOf, unpackedName } from './names.ts'
@@ -17,7 +16,7 @@ import { nameFor, recall, remember, stateDirectory } from './state-files.ts'
 /** Of files that are gone, so many entries wait for a copy to appear. */
 const GONE_ENTRIES_MAX = 100
 
-export function topicOf({ path: file }: Match, { options }: Destination): string {
+function topicOf({ path: file }: Match, { options }: Destination): string {
   const { container } = originOf(file)
   return (
     options.topic ?? (container === undefined ? DEFAULT_TOPIC : `${DEFAULT_TOPIC}.${container}`)
@@ -59,47 +58,56 @@ export class Registry {
 
   static folderOf(match: Match, destination: Destination): string {
     const { dir, base } = path.parse(match.realPath)
-    const name = nameFor(
-      dir,
-      familyOf(base),
-      topicOf(match, destination),
-      destination.options.fileId,
-    )
-    return path.join(stateDirectory(), 'files', name)
+    return folderFor(dir, familyOf(base), topicOf(match, destination), destination)
   }
 
   get entries(): Entry[] {
     return [...this.#entries.values()]
   }
 
-  /** Adds the entries that other commands have made. */
-  load(): void {
-    for (const name of namesIn(this.#folder)) {
+  /** Adds the entries that other commands have made, or adopts those of another folder. */
+  load(folder = this.#folder): void {
+    for (const name of this.destination.options.isStateless ? [] : namesIn(folder)) {
       const isKnown = name.startsWith('.') || this.#entries.has(name)
-      const entry = isKnown ? null : recall<Entry>(path.join(this.#folder, name))
-      if (entry !== null) this.#entries.set(name, entry)
+      const entry = isKnown ? null : recall<Entry>(path.join(folder, name))
+      if (entry !== null && folder === this.#folder) this.#entries.set(name, entry)
+      else if (entry !== null) this.save(entry)
     }
   }
 
   save(entry: Entry, change: Partial<Entry> = {}): Entry {
     const name = nameOf(Object.assign(entry, change))
     const isNew = this.#unsaved.delete(entry) || !this.#entries.has(name)
-    const fault = remember(path.join(this.#folder, name), entry, isNew && entry.life !== null)
-    const unlisted = isNew ? this.#index(entry) : null
     this.#entries.set(name, entry)
-    const note = fault ?? unlisted
-    if (note !== null) {
+    if (this.destination.options.isStateless) return entry
+    let fault = remember(path.join(this.#folder, name), entry, isNew && entry.life !== null)
+    for (const file of isNew ? this.#indexFiles(entry) : [])
+      fault ??= remember(file, this.#match, false)
+    if (fault !== null) {
       this.#unsaved.add(entry)
-      this.destination.options.tell(note)
+      this.destination.options.tell(fault)
     }
     return entry
   }
 
-  /** Returns what the user must know if that fails. */
-  #index({ head, key, life }: Entry): string | null {
-    const add = (copyKey?: string): string | null =>
-      new FirstLine(this.topic, head[0]!, copyKey).add(this.#folder, this.#match)
-    return add() ?? (life === null ? add(key) : null)
+  /** The families that have a file with this first line. With `copyKey`, only those that know this very file as a copy. */
+  sharing(checksum: number, copyKey?: string, most?: number): Registry[] {
+    const folder = this.#indexOf(checksum, copyKey)
+    return namesIn(folder)
+      .slice(0, most)
+      .flatMap((name) => recall<Match>(path.join(folder, name)) ?? [])
+      .map((match) => Registry.of(match, this.destination))
+  }
+
+  #indexOf(checksum: number, copyKey?: string): string {
+    const name = nameFor(this.topic, checksum, ...(copyKey ? [copyKey] : []))
+    return path.join(stateDirectory(), 'first-lines', name)
+  }
+
+  /** The first one stands for all entries of the family with this first line. */
+  #indexFiles({ head, key, life }: Entry): string[] {
+    const keys = life === null ? [undefined, key] : [undefined]
+    return keys.map((one) => path.join(this.#indexOf(head[0]!, one), nameFor(this.#folder)))
   }
 
   saveAgain(): void {
@@ -109,14 +117,13 @@ export class Registry {
   remove(entry: Entry): void {
     this.#unsaved.delete(entry)
     this.#entries.delete(nameOf(entry))
-    if (!this.entries.some(({ head }) => head[0] === entry.head[0]))
-      new FirstLine(this.topic, entry.head[0]!).remove(this.#folder)
-    if (entry.life === null)
-      new FirstLine(this.topic, entry.head[0]!, entry.key).remove(this.#folder)
-    orElse(null, () => {
-      rmSync(path.join(this.#folder, nameOf(entry)))
-      if (this.#entries.size === 0) rmdirSync(this.#folder)
-    })
+    if (this.destination.options.isStateless) return
+    const isShared = this.entries.some(({ head }) => head[0] === entry.head[0])
+    const indexed = this.#indexFiles(entry).slice(isShared ? 1 : 0)
+    for (const file of [...indexed, path.join(this.#folder, nameOf(entry))]) {
+      orElse(null, () => rmSync(file))
+      orElse(null, () => rmdirSync(path.dirname(file)))
+    }
   }
 
   prune(): void {
@@ -129,7 +136,9 @@ export class Registry {
 
   /** The entry of this very file, unless it has other lines by now. */
   own({ key, name }: FileInfo, head: Head | null): Entry | undefined {
-    if (hasReason(name)) this.#adopt(unpackedName(name))
+    // In the state of release 0.5, such a file is a family of its own.
+    if (hasReason(name))
+      this.load(folderFor(this.directory, unpackedName(name), this.topic, this.destination))
     const lives = this.entries.filter((entry) => entry.key === key && !entry.isEmptied)
     for (const entry of lives) {
       if (!beginsWith(head?.checksums ?? [], entry.head))
@@ -138,28 +147,16 @@ export class Registry {
     return lives.findLast(({ isEmptied }) => !isEmptied)
   }
 
-  /** In the state of release 856617d, such a file is a family of its own. */
-  #adopt(family: string): void {
-    const { fileId } = this.destination.options
-    const folder = path.join(
-      this.#folder,
-      '..',
-      nameFor(this.directory, family, this.topic, fileId),
-    )
-    for (const name of namesIn(folder)) {
-      const entry = this.#entries.has(name) ? null : recall<Entry>(path.join(folder, name))
-      if (entry !== null) this.save(entry)
-    }
-  }
-
-  /** The file that still has the lines of this entry, whatever it is called by now. */
-  async find(entry: Entry): Promise<FileInfo | undefined> {
+  /** Whether a file still has the lines of this entry, which learns what that is called by now. */
+  async find(entry: Entry): Promise<boolean> {
     const isIt = ({ key }: FileInfo): boolean => key === entry.key
-    if (entry.isEmptied) return undefined
+    if (entry.isEmptied) return false
     const info =
       filesIn(this.directory, [entry.name]).find(isIt) ?? filesIn(this.directory).find(isIt)
-    if (info !== undefined) await this.look(info.name)
-    return entry.isEmptied ? undefined : info
+    if (info === undefined) return false
+    if (info.name !== entry.name) this.save(entry, { name: info.name })
+    await this.look(info.name)
+    return !entry.isEmptied
   }
 
   /** Notes if the file was emptied. Null if it cannot be read, which whoever publishes it reports. */
@@ -174,3 +171,6 @@ export class Registry {
 }
 
 const nameOf = ({ key, life, head }: Entry): string => nameFor(key, life, head[0])
+
+const folderFor = (directory: string, family: string, topic: string, { options }: Destination) =>
+  path.join(stateDirectory(), 'files', nameFor(directory, family, topic, options.fileId))

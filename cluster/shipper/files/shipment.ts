@@ -2,36 +2,33 @@
 // checkpoint behind what is stored.
 
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import { isDeepStrictEqual } from 'node:util'
 import { crc32 } from 'node:zlib'
 import type { RawLine } from '../../commands/input/lines.ts'
-import type { Destination } from '../lines/destination.ts'
 import { type Line, LineIds } from '../lines/line.ts'
-import type { Checkpoint, LastLine, LineEvents } from '../lines/line-events.ts'
+import type { Checkpoint, LineEvents } from '../lines/line-events.ts'
 import type { SourceItem } from '../outgoing.ts'
 import { Backlog } from './backlog.ts'
+import { TRUSTED } from './checkpoints.ts'
 import type { Entry } from './entry.ts'
 import { HEAD_LINES_MAX } from './head.ts'
 import type { Lives } from './lives.ts'
 import { LineCursor, type LogFile } from './log-file.ts'
 import { originOf } from './names.ts'
 import type { Registry } from './registry.ts'
+import { WARNINGS } from './warnings.ts'
 
 export interface ShipmentOptions {
   readonly file: LogFile
   readonly entry: Entry
   readonly lives: Lives
-  /** Null if nothing is remembered. */
-  readonly registry: Registry | null
-  readonly destination: Destination
-  /** Of the log, as the user knows it. */
-  readonly path: string
+  readonly registry: Registry
+  /** As the user knows it. */
+  readonly logPath: string
   readonly follows: boolean
+  /** At the entry's checkpoint. */
+  readonly resumes: boolean
 }
-
-/** Those that this run has made or verified. If their ids expire, a rotated copy must not bring the whole log back. */
-const TRUSTED = new WeakSet<Checkpoint>()
-/** How far behind its checkpoint a file was stored when this run closed it. */
-const STORED_TO = new WeakMap<Checkpoint, LastLine>()
 
 export class Shipment {
   readonly file: LogFile
@@ -40,7 +37,8 @@ export class Shipment {
   readonly #backlog = new Backlog((lines) => this.#itemsOf(lines))
   #cursor: LineCursor
   #events: LineEvents | undefined
-  #scope = ''
+  /** What its checkpoints hold for. Undefined if it makes none. */
+  #cluster: { readonly scope: string; readonly history: string } | undefined
   /** Of the lookups. Many files that catch up at once would fill the memory with their backlogs. */
   #readsAhead: boolean
 
@@ -48,7 +46,7 @@ export class Shipment {
     this.#options = options
     this.file = options.file
     this.entry = options.entry
-    this.#readsAhead = options.follows && options.destination.isBare
+    this.#readsAhead = options.follows && options.registry.destination.isBare
     this.#cursor = new LineCursor(options.file)
   }
 
@@ -60,8 +58,10 @@ export class Shipment {
     return this.#cursor.hasHalfLine
   }
 
+  /** An event may not be stored, or a restore may have lost it. */
   get hasFailed(): boolean {
-    return this.#events?.hasFailed === true
+    const { history } = this.#options.registry.destination
+    return this.#events?.hasFailed === true || (this.#cluster?.history ?? history) !== history
   }
 
   /** The events of the next chunk. */
@@ -80,7 +80,7 @@ export class Shipment {
     const outgrowsCopy =
       entry.isCopied && this.bytesRead > this.file.info.size && this.file.isLinked()
     if (outgrowsCopy) entry.isCopied = false
-    if (entry.head.length > known || outgrowsCopy) registry?.save(entry)
+    if (entry.head.length > known || outgrowsCopy) registry.save(entry)
     backlog.add(this.#events!.read(lines))
     if (!this.#readsAhead || backlog.isFull) await backlog.settled()
     // Reading is synchronous, and responses and signals must not wait for the end of the file.
@@ -92,7 +92,7 @@ export class Shipment {
   async #itemsOf(lines: readonly Line[]): Promise<SourceItem[]> {
     const items = await this.#events!.itemsOf(lines)
     const { joinedTo } = this.#events!
-    if (joinedTo > this.entry.joinedTo) this.#options.registry?.save(this.entry, { joinedTo })
+    if (joinedTo > this.entry.joinedTo) this.#options.registry.save(this.entry, { joinedTo })
     return items
   }
 
@@ -107,41 +107,37 @@ export class Shipment {
     const items = this.#backlog.take()
     this.#events?.noteSilence()
     if (this.#backlog.isWaiting || this.#events === undefined) return items
-    const isNamedCopy = this.#options.destination.options.fileId !== null
+    const isNamedCopy = this.#options.registry.destination.options.fileId !== null
     return items.concat(this.#events.pause({ mayBeBehind: this.hasHalfLine || isNamedCopy }))
   }
 
-  async flush(): Promise<SourceItem[]> {
+  /** Sends the records that wait for their next line. With `last`, the file ends: `mayGrow` reports half a line. */
+  async flush(last?: { readonly mayGrow: boolean }): Promise<SourceItem[]> {
     await this.#backlog.settled()
     this.#backlog.throwIfFailed()
-    return this.#backlog.take().concat(this.#events?.flush() ?? [])
-  }
-
-  /** `last`: what becomes of a last line without a newline. */
-  async end(last: 'published' | 'reported'): Promise<SourceItem[]> {
-    await this.#backlog.settled()
-    this.#backlog.throwIfFailed()
-    const line = this.#cursor.end()
-    const items = (await this.#events?.end(line, last === 'reported')) ?? []
-    return this.#backlog.take().concat(items)
+    const events = this.#events
+    const items = last ? await events?.end(this.#cursor.end(), last.mayGrow) : events?.flush()
+    return this.#backlog.take().concat(items ?? [])
   }
 
   /** Only when all lines so far are looked up, and all events have their outcomes. */
   save(): void {
-    const { entry, registry, lives, follows } = this.#options
-    const checkpoint = follows ? this.#events?.checkpoint() : undefined
-    if (checkpoint !== undefined && checkpoint.id !== entry.checkpoint?.id) {
-      const scoped = { ...checkpoint, scope: this.#scope }
-      TRUSTED.add(scoped)
-      registry?.save(entry, { checkpoint: scoped })
+    const { entry, registry } = this.#options
+    const made = this.hasFailed ? undefined : this.#events?.checkpoint()
+    if (made === undefined || this.#cluster === undefined) return
+    const checkpoint = {
+      ...made,
+      scope: this.#cluster.scope,
+      nodes: registry.destination.nodesHash,
     }
-    if (!entry.isEmptied) lives.read(this.bytesRead)
+    if (isDeepStrictEqual(checkpoint, entry.checkpoint)) return
+    TRUSTED.set(checkpoint, this.#cluster.history)
+    registry.save(entry, { checkpoint })
   }
 
-  /** Only after `end` and a barrier, and if nothing has failed. */
-  noteAllStored(): void {
-    const last = this.#events?.last
-    if (this.entry.checkpoint && last) STORED_TO.set(this.entry.checkpoint, last)
+  /** Before a checkpoint, so that a change of the bytes that it covers begins a new life. */
+  noteRead(): void {
+    if (!this.entry.isEmptied) this.#options.lives.read(this.bytesRead)
   }
 
   close(): void {
@@ -151,34 +147,47 @@ export class Shipment {
 
   /** Returns the lines that it has read to verify the checkpoint. */
   async #begin(): Promise<RawLine[]> {
-    const { file, entry, lives, destination, path, follows } = this.#options
+    const { file, entry, lives, registry, logPath, follows, resumes } = this.#options
+    const { destination } = registry
     const { topic, fileId, checkpoint, joinedTo } = entry
-    if (follows) this.#scope = await destination.scopeOf(topic)
     let lines: RawLine[] = []
-    if (
-      checkpoint?.scope === this.#scope &&
-      (TRUSTED.has(checkpoint) || (await destination.has(topic, checkpoint.storedId)) !== false)
-    ) {
-      TRUSTED.add(checkpoint)
-      const cursor = new LineCursor(file, checkpoint)
-      const found = await cursor.nextLines()
-      if (found[0] && new LineIds(fileId, checkpoint.chain).next(found[0]) === checkpoint.id) {
-        this.#cursor = cursor
-        lines = found
-        if (!checkpoint.stem && checkpoint.offset > 0) {
-          checkpoint.stem = await stemBefore(checkpoint, file, fileId)
-          this.#options.registry?.save(entry)
-        }
-      } else cursor.end()
+    // A single run of bare lines must also work where nothing can be looked up.
+    if (follows || !destination.isBare) {
+      const scope = await destination.scopeOf(topic)
+      if (resumes && checkpoint?.scope === scope) lines = await this.#seek(checkpoint)
+      const verifiedIn = lines.length > 0 ? TRUSTED.get(checkpoint!) : undefined
+      this.#cluster = { scope, history: verifiedIn ?? destination.history }
     }
     this.#events = await destination.eventsOf({
-      ...{ topic, fileId, name: file.name, origin: originOf(path), isLive: follows },
+      topic,
+      fileId,
+      name: file.name,
+      origin: originOf(logPath),
+      isLive: follows,
       isFile: true,
       writtenMs: () => file.presentInfo().changedMs,
       resumed: lines.length > 0 ? checkpoint : undefined,
-      storedTo: lines.length > 0 ? STORED_TO.get(checkpoint!) : undefined,
       newFrom: Math.max(joinedTo, checkpoint?.readTo ?? lives.newFrom),
     })
+    return lines
+  }
+
+  /** Returns no lines if the file lacks that of the checkpoint, as a copy does that its original has outgrown. */
+  async #seek(checkpoint: Checkpoint): Promise<RawLine[]> {
+    const { file, entry, registry } = this.#options
+    const cursor = new LineCursor(file, checkpoint)
+    const lines = await cursor.nextLines()
+    if (!lines[0] || new LineIds(entry.fileId, checkpoint.chain).next(lines[0]) !== checkpoint.id) {
+      cursor.end()
+      if (lines[0] || entry.name === entry.log)
+        registry.destination.options.tell(`${file.name} ${WARNINGS.edited}`)
+      return []
+    }
+    this.#cursor = cursor
+    if (!checkpoint.stem && checkpoint.offset > 0) {
+      checkpoint.stem = await stemBefore(checkpoint, file, entry.fileId)
+      registry.save(entry)
+    }
     return lines
   }
 }

@@ -54,10 +54,10 @@ export class Sightings {
     return known !== undefined && this.#nowMs() - known.seenMs >= SETTLED_MS
   }
 
-  mayBeCopying(file: FileInfo): boolean {
-    return (
-      !this.isSettled(file) && this.#nowMs() - this.#byKey!.get(file.key)!.foundMs < COPYING_MS_MAX
-    )
+  activityOf(file: FileInfo): 'copying' | 'recent' | 'quiet' {
+    if (this.quietMs(file) >= HALF_LINE_MS_MAX) return 'quiet'
+    const isYoung = this.#nowMs() - this.#byKey!.get(file.key)!.foundMs < COPYING_MS_MAX
+    return isYoung && !this.isSettled(file) ? 'copying' : 'recent'
   }
 
   /** 0 for a file that is not listed. With a version, also for one that is listed with another. */

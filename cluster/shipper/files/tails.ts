@@ -1,6 +1,8 @@
-// Reads on in the open files of one family, and closes those that are quiet.
+// Reads on in the open files of one family, and closes those that are quiet. A single run closes each at its end.
 
 import path from 'node:path'
+import { SekaliError } from '../../../client/errors.ts'
+import { NO_NEWLINE } from '../lines/line-events.ts'
 import { BARRIER, type SourceItem } from '../outgoing.ts'
 import { Family, type FamilyOptions } from './family.ts'
 import { byAge, type FileInfo, filesIn, Listing, QUIET_POLL_MS } from './listing.ts'
@@ -8,6 +10,7 @@ import { isOutage, refusalOf } from './opening.ts'
 import type { Match } from './patterns.ts'
 import type { Shipment } from './shipment.ts'
 import { HALF_LINE_MS_MAX, OPEN_QUIET_MS_MAX } from './sightings.ts'
+import { WARNINGS } from './warnings.ts'
 
 /** Of at most 64 KiB each. Then it is the turn of the next file. */
 const TURN_CHUNKS_MAX = 16
@@ -39,12 +42,14 @@ interface Rest {
   readonly version: string | null
   readonly name?: string
   readonly untilMs: number
-  readonly isReported: boolean
+  readonly isReported?: boolean
   /** The next try may succeed although the file has not changed. */
   readonly mayPass?: boolean
 }
 
-type Batches<Result = void> = AsyncGenerator<readonly SourceItem[], Result>
+const FOR_EVER = Number.POSITIVE_INFINITY
+
+export type Batches<Result = void> = AsyncGenerator<readonly SourceItem[], Result>
 
 /** logrotate creates a file first, and then gives it its owner and mode. */
 const isDenied = (error: unknown): boolean => String(error).includes('EACCES')
@@ -61,11 +66,18 @@ export class Tails {
   readonly #options: FamilyOptions
   /** The oldest first. */
   #tails: Tail[] = []
+  /** Closed, but their last events are on their way. */
+  readonly #ended: { shipment: Shipment; info: FileInfo; isFinal: boolean }[] = []
+  #closedBytes = 0
+  /** Of a single run: the listed files that wait to be opened. */
+  #queue: FileInfo[] | undefined
   /** By key. */
   readonly #resting = new Map<string, Rest>()
   /** The last scan has told what each listed file is. */
   #isKnown = false
-  #listedMs = Number.NEGATIVE_INFINITY
+  #mustList = true
+  #isIdle = false
+  #listedMs = 0
   #directoryChangedMs = 0
 
   constructor(match: Match, options: FamilyOptions) {
@@ -73,59 +85,56 @@ export class Tails {
     this.family = new Family(match, options)
   }
 
-  get isOver(): boolean {
-    return this.#tails.length === 0 && this.family.matches.size === 0
+  get bytesRead(): number {
+    return this.#tails.reduce((sum, { shipment }) => sum + shipment.bytesRead, this.#closedBytes)
   }
 
-  get maySleep(): boolean {
-    const { files, missesFiles } = this.family
-    if (this.#tails.length > 0 || !this.#isKnown || missesFiles || this.#listedMs < 0) return false
-    return files.every((file) => this.#isOld(file) && !this.#resting.get(file.key)?.mayPass)
+  get isAtEnd(): boolean {
+    return this.#tails.length === 0 && this.#isKnown && !this.#mustList
+  }
+
+  /** It has no open file, and is only polled for a change. */
+  get sleeps(): boolean {
+    return this.#isIdle && !this.#mustList
   }
 
   /** No log can be written or rotated without a change of a listed file, unless it is missing. */
-  mustWake(listing: Listing): boolean {
+  poll(listing: Listing): void {
     const { files, matches, registry } = this.family
     const hasChanged = ({ name, key, version }: FileInfo): boolean => {
       const [now] = filesIn(registry.directory, [name])
       return now?.key !== key || now.version !== version
     }
-    const lacksLog = files.filter(({ name }) => matches.has(name)).length < matches.size
-    const mustWake =
-      this.#options.nowMs() - this.#listedMs >= WAKE_EVERY_MS ||
-      files.some(hasChanged) ||
-      (lacksLog && this.#mayHaveNewFiles(listing))
-    if (mustWake) this.#listedMs = Number.NEGATIVE_INFINITY
-    return mustWake
+    const listed = new Set(files.map(({ name }) => name))
+    const lacksLog = matches.keys().some((name) => !listed.has(name))
+    const hasNewFiles = () =>
+      listing.namesOf(registry.directory, registry.family).some((name) => !listed.has(name))
+    const isDue = this.#options.nowMs() - this.#listedMs >= WAKE_EVERY_MS
+    this.#mustList = isDue || files.some(hasChanged) || (lacksLog && hasNewFiles())
   }
 
   #isOld(file: FileInfo): boolean {
     return this.family.sightings.quietMs(file) >= OPEN_QUIET_MS_MAX
   }
 
-  #mayHaveNewFiles(listing: Listing): boolean {
-    const { files, registry } = this.family
-    const listed = new Set(files.map(({ name }) => name))
-    return listing.namesOf(registry.directory, registry.family).some((name) => !listed.has(name))
-  }
-
-  /** Returns true if the log is new. */
-  add(match: Match): boolean {
-    const isNew = !this.family.matches.has(path.basename(match.realPath))
+  add(match: Match): void {
+    this.#mustList ||= !this.family.matches.has(path.basename(match.realPath))
     this.family.add(match)
-    if (isNew) this.#listedMs = Number.NEGATIVE_INFINITY
-    return isNew
   }
 
   /** Returns true if there is more to read. */
   async *turn(listing: Listing): Batches<boolean> {
     const everyMs = Math.max(LIST_EVERY_MS, QUIET_POLL_MS * this.family.files.length)
-    const isDue = this.#options.nowMs() - this.#listedMs >= everyMs
+    const isDue = this.#mustList || this.#options.nowMs() - this.#listedMs >= everyMs
     const changedMs = listing.changedMs(this.family.registry.directory)
-    if (isDue || changedMs !== this.#directoryChangedMs) yield* this.#scan(listing)
+    if (isDue || changedMs !== this.#directoryChangedMs) yield* this.#scan(listing, this.#queue)
     this.#directoryChangedMs = changedMs
+    this.#isIdle = false
     let hasMore = false
     for (const tail of this.#tails) {
+      // In a single run, the log waits for the rotated files that are not open yet.
+      const isLog = tail.shipment.entry.name === this.family.registry.family
+      if (isLog && !this.#options.follow && !this.#isKnown) continue
       try {
         if (!(yield* this.#read(tail))) continue
         // The rest of a rotated file comes before the lines of its successor.
@@ -137,20 +146,25 @@ export class Tails {
         yield this.#refusal(error, tail.shipment.file.info)
       }
     }
+    const { files, losses } = this.family
+    const isDone = (file: FileInfo) => this.#isOld(file) && !this.#resting.get(file.key)?.mayPass
+    this.#isIdle = this.isAtEnd && losses.pending.size === 0 && files.every(isDone)
     return hasMore
   }
 
   /** Before the end: sends the records that wait for their next line, and names the half lines. */
   async *flush(): Batches {
-    const names = [...this.family.unbegun.values()]
+    const { family } = this
+    const { follow, destination } = this.#options
+    for (const { name } of family.unread.values().filter(({ isHalf }) => isHalf)) {
+      const label = destination.hasMany ? `${family.matchOf(name).path}: ` : ''
+      if (follow) family.tell(name, WARNINGS.halfLine)
+      else yield [{ type: 'bad', place: `${label}line 1`, reason: NO_NEWLINE }]
+    }
     for (const { shipment, hasCaughtUp } of this.#tails) {
       yield await shipment.flush()
-      if (hasCaughtUp && shipment.hasHalfLine) names.push(shipment.entry.name)
+      if (hasCaughtUp && shipment.hasHalfLine) family.tell(shipment.entry.name, WARNINGS.halfLine)
     }
-    for (const name of names)
-      this.#options.destination.options.tell(
-        `${this.family.matchOf(name).path} ends in a line without a newline, which is not published yet`,
-      )
   }
 
   async *lookedUp(): Batches {
@@ -161,9 +175,12 @@ export class Tails {
   save(): void {
     const nowMs = this.#options.nowMs()
     this.family.registry.saveAgain()
+    this.#settle()
     for (const tail of this.#tails) {
       const { shipment } = tail
+      shipment.noteRead()
       shipment.save()
+      if (!this.#options.follow) continue
       // The next fault of this file is then reported again.
       if (tail.hasCaughtUp && !shipment.hasFailed) this.#resting.delete(shipment.entry.key)
       const isListed = () =>
@@ -172,7 +189,7 @@ export class Tails {
       if (!shipment.hasFailed || nowMs - tail.openedMs < RESEND_MS || !isListed()) continue
       // The next scan opens it at its checkpoint.
       this.#close(tail)
-      this.#listedMs = Number.NEGATIVE_INFINITY
+      this.#mustList = true
     }
   }
 
@@ -180,8 +197,9 @@ export class Tails {
     for (const tail of this.#tails) this.#close(tail)
   }
 
-  async *#scan(listing: Listing): Batches {
+  async *#scan(listing: Listing, due = this.family.list(listing)): Batches {
     const { family } = this
+    const { follow } = this.#options
     const nowMs = this.#options.nowMs()
     const open = new Set(
       this.#tails.flatMap(({ shipment: { entry } }) => (entry.isEmptied ? [] : entry.key)),
@@ -189,32 +207,28 @@ export class Tails {
     const found: Tail[] = []
     let isKnown = true
     this.#listedMs = nowMs
-    for (const info of family.list(listing)) {
+    this.#mustList = false
+    this.#queue = undefined
+    for (const info of due) {
       if (open.has(info.key) || isResting(this.#resting.get(info.key), info, nowMs)) continue
-      if (
-        this.#isOld(info) &&
-        [...this.#tails, ...found].filter(isUnread).length >= OLD_FILES_AT_ONCE
-      ) {
-        isKnown = false
-        this.#listedMs = Number.NEGATIVE_INFINITY
+      const isFull = () => [...this.#tails, ...found].filter(isUnread).length >= OLD_FILES_AT_ONCE
+      if ((!follow || this.#isOld(info)) && isFull()) {
+        this.#mustList = true
+        if (!follow) this.#queue = due
         break
       }
       try {
         const shipment = await family.open(info)
         if (shipment === 'later') isKnown = false
         else if (shipment === null)
-          this.#resting.set(info.key, {
-            version: info.version,
-            untilMs: nowMs + RETRY_MS,
-            isReported: false,
-          })
+          this.#rest(info.key, { version: info.version, untilMs: nowMs + RETRY_MS })
         else found.push({ shipment, openedMs: nowMs, grownMs: nowMs, hasCaughtUp: false })
       } catch (error) {
         const isPassing =
           (/ (?:cannot be read \(ENOENT|is damaged or incomplete)/.test(String(error)) ||
             (isDenied(error) && info.size === 0)) &&
           !family.sightings.isSettled(info)
-        if (isPassing) isKnown = false
+        if (follow && isPassing) isKnown = false
         else yield this.#refusal(error, info)
       }
     }
@@ -223,9 +237,12 @@ export class Tails {
     this.#tails = [...this.#tails, ...found].sort((one, other) => isLog(one) - isLog(other))
     const keys = new Set(family.files.map(({ key }) => key))
     for (const key of this.#resting.keys()) if (!keys.has(key)) this.#resting.delete(key)
-    this.#isKnown = isKnown
-    const reading = new Set(this.#tails.map(({ shipment }) => shipment.entry))
-    if (isKnown && (await family.account(reading, listing))) yield* this.#scan(new Listing())
+    if (!follow && !isKnown) this.#mustList = true
+    this.#isKnown = isKnown && !this.#mustList
+    // An edit deletes the log and puts another file in its place.
+    const kept = this.#tails.filter((one) => !this.#isReplaced(one) || one.shipment.file.isLinked())
+    const reading = new Set(kept.map(({ shipment }) => shipment.entry))
+    if (this.#isKnown && (await family.account(reading, listing))) yield* this.#scan(new Listing())
   }
 
   /** Returns true if there is more to read. */
@@ -233,7 +250,7 @@ export class Tails {
     const { shipment } = tail
     const { file, entry } = shipment
     // It is taken before the last read, so that a later write changes it.
-    const quiet = this.#isQuiet(tail) ? file.presentInfo() : null
+    const quiet = !this.#options.follow || this.#isQuiet(tail) ? file.presentInfo() : null
     for (let chunks = 0; chunks < TURN_CHUNKS_MAX; chunks++) {
       const items = entry.isEmptied ? 'emptied' : await shipment.next()
       if (items === 'emptied') {
@@ -244,9 +261,12 @@ export class Tails {
         // Its lines come before those of the newer files.
         if (!tail.hasCaughtUp && tail !== this.#tails.at(-1)) yield await shipment.lookedUp()
         tail.hasCaughtUp = true
-        if (quiet !== null && (chunks === 0 || file.isPacked)) yield* this.#finish(tail, quiet)
-        else if (this.#isDormant(tail)) yield* this.#closeDormant(tail)
-        else if (!this.#isReplaced(tail)) yield shipment.pause()
+        if (!this.#options.follow) yield* this.#endRun(tail, quiet!)
+        else if (quiet && (chunks === 0 || file.isPacked)) yield* this.#end(tail, quiet, true)
+        else if (this.#isDormant(tail)) {
+          const info = this.family.files.find(({ key }) => key === entry.key)!
+          yield* this.#end(tail, info, this.#isQuiet({ ...tail, grownMs: info.changedMs }))
+        } else if (!this.#isReplaced(tail)) yield shipment.pause()
         else yield [...(await shipment.lookedUp()), ...shipment.pause(), ...shipment.pause()]
         return false
       }
@@ -273,28 +293,6 @@ export class Tails {
     )
   }
 
-  async *#closeDormant(tail: Tail): Batches {
-    const { shipment } = tail
-    const { family } = this
-    const info = family.files.find(({ key }) => key === shipment.entry.key)!
-    if (this.#isQuiet({ ...tail, grownMs: info.changedMs })) return yield* this.#finish(tail, info)
-    // The checkpoint must not be the half line, whose id changes if it is completed.
-    yield [...(await shipment.flush()), BARRIER]
-    shipment.save()
-    yield [...(await shipment.end('published')), BARRIER]
-    this.#close(tail)
-    if (shipment.hasFailed) return this.#resendLater(info)
-    shipment.noteAllStored()
-    const { key, name, version } = info
-    this.#resting.set(key, { name, version, untilMs: Number.POSITIVE_INFINITY, isReported: false })
-    family.noteClosed(shipment.entry, info)
-  }
-
-  #resendLater({ key, version }: FileInfo): void {
-    const untilMs = this.#options.nowMs() + RESEND_MS
-    this.#resting.set(key, { version, untilMs, isReported: true, mayPass: true })
-  }
-
   #isQuiet({ shipment: { file, entry }, grownMs }: Tail): boolean {
     const nowMs = this.#options.nowMs()
     if (file.isPacked || nowMs - grownMs < ROTATED_QUIET_MS) return file.isPacked
@@ -308,16 +306,46 @@ export class Tails {
     return (own !== undefined && log !== undefined) || nowMs - grownMs >= DELETED_QUIET_MS
   }
 
-  async *#finish(tail: Tail, info: FileInfo): Batches {
+  /** A single run cannot wait for a last line to end, but it trusts that of a rotated file which has long been quiet. */
+  #endRun(tail: Tail, info: FileInfo): Batches {
+    const { file, entry, hasHalfLine } = tail.shipment
+    const isRotated = entry.name !== entry.log
+    const isComplete = file.isPacked || this.#options.complete
+    const isQuiet = this.family.sightings.quietMs(info) >= HALF_LINE_MS_MAX
+    const mayGrow = hasHalfLine && !isComplete && !(isRotated && isQuiet)
+    const isFinal = isComplete || isRotated || this.#isQuiet({ ...tail, grownMs: info.changedMs })
+    return this.#end(tail, info, isFinal && !mayGrow && this.#options.readsRotated, mayGrow)
+  }
+
+  /** `isFinal`: no more lines are expected, so nobody is told when the file goes. */
+  async *#end(tail: Tail, info: FileInfo, isFinal: boolean, mayGrow = false): Batches {
     const { shipment } = tail
-    yield [...(await shipment.end('published')), BARRIER]
-    shipment.save()
-    if (shipment.hasFailed) this.#resendLater(info)
-    else {
-      shipment.noteAllStored()
-      this.family.finish(shipment.entry, info.version)
-    }
+    shipment.noteRead()
+    yield await shipment.flush({ mayGrow })
     this.#close(tail)
+    this.#ended.push({ shipment, info, isFinal })
+    const { key, name, version } = info
+    this.#rest(key, { name, version, untilMs: isFinal ? 0 : FOR_EVER })
+    // A barrier for each file would slow down a single run over many small ones.
+    if (!this.#options.follow) return
+    yield [BARRIER]
+    this.#settle()
+  }
+
+  #settle(): void {
+    for (const { shipment, info, isFinal } of this.#ended.splice(0)) {
+      const { key, version } = info
+      const untilMs = this.#options.nowMs() + RESEND_MS
+      shipment.save()
+      if (shipment.hasFailed) this.#rest(key, { version, untilMs, isReported: true, mayPass: true })
+      else if (isFinal) this.family.finish(shipment.entry, version)
+      else this.family.losses.closed.set(shipment.entry, info)
+    }
+  }
+
+  /** A single run opens no file twice. */
+  #rest(key: string, rest: Rest): void {
+    this.#resting.set(key, this.#options.follow ? rest : { version: null, untilMs: FOR_EVER })
   }
 
   async *#emptied(tail: Tail): Batches {
@@ -329,31 +357,33 @@ export class Tails {
     try {
       yield* this.#scan(new Listing())
       // A copy has the rest of a line that was only half read.
-      if (!shipment.entry.isCopied) yield await shipment.end('published')
+      if (!shipment.entry.isCopied) yield await shipment.flush({ mayGrow: false })
     } finally {
       shipment.close()
     }
   }
 
   #close(tail: Tail): void {
-    if (this.#tails.includes(tail)) tail.shipment.close()
+    if (!this.#tails.includes(tail)) return
+    tail.shipment.close()
+    this.#closedBytes += tail.shipment.bytesRead
     this.#tails = this.#tails.filter((other) => other !== tail)
   }
 
   #refusal(error: unknown, { key, name, version }: FileInfo): SourceItem[] {
-    const items = refusalOf(
-      error,
-      this.family.matchOf(name),
-      this.#options.destination,
-      isDenied(error) || isOutage(error),
-    )
+    const { follow, destination } = this.#options
+    // Without a cluster, each further file would only wait for its deadline.
+    if (!follow && error instanceof SekaliError) throw error
+    const mayPass = follow && (isDenied(error) || isOutage(error))
+    const isWanted = follow || this.family.matches.has(name)
+    const items = refusalOf(error, this.family.matchOf(name), destination, { mayPass, isWanted })
     const { isReported = false } = this.#resting.get(key) ?? {}
     // Finding the damage again would take a pass over the whole file.
     const isLasting = / is damaged or incomplete/.test(String(error))
     const rest = isLasting
-      ? { version, untilMs: Number.POSITIVE_INFINITY }
+      ? { version, untilMs: FOR_EVER }
       : { version: null, untilMs: this.#options.nowMs() + RETRY_MS }
-    this.#resting.set(key, { ...rest, isReported: true, mayPass: !isLasting && items.length > 0 })
+    this.#rest(key, { ...rest, isReported: true, mayPass: !isLasting && items.length > 0 })
     return isReported ? [] : items
   }
 }

@@ -1,5 +1,6 @@
 // Where the lines of a command go, and what its client may ask there.
 
+import { hash } from 'node:crypto'
 import { hostname } from 'node:os'
 import path from 'node:path'
 import type { TimeOptions } from '../../../client/contract/logs/log-time.ts'
@@ -13,6 +14,8 @@ import { refusesLookups } from './other-ids.ts'
 import { type LineClient, LineStore } from './stored-lines.ts'
 
 export const DEFAULT_TOPIC = 'logs'
+/** For a question that only decides on a warning. */
+const GLANCE = { deadlineMs: 5_000 }
 
 export interface DestinationOptions {
   /** Null if the user has named none. */
@@ -24,18 +27,20 @@ export interface DestinationOptions {
   readonly sekali?: LineClient | null
   /** The lines get the ids of `ship` (line.ts). */
   readonly isShip?: boolean | undefined
+  /** The state directory is neither read nor written. */
+  readonly isStateless?: boolean
   /** Globs. */
   readonly exclude?: readonly string[] | undefined
   /** The addresses of the cluster. */
   readonly nodes?: string
-  /** For what the user should know. */
+  /** For what the user should know. It must leave out repeats. */
   readonly tell: (text: string) => void
 }
 
 export interface Input
   extends Pick<
     LineOptions,
-    'topic' | 'fileId' | 'isFile' | 'newFrom' | 'resumed' | 'storedTo' | 'origin' | 'ifConflict'
+    'topic' | 'fileId' | 'isFile' | 'newFrom' | 'resumed' | 'origin' | 'ifConflict'
   > {
   /** For messages. */
   readonly name: string
@@ -50,6 +55,7 @@ export class Destination {
   readonly hasMany: boolean
   readonly #times: TimeOptions | undefined
   readonly #stores = new Map<string, LineStore | null>()
+  readonly #firstPages = new Map<string, Promise<{ events: unknown[] }> | undefined>()
 
   constructor(options: DestinationOptions, times: TimeOptions | undefined, hasMany: boolean) {
     this.options = options
@@ -60,6 +66,15 @@ export class Destination {
   /** One log, whose lines are not parsed. */
   get isBare(): boolean {
     return this.#times === undefined && !this.hasMany
+  }
+
+  /** It changes when a response shows that the cluster was restored. */
+  get history(): string {
+    return this.options.sekali?.history ?? ''
+  }
+
+  get nodesHash(): string {
+    return hash('sha256', this.options.nodes ?? '').slice(0, 32)
   }
 
   async eventsOf({ name, isLive, writtenMs, origin, ...input }: Input): Promise<LineEvents> {
@@ -105,7 +120,19 @@ export class Destination {
 
   /** Any of them. Undefined if this client cannot know. */
   async has(topic: string, ...ids: string[]): Promise<boolean | undefined> {
-    return (await (await this.#store(topic))?.has(ids))?.includes(true)
+    return (await (await this.#store(topic))?.positionsOf(ids))?.some(Boolean)
+  }
+
+  /** Retention or an erasure has taken all events of the topic up to this position. */
+  async forgottenTo(topic: string): Promise<number> {
+    return (await this.#unchecked(topic)?.firstPage())?.forgotten_to ?? 0
+  }
+
+  /** When this was first asked. True if the cluster does not say. */
+  async hadEvents(topic: string): Promise<boolean> {
+    if (!this.#firstPages.has(topic))
+      this.#firstPages.set(topic, this.#unchecked(topic)?.firstPage(GLANCE))
+    return (await this.#firstPages.get(topic)?.catch(() => null))?.events.length !== 0
   }
 
   /** The source of the event that this first line has. Null without an event, and undefined if that is not known. */

@@ -27,20 +27,22 @@ export interface LineOptions extends RecordOptions {
   readonly newFrom?: number
   /** The first line that is added is this one. */
   readonly resumed?: Checkpoint | undefined
-  /** This run has stored all lines up to this one, even if their ids have expired since. */
-  readonly storedTo?: LastLine | undefined
   readonly tell: (text: string) => void
 }
 
-export type LastLine = Pick<Line, 'id' | 'offset'>
+type LastLine = Pick<Line, 'id' | 'offset'>
 
 /** A line that begins an event. Every record that begins before it is stored. */
 export interface Checkpoint extends Pick<Line, 'id' | 'number' | 'offset' | 'chain'> {
   readonly parser: ParserState | undefined
   /** As in its line. The checkpoints of release 0.5 lack it. */
   stem?: string
-  /** The id of the last event. A cluster that lacks it is another one, or was restored. */
+  /** The id of the last event. A cluster that lacks it is another one, was restored, or has let it expire. */
   readonly storedId: string
+  /** Of that event. The checkpoints of releases up to 0.6 lack this and `storedTo`. */
+  readonly position?: number | undefined
+  /** The lines before this offset are stored, and the one there if it has this id. */
+  storedTo?: LastLine | undefined
   /** The lines that begin before this offset had been read. */
   readonly readTo: number
 }
@@ -48,7 +50,9 @@ export interface Checkpoint extends Pick<Line, 'id' | 'number' | 'offset' | 'cha
 export class LineEvents {
   /** Where the last line ends that belongs to the event of an earlier one. */
   joinedTo = 0
-  last: LastLine | undefined
+  #last: LastLine | undefined
+  /** Before a last line without a newline, whose id changes if it is completed. */
+  #whole: { readonly place: Omit<Checkpoint, 'storedId'> | undefined } | undefined
   readonly #options: LineOptions
   readonly #ids: LineIds
   readonly #parser: LineParser | undefined
@@ -59,7 +63,6 @@ export class LineEvents {
     string,
     { readonly start: Omit<Checkpoint, 'storedId' | 'readTo'>; number: number }
   >()
-  readonly #told = new Set<string>()
   readonly #others: OtherIds | undefined
   /** Some lines were not sent, because the cluster did not say whether it has them. */
   #hasSkipped = false
@@ -116,10 +119,12 @@ export class LineEvents {
     const items: SourceItem[] = stored.size === 0 ? [] : [{ type: 'stored', count: stored.size }]
     for (const line of lines) this.#take(line, stored.get(line), items)
     const last = lines.findLastIndex((line) => stored.get(line) === 'first')
-    if (last !== -1)
-      this.#records.storedId = this.#options.store!.idOf(lines[last]!, hasOther[last])
-    const { number, id, offset } = lines.at(-1)!
-    this.last = { id, offset }
+    if (last !== -1) {
+      const storedId = this.#options.store!.idOf(lines[last]!, hasOther[last])
+      this.#records.stored = { storedId, position: lines[last]!.position }
+    }
+    const { number, id, offset, fault } = lines.at(-1)!
+    this.#last = { id: fault === undefined ? id : '', offset }
     for (const [stream, record] of this.#open) {
       if (number - record.number <= INTERRUPTION_LINES_MAX) continue
       this.#open.delete(stream)
@@ -143,17 +148,15 @@ export class LineEvents {
 
   /** `last`: a line without a newline. `mayGrow`: a program may still be writing it. */
   async end(last: RawLine | null, mayGrow = false): Promise<SourceItem[]> {
+    this.#whole = { place: this.#place() }
     const items = await this.add(last === null ? [] : [last], mayGrow ? NO_NEWLINE : undefined)
-    this.#records.flush(items)
     this.#tell(this.#parser?.notes(true) ?? [])
-    return items
+    return this.#records.flush(items)
   }
 
   /** Sends the records that wait for their next line. */
   flush(): SourceItem[] {
-    const items: SourceItem[] = []
-    this.#records.flush(items)
-    return items
+    return this.#records.flush()
   }
 
   /** An event may not be stored. */
@@ -163,16 +166,16 @@ export class LineEvents {
 
   /** Only when all events so far have their outcomes. */
   checkpoint(): Checkpoint | undefined {
-    const { hasFailed } = this
-    const { storedId, firstUnsent } = this.#records
-    const [start] = [...this.#open.values()]
-      .map(({ start }) => start)
-      .sort((a, b) => a.offset - b.offset)
-    const isSafe =
-      start !== undefined && !hasFailed && start.offset <= (firstUnsent?.offset ?? start.offset)
-    return isSafe && storedId !== undefined
-      ? { ...start, storedId, readTo: this.#readTo }
-      : undefined
+    const { stored, firstUnsent } = this.#records
+    const place = this.#whole ? this.#whole.place : this.#place()
+    const storedTo = firstUnsent ? { id: '', offset: firstUnsent.offset } : this.#last
+    if (!place || !stored || this.hasFailed || place.offset > storedTo!.offset) return undefined
+    return { ...place, ...stored, storedTo }
+  }
+
+  #place(): Omit<Checkpoint, 'storedId'> | undefined {
+    const [first] = [...this.#open.values()].sort((a, b) => a.start.offset - b.start.offset)
+    return first && { ...first.start, readTo: this.#readTo }
   }
 
   /** If the other command had stored it. The later lines of an erased record leave no trace. */
@@ -214,7 +217,7 @@ export class LineEvents {
     else if (stored === undefined && offset < (this.#options.resumed?.readTo ?? 0)) return
     this.#readTo = Math.max(this.#readTo, offset + 1)
 
-    const { storedTo } = this.#options
+    const storedTo = this.#options.resumed?.storedTo
     // A half line has another id once it is completed.
     const isNew = stored === undefined && offset >= (storedTo?.offset ?? 0) && id !== storedTo?.id
     if (isNew && fault === undefined) this.#records.add(line, items)
@@ -234,6 +237,7 @@ export class LineEvents {
     return {
       id,
       shipId,
+      position: undefined,
       stem,
       number,
       offset,
@@ -255,15 +259,12 @@ export class LineEvents {
       ({ isUtf8, fault, zeros }) => !isUtf8 || fault === NO_NEWLINE || zeros > 0,
     )
     const has =
-      doubtful.length === 0 ? [] : await this.#options.store?.hasOwnIds(doubtful).catch(asUnknown)
+      doubtful.length === 0 ? [] : await this.#options.store?.hasIds(doubtful).catch(asUnknown)
     return new Map(doubtful.filter((_, at) => has?.[at]).map((line) => [line, 'first']))
   }
 
   #tell(notes: readonly string[]): void {
-    for (const note of notes) {
-      if (!this.#told.has(note)) this.#options.tell(this.#options.label + note)
-      this.#told.add(note)
-    }
+    for (const note of notes) this.#options.tell(this.#options.label + note)
   }
 }
 
@@ -285,6 +286,6 @@ function wouldGain(lines: readonly Line[]): boolean {
   return findings.times + findings.fields + parser.notes(false).length > 0
 }
 
-const NO_NEWLINE =
+export const NO_NEWLINE =
   'has no newline yet, so it was not published. Publish the file again when it has grown, or with ' +
   '--complete if nobody writes to it any more'

@@ -19,6 +19,8 @@ export interface BothIds {
   /** Of `publish --lines`. The state directory knows a line by this one. */
   readonly id: string
   readonly shipId: string
+  /** Of its event, once a lookup has found that. */
+  position?: number | undefined
 }
 
 export interface Line extends BothIds {

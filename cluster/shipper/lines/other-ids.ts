@@ -20,7 +20,7 @@ const SECOND_LOOK_MS = 5_000
 export async function refusesLookups(store: LineStore, error: SekaliError): Promise<boolean> {
   if (isLasting(error)) return true
   if (!REFUSAL.test(error.message) || !(await store.reachesNode())) return false
-  return store.has(['0'], SECOND_LOOK_MS).then(() => false, isAlwaysRefused)
+  return store.positionsOf(['0'], SECOND_LOOK_MS).then(() => false, isAlwaysRefused)
 }
 
 export class OtherIds {
@@ -50,7 +50,7 @@ export class OtherIds {
   async among(lines: readonly Line[]): Promise<readonly boolean[] | SekaliError> {
     if (this.#isDone) return []
     try {
-      const has = await this.#store.hasOtherIds(lines)
+      const has = await this.#store.hasIds(lines, { isOther: true })
       this.#mayBeRefused = false
       return has
     } catch (error) {

@@ -58,8 +58,8 @@ interface Chain {
 }
 
 export class Records {
-  /** Of the last event that is known to be stored. */
-  storedId: string | undefined
+  /** The last event that is known to be stored. */
+  stored: { readonly storedId: string; readonly position: number | undefined } | undefined
   readonly #options: RecordOptions
   /** The last record of each stream. */
   readonly #open = new Map<string, Gathered>()
@@ -116,8 +116,9 @@ export class Records {
   }
 
   /** Sends what the records have so far. */
-  flush(items: SourceItem[]): void {
+  flush(items: SourceItem[] = []): SourceItem[] {
     while (this.#waiting.length > 0) this.#sendFirst(items)
+    return items
   }
 
   #sendDue(items: SourceItem[]): void {
@@ -183,7 +184,7 @@ export class Records {
       const rest = outcome.conflict && joins ? await store?.restOf(id) : null
       chain.isBroken = false
       this.#unsettled -= 1
-      this.storedId = id
+      this.stored = { storedId: id, position: outcome.position }
       if (outcome.conflict && ifConflict) return [{ type: 'bad', place, reason: ifConflict }]
       if (rest) chain.rest = rest
       return this.#rest(chain, lines.slice(rest ? 1 : count))

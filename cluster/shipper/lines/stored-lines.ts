@@ -15,7 +15,8 @@ const FRESH = { consistency: 'linearizable' } as const
 
 const LOOKUP_IDS_FIRST = 128
 
-export type LineClient = Pick<Sekali, 'seen' | 'get' | 'publish'>
+export type LineClient = Pick<Sekali, 'seen' | 'get' | 'publish' | 'eventsPages' | 'history'>
+type Positions = (number | null)[]
 
 /** The lines of one topic in the cluster. */
 export class LineStore {
@@ -23,7 +24,7 @@ export class LineStore {
   readonly #topic: string
   readonly isShip: boolean
   readonly #size = new RequestSize(LOOKUP_IDS_FIRST)
-  #gathered: { readonly ids: string[]; readonly has: Promise<boolean[]> } | undefined
+  #gathered: { readonly ids: string[]; readonly has: Promise<Positions> } | undefined
 
   /** The client must give payloads as text. */
   constructor(sekali: LineClient, topic: string, isShip: boolean) {
@@ -34,7 +35,7 @@ export class LineStore {
 
   async mayRead(): Promise<boolean> {
     try {
-      await this.has(['0'])
+      await this.positionsOf(['0'])
       return true
     } catch (error) {
       if (error instanceof SekaliError && error.code === 'forbidden') return false
@@ -58,16 +59,8 @@ export class LineStore {
     return this.isShip === isOther ? id : shipId
   }
 
-  hasOwnIds(lines: readonly BothIds[]): Promise<boolean[]> {
-    return this.#hasSoon(lines.map((line) => this.idOf(line)))
-  }
-
-  hasOtherIds(lines: readonly BothIds[]): Promise<boolean[]> {
-    return this.#hasSoon(lines.map((line) => this.idOf(line, true)))
-  }
-
   /** The lookups of one turn share a request. */
-  async #hasSoon(ids: readonly string[]): Promise<boolean[]> {
+  async hasIds(lines: readonly BothIds[], { isOther = false } = {}): Promise<boolean[]> {
     this.#gathered ??= {
       ids: [],
       has: Promise.resolve().then(() => {
@@ -77,19 +70,21 @@ export class LineStore {
       }),
     }
     const { ids: all, has } = this.#gathered
-    for (const id of ids) all.push(id)
-    const end = all.length
-    return (await has).slice(end - ids.length, end)
+    const from = all.length
+    for (const line of lines) all.push(this.idOf(line, isOther))
+    const positions = await has
+    for (const [at, line] of lines.entries()) line.position ??= positions[from + at] ?? undefined
+    return lines.map((_, at) => positions[from + at] !== null)
   }
 
-  async #hasInParts(ids: readonly string[]): Promise<boolean[]> {
-    const parts: boolean[][] = []
+  async #hasInParts(ids: readonly string[]): Promise<Positions> {
+    const parts: Positions[] = []
     for (let from = 0; from < ids.length; ) {
       const part = ids.slice(from, from + this.#size.linesMax)
       const isLarge = part.length > LOOKUP_IDS_FIRST
       const startMs = performance.now()
       try {
-        parts.push(await this.has(part, isLarge ? LARGE_REQUEST_MS : undefined))
+        parts.push(await this.positionsOf(part, isLarge ? LARGE_REQUEST_MS : undefined))
         this.#size.noteResponse(part.length, performance.now() - startMs)
         from += part.length
       } catch (error) {
@@ -99,29 +94,42 @@ export class LineStore {
     return parts.flat()
   }
 
-  async has(eventIds: readonly string[], deadlineMs?: number): Promise<boolean[]> {
+  async positionsOf(eventIds: readonly string[], deadlineMs?: number): Promise<Positions> {
     const ids = eventIds.map((id) => ({ topic: this.#topic, event_id: id }))
     try {
       const options = deadlineMs === undefined ? FRESH : { ...FRESH, deadlineMs }
       const startMs = performance.now()
       const seen = await this.#sekali.seen(ids, options)
       this.#size.noteRoundTrip(performance.now() - startMs)
-      return seen.map(({ position }) => position !== null)
+      return seen.map(({ position }) => position)
     } catch (error) {
       const half = ids.length >> 1
       if (!(error instanceof SekaliError && error.code === 'body_too_large' && half > 0))
         throw error
       return [
-        ...(await this.has(eventIds.slice(0, half))),
-        ...(await this.has(eventIds.slice(half))),
+        ...(await this.positionsOf(eventIds.slice(0, half))),
+        ...(await this.positionsOf(eventIds.slice(half))),
       ]
     }
+  }
+
+  /** At most one event, and how far the topic is forgotten, which nodes say only behind a position. */
+  async firstPage(limit: { deadlineMs?: number } = {}) {
+    const query = {
+      ...FRESH,
+      ...limit,
+      topic: this.#topic,
+      after: 1,
+      pageSize: 1,
+      onForgotten() {},
+    }
+    return (await this.#sekali.eventsPages(query).next()).value!
   }
 
   /** Null without such an event, and undefined if its content is forgotten. */
   async sourceOf(line: BothIds): Promise<string | null | undefined> {
     const ids = [line.id, line.shipId]
-    const id = ids[(await this.has(ids)).indexOf(true)]
+    const id = ids[(await this.positionsOf(ids)).findIndex(Boolean)]
     if (id === undefined) return null
     const event = await this.#sekali.get(this.#topic, id, FRESH)
     return event === null ? undefined : (event.source ?? '')
@@ -184,7 +192,10 @@ export class StoredLines {
   }
 
   async mayHaveOwnIds(lines: readonly Line[]): Promise<boolean> {
-    return this.#asking === 'all' || (this.#asking === 'sample' && this.#hasSample(lines))
+    if (this.#asking !== 'sample') return this.#asking === 'all'
+    const firsts = lines.filter(({ parsed }) => !parsed?.mayContinue)
+    const sample = firsts.filter((_, at) => at % SAMPLE_EVERY === 0 || at === firsts.length - 1)
+    return sample.length > 0 && (await this.#store.hasIds(sample)).includes(true)
   }
 
   /** Each stored line is the first of an event, or in its rest. `hasOther`: from other-ids.ts. */
@@ -210,18 +221,12 @@ export class StoredLines {
     return stored
   }
 
-  async #hasSample(lines: readonly Line[]): Promise<boolean> {
-    const firsts = lines.filter(({ parsed }) => !parsed?.mayContinue)
-    const sample = firsts.filter((_, at) => at % SAMPLE_EVERY === 0 || at === firsts.length - 1)
-    return sample.length > 0 && (await this.#store.hasOwnIds(sample)).includes(true)
-  }
-
   /** Undefined for a line whose id is not stored. */
   async #restsOf(
     lines: readonly Line[],
     hasOther: readonly boolean[],
   ): Promise<(Rest | null | undefined)[]> {
-    const has = (await this.#store.hasOwnIds(lines)).map((own, at) => own || hasOther[at] === true)
+    const has = (await this.#store.hasIds(lines)).map((own, at) => own || hasOther[at] === true)
     const hasNext = new Map<string, boolean>()
     const rests: (Rest | null | undefined)[] = lines.map(() => undefined)
     const toRead: number[] = []

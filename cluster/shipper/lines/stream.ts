@@ -56,7 +56,7 @@ async function eventsOf(
 const BEGINS_ALIKE =
   'begins like an earlier input, so the first lines that are the same in both count as duplicates. Give each machine and run its own --file-id'
 const OF_ANOTHER =
-  'is not stored, because another source has sent an equal line. Give each machine and run its own --file-id'
+  'is not stored, because another source has sent an identical line. Give each machine and run its own --file-id'
 
 /** Yields null for each PAUSE_MS of silence. */
 async function* withPauses(chunks: AsyncGenerator<Buffer>): AsyncGenerator<Buffer | null> {

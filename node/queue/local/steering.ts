@@ -79,7 +79,7 @@ export class Steering {
       (at) => !kept.has(at) && !this.#machine.hasReplayed(group, replay.name, at),
     )
     if (forgotten.length > 0)
-      throw new SekaliError('invalid_request', 'the events at these positions are forgotten', {
+      throw new SekaliError('invalid_request', 'the events at these positions were deleted', {
         field: 'positions',
         positions: forgotten,
       })

@@ -5,7 +5,7 @@ import os from 'node:os'
 import { gzipSync } from 'node:zlib'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { cannotRemember, stateDirectory } from '../../../cluster/shipper/files/state-files.ts'
-import { idle, MapCluster, machine, ship, waiting } from './shipper.ts'
+import { asOfRelease, idle, MapCluster, machine, ship, waiting } from './shipper.ts'
 
 const LINES = [0, 1, 2, 3].map((second) => `2026-03-04 10:00:0${second} INFO a`)
 const [A, B, C, D] = LINES
@@ -115,18 +115,16 @@ test('a copy that another follower has entered is not called missing', async () 
   expect([lines().sort(), told]).toEqual([LINES, []])
 })
 
-test('a follower for a second cluster is told how to get the rotated files, which helps', async () => {
-  const { file, write, publish } = machine()
+test('with the state of a release, a follower for a second cluster sends the rotated files, too', async () => {
+  const { file, state, write, publish } = machine()
   const second = new MapCluster()
   write(A)
   await publish({ steps: [() => fs.renameSync(file, `${file}.1`), () => write(B), ...waiting(8)] })
+  asOfRelease(state)
 
   const { notes } = await ship(second, [file], { nodes: 'second', steps: [idle] })
-  const ofShip = await ship(second, [file], { nodes: 'second', steps: [idle], isShip: true })
-  await ship(second, [`${file}*`], { nodes: 'second' })
 
-  expect(notes).toContain('publish them once without --follow')
-  expect(ofShip.notes).toContain('ship them with --once')
+  expect(notes).toContain('app.log.1 is read from its beginning')
   expect(second.stored.size).toBe(2)
 })
 

@@ -36,6 +36,10 @@ export const textOf = (lines) => lines.map((line) => `${line}\n`).join('')
 
 export class MapCluster {
   stored = new Map()
+  history = 'first'
+  /** Ids and events up to this position have expired. */
+  forgottenTo = 0
+  lastPosition = 0
 
   async publish({ payload, ...event }) {
     const [key, json] = [
@@ -48,16 +52,43 @@ export class MapCluster {
     if (old)
       return {
         outcome: 'duplicate',
+        position: old.position ?? 1,
         conflict: old.payload.json !== json || old.source !== event.source,
       }
-    this.stored.set(key, { ...event, payload: new PayloadText(json) })
-    return { outcome: 'accepted' }
+    const position = ++this.lastPosition
+    this.stored.set(key, { ...event, position, payload: new PayloadText(json) })
+    return { outcome: 'accepted', position }
+  }
+
+  /** Returns the events that have expired. */
+  expire(to = this.lastPosition) {
+    const expired = [...this.stored].filter(([, { position }]) => position <= to)
+    for (const [key] of expired) this.stored.delete(key)
+    this.forgottenTo = Math.max(this.forgottenTo, to)
+    return expired.map(([, event]) => event)
+  }
+
+  restore(to) {
+    for (const [key, { position }] of this.stored) if (position > to) this.stored.delete(key)
+    this.lastPosition = to
+    this.history += '+'
+  }
+
+  async *eventsPages({ topic, after }) {
+    const events = [...this.stored.values()].filter(
+      (event) => event.topic === topic && event.position > after,
+    )
+    yield {
+      events,
+      ...(after > 0 && this.forgottenTo > after && { forgotten_to: this.forgottenTo }),
+    }
   }
 
   seen = async (ids) =>
-    ids.map(({ topic, event_id }) => ({
-      position: this.stored.has(`${topic} ${event_id}`) ? 1 : null,
-    }))
+    ids.map(({ topic, event_id }) => {
+      const event = this.stored.get(`${topic} ${event_id}`)
+      return { position: event ? (event.position ?? 1) : null }
+    })
   get = async (topic, id) => this.stored.get(`${topic} ${id}`) ?? null
 }
 
@@ -86,7 +117,9 @@ export async function ship(sekali, paths, options = {}) {
     },
   }
   const calls = { ready: Promise.resolve(), ...through }
-  for (const name of ['publish', 'seen', 'get']) calls[name] ??= sekali[name].bind(sekali)
+  for (const name of ['publish', 'seen', 'get', 'eventsPages'])
+    calls[name] ??= sekali[name].bind(sekali)
+  Object.defineProperty(calls, 'history', { get: () => sekali.history })
   const told = []
   const clock = { startedMs, nowMs: () => nowMs }
   const times = {
@@ -128,15 +161,17 @@ export async function ship(sekali, paths, options = {}) {
   return { ...publisher.tally, told, notes: [...told, ...input.notes()].join('\n') }
 }
 
-/** The checkpoints of release 0.5 have no stem. */
-export function asOfRelease(state) {
+/** The checkpoints of release 0.5 have fewer fields. A single run of 0.5 or 0.6 saves none, and no paths. */
+export function asOfRelease(state, { isSingleRun = false } = {}) {
   const files = globSync(`${state}/sekali/published/files/*/*`)
   expect(files).not.toEqual([])
   for (const file of files) {
     const entry = recall(file)
-    delete entry.checkpoint.stem
-    remember(file, entry, false)
+    for (const field of ['stem', 'position', 'storedTo', 'nodes']) delete entry.checkpoint[field]
+    const ofSingleRun = { ...entry, status: 'published', checkpoint: undefined }
+    remember(file, isSingleRun ? ofSingleRun : entry, false)
   }
+  if (isSingleRun) rmSync(`${state}/sekali/published/patterns`, { recursive: true })
 }
 
 /** A folder for logs, a state directory and a cluster, for one test. */

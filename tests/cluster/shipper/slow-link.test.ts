@@ -21,7 +21,7 @@ async function lookUp(msPerId, roundTripMs = 0) {
   await store.mayRead()
   sizes.length = 0
   for (let round = 0; round < 2; round++)
-    expect(await store.hasOwnIds(LINES)).toEqual(LINES.map((_, number) => number % 2 === 0))
+    expect(await store.hasIds(LINES)).toEqual(LINES.map((_, number) => number % 2 === 0))
   return sizes
 }
 
@@ -57,14 +57,14 @@ function newLink(msPerLine) {
 test('a link that turns slow costs one attempt of a lookup, and a dead one ends it', async () => {
   const link = newLink(0)
   const store = new LineStore({ seen: link.send }, 'logs', true)
-  await store.hasOwnIds(LINES)
+  await store.hasIds(LINES)
 
   link.msPerLine = 40
-  expect(await store.hasOwnIds(LINES)).toHaveLength(LINES.length)
+  expect(await store.hasIds(LINES)).toHaveLength(LINES.length)
   expect(link.wastedMs).toBe(5_000)
 
   link.msPerLine = Number.POSITIVE_INFINITY
-  await expect(store.hasOwnIds(LINES)).rejects.toThrow('no answer in time')
+  await expect(store.hasIds(LINES)).rejects.toThrow('no answer in time')
 })
 
 const EVENTS = Array.from({ length: 3_000 }, (_, number) => ({ event_id: String(number) }))

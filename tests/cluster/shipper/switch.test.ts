@@ -65,7 +65,7 @@ describe.each([false, true])('if the first command is ship: %s', (isShip) => {
 test.each([true, false])(
   'an erased record goes on behind a pause only in a stream: %s',
   async (isStream) => {
-    const erased = { hasOwnIds: async () => [true], idOf: () => '1', restOf: async () => null }
+    const erased = { hasIds: async () => [true], idOf: () => '1', restOf: async () => null }
     const stored = new StoredLines(erased, { forgotten: 0 })
     const frame = { stream: '', text: '\tat secret(1)', parsed: { mayContinue: true } }
     await stored.among([{ stream: '', text: dated('failed') }], [], true)

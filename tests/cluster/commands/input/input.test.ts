@@ -35,7 +35,7 @@ interface Item {
 }
 
 async function all(source: Input['source'], items: Item[] = []): Promise<Item[]> {
-  for await (const item of source) items.push(item as Item)
+  for await (const item of source) if (item.type !== 'barrier') items.push(item as Item)
   return items
 }
 

@@ -1,0 +1,97 @@
+// Tells the user of the files of a family that have gone with lines that may be unread, and expires their entries.
+
+import type { Entry } from './entry.ts'
+import type { FileInfo } from './listing.ts'
+import type { Registry } from './registry.ts'
+import { missed, WARNINGS } from './warnings.ts'
+
+/** A closed file that is deleted after so long has been cleaned up, and is not reported. */
+const ABANDONED_MS = 86_400_000
+/** The entry of a file that is gone waits so long for the file, or a copy, to turn up. */
+const GONE_MS_MAX = 86_400_000
+
+interface Family {
+  readonly registry: Registry
+  readonly files: readonly FileInfo[]
+  readonly entries: readonly Entry[]
+  tell(name: string, text: string): void
+}
+
+export class Losses {
+  /** Since when the file of each is gone. Its copy may yet be found elsewhere. */
+  readonly pending = new Map<Entry, number>()
+  /** The files that were closed for being quiet, as they were then. */
+  readonly closed = new WeakMap<Entry, FileInfo>()
+  readonly #family: Family
+  readonly #nowMs: () => number
+
+  constructor(family: Family, nowMs: () => number) {
+    this.#family = family
+    this.#nowMs = nowMs
+  }
+
+  /** When every listed file is known. Returns true if it has found a file under an unexpected name. */
+  async account(reading: ReadonlySet<Entry>): Promise<boolean> {
+    const { registry, files, entries } = this.#family
+    const nowMs = this.#nowMs()
+    const keys = new Set(files.map(({ key }) => key))
+    for (const entry of entries) {
+      if (reading.has(entry) || (keys.has(entry.key) && !entry.isEmptied)) continue
+      if (entry.goneAtMs !== undefined) {
+        // Its copy knows all that it knew, and the next life of its file has a name.
+        const isReplaced =
+          entry.isCopied &&
+          entries.some((other) => keys.has(other.key) && isSameLog(other, entry)) &&
+          (!entry.isEmptied || entries.some((next) => next.key === entry.key && !next.isEmptied))
+        if (isReplaced || nowMs - entry.goneAtMs > GONE_MS_MAX) registry.remove(entry)
+      } else if (entry.isCopied || entry.status === 'finished' || entry.status === 'skipped')
+        this.#noteGone(entry)
+      else if (await registry.find(entry)) return true
+      else if (!this.pending.has(entry)) this.pending.set(entry, nowMs)
+    }
+    return false
+  }
+
+  /** Tells of the files that were gone before `searchedMs`, when all folders were searched. */
+  giveUp(searchedMs: number): void {
+    for (const [entry, sinceMs] of this.pending) {
+      if (sinceMs >= searchedMs) continue
+      const { log, name, fileId, status } = entry
+      entry.isCopied ||= this.#hasHeir(entry)
+      if (!entry.isCopied && status === 'followed' && !this.#wasComplete(entry))
+        this.#family.tell(log, missed(fileId))
+      const isTaken = this.#family.files.some((file) => file.name === log && file.size > 0)
+      if (!entry.isCopied && name === log && isTaken) this.#family.tell(log, WARNINGS.edited)
+      this.#noteGone(entry)
+    }
+  }
+
+  #noteGone(entry: Entry): void {
+    this.pending.delete(entry)
+    this.#family.registry.save(entry, { goneAtMs: this.#nowMs() })
+    this.#family.registry.prune()
+  }
+
+  /** Another command may have entered a copy, or another family the file itself. */
+  #hasHeir(gone: Entry): boolean {
+    const { registry } = this.#family
+    const covers = ({ head, checkpoint }: Entry): boolean =>
+      head.length >= gone.head.length && (checkpoint?.readTo ?? 0) >= (gone.checkpoint?.readTo ?? 0)
+    return [registry, ...registry.sharing(gone.head[0]!)]
+      .flatMap(({ entries }) => entries)
+      .filter((one) => isSameLog(one, gone) && one.createdMs >= gone.createdMs && !one.isCopied)
+      .some((one) => one.key === gone.key || covers(one))
+  }
+
+  /** Whether nothing suggests that a file which was closed got more lines before it went. */
+  #wasComplete(entry: Entry): boolean {
+    const closed = this.closed.get(entry)
+    if (closed === undefined) return false
+    // A file that had only half a line looks emptied when that line is completed.
+    if (entry.isEmptied) return entry.checkpoint === undefined
+    return entry.name !== entry.log || this.#nowMs() - closed.changedMs > ABANDONED_MS
+  }
+}
+
+const isSameLog = (one: Entry, other: Entry): boolean =>
+  one !== other && one.fileId === other.fileId && one.head[0] === other.head[0]

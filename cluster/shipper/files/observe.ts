@@ -1,0 +1,60 @@
+// Gathers what decide.ts needs to know from the state directory, from other files and from the cluster.
+
+import { standingOf } from './checkpoints.ts'
+import { areAlike, KINSHIPS, type Listed, type Observed, type Saved } from './decide.ts'
+import { firstLifeOf, type Lives } from './lives.ts'
+import { logName } from './names.ts'
+import type { Registry } from './registry.ts'
+
+/** Of those that share a banner, so many are asked for a moved file. It keeps its id in any case. */
+const FAMILIES_ASKED = 20
+
+export async function observe(file: Listed, home: Registry, lives: Lives): Promise<Observed> {
+  const { info, head } = file
+  const { destination, topic, family } = home
+  if (destination.options.isStateless) return { ...file, isKnown: true, relatives: [] }
+  const verified = async (saved: Saved): Promise<Saved> => ({
+    ...saved,
+    standing: await standingOf(saved.entry, file, destination),
+  })
+  const entry = home.own(info, head)
+  if (entry || lives.look()?.isKnown) {
+    const own: Saved | undefined = entry
+      ? { entry, registry: home, place: 'family', isThere: true }
+      : beforeMove(file, home)
+    return { ...file, own: own && (await verified(own)), isKnown: true, relatives: [] }
+  }
+
+  // Thousands of families can share a banner, so without a time only a moved copy is looked for.
+  const others = home.sharing(head.checksums[0]!, head.timeAt === -1 ? info.key : undefined)
+  const relatives: Saved[] = []
+  for (const registry of new Set([home, ...others])) {
+    const isBelow = `${home.directory}/`.startsWith(`${registry.directory}/`)
+    const place = registry === home ? 'family' : isBelow ? 'below' : 'elsewhere'
+    for (const entry of registry.entries) {
+      const saved = (isThere: boolean): Saved => ({ entry, registry, place, isThere })
+      const matters = () => KINSHIPS.some((is) => is(file, saved(true)) || is(file, saved(false)))
+      if (entry.head[0] === head.checksums[0] && matters())
+        relatives.push(await verified(saved(await registry.find(entry))))
+    }
+  }
+  let isLikeItsLog = false
+  for (const { name } of file.follows ? file.files : []) {
+    const isItsLog = name !== info.name && (name === family || name === logName(info.name))
+    const log = isItsLog ? await home.look(name) : null
+    isLikeItsLog ||= log !== null && areAlike(log.checksums, head.checksums)
+  }
+  const mayBeCopy = info.name !== family
+  const isOrphan = mayBeCopy && head.timeAt === 0 && others.length === 0
+  const earlier = isOrphan ? firstLifeOf(head.first.bytes, destination) : undefined
+  const hadEvents = (destination.hasMany || mayBeCopy) && (await destination.hadEvents(topic))
+  return { ...file, isKnown: false, relatives, isLikeItsLog, earlier, hadEvents }
+}
+
+function beforeMove({ info, head }: Listed, home: Registry): Saved | undefined {
+  for (const registry of home.sharing(head.checksums[0]!, undefined, FAMILIES_ASKED)) {
+    const entry = registry.own(info, head)
+    if (entry) return { entry, registry, place: 'elsewhere', isThere: true }
+  }
+  return undefined
+}

@@ -1,0 +1,24 @@
+// What the user is told where the promise may not hold. Each text follows the path of a file.
+
+export const WARNINGS = {
+  foreign: 'is not published. If it is a rotated file, add a path or a glob that matches it',
+  edited: 'was edited or written anew. Any lines that it has kept may be stored again',
+  unremembered:
+    'looks rotated, and is older than the state directory. It is published, so its lines may be stored twice if they were sent with another state directory',
+  lacking:
+    'is read from its beginning, because the cluster lacks its last line, as after a restore. Lines whose ids have expired are stored again',
+  unverified:
+    'was sent before and is not sent again, but this cluster may lack it. To add it, name it in `ship --once`, or in `publish` without --follow',
+  resumed:
+    'is resumed at its checkpoint, although the cluster has none of its earlier lines. They have probably expired. To store them again, send the file with a --file-id of your choice',
+  expired:
+    'is read from its beginning, because an older release saved no checkpoint for it. Lines whose ids have expired are stored again',
+  unread:
+    'was rotated or deleted before it could be read. Its lines are published only if one of the given paths matches the rotated file',
+  halfLine: 'ends in a line without a newline, which is not published yet',
+}
+
+export function missed(fileId: string): string {
+  const word = /^[\w@.-]+$/.test(fileId) ? fileId : `'${fileId.replaceAll("'", `'\\''`)}'`
+  return `was emptied, moved or deleted, and no rotated copy was found in its folder. Its last lines may be missing. If you have a copy, publish it with --file-id ${word}`
+}
