@@ -85,7 +85,7 @@ test('workers and groups have the listed defaults', () => {
 })
 
 test('the code has every log line that the page on troubleshooting quotes', () => {
-  const code = globSync('{node,client/sdk}/**/*.ts', { cwd: ROOT }).map(read).join('')
+  const code = globSync('{node,client/sdk,cluster}/**/*.ts', { cwd: ROOT }).map(read).join('')
   const cells = sectionOf('docs/operations/troubleshooting.md', 'Log lines').match(
     /(?<=^\| `)[^|]+(?=` \|)/gm,
   )!
