@@ -142,7 +142,7 @@ export const COMMANDS = /** @type {const} */ ({
       ],
       'time-format': ['FORMAT', "the format of the times, such as '%d/%m/%Y %H:%M:%S'"],
       'dry-run': 'show the first records, and publish nothing',
-      once: 'stop at the present end of the files; also adds what a restored cluster lacks',
+      once: 'add all lines that the cluster lacks, and exit instead of waiting for more',
       complete: 'with --once: publish the last line, too, if it has no newline',
       emptied:
         'store the lines again, because the file was emptied and refilled with identical lines',
@@ -152,7 +152,8 @@ export const COMMANDS = /** @type {const} */ ({
       deadline: ['SECONDS', 'how long to retry an event before giving up (a day; with --once, 30)'],
     },
     notes:
-      'Its client needs the rights publish and read. Stop a `publish --follow` of the same files first.',
+      'If the nodes require tokens, it needs the rights publish and read.\n' +
+      'If `publish --follow` is reading the same files, stop that first, or their lines are stored twice.',
   },
   tail: {
     summary: 'shows new events, one line each, until Ctrl-C',
@@ -194,7 +195,7 @@ export const COMMANDS = /** @type {const} */ ({
       ...FILTERS,
       by: ['FIELD', 'one row for each value of this field, or of `message`'],
       of: ['FIELD', 'also the sum, extremes and percentiles of this numeric field'],
-      mask: 'group by the pattern of --by (message); with --since, mark the new ones',
+      mask: 'mask numbers and ids in the values of --by (message); with --since, mark new patterns',
       step: ['DURATION', 'with --since: one row for each interval, such as 5m or 1h'],
       nodes: NODES,
       shard: SHARD,
@@ -209,7 +210,7 @@ export const COMMANDS = /** @type {const} */ ({
       topic: ['TOPIC', "a topic, or a pattern such as 'orders.**'"],
       exec: ['COMMAND', 'gets the message as JSON on standard input; exit code 0 means done'],
       group: ['NAME', 'workers of one group share the messages (default)'],
-      since: ['TIME', 'a new group begins at this time: 15m ago, or 2026-03-04 (the first event)'],
+      since: ['TIME', 'a new group begins at this age or time: 15m, 2026-03-04 (the first event)'],
       order: [
         'ORDER',
         'topic or source: handle messages of the same topic or source in order (none)',
@@ -325,17 +326,17 @@ export const COMMANDS = /** @type {const} */ ({
       topic: ['TOPIC', "a topic, or a pattern such as 'logs.**'; without it, all rules are shown"],
       'max-age': [
         'TIME',
-        'forget older events: 90m (minutes), 24h or 30d; none removes this limit',
+        'delete older events: 90m (minutes), 24h or 30d; none removes this limit',
       ],
-      'max-size': ['SIZE', 'forget the oldest events beyond this size: 500MB or 50GB'],
+      'max-size': ['SIZE', 'delete the oldest events beyond this size: 500MB or 50GB'],
       'max-id-age': [
         'TIME',
-        'forget the ids of forgotten events, too, when they are older than this',
+        'stop deduplicating against deleted events that are older than this, to free their ids',
       ],
       except: ['PATTERN', 'leave these topics to other rules; may be repeated', 'many'],
       'remove-except': ['PATTERN', 'remove this exception; may be repeated', 'many'],
       resume: 'resume a rule that a restore has paused',
-      remove: 'remove the rule of the topic. What is forgotten stays forgotten',
+      remove: 'remove the rule of the topic. Deleted events stay deleted',
       yes: 'change the rule; limits that you do not name stay. Without it, you only see a preview',
       nodes: NODES,
       shard: SHARD,

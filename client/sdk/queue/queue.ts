@@ -31,7 +31,7 @@ export class Queue {
    */
   group(topic: string, name: string = GROUP_DEFAULT): ConsumerGroup {
     checkTopic(topic, patternFault)
-    if (typeof name !== 'string') throw new TypeError('the name of a group must be a text')
+    if (typeof name !== 'string') throw new TypeError('the name of a group must be a string')
     return new ConsumerGroup(this.#connection, this.#atHomes, { topic, group: name })
   }
 
@@ -89,6 +89,6 @@ export class Queue {
 }
 
 function checkTopic(topic: unknown, faultOf: (topic: string) => string | null): void {
-  const fault = typeof topic === 'string' ? faultOf(topic) : 'must be a text'
+  const fault = typeof topic === 'string' ? faultOf(topic) : 'must be a string'
   if (fault !== null) throw new RangeError(`topic ${fault}`)
 }

@@ -124,7 +124,7 @@ export class Acks {
 /** Another worker may have done this message, too. The results of the first one are stored. */
 function lateness({ lost }: Delivery, refusal?: unknown): SekaliError {
   const { reason: cause = refusal } = lost.signal
-  const detail = `done too late, so another worker has got it, too (${(cause as Error).message}). Handlers that block the event loop add up: use a lower concurrency or a longer timeoutSeconds, or compute in a worker thread`
+  const detail = `done too late: the lease had expired, and another worker has got the job as well (${(cause as Error).message}). A lease cannot be renewed while handlers block the event loop, so use a lower concurrency or a longer timeoutSeconds, or compute in a worker thread`
   return new SekaliError('not_held', detail, {}, { cause })
 }
 

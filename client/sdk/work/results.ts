@@ -77,7 +77,7 @@ export class ResultWriter {
     return [returned].flat().flatMap((given, place) => {
       if (given === undefined || given === null) return []
       try {
-        if (!isObject(given)) throw new TypeError('it is no object')
+        if (!isObject(given)) throw new TypeError('it is not an object')
         const result = { message, place, given: given as object as EventInput }
         return [this.#named(result, this.#keyId(message, place))]
       } catch (cause) {

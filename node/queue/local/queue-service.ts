@@ -303,7 +303,8 @@ export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNod
     const present = this.machine.groupAt(group.number) ?? group
     const scheduled = deferred.filter((match) => isAhead(match, present)).map(([at]) => at)
     if (scheduled.length === 0) return
-    const detail = 'no worker has had these messages yet; /queue/discard cancels them'
+    const detail =
+      'these scheduled messages were not delivered yet; cancel them with /queue/discard'
     throw new SekaliError('not_held', detail, { positions: scheduled })
   }
 

@@ -44,10 +44,10 @@ export function refuseUnclear({ topic, id, key, positions, token }: Named): void
     throw new SekaliError('invalid_request', 'say which messages: id, positions or token')
   }
   if (positions !== undefined) {
-    throw wrong('id', 'id and positions both say which messages; give one of them')
+    throw wrong('id', 'give either id or positions, but not both')
   }
   if (isPattern(topic)) {
-    throw wrong('id', 'in a group over a pattern an id may stand for several events; use positions')
+    throw wrong('id', 'the topic is a pattern, so an id can match several events; use positions')
   }
 }
 

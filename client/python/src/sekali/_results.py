@@ -74,9 +74,9 @@ async def acknowledge(
 
 def _lateness(message: Message) -> LeaseLost:
     detail = (
-        f"done too late, so another worker has got it, too ({message.lease._why_lost}). "
-        "Handlers that block the event loop add up: use a lower concurrency or a longer "
-        "visibility_timeout, or compute in a thread"
+        "done too late: the lease had expired, and another worker has got the job as well "
+        f"({message.lease._why_lost}). A lease cannot be renewed while handlers block the event "
+        "loop, so use a lower concurrency or a longer visibility_timeout, or compute in a thread"
     )
     return LeaseLost("not_held", detail)
 
