@@ -248,4 +248,4 @@ function isSameLife(one: Memory, other: Memory): boolean {
 
 const TOUCHED =
   'was modified since it was last read, but has the same lines. They count as duplicates. ' +
-  'If the file was emptied and these are new lines, publish it with --emptied'
+  'If the file was emptied and these are new lines, run the command again with --emptied'

@@ -2,13 +2,13 @@
 
 export const WARNINGS = {
   foreign: 'is not published. If it is a rotated file, add a path or a glob that matches it',
-  edited: 'was edited or written anew. Any lines that it has kept may be stored again',
+  edited: 'was edited or replaced. If it still contains old lines, they may be stored again',
   unremembered:
-    'looks rotated, and is older than the state directory. It is published, so its lines may be stored twice if they were sent with another state directory',
+    'looks rotated, and is older than the state directory. It is sent now. If an earlier run with another state directory has sent it too, its lines are stored twice',
   lacking:
     'is read from its beginning, because the cluster lacks its last line, as after a restore. Lines whose ids have expired are stored again',
   unverified:
-    'was sent before and is not sent again, but this cluster may lack it. To add it, name it in `ship --once`, or in `publish` without --follow',
+    'was sent before and is not sent again, although this cluster may not have its lines. To send them, give its path to `ship --once`, or to `publish --lines` without --follow',
   resumed:
     'is resumed at its checkpoint, although the cluster has none of its earlier lines. They have probably expired. To store them again, send the file with a --file-id of your choice',
   expired:
@@ -20,5 +20,5 @@ export const WARNINGS = {
 
 export function missed(fileId: string): string {
   const word = /^[\w@.-]+$/.test(fileId) ? fileId : `'${fileId.replaceAll("'", `'\\''`)}'`
-  return `was emptied, moved or deleted, and no rotated copy was found in its folder. Its last lines may be missing. If you have a copy, publish it with --file-id ${word}`
+  return `was emptied, moved or deleted, and no rotated copy was found in its folder. Its last lines may be missing. If you have a copy, send it in a single run with --file-id ${word}`
 }

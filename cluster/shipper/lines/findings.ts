@@ -19,7 +19,7 @@ export class Findings {
     const [time, level, field, rest] = [times, levels, fields, continuing].map(grouped)
     return [
       isParsed &&
-        `of ${grouped(lines)} lines, ${time} have a time, ${level} a level and ${field} fields; ${rest} continue a record`,
+        `of ${grouped(lines)} lines, ${time} have a time, ${level} have a level, ${field} have fields, and ${rest} continue a multi-line record`,
       bare > 0 &&
         `${grouped(bare)} lines are stored without their fields, because these would make the event invalid`,
       forgotten > 0 &&

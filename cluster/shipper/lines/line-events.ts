@@ -287,5 +287,5 @@ function wouldGain(lines: readonly Line[]): boolean {
 }
 
 export const NO_NEWLINE =
-  'has no newline yet, so it was not published. Publish the file again when it has grown, or with ' +
-  '--complete if nobody writes to it any more'
+  'has no newline yet, so it was not published. Run the command again when the file has grown, or add ' +
+  '--complete if nothing writes to it any more'

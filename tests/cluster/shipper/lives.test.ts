@@ -54,7 +54,7 @@ test('a file that was written since and looks the same is told, and --emptied st
 
   const { accepted, note } = await publish()
   expect(accepted).toBe(0)
-  expect(note).toContain('publish it with --emptied')
+  expect(note).toContain('again with --emptied')
 
   expect(await publish({ emptied: true })).toEqual({ accepted: 2, note: null })
   expect(await publish({ emptied: true })).toEqual({ accepted: 0, note: null })
