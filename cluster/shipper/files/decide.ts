@@ -3,8 +3,7 @@
 // A wrong match of a copy can cost only equal first lines, but a missed one doubles the whole file.
 
 import type { Checkpoint } from '../lines/line-events.ts'
-import type { Standing } from './checkpoints.ts'
-import { beginsWith, type Entry } from './entry.ts'
+import { areAlike, beginsWith, type Entry } from './entry.ts'
 import type { Head } from './head.ts'
 import type { FileInfo } from './listing.ts'
 import type { FirstLife } from './lives.ts'
@@ -18,6 +17,7 @@ export interface Listed {
   readonly info: FileInfo
   readonly head: Head
   readonly follows: boolean
+  readonly readsRotated: boolean
   /** The names that the paths match, and the entries of those logs. */
   readonly logs: { has(name: string): boolean }
   readonly entries: readonly Entry[]
@@ -32,6 +32,13 @@ export interface Listed {
   readonly activity: 'copying' | 'recent' | 'quiet'
   readonly old: OldFollower | null
 }
+
+/**
+ * Of a checkpoint. `expiring`: it holds, but ids before it may have expired. `elsewhere`: unknown, and other nodes
+ * have got the file. `doubtful`: the cluster has no trace of the file, and has deleted events. Only a position could
+ * tell whether the file was among them, and releases up to 0.6 have saved none.
+ */
+export type Standing = 'stored' | 'expiring' | 'doubtful' | 'lacking' | 'unknown' | 'elsewhere'
 
 export interface Saved {
   readonly entry: Entry
@@ -54,8 +61,8 @@ export interface Observed extends Listed {
   readonly isLikeItsLog?: boolean
   /** Of the same first line, if only the memory of an inode is left of it. */
   readonly earlier?: FirstLife | undefined
-  /** Before this run has sent anything. */
-  readonly hadEvents?: boolean
+  /** It is older than the state directory, and its topic had events before this run. */
+  readonly mayBeStored?: boolean
 }
 
 export interface Reading {
@@ -147,8 +154,7 @@ function asNew(file: Observed, log: string): Partial<Extract<Verdict, Reading>> 
   const unique = head.checksums[head.uniqueLines - 1]
   if (unique !== undefined && entries.some((one) => one.log === log && one.head.includes(unique)))
     return { warning: 'edited' }
-  const mayBeStored = file.hadEvents && file.isOld && file.logs.has(name) && name !== familyOf(name)
-  return mayBeStored ? { warning: 'unremembered' } : {}
+  return file.mayBeStored && file.logs.has(name) ? { warning: 'unremembered' } : {}
 }
 
 /** Undefined if it may be another program's, as `app-2.log` beside `app.log`. */
@@ -214,9 +220,6 @@ function isOtherCopy({ info, head }: Listed, { entry, place, isThere }: Saved): 
   if (entry.isCopied) return false
   return isUnique ? isLong || isBelow || isRotated : isKin && name !== entry.log
 }
-
-export const areAlike = (one: readonly number[], other: readonly number[]): boolean =>
-  beginsWith(one, other) || beginsWith(other, one)
 
 const sharedLines = (head: Head, entry: Entry): number =>
   Math.min(entry.head.length, head.checksums.length)

@@ -50,3 +50,6 @@ export function entryOf(
 
 export const beginsWith = (checksums: readonly number[], start: readonly number[]): boolean =>
   start.every((checksum, at) => checksums[at] === checksum)
+
+export const areAlike = (one: readonly number[], other: readonly number[]): boolean =>
+  beginsWith(one, other) || beginsWith(other, one)

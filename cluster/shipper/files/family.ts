@@ -123,11 +123,10 @@ export class Family {
     const names = [...matches.keys(), ...known, ...listing.namesOf(directory, family)]
     this.files = filesIn(directory, new Set(names))
     this.#former = new Map()
-    const due = this.sightings.note(this.files).filter(({ key, name, version }) => {
+    const due = this.sightings.note(this.#considered()).filter(({ key, name, version }) => {
       const entry = entries.get(key)
       const log = former.get(key)?.log ?? entry?.name ?? name
       if (matches.has(log)) this.#former.set(key, { log, name })
-      if (!this.#options.readsRotated) return matches.has(name)
       if (entry === undefined)
         return [log, name, logName(name), family].some((one) => matches.has(one))
       if (entry.name !== name || entry.goneAtMs) registry.save(entry, { name, goneAtMs: undefined })
@@ -139,6 +138,14 @@ export class Family {
     const isCopy = ({ key, name }: FileInfo): number =>
       entries.has(key) ? 0 : name === family ? 1 : logName(name) === name ? 2 : 3
     return due.sort((one, other) => isCopy(one) - isCopy(other))
+  }
+
+  /** If no rotated file is read, a log that has gone since the search stays listed, so that opening it fails. */
+  #considered(): FileInfo[] {
+    if (this.#options.readsRotated) return this.files
+    const names = new Set(this.files.map(({ name }) => name))
+    this.files = this.files.concat([...this.unread.values()].filter(({ name }) => !names.has(name)))
+    return this.files.filter(({ name }) => this.matches.has(name))
   }
 
   matchOf(name: string): Match {
@@ -208,7 +215,7 @@ export class Family {
   }
 
   #listed({ info, isPacked }: LogFile, head: Head): Listed {
-    const { destination, follow, complete } = this.#options
+    const { destination, follow, readsRotated, complete } = this.#options
     const formerLog = this.#former.get(info.key)?.log
     const isLog = this.matches.has(info.name) || formerLog !== undefined
     const { exclude } = destination.options
@@ -216,6 +223,7 @@ export class Family {
       info,
       head,
       follows: follow,
+      readsRotated,
       logs: this.matches,
       entries: this.entries,
       files: this.files,
@@ -286,7 +294,9 @@ export class Family {
   }
 
   #skipped(name: string): null {
-    if (this.matches.has(logName(name))) this.#options.destination.options.tell(OF_HISTORY)
+    const { follow, sinceMs, startedMs, destination } = this.#options
+    const isNews = follow || sinceMs === startedMs
+    if (isNews && this.matches.has(logName(name))) destination.options.tell(OF_HISTORY)
     return null
   }
 }

@@ -47,7 +47,7 @@ export class Follower {
   /** How much of a single run is read, from 0 to 1. */
   readonly share = (): number | null => {
     if (this.#options.follow) return null
-    const read = this.#families.values().reduce((sum, { bytesRead }) => sum + bytesRead, 0)
+    const read = this.#destination.findings.bytes
     return read / Math.max(1, read, this.#bytes)
   }
 

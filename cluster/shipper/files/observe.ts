@@ -1,10 +1,13 @@
 // Gathers what decide.ts needs to know from the state directory, from other files and from the cluster.
 
-import { standingOf } from './checkpoints.ts'
-import { areAlike, KINSHIPS, type Listed, type Observed, type Saved } from './decide.ts'
+import type { Destination } from '../lines/destination.ts'
+import { LineIds } from '../lines/line.ts'
+import { KINSHIPS, type Listed, type Observed, type Saved, type Standing } from './decide.ts'
+import { areAlike, type Entry } from './entry.ts'
 import { firstLifeOf, type Lives } from './lives.ts'
 import { logName } from './names.ts'
 import type { Registry } from './registry.ts'
+import { stateCreatedMs } from './state-files.ts'
 
 /** Of those that share a banner, so many are asked for a moved file. It keeps its id in any case. */
 const FAMILIES_ASKED = 20
@@ -48,7 +51,8 @@ export async function observe(file: Listed, home: Registry, lives: Lives): Promi
   const isOrphan = mayBeCopy && head.timeAt === 0 && others.length === 0
   const earlier = isOrphan ? firstLifeOf(head.first.bytes, destination) : undefined
   const hadEvents = (destination.hasMany || mayBeCopy) && (await destination.hadEvents(topic))
-  return { ...file, isKnown: false, relatives, isLikeItsLog, earlier, hadEvents }
+  const mayBeStored = hadEvents && mayBeCopy && file.isOld && info.changedMs < stateCreatedMs()
+  return { ...file, isKnown: false, relatives, isLikeItsLog, earlier, mayBeStored }
 }
 
 function beforeMove({ info, head }: Listed, home: Registry): Saved | undefined {
@@ -57,4 +61,35 @@ function beforeMove({ info, head }: Listed, home: Registry): Saved | undefined {
     if (entry) return { entry, registry, place: 'elsewhere', isThere: true }
   }
   return undefined
+}
+
+/** Invariant: no checkpoint spans a restore. So a cluster that has its last event has had all earlier ones. */
+async function standingOf(
+  { checkpoint, topic, fileId, finishedFor, status }: Entry,
+  { head, follows, readsRotated }: Listed,
+  destination: Destination,
+): Promise<Standing> {
+  const { nodesHash, history } = destination
+  const unknown = (finishedFor ?? nodesHash) === nodesHash ? 'unknown' : 'elsewhere'
+  const { id, shipId } = new LineIds(fileId).both(head.first)
+  const hasLostStart = async (): Promise<boolean> =>
+    (await destination.has(topic, id, shipId)) === false &&
+    (await destination.forgottenTo(topic)) > 0
+  if (!readsRotated) return unknown
+  if (checkpoint === undefined)
+    return status === 'published' && (await hasLostStart()) ? 'doubtful' : unknown
+  if (follows && destination.trusted.get(checkpoint) === history) return 'stored'
+  const { storedId, position, nodes, readTo } = checkpoint
+  const has = await destination.has(topic, storedId)
+  if (has === undefined) return unknown
+  if (!has && position === undefined) {
+    if (!(await hasLostStart())) return 'lacking'
+    checkpoint.storedTo ??= { id: '', offset: readTo }
+    return 'doubtful'
+  }
+  // A restore reuses positions. But if it has lost the event, retention has since forgotten younger ones.
+  if (!has && (nodes !== nodesHash || (await destination.forgottenTo(topic)) < position!))
+    return 'lacking'
+  destination.trusted.set(checkpoint, destination.history)
+  return !has || (!follows && (await destination.forgottenTo(topic)) > 0) ? 'expiring' : 'stored'
 }

@@ -9,7 +9,6 @@ import { type Line, LineIds } from '../lines/line.ts'
 import type { Checkpoint, LineEvents } from '../lines/line-events.ts'
 import type { SourceItem } from '../outgoing.ts'
 import { Backlog } from './backlog.ts'
-import { TRUSTED } from './checkpoints.ts'
 import type { Entry } from './entry.ts'
 import { HEAD_LINES_MAX } from './head.ts'
 import type { Lives } from './lives.ts'
@@ -68,9 +67,11 @@ export class Shipment {
   async next(): Promise<SourceItem[] | 'end' | 'emptied'> {
     const backlog = this.#backlog
     backlog.throwIfFailed()
+    const before = this.bytesRead
     const lines = this.#events === undefined ? await this.#begin() : await this.#cursor.next()
     if (typeof lines === 'string') return lines
     const { entry, registry } = this.#options
+    registry.destination.findings.bytes += this.bytesRead - before
     const known = entry.head.length
     for (const { number, bytes } of lines) {
       if (number > Math.min(HEAD_LINES_MAX, entry.head.length + 1)) break
@@ -131,7 +132,7 @@ export class Shipment {
       nodes: registry.destination.nodesHash,
     }
     if (isDeepStrictEqual(checkpoint, entry.checkpoint)) return
-    TRUSTED.set(checkpoint, this.#cluster.history)
+    registry.destination.trusted.set(checkpoint, this.#cluster.history)
     registry.save(entry, { checkpoint })
   }
 
@@ -155,7 +156,7 @@ export class Shipment {
     if (follows || !destination.isBare) {
       const scope = await destination.scopeOf(topic)
       if (resumes && checkpoint?.scope === scope) lines = await this.#seek(checkpoint)
-      const verifiedIn = lines.length > 0 ? TRUSTED.get(checkpoint!) : undefined
+      const verifiedIn = lines.length > 0 ? destination.trusted.get(checkpoint!) : undefined
       this.#cluster = { scope, history: verifiedIn ?? destination.history }
     }
     this.#events = await destination.eventsOf({

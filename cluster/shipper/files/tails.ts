@@ -68,7 +68,6 @@ export class Tails {
   #tails: Tail[] = []
   /** Closed, but their last events are on their way. */
   readonly #ended: { shipment: Shipment; info: FileInfo; isFinal: boolean }[] = []
-  #closedBytes = 0
   /** Of a single run: the listed files that wait to be opened. */
   #queue: FileInfo[] | undefined
   /** By key. */
@@ -83,10 +82,6 @@ export class Tails {
   constructor(match: Match, options: FamilyOptions) {
     this.#options = options
     this.family = new Family(match, options)
-  }
-
-  get bytesRead(): number {
-    return this.#tails.reduce((sum, { shipment }) => sum + shipment.bytesRead, this.#closedBytes)
   }
 
   get isAtEnd(): boolean {
@@ -309,12 +304,13 @@ export class Tails {
   /** A single run cannot wait for a last line to end, but it trusts that of a rotated file which has long been quiet. */
   #endRun(tail: Tail, info: FileInfo): Batches {
     const { file, entry, hasHalfLine } = tail.shipment
-    const isRotated = entry.name !== entry.log
-    const isComplete = file.isPacked || this.#options.complete
-    const isQuiet = this.family.sightings.quietMs(info) >= HALF_LINE_MS_MAX
-    const mayGrow = hasHalfLine && !isComplete && !(isRotated && isQuiet)
-    const isFinal = isComplete || isRotated || this.#isQuiet({ ...tail, grownMs: info.changedMs })
-    return this.#end(tail, info, isFinal && !mayGrow && this.#options.readsRotated, mayGrow)
+    const { complete, readsRotated } = this.#options
+    const isRotated = readsRotated && entry.name !== entry.log
+    const isComplete = file.isPacked || complete
+    const quietMs = this.family.sightings.quietMs(info)
+    const mayGrow = hasHalfLine && !isComplete && !(isRotated && quietMs >= HALF_LINE_MS_MAX)
+    const isFinal = isComplete || isRotated || quietMs > DATED_QUIET_MS
+    return this.#end(tail, info, isFinal && !mayGrow && readsRotated, mayGrow)
   }
 
   /** `isFinal`: no more lines are expected, so nobody is told when the file goes. */
@@ -366,7 +362,6 @@ export class Tails {
   #close(tail: Tail): void {
     if (!this.#tails.includes(tail)) return
     tail.shipment.close()
-    this.#closedBytes += tail.shipment.bytesRead
     this.#tails = this.#tails.filter((other) => other !== tail)
   }
 

@@ -9,7 +9,7 @@ import { CommandError } from '../../commands/common/args.ts'
 import type { RawLine } from '../../commands/input/lines.ts'
 import { Findings } from './findings.ts'
 import { LineIds } from './line.ts'
-import { LineEvents, type LineOptions } from './line-events.ts'
+import { type Checkpoint, LineEvents, type LineOptions } from './line-events.ts'
 import { refusesLookups } from './other-ids.ts'
 import { type LineClient, LineStore } from './stored-lines.ts'
 
@@ -53,6 +53,11 @@ export class Destination {
   readonly findings = new Findings()
   /** The command has several files, or may find several. */
   readonly hasMany: boolean
+  /** One log, whose lines are not parsed. */
+  readonly isBare: boolean
+  readonly nodesHash: string
+  /** The cluster's history in which this run has made or verified each. A rotation in an outage then needs no lookup. */
+  readonly trusted = new WeakMap<Checkpoint, string>()
   readonly #times: TimeOptions | undefined
   readonly #stores = new Map<string, LineStore | null>()
   readonly #firstPages = new Map<string, Promise<{ events: unknown[] }> | undefined>()
@@ -61,20 +66,13 @@ export class Destination {
     this.options = options
     this.#times = times
     this.hasMany = hasMany
-  }
-
-  /** One log, whose lines are not parsed. */
-  get isBare(): boolean {
-    return this.#times === undefined && !this.hasMany
+    this.isBare = times === undefined && !hasMany
+    this.nodesHash = hash('sha256', options.nodes ?? '').slice(0, 32)
   }
 
   /** It changes when a response shows that the cluster was restored. */
   get history(): string {
     return this.options.sekali?.history ?? ''
-  }
-
-  get nodesHash(): string {
-    return hash('sha256', this.options.nodes ?? '').slice(0, 32)
   }
 
   async eventsOf({ name, isLive, writtenMs, origin, ...input }: Input): Promise<LineEvents> {

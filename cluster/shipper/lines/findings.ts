@@ -2,8 +2,9 @@
 
 import { grouped } from '../../commands/common/format.ts'
 
-/** The counts are of lines. */
+/** The counts are of lines, except for the bytes that were read from files. */
 export class Findings {
+  bytes = 0
   lines = 0
   times = 0
   levels = 0

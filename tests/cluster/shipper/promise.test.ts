@@ -68,6 +68,33 @@ describe('a single run', () => {
     expect(lines()).toEqual([`${A} twice`])
   })
 
+  test('says nothing of new dated files, of old archives, or of a quiet log that is deleted', async () => {
+    const { file, write, writeTo, ship, tick } = shipper({ paths: ['*.log'] })
+    write(A)
+    fs.writeFileSync(`${file}.1.gz`, gzipSync(B))
+    for (const old of [file, `${file}.1.gz`]) fs.utimesSync(old, 1e9, 1e9)
+    expect((await ship()).notes).toContain('before the first start')
+    expect((await ship()).told).toEqual([])
+    fs.rmSync(file)
+    tick()
+    writeTo('build-42.log', C)
+
+    expect((await ship({ paths: ['build-42.log'] })).told).toEqual([])
+    expect(await ship()).toMatchObject({ errors: 0, told: [] })
+  })
+
+  test('brings back no expired line behind a first one that was stored again', async () => {
+    const { cluster, write, ship, lines } = shipper()
+    write(A, B, C)
+    await ship()
+    const [first] = cluster.expire(2)
+    await cluster.publish({ ...first, payload: JSON.parse(first.payload.json) })
+
+    await ship()
+
+    expect(lines()).toEqual([C, A])
+  })
+
   test('with a --file-id reads no other file, and leaves no state', async () => {
     const { state, write, writeTo, ship, lines } = shipper({ startedMs: 0 })
     write(A)
@@ -91,6 +118,40 @@ describe('a single run of publish', () => {
 
     expect(await ship()).toMatchObject({ errors: 0, told: [] })
     expect(lines()).toEqual([A, D])
+  })
+
+  test('reads a file that has another hard link', async () => {
+    const { file, write, ship, lines } = shipper({ isShip: false })
+    write(A)
+    fs.linkSync(file, `${file}.1`)
+
+    await ship()
+
+    expect(lines()).toEqual([A])
+  })
+
+  test('fails for a file that is rotated before its turn', async () => {
+    const { cluster, at, write, writeTo, ship } = shipper({ isShip: false, paths: ['*.log'] })
+    write(A)
+    writeTo('z.log', B)
+    const seen = (ids) => {
+      if (fs.existsSync(at('z.log'))) fs.renameSync(at('z.log'), at('z.log.1'))
+      return cluster.seen(ids)
+    }
+
+    expect((await ship({ through: { seen } })).failures).toMatchObject([{ place: at('z.log') }])
+  })
+
+  test('stores expired lines again, and leaves half a line of an old rotated file', async () => {
+    const { cluster, file, write, ship, lines } = shipper({ isShip: false, paths: ['app.log*'] })
+    write(A)
+    fs.writeFileSync(`${file}.1`, `${B}\n${C}`)
+    fs.utimesSync(`${file}.1`, 1e9, 1e9)
+    await ship()
+    cluster.expire()
+
+    expect(await ship()).toMatchObject({ errors: 1 })
+    expect(lines()).toEqual([B, A])
   })
 
   test('reads only the present target of a link', async () => {
