@@ -61,8 +61,8 @@ export interface Observed extends Listed {
   readonly isLikeItsLog?: boolean
   /** Of the same first line, if only the memory of an inode is left of it. */
   readonly earlier?: FirstLife | undefined
-  /** It is older than the state directory, and its topic had events before this run. */
-  readonly mayBeStored?: boolean
+  /** Before this run has sent anything. */
+  readonly hadEvents?: boolean
 }
 
 export interface Reading {
@@ -154,7 +154,9 @@ function asNew(file: Observed, log: string): Partial<Extract<Verdict, Reading>> 
   const unique = head.checksums[head.uniqueLines - 1]
   if (unique !== undefined && entries.some((one) => one.log === log && one.head.includes(unique)))
     return { warning: 'edited' }
-  return file.mayBeStored && file.logs.has(name) ? { warning: 'unremembered' } : {}
+  const looksRotated = logName(name) !== name || (keyOfLog !== undefined && keyOfLog !== info.key)
+  const mayBeStored = file.readsRotated && file.hadEvents && file.isOld && file.logs.has(name)
+  return looksRotated && mayBeStored ? { warning: 'unremembered' } : {}
 }
 
 /** Undefined if it may be another program's, as `app-2.log` beside `app.log`. */

@@ -253,6 +253,7 @@ export class Family {
     const { nodesHash, history } = this.#options.destination
     this.registry.save(entry, { status: 'finished', version, finishedFor: nodesHash })
     this.#judged.set(entry, history)
+    if (!this.files.some(({ key }) => key === entry.key)) this.losses.noteGone(entry)
   }
 
   /** When every log is listed, and every listed file is known. Returns true if it has found a file under an unexpected name. */
@@ -294,8 +295,8 @@ export class Family {
   }
 
   #skipped(name: string): null {
-    const { follow, sinceMs, startedMs, destination } = this.#options
-    const isNews = follow || sinceMs === startedMs
+    const { follow, destination } = this.#options
+    const isNews = follow || this.entries.every(({ checkpoint }) => checkpoint === undefined)
     if (isNews && this.matches.has(logName(name))) destination.options.tell(OF_HISTORY)
     return null
   }

@@ -44,8 +44,8 @@ export class Losses {
           entries.some((other) => keys.has(other.key) && isSameLog(other, entry)) &&
           (!entry.isEmptied || entries.some((next) => next.key === entry.key && !next.isEmptied))
         if (isReplaced || nowMs - entry.goneAtMs > GONE_MS_MAX) registry.remove(entry)
-      } else if (entry.isCopied || entry.status === 'finished' || entry.status === 'skipped')
-        this.#noteGone(entry)
+      } else if (entry.isCopied || entry.status === 'skipped') this.noteGone(entry)
+      else if (entry.status === 'finished' && !this.#isTaken(entry)) this.noteGone(entry)
       else if (await registry.find(entry)) return true
       else if (!this.pending.has(entry)) this.pending.set(entry, nowMs)
     }
@@ -56,17 +56,21 @@ export class Losses {
   giveUp(searchedMs: number): void {
     for (const [entry, sinceMs] of this.pending) {
       if (sinceMs >= searchedMs) continue
-      const { log, name, fileId, status } = entry
+      const { log, fileId, status } = entry
       entry.isCopied ||= this.#hasHeir(entry)
-      if (!entry.isCopied && status === 'followed' && !this.#wasComplete(entry))
+      if (!entry.isCopied && status !== 'published' && !this.#wasComplete(entry))
         this.#family.tell(log, missed(fileId))
-      const isTaken = this.#family.files.some((file) => file.name === log && file.size > 0)
-      if (!entry.isCopied && name === log && isTaken) this.#family.tell(log, WARNINGS.edited)
-      this.#noteGone(entry)
+      if (!entry.isCopied && this.#isTaken(entry)) this.#family.tell(log, WARNINGS.edited)
+      this.noteGone(entry)
     }
   }
 
-  #noteGone(entry: Entry): void {
+  /** It was the log itself, whose name now has other lines. So it was written again, however quiet it had been. */
+  #isTaken({ name, log }: Entry): boolean {
+    return name === log && this.#family.files.some((file) => file.name === log && file.size > 0)
+  }
+
+  noteGone(entry: Entry): void {
     this.pending.delete(entry)
     this.#family.registry.save(entry, { goneAtMs: this.#nowMs() })
     this.#family.registry.prune()

@@ -7,7 +7,6 @@ import { areAlike, type Entry } from './entry.ts'
 import { firstLifeOf, type Lives } from './lives.ts'
 import { logName } from './names.ts'
 import type { Registry } from './registry.ts'
-import { stateCreatedMs } from './state-files.ts'
 
 /** Of those that share a banner, so many are asked for a moved file. It keeps its id in any case. */
 const FAMILIES_ASKED = 20
@@ -51,8 +50,7 @@ export async function observe(file: Listed, home: Registry, lives: Lives): Promi
   const isOrphan = mayBeCopy && head.timeAt === 0 && others.length === 0
   const earlier = isOrphan ? firstLifeOf(head.first.bytes, destination) : undefined
   const hadEvents = (destination.hasMany || mayBeCopy) && (await destination.hadEvents(topic))
-  const mayBeStored = hadEvents && mayBeCopy && file.isOld && info.changedMs < stateCreatedMs()
-  return { ...file, isKnown: false, relatives, isLikeItsLog, earlier, mayBeStored }
+  return { ...file, isKnown: false, relatives, isLikeItsLog, earlier, hadEvents }
 }
 
 function beforeMove({ info, head }: Listed, home: Registry): Saved | undefined {

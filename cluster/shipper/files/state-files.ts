@@ -8,7 +8,6 @@ import {
   mkdirSync,
   openSync,
   readFileSync,
-  statSync,
   writeFileSync,
 } from 'node:fs'
 import os from 'node:os'
@@ -25,10 +24,6 @@ export function stateDirectory(): string {
     'published',
   )
 }
-
-/** Now, if it is missing or the system does not say. */
-export const stateCreatedMs = (): number =>
-  orElse(0, () => statSync(stateDirectory()).birthtimeMs) || Date.now()
 
 export const nameFor = (...parts: readonly unknown[]): string =>
   hash('sha256', parts.join('\n')).slice(0, 32)

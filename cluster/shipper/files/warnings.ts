@@ -4,7 +4,7 @@ export const WARNINGS = {
   foreign: 'is not published. If it is a rotated file, add a path or a glob that matches it',
   edited: 'was edited or replaced. If it still contains old lines, they may be stored again',
   unremembered:
-    'looks rotated, and is older than the state directory. It is sent now. If an earlier run with another state directory has sent it too, its lines are stored twice',
+    'looks rotated, and is older than the first run with this path and state directory. It is sent now. If an earlier run with another state directory has sent it too, its lines are stored twice',
   lacking:
     'is read from its beginning, because the cluster lacks its last line, as after a restore. Lines whose ids have expired are stored again',
   unverified:

@@ -83,6 +83,18 @@ describe('a single run', () => {
     expect(await ship()).toMatchObject({ errors: 0, told: [] })
   })
 
+  test('names a quiet log that another file has replaced', async () => {
+    const { file, at, write, ship } = shipper()
+    write(A)
+    fs.utimesSync(file, 1e9, 1e9)
+    await ship()
+    write(B)
+    fs.renameSync(file, at('../app.log.1'))
+    write(C)
+
+    expect((await ship()).notes).toMatch(/last lines may be missing.*was edited or replaced/s)
+  })
+
   test('brings back no expired line behind a first one that was stored again', async () => {
     const { cluster, write, ship, lines } = shipper()
     write(A, B, C)
