@@ -19,7 +19,6 @@ import { backup } from '../cluster/commands/backup/tools.ts'
 import { until } from '../cluster/follow-world.ts'
 import { clusterOfFile, SHORT_LOG, test } from '../fixture.ts'
 import { idsIn } from '../node/retention/tools.ts'
-import { rowsOf } from '../volume.ts'
 import { nodeOf } from './last-copy.ts'
 
 const env = { ...SHORT_LOG, SCRUB_DAYS: '0.00001' }
@@ -87,7 +86,7 @@ const REPAIRED = {
   'one flipped bit in an event': (state) => overwrite(state, 'TEXT-struck', 'TEXT-strucj'),
 }
 
-test.for(rowsOf(REPAIRED, ['lost ids', 'one flipped bit in an event']))(
+test.for(Object.entries(REPAIRED))(
   '%s: the node repairs its store, without a supervisor',
   async ([, harm], { newCluster }) => {
     const { cluster, node } = await copy(newCluster)

@@ -52,7 +52,7 @@ const STRUCK: Record<string, (leader: string, followers: string[]) => string[]> 
 
 const CASES = Object.keys(DAMAGE).flatMap((what) => Object.keys(STRUCK).map((who) => [what, who]))
 
-test.for(volume(CASES.slice(-1), CASES))('%s, on %s', async ([what, who], { cluster }) => {
+test.for(volume([CASES[0], CASES.at(-1)], CASES))('%s, on %s', async ([what, who], { cluster }) => {
   const { clients, dataDir } = cluster
   const events = Array.from({ length: EVENTS }, (_, number) => ({
     ...{ topic: TOPIC, event_id: idOf(number), payload: payloadOf(number) },

@@ -82,7 +82,7 @@ async function keptBy(client: NodeClient): Promise<Set<string>> {
   return ids
 }
 
-test.concurrent.for(volume([3], [1, 3]))(
+test.concurrent.for([1, 3])(
   `%i nodes survive ${KILLS} kills`,
   { timeout: (KILLS + 10) * 60_000 },
   async (count, { newCluster, teardown }) => {

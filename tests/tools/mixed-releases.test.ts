@@ -9,7 +9,6 @@ import { nodeProgram } from '../../cluster/local/node-program.ts'
 import { compare, run } from '../cluster/load.ts'
 import { test } from '../fixture.ts'
 import { checkOut, fileOf } from '../released/releases.ts'
-import { IS_FULL } from '../volume.ts'
 
 const RELEASE = '415e360'
 const ROOT = path.join(import.meta.dirname, '../..')
@@ -23,101 +22,98 @@ async function clusterOf(release, directory, newCluster) {
   return { OLD, NEW, cluster: await newCluster({ entry: file('entry.mjs'), env: OLD }) }
 }
 
-test.runIf(IS_FULL)(
-  `nodes of ${RELEASE} share the cluster until the last one is upgraded`,
-  async ({ directory, newCluster }) => {
-    const { cluster, OLD, NEW } = await clusterOf(RELEASE, directory, newCluster)
-    const sekali = cluster.client()
-    const get = async (url, route) => (await fetch(url + route)).json()
-    const packing = async () => {
-      const { nodes } = await get(cluster.url('n2'), '/overview')
-      return nodes.filter(({ report }) => report?.packed?.stored_bytes > 0).length
-    }
-    let published = 0
-    const restart = async (id, release) => {
-      await cluster.stop(id)
-      const event = () => ({
-        topic: 't',
-        event_id: `${published}`,
-        payload: { n: `#${published++}#` },
-      })
-      await Promise.all(Array.from({ length: 2_000 }, () => sekali.publish(event())))
-      cluster.start(id, release)
-      await cluster.waitForAll()
-    }
-
-    await restart('n1', NEW)
-    await restart('n2', NEW)
-    await restart('n1', OLD)
-    await restart('n1', NEW)
-    expect(await compare(cluster.urls)).toMatchObject({ code: 0 })
-    expect(await packing()).toBe(0)
-    const query = '/events?contains=%23123&limit=11&consistency=linearizable'
-    const { events } = await get(cluster.url('n3'), query)
-    await restart('n3', NEW)
-
-    await expect.poll(packing, { timeout: 150_000, interval: 500 }).toBe(3)
-    expect(events).toHaveLength(11)
-    for (const url of cluster.urls) expect((await get(url, query)).events).toEqual(events)
-    await cluster.stop('n1')
-    cluster.start('n1', OLD)
-    expect(await once(cluster, 'exited')).toMatchObject([{ code: 6 }])
-    cluster.start('n1', NEW)
+test(`nodes of ${RELEASE} share the cluster until the last one is upgraded`, async ({
+  directory,
+  newCluster,
+}) => {
+  const { cluster, OLD, NEW } = await clusterOf(RELEASE, directory, newCluster)
+  const sekali = cluster.client()
+  const get = async (url, route) => (await fetch(url + route)).json()
+  const packing = async () => {
+    const { nodes } = await get(cluster.url('n2'), '/overview')
+    return nodes.filter(({ report }) => report?.packed?.stored_bytes > 0).length
+  }
+  let published = 0
+  const restart = async (id, release) => {
+    await cluster.stop(id)
+    const event = () => ({
+      topic: 't',
+      event_id: `${published}`,
+      payload: { n: `#${published++}#` },
+    })
+    await Promise.all(Array.from({ length: 2_000 }, () => sekali.publish(event())))
+    cluster.start(id, release)
     await cluster.waitForAll()
-    expect(await compare(cluster.urls)).toMatchObject({ code: 0 })
-  },
-  400_000,
-)
+  }
 
-test.runIf(IS_FULL)(
-  'the logs that be81193 has stored add no event and no conflict at any step of an upgrade',
-  async ({ directory, newCluster }) => {
-    const { cluster, NEW } = await clusterOf('be81193', directory, newCluster)
-    const { requests, files } = JSON.parse(readFileSync(fileOf('be81193', 'logs.json'), 'utf8'))
-    for (const { name, latin1 } of files)
-      writeFileSync(path.join(directory, name), latin1, 'latin1')
-    const send = async (url) => {
-      for (const { route, headers, text, base64 } of requests) {
-        const request = {
-          method: 'POST',
-          headers: { 'content-type': 'application/json', ...headers },
-          body: text ?? Buffer.from(base64, 'base64'),
-        }
-        await expect
-          .poll(async () => (await fetch(url + route, request)).ok, { timeout: 30_000 })
-          .toBe(true)
+  await restart('n1', NEW)
+  await restart('n2', NEW)
+  await restart('n1', OLD)
+  await restart('n1', NEW)
+  expect(await compare(cluster.urls)).toMatchObject({ code: 0 })
+  expect(await packing()).toBe(0)
+  const query = '/events?contains=%23123&limit=11&consistency=linearizable'
+  const { events } = await get(cluster.url('n3'), query)
+  await restart('n3', NEW)
+
+  await expect.poll(packing, { timeout: 150_000, interval: 500 }).toBe(3)
+  expect(events).toHaveLength(11)
+  for (const url of cluster.urls) expect((await get(url, query)).events).toEqual(events)
+  await cluster.stop('n1')
+  cluster.start('n1', OLD)
+  expect(await once(cluster, 'exited')).toMatchObject([{ code: 6 }])
+  cluster.start('n1', NEW)
+  await cluster.waitForAll()
+  expect(await compare(cluster.urls)).toMatchObject({ code: 0 })
+}, 400_000)
+
+test('the logs that be81193 has stored add no event and no conflict at any step of an upgrade', async ({
+  directory,
+  newCluster,
+}) => {
+  const { cluster, NEW } = await clusterOf('be81193', directory, newCluster)
+  const { requests, files } = JSON.parse(readFileSync(fileOf('be81193', 'logs.json'), 'utf8'))
+  for (const { name, latin1 } of files) writeFileSync(path.join(directory, name), latin1, 'latin1')
+  const send = async (url) => {
+    for (const { route, headers, text, base64 } of requests) {
+      const request = {
+        method: 'POST',
+        headers: { 'content-type': 'application/json', ...headers },
+        body: text ?? Buffer.from(base64, 'base64'),
       }
+      await expect
+        .poll(async () => (await fetch(url + route, request)).ok, { timeout: 30_000 })
+        .toBe(true)
     }
-    const ship = async (root) => {
-      const command = [
-        path.join(root, 'cluster/publish.ts'),
-        '--nodes',
-        cluster.urls.join(),
-        '--parse',
-      ]
-      const options = { cwd: directory, env: { ...process.env, XDG_STATE_HOME: directory } }
-      for (const { name, args } of files)
-        await run(process.execPath, [...command, '--lines', name, ...args], options)
-    }
-    const stats = async () =>
-      (await fetch(`${cluster.url('n1')}/stats?consistency=linearizable`)).json()
-    await send(cluster.url('n1'))
-    await ship(directory)
-    const { last_position, conflicts } = await stats()
-    expect(last_position).toBeGreaterThan(requests.length + files.length)
+  }
+  const ship = async (root) => {
+    const command = [
+      path.join(root, 'cluster/publish.ts'),
+      '--nodes',
+      cluster.urls.join(),
+      '--parse',
+    ]
+    const options = { cwd: directory, env: { ...process.env, XDG_STATE_HOME: directory } }
+    for (const { name, args } of files)
+      await run(process.execPath, [...command, '--lines', name, ...args], options)
+  }
+  const stats = async () =>
+    (await fetch(`${cluster.url('n1')}/stats?consistency=linearizable`)).json()
+  await send(cluster.url('n1'))
+  await ship(directory)
+  const { last_position, conflicts } = await stats()
+  expect(last_position).toBeGreaterThan(requests.length + files.length)
 
-    for (const id of ['n1', 'n2', 'n3']) {
-      await cluster.stop(id)
-      cluster.start(id, NEW)
-      await cluster.waitForAll()
-      await Promise.all([...cluster.urls.map(send), ship(id === 'n2' ? directory : ROOT)])
+  for (const id of ['n1', 'n2', 'n3']) {
+    await cluster.stop(id)
+    cluster.start(id, NEW)
+    await cluster.waitForAll()
+    await Promise.all([...cluster.urls.map(send), ship(id === 'n2' ? directory : ROOT)])
 
-      expect(await stats(), id).toMatchObject({ last_position, conflicts })
-    }
-    expect(conflicts).toBe(0)
-  },
-  200_000,
-)
+    expect(await stats(), id).toMatchObject({ last_position, conflicts })
+  }
+  expect(conflicts).toBe(0)
+}, 200_000)
 
 test('a worker of 856617d works through the upgrade, and then also gets scheduled and replayed jobs', async ({
   directory,
