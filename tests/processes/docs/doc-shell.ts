@@ -48,7 +48,8 @@ export async function run(
   const shell = spawn('bash', ['-c', ['set -e -o pipefail', ...lines].join('\n')], {
     cwd,
     detached: true,
-    env: { ...process.env, PATH: `${BIN}:${process.env.PATH}`, NO_COLOR: '1' },
+    // A reader's commands run from source, and CI names its bundles in NODE_OPTIONS.
+    env: { ...process.env, PATH: `${BIN}:${process.env.PATH}`, NO_COLOR: '1', NODE_OPTIONS: '' },
     stdio: ['ignore', 'pipe', 'pipe'],
   })
   const end = () => shell.pid !== undefined && process.kill(-shell.pid, 'SIGKILL')

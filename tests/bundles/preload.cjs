@@ -1,0 +1,22 @@
+// Lets a command or a node of this clone load its bundle instead of its source. build.ts copies this file
+// beside the bundles. Every Node.js that a test starts loads it, so it leaves all other programs alone.
+
+const { registerHooks } = require('node:module')
+const { pathToFileURL } = require('node:url')
+const { bundles, launchers } = require('./programs.json')
+
+const urlOf = (file) => pathToFileURL(file).href
+const program = process.argv[1]
+
+// An older Node.js has no hooks, and only hands over to that of the clone.
+if (registerHooks && (Object.hasOwn(bundles, program) || launchers.includes(program))) {
+  const urls = new Map(Object.entries(bundles).map((files) => files.map(urlOf)))
+  const hooks = registerHooks({
+    resolve(specifier, context, nextResolve) {
+      const resolved = nextResolve(specifier, context)
+      if (!urls.has(resolved.url)) return resolved
+      hooks.deregister()
+      return { url: urls.get(resolved.url), format: 'module' }
+    },
+  })
+}
