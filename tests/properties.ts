@@ -1,8 +1,11 @@
-// Properties (fast-check) are tried on the same cases at each run: a test that fails now and then tells nobody what
-// changed. FC_SEED draws others.
+// Properties (fast-check) draw their cases from FC_SEED, which CI takes from the commit. Without it they are the
+// same at each run, so that a failure on a developer's machine comes from the developer's change.
 
 import fc from 'fast-check'
 
-fc.configureGlobal({ seed: Number(process.env.FC_SEED ?? 1) })
+const { FC_SEED = '1' } = process.env
+if (!/^-?\d+$/.test(FC_SEED)) throw new Error(`FC_SEED must be an integer, not "${FC_SEED}"`)
+
+fc.configureGlobal({ seed: Number(FC_SEED) })
 
 export default fc

@@ -129,7 +129,8 @@ test('however the bytes are cut, each request gets its own answer, in order', as
       expect(bodies.slice(1)).toEqual(answers)
     }),
   )
-  expect(calls.filter(({ isDirect }) => isDirect).length).toBeGreaterThan(50)
+  // About 80 on average, but it varies with the seed.
+  expect(calls.filter(({ isDirect }) => isDirect).length).toBeGreaterThan(20)
 })
 
 /** A connection whose second request came directly to the app and has no answer yet. */

@@ -1,12 +1,12 @@
 // Compressed chunks give back any bytes, and damaged ones are refused without an exception.
 
-import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import {
   compressedChunk,
   expandedChunk,
 } from '../../../../client/contract/files/compressed-chunk.ts'
 import { ZSTD_IN_PLACE } from '../../../../node/machine/packs/zstd.ts'
+import fc from '../../../properties.ts'
 
 const { compress, decompress } = ZSTD_IN_PLACE
 const sized = (size: number, content: Uint8Array): Buffer =>

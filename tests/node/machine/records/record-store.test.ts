@@ -125,9 +125,11 @@ describe('a request', () => {
 })
 
 test('digest, bytes and count depend on the records alone, not on how they came about', () => {
+  // A record is stored by JSON.stringify, which writes -0 as 0.
+  const json = fc.jsonValue().map((value) => JSON.parse(JSON.stringify(value)))
   const change = fc.record({
     key: fc.constantFrom('a', 'b', 'c', 'ä"\n', ''),
-    value: fc.option(fc.jsonValue(), { nil: undefined }),
+    value: fc.option(json, { nil: undefined }),
     due: fc.option(fc.record({ clock: fc.constantFrom('run', 'wall'), at: fc.nat() }), {
       nil: undefined,
     }),

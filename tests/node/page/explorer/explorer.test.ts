@@ -83,7 +83,6 @@ describe('the intervals', () => {
         expect(tally.timeOf(0)).toBeLessThanOrEqual(NOON_MS)
         expect(tally.timeOf(tally.bars.length)).toBeGreaterThanOrEqual(untilMs)
       }),
-      { seed: 47 },
     )
   })
 

@@ -1,6 +1,5 @@
 // The parts of the pages that need no browser: new patterns, files, rows with exceptions, and retention rules.
 
-import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { measure } from '../../../../node/page/common/format.mjs'
 import { csvWith, fileOf, NDJSON } from '../../../../node/page/explorer/download.mjs'
@@ -9,6 +8,7 @@ import { Patterns } from '../../../../node/page/explorer/grouped.mjs'
 import { soughtBy } from '../../../../node/page/explorer/marks.mjs'
 import { hasRule } from '../../../../node/page/status/kept.mjs'
 import { TopicPattern } from '../../../../node/util/topic-pattern.ts'
+import fc from '../../../properties.ts'
 
 const timestamp = '2026-01-31T12:00:05.120Z'
 const eventOf = (payload: object) => ({
@@ -108,7 +108,7 @@ test('the status page matches rules to topics as the node does', () => {
     expect(hasRule(topic, [{ topic: pattern }])).toBe(new TopicPattern(pattern).matches(topic))
   })
 
-  fc.assert(agrees, { seed: 1, numRuns: 2_000 })
+  fc.assert(agrees, { numRuns: 2_000 })
 })
 
 test('a percentile of any magnitude fits into its cell', () => {
