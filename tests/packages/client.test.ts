@@ -7,7 +7,7 @@ import { clusterOfFile } from '../fixture.ts'
 import { program as printed } from '../processes/docs/pages.ts'
 import { Project, ROOT, tarball } from './project.ts'
 
-const NODE_VERSIONS = [20, 22, 24]
+const NODE_VERSIONS = [20, 22, 24, 26]
 
 const project = new Project()
 const cluster = await clusterOfFile({ count: 1 })

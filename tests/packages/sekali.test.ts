@@ -22,7 +22,12 @@ const nodeOf = (version: number) => project.program(`node${version}`, 'bin/node'
 
 beforeAll(async () => {
   // The oldest 22 that will do.
-  const runtimes = ['node20@npm:node@20', 'node22@npm:node@22.19', 'node24@npm:node@24']
+  const runtimes = [
+    'node20@npm:node@20',
+    'node22@npm:node@22.19',
+    'node24@npm:node@24',
+    'node26@npm:node@26',
+  ]
   await project.install(tarball('sekali'), ...runtimes, 'npm@12')
 })
 
@@ -187,7 +192,7 @@ describe.runIf(IS_FULL)('a command finds the others that it starts', () => {
   })
 })
 
-describe.each(volume([22], [22, 24]))('in Node.js %i', (version) => {
+describe.each(volume([22, 26], [22, 24, 26]))('in Node.js %i', (version) => {
   const isReady = (port: string) => () =>
     fetch(`http://127.0.0.1:${port}/readyz`).then(
       ({ ok }) => ok,
