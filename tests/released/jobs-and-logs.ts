@@ -1,5 +1,4 @@
 // What the archives hold from log format 8 on, after the events of content.ts. It may not change either.
-// No job is held or retrying, because those states end with time.
 
 import { execFile } from 'node:child_process'
 import { mkdtempSync, writeFileSync } from 'node:fs'

@@ -1,8 +1,9 @@
 // `node tests/released/record.ts COMMIT` adds a release: its own code writes a store and a backup,
-// with events, jobs, shipped lines and two erased topics. Its OpenAPI documents and its types are saved, too.
+// with events, jobs, consumer groups, shipped lines and two erased topics. Then it goes on with that store, to show
+// what later code must do. Its OpenAPI documents, its types and the names of its Python client are saved, too.
 
 import { execFileSync } from 'node:child_process'
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -12,8 +13,10 @@ import { ClusterProcesses } from '../../cluster/local/processes.ts'
 import { documentsOf } from './api/openapi.ts'
 import { schemaOfTypes } from './api/types.ts'
 import { call, contentOf, isAtRest, publishAll } from './content.ts'
+import { addGroups, groupsOf, workOnGroups } from './groups.ts'
 import { addJobs, ERASED_LOGS, jobsOf, shipLogs } from './jobs-and-logs.ts'
-import { checkOut, fileOf, saveApi } from './releases.ts'
+import { checkOut, fileOf, ROOT, saveApi } from './releases.ts'
+import { takeOver } from './shipper.ts'
 
 const [release] = process.argv.slice(2)
 if (release === undefined || existsSync(fileOf(release, '.')))
@@ -39,17 +42,37 @@ async function isPurged(): Promise<boolean> {
   return /^sekali_retention_unpurged_erasures 0$/m.test(metrics)
 }
 
+function pythonNames(): string {
+  const packages = own('python-packages')
+  execFileSync('python3', [
+    '-m',
+    'pip',
+    'install',
+    '--quiet',
+    '--target',
+    packages,
+    own('client/python'),
+  ])
+  const env = { ...process.env, PYTHONPATH: packages }
+  return execFileSync('python3', [path.join(ROOT, 'tests/python/programs/names.py')], {
+    env,
+    encoding: 'utf8',
+  })
+}
+
 await restart()
 await publishAll(url)
 await addJobs(url)
 await shipLogs(url, temporary, temporary)
+const tokens = await addGroups(url)
 for (const topic of ['orders.paid', ERASED_LOGS])
   await call(`${url}/forget`, JSON.stringify({ topic }))
 while ((await jobsOf(url)).messages.due.state === 'scheduled') await sleep(100)
 while (!(await isPurged()) || !(await isAtRest(url))) await sleep(100)
 // At a start, LevelDB turns its log into a table.
 await restart()
-const expected = { ...(await contentOf(url)), jobs: await jobsOf(url) }
+const content = { ...(await contentOf(url)), jobs: await jobsOf(url) }
+const states = await groupsOf(url)
 execFileSync(
   process.execPath,
   [own('cluster/sekali.mjs'), 'backup', own('data/backup'), '--nodes', url],
@@ -59,12 +82,26 @@ execFileSync(
 const api = { documents: await documentsOf(url), types: schemaOfTypes(temporary) }
 await cluster.stop('n1')
 
-mkdirSync(fileOf(release, '.'))
+const recorded = (name: string) => path.join(temporary, 'recorded', name)
+mkdirSync(recorded('.'))
 for (const [kind, folder] of Object.entries({ store: 'n1', backup: 'backup' })) {
-  const archive = fileOf(release, `${kind}.tar.xz`)
+  const archive = recorded(`${kind}.tar.xz`)
   execFileSync('tar', ['-cJf', archive, '--exclude=LOG*', '-C', own('data'), folder])
 }
-saveApi(release, api)
-writeFileSync(fileOf(release, 'expected.json'), `${JSON.stringify(expected, null, 2)}\n`)
+
+await restart()
+const groups = { tokens, states, work: await workOnGroups(url, tokens) }
+const takeover = await takeOver(url, temporary, temporary, temporary)
 await cluster.stopAll()
+writeFileSync(recorded('expected.json'), JSON.stringify({ ...content, groups, takeover }, null, 2))
+writeFileSync(recorded('python.json'), pythonNames())
+
+// Last, so that a failure leaves no half of a folder.
+cpSync(recorded('.'), fileOf(release, '.'), { recursive: true })
+saveApi(release, api)
+execFileSync(
+  path.join(ROOT, 'node_modules/.bin/biome'),
+  ['format', '--write', fileOf(release, '.')],
+  { cwd: ROOT },
+)
 rmSync(temporary, { recursive: true, force: true })

@@ -9,8 +9,10 @@ import { test } from '../fixture.ts'
 import { plainEvent, plainMatch } from '../node/machine/search/plain-scan.ts'
 import { volume } from '../volume.ts'
 import { call, contentOf, eventsOf, isAtRest, publishAll } from './content.ts'
+import { groupsOf, workOnGroups } from './groups.ts'
 import { jobsOf, shipLogs, takeJobs } from './jobs-and-logs.ts'
-import { ARCHIVES, expectedOf, ROOT, unpack } from './releases.ts'
+import { ARCHIVES, codeOf, expectedOf, ROOT, unpack } from './releases.ts'
+import { takeOver } from './shipper.ts'
 
 const SAMPLES = volume(1, 8)
 
@@ -33,7 +35,8 @@ function queriesFor({ topic, source, timestamp, texts, fields }) {
 test.concurrent.for(ARCHIVES)(
   'the $kind of $release',
   async ({ release, kind }, { expect, directory, newCluster }) => {
-    const { jobs, ...expected } = expectedOf(release)
+    const { jobs, groups, events, sha256 } = expectedOf(release)
+    const expected = { events, sha256 }
     unpack(release, kind, directory)
     const source =
       kind === 'store'
@@ -44,6 +47,7 @@ test.concurrent.for(ARCHIVES)(
 
     const [url] = cluster.urls
     expect(await contentOf(url)).toEqual(expected)
+    if (groups !== undefined) expect(await groupsOf(url)).toEqual(groups.states)
     const format = async () => (await call(`${url}/cluster`)).log_format
     await expect.poll(format, { timeout: 120_000, interval: 500 }).toBe(NEWEST_LOG_FORMAT)
     for (let isDone = false; !isDone; ) {
@@ -63,6 +67,10 @@ test.concurrent.for(ARCHIVES)(
       await shipLogs(url, ROOT, directory)
       expect(await contentOf(url)).toEqual(expected)
     }
+    if (groups !== undefined) {
+      expect(await groupsOf(url)).toEqual(groups.states)
+      expect(await workOnGroups(url, groups.tokens)).toEqual(groups.work)
+    }
     expect(await call(`${url}/stats`)).toMatchObject({ conflicts: 0 })
     // A node that cannot read its store would set it aside, and replay its log.
     expect(readdirSync(cluster.dataDir.nodeDir('n1'))).not.toContain('state.damaged')
@@ -78,9 +86,25 @@ test.concurrent.for(ARCHIVES)(
         ...(since && { sinceMs: Date.parse(since), untilMs: Date.parse(until) }),
         ...{ contains: contains && [contains], where: where && [where] },
       }
-      const positions = (events) => events.map(({ position }) => position)
+      const positions = (some) => some.map(({ position }) => position)
       const matching = all.filter((event) => plainMatch(event, filters))
       expect(positions(await eventsOf(url, query)), name).toEqual(positions(matching))
     }
+  },
+)
+
+const SHIPPERS = [...new Set(ARCHIVES.map(({ release }) => release))].filter(
+  (release) => expectedOf(release).takeover !== undefined,
+)
+
+test.concurrent.for(SHIPPERS)(
+  'the state of the shipper of %s',
+  async (release, { expect, directory, newCluster }) => {
+    const { written } = expectedOf(release).takeover
+    const cluster = await newCluster({ count: 1 })
+
+    const takeover = await takeOver(cluster.url('n1'), codeOf(release, directory), ROOT, directory)
+
+    expect(takeover).toEqual({ written, stored: written, distinct: written })
   },
 )
