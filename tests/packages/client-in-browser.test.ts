@@ -4,7 +4,7 @@ import path from 'node:path'
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { clusterOfFile } from '../fixture.ts'
-import { launchBrowser, openTab } from '../tools/browser.ts'
+import { launchBrowser, openTab } from '../tools/browser/browser.ts'
 import { Project, tarball } from './project.ts'
 
 const project = new Project()

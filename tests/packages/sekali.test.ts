@@ -10,7 +10,7 @@ import { leasePorts } from '../../cluster/local/ports.ts'
 import { NODE_FLAGS } from '../../cluster/node-flags.mjs'
 import { until } from '../cluster/follow-world.ts'
 import { test } from '../fixture.ts'
-import { launchBrowser, openTab } from '../tools/browser.ts'
+import { launchBrowser, openTab } from '../tools/browser/browser.ts'
 import { IS_FULL, volume } from '../volume.ts'
 import { Project, ROOT, tarball } from './project.ts'
 

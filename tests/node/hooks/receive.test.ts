@@ -1,5 +1,5 @@
 // POST /hooks/NAME without a socket: what is stored, what is refused, and when. The makers' own
-// libraries sign in tests/tools/hooks.test.ts.
+// libraries sign in tests/tools/interop/hooks.test.ts.
 
 import { createHmac, hash } from 'node:crypto'
 import { gzipSync, zstdCompressSync } from 'node:zlib'

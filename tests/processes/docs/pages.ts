@@ -8,11 +8,11 @@ export const ROOT = path.join(import.meta.dirname, '..', '..', '..')
 
 /** Reasons why the tests do not run a block. A block names its reason in its first line, after `sh`. */
 export const REASONS: Readonly<Record<string, string>> = {
-  asks: 'asks for a secret; tests/tools/hooks.test.ts runs it',
+  asks: 'asks for a secret; tests/tools/interop/hooks.test.ts runs it',
   docker: 'needs a Docker engine; npm run test:compose has one',
   long: 'runs for longer than a test may; what it starts has tests of its own',
   machine: 'is for other machines than this one',
-  whole: 'is run with the others like it, by tests/tools/production.test.ts',
+  whole: 'is run with the others like it, by tests/tools/interop/production.test.ts',
   program: 'needs a program that npm does not bring; npm run test:tools has some',
 }
 

@@ -1,4 +1,4 @@
-// GET /metrics/search. tests/tools/log-alerts.test.ts has it read by Prometheus.
+// GET /metrics/search. tests/tools/monitoring/log-alerts.test.ts has it read by Prometheus.
 
 import { expect, test, vi } from 'vitest'
 import { reachNewestFormat, startNode, startNodes, turnsUntil } from '../../harness.ts'

@@ -1,0 +1,168 @@
+// The page /jobs in Chromium, in front of a node without a socket, whose clock the test advances.
+
+import { afterAll, expect, onTestFinished, test } from 'vitest'
+import { readClients } from '../../../../client/contract/files/clients-file.ts'
+import { hashToken } from '../../../../node/access/access.ts'
+import { reachNewestFormat, startNode, type TestNode } from '../../../node/harness.ts'
+import { launchBrowser, openTab } from '../browser.ts'
+import { checkLooks } from '../looks.ts'
+
+const MARKUP = '<img src=x onerror=alert(1)>'
+
+const browser = await launchBrowser()
+afterAll(() => browser.close())
+
+async function call(node: TestNode, method: string, route: string, content = {}) {
+  const reply = await node.request(`/queue/${route}`, {
+    method,
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify({ topic: 'jobs', ...content }),
+  })
+  expect(reply.status, reply.text).toBeLessThan(300)
+  return reply.body
+}
+
+async function nodeWith(ids: string[], fields = {}) {
+  const node = await startNode()
+  await reachNewestFormat(node)
+  await call(node, 'PUT', 'groups', { max_deliveries: 1 })
+  await node.publish(ids.map((event_id) => ({ topic: 'jobs', event_id, ...fields })))
+  return node
+}
+
+async function show(node: TestNode, query: string, extraHTTPHeaders = {}) {
+  const { page } = await openTab(browser, { bypassCSP: true, extraHTTPHeaders })
+  onTestFinished(() => page.context().close())
+  await page.route('**/*', async (route) => {
+    const request = route.request()
+    const { pathname, search, host } = new URL(request.url())
+    const { status, headers, text } = await node.request(pathname + search, {
+      method: request.method(),
+      headers: { ...request.headers(), host },
+      body: request.postData(),
+    })
+    await route.fulfill({ status, headers: Object.fromEntries(headers), body: text })
+  })
+  await page.goto(`http://n1/jobs${query}`)
+  return {
+    page,
+    sees: (text: string | RegExp) =>
+      page.getByText(text).filter({ visible: true }).first().waitFor(),
+    button: (name: string) => page.getByRole('button', { name, exact: true }),
+    refresh: () => page.evaluate(() => document.dispatchEvent(new Event('visibilitychange'))),
+  }
+}
+
+test('the focus stays with its button, or goes to the nearest link or heading', async () => {
+  const node = await nodeWith(['a', 'b', 'c', 'd', 'e', 'f'])
+  const { token } = await call(node, 'POST', 'consume', { max: 6 })
+  await call(node, 'POST', 'nack', { token })
+  const { page, button, refresh } = await show(node, '?topic=jobs&state=dead')
+  const focus = () => expect.poll(() => page.locator(':focus').allTextContents())
+  const retryElsewhere = async (position: number, left: number) => {
+    await call(node, 'POST', 'redrive', { positions: [position] })
+    await refresh()
+    await page.locator('#reasons').getByText(`Retry ${left}`).waitFor()
+  }
+
+  await button('Retry').nth(1).press('Enter')
+  await focus().toEqual(['c'])
+  await retryElsewhere(1, 4)
+  await focus().toEqual(['c'])
+
+  await button('Discard 4').first().focus()
+  await retryElsewhere(3, 3)
+  await focus().toEqual(['Discard 3'])
+
+  await button('Retry 3').last().press('Enter')
+  await focus().toEqual(['Cancel'])
+  await retryElsewhere(4, 2)
+  await page.keyboard.press('Escape')
+  await focus().toEqual(['Retry 2'])
+
+  await button('Discard').last().press('Enter')
+  await page.locator('#yes:visible').press('Enter')
+  await focus().toEqual(['e'])
+
+  await button('Retry').press('Enter')
+  await focus().toEqual(['Messages that are dead'])
+})
+
+test('an old backlog says that nothing is running, and shows its events as text', async () => {
+  const node = await nodeWith(['a', 'b'], {
+    source: MARKUP,
+    payload: { to: MARKUP, text: 'x'.repeat(300) },
+  })
+  node.clock.advance(90_000)
+
+  const { page, sees, button } = await show(node, '?topic=jobs')
+
+  await sees('nothing is running')
+  await sees(`from ${MARKUP}`)
+  await sees(`{"to":"${MARKUP}"`)
+  await checkLooks(page, 'jobs-stalled')
+  await page.setViewportSize({ width: 360, height: 900 })
+  await checkLooks(page, 'jobs-stalled-narrow')
+  await button('Pause').click()
+  await page.getByText('nothing is running').waitFor({ state: 'hidden' })
+})
+
+test('a client sees the payloads only of the topics that it may read or work on', async () => {
+  const node = await nodeWith(['a'], { payload: { to: 'ayu' } })
+  const rights = {
+    reader: { read: ['jobs'] },
+    worker: { work: ['jobs'] },
+    observer: { may: ['observe'] },
+  }
+  const clients = Object.entries(rights).map(([name, right]) => ({
+    name,
+    tokens: [{ sha256: hashToken(name) }],
+    ...right,
+  }))
+  node.api.access.replace(readClients(JSON.stringify({ clients })))
+
+  for (const { name } of clients) {
+    const { page, sees } = await show(node, '?topic=jobs', { authorization: `Bearer ${name}` })
+
+    await sees(name === 'observer' ? 'you need the right read or work' : '{"to":"ayu"}')
+    expect(await page.locator('[data-label="waiting"] a').textContent()).toBe('1')
+    expect(await page.locator('#trouble').textContent()).toBe('')
+  }
+})
+
+test('a cancelled job does not look as if it had run', async () => {
+  const { page, sees, button } = await show(await nodeWith(['a'], { delay_sec: 600 }), '?id=a')
+
+  await button('Discard').press('Enter')
+  await page.locator('#yes:visible').press('Enter')
+
+  await sees('discarded before its time')
+  expect(await page.locator('#messages .actions a').allTextContents()).toEqual(['Event', 'Logs'])
+  expect(await page.locator(':focus').allTextContents()).toEqual(['default'])
+})
+
+test('a group over many topics says when it was counted', async () => {
+  const node = await startNode()
+  await node.publish(
+    Array.from({ length: 600 }, (_, at) => ({ topic: `jobs.${at}`, event_id: 'a' })),
+  )
+  await call(node, 'PUT', 'groups', { topic: 'jobs.*' })
+
+  const { sees } = await show(node, '')
+
+  await sees(/counted .*\d\d:\d\d:\d\d/)
+})
+
+test('Pause does not create a group again that is removed just before it arrives', async () => {
+  const node = await nodeWith(['a'])
+  const { page, sees, button } = await show(node, '')
+  await page.route('**/queue/groups', async (route) => {
+    await node.request('/queue/groups?topic=jobs&group=default', { method: 'DELETE' })
+    await route.fallback()
+  })
+
+  await button('Pause').click()
+
+  await sees('was removed, or never created')
+  expect((await node.request('/queue/groups')).body.groups).toEqual([])
+})
