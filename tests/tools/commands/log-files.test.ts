@@ -54,7 +54,9 @@ test('a dry run shows the records and stores nothing; a search then finds them b
 
   const dry = await run(...publish, '--dry-run')
   expect(dry.out).toContain('lines 1 to 2  2026-03-04T10:01:00.500Z  {"line":')
-  expect(dry.err).toBe('of 4 lines, 3 have a time, 3 have a level, 1 have fields, and 1 continue a multi-line record\n')
+  expect(dry.err).toBe(
+    'of 4 lines, 3 have a time, 3 have a level, 1 have fields, and 1 continue a multi-line record\n',
+  )
   expect(await linesIn('shop')).toEqual([])
 
   expect((await run(...publish)).code).toBe(0)

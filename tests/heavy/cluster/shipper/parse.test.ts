@@ -57,7 +57,9 @@ describe('a record', () => {
     expect(
       await lines('q=level:error&since=2026-03-04T10:00:00Z&until=2026-03-04T10:05:00Z'),
     ).toEqual(written.slice(1, 3))
-    expect(notes).toBe('of 4 lines, 4 have a time, 4 have a level, 0 have fields, and 0 continue a multi-line record')
+    expect(notes).toBe(
+      'of 4 lines, 4 have a time, 4 have a level, 0 have fields, and 0 continue a multi-line record',
+    )
   })
 
   test('has the fields of JSON and logfmt, with all their digits', async () => {
