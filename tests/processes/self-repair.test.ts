@@ -110,7 +110,7 @@ const HARM: Record<string, (state: string) => void> = {
   'a changed event': (state) => {
     for (const name of tablesIn(state)) {
       const table = readFileSync(path.join(state, name), 'latin1')
-      writeFileSync(path.join(state, name), table.replace('PAYLOAD-0-', 'PAYLOAG-0-'), 'latin1')
+      writeFileSync(path.join(state, name), table.replaceAll('PAYLOAD-0-', 'PAYLOAG-0-'), 'latin1')
     }
   },
   'a lost log': (state) => rmSync(path.join(state, '..', 'log'), { recursive: true }),
@@ -121,7 +121,7 @@ test.each(Object.keys(HARM))('%s: the node ends with 10, and keeps its files', a
   HARM[harm]!(state)
   const payloads = () =>
     tablesIn(state).flatMap(
-      (name) => readFileSync(path.join(state, name), 'latin1').match(/PAYLOA[DG]/g) ?? [],
+      (name) => readFileSync(path.join(state, name), 'latin1').match(/(?<=PAYLOA[DG]-)\d+/g) ?? [],
     )
 
   const { status, stderr } = runUntilItEnds(folder)
@@ -130,7 +130,8 @@ test.each(Object.keys(HARM))('%s: the node ends with 10, and keeps its files', a
   expect(stderr).toContain('restore a backup')
   const mark = harm === 'a lost log' ? ['catching-up'] : []
   expect(readdirSync(folder)).toEqual(['.lock', ...mark, 'log', 'state'])
-  expect(payloads()).toHaveLength(EVENTS)
+  // Background work may have written a pack again, so the tables can have an event twice.
+  expect(new Set(payloads()).size).toBe(EVENTS)
 })
 
 async function run(name: string, env = {}, count = 1) {
