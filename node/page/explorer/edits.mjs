@@ -19,13 +19,24 @@ import { parseQuery, pathText, queryFault, quote } from '../../../client/contrac
 export function clausesOf(q) {
   if (queryFault(q) !== null) return []
   const whole = parseQuery(q)
-  const isBareOr = whole.type === 'or' && whole.from === whole.of[0]?.from
-  return (whole.type === 'and' ? whole.of : [whole]).map((node) => {
-    const tree = node.type === 'not' ? node.of[0] : node
+  const isBareOr = whole.type === 'or' && isBare(q, whole)
+  return (whole.type === 'and' && isBare(q, whole) ? whole.of : [whole]).map((node) => {
+    const tree = node.type === 'not' && isBare(q, node) ? node.of[0] : node
     const text = isBareOr ? `(${enclosable(q, node)})` : q.slice(tree.from, tree.to)
     const written = isBareOr ? text : q.slice(node.from, node.to)
     return { text, isNegated: tree !== node, tree, written }
   })
+}
+
+/**
+ * Whether the operation has no parentheses of its own. Only then is it taken apart: in
+ * `status:(500 OR 502)`, the text of an operand lacks its field.
+ * @param {string} q
+ * @param {Extract<Tree, { of: unknown }>} node
+ */
+function isBare(q, node) {
+  if (node.type === 'not') return /^(?:-|NOT[\s(])/.test(q.slice(node.from))
+  return node.from === (node.of[0] ?? node).from
 }
 
 /**
@@ -65,6 +76,7 @@ export function narrowed(q, term, isNegated) {
 function enclosable(q, node) {
   const text = q.slice(node.from, node.to)
   if ('of' in node) {
+    if (!isBare(q, node)) return text
     const starts = [node.from, ...node.of.map(({ to }) => to)]
     const parts = node.of.map((one, at) => q.slice(starts[at], one.from) + enclosable(q, one))
     return parts.join('') + q.slice(starts.at(-1), node.to)

@@ -15,6 +15,10 @@ describe('a click', () => {
     ['(x OR y)', 'host:a', false, '(x OR y) host:a'],
     ['(x) OR (y)', 'host:a', false, '((x) OR (y)) host:a'],
     ['ok:) OR f(', 'host:a', false, '(ok:")" OR "f(") host:a'],
+    ['host:(a) OR a', 'z:1', false, '(host:(a) OR a) z:1'],
+    ['ms:(>5 AND <9)', 'z:1', false, 'ms:(>5 AND <9) z:1'],
+    ['(k:(a AND b))', 'z:1', false, '(k:(a AND b)) z:1'],
+    ['k:(NOT a)', 'a', true, 'k:(NOT a) -a'],
     ['x host:a y', 'host:a', false, 'x y'],
     ['x NOT host:a y', 'host:a', false, 'x host:a y'],
     ['x OR y', '(x OR y)', true, '-(x OR y)'],
@@ -33,24 +37,23 @@ describe('a click', () => {
       ' OR ',
       ' OR ',
       'NOT ',
+      ' AND a',
       'k:',
+      'k:(',
       'host:',
       'level:>warn',
     )
     const meaning = (node) =>
       JSON.stringify(node, (key, value) => (key === 'from' || key === 'to' ? undefined : value))
-    const clauses = (q: string) => {
-      const whole = parseQuery(q)
-      return (whole.type === 'and' ? whole.of : [whole]).map(meaning)
-    }
+    const operands = (node) => (node.type === 'and' ? node.of.flatMap(operands) : [node])
+    const clauses = (q: string) => operands(parseQuery(q)).map(meaning)
 
     fc.assert(
       fc.property(fc.string({ unit, maxLength: 9 }), (q) => {
         fc.pre(queryFault(q) === null)
         expect(clauses(toggled(q, 'z:1', false))).toEqual([...clauses(q), ...clauses('z:1')])
       }),
-      // Some other seeds draw `host:(a) OR a`, whose meaning a click does not keep.
-      { seed: 63, numRuns: 3_000 },
+      { numRuns: 3_000 },
     )
   })
 })
