@@ -1,13 +1,13 @@
 // A node with runs of ids decides as one with a key for each id, whatever interrupts it.
 
 import { expect, test, vi } from 'vitest'
-import { FORMAT_MARK } from '../../../../node/leveldb/marks.ts'
-import { firstOf } from '../../../../node/leveldb/sorted-store.ts'
-import { CONTENT_RANGES, entryKey } from '../../../../node/machine/formats/keys.ts'
-import { extentsOf } from '../../../../node/machine/ids/runs.ts'
-import { isPack } from '../../../../node/machine/packs/pack.ts'
-import fc from '../../../properties.ts'
-import { ForgettingNode } from '../events/forgetting-node.ts'
+import { FORMAT_MARK } from '../../../../../node/leveldb/marks.ts'
+import { firstOf } from '../../../../../node/leveldb/sorted-store.ts'
+import { CONTENT_RANGES, entryKey } from '../../../../../node/machine/formats/keys.ts'
+import { extentsOf } from '../../../../../node/machine/ids/runs.ts'
+import { isPack } from '../../../../../node/machine/packs/pack.ts'
+import { ForgettingNode } from '../../../../node/machine/events/forgetting-node.ts'
+import fc from '../../../../properties.ts'
 
 const idOf = (suffix, hash = 'a') => `${hash.repeat(32)}-${suffix}`
 const records = (from, count, more = {}) =>

@@ -1,8 +1,8 @@
 // `q`, `sort=time`, GET /fields and `by=level`. search.test.ts of the state machine compares them with a plain scan.
 
 import { expect, test } from 'vitest'
-import { cursorText } from '../../../../client/contract/query/time-cursor.mjs'
-import { reachNewestFormat, startNode } from '../../harness.ts'
+import { cursorText } from '../../../../../client/contract/query/time-cursor.mjs'
+import { reachNewestFormat, startNode } from '../../../../node/harness.ts'
 
 const at = (second: number) => new Date(Date.UTC(2026, 0, 1, 0, 0, second)).toISOString()
 const get = (node, route, parameters) => node.request(`${route}?${new URLSearchParams(parameters)}`)

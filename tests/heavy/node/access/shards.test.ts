@@ -3,10 +3,10 @@
 
 import { expect, test } from 'vitest'
 import { z } from 'zod'
-import type { Shard } from '../../../client/contract/api/shards.ts'
-import { refuseMovedTopics } from '../../../node/config/stored-places.ts'
-import { startNode, type TestNode } from '../harness.ts'
-import { CASES, send } from '../http/openapi/world.ts'
+import type { Shard } from '../../../../client/contract/api/shards.ts'
+import { refuseMovedTopics } from '../../../../node/config/stored-places.ts'
+import { startNode, type TestNode } from '../../../node/harness.ts'
+import { CASES, send } from '../../../node/http/openapi/world.ts'
 
 const shard: Shard = { number: 1, of: 3, places: {} }
 

@@ -2,8 +2,8 @@
 
 import { constants, deflateRawSync, deflateSync, gzipSync, zstdCompressSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
-import { unpacked } from '../../../node/http/codings.ts'
-import { startNode } from '../harness.ts'
+import { unpacked } from '../../../../node/http/codings.ts'
+import { startNode } from '../../../node/harness.ts'
 
 /** Several blocks of zstd. */
 const LINES = Array.from({ length: 300 }, (_, id) =>

@@ -1,9 +1,9 @@
 // A request with logs lives as long as its body keeps a rate, also past the timeout of the HTTP server.
 
 import { expect, onTestFinished, test } from 'vitest'
-import { createApiServer, SERVER_TIMES } from '../../../node/http/server.ts'
-import { startNode } from '../harness.ts'
-import { LOOPBACK, Wire } from '../http/wire.ts'
+import { createApiServer, SERVER_TIMES } from '../../../../node/http/server.ts'
+import { startNode } from '../../../node/harness.ts'
+import { LOOPBACK, Wire } from '../../../node/http/wire.ts'
 
 const STEP_MS = 2_000
 const head = (route: string): string =>

@@ -2,13 +2,13 @@
 // not. All of them must give the same answers.
 
 import { beforeEach, expect, test, vi } from 'vitest'
-import { Blocks } from '../../../../node/machine/columns/blocks.ts'
-import { keyRanges } from '../../../../node/machine/columns/keys.ts'
-import { entryKey } from '../../../../node/machine/formats/keys.ts'
-import { IMAGE_KEYS } from '../../../../node/machine/images.ts'
-import { ForgettingNode } from '../events/forgetting-node.ts'
-import { contentsOf } from '../events/journal-store.ts'
-import type { TestEvent } from '../events/logs.ts'
+import { Blocks } from '../../../../../node/machine/columns/blocks.ts'
+import { keyRanges } from '../../../../../node/machine/columns/keys.ts'
+import { entryKey } from '../../../../../node/machine/formats/keys.ts'
+import { IMAGE_KEYS } from '../../../../../node/machine/images.ts'
+import { ForgettingNode } from '../../../../node/machine/events/forgetting-node.ts'
+import { contentsOf } from '../../../../node/machine/events/journal-store.ts'
+import type { TestEvent } from '../../../../node/machine/events/logs.ts'
 
 const event = (topic: string, event_id: string, more = {}): TestEvent => {
   return { topic, event_id, source: 's', payload: { text: 'x'.repeat(20) }, ...more }

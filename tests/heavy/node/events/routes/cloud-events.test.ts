@@ -2,10 +2,10 @@
 
 import { hash } from 'node:crypto'
 import { describe, expect, test } from 'vitest'
-import { cloudEventSchema } from '../../../../client/contract/api/cloud-event.ts'
-import { storedEventSchema } from '../../../../client/contract/api/event.ts'
-import { readClients } from '../../../../client/contract/files/clients-file.ts'
-import { type Reply, startNode, type TestNode } from '../../harness.ts'
+import { cloudEventSchema } from '../../../../../client/contract/api/cloud-event.ts'
+import { storedEventSchema } from '../../../../../client/contract/api/event.ts'
+import { readClients } from '../../../../../client/contract/files/clients-file.ts'
+import { type Reply, startNode, type TestNode } from '../../../../node/harness.ts'
 
 const ONE = 'application/cloudevents+json'
 const BATCH = 'application/cloudevents-batch+json'

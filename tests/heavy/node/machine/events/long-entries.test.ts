@@ -2,9 +2,9 @@
 
 import { MemoryLevel } from 'memory-level'
 import { expect, test } from 'vitest'
-import { DedupStateMachine } from '../../../../node/machine/dedup-state-machine.ts'
-import { logOf } from './logs.ts'
-import { openMachine } from './open-machine.ts'
+import { DedupStateMachine } from '../../../../../node/machine/dedup-state-machine.ts'
+import { logOf } from '../../../../node/machine/events/logs.ts'
+import { openMachine } from '../../../../node/machine/events/open-machine.ts'
 
 const LONG = '€'.repeat(120)
 const events = (from: number, count: number) =>

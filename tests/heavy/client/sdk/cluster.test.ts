@@ -2,10 +2,10 @@
 // leader or stall. Time stands still until a test lets it pass.
 
 import { describe, expect, test } from 'vitest'
-import type { Sekali } from '../../../client/sekali.ts'
-import { PUBLISH_DEADLINE_MS, turnsUntil } from '../../node/harness.ts'
-import { start, urlOf } from './cluster.ts'
-import { eventNumber, events } from './world.ts'
+import type { Sekali } from '../../../../client/sekali.ts'
+import { start, urlOf } from '../../../client/sdk/cluster.ts'
+import { eventNumber, events } from '../../../client/sdk/world.ts'
+import { PUBLISH_DEADLINE_MS, turnsUntil } from '../../../node/harness.ts'
 
 const all = async <Item>(items: AsyncIterable<Item>): Promise<Item[]> => {
   const list: Item[] = []

@@ -4,7 +4,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { openLevel } from '../../../node/leveldb/open-level.ts'
+import { openLevel } from '../../../../node/leveldb/open-level.ts'
 
 const key = (kind: string, number: number) =>
   Buffer.from(`${kind}${String(number).padStart(9, '0')}`)

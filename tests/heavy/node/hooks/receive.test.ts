@@ -4,11 +4,16 @@
 import { createHmac, hash } from 'node:crypto'
 import { gzipSync, zstdCompressSync } from 'node:zlib'
 import { describe, expect, test, vi } from 'vitest'
-import { readClients } from '../../../client/contract/files/clients-file.ts'
-import { readHooks } from '../../../client/contract/files/hooks-file.ts'
-import { SekaliError } from '../../../client/errors.ts'
-import { type NodeOptions, reachNewestFormat, startNode, turnsUntil } from '../harness.ts'
-import { forget } from '../retention/tools.ts'
+import { readClients } from '../../../../client/contract/files/clients-file.ts'
+import { readHooks } from '../../../../client/contract/files/hooks-file.ts'
+import { SekaliError } from '../../../../client/errors.ts'
+import {
+  type NodeOptions,
+  reachNewestFormat,
+  startNode,
+  turnsUntil,
+} from '../../../node/harness.ts'
+import { forget } from '../../../node/retention/tools.ts'
 
 type Body = string | Buffer
 type Headers = Record<string, string>
