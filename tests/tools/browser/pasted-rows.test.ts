@@ -6,12 +6,12 @@ import { globSync, readFileSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import path from 'node:path'
 import { promisify } from 'node:util'
-import fc from 'fast-check'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { queryFault } from '../../../client/contract/query/query.mjs'
 import { enteredText, plainQuery } from '../../../node/page/explorer/second-try.mjs'
 import { clusterOfFile, directoryOfFile } from '../../fixture.ts'
+import fc from '../../properties.ts'
 import { IS_FULL } from '../../volume.ts'
 import { launchBrowser, openTab } from './browser.ts'
 
@@ -250,10 +250,7 @@ test.runIf(IS_FULL)(
       fc.constantFrom(true, null, 'WARN', 50),
     ]
     const count = Math.min(hooks.length, Math.floor(PASTES / 4))
-    const made = fc.sample(fc.object({ key, values, maxDepth: 2 }), {
-      seed: 63,
-      numRuns: PASTES - count,
-    })
+    const made = fc.sample(fc.object({ key, values, maxDepth: 2 }), PASTES - count)
     const payloads = [
       ...Array.from({ length: count }, (_, at) => hooks[Math.floor((at * hooks.length) / count)]),
       ...made,

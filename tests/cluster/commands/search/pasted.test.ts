@@ -82,10 +82,7 @@ test.each([
 
 test.each([
   ['line', () => logLines().map((line) => JSON.stringify({ line }))],
-  [
-    'JSON payload',
-    () => fc.sample(fc.oneof(object, record), { numRuns: COUNT, seed: 1 }).map(spelled),
-  ],
+  ['JSON payload', () => fc.sample(fc.oneof(object, record), COUNT).map(spelled)],
 ])('each %s finds itself', async (kind, all) => {
   const node = await startNode()
   const events = all().map(
