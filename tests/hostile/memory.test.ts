@@ -104,6 +104,7 @@ const GROUPS = {
 
     'POST /locks/acquire with millions of objects',
     'GET /backup',
+    'GET /metrics',
   ]),
 }
 

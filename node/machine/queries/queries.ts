@@ -3,6 +3,7 @@
 import type { TopicsPage } from '../../../client/contract/api/read.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import { pairsOf, type SortedStore } from '../../leveldb/sorted-store.ts'
+import { OneAtATime } from '../../util/one-at-a-time.ts'
 import type { TimeRange } from '../columns/head.ts'
 import type { Cuts } from '../erasures/cuts.ts'
 import type { ErasureLog } from '../erasures/erasure-log.ts'
@@ -58,6 +59,7 @@ export class StoreQueries {
   readonly #cuts: Cuts
   readonly #erasures: ErasureLog
   readonly #scanned: Scanned
+  readonly #countTurns = new OneAtATime()
 
   constructor(store: SortedStore, erasures: ErasureLog, others: Omit<Scanned, 'groups'>) {
     this.#erasures = erasures
@@ -244,7 +246,7 @@ export class StoreQueries {
     const kept = asked.map(([topic, position]): TopicAt => {
       return [topic, Math.max(Math.min(position, last), this.#cuts.ids.upTo(topic))]
     })
-    return countEvents(this.#store, this.#groups, kept)
+    return countEvents(this.#store, this.#groups, kept, this.#countTurns)
   }
 
   async cutsOf(topics: readonly string[]): Promise<number[]> {

@@ -1,6 +1,7 @@
 // Reads the names of topics, and counts their events by the topic index.
 
 import { batchesOf, lastOf, type SortedStore } from '../../leveldb/sorted-store.ts'
+import type { OneAtATime } from '../../util/one-at-a-time.ts'
 import { type EventGroups, positionsIn } from '../formats/event-groups.ts'
 import { CONTENT_RANGES, nameIn, topicKey, topicState } from '../formats/keys.ts'
 import type { EventCount, TopicAt } from './types.ts'
@@ -14,11 +15,12 @@ export async function readTopicNames(store: SortedStore): Promise<string[]> {
   return names
 }
 
-/** No topic comes twice. */
+/** No topic comes twice. Events are read in `turns`: a stored group can have megabytes, and many counts begin at once. */
 export async function countEvents(
   store: SortedStore,
   groups: EventGroups,
   asked: readonly TopicAt[],
+  turns: OneAtATime,
 ): Promise<EventCount[]> {
   const counts: EventCount[] = []
   for (let first = 0; first < asked.length; first += READS_AT_ONCE) {
@@ -29,8 +31,10 @@ export async function countEvents(
   const tooHigh = asked
     .map(([topic, position], place) => ({ topic, position, count: counts[place]! }))
     .filter(({ position, count }) => count.lastPosition > position)
-  for (const [position, items] of Map.groupBy(tooHigh, (item) => item.position))
-    await subtractAfter(position, new Map(items.map(({ topic, count }) => [topic, count])), groups)
+  for (const [position, items] of Map.groupBy(tooHigh, (item) => item.position)) {
+    const byTopic = new Map(items.map(({ topic, count }) => [topic, count]))
+    await turns.run(() => subtractAfter(position, byTopic, groups))
+  }
   return counts
 }
 

@@ -5,6 +5,7 @@ import type { Backend } from '../../api.ts'
 import { type RenderEvent, receivedAtMsOf } from '../../events/index.ts'
 import { Scope } from '../../machine/erasures/scope.ts'
 import type { EventCursor } from '../../machine/formats/command.ts'
+import { OneAtATime } from '../../util/one-at-a-time.ts'
 import { parseTopicPattern } from '../../util/topic-pattern.ts'
 import type { GroupRecord } from '../replicated/bundle.ts'
 import { BACKLOG_READ_MAX } from '../replicated/limits.ts'
@@ -47,6 +48,8 @@ export class Backlog {
   /** These two are by the version of the cuts, because forgetting changes them. */
   readonly #windows = new Map<string, Promise<Window>>()
   readonly #arrivals = new Map<string, Promise<number | null>>()
+  /** For reads of events. All groups are counted at once, and each read can hold megabytes. */
+  readonly #turns = new OneAtATime()
 
   constructor(events: Backend['events']) {
     this.#events = events
@@ -83,7 +86,8 @@ export class Backlog {
     const cut = await this.#events.forgottenTo(new Scope(topic))
     const uncut = positions.filter((position) => position > cut)
     const near = uncut.filter((position) => position <= readTo)
-    return uncut.length - near.length + (await readEach(this.#events, near, () => true)).size
+    const kept = await this.#turns.run(() => readEach(this.#events, near, () => true))
+    return uncut.length - near.length + kept.size
   }
 
   /** The deferred events up to `last`. Those that were forgotten one by one are `unread`. */
@@ -122,7 +126,8 @@ export class Backlog {
   async oldestMs({ topic, frontier }: Cursor, first: number | undefined): Promise<number | null> {
     const key = `${this.#events.cuts.version} ${first ?? `after ${frontier} ${topic}`}`
     const arrival = await remembered(this.#arrivals, key, async () => {
-      const [found] = first === undefined ? [] : await this.#events.at([first], receivedAt)
+      const [found] =
+        first === undefined ? [] : await this.#turns.run(() => this.#events.at([first], receivedAt))
       return found?.length ? Number(found) : this.#firstAfter(topic, frontier)
     })
     if (arrival === null) this.#arrivals.delete(key) // The event may come later.
@@ -139,7 +144,8 @@ export class Backlog {
         if (event.isDeferred) deferred.push(position)
         return whole(event, position)
       }
-      const page = await this.#events.page({ topic, after, order: 'asc', render, ...limits })
+      const query = { topic, after, order: 'asc', render, ...limits } as const
+      const page = await this.#turns.run(() => this.#events.page(query))
       const keptDeferred = deferred.filter((position) => position <= page.reached).length
       return { kept: page.events.length, keptDeferred, reached: page.reached }
     })
@@ -172,7 +178,7 @@ export class Backlog {
       return 'stop'
     }
     const query = { topic, after, order: 'asc', scanMax: BACKLOG_READ_MAX } as const
-    const next = await this.#events.scan(query, { event })
+    const next = await this.#turns.run(() => this.#events.scan(query, { event }))
     return { arrivalMs, next }
   }
 }
