@@ -35,7 +35,11 @@ export async function observe(file: Listed, home: Registry, lives: Lives): Promi
     const place = registry === home ? 'family' : isBelow ? 'below' : 'elsewhere'
     for (const entry of registry.entries) {
       const saved = (isThere: boolean): Saved => ({ entry, registry, place, isThere })
-      const matters = () => KINSHIPS.some((is) => is(file, saved(true)) || is(file, saved(false)))
+      // A file that is still open may have been emptied unnoticed. Then `find` corrects the entry's name.
+      const mayBeStale = registry === home && entry.status === 'followed'
+      const matters = () =>
+        (mayBeStale && areAlike(entry.head, head.checksums)) ||
+        KINSHIPS.some((is) => is(file, saved(true)) || is(file, saved(false)))
       if (entry.head[0] === head.checksums[0] && matters())
         relatives.push(await verified(saved(await registry.find(entry))))
     }

@@ -35,13 +35,15 @@ function runOf(code, world, { paths, arriving = Number.POSITIVE_INFINITY, ...opt
 
 /** Each `yield` is a moment at which the follower can see the directory. */
 function* life({ file, write, tick }, { actions, hasTimes, hasBanner, isWrapped }, written) {
+  let rotated = []
   const log = (text, stream = 'stdout') => {
-    written.push(isWrapped ? `2026-03-04T10:00:00Z ${stream} F ${text}` : text)
+    // A rotation takes a second. A file that begins with the same line at the same time is a copy, by definition.
+    const second = String(rotated.length).padStart(2, '0')
+    written.push(isWrapped ? `2026-03-04T10:00:${second}Z ${stream} F ${text}` : text)
     write(written.at(-1))
   }
   const record = (stream) =>
     log(hasTimes ? dated(written.length) : `ERROR ${written.length}`, stream)
-  let rotated = []
   for (const [action, flag] of [['start'], ...actions]) {
     const stream = flag ? 'stderr' : 'stdout'
     if (action === 'create' || action === 'copytruncate') {
@@ -108,6 +110,11 @@ const EMPTIED_AND_RENAMED = {
   paths: ['app.log'],
 }
 
+const EMPTIED_AND_RENAMED_WHILE_OPEN = {
+  ...EMPTIED_AND_RENAMED,
+  runs: [{ gaps: [1] }, { gaps: [1, 4] }],
+}
+
 /** `erases`: after each run, the cluster forgets all content, and keeps the ids. */
 async function play({ runs, paths, endsWithShip, source, ...program }, erases = false) {
   const [world, written] = [machine(), []]
@@ -138,7 +145,10 @@ const property = fc.asyncProperty(history, async (given) => {
 })
 
 test('each line is in exactly one event', async () => {
-  await fc.assert(property, { numRuns: volume(40, 1_000), examples: [[EMPTIED_AND_RENAMED]] })
+  await fc.assert(property, {
+    numRuns: volume(40, 1_000),
+    examples: [[EMPTIED_AND_RENAMED], [EMPTIED_AND_RENAMED_WHILE_OPEN]],
+  })
 }, 1_200_000)
 
 test('with a source, which `ship` puts into the ids, each line is in exactly one event', async () => {
