@@ -2,31 +2,22 @@
 // decoder has a window of its own and hands chunks to the event loop. A waiting body holds only what was sent.
 
 import { SekaliError } from '../../client/errors.ts'
+import { FewAtATime } from '../util/few-at-a-time.ts'
 
 /** As many as libuv has threads, so more would not be faster. */
 const UNPACKING_AT_ONCE = 4
 export const UNPACKING_WAITING_MAX = 1_024
 
 export class UnpackingSlots {
-  readonly #waiting: (() => void)[] = []
-  #free = UNPACKING_AT_ONCE
+  readonly #slots = new FewAtATime(UNPACKING_AT_ONCE)
 
   /** In the order of the calls. Throws `overloaded`. */
   async run<Result>(unpack: () => Promise<Result>): Promise<Result> {
-    if (this.#free > 0) this.#free -= 1
-    else if (this.#waiting.length < UNPACKING_WAITING_MAX) {
-      await new Promise<void>((resolve) => this.#waiting.push(resolve))
-    } else {
+    if (this.#slots.waiting >= UNPACKING_WAITING_MAX) {
       throw new SekaliError('overloaded', 'too many bodies wait to be unpacked', {
         limit: { name: 'unpackingWaitingMax', value: UNPACKING_WAITING_MAX },
       })
     }
-    try {
-      return await unpack()
-    } finally {
-      const next = this.#waiting.shift()
-      if (next === undefined) this.#free += 1
-      else next()
-    }
+    return this.#slots.run(unpack)
   }
 }

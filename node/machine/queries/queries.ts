@@ -3,7 +3,7 @@
 import type { TopicsPage } from '../../../client/contract/api/read.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import { pairsOf, type SortedStore } from '../../leveldb/sorted-store.ts'
-import { OneAtATime } from '../../util/one-at-a-time.ts'
+import { FewAtATime } from '../../util/few-at-a-time.ts'
 import type { TimeRange } from '../columns/head.ts'
 import type { Cuts } from '../erasures/cuts.ts'
 import type { ErasureLog } from '../erasures/erasure-log.ts'
@@ -23,7 +23,7 @@ import { eventJson } from '../formats/event-json.ts'
 import { CONTENT_RANGES, idKey, nameIn, nameKey, positionIn } from '../formats/keys.ts'
 import { positionsOfIds } from '../ids/stored-ids.ts'
 import { Scan, type Scanned } from './scan.ts'
-import { countEvents } from './topics.ts'
+import { COUNTING_READS_AT_ONCE, countEvents } from './topics.ts'
 import type {
   EventBlock,
   EventCount,
@@ -59,7 +59,7 @@ export class StoreQueries {
   readonly #cuts: Cuts
   readonly #erasures: ErasureLog
   readonly #scanned: Scanned
-  readonly #countTurns = new OneAtATime()
+  readonly #countTurns = new FewAtATime(COUNTING_READS_AT_ONCE)
 
   constructor(store: SortedStore, erasures: ErasureLog, others: Omit<Scanned, 'groups'>) {
     this.#erasures = erasures

@@ -1,12 +1,14 @@
 // Reads the names of topics, and counts their events by the topic index.
 
 import { batchesOf, lastOf, type SortedStore } from '../../leveldb/sorted-store.ts'
-import type { OneAtATime } from '../../util/one-at-a-time.ts'
+import type { FewAtATime } from '../../util/few-at-a-time.ts'
 import { type EventGroups, positionsIn } from '../formats/event-groups.ts'
 import { CONTENT_RANGES, nameIn, topicKey, topicState } from '../formats/keys.ts'
 import type { EventCount, TopicAt } from './types.ts'
 
 const READS_AT_ONCE = 16
+/** Of events. Each read can hold megabytes. With fewer, a scrape of a busy node waits for too many turns of the event loop. */
+export const COUNTING_READS_AT_ONCE = 16
 
 export async function readTopicNames(store: SortedStore): Promise<string[]> {
   const names: string[] = []
@@ -15,12 +17,12 @@ export async function readTopicNames(store: SortedStore): Promise<string[]> {
   return names
 }
 
-/** No topic comes twice. Events are read in `turns`: a stored group can have megabytes, and many counts begin at once. */
+/** No topic comes twice. Events are read in `turns`, because many counts begin at once. */
 export async function countEvents(
   store: SortedStore,
   groups: EventGroups,
   asked: readonly TopicAt[],
-  turns: OneAtATime,
+  turns: FewAtATime,
 ): Promise<EventCount[]> {
   const counts: EventCount[] = []
   for (let first = 0; first < asked.length; first += READS_AT_ONCE) {

@@ -5,7 +5,8 @@ import type { Backend } from '../../api.ts'
 import { type RenderEvent, receivedAtMsOf } from '../../events/index.ts'
 import { Scope } from '../../machine/erasures/scope.ts'
 import type { EventCursor } from '../../machine/formats/command.ts'
-import { OneAtATime } from '../../util/one-at-a-time.ts'
+import { COUNTING_READS_AT_ONCE } from '../../machine/queries/topics.ts'
+import { FewAtATime } from '../../util/few-at-a-time.ts'
 import { parseTopicPattern } from '../../util/topic-pattern.ts'
 import type { GroupRecord } from '../replicated/bundle.ts'
 import { BACKLOG_READ_MAX } from '../replicated/limits.ts'
@@ -48,8 +49,8 @@ export class Backlog {
   /** These two are by the version of the cuts, because forgetting changes them. */
   readonly #windows = new Map<string, Promise<Window>>()
   readonly #arrivals = new Map<string, Promise<number | null>>()
-  /** For reads of events. All groups are counted at once, and each read can hold megabytes. */
-  readonly #turns = new OneAtATime()
+  /** For reads of events, because all groups are counted at once. */
+  readonly #turns = new FewAtATime(COUNTING_READS_AT_ONCE)
 
   constructor(events: Backend['events']) {
     this.#events = events
