@@ -63,7 +63,7 @@ async function enterLife(
     isUnchecked,
   )
   if (own?.life === life) return registry.save(own, seen)
-  if (own !== undefined) registry.noteEmptied(own)
+  if (own !== undefined) registry.save(own, { isEmptied: true, name: own.log })
   const bareId = fileId ?? earlier?.inode ?? life
   const file = { destination: registry.destination, bareId, first: head.first }
   const remembered = fileId === null ? (earlier ?? lives).source : undefined

@@ -35,8 +35,9 @@ export async function observe(file: Listed, home: Registry, lives: Lives): Promi
     const place = registry === home ? 'family' : isBelow ? 'below' : 'elsewhere'
     for (const entry of registry.entries) {
       const saved = (isThere: boolean): Saved => ({ entry, registry, place, isThere })
-      // A file that is still open may have been emptied unnoticed. Then `find` corrects the entry's name.
-      const mayBeStale = registry === home && entry.status === 'followed'
+      // An open file may have been emptied unnoticed before it was renamed. Then `find` corrects the entry's name.
+      const mayBeStale =
+        registry === home && entry.status === 'followed' && entry.name !== entry.log
       const matters = () =>
         (mayBeStale && areAlike(entry.head, head.checksums)) ||
         KINSHIPS.some((is) => is(file, saved(true)) || is(file, saved(false)))

@@ -141,14 +141,10 @@ export class Registry {
       this.load(folderFor(this.directory, unpackedName(name), this.topic, this.destination))
     const lives = this.entries.filter((entry) => entry.key === key && !entry.isEmptied)
     for (const entry of lives) {
-      if (!beginsWith(head?.checksums ?? [], entry.head)) this.noteEmptied(entry)
+      if (!beginsWith(head?.checksums ?? [], entry.head))
+        this.save(entry, { isEmptied: true, name: entry.log })
     }
     return lives.findLast(({ isEmptied }) => !isEmptied)
-  }
-
-  /** The file may have been renamed since it was emptied. Its old lines never had that name. */
-  noteEmptied(entry: Entry): void {
-    this.save(entry, { isEmptied: true, name: entry.log })
   }
 
   /** Whether a file still has the lines of this entry, which learns what that is called by now. */

@@ -346,7 +346,7 @@ export class Tails {
 
   async *#emptied(tail: Tail): Batches {
     const { shipment } = tail
-    this.family.registry.noteEmptied(shipment.entry)
+    this.family.registry.save(shipment.entry, { isEmptied: true })
     yield [...(await shipment.flush()), BARRIER]
     shipment.save()
     this.#tails = this.#tails.filter((other) => other !== tail)
