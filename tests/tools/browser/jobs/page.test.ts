@@ -140,7 +140,8 @@ test.runIf(IS_FULL)(
   LONG,
   async ({ newCluster }) => {
     const cluster = await newCluster({ count: 1 })
-    const length = 100_000
+    // Their different reasons fit into a group's half of REASONS_BYTES_MAX.
+    const length = 80_000
     const count = length.toLocaleString('en')
     const figures = await kill(cluster, [
       HOSTILE,
