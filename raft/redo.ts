@@ -4,7 +4,7 @@
 
 import { termAt } from './core/log.ts'
 import type { Checkpoint, Entry, EntryId, Index, NodeId, Term } from './core/types.ts'
-import { configOf, namesOf, sameNames } from './core/voters.ts'
+import { configOf, hasOwnConfig, namesOf, sameNames } from './core/voters.ts'
 import { readAll } from './log/read-run.ts'
 import {
   LastCopyError,
@@ -88,9 +88,10 @@ export function hasLostLog(loaded: LoadedLog, { config, hadData }: Circumstances
   return hadData === true && !isOnlyVoter(loaded, config.id) && lastIndexIn(loaded) === 0
 }
 
-/** A node that has just joined may know only of a single founder, which is another node. */
+/** A node that has just joined may know only of a single founder: another node, or its own earlier store. */
 function isOnlyVoter({ identity, entries }: LoadedLog, self: NodeId): boolean {
-  return identity.member && sameNames(configOf(identity, entries).voters, [self])
+  const { voters, open } = configOf(identity, entries)
+  return identity.member && sameNames(voters, [self]) && hasOwnConfig(identity, open, self)
 }
 
 /** False for an entry that is compacted. */

@@ -20,6 +20,7 @@ import {
 import {
   appliedVoters,
   type Configuration,
+  hasOwnConfig,
   namesOf,
   originOf,
   sameNames,
@@ -113,11 +114,8 @@ export class Identities {
     return this.#log.matches(voted.config) ? voted.store : null
   }
 
-  /** Without it, the log may end under an old config that names an earlier store of this node. */
   get #hasOwnConfig(): boolean {
-    const { awaitedConfig, store } = this.#identity
-    if (awaitedConfig === undefined) return true
-    return storeIn(this.configuration.open ?? [], this.#self) === store
+    return hasOwnConfig(this.#identity, this.configuration.open, this.#self)
   }
 
   /** A former suspect votes only after the entry that names its store is committed. */

@@ -104,6 +104,15 @@ export function configOf(
   return { voters, open, change }
 }
 
+/** Without it, the log may end under an old config that names an earlier store of this node. */
+export function hasOwnConfig(
+  { awaitedConfig, store }: Identity,
+  open: Configuration['open'],
+  self: NodeId,
+): boolean {
+  return awaitedConfig === undefined || storeIn(open ?? [], self) === store
+}
+
 export function namesOf(pins: readonly Pin[]): NodeId[] {
   return pins.map(({ node }) => node).sort()
 }

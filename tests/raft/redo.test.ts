@@ -159,6 +159,17 @@ test('a node that knows only a founder which has since left is not the only vote
   expect(found).toMatchObject({ lostEnd: true, rebuilding: true })
 })
 
+test('a single founder that has rejoined with a new disk is not the only voter', async () => {
+  const { log } = await logOf()
+  const loaded = trimmedLog(['n1'])
+  const identity = { ...loaded.identity, invited: true, awaitedConfig: 20 }
+  const store = storeThatShows({ index: 10, term: 2 })
+
+  const found = await redo(log, store, { ...loaded, identity }, AS_N1)
+
+  expect(found).toMatchObject({ lostEnd: true, rebuilding: true })
+})
+
 test.each([
   ['is kept', async () => true, []],
   ['is emptied if it cannot be read', () => Promise.reject(new StoreBehindError()), ['empty']],

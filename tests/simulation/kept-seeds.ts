@@ -424,4 +424,11 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     story:
       'A pre-candidate took a snapshot that removed it from the voters, and went on with its election.',
   },
+  {
+    seed: 98549442,
+    seconds: 60,
+    isAsDrawn: true,
+    story:
+      'A single founder had rejoined with an empty log. Beside a store that was ahead, it took itself for the last copy, and refused to start.',
+  },
 ]

@@ -388,8 +388,10 @@ const FAULTS = {
   'set the store back': (cluster, random) => {
     const node = cluster.anyNode()
     const store = node.storeDisk.copy()
+    const { last } = node.logDisk.held
     cluster.later(upTo(random, 50 * MS, 10 * SECOND), 'store set back', () => {
-      if (!cluster.maySuffer(node)) return
+      // Beside a log that has since become shorter, the copy may be ahead. That is the next fault.
+      if (!cluster.maySuffer(node) || node.logDisk.held.last < last) return
       node.crash('kill')
       node.replaceStore(store)
       cluster.startSoon(node, random.below(1 * SECOND))
