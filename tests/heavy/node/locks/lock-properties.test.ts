@@ -15,6 +15,7 @@ const LONGEST_TTL_MS = 20_000
 const LONGEST_WAIT_MS = 10_000
 /** What is held may end so much later. */
 const LATE_MS = 1_250
+const LOOK_EVERY_MS = 1_000
 
 /** Tokens and requests are named by how long ago they were given: 0 is the newest. */
 const ago = fc.nat(4)
@@ -56,6 +57,16 @@ test('after any requests, all rules of locks hold', () => {
   )
 })
 
+test('a waiter that gets its lock while time passes keeps it for its whole lease', () => {
+  const story = new Story()
+  const wish = { type: 'acquire', resource: 'y', mode: 'exclusive' } as const
+  story.go({ ...wish, client: 'a', ttlMs: 1_000, waitMs: 0 })
+  story.go({ ...wish, client: 'c', ttlMs: 5_000, waitMs: 3_000 })
+  story.go({ type: 'pass', ms: 5_570 })
+  story.go({ type: 'pass', ms: 2_430 })
+  story.end()
+})
+
 type Step = typeof step extends fc.Arbitrary<infer One> ? One : never
 
 /** A request that was not withdrawn, and until when its client may rely on the lock. */
@@ -72,7 +83,13 @@ class Story {
   readonly #open = new Map<string, Asked>()
 
   go(one: Step): void {
+    if (one.type === 'pass' && one.ms > LOOK_EVERY_MS) {
+      this.go({ type: 'pass', ms: LOOK_EVERY_MS })
+      this.go({ type: 'pass', ms: one.ms - LOOK_EVERY_MS })
+      return
+    }
     const before = this.#places()
+    const began = this.#locks.now.run
     if (one.type === 'pass') this.#locks.pass(one.ms)
     else {
       const op = this.#opOf(one)
@@ -86,7 +103,7 @@ class Story {
     }
     const after = this.#places()
     expect(brokenLockRules(before, after)).toEqual([])
-    this.#checkPromises(after)
+    this.#checkPromises(after, began)
     for (const place of after) {
       const isNew = place.state === 'holds' && !this.#tokens.includes(place.number)
       if (isNew) this.#tokens.push(place.number)
@@ -138,14 +155,15 @@ class Story {
     }
   }
 
-  #checkPromises(places: readonly SeenPlace[]): void {
+  /** A waiter can get its lock at any time in a step, so its lease counts from when that began. */
+  #checkPromises(places: readonly SeenPlace[], began: number): void {
     const { run } = this.#locks.now
     for (const [request, asked] of this.#open) {
       const own = places.filter((place) => isOf(place, asked.op))
       const isTold = own.some(
         ({ state, mode }) => state === 'holds' && [mode, 'shared'].includes(asked.op.mode),
       )
-      if (isTold) asked.until ??= run + asked.op.ttlMs
+      if (isTold) asked.until ??= began + asked.op.ttlMs
       else if (asked.until !== null || own.length === 0) {
         expect(run, `request ${request} lost its lock`).toBeGreaterThanOrEqual(asked.until ?? 0)
         this.#open.delete(request)
