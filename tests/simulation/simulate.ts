@@ -76,8 +76,11 @@ function count(name: 'seed' | 'seeds' | 'from' | 'seconds' | 'workers', min = 1)
 const fromSeed = () => (options.from === undefined ? undefined : count('from', 0))
 
 function listOf<T extends string>(name: 'faults' | 'calm', known: readonly T[]): T[] {
-  const given = (options[name] ?? '').split(',').map((item) => item.trim())
-  return given
+  // Some names contain a comma, always before a space.
+  return (options[name] ?? '')
+    .split(/,(?! )/)
+    .flatMap((item) => (known.some((one) => one === item) ? [item] : item.split(',')))
+    .map((item) => item.trim())
     .filter((item) => item !== '')
     .map((item) => known.find((one) => one === item) ?? fail(`--${name}: there is no "${item}"`))
 }
