@@ -431,4 +431,11 @@ export const KEPT_SEEDS: readonly KeptSeed[] = [
     story:
       'A single founder had rejoined with an empty log. Beside a store that was ahead, it took itself for the last copy, and refused to start.',
   },
+  {
+    seed: 109547707,
+    seconds: 6,
+    isAsDrawn: true,
+    story:
+      'A fault of the simulator: an empty node with another SHARD got its old directory back, which made it a member again.',
+  },
 ]

@@ -46,7 +46,7 @@ export class KeepsTwoCopies implements Observer {
   }
 }
 
-/** I28: a node of another shard gets no entry. */
+/** I28: an empty node of another shard gets no entry. */
 export class ShardsStayApart implements Observer {
   writing(observed: Observed, { entries, base }: LogWrite): void {
     const { id, shardMark } = observed as SimNode

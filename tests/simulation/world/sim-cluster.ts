@@ -417,6 +417,8 @@ export class SimCluster {
     const answers = (other: SimNode) => other.writingForUs < 200 * MS
     return (
       this.mayForget(node) &&
+      // With its own log, it would be a member to which a rolling restart has added SHARD.
+      node.shardMark === undefined &&
       this.configs.live.length === 1 &&
       this.configs.isVoter(node.id) &&
       this.network.isWhole &&
