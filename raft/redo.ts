@@ -88,7 +88,7 @@ export function hasLostLog(loaded: LoadedLog, { config, hadData }: Circumstances
   return hadData === true && !isOnlyVoter(loaded, config.id) && lastIndexIn(loaded) === 0
 }
 
-/** A node that has just joined may know only of a single founder: another node, or its own earlier store. */
+/** A node that has just joined may know only of one founder: another node, or its earlier store. */
 function isOnlyVoter({ identity, entries }: LoadedLog, self: NodeId): boolean {
   const { voters, open } = configOf(identity, entries)
   return identity.member && sameNames(voters, [self]) && hasOwnConfig(identity, open, self)

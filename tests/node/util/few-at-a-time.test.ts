@@ -1,3 +1,5 @@
+// A bound on the tasks that run at once.
+
 import { setImmediate as turn } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { FewAtATime } from '../../../node/util/few-at-a-time.ts'
