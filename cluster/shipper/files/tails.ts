@@ -35,7 +35,17 @@ interface Tail {
   readonly openedMs: number
   grownMs: number
   hasCaughtUp: boolean
+  /** Its name at the last read that found its lines. It may be emptied first and renamed then. */
+  intactName: string
 }
+
+const tailOf = (shipment: Shipment, nowMs: number): Tail => ({
+  shipment,
+  openedMs: nowMs,
+  grownMs: nowMs,
+  hasCaughtUp: false,
+  intactName: shipment.entry.name,
+})
 
 /** A file is not opened again while it has this version, and this name if one is given, or until then. */
 interface Rest {
@@ -217,7 +227,7 @@ export class Tails {
         if (shipment === 'later') isKnown = false
         else if (shipment === null)
           this.#rest(info.key, { version: info.version, untilMs: nowMs + RETRY_MS })
-        else found.push({ shipment, openedMs: nowMs, grownMs: nowMs, hasCaughtUp: false })
+        else found.push(tailOf(shipment, nowMs))
       } catch (error) {
         const isPassing =
           (/ (?:cannot be read \(ENOENT|is damaged or incomplete)/.test(String(error)) ||
@@ -247,11 +257,13 @@ export class Tails {
     // It is taken before the last read, so that a later write changes it.
     const quiet = !this.#options.follow || this.#isQuiet(tail) ? file.presentInfo() : null
     for (let chunks = 0; chunks < TURN_CHUNKS_MAX; chunks++) {
+      const { name } = entry
       const items = entry.isEmptied ? 'emptied' : await shipment.next()
       if (items === 'emptied') {
         yield* this.#emptied(tail)
         return true
       }
+      tail.intactName = name
       if (items === 'end') {
         // Its lines come before those of the newer files.
         if (!tail.hasCaughtUp && tail !== this.#tails.at(-1)) yield await shipment.lookedUp()
@@ -345,8 +357,9 @@ export class Tails {
   }
 
   async *#emptied(tail: Tail): Batches {
-    const { shipment } = tail
-    this.family.registry.save(shipment.entry, { isEmptied: true })
+    const { shipment, intactName } = tail
+    if (!shipment.entry.isEmptied)
+      this.family.registry.save(shipment.entry, { isEmptied: true, name: intactName })
     yield [...(await shipment.flush()), BARRIER]
     shipment.save()
     this.#tails = this.#tails.filter((other) => other !== tail)

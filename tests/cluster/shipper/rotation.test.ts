@@ -119,6 +119,66 @@ test('a half line is published when its file is emptied, unless a copy has all o
   expect(lines()).toEqual(['a', 'half', 'b', 'cut'])
 })
 
+test('a log is copied, emptied and renamed while another log of its folder is sent', async () => {
+  const { file, write, writeTo, tick, publish, cluster, lines } = machine()
+  const shift = (...numbers) => {
+    tick()
+    for (const number of numbers) fs.renameSync(`${file}.${number}`, `${file}.${number + 1}`)
+  }
+  const rename = (...numbers) => {
+    shift(...numbers)
+    fs.renameSync(file, `${file}.1`)
+  }
+  const rotateTwice = () => {
+    shift(1)
+    copyTruncate(file)
+    write('three')
+    rename(2, 1)
+    write('four')
+  }
+  const duringPublish = []
+  const through = {
+    publish: (events) => {
+      duringPublish.pop()?.()
+      return cluster.publish(events)
+    },
+  }
+  writeTo('a.log', 'a0')
+  write('old')
+
+  await publish({
+    paths: ['a.log', 'app.log'],
+    isShip: true,
+    through,
+    steps: [
+      ...waiting(2),
+      () => [rename(), write('one', 'two')],
+      ...waiting(8),
+      () => [duringPublish.push(rotateTwice), writeTo('a.log', 'a1', 'a2')],
+      ...waiting(12),
+    ],
+  })
+
+  expect(lines().sort()).toEqual(['a0', 'a1', 'a2', 'four', 'old', 'one', 'three', 'two'])
+})
+
+test('a rotated file that is emptied is not reported as an edited log', async () => {
+  const { file, write, publish, lines } = machine()
+  write('a')
+
+  const { notes } = await publish({
+    steps: [
+      () => [fs.renameSync(file, `${file}.1`), write('b')],
+      idle,
+      () => fs.truncateSync(`${file}.1`),
+      ...waiting(12),
+    ],
+  })
+
+  expect(lines()).toEqual(['a', 'b'])
+  expect(notes).not.toContain('edited')
+})
+
 test('a rotated file is read again after one of its events has failed', async () => {
   const { file, write, publish, lines } = machine()
   write(dated('a'))
