@@ -56,7 +56,8 @@ export async function startNode(given: Config, around: Surroundings): Promise<Ru
       ? await copyForRescue(given, rescuedStores.length > 0)
       : given.dataDir
     const config = { ...given, dataDir }
-    const assembly = { config, around, meters: new Meters(), defer, rescuedStores }
+    const originalDir = given.dataDir
+    const assembly = { config, around, meters: new Meters(), defer, originalDir, rescuedStores }
     const { port, member, front, removed } = await startParts(assembly, probe)
     const stop = async (): Promise<void> => {
       around.log.info('stopping')

@@ -33,7 +33,7 @@ export async function redo(
   log: LogStorage,
   stateMachine: StateMachine<unknown>,
   loaded: LoadedLog,
-  { config, onStateDamaged, onStoreOutdated, onLostEnd, isRescue }: Circumstances,
+  { config, onStateDamaged, onStoreOutdated, onLostEnd, isRescue, hadData }: Circumstances,
 ): Promise<Redone> {
   const lastIndex = lastIndexIn(loaded)
   const shown = stateMachine.shownApplied()
@@ -41,6 +41,11 @@ export async function redo(
   const { checkpoint, entries, savedCommit } = loaded
   const isAlone = isRescue || isOnlyVoter(loaded, config.id)
   const lastCopy = (cause: unknown) => new LastCopyError(cause, namesOf(loaded.identity.pins))
+  // Otherwise it would found an empty cluster beside the last copy of the old one.
+  if (isAlone && hadData && lastIndex === 0 && shown.index === 0)
+    throw lastCopy(
+      new Error('the log and the store are empty, but state.damaged holds earlier data'),
+    )
   if (lostEnd && isRescue && lastIndex > 0) {
     await stateMachine.redoFrom(checkpoint).catch((error) => {
       throw lastCopy(error)

@@ -1,6 +1,7 @@
 // Makes a real node a member of the Raft group: the replica with its storage, links, clock, log and metrics.
 
 import { existsSync } from 'node:fs'
+import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { TcpTransport } from '../../raft/transport/tcp-transport.ts'
 import { DeadBuffers } from '../admission/dead-buffers.ts'
@@ -68,7 +69,7 @@ export async function openMember(assembly: Assembly, parts: Around): Promise<Mem
     nodeId: config.nodeId,
     peerUrls: new Map(config.peers.map((peer) => [peer.id, peer.url])),
     database: storage.database,
-    hadData: existsSync(quarantineOf(storage.directories.store)),
+    hadData: existsSync(quarantineOf(join(assembly.originalDir, 'state'))),
     isRescue: config.isRescue,
     divergedFrom: config.isRescue ? null : markedFork(storage.directories.store),
     onFirstCatchUp: storage.isCatchingUp ? onFirstCatchUp : undefined,

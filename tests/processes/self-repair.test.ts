@@ -265,6 +265,27 @@ test('nodes that all lost their logs found no empty cluster, also after a restar
   expect(readdirSync(folder)).toEqual(['.lock', 'catching-up', 'log', 'state', 'state.damaged'])
 })
 
+test('a last copy that was given up under an outdated PEERS is rescued, not forgotten', async () => {
+  const { cluster, folder, url } = await copy()
+  await cluster.stopAll()
+  rmSync(path.join(folder, 'log'), { recursive: true })
+  const PEERS = [1, 2, 3].map((n) => `n${n}=http://127.0.0.1:${PORT + 1_000 + n}`).join()
+  const { cluster: outdated } = await clusterIn('copy', { PEERS })
+  outdated.start('n1')
+  await until('it gives up its store', () => readdirSync(folder).includes('state.damaged'))
+  await until('it listens', () => fetch(`${url}/stats`).then(Boolean, () => false))
+  await outdated.stopAll()
+
+  const { status, stderr } = runUntilItEnds(folder)
+
+  expect([status, stderr]).toEqual([10, expect.stringContaining('state.damaged')])
+  const backup = path.join(root, 'given-up-backup')
+  const rescue = await run('copy', { RESCUE: 'on' })
+  await saveBackup(rescue, backup, { consistency: 'local' })
+  await rescue.cluster.stopAll()
+  await expectWhole(await run('given-up', { RESTORE_FROM: backup }))
+})
+
 test('a member that reaches nobody is live and not ready, also while it waits to restore', async () => {
   const backup = path.join(root, 'backup')
   const node = await copy()

@@ -150,6 +150,16 @@ test.each([
   expect(store.done).toEqual([])
 })
 
+test('an only voter that has given up a store does not start empty', async () => {
+  const { log } = await logOf()
+  const { identity } = trimmedLog(['n1'])
+  const empty = { ...(await log.load()), identity }
+  const start = (hadData) => redo(log, storeThatShows(ORIGIN), empty, { ...AS_N1, hadData })
+
+  await expect(start(true)).rejects.toThrow(LastCopyError)
+  await expect(start(false)).resolves.toMatchObject({ commit: 0 })
+})
+
 test('a node that knows only a founder which has since left is not the only voter', async () => {
   const { log } = await logOf()
   const store = storeThatShows({ index: 10, term: 2 })
