@@ -29,6 +29,10 @@ type Circumstances = Pick<
   'onStateDamaged' | 'onStoreOutdated' | 'onLostEnd' | 'isRescue' | 'hadData'
 > & { readonly config: { readonly id: NodeId } }
 
+const EMPTY_BESIDE_OLD_STORE =
+  'the log and the store are empty, but state.damaged holds earlier data ' +
+  '(to start empty, move it and its numbered copies out of DATA_DIR)'
+
 export async function redo(
   log: LogStorage,
   stateMachine: StateMachine<unknown>,
@@ -43,9 +47,7 @@ export async function redo(
   const lastCopy = (cause: unknown) => new LastCopyError(cause, namesOf(loaded.identity.pins))
   // Otherwise it would found an empty cluster beside the last copy of the old one.
   if (isAlone && hadData && lastIndex === 0 && shown.index === 0)
-    throw lastCopy(
-      new Error('the log and the store are empty, but state.damaged holds earlier data'),
-    )
+    throw lastCopy(new Error(EMPTY_BESIDE_OLD_STORE))
   if (lostEnd && isRescue && lastIndex > 0) {
     await stateMachine.redoFrom(checkpoint).catch((error) => {
       throw lastCopy(error)

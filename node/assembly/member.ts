@@ -1,6 +1,5 @@
 // Makes a real node a member of the Raft group: the replica with its storage, links, clock, log and metrics.
 
-import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { TcpTransport } from '../../raft/transport/tcp-transport.ts'
@@ -13,7 +12,7 @@ import { logStep } from '../group/raft-steps.ts'
 import { divergedText } from '../group/readiness.ts'
 import { Sleeps } from '../group/sleeps.ts'
 import { afterRealTime } from '../group/ticker.ts'
-import { quarantineOf } from '../leveldb/quarantine.ts'
+import { quarantinedStores } from '../leveldb/quarantine.ts'
 import type { Verifier } from '../leveldb/sorted-store.ts'
 import { forgetStarts } from '../leveldb/starts.ts'
 import { DamagedTableError, DamagedValueError } from '../leveldb/store-errors.ts'
@@ -69,7 +68,7 @@ export async function openMember(assembly: Assembly, parts: Around): Promise<Mem
     nodeId: config.nodeId,
     peerUrls: new Map(config.peers.map((peer) => [peer.id, peer.url])),
     database: storage.database,
-    hadData: existsSync(quarantineOf(join(assembly.originalDir, 'state'))),
+    hadData: quarantinedStores(join(assembly.originalDir, 'state')).length > 0,
     isRescue: config.isRescue,
     divergedFrom: config.isRescue ? null : markedFork(storage.directories.store),
     onFirstCatchUp: storage.isCatchingUp ? onFirstCatchUp : undefined,

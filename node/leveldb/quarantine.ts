@@ -5,21 +5,28 @@
 //   state.discarded   an unfinished replacement, while it is being deleted
 
 import { existsSync } from 'node:fs'
-import { readdir, rename, rm } from 'node:fs/promises'
-import { basename, dirname, join } from 'node:path'
+import { rename, rm } from 'node:fs/promises'
 
 export const quarantineOf = (directory: string): string => `${directory}.damaged`
 const discardedOf = (directory: string): string => `${directory}.discarded`
+
+export function quarantinedStores(directory: string): string[] {
+  return [quarantineOf(directory), ...olderCopies(directory)].filter(existsSync)
+}
+
+/** The node counts from 1 without gaps. Another number, such as a date, is the operator's. */
+function olderCopies(directory: string): string[] {
+  const copies: string[] = []
+  const next = (): string => `${quarantineOf(directory)}.${copies.length + 1}`
+  while (existsSync(next())) copies.push(next())
+  return copies
+}
 
 /** Never replaces an earlier copy. */
 export async function quarantine(directory: string): Promise<void> {
   if (!existsSync(directory)) return
   const newest = quarantineOf(directory)
-  if (existsSync(newest)) {
-    let number = 1
-    while (existsSync(`${newest}.${number}`)) number += 1
-    await rename(newest, `${newest}.${number}`)
-  }
+  if (existsSync(newest)) await rename(newest, `${newest}.${olderCopies(directory).length + 1}`)
   await rename(directory, newest)
 }
 
@@ -30,12 +37,9 @@ export async function discard(directory: string): Promise<void> {
   await remove(discardedOf(directory))
 }
 
+/** The highest number first, so that a crash leaves no gap. */
 export async function dropOlderCopies(directory: string): Promise<void> {
-  const prefix = `${basename(quarantineOf(directory))}.`
-  for (const name of await readdir(dirname(directory))) {
-    const isOlder = name.startsWith(prefix) && /^\d+$/.test(name.slice(prefix.length))
-    if (isOlder) await remove(join(dirname(directory), name))
-  }
+  for (const copy of olderCopies(directory).reverse()) await remove(copy)
   await remove(discardedOf(directory))
 }
 

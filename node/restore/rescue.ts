@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { ConfigError } from '../config/config.ts'
 import type { Config } from '../config/settings.ts'
 import { liveTablesIn } from '../leveldb/manifest.ts'
-import { quarantineOf } from '../leveldb/quarantine.ts'
+import { quarantinedStores } from '../leveldb/quarantine.ts'
 import { isDataFile } from '../leveldb/store-files.ts'
 import { CATCH_UP_MARK } from './restore.ts'
 
@@ -27,7 +27,9 @@ export async function storesToRead(
   const mayStart = !hasFailed && existsSync(state) && existsSync(join(dataDir, 'log'))
   if (rescueFrom === null && mayStart) return []
   const stores: string[] = []
-  for (const directory of rescueFrom === null ? [state, quarantineOf(state)] : [rescueFrom]) {
+  for (const directory of rescueFrom === null
+    ? [state, ...quarantinedStores(state)]
+    : [rescueFrom]) {
     const names = await readdir(directory).catch(() => [])
     if (names.some(isDataFile)) stores.push(directory)
   }

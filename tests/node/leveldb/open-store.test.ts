@@ -172,6 +172,17 @@ test('an older copy goes only when the log has a checkpoint of a complete store'
   expect(holds('state.damaged', 'second')).toBe(true)
 })
 
+test('a copy that the operator has named after a date is not deleted', async () => {
+  const state = await machine()
+  for (const number of [1, 2, 20270104]) mkdirSync(`${directory}.damaged.${number}`)
+  await state.empty()
+  await refill(state, 'second')
+
+  await state.recorded((await state.checkpoint())!.index)
+
+  expect(folders()).toEqual(['state', 'state.damaged', 'state.damaged.20270104'])
+})
+
 test.each([
   ['clean stops', () => forgetStarts(directory)],
   [
