@@ -31,7 +31,7 @@ type Circumstances = Pick<
 
 const EMPTY_BESIDE_OLD_STORE =
   'the log and the store are empty, but state.damaged holds earlier data ' +
-  '(to start empty, move it and its numbered copies out of DATA_DIR)'
+  '(to start empty, or to restore a backup here, move all folders out of DATA_DIR)'
 
 export async function redo(
   log: LogStorage,

@@ -1,8 +1,8 @@
 // Where the files of a store go when it is rebuilt (node/README.md, rule 9).
 //
-//   state.damaged     the store that was given up last; only the operator deletes it
-//   state.damaged.N   earlier ones; deleted once a replacement is verified and durable
-//   state.discarded   an unfinished replacement, while it is being deleted
+//   state.damaged               the store that was given up last; only the operator deletes it
+//   state.damaged.superseded-N  earlier ones; deleted once a replacement is verified and durable
+//   state.discarded             an unfinished replacement, while it is being deleted
 
 import { existsSync } from 'node:fs'
 import { rename, rm } from 'node:fs/promises'
@@ -14,10 +14,13 @@ export function quarantinedStores(directory: string): string[] {
   return [quarantineOf(directory), ...olderCopies(directory)].filter(existsSync)
 }
 
-/** The node counts from 1 without gaps. Another number, such as a date, is the operator's. */
+/** The node deletes these, so their name must be none that an operator gives to a copy, such as `.1`. */
+const olderCopyOf = (directory: string, number: number): string =>
+  `${quarantineOf(directory)}.superseded-${number}`
+
 function olderCopies(directory: string): string[] {
   const copies: string[] = []
-  const next = (): string => `${quarantineOf(directory)}.${copies.length + 1}`
+  const next = (): string => olderCopyOf(directory, copies.length + 1)
   while (existsSync(next())) copies.push(next())
   return copies
 }
@@ -26,7 +29,8 @@ function olderCopies(directory: string): string[] {
 export async function quarantine(directory: string): Promise<void> {
   if (!existsSync(directory)) return
   const newest = quarantineOf(directory)
-  if (existsSync(newest)) await rename(newest, `${newest}.${olderCopies(directory).length + 1}`)
+  if (existsSync(newest))
+    await rename(newest, olderCopyOf(directory, olderCopies(directory).length + 1))
   await rename(directory, newest)
 }
 

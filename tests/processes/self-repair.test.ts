@@ -279,7 +279,7 @@ test('a last copy that was given up under an outdated PEERS is rescued, not forg
   const { status, stderr } = runUntilItEnds(folder)
 
   expect([status, stderr]).toEqual([10, expect.stringContaining('state.damaged')])
-  renameSync(path.join(folder, 'state.damaged'), path.join(folder, 'state.damaged.1'))
+  renameSync(path.join(folder, 'state.damaged'), path.join(folder, 'state.damaged.superseded-1'))
   expect(runUntilItEnds(folder).status).toBe(10)
   const backup = path.join(root, 'given-up-backup')
   const rescue = await run('copy', { RESCUE: 'on' })

@@ -153,7 +153,10 @@ test('an unfinished replacement is kept if the log has lost what it has applied'
 
   await state.empty({ isAheadOfLog: true })
 
-  expect([holds('state.damaged', 'only-here'), holds('state.damaged.1', KEY)]).toEqual([true, true])
+  expect([holds('state.damaged', 'only-here'), holds('state.damaged.superseded-1', KEY)]).toEqual([
+    true,
+    true,
+  ])
 })
 
 test('an older copy goes only when the log has a checkpoint of a complete store', async () => {
@@ -164,7 +167,7 @@ test('an older copy goes only when the log has a checkpoint of a complete store'
   await state.empty()
 
   await state.recorded(index)
-  expect(folders()).toEqual(['state', 'state.damaged', 'state.damaged.1'])
+  expect(folders()).toEqual(['state', 'state.damaged', 'state.damaged.superseded-1'])
 
   await refill(state, 'third')
   await state.recorded((await state.checkpoint())!.index)
@@ -172,15 +175,16 @@ test('an older copy goes only when the log has a checkpoint of a complete store'
   expect(holds('state.damaged', 'second')).toBe(true)
 })
 
-test('a copy that the operator has named after a date is not deleted', async () => {
+test('copies that the operator has numbered are not deleted', async () => {
   const state = await machine()
-  for (const number of [1, 2, 20270104]) mkdirSync(`${directory}.damaged.${number}`)
+  for (const suffix of ['1', '20270104', 'superseded-1', 'superseded-2'])
+    mkdirSync(`${directory}.damaged.${suffix}`)
   await state.empty()
   await refill(state, 'second')
 
   await state.recorded((await state.checkpoint())!.index)
 
-  expect(folders()).toEqual(['state', 'state.damaged', 'state.damaged.20270104'])
+  expect(folders()).toEqual(['state', 'state.damaged', 'state.damaged.1', 'state.damaged.20270104'])
 })
 
 test.each([

@@ -289,7 +289,9 @@ test('a failed restore is repeated under the store id that other nodes may have 
 test('quarantined stores do not keep a directory from being restored, and stay', async () => {
   const { folder } = await savedNode()
   const options = into(newDirectory(), folder)
-  const kept = ['state.damaged', 'state.damaged.1'].map((name) => path.join(options.dataDir, name))
+  const kept = ['state.damaged', 'state.damaged.superseded-1'].map((name) =>
+    path.join(options.dataDir, name),
+  )
   for (const directory of kept) mkdirSync(directory)
 
   await restoreIfEmpty(options)
