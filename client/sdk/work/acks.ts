@@ -35,6 +35,7 @@ export class Acks {
   readonly #consumer: OfConsumer
   readonly #results: ResultWriter
   readonly #unsent = new Map<Delivery, Finished[]>()
+  readonly #reports = new Set<Promise<void>>()
   #senders = 0
 
   constructor({ connection, shards }: Home, parts: WorkerParts, consumer: OfConsumer) {
@@ -52,6 +53,11 @@ export class Acks {
     this.#unsent.set(delivery, batch)
     if (this.#senders < REPORTS_MAX) void this.#sendAll()
     return outcome.promise
+  }
+
+  /** Resolves when the program has been told of each ack that was refused. */
+  async whenReported(): Promise<void> {
+    await Promise.all(this.#reports)
   }
 
   async #sendAll(): Promise<void> {
@@ -82,14 +88,22 @@ export class Acks {
         const halves = [batch.slice(0, middle), batch.slice(middle)]
         await Promise.all(halves.map((half) => this.#settle(delivery, half)))
       } else if (isNotHeld(error)) {
-        const isRemoved = await this.#consumer.membership.isRemoved()
-        this.#parts.reporter.error(isRemoved ? removal() : lateness(delivery, error), jobs[0])
+        this.#reportRefusal(jobs[0]!, delivery, error)
       } else {
         const cause = (results.length > 0 && refusalOf(error)) || error
         for (const { outcome } of batch) outcome.reject(cause)
       }
     }
     for (const { outcome } of batch) outcome.resolve()
+  }
+
+  /** Finding the cause takes a request, for which neither other acks nor the job's slot wait. */
+  #reportRefusal(job: Job, delivery: Delivery, refusal: unknown): void {
+    const report = this.#consumer.membership.isRemoved().then((isRemoved) => {
+      this.#parts.reporter.error(isRemoved ? removal() : lateness(delivery, refusal), job)
+      this.#reports.delete(report)
+    })
+    this.#reports.add(report)
   }
 
   /** While another shard is down, the messages are kept, so that their work is not repeated. */

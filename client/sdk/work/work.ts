@@ -65,6 +65,7 @@ export class Consumer {
       fail(error)
     }
     while (this.#held > 0) await this.#nextChange()
+    await this.#acks.whenReported()
   }
 
   readonly #poll: Ask<Taken> = async (wanted) => {

@@ -107,6 +107,30 @@ describe('a worker', () => {
     await scene.world.drive(client.close())
   })
 
+  test('no ack waits for the request that finds out why another ack was refused', async () => {
+    const scene = await openScene()
+    await publish(scene, 6)
+    const { promise: looked, resolve: endLook } = Promise.withResolvers<void>()
+    let refusals = 3
+    const node = async (request: HttpRequest) => {
+      if (request.path.startsWith('/queue/groups?')) await looked
+      if (request.path === '/queue/ack' && refusals-- > 0) return problem({ code: 'not_held' })
+      return throughApp(scene.node, request)
+    }
+    for (const url of [A, B]) scene.world.script(url, node)
+    const errors: unknown[] = []
+    const worker = scene.sekali.work('orders', { onError: (error) => errors.push(error) }, () => {})
+
+    await until(scene, () => scene.asked('/queue/ack') === 6)
+    expect(scene.world.nowMs).toBeLessThan(1_000)
+    const stopped = worker.stop()
+    await scene.world.turns()
+    endLook()
+    await scene.world.drive(stopped)
+
+    expect(errors).toMatchObject(Array(3).fill({ code: 'not_held' }))
+  })
+
   test('a message whose time ended behind a slow one is not begun, and comes again', async () => {
     const scene = await openScene()
     await publish(scene, 3)
