@@ -14,6 +14,7 @@ import { stripVTControlCharacters } from 'node:util'
 import { Engine, FAULTS, urlsById } from '../local/engine.ts'
 import { basePortOf, NODES_MAX, refuseBusyPorts } from '../local/ports.ts'
 import { ComposeEngine } from '../verify/chaos/compose-engine.ts'
+import { inHarness } from '../verify/chaos/harness-error.ts'
 import { htmlReport } from '../verify/chaos/html.ts'
 import { ProcessEngine } from '../verify/chaos/process-engine.ts'
 import { faultsFound, type Report, type RunOptions, reportLines } from '../verify/chaos/report.ts'
@@ -43,11 +44,11 @@ const SOAK_RATE = { usual: '300', max: 10_000 }
 
 type Options = ValuesOf<'chaos'>
 
-await runCommand('chaos', main)
+await runCommand('chaos', (values) => inHarness((failure) => main(values, failure)))
 // After a fault, a connection may still be open. The command must not wait for it.
 process.exit()
 
-async function main(values: Options): Promise<number> {
+async function main(values: Options, failure: AbortSignal): Promise<number> {
   refuseMixture(values)
   const seed =
     values.seed === undefined
@@ -61,12 +62,12 @@ async function main(values: Options): Promise<number> {
   const duplicateShare = decimalNumber('--duplicate', values.duplicate ?? '0.3', { min: 0, max: 1 })
   if (scenario === 'soak') {
     const options = { seed, rate, duplicateShare, durationMs: limits.durationMs! }
-    return soakCommand(values, basePortOf(values['base-port'] ?? BASE_PORT), options)
+    return soakCommand(values, basePortOf(values['base-port'] ?? BASE_PORT), options, failure)
   }
   const engine = await engineOf(values, scenario)
   const ledgerFile = values.ledger === undefined ? null : new LedgerFile(values.ledger)
 
-  const stop = listenForStop(() => process.exit(INTERRUPTED))
+  const stop = listenForStop(() => process.exit(INTERRUPTED), { signal: failure })
   const screen = new Screen(process.stdout)
   let report: Report | null = null
   try {
@@ -77,6 +78,7 @@ async function main(values: Options): Promise<number> {
       {
         engine,
         stop,
+        failure,
         ledgerFile,
         showEveryMs: screen.redraws ? TERMINAL_REFRESH_MS : LINE_EVERY_MS,
         show: (moment) => {

@@ -18,8 +18,15 @@ export interface StopWish {
   readonly release: () => void
 }
 
+interface StopOptions {
+  readonly ignoresHangUp?: boolean
+  /** Its abort counts as a first signal. */
+  readonly signal?: AbortSignal
+}
+
 /** `atOnce` is called at the second signal. */
-export function listenForStop(atOnce: () => void, { ignoresHangUp = false } = {}): StopWish {
+export function listenForStop(atOnce: () => void, options: StopOptions = {}): StopWish {
+  const { ignoresHangUp = false } = options
   const { promise: asked, resolve } = Promise.withResolvers<void>()
   const controller = new AbortController()
   let firstAtMs: number | null = null
@@ -35,6 +42,9 @@ export function listenForStop(atOnce: () => void, { ignoresHangUp = false } = {}
     }
   }
   for (const signal of SIGNALS) process.on(signal, onSignal)
+  options.signal?.addEventListener('abort', () => {
+    if (firstAtMs === null) onSignal('SIGTERM')
+  })
   return {
     asked,
     isAsked: () => firstAtMs !== null,

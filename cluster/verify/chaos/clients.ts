@@ -140,15 +140,14 @@ export class Clients {
           ? listOf(workload.topic(), workload.below(this.#position + 1), reading)
           : statsOf(reading)
     const call = recorder.call('read', request)
-    let returned: Returned
-    try {
-      const answer = await node.request('GET', path)
-      const learnt = read(answer)
-      const error = learnt === null ? errorKind(answer) : null
-      returned = { answer: learnt ?? REFUSED, ...toldBy(answer), error, sentTo }
-    } catch (error) {
-      returned = { answer: REFUSED, node: '', error: failureText(error), sentTo }
-    }
+    const returned = await node.request('GET', path).then(
+      (answer): Returned => {
+        const learnt = read(answer)
+        const error = learnt === null ? errorKind(answer) : null
+        return { answer: learnt ?? REFUSED, ...toldBy(answer), error, sentTo }
+      },
+      (error): Returned => ({ answer: REFUSED, node: '', error: failureText(error), sentTo }),
+    )
     recorder.return(call, returned)
     if (returned.error !== null) await sleep(ERROR_PAUSE_MS)
   }
@@ -175,19 +174,19 @@ export class Clients {
 }
 
 /** Waits for the answer to a publish of these events, and says what it means. */
-export async function learned(
+export function learned(
   sending: Promise<Answer>,
   events: readonly Id[],
   sentTo: string | null,
 ): Promise<Returned> {
-  try {
-    const answer = await sending
-    const outcome = publishOutcome(answer, events)
-    const error = outcome.type === 'published' ? null : errorKind(answer)
-    return { answer: outcome, ...toldBy(answer), error, sentTo }
-  } catch (error) {
-    return { answer: lostOutcome(error), node: '', error: failureText(error), sentTo }
-  }
+  return sending.then(
+    (answer) => {
+      const outcome = publishOutcome(answer, events)
+      const error = outcome.type === 'published' ? null : errorKind(answer)
+      return { answer: outcome, ...toldBy(answer), error, sentTo }
+    },
+    (error) => ({ answer: lostOutcome(error), node: '', error: failureText(error), sentTo }),
+  )
 }
 
 interface Read {

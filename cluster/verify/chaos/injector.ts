@@ -3,6 +3,7 @@
 
 import { type Engine, FAULTS, isMemberFault, type LinkFault } from '../../local/engine.ts'
 import type { Fault, Faults } from './faults.ts'
+import { isBug } from './harness-error.ts'
 import type { PlannedFault, Step, Target } from './scenarios.ts'
 import type { Watcher } from './watcher.ts'
 
@@ -110,6 +111,7 @@ export class Injector {
   async #change({ type, nodes: [id] }: AimedFault, holdMs: number): Promise<void> {
     if (!isMemberFault(type)) return
     await this.#ports.engine.changeMembers(type, id!, holdMs).catch((error: Error) => {
+      if (isBug(error)) throw error
       this.complaints.push(`"${type} ${id}" did not end: ${error.message}`)
     })
   }

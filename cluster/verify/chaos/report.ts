@@ -61,8 +61,11 @@ export interface Report extends Progress {
 export function faultsFound(report: Report): string[] {
   const { verdict, errors, crashes, complaints } = report
   const found = [...complaints, ...crashes.map((crash) => `a node ended by itself: ${crash}`)]
-  if (verdict !== null && !verdict.clean) {
+  if (verdict?.violationsCount) {
     found.push(`the ledger found ${grouped(verdict.violationsCount)} violations`)
+  }
+  if (verdict?.work?.unfinished) {
+    found.push(`the workers left ${grouped(verdict.work.unfinished)} messages unfinished`)
   }
   const sdk = total(errors.sdk.all)
   if (sdk > 0) found.push(`${grouped(sdk)} calls of the SDK ended in an error`)

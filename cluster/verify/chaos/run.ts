@@ -17,12 +17,14 @@ import type { Progress, Report, RunOptions } from './report.ts'
 import { faultsOf, schedule } from './scenarios.ts'
 import type { Moment } from './view.ts'
 import { Watcher } from './watcher.ts'
-import { allDone, ChaosWorker } from './worker.ts'
+import { ChaosWorker, untilDone } from './worker.ts'
 import { Workload } from './workload.ts'
 
 export interface RunPorts {
   readonly engine: Engine
   readonly stop: StopWish
+  /** Aborts at an exception of the harness. The run then ends without a report. */
+  readonly failure: AbortSignal
   readonly ledgerFile: LedgerFile | null
   readonly showEveryMs: number
   show(moment: Moment): void
@@ -109,12 +111,11 @@ export async function runChaos(ports: RunPorts, options: RunOptions): Promise<Re
     await clients.stop()
     clearInterval(display)
   }
+  ports.failure.throwIfAborted()
 
   const clientOfEach = [...nodes.values()]
   const complaints = [...injector.complaints]
-  if (workers.length > 0 && !(await allDone(clientOfEach))) {
-    complaints.push('the workers did not finish all messages')
-  }
+  if (workers.length > 0) await untilDone(clientOfEach)
   for (const end of await Promise.allSettled(workers.map((worker) => worker.close()))) {
     if (end.status === 'rejected') complaints.push(`a worker ended: ${failureText(end.reason)}`)
   }
@@ -127,6 +128,7 @@ export async function runChaos(ports: RunPorts, options: RunOptions): Promise<Re
     complaints.push(error.message)
   }
   for (const client of opened) await client.close()
+  ports.failure.throwIfAborted()
   return {
     version: 2,
     ...progress(),

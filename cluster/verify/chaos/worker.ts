@@ -19,6 +19,7 @@ import { answerOf, type NodeClient } from '../../commands/common/node-client.ts'
 import { holdsWithin } from '../../commands/common/poll.ts'
 import { sentEvent } from '../ledger/wire.ts'
 import { learned } from './clients.ts'
+import { escalate, isBug } from './harness-error.ts'
 import type { Recorder } from './recorder.ts'
 
 /** About half of the events. The results have another topic. */
@@ -58,7 +59,11 @@ export class ChaosWorker {
       close: () => transport.close(),
     }
     this.#sekali = new Sekali({ nodes: urls }, { ...ports, transport: observed })
-    const options = { ...OPTIONS, onError: () => {} } // faults make messages fail all the time
+    // Faults make messages fail all the time.
+    const onError = (error: unknown): void => {
+      if (isBug(error)) escalate(error)
+    }
+    const options = { ...OPTIONS, onError }
     this.#worker = this.#sekali.work(TOPIC, options, async ({ position }) => {
       await sleep(Math.random() * WORK_MS_MAX)
       return { topic: 'results', event_id: randomUUID(), payload: { position } }
@@ -72,7 +77,15 @@ export class ChaosWorker {
   }
 
   async #request(url: string, request: HttpRequest): Promise<HttpAnswer> {
-    if (!request.path.startsWith('/queue/')) return this.#transport.request(url, request)
+    const isObserved = request.method === 'POST' && request.path.startsWith('/queue/')
+    if (!isObserved) return this.#transport.request(url, request)
+    // The SDK takes every rejection for a failure of the network.
+    const sent = await this.#observe(url, request).catch(escalate)
+    if (sent.status === 'rejected') throw sent.reason
+    return sent.value
+  }
+
+  async #observe(url: string, request: HttpRequest): Promise<PromiseSettledResult<HttpAnswer>> {
     const { topic, token, positions, publish } = JSON.parse(request.body!) as AckRequest
     let { signal } = request
     if (publish !== undefined && Math.random() < FROZEN_SHARE) this.#freeze()
@@ -89,10 +102,12 @@ export class ChaosWorker {
       const call = this.#recorder.call('work', { type: 'publish', events, done })
       this.#recorder.return(call, await learned(sending.then(answerOf), publish, null))
     }
-    const answer = await sending
-    const { messages = [], token: next } = givenSchema.safeParse(answerOf(answer).body).data ?? {}
+    const [sent] = await Promise.allSettled([sending])
+    if (sent.status === 'rejected') return sent
+    const { body } = answerOf(sent.value)
+    const { messages = [], token: next } = givenSchema.safeParse(body).data ?? {}
     if (next !== undefined) this.#recorder.taken({ topic, token: next, messages })
-    return answer
+    return sent
   }
 
   #freeze(): void {
@@ -102,16 +117,19 @@ export class ChaosWorker {
   }
 }
 
-/** Waits until the workers have finished all messages. False if this takes too long. */
-export async function allDone(nodes: readonly NodeClient[]): Promise<boolean> {
+/** Waits until the workers have finished all messages, or for DONE_MS_MAX. The ledger finds the rest. */
+export async function untilDone(nodes: readonly NodeClient[]): Promise<void> {
   const path = `/queue/groups?topic=${encodeURIComponent(TOPIC)}`
   const isDone = async (): Promise<boolean> => {
     for (const node of nodes) {
-      const answer = await node.request('GET', path).catch(() => null)
+      const get = (what: string) => node.request('GET', what).catch(() => null)
+      // A node that lags lacks the last messages.
+      if ((await get('/stats?consistency=linearizable'))?.status !== 200) continue
+      const answer = await get(path)
       const [group] = groupsAnswerSchema.safeParse(answer?.body).data?.groups ?? []
       if (group !== undefined && group.waiting + group.held + group.retrying === 0) return true
     }
     return false
   }
-  return holdsWithin(DONE_MS_MAX, isDone, LOOK_EVERY_MS)
+  await holdsWithin(DONE_MS_MAX, isDone, LOOK_EVERY_MS)
 }

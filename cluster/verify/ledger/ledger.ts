@@ -136,7 +136,17 @@ export class Ledger {
    * that are missing in a page, or messages without a result.
    */
   get needsAll(): boolean {
-    return this.#facts.exclusive || this.#lists.hasPages || this.#work.hasMessages
+    return this.#facts.exclusive || this.#lists.hasPages || this.#work.topic !== null
+  }
+
+  /** The topic of the workers. Null if there were none. */
+  get workTopic(): string | null {
+    return this.#work.topic
+  }
+
+  /** At the end, the group of the workers still has the message at this position. */
+  queued(position: number): void {
+    this.#work.queued(position)
   }
 
   known(): readonly KnownEvent[] {
@@ -175,7 +185,7 @@ export class Ledger {
     let acknowledged = 0
     for (const event of this.#facts.all()) if (event.acknowledged) acknowledged += 1
     return {
-      clean: violations.count === 0,
+      clean: violations.count === 0 && !work?.unfinished,
       acknowledged,
       publishes: this.publishes,
       ...final,

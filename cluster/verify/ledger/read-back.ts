@@ -8,6 +8,11 @@
 import { performance } from 'node:perf_hooks'
 import type { StoredEvent } from '../../../client/contract/api/event.ts'
 import { PAGE_LIMIT_MAX } from '../../../client/contract/api/limits.ts'
+import { TAKE_MAX } from '../../../client/contract/api/queue.ts'
+import {
+  type MessagesAnswer,
+  messagesAnswerSchema,
+} from '../../../client/contract/api/queue-states.ts'
 import {
   type EventsPage,
   eventsPageSchema,
@@ -46,6 +51,20 @@ export async function readBack(
         reading.add(events.map(shownEvent))
       }
     } else await readKnown(client, ledger.known(), stats.last_position, reading)
+  }
+  if (ledger.workTopic !== null) await readQueued(nodes[0]!, ledger.workTopic, ledger)
+}
+
+/** Without workers, a message passes through the states in this order, so none is missed. */
+async function readQueued(client: NodeClient, topic: string, ledger: Ledger): Promise<void> {
+  for (const state of ['held', 'retrying', 'waiting']) {
+    for (let after: string | null = '0'; after !== null; ) {
+      const query = new URLSearchParams({ topic, state, after, limit: String(TAKE_MAX) })
+      const path = `/queue/messages?${query}`
+      const page: MessagesAnswer = await answerOf(client, path, messagesAnswerSchema.parse)
+      for (const { position } of page.messages) ledger.queued(position)
+      after = page.next
+    }
   }
 }
 

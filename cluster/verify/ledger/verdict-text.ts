@@ -39,6 +39,7 @@ function workLines({ work }: Verdict): string[] {
     ...work.deliveries.map(([times, messages]) => {
       return `  ${grouped(times).padStart(3)} ${times === 1 ? 'time ' : 'times'}  ${grouped(messages)}`
     }),
+    `unfinished     ${grouped(work.unfinished)} (still in the queue, not lost)`,
   ]
 }
 

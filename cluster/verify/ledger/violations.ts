@@ -29,7 +29,7 @@ export const RULES = {
   'stored-twice': 'an event is stored once (I11)',
   hole: 'positions are dense: 1, 2, 3 …',
   'not-converged': 'healed nodes reach the same applied index',
-  'no-result': 'in the end, each message of the workers has a result',
+  'no-result': 'a message leaves its group only with a result',
   'two-results': 'a message is done once',
   'taken-over': 'only the last worker that got a message can end it',
   malformed: 'a history is well formed',

@@ -11,6 +11,8 @@ import { named } from './violations.ts'
 
 export interface WorkDone {
   readonly messages: number
+  /** Messages without a result that their group still has. They are late, not lost. */
+  readonly unfinished: number
   /** How many messages were given to workers once, twice and so on. */
   readonly deliveries: readonly (readonly [times: number, messages: number])[]
 }
@@ -25,14 +27,16 @@ interface Message {
 export class Work {
   readonly #facts: Facts
   readonly #messages = new Map<number, Message>()
+  readonly #queued = new Set<number>()
   #topic: string | null = null
 
   constructor(facts: Facts) {
     this.#facts = facts
   }
 
-  get hasMessages(): boolean {
-    return this.#topic !== null
+  /** That of the workers. Null if there were none. */
+  get topic(): string | null {
+    return this.#topic
   }
 
   taken({ topic, token, messages }: Taken): void {
@@ -54,26 +58,37 @@ export class Work {
     }
   }
 
+  /** At the end, the group still has this message. */
+  queued(position: number): void {
+    this.#queued.add(position)
+  }
+
   /** Called once, at the end, when it is known which results are stored. Null: no workers. */
   finish(): WorkDone | null {
     const topic = this.#topic
     if (topic === null) return null
     const deliveries = new Map<number, number>()
     let messages = 0
+    let unfinished = 0
     for (const event of this.#facts.all()) {
       if (event.position === 0 || !topicMatches(topic, event.topic)) continue
       const message = this.#messageAt(event.position)
       messages += 1
       deliveries.set(message.deliveries, (deliveries.get(message.deliveries) ?? 0) + 1)
-      this.#judge(event, message)
+      const hasResult = message.results.some((result) => result.event.position > 0)
+      if (!hasResult && this.#queued.has(event.position)) unfinished += 1
+      else this.#judge(event, message)
     }
-    return { messages, deliveries: [...deliveries].sort(([one], [other]) => one - other) }
+    const byTimes = [...deliveries].sort(([one], [other]) => one - other)
+    return { messages, unfinished, deliveries: byTimes }
   }
 
   #judge(event: EventFacts, { token, results }: Message): void {
     const stored = results.filter((result) => result.event.position > 0)
     const what = `${named(event)} at position ${event.position}`
-    if (stored.length === 0) this.#facts.violations.add('no-result', `${what} has no result.`)
+    if (stored.length === 0) {
+      this.#facts.violations.add('no-result', `${what} has no result, and its group has lost it.`)
+    }
     if (stored.length > 1) {
       const places = stored.map((result) => result.event.position).join(' and ')
       this.#facts.violations.add('two-results', `${what} has results at the positions ${places}.`)

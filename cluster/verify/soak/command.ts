@@ -22,6 +22,7 @@ export async function soakCommand(
   { data, html = 'soak.html', report: json }: ValuesOf<'chaos'>,
   basePort: number,
   options: SoakOptions,
+  failure: AbortSignal,
 ): Promise<number> {
   if (process.platform !== 'linux') throw new CommandError('a soak reads /proc, so it needs Linux')
   if (data !== undefined) refuseUsed(data)
@@ -37,7 +38,7 @@ export async function soakCommand(
     process.exit(INTERRUPTED)
   }
   // Node.js forgets that nohup has told it to ignore SIGHUP.
-  const stop = listenForStop(abort, { ignoresHangUp: !process.stdout.isTTY })
+  const stop = listenForStop(abort, { ignoresHangUp: !process.stdout.isTTY, signal: failure })
   const engine = await ProcessEngine.open({
     ...{ directory: path.join(directory, 'cluster'), count: NODES, basePort, links: true },
     env: { ...issueCredentials(path.join(directory, 'credentials')), SCRUB_DAYS },
@@ -47,6 +48,7 @@ export async function soakCommand(
     print(`seed ${options.seed}; starting ${NODES} nodes in ${directory} …`)
     await engine.startAll()
     const report = await runSoak({ engine, directory, stopAsked: stop.asked, show: print }, options)
+    failure.throwIfAborted()
     print(...soakLines(report))
     writeFileSync(html, soakPage(report))
     if (json !== undefined) writeFileSync(json, `${JSON.stringify(report)}\n`)

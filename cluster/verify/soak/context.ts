@@ -9,6 +9,7 @@ import { tokenOf } from '../../commands/common/nodes.ts'
 import { seededRandom } from '../../commands/publish/synthetic.ts'
 import type { Engine } from '../../local/engine.ts'
 import { Faults } from '../chaos/faults.ts'
+import { escalate, isBug } from '../chaos/harness-error.ts'
 import type { RunOptions } from '../chaos/report.ts'
 import { clock } from '../chaos/view.ts'
 import { Activity, type Deed } from './activity.ts'
@@ -92,7 +93,7 @@ export class Soak {
   watch(what: string, work: Promise<unknown>): Promise<void> {
     return work.then(
       () => {},
-      (error) => this.fail(`${what}: ${failureText(error)}`),
+      (error) => (isBug(error) ? escalate(error) : this.fail(`${what}: ${failureText(error)}`)),
     )
   }
 
@@ -110,7 +111,7 @@ export class Soak {
     try {
       return await work()
     } catch (error) {
-      if (this.isCalmSince(startMs)) throw error
+      if (isBug(error) || this.isCalmSince(startMs)) throw error
       return null
     }
   }

@@ -49,6 +49,7 @@ beforeAll(async () => {
   report = await runChaos(
     {
       ...{ engine, stop: NEVER, ledgerFile, showEveryMs: 1_000 },
+      failure: new AbortController().signal,
       show: (moment) => lines.push(liveLine(moment)),
     },
     {
@@ -121,6 +122,24 @@ describe('kill-leader', () => {
   })
 })
 
+test.each(['worker', 'client'])(
+  'an exception in a %s of the harness ends the run without a verdict',
+  async (part) => {
+    const plant = `--import=${new URL(`broken-harness.mjs?${part}`, import.meta.url)}`
+    const options = ['--scenario', 'kill-leader', '--seconds', '600']
+    const places = ['--base-port', String((await leasePorts()).basePort)]
+    const chaos = [plant, path.join(COMMANDS, 'chaos.ts'), ...options, ...places]
+    // Bundles would have their own copy of the part.
+    const env = { ...process.env, NODE_OPTIONS: '', TMPDIR: directory }
+
+    const { code, stdout, stderr } = await run(process.execPath, chaos, { env }).catch((end) => end)
+
+    expect(stderr).toMatch(/^ERROR OF THE HARNESS.*\nError: planted\n +at /m)
+    expect(stdout).not.toMatch(/VERDICT|WRONG/)
+    expect(code).toBe(70)
+  },
+)
+
 describe('check', () => {
   test('proves an honest cluster', async () => {
     const { code, text } = await check('--ledger', ledger, '--exclusive', '--nodes', urls().join())
@@ -172,6 +191,20 @@ describe('check', () => {
     const { code, text } = await check('--ledger', torn, '--nodes', engine.urls.get('n1')!)
     expect(code).toBe(2)
     expect(text).toContain('line 2')
+  })
+
+  test('tells a message that is still in the queue from a lost one', async () => {
+    const event = JSON.stringify({ topic: 'shop.orders', event_id: 'after the workers' })
+    const headers = { 'content-type': 'application/json' }
+    await fetch(`${urls()[0]}/publish`, { method: 'POST', headers, body: event })
+    const longer = path.join(directory, 'longer.ndjson')
+    const call = JSON.stringify({ call: 1e9, at: 1e9, publish: [JSON.parse(event)] })
+    writeFileSync(longer, `${readFileSync(ledger, 'utf8')}${call}\n`)
+
+    const { code, text } = await check('--ledger', longer, '--nodes', urls().join())
+
+    expect(text).toMatch(/^unfinished +1 .*\nviolations +none$/m)
+    expect(code).toBe(1)
   })
 
   test('says what it needs', async () => {

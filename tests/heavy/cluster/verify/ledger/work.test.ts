@@ -14,7 +14,7 @@ interface Result {
  * Messages 1 and 2 are given out under token 7. The second one comes back, and is given out again
  * under token 9. The results are stored from position 3 on.
  */
-function verdictOn(stored: readonly Result[]): Verdict {
+function verdictOn(stored: readonly Result[], queued: readonly number[] = []): Verdict {
   const reader = new LedgerReader()
   const read = (line: object) => reader.read(JSON.stringify(line))
   reader.read(LEDGER_HEADER)
@@ -42,6 +42,7 @@ function verdictOn(stored: readonly Result[]): Verdict {
     ...{ applied: 9, received: count, unique: count, duplicates: 0, conflicts: 0 },
     ...{ lastPosition: count, digest: 'same' },
   }
+  for (const position of queued) reader.ledger.queued(position)
   return verdictWith(reader.ledger, [{ node: 'n1', counters, events }])
 }
 
@@ -54,10 +55,23 @@ test('one result for each message, by the last worker that got it', () => {
   expect(verdict.violations).toEqual([])
   expect(verdict.work).toEqual({
     messages: 2,
+    unfinished: 0,
     deliveries: [
       [1, 1],
       [2, 1],
     ],
+  })
+})
+
+test('a message that its group still has is unfinished and not lost, and the verdict is not clean', () => {
+  expect(verdictOn([], [1, 2])).toMatchObject({
+    clean: false,
+    violations: [],
+    work: { unfinished: 2 },
+  })
+  expect(verdictOn([], [2])).toMatchObject({
+    violations: [{ rule: 'no-result' }],
+    work: { unfinished: 1 },
   })
 })
 
