@@ -176,6 +176,8 @@ export interface Standing {
   readonly lastPosition: number
   /** Null if the cluster was never restored. */
   readonly history: string | null
+  /** Null until this node has applied it. */
+  readonly identity: string | null
 }
 
 export interface Snapshot {

@@ -5,6 +5,7 @@ import { backup } from './backup/index.ts'
 import { cache } from './cache/index.ts'
 import { events } from './events/index.ts'
 import { hooks } from './hooks/index.ts'
+import { sessions } from './http/preconditions.ts'
 import { locks } from './locks/index.ts'
 import { logs } from './logs/index.ts'
 import { members } from './members/index.ts'
@@ -25,4 +26,5 @@ export const CAPABILITIES = {
   backup,
   hooks,
   page,
+  sessions,
 }

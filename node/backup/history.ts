@@ -7,12 +7,14 @@
 //   key     a number that is higher after each restore
 //   value   { position, name }; the first leader replaces the name, which is empty at first
 //
-// One more record, `cluster`, has a random id by which a backup folder knows its cluster. The first
-// backup asks for it.
+// The record `cluster` has a random id, by which backup folders and clients know their cluster. It
+// also names the first history. A rescue with losses draws another id, and keeps the first in `founded`.
 
 import { FIRST_HISTORY } from '../../client/contract/api/headers.ts'
 import { SekaliError } from '../../client/errors.ts'
 import type { Node } from '../api.ts'
+import { refuseIfUnreadable, waitForEarlierWrites } from '../http/wait.ts'
+import { SESSIONS_LOG_FORMAT } from '../machine/formats/log-format.ts'
 import type { Machine, Records } from '../machine/records/contract.ts'
 
 /** The log contains this name. */
@@ -21,6 +23,7 @@ const BACKUP = 'backup'
 export const HISTORY_LOG_FORMAT = 2
 export const ID_LOG_FORMAT = 3
 const ID_KEY = 'cluster'
+const FIRST_ID_KEY = 'founded'
 
 export interface Restored {
   /** The last event of the backup. */
@@ -46,11 +49,13 @@ export const restoredLine = (key: number, restored: Restored): string =>
 
 /** The records of a state that no backup folder of its cluster takes. */
 export function withClusterId(lines: readonly string[], id: string): string[] {
-  const name = JSON.stringify([BACKUP, ID_KEY]).slice(0, -1)
-  return [
-    ...lines.filter((line) => !line.startsWith(name)),
-    JSON.stringify([BACKUP, ID_KEY, null, id]),
-  ]
+  const startOf = (key: string): string => JSON.stringify([BACKUP, key]).slice(0, -1)
+  const hasFirstId = lines.some((line) => line.startsWith(startOf(FIRST_ID_KEY)))
+  const others = lines.flatMap((line) => {
+    if (!line.startsWith(startOf(ID_KEY))) return [line]
+    return hasFirstId ? [] : [line.replace(startOf(ID_KEY), startOf(FIRST_ID_KEY))]
+  })
+  return [...others, JSON.stringify([BACKUP, ID_KEY, null, id])]
 }
 
 export class HistoryMachine implements Machine<HistoryOp, null> {
@@ -91,6 +96,16 @@ export class HistoryMachine implements Machine<HistoryOp, null> {
     return this.#restores.at(-1)?.[1].name ?? null
   }
 
+  /** The name of the present history. Once it is shown, all nodes understand `if_identity` and `session`. */
+  get identity(): string | null {
+    if (this.#records.format < SESSIONS_LOG_FORMAT) return null
+    return (this.current ?? this.clusterId) || null
+  }
+
+  get needsId(): boolean {
+    return this.#records.format >= SESSIONS_LOG_FORMAT && this.clusterId === null
+  }
+
   get keyWithoutName(): string | null {
     return this.#restores.find(([, { name }]) => name === '')?.[0] ?? null
   }
@@ -101,25 +116,29 @@ export class HistoryMachine implements Machine<HistoryOp, null> {
     return Math.min(Number.MAX_SAFE_INTEGER, ...later.map(([, { position }]) => position))
   }
 
-  /** The last position at which `history` had the same events as this cluster. */
-  sharedWith(history: string): number {
+  /** The last position at which `history` had the same events as this cluster. Null if it is none of its histories. */
+  sharedWith(history: string): number | null {
+    const firstId = this.#records.get(FIRST_ID_KEY) ?? this.clusterId
     const names = [FIRST_HISTORY, ...this.#restores.map(([, { name }]) => name)]
-    const place = names.indexOf(history)
-    if (place === -1) return 0
+    const place = history === firstId ? 0 : names.indexOf(history)
+    if (place === -1) return null
     const later = this.#restores.slice(place).map(([, { position }]) => position)
     return Math.min(Number.MAX_SAFE_INTEGER, ...later)
   }
 }
 
-/** The first leader after a restore gives the new history its name. */
+/** The leader gives a cluster its id, and a history that a restore has begun its name. */
 export function nameHistory({ backend, random, monotonicMs, publishDeadlineMs }: Node): void {
   const history = backend.machine(HistoryMachine)
   let isAsked = false
   backend.onMoved(() => {
     const key = history.keyWithoutName
-    if (key === null || isAsked || backend.standing().role !== 'leader') return
+    if ((key === null && !history.needsId) || isAsked) return
+    if (backend.standing().role !== 'leader') return
     isAsked = true
-    const op: NameOp = { type: 'name', key, name: drawName(random) }
+    const name = drawName(random)
+    const op: HistoryOp =
+      key === null ? { type: 'identify', id: name } : { type: 'name', key, name }
     const again = () => {
       isAsked = false
     }
@@ -146,14 +165,23 @@ function drawName(random: () => number): string {
 }
 
 /** Refuses a position that had another event when the client got it. */
-export function refuseOtherHistory(
-  { backend }: Pick<Node, 'backend'>,
+export async function refuseOtherHistory(
+  node: Pick<Node, 'backend' | 'monotonicMs' | 'publishDeadlineMs'>,
   history: string | undefined,
   position: number,
-): void {
-  if (history === undefined) return
-  const shared = backend.machine(HistoryMachine).sharedWith(history)
-  if (position <= shared) return
-  const detail = `the cluster was restored; it has the same events only up to position ${shared}`
-  throw new SekaliError('history_changed', detail, { field: 'after', shared_position: shared })
+): Promise<void> {
+  if (history === undefined || position === 0) return
+  const machine = node.backend.machine(HistoryMachine)
+  if (machine.sharedWith(history) === null && machine.identity === null) {
+    // This node may not have applied the name yet.
+    await refuseIfUnreadable(node)
+    await waitForEarlierWrites(node.backend, node.monotonicMs() + node.publishDeadlineMs)
+  }
+  const shared = machine.sharedWith(history)
+  if (position <= (shared ?? 0)) return
+  const detail =
+    shared === null
+      ? 'the position belongs to another cluster, or to a history that this one has never had'
+      : `the cluster was restored; it has the same events only up to position ${shared}`
+  throw new SekaliError('history_changed', detail, { field: 'after', shared_position: shared ?? 0 })
 }

@@ -2,6 +2,7 @@
 // a write waits until they have deleted their copies of the old value.
 
 import { CACHE_DROPS_MAX, type CacheState } from '../../client/contract/api/cache.ts'
+import { SESSIONS_LOG_FORMAT } from '../machine/formats/log-format.ts'
 import { type Due, type Machine, type Records, Refusal } from '../machine/records/contract.ts'
 import { Copies } from './copies.ts'
 import { COPIES_MAX, COPIES_OF_KEY_MAX, LEASE_MS, RECORD_OVERHEAD_BYTES } from './limits.ts'
@@ -19,6 +20,7 @@ import type {
   Write,
   Written,
 } from './ops.ts'
+import { REPLACED, type ReplacedWrite, ReplacedWrites } from './replaced-writes.ts'
 
 interface Draft {
   readonly version: number
@@ -51,7 +53,7 @@ interface Copy {
 
 type Lease = Record<string, never>
 
-export type CacheRecord = Value | DelayedWrite | RightToLoad | Copy | Lease
+export type CacheRecord = Value | DelayedWrite | RightToLoad | Copy | Lease | ReplacedWrite
 
 const BEFORE_ANY_EXPIRY_MS = 0
 const MISS: Found = { text: null, version: 0, state: 'I', expiresAt: null }
@@ -64,9 +66,11 @@ export class CacheMachine implements Machine<CacheOp, CacheAnswer> {
   #textLength = 0
   evicted = 0
   readonly #records: Records<CacheRecord>
+  #replaced: ReplacedWrites
 
   constructor(records: Records<CacheRecord>) {
     this.#records = records
+    this.#replaced = new ReplacedWrites(records as Records<ReplacedWrite>)
   }
 
   get count(): number {
@@ -106,6 +110,7 @@ export class CacheMachine implements Machine<CacheOp, CacheAnswer> {
     this.#rights.clear()
     this.copies.clear()
     this.#textLength = 0
+    this.#replaced = new ReplacedWrites(this.#records as Records<ReplacedWrite>)
     const values: [string, Value][] = []
     const delayed: [string, DelayedWrite][] = []
     const copies: [number, Copy][] = []
@@ -115,6 +120,7 @@ export class CacheMachine implements Machine<CacheOp, CacheAnswer> {
       else if (kind === 'delayed') delayed.push([rest, record as DelayedWrite])
       else if (kind === 'copy') copies.push([Number(rest), record as Copy])
       else if (kind === 'right') this.#rights.set(rest, { ...(record as RightToLoad), due: due! })
+      else if (kind === REPLACED) this.#replaced.note(record as ReplacedWrite)
       else this.copies.putLease(rest as Holder, due!)
     }
     for (const [key, value] of values.sort(([, a], [, b]) => a.place - b.place)) {
@@ -197,6 +203,8 @@ export class CacheMachine implements Machine<CacheOp, CacheAnswer> {
     if (attempt !== null && before?.attempt === attempt) {
       return { version: before.version, state: this.#stateOf(key, before, holder) }
     }
+    const replaced = attempt === null ? undefined : this.#replacedVersionOf(key, attempt)
+    if (replaced !== undefined) return { version: replaced, state: 'I' }
     const other = this.#delayed.get(key)
     if (other !== undefined) {
       const isRepeated = attempt !== null && other.attempt === attempt
@@ -224,6 +232,12 @@ export class CacheMachine implements Machine<CacheOp, CacheAnswer> {
     this.#delayed.set(key, delayed)
     for (const client of holders.keys()) this.#records.touch(watchName(client))
     return { waits: delayedName(key), version }
+  }
+
+  #replacedVersionOf(key: string, attempt: string): number | undefined {
+    if (this.#records.format < SESSIONS_LOG_FORMAT) return undefined
+    const expired = this.#values.get(key)
+    return expired?.attempt === attempt ? expired.version : this.#replaced.versionOf(key, attempt)
   }
 
   #makeVisible(key: string, draft: Omit<DelayedWrite, 'since'>, place: number): Written {
@@ -353,6 +367,9 @@ export class CacheMachine implements Machine<CacheOp, CacheAnswer> {
     this.#records.delete(valueName(key))
     this.#values.delete(key)
     this.#textLength -= value.text.length
+    if (value.attempt !== null && this.#records.format >= SESSIONS_LOG_FORMAT) {
+      this.#replaced.add(key, value.attempt, value.version)
+    }
   }
 
   #putRight(key: string, right: RightToLoad & { readonly due: Due }): void {

@@ -2,9 +2,9 @@
 
 import { SekaliError } from '../../client/errors.ts'
 import type { OnGone } from '../api.ts'
+import type { Guard } from '../http/env.ts'
 import { RecordsService, type ServiceNode } from '../http/records-service.ts'
 import { refuseIfUnreadable, waitForEarlierWrites } from '../http/wait.ts'
-import type { AddressedOp } from '../machine/records/contract.ts'
 import { CacheMachine, watchName } from './cache-machine.ts'
 import { LEASE_MS } from './limits.ts'
 import type { CacheOp, Found, Holder, WaitingWrite, Waits, Watched, Write, Written } from './ops.ts'
@@ -14,6 +14,13 @@ const FILL_WAIT_MS_MAX = 30_000
 export type Wanted = Pick<Write, 'key' | 'text' | 'ifVersion' | 'attempt'> & {
   readonly ttlMs: number | null
   readonly client: string | undefined
+}
+
+interface Fill {
+  readonly key: string
+  readonly client: string
+  readonly fillMs: number
+  readonly waitMs: number | undefined
 }
 
 export class CacheService extends RecordsService<CacheOp, CacheMachine> {
@@ -35,24 +42,29 @@ export class CacheService extends RecordsService<CacheOp, CacheMachine> {
     return client === undefined ? found : { ...found, state: 'I' }
   }
 
-  async read(key: string, client: string | undefined): Promise<Found> {
+  async read(key: string, client: string | undefined, guard: Guard): Promise<Found> {
     const { backend } = this.node
     const holder = this.#holder(client)
     if (!this.machine.givesCopy(key, holder, this.nowMs)) {
       await waitForEarlierWrites(backend, this.deadline())
       if (!this.machine.givesCopy(key, holder, this.nowMs)) return this.#find(key, holder)
     }
-    return this.#count(await this.ask({ type: 'read', key, holder, nowMs: this.nowMs, fill: null }))
+    const op = { type: 'read', key, holder, nowMs: this.nowMs, fill: null } as const
+    return this.#count(await this.ask(op, guard))
   }
 
-  readOrFill(key: string, client: string, fillMs: number, onGone: OnGone): Promise<Found> {
+  readOrFill(
+    { key, client, fillMs, waitMs = Math.min(fillMs, FILL_WAIT_MS_MAX) }: Fill,
+    guard: Guard,
+    onGone: OnGone,
+  ): Promise<Found> {
     const request = this.newRequest()
-    const endMs = this.node.monotonicMs() + Math.min(fillMs, FILL_WAIT_MS_MAX)
+    const endMs = this.node.monotonicMs() + waitMs
     const fill = { ms: fillMs, request }
     const read = { type: 'read', key, holder: this.#holder(client), fill } as const
     return this.withdrawIfLost({ type: 'withdraw', key, request }, onGone, async (gone) => {
       while (true) {
-        const answer = await this.ask<Found | Waits>({ ...read, nowMs: this.nowMs })
+        const answer = await this.ask<Found | Waits>({ ...read, nowMs: this.nowMs }, guard)
         if (!('waits' in answer)) return this.#count(answer)
         const isOver = await Promise.race([this.#waitForWrite(key, answer, endMs), gone])
         if (isOver !== true) return this.readLocal(key, client)
@@ -60,10 +72,7 @@ export class CacheService extends RecordsService<CacheOp, CacheMachine> {
     })
   }
 
-  async write(
-    { client, ttlMs, ...wanted }: Wanted,
-    guard: readonly AddressedOp[],
-  ): Promise<Written> {
+  async write({ client, ttlMs, ...wanted }: Wanted, guard: Guard): Promise<Written> {
     const { key } = wanted
     const holder = this.#holder(client)
     const endMs = this.deadline()
@@ -86,13 +95,13 @@ export class CacheService extends RecordsService<CacheOp, CacheMachine> {
     return this.waitFor(waits, endMs, () => (this.machine.mustWait(key, version) ? null : true))
   }
 
-  async delete(key: string, client: string | undefined): Promise<void> {
+  async delete(key: string, client: string | undefined, guard: Guard): Promise<void> {
     const wanted = { key, client, text: null, ttlMs: null, ifVersion: null, attempt: null }
-    await this.write(wanted, [])
+    await this.write(wanted, guard)
   }
 
-  async drop(key: string, client: string | undefined): Promise<void> {
-    await this.ask({ type: 'drop', key, holder: this.#holder(client) })
+  async drop(key: string, client: string | undefined, guard: Guard): Promise<void> {
+    await this.ask({ type: 'drop', key, holder: this.#holder(client) }, guard)
   }
 
   async watch(
@@ -100,10 +109,11 @@ export class CacheService extends RecordsService<CacheOp, CacheMachine> {
     dropped: readonly WaitingWrite[],
     waitMs: number,
     leaves: boolean,
+    guard: Guard,
   ): Promise<{ drop: WaitingWrite[]; leaseMs: number }> {
     const holder = this.#holder(client)
     const endMs = this.node.monotonicMs() + Math.min(waitMs, LEASE_MS / 3)
-    const { leaseMs } = await this.ask<Watched>({ type: 'watch', holder, dropped, leaves })
+    const { leaseMs } = await this.ask<Watched>({ type: 'watch', holder, dropped, leaves }, guard)
     const look = () => {
       const writes = this.machine.writesWaitingFor(holder)
       return writes.length > 0 ? writes : null

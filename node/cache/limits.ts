@@ -6,3 +6,4 @@ export const RECORD_OVERHEAD_BYTES = 400
 export const LEASE_MS = 5_000
 export const COPIES_OF_KEY_MAX = 1_000
 export const COPIES_MAX = 100_000
+export const REPLACED_WRITES_MAX = 10_000

@@ -31,6 +31,7 @@ export function cacheRoutes(service: CacheService) {
       '/cache/set',
       route('cache', {
         id: 'setCached',
+        isFenced: true,
         summary: 'Write a value',
         description:
           'After the answer, no client reads an older value, at any node. With `if_version`, the value ' +
@@ -47,7 +48,7 @@ export function cacheRoutes(service: CacheService) {
       json(cacheSetRequestSchema, { key: 'flags', value: { dark: true } }, SET_READER),
       async (c) => {
         const caller = c.get('caller')
-        const guard = mustHold(c.req.valid('query').if_held, caller)
+        const guard = [...c.get('guard'), ...mustHold(c.req.valid('query').if_held, caller)]
         const asked = c.req.valid('json')
         const { key, text, client_id: client } = asked
         caller.need('cache', key, 'key')
@@ -62,6 +63,7 @@ export function cacheRoutes(service: CacheService) {
       '/cache/get',
       route('cache', {
         id: 'getCached',
+        isFenced: true,
         summary: 'Read a value, or get the right to write it',
         description:
           'If there is no value, the status is also 200. With `fill_ms`, one client in the whole ' +
@@ -79,22 +81,27 @@ export function cacheRoutes(service: CacheService) {
       }),
       query(cacheGetQuerySchema, { key: 'flags' }),
       async (c) => {
-        const { key, client_id: client, fill_ms: fillMs, consistency } = c.req.valid('query')
+        const asked = c.req.valid('query')
+        const { key, client_id: client, fill_ms: fillMs, wait_ms: waitMs, consistency } = asked
+        const guard = c.get('guard')
         c.get('caller').need('cache', key, 'key')
         const isLocal = consistency === 'local'
         if (fillMs !== undefined && isLocal) {
           throw badParameter('fill_ms', 'cannot be used with consistency=local')
         }
+        if (waitMs !== undefined && fillMs === undefined) {
+          throw badParameter('wait_ms', 'needs fill_ms')
+        }
         if (isLocal) return answerFound(key, await service.readLocal(key, client), service.nowMs)
         if (fillMs === undefined)
-          return answerFound(key, await service.read(key, client), service.nowMs)
+          return answerFound(key, await service.read(key, client, guard), service.nowMs)
         if (client === undefined) {
           throw badParameter(
             'fill_ms',
             'needs client_id, so that the node knows who may fill the key',
           )
         }
-        const found = await service.readOrFill(key, client, fillMs, onGone(c))
+        const found = await service.readOrFill({ key, client, fillMs, waitMs }, guard, onGone(c))
         return answerFound(key, found, service.nowMs)
       },
     )
@@ -102,6 +109,7 @@ export function cacheRoutes(service: CacheService) {
       '/cache/invalidate',
       route('cache', {
         id: 'invalidateCached',
+        isFenced: true,
         summary: 'Give up a copy, or delete the value',
         description:
           'The next read of that client, or at that node, gets the value from the cluster again.',
@@ -112,8 +120,8 @@ export function cacheRoutes(service: CacheService) {
       async (c) => {
         const { key, client_id: client, everywhere } = c.req.valid('json')
         c.get('caller').need('cache', key, 'key')
-        if (everywhere) await service.delete(key, client)
-        else await service.drop(key, client)
+        if (everywhere) await service.delete(key, client, c.get('guard'))
+        else await service.drop(key, client, c.get('guard'))
         return c.json<CacheInvalidateAnswer>({ status: 'ok', key, state: 'I' })
       },
     )
@@ -121,6 +129,7 @@ export function cacheRoutes(service: CacheService) {
       '/cache/watch',
       route('cache', {
         id: 'watchCached',
+        isFenced: true,
         summary: 'Keep copies in the memory of a client',
         description:
           'A client that calls this again and again has a lease. It may keep the values of `GET ' +
@@ -140,7 +149,8 @@ export function cacheRoutes(service: CacheService) {
         for (const [index, { key }] of dropped.entries()) {
           c.get('caller').need('cache', key, 'dropped', index)
         }
-        const { drop, leaseMs } = await service.watch(client_id, dropped, wait_ms, leaves)
+        const guard = c.get('guard')
+        const { drop, leaseMs } = await service.watch(client_id, dropped, wait_ms, leaves, guard)
         return c.json<CacheWatchAnswer>({ drop, lease_ms: leaseMs })
       },
     )

@@ -227,8 +227,8 @@ export function eventsRoutes(api: EventsApi) {
         description:
           'Each `data:` line is one event, as GET /events shows it. Its `id:` is its position, which is the same on ' +
           'every node. So if the connection breaks, you can continue at another node without a gap or a repeat. ' +
-          'The stream ends only when the node stops. If there is no leader, or if this node lags, no events come, ' +
-          'but a comment comes every 15 s. A position that the cluster has never given out is refused. Without a ' +
+          'An idle stream has a comment every 2 s. A node that has no leader, or is far behind, sends what it has ' +
+          'stored and ends the stream. A position that the cluster has never given out is refused. Without a ' +
           'position in the request, the stream begins with an event called `start`; its `id:` is the position where ' +
           'the stream begins. `start` also comes, at any time, when events were forgotten before the stream could send ' +
           'them: its data then has `forgotten_to`. If Accept also names application/cloudevents+json, each event is a CloudEvent.',

@@ -211,6 +211,7 @@ export class Backend implements Api {
       appliedIndex,
       lastPosition,
       history: this.#history.current,
+      identity: this.#history.identity,
     }
   }
 

@@ -46,6 +46,7 @@ export function standingHeaders({
     [HEADERS.applied]: String(standing.appliedIndex),
     [HEADERS.position]: String(standing.lastPosition),
     ...(standing.history !== null && { [HEADERS.history]: standing.history }),
+    ...(standing.identity !== null && { [HEADERS.identity]: standing.identity }),
     ...(shard !== null && { [HEADERS.shard]: `${shard.number}/${shard.of}` }),
   }
 }

@@ -5,6 +5,10 @@ import type { HttpBindings } from '@hono/node-server'
 import type { Context } from 'hono'
 import type { Caller, Need } from '../access/caller.ts'
 import type { Node, OnGone } from '../api.ts'
+import type { AddressedOp } from '../machine/records/contract.ts'
+
+/** Ops that change nothing. They stand before those of a request, and refuse it if it may not take effect. */
+export type Guard = readonly AddressedOp[]
 
 export interface Env {
   readonly Bindings: HttpBindings
@@ -12,6 +16,7 @@ export interface Env {
     readonly node: Node
     readonly caller: Caller
     readonly need: Need
+    readonly guard: Guard
     /** The error that the answer describes. */
     readonly problem: { readonly error: unknown } | undefined
   }

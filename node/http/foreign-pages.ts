@@ -6,6 +6,7 @@ import type { MiddlewareHandler } from 'hono'
 import {
   FORGOTTEN_HEADER,
   HEADERS,
+  HEARTBEAT_HEADER,
   MEMBERS_HEADER,
   NEXT_HEADER,
 } from '../../client/contract/api/headers.ts'
@@ -23,6 +24,7 @@ const EXPOSED = [
   ...Object.values(HEADERS),
   NEXT_HEADER,
   FORGOTTEN_HEADER,
+  HEARTBEAT_HEADER,
   MEMBERS_HEADER,
   'retry-after',
 ].join(', ')

@@ -9,7 +9,7 @@ import type { Node, OnGone } from '../api.ts'
 import { codeOf } from '../metrics/request-meter.ts'
 import { type Answer, responseOf } from './answer.ts'
 import { readBody } from './body.ts'
-import { type Env, onGone } from './env.ts'
+import { type Env, type Guard, onGone } from './env.ts'
 import { refusal } from './problems.ts'
 import { onRepeat, type Repeated } from './repeated.ts'
 import { callerOf } from './route.ts'
@@ -18,6 +18,7 @@ interface Head<Query> {
   readonly headers: IncomingHttpHeaders
   readonly rawHeaders: readonly string[]
   readonly query: Query
+  readonly guard: Guard
 }
 
 export interface HotRequest<Query = unknown> extends Head<Query> {
@@ -35,7 +36,7 @@ export function hot<Query>(
   return async (c) => {
     const node = c.get('node')
     const { headers, rawHeaders } = c.env.incoming
-    const head = { headers, rawHeaders, query: c.req.valid('query') }
+    const head = { headers, rawHeaders, query: c.req.valid('query'), guard: c.get('guard') }
     onRepeat(
       c.env.incoming,
       answerRepeated(node, c.env.incoming, c.get('need'), routePath(c, -1), head, handle),
@@ -51,7 +52,7 @@ function answerRepeated<Query>(
   incoming: IncomingMessage,
   need: Need,
   path: string,
-  { headers, rawHeaders, query }: Head<Query>,
+  { headers, rawHeaders, query, guard }: Head<Query>,
   handle: HotHandler<Query>,
 ): (repeated: Repeated) => Promise<Answer> {
   const meter = node.requests.of(path, 'POST')
@@ -61,7 +62,7 @@ function answerRepeated<Query>(
     try {
       // The token can have ended since the first request.
       const caller = callerOf(node, incoming, need)
-      answer = await handle({ headers, rawHeaders, query, body, onGone, caller })
+      answer = await handle({ headers, rawHeaders, query, guard, body, onGone, caller })
     } catch (error) {
       node.requests.problem(codeOf(error))
       answer = refusal(node, error, path)

@@ -2,6 +2,7 @@
 
 import type { Context } from 'hono'
 import { ERROR_KINDS, type ErrorCode } from '../../client/contract/api/error-codes.ts'
+import { IF_IDENTITY, SESSION } from '../../client/contract/api/preconditions.ts'
 import { PROBLEM_MEDIA_TYPE, type Problem, problemType } from '../../client/contract/api/problem.ts'
 import { SekaliError } from '../../client/errors.ts'
 import { CertificateRefusal } from '../access/client-certificate.ts'
@@ -14,7 +15,25 @@ import type { Env } from './env.ts'
 
 type Headers = Readonly<Record<string, string>>
 
-const CLOSES_CONNECTION: ReadonlySet<ErrorCode> = new Set(['malformed_request', 'stopping'])
+/** Another node may well take the request. Behind a TCP balancer, only a new connection reaches it. */
+const ASK_ANOTHER: ReadonlySet<ErrorCode> = new Set([
+  'no_leader',
+  'behind',
+  'stopping',
+  'rebuilding',
+  'outcome_unknown',
+  'internal',
+  'disk_full',
+  'overloaded',
+  'unauthenticated',
+  'forbidden',
+  'wrong_host',
+])
+
+function closesConnection({ code, field }: Problem): boolean {
+  if (code === 'malformed_request' || field === IF_IDENTITY) return true
+  return ASK_ANOTHER.has(code) && field !== SESSION
+}
 
 export function problem(c: Context<Env>, error: unknown, more?: Headers): Response {
   c.set('problem', { error })
@@ -36,7 +55,7 @@ export function refusal(
   if (problem.status === 429 || problem.status === 503) {
     headers['retry-after'] = retryAfterSeconds(error, random)
   }
-  if (CLOSES_CONNECTION.has(problem.code)) headers.connection = 'close'
+  if (closesConnection(problem)) headers.connection = 'close'
   if (error instanceof CertificateRefusal) {
     log.warn('a client certificate was refused', { reason: error.message })
     // Only a new handshake can present a renewed certificate, or meet a CA that was added.

@@ -3,7 +3,7 @@
 
 import { SekaliError } from '../../client/errors.ts'
 import type { Node, OnGone } from '../api.ts'
-import type { AddressedOp } from '../machine/records/contract.ts'
+import type { Guard } from './env.ts'
 
 export type ServiceNode = Pick<Node, 'backend' | 'monotonicMs' | 'publishDeadlineMs' | 'random'>
 
@@ -31,7 +31,7 @@ export class RecordsService<Op, State extends object, Of extends ServiceNode = S
     return this.node.monotonicMs() + this.node.publishDeadlineMs
   }
 
-  protected async ask<Answer>(op: Op, guard: readonly AddressedOp[] = []): Promise<Answer> {
+  protected async ask<Answer>(op: Op, guard: Guard = []): Promise<Answer> {
     const ops = [...guard, [this.#capability, op] as const]
     return (await this.node.backend.request(ops, this.deadline())).at(-1) as Answer
   }

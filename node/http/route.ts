@@ -8,9 +8,10 @@ import type { Caller, Need } from '../access/caller.ts'
 import type { Reader } from '../admission/reading.ts'
 import type { Node } from '../api.ts'
 import { readBody, readJsonBody } from './body.ts'
-import type { Env } from './env.ts'
+import type { Env, Guard } from './env.ts'
 import { nameOf, SCHEMA_READER } from './json.ts'
 import { jsonOf, type Operation, type Operations, READS_JSON } from './openapi/operation.ts'
+import { guardOf, takePreconditions } from './preconditions.ts'
 import { queryReader } from './query.ts'
 import { certificateOf } from './secure-server.ts'
 
@@ -24,6 +25,8 @@ type About = Pick<Operation, 'id' | 'summary'> &
   }
 
 const refuseQuery = queryReader(z.object({}))
+
+const NO_GUARD: Guard = []
 
 const descriptions = new WeakMap<object, Partial<Operation>>()
 
@@ -43,11 +46,19 @@ export function route(need: Need, { answer, ...about }: About): MiddlewareHandle
   const identify: MiddlewareHandler<Env> = (c, next) => {
     c.set('need', need)
     c.set('caller', callerOf(c.get('node'), c.env.incoming, need))
-    const { url } = c.env.incoming
+    c.set('guard', NO_GUARD)
+    return c.env.incoming.url!.includes('?') ? readQuery(c, next) : next()
+  }
+  const readQuery: MiddlewareHandler<Env> = async (c, next) => {
+    const { incoming } = c.env
+    const preconditions = about.isForHooks
+      ? undefined
+      : takePreconditions(incoming, about.isFenced === true)
     const takesQuery = () =>
       matchedRoutes(c).some(({ handler }) => descriptions.get(handler)?.query !== undefined)
-    if (url!.includes('?') && !takesQuery()) refuseQuery(url!)
-    return next()
+    if (incoming.url!.includes('?') && !takesQuery()) refuseQuery(incoming.url!)
+    if (preconditions) c.set('guard', await guardOf(c.get('node'), preconditions))
+    await next()
   }
   const answers = answer && { 200: { description: 'The answer.', content: jsonOf(answer) } }
   return describes(identify, { needs: need, ...(answers && { answers }), ...about })

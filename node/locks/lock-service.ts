@@ -4,6 +4,7 @@
 import type { LockMode } from '../../client/contract/api/locks.ts'
 import { SekaliError } from '../../client/errors.ts'
 import type { OnGone } from '../api.ts'
+import type { Guard } from '../http/env.ts'
 import { RecordsService, type ServiceNode } from '../http/records-service.ts'
 import { Buckets } from '../metrics/buckets.ts'
 import { LockMachine } from './lock-machine.ts'
@@ -24,6 +25,7 @@ export class LockService extends RecordsService<LockOp, LockMachine> {
 
   async acquire(
     wanted: Omit<Acquire, 'type' | 'request'>,
+    guard: Guard,
     onGone: OnGone,
     authorize?: () => void,
   ): Promise<Held> {
@@ -32,7 +34,7 @@ export class LockService extends RecordsService<LockOp, LockMachine> {
     const withdraw: Withdraw = { type: 'withdraw', resource, client, request }
     const startMs = this.node.monotonicMs()
     const take = async (gone: Promise<'gone'>): Promise<Held> => {
-      const answer = await this.ask<Held | Waits>({ ...wanted, type: 'acquire', request })
+      const answer = await this.ask<Held | Waits>({ ...wanted, type: 'acquire', request }, guard)
       if ('token' in answer) return answer
       return this.#wait(withdraw, mode, answer.placeNumber, startMs + waitMs, gone)
     }
@@ -46,8 +48,13 @@ export class LockService extends RecordsService<LockOp, LockMachine> {
     }
   }
 
-  release(resource: string, client: string, token: number | undefined): Promise<Released> {
-    return this.ask({ type: 'release', resource, client, token })
+  release(
+    resource: string,
+    client: string,
+    token: number | undefined,
+    guard: Guard,
+  ): Promise<Released> {
+    return this.ask({ type: 'release', resource, client, token }, guard)
   }
 
   renew(tokens: readonly number[]): Promise<Renewed> {

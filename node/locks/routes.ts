@@ -30,6 +30,7 @@ export function locksRoutes(node: Node, service: LockService) {
       '/locks/acquire',
       route('lock', {
         id: 'acquireLock',
+        isFenced: true,
         summary: 'Take a lock, or wait in the line for it',
         description:
           'Clients get the lock in the order of their requests. Readers share a lock, but they do not ' +
@@ -45,7 +46,7 @@ export function locksRoutes(node: Node, service: LockService) {
         c.get('caller').need('lock', resource, 'resource')
         const wanted = { resource, client: client_id, mode, ttlMs, waitMs }
         const authorize = () => c.get('caller').needStill('lock', resource, 'resource')
-        const held = await service.acquire(wanted, onGone(c), authorize)
+        const held = await service.acquire(wanted, c.get('guard'), onGone(c), authorize)
         return c.json<AcquireAnswer>({
           status: 'ok',
           resource,
@@ -104,6 +105,7 @@ export function locksRoutes(node: Node, service: LockService) {
       '/locks/release',
       route('lock', {
         id: 'releaseLock',
+        isFenced: true,
         summary: 'Release a lock',
         description:
           'The next client gets the lock at once. Without a token, the client also stops waiting for ' +
@@ -115,7 +117,7 @@ export function locksRoutes(node: Node, service: LockService) {
       async (c) => {
         const { resource, client_id, token } = c.req.valid('json')
         c.get('caller').need('lock', resource, 'resource')
-        const { released, lock } = await service.release(resource, client_id, token)
+        const { released, lock } = await service.release(resource, client_id, token, c.get('guard'))
         return c.json<ReleaseAnswer>({ status: 'ok', released, lock_table: { [resource]: lock } })
       },
     )

@@ -5,6 +5,7 @@ import type { MemberChange } from '../../client/contract/api/members.ts'
 import { SekaliError } from '../../client/errors.ts'
 import type { Node, Quorum } from '../api.ts'
 import { shardConflict, shardMark } from '../config/shard.ts'
+import type { Guard } from '../http/env.ts'
 import { RecordsService } from '../http/records-service.ts'
 import { waitForEarlierWrites } from '../http/wait.ts'
 import type { WaitingNode } from '../peers/peer-addresses.ts'
@@ -20,12 +21,12 @@ export class MembersService extends RecordsService<MembersOp, MembersMachine, No
     super(MEMBERS, MembersMachine, node)
   }
 
-  async add(id: string): Promise<MemberChange> {
+  async add(id: string, guard: Guard): Promise<MemberChange> {
     const { backend, view } = this.node
     await waitForEarlierWrites(backend, this.deadline())
     const known = this.#known()
     const wish = this.machine.all.get(id)?.wish ?? (Object.hasOwn(known, id) ? 'member' : null)
-    if (wish === 'member') return this.#addAgain(id)
+    if (wish === 'member') return this.#addAgain(id, guard)
     const waiting = view.waiting()
     const newcomer = waiting.find(({ node_id }) => node_id === id)
     if (wish === null && newcomer !== undefined) this.#refuseOtherShard(newcomer)
@@ -36,26 +37,29 @@ export class MembersService extends RecordsService<MembersOp, MembersMachine, No
       const others = waiting.map(({ node_id }) => node_id).join(', ') || 'none'
       throw new SekaliError('not_connected', `${id} is not connected; nodes that wait: ${others}`)
     }
-    await this.ask({ type: 'add', node: id, peerUrl, known })
+    await this.ask({ type: 'add', node: id, peerUrl, known }, guard)
     return this.#stateOf(id)
   }
 
-  async remove(id: string): Promise<MemberChange> {
+  async remove(id: string, guard: Guard): Promise<MemberChange> {
     await waitForEarlierWrites(this.node.backend, this.deadline())
     const { voters, away } = await this.#quorumWithout(id)
-    await this.ask({ type: 'remove', node: id, known: this.#known(), voters, away })
+    await this.ask({ type: 'remove', node: id, known: this.#known(), voters, away }, guard)
     return this.#stateOf(id)
   }
 
   /** A member that is away and has lost its disk may come back from another address. */
-  async #addAgain(id: string): Promise<MemberChange> {
+  async #addAgain(id: string, guard: Guard): Promise<MemberChange> {
     const { backend, view } = this.node
     const returning = view.duplicates().find(({ node_id }) => node_id === id)
     const isAway = backend.members().some((one) => one.node_id === id && one.health === 'away')
     // Otherwise no record is written: the first one would make four founders demote a voter.
     if (returning !== undefined && isAway) {
       this.#refuseOtherShard(returning)
-      await this.ask({ type: 'add', node: id, peerUrl: returning.peer_url, known: this.#known() })
+      await this.ask(
+        { type: 'add', node: id, peerUrl: returning.peer_url, known: this.#known() },
+        guard,
+      )
     }
     return this.#stateOf(id)
   }

@@ -21,6 +21,7 @@ export function membersRoutes(service: MembersService) {
       '/members/:id',
       route('operate', {
         id: 'addMember',
+        isFenced: true,
         summary: 'Add a node that waits',
         description:
           'The node must be connected: `GET /cluster` lists it as `waiting`. It becomes a learner, and the leader ' +
@@ -30,12 +31,13 @@ export function membersRoutes(service: MembersService) {
         answer: memberChangeSchema,
         problems: [...WRITES, 'behind', 'not_connected', 'id_was_removed', 'limit_reached'],
       }),
-      async (c) => c.json(await service.add(idOf(c))),
+      async (c) => c.json(await service.add(idOf(c), c.get('guard'))),
     )
     .delete(
       '/members/:id',
       route('operate', {
         id: 'removeMember',
+        isFenced: true,
         summary: 'Remove a node for good',
         description:
           'The node is `leaving` until a learner has taken its place or the voters have shrunk. Then it exits, and its ' +
@@ -44,7 +46,7 @@ export function membersRoutes(service: MembersService) {
         answer: memberChangeSchema,
         problems: [...WRITES, 'behind', 'not_found', 'would_lose_majority'],
       }),
-      async (c) => c.json(await service.remove(idOf(c))),
+      async (c) => c.json(await service.remove(idOf(c), c.get('guard'))),
     )
 }
 

@@ -1,8 +1,10 @@
 // Carries out the requests of clients: they set the rules of retention, or want events to be
 // forgotten at once.
 
+import { isDeepStrictEqual } from 'node:util'
 import { FORGET_IDS_MAX, type ForgetRequest } from '../../client/contract/api/retention.ts'
 import { SekaliError } from '../../client/errors.ts'
+import type { Guard } from '../http/env.ts'
 import { RecordsService, type ServiceNode } from '../http/records-service.ts'
 import { waitForEarlierWrites } from '../http/wait.ts'
 import type { ErasedEvent } from '../machine/erasures/erasure.ts'
@@ -20,6 +22,12 @@ const ERASURE_BYTES_MAX = 128 * 1024
 
 type Ids = NonNullable<ForgetRequest['ids']>
 
+interface Gathering {
+  readonly ids: Ids
+  readonly guard: Guard
+  readonly found: Promise<readonly (number | null)[]>
+}
+
 interface Changed {
   readonly before: Terms | null
   readonly after: Terms | null
@@ -29,8 +37,7 @@ interface Changed {
 
 export class RetentionService extends RecordsService<RetentionOp, RetentionMachine> {
   readonly #forgetting = new OneAtATime()
-  #gathering: { readonly ids: Ids; readonly found: Promise<readonly (number | null)[]> } | null =
-    null
+  #gathering: Gathering | null = null
   readonly #changingList = new OneAtATime()
 
   constructor(node: ServiceNode) {
@@ -41,17 +48,18 @@ export class RetentionService extends RecordsService<RetentionOp, RetentionMachi
     return this.ask(op)
   }
 
-  async set(rules: readonly Terms[]): Promise<void> {
+  async set(rules: readonly Terms[], guard: Guard): Promise<void> {
     // Log format 2 has no exceptions, so there is nothing that `except: []` could clear.
-    await this.ask({ type: 'set', rules: this.machine.hasErasureLog ? rules : rules.map(termsOf) })
+    const stored = this.machine.hasErasureLog ? rules : rules.map(termsOf)
+    await this.ask({ type: 'set', rules: stored }, guard)
   }
 
-  async change(change: ChangeRule): Promise<Changed> {
-    if (this.machine.hasErasureLog) return this.#changed(await this.ask(change), change)
+  async change(change: ChangeRule, guard: Guard): Promise<Changed> {
+    if (this.machine.hasErasureLog) return this.#changed(await this.ask(change, guard), change)
     // Log format 2 can only replace the list. That is atomic among the requests of one node.
     return this.#changingList.run(async () => {
       const foreseen = await this.foresee(change)
-      await this.set(foreseen.all)
+      await this.set(foreseen.all, guard)
       return foreseen
     })
   }
@@ -71,30 +79,36 @@ export class RetentionService extends RecordsService<RetentionOp, RetentionMachi
   }
 
   /**
-   * Returns the position of each event, or null if it was never accepted. Requests that arrive while
-   * another is under way share their reads and one erasure.
+   * Returns the position of each event, or null if it was never accepted. Requests of one session that
+   * arrive while another is under way share their reads and one erasure.
    */
-  forgetEvents(ids: Ids): Promise<readonly (number | null)[]> {
-    if (this.#gathering === null || this.#gathering.ids.length + ids.length > FORGET_IDS_MAX) {
+  forgetEvents(ids: Ids, guard: Guard): Promise<readonly (number | null)[]> {
+    const mayJoin = ({ ids: others, guard: shared }: Gathering): boolean =>
+      others.length + ids.length <= FORGET_IDS_MAX && isDeepStrictEqual(shared, guard)
+    if (this.#gathering === null || !mayJoin(this.#gathering)) {
       const all: Ids = []
       const deadlineMs = this.deadline()
       const found = this.#forgetting.run(() => {
         if (this.#gathering?.ids === all) this.#gathering = null
-        return this.#forgetNow(all, deadlineMs)
+        return this.#forgetNow(all, guard, deadlineMs)
       })
-      this.#gathering = { ids: all, found }
+      this.#gathering = { ids: all, guard, found }
     }
     const end = this.#gathering.ids.push(...ids)
     return this.#gathering.found.then((positions) => positions.slice(end - ids.length, end))
   }
 
-  async #forgetNow(ids: Ids, deadlineMs: number): Promise<readonly (number | null)[]> {
+  async #forgetNow(
+    ids: Ids,
+    guard: Guard,
+    deadlineMs: number,
+  ): Promise<readonly (number | null)[]> {
     const { backend } = this.node
     await waitForEarlierWrites(backend, deadlineMs)
     const found = await backend.events.positionsOf(ids)
     const positions = found.filter((position) => position !== null)
     if (!this.machine.hasErasureLog) {
-      if (positions.length > 0) await this.ask({ type: 'forgetEvents', positions })
+      if (positions.length > 0) await this.ask({ type: 'forgetEvents', positions }, guard)
       return found
     }
     // A read leaves out what is forgotten already, so a repeated request adds nothing to the erasure log.
@@ -105,22 +119,22 @@ export class RetentionService extends RecordsService<RetentionOp, RetentionMachi
       return SEEN
     })
     for (const part of erasuresOf(events)) {
-      await this.ask({ type: 'erase', erasure: { events: part } })
+      await this.ask({ type: 'erase', erasure: { events: part } }, guard)
     }
     return found
   }
 
   /** Forgets all events that the cluster has accepted before this call. Returns the last position. */
-  async forgetTopic(topic: string): Promise<number> {
+  async forgetTopic(topic: string, guard: Guard): Promise<number> {
     const { backend } = this.node
     await waitForEarlierWrites(backend, this.deadline())
     const { lastPosition: to } = backend.standing()
     if (!this.machine.hasErasureLog) {
-      await this.ask({ type: 'forgetTopic', topic, to })
+      await this.ask({ type: 'forgetTopic', topic, to }, guard)
       return to
     }
     const from = await backend.events.forgottenTo(new Scope(topic))
-    if (from < to) await this.ask({ type: 'erase', erasure: { topic, from, to } })
+    if (from < to) await this.ask({ type: 'erase', erasure: { topic, from, to } }, guard)
     return to
   }
 }

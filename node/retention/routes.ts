@@ -36,6 +36,7 @@ export function retentionRoutes(node: Node, service: RetentionService, loan: Loa
       '/retention',
       route('forget', {
         id: 'setRetention',
+        isFenced: true,
         summary: 'Say how long events are kept',
         description:
           'The list replaces the old one. Events that a rule no longer allows are forgotten: nobody can read them, ' +
@@ -59,7 +60,7 @@ export function retentionRoutes(node: Node, service: RetentionService, loan: Loa
           const foreseen = rules.map((rule) => machine.withStandingExceptions(rule))
           return c.json<RetentionAnswer>({ rules: await listing.previews(foreseen) })
         }
-        await service.set(rules)
+        await service.set(rules, c.get('guard'))
         return c.json<RetentionAnswer>({ rules: await listing.shown(machine.rules) })
       },
     )
@@ -67,6 +68,7 @@ export function retentionRoutes(node: Node, service: RetentionService, loan: Loa
       '/retention/change',
       route('forget', {
         id: 'changeRetentionRule',
+        isFenced: true,
         summary: 'Set, change or remove one rule',
         description:
           'Limits that the request does not name stay, and `null` removes one. Other rules are untouched, also under ' +
@@ -85,7 +87,7 @@ export function retentionRoutes(node: Node, service: RetentionService, loan: Loa
         const isDry = c.req.valid('query').dry_run !== undefined
         const { before, after, all } = await (isDry
           ? service.foresee(change)
-          : service.change(change))
+          : service.change(change, c.get('guard')))
         const [shownBefore = null] = await listing.shown(before ? [before] : [], all)
         const [shownAfter = null] = await listing[isDry ? 'previews' : 'shown'](
           after ? [after] : [],
@@ -112,6 +114,7 @@ export function retentionRoutes(node: Node, service: RetentionService, loan: Loa
       '/forget',
       route('forget', {
         id: 'forget',
+        isFenced: true,
         summary: 'Forget single events, or all events of a topic',
         description:
           'From now on, nobody can read these events. Their ids stay, so publishing them again gives `duplicate`. ' +
@@ -122,16 +125,17 @@ export function retentionRoutes(node: Node, service: RetentionService, loan: Loa
       json(forgetRequestSchema, { topic: 'customers.4711' }),
       async (c) => {
         const { ids = [], topic } = c.req.valid('json')
+        const guard = c.get('guard')
         if (topic !== undefined) {
           c.get('caller').needShard(topic, 'topic')
-          const to = await node.backend.witnessed(() => service.forgetTopic(topic))
+          const to = await node.backend.witnessed(() => service.forgetTopic(topic, guard))
           await node.backend.events.flush()
           return c.json<ForgetAnswer>({ topic, forgotten_to: to })
         }
         for (const [index, id] of ids.entries()) {
           if ('topic' in id) c.get('caller').needShard(id.topic, 'topic', index)
         }
-        const positions = await node.backend.witnessed(() => service.forgetEvents(ids))
+        const positions = await node.backend.witnessed(() => service.forgetEvents(ids, guard))
         await node.backend.events.flush()
         const results = ids.map((id, place) => ({ ...id, position: positions[place]! }))
         return c.json<ForgetAnswer>({ results })

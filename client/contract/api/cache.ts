@@ -70,6 +70,10 @@ export const cacheGetQuerySchema = z.object({
     description:
       'Needs client_id. If there is no value, the first client that asks gets the state E and this time to write one. The others wait for it.',
   }),
+  wait_ms: z.int().min(0).max(WAIT_MS_MAX).optional().meta({
+    description:
+      'Needs fill_ms. The longest wait for the value of another client; by default fill_ms, but at most 30 s. After it, the response is a miss with the state I.',
+  }),
   consistency: z.enum(CONSISTENCIES).default('linearizable').meta({
     description: 'local: what this node has applied, without asking the leader.',
   }),

@@ -13,6 +13,8 @@ export const HEADERS = {
   position: 'sekali-position',
   /** The history of the cluster. It changes with each restore; without one, it is missing. */
   history: 'sekali-history',
+  /** Random, and new after each restore. It is missing until the cluster uses log format 10. */
+  identity: 'sekali-identity',
   /** The shard of this node and their count, such as `1/3`. Without shards, it is missing. */
   shard: 'sekali-shard',
   /** After a publish: accepted, duplicate, mixed, or none. For clients that read no body. */
@@ -27,6 +29,9 @@ export const NEXT_HEADER = 'sekali-next'
 
 /** The value of `forgotten_to`, for pages whose body has no place for it. */
 export const FORGOTTEN_HEADER = 'sekali-forgotten-to'
+
+/** The longest pause between two heartbeats of a stream, in ms. Without it, SUBSCRIBE_HEARTBEAT_MS. */
+export const HEARTBEAT_HEADER = 'sekali-heartbeat-ms'
 
 /** For a while after the members have changed: all of them, as `n1=URL n2=URL`. Needs a token. */
 export const MEMBERS_HEADER = 'sekali-members'

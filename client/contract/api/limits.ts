@@ -44,6 +44,8 @@ export const FIELD_VALUES_MAX = 100
 export const WAIT_MS_MAX = 30_000
 
 /** If there is no event for this time, GET /subscribe sends a comment. */
+export const STREAM_HEARTBEAT_MS = 2_000
+/** The same for nodes up to release 0.7. */
 export const SUBSCRIBE_HEARTBEAT_MS = 15_000
 
 /** How many topics GET /stats shows. GET /topics lists all. */

@@ -39,6 +39,8 @@ export const problemFactsSchema = z.object({
   behind: z.array(z.string()).optional(),
   /** Voters that are down, cut off or rebuilding, and so are missing from a majority. */
   away: z.array(z.string()).optional(),
+  /** The generation that the parameter `session` must have now. */
+  generation: z.int().nonnegative().optional(),
 })
 
 export const problemSchema = z

@@ -10,7 +10,7 @@
 // A subscriber with filters gets all its events from pages, which it reads in the search lane. While it
 // is live, an event of its topics only makes it fall behind.
 
-import { SUBSCRIBE_HEARTBEAT_MS } from '../../../client/contract/api/limits.ts'
+import { STREAM_HEARTBEAT_MS } from '../../../client/contract/api/limits.ts'
 import { SekaliError } from '../../../client/errors.ts'
 import type { Turns } from '../../admission/turns.ts'
 import type { Backend } from '../../api.ts'
@@ -20,6 +20,7 @@ import type { Log } from '../../util/log.ts'
 import { stackOf } from '../../util/stack.ts'
 import { type LaneAccount, laneAccount, type SearchLane } from '../search/lane.ts'
 import { Channel } from './channel.ts'
+import { Currency } from './currency.ts'
 import { Losses, type LossWatch } from './losses.ts'
 import { SendingTurn } from './sending-turn.ts'
 import type { Sink, Subscription, Wanted } from './sink.ts'
@@ -33,13 +34,13 @@ const PAGE_BYTES_MAX = 128 * 1024
 const PAGE_SCAN_MAX = 4_000
 const PAGES_AT_ONCE = 4
 const SENDS_PER_SECOND = 10_000
-const IDLE_CHECK_EVERY_MS = 1_000
+const IDLE_CHECK_EVERY_MS = 250
 const IDLES_A_TURN = 256
 
 export interface SubscribersOptions {
   readonly backend: Pick<
     Backend,
-    'events' | 'readRefusal' | 'isStalled' | 'onMoved' | 'waitForPosition'
+    'events' | 'readRefusal' | 'isStalled' | 'onMoved' | 'waitForPosition' | 'linearize'
   >
   readonly lane: Pick<SearchLane, 'run' | 'later'>
   readonly turns: Pick<Turns, 'run'>
@@ -63,6 +64,8 @@ interface Subscriber {
   readonly channelKey: string
   state: State
   position: number | null
+  /** The last position of this node when the subscriber came. */
+  readonly storedAtStart: number
   lastSentMs: number
   readonly deadlineMs: number
   readonly watch: LossWatch
@@ -90,16 +93,23 @@ export class Subscribers {
   #wakeAtPosition = 0
   readonly #turn: SendingTurn
   readonly #losses: Losses
+  readonly #currency: Currency
 
   constructor(options: SubscribersOptions) {
     this.#options = options
     this.#turn = new SendingTurn(options.monotonicMs)
     this.#losses = new Losses(options.backend.events)
+    this.#currency = new Currency(options.backend)
     options.backend.onMoved(() => this.#moved())
   }
 
   get count(): number {
     return this.#all.size
+  }
+
+  /** If so, a subscriber gets what this node has stored, and is then ended. */
+  get isStale(): boolean {
+    return this.#currency.isStale
   }
 
   get liveCount(): number {
@@ -128,6 +138,7 @@ export class Subscribers {
       channelKey: JSON.stringify([liveFormat.name, topic]),
       state: 'waits',
       position: after,
+      storedAtStart: this.#newestReadable() ?? 0,
       lastSentMs: this.#options.monotonicMs(),
       deadlineMs,
       watch: this.#losses.watch(after),
@@ -158,8 +169,9 @@ export class Subscribers {
   }
 
   #moved(): void {
-    if (this.#all.size === 0) return
+    if (this.#all.size === 0 && !this.#currency.hasFailed) return
     const nowMs = this.#options.monotonicMs()
+    this.#currency.probeIfDue(nowMs)
     const last = this.#newestReadable()
     if (last !== this.#lastReadable) {
       this.#lastReadable = last
@@ -452,12 +464,11 @@ export class Subscribers {
 
   #checkIdle(nowMs: number): void {
     this.#nextIdleCheckMs = nowMs + IDLE_CHECK_EVERY_MS
-    // Heartbeats would keep the clients here, where no event arrives.
-    if (this.#options.backend.isStalled) for (const subscriber of this.#all) this.#end(subscriber)
     this.#continueWaiting()
+    if (this.isStale) return this.#endCaughtUp()
     let idles = 0
     for (const subscriber of this.#all) {
-      if (subscriber.state === 'full' || nowMs - subscriber.lastSentMs < SUBSCRIBE_HEARTBEAT_MS)
+      if (subscriber.state === 'full' || nowMs - subscriber.lastSentMs < STREAM_HEARTBEAT_MS)
         continue
       if (idles === IDLES_A_TURN) {
         this.#nextIdleCheckMs = nowMs
@@ -470,13 +481,24 @@ export class Subscribers {
     }
   }
 
+  /** Heartbeats would keep them here, where no new event arrives. */
+  #endCaughtUp(): void {
+    const last = this.#newestReadable() ?? 0
+    for (const subscriber of this.#all) {
+      const { state, position } = subscriber
+      const sentUpTo = state === 'live' ? this.#livePosition : (position ?? last)
+      // A node that catches up never has the newest events, however many it still applies.
+      if (sentUpTo >= Math.min(last, subscriber.storedAtStart)) this.#end(subscriber)
+    }
+  }
+
   /**
    * When the stream began, perhaps no leader could say whether the cluster has ever given out its
    * position. If it has not, the client must connect again, and is then told.
    */
   async #endIfAhead(subscriber: Subscriber, nowMs: number): Promise<void> {
     const { backend } = this.#options
-    const deadlineMs = nowMs + SUBSCRIBE_HEARTBEAT_MS
+    const deadlineMs = nowMs + STREAM_HEARTBEAT_MS
     const reached = await backend.waitForPosition(subscriber.position ?? 0, deadlineMs)
     if (reached === 'ahead') this.#end(subscriber)
   }

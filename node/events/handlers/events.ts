@@ -43,7 +43,7 @@ export async function answerEvents(
     const { events, next } = await pageByTime(api, c, query, { ...wanted, render })
     return asPage(events, next, null)
   }
-  refuseOtherHistory(api, query.history, wanted.after ?? 0)
+  await refuseOtherHistory(api, query.history, wanted.after ?? 0)
   const rendered = { ...wanted, render, endsWhenFull: !caller.may('read', '**') }
   const page = async (events: readonly Uint8Array[], next: number | null) => {
     const { topic = null, after = 0, order } = wanted
@@ -76,7 +76,7 @@ async function pageByTime(
 ): Promise<TimePageResult> {
   if (query.wait !== undefined) throw badParameter('wait', 'is for sort=position')
   const cursor = timeCursorOf(query.after)
-  refuseOtherHistory(api, query.history, lastPositionIn(cursor))
+  await refuseOtherHistory(api, query.history, lastPositionIn(cursor))
   await waitUntilFresh(api, query, lastPositionIn(cursor))
   const isGone = () => c.env.outgoing.closed
   return api.pages.run((reader) => new TimePage(reader, { ...wanted, cursor }), isGone)
@@ -119,10 +119,18 @@ async function longPoll(
     after = page.reached
     if (page.events.length > 0 || isGone() || api.monotonicMs() >= deadlineMs) return page
     if (page.next !== null) continue
-    refuseIfStalled(api.backend)
-    const found = await firstEvent(api.subscribers, { topic, after, deadlineMs }, gone)
-    if (!found) return page
+    refuseIfStale(api)
+    if (await firstEvent(api.subscribers, { topic, after, deadlineMs }, gone)) continue
+    refuseIfStale(api)
+    return page
   }
+}
+
+/** An empty page would say that there is no new event. */
+function refuseIfStale({ backend, subscribers }: EventsApi): void {
+  refuseIfStalled(backend)
+  if (!subscribers.isStale) return
+  throw new SekaliError('behind', 'this node reaches no leader, or is far behind; ask another')
 }
 
 /** The listener can change, because a long poll waits several times. */

@@ -1,16 +1,17 @@
 // GET /subscribe: sends the new events of a topic or pattern to a client, as Server-Sent Events.
-// If there is no leader, the client simply waits. After an error answer, a browser would never
-// connect again.
 
 import type { ServerResponse } from 'node:http'
 import type { Context } from 'hono'
 import type { z } from 'zod'
+import { HEARTBEAT_HEADER } from '../../../client/contract/api/headers.ts'
+import { STREAM_HEARTBEAT_MS } from '../../../client/contract/api/limits.ts'
 import { MEMBERS_LINE } from '../../../client/contract/api/members.ts'
 import {
   START_EVENT,
   STREAM_MEDIA_TYPE,
   type subscribeQuerySchema,
 } from '../../../client/contract/api/subscribe.ts'
+import { SekaliError } from '../../../client/errors.ts'
 import type { Caller } from '../../access/caller.ts'
 import type { Memory } from '../../admission/memory.ts'
 import { refuseOtherHistory } from '../../backup/index.ts'
@@ -32,23 +33,38 @@ const HEADERS = {
   'content-type': STREAM_MEDIA_TYPE,
   'cache-control': 'no-cache, no-transform',
   'x-accel-buffering': 'no', // otherwise nginx would collect events before it sends them
+  [HEARTBEAT_HEADER]: String(STREAM_HEARTBEAT_MS),
   connection: 'close',
 }
 
-export async function subscribe(
-  api: EventsApi,
-  c: Context<Env>,
-  query: z.infer<typeof subscribeQuerySchema>,
-): Promise<Response> {
+type Query = z.infer<typeof subscribeQuerySchema>
+
+/** An EventSource gives up for good at any status but 200, and reconnects when a stream ends. */
+export async function subscribe(api: EventsApi, c: Context<Env>, query: Query): Promise<Response> {
+  try {
+    return await answerStream(api, c, query)
+  } catch (error) {
+    const isEventSource = c.req.header('accept') === STREAM_MEDIA_TYPE
+    if (!(isEventSource && error instanceof SekaliError && error.retryable)) throw error
+    api.requests.problem(error.code)
+    const text = `: ${error.code}: ${error.message}\nretry: ${retryMsOf(api)}\n\n`
+    return new Response(text, { headers: HEADERS })
+  }
+}
+
+/** If this node stops, its clients must not all connect to another node at the same moment. */
+const retryMsOf = ({ random }: EventsApi): number => Math.round((0.5 + random()) * RETRY_MS)
+
+async function answerStream(api: EventsApi, c: Context<Env>, query: Query): Promise<Response> {
   const caller = c.get('caller')
   const lastEventId = lastEventIdOf(c.req.header(LAST_EVENT_ID))
   const after = lastEventId ?? query.after ?? (query.since === undefined ? null : 0)
   const topic = query.topic ?? null
   if (topic !== null) parseTopicPattern(topic) // throws if the topic is wrong
   caller.need('read', topic ?? '**', 'topic')
-  // A stream waits for the end of a rebuild, because a browser does not reconnect after a 503.
+  // A node that rebuilds is stale, so it begins the stream and ends it.
   if (!api.backend.unready().includes('rebuilding')) await refuseIfUnreadable(api)
-  refuseOtherHistory(api, query.history, after ?? 0)
+  await refuseOtherHistory(api, query.history, after ?? 0)
   await refuseIfAhead(api, lastEventId === undefined ? 'after' : 'Last-Event-ID', after ?? 0)
   // Hono also calls this for HEAD, and would wait for the end of the stream.
   if (c.req.method === 'HEAD') return new Response(null, { headers: HEADERS })
@@ -78,8 +94,7 @@ export async function subscribe(
   else outgoing.once('close', end)
   outgoing.removeHeader('transfer-encoding') // chunks would need two more writes for each event
   outgoing.writeHead(200, { ...standingHeaders(api), ...HEADERS })
-  // If this node stops, its clients must not all connect to another node at the same moment.
-  stream.open(subscription, Math.round((0.5 + api.random()) * RETRY_MS))
+  stream.open(subscription, retryMsOf(api))
   if (api.memberNews.text !== null) tellMembers(api.memberNews.text)
   return RESPONSE_ALREADY_SENT
 }

@@ -28,7 +28,7 @@ export async function histogram(
   const { by, of, mask } = query
   if (mask && by === undefined) throw badParameter('mask', 'needs a field, such as by=message')
   c.get('caller').need('read', query.topic ?? '**', 'topic')
-  refuseOtherHistory(api, query.history, query.after ?? 0)
+  await refuseOtherHistory(api, query.history, query.after ?? 0)
   await waitUntilFresh(api, query, query.after)
   const { lastPosition } = api.backend.events.stats()
   const aggregation = { sinceMs, stepMs, intervals, by, of, mask }

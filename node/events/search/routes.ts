@@ -59,7 +59,7 @@ export function searchRoutes(api: EventsApi) {
         const { after, limit, history, ...given } = c.req.valid('query')
         const wanted = { ...filtersOf(given), after, limit }
         c.get('caller').need('read', wanted.topic ?? '**', 'topic')
-        refuseOtherHistory(api, history, after ?? 0)
+        await refuseOtherHistory(api, history, after ?? 0)
         await waitUntilFresh(api, given, after)
         const isGone = () => c.env.outgoing.closed
         return c.json(await api.pages.run((reader) => new FieldSample(reader, wanted), isGone))

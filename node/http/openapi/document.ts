@@ -5,6 +5,12 @@ import { readFileSync } from 'node:fs'
 import { z } from 'zod'
 import { ERROR_KINDS, type ErrorCode } from '../../../client/contract/api/error-codes.ts'
 import { HEADERS } from '../../../client/contract/api/headers.ts'
+import {
+  IF_IDENTITY,
+  ifIdentitySchema,
+  SESSION,
+  sessionSchema,
+} from '../../../client/contract/api/preconditions.ts'
 import { PROBLEM_MEDIA_TYPE, problemSchema } from '../../../client/contract/api/problem.ts'
 import { PATTERN_RIGHTS } from '../../../client/contract/files/clients-file.ts'
 import type { Need } from '../../access/caller.ts'
@@ -128,6 +134,7 @@ function operationObject(operation: Operation, schemas: Schemas): Json {
     parameters: [
       ...parameters(operation.path, 'path', schemas),
       ...parameters(operation.query, 'query', schemas),
+      ...parameters(preconditionsOf(operation), 'query', schemas),
       ...parameters(operation.headers, 'header', schemas),
     ],
     ...(body !== undefined && {
@@ -135,6 +142,12 @@ function operationObject(operation: Operation, schemas: Schemas): Json {
     }),
     responses: responses(operation, schemas),
   }
+}
+
+function preconditionsOf({ needs, isFenced }: Operation): Shown<z.ZodObject> | undefined {
+  if (needs === 'nothing') return undefined
+  const session = isFenced && { [SESSION]: sessionSchema.optional() }
+  return { schema: z.object({ [IF_IDENTITY]: ifIdentitySchema.optional(), ...session }) }
 }
 
 const RIGHT_NEEDED: { readonly [Name in Need]?: string } = {

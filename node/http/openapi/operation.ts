@@ -28,6 +28,8 @@ export interface Operation {
   readonly isForOps?: true
   /** The route verifies a signature of its own, and is all that HOOKS_PORT serves. */
   readonly isForHooks?: true
+  /** The route takes the parameter `session`, and puts `guard` before its ops. */
+  readonly isFenced?: true
   readonly summary: string
   readonly description?: string
   readonly path?: Shown<z.ZodObject>

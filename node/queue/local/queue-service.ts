@@ -4,6 +4,7 @@
 import { SekaliError } from '../../../client/errors.ts'
 import type { Node, OnGone } from '../../api.ts'
 import type { Admission, EncodedEvents, EntryOutcome } from '../../events/index.ts'
+import type { Guard } from '../../http/env.ts'
 import { RecordsService, type ServiceNode } from '../../http/records-service.ts'
 import { waitForEarlierWrites } from '../../http/wait.ts'
 import type { AddressedOp } from '../../machine/records/contract.ts'
@@ -28,6 +29,7 @@ import { AgedDeliveries } from './aged-deliveries.ts'
 import { Backlog } from './backlog.ts'
 import type { Figures } from './figures.ts'
 import { Finder, type OnFound } from './finder.ts'
+import { ForgottenMarks } from './forgotten-marks.ts'
 import type { Messages } from './messages.ts'
 import { lookUp, Steering } from './steering.ts'
 import { WaitingWorkers, type WaitingWorkersOptions, type Wanted } from './waiting-workers.ts'
@@ -54,6 +56,7 @@ export interface Asked {
   readonly waitMs: number
   readonly attempt: string | undefined
   readonly skipsSuspects?: boolean | undefined
+  readonly guard: Guard
   readonly onGone: OnGone
   /** Throws if the worker has lost its right while it waited. */
   readonly authorize?: () => void
@@ -61,7 +64,7 @@ export interface Asked {
 
 /** With an ack, a worker can also publish its results and ask for the next messages. */
 export interface AckExtras {
-  readonly conditions: readonly AddressedOp[]
+  readonly conditions: Guard
   readonly results: EncodedEvents | null
   readonly next: Asked | null
 }
@@ -75,8 +78,8 @@ interface ActiveGroup {
 const TOPICS_REMEMBERED_MAX = 10_000
 
 export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNode> {
-  readonly steering: Steering
   readonly backlog: Backlog
+  readonly #marks: ForgottenMarks
   readonly #aged: AgedDeliveries
   readonly #activeGroups = new Map<number, ActiveGroup>()
   readonly #workersByTopic = new Map<string, readonly WaitingWorkers[]>()
@@ -85,7 +88,7 @@ export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNod
     super(QUEUE, QueueMachine, node)
     const { events } = node.backend
     this.backlog = new Backlog(events)
-    this.steering = new Steering(node.backend, this.machine, (op) => this.ask(op))
+    this.#marks = new ForgottenMarks(events, this.machine, (op) => this.ask(op))
     this.#aged = new AgedDeliveries(this.machine, node.monotonicMs)
     const watermark = new Watermark(node, (op) => this.ask(op))
     events.onTopics((topics, firstRunAtMs) => {
@@ -114,8 +117,14 @@ export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNod
     return [...this.#activeGroups.values()].reduce((sum, { workers }) => sum + workers.count, 0)
   }
 
-  async setUp(op: Omit<SetUp, 'type'>): Promise<Group> {
-    const { group: number } = await this.ask<GroupNumber>({ type: 'setUp', ...op })
+  steering(guard: Guard): Steering {
+    return new Steering(this.node.backend, this.machine, (op) =>
+      this.#marks.freeingAtLimit(() => this.ask(op, guard)),
+    )
+  }
+
+  async setUp(op: Omit<SetUp, 'type'>, guard: Guard): Promise<Group> {
+    const { group: number } = await this.ask<GroupNumber>({ type: 'setUp', ...op }, guard)
     const group = this.machine.groupAt(number)
     if (group === undefined)
       throw new SekaliError('group_not_found', 'the group was removed just now')
@@ -188,8 +197,8 @@ export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNod
     return this.ask({ type: 'extend', token, ttlMs })
   }
 
-  async remove({ number }: Group): Promise<void> {
-    await this.ask({ type: 'remove', group: number })
+  async remove({ number }: Group, guard: Guard): Promise<void> {
+    await this.ask({ type: 'remove', group: number }, guard)
   }
 
   close(): void {
@@ -199,7 +208,7 @@ export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNod
 
   #takeOrWait(
     group: Group,
-    { max, ttlMs, waitMs, attempt, skipsSuspects, onGone, authorize }: Asked,
+    { max, ttlMs, waitMs, attempt, skipsSuspects, guard, onGone, authorize }: Asked,
     takeAtOnce: (wanted: Wanted) => Promise<Taken>,
   ): Promise<Taken> {
     const request = this.newRequest()
@@ -215,9 +224,9 @@ export class QueueService extends RecordsService<QueueOp, QueueMachine, QueueNod
       let taken = await takeAtOnce(wanted)
       // A worker that has missed the response gets its messages although the group has no others to give.
       if (taken.token === 0 && this.machine.bundles.tokenOfAttempt(group, wanted.attempt))
-        taken = await this.ask({ type: 'take', group: group.number, ...wanted })
+        taken = await this.ask({ type: 'take', group: group.number, ...wanted }, guard)
       if (taken.token !== 0) return taken
-      return this.#workersOf(group).wait(wanted, this.node.monotonicMs() + waitMs, gone)
+      return this.#workersOf(group).wait(wanted, guard, this.node.monotonicMs() + waitMs, gone)
     }
     return this.withdrawIfLost(withdraw, onGone, take, authorize)
   }

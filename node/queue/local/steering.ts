@@ -13,7 +13,6 @@ import type { QueueMachine } from '../replicated/queue-machine.ts'
 import { isAhead } from '../replicated/steering.ts'
 import { deadAfter } from './dead-list.ts'
 import { matchesOf, matchOf, readEach } from './due-events.ts'
-import { ForgottenMarks } from './forgotten-marks.ts'
 
 type Ask = <Result>(op: QueueOp) => Promise<Result>
 
@@ -24,10 +23,9 @@ export class Steering {
   readonly #nowMs: () => number
 
   constructor(backend: Pick<Backend, 'events' | 'sharedMs'>, machine: QueueMachine, ask: Ask) {
-    const marks = new ForgottenMarks(backend.events, machine, ask)
     this.#events = backend.events
     this.#machine = machine
-    this.#ask = (op) => marks.freeingAtLimit(() => ask(op))
+    this.#ask = ask
     this.#nowMs = () => backend.sharedMs()
   }
 

@@ -1,6 +1,7 @@
 // Lets the workers of one group wait at this node until the queue has messages for them.
 
 import { SekaliError } from '../../../client/errors.ts'
+import type { Guard } from '../../http/env.ts'
 import type { AddressedOp } from '../../machine/records/contract.ts'
 import type { Group } from '../replicated/group.ts'
 import { NOTHING_TAKEN, QUEUE, type RateTime, type Take, type Taken } from '../replicated/ops.ts'
@@ -32,6 +33,7 @@ export interface WaitingWorkersOptions {
 
 interface Worker {
   readonly wanted: Wanted
+  readonly guard: Guard
   readonly untilMs: number
   /**
    * When the waiting time is over, the node first gets the newest events (`node catches up`). If
@@ -60,9 +62,9 @@ export class WaitingWorkers {
     this.#options.finder.noteNewEvents(firstRunAtMs)
   }
 
-  wait(wanted: Wanted, untilMs: number, gone: Promise<unknown>): Promise<Taken> {
+  wait(wanted: Wanted, guard: Guard, untilMs: number, gone: Promise<unknown>): Promise<Taken> {
     return new Promise((end, fail) => {
-      const worker: Worker = { wanted, untilMs, state: 'waits', end, fail }
+      const worker: Worker = { wanted, guard, untilMs, state: 'waits', end, fail }
       this.#waiting.push(worker)
       void gone.then(() => {
         if (this.#leave(worker)) end(NOTHING_TAKEN)
@@ -182,7 +184,8 @@ export class WaitingWorkers {
         worker.end(NOTHING_TAKEN)
         continue
       }
-      this.take(worker.wanted, this.#options.request).then((taken) => {
+      const send = (ops: readonly AddressedOp[]) => this.#options.request([...worker.guard, ...ops])
+      this.take(worker.wanted, send).then((taken) => {
         if (taken.token !== 0) return worker.end(taken)
         // Other nodes have already given these messages to their workers. Wait for new ones.
         this.#waiting.unshift(worker)

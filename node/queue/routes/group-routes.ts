@@ -41,6 +41,7 @@ export function groupRoutes(api: QueueApi) {
       '/queue/groups',
       route('work', {
         id: 'setUpGroup',
+        isFenced: true,
         summary: 'Create or change a group',
         description:
           'If nobody has created the group, its first worker creates it with default settings. ' +
@@ -81,7 +82,7 @@ export function groupRoutes(api: QueueApi) {
           dueToMs,
           settings,
         }
-        const group = await setUpGroup(api, op, asked, () => isGone(c))
+        const group = await setUpGroup(api, op, asked, c.get('guard'), () => isGone(c))
         return c.json({ ...settingsOf(group), ...(await api.figures.promptly(group)) })
       },
     )
@@ -162,6 +163,7 @@ export function groupRoutes(api: QueueApi) {
       '/queue/groups',
       route('work', {
         id: 'removeGroup',
+        isFenced: true,
         summary: 'Remove a group with its settings and messages',
         description: 'The events stay.',
         answer: groupRemovedSchema,
@@ -173,7 +175,7 @@ export function groupRoutes(api: QueueApi) {
         if (topic === undefined) throw badParameter('topic', 'is missing')
         c.get('caller').need('work', topic, 'topic')
         const group = await service.find(topic, name)
-        if (group !== null) await service.remove(group)
+        if (group !== null) await service.remove(group, c.get('guard'))
         return c.json({ status: 'ok', removed: group !== null })
       },
     )

@@ -65,6 +65,7 @@ export function workerRoutes(api: QueueApi) {
       '/queue/consume',
       route('work', {
         id: 'consume',
+        isFenced: true,
         summary: 'Get the next messages',
         description:
           'Each message is given to one worker of the group at a time. If the worker does not say in ' +
@@ -118,6 +119,7 @@ export function workerRoutes(api: QueueApi) {
       '/queue/ack',
       route('work', {
         id: 'ack',
+        isFenced: true,
         summary: 'Report that messages are done',
         description:
           'In one step, the messages are done, their results are stored, and you get the next ' +
@@ -214,7 +216,7 @@ async function consume(api: QueueApi, request: HotRequest): Promise<Answer> {
   const { service, messages } = api
   const asked = await readJsonBody(api, request, CONSUME_READER, undefined)
   request.caller.need('work', asked.topic, 'topic')
-  const group = await groupFor(api, asked)
+  const group = await groupFor(api, asked, request.guard)
   const take = () => service.take(group, askedBy(request, asked.topic, asked))
   let taken = await take()
   let texts = await messages.read(service, group, taken)
@@ -239,7 +241,7 @@ async function ack(api: QueueApi, request: HotRequest): Promise<Answer> {
   caller.need('work', topic, 'topic')
   if (results !== null) await needRights(caller, results)
   caller.countEvents(results?.count ?? 0)
-  const conditions = mustHold(asked.if_held, caller)
+  const conditions = [...request.guard, ...mustHold(asked.if_held, caller)]
   const next = consume === undefined ? null : askedBy(request, topic, consume)
   const extras: AckExtras = { conditions, results, next }
   const positions = await positionsOf(api, asked)
@@ -260,7 +262,7 @@ async function ack(api: QueueApi, request: HotRequest): Promise<Answer> {
 }
 
 function askedBy(
-  { caller, onGone }: HotRequest,
+  { caller, guard, onGone }: HotRequest,
   topic: string,
   asked: {
     readonly max?: number | undefined
@@ -276,6 +278,7 @@ function askedBy(
     waitMs: asked.wait_sec * 1_000,
     attempt: asked.attempt_id,
     skipsSuspects: asked.skip_suspects,
+    guard,
     onGone,
     authorize: () => caller.needStill('work', topic, 'topic'),
   }

@@ -3,6 +3,7 @@
 
 import type { ConsumeRequest, GroupSettings } from '../../../client/contract/api/queue.ts'
 import { SekaliError } from '../../../client/errors.ts'
+import type { Guard } from '../../http/env.ts'
 import { TopicPattern } from '../../util/topic-pattern.ts'
 import type { QueueApi } from '../local/queue-service.ts'
 import type { Group } from '../replicated/group.ts'
@@ -19,6 +20,7 @@ export async function setUpGroup(
   api: QueueApi,
   asked: Uncounted,
   how: Pick<GroupSettings, 'exclusive' | 'change_order' | 'create_group'>,
+  guard: Guard,
   isClientGone: () => Promise<boolean>,
 ): Promise<Group> {
   const { service, monotonicMs, publishDeadlineMs } = api
@@ -26,7 +28,7 @@ export async function setUpGroup(
   // A partition hides that the client has closed its connection.
   const deadlineMs = monotonicMs() + publishDeadlineMs
   const propose = async (op: Omit<SetUp, 'type'>): Promise<Group> => {
-    // A late pause would undo the resume that its client has sent to another node since.
+    // Without a session, a late pause would undo the resume that its client has sent to another node since.
     const isLate = (await isClientGone()) || monotonicMs() > deadlineMs
     const known = service.machine.group(op.topic, op.group)
     if (isLate && (hasExisted || known !== undefined))
@@ -37,7 +39,7 @@ export async function setUpGroup(
     // During an upgrade, only a real change has to wait.
     const mayDiffer = service.machine.isFair || (known && known.record.order !== op.settings.order)
     const changesOrder = how.change_order && op.settings.order !== undefined && mayDiffer
-    return service.setUp(changesOrder ? { ...op, changesOrder } : op)
+    return service.setUp(changesOrder ? { ...op, changesOrder } : op, guard)
   }
   if (hasExisted) {
     // Without `mustExist`, the op creates the group again if its removal is committed first.
@@ -72,8 +74,10 @@ function missing({ topic, group }: Pick<SetUp, 'topic' | 'group'>): SekaliError 
 export async function groupFor(
   api: QueueApi,
   { topic, group, create_group }: ConsumeRequest & { readonly group: string },
+  guard: Guard,
 ): Promise<Group> {
   const known = await api.service.find(topic, group)
   if (known === null && create_group === false) throw missing({ topic, group })
-  return known ?? api.service.setUp(await counted(api, { topic, group, after: 0, settings: {} }))
+  if (known !== null) return known
+  return api.service.setUp(await counted(api, { topic, group, after: 0, settings: {} }), guard)
 }

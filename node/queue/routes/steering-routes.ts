@@ -21,6 +21,7 @@ const PROBLEMS = [...WRITES, 'limit_reached'] as const
 
 const REDRIVE = route('work', {
   id: 'redrive',
+  isFenced: true,
   summary: 'Run dead, retrying or scheduled messages now',
   description: 'Messages in another state stay as they are. It stops when the group is full.',
   answer: redriveAnswerSchema,
@@ -29,6 +30,7 @@ const REDRIVE = route('work', {
 
 const DISCARD = route('work', {
   id: 'discardMessages',
+  isFenced: true,
   summary: 'Cancel scheduled, waiting, retrying or dead messages',
   description: 'They then count as done in this group. The events and their ids stay.',
   answer: discardAnswerSchema,
@@ -37,6 +39,7 @@ const DISCARD = route('work', {
 
 const REPLAY = route('work', {
   id: 'replayMessages',
+  isFenced: true,
   summary: 'Deliver messages again that are done',
   description: 'Each keeps its `key`, and has the name in `replay`.',
   answer: replayAnswerSchema,
@@ -44,17 +47,16 @@ const REPLAY = route('work', {
 })
 
 export function steeringRoutes(api: QueueApi): Hono<Env> {
-  const { service } = api
-  const { steering } = service
+  const steering = (c: Context<Env>) => api.service.steering(c.get('guard'))
   return new Hono<Env>()
     .post('/queue/redrive', REDRIVE, json(redriveRequestSchema, { topic: 'orders' }), async (c) => {
       const asked = c.req.valid('json')
       const group = await steered(api, c, asked, 'not_held')
       const positions = asked.id === undefined ? asked.positions : await positionsIn(api, asked)
       const run = {
-        dead: () => steering.redrive(group, positions),
-        retrying: () => steering.retryNow(group, positions),
-        scheduled: () => steering.runNow(group, positions),
+        dead: () => steering(c).redrive(group, positions),
+        retrying: () => steering(c).retryNow(group, positions),
+        scheduled: () => steering(c).runNow(group, positions),
       }
       return c.json({ status: 'ok', redriven: await run[asked.state]() })
     })
@@ -67,7 +69,7 @@ export function steeringRoutes(api: QueueApi): Hono<Env> {
         const group = await steered(api, c, asked)
         return c.json({
           status: 'ok',
-          discarded: await steering.discard(group, await positionsIn(api, asked)),
+          discarded: await steering(c).discard(group, await positionsIn(api, asked)),
         })
       },
     )
@@ -81,7 +83,7 @@ export function steeringRoutes(api: QueueApi): Hono<Env> {
         const replay = { name: asked.name, hasNewResults: asked.new_results === true }
         return c.json({
           status: 'ok',
-          replayed: await steering.replay(group, asked.positions, replay),
+          replayed: await steering(c).replay(group, asked.positions, replay),
         })
       },
     )

@@ -1,7 +1,12 @@
 // Which events a cluster shares with its own past, after several restores.
 
 import { expect, test } from 'vitest'
-import { HistoryMachine, type HistoryOp, type Restored } from '../../../node/backup/history.ts'
+import {
+  HistoryMachine,
+  type HistoryOp,
+  type Restored,
+  withClusterId,
+} from '../../../node/backup/history.ts'
 import { Trial } from '../machine/records/trial.ts'
 
 test('a history shares events up to the earliest backup that came after it', () => {
@@ -26,7 +31,10 @@ test('a history shares events up to the earliest backup that came after it', () 
   expect(unnamed).toEqual(['', '10'])
   expect([machine.current, machine.keyWithoutName]).toEqual(['c', null])
   expect(['first', 'a', 'b', 'unknown'].map((name) => machine.sharedWith(name))).toEqual([
-    80, 80, 90, 0,
+    80,
+    80,
+    90,
+    null,
   ])
   expect(machine.sharedWith('c')).toBe(Number.MAX_SAFE_INTEGER)
 })
@@ -41,4 +49,17 @@ test('the first id of a cluster stays, and is no restore', () => {
   machine.load()
 
   expect([machine.clusterId, machine.current]).toEqual(['a', null])
+})
+
+test('the first history keeps its name when rescues draw new ids', () => {
+  const lines = withClusterId(withClusterId(['["backup","cluster",null,"a"]'], 'b'), 'c')
+  const trial = new Trial<HistoryOp, null, Restored | string>((all) => new HistoryMachine(all))
+  const records = trial.store.of('it')
+  for (const [, key, , value] of lines.map((line) => JSON.parse(line))) records.put(key, value)
+  records.put('9', { position: 100, name: 'restored' })
+  const machine = new HistoryMachine(records as never)
+  machine.load()
+
+  expect([machine.clusterId, machine.identity]).toEqual(['c', 'restored'])
+  expect(machine.sharedWith('a')).toBe(100)
 })

@@ -1,6 +1,7 @@
 // What the replicated cache decides, case by case.
 
 import { describe, expect, test } from 'vitest'
+import { REPLACED_WRITES_MAX } from '../../../node/cache/limits.ts'
 import { CacheTrial } from './cache-trial.ts'
 
 const n1 = 'node n1'
@@ -37,6 +38,45 @@ describe('versions', () => {
     expect(cache.set(n1, 'flags', 1, how)).toBe('M:1')
     expect(cache.set(n1, 'flags', 1, how)).toBe('M:1')
     expect(cache.set(n1, 'flags', 1, { ...how, attempt: 'y' })).toBe('version_conflict')
+  })
+})
+
+describe('a repeated write', () => {
+  const x = { attempt: 'x' }
+
+  test.each([
+    ['replaced', 'new', 'S:2 "new"'],
+    ['deleted', undefined, 'I:0'],
+  ])('does not bring back a value that was %s', (_, next, expected) => {
+    const cache = new CacheTrial()
+    cache.set(n1, 'flags', 'old', x)
+    cache.set(n2, 'flags', next)
+
+    expect(cache.set(n1, 'flags', 'old', x)).toBe('I:1')
+    expect(cache.get(n1, 'flags')).toBe(expected)
+    expect(cache.set(n1, 'prices', 'old', x)).toBe('M:3')
+  })
+
+  test('does not bring back a value that has expired', () => {
+    const cache = new CacheTrial()
+    const nowMs = cache.now.wall + 20
+    cache.set(n1, 'flags', 'old', { ...x, expiresAt: cache.now.wall + 10 })
+
+    expect(cache.set(n1, 'flags', 'old', { ...x, nowMs })).toBe('I:1')
+    cache.pass(20)
+    expect(cache.set(n1, 'flags', 'old', x)).toBe('I:1')
+  })
+
+  test('is recognized among the last REPLACED_WRITES_MAX, which take bounded room', () => {
+    const cache = new CacheTrial()
+    cache.hasTwin = false
+    for (let write = 0; write <= REPLACED_WRITES_MAX + 1; write++)
+      cache.set(n1, 'flags', write, { attempt: `a${write}` })
+    cache.hasTwin = true
+
+    expect(cache.store.count).toBe(REPLACED_WRITES_MAX + 1)
+    expect(cache.set(n1, 'flags', 1, { attempt: 'a1' })).toBe('I:2')
+    expect(cache.set(n1, 'flags', 0, { attempt: 'a0' })).toMatch(/^M/)
   })
 })
 

@@ -115,7 +115,7 @@ test('time passes only while something is held: an idle cluster writes nothing',
 
   expect(length).toBeGreaterThan(5)
   expect(node.sequencer.entries).toHaveLength(length)
-  expect(node.machine.records.store.count).toBe(0)
+  expect(node.machine.records.store.of('locks').count).toBe(0)
 })
 
 test('no entry exceeds a frame: one request that would is refused, and many are spread', async () => {

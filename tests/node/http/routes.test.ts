@@ -89,7 +89,13 @@ test.each([
   const reply = await node.request(path)
 
   expect(reply.status).toBe(status)
-  const { outcome: _, history: _onlyAfterARestore, shard: _onlyInAShard, ...everywhere } = HEADERS
+  const {
+    outcome: _,
+    identity: _onlyFromLogFormat10,
+    history: _onlyAfterARestore,
+    shard: _onlyInAShard,
+    ...everywhere
+  } = HEADERS
   for (const name of Object.values(everywhere)) expect(reply.headers.has(name)).toBe(true)
 })
 

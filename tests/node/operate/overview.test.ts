@@ -181,8 +181,8 @@ describe('digests', () => {
     await n2.replica.settle()
 
     expect(waiting.digest_check).toEqual({ verdict: 'equal', index: 1, age_ms: REPORT_EVERY_MS })
-    // Entry 2 has raised the log format.
-    expect((await rowOf(n2, 'n1')).digest_check).toEqual({ verdict: 'equal', index: 3, age_ms: 0 })
+    // Entry 2 has raised the log format, and entry 3 has given the cluster its identity.
+    expect((await rowOf(n2, 'n1')).digest_check).toEqual({ verdict: 'equal', index: 4, age_ms: 0 })
   })
 
   test('that differ are shown, and logged once', async () => {

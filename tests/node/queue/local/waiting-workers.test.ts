@@ -56,7 +56,7 @@ class Bench {
   }
 
   consume(waitMs: number): Promise<Taken> {
-    return this.workers.wait(this.wanted(), waitMs, NEVER)
+    return this.workers.wait(this.wanted(), [], waitMs, NEVER)
   }
 
   readonly send = (ops: readonly AddressedOp[]): Promise<readonly unknown[]> =>

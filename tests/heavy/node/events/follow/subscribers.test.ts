@@ -561,18 +561,18 @@ describe('a store that is built again', () => {
 })
 
 describe('when nothing comes', () => {
-  test('a sign of life every 15 s, with the position up to which all was given', async () => {
+  test('a sign of life every 2 s, with the position up to which all was given', async () => {
     await publish(3)
     const reader = new Reader('other', 0)
     const ahead = new Reader(null, 9)
     await turnsUntil(() => node.subscribers.liveCount === 1)
 
-    node.clock.advance(14_000)
+    node.clock.advance(1_750)
     expect(reader.idles).toEqual([])
-    node.clock.advance(1_000)
+    node.clock.advance(250)
     expect(reader.idles).toEqual([3])
     expect(ahead.idles).toEqual([9])
-    node.clock.advance(15_000)
+    node.clock.advance(2_000)
     expect(reader.idles).toEqual([3, 3])
   })
 
@@ -580,13 +580,13 @@ describe('when nothing comes', () => {
     const busy = new Reader(null, 0)
     const full = new Reader(null, 0)
     full.full = true
-    node.clock.advance(10_000)
+    node.clock.advance(1_500)
     await publish(1)
     await busy.has(1)
 
-    node.clock.advance(10_000)
+    node.clock.advance(1_500)
     expect(busy.idles).toEqual([])
-    node.clock.advance(5_000)
+    node.clock.advance(500)
     expect(busy.idles).toEqual([1])
     expect(full.idles).toEqual([])
   })

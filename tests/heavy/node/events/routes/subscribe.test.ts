@@ -296,6 +296,76 @@ describe('passing states of the cluster do not end it, nor keep it from beginnin
   })
 })
 
+describe('a node that cannot have the newest events', () => {
+  /** Returns how long it took. */
+  async function passUntil(node: TestNode, holds: () => boolean): Promise<number> {
+    const startMs = node.clock.monotonicMs()
+    await turnsUntil(() => {
+      if (holds()) return true
+      node.clock.advance(50)
+      return false
+    })
+    return node.clock.monotonicMs() - startMs
+  }
+
+  test.each([
+    ['has no leader', ({ sequencer }: TestNode) => sequencer.loseLeader()],
+    [
+      'is far behind',
+      (node: TestNode) => {
+        node.replica.pauseApply()
+        void node.publish({ topic: 'orders', event_id: 'not applied' })
+      },
+    ],
+  ])('ends its streams within five seconds if it %s', async (_, fault) => {
+    const { node, get } = await listen()
+    const stream = await get('/subscribe')
+    await stream.has('event: start')
+
+    fault(node)
+    const ms = await passUntil(node, () => node.subscribers.count === 0)
+    await stream.end()
+
+    expect(ms).toBeGreaterThanOrEqual(3_000)
+    expect(ms).toBeLessThanOrEqual(5_000)
+  })
+
+  test('still sends what it has stored, refuses to wait, and keeps streams again when it recovers', async () => {
+    const { node, get, publish } = await listen()
+    await publish('1', '2')
+    node.sequencer.loseLeader()
+    await get('/subscribe')
+    await passUntil(node, () => node.subscribers.isStale)
+
+    const stream = await get('/subscribe?after=0')
+    await stream.has('id: 2')
+    await passUntil(node, () => node.subscribers.count === 0)
+    expect((await node.request('/events?wait=9000&after=0')).body.events).toHaveLength(2)
+    expect((await node.request('/events?wait=9000&after=2')).body.code).toBe('behind')
+
+    node.sequencer.heal()
+    await passUntil(node, () => !node.subscribers.isStale)
+    const next = await get('/subscribe?after=2')
+    node.clock.advance(2_000)
+    await next.has(': 2\n')
+  })
+
+  test('gives an EventSource a stream that ends in place of a retryable error', async () => {
+    const { node, get } = await listen()
+    node.replica.contestedBy = 'n9'
+
+    const browser = await get('/subscribe', { accept: 'text/event-stream' })
+    await browser.end()
+
+    expect(browser.answer.statusCode).toBe(200)
+    expect(browser.text).toMatch(/^: no_leader: .*\nretry: \d+\n\n$/)
+    expect((await get('/subscribe')).answer.statusCode).toBe(503)
+    expect(
+      (await get('/subscribe?after=x', { accept: 'text/event-stream' })).answer.statusCode,
+    ).toBe(400)
+  })
+})
+
 describe('a position that the cluster never gave out', () => {
   test.each([
     ['/subscribe?after=99', {}, 'after'],

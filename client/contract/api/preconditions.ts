@@ -1,0 +1,24 @@
+// Two query parameters with which a client limits where and when a request may take effect. They are
+// no headers, because a node of an older release refuses an unknown parameter, but ignores a header.
+
+import { z } from 'zod'
+
+export const IF_IDENTITY = 'if_identity'
+export const SESSION = 'session'
+
+export const ifIdentitySchema = z
+  .string()
+  .regex(/^[\w-]{1,64}$/)
+  .meta({
+    description:
+      'The header `sekali-identity` of an earlier response. A node of another cluster refuses the request, which then has no effect.',
+  })
+
+export const sessionSchema = z
+  .string()
+  .regex(/^[\w-]{1,32}(\.\d{1,15}){2}$/)
+  .meta({
+    description:
+      '`ID.GENERATION.EPOCH`, at first a random id, 0 and 0. Raise the epoch whenever you give up an attempt: your next ' +
+      'request then fences it. If the present value is refused, take a new id, the `generation` of the error, and epoch 0.',
+  })
