@@ -39,8 +39,8 @@ export type {
   CacheOptions,
   CacheSetOptions,
 } from './sdk/cache/cache.ts'
-export type { Retry } from './sdk/call/caller.ts'
 export type { CallOptions } from './sdk/call/connection.ts'
+export type { Retry } from './sdk/call/tries.ts'
 export type { Lock, LockOptions } from './sdk/locks/locks.ts'
 export { PushError } from './sdk/push/push.ts'
 export type { PushedMessage, PushOptions } from './sdk/push/push-options.ts'

@@ -20,6 +20,7 @@ import type { PayloadSchema } from './sdk/base/schema.ts'
 import { CACHE_OPTIONS, type CacheCalls as Cache, type CacheOptions } from './sdk/cache/cache.ts'
 import { CALL_OPTIONS, type CallOptions, Connection } from './sdk/call/connection.ts'
 import { type Ports, systemPorts } from './sdk/call/ports.ts'
+import type { Span } from './sdk/call/span.ts'
 import {
   COUNT_OPTIONS,
   type CountedGroup,
@@ -41,7 +42,7 @@ import {
   type SekaliOptions,
   type TopicSummary,
 } from './sdk/client-options.ts'
-import type { Lock, LockOptions } from './sdk/locks/locks.ts'
+import { type Lock, type LockOptions, tenureOf } from './sdk/locks/locks.ts'
 import { Pusher } from './sdk/push/push.ts'
 import type { PushOptions } from './sdk/push/push-options.ts'
 import type { Queue } from './sdk/queue/queue.ts'
@@ -112,7 +113,10 @@ export class Sekali {
       throw new TypeError('shard goes with nodes. With shards, use sekali.shards[number]')
     }
     const nodes = shards?.join() ?? options.nodes
-    this.#connection = new Connection({ ...options, nodes }, ports ?? systemPorts(options))
+    this.#connection = new Connection(
+      { ...options, nodes },
+      ports ?? systemPorts({ ...options, token: undefined }),
+    )
     this.#makeId = eventIds(this.#connection.ports)
     this.#shards =
       shards?.map((own, shard) => new Sekali({ ...rest, nodes: own, shard }, ports)) ?? []
@@ -148,14 +152,8 @@ export class Sekali {
   ): Promise<Published | Published[]> {
     const options = givenOptions ? checked('publish()', givenOptions, PUBLISH_OPTIONS) : {}
     const list: readonly EventInput[] = Array.isArray(given) ? given : [given as EventInput]
-    const events = list.map((event, index) =>
-      encodeEvent(event, index, this.#makeId, this.#connection.payloads),
-    )
-    if (events.length === 0) return []
-    const span = this.#connection.span(options)
-    const results = await this.#connection.run(async () => {
-      return (await this.#senderFor(options)).send(events, span)
-    }, events)
+    const span = this.#connection.span(options, tenureOf(options.ifHeld))
+    const results = await this.#publish(list, span, options)
     return Array.isArray(given) ? results : results[0]!
   }
 
@@ -304,13 +302,14 @@ export class Sekali {
    * continues at another one, without a gap or a repeat. It has no deadline. To end it, leave the
    * loop, abort the signal or close the client. Events are fetched only as fast as you read them.
    * To continue later, save the `position` of the last event and use it as `after`. Save `history`
-   * with it, so that you notice when the cluster was restored from a backup.
+   * with it, so that you notice when the cluster was restored or replaced.
    *
    * @example
    * ```ts
    * for await (const event of sekali.follow({ topic: 'orders', ...saved })) {
+   *   const place = { after: event.position, history: sekali.history }
    *   await handle(event)
-   *   saved = { after: event.position, history: sekali.history }
+   *   saved = place
    * }
    * ```
    */
@@ -333,7 +332,7 @@ export class Sekali {
     if (query.since === undefined) throw new TypeError('histogram() needs since')
     // Fixed here, so that all pages and shards count the same intervals.
     const until = new Date(this.#connection.ports.wallMs())
-    return histogramOf(await this.#target.connectionsFor(query.topic), { until, ...query })
+    return histogramOf(await this.#target.connectionsFor(query), { until, ...query })
   }
 
   /**
@@ -352,7 +351,7 @@ export class Sekali {
       throw new TypeError('count() needs since, and no stepMs, for stepDays')
     if (query.mask && !query.by) throw new TypeError("count() needs by for mask, such as 'message'")
     const end = query.since && { until: new Date(this.#connection.ports.wallMs()) }
-    return countOf(await this.#target.connectionsFor(query.topic), { ...end, ...query })
+    return countOf(await this.#target.connectionsFor(query), { ...end, ...query })
   }
 
   /**
@@ -367,10 +366,10 @@ export class Sekali {
    */
   async fields(given: FieldsQuery = {}): Promise<FieldCounts> {
     const query = checked('fields()', given, FIELDS_OPTIONS)
-    return fieldsOf(await this.#target.connectionsFor(query.topic), query)
+    return fieldsOf(await this.#target.connectionsFor(query), query)
   }
 
-  /** Positions belong to this history. Each restore of the cluster begins a new one. */
+  /** Positions belong to this history. Each cluster has its own, and each restore begins a new one. */
   get history(): string {
     return this.#target.history
   }
@@ -472,8 +471,8 @@ export class Sekali {
   }
 
   /**
-   * Stops all workers, and releases all locks and copies. Accepts no new calls, ends all follow()
-   * loops, and waits for the running calls. Then it closes the connections and the outbox.
+   * Stops all workers, and releases all locks and copies. Accepts no new calls, ends follow() loops
+   * and waits for locks, and waits for the other calls. Then it closes the connections and the outbox.
    *
    * @example
    * ```ts
@@ -518,6 +517,21 @@ export class Sekali {
     })
   }
 
+  #publish(
+    list: readonly EventInput[],
+    span: Span,
+    options: PublishOptions = {},
+  ): Promise<Published[]> {
+    const events = list.map((event, index) =>
+      encodeEvent(event, index, this.#makeId, this.#connection.payloads),
+    )
+    if (events.length === 0) return Promise.resolve([])
+    return this.#connection.run(
+      async () => (await this.#senderFor(options)).send(events, span),
+      events,
+    )
+  }
+
   #senderFor({
     ifHeld,
   }: PublishOptions): Promise<Pick<SenderCalls, 'send'>> | Pick<SenderCalls, 'send'> {
@@ -527,8 +541,7 @@ export class Sekali {
 
   #router(): Target {
     const all = this.#shards.map((client) => ({ client, connection: client.#connection }))
-    return router(new ShardList(all), this.#connection, (events, options) =>
-      this.publish(events, options),
-    )
+    const shards = new ShardList(all, this.#connection)
+    return router(shards, this.#connection, (events, span) => this.#publish(events, span))
   }
 }

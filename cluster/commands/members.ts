@@ -5,9 +5,9 @@ import { type MemberChange, memberChangeSchema } from '../../client/contract/api
 import { overviewSchema } from '../../client/contract/api/overview.ts'
 import { type Cluster, clusterSchema } from '../../client/contract/api/state.ts'
 import { SekaliError } from '../../client/errors.ts'
-import { Tries } from '../../client/sdk/call/caller.ts'
 import { Connection } from '../../client/sdk/call/connection.ts'
 import { systemPorts } from '../../client/sdk/call/ports.ts'
+import { Tries } from '../../client/sdk/call/tries.ts'
 import {
   CommandError,
   decimalNumber,
@@ -68,7 +68,7 @@ class Members {
       if (code === 'limit_reached' || code === 'upgrading') throw cause
       complaints.retrying(retry)
     }
-    this.#connection = new Connection({ nodes, token, onRetry }, systemPorts({ token }))
+    this.#connection = new Connection({ nodes, token, onRetry }, systemPorts())
     this.#print = (line) => {
       display.clear()
       print(line)

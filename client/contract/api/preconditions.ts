@@ -6,6 +6,10 @@ import { z } from 'zod'
 export const IF_IDENTITY = 'if_identity'
 export const SESSION = 'session'
 
+/** The writes that take `session`, and so does GET /cache/get. All others are idempotent. */
+export const FENCED_WRITES =
+  /^(?!GET)\w+ \/(cache|members|retention|forget|locks\/(acquire|release)|queue\/(consume|ack|groups|redrive|discard|replay))\b/
+
 export const ifIdentitySchema = z
   .string()
   .regex(/^[\w-]{1,64}$/)

@@ -10,15 +10,10 @@ import {
 } from '../../contract/api/cache.ts'
 import { SekaliError } from '../../errors.ts'
 import { callback, checked, flag, lock, type Rules, whole } from '../base/options.ts'
-import { Tries } from '../call/caller.ts'
-import {
-  CALL_OPTIONS,
-  type CallOptions,
-  type Connection,
-  type RequestOptions,
-} from '../call/connection.ts'
+import { CALL_OPTIONS, type CallOptions, type Connection } from '../call/connection.ts'
 import type { Span } from '../call/span.ts'
-import type { Lock } from '../locks/locks.ts'
+import { isTimeout, Tries } from '../call/tries.ts'
+import { type Lock, tenureOf } from '../locks/locks.ts'
 import type { Entry } from './copies.ts'
 import { Near } from './near.ts'
 
@@ -77,6 +72,10 @@ export const GET_OPTIONS: Rules<CacheGetOptions<unknown>> = {
 type Loading<Value> = CacheGetOptions<Value> & { readonly load: () => Value | Promise<Value> }
 
 const FILL_MS = 10_000
+/** How long one request waits for the value of another program. A node that hangs is noticed only after it. */
+const FILL_WAIT_MS = 2_000
+/** A call waits no longer for the first lease, without which it can keep no copy. */
+const LEASE_WAIT_MS_MAX = 1_000
 /** If the program has more copies than this, it deletes all of them. */
 const COPIES_MAX = 10_000
 
@@ -97,13 +96,15 @@ export class Cache {
   get<Value = unknown>(key: string, options?: CallOptions): Promise<Cached<Value> | null>
   async get<Value>(key: string, given: CacheGetOptions<Value> = {}): Promise<Cached<Value> | null> {
     const options = checked('get()', given, GET_OPTIONS)
-    const copy = this.#near?.copies.get(key)
+    const copy = this.#near?.hasEnded ? undefined : this.#near?.copies.get(key)
     if (copy !== undefined) return copy as Cached<Value>
     const span = this.#connection.span(options)
     while (true) {
       const found = await this.#read(key, span)
       if (found !== null || options.load === undefined) return found as Cached<Value> | null
-      const loaded = await this.#fill(key, options as Loading<Value>, span)
+      const loaded = await this.#connection.run(() =>
+        this.#fill(key, options as Loading<Value>, span),
+      )
       if (loaded !== null) return loaded
     }
   }
@@ -111,31 +112,18 @@ export class Cache {
   /**
    * Resolves when everybody reads the new value. Rejects with `version_conflict` if the key does
    * not have the version `ifVersion`. Then `error.facts.version` is the present version.
-   *
-   * If an answer is lost, the write is repeated. Without `ifVersion`, it can then replace a value
-   * that somebody else has written in between.
    */
   async set<Value>(key: string, value: Value, given: CacheSetOptions = {}): Promise<Cached<Value>> {
     const options = checked('set()', given, SET_OPTIONS)
-    const { ttlMs, ifVersion, ifHeld } = options
-    const stored = frozen(JSON.parse(JSON.stringify(value) ?? 'null')) as Value
-    const body = { key, value, ttl_ms: ttlMs, if_version: ifVersion, attempt_id: this.#makeId() }
-    const query = { if_held: ifHeld?.token }
-    const span = this.#connection.span(options)
-    const written = await this.#about(key, true, async (client_id, tries) => {
-      const asked = { body: { ...body, client_id }, query, span, tries }
-      const answer = await this.#connection.ask('POST /cache/set', cacheSetAnswerSchema, asked)
-      return { ...answer, value: stored, expiresInMs: ttlMs ?? null }
-    })
-    return written as Cached<Value>
+    return this.#set(key, value, options, this.#connection.span(options, tenureOf(options.ifHeld)))
   }
 
   /** Deletes the value for everybody. */
   async delete(key: string, options: CallOptions = {}): Promise<void> {
     const span = this.#connection.span(checked('delete()', options, CALL_OPTIONS))
-    await this.#about(key, true, async (client_id, tries) => {
-      const body = { key, client_id, everywhere: true }
-      await this.#invalidate({ body, span, tries })
+    await this.#about(key, true, span, async (client_id, tries) => {
+      const asked = { body: { key, client_id, everywhere: true }, span, tries }
+      await this.#connection.ask('POST /cache/invalidate', cacheInvalidateAnswerSchema, asked)
       return null
     })
   }
@@ -145,8 +133,26 @@ export class Cache {
     await this.#near?.leave()
   }
 
+  async #set<Value>(
+    key: string,
+    value: Value,
+    options: CacheSetOptions,
+    span: Span,
+  ): Promise<Cached<Value>> {
+    const { ttlMs, ifVersion, ifHeld } = options
+    const stored = frozen(JSON.parse(JSON.stringify(value) ?? 'null')) as Value
+    const body = { key, value, ttl_ms: ttlMs, if_version: ifVersion, attempt_id: this.#makeId() }
+    const query = { if_held: ifHeld?.token }
+    const written = await this.#about(key, true, span, async (client_id, tries) => {
+      const asked = { body: { ...body, client_id }, query, span, tries }
+      const answer = await this.#connection.ask('POST /cache/set', cacheSetAnswerSchema, asked)
+      return { ...answer, value: stored, expiresInMs: ttlMs ?? null }
+    })
+    return written as Cached<Value>
+  }
+
   #read(key: string, span: Span): Promise<Cached<unknown> | null> {
-    return this.#about(key, false, async (client_id) => {
+    return this.#about(key, false, span, async (client_id) => {
       const asked = { query: { key, client_id }, span }
       const answer = await this.#connection.ask('GET /cache/get', cacheGetAnswerSchema, asked)
       if (answer.status === 'miss') return null
@@ -160,46 +166,48 @@ export class Cache {
     options: Loading<Value>,
     span: Span,
   ): Promise<Cached<Value> | null> {
-    const { load, ttlMs, signal, fillMs = FILL_MS } = options
+    const { load, ttlMs, fillMs = FILL_MS } = options
+    const connection = this.#connection
+    const untilClosed = span.child(connection.closing)
     // Each call has its own client_id. So if several calls of this program need the value, only one
     // of them loads it.
-    const client_id = this.#makeId()
-    const query = { key, client_id, fill_ms: fillMs }
-    const asked = { query, waitMs: fillMs, span }
-    const { state, version } = await this.#connection.ask(
-      'GET /cache/get',
-      cacheGetAnswerSchema,
-      asked,
-    )
-    if (state !== 'E') return null
-    let value: Value
+    const names = { key, client_id: this.#makeId() }
+    let mayHaveRight = false
     try {
-      value = await load()
+      // Nodes without an identity do not know wait_ms, and wait as long as a fill may take.
+      const knowsWait = connection.caller.identity.name !== null
+      const { state, version } = await connection.ask('GET /cache/get', cacheGetAnswerSchema, {
+        query: (ms) => ({ ...names, fill_ms: fillMs, wait_ms: knowsWait ? ms : undefined }),
+        waitMs: knowsWait ? FILL_WAIT_MS : fillMs,
+        span: untilClosed,
+        isFenced: true,
+        onAbandoned: () => {
+          mayHaveRight = true
+        },
+      })
+      if (state !== 'E') return null
+      mayHaveRight = true
+      const { tenure } = connection
+      const value = await loaded(load, untilClosed)
+      const how = { ifVersion: version, ...(ttlMs !== undefined && { ttlMs }) }
+      return await this.#set(key, value, how, span.child(tenure)).catch((error) => {
+        if (isConflict(error) || isUnknown(error) || tenure.aborted) return null
+        throw error
+      })
     } catch (error) {
-      void this.#invalidate({ body: { key, client_id }, span }).catch(() => {})
+      if (mayHaveRight) void connection.cleanUp('POST /cache/invalidate', names, connection.tenure)
       throw error
     }
-    try {
-      const time = { deadlineMs: span.leftMs(), ...(signal && { signal }) }
-      const ttl = ttlMs === undefined ? {} : { ttlMs }
-      return await this.set(key, value, { ...time, ...ttl, ifVersion: version })
-    } catch (error) {
-      if (isConflict(error) || isUnknown(error)) return null
-      throw error
-    }
-  }
-
-  #invalidate(asked: RequestOptions): Promise<unknown> {
-    return this.#connection.ask('POST /cache/invalidate', cacheInvalidateAnswerSchema, asked)
   }
 
   /** Asks for a key, and keeps a copy of the value if the answer allows it. */
   async #about(
     key: string,
     writes: boolean,
+    span: Span,
     ask: (clientId: string | undefined, tries: Tries) => Promise<Entry | null>,
   ): Promise<Cached<unknown> | null> {
-    const near = await this.#client()
+    const near = this.#isNear ? await this.#client(span) : null
     const asked = near?.copies.ask(key, writes)
     const tries = new Tries()
     let told: Entry | null = null
@@ -215,22 +223,35 @@ export class Cache {
       if (asked !== undefined) near!.copies.end(asked, told)
       // A write without an answer may reach a node later, when this program has new copies. The
       // cluster must then delete these copies, too. So the program now takes another client_id.
-      if (tries.open || tries.isWriting) this.#leave(near)
+      if (near !== null && (tries.open || tries.isWriting)) this.#leave(near)
     }
   }
 
-  async #client(): Promise<Near | null> {
-    if (!this.#isNear) return null
-    if (this.#near !== null && this.#near.copies.size >= COPIES_MAX) this.#leave(this.#near)
+  async #client(span: Span): Promise<Near> {
+    this.#connection.throwIfClosed()
+    const known = this.#near
+    if (known !== null && (known.hasEnded || known.copies.size >= COPIES_MAX)) this.#leave(known)
     this.#near ??= new Near(this.#connection, this.#makeId())
     const near = this.#near
-    await near.ready
+    if (!near.isReady) {
+      await span.wait(near.ready, Math.min(LEASE_WAIT_MS_MAX, span.leftMs() / 3)).catch(() => {})
+    }
     return near
   }
 
-  #leave(near: Near | null): void {
-    void near?.leave()
+  #leave(near: Near): void {
+    void near.leave()
     if (this.#near === near) this.#near = null
+  }
+}
+
+async function loaded<Value>(load: () => Value | Promise<Value>, span: Span): Promise<Value> {
+  const loading = (async () => load())()
+  try {
+    return await span.wait(loading)
+  } catch (error) {
+    if (!isTimeout(error) || span.leftMs() > 0) throw error
+    throw new DOMException('load() has not ended before the deadline', 'TimeoutError')
   }
 }
 

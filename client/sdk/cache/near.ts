@@ -2,12 +2,9 @@
 // lets it use its copies for a few seconds. This file asks for more time in the background. Each
 // answer names copies to delete. A new value is visible only after the program has confirmed this.
 
-import {
-  CACHE_WATCH_MS,
-  type CacheWatchAnswer,
-  cacheWatchAnswerSchema,
-} from '../../contract/api/cache.ts'
-import type { Connection, RequestOptions } from '../call/connection.ts'
+import { CACHE_WATCH_MS, cacheWatchAnswerSchema } from '../../contract/api/cache.ts'
+import type { Connection } from '../call/connection.ts'
+import { onAbort } from '../call/span.ts'
 import { stopwatch } from '../locks/leases.ts'
 import { Copies } from './copies.ts'
 
@@ -19,25 +16,46 @@ export class Near {
   readonly copies: Copies
   /** Resolves when the client has its first lease, or when it cannot get one. */
   readonly ready: Promise<void>
+  isReady = false
   readonly #connection: Connection
+  readonly #tenure: AbortSignal
   readonly #leaving = new AbortController()
+  #mayHaveLease = false
+  #left: Promise<void> | null = null
 
   constructor(connection: Connection, clientId: string) {
     this.#connection = connection
+    this.#tenure = connection.tenure
     this.clientId = clientId
     this.copies = new Copies(connection.ports)
+    const end = (): void => this.#leaving.abort()
+    onAbort(this.#leaving.signal, onAbort(this.#tenure, end))
     const first = this.#watch([], 0)
-    const done = () => {}
+    const done = (): void => {
+      this.isReady = true
+    }
     this.ready = first.then(done, done)
     // This ends when the cluster refuses a request, or when the client leaves.
-    first.then((drop) => this.#keepWatch(drop)).catch(done)
+    first.then((drop) => this.#keepWatch(drop)).catch(end)
   }
 
-  /** After this, nobody who writes a value waits for this client. Its client_id is used no more. */
-  async leave(): Promise<void> {
+  /** If so, its copies must not be used, and nor must its client_id. */
+  get hasEnded(): boolean {
+    return this.#leaving.signal.aborted
+  }
+
+  /** After this, nobody who writes a value waits for this client. */
+  leave(): Promise<void> {
     this.#leaving.abort() // otherwise a repeated call could renew the lease
+    this.#left ??= this.#connection.inFlight.run(() => this.#giveBack())
+    return this.#left
+  }
+
+  async #giveBack(): Promise<void> {
+    await this.ready
+    if (!this.#mayHaveLease) return
     const body = { client_id: this.clientId, leaves: true }
-    await this.#ask({ body, span: this.#connection.span({ deadlineMs: LEAVE_MS }) }).catch(() => {})
+    await this.#connection.cleanUp('POST /cache/watch', body, this.#tenure, LEAVE_MS)
   }
 
   async #keepWatch(drop: readonly object[]): Promise<void> {
@@ -47,16 +65,24 @@ export class Near {
   /** Returns the keys whose copies it has deleted. The next call confirms them to the cluster. */
   async #watch(dropped: readonly object[], waitMs: number): Promise<readonly object[]> {
     const { copies, clientId: client_id } = this
-    const passedMs = stopwatch(this.#connection.ports)
-    const body = { client_id, dropped, wait_ms: waitMs }
+    let passedMs = stopwatch(this.#connection.ports)
+    const body = (wait_ms: number) => {
+      passedMs = stopwatch(this.#connection.ports)
+      return { client_id, dropped, wait_ms }
+    }
+    const onAbandoned = (): void => {
+      this.#mayHaveLease = true
+    }
     const span = this.#connection.spanUntilClosed(this.#leaving.signal)
-    const { drop, lease_ms } = await this.#ask({ body, waitMs, span })
+    const asked = { body, waitMs, span, onAbandoned }
+    const { drop, lease_ms } = await this.#connection.ask(
+      'POST /cache/watch',
+      cacheWatchAnswerSchema,
+      asked,
+    )
+    this.#mayHaveLease = true
     for (const { key } of drop) copies.drop(key)
     copies.renew(passedMs, lease_ms)
     return drop
-  }
-
-  #ask(asked: RequestOptions): Promise<CacheWatchAnswer> {
-    return this.#connection.ask('POST /cache/watch', cacheWatchAnswerSchema, asked)
   }
 }

@@ -1,45 +1,56 @@
 // One call. It asks one node after another, until an answer ends the call or the deadline comes.
-//
-// `Tries` remembers whether a try without an answer may have had an effect. The client says
-// "certainly not stored" only if this is true for every try.
+// All retries of the client are here.
 
-import { z } from 'zod'
-import { ERROR_KINDS, type ErrorCode } from '../../contract/api/error-codes.ts'
+import type { ErrorCode } from '../../contract/api/error-codes.ts'
 import { FIRST_HISTORY, HEADERS } from '../../contract/api/headers.ts'
-import { problemFactsSchema } from '../../contract/api/problem.ts'
 import { spansShards } from '../../contract/api/shards.ts'
-import { SekaliError } from '../../errors.ts'
+import type { SekaliError } from '../../errors.ts'
 import { isUnknownParameter } from '../base/filters.ts'
 import { guarded } from '../base/guarded.ts'
-import {
-  failureText,
-  type HttpAnswer,
-  type HttpRequest,
-  wasNeverSent,
-} from '../platform/transport.ts'
-import { Discovery, jsonOf, rosterSchema } from './discovery.ts'
+import { type HttpAnswer, type HttpRequest, wasNeverSent } from '../platform/transport.ts'
+import { Discovery, rosterSchema } from './discovery.ts'
+import { errorOf, isFaultOfNode, jsonOf, mayHaveEffect, meaningOf } from './failures.ts'
+import type { Identity } from './identity.ts'
 import { LeaderWatch } from './leader-watch.ts'
+import { type Kind, Outages } from './outages.ts'
 import type { Ports } from './ports.ts'
-import { PROXY_RETRY_AFTER_MS_MAX, parseRetryAfter, pauseBeforeTry, shouldRetry } from './retry.ts'
+import { Refusals } from './refusals.ts'
+import {
+  noteResponse,
+  noteTimeout,
+  PROXY_RETRY_AFTER_MS_MAX,
+  parseRetryAfter,
+  pauseBeforeTry,
+  timeFactor,
+} from './retry.ts'
 import type { KnownNode, Roster } from './roster.ts'
 import { ShardCheck } from './shard-check.ts'
 import type { Span } from './span.ts'
+import type { TokenSource } from './token.ts'
+import { FROM_NO_NODE, isTimeout, type Retry, Tries } from './tries.ts'
+import { type Sent, Wire } from './wire.ts'
 
-const FROM_NO_NODE = 'from what is no node'
+/** A function is called for each try, with the time that the node may wait. */
+export type PerTry<Value> = Value | ((waitMs: number) => Value)
 
 export interface Call<Value> {
   readonly method: HttpRequest['method']
   /** The path with its query. */
-  readonly path: string
-  readonly body?: string | null
+  readonly path: PerTry<string>
+  readonly body?: PerTry<string | null>
   /** The only node to ask. By default, any node. */
   readonly node?: KnownNode | undefined
-  /** True if a try without an answer may have had an effect. */
+  /** True if a try without an answer may have had an effect, and the error must say so. */
   readonly writes?: boolean
+  /** True if a try that arrives after the call must have no effect. */
+  readonly isFenced?: boolean | undefined
+  /** Called if a try has ended that a node may have carried out. */
+  readonly onAbandoned?: (() => void) | undefined
   /** True if any other node would pass the request on to the leader. */
   readonly needsLeader?: boolean
-  /** How much longer the node may take for its answer. */
+  /** How much longer the node may take for its answer. The try after a timeout does not wait. */
   readonly waitMs?: number | undefined
+  readonly hasOwnConnection?: boolean
   /** After so many tries without an answer in time, the call ends as at its deadline. */
   readonly timeoutsMax?: number | undefined
   /** A retryable refusal that ends this call all the same. */
@@ -50,71 +61,66 @@ export interface Call<Value> {
   read(json: unknown, answer: HttpAnswer): Value | null
 }
 
-/** A try that failed and will be repeated. */
-export interface Retry {
-  readonly url: string
-  /** For people. */
-  readonly reason: string
-  /** True if this try may have had an effect. For reads, it is always false. */
-  readonly open: boolean
-  /** How long the client waits before the next try. */
-  readonly pauseMs: number
-}
-
-interface FailedTry extends Omit<Retry, 'pauseMs'> {
-  /** The answer of the node, or the reason why none came. */
-  readonly cause: unknown
-  /** The last earlier try that has failed for another reason. */
-  readonly before: Pick<Retry, 'url' | 'reason'> | undefined
-}
-
-/** What the client knows about all tries of one call so far. */
-export class Tries {
-  /** The node that was asked last. */
-  node: KnownNode | null = null
-  /** True from when a request that writes is sent until its answer comes. */
-  isWriting = false
-  /** True if a failed try may have had an effect. */
-  open = false
-  failures = 0
-  timeouts = 0
-  last: FailedTry | null = null
-  /** The nodes whose release is too old for the call. */
-  readonly outdated = new Set<KnownNode>()
-  /** True once a node has served this stream. It is then worth waiting for that node. */
-  wasServed = false
-
-  /** The error if the call ends now. `open`: earlier calls may have had an effect. */
-  givenUp(open = false): SekaliError {
-    const isOpen = open || this.open || this.isWriting
-    return isOpen ? outcomeUnknown(this.last?.cause) : notStored(this.last)
-  }
-}
-
 interface CallerOptions {
   /** The time for the first try. */
   readonly tryMs: number
+  readonly token?: TokenSource | undefined
   readonly onRetry?: ((retry: Retry) => void) | undefined
   readonly shard?: number | undefined
+  /** It gets a predicate, such as "works again". */
+  readonly warn: (text: string) => void
+  /** Ends what the client asks in the background. */
+  readonly closing: AbortSignal
+}
+
+interface Attempt<Value = unknown> extends Sent {
+  readonly call: Call<Value>
+  readonly span: Span
+  readonly tries: Tries
+  readonly node: KnownNode
+  /** How often this node was asked again at once, with a newer identity or session. */
+  readonly repeats: number
+}
+
+const REPEATS_MAX = 3
+/** After so many refusals without a verdict, the pause grows as in an outage. */
+const QUICK_REFUSALS_MAX = 24
+
+const CLUSTER: Call<ReturnType<typeof rosterSchema.parse>> = {
+  method: 'GET',
+  path: '/cluster',
+  read: (json) => rosterSchema.safeParse(json).data ?? null,
 }
 
 export class Caller {
+  readonly roster: Roster
   readonly shardCheck: ShardCheck
   readonly discovery: Discovery
-  readonly #roster: Roster
+  readonly identity: Identity
+  readonly outages: Outages
   readonly #ports: Ports
   readonly #options: CallerOptions
   readonly #leaderWatch: LeaderWatch
+  readonly #wire: Wire
+  readonly #refusals: Refusals
   #position = 0
   #history: string = FIRST_HISTORY
 
   constructor(roster: Roster, ports: Ports, options: CallerOptions) {
-    this.#roster = roster
+    const { tryMs, token, warn, closing } = options
+    const onMove = (): void => this.#forgetCluster()
+    const wire = new Wire(ports, { roster, tryMs, token, warn, closing, onMove })
+    this.roster = roster
     this.#ports = ports
     this.#options = options
+    this.#wire = wire
+    this.identity = wire.identity
+    this.#refusals = new Refusals(roster, wire.token, ports)
+    this.outages = new Outages(ports, warn)
     this.shardCheck = new ShardCheck(options.shard)
-    this.discovery = new Discovery(roster, ports, this.shardCheck, options.tryMs)
-    this.#leaderWatch = new LeaderWatch(roster, ports)
+    const ask = (node: KnownNode) => wire.askCluster(node, tryMs)
+    this.discovery = new Discovery(roster, ports, this.shardCheck, ask)
+    this.#leaderWatch = new LeaderWatch(roster, ports, wire)
   }
 
   /** The highest position that this client has seen. */
@@ -124,7 +130,7 @@ export class Caller {
 
   /** The history of the cluster, when a node answered last. */
   get history(): string {
-    return this.#history
+    return this.identity.name ?? this.#history
   }
 
   saw(position: number): void {
@@ -133,12 +139,10 @@ export class Caller {
 
   /** Finds a node by its id or URL. If the client does not know the id yet, it asks the cluster. */
   async find(name: string, span: Span): Promise<KnownNode> {
-    const known = this.#roster.find(name)
+    const known = this.roster.find(name)
     if (known !== null) return known
-    const read = (json: unknown) => rosterSchema.safeParse(json).data ?? null
-    const { members } = await this.call({ method: 'GET', path: '/cluster', read }, span)
-    this.#roster.learn(members)
-    const found = this.#roster.find(name)
+    this.roster.learn((await this.call(CLUSTER, span)).members)
+    const found = this.roster.find(name)
     if (found === null) throw new RangeError(`no node ${name} is known`)
     return found
   }
@@ -147,8 +151,7 @@ export class Caller {
   async checkShard(topic: string, span: Span): Promise<void> {
     if (!spansShards(topic)) return
     const tries = new Tries()
-    const read = (json: unknown) => rosterSchema.safeParse(json).data ?? null
-    const { shard } = await this.call({ method: 'GET', path: '/cluster', read }, span, tries)
+    const { shard } = await this.call(CLUSTER, span, tries)
     this.shardCheck.note(tries.node!.url, shard)
     this.shardCheck.need(topic)
   }
@@ -159,85 +162,159 @@ export class Caller {
    * code that calls this can look at `tries` in the meantime.
    */
   async call<Value>(call: Call<Value>, span: Span, tries = new Tries()): Promise<Value> {
-    for (;;) {
-      const barredMs = this.#roster.barredMs(this.#ports.monotonicMs(), call.node)
-      const pauseMs = pauseBeforeTry(tries.failures, barredMs, this.#ports.random)
-      if (pauseMs >= span.leftMs()) break
-      if (tries.last !== null) {
-        const { url, reason, open } = tries.last
-        const tell = (): unknown => this.#options.onRetry?.({ url, reason, open, pauseMs })
-        span.onFailure?.(`${url}: ${reason}`)
-        // An error of onRetry ends a call of the program, but not one of a worker.
-        if (span.onFailure === undefined) tell()
-        else guarded('onRetry', tell)
+    const outages = span.outages ?? this.outages
+    const startMs = this.#ports.monotonicMs()
+    try {
+      for (;;) {
+        if (tries.last !== null) {
+          outages.failed(tries, kindOf(call), startMs, `${tries.last.url}: ${tries.last.reason}`)
+          if (!(await this.#pause(call, span, tries))) break
+        }
+        if (span.leftMs() <= 0) break
+        const value = await this.#try({
+          call,
+          span,
+          tries,
+          node: this.#pick(call, tries),
+          repeats: 0,
+        })
+        if (value !== null) return value
+        if (tries.timeouts === call.timeoutsMax) break
       }
-      if (pauseMs > 0) await span.sleep(pauseMs)
-      if (span.leftMs() <= 0) break
-      const value = await this.#try(call, span, tries)
-      if (value !== null) return value
-      if (tries.timeouts === call.timeoutsMax) break
+      throw tries.givenUp()
+    } finally {
+      // A stream has not succeeded before something has come through it (streams.ts).
+      if (!call.streams) outages.ended(tries)
     }
-    throw tries.givenUp()
+  }
+
+  /** Notes that the last try has failed. The next try then asks another node. */
+  failed(tries: Tries, cause: unknown, open = false, retryAfterMs = 0): void {
+    tries.failures += 1
+    tries.noteFailure(cause, open, this.#ports.monotonicMs() + retryAfterMs)
+    if (!isFaultOfNode(cause)) return
+    this.discovery.suspectChange()
+    this.roster.failed(tries.node!)
+  }
+
+  #pick({ node, needsLeader }: Call<unknown>, { failed }: Tries): KnownNode {
+    return node ?? this.roster.pick(needsLeader, failed, this.#ports.monotonicMs())
+  }
+
+  /** Resolves with false if the deadline would come first. */
+  async #pause(call: Call<unknown>, span: Span, tries: Tries): Promise<boolean> {
+    const { barredUntilMs = 0 } = tries.failed.get(this.#pick(call, tries)) ?? {}
+    const barredMs = barredUntilMs - this.#ports.monotonicMs()
+    const pauseMs = pauseBeforeTry(tries.failures, barredMs, this.#ports.random)
+    if (pauseMs >= span.leftMs()) return false
+    const { url, reason, open } = tries.last!
+    const tell = (): unknown => this.#options.onRetry?.({ url, reason, open, pauseMs })
+    // An error of onRetry ends a call of the program, but not one of a worker.
+    if (span.outages === undefined) tell()
+    else guarded('onRetry', tell)
+    if (pauseMs > 0) await span.sleep(pauseMs)
+    return true
   }
 
   /** Returns null if the try has failed and can be repeated. */
-  async #try<Value>(call: Call<Value>, span: Span, tries: Tries): Promise<Value | null> {
-    const { method, path, body = null, writes = false, waitMs = 0, streams = false } = call
-    const node = call.node ?? this.#roster.pick(this.#ports.monotonicMs(), call.needsLeader)
-    // If the disks of a cluster need 5 s, the answer to each first try comes too late. So after
-    // each try that took too long, the next one may take twice the time.
-    const tryMs = this.#options.tryMs * (streams ? 1 : 2 ** tries.timeouts)
+  async #try<Value>(attempt: Attempt<Value>): Promise<Value | null> {
+    const { call, span, tries, node } = attempt
+    const { method, writes = false, streams = false } = call
+    const waitMs = tries.hasTimedOut ? 0 : (call.waitMs ?? 0)
+    const path = typeof call.path === 'function' ? call.path(waitMs) : call.path
+    const body = typeof call.body === 'function' ? call.body(waitMs) : (call.body ?? null)
+    const factor = timeFactor(tries, node.given && this.roster.mayBeBalanced, body?.length ?? 0)
+    const tryMs = this.#options.tryMs * (streams ? Math.min(1, factor) : factor)
     const timeMs = Math.min(span.leftMs(), tryMs + waitMs)
-    const waits = streams || waitMs > 0
-    tries.node = node
-    const onSend = () => {
+    const waits = streams || waitMs > 0 || call.hasOwnConnection === true
+    const isWatched = !waits && call.node === undefined && this.roster.isLeader(node)
+    let wasSent = false
+    const onSend = (): void => {
+      wasSent = true
       tries.isWriting = writes
     }
-    const isWatched = !waits && call.node === undefined && this.#roster.isLeader(node)
+    tries.node = node
     let answer: HttpAnswer
     try {
       answer = await span.within(timeMs, (signal, giveUp) => {
         const request = { method, path, body, waits, signal, onSend }
-        const sent = this.#ports.transport.request(node.url, request)
+        const sent = this.#wire.send(node, request, call.isFenced, attempt)
         return isWatched ? this.#leaderWatch.during(sent, { node, giveUp }) : sent
       })
     } catch (error) {
+      const mayHaveArrived = wasSent && !wasNeverSent(error)
+      if (mayHaveArrived) this.#abandon(attempt)
       span.throwIfAborted()
+      if (isTimeout(error)) noteTimeout(tries, factor)
       // The status of a proxy says more than a read that the deadline has cut short.
-      const isCutShort = !writes && timeMs < tryMs && (error as Error).name === 'TimeoutError'
+      const isCutShort = !writes && timeMs < tryMs && isTimeout(error)
       if (isCutShort && tries.last?.reason.endsWith(FROM_NO_NODE)) return null
-      this.failed(tries, error, tries.isWriting && !wasNeverSent(error))
+      this.failed(tries, error, writes && mayHaveArrived)
       return null
     }
     tries.isWriting = false
+    return this.#judge(attempt, answer)
+  }
+
+  /** Returns the value of the call, throws its final error, or notes a failure. */
+  #judge<Value>(attempt: Attempt<Value>, answer: HttpAnswer): Promise<Value | null> | Value | null {
+    const { call, tries, node, repeats } = attempt
+    if (this.identity.isForeign(answer)) {
+      answer.stream?.close()
+      this.failed(tries, new Error('it belongs to another cluster'))
+      this.identity.noteForeign(node)
+      return null
+    }
     this.discovery.readNews(answer)
     const json = jsonOf(answer.text)
     const value = answer.status === 200 ? call.read(json, answer) : null
-    const error = value === null ? errorOf(answer.status, json) : null
-    const isFinal =
-      error !== null &&
-      (!shouldRetry(answer.status) || error.code === call.final) &&
-      !this.#mayFindNewer(call, error, tries)
-    if (value !== null || isFinal) {
-      this.#answered(node, answer)
-      if (error !== null) {
-        // It is another cluster. The program now knows that, so its next reads begin anew.
-        this.#position = error.facts.last_position ?? this.#position
-        throw error
-      }
+    if (value !== null) {
+      this.#answered(attempt, answer)
       return value
     }
     answer.stream?.close()
+    const error = errorOf(answer.status, json)
+    if (mayHaveEffect(error)) this.#abandon(attempt)
+    if (error === null) this.#outage(attempt, answer, error)
+    else if (this.#wire.wasOutdated(attempt, error)) {
+      if (repeats < REPEATS_MAX) return this.#try({ ...attempt, repeats: repeats + 1 })
+      this.failed(tries, error)
+    } else if (meaningOf(error) === 'refused') this.#refused(attempt, error)
+    else if (this.#isFinal(call, error, tries)) {
+      this.#answered(attempt, answer)
+      // It is another cluster, without an identity. The program now knows that, so its next reads begin anew.
+      this.#position = error.facts.last_position ?? this.#position
+      throw error
+    } else this.#outage(attempt, answer, error)
+    return null
+  }
+
+  #refused({ call, span, tries, node, token }: Attempt, error: SekaliError): void {
+    tries.noteFailure(error, false, 0)
+    const isFinal = this.#refusals.isFinal(tries, error, token, call.node !== undefined)
+    if (isFinal && !span.outlastsRefusals) throw error
+    // At first the pause does not grow, so that a wrong token is told quickly.
+    const isQuick = !isFinal && tries.refusals!.count <= QUICK_REFUSALS_MAX
+    tries.failures = isQuick ? Math.max(1, tries.failures) : tries.failures + 1
+    this.roster.failed(node)
+  }
+
+  #outage({ call, tries }: Attempt, answer: HttpAnswer, error: SekaliError | null): void {
     const { leader } = error?.facts ?? {}
-    if (leader !== undefined) this.#roster.learn([leader])
+    if (leader !== undefined) this.roster.learn([leader])
+    if (error !== null) {
+      noteResponse(tries)
+      if (tries.refusals !== null) tries.refusals.count = 0
+    }
     const cause = error ?? new Error(`${answer.status} ${FROM_NO_NODE}`)
-    // If a proxy gave this answer, it may have sent the request to a node before. Then the request
-    // may have had an effect.
-    const open = writes && (error === null || OPEN_CODES.has(error.code))
     const retryAfterMs = parseRetryAfter(answer.header('retry-after'), this.#ports.wallMs())
     const pauseMs = error ? retryAfterMs : Math.min(retryAfterMs, PROXY_RETRY_AFTER_MS_MAX)
-    this.failed(tries, cause, open, pauseMs)
-    return null
+    this.failed(tries, cause, call.writes === true && mayHaveEffect(error), pauseMs)
+  }
+
+  #isFinal(call: Call<unknown>, error: SekaliError, tries: Tries): boolean {
+    if (meaningOf(error) !== 'wrong' && error.code !== call.final) return false
+    return !this.#mayFindNewer(call, error, tries)
   }
 
   /**
@@ -250,92 +327,32 @@ export class Caller {
     const { outdated, wasServed, node } = tries
     if (outdated.has(node!) && !wasServed) return false
     outdated.add(node!)
-    return this.#roster.nodes.some((other) => !outdated.has(other))
+    return this.roster.nodes.some((other) => !outdated.has(other))
   }
 
-  /** Notes that the last try has failed. The next try then asks another node. */
-  failed(tries: Tries, cause: unknown, open = false, retryAfterMs = 0): void {
-    const node = tries.node!
-    const reason =
-      cause instanceof SekaliError ? `${cause.code}: ${cause.message}` : failureText(cause)
-    tries.isWriting = false
-    tries.open ||= open
-    tries.failures += 1
-    if (cause instanceof Error && cause.name === 'TimeoutError') tries.timeouts += 1
-    const { last } = tries
-    const before =
-      last && last.reason !== reason ? { url: last.url, reason: last.reason } : last?.before
-    tries.last = { url: node.url, reason, open, cause, before }
-    this.discovery.suspectChange()
-    this.#roster.failed(node, retryAfterMs, this.#ports.monotonicMs())
+  #abandon(attempt: Attempt): void {
+    this.#wire.abandon(attempt)
+    attempt.call.onAbandoned?.()
   }
 
-  #answered(node: KnownNode, answer: HttpAnswer): void {
-    this.#roster.answered(node, answer.header(HEADERS.node))
-    this.#roster.leads(answer.header(HEADERS.leader), Number(answer.header(HEADERS.term)))
+  #answered({ call, span, tries, node }: Attempt, answer: HttpAnswer): void {
+    this.identity.noteOwn(answer)
+    this.roster.answered(node, answer.header(HEADERS.node))
+    this.roster.leads(answer.header(HEADERS.leader), Number(answer.header(HEADERS.term)))
     this.saw(Number(answer.header(HEADERS.position)) || 0)
     this.#history = answer.header(HEADERS.history) ?? FIRST_HISTORY
     const [number, of] = answer.header(HEADERS.shard)?.split('/').map(Number) ?? []
     if (of !== undefined) this.shardCheck.note(node.url, { number: number!, of })
     this.discovery.answered(node)
+    if (!call.streams) (span.outages ?? this.outages).succeeded(tries, kindOf(call))
+  }
+
+  #forgetCluster(): void {
+    this.#position = 0
+    this.#history = FIRST_HISTORY
+    this.roster.forgetCluster()
+    this.discovery.suspectChange()
   }
 }
 
-/** After an error with one of these codes, the request may have had an effect. */
-const OPEN_CODES: ReadonlySet<ErrorCode> = new Set(['outcome_unknown', 'internal'])
-
-/** The error for a call without any effect. `last`: the last try, perhaps of another call. */
-export function notStored(last: FailedTry | null): SekaliError {
-  if (last === null || last.open) {
-    return new SekaliError('unreachable', 'no node could be asked in time')
-  }
-  const { url, reason, cause, before } = last
-  if (cause instanceof SekaliError) return cause
-  // A wrong address among the nodes would otherwise hide why the right ones have failed.
-  const earlier =
-    before && reason.endsWith(FROM_NO_NODE) ? `; before, ${before.url}: ${before.reason}` : ''
-  return new SekaliError(
-    'unreachable',
-    `no node answered; last ${url}: ${reason}${earlier}`,
-    {},
-    { cause },
-  )
-}
-
-export function outcomeUnknown(cause: unknown): SekaliError {
-  const last = cause === undefined ? '' : `; the last try: ${failureText(cause)}`
-  return new SekaliError(
-    'outcome_unknown',
-    `the events may or may not be stored${last}`,
-    {},
-    { cause },
-  )
-}
-
-/** The fields of every problem. A newer node may send more fields and unknown codes. A gateway lacks `retryable`. */
-const anyProblemSchema = problemFactsSchema.extend({
-  code: z.string(),
-  detail: z.string(),
-  retryable: z.boolean(),
-})
-
-/** Returns null if the answer does not come from a node. */
-function errorOf(status: number, body: unknown): SekaliError | null {
-  const problem = anyProblemSchema.safeParse(body)
-  if (!problem.success) {
-    // The proxy has a lower limit for bodies, and it has not sent this one to a node.
-    return status === 413
-      ? new SekaliError('body_too_large', 'a proxy refused the size of the body')
-      : null
-  }
-  const { code, detail, retryable: _, ...facts } = problem.data
-  return new SekaliError(knownCode(code, status), detail, facts)
-}
-
-/** A known code with the same status. For an unknown 503, `outcome_unknown` is safe. */
-function knownCode(code: string, status: number): ErrorCode {
-  if (Object.hasOwn(ERROR_KINDS, code)) return code as ErrorCode
-  if (status === 503) return 'outcome_unknown'
-  const codes = Object.keys(ERROR_KINDS) as ErrorCode[]
-  return codes.find((known) => ERROR_KINDS[known].status === status) ?? 'internal'
-}
+const kindOf = ({ method }: Call<unknown>): Kind => (method === 'GET' ? 'read' : 'write')

@@ -2,26 +2,33 @@
 // client is closed. Each capability is a class of its own, and it uses the Connection for its
 // calls.
 
+import { FENCED_WRITES } from '../../contract/api/preconditions.ts'
 import { SHARDS_MAX } from '../../contract/api/shards.ts'
+import { isObject } from '../../contract/is-object.ts'
 import type { EncodedEvent } from '../base/encode.ts'
+import { guarded } from '../base/guarded.ts'
 import {
   abortSignal,
   anything,
   callback,
   deadline,
   duration,
+  either,
   type Rules,
   text,
   whole,
   wholeOrInfinity,
 } from '../base/options.ts'
 import { PayloadJson, type PayloadOptions } from '../base/payload.ts'
-import type { HttpAnswer, HttpRequest } from '../platform/transport.ts'
-import { type Call, Caller, type Retry, type Tries } from './caller.ts'
+import type { HttpRequest } from '../platform/transport.ts'
+import { type Call, Caller, type PerTry } from './caller.ts'
+import { hedged } from './hedged.ts'
 import { InFlight } from './in-flight.ts'
 import type { Ports } from './ports.ts'
 import { Roster } from './roster.ts'
 import { Span } from './span.ts'
+import type { TokenSource } from './token.ts'
+import type { Retry, Tries } from './tries.ts'
 
 export interface ConnectionOptions extends PayloadOptions {
   /** URLs of nodes: a list, or one text with commas. The client finds the other nodes. */
@@ -33,9 +40,10 @@ export interface ConnectionOptions extends PayloadOptions {
   readonly shard?: number | undefined
   /**
    * Proves to the nodes who this client is. The token is sent to `nodes`. Nodes that the client
-   * finds by itself get it only over https; others are not used.
+   * finds by itself get it only over https; others are not used. A function is asked before the
+   * first request, and again after a refusal, so that the program takes a rotated token.
    */
-  readonly token?: string | undefined
+  readonly token?: TokenSource | undefined
   /**
    * Certificates in PEM. The client trusts nodes that they confirm. By default, it trusts those
    * that Node.js trusts. Browsers do not support this.
@@ -51,6 +59,8 @@ export interface ConnectionOptions extends PayloadOptions {
   readonly signal?: AbortSignal
   /** Called after each failed try that will be repeated. */
   readonly onRetry?: (retry: Retry) => void
+  /** Told of an outage, of its end, and of another cluster. By default, the process prints a warning. */
+  readonly onWarning?: (text: string) => void
 }
 
 export interface CallOptions {
@@ -64,11 +74,12 @@ export const CONNECTION_OPTIONS: Rules<ConnectionOptions> = {
   ...CALL_OPTIONS,
   nodes: anything, // Roster checks each URL
   shard: whole(0, SHARDS_MAX - 1),
-  token: text,
+  token: either(text, callback),
   ca: anything, // Node.js also takes buffers and lists
   tryMs: duration,
   connectionsPerNode: wholeOrInfinity(1),
   onRetry: callback,
+  onWarning: callback,
   parsePayload: callback,
   stringifyPayload: callback,
 }
@@ -76,17 +87,20 @@ export const CONNECTION_OPTIONS: Rules<ConnectionOptions> = {
 /** The parameters of a request. Those without a value are left out, and a list repeats its name. */
 export type Query = Readonly<Record<string, string | readonly string[] | number | null | undefined>>
 
-export interface RequestOptions extends Pick<Call<unknown>, 'final'> {
-  readonly query?: Query
+export interface RequestOptions
+  extends Pick<Call<unknown>, 'final' | 'writes' | 'isFenced' | 'onAbandoned' | 'waitMs'> {
+  readonly query?: PerTry<Query>
   /** The body of the request. An object is sent as JSON, and a text as it is. */
-  readonly body?: object | string
+  readonly body?: PerTry<Readonly<Record<string, unknown>>> | string
   /** By default, the call has the deadline of the client. */
   readonly span?: Span
-  /** How long the node should wait before it answers. */
-  readonly waitMs?: number
+  /** If the result is needed within this time, further tries begin before the first has timed out. */
+  readonly urgentMs?: number
+  /** It gives back what the client holds, so it is sent even while the client closes. */
+  readonly isCleanUp?: boolean
   /** The id or URL of the only node to ask. */
   readonly node?: string | undefined
-  /** Only for requests that write: here you see whether a lost try may have had an effect. */
+  /** Here you see whether a lost try may have had an effect. With it, `writes` is true by default. */
   readonly tries?: Tries
   /** The topic or pattern that the request concerns. If the nodes have only a part, nothing is sent. */
   readonly scope?: string | undefined
@@ -106,6 +120,8 @@ const LEADER_PATHS = /^\/((queue|locks)\/|(stats|cluster)$)/
 
 const DEADLINE_MS = 30_000
 const TRY_MS = 3_000
+/** So long the client tries to give back what it holds without being asked to. One faulty node stops no call for longer. */
+const CLEAN_UP_MS = 10_000
 
 export class Connection {
   readonly ports: Ports
@@ -115,19 +131,38 @@ export class Connection {
   readonly payloads: PayloadJson
   readonly #options: ConnectionOptions
   readonly #closing = new AbortController()
+  /** Aborts DEADLINE_MS after close(). */
+  readonly #overdue = new AbortController()
 
   constructor(options: ConnectionOptions, ports: Ports) {
     const { nodes, token, tryMs = TRY_MS, onRetry, shard } = options
+    const { onWarning = (line) => console.warn('sekali: %s', line) } = options
+    const name = shard === undefined ? 'the client' : `the client of shard ${shard}`
+    const warn = (text: string): void => guarded('onWarning', () => onWarning(`${name} ${text}`))
+    const closing = this.#closing.signal
     this.#options = options
     this.ports = ports
     this.payloads = new PayloadJson(options)
     this.roster = new Roster(listOf(nodes), ports.random, token !== undefined)
-    this.caller = new Caller(this.roster, ports, { tryMs, onRetry, shard })
+    this.caller = new Caller(this.roster, ports, { tryMs, token, onRetry, shard, warn, closing })
+  }
+
+  /** Aborts when the client moves to another cluster, where nothing counts that this one has granted. */
+  get tenure(): AbortSignal {
+    return this.caller.identity.tenure
+  }
+
+  get closing(): AbortSignal {
+    return this.#closing.signal
   }
 
   /** The time for one call. It begins now. */
-  span({ deadlineMs = this.#options.deadlineMs ?? DEADLINE_MS, signal }: CallOptions = {}): Span {
-    return new Span(this.ports, deadlineMs, [this.#options.signal, signal])
+  span(
+    { deadlineMs = this.#options.deadlineMs ?? DEADLINE_MS, signal }: CallOptions = {},
+    tenure?: AbortSignal,
+  ): Span {
+    const overdue = Number.isFinite(deadlineMs) ? undefined : this.#overdue.signal
+    return new Span(this.ports, deadlineMs, [this.#options.signal, signal, tenure, overdue])
   }
 
   /** A span without a deadline. It also ends when the client is closed. */
@@ -140,40 +175,54 @@ export class Connection {
    * Sends a request until an answer has the form of `schema`. So the request must be one that can
    * be repeated safely. For example: ask('POST /seen', seenAnswerSchema, { body })
    */
-  ask<Value>(
+  async ask<Value>(
     request: `${HttpRequest['method']} /${string}`,
     schema: Schema<Value>,
-    {
-      query = {},
-      body,
-      span = this.span(),
-      waitMs,
-      node,
-      tries,
-      scope,
-      payloads,
-      final,
-    }: RequestOptions,
+    options: RequestOptions,
   ): Promise<Value> {
-    return this.run(async () => {
-      if (scope !== undefined) await this.caller.checkShard(scope, span)
-      const [method, path] = request.split(' ') as [HttpRequest['method'], string]
-      const call = {
-        method,
-        path: pathOf(path, query),
-        body: typeof body === 'object' ? JSON.stringify(body) : (body ?? null),
-        node: node === undefined ? undefined : await this.caller.find(node, span),
-        writes: tries !== undefined,
-        waitMs,
-        final,
-        needsLeader: LEADER_PATHS.test(path),
-        read: (answer: unknown, { text }: HttpAnswer): Value | null => {
-          const value = schema.safeParse(answer).data ?? null
-          return value === null ? null : (payloads ?? this.payloads).inAnswer(value, text)
-        },
-      }
-      return this.caller.call(call, span, tries)
-    })
+    if (!options.isCleanUp) this.throwIfClosed()
+    return this.inFlight.run(() => this.#ask(request, schema, options))
+  }
+
+  /** Gives something back in the background. Never rejects: what is not given back expires. */
+  async cleanUp(
+    request: `POST /${string}`,
+    body: Readonly<Record<string, unknown>>,
+    tenure: AbortSignal,
+    deadlineMs = CLEAN_UP_MS,
+  ): Promise<void> {
+    const span = new Span(this.ports, deadlineMs, [tenure])
+    const options = { body, span, urgentMs: deadlineMs, isCleanUp: true }
+    await this.ask(request, ANY_OBJECT, options).catch(() => {})
+  }
+
+  async #ask<Value>(
+    request: string,
+    schema: Schema<Value>,
+    options: RequestOptions,
+  ): Promise<Value> {
+    const { query = {}, body = null, span = this.span(), node, tries, scope, urgentMs } = options
+    if (scope !== undefined) await this.caller.checkShard(scope, span)
+    const [method, path] = request.split(' ') as [HttpRequest['method'], string]
+    const call: Call<Value> = {
+      method,
+      path: typeof query === 'function' ? (ms) => pathOf(path, query(ms)) : pathOf(path, query),
+      body: typeof body === 'function' ? (ms) => JSON.stringify(body(ms)) : textOf(body),
+      node: node === undefined ? undefined : await this.caller.find(node, span),
+      writes: options.writes ?? tries !== undefined,
+      isFenced: options.isFenced ?? FENCED_WRITES.test(request),
+      onAbandoned: options.onAbandoned,
+      waitMs: options.waitMs,
+      final: options.final,
+      needsLeader: LEADER_PATHS.test(path),
+      read: (answer, { text }) => {
+        const value = schema.safeParse(answer).data ?? null
+        return value === null ? null : (options.payloads ?? this.payloads).inAnswer(value, text)
+      },
+    }
+    return urgentMs === undefined
+      ? this.caller.call(call, span, tries)
+      : hedged(this.caller, call, span, urgentMs)
   }
 
   /** Runs a call. close() waits for it. `events`: the events that the call publishes. */
@@ -195,15 +244,29 @@ export class Connection {
   }
 
   throwIfClosed(): void {
-    if (this.isClosed) throw new Error('this client is closed')
+    if (this.isClosed) throw closedError()
   }
 
   /** Accepts no more calls. Resolves when all have ended. Connections stay open until then. */
   async close(): Promise<void> {
-    this.#closing.abort()
+    this.#closing.abort(closedError())
     this.caller.discovery.close()
-    await this.inFlight.ended()
+    if (this.inFlight.isEmpty) return
+    const cancel = this.ports.after(DEADLINE_MS, () => this.#overdue.abort(closedError()))
+    // A call that ends may begin a clean-up.
+    while (!this.inFlight.isEmpty) await this.inFlight.ended()
+    cancel()
   }
+}
+
+const closedError = (): Error => new Error('this client is closed')
+
+const ANY_OBJECT: Schema<object> = {
+  safeParse: (body) => ({ data: isObject(body) ? body : undefined }),
+}
+
+function textOf(body: object | string | null): string | null {
+  return typeof body === 'string' || body === null ? body : JSON.stringify(body)
 }
 
 export function pathOf(path: string, query: Query): string {

@@ -9,10 +9,10 @@ import { MEMBER_NEWS_MS, parseMemberList } from '../../contract/api/members.ts'
 import { shardSchema, UNSHARDED } from '../../contract/api/shards.ts'
 import { memberSchema } from '../../contract/api/state.ts'
 import type { HttpAnswer } from '../platform/transport.ts'
+import { jsonOf } from './failures.ts'
 import type { Ports } from './ports.ts'
 import type { KnownNode, Roster } from './roster.ts'
 import type { ShardCheck } from './shard-check.ts'
-import { Span } from './span.ts'
 
 /** The part of GET /cluster that the client needs. So it can read the answers of every release. */
 export const rosterSchema = z.object({
@@ -20,22 +20,25 @@ export const rosterSchema = z.object({
   shard: shardSchema.default(UNSHARDED),
 })
 
+/** Sends GET /cluster. Resolves with null unless a node of this cluster responds in time. */
+type AskCluster = (node: KnownNode) => Promise<HttpAnswer | null>
+
 export class Discovery {
   readonly #roster: Roster
   readonly #ports: Ports
   readonly #shardCheck: ShardCheck
-  readonly #tryMs: number
+  readonly #askCluster: AskCluster
   /** When the client last asked for the members; -∞ if they may have changed since. */
   #askedMs = Number.NEGATIVE_INFINITY
   #news: string | null = null
   #cancelIdle: (() => void) | undefined
   #isClosed = false
 
-  constructor(roster: Roster, ports: Ports, shardCheck: ShardCheck, tryMs: number) {
+  constructor(roster: Roster, ports: Ports, shardCheck: ShardCheck, askCluster: AskCluster) {
     this.#roster = roster
     this.#ports = ports
     this.#shardCheck = shardCheck
-    this.#tryMs = tryMs
+    this.#askCluster = askCluster
   }
 
   /** The next node that responds is asked. */
@@ -67,13 +70,8 @@ export class Discovery {
   async #ask(node: KnownNode): Promise<boolean> {
     this.#askedMs = this.#ports.monotonicMs()
     this.#askAgainWhenIdle()
-    const request = { method: 'GET', path: '/cluster', body: null } as const
-    let answer: HttpAnswer
-    try {
-      answer = await new Span(this.#ports).within(this.#tryMs, (signal) =>
-        this.#ports.transport.request(node.url, { ...request, signal }),
-      )
-    } catch {
+    const answer = await this.#askCluster(node)
+    if (answer === null) {
       this.suspectChange()
       return false
     }
@@ -104,17 +102,9 @@ export class Discovery {
 
   async #askAny(): Promise<void> {
     for (let left = this.#roster.nodes.length; left > 0 && !this.#isClosed; left -= 1) {
-      const node = this.#roster.pick(this.#ports.monotonicMs())
+      const node = this.#roster.pick()
       if (await this.#ask(node)) return
-      this.#roster.failed(node, 0, this.#ports.monotonicMs())
+      this.#roster.failed(node)
     }
-  }
-}
-
-export function jsonOf(text: string): unknown {
-  try {
-    return JSON.parse(text)
-  } catch {
-    return undefined
   }
 }

@@ -41,4 +41,8 @@ export class InFlight {
   async ended(): Promise<void> {
     await Promise.allSettled(this.#calls)
   }
+
+  get isEmpty(): boolean {
+    return this.#calls.size === 0
+  }
 }

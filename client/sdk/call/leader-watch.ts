@@ -7,6 +7,7 @@ import { HEADERS } from '../../contract/api/headers.ts'
 import type { Ports } from './ports.ts'
 import type { KnownNode, Roster } from './roster.ts'
 import { Span } from './span.ts'
+import type { Wire } from './wire.ts'
 
 /** The nodes elect nobody before their leader has been silent for so long. */
 const SILENT_MS = 500
@@ -21,12 +22,14 @@ interface Waiting {
 export class LeaderWatch {
   readonly #roster: Roster
   readonly #ports: Ports
+  readonly #wire: Wire
   /** The requests that have waited for at least SILENT_MS. */
   readonly #late = new Set<Waiting>()
   /** The time of the questions. Null while no request is late. */
   #asking: Span | null = null
 
-  constructor(roster: Roster, ports: Ports) {
+  constructor(roster: Roster, ports: Ports, wire: Wire) {
+    this.#wire = wire
     this.#roster = roster
     this.#ports = ports
   }
@@ -65,12 +68,7 @@ export class LeaderWatch {
   }
 
   async #askWhoLeads(node: KnownNode, span: Span): Promise<void> {
-    const request = { method: 'GET', path: '/cluster', body: null } as const
-    const answer = await span
-      .within(SILENT_MS, (signal) =>
-        this.#ports.transport.request(node.url, { ...request, signal }),
-      )
-      .catch(() => null)
+    const answer = await this.#wire.askCluster(node, SILENT_MS, span)
     const leader = answer?.header(HEADERS.leader)
     // A node that knows no leader says nothing about the old one.
     if (leader) this.#roster.leads(leader, Number(answer!.header(HEADERS.term)))

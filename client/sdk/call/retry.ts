@@ -1,24 +1,21 @@
-// Decides when to try again, and how long to wait first. The clock and the random numbers are
-// parameters.
-//
-// A publish can be repeated safely, because its ids stay the same. So the client retries after
-// every failure that may go away by itself. Only if a node refuses the request itself, this is
-// final.
+// How long a try may take, and how long to wait before the next one.
+
+import type { Tries } from './tries.ts'
 
 /** The longest pause after the first failure. It doubles with each further one. */
 const FIRST_PAUSE_MS = 50
 const PAUSE_MS_MAX = 2_000
+/** A proxy's maintenance page may ask for an hour, although the next request reaches another node. */
+export const PROXY_RETRY_AFTER_MS_MAX = PAUSE_MS_MAX
 
-/** After one of these, the same request may succeed later. 502 and 504 come from proxies. */
-const RETRYABLE_STATUSES: ReadonlySet<number> = new Set([408, 429, 502, 503, 504])
-
-export function shouldRetry(status: number): boolean {
-  return RETRYABLE_STATUSES.has(status)
-}
+/** Behind one address, a retry may reach the same silent node. Short tries give more chances. */
+const SHORT = { share: 1 / 3, triesMax: 6, bodyLengthMax: 32 * 1024 }
+/** A node responds within its deadline of 10 s, so a longer try helps only on a slow link. */
+const DOUBLINGS_AFTER_RESPONSE_MAX = 2
 
 /**
  * How long to wait before the next try. The time is random, from 0 up to a limit. So clients that
- * failed together do not all return together. `barredMs`: a node has asked for this pause.
+ * failed together do not all return together. `barredMs`: the node has asked for this pause.
  */
 export function pauseBeforeTry(failures: number, barredMs: number, random: () => number): number {
   // Many clients get the same Retry-After at the same time, so a random time is added to it.
@@ -35,5 +32,22 @@ export function parseRetryAfter(header: string | null, nowMs: number): number {
   return Math.max(0, ms || 0)
 }
 
-/** A proxy's maintenance page may ask for an hour, and be gone after a minute. */
-export const PROXY_RETRY_AFTER_MS_MAX = 10_000
+/**
+ * The time for the next try, as a multiple of `tryMs`. If the disks of a cluster need 5 s, the answer
+ * to each first try comes too late. So after each try that took too long, the next may take twice the time.
+ */
+export function timeFactor(tries: Tries, isBalanced: boolean, bodyLength: number): number {
+  const mayBeShort = tries.timeouts > 0 && tries.shortTries < SHORT.triesMax
+  if (isBalanced && mayBeShort && bodyLength <= SHORT.bodyLengthMax) return SHORT.share
+  return 2 ** tries.doublings
+}
+
+export function noteTimeout(tries: Tries, factor: number): void {
+  if (factor < 1) tries.shortTries += 1
+  else tries.doublings += 1
+}
+
+export function noteResponse(tries: Tries): void {
+  tries.doublings = Math.min(tries.doublings, DOUBLINGS_AFTER_RESPONSE_MAX)
+  if (tries.doublings === DOUBLINGS_AFTER_RESPONSE_MAX) tries.shortTries = 0
+}

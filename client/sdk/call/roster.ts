@@ -4,7 +4,7 @@
 // while the node answers. So it can read at once what it has published. If the node fails, the
 // client moves to the node whose last failure is the oldest. If several are equal, the nodes from
 // the user come first, because addresses from /cluster may not work from here. After them comes the
-// leader. A Retry-After is valid only for the node that sent it.
+// leader. One call asks every node before it asks one of them again.
 //
 // Publishes, work and locks need the leader, so they go straight there as soon as the client knows
 // it. Another node would have to pass them on. This needs an address from the user: with only one,
@@ -21,15 +21,20 @@ export interface KnownNode {
   id: string | null
   /** The number of its last failure, counted over all nodes. 0 if it has answered since. */
   failure: number
-  /** The node has asked for a pause until this time of the monotonic clock. */
-  barredUntilMs: number
+  hasAnswered: boolean
 }
+
+/** The nodes that have failed in one call, the latest last, each with the end of its Retry-After. */
+type Failed = ReadonlyMap<KnownNode, { readonly barredUntilMs: number }>
+const NONE: Failed = new Map()
 
 /** A client keeps at most this many nodes that it has learned. A real cluster has fewer. */
 const LEARNED_MAX = 32
 
 export class Roster {
   readonly nodes: KnownNode[]
+  /** The nodes from the user. */
+  readonly named: readonly KnownNode[]
   readonly #learnsHttpsOnly: boolean
   #current: KnownNode
   #leaderId: string | null = null
@@ -39,30 +44,34 @@ export class Roster {
   #failures = 0
   /** The highest applied index of a node whose list of members the client has seen. */
   #listedAt = 0
+  #memberCount: number | null = null
 
   /** With `learnsHttpsOnly`, new nodes need https: a token must not reach an unknown program. */
   constructor(urls: readonly string[], random: () => number, learnsHttpsOnly = false) {
     if (urls.length === 0) throw new TypeError('nodes: at least one URL is needed')
     this.#learnsHttpsOnly = learnsHttpsOnly
     this.nodes = [...new Set(urls.map(nodeUrl))].map((url) => newNode(url, true, null))
+    this.named = [...this.nodes]
     this.#current = this.nodes[Math.floor(random() * this.nodes.length)]!
   }
 
-  /**
-   * The node to ask now. If it has asked for a pause, all other nodes have, too. `needsLeader`: the
-   * request is for the leader, if that is known and well.
-   */
-  pick(nowMs: number, needsLeader = false): KnownNode {
-    const leader = needsLeader ? this.#leader : null
-    if (leader !== null && leader.failure === 0 && leader.barredUntilMs <= nowMs) return leader
-    if (this.#current.barredUntilMs > nowMs) this.#current = this.#best(nowMs)
-    return this.#current
+  /** True if the user has named one address, behind which there may be several nodes. */
+  get mayBeBalanced(): boolean {
+    return this.named.length === 1 && this.#memberCount !== 1
   }
 
-  /** How long to wait if all nodes, or this `node`, have asked for a pause. Otherwise 0. */
-  barredMs(nowMs: number, node?: KnownNode): number {
-    const nodes = node === undefined ? this.nodes : [node]
-    return Math.max(0, Math.min(...nodes.map(({ barredUntilMs }) => barredUntilMs)) - nowMs)
+  /** The node to ask now. `needsLeader`: the request is for the leader, if that is known and well. */
+  pick(needsLeader = false, failed = NONE, nowMs = 0): KnownNode {
+    const usual = needsLeader && this.#leader?.failure === 0 ? this.#leader : this.#current
+    if (failed.size === 0) return usual
+    const order = [...failed.keys()]
+    const last = order.at(-1)!
+    // If one discovered address does not work from here, the others probably do not either.
+    if (this.mayBeBalanced && !last.given && !last.hasAnswered) return this.named[0]!
+    if (!failed.has(usual)) return usual
+    const barredMs = (node: KnownNode) =>
+      Math.max(0, (failed.get(node)?.barredUntilMs ?? 0) - nowMs)
+    return this.#best((node) => [barredMs(node), order.indexOf(node)])
   }
 
   /** Finds a node by its id or URL. Returns null for an id that no node has told yet. */
@@ -76,19 +85,32 @@ export class Roster {
 
   answered(node: KnownNode, id: string | null): void {
     node.failure = 0
-    node.barredUntilMs = 0
+    node.hasAnswered = true
+    const { failure, given, hasAnswered } = this.#current
+    const isDoubtful = failure > 0 || !(given || hasAnswered)
+    if (isDoubtful && this.nodes.includes(node)) this.#current = node
     if (id === null || node.id === id) return
     node.id = id
     this.#findLeader()
     if (node.given) this.#forget((other) => other !== node && !other.given && other.id === id)
   }
 
-  failed(node: KnownNode, retryAfterMs: number, nowMs: number): void {
+  failed(node: KnownNode): void {
     this.#failures += 1
     node.failure = this.#failures
-    node.barredUntilMs = nowMs + retryAfterMs
     // Another call may already have chosen another node.
-    if (this.#current === node) this.#current = this.#best(nowMs)
+    if (this.#current === node) this.#current = this.#best()
+  }
+
+  /** The client has moved to another cluster. */
+  forgetCluster(): void {
+    this.#leaderId = null
+    this.#leader = null
+    this.#term = 0
+    this.#listedAt = 0
+    this.#memberCount = null
+    for (const node of this.named) node.id = null
+    this.#forget((node) => !node.given)
   }
 
   /** `id`: from the headers of an answer. It is empty or null if no leader is known. */
@@ -108,7 +130,10 @@ export class Roster {
    */
   update(members: readonly Pick<Member, 'node_id' | 'url'>[], appliedIndex: number): boolean {
     const isCurrent = appliedIndex >= this.#listedAt
-    if (isCurrent) this.#listedAt = appliedIndex
+    if (isCurrent) {
+      this.#listedAt = appliedIndex
+      this.#memberCount = members.length
+    }
     // After a restore, the index may stay lower for good. Nodes that fail are dropped even then.
     const isGone = ({ id, given, failure }: KnownNode) =>
       !given && (isCurrent || failure > 0) && !members.some(({ node_id }) => node_id === id)
@@ -147,24 +172,23 @@ export class Roster {
 
   /** The nodes from the user, without the leader. */
   get followers(): readonly KnownNode[] {
-    return this.nodes.filter((node) => node.given && node !== this.#leader)
+    return this.named.filter((node) => node !== this.#leader)
   }
 
   /** Nodes that may lead: the address that the user has given is not the one that they tell. */
   get unnamed(): readonly KnownNode[] {
     if (this.#leader !== null || this.#leaderId === null) return []
-    return this.nodes.filter(({ given, id, failure }) => given && id === null && failure === 0)
+    return this.named.filter(({ id, failure }) => id === null && failure === 0)
   }
 
   #findLeader(): void {
-    const given = this.nodes.filter((node) => node.given)
-    const leader = given.find(({ id }) => id !== null && id === this.#leaderId)
-    this.#leader = given.length > 1 ? (leader ?? null) : null
+    const leader = this.named.find(({ id }) => id !== null && id === this.#leaderId)
+    this.#leader = this.named.length > 1 ? (leader ?? null) : null
   }
 
-  #best(nowMs: number): KnownNode {
+  #best(rankInCall: (node: KnownNode) => number[] = () => []): KnownNode {
     const rank = (node: KnownNode): number[] => [
-      Math.max(0, node.barredUntilMs - nowMs),
+      ...rankInCall(node),
       node.failure,
       node.given ? 0 : 1,
       node.id !== null && node.id === this.#leaderId ? 0 : 1,
@@ -175,7 +199,7 @@ export class Roster {
   #forget(which: (node: KnownNode) => boolean): void {
     for (const node of this.nodes.filter(which)) {
       this.nodes.splice(this.nodes.indexOf(node), 1)
-      if (this.#current === node) this.#current = this.#best(Number.POSITIVE_INFINITY)
+      if (this.#current === node) this.#current = this.#best()
     }
   }
 }
@@ -187,7 +211,7 @@ function isLess(left: readonly number[], right: readonly number[]): boolean {
 }
 
 function newNode(url: string, given: boolean, id: string | null): KnownNode {
-  return { url, given, id, failure: 0, barredUntilMs: 0 }
+  return { url, given, id, failure: 0, hasAnswered: false }
 }
 
 /**

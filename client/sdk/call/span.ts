@@ -3,11 +3,14 @@
 //
 // After each wait, the span removes its timers and listeners. So nothing remains after the call.
 
+import type { Outages } from './outages.ts'
 import type { Clock } from './ports.ts'
 
 export class Span {
-  /** Set for the calls of a worker, which has no deadline to learn of an outage by. */
-  onFailure: ((cause: string) => void) | undefined
+  /** Set for the calls of a worker, which reports its outages itself. */
+  outages: Outages | undefined
+  /** For what the client has promised to keep: a refusal of the client counts as an outage. */
+  outlastsRefusals = false
   readonly #clock: Clock
   readonly #endMs: number
   readonly #signals: readonly AbortSignal[]
@@ -28,6 +31,20 @@ export class Span {
   /** The time until the deadline. It is 0 or less after the deadline. */
   leftMs(): number {
     return this.#endMs - this.#clock.monotonicMs()
+  }
+
+  /** The same deadline and signals, and these. The abort() of either span does not end the other. */
+  child(...signals: readonly (AbortSignal | undefined)[]): Span {
+    const child = new Span(this.#clock, this.leftMs(), [...this.#signals, ...signals])
+    child.outages = this.outages
+    child.outlastsRefusals = this.outlastsRefusals
+    return child
+  }
+
+  /** Waits for work that goes on by itself. Rejects after `ms` (TimeoutError), or with the reason of a signal. */
+  wait<Result>(work: Promise<Result>, ms = this.leftMs()): Promise<Result> {
+    work.catch(() => {}) // It may fail when nobody waits any more.
+    return this.within(ms, (signal) => orAborted(work, signal))
   }
 
   /** Does what a signal does. An AbortController would take a tenth of the time of a publish. */
@@ -79,15 +96,14 @@ export class Span {
   ): Promise<Result> {
     this.throwIfAborted()
     const controller = new AbortController()
-    const cancel = this.#clock.after(ms, () =>
-      controller.abort(new DOMException('no answer in time', 'TimeoutError')),
-    )
+    const late = (): void => controller.abort(new DOMException('no answer in time', 'TimeoutError'))
+    const cancel = Number.isFinite(ms) ? this.#clock.after(ms, late) : null
     const giveUp = (reason: unknown): void => controller.abort(reason)
     const stop = this.#listen(giveUp)
     try {
       return await work(controller.signal, giveUp)
     } finally {
-      cancel()
+      cancel?.()
       stop()
     }
   }
@@ -100,6 +116,13 @@ export class Span {
       for (const stop of stops) stop()
     }
   }
+}
+
+export function orAborted<Result>(work: Promise<Result>, signal: AbortSignal): Promise<Result> {
+  return new Promise((resolve, reject) => {
+    signal.addEventListener('abort', () => reject(signal.reason), { once: true })
+    work.then(resolve, reject)
+  })
 }
 
 /** A listener for one signal. It calls the functions of all calls that wait for this signal. */

@@ -6,6 +6,7 @@
 
 import { SekaliError } from '../../errors.ts'
 import type { Clock } from '../call/ports.ts'
+import { onAbort } from '../call/span.ts'
 
 /** The client stops using a lock or message after this part of its lease. */
 export const RELIED_ON = 0.9
@@ -34,16 +35,29 @@ export interface Held {
   readonly name: string
   /** Aborts when another client may have it. */
   readonly lost: AbortController
+  /** Of the cluster that has granted it. */
+  readonly tenure: AbortSignal
 }
 
 interface Lease {
   readonly ttlMs: number
   /** How long ago the client asked for it. */
   passedMs: () => number
+  /** After a long wait, only the first renewal tells when it ends. */
+  isConfirmed: boolean
+  readonly stopWatching: () => void
+}
+
+/** The time for a renewal, and the time after which the first of its leases is lost. */
+export interface Renewal {
+  readonly tokens: readonly number[]
+  readonly deadlineMs: number
+  readonly urgentMs: number
+  readonly tenure: AbortSignal
 }
 
 /** Returns the tokens that have ended. If it rejects, all leases continue until their end. */
-type Renew = (tokens: readonly number[], deadlineMs: number) => Promise<readonly number[]>
+type Renew = (renewal: Renewal) => Promise<readonly number[]>
 
 export class Leases<Thing extends Held> {
   readonly #clock: Clock
@@ -68,15 +82,21 @@ export class Leases<Thing extends Held> {
 
   /** `passedMs` says how long ago the client asked. After a long time, this renews the lease. */
   async begin(thing: Thing, ttlMs: number, passedMs: () => number): Promise<void> {
-    this.#leases.set(thing, { ttlMs, passedMs })
+    const isConfirmed = passedMs() < ttlMs * RENEWED_AFTER
+    const stopWatching = onAbort(thing.tenure, () =>
+      this.#lose(thing, 'its cluster has been replaced'),
+    )
+    const lease = { ttlMs, passedMs, isConfirmed, stopWatching }
+    this.#leases.set(thing, lease)
     askFirst(thing.lost.signal, () => this.#endIfOver(thing))
-    if (passedMs() >= ttlMs * RENEWED_AFTER) await this.#renew([thing], ttlMs)
+    if (!isConfirmed) await this.#renew([thing], ttlMs, ttlMs)
+    lease.isConfirmed = true
     this.#look()
   }
 
   /** Returns false if it has already ended. */
   end(thing: Thing): boolean {
-    const wasHeld = this.#leases.delete(thing)
+    const wasHeld = this.#delete(thing)
     this.#look()
     return wasHeld
   }
@@ -97,11 +117,12 @@ export class Leases<Thing extends Held> {
     this.#cancelLook?.()
     this.#cancelLook = null
     for (const thing of this.things) this.#endIfOver(thing)
-    const leases = [...this.#leases.values()]
+    const leases = [...this.#leases.values()].filter(({ isConfirmed }) => isConfirmed)
     if (leases.length === 0) return
     const isDue = leases.some(({ ttlMs, passedMs }) => passedMs() >= ttlMs * RENEWED_AFTER)
     if (isDue && this.#renewal === null) {
-      this.#renewal = this.#renew(this.things, Math.max(...leases.map(leftMs))).then(() => {
+      const left = leases.map(leftMs)
+      this.#renewal = this.#renew(this.things, Math.max(...left), Math.min(...left)).then(() => {
         this.#renewal = null
       })
     }
@@ -115,7 +136,7 @@ export class Leases<Thing extends Held> {
   /** The clock decides, not the timer: it cannot fire while the program computes. */
   #endIfOver(thing: Thing): void {
     const lease = this.#leases.get(thing)
-    if (lease === undefined || leftMs(lease) > 0) return
+    if (!lease?.isConfirmed || leftMs(lease) > 0) return
     const lateMs = this.#lateMs()
     const wasStill = lateMs > lease.ttlMs * STILL
     const why = wasStill
@@ -124,18 +145,20 @@ export class Leases<Thing extends Held> {
     this.#lose(thing, `its lease was not renewed, because ${why}`)
   }
 
-  async #renew(things: readonly Thing[], deadlineMs: number): Promise<void> {
+  async #renew(things: readonly Thing[], deadlineMs: number, urgentMs: number): Promise<void> {
     const requests: Promise<void>[] = []
     for (let start = 0; start < things.length; start += this.#tokensMax) {
-      requests.push(this.#renewSome(things.slice(start, start + this.#tokensMax), deadlineMs))
+      const some = things.slice(start, start + this.#tokensMax)
+      requests.push(this.#renewSome(some, deadlineMs, urgentMs))
     }
     await Promise.all(requests)
   }
 
-  async #renewSome(things: readonly Thing[], deadlineMs: number): Promise<void> {
+  async #renewSome(things: readonly Thing[], deadlineMs: number, urgentMs: number): Promise<void> {
     const passedMs = stopwatch(this.#clock)
     const tokens = things.map(({ token }) => token)
-    const gone = await this.#renewTokens(tokens, deadlineMs).catch(() => null)
+    const { tenure } = things[0]!
+    const gone = await this.#renewTokens({ tokens, deadlineMs, urgentMs, tenure }).catch(() => null)
     if (gone === null) return
     for (const thing of things) {
       const lease = this.#leases.get(thing)
@@ -145,8 +168,12 @@ export class Leases<Thing extends Held> {
   }
 
   #lose(thing: Thing, why: string): void {
-    if (!this.#leases.delete(thing)) return
-    thing.lost.abort(new SekaliError('not_held', `${thing.name}: ${why}`))
+    if (this.#delete(thing)) thing.lost.abort(new SekaliError('not_held', `${thing.name}: ${why}`))
+  }
+
+  #delete(thing: Thing): boolean {
+    this.#leases.get(thing)?.stopWatching()
+    return this.#leases.delete(thing)
   }
 }
 

@@ -44,9 +44,10 @@ export const LOCK_OPTIONS: Rules<LockOptions> = {
 }
 
 const TTL_MS = 15_000
-/** How long one request waits. The next one is sent earlier, to keep the place in the line. */
-const ASK_MS = 10_000
-const NEXT_ASK_MS = 8_000
+/** How long one request waits. A node that hangs is noticed only after it. */
+const ASK_MS = 4_000
+/** The next request is sent earlier, to keep the place in the line. */
+const NEXT_ASK_MS = 3_000
 /** The time for a release, and by default for a lock, besides the wait. */
 const DEADLINE_MS = 30_000
 
@@ -63,85 +64,152 @@ export interface Lock {
   [Symbol.asyncDispose](): Promise<void>
 }
 
+const tenures = new WeakMap<Lock, AbortSignal>()
+
+/** Ends a call that names the lock's token, which means nothing in another cluster. */
+export function tenureOf(lock: Lock | undefined): AbortSignal | undefined {
+  return lock && tenures.get(lock)
+}
+
+interface HeldLock extends Held {
+  readonly names: Names
+}
+
 export class LockKeeper {
   readonly #connection: Connection
   readonly #makeId: () => string
-  readonly #leases: Leases<Held & Pick<Lock, 'release'>>
+  readonly #leases: Leases<HeldLock>
 
   constructor(connection: Connection, makeId: () => string) {
     this.#connection = connection
     this.#makeId = makeId
-    this.#leases = new Leases(connection.ports, LOCK_TOKENS_MAX, async (tokens, deadlineMs) => {
-      const asked = { body: { tokens }, span: new Span(connection.ports, deadlineMs) }
-      const { gone } = await connection.ask('POST /locks/renew', renewAnswerSchema, asked)
-      return gone
+    this.#leases = new Leases(connection.ports, LOCK_TOKENS_MAX, async (renewal) => {
+      const { tokens, deadlineMs, urgentMs, tenure } = renewal
+      const span = new Span(connection.ports, deadlineMs, [tenure, connection.closing])
+      const asked = { body: { tokens }, span, urgentMs }
+      return (await connection.ask('POST /locks/renew', renewAnswerSchema, asked)).gone
     })
   }
 
   async acquire(resource: string, given: LockOptions): Promise<Lock> {
     const options = checked('lock()', given, LOCK_OPTIONS)
+    return this.#connection.run(() => this.#acquire(resource, options))
+  }
+
+  /** Releases all locks that can be released in time. */
+  async close(): Promise<void> {
+    this.#leases.close()
+    const releases = this.#leases.things.map((held) => {
+      this.#end(held)
+      return this.#connection.cleanUp('POST /locks/release', bodyOf(held), held.tenure)
+    })
+    await Promise.all(releases)
+  }
+
+  async #acquire(resource: string, options: LockOptions): Promise<Lock> {
     const { waitMs = 0, ttlMs = TTL_MS, signal, deadlineMs = DEADLINE_MS } = options
-    const client_id = options.with?.clientId ?? this.#makeId()
-    const request = { resource, client_id, mode: options.mode ?? 'exclusive', ttl_ms: ttlMs }
-    const passedMs = stopwatch(this.#connection.ports)
+    const connection = this.#connection
+    const names = { resource, client_id: options.with?.clientId ?? this.#makeId() }
+    const request = { ...names, mode: options.mode ?? 'exclusive', ttl_ms: ttlMs }
+    const passedMs = stopwatch(connection.ports)
     const over = new AbortController()
+    const line: Line = {
+      deadlineMs,
+      signals: [signal, over.signal, connection.closing],
+      asks: new Set(),
+      mayHold: false,
+    }
     try {
-      const limits = { deadlineMs, signals: [signal, over.signal] }
-      const { mode, token, ttl_ms } = await this.#inLine(request, waitMs, limits)
-      const lost = new AbortController()
-      const release = async (): Promise<void> => {
-        if (!this.#leases.end(held)) return
-        lost.abort(new SekaliError('not_held', `${resource}: it was released`))
-        await this.#release({ resource, client_id, token })
-      }
-      const held = { token, name: resource, lost, release }
+      const { mode, token, ttl_ms } = await this.#inLine(request, waitMs, line)
+      line.mayHold = true
+      const { tenure } = connection
+      const held = { token, name: resource, lost: new AbortController(), tenure, names }
       await this.#leases.begin(held, ttl_ms, passedMs)
-      lost.signal.throwIfAborted()
-      const lock = { resource, clientId: client_id, mode, token, signal: lost.signal, release }
-      return { ...lock, [Symbol.asyncDispose]: release }
+      if (connection.isClosed) this.#end(held)
+      connection.throwIfClosed()
+      held.lost.signal.throwIfAborted()
+      return this.#lockOf(held, mode)
     } catch (error) {
-      // A node may have received the request, but its answer is lost.
-      const isRefused = error instanceof SekaliError && error.status < 500
-      if (!isRefused) void this.#release({ resource, client_id }).catch(() => {})
+      over.abort()
+      await Promise.allSettled(line.asks)
+      // A node may have received a request whose answer is lost. A failed upgrade keeps the shared lock.
+      const isHeld = this.#leases.things.some(
+        (other) => other.name === resource && other.names.client_id === names.client_id,
+      )
+      if (line.mayHold && !isHeld)
+        void connection.cleanUp('POST /locks/release', names, connection.tenure)
       throw error
     } finally {
       over.abort()
     }
   }
 
-  /** Releases all locks that can be released in time. */
-  async close(): Promise<void> {
-    this.#leases.close()
-    await Promise.allSettled(this.#leases.things.map((held) => held.release()))
+  #lockOf(held: HeldLock, mode: LockMode): Lock {
+    const { token, lost, tenure, names } = held
+    const release = async (): Promise<void> => {
+      if (!this.#end(held)) return
+      const asked = {
+        body: bodyOf(held),
+        span: new Span(this.#connection.ports, DEADLINE_MS, [tenure]),
+      }
+      await this.#connection.ask('POST /locks/release', releaseAnswerSchema, asked)
+    }
+    const { resource, client_id: clientId } = names
+    const lock = {
+      resource,
+      clientId,
+      mode,
+      token,
+      signal: lost.signal,
+      release,
+      [Symbol.asyncDispose]: release,
+    }
+    tenures.set(lock, tenure)
+    return lock
+  }
+
+  /** Returns false if it has already ended. */
+  #end(held: HeldLock): boolean {
+    if (!this.#leases.end(held)) return false
+    held.lost.abort(new SekaliError('not_held', `${held.name}: it was released`))
+    return true
   }
 
   /** The next request begins before the last one ends, so the client keeps its place. */
-  async #inLine(request: Wanted, waitMs: number, limits: Limits): Promise<AcquireAnswer> {
-    const first = this.#ask(request, Math.min(waitMs, ASK_MS), limits)
+  async #inLine(request: Wanted, waitMs: number, line: Line): Promise<AcquireAnswer> {
+    const first = this.#ask(request, Math.min(waitMs, ASK_MS), line)
     if (waitMs <= ASK_MS) return first
-    const pause = new Span(this.#connection.ports, undefined, limits.signals).sleep(NEXT_ASK_MS)
-    const next = pause.then(() => this.#inLine(request, waitMs - NEXT_ASK_MS, limits))
+    const pause = new Span(this.#connection.ports, undefined, line.signals).sleep(NEXT_ASK_MS)
+    const next = pause.then(() => this.#inLine(request, waitMs - NEXT_ASK_MS, line))
     next.catch(() => {}) // it may end after the call
     return Promise.race([next, first.catch((error) => (isLocked(error) ? next : raise(error)))])
   }
 
-  #ask(request: Wanted, waitMs: number, { deadlineMs, signals }: Limits): Promise<AcquireAnswer> {
-    const span = new Span(this.#connection.ports, waitMs + deadlineMs, signals)
-    const body = { ...request, wait_ms: Math.round(waitMs) }
-    return this.#connection.ask('POST /locks/acquire', acquireAnswerSchema, { body, span, waitMs })
-  }
-
-  #release(body: object): Promise<unknown> {
-    const span = new Span(this.#connection.ports, DEADLINE_MS)
-    return this.#connection.ask('POST /locks/release', releaseAnswerSchema, { body, span })
+  async #ask(request: Wanted, waitMs: number, line: Line): Promise<AcquireAnswer> {
+    const span = new Span(this.#connection.ports, waitMs + line.deadlineMs, line.signals)
+    const body = (ms: number) => ({ ...request, wait_ms: Math.round(ms) })
+    const onAbandoned = (): void => {
+      line.mayHold = true
+    }
+    const options = { body, span, waitMs, onAbandoned }
+    const asked = this.#connection.ask('POST /locks/acquire', acquireAnswerSchema, options)
+    line.asks.add(asked)
+    return asked.finally(() => line.asks.delete(asked))
   }
 }
 
-type Wanted = Pick<AcquireRequest, 'resource' | 'client_id' | 'mode' | 'ttl_ms'>
-interface Limits {
+type Names = Pick<AcquireRequest, 'resource' | 'client_id'>
+type Wanted = Names & Pick<AcquireRequest, 'mode' | 'ttl_ms'>
+
+/** What the requests of one lock() share. */
+interface Line {
   readonly deadlineMs: number
   readonly signals: readonly (AbortSignal | undefined)[]
+  readonly asks: Set<Promise<unknown>>
+  mayHold: boolean
 }
+
+const bodyOf = ({ names, token }: HeldLock) => ({ ...names, token })
 
 function isLocked(error: unknown): boolean {
   return error instanceof SekaliError && error.code === 'locked'

@@ -62,7 +62,7 @@ export class HttpTransport implements Transport {
     const target = this.#targets.get(url) ?? this.#open(url)
     const { origin, prefix, lookup } = target
     const path = prefix + request.path
-    const headers = headersOf(body, this.#options.token)
+    const headers = headersOf(body, request.token ?? this.#options.token)
     return new Promise((resolve, reject) => {
       const exchange = new Exchange(signal, resolve, reject, onSend)
       const pool = waits ? target.waiting : target.pool

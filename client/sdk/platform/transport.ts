@@ -7,6 +7,8 @@ export interface HttpRequest {
   readonly path: string
   /** JSON text. */
   readonly body: string | null
+  /** In place of the token of the transport. */
+  readonly token?: string | undefined
   /** True if the answer may take long, so that no other request waits for this connection. */
   readonly waits?: boolean
   /** Called before the first byte is sent. A transport that cannot know this calls it at once. */

@@ -20,7 +20,7 @@ export class HttpTransport implements Transport {
 
   async request(url: string, request: HttpRequest): Promise<HttpAnswer> {
     const { method, path, body, signal, onSend } = request
-    const headers = headersOf(body, this.#token)
+    const headers = headersOf(body, request.token ?? this.#token)
     onSend?.()
     const options = { method, body, headers, signal, redirect: 'manual' } as const
     const answer = await fetch(addressOf(url, path), options)

@@ -7,8 +7,8 @@ import { Deferred } from '../base/deferred.ts'
 import { bytesOf, type EncodedEvent } from '../base/encode.ts'
 import { PublishError, type Published } from '../base/outcome.ts'
 import type { PayloadJson } from '../base/payload.ts'
-import { notStored, outcomeUnknown, type Tries } from '../call/caller.ts'
 import type { Span } from '../call/span.ts'
+import { notStored, outcomeUnknown, type Tries } from '../call/tries.ts'
 
 export class PendingPublish {
   readonly events: readonly EncodedEvent[]

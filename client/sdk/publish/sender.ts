@@ -13,9 +13,10 @@ import { type PublishResult, publishAnswerSchema } from '../../contract/api/publ
 import { SekaliError } from '../../errors.ts'
 import { bytesOf, type EncodedEvent } from '../base/encode.ts'
 import type { Published } from '../base/outcome.ts'
-import { type Call, Tries } from '../call/caller.ts'
+import type { Call } from '../call/caller.ts'
 import type { Connection } from '../call/connection.ts'
 import { Span } from '../call/span.ts'
+import { Tries } from '../call/tries.ts'
 import { PendingPublish } from './pending-publish.ts'
 
 /** While the nodes work on one request, the next one can be on its way. */
@@ -162,6 +163,7 @@ export class Sender {
 
     const deadlineMs = Math.max(...publishes.map(({ span }) => span.leftMs()))
     const span = new Span(this.#connection.ports, deadlineMs)
+    span.outages = publishes[0]!.span.outages
     let waiting = publishes.length
     const ended = (): void => {
       waiting -= 1

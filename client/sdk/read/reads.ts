@@ -47,7 +47,7 @@ export async function* eventsPages(
   }
   do {
     let page = await ask()
-    // Nodes of older releases refuse the parameter, so it is sent only after a restore.
+    // Nodes of older releases refuse the parameter, so it is sent only when the history has changed.
     if (history !== '' && history !== connection.caller.history) page = await ask({ history })
     history = connection.caller.history
     connection.caller.shardCheck.need(topic)
@@ -75,7 +75,7 @@ export async function seenIds(
   const span = connection.span(options)
   const results: SeenId[] = []
   for (const batch of seenBatches(ids.map(({ topic, event_id }) => ({ topic, event_id })))) {
-    const wanted = { query: freshness(connection, options), body: { ids: batch }, span }
+    const wanted = { query: () => freshness(connection, options), body: { ids: batch }, span }
     results.push(...(await connection.ask('POST /seen', seenEventsAnswerSchema, wanted)).results)
   }
   return results
@@ -98,7 +98,10 @@ export async function* topicSummaries(
 
 /** One request, with a deadline of its own. */
 export function read(connection: Connection, query: Query, options: ReadOptions) {
-  return { query: { ...query, ...freshness(connection, options) }, span: connection.span(options) }
+  return {
+    query: () => ({ ...query, ...freshness(connection, options) }),
+    span: connection.span(options),
+  }
 }
 
 /** A client that moves to a node that lags waits there. So it never sees older data. */

@@ -1,10 +1,9 @@
 // Reads from several shards. If the topic or pattern belongs to one of them, only that one is asked.
 
 import { PAGE_LIMIT_MAX } from '../../contract/api/limits.ts'
-import type { EventsPage } from '../../contract/api/read.ts'
+import { type EventsPage, eventsPageSchema } from '../../contract/api/read.ts'
 import { type OnForgotten, warnOfLoss } from '../base/forgotten.ts'
-import type { Connection } from '../call/connection.ts'
-import { persistently } from '../call/persistently.ts'
+import type { CallOptions, Connection } from '../call/connection.ts'
 import type { Span } from '../call/span.ts'
 import type {
   EventsQuery,
@@ -25,14 +24,16 @@ export async function* followShards(
   { after, history = '', signal, ...query }: FollowQuery,
   span: Span,
 ): AsyncGenerator<FollowedEvent, void, undefined> {
-  const numbers = await persistently(span, () => shardsOf(shards, query.topic))
+  const numbers = await shardsOf(shards, query.topic, span)
   const ending = new AbortController()
   const signals = AbortSignal.any([ending.signal, ...(signal ? [signal] : [])])
-  const last = (shard: number) =>
-    persistently(span, () => lastOf(shards.all[shard]!, query, signals))
+  const last = (shard: number) => lastOf(shards.all[shard]!, query, span.child(ending.signal))
   const isFromNow = after === undefined && (query.since ?? null) === null
   const from = isFromNow
-    ? await Promise.all(numbers.map(last))
+    ? await Promise.all(numbers.map(last)).catch((error) => {
+        ending.abort()
+        throw error
+      })
     : positionsAfter(after ?? 0, numbers)
   const positions = new Map(numbers.map((shard, i) => [shard, from[i] ?? 0]))
   const histories = history.split(',')
@@ -58,13 +59,13 @@ export async function* followShards(
 
 /** The last position of the shard, whatever its topic is. Events that come later are new. */
 async function lastOf(
-  { client, connection }: OneShard,
+  { connection }: OneShard,
   { topic }: FollowQuery,
-  signal: AbortSignal,
+  span: Span,
 ): Promise<number> {
   // No event is before position 0, so the node searches nothing. Its response has the position.
-  const query = { order: 'desc', after: 0, consistency: 'linearizable', signal } as const
-  await client.eventsPages({ ...query, ...(topic !== undefined && { topic }) }).next()
+  const query = { topic, order: 'desc', after: 0, consistency: 'linearizable' }
+  await connection.ask('GET /events', eventsPageSchema, { query, span })
   return connection.caller.position
 }
 
@@ -73,7 +74,7 @@ export async function* pagesOfShards(
   shards: ShardList,
   { after, ...query }: EventsQuery,
 ): AsyncGenerator<EventsPage, void, undefined> {
-  const numbers = await shardsOf(shards, query.topic)
+  const numbers = await shardsOf(shards, query.topic, query)
   const isByTime = query.sort === 'time'
   const from = after === undefined ? [] : (isByTime ? cursorsAfter : positionsAfter)(after, numbers)
   const pagesOf = (i: number) => {
@@ -108,9 +109,9 @@ export async function* pagesOfShards(
 
 export async function connectionsFor(
   shards: ShardList,
-  topic: string | undefined,
+  query: CallOptions & { readonly topic?: string },
 ): Promise<Connection[]> {
-  return (await shardsOf(shards, topic)).map((shard) => shards.all[shard]!.connection)
+  return (await shardsOf(shards, query.topic, query)).map((shard) => shards.all[shard]!.connection)
 }
 
 export async function seenInShards(
@@ -118,7 +119,7 @@ export async function seenInShards(
   ids: readonly { readonly topic: string; readonly event_id: string }[],
   options: ReadOptions,
 ): Promise<SeenId[]> {
-  const map = await shards.map()
+  const map = await shards.map(options)
   const results: SeenId[] = []
   await Promise.all(
     shards.all.map(async ({ client }, shard) => {
@@ -159,7 +160,11 @@ function inShard({ onForgotten }: { readonly onForgotten?: OnForgotten }, shard:
   return { onForgotten: (position: number) => (onForgotten ?? warnOfLoss)(position, shard) }
 }
 
-async function shardsOf(shards: ShardList, topic = '**'): Promise<number[]> {
-  const home = (await shards.map()).of(topic)
+async function shardsOf(
+  shards: ShardList,
+  topic: string | undefined,
+  time: Span | CallOptions,
+): Promise<number[]> {
+  const home = (await shards.map(time)).of(topic ?? '**')
   return home === null ? [...shards.all.keys()] : [home]
 }

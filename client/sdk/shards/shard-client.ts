@@ -3,9 +3,7 @@
 
 import type { StoredEvent } from '../../contract/api/event.ts'
 import type { EventsPage } from '../../contract/api/read.ts'
-import type { Cluster } from '../../contract/api/state.ts'
 import type { CacheCalls, CacheOptions } from '../cache/cache.ts'
-import type { CallOptions } from '../call/connection.ts'
 import type {
   EventsQuery,
   FollowedEvent,
@@ -21,7 +19,6 @@ export interface ShardClient {
   readonly history: string
   readonly nodes: readonly string[]
   readonly retention: RetentionCalls
-  cluster(node?: string, options?: CallOptions): Promise<Cluster>
   cache(options?: CacheOptions): CacheCalls
   lock(resource: string, options?: LockOptions): Promise<Lock>
   get(topic: string, eventId: string, options?: ReadOptions): Promise<StoredEvent | null>

@@ -1,14 +1,24 @@
 // The shards that one client uses, and which of them a name belongs to. Each shard has a client of its
 // own here, because it is a whole cluster.
 
-import { Shards, UNSHARDED } from '../../contract/api/shards.ts'
+import { type Shard, Shards } from '../../contract/api/shards.ts'
 import { SekaliError } from '../../errors.ts'
-import type { Connection } from '../call/connection.ts'
+import type { CallOptions, Connection } from '../call/connection.ts'
+import { rosterSchema } from '../call/discovery.ts'
+import { Span } from '../call/span.ts'
+import { isTimeout, notStored, Tries } from '../call/tries.ts'
 import type { Lock } from '../locks/locks.ts'
 import type { ShardClient } from './shard-client.ts'
 
-/** The first call waits no longer than this for a shard that does not answer. */
+/** Once a shard has answered, the first call waits no longer than this for the others. */
 const LEARN_MS_MAX = 3_000
+
+interface Learning {
+  readonly map: Promise<Shards>
+  readonly spans: readonly Span[]
+  readonly tries: Tries
+  waiting: number
+}
 
 export interface OneShard {
   readonly client: ShardClient
@@ -17,10 +27,14 @@ export interface OneShard {
 
 export class ShardList {
   readonly all: readonly OneShard[]
-  #map: Promise<Shards> | null = null
+  readonly #connection: Connection
+  #map: Shards | null = null
+  #learning: Learning | null = null
 
-  constructor(all: readonly OneShard[]) {
+  /** `connection` sends nothing. It gives the calls their deadlines. */
+  constructor(all: readonly OneShard[], connection: Connection) {
     this.all = all
+    this.#connection = connection
   }
 
   /** The history of each shard, in their order. */
@@ -29,31 +43,53 @@ export class ShardList {
   }
 
   /** Asks the nodes once who they are. Rejects if a list of nodes is in the wrong place. */
-  map(): Promise<Shards> {
+  async map(time: Span | CallOptions): Promise<Shards> {
     if (this.#map !== null) return this.#map
-    const map = this.#learn()
-    this.#map = map
-    map.catch(() => this.forget(map))
-    return map
+    const span = time instanceof Span ? time : this.#connection.span(time)
+    this.#learning ??= this.#learn(span)
+    const learning = this.#learning
+    learning.waiting += 1
+    try {
+      this.#map = await span.wait(learning.map)
+      return this.#map
+    } catch (error) {
+      span.throwIfAborted()
+      throw isTimeout(error) ? notStored(learning.tries.last) : error
+    } finally {
+      learning.waiting -= 1
+      if (learning.waiting === 0) {
+        for (const own of learning.spans) own.abort(new Error('nobody waits for this request'))
+        this.#learning = null
+      }
+    }
   }
 
   /** The nodes are asked again before the next call. */
-  forget(map = this.#map): void {
-    if (this.#map === map) this.#map = null
+  forget(): void {
+    this.#map = null
   }
 
-  /** Makes a call about this name at its shard. */
-  at<Result>(name: string, call: (client: ShardClient) => Promise<Result>): Promise<Result> {
-    return this.atAll(name, ([first]) => call(first!.client))
+  /** Makes a call about this name at its shard. `call` gets the options with the time that is left. */
+  at<Result, Options extends CallOptions>(
+    name: string,
+    options: Options,
+    call: (client: ShardClient, options: Options) => Promise<Result>,
+  ): Promise<Result> {
+    const isKnown = this.#map !== null
+    const span = this.#connection.span(options)
+    return this.atAll(name, span, ([first]) =>
+      call(first!.client, isKnown ? options : { ...options, deadlineMs: span.leftMs() }),
+    )
   }
 
   /** Makes a call with all shards that can have this name or pattern. */
   async atAll<Result>(
     name: string,
+    span: Span,
     call: (shards: readonly (OneShard & { readonly shard: number })[]) => Promise<Result>,
   ): Promise<Result> {
     const there = async (): Promise<Result> => {
-      const home = (await this.map()).of(name)
+      const home = (await this.map(span)).of(name)
       const numbers = home === null ? [...this.all.keys()] : [home]
       return call(numbers.map((shard) => ({ ...this.all[shard]!, shard })))
     }
@@ -67,22 +103,49 @@ export class ShardList {
   }
 
   /** Throws if this lock cannot protect the name, because they are in two shards. */
-  async needTogether(lock: Lock, name: string, index?: number): Promise<void> {
-    const map = await this.map()
+  async needTogether(
+    lock: Lock,
+    name: string,
+    time: Span | CallOptions,
+    index?: number,
+  ): Promise<void> {
+    const map = await this.map(time)
     const shard = map.of(name)
     if (map.of(lock.resource) === shard || shard === null) return
     const detail = `the lock ${lock.resource} is in another shard than ${name}. Names with the same first level are together: orders.eu and the lock orders/17`
     throw new SekaliError('other_shard', detail, { shard, ...(index !== undefined && { index }) })
   }
 
-  async #learn(): Promise<Shards> {
-    const options = { deadlineMs: LEARN_MS_MAX }
-    const asked = this.all.map(({ client }) => client.cluster(undefined, options))
-    const answers = await Promise.allSettled(asked)
+  /** It goes on as long as any call waits for it. `first`: the span of the call that begins it. */
+  #learn(first: Span): Learning {
+    const tries = new Tries()
+    const spans = this.all.map(({ connection }) => {
+      const span = connection.spanUntilClosed()
+      span.outages = first.outages
+      span.outlastsRefusals = first.outlastsRefusals
+      return span
+    })
+    const asked = this.all.map(({ connection }, shard) =>
+      connection.ask('GET /cluster', rosterSchema, {
+        span: spans[shard]!,
+        writes: false,
+        ...(shard === 0 && { tries }),
+      }),
+    )
+    const patience = new Span(this.#connection.ports, Math.min(LEARN_MS_MAX, first.leftMs() / 3))
+    const learn = async (): Promise<Shards> => {
+      await Promise.any(asked).catch(() => asked[0])
+      const waits = asked.map((one) => patience.wait(one, Math.max(0, patience.leftMs())))
+      return this.#mapOf(await Promise.allSettled(waits))
+    }
+    return { map: learn(), spans, tries, waiting: 0 }
+  }
+
+  #mapOf(answers: readonly PromiseSettledResult<{ readonly shard: Shard }>[]): Shards {
     const places: Record<string, number> = {}
     for (const [number, answer] of answers.entries()) {
       if (answer.status === 'rejected') continue
-      const { shard = UNSHARDED } = answer.value
+      const { shard } = answer.value
       if (shard.number !== number || shard.of !== this.all.length) {
         const [url] = this.all[number]!.client.nodes
         throw new RangeError(
@@ -91,8 +154,6 @@ export class ShardList {
       }
       Object.assign(places, shard.places)
     }
-    const isKnown = answers.some(({ status }) => status === 'fulfilled')
-    if (!isKnown) await Promise.all(asked)
     return new Shards({ of: this.all.length, places })
   }
 }

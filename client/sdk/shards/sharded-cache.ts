@@ -19,11 +19,8 @@ export class ShardedCache implements CacheCalls {
     this.#options = options
   }
 
-  get<Value>(key: string, options?: CacheGetOptions<Value>): Promise<Cached<Value>> {
-    return this.#at(
-      key,
-      (cache) => cache.get(key, options as Parameters<CacheCalls['get']>[1]) as never,
-    )
+  get<Value>(key: string, options: CacheGetOptions<Value> = {}): Promise<Cached<Value>> {
+    return this.#at(key, options as CallOptions, (cache, left) => cache.get(key, left) as never)
   }
 
   async set<Value>(
@@ -31,19 +28,23 @@ export class ShardedCache implements CacheCalls {
     value: Value,
     options: CacheSetOptions = {},
   ): Promise<Cached<Value>> {
-    if (options.ifHeld) await this.#shards.needTogether(options.ifHeld, key)
-    return this.#at(key, (cache) => cache.set(key, value, options))
+    if (options.ifHeld) await this.#shards.needTogether(options.ifHeld, key, options)
+    return this.#at(key, options, (cache, left) => cache.set(key, value, left))
   }
 
-  delete(key: string, options?: CallOptions): Promise<void> {
-    return this.#at(key, (cache) => cache.delete(key, options))
+  delete(key: string, options: CallOptions = {}): Promise<void> {
+    return this.#at(key, options, (cache, left) => cache.delete(key, left))
   }
 
   async close(): Promise<void> {
     await Promise.all(this.#shards.all.map(({ client }) => client.cache(this.#options).close()))
   }
 
-  #at<Result>(key: string, call: (cache: CacheCalls) => Promise<Result>): Promise<Result> {
-    return this.#shards.at(key, (client) => call(client.cache(this.#options)))
+  #at<Result, Options extends CallOptions>(
+    key: string,
+    options: Options,
+    call: (cache: CacheCalls, options: Options) => Promise<Result>,
+  ): Promise<Result> {
+    return this.#shards.at(key, options, (client, left) => call(client.cache(this.#options), left))
   }
 }

@@ -34,7 +34,7 @@ export function shardedRetention(shards: ShardList): RetentionCalls {
 
 /** Leaves out a rule that is stored in a shard where its topic cannot be: it has no effect. */
 async function rulesOfShards(shards: ShardList, options: CallOptions): Promise<StandingRule[]> {
-  const lists = await inEach(shards, async (retention, shard, map) => {
+  const lists = await inEach(shards, options, async (retention, shard, map) => {
     const rules = await retention.rules(options)
     return rules.filter(({ topic }) => isIn(map, shard, topic)).map((rule) => ({ ...rule, shard }))
   })
@@ -48,7 +48,7 @@ async function setRulesInShards(
 ): Promise<StandingRule[]> {
   // rules() lists a rule once for each shard, and programs send that list back.
   const distinct = [...new Map(rules.map((rule) => [JSON.stringify(rule), rule])).values()]
-  const lists = await inEach(shards, async (retention, shard, map) => {
+  const lists = await inEach(shards, options, async (retention, shard, map) => {
     const own = distinct.filter(({ topic }) => isIn(map, shard, topic))
     return (await retention.setRules(own, options)).map((rule) => ({ ...rule, shard }))
   })
@@ -60,7 +60,7 @@ async function changeRuleInShards(
   change: RuleChange,
   options: SetRulesOptions,
 ): Promise<ChangedRule[]> {
-  const lists = await inEach(shards, async (retention, shard, map) => {
+  const lists = await inEach(shards, options, async (retention, shard, map) => {
     if (!isIn(map, shard, change.topic)) return []
     return (await retention.changeRule(change, options)).map((rule) => ({ ...rule, shard }))
   })
@@ -83,7 +83,7 @@ async function forgetTopic(
   topic: string,
   options: CallOptions,
 ): Promise<Forgotten> {
-  const parts = await inEach(shards, async (retention, shard, map) => {
+  const parts = await inEach(shards, options, async (retention, shard, map) => {
     if (!isIn(map, shard, topic)) return []
     const { forgotten_to = 0 } = await retention.forget({ topic }, options)
     return [{ shard, forgotten_to }]
@@ -98,7 +98,7 @@ async function forgetIds(
   options: CallOptions,
 ): Promise<Forgotten> {
   const results: Found[] = ids.map((id) => ({ ...id, position: null }))
-  await inEach(shards, async (retention, shard, map) => {
+  await inEach(shards, options, async (retention, shard, map) => {
     const own = [...ids.entries()].filter(([, id]) => 'source' in id || isIn(map, shard, id.topic))
     if (own.length === 0) return
     const answer = await retention.forget({ ids: own.map(([, id]) => id) }, options)
@@ -116,9 +116,10 @@ function isIn(map: Shards, shard: number, topic: string): boolean {
 /** Waits for all shards, also if one fails. The error names that shard. */
 async function inEach<Result>(
   shards: ShardList,
+  options: CallOptions,
   call: (retention: RetentionCalls, shard: number, map: Shards) => Promise<Result>,
 ): Promise<Result[]> {
-  const map = await shards.map()
+  const map = await shards.map(options)
   const calls = shards.all.map(({ client }, shard) => call(client.retention, shard, map))
   return (await Promise.allSettled(calls)).map((outcome, shard) => {
     if (outcome.status === 'fulfilled') return outcome.value

@@ -35,7 +35,7 @@ export class ShardedSender {
   async send(events: readonly EncodedEvent[], span: Span): Promise<Published[]> {
     if (this.#ifHeld !== undefined) {
       for (const [index, { topic }] of events.entries()) {
-        await this.#shards.needTogether(this.#ifHeld, topic, index)
+        await this.#shards.needTogether(this.#ifHeld, topic, span, index)
       }
     }
     const results: (Published | null)[] = events.map(() => null)
@@ -60,7 +60,7 @@ export class ShardedSender {
     results: (Published | null)[],
     span: Span,
   ): Promise<Failure[]> {
-    const map = await this.#shards.map().catch((error) => {
+    const map = await this.#shards.map(span).catch((error) => {
       throw error instanceof SekaliError ? this.#errorOf(error, 0, events, results) : error
     })
     const byShard: number[][] = this.#senders.map(() => [])

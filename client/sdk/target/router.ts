@@ -22,34 +22,34 @@ export function router(
   connection: Connection,
   publish: OtherShards['publish'],
 ): Target {
-  const span = (signal?: AbortSignal) => connection.spanUntilClosed(signal)
   const othersOf = (own: number): OtherShards => ({
     own,
     publish,
-    async connectionOf(topic) {
-      const shard = (await shards.map()).of(topic) ?? own
+    async connectionOf(topic, span) {
+      const shard = (await shards.map(span)).of(topic) ?? own
       return shard === own ? null : shards.all[shard]!.connection
     },
   })
   return {
     retention: shardedRetention(shards),
-    queue: new Queue(connection, (topic, _, call) => shards.atAll(topic, call)),
+    queue: new Queue(connection, (topic, span, call) => shards.atAll(topic, span, call)),
     get history() {
       return shards.history
     },
     sender: (options, ifHeld) => new ShardedSender(shards, options, ifHeld),
-    lock: (resource, options) => shards.at(resource, (client) => client.lock(resource, options)),
+    lock: (resource, options) =>
+      shards.at(resource, options, (client, left) => client.lock(resource, left)),
     cache: (options) => new ShardedCache(shards, options),
-    homesOf: (topic) =>
-      shards.atAll(topic, async (found) =>
+    homesOf: (topic, span) =>
+      shards.atAll(topic, span, async (found) =>
         found.map(({ connection, shard }) => ({ topic, connection, shards: othersOf(shard) })),
       ),
     seen: (ids, options) => seenInShards(shards, ids, options),
     get: ({ topic, event_id }, options) =>
-      shards.at(topic, (client) => client.get(topic, event_id, options)),
+      shards.at(topic, options, (client, left) => client.get(topic, event_id, left)),
     eventsPages: (query) => pagesOfShards(shards, query),
-    follow: (query) => followShards(shards, query, span(query.signal)),
-    connectionsFor: (topic) => connectionsFor(shards, topic),
+    follow: (query) => followShards(shards, query, connection.spanUntilClosed(query.signal)),
+    connectionsFor: (query) => connectionsFor(shards, query),
     topics: (options) => topicsOfShards(shards, options),
     inspect: () => {
       throw new TypeError('each shard has its own answer: ask sekali.shards[0]')

@@ -4,6 +4,7 @@ import type { StoredEvent } from '../../contract/api/event.ts'
 import type { EventsPage } from '../../contract/api/read.ts'
 import type { CacheCalls, CacheOptions } from '../cache/cache.ts'
 import type { CallOptions, Connection, Schema } from '../call/connection.ts'
+import type { Span } from '../call/span.ts'
 import type {
   EventsQuery,
   FollowedEvent,
@@ -33,13 +34,13 @@ export interface Target {
   lock(resource: string, options: LockOptions): Promise<Lock>
   cache(options: CacheOptions): CacheCalls
   /** Where a worker finds the messages of this topic or pattern. */
-  homesOf(topic: string): Promise<readonly Home[]>
+  homesOf(topic: string, span: Span): Promise<readonly Home[]>
   seen(ids: readonly EventId[], options: ReadOptions): Promise<SeenId[]>
   get(id: EventId, options: ReadOptions): Promise<StoredEvent | null>
   eventsPages(query: EventsQuery): AsyncGenerator<EventsPage, void, undefined>
   follow(query: FollowQuery): AsyncGenerator<FollowedEvent, void, undefined>
   /** One for each shard that can have this topic or pattern. */
-  connectionsFor(topic: string | undefined): Promise<readonly Connection[]>
+  connectionsFor(query: CallOptions & { readonly topic?: string }): Promise<readonly Connection[]>
   topics(options: ReadOptions): AsyncGenerator<TopicSummary, void, undefined>
   /** A GET about the cluster itself. */
   inspect<Value>(

@@ -4,7 +4,6 @@
 import type { AckAnswer, AckRequest } from '../../contract/api/queue.ts'
 import { SekaliError } from '../../errors.ts'
 import { Deferred } from '../base/deferred.ts'
-import { persistently } from '../call/persistently.ts'
 import { Span } from '../call/span.ts'
 import type { Delivery } from './deliveries.ts'
 import { isNotHeld, type Membership } from './membership.ts'
@@ -14,6 +13,8 @@ import type { Job } from './work-options.ts'
 
 /** How many acks may be in flight. Messages that end meanwhile share the next one. */
 const REPORTS_MAX = 2
+/** For the results of a message whose lease is lost, or whose worker stops. */
+const LAST_TRY_MS = 12_000
 
 /** Sends a request, with the wish for further messages if there is one. */
 export type Ask<Answer> = (wanted: AckRequest['consume']) => Promise<Answer>
@@ -109,10 +110,13 @@ export class Acks {
   /** While another shard is down, the messages are kept, so that their work is not repeated. */
   async #prepare(results: readonly Result[], { lost }: Delivery): Promise<readonly Result[]> {
     const { ports, reporter, stopping, abandoned } = this.#parts
-    const { here, conflicts } = await reporter.watch(
+    const prepare = (span: Span) => this.#results.prepare(results, reporter.watched(span))
+    const { here, conflicts } = await prepare(
       new Span(ports, undefined, [lost.signal, stopping]),
-      (span) => persistently(span, () => this.#results.prepare(results, abandoned)),
-    )
+    ).catch((error) => {
+      if (!lost.signal.aborted && !stopping.aborted) throw error
+      return prepare(new Span(ports, LAST_TRY_MS, [abandoned]))
+    })
     for (const result of conflicts) reporter.error(conflictOf(result), result.message)
     return here
   }
@@ -125,7 +129,7 @@ export class Acks {
     const positions = jobs.map(({ position }) => position)
     const events = results.map(({ encoded }) => encoded.json)
     const answer = await takeWith(jobs, (consume) =>
-      membership.ack({ token, positions, consume }, events, lost.signal),
+      membership.ack({ token, positions, consume }, events, delivery),
     )
     for (const [place, result] of results.entries())
       if (answer.results?.[place]?.conflict) reporter.error(conflictOf(result), result.message)

@@ -15,14 +15,16 @@ export interface Delivery extends Held {
 }
 
 export class Deliveries {
+  readonly #membership: Membership
   readonly #parts: WorkerParts
   readonly #leases: Leases<Delivery>
 
   constructor(membership: Membership, parts: WorkerParts) {
     const { ports, interrupted, abandoned } = parts
+    this.#membership = membership
     this.#parts = parts
-    this.#leases = new Leases(ports, 1, async (tokens, deadlineMs) =>
-      (await membership.extend(tokens[0]!, deadlineMs)) ? [] : tokens,
+    this.#leases = new Leases(ports, 1, async (renewal) =>
+      (await membership.extend(renewal)) ? [] : renewal.tokens,
     )
     onAbort(interrupted, () => {
       for (const { interruption } of this.#leases.things) interruption.abort(interrupted.reason)
@@ -46,6 +48,7 @@ export class Deliveries {
       token,
       name: 'this message',
       lost,
+      tenure: this.#membership.tenure,
       interruption,
       arrivedMs: ports.monotonicMs(),
       unfinished: count,

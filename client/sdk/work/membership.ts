@@ -16,8 +16,8 @@ import {
 } from '../../contract/api/queue.ts'
 import { SekaliError } from '../../errors.ts'
 import type { Connection } from '../call/connection.ts'
-import { persistently } from '../call/persistently.ts'
 import { Span } from '../call/span.ts'
+import type { Held, Renewal } from '../locks/leases.ts'
 import type { HowBack } from './failures.ts'
 import type { Home, WorkerParts } from './parts.ts'
 import { type GroupNames, type GroupSetup, readGroup, refuses, setUpGroup } from './set-up.ts'
@@ -60,15 +60,22 @@ export class Membership {
 
   async poll(wanted: Wanted): Promise<ConsumeAnswer> {
     const { stopping } = this.#parts
+    // A poll that does not wait must not sit out the Retry-After of a full group with its slots.
+    const final = wanted.wait_sec === 0 ? 'limit_reached' : undefined
     try {
-      return await this.#until(stopping, (span) => this.#consume(wanted, span))
+      return await this.#until(stopping, (span) => this.#consume(wanted, span, final))
     } catch (error) {
+      if (error instanceof SekaliError && error.code === final) return { messages: [] }
       if (!stopping.aborted) throw error
       // The stop may have cut off a response with messages, whose timeout would count as a failure.
       // The same attempt gets them again, so that they can be released.
       const span = this.#connection.span({ deadlineMs: LAST_POLL_MS })
       return this.#consume({ ...wanted, max: 1, wait_sec: 0 }, span)
     }
+  }
+
+  get tenure(): AbortSignal {
+    return this.#connection.tenure
   }
 
   /** Resolves when a message may be available. */
@@ -85,15 +92,19 @@ export class Membership {
   async ack(
     ack: Omit<AckRequest, keyof GroupNames>,
     events: readonly string[],
-    lost: AbortSignal,
+    { lost, tenure }: Held,
   ): Promise<AckAnswer> {
     const { payloads, stopping } = this.#parts
     const head = JSON.stringify({ ...this.#names, ...ack })
     const body = events.length === 0 ? head : `${head.slice(0, -1)},"publish":[${events}]}`
     const send = (span: Span): Promise<AckAnswer> =>
-      this.#connection.ask('POST /queue/ack', ackAnswerSchema, { body, span, payloads })
-    return this.#until(lost, send).catch((error) => {
-      if (!lost.aborted) throw error
+      this.#connection.ask('POST /queue/ack', ackAnswerSchema, {
+        body,
+        span: span.child(tenure),
+        payloads,
+      })
+    return this.#until(lost.signal, send).catch((error) => {
+      if (!lost.signal.aborted) throw error
       // Perhaps only the response was lost. If another worker has the message, this is refused.
       return this.#until(stopping, send)
     })
@@ -103,34 +114,32 @@ export class Membership {
    * Never rejects: without a nack, the message comes back when its lease expires. Until all nodes know
    * the mode `later`, it becomes `retry`.
    */
-  async nack(token: number, job: Job, how: HowBack): Promise<void> {
+  async nack(delivery: Held, job: Job, how: HowBack): Promise<void> {
     const { reporter, abandoned } = this.#parts
-    const body = { ...this.#names, token, positions: [job.position], ...how }
+    const body = { ...this.#names, token: delivery.token, positions: [job.position], ...how }
+    const span = reporter.watched(this.#connection.span({ signal: abandoned }, delivery.tenure))
     try {
-      await reporter.watch(this.#connection.span({ signal: abandoned }), (span) =>
-        this.#connection.ask('POST /queue/nack', nackAnswerSchema, {
-          body,
-          span,
-          final: 'upgrading',
-        }),
-      )
+      await this.#connection.ask('POST /queue/nack', nackAnswerSchema, {
+        body,
+        span,
+        final: 'upgrading',
+      })
     } catch (cause) {
       const isUpgrading = cause instanceof SekaliError && cause.code === 'upgrading'
       if (how.mode !== 'later' || !(isUpgrading || refuses(cause, 'mode'))) return
-      await this.nack(token, job, { ...how, mode: 'retry' })
+      await this.nack(delivery, job, { ...how, mode: 'retry' })
       const detail = 'RetryLater counts as a failure until all nodes are upgraded'
       reporter.error(new SekaliError('upgrading', detail, {}, { cause }), job)
     }
   }
 
   /** False if the lease has ended. */
-  async extend(token: number, deadlineMs: number): Promise<boolean> {
+  async extend({ tokens: [token], deadlineMs, urgentMs, tenure }: Renewal): Promise<boolean> {
     const { options, ports, reporter, abandoned } = this.#parts
     const body = { token, visibility_timeout_sec: options.timeoutSeconds }
+    const span = reporter.watched(new Span(ports, deadlineMs, [abandoned, tenure]))
     try {
-      await reporter.watch(new Span(ports, deadlineMs, [abandoned]), (span) =>
-        this.#connection.ask('POST /queue/extend', extendAnswerSchema, { body, span }),
-      )
+      await this.#connection.ask('POST /queue/extend', extendAnswerSchema, { body, span, urgentMs })
       return true
     } catch (error) {
       if (isNotHeld(error)) return false
@@ -184,9 +193,7 @@ export class Membership {
     call: (span: Span) => Promise<Result>,
   ): Promise<Result> {
     const { reporter, fail } = this.#parts
-    const result = await reporter.watch(this.#connection.spanUntilClosed(signal), (span) =>
-      persistently(span, () => call(span)),
-    )
+    const result = await call(reporter.watched(this.#connection.spanUntilClosed(signal)))
     try {
       this.#connection.caller.shardCheck.need(this.#names.topic)
     } catch (error) {
@@ -195,11 +202,11 @@ export class Membership {
     return result
   }
 
-  async #consume(wanted: Wanted, span: Span): Promise<ConsumeAnswer> {
+  async #consume(wanted: Wanted, span: Span, final?: 'limit_reached'): Promise<ConsumeAnswer> {
     const connection = this.#connection
-    const options = { span, waitMs: 1_000 * wanted.wait_sec, payloads: this.#parts.payloads }
+    const options = { span, final, waitMs: 1_000 * wanted.wait_sec, payloads: this.#parts.payloads }
     const ask = (more?: object): Promise<ConsumeAnswer> => {
-      const body = { ...this.#names, ...wanted, ...more }
+      const body = (ms: number) => ({ ...this.#names, ...wanted, wait_sec: ms / 1_000, ...more })
       return connection.ask('POST /queue/consume', consumeAnswerSchema, { ...options, body })
     }
     if (!this.#hasJoined && !this.#parts.stopping.aborted) {

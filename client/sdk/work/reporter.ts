@@ -2,30 +2,24 @@
 
 import { jobScope } from '#platform'
 import { guarded, warn } from '../base/guarded.ts'
+import { Outages } from '../call/outages.ts'
 import type { Clock } from '../call/ports.ts'
 import type { Span } from '../call/span.ts'
 import { deliveryText, type Job, type Settings } from './work-options.ts'
 
-/** Longer than a long poll, an election and another long poll together. */
-const OUTAGE_MS = 12_000
-const REMINDER_MS = 60_000
-
 export class Reporter {
   readonly #name: string
   readonly #options: Settings
-  readonly #clock: Clock
+  readonly #outages: Outages
   readonly #inJob = jobScope()
-  /** The calls that have had no success for OUTAGE_MS. */
-  readonly #stalled = new Set<Span>()
-  #cause = ''
-  /** Set while an outage is reported. */
-  #cancelReminder: (() => void) | null = null
   #isClosed = false
 
   constructor(topic: string, options: Settings, clock: Clock) {
     this.#name = `the worker of ${topic}, group ${options.group},`
     this.#options = options
-    this.#clock = clock
+    this.#outages = new Outages(clock, (text) => {
+      if (!this.#isClosed) this.warn(text)
+    })
   }
 
   /** Without a job, the worker has ended. `ifUnhandled` runs if `onError` fails. */
@@ -48,38 +42,13 @@ export class Reporter {
     this.#inJob(undefined, () => guarded('onWarning', () => onWarning(`${this.#name} ${text}`)))
   }
 
-  /** Makes a call, and reports an outage while its tries keep failing. */
-  async watch<Result>(span: Span, call: (span: Span) => Promise<Result>): Promise<Result> {
-    const clock = this.#clock
-    const dueMs = clock.monotonicMs() + OUTAGE_MS
-    let cancel: (() => void) | undefined
-    span.onFailure = (cause) => {
-      this.#cause = cause
-      cancel ??= clock.after(Math.max(0, dueMs - clock.monotonicMs()), () => {
-        this.#stalled.add(span)
-        if (this.#cancelReminder === null) this.#reportOutage()
-      })
-    }
-    const result = await call(span).finally(() => {
-      cancel?.()
-      this.#stalled.delete(span)
-    })
-    if (this.#cancelReminder !== null && this.#stalled.size === 0) {
-      this.#cancelReminder()
-      this.#cancelReminder = null
-      this.warn('works again')
-    }
-    return result
+  /** An outage of the calls in this span is reported as one of the worker. */
+  watched(span: Span): Span {
+    span.outages = this.#outages
+    return span
   }
 
   close(): void {
     this.#isClosed = true
-    this.#cancelReminder?.()
-  }
-
-  #reportOutage(): void {
-    if (this.#isClosed) return
-    this.#cancelReminder = this.#clock.after(REMINDER_MS, () => this.#reportOutage())
-    this.warn(`cannot work, and keeps trying: ${this.#cause}`)
   }
 }

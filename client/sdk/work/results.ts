@@ -14,11 +14,9 @@ import { isObject } from '../../contract/is-object.ts'
 import { SekaliError } from '../../errors.ts'
 import { type EncodedEvent, type EventInput, encodeEvent } from '../base/encode.ts'
 import type { Published } from '../base/outcome.ts'
-import type { CallOptions, Connection } from '../call/connection.ts'
+import type { Connection } from '../call/connection.ts'
+import type { Span } from '../call/span.ts'
 import type { Job } from './work-options.ts'
-
-/** For each request. The worker repeats it, and learns of an outage in between. */
-const REQUEST_MS = 12_000
 
 /**
  * A result of a handler is not stored.
@@ -49,8 +47,8 @@ export interface Result {
 export interface OtherShards {
   readonly own: number
   /** Null for a topic of the worker's own shard. */
-  connectionOf(topic: string): Promise<Connection | null>
-  publish(events: readonly EventInput[], options: CallOptions): Promise<readonly Published[]>
+  connectionOf(topic: string, span: Span): Promise<Connection | null>
+  publish(events: readonly EventInput[], span: Span): Promise<readonly Published[]>
 }
 
 export interface PreparedResults {
@@ -87,11 +85,10 @@ export class ResultWriter {
   }
 
   /** Gives each result its final id, and publishes those of other shards. Safe to repeat. */
-  async prepare(results: readonly Result[], signal: AbortSignal): Promise<PreparedResults> {
-    const options = { signal, deadlineMs: REQUEST_MS }
+  async prepare(results: readonly Result[], span: Span): Promise<PreparedResults> {
     const byShard = new Map<Connection | null, Result[]>()
     for (const result of results) {
-      const other = (await this.#shards?.connectionOf(result.encoded.topic)) ?? null
+      const other = (await this.#shards?.connectionOf(result.encoded.topic, span)) ?? null
       if (byShard.has(other)) byShard.get(other)!.push(result)
       else byShard.set(other, [result])
     }
@@ -102,14 +99,14 @@ export class ResultWriter {
         const some = await this.#withLegacyIds(
           own.slice(start, start + LEGACY_RESULTS_MAX),
           other,
-          options,
+          span,
         )
         ;(other === null ? here : elsewhere).push(...some)
       }
     }
     if (elsewhere.length === 0) return { here, conflicts: [] }
     const events = elsewhere.map(({ given, encoded }) => ({ event_id: encoded.eventId, ...given }))
-    const outcomes = await this.#shards!.publish(events, options)
+    const outcomes = await this.#shards!.publish(events, span)
     return { here, conflicts: elsewhere.filter((_, place) => outcomes[place]!.conflict) }
   }
 
@@ -120,7 +117,7 @@ export class ResultWriter {
   async #withLegacyIds(
     results: readonly Result[],
     other: Connection | null,
-    options: CallOptions,
+    span: Span,
   ): Promise<Result[]> {
     const shard = other === null ? '' : `${this.#shards!.own}:`
     const legacyId = ({ message, place }: Result) =>
@@ -131,11 +128,11 @@ export class ResultWriter {
     })
     const asked = unnamed.filter(({ message }) => hasKey(message))
     const connection = other ?? this.#connection
-    const found = await areStored(connection, asked, legacyId, options)
+    const found = await areStored(connection, asked, legacyId, span)
     const stored = await Promise.all(
       asked.map((result, place) => {
         const isStored = found === null || found[place]
-        return isStored ?? isDuplicate(connection, this.#named(result, legacyId(result)))
+        return isStored ?? isDuplicate(connection, this.#named(result, legacyId(result)), span)
       }),
     )
     const legacy = new Set([
@@ -171,7 +168,7 @@ async function areStored(
   connection: Connection,
   results: readonly Result[],
   idOf: (result: Result) => string,
-  options: CallOptions,
+  span: Span,
 ): Promise<readonly (boolean | null)[] | null> {
   if (results.length === 0) return []
   const body = {
@@ -185,7 +182,7 @@ async function areStored(
   const isRedelivered = results.some(({ message }) => message.deliveries > 1)
   const query = { consistency: isRedelivered ? 'linearizable' : undefined }
   try {
-    const wanted = { body, query, span: connection.span(options) }
+    const wanted = { body, query, span }
     return (await connection.ask('POST /queue/legacy_results', legacyResultsAnswerSchema, wanted))
       .stored
   } catch (error) {
@@ -195,9 +192,14 @@ async function areStored(
 }
 
 /** For an id that is taken: a publish compares fingerprints, which a tombstone has, too. */
-async function isDuplicate(connection: Connection, { encoded }: Result): Promise<boolean> {
+async function isDuplicate(
+  connection: Connection,
+  { encoded }: Result,
+  span: Span,
+): Promise<boolean> {
   const { results } = await connection.ask('POST /publish', publishAnswerSchema, {
     body: encoded.json,
+    span,
   })
   return results[0]!.conflict !== true
 }

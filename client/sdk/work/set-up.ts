@@ -4,9 +4,9 @@ import { type Group, groupSchema, groupsAnswerSchema, type Rate } from '../../co
 import { asInstant } from '../../contract/instant.ts'
 import { SekaliError } from '../../errors.ts'
 import { needsUpgrade, timeText } from '../base/filters.ts'
-import { Tries } from '../call/caller.ts'
 import type { Connection } from '../call/connection.ts'
 import type { Span } from '../call/span.ts'
+import { Tries } from '../call/tries.ts'
 import type { WorkOptions } from './work-options.ts'
 
 export interface GroupNames {

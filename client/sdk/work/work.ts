@@ -17,7 +17,7 @@ import type { Claim } from './slots.ts'
 import { type Job, jobOf } from './work-options.ts'
 
 /** Of a long poll. A node that hangs is noticed only after it. */
-const WAIT_SECONDS = 5
+const WAIT_SECONDS = 2
 /** The same while it skips suspects: soon it may take one again. */
 const WAIT_SECONDS_WITH_SUSPECT = 1
 
@@ -132,12 +132,12 @@ export class Consumer {
     }
   }
 
-  async #giveBack(job: Job, { token, lost }: Delivery, thrown: unknown): Promise<void> {
+  async #giveBack(job: Job, delivery: Delivery, thrown: unknown): Promise<void> {
     const { how, cause } = howBack(thrown)
     if (how.mode === 'retry' || how.mode === 'dead') this.#parts.reporter.error(cause, job)
     // Its lease expires by itself. A nack would clear the suspicion of a message that blocks workers.
-    if (lost.signal.aborted && how.mode !== 'dead') return
-    await this.#membership.nack(token, job, how)
+    if (delivery.lost.signal.aborted && how.mode !== 'dead') return
+    await this.#membership.nack(delivery, job, how)
   }
 
   get #waitSeconds(): number {

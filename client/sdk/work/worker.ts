@@ -5,7 +5,7 @@ import { jobScope, noteFailure } from '#platform'
 import { Deferred } from '../base/deferred.ts'
 import type { PayloadJson } from '../base/payload.ts'
 import type { Connection } from '../call/connection.ts'
-import { persistently } from '../call/persistently.ts'
+import type { Span } from '../call/span.ts'
 import type { Home, WorkerParts } from './parts.ts'
 import { Reporter } from './reporter.ts'
 import { Runner } from './runner.ts'
@@ -53,7 +53,7 @@ export interface Work {
 export interface WorkClient {
   readonly connection: Connection
   readonly makeId: () => string
-  readonly homesOf: (topic: string) => Promise<readonly Home[]>
+  readonly homesOf: (topic: string, span: Span) => Promise<readonly Home[]>
 }
 
 /** @internal */
@@ -135,9 +135,7 @@ export class Worker implements WorkerCalls {
   async #consume(topic: string, runner: Runner, topicCount: number): Promise<void> {
     const { connection, homesOf } = this.#client
     const { options, reporter } = this.#parts
-    const homes = await reporter.watch(connection.spanUntilClosed(this.stopping), (span) =>
-      persistently(span, () => homesOf(topic)),
-    )
+    const homes = await homesOf(topic, reporter.watched(connection.spanUntilClosed(this.stopping)))
     if (homes.length > 1 && typeof options.start === 'number' && options.start > 0) {
       throw new RangeError(
         `start is ${options.start}, but positions of different shards cannot be compared. Create the group in each shard first, with sekali.shards[number].work()`,

@@ -1,7 +1,7 @@
 // Finds the cluster for a command: the given nodes, or the cluster that runs on this machine.
 
 import { ERROR_KINDS } from '../../../client/contract/api/error-codes.ts'
-import type { Retry } from '../../../client/sdk/call/caller.ts'
+import type { Retry } from '../../../client/sdk/call/tries.ts'
 import { failureText } from '../../../client/sdk/platform/transport.ts'
 import type { SekaliOptions } from '../../../client/sekali.ts'
 import { nodeUrls } from './args.ts'

@@ -25,7 +25,9 @@ export type Behaviour =
   | 'isNoNode'
   | 'storesBehindProxyThatGivesUp'
   | { readonly code: ErrorCode; readonly retryAfter?: string; readonly index?: number }
-  | ((request: HttpRequest, world: World) => HttpAnswer | Promise<HttpAnswer>)
+  | ((request: Request, world: World) => HttpAnswer | Promise<HttpAnswer>)
+
+export type Request = HttpRequest & { readonly if_identity?: string; readonly session?: string }
 
 export interface Asked {
   readonly url: string
@@ -83,7 +85,8 @@ export class World {
         bytes.fill(filled)
       },
       transport: {
-        request: (url, request) => {
+        request: (url, sent) => {
+          const request = withoutPreconditions(sent)
           request.onSend?.()
           return request.path.startsWith('/subscribe')
             ? this.open(url, request)
@@ -231,6 +234,16 @@ export class World {
       timer.callback()
     }
   }
+}
+
+/** Moves `if_identity` and `session` out of the path, as a node does. */
+function withoutPreconditions(request: HttpRequest): Request {
+  const preconditions: Record<string, string> = {}
+  const path = request.path.replaceAll(/[?&](if_identity|session)=([^&]*)/g, (_, name, value) => {
+    preconditions[name] = value
+    return ''
+  })
+  return { ...request, path, ...preconditions }
 }
 
 export function json(

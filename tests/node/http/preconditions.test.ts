@@ -1,6 +1,7 @@
 // `if_identity` and `session`: a request takes effect only in its own cluster, and not after its client has given it up.
 
 import { describe, expect, test } from 'vitest'
+import { FENCED_WRITES } from '../../../client/contract/api/preconditions.ts'
 import { SESSIONS_MAX } from '../../../node/machine/records/sessions.ts'
 import { reachNewestFormat, startNode, startNodes, type TestNode, turnsUntil } from '../harness.ts'
 
@@ -143,6 +144,8 @@ describe('a session', () => {
     const tested = FENCED.map(([request]) => request.replace(/\?.*/, '').replace(/n\d$/, ':id'))
 
     expect(new Set(fenced)).toEqual(new Set(tested))
+    expect(fenced.filter((name) => !FENCED_WRITES.test(name))).toEqual(['GET /cache/get'])
+    expect(others.filter((name) => FENCED_WRITES.test(name))).toEqual([])
     expect(others.filter((name) => !name.startsWith('GET') && !IDEMPOTENT.test(name))).toEqual([])
   })
 

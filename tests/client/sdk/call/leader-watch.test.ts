@@ -1,7 +1,7 @@
 // A leader that hangs keeps its connections. The client must not wait for it after an election.
 
 import { expect, test } from 'vitest'
-import type { Retry } from '../../../../client/sdk/call/caller.ts'
+import type { Retry } from '../../../../client/sdk/call/tries.ts'
 import type { HttpRequest } from '../../../../client/sdk/platform/transport.ts'
 import { A, B, C, eventNumber, World } from '../world.ts'
 

@@ -1,17 +1,7 @@
 // Retry policy, without a clock.
 
 import { describe, expect, test } from 'vitest'
-import { parseRetryAfter, pauseBeforeTry, shouldRetry } from '../../../../client/sdk/call/retry.ts'
-
-describe('what is tried again', () => {
-  test.each([408, 429, 502, 503, 504])('%i may pass by itself', (status) => {
-    expect(shouldRetry(status)).toBe(true)
-  })
-
-  test.each([200, 400, 404, 405, 413, 415, 422, 500])('%i will not', (status) => {
-    expect(shouldRetry(status)).toBe(false)
-  })
-})
+import { parseRetryAfter, pauseBeforeTry } from '../../../../client/sdk/call/retry.ts'
 
 describe('the pause before the next try', () => {
   test('lies anywhere below a bound that doubles up to its cap', () => {

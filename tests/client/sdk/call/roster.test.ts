@@ -11,8 +11,8 @@ describe('the next node', () => {
     const roster = fresh(A, B, C)
 
     const asked = Array.from({ length: 7 }, () => {
-      const node = roster.pick(0)
-      roster.failed(node, 0, 0)
+      const node = roster.pick()
+      roster.failed(node)
       return node.url
     })
 
@@ -21,19 +21,19 @@ describe('the next node', () => {
 
   test('stays when it answers, and its failures are forgotten', () => {
     const roster = fresh(A, B, C)
-    roster.failed(roster.pick(0), 0, 0)
-    roster.answered(roster.pick(0), 'b')
+    roster.failed(roster.pick())
+    roster.answered(roster.pick(), 'b')
 
-    expect(roster.pick(0).url).toBe(B)
+    expect(roster.pick().url).toBe(B)
   })
 
   test('is left only once when several calls fail at it together', () => {
     const roster = fresh(A, B, C)
-    const node = roster.pick(0)
+    const node = roster.pick()
 
-    for (let call = 0; call < 4; call += 1) roster.failed(node, 0, 0)
+    for (let call = 0; call < 4; call += 1) roster.failed(node)
 
-    expect(roster.pick(0).url).toBe(B)
+    expect(roster.pick().url).toBe(B)
   })
 
   test('is the leader, among those learned that never failed', () => {
@@ -43,28 +43,36 @@ describe('the next node', () => {
       { node_id: 'c', url: C },
     ])
     roster.leads('c')
-    roster.failed(roster.pick(0), 0, 0)
+    roster.failed(roster.pick())
 
-    expect(roster.pick(0).url).toBe(C)
+    expect(roster.pick().url).toBe(C)
   })
 
   test('is one that the user named rather than one learned', () => {
     const roster = fresh(A, B)
     roster.learn([{ node_id: 'c', url: C }])
     roster.leads('c')
-    roster.failed(roster.pick(0), 0, 0)
+    roster.failed(roster.pick())
 
-    expect(roster.pick(0).url).toBe(B)
+    expect(roster.pick().url).toBe(B)
   })
 
-  test('is a barred one only while all are, and then the first to be free', () => {
-    const roster = fresh(A, B)
-    roster.failed(roster.pick(0), 2_000, 0)
-    expect([roster.pick(0).url, roster.barredMs(0)]).toEqual([B, 0])
-    roster.failed(roster.pick(0), 1_000, 0)
+  test('of one call is one that it has not asked, whatever other calls have done there', () => {
+    const roster = fresh(A, B, C)
+    const failed = new Map([[roster.pick(), { barredUntilMs: 0 }]])
 
-    expect([roster.pick(0).url, roster.barredMs(0)]).toEqual([B, 1_000])
-    expect(roster.barredMs(1_000)).toBe(0)
+    expect([roster.pick().url, roster.pick(false, failed).url]).toEqual([A, B])
+  })
+
+  test('of one call is a barred one only while all are, and then the first to be free', () => {
+    const roster = fresh(A, B)
+    const failed = new Map([
+      [roster.nodes[0]!, { barredUntilMs: 2_000 }],
+      [roster.nodes[1]!, { barredUntilMs: 1_000 }],
+    ])
+
+    expect(roster.pick(false, failed, 0).url).toBe(B)
+    expect(roster.pick(false, failed, 2_000).url).toBe(A)
   })
 })
 
@@ -79,10 +87,7 @@ describe('the leader', () => {
     roster.leads('b')
     return roster
   }
-  const picked = (roster: Roster, nowMs = 0) => [
-    roster.pick(nowMs, true).url,
-    roster.pick(nowMs).url,
-  ]
+  const picked = (roster: Roster) => [roster.pick(true).url, roster.pick().url]
 
   test('is asked for what only it can do, and reads stay where they are', () => {
     const roster = led(A, B, C)
@@ -95,7 +100,7 @@ describe('the leader', () => {
 
   test('is left alone after a failure until it is elected again', () => {
     const roster = led(A, B, C)
-    roster.failed(roster.nodes[1]!, 0, 0)
+    roster.failed(roster.nodes[1]!)
     expect(picked(roster)).toEqual([A, A])
     roster.leads('c')
     roster.leads('b')
@@ -129,7 +134,7 @@ describe('the leader', () => {
 describe('what is known of nodes', () => {
   test('one node is kept once, whatever its addresses', () => {
     const roster = fresh('http://localhost:8001/', 'http://localhost:8002')
-    roster.answered(roster.pick(0), 'n1')
+    roster.answered(roster.pick(), 'n1')
     roster.learn([
       { node_id: 'n1', url: 'http://10.0.0.1:8001' },
       { node_id: 'n2', url: 'http://10.0.0.2:8001' },

@@ -158,10 +158,10 @@ describe('waiting', () => {
       })
     }
     const lock = world.client().lock('invoices', { waitMs: 60_000 })
-    await world.pass(9_000)
+    await world.pass(4_000)
     expect(ends).toHaveLength(2)
     ends[0]!(problem({ code: 'locked' }))
-    await world.pass(9_000)
+    await world.pass(2_500)
     expect(ends).toHaveLength(3)
 
     const bodies = world.asked.map(({ body }) => JSON.parse(body!))

@@ -4,7 +4,7 @@
 import { getEventListeners } from 'node:events'
 import { describe, expect, test } from 'vitest'
 import { PublishError } from '../../../../client/sdk/base/outcome.ts'
-import type { Retry } from '../../../../client/sdk/call/caller.ts'
+import type { Retry } from '../../../../client/sdk/call/tries.ts'
 import fc from '../../../properties.ts'
 import { A, B, type Behaviour, C, eventNumber, json, World } from '../world.ts'
 
@@ -98,7 +98,8 @@ describe('which node is asked', () => {
     world.script(B, 'refusesConnection')
     await world.drive(sekali.publish(eventNumber(2)))
 
-    expect(world.asked.map(({ url }) => url)).toEqual([A, A, B, C])
+    // The named address may be a balancer, and the others may not work from here.
+    expect(world.asked.map(({ url }) => url)).toEqual([A, A, B, A, C])
   })
 })
 
@@ -121,10 +122,10 @@ describe('Retry-After', () => {
 
     await world.drive(world.client({ nodes: A }).publish(EVENT))
 
-    expect(world.asked.map(({ atMs }) => atMs)).toEqual([0, 10_000])
+    expect(world.asked.map(({ atMs }) => atMs)).toEqual([0, 2_000])
   })
 
-  test('is waited for when every node said it, by later calls too', async () => {
+  test('is waited for by the call that got it, and delays no other', async () => {
     const world = new World()
     world.script(A, { code: 'overloaded', retryAfter: '2' }, 'answers')
     const sekali = world.client({ nodes: A })
@@ -134,7 +135,7 @@ describe('Retry-After', () => {
     const second = sekali.publish(eventNumber(2))
     await world.drive(Promise.all([first, second]))
 
-    expect(world.asked.map(({ atMs }) => atMs)).toEqual([0, 2_000, 2_000])
+    expect(world.asked.map(({ atMs }) => atMs)).toEqual([0, 0, 2_000])
   })
 
   test('beyond the deadline ends the call at once: no try would fit', async () => {
@@ -259,15 +260,28 @@ describe('answers that are not to be believed', () => {
 describe('time', () => {
   test('a cluster that needs longer than the first try has is given more with each', async () => {
     const world = new World()
-    world.script(A, 'storesAndHangs')
+    for (const url of [A, B]) world.script(url, 'storesAndHangs')
     const retries: Retry[] = []
 
-    await world.failure(
-      world.client({ nodes: A, onRetry: (retry) => retries.push(retry) }).publish(EVENT),
-    )
+    await world.failure(world.client({ onRetry: (retry) => retries.push(retry) }).publish(EVENT))
 
     expect(world.asked.map(({ atMs }) => atMs)).toEqual([0, 3_000, 9_000, 21_000])
     expect(retries[0]).toEqual({ url: A, reason: 'no answer in time', open: true, pauseMs: 0 })
+  })
+
+  test.each([
+    ['short tries come first, because it may be a balancer', 3, [0, 3, 4, 5, 6, 7, 8, 9, 15, 27]],
+    ['none is short if the cluster has one node', 1, [0, 3, 9, 21]],
+  ])('at a single address, %s', async (_, members, seconds) => {
+    const world = new World()
+    world.members = Array.from({ length: members }, (_, n) => ({ node_id: `n${n}`, url: null }))
+    world.script(A, 'answers', 'storesAndHangs')
+    const sekali = world.client({ nodes: A })
+    await world.drive(sekali.publish(EVENT))
+
+    await world.failure(sekali.publish(EVENT))
+
+    expect(world.asked.slice(1).map(({ atMs }) => atMs / 1_000)).toEqual(seconds)
   })
 
   test('pauses grow, with full jitter', async () => {

@@ -182,7 +182,7 @@ describe('a refusal', () => {
   test('that names no event fails only the call to blame: each then goes alone', async () => {
     const world = new World()
     world.script(A, (request) =>
-      request.body!.includes('"o-2"') ? problem({ code: 'internal' }) : world.store(request),
+      request.body!.includes('"o-2"') ? problem({ code: 'malformed_json' }) : world.store(request),
     )
 
     const settled = await world.drive(Promise.allSettled(publishAll(world.client(), 4)))
@@ -193,7 +193,7 @@ describe('a refusal', () => {
       'rejected',
       'fulfilled',
     ])
-    expect(settled[2]).toMatchObject({ reason: { code: 'internal' } })
+    expect(settled[2]).toMatchObject({ reason: { code: 'malformed_json' } })
     expect(sizesOf(world)).toEqual([4, 1, 1, 1, 1])
   })
 })

@@ -1,7 +1,7 @@
 // Following with the SDK: all events once, in order, whatever becomes of the nodes on the way.
 
 import { beforeEach, describe, expect, test } from 'vitest'
-import type { Retry } from '../../../../client/sdk/call/caller.ts'
+import type { Retry } from '../../../../client/sdk/call/tries.ts'
 import type { HttpAnswer } from '../../../../client/sdk/platform/transport.ts'
 import type { Sekali, SekaliOptions } from '../../../../client/sekali.ts'
 import fc from '../../../properties.ts'

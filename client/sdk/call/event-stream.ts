@@ -2,8 +2,8 @@
 // a field a line, each with a colon and a space, and an empty line at the end of each item.
 
 import { MEMBERS_LINE } from '../../contract/api/members.ts'
-import type { Span } from '../call/span.ts'
 import type { ByteStream } from '../platform/transport.ts'
+import type { Span } from './span.ts'
 
 export interface StreamItem {
   /** Empty for a stored event. */
@@ -32,7 +32,7 @@ export async function* streamItems(
   let item = NOTHING
   try {
     for (;;) {
-      const next = await span.within(silenceMs, (signal) => orAborted(stream.next(), signal))
+      const next = await span.wait(stream.next(), silenceMs)
       if (next.done === true) return
       const lines = (rest + decoder.decode(next.value, { stream: true })).split('\n')
       rest = lines.pop()!
@@ -57,11 +57,4 @@ function withLine(item: StreamItem, line: string): StreamItem {
   if (!line.startsWith(MEMBERS_LINE)) return item
   const [index, ...list] = line.slice(MEMBERS_LINE.length).split(' ')
   return { ...item, members: { list: list.join(' '), appliedIndex: Number(index) } }
-}
-
-function orAborted<Result>(work: Promise<Result>, signal: AbortSignal): Promise<Result> {
-  return new Promise((resolve, reject) => {
-    signal.addEventListener('abort', () => reject(signal.reason), { once: true })
-    work.then(resolve, reject)
-  })
 }

@@ -1,0 +1,72 @@
+// What a failed attempt means. The Python client follows the same table, and the tests of both read
+// tests/client/failure-cases.json.
+//
+//   wrong     The request is wrong. That is final, and nothing else may discard an event.
+//   refused   The client is refused: its token, its rights or the host name. That is final only if
+//             the other nodes agree (refusals.ts).
+//   outage    Everything else, also each response that is not sekali's. The call tries elsewhere.
+
+import { z } from 'zod'
+import { ERROR_KINDS, type ErrorCode } from '../../contract/api/error-codes.ts'
+import { problemFactsSchema } from '../../contract/api/problem.ts'
+import { SekaliError } from '../../errors.ts'
+
+export type Meaning = 'wrong' | 'refused' | 'outage'
+
+const REFUSALS: ReadonlySet<ErrorCode> = new Set(['unauthenticated', 'forbidden', 'wrong_host'])
+/** They say nothing about the node that sends them, so other calls go on using it. */
+const LIMITS: ReadonlySet<ErrorCode> = new Set(['limit_reached', 'client_limit', 'upgrading'])
+const OPEN: ReadonlySet<ErrorCode> = new Set(['outcome_unknown', 'internal'])
+
+/** `error` is null if the response is not sekali's. */
+export function meaningOf(error: SekaliError | null): Meaning {
+  if (error === null) return 'outage'
+  if (REFUSALS.has(error.code)) return 'refused'
+  return error.status === 408 || error.status === 429 || error.status >= 500 ? 'outage' : 'wrong'
+}
+
+/** A proxy may have passed the request on before it responded. */
+export function mayHaveEffect(error: SekaliError | null): boolean {
+  return error === null || OPEN.has(error.code)
+}
+
+export function isFaultOfNode(cause: unknown): boolean {
+  return !(cause instanceof SekaliError && LIMITS.has(cause.code))
+}
+
+/** The fields of every problem. A newer node may send more fields and unknown codes. A gateway lacks `retryable`. */
+const anyProblemSchema = problemFactsSchema.extend({
+  code: z.string(),
+  detail: z.string(),
+  retryable: z.boolean(),
+})
+
+/** Returns null if the response is not sekali's. */
+export function errorOf(status: number, body: unknown): SekaliError | null {
+  const problem = anyProblemSchema.safeParse(body)
+  if (!problem.success) {
+    // The proxy has a lower limit for bodies, and it has not sent this one to a node.
+    return status === 413
+      ? new SekaliError('body_too_large', 'a proxy refused the size of the body')
+      : null
+  }
+  const { code, detail, retryable: _, ...facts } = problem.data
+  return new SekaliError(knownCode(code, status), detail, facts)
+}
+
+/** A known code with the same status. For an unknown 503, `outcome_unknown` is safe. */
+function knownCode(code: string, status: number): ErrorCode {
+  if (Object.hasOwn(ERROR_KINDS, code)) return code as ErrorCode
+  if (status === 503) return 'outcome_unknown'
+  if (status === 401) return 'unauthenticated'
+  const codes = Object.keys(ERROR_KINDS) as ErrorCode[]
+  return codes.find((known) => ERROR_KINDS[known].status === status) ?? 'internal'
+}
+
+export function jsonOf(text: string): unknown {
+  try {
+    return JSON.parse(text)
+  } catch {
+    return undefined
+  }
+}

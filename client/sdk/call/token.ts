@@ -1,0 +1,64 @@
+// The token of a client. A function is asked before the first request, and again after a refusal.
+
+import type { Clock } from './ports.ts'
+
+export type TokenSource = string | (() => string | Promise<string>)
+
+/** Later refusals of one call ask the function at most this often. */
+const ASK_AGAIN_MS = 1_000
+/** What a header can carry. */
+const TOKEN = /^[!-~]+$/
+
+export class Token {
+  /** The token to send, unless `isDue`. */
+  value: string | undefined
+  isDue: boolean
+  readonly #source: TokenSource | undefined
+  readonly #clock: Clock
+  #asking: Promise<void> | null = null
+  #askedMs = Number.NEGATIVE_INFINITY
+
+  constructor(source: TokenSource | undefined, clock: Clock) {
+    this.#source = source
+    this.#clock = clock
+    this.isDue = typeof source === 'function'
+    this.value = typeof source === 'function' ? undefined : source
+  }
+
+  /** Requests at the same time share one call of the function, unless it hangs. */
+  renew(): Promise<void> {
+    if (this.#asking === null || this.#isAskedLongAgo) {
+      const asking = this.#ask().finally(() => {
+        if (this.#asking === asking) this.#asking = null
+      })
+      this.#asking = asking
+    }
+    return this.#asking
+  }
+
+  /** Returns false if there is no function to ask. */
+  noteRefusal(refused: string | undefined, isFirstOfCall: boolean): boolean {
+    if (typeof this.#source !== 'function') return false
+    if (refused === this.value && (isFirstOfCall || this.#isAskedLongAgo)) this.isDue = true
+    return true
+  }
+
+  get #isAskedLongAgo(): boolean {
+    return this.#clock.monotonicMs() - this.#askedMs >= ASK_AGAIN_MS
+  }
+
+  async #ask(): Promise<void> {
+    this.#askedMs = this.#clock.monotonicMs()
+    let given: unknown
+    try {
+      given = await (this.#source as () => unknown)()
+    } catch (cause) {
+      throw new Error(`the function for the token has failed: ${cause}`, { cause })
+    }
+    // A token that is read from a file ends with a newline.
+    const token = typeof given === 'string' ? given.trim() : ''
+    if (!TOKEN.test(token)) throw new Error('the function for the token has returned no token')
+    this.value = token
+    this.isDue = false
+  }
+}

@@ -1,0 +1,98 @@
+// Sends one request as this client: with its token, the identity of its cluster, and its session.
+
+import { IF_IDENTITY, SESSION } from '../../contract/api/preconditions.ts'
+import type { SekaliError } from '../../errors.ts'
+import type { HttpAnswer, HttpRequest } from '../platform/transport.ts'
+import { Identity, type IdentityOptions } from './identity.ts'
+import type { Ports } from './ports.ts'
+import type { KnownNode } from './roster.ts'
+import { Session } from './session.ts'
+import { orAborted, Span } from './span.ts'
+import { Token, type TokenSource } from './token.ts'
+
+interface WireOptions extends Omit<IdentityOptions, 'probe'> {
+  readonly token: TokenSource | undefined
+  /** Ends what the client asks in the background. */
+  readonly closing: AbortSignal
+}
+
+/** `send` notes here what a request has carried. */
+export interface Sent {
+  token?: string | undefined
+  session?: string
+}
+
+export class Wire {
+  readonly identity: Identity
+  readonly token: Token
+  readonly #ports: Ports
+  readonly #session: Session
+  readonly #background: Span
+
+  constructor(ports: Ports, { token, closing, onMove, ...options }: WireOptions) {
+    this.#ports = ports
+    this.#session = new Session(ports)
+    this.#background = new Span(ports, undefined, [closing])
+    this.token = new Token(token, ports)
+    this.identity = new Identity({
+      ...options,
+      probe: (node, ms) => this.#probe(node, ms, this.#background),
+      onMove: () => {
+        this.#session.beginAnew()
+        onMove()
+      },
+    })
+  }
+
+  send(
+    node: KnownNode,
+    request: HttpRequest,
+    isFenced = false,
+    sent: Sent = {},
+  ): Promise<HttpAnswer> {
+    const send = (): Promise<HttpAnswer> => {
+      const { name, hasSessions } = this.identity
+      let path = name === null ? request.path : withParameter(request.path, IF_IDENTITY, name)
+      if (isFenced && hasSessions) {
+        sent.session = this.#session.text
+        path = withParameter(path, SESSION, sent.session)
+      }
+      sent.token = this.token.value
+      return this.#ports.transport.request(node.url, { ...request, path, token: sent.token })
+    }
+    return this.token.isDue ? orAborted(this.token.renew(), request.signal).then(send) : send()
+  }
+
+  /** The request may still arrive. It then has no effect after the next fenced one. */
+  abandon({ session }: Sent): void {
+    if (session !== undefined) this.#session.abandon(session)
+  }
+
+  /** True if a node of this cluster has refused only the identity or session. The next request has others. */
+  wasOutdated({ session }: Sent, { code, facts }: SekaliError): boolean {
+    if (facts.field === IF_IDENTITY) return true
+    if (facts.field !== SESSION || session === undefined) return false
+    if (code === 'bad_parameter') this.identity.hasSessions = this.identity.name !== null
+    else this.#session.noteRefusal(session, facts.generation)
+    return true
+  }
+
+  /** Sends GET /cluster, once. Resolves with null unless a node of this cluster responds in time. */
+  async askCluster(
+    node: KnownNode,
+    ms: number,
+    span = this.#background,
+  ): Promise<HttpAnswer | null> {
+    const answer = await this.#probe(node, ms, span)
+    return answer === null || this.identity.isForeign(answer) ? null : answer
+  }
+
+  #probe(node: KnownNode, ms: number, span: Span): Promise<HttpAnswer | null> {
+    const request = { method: 'GET', path: '/cluster', body: null } as const
+    return span.within(ms, (signal) => this.send(node, { ...request, signal })).catch(() => null)
+  }
+}
+
+function withParameter(path: string, name: string, value: string): string {
+  return `${path}${path.includes('?') ? '&' : '?'}${name}=${value}`
+}
