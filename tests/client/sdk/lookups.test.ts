@@ -76,3 +76,25 @@ test('a socket that asks for one address gets the first', async () => {
 
   expect(await result).toEqual([null, '127.0.0.1', 4])
 })
+
+test('each connection begins with the next address of the preferred family, in whatever order they come', async () => {
+  const v4 = (last: number) => ({ address: `127.0.0.${last}`, family: 4 })
+  const v6 = { address: '::1', family: 6 }
+  const firsts: string[] = []
+
+  for (const found of [
+    [2, 3, 1],
+    [3, 1, 2],
+    [1, 2, 3],
+    [1, 2, 3],
+  ]) {
+    const all = new Promise<LookupAddress[]>((resolve) =>
+      lookups.lookup('n1', { all: true }, (_, addresses) => resolve(addresses as LookupAddress[])),
+    )
+    asked.at(-1)!.resolve([...found.map(v4), v6])
+    expect(await all).toHaveLength(4)
+    firsts.push((await all)[0]!.address)
+  }
+
+  expect(firsts).toEqual([2, 3, 1, 2].map((last) => v4(last).address))
+})

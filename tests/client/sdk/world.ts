@@ -34,6 +34,8 @@ export interface Asked {
   readonly method: string
   readonly path: string
   readonly body: string | null
+  readonly session: string | undefined
+  readonly token: string | undefined
   readonly atMs: number
 }
 
@@ -47,6 +49,10 @@ export class World {
   /** What comes of asking for a stream. */
   open: (url: string, request: HttpRequest) => Promise<HttpAnswer> = () =>
     Promise.reject(Object.assign(new Error('connect'), { code: 'ECONNREFUSED' }))
+  /** Comes before the script, also for /cluster. Null passes the request on. */
+  intercept: (url: string, request: Request) => Promise<HttpAnswer> | HttpAnswer | null = () => null
+  /** By URL, the identity that the node shows. Without one, it is a node of release 0.7. */
+  readonly identities = new Map<string, string>()
   /** Each turn that a worker has asked for is one in which something can happen. */
   #yields = 0
   readonly #scripts = new Map<string, Behaviour[]>()
@@ -86,11 +92,11 @@ export class World {
       },
       transport: {
         request: (url, sent) => {
+          sent.onSend?.()
           const request = withoutPreconditions(sent)
-          request.onSend?.()
-          return request.path.startsWith('/subscribe')
-            ? this.open(url, request)
-            : this.#request(url, request)
+          return this.identities.size === 0
+            ? this.#route(url, request)
+            : this.#identified(url, request)
         },
         close: () => {},
       },
@@ -165,10 +171,37 @@ export class World {
     return json(200, { status: 'committed', ...counts, results })
   }
 
-  async #request(url: string, request: HttpRequest): Promise<HttpAnswer> {
-    const { method, path, body, signal } = request
+  /** Time goes by, step by step, so that timers and answers keep their order. */
+  async pass(ms: number): Promise<void> {
+    const end = this.nowMs + ms
+    while (this.nowMs < end) {
+      this.clock.advance(Math.min(250, end - this.nowMs))
+      await this.turns()
+    }
+  }
+
+  async #identified(url: string, request: Request): Promise<HttpAnswer> {
+    const identity = this.identities.get(url) ?? null
+    const isForeign = request.if_identity !== undefined && request.if_identity !== identity
+    const answer = isForeign
+      ? problem({ code: 'bad_parameter', field: 'if_identity' })
+      : await this.#route(url, request)
+    const header = (name: string) => (name === 'sekali-identity' ? identity : answer.header(name))
+    return { ...answer, header }
+  }
+
+  #route(url: string, request: Request): Promise<HttpAnswer> {
+    const intercepted = this.intercept(url, request)
+    if (intercepted !== null) return Promise.resolve(intercepted)
+    return request.path.startsWith('/subscribe')
+      ? this.open(url, request)
+      : this.#request(url, request)
+  }
+
+  async #request(url: string, request: Request): Promise<HttpAnswer> {
+    const { method, path, body, signal, session, token } = request
     if (path === '/cluster') return json(200, this.#cluster())
-    this.asked.push({ url, method, path, body, atMs: this.nowMs })
+    this.asked.push({ url, method, path, body, session, token, atMs: this.nowMs })
     const script = this.#scripts.get(url) ?? ['answers']
     const behaviour = script.length > 1 ? script.shift()! : script[0]!
     if (typeof behaviour === 'function') return behaviour(request, this)
@@ -262,6 +295,8 @@ export function problem({
   readonly code: ErrorCode
   readonly retryAfter?: string
   readonly index?: number
+  readonly field?: string
+  readonly generation?: number
   readonly last_position?: number
   readonly holders?: readonly string[]
 }): HttpAnswer {
@@ -271,7 +306,7 @@ export function problem({
   return json(status, { ...body, ...facts }, headers)
 }
 
-function hang(signal: AbortSignal): Promise<never> {
+export function hang(signal: AbortSignal): Promise<never> {
   return new Promise((_, reject) => {
     signal.addEventListener('abort', () => reject(signal.reason), { once: true })
   })

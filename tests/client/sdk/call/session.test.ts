@@ -1,0 +1,72 @@
+// The epoch of a client rises exactly when one of its requests may still arrive.
+
+import { expect, test } from 'vitest'
+import { A, B, type Behaviour, json, problem, World } from '../world.ts'
+
+const STORED: Behaviour = () => json(200, { status: 'ok', key: 'k', version: 1, state: 'M' })
+
+/** The sessions of all tries of two writes, with letters for their ids. */
+async function sessionsAfter(...first: Behaviour[]): Promise<(string | undefined)[]> {
+  const world = new World()
+  world.identities.set(A, 'x')
+  world.script(A, ...first, STORED)
+  const cache = world.client({ nodes: A }).cache()
+  await world.drive(cache.set('k', 1))
+  await world.drive(cache.set('k', 2))
+  const ids = [...new Set(world.asked.map(({ session }) => session!.split('.')[0]!))]
+  return world.asked.map(({ session }) =>
+    session!.replace(/^[^.]+/, (id) => 'ab'[ids.indexOf(id)]!),
+  )
+}
+
+test.each<Behaviour>(['hangs', 'losesConnection', 'isNoNode', { code: 'outcome_unknown' }])(
+  'after %j, the next request fences the lost one',
+  async (failure) => {
+    expect(await sessionsAfter(failure)).toEqual(['a.0.0', 'a.0.1', 'a.0.1'])
+  },
+)
+
+test.each<Behaviour>(['refusesConnection', { code: 'no_leader' }])(
+  'after %j, there is nothing to fence',
+  async (failure) => {
+    expect(await sessionsAfter(failure)).toEqual(['a.0.0', 'a.0.0', 'a.0.0'])
+  },
+)
+
+test('a session that the cluster has forgotten is replaced at once', async () => {
+  const forgotten = () =>
+    problem({ code: 'behind', field: 'session', generation: 4, retryAfter: '2' })
+
+  expect(await sessionsAfter('hangs', forgotten)).toEqual(['a.0.0', 'a.0.1', 'b.4.0', 'b.4.0'])
+})
+
+test('a call that its signal has ended is fenced by the next one', async () => {
+  const world = new World()
+  const controller = new AbortController()
+  world.identities.set(A, 'x')
+  world.script(A, 'hangs', STORED)
+  const cache = world.client().cache()
+  const first = cache.set('k', 1, { signal: controller.signal })
+  await world.turns()
+  controller.abort()
+  await world.failure(first)
+
+  await world.drive(cache.set('k', 2))
+
+  expect(world.asked.at(-1)!.session).toMatch(/\.0\.1$/)
+})
+
+test('a node of release 0.7 is asked with a session only once, and that is no failure', async () => {
+  const world = new World()
+  const retries: unknown[] = []
+  const older: Behaviour = (request, world) =>
+    request.session ? problem({ code: 'bad_parameter', field: 'session' }) : STORED(request, world)
+  for (const url of [A, B]) world.script(url, older)
+  const cache = world.client({ onRetry: (retry) => retries.push(retry) }).cache()
+
+  await world.drive(cache.set('k', 1))
+  await world.drive(cache.set('k', 2))
+
+  expect(world.asked.map(({ session }) => session !== undefined)).toEqual([true, false, false])
+  expect(retries).toEqual([])
+})
