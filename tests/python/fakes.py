@@ -13,20 +13,24 @@ def ok(body=None, **headers):
     return httpx.Response(200, json=body or {}, headers=named)
 
 
-def problem(status, code, headers=None):
+def problem(status, code, headers=None, **facts):
     return httpx.Response(
-        status, json={"code": code, "detail": "why", "retryable": status >= 429}, headers=headers
+        status,
+        json={"code": code, "detail": "why", "retryable": status >= 429, **facts},
+        headers=headers,
     )
 
 
 class World(OnThreads):
     """Each request gets the next step of the script, and the last step repeats."""
 
-    def __init__(self, *script):
+    def __init__(self, *script, nodes=NODES, token=None):
+        super().__init__(True, httpx.MockTransport(print))
         self.script = list(script)
         self.requests = []
+        self.addresses = []
         self.now = self.suspended = 0.0
-        self.router = Router(self, Settings(NODES, None, 30, 3))
+        self.router = Router(self, Settings(nodes, token, 30, 3))
         self.cluster = self.router.shards[0]
 
     @property
@@ -44,6 +48,9 @@ class World(OnThreads):
 
     async def sleep(self, seconds):
         self.now += seconds
+
+    async def addresses_of(self, host):
+        return self.addresses
 
     async def send(self, request):
         self.requests.append(request)

@@ -1,6 +1,8 @@
 """Retries, errors, leases and cursors, in virtual time."""
 
+import itertools
 import pickle
+import threading
 
 import httpx
 import pytest
@@ -56,7 +58,7 @@ UNKNOWN = sekali.OutcomeUnknown, "outcome_unknown", True
         ([httpx.ReadError, problem(401, "unauthenticated")], UNKNOWN),
         ([problem(503, "outcome_unknown"), problem(503, "no_leader")], UNKNOWN),
         ([httpx.ReadError, httpx.Response(404)], UNKNOWN),
-        ([httpx.Response(404), problem(503, "no_leader")], (sekali.Unavailable, "no_leader", True)),
+        ([httpx.Response(404), problem(503, "no_leader")], UNKNOWN),
         ([problem(421, "wrong_host")], (sekali.SekaliError, "wrong_host", False)),
         ([problem(500, "internal")], UNKNOWN),
         ([httpx.Response(503, text="a proxy")], UNKNOWN),
@@ -87,16 +89,23 @@ def test_a_lease_is_lost_before_its_ttl_by_either_clock_and_stays_lost(clock):
         assert lease.lost == is_lost
 
 
-def test_a_renewal_gets_past_a_frozen_node_and_counts_from_its_start():
-    world = World(httpx.ReadTimeout, ok({"gone": []}))
-    lease = Lease(world.cluster, "a", 1, 3, stopwatch(world))
-    world.now = 100
+@pytest.mark.parametrize("silent", [1, 3])
+def test_a_renewal_gets_past_silent_nodes_and_counts_from_its_start(silent):
+    thaw, requests = threading.Event(), itertools.count()
+
+    def respond(_):
+        if next(requests) < silent:
+            thaw.wait()
+        return ok({"gone": []})
+
+    cluster = sekali.Sekali(NODES[0], transport=httpx.MockTransport(respond))._router.shards[0]
+    lease = Lease(cluster, "a", 1, 5, lambda: 100)
 
     run(Keeper(lease, "POST /locks/renew", {}).confirm())
+    thaw.set()
 
     assert not lease.lost
-    world.now = 102.8
-    assert lease.lost
+    assert lease._age() >= silent * 0.75
 
 
 def test_an_interrupted_acquire_gives_the_lock_back():
@@ -121,14 +130,16 @@ def test_an_empty_page_is_not_the_end_and_the_next_node_must_be_as_fresh():
 
 
 def test_follow_keeps_its_place_through_an_outage_and_warns(caplog):
-    world = World(httpx.ConnectError)
-    follower = Follower(world.router, "a", {"after": 3})
+    world = World(*[httpx.ConnectError] * 200, ok({"events": [], "next": "3"}))
 
-    assert run(follower.next_page()) == run(follower.next_page()) == []
+    assert run(Follower(world.router, "a", {"after": 3}).next_page()) == []
 
-    assert follower.has_more
     assert {each.url.params["after"] for each in world.requests} == {"3"}
-    assert "still trying to follow a" in caplog.text
+    assert 130 < world.now < 190
+    assert [each.split(":")[0] for each in caplog.messages] == [
+        *["the client cannot work, and keeps trying"] * 3,
+        "the client works again",
+    ]
 
 
 def test_nodes_and_token_come_from_the_environment(monkeypatch):
@@ -173,25 +184,6 @@ def test_bad_input_is_explained_and_nothing_is_sent(call, text):
 
     with pytest.raises((TypeError, ValueError), match=text):
         call(client)
-
-
-def test_a_node_that_lacks_the_token_does_not_end_the_wait_for_a_leader():
-    electing = [problem(503, "no_leader"), problem(503, "no_leader")]
-    world = World(*electing, problem(401, "unauthenticated"), ok())
-
-    run(world.cluster.call("POST /publish", {}))
-
-    assert world.hosts == ["n1", "n2", "n3", "n1"]
-
-
-def test_a_node_that_lacks_the_token_is_passed_over_and_all_are_asked_once():
-    one, every = (World(problem(401, "unauthenticated"), *rest) for rest in ([ok()], []))
-
-    run(one.cluster.call("POST /publish", {}))
-    with pytest.raises(sekali.AccessDenied):
-        run(every.cluster.call("POST /publish", {}))
-
-    assert (one.hosts, every.hosts) == (["n1", "n2"], ["n1", "n2", "n3"])
 
 
 def test_a_query_that_is_too_long_for_a_url_is_an_invalid_request():

@@ -15,7 +15,7 @@ import structlog
 from sekali._log_shipper import Shipper
 
 from fakes import NODES, LosesFirstResponse, ok, problem
-from support import PATIENCE_SECONDS, PROGRAMS, python
+from support import PATIENCE_SECONDS, PROGRAMS, python, until
 
 
 def logger_of(handler):
@@ -161,13 +161,21 @@ def test_a_hanging_node_blocks_nobody_and_the_overflow_is_counted(capfd, monkeyp
     assert f"dropped {handler.dropped - 1} log records" in capfd.readouterr().err
 
 
-def test_a_wrong_token_is_reported(capfd):
-    transport = httpx.MockTransport(lambda _: problem(401, "unauthenticated"))
-    with closing(sekali.LogHandler(NODES, topic="logs", transport=transport)) as handler:
-        logger_of(handler).info("a")
+def test_a_wrong_token_is_reported_at_once_and_the_records_wait_for_a_new_one(capfd):
+    token, errors = ["old"], []
 
-    assert handler.dropped == 1
-    assert "unauthenticated" in capfd.readouterr().err
+    def respond(request):
+        is_valid = request.headers["authorization"] == "Bearer new"
+        return ok() if is_valid else problem(401, "unauthenticated")
+
+    options = {"token": lambda: token[0], "transport": httpx.MockTransport(respond)}
+    with closing(sekali.LogHandler(NODES, topic="logs", **options)) as handler:
+        logger_of(handler).info("a")
+        until(lambda: errors.append(capfd.readouterr().err) or "unauthenticated" in "".join(errors))
+        token[0] = "new"
+
+    assert handler.dropped == 0
+    until(lambda: errors.append(capfd.readouterr().err) or "works again" in "".join(errors))
 
 
 @pytest.mark.parametrize("method", ["os.fork", "fork", "forkserver", "spawn"])

@@ -4,10 +4,10 @@
 import type { Backend } from '../../api.ts'
 
 const PROBE_EVERY_MS = 1_000
-/** Longer than an election, so that a failover ends no stream. */
-const STALE_AFTER_MS = 3_000
+/** Above the default READY_GRACE_MS, so that a slow election does not make all clients reconnect. */
+const STALE_AFTER_MS = 6_000
 
-type Source = Pick<Backend, 'linearize' | 'readRefusal' | 'isStalled'>
+type Source = Pick<Backend, 'linearize' | 'readRefusal' | 'isStalled' | 'unready'>
 
 export class Currency {
   /** Of the last probe. Go on probing while it is true, or the node would not learn that it has recovered. */
@@ -20,7 +20,9 @@ export class Currency {
   }
 
   get isStale(): boolean {
-    return this.hasFailed || this.#backend.isStalled
+    return (
+      this.hasFailed || this.#backend.isStalled || this.#backend.unready().includes('no_leader')
+    )
   }
 
   probeIfDue(nowMs: number): void {

@@ -40,7 +40,7 @@ const IDLES_A_TURN = 256
 export interface SubscribersOptions {
   readonly backend: Pick<
     Backend,
-    'events' | 'readRefusal' | 'isStalled' | 'onMoved' | 'waitForPosition' | 'linearize'
+    'events' | 'readRefusal' | 'isStalled' | 'onMoved' | 'waitForPosition' | 'linearize' | 'unready'
   >
   readonly lane: Pick<SearchLane, 'run' | 'later'>
   readonly turns: Pick<Turns, 'run'>

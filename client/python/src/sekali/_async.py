@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import asyncio
+import math
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
 from contextlib import asynccontextmanager
 from datetime import datetime, timedelta
@@ -23,15 +23,14 @@ from ._read import EventsOptions, Follower, FollowOptions, Reader
 from ._results import Results
 from ._router import Router
 from ._settings import ATTEMPT_SECONDS, TIMEOUT_SECONDS, Nodes, Settings
+from ._span import Span
+from ._token import TokenSource
 from ._topic import AsyncTopic
 from ._work import Worker
 from ._work_options import Topics, WorkOptions
 
 if TYPE_CHECKING:
     from typing_extensions import Self, Unpack
-
-# Each publish in flight takes a connection, and a large gather() would exhaust the descriptors.
-PUBLISHES_MAX = 32
 
 
 class AsyncSekali:
@@ -41,7 +40,7 @@ class AsyncSekali:
         self,
         nodes: Nodes | None = None,
         *,
-        token: str | None = None,
+        token: TokenSource | None = None,
         timeout: float = TIMEOUT_SECONDS,
         attempt_timeout: float = ATTEMPT_SECONDS,
         verify: SSLContext | bool = True,
@@ -51,7 +50,8 @@ class AsyncSekali:
         self._runtime = OnAsyncio(verify, transport)
         self._router = Router(self._runtime, settings)
         self.queue = AsyncQueue(self._router)
-        self._publishes = asyncio.Semaphore(PUBLISHES_MAX)
+        self._timeout = settings.timeout
+        self._published_at = -math.inf
 
     async def publish(
         self,
@@ -82,8 +82,14 @@ class AsyncSekali:
         self, events: Iterable[Event], *, if_held: Lock | None = None
     ) -> list[Published]:
         """Stores a batch, and returns its results in order."""
-        async with self._publishes:
-            return await publish(self._router, events, if_held)
+        now = self._runtime.monotonic
+        called_at = now()
+        async with self._runtime.publishes:
+            # The wait behind other publishes counts only while they do not succeed.
+            waited = now() - max(called_at, self._published_at)
+            results = await publish(self._router, events, if_held, Span(self._timeout - waited))
+            self._published_at = now()
+            return results
 
     async def get(self, topic: str, event_id: str) -> StoredEvent | None:
         """Returns the event, or None if it was never stored or is forgotten."""
@@ -138,10 +144,12 @@ class AsyncSekali:
             await hold.release()
 
     async def aclose(self) -> None:
-        """Closes the connections. Calls that are still running fail, so stop workers first."""
+        """Releases locks and messages. Running calls fail, so stop workers first."""
         await self._runtime.close()
 
     async def __aenter__(self) -> Self:
+        """Opens a closed client again, also on another event loop."""
+        self._runtime.open()
         return self
 
     async def __aexit__(self, *_: object) -> None:

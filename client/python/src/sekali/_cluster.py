@@ -1,53 +1,84 @@
 """Calls one Raft group: chooses the node, retries, and says what is known at the deadline.
 
-Every attempt of a call sends the same bytes. `Unavailable` means that none of them had an effect.
+All retries of the client are here.
 """
 
-import itertools
 import math
+from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
 import httpx
 
+from ._attempts import BALANCED_REFUSALS, Attempts
 from ._errors import (
-    AccessDenied,
-    InvalidRequest,
+    LeaseLost,
     OutcomeUnknown,
     SekaliError,
     ShardError,
-    Unavailable,
-    error_of,
+    closed_error,
+    is_fault_of_node,
+    meaning_of,
 )
+from ._nodes import Failed, Nodes, Request
+from ._outages import Outages
 from ._runtime import Runtime
 from ._settings import Settings
-from ._wire import decode, encode
+from ._span import USUAL, Span
+from ._wire import encode
 
-FIRST_PAUSE_SECONDS = 0.05
-PAUSE_SECONDS_MAX = 2.0
+# Behind one address, so many connections must reach another cluster, and none this one.
+BALANCED_RESPONSES = 24
+# For so long, the same refusal needs no second opinion.
+AGREED_SECONDS = 1
+# A node is asked again at once with a newer identity or session, but only so often.
+REPEATS_MAX = 3
+# No sleep is longer, so that a call notices its end.
+SLEEP_SECONDS_MAX = 0.25
 
-_NEVER_SENT = (httpx.ConnectError, httpx.ConnectTimeout, httpx.PoolTimeout)
+Fields = dict[str, Any]
+# It is called for each attempt, with the seconds that the node may wait.
+PerAttempt = Callable[[float], Fields]
 
 
 @dataclass
 class Reply:
-    body: dict[str, Any]
+    body: Fields
     position: int
     history: str
     repeated: bool = False
     """An earlier attempt may have had an effect."""
 
 
+@dataclass
+class _Call:
+    route: str
+    body: bytes | PerAttempt | None
+    query: Fields | PerAttempt
+    wait: float
+    final: str | None
+    span: Span
+    outages: Outages
+    attempts: Attempts
+    began: float
+    deadline: float
+    life: int
+    repeats: int = 0
+
+
 class Cluster:
     def __init__(self, runtime: Runtime, settings: Settings, urls: list[str]) -> None:
         self.runtime = runtime
         self.settings = settings
+        self.nodes = Nodes(runtime, settings, urls)
         self.position = 0
         """The highest position seen. A read waits for it, so it never goes back in time."""
         self.shard: tuple[int, int] | None = None
         """The number of this shard and the count of all, as last reported."""
-        self._urls = urls
         self._current = 0
+        self._outages = Outages(runtime.monotonic, self._say)
+        self._agreed = ("", "", 0.0)
+        self._warned_of: set[int] = set()
 
     @property
     def number(self) -> int:
@@ -56,125 +87,197 @@ class Cluster:
     async def call(
         self,
         route: str,
-        body: dict[str, Any] | bytes | None = None,
+        body: Fields | bytes | PerAttempt | None = None,
         *,
-        query: dict[str, Any] | None = None,
+        query: Fields | PerAttempt | None = None,
         wait: float = 0,
-        timeout: float | None = None,
-        attempt_timeout: float | None = None,
         final: str | None = None,
+        span: Span = USUAL,
     ) -> Reply:
-        """All times are seconds. `wait` is how long the node may hold a long poll.
+        """`wait` is the seconds that the node may hold a long poll, except after a timeout.
 
         `final` is the code of a retryable refusal that ends this call all the same.
         """
-        now = self.runtime.monotonic
-        content = encode(body) if isinstance(body, dict) else body
-        deadline = now() + wait + (self.settings.timeout if timeout is None else timeout)
-        allowed = [attempt_timeout or self.settings.attempt_timeout] * len(self._urls)
-        barred_until = [0.0] * len(self._urls)
-        last: SekaliError = Unavailable("unreachable", "no node could be asked in time")
-        in_doubt = admitted = False
-
-        for failures in itertools.count():
-            node = self._current
-            if barred_until[node] > now():
-                node = self._current = barred_until.index(min(barred_until))
-            if failures:
-                pause = max(0, barred_until[node] - now()) + self._backoff(failures)
-                await self.runtime.sleep(max(0, min(pause, deadline - now())))
-            if self.runtime.closed:
-                last = SekaliError("closed", "the client is closed")
-                break
-            if (left := deadline - now()) <= 0:
-                break
-            try:
-                seconds = min(left, allowed[node] + wait)
-                limits = {"timeout": httpx.Timeout(seconds).as_dict(), "deadline": deadline}
-                reply = await self._attempt(self._urls[node], route, content, query, limits)
-                reply.repeated = in_doubt
-                self.runtime.failure = ""
-                return reply
-            except SekaliError as error:
-                self.runtime.failure = str(error)
-                if error.code == final:
-                    raise
-                # These may be due to one node's settings, and say nothing of earlier attempts.
-                amiss = type(error) is SekaliError and error.code in ("wrong_host", "bad_response")
-                admitted |= error.retryable and error.__cause__ is None
-                if amiss or (admitted and isinstance(error, AccessDenied)):
-                    barred_until[node] = math.inf
-                    if min(barred_until) < math.inf:
-                        continue
-                elif not isinstance(error, AccessDenied | Unavailable | OutcomeUnknown):
-                    raise
-                last = error
-            if not last.retryable and failures + 1 >= len(self._urls):
-                break
-            in_doubt |= content is not None and isinstance(last, OutcomeUnknown)
-            barred_until[node] = now() + last.facts.get("retry_after", 0)
-            if isinstance(last.__cause__, httpx.TimeoutException):
-                allowed[node] *= 2  # Otherwise a slow cluster would never respond in time.
-            # Calls that fail together move on by one node, not by one each.
-            if self._current == node:
-                self._current = (node + 1) % len(self._urls)
-
-        if in_doubt:
-            detail = f"the request may or may not have taken effect ({last})"
-            raise OutcomeUnknown("outcome_unknown", detail) from last
-        if isinstance(last, OutcomeUnknown):
-            raise Unavailable("unreachable", last.detail) from last.__cause__
-        raise last
-
-    def _backoff(self, failures: int) -> float:
-        ceiling = FIRST_PAUSE_SECONDS * 2.0 ** min((failures - 1) // len(self._urls), 16)
-        return self.runtime.random() * min(ceiling, PAUSE_SECONDS_MAX)
-
-    async def _attempt(
-        self,
-        url: str,
-        route: str,
-        content: bytes | None,
-        query: dict[str, Any] | None,
-        limits: dict[str, Any],
-    ) -> Reply:
-        method, path = route.split()
+        began = self.runtime.monotonic()
+        timeout = self.settings.timeout if span.timeout is None else span.timeout
+        call = _Call(
+            route,
+            encode(body) if isinstance(body, dict) else body,
+            query or {},
+            wait,
+            final,
+            span,
+            span.outages or self._outages,
+            Attempts(len(self.nodes.urls)),
+            began,
+            began + wait + timeout,
+            self.runtime.life,
+        )
         try:
-            request = httpx.Request(
-                method, url + path, params=query, content=content, headers=self.settings.headers
-            )
-        except httpx.InvalidURL as cause:
-            raise InvalidRequest("invalid_request", str(cause)) from cause
-        request.extensions.update(limits)
-        try:
-            response = await self.runtime.send(request)
-        except httpx.RequestError as cause:
-            kind = Unavailable if isinstance(cause, _NEVER_SENT) else OutcomeUnknown
-            raise kind("unreachable", f"{url}: {cause!r}") from cause
+            while (reply := await self._attempt(call)) is None:
+                pass
+            return reply
+        finally:
+            call.outages.ended(call.attempts)
 
-        body, headers = decode(response.content), response.headers
-        is_node = "sekali-position" in headers
-        if is_node:
-            self.note_shard(url, headers.get("sekali-shard", "0/1"))
-        if is_node and response.status_code == 200 and isinstance(body, dict):
-            position = int(headers["sekali-position"])
-            # No call stands between the test and the store, so no other thread does either.
-            if position > self.position:
-                self.position = position
-            return Reply(body, position, headers.get("sekali-history", "first"))
-
-        error = error_of(url, response.status_code, body)
-        if headers.get("retry-after", "").isdecimal():
-            error.facts["retry_after"] = int(headers["retry-after"])
-        if error.code == "position_ahead":
-            # The error tells the program of the other cluster, and later reads start from there.
-            self.position = error.facts["last_position"]
-        raise error
-
-    def note_shard(self, url: str, label: str) -> None:
+    def note_response(self, url: str, headers: httpx.Headers) -> None:
         """Tokens and positions mean something else in another shard, so a list must not mix."""
-        number, count = map(int, label.split("/"))
+        number, count = map(int, headers.get("sekali-shard", "0/1").split("/"))
         if self.shard is not None and self.shard[0] != number:
             detail = f"{url} is in shard {number}, but is listed for shard {self.shard[0]}"
             raise ShardError("wrong_shards", detail)
         self.shard = number, count
+        self.nodes.note_own(headers.get("sekali-identity"))
+
+    def leave_node(self) -> None:
+        """The next call begins at another node."""
+        self._current = (self._current + 1) % len(self.nodes.urls)
+
+    async def _attempt(self, call: _Call) -> Reply | None:
+        """Returns None if the attempt has failed and can be repeated."""
+        attempts, now = call.attempts, self.runtime.monotonic
+        node = attempts.next_node(self._current, now())
+        if attempts.last is not None and not call.repeats:
+            await self._pause(call, attempts.pause(node, now(), self.runtime.random()))
+        wait = 0 if attempts.has_timed_out else call.wait
+        content = encode(call.body(wait)) if callable(call.body) else call.body
+        query = call.query(wait) if callable(call.query) else call.query
+        factor = attempts.time_factor(node, len(content or b""))
+        try:
+            token = await self.settings.token.current(self.runtime)
+        except SekaliError as no_token:
+            self._raise_if_over(call)
+            await self._failed(call, node, no_token, factor)
+            return None
+        # Whoever cancels a call then raises the epoch. So the session is read before the test.
+        session = self.nodes.session_for(call.route)
+        self._raise_if_over(call)
+        seconds = min(call.deadline - now(), self.settings.attempt_timeout * factor + wait)
+        request = Request(call.route, content, query, token, session, seconds, call.deadline)
+        try:
+            body, headers = await self.nodes.send(node, request)
+        except Failed as caught:
+            failed = caught  # Judged outside this block, so that it is not the context of an error.
+        else:
+            await self._served(call, node, headers)
+            history = self.nodes.identity or headers.get("sekali-history", "first")
+            return Reply(body, int(headers["sekali-position"]), history, attempts.in_doubt)
+        await self._judge(call, node, request, failed, factor)
+        return None
+
+    async def _judge(
+        self, call: _Call, node: int, request: Request, failed: Failed, factor: float
+    ) -> None:
+        """Raises the final error of the call, or notes a failure."""
+        error, repeats = failed.error, call.repeats
+        self.runtime.failure = str(error)
+        call.attempts.in_doubt |= request.content is not None and isinstance(error, OutcomeUnknown)
+        call.repeats = 0
+        if self.nodes.was_outdated(request, error):
+            if repeats < REPEATS_MAX:
+                call.repeats = repeats + 1
+            else:
+                await self._failed(call, node, error, factor)
+        elif "identity" in error.facts:
+            await self._foreign(call, node, error, factor)
+        elif meaning_of(error) == "refused":
+            await self._refused(call, node, error, request.token)
+        elif meaning_of(error) == "outage" and error.code != call.final:
+            await self._failed(call, node, error, factor)
+        else:
+            if "sekali-position" in failed.headers:
+                await self._served(call, node, failed.headers)
+            # It is another cluster, without an identity. Later reads start from there.
+            self.position = error.facts.get("last_position", self.position)
+            raise error
+
+    async def _served(self, call: _Call, node: int, headers: httpx.Headers) -> None:
+        self.note_response(self.nodes.urls[node], headers)
+        position = int(headers["sekali-position"])
+        # No call stands between the test and the store, so no other thread does either.
+        if position > self.position:
+            self.position = position
+        self.runtime.failure = ""
+        for other, failure in call.attempts.failed.items():
+            is_stranger = (
+                failure.error.facts.get("identity", self.nodes.identity) != self.nodes.identity
+            )
+            if is_stranger and other not in self._warned_of:
+                self._warned_of.add(other)
+                await self._say(f"does not use a node: {failure.error.detail}", None)
+        await call.outages.succeeded(call.attempts, not call.route.startswith("GET"))
+
+    async def _failed(
+        self, call: _Call, node: int, error: SekaliError, factor: float, is_quick: bool = False
+    ) -> None:
+        call.attempts.note(node, error, factor, self.runtime.monotonic(), is_quick)
+        if is_fault_of_node(error):
+            # Calls that fail together move on by one node, not by one each.
+            if self._current == node:
+                self.leave_node()
+            await self.nodes.change_address(node)
+        attempts = call.attempts
+        next_node = attempts.next_node(self._current, self.runtime.monotonic())
+        await self._report(
+            call, error, self.settings.attempt_timeout * attempts.time_factor(next_node, 0)
+        )
+
+    async def _report(self, call: _Call, error: SekaliError, next_seconds: float) -> None:
+        writes = not call.route.startswith("GET")
+        await call.outages.failed(call.attempts, writes, call.began, error, next_seconds)
+
+    async def _refused(self, call: _Call, node: int, error: SekaliError, token: str) -> None:
+        """One node may have an old clients file, so the others must agree."""
+        attempts, now = call.attempts, self.runtime.monotonic()
+        is_first = attempts.token is None
+        may_change = self.settings.token.note_refusal(token, is_first, now) and is_first
+        attempts.note_refusal(token)
+        await self._failed(call, node, error, 1, attempts.refusals <= 2 * BALANCED_REFUSALS)
+        is_known = self._agreed[:2] == (token, error.detail) and now < self._agreed[2]
+        if may_change or not (is_known or attempts.is_refusal_agreed):
+            return
+        if not is_known:
+            self._agreed = token, error.detail, now + AGREED_SECONDS
+        if call.span.outlasts_refusals:
+            return await self._report(call, error, math.inf)
+        # Whoever has no deadline repeats its call anyway, and needs the cause.
+        raise error if call.deadline == math.inf else attempts.given_up(error)
+
+    async def _foreign(self, call: _Call, node: int, error: SekaliError, factor: float) -> None:
+        """The client stays with its cluster as long as one of its nodes responds."""
+        nodes, attempts = self.nodes, call.attempts
+        tenure, foreign, count = nodes.tenure, nodes.foreign, len(nodes.urls)
+        await self._failed(call, node, error, factor, is_quick=count == 1)
+        is_most = (
+            2 * len(foreign) >= count if count > 1 else foreign.get(0, 0) >= BALANCED_RESPONSES
+        )
+        is_gone = attempts.have_all_failed and not attempts.has_own_responded
+        if is_most and is_gone and foreign is nodes.foreign and not tenure.has_ended:
+            nodes.move_to(error.facts["identity"])
+            self.position = 0
+            text = (
+                "finds another cluster at its addresses, or a restored one, and uses it from now on"
+            )
+            await self._say(f"{text}. Its locks and deliveries are lost", None)
+
+    async def _pause(self, call: _Call, seconds: float) -> None:
+        now = self.runtime.monotonic
+        end = min(now() + seconds, call.deadline)
+        while not (call.span.until() and call.attempts.have_had_their_chance):
+            if (left := end - now()) <= 1e-9:
+                return
+            self._raise_if_over(call)
+            await self.runtime.sleep(min(left, SLEEP_SECONDS_MAX))
+        raise call.attempts.given_up()
+
+    def _raise_if_over(self, call: _Call) -> None:
+        span, runtime = call.span, self.runtime
+        if span.tenure is not None and span.tenure.has_ended:
+            raise LeaseLost("not_held", "it belongs to a cluster that has been replaced")
+        if (runtime.closed and not span.is_clean_up) or runtime.life != call.life:
+            raise call.attempts.given_up(closed_error())
+        if span.is_cancelled() or runtime.monotonic() >= call.deadline - 1e-9:
+            raise call.attempts.given_up()
+
+    async def _say(self, text: str, _: SekaliError | None) -> None:
+        self.settings.warn(f"the client {text}")

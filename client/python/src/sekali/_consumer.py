@@ -3,6 +3,7 @@
 import os
 import threading
 from asyncio import CancelledError
+from collections.abc import Coroutine
 from contextlib import suppress
 from typing import Any
 
@@ -18,7 +19,7 @@ from ._runtime import Channel
 from ._slots import Slots
 from ._work_options import WorkSettings
 
-# A blocking request cannot be interrupted, so an idle worker needs this long to stop.
+# A node that hangs is noticed only after it, and an idle thread needs this long to stop.
 WORK_POLL_SECONDS = 2
 
 # A suspect may be what has killed its earlier workers, so each process (the key) holds only one.
@@ -42,6 +43,8 @@ class Consumer:
         self._held: dict[Keeper, set[Job]] = {}
         self._lock = threading.Lock()
         self._surplus: set[Job] = set()
+        # The last poll that can take messages, until they are held.
+        self._wanted: dict[str, Any] | None = None
 
     async def run(self, arrivals: Channel[Job | None], is_alone: bool) -> None:
         if not self._settings.is_stopping():
@@ -49,6 +52,7 @@ class Consumer:
         while not self._settings.is_stopping():
             free = await self._slots.claim(self)
             jobs = await self._take(free, WORK_POLL_SECONDS if is_alone else 0)
+            self._wanted = None
             fitting = self._slots.enter(self, len(jobs))
             self._surplus = set(jobs[fitting:])
             for job in jobs[:fitting]:
@@ -68,6 +72,14 @@ class Consumer:
             for keeper in list(self._held):
                 self._let_go(keeper)
 
+    def give_back(self) -> list[Coroutine[Any, Any, None]]:
+        """The client closes."""
+        works = [] if (wanted := self._wanted) is None else [self._membership.withdraw(wanted)]
+        for keeper in list(self._held):
+            keeper.lose("the client was closed")
+            works.append(self._membership.give_back(keeper.lease))
+        return works
+
     async def _take(self, free: int, wait: int) -> list[Job]:
         if self._settings.is_stopping():
             return []
@@ -79,20 +91,23 @@ class Consumer:
             "visibility_timeout_sec": ttl,
             "skip_suspects": os.getpid() in _suspects,
         }
+        self._wanted = wanted if free else None
         age = stopwatch(self._runtime)
         try:
             cluster, taken = await self._membership.poll(wanted)
         except (CancelledError, SekaliError):
             if not self._settings.is_stopping():
                 raise
-            if free:
+            if free and not self._runtime.closed:
                 await self._membership.withdraw(wanted)
             return []
         if not (messages := taken["messages"]):
             return []
         lease = Lease(cluster, f"a message of {self._topic}", taken["token"], ttl, age)
         renewal = {"token": lease.token, "visibility_timeout_sec": ttl}
-        keeper = Keeper(lease, "POST /queue/extend", renewal, self._membership.reporter.persist)
+        keeper = Keeper(
+            lease, "POST /queue/extend", renewal, self._membership.reporter.span(lambda: False)
+        )
         with suppress(CancelledError):  # The worker is stopping then.
             await keeper.confirm()
         if self._settings.is_stopping() or (

@@ -3,7 +3,7 @@
 import logging
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from typing import Any
+from typing import Any, Literal
 
 from ._models import Event, Published
 
@@ -94,20 +94,46 @@ _BY_STATUS: dict[int, type[SekaliError]] = {
     **dict.fromkeys((401, 403), AccessDenied),
     **dict.fromkeys((408, 429, 503), Unavailable),
 }
+_WITHOUT_EFFECT = ("no_leader", "not_leader", "upgrading", "stopping", "rebuilding", "behind")
+# They say nothing about the node that sends them, so other calls go on using it.
+_LIMITS = ("limit_reached", "client_limit", "upgrading")
 
 
-def is_outage(error: SekaliError) -> bool:
-    """Whether a worker or a lease must wait it out. Only a node's own refusal is final."""
-    return (error.retryable and error.code != "upgrading") or error.code == "bad_response"
+def meaning_of(error: SekaliError) -> Literal["wrong", "refused", "outage"]:
+    """What a failed attempt means. Both clients test it with tests/client/failure-cases.json.
+
+    wrong     The request is wrong. That is final, and nothing else may discard an event.
+    refused   The client is refused. That is final only if the other nodes agree.
+    outage    Everything else, also each response that is not sekali's.
+    """
+    if error.code == "wrong_host" or (
+        isinstance(error, AccessDenied) and error.code != "foreign_origin"
+    ):
+        return "refused"
+    return "outage" if isinstance(error, Unavailable | OutcomeUnknown) else "wrong"
+
+
+def is_from_node(error: SekaliError) -> bool:
+    return "url" in error.facts
+
+
+def is_fault_of_node(error: SekaliError) -> bool:
+    return error.code not in _LIMITS
+
+
+def closed_error() -> SekaliError:
+    return SekaliError("closed", "the client is closed")
 
 
 def error_of(url: str, status: int, body: Any) -> SekaliError:
     # A gateway may send a code and a detail, too.
     if isinstance(body, dict) and body.keys() >= {"code", "detail", "retryable"}:
-        other = OutcomeUnknown if status >= 500 else SekaliError
-        kind = _BY_CODE.get(body["code"]) or _BY_STATUS.get(status, other)
+        kind = _BY_CODE.get(body["code"]) or _BY_STATUS.get(status, SekaliError)
+        # Only the codes that this release knows promise that the request had no effect.
+        if status >= 500 and body["code"] not in _WITHOUT_EFFECT:
+            kind = OutcomeUnknown
         return kind(body["code"], body["detail"], body | {"url": url})
-    # A proxy may have passed the request on before it failed.
-    kind = _BY_STATUS.get(status, SekaliError) if 300 <= status < 500 else OutcomeUnknown
+    # A proxy may have passed the request on before it failed, unless it has refused its size.
+    kind = InvalidRequest if status == 413 else OutcomeUnknown
     detail = f"{url} responded with {status}, but not as a node of sekali"
     return kind("bad_response", detail, {"status": status})

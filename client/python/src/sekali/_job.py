@@ -123,6 +123,7 @@ class _Signal(Lease):
         self.deadline = math.inf
         self.is_interrupted = False
         self._shared = shared
+        self._tenure = shared._tenure
 
     @property
     def is_late(self) -> bool:

@@ -4,21 +4,19 @@ The holder must stop before the cluster gives the lease to another. So it counts
 at which it asked, and relies on only a part of the time. A lease that was lost stays lost.
 """
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Callable
+from dataclasses import replace
 from typing import Any
 
 from ._cluster import Cluster
-from ._errors import LeaseLost, SekaliError, is_outage, log
+from ._errors import LeaseLost, SekaliError, log
+from ._overlapping import hedged
 from ._runtime import Runtime, Task
+from ._span import USUAL, Span, Tenure
 
-# Fractions of the TTL. An attempt is so short that a frozen node leaves time for the others.
+# Fractions of the TTL.
 RENEWED_AFTER = 1 / 3
 RELIED_ON = 0.9
-ATTEMPT = 1 / 6
-
-Attempt = Callable[[float], Awaitable[Any]]
-# Repeats an attempt, which gets its timeout, until the second function returns true.
-Persist = Callable[[Attempt, Callable[[], bool]], Awaitable[Any]]
 
 
 def stopwatch(runtime: Runtime) -> Callable[[], float]:
@@ -36,6 +34,7 @@ class Lease:
         self.name = name
         self.token = token
         self._cluster = cluster
+        self._tenure = cluster.nodes.tenure if cluster else Tenure()  # A test has no cluster.
         self._ttl = ttl
         self._age = age
         self._why_lost: str | None = None
@@ -43,6 +42,8 @@ class Lease:
     @property
     def lost(self) -> bool:
         """Whether another client may have it. This reads the clock, so it holds after a pause."""
+        if self._why_lost is None and self._tenure.has_ended:
+            self._why_lost = "its cluster has been replaced"
         if self._why_lost is None and self._age() >= self._ttl * RELIED_ON:
             self._why_lost = "it was not renewed in time"
         return self._why_lost is not None
@@ -58,11 +59,9 @@ class Lock(Lease):
 
 
 class Keeper:
-    def __init__(
-        self, lease: Lease, route: str, body: dict[str, Any], persist: Persist | None = None
-    ) -> None:
+    def __init__(self, lease: Lease, route: str, body: dict[str, Any], span: Span = USUAL) -> None:
         self.lease = lease
-        self._persist = persist
+        self._span = replace(span, tenure=lease._tenure, is_cancelled=lambda: self._is_released)
         self._renewal = route, body
         self._runtime = lease._cluster.runtime
         self._ended = self._runtime.channel()
@@ -85,6 +84,10 @@ class Keeper:
                 self._task.cancel()
         self._ended.put(True)
 
+    def lose(self, why: str) -> None:
+        self.lease._why_lost = self.lease._why_lost or why
+        self._ended.put(True)
+
     async def _keep(self, on_lost: Callable[[], object] | None) -> None:
         lease = self.lease
         while not lease.lost:
@@ -99,23 +102,12 @@ class Keeper:
 
     async def _renew(self, seconds: float) -> None:
         lease, age = self.lease, stopwatch(self._runtime)
-        cluster = lease._cluster
-        attempt = min(lease._ttl * ATTEMPT, cluster.settings.attempt_timeout)
-
-        async def call(timeout: float) -> Any:
-            left = max(0.001, min(timeout, seconds - age()))
-            return await cluster.call(*self._renewal, timeout=left, attempt_timeout=attempt)
-
         try:
-            if self._persist is None:
-                reply = await call(seconds)
-            else:
-                reply = await self._persist(call, lambda: self._is_released or age() >= seconds)
+            reply = await hedged(
+                lease._cluster, *self._renewal, replace(self._span, timeout=seconds)
+            )
             if reply.body.get("gone"):
                 raise LeaseLost("not_held", "the cluster has ended it")
             lease._age = age
         except SekaliError as error:
-            if is_outage(error) and lease._age() < lease._ttl * RELIED_ON:
-                await self._runtime.sleep(min(attempt / 4, lease._ttl * (1 - RELIED_ON) / 4))
-            else:
-                lease._why_lost = lease._why_lost or f"its renewal failed ({error})"
+            lease._why_lost = lease._why_lost or f"its renewal failed ({error})"

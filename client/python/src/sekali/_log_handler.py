@@ -10,6 +10,7 @@ import sys
 import threading
 import time
 import weakref
+from collections.abc import Callable
 from datetime import datetime, timezone
 from ssl import SSLContext
 
@@ -22,6 +23,7 @@ from ._models import Event
 from ._on_threads import OnThreads, run
 from ._router import WILDCARDS, Router, levels
 from ._settings import ATTEMPT_SECONDS, TIMEOUT_SECONDS, Nodes, Settings, in_range
+from ._span import Span
 from ._wire import NAME_LENGTH_MAX, encode, event_fields
 
 BUFFER_BYTES = 16 * 1024 * 1024
@@ -42,7 +44,7 @@ class LogHandler(logging.Handler):
         buffer_bytes: int = BUFFER_BYTES,
         flush_timeout: float = FLUSH_SECONDS,
         blocking: bool = False,
-        token: str | None = None,
+        token: str | Callable[[], str] | None = None,
         verify: SSLContext | bool = True,
         transport: httpx.BaseTransport | None = None,
     ) -> None:
@@ -53,7 +55,7 @@ class LogHandler(logging.Handler):
             raise ValueError(f"the topic {topic!r} has an empty level or a wildcard")
         self._buffer_bytes = int(in_range("buffer_bytes", buffer_bytes, 1, math.inf, whole=True))
         self._flush_seconds = in_range("flush_timeout", flush_timeout, 0)
-        settings = Settings(nodes, token, TIMEOUT_SECONDS, ATTEMPT_SECONDS)
+        settings = Settings(nodes, token, TIMEOUT_SECONDS, ATTEMPT_SECONDS, warn)
         self._runtime = OnThreads(verify, transport)
         self._router = Router(self._runtime, settings)
         self._topic = topic
@@ -136,9 +138,9 @@ class LogHandler(logging.Handler):
             if shipper.stalled_at is not None:
                 warn("log records are not stored yet, and are lost if this process ends first")
 
-    def _send(self, body: bytes, seconds: float) -> None:
-        cluster = run(self._router.cluster_of(self._topic, seconds))
-        run(cluster.call("POST /publish", body, timeout=seconds))
+    def _send(self, body: bytes, span: Span) -> None:
+        cluster = run(self._router.cluster_of(self._topic, span))
+        run(cluster.call("POST /publish", body, span=span))
 
 
 _handlers: weakref.WeakSet[LogHandler] = weakref.WeakSet()

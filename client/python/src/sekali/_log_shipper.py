@@ -5,6 +5,7 @@ lock, which is reentrant because a signal handler or a finalizer may log at any 
 """
 
 import logging
+import math
 import sys
 import threading
 import time
@@ -12,8 +13,9 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 
-from ._errors import InvalidRequest, SekaliError
-from ._settings import ATTEMPT_SECONDS, TIMEOUT_SECONDS
+from ._errors import InvalidRequest, SekaliError, meaning_of
+from ._settings import ATTEMPT_SECONDS
+from ._span import Span
 
 LOG_BATCH_RECORDS_MAX = 1_000
 LOG_BATCH_BYTES_MAX = 256 * 1024
@@ -32,7 +34,7 @@ for _name in ("connection", "http11", "http2", "proxy", "socks"):
 
 class Shipper:
     def __init__(
-        self, send: Callable[[bytes, float], None], disconnect: Callable[[], None], bytes_max: int
+        self, send: Callable[[bytes, Span], None], disconnect: Callable[[], None], bytes_max: int
     ) -> None:
         self.exit_seconds: float | None = None  # Once the exit has begun, how long it may wait.
         self.dropped = 0
@@ -50,7 +52,6 @@ class Shipper:
         self._unreported = 0
         self._why_dropped = ""
         self._report_due = 0.0
-        self._is_failing = False
         self._is_running = False
         self._is_closing = False
 
@@ -81,8 +82,7 @@ class Shipper:
             self.dropped += count
             self._unreported += count
             self._why_dropped = why
-        if time.monotonic() >= self._report_due:
-            self._report()
+        self._report_if_due()
 
     def flush(self, seconds: float) -> None:
         """Waits only for the present records. Without a thread, the caller sends them."""
@@ -124,7 +124,7 @@ class Shipper:
                     if self._awaited <= self._removed:
                         self._changed.wait(LINGER_SECONDS)
             if self._records:
-                self._send_batch(TIMEOUT_SECONDS if self._is_failing else REPORT_SECONDS)
+                self._send_batch(math.inf)
                 continue
             with _quietly():
                 self._disconnect()
@@ -156,18 +156,22 @@ class Shipper:
     def _deliver(self, batch: list[bytes], seconds: float) -> int:
         """Returns how many records are stored or dropped, and sets the size of the next batch."""
         size, start = sum(map(len, batch)), time.monotonic()
+        may_shrink = size > FIRST_BATCH_BYTES and len(batch) > 1
+
+        def should_shrink() -> bool:
+            self._report_if_due()
+            return may_shrink and time.monotonic() - start > BATCH_SECONDS
+
         try:
-            self._send(b"[" + b",".join(batch) + b"]", seconds)
-            self._is_failing = False
+            span = Span(seconds, until=should_shrink, outlasts_refusals=True)
+            self._send(b"[" + b",".join(batch) + b"]", span)
             # On a slow link, a batch that outlasts an attempt would be sent again for ever.
             growth = BATCH_SECONDS / max(time.monotonic() - start, BATCH_SECONDS / 4)
             self._batch_bytes = max(size * growth, FIRST_BATCH_BYTES)
         except Exception as error:
             # A request is refused as a whole. Halving saves all but the record to blame.
             self._batch_bytes = min(size / 2, FIRST_BATCH_BYTES)
-            if isinstance(error, SekaliError) and error.retryable:
-                self._is_failing = True
-                warn(f"still trying to send log records: {error}")
+            if isinstance(error, SekaliError) and meaning_of(error) != "wrong":
                 return 0
             if isinstance(error, InvalidRequest) and len(batch) > 1:
                 return 0
@@ -183,6 +187,10 @@ class Shipper:
         if not self._records:
             self.stalled_at = None
         self._changed.notify_all()
+
+    def _report_if_due(self) -> None:
+        if time.monotonic() >= self._report_due:
+            self._report()
 
     def _report(self) -> None:
         with self._changed:

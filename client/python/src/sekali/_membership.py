@@ -6,15 +6,19 @@ default settings, and deliver all history once more.
 
 import math
 from contextlib import suppress
+from dataclasses import replace
 from typing import Any
 
 from ._cluster import Cluster
-from ._errors import InvalidRequest, SekaliError, is_outage, log
+from ._errors import InvalidRequest, SekaliError, log, meaning_of
 from ._lease import Lease
 from ._message import Message
+from ._overlapping import hedged
 from ._reporter import Reporter
 from ._results import acknowledge, conflict_of, result_events
 from ._router import Router
+from ._settings import CLEAN_UP_SECONDS
+from ._span import Span
 from ._wire import plain
 from ._work_options import WorkSettings
 
@@ -40,50 +44,55 @@ class Membership:
         self._old_until = -math.inf
 
     async def join(self) -> None:
-        async def attempt(timeout: float) -> None:
-            settings = {"exclusive": True} | self.settings.of_group
-            await self._set_up(await self._cluster(timeout), settings, timeout)
-
+        span = self.reporter.span(self.settings.is_stopping)
         try:
-            await self.reporter.persist(attempt, self.settings.is_stopping)
+            settings = {"exclusive": True} | self.settings.of_group
+            await self._set_up(await self._cluster(span), settings, span)
         except SekaliError:
             if not self.settings.is_stopping():
                 raise
 
     async def poll(self, wanted: dict[str, Any]) -> tuple[Cluster, dict[str, Any]]:
-        async def attempt(timeout: float) -> tuple[Cluster, dict[str, Any]]:
-            cluster = await self._cluster(timeout)
-            try:
-                return cluster, await self._consume(cluster, wanted, timeout)
-            except InvalidRequest as error:
-                if wanted["max"] or error.facts.get("field") != "max":
-                    raise
-            await cluster.runtime.sleep(OLD_NODE_POLL_SECONDS)
-            return cluster, {"messages": []}
-
-        return await self.reporter.persist(attempt, self.settings.is_stopping)
+        span = self.reporter.span(self.settings.is_stopping)
+        cluster = await self._cluster(span)
+        # A poll that does not wait must not sit out the Retry-After of a full group with its slots.
+        final = None if wanted["wait_sec"] else "limit_reached"
+        try:
+            return cluster, await self._consume(cluster, wanted, span, final)
+        except SekaliError as error:
+            if not wanted["max"] and error.facts.get("field") == "max":
+                await cluster.runtime.sleep(OLD_NODE_POLL_SECONDS)
+            elif error.code != final:
+                raise
+        return cluster, {"messages": []}
 
     async def withdraw(self, wanted: dict[str, Any]) -> None:
         """Releases what a poll without a response has taken. The same attempt gets it again."""
         self._has_joined = True
+        span = Span(OPTIONAL_SECONDS, is_clean_up=True)
         with suppress(SekaliError):
-            cluster = await self._cluster(OPTIONAL_SECONDS)
+            cluster = await self._cluster(span)
+            # A thread may still wait for that poll.
+            cluster.nodes.session.abandon(cluster.nodes.session.text)
             again = wanted | {"max": 1, "wait_sec": 0}
-            if token := (await self._consume(cluster, again, OPTIONAL_SECONDS)).get("token"):
+            if token := (await self._consume(cluster, again, span)).get("token"):
                 body = {**self._names, "token": token, "mode": "release"}
-                await cluster.call("POST /queue/nack", body, timeout=OPTIONAL_SECONDS)
+                await cluster.call("POST /queue/nack", body, span=span)
+
+    async def give_back(self, lease: Lease) -> None:
+        """The client closes. If this fails, the lease expires."""
+        body = {**self._names, "token": lease.token, "mode": "release"}
+        span = Span(CLEAN_UP_SECONDS, tenure=lease._tenure, is_clean_up=True)
+        with suppress(SekaliError):
+            await hedged(lease._cluster, "POST /queue/nack", body, span)
 
     async def ack(self, message: Message, returned: object) -> None:
         events = result_events(returned, self.settings.group, message)
         is_late = message.lease.lost  # An ack ends the lease, so a later loss proves nothing.
+        # Timeouts pause without a leader, so even a lease that seems lost may still hold.
+        span = self.reporter.span(lambda: self.settings.is_stopping() and message.lease.lost)
         with self._router.runtime.reporting():
-            conflicts = await self.reporter.persist(
-                lambda timeout: acknowledge(
-                    self._router, self._names, message, events, is_late, timeout
-                ),
-                # Timeouts pause without a leader, so even a lease that seems lost may still hold.
-                until=lambda: self.settings.is_stopping() and message.lease.lost,
-            )
+            conflicts = await acknowledge(self._router, self._names, message, events, is_late, span)
         for event_id in conflicts:
             await self.reporter.error(conflict_of(event_id, message), message)
 
@@ -92,33 +101,29 @@ class Membership:
         body = self._names | how | {"token": lease.token}
         if message is not None:
             body["positions"] = [message.position]
+        span = replace(self.reporter.span(lambda: lease.lost), tenure=lease._tenure)
         try:
             with self._router.runtime.reporting():
-                await self.reporter.persist(
-                    lambda timeout: lease._cluster.call(
-                        "POST /queue/nack", body, timeout=timeout, final="upgrading"
-                    ),
-                    until=lambda: lease.lost,
-                )
+                await lease._cluster.call("POST /queue/nack", body, final="upgrading", span=span)
         except SekaliError as error:
             is_old = error.code == "upgrading" or error.facts.get("field") == "mode"
             if how["mode"] == "later" and is_old:
                 await self.nack(lease, message, how | {"mode": "retry"})
                 detail = "RetryLater counts as a failure until all nodes are upgraded"
                 await self.reporter.error(SekaliError("upgrading", detail), message)
-            elif error.code != "not_held" and not is_outage(error):
+            elif error.code not in ("not_held", "closed") and meaning_of(error) != "outage":
                 await self.reporter.error(error, None)
 
-    async def _set_up(self, cluster: Cluster, settings: dict[str, Any], timeout: float) -> None:
+    async def _set_up(self, cluster: Cluster, settings: dict[str, Any], span: Span) -> None:
         """A worker that has not set `exclusive` asks for it too, so that it can warn."""
         given = self.settings.of_group
         try:
-            await cluster.call("PUT /queue/groups", self._names | settings, timeout=timeout)
+            await cluster.call("PUT /queue/groups", self._names | settings, span=span)
             self._has_joined = True
         except SekaliError as error:
             if error.code == "group_overlaps" and not given.get("exclusive"):
                 log.warning("%s creates its group, although %s", self.reporter.name, error)
-                return await self._set_up(cluster, settings | {"exclusive": False}, timeout)
+                return await self._set_up(cluster, settings | {"exclusive": False}, span)
             if error.facts.get("field") not in settings.keys() & NEW_SETTINGS:
                 raise
             if any(map(given.get, NEW_SETTINGS)):
@@ -126,18 +131,22 @@ class Membership:
                 log.warning(text + "nodes are upgraded", self.reporter.name)
             # Without settings, the first poll creates the group.
             if old := {name: settings[name] for name in settings.keys() - NEW_SETTINGS}:
-                await self._set_up(cluster, old, timeout)
+                await self._set_up(cluster, old, span)
 
-    async def _cluster(self, timeout: float) -> Cluster:
-        return await self._router.cluster_of(self._names["topic"], timeout)
+    async def _cluster(self, span: Span) -> Cluster:
+        return await self._router.cluster_of(self._names["topic"], span)
 
     async def _consume(
-        self, cluster: Cluster, wanted: dict[str, Any], timeout: float
+        self, cluster: Cluster, wanted: dict[str, Any], span: Span, final: str | None = None
     ) -> dict[str, Any]:
         async def ask(**more: object) -> dict[str, Any]:
-            body = {**self._names, **wanted, **more}
+            def body(seconds: float) -> dict[str, Any]:
+                return {**self._names, **wanted, "wait_sec": seconds, **more}
+
             wait = wanted["wait_sec"]
-            reply = await cluster.call("POST /queue/consume", body, wait=wait, timeout=timeout)
+            reply = await cluster.call(
+                "POST /queue/consume", body, wait=wait, final=final, span=span
+            )
             self._has_joined = True
             return reply.body
 
@@ -149,5 +158,5 @@ class Membership:
                     if error.facts.get("field") != "create_group":
                         raise
                     self._old_until = cluster.runtime.monotonic() + OLD_NODE_SECONDS
-            await cluster.call("GET /queue/groups", query=plain(self._names), timeout=timeout)
+            await cluster.call("GET /queue/groups", query=plain(self._names), span=span)
         return await ask()

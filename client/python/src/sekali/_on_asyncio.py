@@ -10,7 +10,7 @@ from typing import Any
 import httpx
 
 from ._django import own_connections
-from ._runtime import POOL, Call, Channel, Outcome, Runtime, Task, TimedBody, Work
+from ._runtime import POOL, Call, Channel, Outcome, Runtime, Task, TimedBody, Work, preferred
 
 # When handlers have blocked the loop for so long, the next one waits for the acks in flight.
 BURST_SECONDS = 0.05
@@ -19,18 +19,43 @@ NETWORK_SECONDS = 0.002
 ACKS_WAIT_SECONDS = 1
 # A job's connections close behind any query that it has left running. Its ack waits only so long.
 CLEANUP_WAIT_SECONDS = 0.5
+# Each publish in flight takes a connection, and a large gather() would exhaust the descriptors.
+PUBLISHES_MAX = 32
 
 
 class OnAsyncio(Runtime):
     def __init__(
         self, verify: SSLContext | bool, transport: httpx.AsyncBaseTransport | None
     ) -> None:
-        self.transport = transport or httpx.AsyncHTTPTransport(verify=verify, limits=POOL)
+        super().__init__()
+        self._given = transport
+        self._verify = httpx.create_ssl_context(verify=verify) if transport is None else verify
+        self._begin()
+
+    def open(self) -> None:
+        """Nothing of an earlier event loop is kept."""
+        if self.closed:
+            self.life += 1
+            self.closed = False
+            self._begin()
+
+    def _begin(self) -> None:
+        self.transport = self._given or httpx.AsyncHTTPTransport(verify=self._verify, limits=POOL)
+        self.publishes = asyncio.Semaphore(PUBLISHES_MAX)
         self._loop: asyncio.AbstractEventLoop | None = None
         self._cleanups: set[asyncio.Task[None]] = set()
         self._turn = asyncio.Lock()
         self._blocked_seconds = 0.0
         self._reports = 0
+
+    async def addresses_of(self, host: str) -> list[str]:
+        if self._given:
+            return []
+        lookup = asyncio.get_running_loop().getaddrinfo(host, None)
+        try:
+            return preferred(await lookup)
+        except OSError:
+            return []
 
     async def send(self, request: httpx.Request) -> httpx.Response:
         self._loop = self._loop or asyncio.get_running_loop()
@@ -82,7 +107,7 @@ class OnAsyncio(Runtime):
         async def disconnect(earlier: list[asyncio.Task[None]]) -> None:
             if earlier:
                 await asyncio.wait(earlier)
-            self.closed = True
+            await self.give_back_all()
             await self.transport.aclose()
 
         await self.clean_up(disconnect(list(self._cleanups)))

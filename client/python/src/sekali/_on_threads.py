@@ -3,6 +3,7 @@
 import inspect
 import os
 import queue
+import socket
 import ssl
 import threading
 import time
@@ -15,7 +16,7 @@ from typing import Any, cast
 import httpx
 
 from ._django import close_connections, close_stale_connections, keep_caches
-from ._runtime import POOL, Call, Channel, Outcome, Runtime, T, Task, TimedBody, Work
+from ._runtime import POOL, Call, Channel, Outcome, Runtime, T, Task, TimedBody, Work, preferred
 
 
 def run(work: Coroutine[Any, Any, T]) -> T:
@@ -28,6 +29,7 @@ def run(work: Coroutine[Any, Any, T]) -> T:
 
 class OnThreads(Runtime):
     def __init__(self, verify: SSLContext | bool, transport: httpx.BaseTransport | None) -> None:
+        super().__init__()
         self._given = transport
         self._given_verify = verify
         self._verify = httpx.create_ssl_context(verify=verify) if transport is None else verify
@@ -47,6 +49,21 @@ class OnThreads(Runtime):
     def disconnect(self) -> None:
         if transport := self._by_process.pop(os.getpid(), None):
             transport.close()
+
+    def open(self) -> None:
+        if self.closed:
+            self.life += 1
+            self.closed = False
+
+    def close(self) -> None:
+        run(self.give_back_all())
+        self.disconnect()
+
+    async def addresses_of(self, host: str) -> list[str]:
+        try:
+            return [] if self._given else preferred(socket.getaddrinfo(host, None))
+        except OSError:
+            return []
 
     async def send(self, request: httpx.Request) -> httpx.Response:
         pid = os.getpid()

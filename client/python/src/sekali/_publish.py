@@ -1,6 +1,7 @@
 """Cuts a batch into requests, by shard and by size, and puts their results back in order."""
 
 from collections.abc import Iterable, Iterator
+from dataclasses import replace
 from typing import cast
 
 from ._cluster import Cluster
@@ -8,6 +9,7 @@ from ._errors import InvalidRequest, OutcomeUnknown, SekaliError, ShardError, Un
 from ._lease import Lock
 from ._models import Event, Published
 from ._router import Router
+from ._span import USUAL, Span
 from ._wire import encode, event_fields
 
 BATCH_EVENTS_MAX = 10_000
@@ -18,7 +20,7 @@ async def publish(
     router: Router,
     given: Iterable[Event],
     if_held: Lock | None = None,
-    timeout: float | None = None,
+    span: Span = USUAL,
 ) -> list[Published]:
     events = list(given)
     for event in events:
@@ -27,17 +29,19 @@ async def publish(
     if not isinstance(if_held, Lock | None):
         raise TypeError("if_held must be the lock from `with client.lock(...) as lock`")
     query = None if if_held is None else {"if_held": if_held.token}
+    if if_held is not None:
+        span = replace(span, tenure=if_held._tenure)
     results: list[Published | None] = [None] * len(events)
     indexes: list[int] = []
     try:
-        shards = await _by_shard(router, events)
+        shards = await _by_shard(router, events, span)
         if if_held is not None and any(cluster is not if_held._cluster for cluster in shards):
             # Another lock may have the same token there.
             raise ShardError("other_shard", "if_held needs a lock of the same client and shard")
         # All parts are encoded first, so that a value without a JSON form stores nothing.
         parts = [(shard, *part) for shard, own in shards.items() for part in _parts(events, own)]
         for cluster, indexes, body in parts:
-            reply = await cluster.call("POST /publish", body, query=query, timeout=timeout)
+            reply = await cluster.call("POST /publish", body, query=query, span=span)
             for index, result in zip(indexes, reply.body["results"], strict=True):
                 outcome, conflict = result["outcome"], "conflict" in result
                 own = reply.repeated and outcome == "duplicate" and not conflict
@@ -57,12 +61,12 @@ async def publish(
     return cast(list[Published], results)
 
 
-async def _by_shard(router: Router, events: list[Event]) -> dict[Cluster, list[int]]:
+async def _by_shard(router: Router, events: list[Event], span: Span) -> dict[Cluster, list[int]]:
     if events and len(router.shards) == 1:
         return {router.shards[0]: list(range(len(events)))}
     shards: dict[Cluster, list[int]] = {}
     for index, event in enumerate(events):
-        shards.setdefault(await router.cluster_of(event.topic), []).append(index)
+        shards.setdefault(await router.cluster_of(event.topic, span), []).append(index)
     return shards
 
 

@@ -1,16 +1,21 @@
 """Reads events page by page. A cursor holds at every node, so a failover skips and repeats none."""
 
+import math
 from collections.abc import Callable, Mapping, Sequence
 from datetime import datetime
 from typing import Any, Literal, TypedDict
 
-from ._errors import Unavailable, log
+from ._cluster import Cluster
+from ._errors import log
 from ._models import STORED_FIELDS, StoredEvent
 from ._router import Router
+from ._span import USUAL, Span
 from ._wire import encode, plain, time_text
 
 PAGE_EVENTS_MAX = 1_000
-FOLLOW_POLL_SECONDS = 5
+# A node that hangs is noticed only after its poll.
+FOLLOW_POLL_SECONDS = 2
+LINEARIZABLE = {"consistency": "linearizable"}
 
 
 class FollowOptions(TypedDict, total=False):
@@ -58,12 +63,18 @@ class Reader:
         self.has_more = True
 
     async def next_page(self) -> list[StoredEvent]:
-        cluster = await self._router.cluster_of(self._topic)
-        return await self._page({"min_position": cluster.position})
+        return await self._page(lambda cluster, _: {"min_position": cluster.position})
 
-    async def _page(self, extra: dict[str, Any], wait: float = 0) -> list[StoredEvent]:
-        cluster = await self._router.cluster_of(self._topic)
-        reply = await cluster.call("GET /events", query=self._query | extra, wait=wait)
+    async def _page(
+        self, extra: Callable[[Cluster, float], dict[str, Any]], wait: float = 0, span: Span = USUAL
+    ) -> list[StoredEvent]:
+        cluster = await self._router.cluster_of(self._topic, span)
+        reply = await cluster.call(
+            "GET /events",
+            query=lambda seconds: self._query | extra(cluster, seconds),
+            wait=wait,
+            span=span,
+        )
         await self._router.cluster_of(self._topic)  # The cluster may have become a shard.
         page = reply.body
         if "after" in self._query and page.get("forgotten_to", 0) > self._forgotten_to:
@@ -89,20 +100,18 @@ class Follower(Reader):
     _options = FollowOptions
 
     async def next_page(self) -> list[StoredEvent]:
-        # A node that is cut off fails a linearizable read. Otherwise it would only look idle.
-        fresh: dict[str, Any] = {"consistency": "linearizable"}
         if "after" not in self._query and "since" not in self._query:
             # A failure is raised here: to begin later would skip the events in between.
             cluster = await self._router.cluster_of(self._topic)
-            newest = fresh | {"topic": self._topic, "order": "desc", "limit": 1}
+            newest = {"topic": self._topic, "order": "desc", "limit": 1, **LINEARIZABLE}
             reply = await cluster.call("GET /events", query=newest)
             self._query.update(after=reply.position, history=reply.history)
-        try:
-            poll = fresh | {"wait": FOLLOW_POLL_SECONDS * 1_000}
-            return await self._page(poll, FOLLOW_POLL_SECONDS)
-        except Unavailable as error:
-            log.warning("still trying to follow %s: %s", self._topic, error)
-            return []
+        return await self._page(_poll, FOLLOW_POLL_SECONDS, Span(math.inf))
+
+
+def _poll(cluster: Cluster, seconds: float) -> dict[str, Any]:
+    # A node of release 0.7 that is cut off would look idle, but it fails a linearizable read.
+    return {"wait": round(seconds * 1_000), **(LINEARIZABLE if cluster.nodes.is_older else {})}
 
 
 def _conditions(where: Mapping[str, object]) -> list[str]:

@@ -1,17 +1,17 @@
 """Tells the program of failed messages and of outages. No `on_error` can hold a worker up."""
 
+import logging
 import math
 import threading
-from collections.abc import Awaitable, Callable
+from collections.abc import Callable
 
-from ._errors import SekaliError, is_outage, log
+from ._errors import SekaliError, log
 from ._message import Message, running_job
-from ._runtime import Channel, Runtime, T, Task
+from ._outages import Outages
+from ._runtime import Channel, Runtime, Task
+from ._span import Span
 from ._work_options import OnError, WorkSettings
 
-OUTAGE_SECONDS = 10
-REMINDER_SECONDS = 60
-PAUSE_SECONDS = 0.5
 # After so long, the slot goes on beside the callback.
 ON_ERROR_SECONDS_MAX = 1
 HUNG_CALLBACKS_MAX = 100
@@ -32,9 +32,7 @@ class Reporter:
         self._on_exit = on_exit
         self._callbacks: list[Task] = []
         self._lock = threading.Lock()
-        # The calls that have had no success for OUTAGE_SECONDS.
-        self._stalled: set[object] = set()
-        self._reported_at = -math.inf
+        self._outages = Outages(runtime.monotonic, self._say)
         self._is_closed = False
 
     @property
@@ -46,29 +44,9 @@ class Reporter:
         for task in self._callbacks:
             task.cancel()
 
-    async def persist(self, call: Callable[[float], Awaitable[T]], until: Callable[[], bool]) -> T:
-        """Repeats a call, which gets its timeout, through an outage."""
-        now = self._runtime.monotonic
-        due = now() + OUTAGE_SECONDS
-        try:
-            while True:
-                try:
-                    result = await call(due - now() + 1 if now() < due else OUTAGE_SECONDS)
-                    break
-                except SekaliError as error:
-                    if not is_outage(error) or until() or self._is_closed:
-                        raise
-                    if now() >= due:
-                        await self._stall(call, error)
-                await self._runtime.sleep(PAUSE_SECONDS)
-        finally:
-            self._stalled.discard(call)
-        with self._lock:
-            if self._stalled or self._reported_at == -math.inf:
-                return result
-            self._reported_at = -math.inf
-        log.warning("%s works again", self.name)
-        return result
+    def span(self, until: Callable[[], bool]) -> Span:
+        """For a call that waits out any outage, and has it reported as one of the worker."""
+        return Span(math.inf, lambda: self._is_closed or until(), outages=self._outages)
 
     async def error(self, error: Exception, message: Message | None) -> None:
         on_error = self._settings.on_error
@@ -87,15 +65,9 @@ class Reporter:
         else:
             await ended.get(ON_ERROR_SECONDS_MAX)
 
-    async def _stall(self, call: object, error: SekaliError) -> None:
-        with self._lock:
-            self._stalled.add(call)
-            if self._runtime.monotonic() - self._reported_at < REMINDER_SECONDS:
-                return
-            self._reported_at = self._runtime.monotonic()
-        address = f"{error.facts['url']}: " if "url" in error.facts else ""
-        log.error("%s cannot work, and keeps trying: %s%s", self.name, address, error)
-        if self._settings.on_error is not None:
+    async def _say(self, text: str, error: SekaliError | None) -> None:
+        log.log(logging.WARNING if error is None else logging.ERROR, "%s %s", self.name, text)
+        if error is not None and self._settings.on_error is not None:
             await self.error(error, None)
 
     async def _call(

@@ -13,6 +13,7 @@ from ._message import Message
 from ._models import Event, GeneratedId
 from ._publish import publish
 from ._router import Router
+from ._span import Span
 from ._wire import NAME_LENGTH_MAX, event_fields, without_none
 
 Results = Event | list[Event] | tuple[Event, ...] | None
@@ -42,7 +43,7 @@ async def acknowledge(
     message: Message,
     events: list[Event],
     is_late: bool,
-    timeout: float,
+    span: Span,
 ) -> list[str]:
     """Returns the ids of results that conflict with a stored event. It is safe to repeat."""
     cluster = message.lease._cluster
@@ -50,17 +51,20 @@ async def acknowledge(
     elsewhere: list[Event] = []
     try:
         for event in events:
-            (here if await router.cluster_of(event.topic) is cluster else elsewhere).append(event)
+            is_here = await router.cluster_of(event.topic, span) is cluster
+            (here if is_here else elsewhere).append(event)
         results = without_none(publish=[event_fields(event) for event in here] or None)
-        published = await publish(router, elsewhere, timeout=timeout)
+        published = await publish(router, elsewhere, span=span)
         conflicts = [each.event_id for each in published if each.conflict]
         body = {**names, **results, "token": message.lease.token, "positions": [message.position]}
-        ack = (await cluster.call("POST /queue/ack", body, timeout=timeout)).body
+        ack = (
+            await cluster.call(
+                "POST /queue/ack", body, span=replace(span, tenure=message.lease._tenure)
+            )
+        ).body
     except SekaliError as error:
         if re.search('(run_at|delay_sec)"? is no field of an event', error.detail):
             raise  # The node is yet to be upgraded, so a later delivery can succeed.
-        if error.code == "bad_response" and error.facts.get("status") != 413:
-            raise
         if error.code == "not_held" and is_late:
             raise _lateness(message) from error
         is_misplaced = error.code in ("forbidden", "other_shard", "spans_shards")

@@ -3,10 +3,13 @@
 from functools import lru_cache
 from hashlib import sha256
 
+import httpx
+
 from ._cluster import Cluster
 from ._errors import InvalidRequest, ShardError
 from ._runtime import Runtime
 from ._settings import Settings
+from ._span import USUAL, Span
 
 WILDCARDS = ("*", "**", ">")
 HASHES_CACHED_MAX = 10_000
@@ -22,20 +25,20 @@ class Router:
             for number, cluster in enumerate(self.shards):
                 cluster.shard = number, len(self.shards)
 
-    async def cluster_of(self, name: str, timeout: float | None = None) -> Cluster:
+    async def cluster_of(self, name: str, span: Span = USUAL) -> Cluster:
         if not isinstance(name, str):
             raise InvalidRequest("invalid_request", f"a topic or lock must be a str, not {name!r}")
         level, first = levels(name)[0], self.shards[0]
         if level in WILDCARDS:
             # A shard would respond with its own part, as if that were all.
             if first.shard is None:
-                await first.call("GET /cluster", timeout=timeout)
+                await first.call("GET /cluster", span=span)
             if first.shard is not None and first.shard[1] > 1:
                 detail = f"{name!r} spans all shards; name its first level, as in 'orders.**'"
                 raise ShardError("spans_shards", detail)
         if len(self.shards) == 1:
             return first
-        places = await self._placement(timeout)
+        places = await self._placement(span)
         return self.shards[places.get(level, _by_hash(level, len(self.shards)))]
 
     async def clusters_of(self, pattern: str) -> list[Cluster]:
@@ -44,9 +47,9 @@ class Router:
             return self.shards
         return [await self.cluster_of(pattern)]
 
-    async def _placement(self, timeout: float | None = None) -> dict[str, int]:
+    async def _placement(self, span: Span = USUAL) -> dict[str, int]:
         if self._places is None:
-            shard = (await self._any.call("GET /cluster", timeout=timeout)).body["shard"]
+            shard = (await self._any.call("GET /cluster", span=span)).body["shard"]
             if shard["of"] != len(self.shards):
                 detail = f"{len(self.shards)} shards are listed, but the nodes report {shard['of']}"
                 raise ShardError("wrong_shards", detail)
@@ -55,7 +58,7 @@ class Router:
 
 
 class _AnyShard(Cluster):
-    def note_shard(self, url: str, label: str) -> None:
+    def note_response(self, url: str, headers: httpx.Headers) -> None:
         """Every node knows the placement, so no single shard must be up to learn it."""
 
 

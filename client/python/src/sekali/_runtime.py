@@ -6,9 +6,11 @@ With threads every method blocks instead, so a coroutine runs to its end in one 
 Requests go straight to a transport of httpx, whose clients would log each of them.
 """
 
+import os
+import socket
 import time
 from abc import ABC, abstractmethod
-from collections.abc import AsyncIterator, Callable, Coroutine, Iterator
+from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Sequence
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, nullcontext
 from random import SystemRandom
 from typing import Any, Protocol, TypeVar
@@ -49,6 +51,10 @@ class TimedBody(httpx.SyncByteStream, httpx.AsyncByteStream):
         return chunk
 
 
+def preferred(found: Sequence[tuple[socket.AddressFamily, Any, Any, Any, Any]]) -> list[str]:
+    return list(dict.fromkeys(each[4][0] for each in found if each[0] == found[0][0]))
+
+
 class Channel(Protocol[T]):
     def put(self, item: T) -> None: ...
 
@@ -73,14 +79,51 @@ class Call(Protocol):
         """What the call has returned, or what it has raised."""
 
 
+# It ends at once what the client holds, and returns the requests that tell the cluster.
+GiveBack = Callable[[], list[Coroutine[Any, Any, None]]]
+
+
 class Runtime(ABC):
     closed = False
+    life = 0
+    """How often the client was opened again. A call ends with the life in which it began."""
     failure = ""
     """Why the latest attempt has failed, for a report that cannot await the end of its call."""
     monotonic = staticmethod(time.monotonic)
     wall = staticmethod(time.time)
     # The shared generator may be seeded by the program, which relies on its sequence.
     random = staticmethod(SystemRandom().random)
+
+    def __init__(self) -> None:
+        self._holdings: dict[GiveBack, int] = {}
+
+    def hold(self, give_back: GiveBack) -> None:
+        """The client holds something in the cluster, which it must give back if it closes."""
+        self._holdings[give_back] = os.getpid()
+
+    def let_go(self, give_back: GiveBack) -> bool:
+        """Returns False if the client has closed, and so has given it back."""
+        return self._holdings.pop(give_back, None) is not None
+
+    async def give_back_all(self) -> None:
+        """From now on, only clean-ups are sent. A forked child leaves its parent's holdings."""
+        self.closed = True
+        own = [each for each, pid in self._holdings.copy().items() if pid == os.getpid()]
+        works = [work for each in own if self.let_go(each) for work in each()]
+        ended: Channel[bool] = self.channel()
+
+        async def run(work: Coroutine[Any, Any, None]) -> None:
+            try:
+                await work
+            finally:
+                ended.put(True)
+
+        for _ in [self.spawn(run(work)) for work in works]:
+            await ended.get()
+
+    @abstractmethod
+    async def addresses_of(self, host: str) -> list[str]:
+        """Those of its preferred family. Empty if the program has given a transport."""
 
     @abstractmethod
     async def send(self, request: httpx.Request) -> httpx.Response: ...

@@ -2,12 +2,17 @@
 
 import os
 import re
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
 import httpx
 
+from ._errors import log
+from ._token import Token, TokenSource
+
 TIMEOUT_SECONDS = 30.0
 ATTEMPT_SECONDS = 3.0
+# So long close() tries to give back what the client holds.
+CLEAN_UP_SECONDS = 10.0
 DURATION_SECONDS_MAX = 86_400
 
 Nodes = str | Sequence[str] | Sequence[Sequence[str]]
@@ -15,17 +20,19 @@ Nodes = str | Sequence[str] | Sequence[Sequence[str]]
 
 class Settings:
     def __init__(
-        self, nodes: Nodes | None, token: str | None, timeout: float, attempt_timeout: float
+        self,
+        nodes: Nodes | None,
+        token: TokenSource | None,
+        timeout: float,
+        attempt_timeout: float,
+        warn: Callable[[str], None] = lambda text: log.warning("%s", text),
     ) -> None:
         self.shards = _shards(os.environ.get("SEKALI_NODES", "") if nodes is None else nodes)
         self.timeout = in_range("timeout", timeout, 0.001)
         self.attempt_timeout = in_range("attempt_timeout", attempt_timeout, 0.001)
         self.headers = {"content-type": "application/json", "user-agent": "sekali-python"}
-        token = (os.environ.get("SEKALI_TOKEN", "") if token is None else token).strip()
-        if not re.fullmatch("[!-~]*", token):
-            raise ValueError("the token must be printable ASCII without spaces")
-        if token:
-            self.headers["authorization"] = f"Bearer {token}"
+        self.token = Token(token)
+        self.warn = warn
 
 
 def in_range(

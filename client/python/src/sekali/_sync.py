@@ -37,13 +37,14 @@ class Sekali:
 
     `nodes` and `token` default to SEKALI_NODES and SEKALI_TOKEN. `timeout` is the seconds for a
     request with all its retries, and `attempt_timeout` those after which a silent node is left.
+    A function for the token is asked again after a refusal.
     """
 
     def __init__(
         self,
         nodes: Nodes | None = None,
         *,
-        token: str | None = None,
+        token: str | Callable[[], str] | None = None,
         timeout: float = TIMEOUT_SECONDS,
         attempt_timeout: float = ATTEMPT_SECONDS,
         verify: SSLContext | bool = True,
@@ -132,11 +133,12 @@ class Sekali:
             run(hold.release())
 
     def close(self) -> None:
-        """Closes the connections. Calls that are still running fail, so stop workers first."""
-        self._runtime.closed = True
-        self._runtime.disconnect()
+        """Releases locks and messages. Running calls fail, so stop workers first."""
+        self._runtime.close()
 
     def __enter__(self) -> Self:
+        """Opens a closed client again."""
+        self._runtime.open()
         return self
 
     def __exit__(self, *_: object) -> None:

@@ -11,7 +11,7 @@ from collections.abc import Callable, Coroutine
 from typing import Any
 
 from ._consumer import Consumer
-from ._errors import log
+from ._errors import closed_error, log
 from ._job import Job
 from ._message import Message
 from ._reporter import Reporter
@@ -54,6 +54,7 @@ class Worker:
         is_alone = len(self._consumers) == 1
         consuming = [self._spawn(each.run(self._arrivals, is_alone)) for each in self._consumers]
         grace = self._settings.grace_seconds
+        self._runtime.hold(self._give_back)
         try:
             for _ in range(self._settings.concurrency):
                 self._spawn(self._slot())
@@ -70,8 +71,15 @@ class Worker:
                 await self._runtime.clean_up(self._wind_down(consuming))
             finally:
                 self._interrupt_at = -math.inf  # A cancellation ends the grace time.
+                self._runtime.let_go(self._give_back)
         if self._failures:
             raise self._failures[0]
+
+    def _give_back(self) -> list[Coroutine[Any, Any, None]]:
+        """The client closes."""
+        if not self._settings.is_stopping():
+            self._fail(closed_error())
+        return [work for consumer in self._consumers for work in consumer.give_back()]
 
     async def _supervise(self, is_over: Callable[[], bool]) -> None:
         while not is_over():

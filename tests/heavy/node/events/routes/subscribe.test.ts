@@ -317,7 +317,7 @@ describe('a node that cannot have the newest events', () => {
         void node.publish({ topic: 'orders', event_id: 'not applied' })
       },
     ],
-  ])('ends its streams within five seconds if it %s', async (_, fault) => {
+  ])('ends its streams within seven seconds if it %s', async (_, fault) => {
     const { node, get } = await listen()
     const stream = await get('/subscribe')
     await stream.has('event: start')
@@ -326,8 +326,8 @@ describe('a node that cannot have the newest events', () => {
     const ms = await passUntil(node, () => node.subscribers.count === 0)
     await stream.end()
 
-    expect(ms).toBeGreaterThanOrEqual(3_000)
-    expect(ms).toBeLessThanOrEqual(5_000)
+    expect(ms).toBeGreaterThanOrEqual(READY_GRACE_MS)
+    expect(ms).toBeLessThanOrEqual(7_000)
   })
 
   test('still sends what it has stored, refuses to wait, and keeps streams again when it recovers', async () => {

@@ -1,0 +1,150 @@
+"""Sends one request to a node as this client: with its token, its cluster and its session."""
+
+from dataclasses import dataclass
+from typing import Any
+
+import httpx
+
+from ._errors import InvalidRequest, OutcomeUnknown, SekaliError, Unavailable, error_of
+from ._runtime import Runtime
+from ._session import FENCED, Session
+from ._settings import Settings
+from ._span import Tenure
+from ._wire import decode
+
+# A proxy's maintenance page may ask for an hour, although the next request reaches another node.
+PROXY_RETRY_AFTER_SECONDS_MAX = 2
+
+_NEVER_SENT = (httpx.ConnectError, httpx.ConnectTimeout, httpx.PoolTimeout)
+
+
+class Failed(Exception):
+    """Anything but a node's response with the status 200. Without a response, it has no headers."""
+
+    def __init__(self, error: SekaliError, headers: httpx.Headers | None = None) -> None:
+        self.error = error
+        self.headers = headers or httpx.Headers()
+
+
+@dataclass
+class Request:
+    route: str
+    content: bytes | None
+    query: dict[str, Any]
+    token: str
+    session: str | None
+    seconds: float
+    deadline: float
+
+
+class Nodes:
+    def __init__(self, runtime: Runtime, settings: Settings, urls: list[str]) -> None:
+        self.urls = urls
+        self.identity: str | None = None
+        """None before the first response, and in a cluster of release 0.7."""
+        self.is_older = False
+        """Whether the nodes are known to lack an identity, and with it sessions."""
+        self.tenure = Tenure()
+        self.session = Session()
+        self.foreign: dict[int, int] = {}
+        """How often each node has shown another identity, since any has shown this one."""
+        self._runtime = runtime
+        self._headers = settings.headers
+        self._addresses: list[str | None] = [None] * len(urls)
+
+    def session_for(self, route: str) -> str | None:
+        return self.session.text if not self.is_older and FENCED.fullmatch(route) else None
+
+    async def send(self, node: int, asked: Request) -> tuple[dict[str, Any], httpx.Headers]:
+        url, address = self.urls[node], self._addresses[node]
+        try:
+            return self._read(node, await self._exchange(url, address, asked))
+        except BaseException as error:
+            may_arrive = not isinstance(error, Failed) or isinstance(error.error, OutcomeUnknown)
+            if asked.session is not None and may_arrive:
+                self.session.abandon(asked.session)
+            raise
+
+    def was_outdated(self, asked: Request, error: SekaliError) -> bool:
+        """Whether only the identity or the session was refused. The next request has others."""
+        field = error.facts.get("field")
+        if field == "session" and asked.session is not None:
+            if error.code == "bad_parameter":
+                self.is_older = self.identity is None
+            else:
+                self.session.note_refusal(asked.session, error.facts.get("generation", 0))
+            return True
+        return field == "if_identity"
+
+    def note_own(self, identity: str | None) -> None:
+        """For a node that has served this client. One that refuses it may belong to anybody."""
+        self.identity = self.identity or identity
+        self.is_older = self.identity is None
+
+    def move_to(self, identity: str | None) -> None:
+        self.tenure.has_ended = True
+        self.identity = identity
+        self.is_older = identity is None
+        self.tenure = Tenure()
+        self.foreign = {}
+        self.session.begin_anew()
+
+    async def change_address(self, node: int) -> None:
+        """A name may have the addresses of several nodes, and a frozen one accepts connections."""
+        failed = self._addresses[node]
+        found = await self._runtime.addresses_of(httpx.URL(self.urls[node]).host)
+        if self._addresses[node] == failed:
+            later = [each for each in found if each > (failed or found[0])]
+            self._addresses[node] = min(later or found) if len(found) > 1 else None
+
+    async def _exchange(self, url: str, address: str | None, asked: Request) -> httpx.Response:
+        method, path = asked.route.split()
+        query, headers = dict(asked.query), self._headers
+        if self.identity is not None:
+            query["if_identity"] = self.identity
+        if asked.session is not None:
+            query["session"] = asked.session
+        if asked.token:
+            headers = headers | {"authorization": f"Bearer {asked.token}"}
+        try:
+            request = httpx.Request(
+                method, url + path, params=query or None, content=asked.content, headers=headers
+            )
+        except httpx.InvalidURL as cause:
+            raise InvalidRequest("invalid_request", str(cause)) from cause
+        timeout = httpx.Timeout(asked.seconds).as_dict()
+        request.extensions.update(timeout=timeout, deadline=asked.deadline)
+        if address is not None:
+            request.extensions["sni_hostname"] = request.url.raw_host.decode()
+            request.url = request.url.copy_with(host=address)
+        try:
+            return await self._runtime.send(request)
+        except httpx.RequestError as cause:
+            kind = Unavailable if isinstance(cause, _NEVER_SENT) else OutcomeUnknown
+            error = kind("unreachable", f"{url}: {cause!r}")
+            error.__cause__ = cause
+            raise Failed(error) from None
+
+    def _read(self, node: int, response: httpx.Response) -> tuple[dict[str, Any], httpx.Headers]:
+        url, headers, body = self.urls[node], response.headers, decode(response.content)
+        shown = headers.get("sekali-identity")
+        is_served = response.status_code == 200 and "sekali-position" in headers
+        error = None
+        if not (is_served and isinstance(body, dict)):
+            error = error_of(url, response.status_code, body)
+        # A node without an identity belongs to no cluster that has one.
+        is_refused = error is not None and error.facts.get("field") == "if_identity"
+        if self.identity not in (None, shown) and (shown is not None or is_refused):
+            self.foreign[node] = self.foreign.get(node, 0) + 1
+            detail = f"{url} belongs to another cluster"
+            raise Failed(Unavailable("unreachable", detail, {"identity": shown}))
+        if shown is not None and self.foreign:
+            self.foreign = {}
+        if error is None:
+            return body, headers
+        if headers.get("retry-after", "").isdecimal():
+            seconds = int(headers["retry-after"])
+            if error.code == "bad_response":
+                seconds = min(seconds, PROXY_RETRY_AFTER_SECONDS_MAX)
+            error.facts["retry_after"] = seconds
+        raise Failed(error, headers)

@@ -1,0 +1,180 @@
+"""What a failure means, which cluster a client uses, and what it fences, in virtual time."""
+
+import json
+from contextlib import nullcontext
+
+import httpx
+import pytest
+import sekali
+from sekali._lease import Lock, stopwatch
+from sekali._on_threads import run
+from sekali._publish import publish
+
+from fakes import NODES, World, ok, problem
+from support import ROOT
+
+CASES = json.loads((ROOT / "tests/client/failure-cases.json").read_text())
+REFUSED = problem(401, "unauthenticated")
+OWN = ok(identity="x")
+FOREIGN = problem(400, "bad_parameter", {"sekali-identity": "y"}, field="if_identity")
+
+
+def write(world, route="POST /publish"):
+    return run(world.cluster.call(route, {}))
+
+
+def params(world, name):
+    return [each.url.params.get(name) for each in world.requests]
+
+
+@pytest.mark.parametrize("case", CASES, ids=lambda case: case["name"])
+def test_a_failure_means_what_it_means_in_typescript(case):
+    response = httpx.Response(case["status"], json=case["body"])
+    one, every = World(response, ok()), World(response)
+
+    with pytest.raises(sekali.SekaliError) as caught:
+        write(every)
+    if case["meaning"] != "wrong":
+        write(one)
+
+    asked = {"wrong": 1, "refused": 3}.get(case["meaning"])
+    assert len(every.requests) == asked if asked else every.now == pytest.approx(30)
+    assert isinstance(caught.value, sekali.OutcomeUnknown) == case["may_have_effect"]
+
+
+def test_a_node_that_lacks_the_token_does_not_end_the_wait_for_a_leader():
+    world = World(REFUSED, REFUSED, problem(503, "no_leader"), REFUSED, REFUSED, ok())
+
+    write(world)
+
+    assert world.hosts == ["n1", "n2", "n3"] * 2
+
+
+@pytest.mark.parametrize(("refusals", "requests"), [(11, 12), (13, 12)])
+def test_behind_one_address_twelve_connections_must_refuse(refusals, requests):
+    world = World(*[REFUSED] * refusals, ok(), nodes=NODES[:1])
+
+    with pytest.raises(sekali.AccessDenied) if refusals > 11 else nullcontext():
+        write(world)
+
+    assert (len(world.requests), world.now < 1) == (requests, True)
+
+
+def test_a_function_for_the_token_is_asked_at_first_and_after_a_refusal():
+    tokens = iter(["one", "two\n"])
+    world = World(ok(), ok(), REFUSED, ok(), token=lambda: next(tokens))
+
+    for _ in range(3):
+        write(world)
+
+    sent = [each.headers["authorization"].split()[1] for each in world.requests]
+    assert sent == ["one", "one", "one", "two"]
+
+
+def test_tokens_that_are_all_refused_end_the_call_even_if_each_is_new():
+    world = World(REFUSED, token=lambda: f"t{len(world.requests)}")
+
+    with pytest.raises(sekali.AccessDenied):
+        write(world)
+
+    assert world.now < 1
+
+
+def test_a_function_for_the_token_that_fails_is_an_outage():
+    world = World(ok(), token=lambda: "good" if world.now > 5 else 1 / 0)
+
+    write(world)
+
+    assert len(world.requests) == 1
+
+
+def test_at_a_single_address_short_attempts_come_first_and_do_not_wait():
+    world = World(httpx.ReadTimeout, nodes=NODES[:1])
+
+    with pytest.raises(sekali.Unavailable):
+        run(world.cluster.call("GET /events", query=lambda wait: {"wait": wait}, wait=2))
+
+    seconds = [each.extensions["timeout"]["read"] for each in world.requests]
+    assert seconds[:8] == [5, 1, 1, 1, 1, 1, 1, 6]
+    assert params(world, "wait")[:2] == ["2", "0"]
+
+
+def test_after_a_failure_a_name_is_tried_at_its_next_address():
+    world = World(httpx.ReadTimeout, httpx.ReadTimeout, ok(), nodes=["https://n1.invalid:8001"])
+    world.addresses = ["127.0.0.2", "127.0.0.3", "127.0.0.1"]
+
+    write(world)
+
+    assert [each.url.host for each in world.requests] == ["n1.invalid", "127.0.0.3", "127.0.0.1"]
+    assert world.requests[-1].headers["host"] == "n1.invalid:8001"
+    assert world.requests[-1].extensions["sni_hostname"] == "n1.invalid"
+
+
+def test_the_client_stays_with_its_cluster_while_one_of_its_nodes_responds(caplog):
+    electing = problem(503, "no_leader", {"sekali-identity": "x"})
+    world = World(OWN, *[FOREIGN, FOREIGN, electing] * 3, FOREIGN, FOREIGN, OWN)
+
+    write(world)
+
+    assert write(world).history == "x"
+    assert params(world, "if_identity") == [None] + ["x"] * 12
+    assert "n1.invalid belongs to another cluster" in caplog.text
+
+
+def test_one_foreign_address_of_three_does_not_win_while_the_others_are_down():
+    world = World(OWN, *[FOREIGN, httpx.ConnectError, httpx.ConnectError] * 100)
+    write(world)
+
+    with pytest.raises(sekali.Unavailable):
+        write(world)
+
+    assert set(params(world, "if_identity")) == {None, "x"}
+
+
+@pytest.mark.parametrize(("nodes", "responses"), [(NODES, 3), (NODES[:1], 24)])
+def test_new_calls_go_to_a_new_cluster_where_no_old_lock_counts(caplog, nodes, responses):
+    world = World(OWN, *[FOREIGN] * responses, ok(identity="y", position="1"), nodes=nodes)
+    write(world)
+    lock = Lock(world.cluster, "a", 1, 15, stopwatch(world))
+
+    with pytest.raises(sekali.LeaseLost):
+        run(publish(world.router, [sekali.Event("a")], lock))
+
+    assert (write(world).history, world.cluster.position, lock.lost) == ("y", 1, True)
+    assert params(world, "if_held")[-2:] == ["1", None]
+    assert caplog.text.count("finds another cluster") == 1
+
+
+@pytest.mark.parametrize(
+    ("failure", "epoch"),
+    [
+        (httpx.ReadTimeout, "1"),
+        (httpx.Response(502), "1"),
+        (problem(503, "outcome_unknown"), "1"),
+        (httpx.ConnectError, "0"),
+        (problem(503, "no_leader"), "0"),
+    ],
+)
+def test_the_epoch_rises_exactly_when_a_request_may_still_arrive(failure, epoch):
+    world = World(failure, OWN)
+
+    write(world, "POST /locks/acquire")
+
+    assert [each.split(".")[1:] for each in params(world, "session")] == [["0", "0"], ["0", epoch]]
+
+
+def test_a_session_that_the_cluster_has_forgotten_is_replaced_at_once():
+    world = World(problem(503, "behind", {"retry-after": "2"}, field="session", generation=4), OWN)
+
+    write(world, "POST /locks/acquire")
+
+    assert (params(world, "session")[1][-4:], world.hosts, world.now) == (".4.0", ["n1", "n1"], 0)
+
+
+def test_a_node_of_release_0_7_is_asked_with_a_session_only_once():
+    world = World(problem(400, "bad_parameter", field="session"), ok())
+
+    for _ in range(2):
+        write(world, "POST /locks/acquire")
+
+    assert [each is not None for each in params(world, "session")] == [True, False, False]
