@@ -145,7 +145,7 @@ export class CacheClients implements Observer {
       await Promise.all([this.#watch(life), ...hands])
       this.#lives.delete(life)
       if (this.#random.chance(0.5)) {
-        await this.#ask((service) => service.watch(life.name, [], 0, true), DEADLINE_MS)
+        await this.#ask((service) => service.watch(life.name, [], 0, true, []), DEADLINE_MS)
       }
     }
   }
@@ -159,7 +159,7 @@ export class CacheClients implements Observer {
       const passedMs = stopwatch(life.clock)
       const told = dropped
       const answer = await this.#ask(
-        (service) => service.watch(name, told, WATCH_MS, false),
+        (service) => service.watch(name, told, WATCH_MS, false, []),
         2 * WATCH_MS,
       )
       if (answer === null || answer instanceof SekaliError) continue
@@ -189,7 +189,7 @@ export class CacheClients implements Observer {
     const copy = life.copies.get(key)
     if (copy !== undefined) return this.#saw(key, copy.version, copy.value as string, newest)
     const asked = life.copies.ask(key)
-    const found = await this.#ask((service) => service.read(key, life.name), DEADLINE_MS)
+    const found = await this.#ask((service) => service.read(key, life.name, []), DEADLINE_MS)
     if (this.#random.chance(LATE)) await this.#connections.pause(LATE_US)
     if (found === null || found instanceof SekaliError || found.text === null) {
       life.copies.end(asked, null)
@@ -240,7 +240,8 @@ export class CacheClients implements Observer {
     const loader = `${life.name}-${this.#writes}`
     const fillMs = random.between(1, 2_000)
     const found = await this.#ask(
-      (service, onGone): Promise<Found> => service.readOrFill(key, loader, fillMs, onGone),
+      (service, onGone): Promise<Found> =>
+        service.readOrFill({ key, client: loader, fillMs, waitMs: undefined }, [], onGone),
       DEADLINE_MS,
     )
     if (found === null || found instanceof SekaliError || found.state !== 'E') return

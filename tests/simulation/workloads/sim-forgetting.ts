@@ -328,18 +328,19 @@ export class Forgetting implements Observer {
   async #act(service: RetentionService): Promise<unknown> {
     if (this.#rulesLast) {
       const topic = `t.${1 + (Math.floor(this.#world.nowMs / RULE_LASTS_MS) % 2)}`
-      return service.set([AGED, AGAIN, { topic, maxBytes: 500 }])
+      return service.set([AGED, AGAIN, { topic, maxBytes: 500 }], [])
     }
     const random = this.#random
     const act = random.float()
     const maxBytes = random.between(500, 20_000)
     const other = { topic: random.pick(['t.1', 't.2', 't.9']), maxBytes }
-    if (act < 0.25) return service.set(random.chance(0.8) ? [AGED, AGAIN, other] : [AGED, AGAIN])
+    if (act < 0.25)
+      return service.set(random.chance(0.8) ? [AGED, AGAIN, other] : [AGED, AGAIN], [])
     if (act < 0.35) {
       const wide = { topic: '**', maxBytes, addExcept: ['again.**', AGED.topic] }
-      return service.change({ type: 'change', ...(random.chance(0.5) ? wide : other) })
+      return service.change({ type: 'change', ...(random.chance(0.5) ? wide : other) }, [])
     }
-    if (act < 0.5) return service.forgetTopic(random.pick(['t.1', 't.3', 't.*.x']))
+    if (act < 0.5) return service.forgetTopic(random.pick(['t.1', 't.3', 't.*.x']), [])
     // Lost ids shift only the newest positions of their node.
     const mayBeShifted = this.#nodes.some((node) => node.isUnreliable)
     const shareAt = (at: number) => (mayBeShifted && at > this.#events.size - 10 ? 0.5 : 0.02)
@@ -350,7 +351,10 @@ export class Forgetting implements Observer {
     )
     if (ids.length === 0) return null
     for (const { position } of ids) this.doomed.add(position)
-    return service.forgetEvents(ids.map(({ topic, eventId }) => ({ topic, event_id: eventId })))
+    return service.forgetEvents(
+      ids.map(({ topic, eventId }) => ({ topic, event_id: eventId })),
+      [],
+    )
   }
 
   /** The node loses an id and accepts it again. So it has the next event where the others have the one after. */
@@ -370,7 +374,7 @@ export class Forgetting implements Observer {
     if (answer === null || answer instanceof SekaliError) return
     this.doomed.add(answer.outcome.positions[1]!)
     const ids = [{ topic, event_id: doomed }]
-    await this.#connections.ask((service) => service.forgetEvents(ids), DEADLINE_MS, node)
+    await this.#connections.ask((service) => service.forgetEvents(ids, []), DEADLINE_MS, node)
   }
 
   #purgeSoon(node: SimNode): void {

@@ -92,6 +92,7 @@ export async function putGroup(desk: Desk, kind: Kind, changes: Kind['settings']
     desk,
     { ...kind, after, dueToMs, settings },
     { change_order: true },
+    [],
     async () => false,
   )
 }

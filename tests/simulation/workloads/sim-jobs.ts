@@ -87,10 +87,9 @@ export class Jobs {
     this.#phase = 'drain'
     this.#startWorkers()
     const resume = (kind: Kind) => async (desk: Desk) =>
-      desk.service.steering.redrive(
-        await putGroup(desk, kind, { paused: false, rate: null }),
-        undefined,
-      )
+      desk.service
+        .steering([])
+        .redrive(await putGroup(desk, kind, { paused: false, rate: null }), undefined)
     for (const kind of KINDS) this.#repeat(1 * SECOND, () => this.#ask(resume(kind)))
     const endMs = this.#world.wallMs + ALL_DONE_US / MS
     const left = () => [...this.#witness.groups.values()].flatMap((model) => model.dueBy(endMs))
@@ -200,7 +199,7 @@ export class Jobs {
     const consume = async (desk: Desk, onGone) => {
       const { service, messages } = desk
       const group = service.machine.group(kind.topic, kind.group) ?? (await putGroup(desk, kind))
-      const taken = await service.take(group, { ...asked, onGone })
+      const taken = await service.take(group, { ...asked, guard: [], onGone })
       const texts = await messages.read(service, group, taken)
       return { token: taken.token, positions: texts.map((text) => JSON.parse(text).position) }
     }
@@ -232,13 +231,13 @@ export class Jobs {
     const random = this.#random
     return this.#ask(async (desk) => {
       const { service } = desk
-      const { steering } = service
+      const steering = service.steering([])
       if (random.chance(0.1)) return this.#ackTooEarly(desk, kind)
       await service.catchUp()
       const group = service.machine.group(kind.topic, kind.group)
       const model = group && this.#witness.groups.get(group.number)
       if (model === undefined) return
-      if (random.chance(0.01)) return service.remove(group)
+      if (random.chance(0.01)) return service.remove(group, [])
       if (random.chance(0.05))
         return putGroup(desk, kind, { order: random.pick(['none', 'source', 'topic']) })
       const open = this.#someOf(model.open.keys())
@@ -250,7 +249,7 @@ export class Jobs {
         () => steering.replay(group, random.chance(0.7) ? done : open.slice(0, 1), replay),
         () => steering.runNow(group, random.pick([open, open, done, undefined])),
         () => steering.retryNow(group, random.pick([open, undefined])),
-        () => service.steering.redrive(group, undefined),
+        () => steering.redrive(group, undefined),
         () => putGroup(desk, kind, { paused: random.chance(0.25) }),
         () => putGroup(desk, kind, random.pick([{ rate }, { rate: null }, {}])),
       ])()

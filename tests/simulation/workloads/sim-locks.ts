@@ -152,7 +152,7 @@ export class LockClients implements Observer {
     const waitMs = random.chance(0.2) ? 0 : random.between(1, 4_000)
     const wanted = { resource, client, mode, ttlMs, waitMs }
     const ask = () =>
-      this.#ask((service, onGone) => service.acquire(wanted, onGone), waitMs + DEADLINE_MS)
+      this.#ask((service, onGone) => service.acquire(wanted, [], onGone), waitMs + DEADLINE_MS)
     const sentMs = this.#world.nowMs
     const asked = [ask()]
     if (random.chance(0.1)) asked.push(ask())
@@ -194,7 +194,7 @@ export class LockClients implements Observer {
     for (const own of this.#beliefs) if (own.token === belief.token) this.#beliefs.delete(own)
     if (this.#random.chance(0.1)) return // forgotten
     const { resource, client, token } = belief
-    await this.#ask((service) => service.release(resource, client, token), DEADLINE_MS)
+    await this.#ask((service) => service.release(resource, client, token, []), DEADLINE_MS)
   }
 
   /** Whatever became of the lock: a publish that is stored was allowed to be. */

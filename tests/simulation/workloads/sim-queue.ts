@@ -187,7 +187,7 @@ export class QueueWorkers implements Observer {
       const { name } = this.#random.pick(KINDS)
       await this.#connections.ask(async (service) => {
         const group = await service.find(TOPIC, name)
-        if (group !== null) await service.remove(group)
+        if (group !== null) await service.remove(group, [])
       }, DEADLINE_MS)
     }
   }
@@ -197,7 +197,7 @@ export class QueueWorkers implements Observer {
       await this.#connections.pause(1 * SECOND)
       await this.#connections.ask(async (service) => {
         for (const group of service.machine.groups) {
-          if (group.deadCount > 0) await service.steering.redrive(group, undefined)
+          if (group.deadCount > 0) await service.steering([]).redrive(group, undefined)
         }
       }, DEADLINE_MS)
     }
@@ -221,7 +221,10 @@ export class QueueWorkers implements Observer {
       this.#connections.ask(
         async (service, onGone) => {
           const group = await groupAt(service, kind)
-          return { group: group.number, taken: await service.take(group, { ...asked, onGone }) }
+          return {
+            group: group.number,
+            taken: await service.take(group, { ...asked, guard: [], onGone }),
+          }
         },
         waitMs + 2 * DEADLINE_MS,
       )
@@ -341,7 +344,7 @@ export class QueueWorkers implements Observer {
   async #tell(
     hand: Hand,
     positions: readonly number[] | undefined,
-    next: Omit<Asked, 'onGone'> | null,
+    next: Omit<Asked, 'guard' | 'onGone'> | null,
   ): Promise<Told | null | 'nobody knows' | 'nothing happened'> {
     const { kind, token } = hand
     let told: Told | null = null
@@ -351,7 +354,7 @@ export class QueueWorkers implements Observer {
       onGone: OnGone,
     ) => {
       const group = await knownAt(service, kind)
-      const extras = { conditions: [], results, next: next && { ...next, onGone } }
+      const extras = { conditions: [], results, next: next && { ...next, guard: [], onGone } }
       const done = await service.ack(group, { token, positions }, extras)
       return { ...done, group: group.number }
     }
@@ -454,7 +457,7 @@ function isTaken(answer: ToldTaken | SekaliError | null | undefined): answer is 
 
 async function groupAt(service: QueueService, { name, settings }: Kind) {
   const known = service.machine.group(TOPIC, name)
-  return known ?? service.setUp({ topic: TOPIC, group: name, after: 0, settings })
+  return known ?? service.setUp({ topic: TOPIC, group: name, after: 0, settings }, [])
 }
 
 /** The group of messages that a worker has, as the routes find it. */

@@ -56,8 +56,9 @@ export class SlowWorker {
 
   /** What POST /queue/consume does, and then the ack. */
   async #consume({ machine, service, messages }: Desk, attempt: string): Promise<void> {
-    const group = service.machine.group(GROUP.topic, GROUP.group) ?? (await service.setUp(GROUP))
-    const asked = { max: 3, ttlMs: DEADLINE_MS, waitMs: 0, attempt, onGone: () => {} }
+    const group =
+      service.machine.group(GROUP.topic, GROUP.group) ?? (await service.setUp(GROUP, []))
+    const asked = { max: 3, ttlMs: DEADLINE_MS, waitMs: 0, attempt, guard: [], onGone: () => {} }
     const taken = await service.take(group, asked)
     const forgotten = taken.messages
       .map(([position]) => position)
