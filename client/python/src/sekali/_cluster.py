@@ -32,9 +32,9 @@ BALANCED_RESPONSES = 24
 # For so long, the same refusal needs no second opinion.
 AGREED_SECONDS = 1
 # A node is asked again at once with a newer identity or session, but only so often.
-REPEATS_MAX = 3
+IMMEDIATE_REPEATS = 3
 # No sleep is longer, so that a call notices its end.
-SLEEP_SECONDS_MAX = 0.25
+SLEEP_STEP_SECONDS = 0.25
 
 Fields = dict[str, Any]
 # It is called for each attempt, with the seconds that the node may wait.
@@ -174,7 +174,7 @@ class Cluster:
         call.attempts.in_doubt |= request.content is not None and isinstance(error, OutcomeUnknown)
         call.repeats = 0
         if self.nodes.was_outdated(request, error):
-            if repeats < REPEATS_MAX:
+            if repeats < IMMEDIATE_REPEATS:
                 call.repeats = repeats + 1
             else:
                 await self._failed(call, node, error, factor)
@@ -267,7 +267,7 @@ class Cluster:
             if (left := end - now()) <= 1e-9:
                 return
             self._raise_if_over(call)
-            await self.runtime.sleep(min(left, SLEEP_SECONDS_MAX))
+            await self.runtime.sleep(min(left, SLEEP_STEP_SECONDS))
         raise call.attempts.given_up()
 
     def _raise_if_over(self, call: _Call) -> None:
