@@ -6,7 +6,7 @@ import type { Tries } from './tries.ts'
 const FIRST_PAUSE_MS = 50
 const PAUSE_MS_MAX = 2_000
 /** A proxy's maintenance page may ask for an hour, although the next request reaches another node. */
-export const PROXY_RETRY_AFTER_MS_MAX = PAUSE_MS_MAX
+export const PROXY_RETRY_AFTER_MS_MAX = 2_000
 
 /** Behind one address, a retry may reach the same silent node. Short tries give more chances. */
 const SHORT = { share: 1 / 3, triesMax: 6, bodyLengthMax: 32 * 1024 }
