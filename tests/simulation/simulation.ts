@@ -3,6 +3,7 @@
 
 import type { NodeReading } from '../../cluster/verify/ledger/final.ts'
 import { Ledger, type Verdict } from '../../cluster/verify/ledger/ledger.ts'
+import { NEWEST_LOG_FORMAT } from '../../node/machine/formats/log-format.ts'
 import { scanDigest } from '../node/machine/events/digest-scan.ts'
 import { broken } from './checks/broken.ts'
 import { converged } from './checks/converged.ts'
@@ -15,6 +16,7 @@ import { Rollback } from './faults/rollback.ts'
 import type { Plan } from './faults/swarm.ts'
 import { Trace } from './run/trace.ts'
 import { CacheClients } from './workloads/sim-cache.ts'
+import { Calls } from './workloads/sim-calls.ts'
 import { countersOf, readFrom, SimClients } from './workloads/sim-clients.ts'
 import { Forgetting } from './workloads/sim-forgetting.ts'
 import { Jobs } from './workloads/sim-jobs.ts'
@@ -47,6 +49,7 @@ export class Simulation {
   readonly cluster: SimCluster
   readonly ledger: Ledger
   readonly clients: SimClients
+  readonly calls: Calls
   readonly cacheClients: CacheClients
   readonly lockClients: LockClients
   readonly queueWorkers: QueueWorkers
@@ -62,9 +65,11 @@ export class Simulation {
     this.clients = new SimClients(world, nodes, this.ledger, plan.workload, (mark) =>
       marks.hit(mark),
     )
-    this.cacheClients = new CacheClients(world, nodes)
-    this.lockClients = new LockClients(world, nodes, this.clients)
-    this.queueWorkers = new QueueWorkers(world, nodes, this.clients)
+    this.calls = new Calls(world, nodes)
+    if (plan.abandons) for (const node of nodes) node.newestFormat = NEWEST_LOG_FORMAT
+    this.cacheClients = new CacheClients(world, nodes, this.calls)
+    this.lockClients = new LockClients(world, nodes, this.clients, this.calls)
+    this.queueWorkers = new QueueWorkers(world, nodes, this.clients, this.calls)
     this.cluster.observers.push(this.clients)
     this.upgrades = new Upgrades(this.cluster)
     if (plan.isUpgraded) {
@@ -99,6 +104,7 @@ export class Simulation {
     const { cluster, plan } = this
     cluster.startAll()
     this.clients.start()
+    if (plan.abandons) this.calls.start()
     this.cacheClients.start(plan.cacheClients)
     this.lockClients.start(plan.lockClients)
     if (plan.queueWorkers > 0) this.queueWorkers.start(plan.queueWorkers)
@@ -111,6 +117,7 @@ export class Simulation {
     await cluster.world.run(plan.safetyUs)
     this.#safety = false
     this.clients.stop()
+    this.calls.stop()
     this.cacheClients.stop()
     this.lockClients.stop()
     this.queueWorkers.stop()

@@ -16,6 +16,7 @@ import { ELECTIONS } from './zoo/elections.ts'
 import { FORMATS } from './zoo/formats.ts'
 import { HANDOVERS } from './zoo/handovers.ts'
 import { JOBS } from './zoo/jobs.ts'
+import { LATE_ATTEMPTS } from './zoo/late-attempts.ts'
 import { LOCKS } from './zoo/locks.ts'
 import { MEMBERS } from './zoo/members.ts'
 import { PACKS } from './zoo/packs.ts'
@@ -63,4 +64,5 @@ export const ZOO: readonly Plant[] = [
   ...RUNS,
   ...JOBS,
   ...ROLLBACKS,
+  ...LATE_ATTEMPTS,
 ]

@@ -18,6 +18,8 @@ const SCENARIOS = [
   'jobs',
   'jobs-and-members',
   'cache',
+  'late-attempts',
+  'late-workers',
   'upgrade',
   'forgetting',
   'packing',
@@ -70,12 +72,13 @@ describe('the zoo', () => {
     'a repeated proposal is appended again',
     'a start takes the commit index from the unsynced store alone',
     'redo trusts the applied index of the store instead of the checkpoint',
+    'a late attempt brings an old cached value back',
     'readers pass a writer that waits',
     'the guard of a publish is checked after its events are stored',
     'a delayed message lets its key go on',
   ]
 
-  test.each(volume(BUGS.slice(0, 3), BUGS))('is caught: %s', async (bug) => {
+  test.each(volume(BUGS.slice(0, 4), BUGS))('is caught: %s', async (bug) => {
     const plant = ZOO.find((candidate) => candidate.bug === bug)!
 
     const { failure } = await hunt(plant, 40, SECONDS)

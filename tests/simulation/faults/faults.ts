@@ -101,6 +101,8 @@ export const SCENARIOS = {
   'jobs-and-members': [...JOB_FAULTS, 'the leader dies in a change'],
   'jobs-on-slow-links': ['clog a link', 'pause a node', 'hand over'],
   overlapping: ROOM_FAULTS,
+  'late-attempts': ROOM_FAULTS,
+  'late-workers': ROOM_FAULTS,
   'late-writes': FORGETTING_FAULTS,
   forgetting: FORGETTING_FAULTS,
   'lasting-rules': ['hand over', 'break a connection'],

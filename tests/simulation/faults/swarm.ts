@@ -49,6 +49,8 @@ export interface Plan {
   readonly lockClients: number
   /** Workers that share the messages of two groups. */
   readonly queueWorkers: number
+  /** Those three kinds of client abandon attempts, which arrive later (sim-calls.ts). */
+  readonly abandons?: boolean
   /** Jobs are scheduled, steered and erased. It needs `forgets`, whose operators it replaces. */
   readonly jobs: boolean
   /** Operators let the cluster forget events. */
@@ -152,6 +154,7 @@ export interface Overrides {
   readonly cacheClients?: number
   readonly lockClients?: number
   readonly queueWorkers?: number
+  readonly abandons?: boolean
   readonly jobs?: boolean
   readonly forgets?: Plan['forgets']
   readonly isUpgraded?: boolean
@@ -220,6 +223,8 @@ const SCENARIO_LIMITS: Partial<Record<Scenario, Overrides>> = {
   'jobs-and-members': { ...JOBS, changesMembers: true },
   'jobs-on-slow-links': { ...JOBS, faultEveryUs: 1 * SECOND },
   overlapping: { cacheClients: 3, lockClients: 4, queueWorkers: 6, sleeps: true },
+  'late-attempts': { abandons: true, cacheClients: 5 },
+  'late-workers': { abandons: true, lockClients: 4, queueWorkers: 6 },
   'late-writes': { forgets: true, packs: true, sleeps: true },
   forgetting: { forgets: true },
   'lasting-rules': { forgets: 'by lasting rules' },
@@ -303,6 +308,7 @@ export function planOf(seed: number, safetySeconds = 60, overrides: Overrides = 
   if (lockClients !== undefined) plan = { ...plan, lockClients }
   if (queueWorkers !== undefined) plan = { ...plan, queueWorkers }
   if (overrides.endsWithRollback) plan = { ...plan, endsWithRollback: true }
+  if (overrides.abandons) plan = { ...plan, abandons: true }
   if (overrides.jobs) plan = { ...plan, jobs: true }
   if (forgets !== undefined) plan = { ...plan, forgets }
   if (isUpgraded !== undefined) plan = { ...plan, isUpgraded }

@@ -1,8 +1,8 @@
 // Simulated programs that share a few cached values and keep copies of them, as the SDK does. Each has a clock of its own.
 // They read, write, fill and delete through any node; some leave in order, others fall silent.
 //
-// Versions rise with each write. So reads are linearizable exactly if nobody reads a lower version than somebody has seen
-// before that read began.
+// Reads must be linearizable by their values (cache-values.ts). And versions rise with each write: nobody reads a lower
+// one than somebody has seen before that read began.
 
 import type { CacheState } from '../../../client/contract/api/cache.ts'
 import { SekaliError } from '../../../client/errors.ts'
@@ -10,13 +10,15 @@ import { Copies } from '../../../client/sdk/cache/copies.ts'
 import { stopwatch } from '../../../client/sdk/locks/leases.ts'
 import { CacheMachine } from '../../../node/cache/cache-machine.ts'
 import { CacheService, type Wanted } from '../../../node/cache/cache-service.ts'
-import type { Found, WaitingWrite } from '../../../node/cache/ops.ts'
+import type { WaitingWrite } from '../../../node/cache/ops.ts'
 import type { Group } from '../../../node/group/group.ts'
 import { broken } from '../checks/broken.ts'
+import { CacheValues } from '../checks/cache-values.ts'
 import type { Observed, Observer } from '../checks/observer.ts'
 import type { SimNode } from '../world/sim-node.ts'
 import type { Stream } from '../world/stream.ts'
 import { SECOND, type World } from '../world/world.ts'
+import type { Call, Calls } from './sim-calls.ts'
 import { Connections } from './sim-connections.ts'
 
 const KEYS = ['a', 'b', 'c']
@@ -28,6 +30,7 @@ const HANDS = 3
 /** Some answers come very late, and some programs renew their leases too late. */
 const LATE = 0.05
 const LATE_US = 5 * SECOND
+const DELETIONS = 0.2
 /** Clocks of programs run so much too fast or too slowly. */
 const CLOCK_ERROR = 0.01
 /** The longest lease and right to fill, and all that is late. */
@@ -35,6 +38,7 @@ const ALL_ENDED_US = 120 * SECOND
 
 /** A program from its start, or since a write without an answer, until it ends. */
 interface Life {
+  readonly program: string
   readonly name: string
   readonly clock: Parameters<typeof stopwatch>[0]
   readonly copies: Copies
@@ -43,6 +47,7 @@ interface Life {
 
 /** What is known of one key. */
 interface Known {
+  readonly values: CacheValues
   /** The highest version that somebody has seen. */
   newest: number
   /** Writes, deletions and rights to fill that somebody was told of. */
@@ -55,10 +60,14 @@ export class CacheClients implements Observer {
   readonly #world: World
   readonly #nodes: readonly SimNode[]
   readonly #random: Stream
+  readonly #calls: Calls
   readonly #connections: Connections<CacheService>
   readonly #lives = new Set<Life>()
   readonly #known = new Map(
-    KEYS.map((key): [string, Known] => [key, { newest: 0, versions: new Set(), replaced: [] }]),
+    KEYS.map((key): [string, Known] => [
+      key,
+      { values: new CacheValues(key), newest: 0, versions: new Set(), replaced: [] },
+    ]),
   )
   /** Version → value, as somebody has seen it. */
   readonly #texts = new Map<number, string>()
@@ -67,9 +76,10 @@ export class CacheClients implements Observer {
   #running = false
   #working = 0
 
-  constructor(world: World, nodes: readonly SimNode[]) {
+  constructor(world: World, nodes: readonly SimNode[], calls: Calls) {
     this.#world = world
     this.#nodes = nodes
+    this.#calls = calls
     this.#random = world.streams.cache
     const open = ({ backend }: Group) =>
       new CacheService({
@@ -139,13 +149,13 @@ export class CacheClients implements Observer {
     const clock = { monotonicMs, wallMs: monotonicMs }
     for (let number = 1; this.#running; number += 1) {
       const copies = new Copies(clock)
-      const life = { name: `${program}.${number}`, clock, copies, isOver: false }
+      const life = { program, name: `${program}.${number}`, clock, copies, isOver: false }
       this.#lives.add(life)
       const hands = Array.from({ length: HANDS }, () => this.#act(life))
       await Promise.all([this.#watch(life), ...hands])
       this.#lives.delete(life)
       if (this.#random.chance(0.5)) {
-        await this.#ask((service) => service.watch(life.name, [], 0, true, []), DEADLINE_MS)
+        await this.#call(life, (service, guard) => service.watch(life.name, [], 0, true, guard))
       }
     }
   }
@@ -158,8 +168,9 @@ export class CacheClients implements Observer {
       if (this.#random.chance(LATE)) await this.#connections.pause(LATE_US)
       const passedMs = stopwatch(life.clock)
       const told = dropped
-      const answer = await this.#ask(
-        (service) => service.watch(name, told, WATCH_MS, false, []),
+      const answer = await this.#call(
+        life,
+        (service, guard) => service.watch(name, told, WATCH_MS, false, guard),
         2 * WATCH_MS,
       )
       if (answer === null || answer instanceof SekaliError) continue
@@ -185,11 +196,16 @@ export class CacheClients implements Observer {
 
   /** Answers the version; 0: a miss, or nobody knows. */
   async #read(life: Life, key: string): Promise<number> {
-    const { newest } = this.#known.get(key)!
+    const { newest, values } = this.#known.get(key)!
+    const began = values.now()
     const copy = life.copies.get(key)
-    if (copy !== undefined) return this.#saw(key, copy.version, copy.value as string, newest)
+    if (copy !== undefined) {
+      values.read(copy.value as string, began)
+      return this.#saw(key, copy.version, copy.value as string, newest)
+    }
     const asked = life.copies.ask(key)
-    const found = await this.#ask((service) => service.read(key, life.name, []), DEADLINE_MS)
+    const found = await this.#call(life, (service, guard) => service.read(key, life.name, guard))
+    if (found !== null && !(found instanceof SekaliError)) values.read(found.text, began)
     if (this.#random.chance(LATE)) await this.#connections.pause(LATE_US)
     if (found === null || found instanceof SekaliError || found.text === null) {
       life.copies.end(asked, null)
@@ -202,21 +218,35 @@ export class CacheClients implements Observer {
 
   async #write(life: Life, key: string, filled?: number): Promise<void> {
     const random = this.#random
-    const readFirst = filled === undefined && random.chance(0.5)
+    // As in the API, a deletion has neither a condition nor an attempt id.
+    const deletes = filled === undefined && random.chance(DELETIONS)
+    const readFirst = filled === undefined && !deletes && random.chance(0.5)
     const ifVersion = filled ?? (readFirst ? await this.#read(life, key) : null)
     this.#writes += 1
-    const text = filled === undefined && random.chance(0.1) ? null : `"${this.#writes}"`
+    const text = deletes ? null : `"${this.#writes}"`
     const ttlMs = random.chance(0.2) ? random.between(1, 3_000) : null
-    const wanted = { key, text, ifVersion, ttlMs, attempt: `w${this.#writes}` }
-    const { newest } = this.#known.get(key)!
+    const attempt = deletes ? null : `w${this.#writes}`
+    const { newest, values } = this.#known.get(key)!
     const asked = life.copies.ask(key, true)
-    const written = await this.#send({ ...wanted, client: life.name })
-    if (written === 'refused') return life.copies.end(asked, null)
+    const write = values.beginWrite(text, ttlMs !== null)
+    const written = await this.#send(life, {
+      key,
+      text,
+      ifVersion,
+      ttlMs,
+      attempt,
+      client: life.name,
+    })
+    if (written === 'refused') {
+      values.refused(write)
+      return life.copies.end(asked, null)
+    }
     if (written === 'unknown') {
       // It may still come to a node. Then it must not count as the write of a program that has new copies.
       life.isOver = true
       return life.copies.end(asked, null)
     }
+    values.written(write)
     const { version, state } = written
     const told = { value: text, version, state, expiresInMs: null }
     life.copies.end(asked, text === null ? null : told)
@@ -226,9 +256,10 @@ export class CacheClients implements Observer {
   }
 
   async #send(
+    life: Life,
     wanted: Wanted,
   ): Promise<{ version: number; state: CacheState } | 'refused' | 'unknown'> {
-    const answer = await this.#ask((service) => service.write(wanted, []), DEADLINE_MS)
+    const answer = await this.#call(life, (service, guard) => service.write(wanted, guard))
     if (answer === null) return 'unknown'
     if (!(answer instanceof SekaliError)) return answer
     return answer.code === 'outcome_unknown' ? 'unknown' : 'refused'
@@ -239,10 +270,9 @@ export class CacheClients implements Observer {
     this.#writes += 1
     const loader = `${life.name}-${this.#writes}`
     const fillMs = random.between(1, 2_000)
-    const found = await this.#ask(
-      (service, onGone): Promise<Found> =>
-        service.readOrFill({ key, client: loader, fillMs, waitMs: undefined }, [], onGone),
-      DEADLINE_MS,
+    const fill = { key, client: loader, fillMs, waitMs: undefined }
+    const found = await this.#call(life, (service, guard, onGone) =>
+      service.readOrFill(fill, guard, onGone),
     )
     if (found === null || found instanceof SekaliError || found.state !== 'E') return
     this.#note(key, found.version)
@@ -250,11 +280,12 @@ export class CacheClients implements Observer {
     await this.#write(life, key, found.version)
   }
 
-  #ask<Value>(
-    ask: (service: CacheService, onGone: (gone: () => void) => void) => Promise<Value>,
-    timeMs: number,
+  #call<Value>(
+    { program }: Life,
+    send: Call<CacheService, Value>['send'],
+    timeMs = DEADLINE_MS,
   ): Promise<Value | SekaliError | null> {
-    return this.#connections.ask(ask, timeMs)
+    return this.#calls.call(this.#connections, { client: program, send, timeMs })
   }
 
   /** `newest`: what somebody had seen when the request began. */

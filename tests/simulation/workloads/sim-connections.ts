@@ -31,11 +31,15 @@ export class Connections<Service> {
     this.#open = open
   }
 
-  /** One request through any node, or a given one. Null: nobody knows what became of it. */
+  /**
+   * One request through any node, or a given one. Null: nobody knows what became of it.
+   * `heldUs`: it arrives so much later, even if its client has left by then.
+   */
   ask<Value>(
-    ask: (service: Service, onGone: (gone: () => void) => void) => Promise<Value>,
+    ask: (service: Service, onGone: (gone: () => void) => void, running: Group) => Promise<Value>,
     timeMs: number,
     node = this.#random.pick(this.#nodes),
+    heldUs = 0,
   ): Promise<Value | SekaliError | null> {
     const random = this.#random
     return new Promise((resolve) => {
@@ -52,15 +56,15 @@ export class Connections<Service> {
         const { process } = node
         this.#after(this.#latencyUs(), 'its connection closes', () => process.enter(() => leave()))
       })
-      this.#after(this.#latencyUs(), 'a request', () => {
+      this.#after(heldUs + this.#latencyUs(), 'a request', () => {
         const { running, process } = node
         if (running === null || random.chance(LOSS)) return
         process.enter(() => {
           node.waiting += 1
-          const served = ask(this.serviceOf(running), (gone) => {
+          const onGone = (gone: () => void) => {
             leave = gone
-          })
-          served
+          }
+          ask(this.serviceOf(running), onGone, running)
             .catch((error) => {
               if (error instanceof SekaliError) return error
               this.#world.fail(error)

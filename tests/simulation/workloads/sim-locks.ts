@@ -15,6 +15,7 @@ import { type Observed, type Observer, touchesRecords } from '../checks/observer
 import type { SimNode } from '../world/sim-node.ts'
 import type { Stream } from '../world/stream.ts'
 import { MS, SECOND, type World } from '../world/world.ts'
+import type { Call, Calls } from './sim-calls.ts'
 import type { Send, SimClients } from './sim-clients.ts'
 import { Connections } from './sim-connections.ts'
 
@@ -46,6 +47,7 @@ export class LockClients implements Observer {
   readonly #nodes: readonly SimNode[]
   readonly #random: Stream
   readonly #publishers: SimClients
+  readonly #calls: Calls
   readonly #connections: Connections<LockService>
   readonly #beliefs = new Set<Belief>()
   readonly #seen = new Map<string, { life: number; places: readonly SeenPlace[] }>()
@@ -55,9 +57,10 @@ export class LockClients implements Observer {
   /** Clients that have not stopped yet. */
   #working = 0
 
-  constructor(world: World, nodes: readonly SimNode[], publishers: SimClients) {
+  constructor(world: World, nodes: readonly SimNode[], publishers: SimClients, calls: Calls) {
     this.#world = world
     this.#nodes = nodes
+    this.#calls = calls
     this.#publishers = publishers
     this.#random = world.streams.locks
     const open = ({ backend }: Group) =>
@@ -152,7 +155,12 @@ export class LockClients implements Observer {
     const waitMs = random.chance(0.2) ? 0 : random.between(1, 4_000)
     const wanted = { resource, client, mode, ttlMs, waitMs }
     const ask = () =>
-      this.#ask((service, onGone) => service.acquire(wanted, [], onGone), waitMs + DEADLINE_MS)
+      this.#call<Held>({
+        client,
+        send: (service, guard, onGone) => service.acquire(wanted, guard, onGone),
+        timeMs: waitMs + DEADLINE_MS,
+        onLate: () => broken('locks', `${client} gets ${resource} after its call has returned`),
+      })
     const sentMs = this.#world.nowMs
     const asked = [ask()]
     if (random.chance(0.1)) asked.push(ask())
@@ -169,8 +177,11 @@ export class LockClients implements Observer {
 
   async #renew(belief: Belief, rate: number): Promise<boolean> {
     const sentMs = this.#world.nowMs
-    const answer = await this.#ask((service) => service.renew([belief.token]), DEADLINE_MS)
-    if (answer?.renewed.length !== 1) return false
+    const answer = await this.#connections.ask(
+      (service) => service.renew([belief.token]),
+      DEADLINE_MS,
+    )
+    if (answer instanceof SekaliError || answer?.renewed.length !== 1) return false
     this.#believe(belief, sentMs, rate)
     return true
   }
@@ -194,7 +205,11 @@ export class LockClients implements Observer {
     for (const own of this.#beliefs) if (own.token === belief.token) this.#beliefs.delete(own)
     if (this.#random.chance(0.1)) return // forgotten
     const { resource, client, token } = belief
-    await this.#ask((service) => service.release(resource, client, token, []), DEADLINE_MS)
+    await this.#call({
+      client,
+      send: (service, guard) => service.release(resource, client, token, guard),
+      timeMs: DEADLINE_MS,
+    })
   }
 
   /** Whatever became of the lock: a publish that is stored was allowed to be. */
@@ -207,11 +222,8 @@ export class LockClients implements Observer {
   }
 
   /** Null: refused, lost, or given up. */
-  async #ask<Value>(
-    ask: (service: LockService, onGone: (gone: () => void) => void) => Promise<Value>,
-    timeMs: number,
-  ): Promise<Value | null> {
-    const answer = await this.#connections.ask(ask, timeMs)
+  async #call<Value>(call: Call<LockService, Value>): Promise<Value | null> {
+    const answer = await this.#calls.call(this.#connections, call)
     return answer instanceof SekaliError ? null : answer
   }
 }

@@ -5,6 +5,7 @@
 import { SekaliError } from '../../../client/errors.ts'
 import { Admission } from '../../../node/admission/admission.ts'
 import type { Group } from '../../../node/group/group.ts'
+import type { Guard } from '../../../node/http/env.ts'
 import { type Asked, QueueService } from '../../../node/queue/local/queue-service.ts'
 import type { Settings, Taken } from '../../../node/queue/replicated/ops.ts'
 import { QueueMachine } from '../../../node/queue/replicated/queue-machine.ts'
@@ -15,6 +16,7 @@ import { QueueWitness } from '../checks/queue-witness.ts'
 import type { SimNode } from '../world/sim-node.ts'
 import type { Stream } from '../world/stream.ts'
 import { MS, SECOND, type World } from '../world/world.ts'
+import type { Calls } from './sim-calls.ts'
 import { eventOf, type Send, type SimClients } from './sim-clients.ts'
 import { Connections } from './sim-connections.ts'
 
@@ -77,6 +79,7 @@ export class QueueWorkers implements Observer {
   readonly #nodes: readonly SimNode[]
   readonly #random: Stream
   readonly #publishers: SimClients
+  readonly #calls: Calls
   readonly #connections: Connections<QueueService>
   readonly #witness = new QueueWitness()
   /** Workers believe that these are theirs. */
@@ -89,9 +92,10 @@ export class QueueWorkers implements Observer {
   /** Those that have had workers with results. */
   readonly #withResults = new Set<number>()
 
-  constructor(world: World, nodes: readonly SimNode[], publishers: SimClients) {
+  constructor(world: World, nodes: readonly SimNode[], publishers: SimClients, calls: Calls) {
     this.#world = world
     this.#nodes = nodes
+    this.#calls = calls
     this.#publishers = publishers
     this.#random = world.streams.queue
     const open = ({ backend }: Group) =>
@@ -185,10 +189,18 @@ export class QueueWorkers implements Observer {
       await this.#connections.pause(1 * SECOND)
       if (!this.#random.chance(REMOVAL)) continue
       const { name } = this.#random.pick(KINDS)
-      await this.#connections.ask(async (service) => {
-        const group = await service.find(TOPIC, name)
-        if (group !== null) await service.remove(group, [])
-      }, DEADLINE_MS)
+      await this.#calls.call<QueueService, boolean>(this.#connections, {
+        client: 'operator',
+        send: async (service, guard) => {
+          const group = await service.find(TOPIC, name)
+          if (group !== null) await service.remove(group, guard)
+          return group !== null
+        },
+        timeMs: DEADLINE_MS,
+        onLate: (isRemoved) => {
+          if (isRemoved) broken('queue', `${name} is removed after that call has returned`)
+        },
+      })
     }
   }
 
@@ -218,16 +230,18 @@ export class QueueWorkers implements Observer {
     const waitMs = random.chance(0.2) ? 0 : random.between(1, 3_000)
     const asked = { ...this.#wanted(kind), waitMs, attempt }
     const ask = () =>
-      this.#connections.ask(
-        async (service, onGone) => {
-          const group = await groupAt(service, kind)
-          return {
-            group: group.number,
-            taken: await service.take(group, { ...asked, guard: [], onGone }),
-          }
+      this.#calls.call<QueueService, ToldTaken>(this.#connections, {
+        client: attempt,
+        send: async (service, guard, onGone) => {
+          const group = await groupAt(service, kind, guard)
+          const taken = await service.take(group, { ...asked, guard, onGone })
+          return { group: group.number, taken }
         },
-        waitMs + 2 * DEADLINE_MS,
-      )
+        timeMs: waitMs + 2 * DEADLINE_MS,
+        onLate: (told) => {
+          if (isTaken(told)) broken('queue', `${attempt} gets messages after its call has returned`)
+        },
+      })
     const sentMs = this.#world.nowMs
     const calls = [ask()]
     if (random.chance(0.15)) calls.push(ask())
@@ -455,9 +469,9 @@ function isTaken(answer: ToldTaken | SekaliError | null | undefined): answer is 
   return answer !== null && answer !== undefined && 'taken' in answer && answer.taken.token !== 0
 }
 
-async function groupAt(service: QueueService, { name, settings }: Kind) {
+async function groupAt(service: QueueService, { name, settings }: Kind, guard: Guard) {
   const known = service.machine.group(TOPIC, name)
-  return known ?? service.setUp({ topic: TOPIC, group: name, after: 0, settings }, [])
+  return known ?? service.setUp({ topic: TOPIC, group: name, after: 0, settings }, guard)
 }
 
 /** The group of messages that a worker has, as the routes find it. */

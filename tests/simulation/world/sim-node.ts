@@ -7,6 +7,7 @@
 import { backup } from '../../../node/backup/index.ts'
 import { cache } from '../../../node/cache/index.ts'
 import { type Group, openGroup } from '../../../node/group/group.ts'
+import { sessions } from '../../../node/http/preconditions.ts'
 import { CheckedStore } from '../../../node/leveldb/checked-store.ts'
 import { beginConversion } from '../../../node/leveldb/conversion.ts'
 import { APPLIED_MARK, decodeAppliedMark, FORMAT_MARK } from '../../../node/leveldb/marks.ts'
@@ -654,6 +655,7 @@ export const TENANTS: Tenants = {
   members: wishes.replicated,
   queue: queue.replicated,
   retention: retention.replicated,
+  sessions: sessions.replicated,
 }
 
 /** Between two parts of an image. So long may entries be applied before a checkpoint is durable. */

@@ -64,6 +64,7 @@ const CONCERNS = [
   'sleeps',
   'keys',
   'jobs',
+  'calls',
 ] as const
 
 export type Streams = { readonly [Concern in (typeof CONCERNS)[number]]: Stream }
