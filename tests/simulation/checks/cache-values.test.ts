@@ -1,3 +1,5 @@
+// The check of cached values accepts what is linearizable, and nothing else.
+
 import { expect, test } from 'vitest'
 import { CacheValues } from './cache-values.ts'
 
