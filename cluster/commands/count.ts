@@ -20,11 +20,11 @@ await runCommand('count', async (values) => {
   const query = { ...filters, ...groupingOf(values) }
   const { address, shards, of } = await scopeOf(values, { topic: values.topic })
   if (values.shard !== undefined && of > 1) say(`only ${shards[0]!.name}`)
-  const { retrying: onRetry } = new Complaints(
+  const complaints = new Complaints(
     shards.flatMap(({ urls }) => urls),
     say,
   )
-  const sekali = new Sekali({ ...address, token: tokenOf(), onRetry })
+  const sekali = new Sekali({ ...address, token: tokenOf(), ...complaints.options })
   endWithReader()
   try {
     const counted = await sekali.count({ ...query, consistency: 'linearizable' })

@@ -68,7 +68,8 @@ class Members {
       if (code === 'limit_reached' || code === 'upgrading') throw cause
       complaints.retrying(retry)
     }
-    this.#connection = new Connection({ nodes, token, onRetry }, systemPorts())
+    const onWarning = complaints.warning
+    this.#connection = new Connection({ nodes, token, onRetry, onWarning }, systemPorts())
     this.#print = (line) => {
       display.clear()
       print(line)

@@ -37,7 +37,7 @@ async function main(values: ValuesOf<'push'>): Promise<number> {
   const { address, shards } = await scopeOf(values, { topic, waitMs: Number.POSITIVE_INFINITY })
   if (values.shard !== undefined && shards[0]!.name !== null) say(`only ${shards[0]!.name}`)
   const stop = listenForStop(() => process.exit(1))
-  const sekali = new Sekali({ ...address, token: tokenOf() })
+  const sekali = new Sekali({ ...address, token: tokenOf(), onWarning: say })
   let delivered = 0
   let failed = 0
   // The path and the query may hold a token.

@@ -64,11 +64,16 @@ async function main(values: ValuesOf<'search'>): Promise<number> {
   const { address, shards, of } = await scopeOf(values, { topic: values.topic })
   const isOneShard = values.shard !== undefined && of > 1
   if (isOneShard) say(`only ${shards[0]!.name}`)
-  const { retrying: onRetry } = new Complaints(
+  const complaints = new Complaints(
     shards.flatMap(({ urls }) => urls),
     say,
   )
-  const sekali = new Sekali({ ...address, token: tokenOf(), onRetry, ...PAYLOADS_AS_TEXT })
+  const sekali = new Sekali({
+    ...address,
+    token: tokenOf(),
+    ...complaints.options,
+    ...PAYLOADS_AS_TEXT,
+  })
   endWithReader()
 
   try {

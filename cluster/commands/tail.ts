@@ -47,7 +47,7 @@ async function main(values: ValuesOf<'tail'>): Promise<number> {
     say,
   )
   const sekali = new Sekali({
-    ...{ ...address, token: tokenOf(), onRetry: complaints.retrying },
+    ...{ ...address, token: tokenOf(), ...complaints.options },
     ...PAYLOADS_AS_TEXT,
   })
   void stop.asked.then(() => sekali.close())

@@ -42,7 +42,7 @@ async function main(values: ValuesOf<'work'>): Promise<number> {
   const { address, shards } = await scopeOf(values, { topic, waitMs: Number.POSITIVE_INFINITY })
   if (values.shard !== undefined && shards[0]!.name !== null) say(`only ${shards[0]!.name}`)
   const stop = listenForStop(() => process.exit(1))
-  const sekali = new Sekali({ ...address, token: tokenOf(), ...PAYLOADS_AS_TEXT })
+  const sekali = new Sekali({ ...address, token: tokenOf(), onWarning: say, ...PAYLOADS_AS_TEXT })
   let done = 0
   let begun = 0
   let released = 0

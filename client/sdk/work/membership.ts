@@ -59,7 +59,7 @@ export class Membership {
   }
 
   async poll(wanted: Wanted): Promise<ConsumeAnswer> {
-    const { stopping } = this.#parts
+    const { stopping, reporter } = this.#parts
     // A poll that does not wait must not sit out the Retry-After of a full group with its slots.
     const final = wanted.wait_sec === 0 ? 'limit_reached' : undefined
     try {
@@ -69,7 +69,7 @@ export class Membership {
       if (!stopping.aborted) throw error
       // The stop may have cut off a response with messages, whose timeout would count as a failure.
       // The same attempt gets them again, so that they can be released.
-      const span = this.#connection.span({ deadlineMs: LAST_POLL_MS })
+      const span = reporter.watched(this.#connection.span({ deadlineMs: LAST_POLL_MS }))
       return this.#consume({ ...wanted, max: 1, wait_sec: 0 }, span)
     }
   }
@@ -229,7 +229,7 @@ export class Membership {
   #look(): Promise<Group | 'removed' | 'unknown'> {
     const atMs = this.#connection.ports.monotonicMs()
     if (this.#seen !== null && atMs - this.#seen.atMs < FRESH_MS) return this.#seen.group
-    const span = this.#connection.span({ deadlineMs: LOOK_MS_MAX })
+    const span = this.#parts.reporter.watched(this.#connection.span({ deadlineMs: LOOK_MS_MAX }))
     const group = readGroup(this.#connection, this.#names, span).catch((error) =>
       error?.code === 'group_not_found' ? 'removed' : 'unknown',
     )

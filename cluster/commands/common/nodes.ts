@@ -39,6 +39,8 @@ export function addressOf(
   return shards.length === 1 ? { nodes: shards[0]! } : { shards }
 }
 
+/** Longer than the client takes for its first warning of an outage, and shorter than for its reminder. */
+const SAME_OUTAGE_MS = 30_000
 /** On a slow link, timeouts and successes take turns. */
 const TIMEOUTS_APART_MS_MIN = 60_000
 const TIMED_OUT = failureText(new DOMException('', 'TimeoutError'))
@@ -56,6 +58,7 @@ export class Complaints {
   #failures = 0
   readonly #nowMs: () => number
   #quietToMs = Number.NEGATIVE_INFINITY
+  #toldMs = Number.NEGATIVE_INFINITY
 
   constructor(
     urls: readonly string[],
@@ -67,17 +70,31 @@ export class Complaints {
     this.#tell = tell
   }
 
+  /** For the client of a command. */
+  get options() {
+    return { onRetry: this.retrying, onWarning: this.warning }
+  }
+
   readonly retrying = ({ url, reason }: Pick<Retry, 'url' | 'reason'>): void => {
     if (reason === TIMED_OUT && this.#nowMs() < this.#quietToMs) return
     const wasSilent = this.#isSilent()
     this.#failures = this.#failing.size === 0 ? 1 : this.#failures + 1
     this.#failing.set(url, !Object.hasOwn(ERROR_KINDS, reason.split(':')[0]!))
-    if (!this.#told.has(url)) this.#tell(`${url}: ${reason}`)
+    if (!this.#told.has(url)) {
+      this.#tell(`${url}: ${reason}`)
+      this.#toldMs = this.#nowMs()
+    }
     this.#told.add(url)
     if (!wasSilent && this.#isSilent()) {
       this.#tell(`No node answers; trying again until one does. ${IS_IT_RUNNING}`)
       if (reason === TIMED_OUT) this.#quietToMs = this.#nowMs() + TIMEOUTS_APART_MS_MIN
     }
+  }
+
+  /** For the client's warnings. That of an outage is left out if its cause has just been told. */
+  readonly warning = (text: string): void => {
+    const isTold = this.#nowMs() - this.#toldMs < SAME_OUTAGE_MS
+    if (!(isTold && text.includes(' cannot work'))) this.#tell(text)
   }
 
   answered(): void {

@@ -49,8 +49,7 @@ async function inShard(
 ): Promise<number> {
   const { urls: nodes, number } = shard
   const complaints = new Complaints(nodes, say)
-  const onRetry = complaints.retrying
-  const sekali = new Sekali({ nodes, shard: number, token: tokenOf(), onRetry })
+  const sekali = new Sekali({ nodes, shard: number, token: tokenOf(), ...complaints.options })
   try {
     return await work({
       sekali,

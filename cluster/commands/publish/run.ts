@@ -66,6 +66,7 @@ export async function publish(values: Options): Promise<number> {
     ...PAYLOADS_AS_TEXT,
     // The lines of a file are stored in their order.
     inOrder: (values.lines ?? values.ndjson) !== undefined,
+    onWarning: complaints.warning,
     onRetry: (retry) => {
       publisher.tally.retries += 1
       complaints.retrying(retry)

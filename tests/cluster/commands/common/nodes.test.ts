@@ -46,6 +46,23 @@ test('the timeouts of a slow link are reported once a minute', () => {
   expect(complaintsOf(...steps, 60, ...TIMEOUTS)).toEqual([...OUTAGE, ...OUTAGE])
 })
 
+test('of the warnings of the client, only that of an outage which was just told is left out', () => {
+  const told = []
+  let nowMs = 0
+  const tell = (text) => told.push(text)
+  const { onRetry, onWarning } = new Complaints([A, B], tell, () => nowMs).options
+  const [outage, end] = ['the client cannot work, and keeps trying', 'the client works again']
+
+  onRetry({ url: A, reason: 'refused' })
+  nowMs = 12_000
+  onWarning(outage)
+  onWarning(end)
+  nowMs = 72_000
+  onWarning(outage)
+
+  expect(told).toEqual([`${A}: refused`, end, outage])
+})
+
 test('the only given node is no outage if the next try reaches another', () => {
   const told = []
   const complaints = new Complaints([A], (text) => told.push(text))
