@@ -6,6 +6,7 @@
 import { SekaliError } from '../../../client/errors.ts'
 import { Sekali } from '../../../client/sekali.ts'
 import type { Answer } from '../ledger/history.ts'
+import { QUIET } from '../ledger/quiet.ts'
 import { failedAnswer, publishedAnswer, sentEvent } from '../ledger/wire.ts'
 import type { Recorder } from './recorder.ts'
 import type { ChaosEvent } from './workload.ts'
@@ -24,6 +25,7 @@ export class SdkPublisher {
     this.#sekali = new Sekali({
       nodes: urls,
       deadlineMs: DEADLINE_MS,
+      ...QUIET,
       onRetry: ({ open }) => {
         if (open) this.#openTries += 1
       },

@@ -17,6 +17,7 @@ import type { WorkerCalls as Worker } from '../../../client/sdk/work/worker.ts'
 import { Sekali } from '../../../client/sekali.ts'
 import { answerOf, type NodeClient } from '../../commands/common/node-client.ts'
 import { holdsWithin } from '../../commands/common/poll.ts'
+import { QUIET } from '../ledger/quiet.ts'
 import { sentEvent } from '../ledger/wire.ts'
 import { learned } from './clients.ts'
 import { escalate, isBug } from './harness-error.ts'
@@ -58,12 +59,12 @@ export class ChaosWorker {
       request: (url, request) => this.#request(url, request),
       close: () => transport.close(),
     }
-    this.#sekali = new Sekali({ nodes: urls }, { ...ports, transport: observed })
+    this.#sekali = new Sekali({ nodes: urls, ...QUIET }, { ...ports, transport: observed })
     // Faults make messages fail all the time.
     const onError = (error: unknown): void => {
       if (isBug(error)) escalate(error)
     }
-    const options = { ...OPTIONS, onError }
+    const options = { ...OPTIONS, ...QUIET, onError }
     this.#worker = this.#sekali.work(TOPIC, options, async ({ position }) => {
       await sleep(Math.random() * WORK_MS_MAX)
       return { topic: 'results', event_id: randomUUID(), payload: { position } }

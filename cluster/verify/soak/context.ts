@@ -12,6 +12,7 @@ import { Faults } from '../chaos/faults.ts'
 import { escalate, isBug } from '../chaos/harness-error.ts'
 import type { RunOptions } from '../chaos/report.ts'
 import { clock } from '../chaos/view.ts'
+import { QUIET } from '../ledger/quiet.ts'
 import { Activity, type Deed } from './activity.ts'
 
 /** Faults hit one node at a time, so no call may fail for this long. */
@@ -71,7 +72,7 @@ export class Soak {
   /** It lives as long as the run, so it must find new members by itself. */
   client(): Sekali {
     const nodes = [...this.engine.urls.values()]
-    this.#clients.push(new Sekali({ nodes, token: tokenOf(), deadlineMs: DEADLINE_MS }))
+    this.#clients.push(new Sekali({ nodes, token: tokenOf(), deadlineMs: DEADLINE_MS, ...QUIET }))
     return this.#clients.at(-1)!
   }
 

@@ -2,6 +2,7 @@
 // the copies of other programs are gone.
 
 import { Sekali } from '../../../../client/sekali.ts'
+import { QUIET } from '../../ledger/quiet.ts'
 import type { Line, Value } from '../results.ts'
 import type { Bench } from '../types.ts'
 
@@ -12,7 +13,7 @@ const KEY = 'flags'
 export async function cache({ cluster, options, tell }: Bench): Promise<Line[]> {
   const clients = Array.from(
     { length: 1 + PROGRAMS_MAX },
-    () => new Sekali({ nodes: cluster.urls }),
+    () => new Sekali({ nodes: cluster.urls, ...QUIET }),
   )
   const [writer, ...others] = clients.map((client) => client.cache({ near: true }))
   const write = () => writer!.set(KEY, { dark: true })

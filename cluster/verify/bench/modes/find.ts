@@ -16,6 +16,7 @@ import { CommandError } from '../../../commands/common/args.ts'
 import { detailOf, NodeClient } from '../../../commands/common/node-client.ts'
 import { tokenOf } from '../../../commands/common/nodes.ts'
 import { spreadOf } from '../../chaos/meter.ts'
+import { QUIET } from '../../ledger/quiet.ts'
 import { EVENTS_A_MINUTE, LogEvents, timestampOf, traceIdOf } from '../log-events.ts'
 import { untilPacked } from '../packed.ts'
 import type { Line, Value } from '../results.ts'
@@ -40,7 +41,7 @@ export async function find(bench: Bench): Promise<Line[]> {
   const sizes = options.events ? [options.events] : STORED
   const events = new LogEvents(sent, sizes.at(-1)!)
   const node = new NodeClient(cluster.url(leader), { timeoutMs: PATIENCE_MS })
-  const sekali = new Sekali({ nodes: node.url, token: tokenOf() })
+  const sekali = new Sekali({ nodes: node.url, token: tokenOf(), ...QUIET })
   const lines: Line[] = []
   try {
     for (const size of sizes) {

@@ -2,6 +2,7 @@
 
 import type { Event } from '../../../../client/contract/api/event.ts'
 import { Sekali } from '../../../../client/sekali.ts'
+import { QUIET } from '../../ledger/quiet.ts'
 import { Load, type LoadOptions, publishing } from '../load.ts'
 import { measure } from '../measure.ts'
 import { untilPacked } from '../packed.ts'
@@ -54,7 +55,7 @@ export async function measureSteady(
 }
 
 export async function calls(bench: Bench): Promise<Line[]> {
-  const sekali = new Sekali({ nodes: bench.cluster.urls })
+  const sekali = new Sekali({ nodes: bench.cluster.urls, ...QUIET })
   const publish = async (event: Event) => (await sekali.publish(event)).position
   return measureCalls(bench, publish, () => untilPacked(bench)).finally(() => sekali.close())
 }
@@ -79,7 +80,7 @@ export async function measureCalls(
 
 export async function sdk(bench: Bench): Promise<Line[]> {
   const { cluster, sent } = bench
-  const sekali = new Sekali({ nodes: cluster.urls })
+  const sekali = new Sekali({ nodes: cluster.urls, ...QUIET })
   const publish = async (): Promise<number> => {
     await sekali.ready
     const [number] = sent.take(1)

@@ -2,6 +2,7 @@
 
 import { Sekali } from '../../../../client/sekali.ts'
 import { grouped } from '../../../commands/common/format.ts'
+import { QUIET } from '../../ledger/quiet.ts'
 import type { StartWorker } from '../driver.ts'
 import { fillUpTo, Load } from '../load.ts'
 import { measure } from '../measure.ts'
@@ -16,9 +17,9 @@ const ROUND_MS_MAX = 30_000
 export async function workers(bench: Bench): Promise<Line[]> {
   await fillUpTo(bench, bench.options.events || STORED_FOR_WORKERS)
   await untilPacked(bench)
-  const sekali = new Sekali({ nodes: bench.cluster.urls })
+  const sekali = new Sekali({ nodes: bench.cluster.urls, ...QUIET })
   const start: StartWorker = async (group, concurrency, handle) =>
-    sekali.work('**', { group, concurrency }, () => void handle())
+    sekali.work('**', { group, concurrency, ...QUIET }, () => void handle())
   return measureLibraryWorkers(bench, start).finally(() => sekali.close())
 }
 

@@ -1,0 +1,3 @@
+// A harness causes outages on purpose and reports them itself, so its clients and workers do not warn of them.
+
+export const QUIET = { onWarning(): void {} }
