@@ -10,6 +10,7 @@ import {
   shardSchema,
   UNSHARDED,
 } from '../../../client/contract/api/shards.ts'
+import { errorOf, meaningOf } from '../../../client/sdk/call/failures.ts'
 import { failureText } from '../../../client/sdk/platform/transport.ts'
 import type { SekaliOptions } from '../../../client/sekali.ts'
 import { CommandError, UsageError, wholeNumber } from './args.ts'
@@ -21,6 +22,8 @@ const ANSWER_MS_MAX = 5_000
 /** After the first response of its shard, a node that hangs delays the command no longer than this. */
 const STRAGGLER_MS = 500
 const RETRY_MS = 500
+/** Behind a single address, each connection may reach another node. */
+const BALANCED_REFUSALS = 12
 
 export interface ChosenShard {
   readonly number: number
@@ -144,13 +147,17 @@ function refusePart(topic: string, home: number | null, own: Shard, asked: numbe
 async function reportsOf(lists: readonly (readonly string[])[], waitMs: number): Promise<Report[]> {
   const complaints = new Complaints(lists.flat(), say)
   const untilMs = performance.now() + waitMs
-  for (;;) {
+  for (let refusals = 0; ; ) {
     const results = (await Promise.all(lists.map(askAll))).flat()
     const reports = results.filter((result) => 'shard' in result)
     if (reports.length > 0) return reports.sort((one, other) => other.shard.of - one.shard.of)
     const failures = results.filter((result) => 'reason' in result)
-    const refusal = failures.find(({ isFinal }) => isFinal)
-    if (refusal !== undefined) throw new CommandError(`${refusal.url}: ${refusal.reason}`)
+    const refused = failures.filter(({ isRefusal }) => isRefusal)
+    // One node may have an old clients file, so most must agree.
+    if (2 * refused.length > failures.length) {
+      if (failures.length === 1 && ++refusals < BALANCED_REFUSALS) continue
+      throw new CommandError(`${refused[0]!.url}: ${refused[0]!.reason}`)
+    }
     if (performance.now() >= untilMs) {
       const reasons = failures.map(({ url, reason }) => `${url}: ${reason}`)
       throw new CommandError(`no node answers (${reasons.join('; ')}). ${IS_IT_RUNNING}`)
@@ -163,8 +170,8 @@ async function reportsOf(lists: readonly (readonly string[])[], waitMs: number):
 interface Failure {
   readonly url: string
   readonly reason: string
-  /** A retry cannot help. */
-  readonly isFinal: boolean
+  /** A node has refused the client. */
+  readonly isRefusal: boolean
 }
 
 async function askAll(urls: readonly string[]): Promise<(Report | Failure)[]> {
@@ -192,9 +199,9 @@ async function ask(node: NodeClient): Promise<Report | Failure> {
     const { status, body } = await node.request('GET', '/cluster')
     const report = reportSchema.safeParse(body)
     if (status === 200 && report.success) return { url, shard: report.data.shard }
-    const isFinal = status === 401 || status === 403
-    return { url, reason: `it answered ${status}${detailOf(body)}`, isFinal }
+    const isRefusal = meaningOf(errorOf(status, body)) === 'refused'
+    return { url, reason: `it answered ${status}${detailOf(body)}`, isRefusal }
   } catch (error) {
-    return { url, reason: failureText(error), isFinal: false }
+    return { url, reason: failureText(error), isRefusal: false }
   }
 }

@@ -4,6 +4,7 @@ import fs from 'node:fs'
 import { devNull } from 'node:os'
 import path from 'node:path'
 import { SekaliError } from '../../../client/errors.ts'
+import { meaningOf } from '../../../client/sdk/call/failures.ts'
 import { CommandError } from '../../commands/common/args.ts'
 import { NO_TEXT } from '../../commands/input/encoding.ts'
 import { explained } from '../../commands/input/file.ts'
@@ -49,7 +50,7 @@ function requireDescriptors(match: Match): void {
 
 /** The cluster has not responded within the deadline. A refusal, such as that of a missing right, is no outage. */
 export const isOutage = (error: unknown): boolean =>
-  error instanceof SekaliError && (error.retryable || error.status >= 500)
+  error instanceof SekaliError && meaningOf(error) === 'outage'
 
 /** Throws if this is the only file of the command, unless the fault `mayPass`. A file that was merely found is no error if it is binary or not `isWanted`. */
 export function refusalOf(
