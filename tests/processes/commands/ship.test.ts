@@ -69,9 +69,10 @@ test('a bare publish works behind a proxy that passes only publishes', async ({
 }) => {
   const cluster = await newCluster({ count: 1 })
   const proxy = createServer((incoming, outgoing) => {
-    if (incoming.url !== '/publish') return void outgoing.writeHead(404).end('not found')
+    if (incoming.url.split('?')[0] !== '/publish')
+      return void outgoing.writeHead(404).end('not found')
     const { method, headers } = incoming
-    const passed = request(`${cluster.urls[0]}/publish`, { method, headers }, (response) =>
+    const passed = request(cluster.urls[0] + incoming.url, { method, headers }, (response) =>
       response.pipe(outgoing.writeHead(response.statusCode, response.headers)),
     )
     incoming.pipe(passed.on('error', () => outgoing.destroy()))
