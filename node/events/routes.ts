@@ -104,6 +104,7 @@ export function eventsRoutes(api: EventsApi) {
         id: 'publish',
         tag: 'publish',
         summary: 'Publish one event, or many',
+        isFenced: true,
         description:
           'The answer comes when more than half of the nodes have the events on disk. Either all events of a request are stored ' +
           'or none. If no answer comes, send the same events again: each is stored once. This call also takes CloudEvents and ' +

@@ -42,6 +42,8 @@ const READY_LAG_ENTRIES_MAX = 0
 const EXAMPLE_HOOK: Hook = { name: 'code', kind: 'github', secrets: ['example'] }
 
 export interface NodeOptions {
+  /** What every draw returns. The cluster's identity follows from it. */
+  readonly random?: number
   readonly hooks?: readonly Hook[]
   readonly limits?: Partial<Node['limits']>
   readonly pendingRequestsMax?: number
@@ -254,7 +256,7 @@ async function startNodeIn(
     shard: options.shard ?? null,
     wallMs: () => clock.wallMs() + (options.skews?.get(id) ?? 0),
     monotonicMs: clock.monotonicMs,
-    random: () => 0,
+    random: () => options.random ?? 0,
     log,
   }
   const room = CAPABILITIES.events.open(api)

@@ -6,7 +6,7 @@ import { z } from 'zod'
 export const IF_IDENTITY = 'if_identity'
 export const SESSION = 'session'
 
-/** The writes that take `session`, and so does GET /cache/get. All others are idempotent. */
+/** The writes that need `session`; all others are idempotent. GET /cache/get and POST /publish take it, too. */
 export const FENCED_WRITES =
   /^(?!GET)\w+ \/(cache|members|retention|forget|locks\/(acquire|release)|queue\/(consume|ack|groups|redrive|discard|replay))\b/
 

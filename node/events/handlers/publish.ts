@@ -45,7 +45,7 @@ function intakeOf(api: EventsApi, request: HotRequest<PublishQuery>): Intake {
   try {
     const read = cloudEventsReader(api, request) ?? eventsReader(api, request)
     return {
-      conditions: mustHold(request.query.if_held, request.caller),
+      conditions: [...request.guard, ...mustHold(request.query.if_held, request.caller)],
       read: async () => [await read(await request.body())],
     }
   } catch (error) {

@@ -91,6 +91,7 @@ describe('a session', () => {
   const JOBS = { topic: 'orders' }
   const LOCK = { resource: 'r', client_id: 'c' }
   const FENCED: [request: string, body?: object][] = [
+    ['POST /publish', { ...ORDER, event_id: 'late' }],
     ['POST /cache/set', { key: 'k', value: 'late' }],
     ['GET /cache/get?key=missing&client_id=c&fill_ms=100'],
     ['POST /cache/invalidate', { key: 'k', everywhere: true }],
@@ -134,6 +135,7 @@ describe('a session', () => {
 
     expect(late.body).toMatchObject({ code: 'behind', field: 'session', generation: 0 })
     expect(node.machine.records.totals.digest).toEqual(before)
+    expect((await node.request('/events')).body.events).toHaveLength(1)
   })
 
   test('is taken by every write that is not idempotent', async () => {
@@ -144,7 +146,10 @@ describe('a session', () => {
     const tested = FENCED.map(([request]) => request.replace(/\?.*/, '').replace(/n\d$/, ':id'))
 
     expect(new Set(fenced)).toEqual(new Set(tested))
-    expect(fenced.filter((name) => !FENCED_WRITES.test(name))).toEqual(['GET /cache/get'])
+    expect(fenced.filter((name) => !FENCED_WRITES.test(name))).toEqual([
+      'POST /publish',
+      'GET /cache/get',
+    ])
     expect(others.filter((name) => FENCED_WRITES.test(name))).toEqual([])
     expect(others.filter((name) => !name.startsWith('GET') && !IDEMPOTENT.test(name))).toEqual([])
   })

@@ -30,13 +30,11 @@ export async function listen(listener: RequestListener): Promise<string> {
 let clusters = 0
 
 export async function servedNodes(count: number, options: NodeOptions = {}): Promise<Served[]> {
-  const nodes = await startNodes(count, options)
+  const nodes = await startNodes(count, { random: 1 / ++clusters / 2, ...options })
   const [{ clock, backend }] = nodes as [TestNode]
   // The leader raises the log format when all nodes have known it for a minute.
   for (const ms of [100, 60_000]) clock.advance(ms)
   await turnsUntil(() => backend.formats.own.min === backend.formats.own.max)
-  const random = 1 / ++clusters / 2
-  for (const { api } of nodes) Object.assign(api, { random: () => random })
   return Promise.all(nodes.map(served))
 }
 

@@ -94,9 +94,9 @@ describe('waiting', () => {
 
   test('for a position ahead of this node is no fault while no leader says more', async () => {
     node.sequencer.loseLeader()
-    const { reply } = await poll('wait=20000&after=9')
+    const { reply } = await poll('wait=2000&after=9')
 
-    node.clock.advance(20_000)
+    node.clock.advance(2_000)
 
     expect((await reply).body).toEqual({ events: [], next: '9' })
   })
