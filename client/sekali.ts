@@ -7,7 +7,6 @@
 // This class is the public surface. A new capability is a folder in sdk/, which makes its calls through
 // the Connection, and a member of Target.
 
-import type { OutboxSender } from '#outbox'
 import type { StoredEvent } from './contract/api/event.ts'
 import type { EventsPage } from './contract/api/read.ts'
 import { type Cluster, clusterSchema, type Stats, statsSchema } from './contract/api/state.ts'
@@ -43,6 +42,7 @@ import {
   type TopicSummary,
 } from './sdk/client-options.ts'
 import { type Lock, type LockOptions, tenureOf } from './sdk/locks/locks.ts'
+import { PublishQueue } from './sdk/publish/queue.ts'
 import { Pusher } from './sdk/push/push.ts'
 import type { PushOptions } from './sdk/push/push-options.ts'
 import type { Queue } from './sdk/queue/queue.ts'
@@ -53,7 +53,7 @@ import type { RetentionCalls as Retention } from './sdk/retention/retention.ts'
 import { ShardList } from './sdk/shards/shard-list.ts'
 import { oneCluster } from './sdk/target/one-cluster.ts'
 import { router } from './sdk/target/router.ts'
-import type { SenderCalls, Target } from './sdk/target/target.ts'
+import type { Target } from './sdk/target/target.ts'
 import type { JobHandler, Topics, WorkOptions } from './sdk/work/work-options.ts'
 import {
   Worker as RunningWorker,
@@ -96,8 +96,7 @@ export class Sekali {
   readonly #target: Target
   /** Empty if there is only one cluster. */
   readonly #shards: readonly Sekali[]
-  readonly #sender: SenderCalls
-  readonly #outbox: Promise<OutboxSender> | null
+  readonly #publishes: PublishQueue
   readonly #makeId: () => string
   readonly #workers = new Set<Worker>()
   readonly #publishers: Publisher[] = []
@@ -105,7 +104,7 @@ export class Sekali {
   /** `ports`: time, random numbers and the network. Tests replace them. */
   constructor(given: SekaliOptions, ports?: Ports) {
     const options = checked('new Sekali()', given, SEKALI_OPTIONS)
-    const { inOrder, outbox, onRefused, shards, ...rest } = options
+    const { inOrder = false, outbox, onRefused, shards, ...rest } = options
     if (shards !== undefined && options.nodes !== undefined) {
       throw new TypeError('nodes and shards both name the nodes; give one of them')
     }
@@ -120,12 +119,14 @@ export class Sekali {
     this.#makeId = eventIds(this.#connection.ports)
     this.#shards =
       shards?.map((own, shard) => new Sekali({ ...rest, nodes: own, shard }, ports)) ?? []
-    this.#target = shards ? this.#router() : oneCluster(this.#connection, this.#makeId)
-    this.#sender = this.#target.sender(inOrder === true ? { requestsMax: 1 } : {})
+    const all = this.#shards.map((client) => ({ client, connection: client.#connection }))
+    const list = shards ? new ShardList(all, this.#connection) : null
+    this.#publishes = new PublishQueue(this.#connection, list, { inOrder, outbox, onRefused })
+    this.#target = list
+      ? router(list, this.#connection, (events, span) => this.#publish(events, span))
+      : oneCluster(this.#connection, this.#makeId)
     this.retention = this.#target.retention
     this.queue = this.#target.queue
-    this.#outbox = outbox === undefined ? null : this.#openOutbox(outbox, onRefused)
-    this.#outbox?.catch(() => {}) // each publish reports this error itself
   }
 
   /**
@@ -153,7 +154,7 @@ export class Sekali {
     const options = givenOptions ? checked('publish()', givenOptions, PUBLISH_OPTIONS) : {}
     const list: readonly EventInput[] = Array.isArray(given) ? given : [given as EventInput]
     const span = this.#connection.span(options, tenureOf(options.ifHeld))
-    const results = await this.#publish(list, span, options)
+    const results = await this.#publish(list, span, options.ifHeld)
     return Array.isArray(given) ? results : results[0]!
   }
 
@@ -438,7 +439,7 @@ export class Sekali {
   /** @deprecated Use publish(). Calls at the same time share requests. */
   publisher({ inFlightMax }: PublisherOptions = {}): Publisher {
     this.#connection.throwIfClosed()
-    if (inFlightMax === 1) this.#sender.keepOrder()
+    if (inFlightMax === 1) this.#publishes.keepOrder()
     const publisher = new Publisher(this)
     this.#publishers.push(publisher)
     return publisher
@@ -446,7 +447,7 @@ export class Sekali {
 
   /** @deprecated flush() resolves when the outbox is empty. */
   async outboxCount(): Promise<number> {
-    return (await this.#outbox)?.count ?? 0
+    return this.#publishes.count()
   }
 
   /** @deprecated cluster() describes all nodes. These are the URLs that this client knows. */
@@ -467,7 +468,7 @@ export class Sekali {
     await this.#connection.inFlight.ended()
     await Promise.all(this.#shards.map((shard) => shard.flush()))
     for (const publisher of this.#publishers) await publisher.flush()
-    await (await this.#outbox)?.idle()
+    await this.#publishes.flush()
   }
 
   /**
@@ -488,8 +489,7 @@ export class Sekali {
     const released = this.#target.release()
     await this.#connection.close()
     await released
-    const outbox = await this.#outbox?.catch(() => null)
-    await outbox?.close()
+    await this.#publishes.close()
     await Promise.all(this.#shards.map((shard) => shard.close()))
     this.#connection.ports.transport.close()
     for (const publisher of this.#publishers) await publisher.close()
@@ -506,42 +506,11 @@ export class Sekali {
     return worker
   }
 
-  /** The outbox is loaded only when it is used. */
-  async #openOutbox(file: string, onRefused: SekaliOptions['onRefused']): Promise<OutboxSender> {
-    const { OutboxSender } = await import('#outbox')
-    return OutboxSender.open(file, {
-      sender: this.#sender,
-      background: this.#target.sender({ requestsMax: 1 }),
-      connection: this.#connection,
-      onRefused,
-    })
-  }
-
-  #publish(
-    list: readonly EventInput[],
-    span: Span,
-    options: PublishOptions = {},
-  ): Promise<Published[]> {
+  #publish(list: readonly EventInput[], span: Span, ifHeld?: Lock): Promise<Published[]> {
     const events = list.map((event, index) =>
       encodeEvent(event, index, this.#makeId, this.#connection.payloads),
     )
     if (events.length === 0) return Promise.resolve([])
-    return this.#connection.run(
-      async () => (await this.#senderFor(options)).send(events, span),
-      events,
-    )
-  }
-
-  #senderFor({
-    ifHeld,
-  }: PublishOptions): Promise<Pick<SenderCalls, 'send'>> | Pick<SenderCalls, 'send'> {
-    if (ifHeld === undefined) return this.#outbox ?? this.#sender
-    return this.#target.sender({ ifHeld: ifHeld.token }, ifHeld)
-  }
-
-  #router(): Target {
-    const all = this.#shards.map((client) => ({ client, connection: client.#connection }))
-    const shards = new ShardList(all, this.#connection)
-    return router(shards, this.#connection, (events, span) => this.#publish(events, span))
+    return this.#connection.run(() => this.#publishes.send(events, span, ifHeld), events)
   }
 }

@@ -50,8 +50,8 @@ export interface SekaliOptions extends ConnectionOptions {
   /** A file that keeps events until their outcome is known; see README.md. Not in browsers. */
   readonly outbox?: string
   /**
-   * Called when no node accepts an event of the outbox and no call waits for it. `error.events` has
-   * the event. By default, the process prints a warning.
+   * Called when the cluster refuses an event of the outbox and no call waits for it. `error.events` has
+   * the event. Without this function, or if it throws or rejects, the event goes to `<outbox>.refused`.
    */
   readonly onRefused?: (error: RefusedError) => void
   /**

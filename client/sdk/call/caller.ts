@@ -9,7 +9,14 @@ import { isUnknownParameter } from '../base/filters.ts'
 import { guarded } from '../base/guarded.ts'
 import { type HttpAnswer, type HttpRequest, wasNeverSent } from '../platform/transport.ts'
 import { Discovery, rosterSchema } from './discovery.ts'
-import { errorOf, isFaultOfNode, jsonOf, mayHaveEffect, meaningOf } from './failures.ts'
+import {
+  errorOf,
+  isFaultOfEvent,
+  isFaultOfNode,
+  jsonOf,
+  mayHaveEffect,
+  meaningOf,
+} from './failures.ts'
 import type { Identity } from './identity.ts'
 import { LeaderWatch } from './leader-watch.ts'
 import { type Kind, Outages } from './outages.ts'
@@ -280,7 +287,7 @@ export class Caller {
       if (repeats < REPEATS_MAX) return this.#try({ ...attempt, repeats: repeats + 1 })
       this.failed(tries, error)
     } else if (meaningOf(error) === 'refused') this.#refused(attempt, error)
-    else if (this.#isFinal(call, error, tries)) {
+    else if (this.#isFinal(attempt, error)) {
       this.#answered(attempt, answer)
       // It is another cluster, without an identity. The program now knows that, so its next reads begin anew.
       this.#position = error.facts.last_position ?? this.#position
@@ -312,7 +319,8 @@ export class Caller {
     this.failed(tries, cause, call.writes === true && mayHaveEffect(error), pauseMs)
   }
 
-  #isFinal(call: Call<unknown>, error: SekaliError, tries: Tries): boolean {
+  #isFinal({ call, span, tries }: Attempt, error: SekaliError): boolean {
+    if (span.outlastsRefusals && !isFaultOfEvent(error)) return false
     if (meaningOf(error) !== 'wrong' && error.code !== call.final) return false
     return !this.#mayFindNewer(call, error, tries)
   }

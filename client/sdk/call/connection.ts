@@ -129,6 +129,8 @@ export class Connection {
   readonly caller: Caller
   readonly inFlight = new InFlight()
   readonly payloads: PayloadJson
+  /** It gets a predicate, such as "works again". */
+  readonly warn: (text: string) => void
   readonly #options: ConnectionOptions
   readonly #closing = new AbortController()
   /** Aborts DEADLINE_MS after close(). */
@@ -142,6 +144,7 @@ export class Connection {
     const closing = this.#closing.signal
     this.#options = options
     this.ports = ports
+    this.warn = warn
     this.payloads = new PayloadJson(options)
     this.roster = new Roster(listOf(nodes), ports.random, token !== undefined)
     this.caller = new Caller(this.roster, ports, { tryMs, token, onRetry, shard, warn, closing })

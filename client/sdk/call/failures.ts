@@ -18,6 +18,17 @@ const REFUSALS: ReadonlySet<ErrorCode> = new Set(['unauthenticated', 'forbidden'
 const LIMITS: ReadonlySet<ErrorCode> = new Set(['limit_reached', 'client_limit', 'upgrading'])
 const OPEN: ReadonlySet<ErrorCode> = new Set(['outcome_unknown', 'internal'])
 
+/** The wrong requests that are due to an event, and not to a setting such as the path of a URL. */
+const EVENT_FAULTS: ReadonlySet<ErrorCode> = new Set([
+  'invalid_event',
+  'event_too_large',
+  'body_too_large',
+  'batch_too_large',
+  'malformed_json',
+  'invalid_request',
+  'other_shard',
+])
+
 /** `error` is null if the response is not sekali's. */
 export function meaningOf(error: SekaliError | null): Meaning {
   if (error === null) return 'outage'
@@ -28,6 +39,14 @@ export function meaningOf(error: SekaliError | null): Meaning {
 /** A proxy may have passed the request on before it responded. */
 export function mayHaveEffect(error: SekaliError | null): boolean {
   return error === null || OPEN.has(error.code)
+}
+
+export function isFaultOfEvent(error: unknown): boolean {
+  return error instanceof SekaliError && EVENT_FAULTS.has(error.code)
+}
+
+export function isElsewhere(error: unknown): boolean {
+  return error instanceof SekaliError && error.code === 'other_shard'
 }
 
 export function isFaultOfNode(cause: unknown): boolean {

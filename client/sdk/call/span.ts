@@ -9,7 +9,7 @@ import type { Clock } from './ports.ts'
 export class Span {
   /** Set for the calls of a worker, which reports its outages itself. */
   outages: Outages | undefined
-  /** For what the client has promised to keep: a refusal of the client counts as an outage. */
+  /** For what the client has promised to keep: only the refusal of an event is final. */
   outlastsRefusals = false
   readonly #clock: Clock
   readonly #endMs: number

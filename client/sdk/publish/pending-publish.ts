@@ -1,41 +1,51 @@
-// The events of one publish call, until their outcome is known. It decides what the call gets at
-// the end.
+// The events of one publish call for one cluster, until their outcome is known or the call ends.
 
 import type { PublishResult } from '../../contract/api/publish.ts'
 import type { SekaliError } from '../../errors.ts'
-import { Deferred } from '../base/deferred.ts'
-import { bytesOf, type EncodedEvent } from '../base/encode.ts'
-import { PublishError, type Published } from '../base/outcome.ts'
-import type { PayloadJson } from '../base/payload.ts'
+import type { EncodedEvent } from '../base/encode.ts'
+import type { Published } from '../base/outcome.ts'
 import type { Span } from '../call/span.ts'
 import { notStored, outcomeUnknown, type Tries } from '../call/tries.ts'
 
-export class PendingPublish {
+export interface Failure {
+  /** A SekaliError, or the reason of a signal. */
+  readonly error: unknown
+  /** The refused event, counted from the first one without a result. Null if the error names none. */
+  readonly index: number | null
+}
+
+export interface Publish {
   readonly events: readonly EncodedEvent[]
-  readonly bytes: number
   readonly span: Span
+  /** The token of a lock. The events are stored only if this lock is still held. */
+  readonly ifHeld?: number | undefined
+  /** Its place among the events of the outbox. */
+  readonly number?: number
+  /** True for events of the outbox, which may come from many calls. */
+  readonly isResend?: true
+  /** Called once, before the sender chooses its next request. */
+  readonly onEnd: (publish: PendingPublish) => void
+}
+
+export class PendingPublish {
+  readonly given: Publish
   /** The results of the first events, as far as they are known. */
   readonly results: Published[] = []
+  failure: Failure | null = null
   hasEnded = false
-  /** Called when the call has ended, perhaps before its request. */
-  onEnd: (() => void) | null = null
+  /** Set while a request has the events. It is called if the call ends before that request. */
+  onLeave: (() => void) | null = null
+  /** True after a refusal that does not say which call has the wrong event. */
+  isSuspect = false
   /** The tries of the last request with these events. Null if the events were never sent. */
   #tries: Tries | null = null
   /** True if an earlier request got no answer. It may have stored the events. */
   #isOpen = false
-  readonly #payloads: PayloadJson
-  readonly #ending = new Deferred<Published[]>()
+  readonly #release: () => void
 
-  constructor(events: readonly EncodedEvent[], span: Span, payloads: PayloadJson) {
-    this.#payloads = payloads
-    this.events = events
-    this.bytes = bytesOf(events)
-    this.span = span
-  }
-
-  /** Rejects with a PublishError, or with the reason of a signal. */
-  get outcome(): Promise<Published[]> {
-    return this.#ending.promise
+  constructor(given: Publish, release: () => void) {
+    this.given = given
+    this.#release = release
   }
 
   /** Called when the events become part of a request. `tries` are those of the request. */
@@ -46,46 +56,37 @@ export class PendingPublish {
 
   /** Called when a node has stored the next events. */
   answered(results: readonly PublishResult[]): void {
+    if (this.hasEnded) return
     const isOpen = this.#isOpen || this.#tries?.open === true
     for (const result of results) {
       const maybeOwn = isOpen && result.outcome === 'duplicate'
       this.results.push(maybeOwn ? { ...result, maybeOwn } : result)
     }
-    if (this.results.length < this.events.length) return
-    this.#ending.resolve(this.results)
-    this.#end()
+    if (this.results.length === this.given.events.length) this.#end(null)
   }
 
-  /**
-   * Called when a node has refused the events. `index`: the wrong event, counted from the first
-   * event without a result. Null if the error names no event.
-   */
+  /** Called when a node has refused the events. */
   refused(error: SekaliError, index: number | null): void {
     const isOpen = this.#isOpen || this.#tries?.open === true
-    this.#fail(isOpen ? outcomeUnknown(error) : error, index ?? 0)
+    this.#end({ error: isOpen ? outcomeUnknown(error) : error, index })
   }
 
   /** Called at the deadline. `ahead`: tries of an earlier request. These events waited for it. */
   gaveUp(ahead: Tries | null): void {
-    this.#fail(this.#tries?.givenUp(this.#isOpen) ?? notStored(ahead?.last ?? null), 0)
+    this.reject(this.#tries?.givenUp(this.#isOpen) ?? notStored(ahead?.last ?? null))
   }
 
   /** Ends the call with this error, unchanged. */
   reject(error: unknown): void {
-    this.#ending.reject(error)
-    this.#end()
+    this.#end({ error, index: null })
   }
 
-  #end(): void {
+  #end(failure: Failure | null): void {
     if (this.hasEnded) return
     this.hasEnded = true
-    this.onEnd?.()
-  }
-
-  #fail(error: SekaliError, index: number): void {
-    if (this.hasEnded) return
-    const events = this.events.map(({ json }) => this.#payloads.parseEvent(json))
-    const results = this.events.map((_, place) => this.results[place] ?? null)
-    this.reject(new PublishError(error, this.results.length + index, events, results))
+    this.failure = failure
+    this.#release()
+    this.onLeave?.()
+    this.given.onEnd(this)
   }
 }

@@ -5,6 +5,7 @@ import { type Shard, Shards } from '../../contract/api/shards.ts'
 import { SekaliError } from '../../errors.ts'
 import type { CallOptions, Connection } from '../call/connection.ts'
 import { rosterSchema } from '../call/discovery.ts'
+import { isElsewhere } from '../call/failures.ts'
 import { Span } from '../call/span.ts'
 import { isTimeout, notStored, Tries } from '../call/tries.ts'
 import type { Lock } from '../locks/locks.ts'
@@ -104,7 +105,7 @@ export class ShardList {
 
   /** Throws if this lock cannot protect the name, because they are in two shards. */
   async needTogether(
-    lock: Lock,
+    lock: Pick<Lock, 'resource'>,
     name: string,
     time: Span | CallOptions,
     index?: number,
@@ -156,8 +157,4 @@ export class ShardList {
     }
     return new Shards({ of: this.all.length, places })
   }
-}
-
-export function isElsewhere(error: unknown): boolean {
-  return error instanceof SekaliError && error.code === 'other_shard'
 }

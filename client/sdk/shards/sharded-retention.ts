@@ -7,6 +7,7 @@ import type { Shards } from '../../contract/api/shards.ts'
 import { SekaliError } from '../../errors.ts'
 import { checked } from '../base/options.ts'
 import { CALL_OPTIONS, type CallOptions } from '../call/connection.ts'
+import { isElsewhere } from '../call/failures.ts'
 import { type RetentionCalls, SET_RULES_OPTIONS } from '../retention/retention.ts'
 import type {
   ChangedRule,
@@ -16,7 +17,7 @@ import type {
   SetRulesOptions,
   StandingRule,
 } from '../retention/retention-types.ts'
-import { isElsewhere, type ShardList } from './shard-list.ts'
+import type { ShardList } from './shard-list.ts'
 
 type Found = NonNullable<ForgetAnswer['results']>[number]
 

@@ -3,7 +3,6 @@
 import { Cache } from '../cache/cache.ts'
 import type { Connection } from '../call/connection.ts'
 import { LockKeeper } from '../locks/locks.ts'
-import { Sender } from '../publish/sender.ts'
 import { Queue } from '../queue/queue.ts'
 import { followEvents } from '../read/follow.ts'
 import { eventsPages, getEvent, seenIds, topicSummaries } from '../read/reads.ts'
@@ -23,7 +22,6 @@ export function oneCluster(connection: Connection, makeId: () => string): Target
     get history() {
       return connection.caller.history
     },
-    sender: (options) => new Sender(connection, options),
     lock: (resource, options) => locks.acquire(resource, options),
     cache: ({ near }) => (near ? nearCache : cache),
     homesOf: async (topic) => [{ topic, connection, shards: null }],

@@ -12,7 +12,6 @@ import {
 import type { ShardList } from '../shards/shard-list.ts'
 import { ShardedCache } from '../shards/sharded-cache.ts'
 import { shardedRetention } from '../shards/sharded-retention.ts'
-import { ShardedSender } from '../shards/sharded-sender.ts'
 import type { OtherShards } from '../work/results.ts'
 import type { Target } from './target.ts'
 
@@ -36,7 +35,6 @@ export function router(
     get history() {
       return shards.history
     },
-    sender: (options, ifHeld) => new ShardedSender(shards, options, ifHeld),
     lock: (resource, options) =>
       shards.at(resource, options, (client, left) => client.lock(resource, left)),
     cache: (options) => new ShardedCache(shards, options),

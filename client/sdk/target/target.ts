@@ -13,13 +13,10 @@ import type {
   TopicSummary,
 } from '../client-options.ts'
 import type { Lock, LockOptions } from '../locks/locks.ts'
-import type { Sender, SenderOptions } from '../publish/sender.ts'
 import type { Queue } from '../queue/queue.ts'
 import type { FollowQuery } from '../read/follow.ts'
 import type { RetentionCalls } from '../retention/retention.ts'
 import type { Home } from '../work/parts.ts'
-
-export type SenderCalls = Pick<Sender, 'send' | 'keepOrder'>
 
 export interface EventId {
   readonly topic: string
@@ -30,7 +27,6 @@ export interface Target {
   readonly retention: RetentionCalls
   readonly queue: Queue
   readonly history: string
-  sender(options: SenderOptions, ifHeld?: Lock): SenderCalls
   lock(resource: string, options: LockOptions): Promise<Lock>
   cache(options: CacheOptions): CacheCalls
   /** Where a worker finds the messages of this topic or pattern. */

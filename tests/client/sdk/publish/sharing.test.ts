@@ -105,7 +105,7 @@ describe('calls', () => {
     const sekali = world.client({ nodes: A })
 
     await world.drive(Promise.all(publishAll(sekali, 1_000)))
-    expect(sizesOf(world)).toEqual([1_000, 500, 250, 250, 250, 250])
+    expect(sizesOf(world)).toEqual([1_000, 500, 500, 250, 250, 250, 250])
     world.asked.length = 0
     await world.drive(Promise.all(publishAll(sekali, 500, 1_000)))
 

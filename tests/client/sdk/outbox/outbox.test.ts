@@ -6,18 +6,21 @@ import path from 'node:path'
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { PublishError } from '../../../../client/sdk/base/outcome.ts'
 import type { Sekali, SekaliOptions } from '../../../../client/sekali.ts'
-import { A, eventNumber, events, World } from '../world.ts'
+import { A, eventNumber, events, problem, World } from '../world.ts'
 
 let outbox: string
+let warnings: string[]
 
 beforeEach(async () => {
   const directory = await mkdtemp(path.join(tmpdir(), 'sekali-resend-'))
   outbox = path.join(directory, 'outbox')
+  warnings = []
   return () => rm(directory, { recursive: true })
 })
 
 function start(world: World, options: Partial<SekaliOptions> = {}): Sekali {
-  const sekali = world.client({ nodes: A, outbox, ...options }, () => 0.5)
+  const onWarning = (text) => warnings.push(text)
+  const sekali = world.client({ nodes: A, outbox, onWarning, ...options }, () => 0.5)
   onTestFinished(() => sekali.close().catch(() => {}))
   return sekali
 }
@@ -54,6 +57,23 @@ async function passTime<Result>(world: World, promise: Promise<Result>): Promise
   await passTimeUntil(world, () => settled)
   return promise
 }
+
+/** A node that refuses a request for its first such event. */
+const refusing = (code, isRefused) => (request, world) => {
+  const index = JSON.parse(request.body).events.findIndex(isRefused)
+  return index === -1 ? world.store(request) : problem({ code, index })
+}
+
+/** A program ends with these events in its outbox. */
+async function leave(list): Promise<void> {
+  const world = new World()
+  world.script(A, 'refusesConnection')
+  const sekali = start(world)
+  await passTime(world, sekali.publish(list, { deadlineMs: 1 })).catch(() => {})
+  await sekali.close()
+}
+
+const idsIn = (world) => [...world.stored.keys()].map((key) => key.split(' ')[1])
 
 describe('a publish', () => {
   test('is on disk before it is sent, and no more when its outcome is known', async () => {
@@ -188,7 +208,10 @@ describe('the next start', () => {
     const world = new World()
     await crashWith(world, 3)
     world.stored.clear()
-    world.script(A, { code: 'invalid_event', index: 1 }, 'answers')
+    world.script(
+      A,
+      refusing('invalid_event', ({ event_id }) => event_id === 'o-1'),
+    )
     const refused: PublishError[] = []
 
     const sekali = start(world, { onRefused: (one) => refused.push(one) })
@@ -213,6 +236,136 @@ describe('the next start', () => {
 
     expect(world.published.at(-1)).toEqual(events(3))
     expect(world.timers).toBe(0)
+  })
+})
+
+describe('a refusal of the client', () => {
+  test.each(['unauthenticated', 'forbidden', 'wrong_host', 'not_found'])(
+    'keeps old and new events until it ends: %s',
+    async (code) => {
+      await leave(events(3))
+      const world = new World()
+      world.script(A, { code })
+      const sekali = start(world)
+
+      const error = await passTime(world, sekali.publish(eventNumber(3))).catch((error) => error)
+      await passTimeUntil(world, () => world.nowMs > 100_000)
+      expect(await countKept()).toBe(4)
+      world.script(A, 'answers')
+      await passTime(world, sekali.flush())
+
+      expect(error).toMatchObject({ code, message: expect.stringContaining('the outbox keeps') })
+      expect(warnings[0]).toContain(`keeps events of orders in its outbox, because of ${code}`)
+      expect(idsIn(world).sort()).toEqual(['o-0', 'o-1', 'o-2', 'o-3'])
+    },
+  )
+
+  test.each([
+    [false, ['o-0', 'o-2', 'o-4']],
+    [true, ['o-0']],
+  ])('for one topic holds up others only for their order (%s)', async (inOrder, early) => {
+    await leave(['a', 'secret', 'a', 'secret', 'b'].map((topic, at) => eventNumber(at, topic)))
+    const world = new World()
+    world.script(
+      A,
+      refusing('forbidden', ({ topic }) => topic === 'secret'),
+    )
+    const sekali = start(world, { inOrder })
+
+    await passTimeUntil(world, () => world.nowMs > 20_000 && world.stored.size >= early.length)
+    expect(idsIn(world)).toEqual(early)
+    world.script(A, 'answers')
+    await passTime(world, sekali.flush())
+
+    expect(idsIn(world)).toEqual(inOrder ? idsIn(world).sort() : [...early, 'o-1', 'o-3'])
+    expect(world.stored.size).toBe(5)
+  })
+})
+
+describe('a wrong event for which no call waits', () => {
+  const wrongOne = refusing('invalid_event', ({ event_id }) => event_id === 'o-1')
+
+  test.each([undefined, () => Promise.reject(new Error('no'))])(
+    'goes to a file unless onRefused takes it',
+    async (onRefused) => {
+      vi.spyOn(console, 'warn').mockImplementationOnce(() => {})
+      onTestFinished(() => void vi.restoreAllMocks())
+      await leave(events(3))
+      await writeFile(`${outbox}.refused`, '{"torn')
+      const world = new World()
+      world.script(A, wrongOne)
+
+      await start(world, { onRefused }).flush()
+
+      const line = JSON.stringify(eventNumber(1))
+      expect(await readFile(`${outbox}.refused`, 'utf8')).toBe(`{"torn\n${line}\n`)
+      expect(warnings).toEqual([expect.stringMatching(/o-1 .*outbox\.refused.*invalid_event/)])
+    },
+  )
+
+  test('stays until onRefused is done, which may publish in order', async () => {
+    await leave(events(3))
+    const world = new World()
+    world.script(A, wrongOne)
+    let keptThen = 0
+    const onRefused = async () => {
+      await sekali.publish(eventNumber(9, 'dead'))
+      keptThen = await sekali.outboxCount()
+    }
+    const sekali = start(world, { inOrder: true, onRefused })
+
+    await sekali.flush()
+
+    expect(idsIn(world)).toEqual(['o-0', 'o-2', 'o-9'])
+    expect(keptThen).toBe(1)
+  })
+
+  test('costs a small request, even if all are wrong', async () => {
+    await leave(events(1_000))
+    const world = new World()
+    world.script(A, { code: 'invalid_event', index: 0 })
+    const onRefused = vi.fn()
+
+    await start(world, { onRefused }).flush()
+
+    expect(onRefused).toHaveBeenCalledTimes(1_000)
+    expect(world.published.flat().length).toBeLessThan(4_000)
+  })
+})
+
+describe('while another process has the outbox', () => {
+  test('calls wait in their order, or fail at their deadline', async () => {
+    const world = new World()
+    const old = start(world)
+    await old.publish(eventNumber(0))
+    const next = start(world, { inOrder: true })
+    const waiting = [1, 2].map((number) => next.publish(eventNumber(number)))
+
+    const short = passTime(world, next.publish(eventNumber(9), { deadlineMs: 500 }))
+    await expect(short).rejects.toMatchObject({ code: 'outbox_in_use' })
+    await old.close()
+    await passTime(world, Promise.all(waiting))
+
+    expect(idsIn(world)).toEqual(['o-0', 'o-1', 'o-2'])
+    expect(warnings).toEqual([
+      expect.stringContaining('waits for its outbox'),
+      expect.stringContaining('has taken its outbox'),
+    ])
+  })
+
+  test('a client without calls takes it, too, and sends what is left', async () => {
+    const world = new World()
+    world.script(A, 'refusesConnection')
+    const old = start(world)
+    await passTime(world, old.publish(eventNumber(0), { deadlineMs: 1 })).catch(() => {})
+    const other = new World()
+    const ports = { whenIdle: other.ports().after }
+    const next = other.client({ nodes: A, outbox, onWarning: () => {} }, undefined, ports)
+    await until(() => other.timers === 1)
+
+    await old.close()
+    await passTimeUntil(other, () => other.stored.size === 1)
+    await next.close()
   })
 })
 

@@ -3,24 +3,17 @@
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import {
-  type FileHandle,
-  mkdtemp,
-  readdir,
-  readFile,
-  rm,
-  stat,
-  symlink,
-  writeFile,
-} from 'node:fs/promises'
+import { mkdtemp, readdir, readFile, rm, stat, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import { type EncodedEvent, encodeEvent } from '../../../client/sdk/base/encode.ts'
-import { Outbox, type OutboxOptions } from '../../../client/sdk/outbox/outbox.ts'
-import { eventNumber } from './world.ts'
+import { type EncodedEvent, encodeEvent } from '../../../../client/sdk/base/encode.ts'
+import { systemDisk } from '../../../../client/sdk/outbox/disk.ts'
+import { OutboxFile } from '../../../../client/sdk/outbox/file.ts'
+import { HEADER, lineOf } from '../../../../client/sdk/outbox/lines.ts'
+import { eventNumber } from '../world.ts'
 
-const ROOT = path.resolve(import.meta.dirname, '../../..')
+const ROOT = path.resolve(import.meta.dirname, '../../../..')
 
 async function freshPath(): Promise<string> {
   const directory = await mkdtemp(path.join(tmpdir(), 'sekali-outbox-'))
@@ -31,26 +24,42 @@ async function freshPath(): Promise<string> {
 const encoded = (...numbers: number[]): EncodedEvent[] =>
   numbers.map((number) => encodeEvent({ ...eventNumber(number), payload: { number } }, 0, String))
 
-async function opened(file: string, options?: OutboxOptions) {
-  const opened = await Outbox.open(file, options)
-  let open = true
-  const close = async (): Promise<void> => {
-    open = false
-    await opened.outbox.close()
+/** The real disk, with other methods for the files whose name has this end. */
+const diskWith = (change, end = '') => ({
+  ...systemDisk,
+  async open(name) {
+    const file = await systemDisk.open(name)
+    return name.endsWith(end) ? Object.assign(Object.create(file), change(file)) : file
+  },
+})
+
+async function keptIn(outbox: OutboxFile) {
+  const kept = []
+  for (let from = 0; Number.isFinite(from); ) {
+    const { events, next } = await outbox.read(from, 2, (number) => outbox.kept.has(number))
+    kept.push(...events)
+    from = next
   }
-  onTestFinished(async () => {
-    if (open) await close()
-  })
-  return { ...opened, close, ids: opened.left.map(({ eventId }) => eventId) }
+  return kept
+}
+
+async function opened(file: string, settings?) {
+  const outbox = await OutboxFile.open(file, { blockBytes: 200, ...settings })
+  if (outbox === null) throw Object.assign(new Error('in use'), { code: 'outbox_in_use' })
+  const close = () => outbox.close()
+  onTestFinished(() => close().catch(() => {}))
+  const left = await keptIn(outbox)
+  return { outbox, left, close, ids: left.map(({ json }) => JSON.parse(json).event_id) }
 }
 
 /** What a start on this content finds. */
 async function recoveredFrom(content: Buffer | string, given?: string): Promise<string[]> {
   const file = given ?? (await freshPath())
   await writeFile(file, content)
-  const { outbox, left } = await Outbox.open(file, { sync: async () => {} })
-  await outbox.close()
-  return left.map(({ eventId }) => eventId)
+  const disk = diskWith(() => ({ sync: async () => {} }))
+  const { ids, close } = await opened(file, { disk })
+  await close()
+  return ids
 }
 
 describe('a start', () => {
@@ -65,9 +74,6 @@ describe('a start', () => {
     const second = await opened(file)
 
     expect(second.left.map(({ json }) => json)).toEqual(encoded(1, 3, 4).map(({ json }) => json))
-    expect(second.left.map(({ bytes }) => bytes)).toEqual(
-      encoded(1, 3, 4).map(({ bytes }) => bytes),
-    )
   })
 
   test('finds numbers and keys that JavaScript cannot keep', async () => {
@@ -82,6 +88,32 @@ describe('a start', () => {
     const { left } = await opened(file)
 
     expect(left.map((kept) => kept.json)).toEqual([json, encoded(2)[0]!.json, json])
+  })
+
+  test('skips the entries that a file has twice, and numbers new events after all', async () => {
+    const file = await freshPath()
+    const entries = encoded(1, 2, 3, 4).map((event, place) => ({ ...event, number: place + 1 }))
+    const lines = [lineOf(entries.slice(0, 3), []), lineOf(entries.slice(1), [2, 5])]
+    await writeFile(file, Buffer.concat([HEADER, ...lines]))
+    const first = await opened(file)
+    await first.outbox.add(encoded(5))
+    await first.close()
+
+    expect((await opened(file)).ids).toEqual(['o-1', 'o-3', 'o-4', 'o-5'])
+  })
+
+  test('reads a line of megabytes in parts', async () => {
+    const file = await freshPath()
+    const json = JSON.stringify({ topic: 'a', event_id: '[1,{', payload: { s: 'é'.repeat(500) } })
+    const entries = Array.from({ length: 5_000 }, (_, place) => ({ json, number: place + 1 }))
+    await writeFile(file, Buffer.concat([HEADER, lineOf(entries, [])]))
+
+    const { outbox, left } = await opened(file, { blockBytes: 65_536 })
+    const part = await outbox.read(2_000, 5_000, () => true)
+
+    expect(left).toEqual(entries)
+    expect(part.events[0]!.number).toBe(2_000)
+    expect(part.events.length).toBeLessThan(1_024)
   })
 
   test('keeps two copies of the same event apart', async () => {
@@ -216,11 +248,11 @@ describe('durability', () => {
     const file = await freshPath()
     const syncs: (() => void)[] = []
     let isHolding = false
-    const sync = (handle: FileHandle): Promise<void> =>
-      isHolding
-        ? new Promise((resolve) => syncs.push(() => resolve(handle.datasync())))
-        : handle.datasync()
-    const { outbox } = await opened(file, { sync })
+    const disk = diskWith(({ sync }) => ({
+      sync: () =>
+        isHolding ? new Promise((resolve) => syncs.push(() => resolve(sync()))) : sync(),
+    }))
+    const { outbox } = await opened(file, { disk })
     isHolding = true
     const promised: number[] = []
     const add = (number: number): Promise<unknown> =>
@@ -245,16 +277,44 @@ describe('durability', () => {
   test('a disk that refuses once is not trusted again', async () => {
     const file = await freshPath()
     let isBroken = false
-    const sync = async (handle: FileHandle): Promise<void> => {
-      if (isBroken) throw new Error('EIO')
-      await handle.datasync()
-    }
-    const { outbox } = await opened(file, { sync })
+    const disk = diskWith(({ sync }) => ({
+      sync: () => (isBroken ? Promise.reject(new Error('EIO')) : sync()),
+    }))
+    const { outbox } = await opened(file, { disk })
     isBroken = true
 
     await expect(outbox.add(encoded(1))).rejects.toMatchObject({ code: 'outbox_failed' })
     isBroken = false
     await expect(outbox.add(encoded(2))).rejects.toMatchObject({ code: 'outbox_failed' })
+  })
+
+  test('a full disk still lets it open, be read and give its room back', async () => {
+    const file = await freshPath()
+    const first = await opened(file)
+    const kept = await first.outbox.add(encoded(1, 2, 3))
+    await first.close()
+    const disk = diskWith(() => ({ append: () => Promise.reject(new Error('ENOSPC')) }))
+
+    const { outbox, ids } = await opened(file, { disk })
+    await outbox.remove(kept.slice(0, 1))
+    expect(await keptIn(outbox)).toHaveLength(2)
+    await outbox.remove(kept)
+
+    expect(ids).toEqual(['o-1', 'o-2', 'o-3'])
+    expect(await readFile(file)).toEqual(HEADER)
+  })
+
+  test('without room for a copy, the old file goes on', async () => {
+    const file = await freshPath()
+    await writeFile(file, HEADER)
+    const disk = diskWith(() => ({ sync: () => Promise.reject(new Error('ENOSPC')) }), '.next')
+    const { outbox, close } = await opened(file, { disk, compactBytesMin: 200 })
+    await outbox.add(encoded(1_000))
+    for (let number = 0; number < 20; number += 1) outbox.remove(await outbox.add(encoded(number)))
+    await close()
+
+    expect(await readdir(path.dirname(file))).toEqual(['outbox'])
+    expect((await opened(file)).ids).toEqual(['o-1000'])
   })
 
   test('it takes no more than its limit, and again when there is room', async () => {
@@ -325,8 +385,8 @@ describe('one at a time', () => {
   test('a second process is refused until the first is gone, even killed', async () => {
     const file = await freshPath()
     const code = `
-      import { Outbox } from './client/sdk/outbox/outbox.ts'
-      const { outbox } = await Outbox.open(${JSON.stringify(file)})
+      import { OutboxFile } from './client/sdk/outbox/file.ts'
+      const outbox = await OutboxFile.open(${JSON.stringify(file)})
       const [event] = ${JSON.stringify(encoded(1))}
       await outbox.add([event])
       console.log('added')

@@ -1,0 +1,105 @@
+// Sends the events of one shard for which no call waits, one part of the file at a time.
+//
+// An event leaves the backlog only when it is stored, or when it is wrong itself. If the client is
+// refused, the first such event is sent until that changes, and the rest of its topic waits. Other
+// topics go on, unless the client keeps the order.
+
+import { SekaliError } from '../../errors.ts'
+import { isFaultOfEvent } from '../call/failures.ts'
+import type { Span } from '../call/span.ts'
+import type { KeptEvent } from '../publish/keeper.ts'
+import { type Resends, type Sender, SHARED_EVENTS_MAX } from '../publish/sender.ts'
+
+/** If so many topics wait for a right, the whole backlog waits. */
+const WAITING_TOPICS_MAX = 8
+
+export interface Source {
+  /** It ends when the client is closed. */
+  readonly span: Span
+  /** The events of this shard among about `count` numbers. `next`: where the next read begins. */
+  read(from: number, count: number): Promise<{ events: readonly KeptEvent[]; next: number }>
+  remove(events: readonly KeptEvent[]): void
+  refuse(event: KeptEvent, error: SekaliError): Promise<void>
+  warn(text: string): void
+  fail(error: unknown): void
+}
+
+export class Backlog implements Resends {
+  from = Number.POSITIVE_INFINITY
+  readonly #sender: Sender
+  readonly #source: Source
+  readonly #waitingTopics = new Map<string, Promise<void>>()
+  /** It shrinks after a refusal, so that many wrong events do not each cost a large request. */
+  #eventsMax = SHARED_EVENTS_MAX
+
+  constructor(sender: Sender, source: Source) {
+    this.#sender = sender
+    this.#source = source
+    sender.resends = this
+  }
+
+  rewind(number: number): void {
+    this.from = Math.min(this.from, number)
+    this.#sender.wake()
+  }
+
+  async sendNext(below: () => number): Promise<boolean> {
+    try {
+      const events = await this.#read(below)
+      if (events.length > 0) await this.#send(events, this.#source.span)
+      return true
+    } catch (error) {
+      this.#source.fail(error)
+      return false
+    }
+  }
+
+  async #read(below: () => number): Promise<readonly KeptEvent[]> {
+    const { from } = this
+    this.from = Number.POSITIVE_INFINITY
+    const read = await this.#source.read(from, this.#eventsMax)
+    const events = read.events.filter(({ topic }) => !this.#waitingTopics.has(topic))
+    // A call that has ended during the read may have left older events.
+    const end = Math.min(this.from, below())
+    const taken = events.filter(({ number }) => number < end).slice(0, this.#eventsMax)
+    this.rewind(events[taken.length]?.number ?? read.next)
+    return taken
+  }
+
+  async #send(events: readonly KeptEvent[], span: Span): Promise<void> {
+    const { results, failure } = await this.#sender.resend(events, span)
+    this.#source.remove(events.slice(0, results.length))
+    if (failure === null) {
+      this.#eventsMax = Math.min(SHARED_EVENTS_MAX, 2 * this.#eventsMax)
+      return
+    }
+    const { error, index } = failure
+    if (!(error instanceof SekaliError)) throw error
+    const rest = events.slice(results.length)
+    const first = rest[0]!
+    this.rewind(first.number)
+    // A try without a response came before the refusal, so only a second refusal is certain.
+    if (error.retryable) return
+    // The parts shrink until the refused event is the first one.
+    this.#eventsMax = index || Math.ceil(rest.length / 2)
+    if (!isFaultOfEvent(error)) {
+      if (!index) await this.#insist(first, error)
+    } else if (index === 0 || rest.length === 1) await this.#source.refuse(first, error)
+  }
+
+  async #insist(event: KeptEvent, { code, message }: SekaliError): Promise<void> {
+    const { topic } = event
+    this.#source.warn(`keeps events of ${topic} in its outbox, because of ${code}: ${message}`)
+    const span = this.#source.span.child()
+    span.outlastsRefusals = true
+    const ended = this.#send([event], span).catch((error) => this.#source.fail(error))
+    const resume = (): void => {
+      this.#waitingTopics.delete(topic)
+      this.rewind(0)
+    }
+    this.#waitingTopics.set(topic, ended.then(resume))
+    if (this.#sender.isOrdered || this.#waitingTopics.size >= WAITING_TOPICS_MAX) {
+      await Promise.race(this.#waitingTopics.values())
+    }
+  }
+}
