@@ -1,7 +1,7 @@
 // The disk of the queue of publishes. Some of its events have no call that waits for them: an earlier
 // process has left them, or their call has given up. The backlog of their shard sends these orphans.
 
-import type { SekaliError } from '../../errors.ts'
+import { SekaliError } from '../../errors.ts'
 import { RefusedError } from '../../publisher.ts'
 import { Deferred } from '../base/deferred.ts'
 import { type EncodedEvent, withFixedTime } from '../base/encode.ts'
@@ -18,6 +18,7 @@ import { Opener } from './opener.ts'
 
 /** While `onRefused` is busy with so many events, the backlog waits. */
 const REPORTS_MAX = 1_000
+const MAP_PAUSE_MS = 100
 
 export class Outbox implements Keeper {
   readonly #options: KeeperOptions
@@ -137,12 +138,24 @@ export class Outbox implements Keeper {
   }
 
   async #currentMap(): Promise<ShardMap> {
-    const span = this.#span.child()
-    span.outlastsRefusals = true
-    const map = await this.#options.routes.map(span)
+    const map = await this.#askForMap()
     if (this.#map !== null && map !== this.#map) this.#rewindAll(0)
     this.#map = map
     return map
+  }
+
+  async #askForMap(): Promise<ShardMap> {
+    const span = this.#span.child()
+    span.outlastsRefusals = true
+    for (;;) {
+      try {
+        return await this.#options.routes.map(span)
+      } catch (error) {
+        // If a call has asked first, the backlog shares its question, which a refusal ends.
+        if (!(error instanceof SekaliError)) throw error
+        await span.sleep(MAP_PAUSE_MS)
+      }
+    }
   }
 
   /** The backlog does not wait for `onRefused`, which may publish, and would then wait for the backlog. */

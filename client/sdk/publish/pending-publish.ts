@@ -21,10 +21,19 @@ export interface Publish {
   readonly ifHeld?: number | undefined
   /** Its place among the events of the outbox. */
   readonly number?: number
+  /** True if the outbox sends the events after their call has given up. */
+  readonly isKept?: boolean
   /** True for events of the outbox, which may come from many calls. */
   readonly isResend?: true
   /** Called once, before the sender chooses its next request. */
   readonly onEnd: (publish: PendingPublish) => void
+}
+
+interface Request {
+  /** True if it continues for other calls when one leaves. */
+  goesOn(): boolean
+  /** Called if a call ends before the request. */
+  leave(): void
 }
 
 export class PendingPublish {
@@ -33,12 +42,14 @@ export class PendingPublish {
   readonly results: Published[] = []
   failure: Failure | null = null
   hasEnded = false
-  /** Set while a request has the events. It is called if the call ends before that request. */
-  onLeave: (() => void) | null = null
+  /** Set while a request has the events. */
+  request: Request | null = null
   /** True after a refusal that does not say which call has the wrong event. */
   isSuspect = false
   /** The tries of the last request with these events. Null if the events were never sent. */
   #tries: Tries | null = null
+  /** The last failure before the latest try. As long as no other follows, that try is on its way. */
+  #failureBefore: Tries['last'] = null
   /** True if an earlier request got no answer. It may have stored the events. */
   #isOpen = false
   readonly #release: () => void
@@ -52,6 +63,12 @@ export class PendingPublish {
   sentWith(tries: Tries): void {
     this.#isOpen ||= this.#tries?.open === true
     this.#tries = tries
+  }
+
+  /** A call that has ended may have been told "not stored". Kept events stay, so that none overtakes them. */
+  joinsTry(): boolean {
+    this.#failureBefore = this.#tries!.last
+    return !this.hasEnded || this.given.isKept === true
   }
 
   /** Called when a node has stored the next events. */
@@ -73,6 +90,8 @@ export class PendingPublish {
 
   /** Called at the deadline. `ahead`: tries of an earlier request. These events waited for it. */
   gaveUp(ahead: Tries | null): void {
+    // A try that still waits for its connection will be sent for the other calls.
+    this.#isOpen ||= this.request?.goesOn() === true && this.#tries!.last === this.#failureBefore
     this.reject(this.#tries?.givenUp(this.#isOpen) ?? notStored(ahead?.last ?? null))
   }
 
@@ -86,7 +105,7 @@ export class PendingPublish {
     this.hasEnded = true
     this.failure = failure
     this.#release()
-    this.onLeave?.()
+    this.request?.leave()
     this.given.onEnd(this)
   }
 }

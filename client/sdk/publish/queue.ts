@@ -180,6 +180,7 @@ export class PublishQueue {
         span: call.span,
         ifHeld: call.ifHeld?.token,
         number: call.added?.number ?? 0,
+        isKept: call.isKept,
         onEnd,
       })
     })

@@ -6,8 +6,8 @@
 // oldest events: those of the first call, or older ones from the outbox.
 //
 // A call can end before its request, at its deadline or by its signal. The request continues for
-// the other calls. If a node refuses an event, only the call with this event fails. Nothing of a
-// refused request is stored, so the other events are sent again without it.
+// the other calls, and its next try is without that call. If a node refuses an event, only the call with
+// this event fails. Nothing of a refused request is stored, so the other events are sent again without it.
 
 import { REQUEST_LIMITS } from '../../contract/api/limits.ts'
 import { type PublishResult, publishAnswerSchema } from '../../contract/api/publish.ts'
@@ -50,6 +50,7 @@ export class Sender {
   readonly #queue = new Set<PendingPublish>()
   #onTheirWay = 0
   #isResending = false
+  #haveResendsStopped = false
   #isAboutToSend = false
   /** The tries of the latest request without an answer. Later publish calls wait for it. */
   #tries: Tries | null = null
@@ -94,6 +95,10 @@ export class Sender {
     queueMicrotask(() => {
       this.#isAboutToSend = false
       this.#resendIfDue()
+      // No call may overtake what the outbox cannot send, so waiting would not help.
+      if (this.isOrdered && this.#haveResendsStopped) {
+        for (const publish of this.#queue) publish.gaveUp(null)
+      }
       if (this.isOrdered && this.#isResending) return
       while (this.#onTheirWay < (this.isOrdered ? 1 : REQUESTS_MAX)) {
         const shares = this.#fit(this.#queue)
@@ -134,9 +139,14 @@ export class Sender {
     if (resends.from >= below()) return
     this.#isResending = true
     void resends.sendNext(below).then((goesOn) => {
-      this.#isResending = !goesOn
+      this.#isResending = this.#haveResendsStopped = !goesOn
       this.wake()
     })
+  }
+
+  /** A call that has given up may have left events between those of two calls that wait. */
+  #followsResends({ given }: PendingPublish): boolean {
+    return this.isOrdered && this.resends !== null && this.resends.from < (given.number ?? 0)
   }
 
   /** What fits into one request: all events of several publish calls, or a part of the first. */
@@ -152,9 +162,10 @@ export class Sender {
       return count > 1 && (count > eventsMax || bytes > bytesMax)
     }
     for (const publish of publishes) {
-      if (publish.onLeave !== null) continue
+      if (publish.request !== null) continue
       const first = shares[0]?.publish
       if (first !== undefined && !mayShare(first, publish)) break
+      if (first !== undefined && this.#followsResends(publish)) break
       if (publish.given.isResend) bytesMax = Math.min(bytesMax, this.#linkBytesMax)
       const done = publish.results.length
       const events = publish.given.events.slice(done, done + eventsMax + 1)
@@ -170,7 +181,7 @@ export class Sender {
   /** Sends one request, and gives each call its result. Never rejects. */
   async #request(shares: readonly Share[]): Promise<void> {
     const publishes = shares.map(({ publish }) => publish)
-    const events = shares.flatMap((share) => share.events)
+    let events = shares.flatMap((share) => share.events)
     const tries = new Tries()
     const span = this.#spanFor(publishes)
     for (const publish of publishes) publish.sentWith(tries)
@@ -186,7 +197,11 @@ export class Sender {
       // An abandoned try must not store its events after newer ones.
       isFenced: this.isOrdered,
       timeoutsMax: isShared && bytes > SLOW_LINK.sharedBytesMin ? SLOW_LINK.timeouts : undefined,
-      body: `{"events":[${events.map(({ json }) => json).join(',')}]}`,
+      body: () => {
+        shares = shares.filter(({ publish }) => publish.joinsTry())
+        events = shares.flatMap((share) => share.events)
+        return `{"events":[${events.map(({ json }) => json).join(',')}]}`
+      },
       read: (json) => {
         const { results } = publishAnswerSchema.safeParse(json).data ?? {}
         return results !== undefined && isAnswerTo(events, results) ? results : null
@@ -194,7 +209,7 @@ export class Sender {
     }
     try {
       const results = await this.#connection.caller.call(call, span, tries)
-      for (const publish of publishes) publish.onLeave = null
+      for (const publish of publishes) publish.request = null
       this.#tries = null
       if (tries.timeouts === 0) this.#linkBytesMax *= 2
       let place = 0
@@ -203,7 +218,7 @@ export class Sender {
         place += share.events.length
       }
     } catch (error) {
-      for (const publish of publishes) publish.onLeave = null
+      for (const publish of publishes) publish.request = null
       if (!(error instanceof SekaliError)) for (const publish of publishes) publish.reject(error)
       else if (tries.timeouts === call.timeoutsMax)
         this.#linkBytesMax = Math.max(SLOW_LINK.sharedBytesMin, bytes / SLOW_LINK.divisor)
@@ -224,11 +239,14 @@ export class Sender {
     span.outages = publishes[0]!.given.span.outages
     span.outlastsRefusals = publishes[0]!.given.span.outlastsRefusals
     let waiting = publishes.length
-    const leave = (): void => {
-      waiting -= 1
-      if (waiting === 0) span.abort(new Error('nobody waits for this request'))
+    const request = {
+      goesOn: () => waiting > 1,
+      leave: (): void => {
+        waiting -= 1
+        if (waiting === 0) span.abort(new Error('nobody waits for this request'))
+      },
     }
-    for (const publish of publishes) publish.onLeave = leave
+    for (const publish of publishes) publish.request = request
     return span
   }
 }

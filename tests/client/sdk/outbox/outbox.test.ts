@@ -5,8 +5,9 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { PublishError } from '../../../../client/sdk/base/outcome.ts'
+import { OutboxFile } from '../../../../client/sdk/outbox/file.ts'
 import type { Sekali, SekaliOptions } from '../../../../client/sekali.ts'
-import { A, eventNumber, events, problem, World } from '../world.ts'
+import { A, B, eventNumber, events, json, problem, World } from '../world.ts'
 
 let outbox: string
 let warnings: string[]
@@ -239,7 +240,53 @@ describe('the next start', () => {
   })
 })
 
+describe('with inOrder', () => {
+  test('the events of a call that has given up stay between those of two calls that wait', async () => {
+    const world = new World()
+    const sekali = start(world, { inOrder: true })
+
+    await Promise.allSettled([
+      sekali.publish(eventNumber(0)),
+      sekali.publish(eventNumber(1), { signal: AbortSignal.abort() }),
+      sekali.publish(eventNumber(2)),
+    ])
+    await sekali.flush()
+
+    expect(idsIn(world)).toEqual(['o-0', 'o-1', 'o-2'])
+  })
+
+  test('a call does not wait behind a backlog that cannot be read', async () => {
+    await leave(events(1))
+    vi.spyOn(OutboxFile.prototype, 'read').mockRejectedValue(new Error('EIO'))
+    onTestFinished(() => void vi.restoreAllMocks())
+    const world = new World()
+    const sekali = start(world, { inOrder: true })
+
+    const published = sekali.publish(eventNumber(1), { deadlineMs: Number.POSITIVE_INFINITY })
+
+    await expect(published).rejects.toMatchObject({ code: 'outcome_unknown' })
+    expect(world.asked).toEqual([])
+    expect(await countKept()).toBe(2)
+  })
+})
+
 describe('a refusal of the client', () => {
+  test('does not stop the backlog, which shares the question for the shards with a call', async () => {
+    const world = new World()
+    world.intercept = () => problem({ code: 'unauthenticated' })
+    const sekali = start(world, { nodes: undefined, shards: [[A], [B]] })
+
+    const refused = sekali.publish(eventNumber(0))
+    const short = sekali.publish(eventNumber(1), { deadlineMs: 1 })
+    await passTime(world, Promise.allSettled([refused, short]))
+    const shardAt = (url) => ({ number: url === A ? 0 : 1, of: 2, places: {} })
+    world.intercept = (url, { path }) =>
+      path === '/cluster' ? json(200, { members: [], shard: shardAt(url) }) : null
+    await passTime(world, sekali.flush())
+
+    expect(idsIn(world).sort()).toEqual(['o-0', 'o-1'])
+  })
+
   test.each(['unauthenticated', 'forbidden', 'wrong_host', 'not_found'])(
     'keeps old and new events until it ends: %s',
     async (code) => {
