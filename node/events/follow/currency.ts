@@ -14,6 +14,8 @@ export class Currency {
   hasFailed = false
   readonly #backend: Source
   #nextProbeMs = 0
+  /** When the probe began that `hasFailed` is of. */
+  #judgedMs = 0
 
   constructor(backend: Source) {
     this.#backend = backend
@@ -25,12 +27,14 @@ export class Currency {
     )
   }
 
+  /** Probes overlap. If each waited for the last, a growing lag could reach twice STALE_AFTER_MS unnoticed. */
   probeIfDue(nowMs: number): void {
     if (nowMs < this.#nextProbeMs) return
-    this.#nextProbeMs = Number.POSITIVE_INFINITY
+    this.#nextProbeMs = nowMs + PROBE_EVERY_MS
     void this.#backend.linearize(nowMs + STALE_AFTER_MS).then((isCurrent) => {
+      if (nowMs < this.#judgedMs) return
+      this.#judgedMs = nowMs
       this.hasFailed = !isCurrent || this.#backend.readRefusal() !== null
-      this.#nextProbeMs = nowMs + PROBE_EVERY_MS
     })
   }
 }
