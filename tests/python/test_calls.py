@@ -1,14 +1,20 @@
 """What a failure means, which cluster a client uses, and what it fences, in virtual time."""
 
 import json
+import threading
+import time
 from contextlib import nullcontext
 
 import httpx
 import pytest
 import sekali
+from sekali._cluster import Cluster
 from sekali._lease import Lock, stopwatch
-from sekali._on_threads import run
+from sekali._on_threads import OnThreads, run
+from sekali._overlapping import hedged
 from sekali._publish import publish
+from sekali._settings import Settings
+from sekali._span import Span
 
 from fakes import NODES, World, ok, problem
 from support import ROOT
@@ -97,6 +103,70 @@ def test_at_a_single_address_short_attempts_come_first_and_do_not_wait():
     seconds = [each.extensions["timeout"]["read"] for each in world.requests]
     assert seconds[:8] == [5, 1, 1, 1, 1, 1, 1, 6]
     assert params(world, "wait")[:2] == ["2", "0"]
+
+
+def test_short_attempts_do_not_lengthen_the_pause():
+    world = World(*[httpx.ReadTimeout] * 7, ok(), nodes=NODES[:1])
+
+    write(world)
+
+    assert world.now == pytest.approx(3 + 6 * 1 + 7 * 0.025)
+
+
+@pytest.mark.parametrize("status", [200, 502])
+def test_a_proxys_own_response_is_closed_unread_which_ends_its_connection(status):
+    steps = []
+
+    class Body(httpx.SyncByteStream):
+        def __iter__(self):
+            steps.append("read")
+            yield b"<p>"
+
+        def close(self):
+            steps.append("closed")
+
+    script = [httpx.Response(status, headers={"content-type": "text/html"}, stream=Body()), ok()]
+    runtime = OnThreads(True, httpx.MockTransport(lambda _: script.pop(0)))
+
+    run(Cluster(runtime, Settings(NODES, None, 30, 3), NODES).call("GET /stats"))
+
+    assert steps == ["closed"]
+
+
+def test_calls_that_fail_together_move_on_by_one_address():
+    world = World(httpx.ReadTimeout, ok(), nodes=NODES[:1])
+    world.addresses = ["127.0.0.1", "127.0.0.2", "127.0.0.3"]
+    send = world.send
+
+    async def overtaken(request):
+        world.send = send
+        await world.cluster.call("GET /stats")
+        raise httpx.ReadTimeout("scripted")
+
+    world.send = overtaken
+
+    write(world)
+
+    assert [each.url.host for each in world.requests] == ["n1.invalid", "127.0.0.2", "127.0.0.2"]
+
+
+def test_a_hedge_begins_at_the_next_address_of_a_name():
+    world = World(ok(), nodes=NODES[:1])
+    world.addresses = ["127.0.0.1", "127.0.0.2"]
+    send, has_ended = world.send, threading.Event()
+
+    async def frozen_at_first(request):
+        if request.url.host != "127.0.0.2":
+            has_ended.wait()
+        return await send(request)
+
+    world.send = frozen_at_first
+    world.monotonic = time.monotonic
+
+    run(hedged(world.cluster, "POST /locks/renew", {}, Span(60)))
+
+    assert world.requests[0].url.host == "127.0.0.2"
+    has_ended.set()
 
 
 def test_after_a_failure_a_name_is_tried_at_its_next_address():

@@ -257,6 +257,9 @@ export class Caller {
       const isCutShort = !writes && timeMs < tryMs && isTimeout(error)
       if (isCutShort && tries.last?.reason.endsWith(FROM_NO_NODE)) return null
       this.failed(tries, error, writes && mayHaveArrived)
+      // Behind one address, a call needs many chances, which growing pauses would take away again.
+      const isDetour = this.roster.isDetour(node) && call.node === undefined
+      if (isDetour || (factor < 1 && isTimeout(error))) tries.failures -= 1
       return null
     }
     tries.isWriting = false

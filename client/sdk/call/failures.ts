@@ -8,8 +8,11 @@
 
 import { z } from 'zod'
 import { ERROR_KINDS, type ErrorCode } from '../../contract/api/error-codes.ts'
-import { problemFactsSchema } from '../../contract/api/problem.ts'
+import { HEADERS } from '../../contract/api/headers.ts'
+import { PROBLEM_MEDIA_TYPE, problemFactsSchema } from '../../contract/api/problem.ts'
+import { STREAM_MEDIA_TYPE } from '../../contract/api/subscribe.ts'
 import { SekaliError } from '../../errors.ts'
+import type { HttpAnswer } from '../platform/transport.ts'
 
 export type Meaning = 'wrong' | 'refused' | 'outage'
 
@@ -51,6 +54,13 @@ export function isElsewhere(error: unknown): boolean {
 
 export function isFaultOfNode(cause: unknown): boolean {
   return !(cause instanceof SekaliError && LIMITS.has(cause.code))
+}
+
+/** Judges the head alone. A node does not name itself to a client that it refuses. */
+export function mayBeFromNode({ status, header }: Omit<HttpAnswer, 'text'>): boolean {
+  if (header(HEADERS.node) !== null) return true
+  const types = status === 200 ? ['application/json', STREAM_MEDIA_TYPE] : [PROBLEM_MEDIA_TYPE]
+  return types.some((type) => header('content-type')?.startsWith(type))
 }
 
 /** The fields of every problem. A newer node may send more fields and unknown codes. A gateway lacks `retryable`. */

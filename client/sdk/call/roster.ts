@@ -60,6 +60,11 @@ export class Roster {
     return this.named.length === 1 && this.#memberCount !== 1
   }
 
+  /** True for a discovered address that may not work from here. After it comes the user's again. */
+  isDetour({ given, hasAnswered }: KnownNode): boolean {
+    return this.mayBeBalanced && !given && !hasAnswered
+  }
+
   /** The node to ask now. `needsLeader`: the request is for the leader, if that is known and well. */
   pick(needsLeader = false, failed = NONE, nowMs = 0): KnownNode {
     const usual = needsLeader && this.#leader?.failure === 0 ? this.#leader : this.#current
@@ -67,7 +72,7 @@ export class Roster {
     const order = [...failed.keys()]
     const last = order.at(-1)!
     // If one discovered address does not work from here, the others probably do not either.
-    if (this.mayBeBalanced && !last.given && !last.hasAnswered) return this.named[0]!
+    if (this.isDetour(last)) return this.named[0]!
     if (!failed.has(usual)) return usual
     const barredMs = (node: KnownNode) =>
       Math.max(0, (failed.get(node)?.barredUntilMs ?? 0) - nowMs)

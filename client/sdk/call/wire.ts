@@ -3,6 +3,7 @@
 import { IF_IDENTITY, SESSION } from '../../contract/api/preconditions.ts'
 import type { SekaliError } from '../../errors.ts'
 import type { HttpAnswer, HttpRequest } from '../platform/transport.ts'
+import { mayBeFromNode } from './failures.ts'
 import { Identity, type IdentityOptions } from './identity.ts'
 import type { Ports } from './ports.ts'
 import type { KnownNode } from './roster.ts'
@@ -58,7 +59,9 @@ export class Wire {
         path = withParameter(path, SESSION, sent.session)
       }
       sent.token = this.token.value
-      return this.#ports.transport.request(node.url, { ...request, path, token: sent.token })
+      // Behind a TCP balancer, only a new connection gets past a proxy that responds by itself.
+      const whole = { ...request, path, token: sent.token, isWanted: mayBeFromNode }
+      return this.#ports.transport.request(node.url, whole)
     }
     return this.token.isDue ? orAborted(this.token.renew(), request.signal).then(send) : send()
   }

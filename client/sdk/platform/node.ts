@@ -58,13 +58,13 @@ export class HttpTransport implements Transport {
   }
 
   request(url: string, request: HttpRequest): Promise<HttpAnswer> {
-    const { method, body, signal, waits = false, onSend } = request
+    const { method, body, waits = false } = request
     const target = this.#targets.get(url) ?? this.#open(url)
     const { origin, prefix, lookup } = target
     const path = prefix + request.path
     const headers = headersOf(body, request.token ?? this.#options.token)
     return new Promise((resolve, reject) => {
-      const exchange = new Exchange(signal, resolve, reject, onSend)
+      const exchange = new Exchange(request, resolve, reject)
       const pool = waits ? target.waiting : target.pool
       const send = () =>
         pool.dispatch({ origin, method, path, body, headers, ...NO_TIMEOUTS }, exchange)
@@ -117,6 +117,7 @@ class Exchange implements Dispatcher.DispatchHandler, ByteStream {
   readonly #resolve: (answer: HttpAnswer) => void
   #reject: (error: unknown) => void
   readonly #onSend: (() => void) | undefined
+  readonly #isWanted: HttpRequest['isWanted']
   #controller: Dispatcher.DispatchController | null = null
   #pieces: Buffer[] = []
   #answer: Omit<HttpAnswer, 'text'> | null = null
@@ -127,15 +128,15 @@ class Exchange implements Dispatcher.DispatchHandler, ByteStream {
   #error: unknown = null
 
   constructor(
-    signal: AbortSignal,
+    { signal, onSend, isWanted }: HttpRequest,
     resolve: (answer: HttpAnswer) => void,
     reject: (error: unknown) => void,
-    onSend: (() => void) | undefined,
   ) {
     this.#signal = signal
     this.#resolve = resolve
     this.#reject = reject
     this.#onSend = onSend
+    this.#isWanted = isWanted
     signal.addEventListener('abort', this)
   }
 
@@ -153,7 +154,7 @@ class Exchange implements Dispatcher.DispatchHandler, ByteStream {
   }
 
   onResponseStart(
-    _: Dispatcher.DispatchController,
+    controller: Dispatcher.DispatchController,
     status: number,
     headers: Record<string, string | string[] | undefined>,
   ): void {
@@ -162,6 +163,11 @@ class Exchange implements Dispatcher.DispatchHandler, ByteStream {
       return typeof value === 'string' ? value : null
     }
     this.#answer = { status, header }
+    if (status >= 200 && this.#isWanted?.(this.#answer) === false) {
+      this.#resolve({ status, header, text: '' })
+      controller.abort(new Error('the answer is not wanted'))
+      return
+    }
     if (!header('content-type')?.startsWith(STREAM_MEDIA_TYPE)) return
     this.#isStream = true
     this.#signal.removeEventListener('abort', this)

@@ -11,6 +11,11 @@ export interface HttpRequest {
   readonly token?: string | undefined
   /** True if the answer may take long, so that no other request waits for this connection. */
   readonly waits?: boolean
+  /**
+   * If it returns false for the head of an answer, the body may stay unread, and the connection is
+   * closed. Not in browsers.
+   */
+  readonly isWanted?: ((head: Omit<HttpAnswer, 'text'>) => boolean) | undefined
   /** Called before the first byte is sent. A transport that cannot know this calls it at once. */
   readonly onSend?: (() => void) | undefined
   /** Aborts the request and closes its connection. */

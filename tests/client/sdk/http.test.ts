@@ -168,6 +168,19 @@ describe.each(Object.keys(transports))('over %s, a node that', (by) => {
   })
 })
 
+test('a connection on which a proxy has responded by itself is not used again', async () => {
+  const sockets: Socket[] = []
+  const proxy = await listen(({ socket }, response) => {
+    if (sockets.push(socket) === 4) stop.abort()
+    response.writeHead([502, 200][sockets.length % 2]!, { 'content-type': 'text/html' }).end('<p>')
+  })
+  const stop = new AbortController()
+
+  await expect(clientOf([proxy]).stats(undefined, { signal: stop.signal })).rejects.toThrow()
+
+  expect(new Set(sockets).size).toBe(4)
+})
+
 test('a node that stores and dies before it answers: stored once, and told so', async () => {
   const [good] = await listenNodes(1)
   const behind = clientOf([good!])

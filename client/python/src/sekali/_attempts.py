@@ -80,8 +80,10 @@ class Attempts:
         self.last = error
         self.failed.pop(node, None)
         self.failed[node] = Failure(error, now + error.facts.get("retry_after", 0))
-        self._failures += not is_quick
-        if self.has_timed_out and factor < 1:
+        # Short attempts are to give many chances, which growing pauses would take away again.
+        is_short = self.has_timed_out and factor < 1
+        self._failures += not (is_quick or is_short)
+        if is_short:
             self._short += 1
         elif self.has_timed_out:
             self._doublings[node] += 1

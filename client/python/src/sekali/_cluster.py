@@ -64,6 +64,8 @@ class _Call:
     deadline: float
     life: int
     repeats: int = 0
+    address: str | None = None
+    """Of the latest attempt."""
 
 
 class Cluster:
@@ -129,9 +131,15 @@ class Cluster:
         self.shard = number, count
         self.nodes.note_own(headers.get("sekali-identity"))
 
-    def leave_node(self) -> None:
+    async def leave_node(self) -> None:
         """The next call begins at another node."""
-        self._current = (self._current + 1) % len(self.nodes.urls)
+        await self._leave(self._current, self.nodes.addresses[self._current])
+
+    async def _leave(self, node: int, address: str | None) -> None:
+        """Calls that fail together move on by one node and one address, not by one each."""
+        if self._current == node:
+            self._current = (node + 1) % len(self.nodes.urls)
+        await self.nodes.leave_address(node, address)
 
     async def _attempt(self, call: _Call) -> Reply | None:
         """Returns None if the attempt has failed and can be repeated."""
@@ -143,6 +151,7 @@ class Cluster:
         content = encode(call.body(wait)) if callable(call.body) else call.body
         query = call.query(wait) if callable(call.query) else call.query
         factor = attempts.time_factor(node, len(content or b""))
+        call.address = self.nodes.addresses[node]
         try:
             token = await self.settings.token.current(self.runtime)
         except SekaliError as no_token:
@@ -153,7 +162,9 @@ class Cluster:
         session = self.nodes.session_for(call.route)
         self._raise_if_over(call)
         seconds = min(call.deadline - now(), self.settings.attempt_timeout * factor + wait)
-        request = Request(call.route, content, query, token, session, seconds, call.deadline)
+        request = Request(
+            call.route, content, query, token, session, seconds, call.deadline, call.address
+        )
         try:
             body, headers = await self.nodes.send(node, request)
         except Failed as caught:
@@ -212,10 +223,7 @@ class Cluster:
     ) -> None:
         call.attempts.note(node, error, factor, self.runtime.monotonic(), is_quick)
         if is_fault_of_node(error):
-            # Calls that fail together move on by one node, not by one each.
-            if self._current == node:
-                self.leave_node()
-            await self.nodes.change_address(node)
+            await self._leave(node, call.address)
         attempts = call.attempts
         next_node = attempts.next_node(self._current, self.runtime.monotonic())
         await self._report(

@@ -35,6 +35,7 @@ class Request:
     session: str | None
     seconds: float
     deadline: float
+    address: str | None
 
 
 class Nodes:
@@ -48,17 +49,17 @@ class Nodes:
         self.session = Session()
         self.foreign: dict[int, int] = {}
         """How often each node has shown another identity, since any has shown this one."""
+        self.addresses: list[str | None] = [None] * len(urls)
+        """The one in use for each name. None leaves the choice to the system."""
         self._runtime = runtime
         self._headers = settings.headers
-        self._addresses: list[str | None] = [None] * len(urls)
 
     def session_for(self, route: str) -> str | None:
         return self.session.text if not self.is_older and FENCED.fullmatch(route) else None
 
     async def send(self, node: int, asked: Request) -> tuple[dict[str, Any], httpx.Headers]:
-        url, address = self.urls[node], self._addresses[node]
         try:
-            return self._read(node, await self._exchange(url, address, asked))
+            return self._read(node, await self._exchange(self.urls[node], asked))
         except BaseException as error:
             may_arrive = not isinstance(error, Failed) or isinstance(error.error, OutcomeUnknown)
             if asked.session is not None and may_arrive:
@@ -89,15 +90,14 @@ class Nodes:
         self.foreign = {}
         self.session.begin_anew()
 
-    async def change_address(self, node: int) -> None:
+    async def leave_address(self, node: int, failed: str | None) -> None:
         """A name may have the addresses of several nodes, and a frozen one accepts connections."""
-        failed = self._addresses[node]
         found = await self._runtime.addresses_of(httpx.URL(self.urls[node]).host)
-        if self._addresses[node] == failed:
+        if self.addresses[node] == failed:
             later = [each for each in found if each > (failed or found[0])]
-            self._addresses[node] = min(later or found) if len(found) > 1 else None
+            self.addresses[node] = min(later or found) if len(found) > 1 else None
 
-    async def _exchange(self, url: str, address: str | None, asked: Request) -> httpx.Response:
+    async def _exchange(self, url: str, asked: Request) -> httpx.Response:
         method, path = asked.route.split()
         query, headers = dict(asked.query), self._headers
         if self.identity is not None:
@@ -114,9 +114,9 @@ class Nodes:
             raise InvalidRequest("invalid_request", str(cause)) from cause
         timeout = httpx.Timeout(asked.seconds).as_dict()
         request.extensions.update(timeout=timeout, deadline=asked.deadline)
-        if address is not None:
+        if asked.address is not None:
             request.extensions["sni_hostname"] = request.url.raw_host.decode()
-            request.url = request.url.copy_with(host=address)
+            request.url = request.url.copy_with(host=asked.address)
         try:
             return await self._runtime.send(request)
         except httpx.RequestError as cause:

@@ -62,7 +62,7 @@ class OnAsyncio(Runtime):
         if self._loop is not asyncio.get_running_loop():
             raise RuntimeError("an AsyncSekali serves one event loop; create one for each")
         async with aclosing(await self.transport.handle_async_request(request)) as response:
-            response.stream = TimedBody(response.stream, request, self.monotonic)
+            response.stream = TimedBody(response, request, self.monotonic)
             await response.aread()
         return response
 

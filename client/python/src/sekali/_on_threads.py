@@ -69,7 +69,7 @@ class OnThreads(Runtime):
         pid = os.getpid()
         transport = self._by_process.get(pid) or self._by_process.setdefault(pid, self._connect())
         with closing(transport.handle_request(request)) as response:
-            response.stream = TimedBody(response.stream, request, self.monotonic)
+            response.stream = TimedBody(response, request, self.monotonic)
             response.read()
         return response
 

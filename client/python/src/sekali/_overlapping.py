@@ -70,15 +70,21 @@ async def hedged(cluster: Cluster, route: str, body: dict[str, Any], span: Span)
     now = cluster.runtime.monotonic
     deadline, pause = now() + span.timeout, min(HEDGE_SECONDS_MAX, span.timeout / HEDGES)
     calls = Overlapping(cluster, span)
+
+    async def call(own: Span) -> Reply:
+        return await cluster.call(route, body, span=replace(own, timeout=deadline - now()))
+
+    async def call_elsewhere(own: Span) -> Reply:
+        await cluster.leave_node()
+        return await call(own)
+
     try:
+        calls.start(call)
         while True:
-            calls.start(
-                lambda own: cluster.call(route, body, span=replace(own, timeout=deadline - now()))
-            )
             seconds = pause if calls.running < HEDGES and now() + pause < deadline else math.inf
             reply: Reply | None = await calls.first(seconds, lambda error: error.retryable)
             if reply is not None:
                 return reply
-            cluster.leave_node()
+            calls.start(call_elsewhere)
     finally:
         calls.end()

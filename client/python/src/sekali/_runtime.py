@@ -25,18 +25,25 @@ POOL = httpx.Limits(max_connections=None, max_keepalive_connections=None)
 
 
 class TimedBody(httpx.SyncByteStream, httpx.AsyncByteStream):
-    """Ends a response at the deadline of its call. A timeout of httpx holds for each read alone."""
+    """Ends a response at the deadline of its call. A timeout of httpx holds for each read alone.
 
-    def __init__(self, stream: Any, request: httpx.Request, now: Callable[[], float]) -> None:
-        self._stream = stream
+    The body of a proxy's own response stays unread, which closes the connection. Behind a TCP
+    balancer, only a new one reaches another node.
+    """
+
+    def __init__(
+        self, response: httpx.Response, request: httpx.Request, now: Callable[[], float]
+    ) -> None:
+        self._stream: Any = response.stream
+        self._read: Any = self._stream if _may_be_from_node(response) else httpx.ByteStream(b"")
         self._deadline = request.extensions["deadline"]
         self._now = now
 
     def __iter__(self) -> Iterator[bytes]:
-        return map(self._in_time, self._stream)
+        return map(self._in_time, self._read)
 
     async def __aiter__(self) -> AsyncIterator[bytes]:
-        async for chunk in self._stream:
+        async for chunk in self._read:
             yield self._in_time(chunk)
 
     def close(self) -> None:
@@ -49,6 +56,12 @@ class TimedBody(httpx.SyncByteStream, httpx.AsyncByteStream):
         if self._now() > self._deadline:
             raise httpx.ReadTimeout("the response arrives too slowly")
         return chunk
+
+
+def _may_be_from_node(response: httpx.Response) -> bool:
+    """A node does not name itself to a client that it refuses."""
+    own = "application/json" if response.status_code == 200 else "application/problem+json"
+    return "sekali-node" in response.headers or own in response.headers.get("content-type", "")
 
 
 def preferred(found: Sequence[tuple[socket.AddressFamily, Any, Any, Any, Any]]) -> list[str]:

@@ -1,7 +1,8 @@
 // What the error of a read says about addresses at which no node responds. The shipper decides by it.
 
 import { expect, test } from 'vitest'
-import { A, B, World } from '../world.ts'
+import type { Retry } from '../../../../client/sdk/call/tries.ts'
+import { A, B, type Behaviour, eventNumber, World } from '../world.ts'
 
 const IDS = [{ topic: 'logs', event_id: '1' }]
 const DEADLINES_MS = [3_500, 5_000, 8_000, 30_000]
@@ -29,4 +30,21 @@ test.each(DEADLINES_MS)('a wrong address does not hide a node that hangs for %i 
   world.script(B, 'hangs')
 
   expect(await messageOf(world, [A, B], ms)).toContain(B)
+})
+
+test('behind one address, neither short tries nor addresses that do not work lengthen the pause', async () => {
+  const world = new World()
+  const pausesMs: number[] = []
+  const onRetry = ({ pauseMs }: Retry) => void pausesMs.push(pauseMs)
+  const sekali = world.client({ nodes: [A], onRetry }, () => 0.5)
+  world.members = [A, B].map((url) => ({ node_id: url, url }))
+  await world.drive(sekali.publish(eventNumber(1)))
+  await world.turns()
+  world.script(A, ...Array<Behaviour>(7).fill('hangs'), 'answers')
+  world.script(B, 'refusesConnection')
+
+  await world.drive(sekali.publish(eventNumber(2)))
+
+  expect(world.asked.map(({ url }) => url)).toContain(B)
+  expect(new Set(pausesMs)).toEqual(new Set([25]))
 })
