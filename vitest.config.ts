@@ -39,6 +39,8 @@ const SUITES = {
   model: {},
   // Real nodes under faults, and with other people's programs. They mostly wait, unless their volume is full.
   tools: { maxWorkers: volume(3, 1) },
+  // It asserts how long calls pause, so nothing runs beside it.
+  matrix: { maxWorkers: 1, expect: { poll: { timeout: 40_000 } } },
   released: { maxConcurrency: 16 },
   // They load nodes to their limits, so nothing runs beside them.
   hostile: { maxWorkers: 1 },
@@ -86,7 +88,7 @@ const suites = (...names: (keyof typeof SUITES)[]): TestUserConfig => ({
 const MODES: Record<string, TestUserConfig> = {
   test,
   processes: suites('processes', 'heavy', 'model'),
-  tools: suites('tools', 'released', 'hostile'),
+  tools: suites('tools', 'matrix', 'released', 'hostile'),
   packages: suites('packages'),
   // Each test goes on with the containers of the one before.
   compose: { ...suites('compose'), bail: 1 },

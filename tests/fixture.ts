@@ -27,6 +27,8 @@ interface Options
   readonly isStarted?: boolean
 }
 
+export type NewCluster = (options?: Options) => Promise<Cluster>
+
 /** The log soon loses its first entry, so that the store is the only copy. */
 export const SHORT_LOG = {
   ...{ LOG_KEEP_BYTES: '0', SEGMENT_BYTES: '1048576', CHECKPOINT_BYTES: '1048576' },
@@ -38,7 +40,7 @@ export const test = base.extend<{
   teardown: Teardown
   directory: string
   ports: PortLease
-  newCluster: (options?: Options) => Promise<Cluster>
+  newCluster: NewCluster
   cluster: Cluster
   sekali: Sekali
 }>({
