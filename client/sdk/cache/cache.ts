@@ -88,7 +88,8 @@ export class Cache {
   constructor(connection: Connection, makeId: () => string, { near = false }: CacheOptions) {
     this.#connection = connection
     this.#makeId = makeId
-    this.#isNear = near
+    // Copies need a watch that outlives the call.
+    this.#isNear = near && !connection.ports.isolatesCalls
   }
 
   /** Null if there is no value and no `load`. */

@@ -107,7 +107,8 @@ export class Caller {
   readonly outages: Outages
   readonly #ports: Ports
   readonly #options: CallerOptions
-  readonly #leaderWatch: LeaderWatch
+  /** Null if each try needs its own. */
+  readonly #leaderWatch: LeaderWatch | null
   readonly #wire: Wire
   readonly #refusals: Refusals
   #position = 0
@@ -123,11 +124,11 @@ export class Caller {
     this.#wire = wire
     this.identity = wire.identity
     this.#refusals = new Refusals(roster, wire.token, ports)
-    this.outages = new Outages(ports, warn)
+    this.outages = new Outages(ports, warn, !ports.isolatesCalls)
     this.shardCheck = new ShardCheck(options.shard)
     const ask = (node: KnownNode) => wire.askCluster(node, tryMs)
     this.discovery = new Discovery(roster, ports, this.shardCheck, ask)
-    this.#leaderWatch = new LeaderWatch(roster, ports, wire)
+    this.#leaderWatch = ports.isolatesCalls ? null : new LeaderWatch(roster, ports, wire)
   }
 
   /** The highest position that this client has seen. */
@@ -142,6 +143,11 @@ export class Caller {
 
   saw(position: number): void {
     this.#position = Math.max(this.#position, position)
+  }
+
+  /** No fenced request so far has an effect after the next one. */
+  fence(): void {
+    this.#wire.fence()
   }
 
   /** Finds a node by its id or URL. If the client does not know the id yet, it asks the cluster. */
@@ -241,12 +247,15 @@ export class Caller {
       tries.isWriting = writes
     }
     tries.node = node
+    this.discovery.beforeTry(node)
     let answer: HttpAnswer
     try {
       answer = await span.within(timeMs, (signal, giveUp) => {
         const request = { method, path, body, waits, signal, onSend }
         const sent = this.#wire.send(node, request, call.isFenced, attempt)
-        return isWatched ? this.#leaderWatch.during(sent, { node, giveUp }) : sent
+        if (!isWatched) return sent
+        const watch = this.#leaderWatch ?? new LeaderWatch(this.roster, this.#ports, this.#wire)
+        return watch.during(sent, { node, giveUp })
       })
     } catch (error) {
       const mayHaveArrived = wasSent && !wasNeverSent(error)

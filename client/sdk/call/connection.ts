@@ -23,7 +23,8 @@ import { PayloadJson, type PayloadOptions } from '../base/payload.ts'
 import type { HttpRequest } from '../platform/transport.ts'
 import { type Call, Caller, type PerTry } from './caller.ts'
 import { hedged } from './hedged.ts'
-import { InFlight } from './in-flight.ts'
+import { InFlight, IsolatedInFlight } from './in-flight.ts'
+import { sharedController } from './polled-signal.ts'
 import type { Ports } from './ports.ts'
 import { Roster } from './roster.ts'
 import { Span } from './span.ts'
@@ -127,20 +128,23 @@ export class Connection {
   readonly ports: Ports
   readonly roster: Roster
   readonly caller: Caller
-  readonly inFlight = new InFlight()
+  readonly inFlight: InFlight | IsolatedInFlight
   readonly payloads: PayloadJson
   /** It gets a predicate, such as "works again". */
   readonly warn: (text: string) => void
   readonly #options: ConnectionOptions
-  readonly #closing = new AbortController()
+  readonly #closing: AbortController
   /** Aborts DEADLINE_MS after close(). */
-  readonly #overdue = new AbortController()
+  readonly #overdue: AbortController
 
   constructor(options: ConnectionOptions, ports: Ports) {
     const { nodes, token, tryMs = TRY_MS, onRetry, shard } = options
     const { onWarning = (line) => console.warn('sekali: %s', line) } = options
     const name = shard === undefined ? 'the client' : `the client of shard ${shard}`
     const warn = (text: string): void => guarded('onWarning', () => onWarning(`${name} ${text}`))
+    this.#closing = sharedController(ports)
+    this.#overdue = sharedController(ports)
+    this.inFlight = ports.isolatesCalls ? new IsolatedInFlight(ports) : new InFlight()
     const closing = this.#closing.signal
     this.#options = options
     this.ports = ports

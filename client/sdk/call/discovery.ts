@@ -23,6 +23,9 @@ export const rosterSchema = z.object({
 /** Sends GET /cluster. Resolves with null unless a node of this cluster responds in time. */
 type AskCluster = (node: KnownNode) => Promise<HttpAnswer | null>
 
+/** A question that may have vanished with its request is repeated after this time. */
+const ASK_AGAIN_MS = 1_000
+
 export class Discovery {
   readonly #roster: Roster
   readonly #ports: Ports
@@ -61,6 +64,11 @@ export class Discovery {
     if (this.#ports.monotonicMs() - this.#askedMs >= MEMBER_NEWS_MS) void this.#ask(node)
   }
 
+  /** Where a request ends with its last call, a question after the answer would never be answered. */
+  beforeTry(node: KnownNode): void {
+    if (this.#ports.isolatesCalls && node.hasAnswered && node.failure === 0) this.answered(node)
+  }
+
   close(): void {
     this.#isClosed = true
     this.#cancelIdle?.()
@@ -68,13 +76,16 @@ export class Discovery {
 
   /** Resolves with false if the node does not respond. */
   async #ask(node: KnownNode): Promise<boolean> {
-    this.#askedMs = this.#ports.monotonicMs()
+    const { isolatesCalls } = this.#ports
+    const askedMs = this.#ports.monotonicMs()
+    this.#askedMs = isolatesCalls ? askedMs - MEMBER_NEWS_MS + ASK_AGAIN_MS : askedMs
     this.#askAgainWhenIdle()
     const answer = await this.#askCluster(node)
     if (answer === null) {
       this.suspectChange()
       return false
     }
+    if (isolatesCalls) this.#askedMs = askedMs
     const cluster = rosterSchema.safeParse(jsonOf(answer.text))
     if (!cluster.success) return false
     this.#roster.answered(node, answer.header(HEADERS.node))

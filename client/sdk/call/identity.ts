@@ -6,20 +6,29 @@ import { IF_IDENTITY } from '../../contract/api/preconditions.ts'
 import { SekaliError } from '../../errors.ts'
 import type { HttpAnswer } from '../platform/transport.ts'
 import { errorOf, jsonOf } from './failures.ts'
+import { sharedController } from './polled-signal.ts'
+import type { Ports } from './ports.ts'
 import type { KnownNode, Roster } from './roster.ts'
 
 /** Behind one address, so many connections must reach the other cluster, and none this one. */
 const BALANCED_RESPONSES = 24
 const PROBES_PER_RESPONSE = 3
+const OVERDUE_MS = 1_000
 
 export interface IdentityOptions {
   readonly roster: Roster
+  readonly ports: Ports
   /** Asks a node once. Resolves with null if it does not respond in time. */
   readonly probe: (node: KnownNode, ms: number) => Promise<HttpAnswer | null>
   readonly tryMs: number
   /** It gets a predicate, such as "works again". */
   readonly warn: (text: string) => void
   readonly onMove: () => void
+}
+
+interface Check {
+  /** When its latest probe began. */
+  probedMs: number
 }
 
 export class Identity {
@@ -29,12 +38,13 @@ export class Identity {
   hasSessions = true
   readonly #options: IdentityOptions
   readonly #warnedOf = new Set<string>()
-  #tenure = new AbortController()
-  #isChecking = false
+  #tenure: AbortController
+  #running: Check | null = null
   #hasOwnResponded = false
 
   constructor(options: IdentityOptions) {
     this.#options = options
+    this.#tenure = sharedController(options.ports)
   }
 
   /** Aborts when the client moves. Whatever the present cluster has granted ends with it. */
@@ -60,17 +70,26 @@ export class Identity {
   /** No call waits for the check: it goes on trying, and reaches the new cluster after a move. */
   noteForeign(node: KnownNode): void {
     if (this.#isChecking) return
-    this.#isChecking = true
-    void this.#check(node).finally(() => {
-      this.#isChecking = false
+    const check = { probedMs: this.#options.ports.monotonicMs() }
+    this.#running = check
+    void this.#check(node, check).finally(() => {
+      if (this.#running === check) this.#running = null
     })
   }
 
-  async #check(suspect: KnownNode): Promise<void> {
+  /** A check whose probe is overdue has vanished with its request. */
+  get #isChecking(): boolean {
+    const { ports, tryMs } = this.#options
+    if (this.#running === null) return false
+    return !ports.isolatesCalls || ports.monotonicMs() - this.#running.probedMs < tryMs + OVERDUE_MS
+  }
+
+  async #check(suspect: KnownNode, check: Check): Promise<void> {
     const { roster, warn } = this.#options
     const nodes = [...roster.nodes]
     this.#hasOwnResponded = false
-    const responses = await Promise.all(nodes.map((node) => this.#foreignResponseOf(node)))
+    const responses = await Promise.all(nodes.map((node) => this.#foreignResponseOf(node, check)))
+    if (this.#running !== check) return
     const named = responses.filter((response, place) => response !== null && nodes[place]!.given)
     if (!this.#hasOwnResponded && 2 * named.length >= roster.named.length) {
       this.#moveTo(named[0]!.header(HEADERS.identity))
@@ -80,12 +99,13 @@ export class Identity {
     }
   }
 
-  async #foreignResponseOf(node: KnownNode): Promise<HttpAnswer | null> {
-    const { roster, probe, tryMs } = this.#options
+  async #foreignResponseOf(node: KnownNode, check: Check): Promise<HttpAnswer | null> {
+    const { roster, ports, probe, tryMs } = this.#options
     const isBalanced = node.given && roster.mayBeBalanced
     let missing = isBalanced ? BALANCED_RESPONSES : 1
     const probes = isBalanced ? PROBES_PER_RESPONSE * missing : 1
     for (let left = probes; left >= missing && !this.#hasOwnResponded; left -= 1) {
+      check.probedMs = ports.monotonicMs()
       const response = await probe(node, tryMs)
       if (response === null) continue
       if (this.isForeign(response)) missing -= 1
@@ -96,11 +116,11 @@ export class Identity {
   }
 
   #moveTo(name: string | null): void {
-    const { warn, onMove } = this.#options
+    const { ports, warn, onMove } = this.#options
     const ended = this.#tenure
     this.name = name
     this.hasSessions = name !== null
-    this.#tenure = new AbortController()
+    this.#tenure = sharedController(ports)
     this.#warnedOf.clear()
     onMove()
     warn(

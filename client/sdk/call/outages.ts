@@ -17,6 +17,7 @@ interface Run {
 export class Outages {
   readonly #clock: Clock
   readonly #warn: (text: string) => void
+  readonly #hasTimer: boolean
   /** Calls that keep trying, each with the time at which it counts as stalled. */
   readonly #trying = new Map<object, number>()
   /** Failures without a success in between. They may belong to many calls with short deadlines. */
@@ -25,8 +26,9 @@ export class Outages {
   #reportedMs: number | null = null
   #timer: { readonly atMs: number; readonly cancel: () => void } | null = null
 
-  /** `warn` gets a predicate, such as "works again". */
-  constructor(clock: Clock, warn: (text: string) => void) {
+  /** `warn` gets a predicate, such as "works again". Without a timer, it speaks only when a try ends. */
+  constructor(clock: Clock, warn: (text: string) => void, hasTimer = true) {
+    this.#hasTimer = hasTimer
     this.#clock = clock
     this.#warn = warn
   }
@@ -38,8 +40,11 @@ export class Outages {
     const sinceMs = run !== undefined && lastMs - run.lastMs < REMINDER_MS ? run.sinceMs : lastMs
     this.#runs.set(kind, { sinceMs, lastMs })
     this.#cause = cause
-    if (!this.#trying.has(call)) this.#trying.set(call, Math.min(startMs, sinceMs) + OUTAGE_MS)
-    this.#plan(this.#trying.get(call)!)
+    const dueMs = this.#trying.get(call) ?? Math.min(startMs, sinceMs) + OUTAGE_MS
+    if (this.#hasTimer) {
+      this.#trying.set(call, dueMs)
+      this.#plan(dueMs)
+    } else if (this.#reportMs(dueMs) <= lastMs) this.#report()
   }
 
   succeeded(call: object, kind: Kind): void {
@@ -72,8 +77,12 @@ export class Outages {
     return this.#firstDueMs <= this.#clock.monotonicMs()
   }
 
+  #reportMs(dueMs: number): number {
+    return this.#reportedMs === null ? dueMs : Math.max(dueMs, this.#reportedMs + REMINDER_MS)
+  }
+
   #plan(dueMs: number): void {
-    const atMs = this.#reportedMs === null ? dueMs : Math.max(dueMs, this.#reportedMs + REMINDER_MS)
+    const atMs = this.#reportMs(dueMs)
     if (atMs >= (this.#timer?.atMs ?? Number.POSITIVE_INFINITY)) return
     this.#timer?.cancel()
     const cancel = this.#clock.after(Math.max(0, atMs - this.#clock.monotonicMs()), () => {

@@ -1,6 +1,6 @@
 // What the SDK needs from outside: time, random numbers and the network. Tests replace them.
 
-import { HttpTransport } from '#platform'
+import { HttpTransport, isolatesCalls } from '#platform'
 import { type EventIdPorts, systemIdPorts } from '../base/event-id.ts'
 import { Quarantine } from '../base/quarantine.ts'
 import type { Transport, TransportOptions } from '../platform/transport.ts'
@@ -16,6 +16,11 @@ export interface Clock {
 
 export interface Ports extends Clock, EventIdPorts {
   readonly transport: Transport
+  /**
+   * @internal True if timers and connections belong to the incoming request that has made them, and vanish
+   * with it. Calls then share what they know, but none depends on work that another has begun.
+   */
+  readonly isolatesCalls?: boolean
   /** @internal Shared by all clients that die together. By default, each worker has its own. */
   readonly quarantine?: Quarantine
   /** @internal Resolves in the next turn of the event loop. By default, the platform does that. */
@@ -37,7 +42,7 @@ export function systemPorts(options: TransportOptions = {}): Ports {
   return {
     ...systemIdPorts(),
     transport: new HttpTransport(options),
-    quarantine,
+    ...(isolatesCalls ? { isolatesCalls } : { quarantine, whenIdle }),
     monotonicMs: () => performance.now(),
     after: (ms, callback) => {
       const dueMs = performance.now() + ms
@@ -49,13 +54,14 @@ export function systemPorts(options: TransportOptions = {}): Ports {
       let timer = setTimeout(fire, Math.min(Math.ceil(ms), TIMER_MS_MAX))
       return () => clearTimeout(timer)
     },
-    whenIdle: (ms, callback) => {
-      const timer = setTimeout(callback, ms)
-      const { unref } = timer as { unref?: () => void }
-      if (unref === undefined) clearTimeout(timer)
-      else unref.call(timer)
-      return () => clearTimeout(timer)
-    },
     random: Math.random,
   }
+}
+
+function whenIdle(ms: number, callback: () => void): () => void {
+  const timer = setTimeout(callback, ms)
+  const { unref } = timer as { unref?: () => void }
+  if (unref === undefined) clearTimeout(timer)
+  else unref.call(timer)
+  return () => clearTimeout(timer)
 }

@@ -4,6 +4,7 @@
 // After each wait, the span removes its timers and listeners. So nothing remains after the call.
 
 import type { Outages } from './outages.ts'
+import { PolledSignal } from './polled-signal.ts'
 import type { Clock } from './ports.ts'
 
 export class Span {
@@ -51,6 +52,10 @@ export class Span {
   abort(reason: unknown): void {
     this.#aborted ??= { reason }
     for (const aborted of this.#waits) aborted(reason)
+  }
+
+  get isAborted(): boolean {
+    return this.#aborted !== null || this.#signals.some(({ aborted }) => aborted)
   }
 
   /** If one of the signals has aborted, throws its reason. */
@@ -140,6 +145,7 @@ const callbacksOf = new WeakMap<AbortSignal, Callbacks>()
  * callback.
  */
 export function onAbort(signal: AbortSignal, callback: () => void): () => void {
+  if (signal instanceof PolledSignal) return signal.poll(callback)
   const callbacks = callbacksOf.get(signal) ?? new Callbacks()
   callbacksOf.set(signal, callbacks)
   if (callbacks.size === 0) signal.addEventListener('abort', callbacks)

@@ -1,6 +1,6 @@
 // The token of a client. A function is asked before the first request, and again after a refusal.
 
-import type { Clock } from './ports.ts'
+import type { Ports } from './ports.ts'
 
 export type TokenSource = string | (() => string | Promise<string>)
 
@@ -14,19 +14,20 @@ export class Token {
   value: string | undefined
   isDue: boolean
   readonly #source: TokenSource | undefined
-  readonly #clock: Clock
+  readonly #ports: Ports
   #asking: Promise<void> | null = null
   #askedMs = Number.NEGATIVE_INFINITY
 
-  constructor(source: TokenSource | undefined, clock: Clock) {
+  constructor(source: TokenSource | undefined, ports: Ports) {
     this.#source = source
-    this.#clock = clock
+    this.#ports = ports
     this.isDue = typeof source === 'function'
     this.value = typeof source === 'function' ? undefined : source
   }
 
   /** Requests at the same time share one call of the function, unless it hangs. */
   renew(): Promise<void> {
+    if (this.#ports.isolatesCalls) return this.#ask()
     if (this.#asking === null || this.#isAskedLongAgo) {
       const asking = this.#ask().finally(() => {
         if (this.#asking === asking) this.#asking = null
@@ -44,11 +45,11 @@ export class Token {
   }
 
   get #isAskedLongAgo(): boolean {
-    return this.#clock.monotonicMs() - this.#askedMs >= ASK_AGAIN_MS
+    return this.#ports.monotonicMs() - this.#askedMs >= ASK_AGAIN_MS
   }
 
   async #ask(): Promise<void> {
-    this.#askedMs = this.#clock.monotonicMs()
+    this.#askedMs = this.#ports.monotonicMs()
     let given: unknown
     try {
       given = await (this.#source as () => unknown)()

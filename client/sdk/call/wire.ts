@@ -11,7 +11,7 @@ import { Session } from './session.ts'
 import { orAborted, Span } from './span.ts'
 import { Token, type TokenSource } from './token.ts'
 
-interface WireOptions extends Omit<IdentityOptions, 'probe'> {
+interface WireOptions extends Omit<IdentityOptions, 'probe' | 'ports'> {
   readonly token: TokenSource | undefined
   /** Ends what the client asks in the background. */
   readonly closing: AbortSignal
@@ -28,16 +28,17 @@ export class Wire {
   readonly token: Token
   readonly #ports: Ports
   readonly #session: Session
-  readonly #background: Span
+  readonly #closing: AbortSignal
 
   constructor(ports: Ports, { token, closing, onMove, ...options }: WireOptions) {
     this.#ports = ports
     this.#session = new Session(ports)
-    this.#background = new Span(ports, undefined, [closing])
+    this.#closing = closing
     this.token = new Token(token, ports)
     this.identity = new Identity({
       ...options,
-      probe: (node, ms) => this.#probe(node, ms, this.#background),
+      ports,
+      probe: (node, ms) => this.#probe(node, ms),
       onMove: () => {
         this.#session.beginAnew()
         onMove()
@@ -71,6 +72,11 @@ export class Wire {
     if (session !== undefined) this.#session.abandon(session)
   }
 
+  /** Abandons all requests so far. */
+  fence(): void {
+    this.#session.abandon(this.#session.text)
+  }
+
   /** True if a node of this cluster has refused only the identity or session. The next request has others. */
   wasOutdated({ session }: Sent, { code, facts }: SekaliError): boolean {
     if (facts.field === IF_IDENTITY) return true
@@ -81,16 +87,16 @@ export class Wire {
   }
 
   /** Sends GET /cluster, once. Resolves with null unless a node of this cluster responds in time. */
-  async askCluster(
-    node: KnownNode,
-    ms: number,
-    span = this.#background,
-  ): Promise<HttpAnswer | null> {
+  async askCluster(node: KnownNode, ms: number, span?: Span): Promise<HttpAnswer | null> {
     const answer = await this.#probe(node, ms, span)
     return answer === null || this.identity.isForeign(answer) ? null : answer
   }
 
-  #probe(node: KnownNode, ms: number, span: Span): Promise<HttpAnswer | null> {
+  #probe(
+    node: KnownNode,
+    ms: number,
+    span = new Span(this.#ports, undefined, [this.#closing]),
+  ): Promise<HttpAnswer | null> {
     const request = { method: 'GET', path: '/cluster', body: null } as const
     return span.within(ms, (signal) => this.send(node, { ...request, signal })).catch(() => null)
   }

@@ -16,6 +16,7 @@ const RENEWED_AFTER = 1 / 3
 const LOOKS = 20
 /** If the program stood still for this part of a lease, then this is why the lease has ended. */
 const STILL = 1 / 3
+const REPLACED = 'its cluster has been replaced'
 
 /**
  * Returns a function that says how much time has passed since now. It uses two clocks and believes
@@ -80,12 +81,15 @@ export class Leases<Thing extends Held> {
     return [...this.#leases.keys()]
   }
 
+  /** True if no lease has time left. This touches no timer and no signal. */
+  get areOver(): boolean {
+    return [...this.#leases.values()].every((lease) => leftMs(lease) <= 0)
+  }
+
   /** `passedMs` says how long ago the client asked. After a long time, this renews the lease. */
   async begin(thing: Thing, ttlMs: number, passedMs: () => number): Promise<void> {
     const isConfirmed = passedMs() < ttlMs * RENEWED_AFTER
-    const stopWatching = onAbort(thing.tenure, () =>
-      this.#lose(thing, 'its cluster has been replaced'),
-    )
+    const stopWatching = onAbort(thing.tenure, () => this.#lose(thing, REPLACED))
     const lease = { ttlMs, passedMs, isConfirmed, stopWatching }
     this.#leases.set(thing, lease)
     askFirst(thing.lost.signal, () => this.#endIfOver(thing))
@@ -135,6 +139,7 @@ export class Leases<Thing extends Held> {
 
   /** The clock decides, not the timer: it cannot fire while the program computes. */
   #endIfOver(thing: Thing): void {
+    if (thing.tenure.aborted) this.#lose(thing, REPLACED)
     const lease = this.#leases.get(thing)
     if (!lease?.isConfirmed || leftMs(lease) > 0) return
     const lateMs = this.#lateMs()

@@ -73,22 +73,21 @@ export function tenureOf(lock: Lock | undefined): AbortSignal | undefined {
 
 interface HeldLock extends Held {
   readonly names: Names
+  readonly leases: Leases<HeldLock>
 }
 
 export class LockKeeper {
   readonly #connection: Connection
   readonly #makeId: () => string
-  readonly #leases: Leases<HeldLock>
+  /** Renews all locks together, unless calls are isolated. */
+  readonly #shared: Leases<HeldLock>
+  /** Otherwise each lock has its own, whose timer ends with the request that has taken the lock. */
+  readonly #isolated = new Set<Leases<HeldLock>>()
 
   constructor(connection: Connection, makeId: () => string) {
     this.#connection = connection
     this.#makeId = makeId
-    this.#leases = new Leases(connection.ports, LOCK_TOKENS_MAX, async (renewal) => {
-      const { tokens, deadlineMs, urgentMs, tenure } = renewal
-      const span = new Span(connection.ports, deadlineMs, [tenure, connection.closing])
-      const asked = { body: { tokens }, span, urgentMs }
-      return (await connection.ask('POST /locks/renew', renewAnswerSchema, asked)).gone
-    })
+    this.#shared = leasesAt(connection)
   }
 
   async acquire(resource: string, given: LockOptions): Promise<Lock> {
@@ -98,12 +97,16 @@ export class LockKeeper {
 
   /** Releases all locks that can be released in time. */
   async close(): Promise<void> {
-    this.#leases.close()
-    const releases = this.#leases.things.map((held) => {
+    this.#shared.close()
+    const releases = this.#held.map((held) => {
       this.#end(held)
       return this.#connection.cleanUp('POST /locks/release', bodyOf(held), held.tenure)
     })
     await Promise.all(releases)
+  }
+
+  get #held(): readonly HeldLock[] {
+    return [this.#shared, ...this.#isolated].flatMap(({ things }) => things)
   }
 
   async #acquire(resource: string, options: LockOptions): Promise<Lock> {
@@ -123,8 +126,11 @@ export class LockKeeper {
       const { mode, token, ttl_ms } = await this.#inLine(request, waitMs, line)
       line.mayHold = true
       const { tenure } = connection
-      const held = { token, name: resource, lost: new AbortController(), tenure, names }
-      await this.#leases.begin(held, ttl_ms, passedMs)
+      const leases = connection.ports.isolatesCalls ? leasesAt(connection) : this.#shared
+      const held = { token, name: resource, lost: new AbortController(), tenure, names, leases }
+      await leases.begin(held, ttl_ms, passedMs)
+      for (const other of this.#isolated) if (other.areOver) this.#isolated.delete(other)
+      if (leases !== this.#shared) this.#isolated.add(leases)
       if (connection.isClosed) this.#end(held)
       connection.throwIfClosed()
       held.lost.signal.throwIfAborted()
@@ -133,7 +139,7 @@ export class LockKeeper {
       over.abort()
       await Promise.allSettled(line.asks)
       // A node may have received a request whose answer is lost. A failed upgrade keeps the shared lock.
-      const isHeld = this.#leases.things.some(
+      const isHeld = this.#held.some(
         (other) => other.name === resource && other.names.client_id === names.client_id,
       )
       if (line.mayHold && !isHeld)
@@ -170,7 +176,7 @@ export class LockKeeper {
 
   /** Returns false if it has already ended. */
   #end(held: HeldLock): boolean {
-    if (!this.#leases.end(held)) return false
+    if (!held.leases.end(held)) return false
     held.lost.abort(new SekaliError('not_held', `${held.name}: it was released`))
     return true
   }
@@ -207,6 +213,15 @@ interface Line {
   readonly signals: readonly (AbortSignal | undefined)[]
   readonly asks: Set<Promise<unknown>>
   mayHold: boolean
+}
+
+function leasesAt(connection: Connection): Leases<HeldLock> {
+  return new Leases(connection.ports, LOCK_TOKENS_MAX, async (renewal) => {
+    const { tokens, deadlineMs, urgentMs, tenure } = renewal
+    const span = new Span(connection.ports, deadlineMs, [tenure, connection.closing])
+    const asked = { body: { tokens }, span, urgentMs }
+    return (await connection.ask('POST /locks/renew', renewAnswerSchema, asked)).gone
+  })
 }
 
 const bodyOf = ({ names, token }: HeldLock) => ({ ...names, token })

@@ -15,6 +15,7 @@ import type { Keeper, KeeperOptions, Routes, ShardMap } from './keeper.ts'
 import type { PendingPublish } from './pending-publish.ts'
 import { type Condition, type FailedPart, PublishCall } from './publish-call.ts'
 import { Sender } from './sender.ts'
+import { Turns } from './turns.ts'
 
 interface Shards extends Pick<Routes, 'map' | 'forget'> {
   readonly all: readonly { readonly connection: Connection }[]
@@ -35,6 +36,8 @@ export class PublishQueue {
   readonly #loading: Promise<Keeper> | null = null
   #outbox: Keeper | null = null
   #isOrdered = false
+  /** Set if the calls are ordered, and cannot share a sender's queue. */
+  #turns: Turns | null = null
   /** Resolves when all calls so far have reached their senders or the backlog. */
   #admitted: Promise<void> = Promise.resolve()
 
@@ -51,10 +54,20 @@ export class PublishQueue {
   keepOrder(): void {
     this.#isOrdered = true
     for (const sender of this.#senders) sender.isOrdered = true
+    if (!this.#connection.ports.isolatesCalls) return
+    const all = this.#shards?.all ?? [{ connection: this.#connection }]
+    this.#turns ??= new Turns(this.#connection.ports, () => {
+      for (const { connection } of all) connection.caller.fence()
+    })
   }
 
   /** Rejects with a PublishError, an OutboxError, or the reason of a signal of the span. */
-  async send(
+  send(events: readonly EncodedEvent[], span: Span, ifHeld?: Condition): Promise<Published[]> {
+    if (this.#turns === null) return this.#send(events, span, ifHeld)
+    return this.#turns.take(span, (own) => this.#send(events, own, ifHeld))
+  }
+
+  async #send(
     events: readonly EncodedEvent[],
     span: Span,
     ifHeld?: Condition,
@@ -98,7 +111,7 @@ export class PublishQueue {
   async #admit(call: PublishCall, places: readonly number[]): Promise<void> {
     const earlier = this.#admitted
     const turn = new Deferred<void>()
-    if (this.#isOrdered) this.#admitted = earlier.then(() => turn.promise)
+    if (this.#isOrdered && this.#turns === null) this.#admitted = earlier.then(() => turn.promise)
     let sent: Promise<readonly number[]> | undefined
     try {
       const isConditional = call.ifHeld !== undefined

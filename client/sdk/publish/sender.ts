@@ -66,6 +66,10 @@ export class Sender {
 
   send(given: Publish): void {
     const publish = this.#begin(given)
+    if (this.#connection.ports.isolatesCalls) {
+      void this.#sendAlone(publish) // turns.ts keeps the order.
+      return
+    }
     // Each lock needs requests of its own, so many holders would wait for each other.
     if (given.ifHeld !== undefined && !this.isOrdered) void this.#sendAlone(publish)
     else if (!publish.hasEnded) this.#queue.add(publish)

@@ -47,8 +47,8 @@ export class ShardList {
   async map(time: Span | CallOptions): Promise<Shards> {
     if (this.#map !== null) return this.#map
     const span = time instanceof Span ? time : this.#connection.span(time)
-    this.#learning ??= this.#learn(span)
-    const learning = this.#learning
+    const learning = this.#learning ?? this.#learn(span)
+    if (!this.#connection.ports.isolatesCalls) this.#learning = learning
     learning.waiting += 1
     try {
       this.#map = await span.wait(learning.map)
