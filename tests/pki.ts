@@ -16,6 +16,8 @@ interface Options {
   readonly issuer?: Issued
   readonly days?: number
   readonly extensions?: readonly string[]
+  /** Of a leaf, in place of the address 127.0.0.1. */
+  readonly host?: string
   /** The certificate whose key a renewal keeps. */
   readonly renews?: Issued
 }
@@ -34,7 +36,8 @@ export class Pki {
   }
 
   leaf(subject: string, options: Options = {}): Issued {
-    const extensions = ['basicConstraints=CA:FALSE', 'subjectAltName=IP:127.0.0.1']
+    const name = options.host === undefined ? 'IP:127.0.0.1' : `DNS:${options.host}`
+    const extensions = ['basicConstraints=CA:FALSE', `subjectAltName=${name}`]
     return this.#issue(subject, options, extensions)
   }
 

@@ -13,7 +13,7 @@ import { Stage, TOKENS } from './stage.ts'
 import { CALLS, type Call, installHttpx, LANGUAGES, type Language, Subjects } from './subjects.ts'
 import { publishTicks } from './ticks.ts'
 import { checkValues } from './values.ts'
-import { ADDRESSES, HOST, WAYS, type Way } from './ways.ts'
+import { WAYS, type Way } from './ways.ts'
 
 const BOUND_MS = 10_000
 const NAMED_PUBLISH_BOUND_MS = 5_000
@@ -80,8 +80,7 @@ async function startClients(stage: Stage, subjects: Subjects, ways: readonly Way
       all.push({ name, language, way })
       clients.push({ name, ...(await WAYS[way](stage, name)) })
     }
-    const tokenFile = stage.file('token')
-    subjects.start(language, { clients, tokenFile, host: HOST, addresses: ADDRESSES })
+    subjects.start(language, { clients, tokenFile: stage.file('token') })
   }
   await progress(subjects, all, 0, ['held lock'])
   await progress(subjects, all, Date.now())

@@ -45,7 +45,7 @@ export class Network {
     // No reset: a frozen node must find the request when it wakes up.
     socket.on('close', () => isDropped() || onward?.end())
     socket.on('data', (bytes: Buffer) => {
-      const route = routeOf(bytes)
+      const route = routeOf(bytes.toString('latin1', 0, 500))
       node ??= choose(route ?? '')
       if (node === null) return void socket.destroy()
       if (route !== undefined) {
@@ -59,8 +59,8 @@ export class Network {
 }
 
 /** Undefined amid a request. Python follows and reads at the same path, so a long poll is a route of its own. */
-function routeOf(bytes: Buffer): string | undefined {
-  const [, route, query] = /^([A-Z]+ \/[^ ?]*)(\S*)/.exec(bytes.toString('latin1', 0, 500)) ?? []
+export function routeOf(text: string): string | undefined {
+  const [, route, query] = /^([A-Z]+ \/[^ ?]*)(\S*)/.exec(text) ?? []
   return query?.includes('wait=') ? `${route}?wait` : route
 }
 

@@ -5,7 +5,7 @@ import path from 'node:path'
 import { createServer } from 'node:tls'
 import { pathToFileURL } from 'node:url'
 import { PATTERN_RIGHTS } from '../../client/contract/files/clients-file.ts'
-import { LOOPBACK, type PortLease } from '../../cluster/local/ports.ts'
+import type { PortLease } from '../../cluster/local/ports.ts'
 import { hashToken } from '../../node/access/access.ts'
 import type { Cluster, NewCluster } from '../fixture.ts'
 import { type Issued, Pki } from '../pki.ts'
@@ -13,6 +13,8 @@ import { listen, Network } from './network.ts'
 
 const FULL_DISK = pathToFileURL(path.join(import.meta.dirname, 'programs', 'full-disk.mjs'))
 
+/** The name in the addresses that the nodes tell. */
+export const INNER_HOST = 'inside'
 export const TOKENS = { test: 'of-the-test', old: 'old', present: 'present', next: 'next' }
 
 interface Fixtures {
@@ -35,7 +37,7 @@ export class Stage {
   constructor(fixtures: Fixtures) {
     this.#fixtures = fixtures
     this.ports = fixtures.ports
-    this.certificate = new Pki(fixtures.directory).leaf('/CN=nodes')
+    this.certificate = new Pki(fixtures.directory).leaf('/CN=nodes', { host: INNER_HOST })
   }
 
   async start(victim: 'leader' | 'follower'): Promise<void> {
@@ -46,7 +48,7 @@ export class Stage {
       const server = createServer(this.certificate, (socket) =>
         network.relay('typescript-discovery', socket, () => id),
       )
-      this.advertised.set(id, `https://${LOOPBACK}:${await listen(server)}`)
+      this.advertised.set(id, `https://${INNER_HOST}:${await listen(server)}`)
     }
     const envOf = (id: string) => ({
       ADVERTISE_URL: this.advertised.get(id)!,

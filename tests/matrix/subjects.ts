@@ -32,12 +32,17 @@ export interface Note {
   readonly error?: string
 }
 
+/** How a client reaches the cluster. */
+export interface Entrance {
+  readonly nodes: readonly string[]
+  readonly ca?: string
+  /** The only names that it can resolve, with their addresses. */
+  readonly hosts?: Readonly<Record<string, readonly string[]>>
+}
+
 export interface Orders {
-  readonly clients: readonly { name: string; nodes: string[]; ca?: string | undefined }[]
+  readonly clients: readonly (Entrance & { readonly name: string })[]
   readonly tokenFile: string
-  /** The name that has `addresses`. */
-  readonly host: string
-  readonly addresses: readonly string[]
 }
 
 const ROOT = path.join(import.meta.dirname, '..', '..')

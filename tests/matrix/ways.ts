@@ -1,16 +1,16 @@
 // The ways from a client to the cluster. No balancer checks health, so the faulty node stays in use.
 
-import { createServer as createHttpServer, request } from 'node:http'
+import { Agent, createServer as createHttpServer, request } from 'node:http'
 import { createServer } from 'node:net'
 import { pipeline } from 'node:stream'
 import { LOOPBACK } from '../../cluster/local/ports.ts'
-import { type Choose, listen, type Network } from './network.ts'
-import type { Stage } from './stage.ts'
+import { type Choose, listen, type Network, routeOf } from './network.ts'
+import { INNER_HOST, type Stage } from './stage.ts'
+import type { Entrance } from './subjects.ts'
 
-export const HOST = 'nodes'
-export const ADDRESSES = ['127.0.0.1', '127.0.0.2', '127.0.0.3']
+const ADDRESSES = ['127.0.0.1', '127.0.0.2', '127.0.0.3']
 
-type Open = (stage: Stage, client: string) => Promise<{ nodes: string[]; ca?: string }>
+type Open = (stage: Stage, client: string) => Promise<Entrance>
 
 export const WAYS = {
   async list({ network }, client) {
@@ -19,9 +19,10 @@ export const WAYS = {
     return { nodes: (await Promise.all(network.nodes.map(open))).map(urlOf) }
   },
 
-  /** Only this client trusts the addresses that the nodes tell, so no other leaves its way. */
+  /** Only this client can resolve the addresses that the nodes tell, so no other leaves its way. */
   async discovery({ network, advertised, certificate }) {
-    return { nodes: [advertised.get(network.victim)!], ca: certificate.cert }
+    const hosts = { [INNER_HOST]: [LOOPBACK] }
+    return { nodes: [advertised.get(network.victim)!], ca: certificate.cert, hosts }
   },
 
   async balancer({ network }, client) {
@@ -29,17 +30,21 @@ export const WAYS = {
   },
 
   async proxy({ network }, client) {
-    const port = await relay(network, client, inTurn(network))
+    const ports = new Map<string | null, number>()
+    for (const node of network.nodes) ports.set(node, await relay(network, client, () => node))
+    const choose = inTurn(network)
+    const agent = new Agent({ keepAlive: true })
     const proxy = createHttpServer((incoming, outgoing) => {
       const { method, url: path, headers } = incoming
-      const onward = request({ host: LOOPBACK, port, method, path, agent: false })
+      const port = ports.get(choose(routeOf(`${method} ${path}`)!))
+      const onward = request({ host: LOOPBACK, port, method, path, agent })
       for (const [name, value] of endToEnd(headers)) onward.setHeader(name, value!)
       onward.on('error', () => outgoing.headersSent || outgoing.writeHead(502).end())
       onward.on('response', (response) => {
         outgoing.writeHead(response.statusCode!, Object.fromEntries(endToEnd(response.headers)))
         pipeline(response, outgoing, () => {})
       })
-      outgoing.on('close', () => onward.destroy())
+      outgoing.on('close', () => outgoing.writableFinished || onward.destroy())
       incoming.pipe(onward)
     })
     proxy.keepAliveTimeout = 60_000
@@ -56,7 +61,7 @@ export const WAYS = {
         port,
         address,
       )
-    return { nodes: [`http://${HOST}:${port}`] }
+    return { nodes: [`http://nodes:${port}`], hosts: { nodes: ADDRESSES } }
   },
 } satisfies Record<string, Open>
 

@@ -25,12 +25,13 @@ orders = json.loads(sys.argv[1])
 is_async = sys.argv[2] == "asyncio"
 input_ended = threading.Event()
 token = Path(orders["tokenFile"]).read_text
+hosts = dict(host for each in orders["clients"] for host in each.get("hosts", {}).items())
 system_lookup = socket.getaddrinfo
 
 
 def lookup(host, *rest, **named):
-    hosts = orders["addresses"] if host in (orders["host"], orders["host"].encode()) else [host]
-    return [found for each in hosts for found in system_lookup(each, *rest, **named)]
+    addresses = hosts.get(host.decode() if isinstance(host, bytes) else host, [host])
+    return [found for each in addresses for found in system_lookup(each, *rest, **named)]
 
 
 def now():

@@ -2,23 +2,19 @@
 // When its input ends, it closes the clients amid their calls. calls.py does the same.
 
 import { randomUUID } from 'node:crypto'
-import dns from 'node:dns'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Sekali } from '../../../client/index.ts'
+import { systemPorts } from '../../../client/sdk/call/ports.ts'
+import { Lookups } from '../../../client/sdk/platform/lookups.ts'
+import { HttpTransport } from '../../../client/sdk/platform/node.ts'
 import type { Call, Note, Orders } from '../subjects.ts'
 
 const PACE_MS = 400
 
-const { clients, tokenFile, host, addresses } = JSON.parse(process.argv[2]!) as Orders
+const { clients, tokenFile } = JSON.parse(process.argv[2]!) as Orders
 const inputEnded = once(process.stdin.resume(), 'end')
-
-// Only that name is ever looked up.
-dns.lookup = ((name: string, _: unknown, found: (error: Error | null, all: unknown) => void) => {
-  const all = addresses.map((address) => ({ address, family: 4 }))
-  found(name === host ? null : new Error(`there is no host ${name}`), all)
-}) as typeof dns.lookup
 
 class Calls {
   readonly #name: string
@@ -29,9 +25,14 @@ class Calls {
   #hasTurn = false
   #turnMs = Date.now()
 
-  constructor({ name, nodes, ca }: Orders['clients'][number]) {
+  constructor({ name, nodes, ca, hosts = {} }: Orders['clients'][number]) {
+    const lookups = new Lookups(async (host) => {
+      if (host in hosts) return hosts[host]!.map((address) => ({ address, family: 4 }))
+      throw Object.assign(new Error(`there is no host ${host}`), { code: 'ENOTFOUND' })
+    })
+    const ports = { ...systemPorts(), transport: new HttpTransport({ ca }, lookups) }
     this.#name = name
-    this.#sekali = new Sekali({ nodes, ca, token: () => readFileSync(tokenFile, 'utf8') })
+    this.#sekali = new Sekali({ nodes, token: () => readFileSync(tokenFile, 'utf8') }, ports)
   }
 
   async run(): Promise<void> {
