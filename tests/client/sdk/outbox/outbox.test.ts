@@ -243,16 +243,21 @@ describe('the next start', () => {
 describe('with inOrder', () => {
   test('the events of a call that has given up stay between those of two calls that wait', async () => {
     const world = new World()
+    const { promise: released, resolve: release } = Promise.withResolvers<void>()
+    world.script(A, (request) => released.then(() => world.store(request)))
     const sekali = start(world, { inOrder: true })
+    void sekali.publish(eventNumber(0))
+    await until(() => world.asked.length === 1)
 
-    await Promise.allSettled([
-      sekali.publish(eventNumber(0)),
-      sekali.publish(eventNumber(1), { signal: AbortSignal.abort() }),
-      sekali.publish(eventNumber(2)),
-    ])
+    void sekali.publish(eventNumber(1))
+    const aborted = sekali.publish(eventNumber(2), { signal: AbortSignal.abort() })
+    void sekali.publish(eventNumber(3))
+    await expect(aborted).rejects.toThrow()
+    await world.turns()
+    release()
     await sekali.flush()
 
-    expect(idsIn(world)).toEqual(['o-0', 'o-1', 'o-2'])
+    expect(idsIn(world)).toEqual(['o-0', 'o-1', 'o-2', 'o-3'])
   })
 
   test('a call does not wait behind a backlog that cannot be read', async () => {
