@@ -3,7 +3,6 @@
 
 import type { NodeReading } from '../../cluster/verify/ledger/final.ts'
 import { Ledger, type Verdict } from '../../cluster/verify/ledger/ledger.ts'
-import { NEWEST_LOG_FORMAT } from '../../node/machine/formats/log-format.ts'
 import { scanDigest } from '../node/machine/events/digest-scan.ts'
 import { broken } from './checks/broken.ts'
 import { converged } from './checks/converged.ts'
@@ -66,7 +65,6 @@ export class Simulation {
       marks.hit(mark),
     )
     this.calls = new Calls(world, nodes)
-    if (plan.abandons) for (const node of nodes) node.newestFormat = NEWEST_LOG_FORMAT
     this.cacheClients = new CacheClients(world, nodes, this.calls)
     this.lockClients = new LockClients(world, nodes, this.clients, this.calls)
     this.queueWorkers = new QueueWorkers(world, nodes, this.clients, this.calls)

@@ -3,6 +3,7 @@
 // It says what can be done to a cluster and found out about it; what is done, and when, others decide (faults.ts, a
 // scenario, a test).
 
+import { NEWEST_LOG_FORMAT } from '../../../node/machine/formats/log-format.ts'
 import type { NodeId, StoreId, WireMessage } from '../../../raft/core/types.ts'
 import { DIVERGED_PAUSE_TIMEOUTS_MAX } from '../../../raft/snapshot-transfer.ts'
 import { NoFalseFork } from '../checks/commit-checks.ts'
@@ -140,6 +141,7 @@ export class SimCluster {
       node.onEnd = () => this.#ended(node)
       byId.set(id, node)
       this.machines.push(node)
+      if (plan.abandons) node.newestFormat = NEWEST_LOG_FORMAT
       if (plan.members.includes(id)) this.nodes.push(node)
     }
   }
