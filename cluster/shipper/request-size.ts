@@ -2,6 +2,7 @@
 // that outlasts an attempt keeps a slow link busy without any progress.
 
 import { SekaliError } from '../../client/errors.ts'
+import { meaningOf } from '../../client/sdk/call/failures.ts'
 
 const LINES_MIN = 32
 /** Beyond a round trip. */
@@ -42,7 +43,9 @@ export class RequestSize {
 
   /** True if a request has missed its deadline, and the next one is smaller. */
   shrinksAfter(error: unknown, lines: number): boolean {
-    if (!(error instanceof SekaliError && error.retryable) || lines <= LINES_MIN) return false
+    // A refusal that the command waits out ends a large request at its short deadline, too.
+    const mayPass = error instanceof SekaliError && meaningOf(error) !== 'wrong'
+    if (!mayPass || lines <= LINES_MIN) return false
     this.#shrink(lines)
     return true
   }

@@ -311,7 +311,9 @@ export class Caller {
   #refused({ call, span, tries, node, token }: Attempt, error: SekaliError): void {
     tries.noteFailure(error, false, 0)
     const isFinal = this.#refusals.isFinal(tries, error, token, call.node !== undefined)
-    if (isFinal && !span.outlastsRefusals) throw error
+    const outlasts =
+      span.outlastsRefusals || this.#ports.outlastsRefusal?.(error, call.writes === true)
+    if (isFinal && !outlasts) throw error
     // At first the pause does not grow, so that a wrong token is told quickly.
     const isQuick = !isFinal && tries.refusals!.count <= QUICK_REFUSALS_MAX
     tries.failures = isQuick ? Math.max(1, tries.failures) : tries.failures + 1

@@ -1,6 +1,8 @@
 // What the SDK needs from outside: time, random numbers and the network. Tests replace them.
 
 import { HttpTransport, isolatesCalls } from '#platform'
+import { HttpTransport } from '#platform'
+import type { SekaliError } from '../../errors.ts'
 import { type EventIdPorts, systemIdPorts } from '../base/event-id.ts'
 import { Quarantine } from '../base/quarantine.ts'
 import type { Transport, TransportOptions } from '../platform/transport.ts'
@@ -25,6 +27,8 @@ export interface Ports extends Clock, EventIdPorts {
   readonly quarantine?: Quarantine
   /** @internal Resolves in the next turn of the event loop. By default, the platform does that. */
   readonly nextTurn?: () => Promise<void>
+  /** @internal Like `Span.outlastsRefusals`, for any call of a command that cannot read its events again. */
+  readonly outlastsRefusal?: (error: SekaliError, writes: boolean) => boolean
   /** Like `after`, but never keeps the program alive. Where no timer can do that, it does nothing. */
   whenIdle?(ms: number, callback: () => void): () => void
   /** Random numbers from 0 up to 1. */

@@ -18,6 +18,7 @@ export interface PublisherPorts {
   /** A clock for measuring. Only differences matter. */
   now(): number
   sleep(ms: number): Promise<void>
+  readonly onSend?: (event: OutgoingEvent['event']) => void
   readonly onStored?: () => void
   readonly onFailure?: ((failure: Failure) => void) | undefined
 }
@@ -129,6 +130,7 @@ export class Publisher {
     const { tally } = this
     const startMs = now()
     tally.sent += 1
+    this.#ports.onSend?.(event)
     const call = ledger?.calling(event) ?? 0
     try {
       const published = await sekali.publish(event)

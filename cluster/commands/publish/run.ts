@@ -9,7 +9,8 @@ import { textFault, topicFault } from '../../../client/contract/api/topic.ts'
 import type { TimeOptions } from '../../../client/contract/logs/log-time.ts'
 import { parseTimeFormat } from '../../../client/contract/logs/time-formats.ts'
 import { isTimeZone, TimeZone, ZONE_FAULT } from '../../../client/contract/logs/time-zone.ts'
-import { Sekali } from '../../../client/sekali.ts'
+import { systemPorts } from '../../../client/sdk/call/ports.ts'
+import { Sekali, type SekaliOptions } from '../../../client/sekali.ts'
 import type { DestinationOptions } from '../../shipper/lines/destination.ts'
 import type { LineClient } from '../../shipper/lines/stored-lines.ts'
 import { keepHeapSmall, keepLinesYoung } from '../../shipper/small-heap.ts'
@@ -23,6 +24,7 @@ import { Display } from './display.ts'
 import { dryRun } from './dry-run.ts'
 import { type Input, lineInput, ndjsonInput, untilStopped } from './input.ts'
 import { PublishLedger } from './ledger.ts'
+import { Patience } from './patience.ts'
 import { finalTable } from './progress.ts'
 import { Publisher } from './publisher.ts'
 import { syntheticEvents } from './synthetic.ts'
@@ -37,17 +39,8 @@ export async function publish(values: Options): Promise<number> {
   const { env } = process
   const shards = shardsOf(values.nodes ?? oldUrls(values, env))
   const rate = rateOf(values, env)
-  if (values.follow) {
-    // Node.js saves it at exit, which a follower may never reach. A start without it takes 12 MB more.
-    flushCompileCache()
-    keepHeapSmall()
-  } else if (values.isShip) keepLinesYoung()
-  // A follower that gives up on a line goes on behind it, and the file may be gone before a restart.
-  const usualS = String(values.follow ? DEADLINE_S_MAX : DEADLINE_S)
-  const deadlineS = decimalNumber('--deadline', values.deadline ?? usualS, {
-    min: 0.1,
-    max: DEADLINE_S_MAX,
-  })
+  tuneHeap(values)
+  const deadlineS = deadlineOf(values)
   const stop = listenForStop(() => process.exit(INTERRUPTED))
   refuseMixture(values)
   if (values.follow && values.deadline === undefined) void stop.asked.then(endInTime)
@@ -59,7 +52,12 @@ export async function publish(values: Options): Promise<number> {
   }
 
   const complaints = new Complaints(shards.flat(), (text) => display.print(text))
-  const sekali = new Sekali({
+  const patience = new Patience(values, stop)
+  const onResponse = (): void => {
+    complaints.succeeded()
+    patience.noteAdmitted()
+  }
+  const options: SekaliOptions = {
     ...addressOf(shards),
     token: tokenOf(),
     deadlineMs: 1_000 * deadlineS,
@@ -71,9 +69,10 @@ export async function publish(values: Options): Promise<number> {
       publisher.tally.retries += 1
       complaints.retrying(retry)
     },
-  })
+  }
+  const sekali = new Sekali(options, { ...systemPorts(), outlastsRefusal: patience.outlasts })
   const input = await openInput(values, env, stop, {
-    sekali: notingLookups(sekali, complaints.succeeded),
+    sekali: notingLookups(sekali, onResponse),
     nodes: shards.join(';'),
     tell: (text) => display.print(text),
   })
@@ -83,7 +82,8 @@ export async function publish(values: Options): Promise<number> {
     ledger,
     now: () => performance.now(),
     sleep,
-    onStored: complaints.succeeded,
+    onSend: ({ topic }) => patience.noteTopic(topic),
+    onStored: onResponse,
     onFailure: (failure) => display.fail(failure),
   })
   const { tally } = publisher
@@ -100,6 +100,20 @@ export async function publish(values: Options): Promise<number> {
   print(...linesOf(finalTable({ tally, elapsedMs: display.elapsedMs() })))
   if (tally.errors > 0) return 1
   return stop.isAsked() && !values.follow ? INTERRUPTED : 0
+}
+
+function tuneHeap(values: Options): void {
+  if (values.follow) {
+    // Node.js saves it at exit, which a follower may never reach. A start without it takes 12 MB more.
+    flushCompileCache()
+    keepHeapSmall()
+  } else if (values.isShip) keepLinesYoung()
+}
+
+/** In seconds. A follower that gives up on a line goes on behind it, and the file may be gone before a restart. */
+function deadlineOf({ deadline, follow }: Options): number {
+  const usualS = String(follow ? DEADLINE_S_MAX : DEADLINE_S)
+  return decimalNumber('--deadline', deadline ?? usualS, { min: 0.1, max: DEADLINE_S_MAX })
 }
 
 /** A lookup can be all that a command needs after an outage. */

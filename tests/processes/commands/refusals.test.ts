@@ -5,6 +5,7 @@ import { hash } from 'node:crypto'
 import { once } from 'node:events'
 import fs from 'node:fs'
 import path from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { clusterOfFile, directoryOfFile } from '../../fixture.ts'
 
@@ -53,6 +54,12 @@ function start(...words: string[]) {
   return command
 }
 
+/** Until the client has had the time to take the refusal for final. */
+async function untilRefused(command: { output: string }, code: string): Promise<void> {
+  await until(() => expect(command.output).toContain(code))
+  await sleep(1_000)
+}
+
 const tester = () => cluster.client({ token: 'tester' })
 
 function linesOf(topic: string): Promise<unknown[]> {
@@ -80,6 +87,66 @@ test.each([
 
   await until(async () => expect(await linesOf(topic)).toEqual(['one', 'two']))
 })
+
+test.each([
+  ['lines', 'unauthenticated'],
+  ['lines', 'forbidden'],
+  ['ndjson', 'unauthenticated'],
+  ['ndjson', 'forbidden'],
+] as const)('publish --%s keeps what a pipe gives while it is %s', async (format, state) => {
+  const topic = `ok.${format}.${state}`
+  const command = start(
+    'publish',
+    `--${format}`,
+    '-',
+    ...(format === 'lines' ? ['--topic', topic] : []),
+  )
+  const write = (line: string) =>
+    command.child.stdin.write(format === 'lines' ? `${line}\n` : eventOf(topic, line))
+  write('before')
+  await until(async () => expect(await linesOf(topic)).toEqual(['before']))
+
+  await become(state)
+  write('during')
+  await untilRefused(command, state)
+  await become('allowed')
+  write('after')
+  command.child.stdin.end()
+
+  expect(await command.code, command.output).toBe(0)
+  expect(await linesOf(topic)).toEqual(['before', 'during', 'after'])
+})
+
+test('publish gives up the lines of a pipe at its deadline, and names the refusal', async () => {
+  await become('forbidden')
+  const command = start('publish', '--lines', '-', '--topic', 'ok.late', '--deadline', '1')
+
+  command.child.stdin.end('one\n')
+
+  expect([await command.code, command.output]).toEqual([
+    1,
+    expect.stringMatching(/line 1: forbidden/),
+  ])
+})
+
+test.each(['unauthenticated', 'forbidden'] as const)(
+  'ship keeps the lines of a file that is emptied while it is %s',
+  async (state) => {
+    const topic = `ok.emptied.${state}`
+    const file = path.join(directory, `${state}.log`)
+    fs.writeFileSync(file, 'before\n')
+    const command = start('ship', file, '--topic', topic)
+    await until(async () => expect(await linesOf(topic)).toEqual(['before']))
+
+    await become(state)
+    fs.appendFileSync(file, 'during\n')
+    await untilRefused(command, state)
+    fs.writeFileSync(file, 'after\n')
+    await become('allowed')
+
+    await until(async () => expect(await linesOf(topic)).toEqual(['before', 'during', 'after']))
+  },
+)
 
 test('an event of a pipe whose topic is forbidden is named, and holds up no other topic', async () => {
   const command = start('publish', '--ndjson', '-', '--deadline', '600')
