@@ -44,7 +44,6 @@ async function main(values: ValuesOf<'push'>): Promise<number> {
   say(`pushing ${topic} to ${new URL(options.url).origin}`)
   const pusher = sekali.push(topic, {
     ...options,
-    onWarning: say,
     onDelivered: () => {
       delivered += 1
     },

@@ -55,7 +55,6 @@ async function main(values: ValuesOf<'work'>): Promise<number> {
     timeoutSeconds,
     ...(maxSeconds !== undefined && { maxSeconds }),
     ...(graceSeconds !== undefined && { graceSeconds }),
-    onWarning: say,
     onError: (error: unknown, message?: Message) => {
       const { message: why } = error as Error
       if (message !== undefined) say(`${deliveryText(message, group)}: ${why}`)

@@ -132,6 +132,8 @@ export class Connection {
   readonly payloads: PayloadJson
   /** It gets a predicate, such as "works again". */
   readonly warn: (text: string) => void
+  /** Also for the workers that have none of their own. */
+  readonly onWarning: (text: string) => void
   readonly #options: ConnectionOptions
   readonly #closing: AbortController
   /** Aborts DEADLINE_MS after close(). */
@@ -147,6 +149,7 @@ export class Connection {
     this.inFlight = ports.isolatesCalls ? new IsolatedInFlight(ports) : new InFlight()
     const closing = this.#closing.signal
     this.#options = options
+    this.onWarning = onWarning
     this.ports = ports
     this.warn = warn
     this.payloads = new PayloadJson(options)

@@ -2,22 +2,24 @@
 
 import { jobScope } from '#platform'
 import { guarded, warn } from '../base/guarded.ts'
+import type { Connection } from '../call/connection.ts'
 import { Outages } from '../call/outages.ts'
-import type { Clock } from '../call/ports.ts'
 import type { Span } from '../call/span.ts'
 import { deliveryText, type Job, type Settings } from './work-options.ts'
 
 export class Reporter {
   readonly #name: string
   readonly #options: Settings
+  readonly #onWarning: (text: string) => void
   readonly #outages: Outages
   readonly #inJob = jobScope()
   #isClosed = false
 
-  constructor(topic: string, options: Settings, clock: Clock) {
+  constructor(topic: string, options: Settings, { ports, onWarning }: Connection) {
     this.#name = `the worker of ${topic}, group ${options.group},`
     this.#options = options
-    this.#outages = new Outages(clock, (text) => {
+    this.#onWarning = options.onWarning ?? onWarning
+    this.#outages = new Outages(ports, (text) => {
       if (!this.#isClosed) this.warn(text)
     })
   }
@@ -38,7 +40,7 @@ export class Reporter {
 
   /** `text` continues the sentence "the worker …". */
   warn(text: string): void {
-    const { onWarning = (line) => console.warn('sekali: %s', line) } = this.#options
+    const onWarning = this.#onWarning
     this.#inJob(undefined, () => guarded('onWarning', () => onWarning(`${this.#name} ${text}`)))
   }
 

@@ -64,7 +64,7 @@ export interface WorkOptions {
    * failure. By default, stop() waits until all handlers have ended.
    */
   readonly graceSeconds?: number
-  /** Gets a line when the worker cannot reach the cluster, and when it can again. By default console.warn. */
+  /** Gets a line when the worker cannot reach the cluster, and when it can again. By default that of the client. */
   readonly onWarning?: (text: string) => void
   /**
    * Called when a message has failed, when a result is not stored (a ResultError), or when the worker

@@ -86,7 +86,7 @@ export class Worker implements WorkerCalls {
       ports,
       payloads: payloads.deferringErrors(),
       makeId: client.makeId,
-      reporter: new Reporter(topics.join(' and '), options, ports),
+      reporter: new Reporter(topics.join(' and '), options, client.connection),
       slots: new Slots(options.concurrency, ports),
       stopping: this.#stopping.signal,
       interrupted: this.#interrupted.signal,

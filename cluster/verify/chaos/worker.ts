@@ -64,7 +64,7 @@ export class ChaosWorker {
     const onError = (error: unknown): void => {
       if (isBug(error)) escalate(error)
     }
-    const options = { ...OPTIONS, ...QUIET, onError }
+    const options = { ...OPTIONS, onError }
     this.#worker = this.#sekali.work(TOPIC, options, async ({ position }) => {
       await sleep(Math.random() * WORK_MS_MAX)
       return { topic: 'results', event_id: randomUUID(), payload: { position } }

@@ -8,7 +8,6 @@ import { text } from 'node:stream/consumers'
 import type { Sekali } from '../../../client/sekali.ts'
 import { holdsWithin } from '../../commands/common/poll.ts'
 import { LOOPBACK } from '../../local/ports.ts'
-import { QUIET } from '../ledger/quiet.ts'
 import { DEADLINE_MS, type Soak } from './context.ts'
 import { WEBHOOK_SECRET } from './credentials.ts'
 import { type Acknowledged, markIn, markOf, Tally, topicOf } from './flows.ts'
@@ -78,7 +77,7 @@ export class Readers {
 
   /** Each try draws a new id, so that deduplication cannot hide a second result. */
   #work(sekali: Sekali): Promise<void> {
-    return sekali.work(topicOf('orders'), { ...WORK, ...QUIET }, (message) => {
+    return sekali.work(topicOf('orders'), WORK, (message) => {
       this.#checkTime(message.payload, message.deliveries)
       if (message.deliveries === 1 && this.#soak.random() < FAILURE_SHARE)
         throw new Error('planned')

@@ -19,7 +19,7 @@ export async function workers(bench: Bench): Promise<Line[]> {
   await untilPacked(bench)
   const sekali = new Sekali({ nodes: bench.cluster.urls, ...QUIET })
   const start: StartWorker = async (group, concurrency, handle) =>
-    sekali.work('**', { group, concurrency, ...QUIET }, () => void handle())
+    sekali.work('**', { group, concurrency }, () => void handle())
   return measureLibraryWorkers(bench, start).finally(() => sekali.close())
 }
 
