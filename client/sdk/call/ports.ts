@@ -1,7 +1,6 @@
 // What the SDK needs from outside: time, random numbers and the network. Tests replace them.
 
 import { HttpTransport, isolatesCalls } from '#platform'
-import { HttpTransport } from '#platform'
 import type { SekaliError } from '../../errors.ts'
 import { type EventIdPorts, systemIdPorts } from '../base/event-id.ts'
 import { Quarantine } from '../base/quarantine.ts'
