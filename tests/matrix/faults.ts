@@ -88,9 +88,8 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     prepare: (stage) => stage.startForeign(),
     async begin({ cluster, network, foreign }, victim) {
       // The old node ends last. Otherwise, clients would leave its address before they meet the new one.
-      const startMs = Date.now()
       network.standIn = portOf(foreign!.urls[0]!)
-      await expect.poll(() => Math.min(...network.victimAskedMs.values())).toBeGreaterThan(startMs)
+      await network.whenAllHaveMet()
       await cluster.kill(victim)
     },
     async end({ cluster, foreign }, victim) {

@@ -53,7 +53,7 @@ for (const [name, fault] of Object.entries(FAULTS)) {
     onTestFailed(() => console.log([subjects.stderr, ...subjects.errors].join('\n')))
     const clients = await startClients(stage, subjects, ways)
 
-    const startMs = await holdFault(stage, fault, subjects, clients)
+    await holdFault(stage, fault, subjects, clients)
     subjects.close()
     await expect.poll(() => subjects.running, PATIENCE).toEqual([])
     const tickCount = await endTicks()
@@ -63,7 +63,7 @@ for (const [name, fault] of Object.entries(FAULTS)) {
     await expect.poll(() => stage.ask(network.victim, '/locks/state')).toMatch(/^200/)
 
     expect.soft(subjects.errors).toEqual([])
-    for (const client of clients) checkPauses(name, client, subjects, startMs)
+    for (const client of clients) checkPauses(name, client, subjects, network.faultMs)
     expect.soft(await stage.ask(network.victim, '/locks/state')).toContain('"locks":{}')
     await Promise.all(clients.map(({ name }) => checkValues(sekali, subjects, name, tickCount)))
   })
@@ -87,17 +87,13 @@ async function startClients(stage: Stage, subjects: Subjects, ways: readonly Way
   return all
 }
 
-/** Resolves with the time at which the fault began. It is still in force. */
+/** The fault is still in force afterwards. */
 async function holdFault(stage: Stage, fault: Fault, subjects: Subjects, clients: Client[]) {
   const { network } = stage
-  const startMs = Date.now()
-  network.isHerding = false
+  network.faultMs = Date.now()
   await fault.begin(stage, network.victim)
-  await sleep(fault.closesAtOnce ? HANGING_MS : HOLD_MS)
+  await Promise.all([network.whenAllHaveMet(), sleep(fault.closesAtOnce ? HANGING_MS : HOLD_MS)])
   if (!fault.closesAtOnce) await progress(subjects, clients, Date.now())
-  const spared = clients.filter(({ name }) => !(network.victimAskedMs.get(name)! >= startMs))
-  expect(spared, 'clients that have not met the fault').toEqual([])
-  return startMs
 }
 
 /** Waits until each call has made a step that began after `sinceMs`. An error ends the wait. */

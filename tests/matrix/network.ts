@@ -3,7 +3,7 @@
 
 import { once } from 'node:events'
 import { type AddressInfo, connect, type Server, type Socket } from 'node:net'
-import { onTestFinished } from 'vitest'
+import { expect, onTestFinished } from 'vitest'
 import { LOOPBACK } from '../../cluster/local/ports.ts'
 
 /** Returns the node for a connection whose first request has this route, or null to reset it. */
@@ -12,19 +12,29 @@ export type Choose = (route: string) => string | null
 export class Network {
   /** The node that gets the fault. */
   victim = ''
-  /** Until the fault begins, every way leads to the victim alone. */
-  isHerding = true
+  /** When the fault began. */
+  faultMs = Number.POSITIVE_INFINITY
   /** The victim gets nothing from clients, and they get nothing from it. */
   isDropping = false
   /** The port of the server that gets the victim's next requests, also on open connections. */
   standIn: number | null = null
-  /** When each client last sent a request to the victim's address. */
-  readonly victimAskedMs = new Map<string, number>()
   readonly ports = new Map<string, number>()
+  /** When each client last sent a request to the victim's address. */
+  readonly #victimAskedMs = new Map<string, number>()
 
   /** The victim is the first. */
   get nodes(): string[] {
     return [...new Set([this.victim, ...this.ports.keys()])]
+  }
+
+  /** Until a client has met the fault, its way leads to the victim alone. */
+  hasMet(client: string): boolean {
+    return (this.#victimAskedMs.get(client) ?? 0) > this.faultMs
+  }
+
+  async whenAllHaveMet(): Promise<void> {
+    const spared = () => [...this.#victimAskedMs.keys()].filter((client) => !this.hasMet(client))
+    await expect.poll(spared, { message: 'clients that have not met the fault' }).toEqual([])
   }
 
   relay(client: string, socket: Socket, choose: Choose): void {
@@ -49,7 +59,7 @@ export class Network {
       node ??= choose(route ?? '')
       if (node === null) return void socket.destroy()
       if (route !== undefined) {
-        if (node === this.victim) this.victimAskedMs.set(client, Date.now())
+        if (node === this.victim) this.#victimAskedMs.set(client, Date.now())
         const port = (node === this.victim ? this.standIn : null) ?? this.ports.get(node)!
         if (port !== onwardPort) dial(port)
       }

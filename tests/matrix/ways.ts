@@ -15,7 +15,9 @@ type Open = (stage: Stage, client: string) => Promise<Entrance>
 export const WAYS = {
   async list({ network }, client) {
     const open = (node: string) =>
-      relay(network, client, () => (network.isHerding && node !== network.victim ? null : node))
+      relay(network, client, () =>
+        network.hasMet(client) || node === network.victim ? node : null,
+      )
     return { nodes: (await Promise.all(network.nodes.map(open))).map(urlOf) }
   },
 
@@ -26,13 +28,13 @@ export const WAYS = {
   },
 
   async balancer({ network }, client) {
-    return { nodes: [urlOf(await relay(network, client, inTurn(network)))] }
+    return { nodes: [urlOf(await relay(network, client, inTurn(network, client)))] }
   },
 
   async proxy({ network }, client) {
     const ports = new Map<string | null, number>()
     for (const node of network.nodes) ports.set(node, await relay(network, client, () => node))
-    const choose = inTurn(network)
+    const choose = inTurn(network, client)
     const agent = new Agent({ keepAlive: true })
     const proxy = createHttpServer((incoming, outgoing) => {
       const { method, url: path, headers } = incoming
@@ -57,7 +59,7 @@ export const WAYS = {
       await relay(
         network,
         client,
-        () => network.nodes[network.isHerding ? 0 : place]!,
+        () => network.nodes[network.hasMet(client) ? place : 0]!,
         port,
         address,
       )
@@ -71,10 +73,10 @@ export type Way = keyof typeof WAYS
  * Each route has its own turn. With one for all calls, a retry would meet the faulty node by chance, and
  * one call in some hundreds would meet it too often for any bound.
  */
-function inTurn(network: Network): Choose {
+function inTurn(network: Network, client: string): Choose {
   const turns = new Map<string, number>()
   return (route) => {
-    if (network.isHerding) return network.victim
+    if (!network.hasMet(client)) return network.victim
     const turn = turns.get(route) ?? 0
     turns.set(route, turn + 1)
     return network.nodes[turn % network.nodes.length]!

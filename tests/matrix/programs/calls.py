@@ -20,6 +20,7 @@ import sekali
 from sekali._on_threads import run
 
 PACE_SECONDS = 0.4
+WARM_PUBLISHES = 4
 
 orders = json.loads(sys.argv[1])
 is_async = sys.argv[2] == "asyncio"
@@ -120,6 +121,8 @@ class Calls:
             self.turn_ms = now()
 
     async def hold(self):
+        while self.published < WARM_PUBLISHES and not input_ended.is_set():
+            await sleep(PACE_SECONDS)
         async with self.lock(f"held.{self.name}", 5) as lock:
             self.say("held lock", now())
             while not lock.lost:

@@ -12,6 +12,8 @@ import { HttpTransport } from '../../../client/sdk/platform/node.ts'
 import type { Call, Note, Orders } from '../subjects.ts'
 
 const PACE_MS = 400
+/** The start of all programs can fill a small machine for longer than a short lease lasts. */
+const WARM_PUBLISHES = 4
 
 const { clients, tokenFile } = JSON.parse(process.argv[2]!) as Orders
 const inputEnded = once(process.stdin.resume(), 'end')
@@ -106,6 +108,7 @@ class Calls {
   }
 
   async #hold(): Promise<void> {
+    while (this.#published < WARM_PUBLISHES && !this.#isClosing) await sleep(PACE_MS)
     const { signal } = await this.#sekali.lock(`held.${this.#name}`, { ttlMs: 5_000 })
     this.#say({ call: 'held lock', sinceMs: Date.now() })
     await once(signal, 'abort')
