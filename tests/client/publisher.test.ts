@@ -96,7 +96,7 @@ test('outboxCount() and nodes answer, and onRefused gets the event by its fields
   await expect(sekali.publish(event, { signal })).rejects.toThrow('given up')
   world.script(A, { code: 'invalid_event', index: 0 })
   expect(await sekali.outboxCount()).toBe(1)
-  await world.drive(sekali.flush())
+  await sekali.flush()
 
   expect(sekali.nodes).toEqual([A])
   expect(refused).toMatchObject([
