@@ -41,8 +41,9 @@ def test_close_releases_a_lock_and_ends_the_wait_for_it(nodes, topic):
 def test_aclose_releases_a_lock_and_ends_the_wait_for_it(nodes, topic):
     async def main():
         client = sekali.AsyncSekali(nodes)
-        await client.lock(topic, ttl=600).__aenter__()
-        waiter = asyncio.create_task(client.lock(topic).__aenter__())
+        held, wanted = client.lock(topic, ttl=600), client.lock(topic)
+        await held.__aenter__()
+        waiter = asyncio.create_task(wanted.__aenter__())
         await asyncio.to_thread(until, lambda: len(line_of(nodes, topic)) == 2)
         await client.aclose()
         with pytest.raises(sekali.SekaliError, match="closed"):
