@@ -34,6 +34,7 @@ export interface OldData {
   readonly isCompacted?: boolean
   /** This many values are missing at the end of the database. */
   readonly lost?: number
+  readonly members?: string[]
 }
 
 /** Today's command without its salt. The version 2 stands for CloudEvents. */
@@ -48,7 +49,7 @@ function oldCommand(data: Uint8Array, events: readonly TestEvent[]): Uint8Array 
 
 export async function writeOldData(
   dataDir: string,
-  { entries, checkpoint = 0, isCompacted = false, lost = 0 }: OldData,
+  { entries, checkpoint = 0, isCompacted = false, lost = 0, members }: OldData,
 ): Promise<void> {
   const old = logOf(entries).map((entry, i): Entry => {
     const events = entries[i]!
@@ -56,7 +57,7 @@ export async function writeOldData(
   })
   const state = await writeStore(join(dataDir, 'state'), entries, old, checkpoint, lost)
 
-  const log = openLog(dataDir)
+  const log = openLog(dataDir, members)
   const { identity } = await log.load()
   await log.append({ ...NOTHING, identity, hardState: HARD_STATE })
   const made =
@@ -69,9 +70,9 @@ export async function writeOldData(
   await log.close()
 }
 
-export function openLog(dataDir: string): LogOnDisk {
+export function openLog(dataDir: string, members = ['n1', 'n2', 'n3']): LogOnDisk {
   return new LogOnDisk({
-    ...{ directory: join(dataDir, 'log'), nodeId: 'n1', members: ['n1', 'n2', 'n3'], fsync: false },
+    ...{ directory: join(dataDir, 'log'), nodeId: 'n1', members, fsync: false },
     ...{ drawStoreId: () => STORE_ID, segmentBytes: 4_096, keepBytes: 0, files: realFiles },
   })
 }
