@@ -1,77 +1,98 @@
 // LevelDB as a SortedStore, with the precautions that its binding and its compactions need.
 
-import type { Level } from 'level'
 import { writeUint48 } from '../util/numbers.ts'
-import { nativeBatchesOf } from './native-batches.ts'
-import { nextBatchSize, type SortedStore, type StoreIterator } from './sorted-store.ts'
+import type { GatedLevel, NativeIterator } from './gated-level.ts'
+import {
+  batchesOf,
+  type KeyRange,
+  nextBatchSize,
+  type SortedStore,
+  type StoreIterator,
+} from './sorted-store.ts'
 import { isRefusalOfTheSystem, StoreDamagedError } from './store-errors.ts'
-import type { WriteGuard } from './write-guard.ts'
 
 /** Behind a larger value, nothing is read ahead: each reader would hold two of them. */
 const PREFETCHED_BYTES_MAX = 1024 * 1024
 const SMALLER_KEY_AFTER_BYTES = 1024 * 1024
 
-export type LevelStore = Level<Uint8Array, Uint8Array> & {
-  compactRange(start: Uint8Array, end: Uint8Array): Promise<void>
-}
-
-/**
- * A LevelDB iterator keeps the values of its last read in memory, even after it is closed. So
- * close() makes a last read of only one value.
- */
+/** `open` has a promise for each open iterator, which resolves when that is closed. */
 export function levelStore(
-  store: LevelStore,
+  level: GatedLevel,
   directory: string,
   open: Set<Promise<void>>,
-  writes: WriteGuard,
 ): SortedStore {
   const lastKeys = new LastKeys()
-  const newBatch = nativeBatchesOf(store)
-  return {
-    getMany: (keys) => told(store.getMany(keys), directory),
+  const clears = new Set<Promise<void>>()
+  const store: SortedStore = {
+    getMany: (keys) => told(level.getMany(keys), directory),
     batch: () => {
-      const batch = newBatch()
+      const batch = level.batch()
       return {
         put(key, value) {
           lastKeys.noteWritten(value.length)
           batch.put(key, value)
         },
         del: (key) => batch.del(key),
-        write({ sync } = { sync: false }) {
+        write(options) {
           const last = lastKeys.takeDue()
           if (last !== null) batch.del(last)
-          return writes.run(() => batch.write({ sync }))
+          return batch.write(options)
         },
       }
     },
-    clear: (range) => writes.run(() => store.clear(range)),
-    close: () => store.close(),
-    iterator(range) {
-      const iterator = store.iterator(range)
-      const { promise: closed, resolve } = Promise.withResolvers<void>()
-      open.add(closed)
-      const close = async (): Promise<void> => {
-        await iterator.close()
-        open.delete(closed)
-        resolve()
-      }
-      const end = range.reverse === true ? range.gte : range.lte
-      const readsLittle = range.limit !== undefined || range.values === false
-      const nextv = (size: number) => told(iterator.nextv(size), directory)
-      const next = async () => (await nextv(1))[0]
-      if (readsLittle || end === undefined) return { next, nextv, close }
-      const forgetLastValues = async (): Promise<void> => {
-        iterator.seek(end)
-        await iterator.nextv(1)
-      }
-      return {
-        next,
-        nextv,
-        async close() {
-          await forgetLastValues().catch(() => {})
-          await close()
-        },
-      }
+    clear(range) {
+      const cleared = clear(store, range).finally(() => clears.delete(cleared))
+      clears.add(cleared)
+      return cleared
+    },
+    async close() {
+      if (clears.size > 0) await Promise.allSettled(clears)
+      await level.close()
+    },
+    iterator: (range) => iteratorOf(level.iterator(range), range, directory, open),
+  }
+  return store
+}
+
+async function clear(store: SortedStore, range: KeyRange): Promise<void> {
+  for await (const pairs of batchesOf(store, { ...range, values: false })) {
+    const batch = store.batch()
+    for (const [key] of pairs) batch.del(key)
+    await batch.write()
+  }
+}
+
+/**
+ * A LevelDB iterator keeps the values of its last read in memory, even after it is closed. So
+ * close() makes a last read of only one value.
+ */
+function iteratorOf(
+  opening: Promise<NativeIterator>,
+  range: KeyRange,
+  directory: string,
+  open: Set<Promise<void>>,
+): StoreIterator {
+  // If it does not open, each read throws the reason.
+  const opened = opening.catch(() => null)
+  const { promise: closed, resolve } = Promise.withResolvers<void>()
+  open.add(closed)
+  const end = range.reverse === true ? range.gte : range.lte
+  const readsLittle = range.limit !== undefined || range.values === false
+  const nextv: StoreIterator['nextv'] = async (size) => told((await opening).nextv(size), directory)
+  const forgetLastValues = async (iterator: NativeIterator | null): Promise<void> => {
+    if (iterator === null || readsLittle || end === undefined) return
+    iterator.seek(end)
+    await iterator.nextv(1)
+  }
+  return {
+    nextv,
+    next: async () => (await nextv(1))[0],
+    async close() {
+      const iterator = await opened
+      await forgetLastValues(iterator).catch(() => {})
+      await iterator?.close()
+      open.delete(closed)
+      resolve()
     },
   }
 }

@@ -7,8 +7,10 @@ import { Level } from 'level'
 import { CheckedStore } from './checked-store.ts'
 import { checked } from './checksums.ts'
 import { beginConversion } from './conversion.ts'
-import { type LevelStore, levelStore, readingAhead } from './level-store.ts'
+import { type GatedLevel, gatedLevel, type NativeLevel } from './gated-level.ts'
+import { levelStore, readingAhead } from './level-store.ts'
 import { FORMAT_MARK, FORMAT_VALUE, FORMAT_VERSION, FORMAT_WITH_SCHEDULE } from './marks.ts'
+import { findMisplacedKeys, mendMisplacedKeys } from './misplaced-keys.ts'
 import { ALL_KEYS, type Database, type KeyRange } from './sorted-store.ts'
 import {
   isRefusalOfTheSystem,
@@ -57,8 +59,11 @@ export async function openLevel(
     }
   }
 
+  const misplaced = await findMisplacedKeys(directory).catch(async (error) => {
+    throw await classified(error, directory)
+  })
   const verifier = new TableVerifier(directory, options.onDamage ?? (() => {}))
-  const store = new Level(directory, {
+  const native = new Level(directory, {
     keyEncoding: 'view',
     valueEncoding: 'view',
     writeBufferSize: options.writeBufferBytes ?? WRITE_BUFFER_BYTES,
@@ -67,17 +72,18 @@ export async function openLevel(
     compression: false,
     // The ids of log records share long prefixes. Against the default of 16, each takes 2 bytes less.
     blockRestartInterval: 32,
-  }) as LevelStore
+  }) as NativeLevel
   try {
-    await store.open({ createIfMissing: !exists })
+    await native.open({ createIfMissing: !exists })
   } catch (error) {
     await verifier.close()
     throw await classified(error, directory)
   }
-  const raw = databaseOf(store, directory, verifier, options)
+  const raw = databaseOf(native, directory, verifier, options)
   try {
     verifier.start()
-    await settleFormat(store, raw, directory, exists)
+    await mendMisplacedKeys(directory, raw.store, misplaced)
+    await settleFormat(raw, directory, exists)
     return { ...raw, store: await CheckedStore.open(raw) }
   } catch (error) {
     await raw.store.close()
@@ -86,14 +92,15 @@ export async function openLevel(
 }
 
 function databaseOf(
-  level: LevelStore,
+  native: NativeLevel,
   directory: string,
   verifier: TableVerifier,
   { needsEvidence, onWriteFailure }: LevelOptions,
 ): Omit<OpenedLevel, 'store'> & Database {
   const iterators = new Set<Promise<void>>()
   const writes = new WriteGuard(directory, onWriteFailure)
-  const unverified = levelStore(level, directory, iterators, writes)
+  const level = gatedLevel(native, writes)
+  const unverified = levelStore(level, directory, iterators)
   const store = verifiedStore(unverified, verifier, needsEvidence)
   const flush = (): Promise<void> => flushMemtable(level, verifier, writes)
   return {
@@ -106,7 +113,7 @@ function databaseOf(
     },
     makeDurable: flush,
     async compact({ gte = ALL_KEYS.gte, lte = ALL_KEYS.lte }: KeyRange) {
-      // LevelDB keeps all values that an open iterator could still read.
+      // An open iterator would keep the old tables on the disk beside the new ones.
       await Promise.all(iterators)
       await verifier.aroundCompaction({ gte, lte }, async () => {
         await flush()
@@ -119,12 +126,7 @@ function databaseOf(
   }
 }
 
-async function settleFormat(
-  store: LevelStore,
-  raw: Database,
-  directory: string,
-  exists: boolean,
-): Promise<void> {
+async function settleFormat(raw: Database, directory: string, exists: boolean): Promise<void> {
   const [mark] = exists ? await raw.store.getMany([FORMAT_MARK]) : []
   if (mark !== undefined) {
     const isWithoutChecksums = mark.length === 1 && mark[0] === 1
@@ -135,7 +137,9 @@ async function settleFormat(
       `${directory} has format ${version}; this release knows ${FORMAT_WITH_SCHEDULE}`,
     )
   }
-  await store.put(FORMAT_MARK, FORMAT_VALUE, { sync: true })
+  const batch = raw.store.batch()
+  batch.put(FORMAT_MARK, FORMAT_VALUE)
+  await batch.write({ sync: true })
   // A power cut can remove new files until their directory is synced.
   await syncDirectory(directory)
   await syncDirectory(dirname(directory))
@@ -147,17 +151,17 @@ async function settleFormat(
  * concurrent write, only the MANIFEST shows that nothing has happened.
  */
 async function flushMemtable(
-  level: LevelStore,
+  level: GatedLevel,
   verifier: TableVerifier,
   writes: WriteGuard,
 ): Promise<void> {
   const before = verifier.oldestLog()
   for (let tries = 0; verifier.oldestLog() === before; tries++) {
     if (tries === FLUSH_TRIES_MAX) throw writes.fail(new Error('LevelDB cannot create a file'))
-    await writes.run(async () => {
-      await level.compactRange(AFTER_ALL_KEYS, AFTER_ALL_KEYS)
-      await level.del(UNUSED_MARK, { sync: true })
-    })
+    await writes.run(() => level.compactRange(AFTER_ALL_KEYS, AFTER_ALL_KEYS))
+    const batch = level.batch()
+    batch.del(UNUSED_MARK)
+    await batch.write({ sync: true })
   }
 }
 

@@ -1,6 +1,7 @@
 // The database keeps values sorted by key. A node uses LevelDB, and tests use a store in memory.
 
 export interface SortedStore {
+  /** The keys must not change until it has ended. */
   getMany(keys: Uint8Array[]): Promise<(Uint8Array | undefined)[]>
   /** Wait until one batch is written, then write the next. Otherwise their order may change. */
   batch(): StoreBatch
@@ -67,7 +68,7 @@ export interface Database {
 
 /**
  * LevelDB rewrites a table of its deepest level only if something above overlaps it. That table has the old
- * value beside the new one if an iterator was open when they met. So this deletes a key before and one
+ * value beside the new one if both came from one memtable. So this deletes a key before and one
  * behind each range. The keys of a range must have one length: then no value has these two.
  */
 export function prepareCompaction(

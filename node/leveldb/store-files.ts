@@ -21,7 +21,7 @@ import { Varints } from './varints.ts'
 const BATCH_HEAD_BYTES = 12
 const DELETION = 0
 
-interface Version {
+export interface Version {
   readonly key: Buffer
   readonly sequence: number
   /** Null for a deletion. */
@@ -107,7 +107,7 @@ async function versionsIn(path: string): Promise<Version[]> {
   return versions.sort((one, other) => order(other, one))
 }
 
-function* inLog(path: string): Generator<Version> {
+export function* inLog(path: string): Generator<Version> {
   const log = new LogFile(path)
   try {
     for (const batch of log.newRecords()) {
@@ -156,13 +156,18 @@ function blockAt(table: Buffer, handle: Varints): Block {
 
 function* inTable(table: Buffer): Generator<Version> {
   for (const { block, isSound } of blocksIn(table)) {
-    for (const [internalKey, value] of entriesIn(block)) {
-      const suffixAt = internalKey.length - KEY_SUFFIX_BYTES
-      const stored = internalKey[suffixAt] === DELETION ? null : value
-      // In a damaged block, only values have a checksum that still proves something.
-      if (suffixAt <= 0 || (stored === null && !isSound)) continue
-      const sequence = internalKey.readUIntLE(suffixAt + 1, 6)
-      yield { key: internalKey.subarray(0, suffixAt), sequence, stored }
-    }
+    // In a damaged block, only values have a checksum that still proves something.
+    for (const version of inBlock(block)) if (isSound || version.stored !== null) yield version
+  }
+}
+
+/** By key, and the newest version first. */
+export function* inBlock(block: Buffer): Generator<Version> {
+  for (const [internalKey, value] of entriesIn(block)) {
+    const suffixAt = internalKey.length - KEY_SUFFIX_BYTES
+    if (suffixAt <= 0) continue
+    const stored = internalKey[suffixAt] === DELETION ? null : value
+    const sequence = internalKey.readUIntLE(suffixAt + 1, 6)
+    yield { key: internalKey.subarray(0, suffixAt), sequence, stored }
   }
 }

@@ -69,6 +69,24 @@ export class TableFile {
     if (damaged.length > 0) throw this.#damage(damaged)
   }
 
+  blockCount(): number {
+    return this.#loadIndex().blocks
+  }
+
+  /** The block that would have the newest version of this key. Null if its Bloom filter lacks the key. */
+  blockWith(key: Uint8Array): number | null {
+    const index = this.#loadIndex()
+    const block = index.blockOf(key)
+    return index.mayHold(block, key) ? block : null
+  }
+
+  /** Throws a DamagedTableError unless its keys are intact. */
+  readBlock(block: number): Buffer {
+    const bytes = Buffer.from(this.#read(this.#loadIndex().extentOf(block)))
+    if (!hasIntactKeys(bytes)) throw this.#damage()
+    return bytes
+  }
+
   /** Reads the table into the page cache, so that verifyAll() does not block on the disk. */
   async prefetch(): Promise<void> {
     const file = await open(this.path).catch(() => null)
