@@ -25,6 +25,7 @@ import type { Meters } from './metrics/meters.ts'
 import type { RequestMeter } from './metrics/request-meter.ts'
 import type { Gossip } from './peers/gossip.ts'
 import type { WaitingNode } from './peers/peer-addresses.ts'
+import type { Descriptors } from './util/descriptors.ts'
 import type { Log } from './util/log.ts'
 
 export interface Node {
@@ -44,6 +45,8 @@ export interface Node {
     readonly subscribersMax: number
     readonly logsBodyBytesMax: number
   }
+  /** Unset for OPS_PORT, whose descriptors are reserved. */
+  readonly descriptors?: Descriptors | undefined
   readonly access: Access
   /** Set for HOOKS_PORT, whose responses reach strangers: they omit the state of the cluster. */
   readonly isPublic?: true

@@ -17,11 +17,11 @@ import type { Config } from './config/settings.ts'
 import { TlsFiles } from './config/tls-files.ts'
 import type { Backend } from './group/backend.ts'
 import { openHttpApi } from './http/app.ts'
+import { OPS_CONNECTIONS_MAX } from './http/connection-limit.ts'
 import { MemberNews } from './http/member-news.ts'
 import { createApiServer, SERVER_TIMES } from './http/server.ts'
 import { RequestMeter } from './metrics/request-meter.ts'
-
-const OPS_CONNECTIONS_MAX = 64
+import { descriptorsNeeded, PROCESS_DESCRIPTORS, RAISE_OPEN_FILES } from './util/descriptors.ts'
 
 type Around = Pick<Node, 'wallMs' | 'monotonicMs' | 'random'> & {
   readonly log: ConstructorParameters<typeof FileWatch>[0] & Node['log']
@@ -64,6 +64,7 @@ export function openFront(config: Config, around: Around, behind: Behind): Front
     ...behind,
     memberNews: new MemberNews(backend, around.monotonicMs),
     limits,
+    descriptors: descriptorsFor(config, around.log),
     access,
     hooks: watchHooks(config, files),
     admission: new Admission(limits.pendingRequestsMax, memory),
@@ -97,7 +98,11 @@ export function openFront(config: Config, around: Around, behind: Behind): Front
   tls?.watch(files, () => {
     for (const each of [server, hooksServer]) each.renew(tls)
   })
-  const opsServer = createApiServer(api, httpApi.ops, OPS_CONNECTIONS_MAX)
+  const opsServer = createApiServer(
+    { ...api, descriptors: undefined },
+    httpApi.ops,
+    OPS_CONNECTIONS_MAX,
+  )
   return {
     listen: async () => {
       const { ops, hooksAddress: hooks } = config
@@ -116,6 +121,21 @@ export function openFront(config: Config, around: Around, behind: Behind): Front
     },
     stopWatchingFiles: () => files.close(),
   }
+}
+
+/** A low limit is no reason to refuse the start: most nodes never have that many connections. */
+function descriptorsFor({ limits, hooksAddress }: Config, log: Node['log']): Node['descriptors'] {
+  const { limit, room, streamsMax } = PROCESS_DESCRIPTORS
+  const needed = descriptorsNeeded(limits, hooksAddress !== null)
+  if (limit < needed) {
+    log.warn('the limit of open files is too low for CONNECTIONS_MAX and SUBSCRIBERS_MAX', {
+      openFilesMax: limit,
+      roomForConnections: room,
+      roomForStreams: streamsMax,
+      remedy: `${RAISE_OPEN_FILES}. These settings need ${needed}`,
+    })
+  }
+  return PROCESS_DESCRIPTORS
 }
 
 function watchClients({ clients }: Config, files: FileWatch, access: Access): void {

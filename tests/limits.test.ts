@@ -47,6 +47,8 @@ const FIXED: Readonly<Record<string, string>> = {
   'patterns that the explorer checks singly, if the range before has too many':
     'PATTERN_CHECKS_MAX',
   'peers that have dialled a node, and nodes that wait to be added': 'LINKS_MAX',
+  'connections to `OPS_PORT`': 'OPS_CONNECTIONS_MAX',
+  'file descriptors that clients cannot take': 'RESERVED_DESCRIPTORS_MAX',
   'backups that a node sends at once': 'BACKUPS_MAX',
   'pieces of a snapshot in flight to one node': 'WINDOW_PIECES_MAX',
   'a piece of a snapshot': 'SNAPSHOT_PIECE_BYTES_MAX',

@@ -44,6 +44,7 @@ export const events: Capability<OpenedEvents> = {
       turns,
       monotonicMs,
       subscribersMax: limits.subscribersMax,
+      descriptors: node.descriptors,
       isMemoryFull: () => memory.full,
       log,
     })

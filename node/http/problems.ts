@@ -7,6 +7,7 @@ import { PROBLEM_MEDIA_TYPE, type Problem, problemType } from '../../client/cont
 import { SekaliError } from '../../client/errors.ts'
 import { CertificateRefusal } from '../access/client-certificate.ts'
 import type { Node, Standing } from '../api.ts'
+import { descriptorAdvice } from '../util/descriptors.ts'
 import { showInput } from '../util/show-input.ts'
 import { stackOf } from '../util/stack.ts'
 import { type Answer, responseOf } from './answer.ts'
@@ -47,8 +48,10 @@ export function refusal(
   more?: Headers,
 ): Answer & { readonly status: number } {
   if (!(error instanceof SekaliError)) {
-    const stack = stackOf(error)
-    log.error('a request failed because of a bug in this program', { path: showInput(path), stack })
+    const facts = { path: showInput(path), stack: stackOf(error) }
+    const remedy = descriptorAdvice(error)
+    if (remedy === undefined) log.error('a request failed because of a bug in this program', facts)
+    else log.error('a request failed, because no file descriptor is left', { ...facts, remedy })
   }
   const problem = problemOf(error, path, backend.standing())
   const headers: Record<string, string> = { 'content-type': PROBLEM_MEDIA_TYPE, ...more }

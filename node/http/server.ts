@@ -17,6 +17,7 @@ import {
   refusedByAdapter,
 } from './before-routes.ts'
 import { TIMED_BY_ROUTE } from './body.ts'
+import { limitConnections } from './connection-limit.ts'
 import type { Env } from './env.ts'
 import { RepeatedRequests } from './repeated.ts'
 import { createSecureServer } from './secure-server.ts'
@@ -30,8 +31,6 @@ export const SERVER_TIMES = {
   connectionsCheckMs: 2_000,
 }
 export type ServerTimes = typeof SERVER_TIMES
-
-const SHARE_OF_ONE_CLIENT_OR_PROXY = 7 / 8
 
 export interface ApiServer {
   renew(tls: TlsSettings): void
@@ -132,30 +131,6 @@ function refuser(api: Node, unanswered: Unanswered, repeated: RepeatedRequests) 
     if (socket.writable && unanswered.mayAnswer(socket)) socket.write(rawRefusal(api, error, begun))
     socket.destroySoon()
   }
-}
-
-function limitConnections(api: Node, server: Server | SecureServer, connectionsMax: number): void {
-  const perAddressMax = Math.ceil(connectionsMax * SHARE_OF_ONE_CLIENT_OR_PROXY)
-  const dropped = (): void => {
-    api.requests.problem('overloaded')
-    api.log.warn('a connection was refused, because there are too many', { connectionsMax })
-  }
-  server.maxConnections = connectionsMax
-  server.on('drop', dropped)
-  const counts = new Map<string, number>()
-  server.on('connection', (socket: Socket) => {
-    const address = socket.remoteAddress ?? ''
-    const count = (counts.get(address) ?? 0) + 1
-    counts.set(address, count)
-    socket.once('close', () => {
-      const left = counts.get(address)! - 1
-      if (left === 0) counts.delete(address)
-      else counts.set(address, left)
-    })
-    if (count <= perAddressMax) return
-    socket.destroy()
-    dropped()
-  })
 }
 
 function listen(server: Server | SecureServer, host: string, port: number): Promise<number> {

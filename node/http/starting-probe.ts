@@ -6,6 +6,7 @@ import { createServer } from 'node:http'
 import { PROBLEM_MEDIA_TYPE } from '../../client/contract/api/problem.ts'
 import { SekaliError } from '../../client/errors.ts'
 import type { Config } from '../config/settings.ts'
+import { OPS_CONNECTIONS_MAX } from './connection-limit.ts'
 import { problemOf } from './problems.ts'
 
 export interface StartingProbe {
@@ -25,6 +26,7 @@ export async function answerWhileStarting(ops: Config['ops']): Promise<StartingP
     })
     response.end(JSON.stringify(isLiveness ? { status: 'alive' } : problemOf(starting, path, null)))
   })
+  server.maxConnections = OPS_CONNECTIONS_MAX
   await once(server.listen(ops.port, ops.host), 'listening')
   return {
     close: () =>

@@ -3,15 +3,14 @@
 // A compaction copies damaged keys into new tables with good checksums, and deletes its inputs. So each
 // table is held open from its first sight, and stays readable until it is released.
 
-import { close, openSync, readFileSync } from 'node:fs'
+import { close, openSync } from 'node:fs'
+import { PROCESS_DESCRIPTORS, TABLES_SHARE } from '../util/descriptors.ts'
 import { areEvents } from './key-kinds.ts'
 import { Manifest, type VersionEdit, versionIn } from './manifest.ts'
 import { compareKeys, type KeySpan } from './sorted-store.ts'
 import { TableFile } from './table-file.ts'
 import { firstWhere } from './table-index.ts'
 
-/** Of the process's limit of open files. The rest is for connections. */
-const DESCRIPTORS_SHARE = 0.25
 /** Where the system does not tell its limit. */
 const DESCRIPTORS_ASSUMED = 8_192
 
@@ -29,7 +28,7 @@ export class LiveTables {
   readonly #byName = new Map<string, TableFile>()
   /** Each in the order of the keys. Only in level 0 do tables overlap. */
   readonly #levels: TableFile[][] = []
-  readonly #heldMax = DESCRIPTORS_SHARE * descriptorsMax()
+  readonly #heldMax = TABLES_SHARE * descriptorsMax()
   #held = 0
   #manifest: Manifest | null = null
 
@@ -96,6 +95,7 @@ export class LiveTables {
     table.descriptor = null
     this.#held -= 1
     await new Promise((resolve) => close(descriptor, resolve))
+    PROCESS_DESCRIPTORS.tables -= 1
   }
 
   async close(): Promise<void> {
@@ -138,9 +138,11 @@ export class LiveTables {
     if (this.#manifest !== null) this.#listener.written(table)
     const { smallest: gte, largest: lte } = table.facts
     if (this.#held >= this.#heldMax / (areEvents({ gte, lte }) ? 2 : 1)) return
+    if (PROCESS_DESCRIPTORS.free() <= 0) return
     try {
       table.descriptor = openSync(table.path, 'r')
       this.#held += 1
+      PROCESS_DESCRIPTORS.tables += 1
     } catch {
       // A later edit has deleted it already. Any other error comes again when the table is read.
     }
@@ -151,9 +153,6 @@ const placeOf = (key: Uint8Array, tables: readonly TableFile[]): number =>
   firstWhere(tables.length, (at) => compareKeys(tables[at]!.facts.largest, key) >= 0)
 
 function descriptorsMax(): number {
-  try {
-    return Number(/^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))![1])
-  } catch {
-    return DESCRIPTORS_ASSUMED
-  }
+  const { limit } = PROCESS_DESCRIPTORS
+  return Number.isFinite(limit) ? limit : DESCRIPTORS_ASSUMED
 }

@@ -16,6 +16,7 @@ import type { Turns } from '../../admission/turns.ts'
 import type { Backend } from '../../api.ts'
 import type { EventBlock } from '../../machine/queries/types.ts'
 import type { Filters } from '../../machine/search/filters.ts'
+import { type Descriptors, RAISE_OPEN_FILES } from '../../util/descriptors.ts'
 import type { Log } from '../../util/log.ts'
 import { stackOf } from '../../util/stack.ts'
 import { type LaneAccount, laneAccount, type SearchLane } from '../search/lane.ts'
@@ -46,8 +47,9 @@ export interface SubscribersOptions {
   readonly turns: Pick<Turns, 'run'>
   readonly monotonicMs: () => number
   readonly subscribersMax: number
+  readonly descriptors?: Pick<Descriptors, 'limit' | 'streamsMax'> | undefined
   readonly isMemoryFull: () => boolean
-  readonly log: Pick<Log, 'error'>
+  readonly log: Pick<Log, 'warn' | 'error'>
 }
 
 type State = 'live' | 'behind' | 'waits' | 'full' | 'closed'
@@ -120,12 +122,7 @@ export class Subscribers {
 
   add(wanted: Wanted, sink: Sink): Subscription {
     const { topic, after, format, deadlineMs = Number.POSITIVE_INFINITY } = wanted
-    const { subscribersMax } = this.#options
-    if (this.#all.size >= subscribersMax) {
-      throw new SekaliError('overloaded', 'as many follow this node already as it takes', {
-        limit: { name: 'subscribersMax', value: subscribersMax },
-      })
-    }
+    this.#refuseIfFull()
     const liveFormat = wanted.filters === undefined ? format : NOTICE
     const subscriber: Subscriber = {
       topic,
@@ -156,6 +153,22 @@ export class Subscribers {
       },
       close: () => this.#close(subscriber),
     }
+  }
+
+  #refuseIfFull(): void {
+    const { subscribersMax, descriptors, log } = this.#options
+    if (this.#all.size >= subscribersMax) {
+      throw new SekaliError('overloaded', 'as many follow this node already as it takes', {
+        limit: { name: 'subscribersMax', value: subscribersMax },
+      })
+    }
+    if (descriptors === undefined || this.#all.size < descriptors.streamsMax) return
+    const facts = { openFilesMax: descriptors.limit, remedy: RAISE_OPEN_FILES }
+    log.warn('a stream was refused, because the limit of open files is near', facts)
+    const detail = `as many follow this node already as its limit of open files allows. ${RAISE_OPEN_FILES}`
+    throw new SekaliError('overloaded', detail, {
+      limit: { name: 'openFilesMax', value: descriptors.limit },
+    })
   }
 
   close(): void {

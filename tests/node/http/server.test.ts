@@ -4,6 +4,7 @@
 import { createHmac } from 'node:crypto'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { createApiServer, SERVER_TIMES, type ServerTimes } from '../../../node/http/server.ts'
+import { Descriptors } from '../../../node/util/descriptors.ts'
 import { type NodeOptions, startNode, startNodes, type TestNode, turnsUntil } from '../harness.ts'
 import { LOOPBACK, Wire } from './wire.ts'
 
@@ -342,6 +343,25 @@ describe('connections', () => {
     for (const wire of [...wires.slice(0, 7), other]) wire.send(request)
 
     await Promise.all([...wires.slice(0, 7), other].map((wire) => wire.until('"alive"')))
+  })
+
+  test('one address cannot take all descriptors that the tables leave, and gives them back', async () => {
+    const node = await startNode()
+    const descriptors = Object.assign(new Descriptors(20), { tables: 2 })
+    const server = createApiServer({ ...node.api, descriptors }, node.app, 100)
+    const port = await server.listen(LOOPBACK, 0)
+    onTestFinished(() => server.close(0))
+
+    const wires = Array.from({ length: 8 }, () => new Wire(port))
+    await wires[7].untilClosed()
+    const other = new Wire(port, '127.0.0.2')
+    other.send('GET /livez HTTP/1.1\r\nHost: a\r\n\r\n')
+    await other.until('"alive"')
+    await new Wire(port, '127.0.0.3').untilClosed()
+
+    expect(descriptors.connections).toBe(8)
+    for (const wire of [...wires, other]) wire.hangUp()
+    await expect.poll(() => descriptors.connections).toBe(0)
   })
 
   test('OPS_PORT answers probes and scrapers, and nothing else', async () => {
