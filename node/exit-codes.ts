@@ -17,6 +17,7 @@ import {
   UnreadableRecordsError,
 } from './leveldb/store-errors.ts'
 import { UnknownVersionError } from './machine/formats/entry.ts'
+import { descriptorAdvice } from './util/descriptors.ts'
 
 export const EXIT = {
   ok: 0,
@@ -48,8 +49,8 @@ const ADVICE: Readonly<Record<number, string>> = {
     'This machine does not have that address now: check HOST, PEER_HOST, OPS_HOST and HOOKS_HOST, or start again when the network is up.',
 }
 
-export function adviceFor(exitCode: number): string {
-  const advice = ADVICE[exitCode]
+export function adviceFor(error: unknown): string {
+  const advice = descriptorAdvice(error) ?? ADVICE[exitCodeOf(error)]
   return advice === undefined ? '' : `. ${advice}`
 }
 

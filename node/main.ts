@@ -87,7 +87,7 @@ async function main(): Promise<void> {
     restartIfRepairable(canDoWithoutLog ? new LastCopyError(error) : error, log)
     log.flush()
     const code = exitCodeOf(error)
-    say(`sekali ${config.nodeId}: ${messagesOf(error)}${adviceFor(code)}`)
+    say(`sekali ${config.nodeId}: ${messagesOf(error)}${adviceFor(error)}`)
     process.exit(code)
   }
   log.info('listening', { host: config.host, port: node.port, fsync: config.fsync })
@@ -175,7 +175,7 @@ function dieOf(error: unknown, log: Log): void {
   const code = exitCodeOf(error)
   log.error('fatal', { error: messagesOf(error), code })
   log.flush()
-  say(`sekali: ${messagesOf(error)}${adviceFor(code)}`)
+  say(`sekali: ${messagesOf(error)}${adviceFor(error)}`)
   if (TOLD_TO_SUPERVISOR.includes(code)) process.exit(code)
   if (code === EXIT.bug && error instanceof Error) say(stackOf(error))
   // Stop immediately, because the node must not write to the disk after a serious error.

@@ -1,7 +1,7 @@
 // How a node ends tells its supervisor whether starting it again can help.
 
 import { expect, test } from 'vitest'
-import { EXIT, exitCodeOf } from '../../node/exit-codes.ts'
+import { adviceFor, EXIT, exitCodeOf } from '../../node/exit-codes.ts'
 import { StoreLockedError, UnreadableRecordsError } from '../../node/leveldb/store-errors.ts'
 import { UnknownVersionError } from '../../node/machine/formats/entry.ts'
 import { InvariantError } from '../../raft/core/invariant.ts'
@@ -35,4 +35,16 @@ test.each([
   ['not even an error', EXIT.bug],
 ])('%s ends with %i', (error, code) => {
   expect(exitCodeOf(error)).toBe(code)
+})
+
+test.each([
+  [systemError('EMFILE'), 'LimitNOFILE'],
+  [new Error('cannot append', { cause: systemError('EMFILE') }), 'LimitNOFILE'],
+  [new Error('IO error: 000003.log: Too many open files'), 'LimitNOFILE'],
+  [new Error('IO error: 000003.log: No file descriptors available'), 'LimitNOFILE'],
+  [systemError('ENFILE'), 'fs.file-max'],
+  [new Error('IO error: 000003.log: Too many open files in system'), 'fs.file-max'],
+  [systemError('EACCES'), 'DATA_DIR'],
+])('the advice for %s names %s', (error, remedy) => {
+  expect(adviceFor(error).match(/LimitNOFILE|fs.file-max|DATA_DIR/g)).toEqual([remedy])
 })
