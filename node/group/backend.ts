@@ -43,6 +43,7 @@ export type Consensus = Pick<
   | 'status'
   | 'glance'
   | 'rebuilding'
+  | 'divergedFrom'
   | 'offer'
   | 'readChunk'
   | 'transferLeadership'
@@ -401,7 +402,9 @@ export class Backend implements Api {
   }
 
   get divergedFrom(): string | null {
-    return this.#replica.rebuilding ? null : (this.#options.dispute?.divergedFrom ?? null)
+    // A verdict on digests leaves with the store, but the log can still contradict a leader.
+    const witness = this.#replica.rebuilding ? this.#replica : this.#options.dispute
+    return witness?.divergedFrom ?? null
   }
 
   discardDownload(): void {
@@ -418,7 +421,7 @@ export class Backend implements Api {
   }
 
   #refuseIfUnreadable(isLastCopy: boolean): void {
-    if (isLastCopy && this.divergedFrom !== null) return
+    if (isLastCopy && this.divergedFrom !== null && !this.#replica.rebuilding) return
     const refusal = this.readRefusal() ?? this.#readiness.doubtRefusal()
     if (refusal !== null) throw refusal
   }

@@ -33,7 +33,7 @@ const OTHER_CLUSTER =
   'a node of another cluster takes this one for its member, and is ignored. Stop it if its cluster was replaced; if this DATA_DIR is the old one, move it aside and restart this node'
 
 const FORKED_LEADER =
-  'the log of the leader contradicts what this node has committed, so it is ignored: a node was started on an old copy of its DATA_DIR. Keep the DATA_DIR of this node, save it with `sekali backup --local`, and follow "When the history has forked" in docs/operations/repair.md'
+  'the log of the leader contradicts what this node has committed, so it is ignored: a node was started on an old copy of its DATA_DIR. Keep the DATA_DIR of this node, and follow "When the history has forked" in docs/operations/repair.md'
 
 const PEER_LOST_DATA =
   'a peer has come back with less than it had acknowledged: its DATA_DIR was emptied, or is an old copy'

@@ -11,7 +11,10 @@ import type { Glance } from '../../raft/core/types.ts'
 import type { Replica } from '../../raft/replica.ts'
 import type { Dispute } from '../peers/dispute.ts'
 
-type Source = Pick<Replica<unknown>, 'readIndex' | 'whenApplied' | 'glance' | 'rebuilding'>
+type Source = Pick<
+  Replica<unknown>,
+  'readIndex' | 'whenApplied' | 'glance' | 'rebuilding' | 'divergedFrom'
+>
 
 export interface ReadinessOptions {
   readonly monotonicMs: () => number
@@ -89,7 +92,7 @@ export class Readiness {
 
   /** Null if what this node has applied may be shown. A first replay passes erased content. */
   readRefusal(): SekaliError | null {
-    if (this.#replica.rebuilding) return REBUILDING.error()
+    if (this.#replica.rebuilding) return this.#rebuilding().error()
     const disputed = this.#disputed()
     if (disputed !== null) return disputed.error()
     const { contestedBy } = this.#replica.glance()
@@ -148,13 +151,21 @@ export class Readiness {
   #obstacles({ diskLow, clusterFull, contestedBy }: Glance): Obstacle[] {
     const obstacles: Obstacle[] = []
     if (this.#options.isRescue) obstacles.push(RESCUE)
-    if (this.#replica.rebuilding) obstacles.push(REBUILDING)
+    if (this.#replica.rebuilding) obstacles.push(this.#rebuilding())
     const disputed = this.#disputed()
     if (disputed !== null) obstacles.push(disputed)
     if (contestedBy !== null) obstacles.push(contested(contestedBy))
     if (diskLow && !clusterFull) obstacles.push(DISK_LOW)
     if (this.phase === 'stopping') obstacles.push(STOPPING)
     return obstacles
+  }
+
+  /** A node that refuses the leader gets no snapshot, so its rebuild does not end. */
+  #rebuilding(): Obstacle {
+    const { divergedFrom } = this.#replica
+    return divergedFrom
+      ? obstacle('rebuilding', divergedWithoutStoreText(divergedFrom))
+      : REBUILDING
   }
 
   #disputed(): Obstacle | null {
@@ -237,6 +248,11 @@ export const divergedText = (peer: string): string =>
   `this node and ${peer} have different histories, so this node keeps its store and serves nothing. ` +
   'If another node was started on an old copy of its disk, this one may have the last copy of acknowledged events. ' +
   'Keep the DATA_DIR of this node, and save it with `sekali backup --local`'
+
+const divergedWithoutStoreText = (peer: string): string =>
+  `this node and ${peer} have different histories, so this node cannot copy the store that it lacks. ` +
+  'Its log and state.damaged may have the last copy of acknowledged events. ' +
+  'Keep its DATA_DIR, and follow "When the history has forked" in docs/operations/repair.md'
 
 export const contestedText = (by: string): string =>
   `${by} has this node as a member of a cluster that this DATA_DIR does not belong to, so this node serves nothing. ` +

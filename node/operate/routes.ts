@@ -170,7 +170,9 @@ export function operateRoutes(node: Node) {
         const [reason] = backend.unready()
         const refusal = backend.readRefusal()
         if (reason !== undefined) {
-          throw refusal?.code === 'no_leader' ? refusal : new SekaliError(reason, WHY[reason])
+          const namesFork = refusal?.code === reason && backend.divergedFrom !== null
+          const saysMore = namesFork || refusal?.code === 'no_leader'
+          throw saysMore ? refusal : new SekaliError(reason, WHY[reason])
         }
         const { leader } = c.req.valid('query')
         if ((leader === '1' || leader === 'true') && backend.standing().role !== 'leader') {

@@ -74,7 +74,7 @@ export const statsSchema = z
         }),
         diverged_from: z.string().optional().meta({
           description:
-            'A peer with another history. This node keeps its store, and serves only a local backup.',
+            'A peer with another history. This node keeps its data, and serves at most a local backup.',
         }),
         disk_low: z.boolean().optional().meta({
           description:

@@ -144,11 +144,14 @@ function differences(views: readonly NodeHistory[], index: number): string[] {
 }
 
 function forkOf({ url, latest }: NodeHistory): string[] {
-  const { node_id: id, node } = latest!
+  const { node_id: id, applied_index: index, node } = latest!
   if (node?.diverged_from === undefined) return []
+  const remedy =
+    index === 0
+      ? 'Its store is empty, so keep its DATA_DIR with state.damaged, and follow "When the history has forked" in docs/operations/repair.md'
+      : `Keep its DATA_DIR, and save it: sekali backup NEW_FOLDER --local --nodes ${url}`
   return [
-    `FORKED: ${id} has another history than ${node.diverged_from}, and may have the last copy of acknowledged events. ` +
-      `Keep its DATA_DIR, and save it: sekali backup NEW_FOLDER --local --nodes ${url}`,
+    `FORKED: ${id} has another history than ${node.diverged_from}, and may have the last copy of acknowledged events. ${remedy}`,
   ]
 }
 
