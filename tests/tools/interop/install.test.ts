@@ -1,6 +1,6 @@
 // The files with which people run a node or ship logs on a server, judged by the programs that will read them.
 
-import { copyFileSync } from 'node:fs'
+import { copyFileSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { expect } from 'vitest'
 import { test } from '../../fixture.ts'
@@ -20,6 +20,13 @@ test.for(['sekali.service', 'sekali-logs.service'])(
     })
   },
 )
+
+test('a pod of a node requests all the memory that it may use', () => {
+  const manifest = readFileSync(path.join(EXAMPLES, 'kubernetes.yaml'), 'utf8')
+  const memoryIn = (name) => new RegExp(`${name}: {.*memory: (\\w+)`).exec(manifest)[1]
+
+  expect(memoryIn('requests')).toBe(memoryIn('limits'))
+})
 
 test.for([
   ['kubernetes.yaml', 'secret service service poddisruptionbudget statefulset'],
