@@ -24,9 +24,9 @@ RUN install -d -o node compiled \
         node_modules/sekali/dist/sekali/node/main.js --help \
  && chown -R root:root compiled && chmod -R a+rX compiled
 
-# The base image is larger than all that a node needs of it: programs, and the libraries that they load.
+# The base image is larger than all that a node needs of it: programs, and the libraries that they load. `kubectl cp` needs tar.
 RUN mkdir -p /image/bin /image/usr/local/bin /image/etc && ln -s ../bin /image/usr/bin \
- && for name in sh env cat find head ls mkdir mv od rm sleep tr; do cp "$(command -v $name)" /image/bin/; done \
+ && for name in sh env cat cp find head ls mkdir mv od rm sleep tar tr; do cp "$(command -v $name)" /image/bin/; done \
  && cp /usr/local/bin/node /image/usr/local/bin/ \
  && ldd /image/bin/* /image/usr/local/bin/node | grep -o '/lib[^ ]*' | sort -u | xargs cp -L --parents -t /image \
  && cp /etc/passwd /etc/group /image/etc/ \

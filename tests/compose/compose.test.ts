@@ -125,6 +125,16 @@ describe.skipIf(missing !== null)('three containers', () => {
     expect(packages).not.toContain('@opentelemetry')
   })
 
+  test('can copy a folder with cp, and with tar as `kubectl cp` does', async () => {
+    const script = [
+      'mkdir -p /data/copies/one /data/copies/out && cd /data/copies && echo kept > one/file',
+      'cp -r one two && tar cf - two | tar -xmf - -C out',
+      'cat out/two/file && rm -r /data/copies',
+    ].join(' && ')
+
+    expect(await docker('exec', await project.container('n1'), 'sh', '-c', script)).toBe('kept')
+  })
+
   test('have a small image, which alone is a healthy node though nothing is set', async ({
     onTestFinished,
   }) => {
