@@ -98,11 +98,8 @@ export function openFront(config: Config, around: Around, behind: Behind): Front
   tls?.watch(files, () => {
     for (const each of [server, hooksServer]) each.renew(tls)
   })
-  const opsServer = createApiServer(
-    { ...api, descriptors: undefined },
-    httpApi.ops,
-    OPS_CONNECTIONS_MAX,
-  )
+  const opsApi = { ...api, descriptors: undefined }
+  const opsServer = createApiServer(opsApi, httpApi.ops, OPS_CONNECTIONS_MAX)
   return {
     listen: async () => {
       const { ops, hooksAddress: hooks } = config
