@@ -30,7 +30,7 @@ type Circumstances = Pick<
 > & { readonly config: { readonly id: NodeId } }
 
 const EMPTY_BESIDE_OLD_STORE =
-  'the log and the store are empty, but state.damaged holds earlier data ' +
+  'the log and the store are empty, but state.damaged or first-release holds earlier data ' +
   '(to start empty, or to restore a backup here, move all folders out of DATA_DIR)'
 
 export async function redo(
