@@ -6,8 +6,8 @@ import { InvariantError } from '../raft/core/invariant.ts'
 import { FoundedAnewError, OutdatedCopyError } from '../raft/core/sole-voter.ts'
 import { ForeignDirectoryError, NewerFormatError } from '../raft/log/errors.ts'
 import { LastCopyError, LogDamageError } from '../raft/ports.ts'
-import { RemovedError } from './assembly/removal.ts'
 import { ConfigError } from './config/config.ts'
+import { RemovedError } from './data-dir/removed-error.ts'
 import {
   isDiskFull,
   isRefusalOfTheSystem,

@@ -1,25 +1,23 @@
 // Starts the parts of a node in their order (links, storage, Raft group, background, front), and stops them.
 
-import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Assembly, Surroundings } from './assembly/assembly.ts'
 import { type Background, openBackground } from './assembly/background.ts'
 import { Links } from './assembly/links.ts'
 import { type Member, openMember } from './assembly/member.ts'
-import { markRemoved, type RemovedError, refuseIfRemoved } from './assembly/removal.ts'
+import { acceptRemoval } from './assembly/removal.ts'
 import { openStorage } from './assembly/storage.ts'
 import { makeDirectory } from './background/data-directory.ts'
 import { watchWrites } from './background/write-watch.ts'
 import type { Config } from './config/settings.ts'
 import { refuseMovedTopics } from './config/stored-places.ts'
+import type { RemovedError } from './data-dir/removed-error.ts'
 import { type Front, openFront } from './front.ts'
 import { NODE_ENDS_AFTER_STALL_MS } from './group/raft-settings.ts'
 import { answerWhileStarting, type StartingProbe } from './http/starting-probe.ts'
 import { lockDirectory } from './leveldb/directory-lock.ts'
 import { diskUsageOf } from './metrics/disk-usage.ts'
 import { Meters } from './metrics/meters.ts'
-import { finishRepair } from './restore/repair.ts'
-import { copyForRescue, dropRescueCopy, storesToRead } from './restore/rescue.ts'
 
 const HANDOVER_MS_MAX = 1_500
 const DRAIN_MS_MAX = 2_500
@@ -33,31 +31,19 @@ export interface RunningNode {
   stop(): Promise<void>
 }
 
-export async function startNode(given: Config, around: Surroundings): Promise<RunningNode> {
+export async function startNode(config: Config, around: Surroundings): Promise<RunningNode> {
   const closers: (() => unknown)[] = []
   const defer = (close: () => unknown): void => void closers.push(close)
   const closeAll = async (): Promise<void> => {
     for (const close of closers.splice(0).reverse()) await close()
   }
   try {
-    await makeDirectory(given.dataDir)
-    const lock = await lockDirectory(given.dataDir)
+    await makeDirectory(config.dataDir)
+    const lock = await lockDirectory(config.dataDir)
     defer(() => lock.release())
-    refuseIfRemoved(given.dataDir)
-    const probe = await answerWhileStarting(given.ops)
+    const probe = await answerWhileStarting(config.ops)
     defer(() => probe.close())
-    await dropRescueCopy(given.dataDir)
-    if (given.isRescue) defer(() => dropRescueCopy(given.dataDir))
-    await finishRepair(join(given.dataDir, 'state'))
-    const rescuedStores = given.isRescue
-      ? await storesToRead(given, around.damage !== undefined)
-      : []
-    const dataDir = given.isRescue
-      ? await copyForRescue(given, rescuedStores.length > 0)
-      : given.dataDir
-    const config = { ...given, dataDir }
-    const originalDir = given.dataDir
-    const assembly = { config, around, meters: new Meters(), defer, originalDir, rescuedStores }
+    const assembly = { config, around, meters: new Meters(), defer }
     const { port, member, front, removed } = await startParts(assembly, probe)
     const stop = async (): Promise<void> => {
       around.log.info('stopping')
@@ -67,7 +53,7 @@ export async function startNode(given: Config, around: Surroundings): Promise<Ru
       around.log.flush()
     }
     const drain = async (): Promise<void> => {
-      const { shutdownDelayMs } = given.limits
+      const { shutdownDelayMs } = config.limits
       if (shutdownDelayMs === 0) return
       around.log.info('draining', { shutdownDelayMs })
       member.backend.drain()
@@ -84,7 +70,7 @@ export async function startNode(given: Config, around: Surroundings): Promise<Ru
 async function startParts(assembly: Assembly, probe: StartingProbe) {
   const { config, around, meters, defer } = assembly
   const links = new Links(assembly)
-  const removed = links.removed.then((removal) => markRemoved(assembly, removal))
+  const removed = links.removed.then((removal) => acceptRemoval(assembly, removal))
   // A restore waits for the peers, which a removed node never hears.
   const refused = removed.then((error) => Promise.reject(error))
   const storage = await Promise.race([openStorage(assembly, links), refused])

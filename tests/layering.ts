@@ -25,7 +25,7 @@ export const ORDER: Readonly<Record<string, string>> = {
     'sdk/cache/ sdk/work/ sdk/push/ sdk/queue/ sdk/retention/ sdk/ sdk/read/ sdk/shards/ sdk/target/ ./',
   'client/contract': './ logs/ query/ api/ files/',
   node:
-    'util/ leveldb/ machine/ config/ peers/ first-release/ background/ access/ admission/ metrics/ api.ts http/ ' +
+    'util/ data-dir/entries.ts leveldb/ machine/ config/ peers/ first-release/ data-dir/ background/ access/ admission/ metrics/ api.ts http/ ' +
     'ingest/ backup/ locks/ events/ logs/ cache/ queue/ members/ operate/ retention/ hooks/ page/ capabilities.ts group/ restore/ assembly/ ./',
   'node/machine':
     'digest-sum.ts erasures/ records/contract.ts formats/ records/ images.ts packs/ state-options.ts ids/ events/ search/ columns/ cold/ purge/ queries/ ./',

@@ -23,10 +23,6 @@ export interface Assembly {
   readonly config: Config
   readonly around: Surroundings
   readonly meters: Meters
-  /** DATA_DIR. In a rescue, `config` names the disposable copy instead. */
-  readonly originalDir: string
-  /** The stores of which a rescue reads the files. */
-  readonly rescuedStores: readonly string[]
   /** Parts are closed in the reverse order of these calls, at a stop or after a failed start. */
   readonly defer: (close: () => unknown) => void
 }

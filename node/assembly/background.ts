@@ -1,6 +1,7 @@
 // Creates the background jobs of a node, and the watches over its disk.
 
 import { existsSync } from 'node:fs'
+import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { watchDirectory } from '../background/data-directory.ts'
 import { type DiskReserve, watchDiskSpace } from '../background/disk-space.ts'
@@ -10,8 +11,8 @@ import { Load } from '../background/pace.ts'
 import { Scheduler } from '../background/scheduler.ts'
 import { openScrubMark } from '../background/scrub-mark.ts'
 import { Upkeep } from '../background/upkeep.ts'
+import { ENTRY } from '../data-dir/entries.ts'
 import { afterRealTime } from '../group/ticker.ts'
-import { quarantineOf } from '../leveldb/quarantine.ts'
 import type { Assembly } from './assembly.ts'
 import type { Member } from './member.ts'
 import type { Storage } from './storage.ts'
@@ -26,7 +27,7 @@ export interface Background {
 /** The watches begin at once, the jobs with start(). */
 export async function openBackground(
   { config, around, defer }: Assembly,
-  { directories, database }: Storage,
+  { directory, directories, database }: Storage,
   { replica, machine, backend, view }: Member,
   pendingBytes: () => number,
 ): Promise<Background> {
@@ -48,7 +49,7 @@ export async function openBackground(
     onDamage: (error) => replica.stateDamaged(error),
   })
 
-  const quarantine = quarantineOf(directories.store)
+  const quarantine = join(directory, ENTRY.damaged)
   const reportDisk = async (reserve: DiskReserve, freeBytes: number): Promise<void> => {
     const { isLow, bytes: reserveBytes } = reserve
     // LevelDB keeps the error of a compaction for the next write. That ends the process, and should do so

@@ -1,18 +1,18 @@
 // Makes a real node a member of the Raft group: the replica with its storage, links, clock, log and metrics.
 
-import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { TcpTransport } from '../../raft/transport/tcp-transport.ts'
 import { DeadBuffers } from '../admission/dead-buffers.ts'
 import { nextTurn } from '../admission/turns.ts'
 import { CAPABILITIES } from '../capabilities.ts'
+import { ENTRY } from '../data-dir/entries.ts'
+import { keepLogWithStore, markCaughtUp, markedFork, markFork } from '../data-dir/marks.ts'
 import { type Group, type GroupOptions, openGroup } from '../group/group.ts'
 import { raftSettings } from '../group/raft-settings.ts'
 import { logStep } from '../group/raft-steps.ts'
 import { divergedText } from '../group/readiness.ts'
 import { Sleeps } from '../group/sleeps.ts'
 import { afterRealTime } from '../group/ticker.ts'
-import { quarantinedStores } from '../leveldb/quarantine.ts'
 import type { Verifier } from '../leveldb/sorted-store.ts'
 import { forgetStarts } from '../leveldb/starts.ts'
 import { DamagedTableError, DamagedValueError } from '../leveldb/store-errors.ts'
@@ -23,10 +23,7 @@ import { observedLog, observedStateMachine } from '../operate/metrics/observed.t
 import { ClusterView } from '../operate/overview/cluster-view.ts'
 import type { Log } from '../util/log.ts'
 import type { Assembly } from './assembly.ts'
-import { removeMark } from './catch-up-mark.ts'
-import { markedFork, markFork } from './fork-mark.ts'
 import type { Links } from './links.ts'
-import { keepLogWithStore } from './outdated-store.ts'
 import type { Storage } from './storage.ts'
 import { StoreThreads } from './store-threads.ts'
 
@@ -53,7 +50,7 @@ export async function openMember(assembly: Assembly, parts: Around): Promise<Mem
   const transport = links.forRaft(() => group.backend.formats.own)
   const settings = { ...raftSettings(config), checkpointBytes: storage.checkpointBytes }
   const onFirstCatchUp = (): void =>
-    void removeMark(config.dataDir, group).catch((error) =>
+    void endCatchUp(storage, group).catch((error) =>
       around.log.error('DATA_DIR still has the mark of a new node', { error: String(error) }),
     )
   const seed = Math.floor(around.random() * Number.MAX_SAFE_INTEGER)
@@ -68,9 +65,9 @@ export async function openMember(assembly: Assembly, parts: Around): Promise<Mem
     nodeId: config.nodeId,
     peerUrls: new Map(config.peers.map((peer) => [peer.id, peer.url])),
     database: storage.database,
-    hadData: quarantinedStores(join(assembly.originalDir, 'state')).length > 0,
+    hadData: storage.hadData,
     isRescue: config.isRescue,
-    divergedFrom: config.isRescue ? null : markedFork(storage.directories.store),
+    divergedFrom: config.isRescue ? null : markedFork(storage.directory),
     onFirstCatchUp: storage.isCatchingUp ? onFirstCatchUp : undefined,
     tenants: tenantsOf(CAPABILITIES),
     log: observedLog(storage.log, meters, around.monotonicMs),
@@ -161,7 +158,7 @@ function observers(
       meters.damageFound += 1
       void reportDamage(error, storage.database.verifier, log)
     },
-    onStoreOutdated: () => keepLogWithStore(storage, log),
+    onStoreOutdated: () => reportOutdatedStore(storage, log),
     onRebuildPutOff: () =>
       log.error('the rebuild must wait: no other node can lead, so the damaged store stays', {
         remedy:
@@ -175,7 +172,7 @@ function observers(
       log.error(divergedText(peer), { peer, found: 'its snapshot does not continue this store' }),
     onDiverged: (peer) => {
       log.error(divergedText(peer), { peer, found: 'the digests differ, and no store is damaged' })
-      markFork(storage.directories.store, peer).catch(around.onFatal)
+      markFork(storage.directory, peer).catch(around.onFatal)
     },
     onFilterDamaged: (error) => {
       meters.damageFound += 1
@@ -197,6 +194,19 @@ function observers(
       ),
     onLogRepair: (note) => log.info('log on disk', { note }),
   } satisfies Partial<GroupOptions>
+}
+
+async function endCatchUp({ directory }: Storage, { replica, machine }: Group): Promise<void> {
+  // Otherwise a power cut could take the store back to a past with erased events.
+  if (machine.hasForgotten) await replica.checkpoint()
+  await markCaughtUp(directory)
+}
+
+async function reportOutdatedStore({ directory }: Storage, log: Log): Promise<void> {
+  await keepLogWithStore(directory)
+  log.error('the store is an old copy, so this node copies the data of the leader', {
+    remedy: `if other nodes were started on old copies too, ${ENTRY.damaged} may have the last copy of acknowledged events: follow "When the history has forked" in docs/operations/repair.md`,
+  })
 }
 
 async function reportDamage(error: unknown, verifier: Verifier, log: Log): Promise<void> {

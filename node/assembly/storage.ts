@@ -5,72 +5,72 @@ import { filesOf } from '../../raft/log/files.ts'
 import { LogOnDisk } from '../../raft/log/log-on-disk.ts'
 import { QuickWrites } from '../../raft/log/quick-writes.ts'
 import { reserveOf } from '../background/disk-space.ts'
-import { upgradeFromFirstRelease } from '../first-release/upgrade.ts'
-import { type FoundStore, openStore } from '../leveldb/open-store.ts'
+import { ENTRY } from '../data-dir/entries.ts'
+import { dropRescueCopy } from '../data-dir/marks.ts'
+import { type FoundStore, openStore } from '../data-dir/open-store.ts'
+import { type Prepared, prepare } from '../data-dir/prepare.ts'
+import type { Purpose } from '../data-dir/steps.ts'
 import { observedFiles } from '../operate/metrics/observed.ts'
-import { repairStore } from '../restore/repair.ts'
-import { storeFromBackup } from '../restore/rescue-from.ts'
-import { storeFromFiles } from '../restore/rescue-store.ts'
-import { restoreIfEmpty } from '../restore/restore.ts'
+import { jobRunner } from '../restore/jobs.ts'
+import type { RestoreOptions } from '../restore/restore.ts'
 import type { Assembly } from './assembly.ts'
-import { markIfEmpty } from './catch-up-mark.ts'
 import { flushSizes } from './flush-sizes.ts'
 import type { Links } from './links.ts'
 
-export interface Storage {
+export interface Storage extends Prepared {
   readonly directories: { readonly log: string; readonly store: string }
   readonly log: LogOnDisk
   readonly database: FoundStore
   readonly quickWrites: QuickWrites
   readonly checkpointBytes: number
-  /** It began with an empty disk, and has not caught up since. */
-  readonly isCatchingUp: boolean
 }
 
-export async function openStorage(
-  { config, around, meters, rescuedStores }: Assembly,
-  links: Links,
-): Promise<Storage> {
-  const { dataDir, limits } = config
+export async function openStorage(assembly: Assembly, links: Links): Promise<Storage> {
+  const { config, around, meters, defer } = assembly
+  const { limits } = config
   const { log, monotonicMs } = around
-  await upgradeFromFirstRelease(config, log)
-  const directories = { log: join(dataDir, 'log'), store: join(dataDir, 'state') }
   const quickWrites = new QuickWrites(monotonicMs)
-  const logOptions = {
-    directory: directories.log,
-    nodeId: config.nodeId,
-    members: config.peers.map((peer) => peer.id),
-    drawStoreId: around.drawStoreId,
-    fsync: config.fsync,
-    segmentBytes: limits.segmentBytes,
-    keepBytes: limits.logKeepBytes,
-    files: observedFiles(filesOf(process.platform, quickWrites), meters, monotonicMs),
-  }
-  const target = { dataDir, stateDirectory: directories.store, logOptions, log, ...config.restore }
-  if (rescuedStores.length > 0) await storeFromFiles(rescuedStores, target)
-  else if (config.rescueFrom !== null) await storeFromBackup(config.rescueFrom, target)
-  else if (around.damage !== undefined && !config.isRescue) {
-    meters.damageFound += 1
-    await repairStore(around.damage, target)
-  }
-  const isCatchingUp = await markIfEmpty(dataDir, directories.log)
-  await restoreIfEmpty({
-    ...target,
+  const optionsIn = (dataDir: string): RestoreOptions => ({
+    ...{ ...config.restore, dataDir, log },
+    stateDirectory: join(dataDir, ENTRY.store),
+    logOptions: {
+      directory: join(dataDir, ENTRY.log),
+      nodeId: config.nodeId,
+      members: config.peers.map((peer) => peer.id),
+      drawStoreId: around.drawStoreId,
+      fsync: config.fsync,
+      segmentBytes: limits.segmentBytes,
+      keepBytes: limits.logKeepBytes,
+      files: observedFiles(filesOf(process.platform, quickWrites), meters, monotonicMs),
+    },
     openLinks: (store, onReport) => links.forRestore(store, onReport),
   })
+  const purpose = purposeOf(assembly)
+  if (purpose.type === 'repair') meters.damageFound += 1
+  if (purpose.type === 'rescue') defer(() => dropRescueCopy(config.dataDir))
+  const prepared = await prepare(config.dataDir, purpose, { log, run: jobRunner(optionsIn) })
+  const { dataDir, stateDirectory, logOptions } = optionsIn(prepared.directory)
   const reserveBytes = await reserveOf(dataDir, config.diskReserveBytes)
   const { writeBufferBytes, checkpointBytes } = flushSizes(reserveBytes, limits.checkpointBytes)
-  const database = await openStore(directories.store, directories.log, around.wallMs(), {
+  const database = await openStore(dataDir, around.wallMs(), {
     isRescue: config.isRescue,
     onWriteFailure: around.onFatal,
     writeBufferBytes,
   })
   return {
-    directories,
+    ...prepared,
+    directories: { log: logOptions.directory, store: stateDirectory },
     log: new LogOnDisk(logOptions),
     database,
     quickWrites,
     checkpointBytes,
-    isCatchingUp,
   }
+}
+
+function purposeOf({ config, around: { damage, drawStoreId } }: Assembly): Purpose {
+  if (config.isRescue)
+    return { type: 'rescue', from: config.rescueFrom, hasFailed: damage !== undefined }
+  if (damage !== undefined) return { type: 'repair', damage }
+  const hasPeers = config.peers.length > 1
+  return { type: 'serve', restoreFrom: config.restore.from, storeId: drawStoreId(), hasPeers }
 }

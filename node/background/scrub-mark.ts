@@ -3,6 +3,7 @@
 
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { IN_STORE } from '../data-dir/entries.ts'
 
 export interface ScrubMark {
   /** Wall time of the last complete round, or of the first start. */
@@ -11,7 +12,7 @@ export interface ScrubMark {
 }
 
 export async function openScrubMark(directory: string, nowMs: number): Promise<ScrubMark> {
-  const file = join(directory, 'scrubbed.json')
+  const file = join(directory, IN_STORE.scrubbed)
   // A full disk must stop neither the start nor the scrubber.
   const write = (ms: number) => writeFile(file, `${ms}`).catch(() => {})
   const found = Number(await readFile(file, 'utf8').catch(() => ''))

@@ -9,6 +9,7 @@ import type { UnreadyReason } from '../../client/contract/api/state.ts'
 import { SekaliError } from '../../client/errors.ts'
 import type { Glance } from '../../raft/core/types.ts'
 import type { Replica } from '../../raft/replica.ts'
+import { ENTRY } from '../data-dir/entries.ts'
 import type { Dispute } from '../peers/dispute.ts'
 
 type Source = Pick<
@@ -251,7 +252,7 @@ export const divergedText = (peer: string): string =>
 
 const divergedWithoutStoreText = (peer: string): string =>
   `this node and ${peer} have different histories, so this node cannot copy the store that it lacks. ` +
-  'Its log and state.damaged may have the last copy of acknowledged events. ' +
+  `Its log and ${ENTRY.damaged} may have the last copy of acknowledged events. ` +
   'Keep its DATA_DIR, and follow "When the history has forked" in docs/operations/repair.md'
 
 export const contestedText = (by: string): string =>

@@ -7,6 +7,7 @@ import { existsSync } from 'node:fs'
 import { readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Level } from 'level'
+import { ENTRY } from '../data-dir/entries.ts'
 import { StoreLockedError } from './store-errors.ts'
 
 export interface DirectoryLock {
@@ -16,11 +17,10 @@ export interface DirectoryLock {
 /** Throws a StoreLockedError if another process uses the directory. */
 export async function lockDirectory(dataDir: string): Promise<DirectoryLock> {
   const inUse = () => new StoreLockedError(`another process uses the store in ${dataDir}`)
-  // With a leading dot, the directory still counts as empty for RESTORE_FROM.
-  const lock = await openLock(join(dataDir, '.lock')).catch((error) => {
+  const lock = await openLock(join(dataDir, ENTRY.lock)).catch((error) => {
     throw isLocked(error) ? inUse() : error
   })
-  if (await isOpenElsewhere(join(dataDir, 'state'))) {
+  if (await isOpenElsewhere(join(dataDir, ENTRY.store))) {
     await lock.close()
     throw inUse()
   }

@@ -3,6 +3,7 @@
 
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { IN_STORE } from '../data-dir/entries.ts'
 import { ALL_KEYS, compareKeys, type KeySpan } from './sorted-store.ts'
 import { DamagedTableError, isRefusalOfTheSystem } from './store-errors.ts'
 
@@ -13,7 +14,7 @@ export class LostKeys {
   readonly #damage: DamagedTableError[]
 
   constructor(directory: string) {
-    this.#file = join(directory, 'lost-keys.json')
+    this.#file = join(directory, IN_STORE.lostKeys)
     this.#damage = existsSync(this.#file) ? read(this.#file) : []
   }
 

@@ -3,12 +3,13 @@
 
 import { readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { IN_STORE } from '../data-dir/entries.ts'
 
 const STARTS_MAX = 3
 const WITHIN_MS = 60 * 60 * 1000
 
 /** In the folder of the database, so that a new database begins without it. */
-const fileIn = (directory: string) => join(directory, 'starts.json')
+const fileIn = (directory: string) => join(directory, IN_STORE.starts)
 
 /**
  * Writes down this start. If too many before it ended without a clean stop, `check` runs first; if it

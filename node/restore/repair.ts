@@ -1,18 +1,14 @@
 // Builds the store of the only voter again from its own events, if the damage has spared them. The new
-// store is verified against the checkpoint of the log before it takes the place of the old one, which
-// goes into quarantine (node/README.md, rule 9).
-//
-//   state.repairing   the new store while it is written
-//   state.repaired    the same when it is complete
+// store is verified against the checkpoint of the log. Then data-dir/plan.ts puts it in the place of the
+// old one, which is kept (node/README.md, rule 9).
 
 import { existsSync } from 'node:fs'
-import { rename, rm, statfs } from 'node:fs/promises'
-import { dirname } from 'node:path'
-import { realFiles, syncDirectory } from '../../raft/log/files.ts'
+import { statfs } from 'node:fs/promises'
+import { join } from 'node:path'
 import { LogOnDisk } from '../../raft/log/log-on-disk.ts'
 import { LastCopyError } from '../../raft/ports.ts'
 import { lacksEntry } from '../../raft/redo.ts'
-import { dropOlderCopies, quarantine, quarantineOf } from '../leveldb/quarantine.ts'
+import { ENTRY } from '../data-dir/entries.ts'
 import { sameDigest } from '../machine/digest-sum.ts'
 import { bytesIn } from '../metrics/disk-usage.ts'
 import { spaceIn } from '../util/file-system.ts'
@@ -22,11 +18,11 @@ import { holesText, Salvage, savedStateOf, totalsOf } from './salvage.ts'
 /** The new store needs room for its compactions, too. */
 const SPACE_FACTOR = 1.25
 
-type Options = Pick<RestoreOptions, 'stateDirectory' | 'logOptions' | 'log'>
+type Options = Pick<RestoreOptions, 'dataDir' | 'stateDirectory' | 'logOptions' | 'log'>
 
 /** Throws a LastCopyError, and changes no file of the store, if anything would be lost. */
 export async function repairStore(damage: string, options: Options): Promise<void> {
-  const { stateDirectory, logOptions, log } = options
+  const { dataDir, stateDirectory, logOptions, log } = options
   const raftLog = new LogOnDisk(logOptions)
   const loaded = await raftLog.load().finally(() => raftLog.close())
   const { checkpoint, identity } = loaded
@@ -38,7 +34,7 @@ export async function repairStore(damage: string, options: Options): Promise<voi
   if (checkpoint === null) throw refusal('the log has no checkpoint to verify them against')
   if (!existsSync(stateDirectory)) throw refusal(`${stateDirectory} is missing`)
   const neededBytes = Math.ceil(SPACE_FACTOR * (await bytesIn(stateDirectory)))
-  if (spaceIn(await statfs(dirname(stateDirectory))).freeBytes < neededBytes)
+  if (spaceIn(await statfs(dataDir)).freeBytes < neededBytes)
     throw Object.assign(new Error(`${damage}. Its repair needs ${neededBytes} free bytes`), {
       code: 'ENOSPC',
     })
@@ -55,28 +51,7 @@ export async function repairStore(damage: string, options: Options): Promise<voi
   if (found.holes.length > 0) throw refusal(`these positions are lost: ${holesText(found.holes)}`)
   if (!sameDigest(found.digest, digest)) throw refusal('they have another digest than the log')
 
-  const unfinished = `${stateDirectory}.repairing`
+  const unfinished = join(dataDir, ENTRY.repairing)
   const saved = savedStateOf(checkpoint, lines, () => salvage.groups(position))
   await installState(saved, { stateDirectory: unfinished, log, task: 'repairing the store' })
-  await rename(unfinished, `${stateDirectory}.repaired`)
-  await syncDirectory(realFiles, dirname(stateDirectory))
-  await quarantine(stateDirectory)
-  await finishRepair(stateDirectory)
-  await dropOlderCopies(stateDirectory)
-  log.warn('the store was repaired from its events, and nothing is lost', {
-    damage,
-    hint: `delete ${quarantineOf(stateDirectory)}, which no erasure reaches`,
-  })
-}
-
-/** For each start, because a crash may have come between any two steps. */
-export async function finishRepair(stateDirectory: string): Promise<void> {
-  const complete = `${stateDirectory}.repaired`
-  const unfinished = `${stateDirectory}.repairing`
-  await rm(unfinished, { recursive: true, force: true })
-  if (!existsSync(complete)) return
-  // While the old store is in its place, it may have gone on, so it is the one that counts.
-  await rename(complete, existsSync(stateDirectory) ? unfinished : stateDirectory)
-  await syncDirectory(realFiles, dirname(stateDirectory))
-  await rm(unfinished, { recursive: true, force: true })
 }

@@ -2,11 +2,13 @@
 // does not belong to the log. Unlike a repair, it goes on without what is lost, and logs each loss.
 
 import { rename, rm } from 'node:fs/promises'
+import { join } from 'node:path'
 import type { Checkpoint } from '../../raft/core/types.ts'
 import { LogOnDisk } from '../../raft/log/log-on-disk.ts'
 import { LastCopyError, type LoadedLog, LogDamageError } from '../../raft/ports.ts'
 import { lacksEntry, lastIndexIn } from '../../raft/redo.ts'
 import { withClusterId } from '../backup/history.ts'
+import { ENTRY } from '../data-dir/entries.ts'
 import {
   added,
   type DigestSum,
@@ -32,7 +34,7 @@ const SELF_CONTAINED_RECORD = /^\["(retention|backup)",/
 const LOG_FOLLOWS =
   'the rest of the log is applied to this store; if that log is of another cluster, rescue in an empty DATA_DIR'
 
-interface Options extends Pick<RestoreOptions, 'stateDirectory' | 'logOptions'> {
+interface Options extends Pick<RestoreOptions, 'dataDir' | 'stateDirectory' | 'logOptions'> {
   readonly log: Pick<Log, 'info' | 'warn' | 'error'>
 }
 
@@ -46,7 +48,8 @@ export async function storeFromFiles(stores: readonly string[], options: Options
   log.warn('the rescue reads the events from the files of a store', { store: salvage.directory })
 
   const old = new LogOnDisk(logOptions)
-  const fresh = new LogOnDisk({ ...logOptions, directory: `${logOptions.directory}.new` })
+  const directory = join(options.dataDir, ENTRY.rescuedLog)
+  const fresh = new LogOnDisk({ ...logOptions, directory })
   try {
     const loaded = await continuation(old, salvage, log)
     const saved = await readableState(salvage, await startOf(salvage, loaded), options)
@@ -57,7 +60,7 @@ export async function storeFromFiles(stores: readonly string[], options: Options
     await fresh.close()
   }
   await rm(logOptions.directory, { recursive: true })
-  await rename(`${logOptions.directory}.new`, logOptions.directory)
+  await rename(directory, logOptions.directory)
 }
 
 /** Null unless the log goes on where the store ends. */

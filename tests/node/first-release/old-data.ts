@@ -12,12 +12,7 @@ import type { LogWrite } from '../../../raft/ports.ts'
 import { logOf, type TestEntry, type TestEvent } from '../machine/events/logs.ts'
 
 export const STORE_ID = '0123456789abcdef'.repeat(2)
-export const SETTINGS = {
-  nodeId: 'n1',
-  peers: [{ id: 'n1' }, { id: 'n2' }, { id: 'n3' }],
-  fsync: false,
-  limits: { logKeepBytes: 0 },
-}
+export const LOG_OPTIONS = { nodeId: 'n1', members: ['n1', 'n2', 'n3'], fsync: false, keepBytes: 0 }
 export const HARD_STATE = { term: 4, vote: 'n2' }
 
 const NOTHING: LogWrite = {
@@ -70,7 +65,7 @@ export async function writeOldData(
   await log.close()
 }
 
-export function openLog(dataDir: string, members = ['n1', 'n2', 'n3']): LogOnDisk {
+export function openLog(dataDir: string, members = LOG_OPTIONS.members): LogOnDisk {
   return new LogOnDisk({
     ...{ directory: join(dataDir, 'log'), nodeId: 'n1', members, fsync: false },
     ...{ drawStoreId: () => STORE_ID, segmentBytes: 4_096, keepBytes: 0, files: realFiles },

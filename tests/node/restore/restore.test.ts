@@ -9,10 +9,10 @@ import { framesOf } from '../../../node/backup/frames.ts'
 import { EXIT, exitCodeOf } from '../../../node/exit-codes.ts'
 import { encodeReport } from '../../../node/peers/report.ts'
 import { openBackup } from '../../../node/restore/backup.ts'
-import { type RestoreOptions, restoreIfEmpty } from '../../../node/restore/restore.ts'
+import type { RestoreOptions } from '../../../node/restore/restore.ts'
 import { startNode, type TestNode, turnsUntil } from '../harness.ts'
 import { jobsOf, startJobs } from '../queue/jobs.ts'
-import { into, newDirectory, started } from './tools.ts'
+import { into, newDirectory, restoreIfEmpty, started } from './tools.ts'
 
 /** So large that the events are more than one part of a backup. */
 const PAYLOAD = { text: 'x'.repeat(100) }

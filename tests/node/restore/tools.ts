@@ -5,7 +5,9 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished } from 'vitest'
-import { type RestoreOptions, restoreIfEmpty } from '../../../node/restore/restore.ts'
+import { prepare } from '../../../node/data-dir/prepare.ts'
+import { jobRunner } from '../../../node/restore/jobs.ts'
+import type { RestoreOptions } from '../../../node/restore/restore.ts'
 import { realFiles } from '../../../raft/log/files.ts'
 import { LogOnDisk } from '../../../raft/log/log-on-disk.ts'
 import { startNode, type TestNode } from '../harness.ts'
@@ -33,6 +35,20 @@ export function into(
     ...{ from, to, forgotten: false, shard: null },
     openLinks: () => expect.unreachable('a node alone asks nobody'),
     log: { info: () => {}, warn: () => {} },
+  }
+}
+
+/** Prepares the directory as a start does. No node catches up here, so its mark goes. */
+export async function restoreIfEmpty(options): Promise<void> {
+  const { dataDir, from, logOptions, log } = options
+  const purpose = {
+    ...{ type: 'serve', restoreFrom: from, storeId: logOptions.drawStoreId() },
+    hasPeers: logOptions.members.length > 1,
+  }
+  try {
+    await prepare(dataDir, purpose, { log, run: jobRunner(() => options) })
+  } finally {
+    rmSync(path.join(dataDir, 'catching-up'), { force: true })
   }
 }
 

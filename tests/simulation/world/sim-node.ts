@@ -377,7 +377,7 @@ export class SimNode implements Observed {
       if (!(error instanceof StateDamagedError)) throw error
       store = CheckedStore.unreadable(error)
     }
-    // As in leveldb/open-store.ts.
+    // As in data-dir/open-store.ts.
     if (damagesKeys)
       replaceFiles = () =>
         raw.replaceFiles().then(async () => store.become(await CheckedStore.open(files)))

@@ -13,10 +13,40 @@ const SURVEY_MS_MAX = 1_800_000
 const rowsIn = (table: string) => table.split('\n').filter((line) => line.startsWith('| '))
 const RECORD = rowsIn(readFileSync(path.join(import.meta.dirname, 'at-5d0dbb0.md'), 'utf8'))
 
+const REFUSED = 'exits with 10 | `catching-up*'
+const FIRST = 'first-release first-release/log first-release/state'
+
+/** Where today's code differs from the record on purpose: the state, and what the node does and leaves. */
+const MENDED = {
+  // A mark condemns only what its own restore has written.
+  'restoring log state': 'serves 30 | `log state`',
+  'restoring log state + RESTORE_FROM': 'serves 30 | `log state`',
+  'restoring log=whole': 'serves 30 | `log state*`',
+  'restoring state': `${REFUSED} log* state\``,
+  // A failed restore keeps its mark if the next start would not restore without it.
+  'restoring state=half notes + RESTORE_FROM': 'serves 20 | `log* notes state*`',
+  // A node that drops an unfinished restore begins empty, so it is marked as catching up.
+  'restoring log=restored state=restored state.damaged': `${REFUSED} log* state* state.damaged\``,
+  // These folders may hold the last copy.
+  'state.damaged.superseded-2': `${REFUSED} log* state* state.damaged.superseded-2\``,
+  'state.damaged.superseded-2 + RESCUE': 'serves 30 | `state.damaged.superseded-2`',
+  'first-release/log=first first-release/state=first': `${REFUSED} ${FIRST} log* state*\``,
+  'first-release/log=first first-release/state=first + RESTORE_FROM': `${REFUSED} ${FIRST} log* state*\``,
+}
+
+const EXPECTED = RECORD.map((row) => {
+  const state = row.split('`')[1]
+  return state in MENDED ? `| \`${state}\` | ${MENDED[state]} |  |` : row
+})
+
+test('each row that breaks an invariant is mended', () => {
+  expect(EXPECTED.slice(1).filter((row) => !row.endsWith('|  |'))).toEqual([])
+})
+
 test('each start does what the record says', { timeout: SURVEY_MS_MAX }, async ({ signal }) => {
   const survey = path.join(import.meta.dirname, 'survey.ts')
 
   const { stdout } = await promisify(execFile)(process.execPath, [survey, ROOT], { signal })
 
-  expect(rowsIn(stdout)).toEqual(RECORD)
+  expect(rowsIn(stdout)).toEqual(EXPECTED)
 })

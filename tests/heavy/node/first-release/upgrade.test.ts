@@ -1,22 +1,20 @@
 // A node starts with the data of the first release. Afterwards, it has the same events as a node that got them today.
 
-import { cp, mkdtemp, readdir, rm } from 'node:fs/promises'
+import fs, { cp, mkdtemp, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { Level } from 'level'
 import { expect, onTestFinished, test } from 'vitest'
+import { prepare } from '../../../../node/data-dir/prepare.ts'
 import { EXIT, exitCodeOf } from '../../../../node/exit-codes.ts'
-import {
-  type Files,
-  realDisk,
-  upgradeFromFirstRelease,
-} from '../../../../node/first-release/upgrade.ts'
+import { convertFirstRelease } from '../../../../node/first-release/upgrade.ts'
+import { realFiles } from '../../../../raft/log/files.ts'
 import { redo } from '../../../../raft/redo.ts'
 import {
   HARD_STATE,
+  LOG_OPTIONS,
   type OldData,
   openLog,
-  SETTINGS,
   STORE_ID,
   writeOldData,
 } from '../../../node/first-release/old-data.ts'
@@ -50,8 +48,11 @@ async function oldData(data: Partial<OldData> = {}): Promise<string> {
   return dataDir
 }
 
-const upgrade = (dataDir: string, disk?: Files, log = QUIET) =>
-  upgradeFromFirstRelease({ ...SETTINGS, dataDir }, log, disk)
+function upgrade(dataDir: string, { files = fs, logFiles = realFiles, freeBytes } = {}) {
+  const options = { dataDir, log: QUIET, logOptions: { ...LOG_OPTIONS, files: logFiles } }
+  const run = () => convertFirstRelease(options, freeBytes)
+  return prepare(dataDir, { type: 'serve', restoreFrom: null }, { files, run })
+}
 
 /** Starts the log and the state machine as a node does. What they have then. */
 async function start(dataDir: string) {
@@ -115,7 +116,7 @@ test('later starts change nothing', async () => {
 })
 
 /** The process is killed before the operation with this number, and does nothing more. */
-function killedBefore(step: number): Files {
+function killedBefore(step: number) {
   let steps = 0
   const counted = <Args extends unknown[], Result>(
     operation: (...args: Args) => Promise<Result>,
@@ -126,10 +127,13 @@ function killedBefore(step: number): Files {
       return operation(...args)
     }
   }
-  const { create, mkdir, unlink, rename, remove } = realDisk
+  const counting = (calls, ...names: string[]) => ({
+    ...calls,
+    ...Object.fromEntries(names.map((name) => [name, counted(calls[name])])),
+  })
   return {
-    ...{ ...realDisk, create: counted(create), mkdir: counted(mkdir), unlink: counted(unlink) },
-    ...{ rename: counted(rename), remove: counted(remove) },
+    files: counting(fs, 'mkdir', 'rename', 'rm'),
+    logFiles: counting(realFiles, 'create', 'mkdir', 'unlink'),
   }
 }
 
@@ -154,7 +158,7 @@ test('a node that is killed at any moment continues at its next start', async ()
 test('with too little room it says how much is needed, and changes nothing', async () => {
   const dataDir = await oldData()
   const before = await readdir(dataDir, { recursive: true })
-  const refused = upgrade(dataDir, { ...realDisk, freeBytes: async () => 2_000_000 })
+  const refused = upgrade(dataDir, { freeBytes: async () => 2_000_000 })
 
   const error = await refused.catch((thrown: unknown) => thrown)
 

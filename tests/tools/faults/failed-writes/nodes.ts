@@ -6,12 +6,13 @@ import { mkdirSync } from 'node:fs'
 import path from 'node:path'
 import { CAPABILITIES } from '../../../../node/capabilities.ts'
 import { readConfig } from '../../../../node/config/config.ts'
+import { openStore } from '../../../../node/data-dir/open-store.ts'
+import { prepare } from '../../../../node/data-dir/prepare.ts'
 import { openGroup } from '../../../../node/group/group.ts'
 import { raftSettings } from '../../../../node/group/raft-settings.ts'
-import { openStore } from '../../../../node/leveldb/open-store.ts'
 import { NEWEST_LOG_FORMAT } from '../../../../node/machine/formats/log-format.ts'
 import { tenantsOf } from '../../../../node/machine/records/replicated-records.ts'
-import { finishRepair, repairStore } from '../../../../node/restore/repair.ts'
+import { jobRunner } from '../../../../node/restore/jobs.ts'
 import { realFiles } from '../../../../raft/log/files.ts'
 import { LogOnDisk } from '../../../../raft/log/log-on-disk.ts'
 
@@ -75,7 +76,8 @@ function transportOf(id) {
 
 /** `life`: a number that no earlier process had. */
 export async function startNode(id, { directory, life, onFatal, repairs = false }) {
-  const stateDirectory = path.join(directory, id, 'state')
+  const dataDir = path.join(directory, id)
+  const stateDirectory = path.join(dataDir, 'state')
   const members = id === 'n1' ? ['n1'] : ['n1', 'n2']
   const logOptions = {
     directory: path.join(directory, id, 'log'),
@@ -87,11 +89,13 @@ export async function startNode(id, { directory, life, onFatal, repairs = false 
     segmentBytes: 4_096,
     keepBytes: 0,
   }
-  mkdirSync(path.join(directory, id), { recursive: true })
-  await finishRepair(stateDirectory)
-  if (repairs)
-    await repairStore('a test', { stateDirectory, logOptions, log: { warn() {}, info() {} } })
-  const database = await openStore(stateDirectory, logOptions.directory, 0, {
+  mkdirSync(dataDir, { recursive: true })
+  const purpose = repairs
+    ? { type: 'repair', damage: 'a test' }
+    : { type: 'serve', restoreFrom: null }
+  const options = { dataDir, stateDirectory, logOptions, log: { warn() {}, info() {} } }
+  await prepare(dataDir, purpose, { run: jobRunner(() => options) })
+  const database = await openStore(dataDir, 0, {
     onWriteFailure: onFatal,
   })
   const log = new LogOnDisk(logOptions)

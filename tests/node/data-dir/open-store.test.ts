@@ -5,8 +5,8 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { beforeEach, expect, onTestFinished, test } from 'vitest'
+import { openStore } from '../../../node/data-dir/open-store.ts'
 import { liveTablesIn } from '../../../node/leveldb/manifest.ts'
-import { openStore } from '../../../node/leveldb/open-store.ts'
 import { forgetStarts } from '../../../node/leveldb/starts.ts'
 import { DedupStateMachine } from '../../../node/machine/dedup-state-machine.ts'
 import { logOf } from '../machine/events/logs.ts'
@@ -26,7 +26,7 @@ beforeEach(async () => {
   mkdirSync(logDirectory)
   nowMs = 1_000 * HOUR_MS
 
-  const { store, compact } = await openStore(directory, logDirectory, nowMs)
+  const { store, compact } = await openStore(path.dirname(directory), nowMs)
   const batch = store.batch()
   for (let number = 0; number < 200; number += 1) {
     batch.put(Buffer.from(`${KEY}-${number}`), Buffer.alloc(100, number))
@@ -40,7 +40,7 @@ beforeEach(async () => {
 /** What a start says about the database. Then the process ends at once. */
 async function start(): Promise<string | null> {
   nowMs += 1_000
-  const { store } = await openStore(directory, logDirectory, nowMs)
+  const { store } = await openStore(path.dirname(directory), nowMs)
   const said = await store.getMany([Buffer.from('m')]).then(
     () => null,
     (error) => error.message,
@@ -77,7 +77,7 @@ test('after three starts without a clean stop, a damaged table is found and name
 
 test('a key out of order fails a compaction before LevelDB can end the process for it', async () => {
   changeKey()
-  const { store, compact } = await openStore(directory, logDirectory, nowMs)
+  const { store, compact } = await openStore(path.dirname(directory), nowMs)
   onTestFinished(() => store.close())
 
   await expect(compact({})).rejects.toThrow(`${tableWithKeys()} is damaged`)
@@ -100,7 +100,7 @@ test('a kill while LevelDB creates the database is no damage', async () => {
 })
 
 test('the live tables are those that LevelDB keeps, also if edits span blocks or are torn', async () => {
-  const { store, compact, makeDurable } = await openStore(directory, logDirectory, nowMs)
+  const { store, compact, makeDurable } = await openStore(path.dirname(directory), nowMs)
   for (let round = 0; round < 9; round += 1) {
     const batch = store.batch()
     batch.put(Buffer.alloc(20_000, 0x6e + (round % 5)), Buffer.from([round]))
@@ -118,7 +118,7 @@ test('the live tables are those that LevelDB keeps, also if edits span blocks or
 })
 
 async function machine() {
-  const database = await openStore(directory, logDirectory, nowMs)
+  const database = await openStore(path.dirname(directory), nowMs)
   const opened = await DedupStateMachine.open(database.store, database.makeDurable, database)
   onTestFinished(() => opened.close())
   return opened

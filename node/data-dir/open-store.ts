@@ -6,15 +6,17 @@
 import { existsSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { CheckedStore } from './checked-store.ts'
-import { isId } from './key-kinds.ts'
-import { hasLostEdits } from './manifest.ts'
-import { type LevelOptions, type OpenedLevel, openLevel } from './open-level.ts'
-import { discard, dropOlderCopies, quarantine } from './quarantine.ts'
-import type { Database } from './sorted-store.ts'
-import { countStart } from './starts.ts'
-import { StoreDamagedError } from './store-errors.ts'
-import { checkTables } from './table-verifier.ts'
+import { CheckedStore } from '../leveldb/checked-store.ts'
+import { isId } from '../leveldb/key-kinds.ts'
+import { hasLostEdits } from '../leveldb/manifest.ts'
+import { type LevelOptions, type OpenedLevel, openLevel } from '../leveldb/open-level.ts'
+import type { Database } from '../leveldb/sorted-store.ts'
+import { countStart } from '../leveldb/starts.ts'
+import { StoreDamagedError } from '../leveldb/store-errors.ts'
+import { checkTables } from '../leveldb/table-verifier.ts'
+import { discardStore, dropSuperseded, giveUpStore } from './copies.ts'
+import { ENTRY } from './entries.ts'
+import { execute } from './execute.ts'
 
 export interface FoundStore extends Required<Database> {
   readonly store: CheckedStore
@@ -28,11 +30,11 @@ interface StoreOptions extends Pick<LevelOptions, 'onWriteFailure' | 'writeBuffe
 
 /** The caller holds the lock of the data directory. */
 export async function openStore(
-  directory: string,
-  logDirectory: string,
+  dataDir: string,
   nowMs: number,
   { isRescue, onWriteFailure, writeBufferBytes }: StoreOptions = {},
 ): Promise<FoundStore> {
+  const [directory, logDirectory] = [join(dataDir, ENTRY.store), join(dataDir, ENTRY.log)]
   let listener: LevelOptions['onDamage']
   const options: LevelOptions = {
     onDamage: (error) => listener?.(error),
@@ -57,11 +59,12 @@ export async function openStore(
     },
     replaceFiles: async (old) => {
       await store.close()
-      await (old === 'keep' ? quarantine(directory) : discard(directory))
+      const stepsFor = old === 'keep' ? giveUpStore : discardStore
+      await execute(dataDir, stepsFor(await readdir(dataDir)))
       current = await openLevel(directory, options)
       store.become(current.store)
     },
-    dropOlderCopies: () => dropOlderCopies(directory),
+    dropOlderCopies: async () => execute(dataDir, dropSuperseded(await readdir(dataDir))),
   }
 }
 

@@ -1,0 +1,124 @@
+// Decides what a start does with DATA_DIR. It is pure.
+//
+// The first rule that has steps is carried out, and then the start looks again. So a start after a crash
+// takes the same way as one that goes on. Keeps: no step deletes a last copy or an unknown entry.
+
+import { join } from 'node:path'
+import { parseSegmentName } from '../../raft/log/segment.ts'
+import { dropSuperseded, giveUpStore } from './copies.ts'
+import { allowsRestore, ENTRY, IN_STORE } from './entries.ts'
+import type { Found } from './look.ts'
+import { RemovedError } from './removed-error.ts'
+import { copyForRescue } from './rescue-copy.ts'
+import { type Plan, type Purpose, removalOf, type Serve, type Step } from './steps.ts'
+
+const { log, store, repairing, repaired, restoring, restoreFailed, converting, converted } = ENTRY
+
+const RULES: Record<Purpose['type'], readonly ((found: Found) => Step[])[]> = {
+  serve: [dropLeftovers, finishRepair, finishUpgrade, beginUpgrade, dropUnfinishedRestore],
+  repair: [dropLeftovers, finishRepair, finishUpgrade, beginUpgrade],
+  rescue: [dropLeftovers, finishRepair],
+  fillCopy: [finishUpgrade, beginUpgrade],
+}
+
+export function plan(found: Found, purpose: Purpose): Plan {
+  if (found.names.includes(ENTRY.removed)) throw new RemovedError(found.path)
+  for (const rule of RULES[purpose.type]) {
+    const steps = rule(found)
+    if (steps.length > 0) return { steps, next: purpose }
+  }
+  switch (purpose.type) {
+    case 'serve':
+      return { steps: [...markIfEmpty(found), ...restoreIfEmpty(found, purpose)] }
+    case 'repair':
+      return { steps: repair(found, purpose.damage) }
+    case 'rescue':
+      return copyForRescue(found, purpose)
+    case 'fillCopy':
+      return { steps: purpose.job === null ? markIfEmpty(found) : [['run', purpose.job]] }
+  }
+}
+
+/** No purge would reach the events in them. */
+function dropLeftovers({ names }: Found): Step[] {
+  return removalOf(names, ENTRY.rescueCopy, repairing)
+}
+
+function repair({ names, path }: Found, damage: string): Step[] {
+  const hint = `delete ${join(path, ENTRY.damaged)}, which no erasure reaches`
+  const givingUp = giveUpStore(names)
+  const after = [...names, ...givingUp.flatMap((step) => (step[0] === 'rename' ? step[2] : []))]
+  return [
+    ['run', { type: 'repair', damage }],
+    ['rename', repairing, repaired],
+    ...givingUp,
+    ['rename', repaired, store],
+    ...dropSuperseded(after),
+    ['warn', 'the store was repaired from its events, and nothing is lost', { damage, hint }],
+  ]
+}
+
+/** While the old store is in its place, it may have gone on, so it is the one that counts. */
+function finishRepair({ names }: Found): Step[] {
+  if (!names.includes(repaired)) return []
+  return [['rename', repaired, names.includes(store) ? repairing : store]]
+}
+
+function beginUpgrade({ names, isOfFirstRelease }: Found): Step[] {
+  if (!isOfFirstRelease) return []
+  return [
+    ...removalOf(names, converting),
+    ['run', { type: 'convert' }],
+    ['rename', converting, converted],
+  ]
+}
+
+function finishUpgrade(found: Found): Step[] {
+  if (!found.names.includes(converted)) return []
+  const steps: Step[] = [['mkdir', ENTRY.firstRelease]]
+  for (const part of [log, store].filter((name) => found.converted.includes(name))) {
+    if (found.names.includes(part)) steps.push(['rename', part, join(ENTRY.firstRelease, part)])
+    steps.push(['rename', join(converted, part), part])
+  }
+  const oldData = join(found.path, ENTRY.firstRelease)
+  return [
+    ...steps,
+    ['remove', converted],
+    ['info', 'the data of the first release are converted', { oldData }],
+  ]
+}
+
+/** An operator may have put other data beside the mark: a log with another id, or a store that was in use. */
+function dropUnfinishedRestore(found: Found): Step[] {
+  if (!found.names.includes(restoring)) return []
+  const isOther = (name: string): boolean =>
+    (parseSegmentName(name)?.store ?? found.restoreId) !== found.restoreId
+  if (found.log.some(isOther) || found.store.includes(IN_STORE.scrubbed))
+    return [['remove', restoring]]
+  return removalOf(found.names, store, log)
+}
+
+function markIfEmpty(found: Found): Step[] {
+  return found.log.length === 0 ? [['write', ENTRY.catchingUp, '']] : []
+}
+
+function restoreIfEmpty({ names, restoreId }: Found, purpose: Serve): Step[] {
+  const from = purpose.restoreFrom
+  if (from === null) return removalOf(names, restoring)
+  const data = names.filter((name) => !allowsRestore(name))
+  if (data.length > 0 && !names.includes(restoring))
+    return [['info', 'RESTORE_FROM is not used: DATA_DIR has data', { found: data.join(', ') }]]
+  // The other nodes remember the store id from the first connection on. So it must stay the same.
+  const storeId = restoreId || purpose.storeId
+  const steps: Step[] = [['run', { type: 'openBackup', from }]]
+  if (names.includes(restoreFailed)) steps.push(['rename', restoreFailed, restoring])
+  if (restoreId === '') steps.push(['write', restoring, storeId])
+  const onFailure: Step[] = [
+    ['remove', store],
+    ['remove', log],
+  ]
+  // Beside other entries, only the mark makes the next start try again.
+  if (data.every((name) => name === restoring))
+    onFailure.push(purpose.hasPeers ? ['rename', restoring, restoreFailed] : ['remove', restoring])
+  return [...steps, ['run', { type: 'restore', storeId }, onFailure], ['remove', restoring]]
+}
