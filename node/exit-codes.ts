@@ -6,8 +6,8 @@ import { InvariantError } from '../raft/core/invariant.ts'
 import { FoundedAnewError, OutdatedCopyError } from '../raft/core/sole-voter.ts'
 import { ForeignDirectoryError, NewerFormatError } from '../raft/log/errors.ts'
 import { LastCopyError, LogDamageError } from '../raft/ports.ts'
-import { RemovedError } from './assembly/removal.ts'
 import { ConfigError } from './config/config.ts'
+import { RemovedError } from './data-dir/removed-error.ts'
 import {
   isDiskFull,
   isRefusalOfTheSystem,
@@ -17,6 +17,7 @@ import {
   UnreadableRecordsError,
 } from './leveldb/store-errors.ts'
 import { UnknownVersionError } from './machine/formats/entry.ts'
+import { descriptorAdvice } from './util/descriptors.ts'
 
 export const EXIT = {
   ok: 0,
@@ -48,8 +49,8 @@ const ADVICE: Readonly<Record<number, string>> = {
     'This machine does not have that address now: check HOST, PEER_HOST, OPS_HOST and HOOKS_HOST, or start again when the network is up.',
 }
 
-export function adviceFor(exitCode: number): string {
-  const advice = ADVICE[exitCode]
+export function adviceFor(error: unknown): string {
+  const advice = descriptorAdvice(error) ?? ADVICE[exitCodeOf(error)]
   return advice === undefined ? '' : `. ${advice}`
 }
 
