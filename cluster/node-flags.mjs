@@ -16,7 +16,7 @@ export const NODE_FLAGS = [
   '--max-semi-space-size=8',
   // Requests in flight survive a scavenge, and V8 would then allocate their successors as old objects.
   '--no-allocation-site-pretenuring',
-  // For reading-thread.ts and dead-buffers.ts in node/admission/.
+  // For reading-thread.ts and dead-buffers.ts in node/front/admission/.
   '--expose-gc',
 ]
 

@@ -3,6 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Assembly, Surroundings } from './assembly/assembly.ts'
 import { type Background, openBackground } from './assembly/background.ts'
+import { type Front, openFront } from './assembly/front.ts'
 import { Links } from './assembly/links.ts'
 import { type Member, openMember } from './assembly/member.ts'
 import { acceptRemoval } from './assembly/removal.ts'
@@ -12,12 +13,11 @@ import { watchWrites } from './background/write-watch.ts'
 import type { Config } from './config/settings.ts'
 import { refuseMovedTopics } from './config/stored-places.ts'
 import type { RemovedError } from './data-dir/removed-error.ts'
-import { type Front, openFront } from './front.ts'
+import { answerWhileStarting, type StartingProbe } from './front/http/starting-probe.ts'
+import { diskUsageOf } from './front/metrics/disk-usage.ts'
+import { Meters } from './front/metrics/meters.ts'
 import { NODE_ENDS_AFTER_STALL_MS } from './group/raft-settings.ts'
-import { answerWhileStarting, type StartingProbe } from './http/starting-probe.ts'
 import { lockDirectory } from './leveldb/directory-lock.ts'
-import { diskUsageOf } from './metrics/disk-usage.ts'
-import { Meters } from './metrics/meters.ts'
 
 const HANDOVER_MS_MAX = 1_500
 const DRAIN_MS_MAX = 2_500

@@ -24,13 +24,15 @@ export const ORDER: Readonly<Record<string, string>> = {
     'contract/ errors.ts sdk/platform/ sdk/base/ sdk/call/ publisher.ts sdk/publish/ sdk/outbox/ sdk/locks/ ' +
     'sdk/cache/ sdk/work/ sdk/push/ sdk/queue/ sdk/retention/ sdk/ sdk/read/ sdk/shards/ sdk/target/ ./',
   'client/contract': './ logs/ query/ api/ files/',
-  node:
-    'util/ data-dir/entries.ts leveldb/ machine/ config/ peers/ first-release/ data-dir/ background/ access/ admission/ metrics/ api.ts http/ ' +
-    'ingest/ backup/ locks/ events/ logs/ cache/ queue/ members/ operate/ retention/ hooks/ page/ capabilities.ts group/ restore/ assembly/ ./',
+  node: 'util/ data-dir/entries.ts leveldb/ machine/ config/ peers/ background/ front/ capabilities/ group/ data-dir/ assembly/ ./',
+  'node/front': 'access/ admission/ metrics/ api.ts http/ ingest/',
+  'node/capabilities':
+    'backup/ locks/ events/ logs/ cache/ queue/ members/ operate/ retention/ hooks/ page/ ./',
+  'node/data-dir': 'first-release/ ./ restore/',
   'node/machine':
     'digest-sum.ts erasures/ records/contract.ts formats/ records/ images.ts packs/ state-options.ts ids/ events/ search/ columns/ cold/ purge/ queries/ ./',
-  'node/queue': 'replicated/ local/ routes/ ./',
-  'node/page': 'common/ explorer/ jobs/ status/ ./',
+  'node/capabilities/queue': 'replicated/ local/ routes/ ./',
+  'node/capabilities/page': 'common/ explorer/ jobs/ status/ ./',
   cluster:
     'commands.mjs node-flags.mjs node-version.mjs install-lock.mjs setup.mjs packaging/ commands/common/ commands/input/ ' +
     'shipper/ commands/compare/ commands/backup/ local/ verify/ledger/ commands/publish/ commands/search/ commands/queue/ ' +
@@ -67,18 +69,18 @@ const REACH: Readonly<Record<string, Reach>> = {
   'client/sdk/platform/': { packages: ['undici', 'node:'] },
   'client/sdk/outbox/': { packages: ['node:'] },
   'node/': { others: ['raft/', ...CONTRACT], packages: PROGRAM },
-  'node/queue/replicated/': { others: CONTRACT, packages: [] },
+  'node/capabilities/queue/replicated/': { others: CONTRACT, packages: [] },
   // It starts nodes as processes.
   'cluster/': { others: ['client/'], packages: PROGRAM },
   'cluster/packaging/': { packages: ['node:', 'rolldown', 'typescript'] },
 }
 
 /** Browsers load the files of these folders one by one, and a node serves no other modules. */
-const PAGES = /^node\/page\/\w+\//
-const SERVED = /^(?:node\/page\/\w+|client\/contract\/(?:logs|query))\/[\w-]+\.mjs$/
+const PAGES = /^node\/capabilities\/page\/\w+\//
+const SERVED = /^(?:node\/capabilities\/page\/\w+|client\/contract\/(?:logs|query))\/[\w-]+\.mjs$/
 
 /** Every node must decide alike, so this folder sees nothing that belongs to one node alone. */
-const REPLICATED = 'node/queue/replicated/'
+const REPLICATED = 'node/capabilities/queue/replicated/'
 const FOR_REPLICATED = [
   REPLICATED,
   'node/util/',
@@ -195,11 +197,12 @@ function importFaults(
     .map((target) => `${file} imports ${target}, which ${place} may not`)
 }
 
-/** To another capability, a folder of node/ with an index.ts shows only that file. */
+/** To another capability, a folder of node/capabilities/ shows only its index.ts. */
 function isBehindDoor(file: string, target: string, sources: Sources): boolean {
-  const doorOf = (inside: string): string => `${inside.split('/', 2).join('/')}/index.ts`
+  const doorOf = (inside: string): string => `${inside.split('/', 3).join('/')}/index.ts`
   const [own, door] = [doorOf(file), doorOf(target)]
-  const areCapabilities = file.startsWith('node/') && sources.has(own) && sources.has(door)
+  const areCapabilities =
+    file.startsWith('node/capabilities/') && sources.has(own) && sources.has(door)
   return areCapabilities && own !== door && target !== door
 }
 

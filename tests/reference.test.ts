@@ -25,8 +25,8 @@ import { FOLLOW_OPTIONS } from '../client/sdk/read/follow.ts'
 import { SET_RULES_OPTIONS } from '../client/sdk/retention/retention.ts'
 import { settingsOf, WORK_OPTIONS } from '../client/sdk/work/work-options.ts'
 import { TOPIC_PUBLISH_OPTIONS } from '../client/topic.ts'
+import { DEFAULTS } from '../node/capabilities/queue/replicated/ops.ts'
 import { VARIABLES } from '../node/config/variables.ts'
-import { DEFAULTS } from '../node/queue/replicated/ops.ts'
 import { ROOT } from './processes/docs/pages.ts'
 
 const read = (file: string) => readFileSync(path.join(ROOT, file), 'utf8')

@@ -60,7 +60,7 @@ async function buildProgram(): Promise<void> {
   // The client is not joined: it has other files for browsers.
   cpSync(CLIENT, path.join(PROGRAM, 'client'), { recursive: true })
   writeFileSync(path.join(PROGRAM, 'cluster/testing.d.ts'), typesOf('cluster/testing.ts'))
-  for (const file of globSync('node/page/*/*', { cwd: ROOT }))
+  for (const file of globSync('node/capabilities/page/*/*', { cwd: ROOT }))
     cpSync(path.join(ROOT, file), path.join(PROGRAM, file))
   for (const file of [
     'cluster/verify/bench/delays/delay.c',
@@ -69,7 +69,7 @@ async function buildProgram(): Promise<void> {
     cpSync(path.join(ROOT, file), path.join(PROGRAM, file))
   for (const file of SWAGGER_UI) {
     const source = path.join(ROOT, 'node_modules', 'swagger-ui-dist', file)
-    cpSync(source, path.join(PROGRAM, 'node/http/pages/swagger-ui', file))
+    cpSync(source, path.join(PROGRAM, 'node/front/http/pages/swagger-ui', file))
   }
   writeJson(path.join(PROGRAM, 'package.json'), { version, type: 'module' })
 }

@@ -24,7 +24,7 @@ export async function bundle(entries: readonly string[], directory: string): Pro
 
 /**
  * The threads of a node, and the files that use their own URL: the thread that reads bodies imports
- * some of them by it (node/admission/reading.ts). node/main.ts is one of them, too.
+ * some of them by it (node/front/admission/reading.ts). node/main.ts is one of them, too.
  */
 export function nodeEntries(): string[] {
   return globSync('node/**/*.ts', { cwd: ROOT }).filter(

@@ -1,7 +1,7 @@
 // What all parts of a node share while they are created and connected.
 
 import type { Config } from '../config/settings.ts'
-import type { Meters } from '../metrics/meters.ts'
+import type { Meters } from '../front/metrics/meters.ts'
 import type { Log } from '../util/log.ts'
 
 export interface Surroundings {

@@ -5,6 +5,7 @@
 
 import type { TransportNote } from '../../raft/transport/notes.ts'
 import { TcpTransport } from '../../raft/transport/tcp-transport.ts'
+import type { ClusterView } from '../capabilities/operate/overview/cluster-view.ts'
 import { linkLimits } from '../config/limits.ts'
 import { admitsPeers } from '../config/relations.ts'
 import {
@@ -14,12 +15,11 @@ import {
   shardConflict,
   shardMark,
 } from '../config/shard.ts'
+import type { Links as AgreementLinks, OnReport } from '../data-dir/restore/agreement.ts'
 import type { Group } from '../group/group.ts'
 import { FIRST_LOG_FORMAT, NEWEST_LOG_FORMAT } from '../machine/formats/log-format.ts'
-import type { ClusterView } from '../operate/overview/cluster-view.ts'
 import { PeerAddresses } from '../peers/peer-addresses.ts'
 import { decodeReport, encodeReport } from '../peers/report.ts'
-import type { Links as AgreementLinks, OnReport } from '../restore/agreement.ts'
 import type { Assembly } from './assembly.ts'
 import {
   addressWarning,

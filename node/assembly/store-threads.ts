@@ -1,7 +1,7 @@
 // The two worker threads of the store. One packs cold blocks and builds their columns (machine/cold/pass.ts), and
 // the other searches columns (machine/queries/select.ts). Each exists only while it has work.
 
-import { Reading } from '../admission/reading.ts'
+import { Reading } from '../front/admission/reading.ts'
 import { StoreDamagedError } from '../leveldb/store-errors.ts'
 import { PASS_READER, type RunPass } from '../machine/cold/pass.ts'
 import { joined } from '../machine/formats/command.ts'

@@ -4,16 +4,28 @@ import { FIRST_HISTORY } from '../../client/contract/api/headers.ts'
 import type { Member, UnreadyReason } from '../../client/contract/api/state.ts'
 import { SekaliError } from '../../client/errors.ts'
 import type { Replica } from '../../raft/replica.ts'
-import type { Backend as Api, ProcessFacts, Quorum, Reached, Snapshot, Standing } from '../api.ts'
-import { HistoryMachine } from '../backup/index.ts'
-import { withFirstFingerprints } from '../ingest/first-fingerprints.ts'
+import { HistoryMachine } from '../capabilities/backup/index.ts'
+import {
+  MEMBERS,
+  MEMBERS_LOG_FORMAT,
+  MembersMachine,
+  type MembersOp,
+} from '../capabilities/members/index.ts'
+import type {
+  Backend as Api,
+  ProcessFacts,
+  Quorum,
+  Reached,
+  Snapshot,
+  Standing,
+} from '../front/api.ts'
+import { withFirstFingerprints } from '../front/ingest/first-fingerprints.ts'
 import type { EncodedEvents } from '../machine/formats/command.ts'
 import { BASIS_LOG_FORMAT, JOBS_LOG_FORMAT } from '../machine/formats/log-format.ts'
 import type { EntryOutcome, EntryResult } from '../machine/formats/results.ts'
 import type { EventReader, StoreStats } from '../machine/queries/types.ts'
 import type { AddressedOp } from '../machine/records/contract.ts'
 import type { ReplicatedRecords } from '../machine/records/replicated-records.ts'
-import { MEMBERS, MEMBERS_LOG_FORMAT, MembersMachine, type MembersOp } from '../members/index.ts'
 import { WITNESS_WAIT_MS, type Witnesses } from '../peers/witness.ts'
 import { ClusterClock } from './cluster-clock.ts'
 import { FormatUpgrade, type FormatUpgradeOptions } from './format-upgrade.ts'

@@ -1,7 +1,7 @@
 // Gives all nodes the same clocks, so that they agree when a lock or a cached value ends. The leader
 // writes them into the log, and every node follows.
 
-import type { Standing } from '../api.ts'
+import type { Standing } from '../front/api.ts'
 import { type ClockEntry, encodeClockEntry } from '../machine/formats/entry.ts'
 import type { ReplicatedRecords } from '../machine/records/replicated-records.ts'
 

@@ -2,9 +2,10 @@
 // It refuses a new event that could not run at its time. A duplicate passes: its first copy has decided.
 
 import { SekaliError } from '../../client/errors.ts'
-import type { Backend } from '../api.ts'
-import { waitForEarlierWrites } from '../http/wait.ts'
-import { invalidEvent } from '../ingest/faults.ts'
+import { RetentionMachine } from '../capabilities/retention/index.ts'
+import type { Backend } from '../front/api.ts'
+import { waitForEarlierWrites } from '../front/http/wait.ts'
+import { invalidEvent } from '../front/ingest/faults.ts'
 import {
   type EncodedEvents,
   EVENT_HEAD_BYTES,
@@ -13,7 +14,6 @@ import {
   IS_DELAY,
   KEY_SPACE_AT,
 } from '../machine/formats/command.ts'
-import { RetentionMachine } from '../retention/index.ts'
 import { writeUint48 } from '../util/numbers.ts'
 import type { QuorumClock } from './quorum-clock.ts'
 

@@ -6,7 +6,8 @@ import { SekaliError } from '../../client/errors.ts'
 import type { Checkpoint } from '../../raft/core/types.ts'
 import { StateDamagedError } from '../../raft/ports.ts'
 import type { Replica } from '../../raft/replica.ts'
-import type { Snapshot } from '../api.ts'
+import { withoutQuotes } from '../capabilities/queue/index.ts'
+import type { Snapshot } from '../front/api.ts'
 import { added, differenceOf, digestText, hashOf } from '../machine/digest-sum.ts'
 import { erasureTotalsIn } from '../machine/erasures/erasure.ts'
 import { strippedChunk } from '../machine/events/snapshot-chunk.ts'
@@ -14,7 +15,6 @@ import { decodeState, encodeState } from '../machine/formats/state.ts'
 import { decodeTotals } from '../machine/formats/totals.ts'
 import { chunkOfRecords, linesOfChunk } from '../machine/install.ts'
 import type { EventReader } from '../machine/queries/types.ts'
-import { withoutQuotes } from '../queue/index.ts'
 
 type Source = Pick<Replica<unknown>, 'offer' | 'readChunk'>
 type Reader = Pick<EventReader, 'cuts' | 'at' | 'erasureLines'>

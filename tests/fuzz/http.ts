@@ -3,7 +3,7 @@
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { createApiServer } from '../../node/http/server.ts'
+import { createApiServer } from '../../node/front/http/server.ts'
 import { openNode } from '../node/harness.ts'
 import { httpRequest } from './notations.ts'
 

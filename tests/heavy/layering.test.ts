@@ -73,21 +73,61 @@ describe('a planted violation is caught', () => {
     ['raft/a.ts', "import { x } from 'left-pad'", 'imports left-pad'],
     ['raft/a.ts', 'export const x = import(name)', 'imports a computed name'],
     ['node/a.ts', "import { x } from '../cluster/b.ts'", 'imports cluster/b.ts'],
-    ['node/page/status/a.mjs', "import { x } from '../b.ts'", 'imports node/page/b.ts'],
-    ['node/page/status/a.mjs', "import { x } from 'undici'", 'imports undici'],
-    ['node/http/a.ts', "import type { x } from '../events/b.ts'", 'imports node/events/b.ts'],
-    ['node/http/a.ts', "import { x } from '../events/index.ts'", 'imports node/events/index.ts'],
-    ['node/machine/a.ts', "import { x } from '../events/b.ts'", 'imports node/events/b.ts'],
-    ['node/machine/a.ts', "import { x } from '../access/b.ts'", 'imports node/access/b.ts'],
+    [
+      'node/capabilities/page/status/a.mjs',
+      "import { x } from '../b.ts'",
+      'imports node/capabilities/page/b.ts',
+    ],
+    ['node/capabilities/page/status/a.mjs', "import { x } from 'undici'", 'imports undici'],
+    [
+      'node/front/http/a.ts',
+      "import type { x } from '../../capabilities/events/b.ts'",
+      'imports node/capabilities/events/b.ts',
+    ],
+    [
+      'node/front/http/a.ts',
+      "import { x } from '../../capabilities/events/index.ts'",
+      'imports node/capabilities/events/index.ts',
+    ],
+    [
+      'node/machine/a.ts',
+      "import { x } from '../capabilities/events/b.ts'",
+      'imports node/capabilities/events/b.ts',
+    ],
+    [
+      'node/machine/a.ts',
+      "import { x } from '../front/access/b.ts'",
+      'imports node/front/access/b.ts',
+    ],
     ['node/leveldb/a.ts', "import { x } from '../machine/b.ts'", 'imports node/machine/b.ts'],
-    ['node/util/a.ts', "import { x } from '../api.ts'", 'imports node/api.ts'],
-    ['node/page/common/a.mjs', "import '../status/b.mjs'", 'imports node/page/status/b.mjs'],
-    ['node/page/explorer/a.mjs', "import '../status/b.mjs'", 'imports node/page/status/b.mjs'],
-    ['node/queue/replicated/a.ts', "import '../local/b.ts'", 'imports node/queue/local/b.ts'],
-    ['node/queue/replicated/a.ts', "import '../../api.ts'", 'imports node/api.ts'],
-    ['node/queue/replicated/a.ts', "import 'node:fs'", 'imports node:fs'],
-    ['node/queue/replicated/a.ts', 'const now = Date.now()', 'names Date'],
-    ['node/queue/local/a.ts', "import '../routes/b.ts'", 'imports node/queue/routes/b.ts'],
+    ['node/util/a.ts', "import { x } from '../front/api.ts'", 'imports node/front/api.ts'],
+    [
+      'node/capabilities/page/common/a.mjs',
+      "import '../status/b.mjs'",
+      'imports node/capabilities/page/status/b.mjs',
+    ],
+    [
+      'node/capabilities/page/explorer/a.mjs',
+      "import '../status/b.mjs'",
+      'imports node/capabilities/page/status/b.mjs',
+    ],
+    [
+      'node/capabilities/queue/replicated/a.ts',
+      "import '../local/b.ts'",
+      'imports node/capabilities/queue/local/b.ts',
+    ],
+    [
+      'node/capabilities/queue/replicated/a.ts',
+      "import '../../../front/api.ts'",
+      'imports node/front/api.ts',
+    ],
+    ['node/capabilities/queue/replicated/a.ts', "import 'node:fs'", 'imports node:fs'],
+    ['node/capabilities/queue/replicated/a.ts', 'const now = Date.now()', 'names Date'],
+    [
+      'node/capabilities/queue/local/a.ts',
+      "import '../routes/b.ts'",
+      'imports node/capabilities/queue/routes/b.ts',
+    ],
     ['client/contract/logs/a.ts', "import '../api/b.ts'", 'imports client/contract/api/b.ts'],
     ['client/contract/api/a.ts', "import '../files/b.ts'", 'imports client/contract/files/b.ts'],
     ['cluster/shipper/a.ts', "import '../verify/ledger/b.ts'", 'imports cluster/verify/ledger/'],
@@ -125,34 +165,37 @@ describe('a planted violation is caught', () => {
   })
 
   test('a room that imports the inside of another, or what only puts rooms together', () => {
-    const rooms = { 'node/locks/index.ts': '', 'node/queue/index.ts': '' }
+    const rooms = { 'node/capabilities/locks/index.ts': '', 'node/capabilities/queue/index.ts': '' }
     const broken = judged({
       ...rooms,
-      'node/queue/take.ts': [
+      'node/capabilities/queue/take.ts': [
         "import { held } from '../locks/held.ts'",
         "import { locks } from '../locks/index.ts'",
-        "import { answer } from '../http/answer.ts'",
-        "import { Group } from '../group/group.ts'",
+        "import { answer } from '../../front/http/answer.ts'",
+        "import { Group } from '../../group/group.ts'",
       ].join('\n'),
     })
 
     expect(broken).toEqual([
-      'node/queue/take.ts imports node/locks/held.ts, which node/queue/ may not',
-      'node/queue/take.ts imports node/group/group.ts, which node/queue/ may not',
+      'node/capabilities/queue/take.ts imports node/capabilities/locks/held.ts, which node/capabilities/queue/ may not',
+      'node/capabilities/queue/take.ts imports node/group/group.ts, which node/capabilities/queue/ may not',
     ])
   })
 
   test('the inside of another room, from a subfolder or in one', () => {
-    const rooms = ['locks', 'queue', 'hooks'].map((name) => [`node/${name}/index.ts`, ''])
+    const rooms = ['locks', 'queue', 'hooks'].map((name) => [
+      `node/capabilities/${name}/index.ts`,
+      '',
+    ])
     const broken = judged({
       ...Object.fromEntries(rooms),
-      'node/queue/routes/a.ts': "import '../../locks/b.ts'",
-      'node/hooks/a.ts': "import '../queue/local/b.ts'",
+      'node/capabilities/queue/routes/a.ts': "import '../../locks/b.ts'",
+      'node/capabilities/hooks/a.ts': "import '../queue/local/b.ts'",
     })
 
     expect(broken).toEqual([
-      'node/queue/routes/a.ts imports node/locks/b.ts, which node/queue/routes/ may not',
-      'node/hooks/a.ts imports node/queue/local/b.ts, which node/hooks/ may not',
+      'node/capabilities/queue/routes/a.ts imports node/capabilities/locks/b.ts, which node/capabilities/queue/routes/ may not',
+      'node/capabilities/hooks/a.ts imports node/capabilities/queue/local/b.ts, which node/capabilities/hooks/ may not',
     ])
   })
 

@@ -2,8 +2,8 @@
 // that takes a parameter is made for each client, so that what is stored differs.
 
 import { constants, gzipSync, zstdCompressSync } from 'node:zlib'
-import { OPERATIONS } from '../node/http/openapi/world.ts'
-import { field, MEDIA_TYPES } from '../node/logs/otlp.ts'
+import { field, MEDIA_TYPES } from '../node/capabilities/logs/otlp.ts'
+import { OPERATIONS } from '../node/front/http/openapi/world.ts'
 import { HOSTILE_LOGS, inJson, lines, loki, repeated, withRecords } from './hostile-logs.ts'
 import {
   BODY_BYTES,

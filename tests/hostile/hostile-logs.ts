@@ -2,8 +2,8 @@
 
 import { gzipSync } from 'node:zlib'
 import { snappyCompress } from 'hysnappy'
-import { LOKI_PATH } from '../node/logs/loki.ts'
-import { encode, field, line, MEDIA_TYPES, requestOf } from '../node/logs/otlp.ts'
+import { LOKI_PATH } from '../node/capabilities/logs/loki.ts'
+import { encode, field, line, MEDIA_TYPES, requestOf } from '../node/capabilities/logs/otlp.ts'
 import type { HostileRequest } from './hostile-requests.ts'
 
 const MIB = 1024 * 1024

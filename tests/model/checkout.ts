@@ -12,9 +12,9 @@ export const ROOT = path.join(import.meta.dirname, '..', '..')
 /** By file, the constants that get another value, as regular expressions. Older releases lack some. */
 export const SMALL: Readonly<Record<string, Readonly<Record<string, string | number>>>> = {
   'client/contract/api/retention.ts': { MAX_BYTES_MIN: 1_000, MAX_AGE_SEC_MIN: 1 },
-  'node/events/follow/subscribers.ts': { PAGE_EVENTS_MAX: 50, PAGE_SCAN_MAX: 100 },
-  'node/events/search/pages.ts': { QUICK_MS: 0, PAGE_MS_MAX: 4 },
-  'node/events/search/search.ts': { STEP_EVENTS: 250 },
+  'node/capabilities/events/follow/subscribers.ts': { PAGE_EVENTS_MAX: 50, PAGE_SCAN_MAX: 100 },
+  'node/capabilities/events/search/pages.ts': { QUICK_MS: 0, PAGE_MS_MAX: 4 },
+  'node/capabilities/events/search/search.ts': { STEP_EVENTS: 250 },
   'node/machine/columns/blocks.ts': { BLOCK_POSITIONS: 4 },
   'node/machine/columns/layout.ts': { PAGE_BYTES: 512 },
   'node/machine/columns/builder.ts': { SEGMENT_CELLS_MAX: 600 },
@@ -51,21 +51,21 @@ export const SMALL: Readonly<Record<string, Readonly<Record<string, string | num
   'node/group/format-upgrade.ts': { KNOWN_FOR_MS: 1_000 },
   'node/background/purging.ts': { LOOK_EVERY_MS: 400, RECORDED_SOON_MS: 20 },
   // Larger instead: the thread for large bodies would take a second to start.
-  'node/admission/reading.ts': { READ_HERE_BYTES_MAX: 1_048_576 },
+  'node/front/admission/reading.ts': { READ_HERE_BYTES_MAX: 1_048_576 },
   'node/leveldb/open-level.ts': { WRITE_BUFFER_BYTES: 131_072 },
 
-  'node/queue/local/finder.ts': {
+  'node/capabilities/queue/local/finder.ts': {
     FOUND_IN_MEMORY_MAX: 200,
     PAGE_MATCHES_MAX: 100,
     PAGE_SCAN_MAX: 200,
   },
-  'node/queue/local/sweep.ts': { PAUSE_MS: 200 },
+  'node/capabilities/queue/local/sweep.ts': { PAUSE_MS: 200 },
   // Larger, too: ticks are most of what an idle node costs.
   'node/group/raft-settings.ts': { TICK_MS_MAX: 50 },
   'node/group/membership/reconciler.ts': { ROUND_MS: 100 },
-  'node/restore/agreement.ts': { REPORT_EVERY_MS: 50 },
-  'node/retention/index.ts': { '(?:RETENTION_)?BYTES_MAX': 16_384 },
-  'node/retention/keeper.ts': { LOOK_EVERY_MS: 200 },
+  'node/data-dir/restore/agreement.ts': { REPORT_EVERY_MS: 50 },
+  'node/capabilities/retention/index.ts': { '(?:RETENTION_)?BYTES_MAX': 16_384 },
+  'node/capabilities/retention/keeper.ts': { LOOK_EVERY_MS: 200 },
 }
 
 export const declarationOf = (name: string): RegExp => new RegExp(`(?<=\\bconst ${name} = ).*`)

@@ -31,7 +31,9 @@ test('every constant that the small world changes exists', () => {
 // For the sake of older releases, a check passes if its figure is absent.
 test('every metric and field that the checks read exists', () => {
   const source = (file: string) => readFileSync(path.join(ROOT, file), 'utf8')
-  const metrics = source('node/operate/metrics/families.ts') + source('node/retention/index.ts')
+  const metrics =
+    source('node/capabilities/operate/metrics/families.ts') +
+    source('node/capabilities/retention/index.ts')
 
   for (const name of [
     'retention_unpurged_erasures',

@@ -6,7 +6,7 @@ import { expect } from 'vitest'
 import { until } from '../cluster/follow-world.ts'
 import { compare } from '../cluster/load.ts'
 import { SHORT_LOG, test } from '../fixture.ts'
-import { idsIn } from '../node/retention/tools.ts'
+import { idsIn } from '../node/capabilities/retention/tools.ts'
 import { nodeOf } from './last-copy.ts'
 
 const order = (node, event_id) => node.post('/publish', { topic: 'orders', event_id })

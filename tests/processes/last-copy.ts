@@ -7,7 +7,7 @@ import { expect } from 'vitest'
 import { backup, newFolder } from '../cluster/commands/backup/tools.ts'
 import { until } from '../cluster/follow-world.ts'
 import type { Cluster } from '../fixture.ts'
-import { restored } from '../node/restore/tools.ts'
+import { restored } from '../node/data-dir/restore/tools.ts'
 
 export function nodeOf(cluster: Cluster, id: string) {
   const url = cluster.url(id)

@@ -7,7 +7,7 @@ import path from 'node:path'
 import { expect } from 'vitest'
 import { nodeProgram } from '../../cluster/local/node-program.ts'
 import { SHORT_LOG, test } from '../fixture.ts'
-import { Wire } from '../node/http/wire.ts'
+import { Wire } from '../node/front/http/wire.ts'
 import { nodeOf } from './last-copy.ts'
 
 const onLinux = test.runIf(process.platform === 'linux')

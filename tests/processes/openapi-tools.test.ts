@@ -8,10 +8,10 @@ import { promisify } from 'node:util'
 import { build } from 'rolldown'
 import ts from 'typescript'
 import { beforeAll, expect, onTestFinished, test } from 'vitest'
-import { openApiDocument } from '../../node/http/openapi/document.ts'
-import { createApiServer } from '../../node/http/server.ts'
+import { openApiDocument } from '../../node/front/http/openapi/document.ts'
+import { createApiServer } from '../../node/front/http/server.ts'
+import { DESCRIBED } from '../node/front/http/openapi/world.ts'
 import { startNode } from '../node/harness.ts'
-import { DESCRIBED } from '../node/http/openapi/world.ts'
 
 const ROOT = path.resolve(import.meta.dirname, '../..')
 const TIMEOUT_MS = 120_000

@@ -10,8 +10,8 @@ import { tablesIn } from '../bit-flips.ts'
 import { backup, newFolder } from '../cluster/commands/backup/tools.ts'
 import { until } from '../cluster/follow-world.ts'
 import { type Cluster, SHORT_LOG, test } from '../fixture.ts'
-import { newDirectory, restored } from '../node/restore/tools.ts'
-import { idsIn } from '../node/retention/tools.ts'
+import { idsIn } from '../node/capabilities/retention/tools.ts'
+import { newDirectory, restored } from '../node/data-dir/restore/tools.ts'
 
 let cluster: Cluster
 let fillers = 0

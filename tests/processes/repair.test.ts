@@ -18,7 +18,7 @@ import { tablesIn } from '../bit-flips.ts'
 import { backup } from '../cluster/commands/backup/tools.ts'
 import { until } from '../cluster/follow-world.ts'
 import { clusterOfFile, SHORT_LOG, test } from '../fixture.ts'
-import { idsIn } from '../node/retention/tools.ts'
+import { idsIn } from '../node/capabilities/retention/tools.ts'
 import { nodeOf } from './last-copy.ts'
 
 const env = { ...SHORT_LOG, SCRUB_DAYS: '0.00001' }

@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import type { Shard } from '../../client/contract/api/shards.ts'
 import { scopeOf } from '../../cluster/commands/common/shards.ts'
-import { createApiServer } from '../../node/http/server.ts'
+import { createApiServer } from '../../node/front/http/server.ts'
 import { reachNewestFormat, startNodes, type TestNode } from '../node/harness.ts'
 
 const COMMAND = join(import.meta.dirname, '..', '..', 'cluster', 'sekali.mjs')

@@ -1,7 +1,7 @@
 // An event in the form in which it is published and read. Values are never converted. Unknown
 // fields are refused, because otherwise they would be lost silently.
 //
-// A node checks events by the same rules while it reads the bytes of a body (node/ingest). The
+// A node checks events by the same rules while it reads the bytes of a body (node/front/ingest). The
 // SDK and the API description use these schemas.
 
 import { z } from 'zod'

@@ -1,5 +1,5 @@
 // The routes for logs. OpenTelemetry and Loki specify their bodies, so these schemas only outline the
-// JSON forms for the API description; node/logs/ decodes them.
+// JSON forms for the API description; node/capabilities/logs/ decodes them.
 
 import { z } from 'zod'
 import { isTimeZone, ZONE_FAULT } from '../logs/time-zone.ts'

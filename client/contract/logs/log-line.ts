@@ -1,7 +1,7 @@
 // The reader of a single log line, for `publish --parse`, /v1/lines, Loki and OTLP: its wrapper, its
 // fields, its level and its time.
 //
-// No id and no fingerprint depends on what it finds (node/logs/identity.ts), so it may always get better.
+// No id and no fingerprint depends on what it finds (node/capabilities/logs/identity.ts), so it may always get better.
 
 import { isObject } from '../is-object.ts'
 import { uncoloured } from './colours.mjs'

@@ -30,7 +30,7 @@ function fieldsOf(groups: Record<string, string | undefined>): KnownLine['fields
 
 const PAIR = /([\w.@/-]+)=(?:("[^"\\]*(?:\\.[^"\\]*)*")|([^\s"]*))(?: +|$)/y
 
-/** Null unless the whole line is two or more `key=value`. Fingerprints depend on it: see node/logs/identity.ts. */
+/** Null unless the whole line is two or more `key=value`. Fingerprints depend on it: see node/capabilities/logs/identity.ts. */
 export function logfmtFields(line: string): readonly Pair[] | null {
   if (!line.includes('=')) return null
   if (line !== last.line) last = { line, pairs: pairsOf(line) }

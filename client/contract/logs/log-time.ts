@@ -62,7 +62,7 @@ export interface TimeOptions {
   readonly writtenMs?: (() => number) | undefined
   /** Nobody has said that the times are in `zone`. */
   readonly isZoneGuessed?: boolean
-  /** The fixed reading of node/logs/identity.ts, which also ignores the names of zones. */
+  /** The fixed reading of node/capabilities/logs/identity.ts, which also ignores the names of zones. */
   readonly forIds?: Words
 }
 

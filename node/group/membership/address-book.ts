@@ -1,7 +1,7 @@
-// Runs at the leader, and keeps the peer URLs in the records of node/members/ current. After a restart,
+// Runs at the leader, and keeps the peer URLs in the records of node/capabilities/members/ current. After a restart,
 // a node has only those to find the members that its PEERS does not name.
 
-import type { MembersMachine, MembersOp } from '../../members/index.ts'
+import type { MembersMachine, MembersOp } from '../../capabilities/members/index.ts'
 import type { Roll, RollOptions } from './roll.ts'
 
 const LOOK_EVERY_MS = 500

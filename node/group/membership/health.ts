@@ -9,7 +9,7 @@ import { type MemberHealth, memberHealthSchema } from '../../../client/contract/
 import { majority } from '../../../raft/core/quorum.ts'
 import type { PeerStatus, Status } from '../../../raft/core/types.ts'
 import type { Replica } from '../../../raft/replica.ts'
-import type { Quorum } from '../../api.ts'
+import type { Quorum } from '../../front/api.ts'
 import type { Annex } from '../../peers/annex.ts'
 import type { Roll } from './roll.ts'
 

@@ -1,9 +1,9 @@
-// Runs at the leader, and makes the voters follow the wishes of node/members/, one step at a time
+// Runs at the leader, and makes the voters follow the wishes of node/capabilities/members/, one step at a time
 // (raft/README.md, "Members"). It stores nothing, so the next leader goes on where this one ends.
 
 import type { Index, Status } from '../../../raft/core/types.ts'
 import type { Replica } from '../../../raft/replica.ts'
-import type { MembersOp } from '../../members/index.ts'
+import type { MembersOp } from '../../capabilities/members/index.ts'
 import type { Health } from './health.ts'
 import { nextStep, type Seat } from './next-step.ts'
 import type { Roll } from './roll.ts'

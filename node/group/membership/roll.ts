@@ -1,8 +1,8 @@
 // Who belongs to the cluster, as far as this node knows: the voters from its Raft log, and the
-// learners and addresses from the records of node/members/.
+// learners and addresses from the records of node/capabilities/members/.
 
 import type { Replica } from '../../../raft/replica.ts'
-import type { MembersMachine } from '../../members/index.ts'
+import type { MembersMachine } from '../../capabilities/members/index.ts'
 
 export interface RollOptions {
   readonly nodeId: string

@@ -1,5 +1,5 @@
 // Whether an event is printed with a text that spans its keys and values: as JSON, or as the
-// `items[0].sku=7` of the explorer (node/page/explorer/fields.mjs).
+// `items[0].sku=7` of the explorer (node/capabilities/page/explorer/fields.mjs).
 
 import { unescaped } from '../../../client/contract/logs/log-text.ts'
 import { copyUncoloured } from './colour-bytes.ts'

@@ -18,7 +18,7 @@ import { HttpTransport } from '../../../client/sdk/platform/node.ts'
 import { type Transport, wasNeverSent } from '../../../client/sdk/platform/transport.ts'
 import { HttpTransport as FetchTransport } from '../../../client/sdk/platform/web.ts'
 import { Sekali, type SekaliOptions } from '../../../client/sekali.ts'
-import { createApiServer } from '../../../node/http/server.ts'
+import { createApiServer } from '../../../node/front/http/server.ts'
 import { startNodes } from '../../node/harness.ts'
 import { eventNumber, events, problem } from './world.ts'
 

@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict'
 import { setImmediate } from 'node:timers/promises'
-import { UNFINISHED_PER_GROUP_MAX } from '../../../node/queue/replicated/limits.ts'
-import { QueueMachine } from '../../../node/queue/replicated/queue-machine.ts'
+import { UNFINISHED_PER_GROUP_MAX } from '../../../node/capabilities/queue/replicated/limits.ts'
+import { QueueMachine } from '../../../node/capabilities/queue/replicated/queue-machine.ts'
+import { jobsOf } from '../../node/capabilities/queue/jobs.ts'
 import { openNode, reachNewestFormat } from '../../node/harness.ts'
-import { jobsOf } from '../../node/queue/jobs.ts'
 import { seededRandom } from '../../raft/log-contract.ts'
 import { Turns } from './turns.ts'
 

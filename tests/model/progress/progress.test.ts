@@ -65,6 +65,6 @@ test.for([
     violation: 'the remedy does not work',
   },
 ])('it finds the planted bug: $bug', async ({ file, find, put, violation }) => {
-  const outcome = await outcomeWith([{ file: `node/queue/${file}`, find, put }])
+  const outcome = await outcomeWith([{ file: `node/capabilities/queue/${file}`, find, put }])
   expect(outcome.violation).toMatch(violation)
 })

@@ -15,7 +15,7 @@ const SMALL = {
 }
 
 const limits = Object.entries(SMALL).map(([name, value]) => ({
-  file: 'node/queue/replicated/limits.ts',
+  file: 'node/capabilities/queue/replicated/limits.ts',
   find: new RegExp(`const ${name} = .*`),
   put: `const ${name} = ${value}`,
 }))

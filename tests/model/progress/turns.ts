@@ -1,7 +1,7 @@
 // The model: which jobs are available, and how many deliveries each of them may still have to wait for.
 
 import assert from 'node:assert/strict'
-import { UNFINISHED_PER_GROUP_MAX } from '../../../node/queue/replicated/limits.ts'
+import { UNFINISHED_PER_GROUP_MAX } from '../../../node/capabilities/queue/replicated/limits.ts'
 
 /** A rate window and a timer each take a poll to end. */
 const EMPTY_POLLS_MAX = 5

@@ -4,7 +4,7 @@ import { hash } from 'node:crypto'
 import { appendFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 import path from 'node:path'
-import { LOKI_PATH, LOKI_TYPES, pushOf } from '../../node/logs/loki.ts'
+import { LOKI_PATH, LOKI_TYPES, pushOf } from '../../node/capabilities/logs/loki.ts'
 import {
   encode,
   line,
@@ -12,7 +12,7 @@ import {
   type OtlpRequest,
   requestOf,
   TIME,
-} from '../../node/logs/otlp.ts'
+} from '../../node/capabilities/logs/otlp.ts'
 import { healthy, soon } from '../checks.ts'
 import { type Draft, type Model, must } from '../model.ts'
 import type { World } from '../world.ts'

@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest'
 import { openScrubMark } from '../../../node/background/scrub-mark.ts'
 import { Upkeep } from '../../../node/background/upkeep.ts'
-import { newDirectory } from '../restore/tools.ts'
+import { newDirectory } from '../data-dir/restore/tools.ts'
 import { Clock } from './clock.ts'
 
 const DAY_MS = 86_400_000

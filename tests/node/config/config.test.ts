@@ -5,8 +5,8 @@ import { ConfigError, printConfig, readConfig } from '../../../node/config/confi
 import type { ReadFile } from '../../../node/config/files.ts'
 import { entryBytesMax } from '../../../node/config/relations.ts'
 import type { Config } from '../../../node/config/settings.ts'
-import { readCloudEvents } from '../../../node/ingest/read-cloud-events.ts'
-import { readPublish } from '../../../node/ingest/read-publish.ts'
+import { readCloudEvents } from '../../../node/front/ingest/read-cloud-events.ts'
+import { readPublish } from '../../../node/front/ingest/read-publish.ts'
 import { encodeCommand } from '../../../node/machine/formats/command.ts'
 import { DEFAULT_LIMITS } from '../../../raft/transport/limits.ts'
 

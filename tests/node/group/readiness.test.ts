@@ -1,8 +1,8 @@
 // A node that refuses what others can serve is not ready, and a new node shows nothing of the past.
 
 import { describe, expect, test } from 'vitest'
+import { CASES, send } from '../front/http/openapi/world.ts'
 import { READY_GRACE_MS, startNode, startNodes, turnsUntil } from '../harness.ts'
-import { CASES, send } from '../http/openapi/world.ts'
 
 const EVENT = { topic: 't', event_id: '1' }
 

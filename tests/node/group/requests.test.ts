@@ -2,7 +2,7 @@
 // all or nothing together with events, and woken by what a later entry brings.
 
 import { expect, test } from 'vitest'
-import { readPublish } from '../../../node/ingest/read-publish.ts'
+import { readPublish } from '../../../node/front/ingest/read-publish.ts'
 import type { AddressedOp } from '../../../node/machine/records/contract.ts'
 import { PUBLISH_DEADLINE_MS, startNode, startNodes, type TestNode } from '../harness.ts'
 import { SEATS, type SeatOp, Seats } from '../machine/records/seats.ts'

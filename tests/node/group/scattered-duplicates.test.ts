@@ -1,8 +1,8 @@
 // A batch with duplicates from many log requests takes several entries, and has the outcome of one.
 
 import { expect, test } from 'vitest'
+import { pass, useNewestFormat } from '../capabilities/retention/tools.ts'
 import { startNode } from '../harness.ts'
-import { pass, useNewestFormat } from '../retention/tools.ts'
 
 const REQUESTS = 40
 const LINES = 260

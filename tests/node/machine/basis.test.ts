@@ -1,9 +1,9 @@
 // An erasure counts only at nodes that have the events which its proposer meant.
 
 import { expect, test } from 'vitest'
+import { namesPositions } from '../../../node/capabilities/queue/replicated/ops.ts'
 import { encodeRequests } from '../../../node/machine/formats/entry.ts'
 import { idKey } from '../../../node/machine/formats/keys.ts'
-import { namesPositions } from '../../../node/queue/replicated/ops.ts'
 import { ForgettingNode } from './events/forgetting-node.ts'
 import { logOf, TERM } from './events/logs.ts'
 

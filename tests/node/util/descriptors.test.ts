@@ -1,7 +1,7 @@
 // How a node shares its limit of open files.
 
 import { expect, test } from 'vitest'
-import { OPS_CONNECTIONS_MAX } from '../../../node/http/connection-limit.ts'
+import { OPS_CONNECTIONS_MAX } from '../../../node/front/http/connection-limit.ts'
 import { Descriptors, descriptorsNeeded, TABLES_SHARE } from '../../../node/util/descriptors.ts'
 import { DEFAULT_LIMITS } from '../../../raft/transport/limits.ts'
 

@@ -3,8 +3,8 @@
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { createApiServer } from '../../../node/http/server.ts'
-import { oneInEachState, startJobs } from '../../node/queue/jobs.ts'
+import { createApiServer } from '../../../node/front/http/server.ts'
+import { oneInEachState, startJobs } from '../../node/capabilities/queue/jobs.ts'
 
 const COMMAND = join(import.meta.dirname, '../../../cluster/sekali.mjs')
 

@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { createApiServer } from '../../../node/http/server.ts'
+import { createApiServer } from '../../../node/front/http/server.ts'
 import { startNode, type TestNode } from '../../node/harness.ts'
 import { ROOT } from './pages.ts'
 

@@ -1,6 +1,6 @@
 // What must hold of copies and of health (raft/README.md, I27 to I30).
 
-import { MembersMachine } from '../../../node/members/index.ts'
+import { MembersMachine } from '../../../node/capabilities/members/index.ts'
 import type { Entry, Glance, Index, NodeId, TraceEvent } from '../../../raft/core/types.ts'
 import type { LogWrite } from '../../../raft/ports.ts'
 import type { SimCluster } from '../world/sim-cluster.ts'

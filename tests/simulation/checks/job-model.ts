@@ -2,7 +2,7 @@
 // cursors, marks or counters. Only leases and backoffs are read from the real group: queue-witness.ts checks those.
 
 import type { Group as Figures } from '../../../client/contract/api/queue.ts'
-import type { Group } from '../../../node/queue/replicated/group.ts'
+import type { Group } from '../../../node/capabilities/queue/replicated/group.ts'
 import {
   DEFAULTS,
   type Delivery,
@@ -11,7 +11,7 @@ import {
   type Settings,
   type SetUp,
   type Taken,
-} from '../../../node/queue/replicated/ops.ts'
+} from '../../../node/capabilities/queue/replicated/ops.ts'
 import { TopicPattern } from '../../../node/util/topic-pattern.ts'
 import { broken } from './broken.ts'
 

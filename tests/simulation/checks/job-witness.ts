@@ -1,13 +1,13 @@
 // Follows the committed log, and tells the model of each consumer group (job-model.ts) what has happened.
 
+import { QUEUE, type QueueOp } from '../../../node/capabilities/queue/replicated/ops.ts'
+import { QueueMachine } from '../../../node/capabilities/queue/replicated/queue-machine.ts'
 import { openCommand } from '../../../node/machine/formats/command.ts'
 import { openEntry } from '../../../node/machine/formats/entry.ts'
 import { ACCEPTED, type EntryOutcome } from '../../../node/machine/formats/results.ts'
 import { ANY_TOPIC, scheduleKey } from '../../../node/machine/formats/schedule-keys.ts'
 import { type AddressedOp, NO_EVENTS, Refusal } from '../../../node/machine/records/contract.ts'
 import { ReplicatedRecords } from '../../../node/machine/records/replicated-records.ts'
-import { QUEUE, type QueueOp } from '../../../node/queue/replicated/ops.ts'
-import { QueueMachine } from '../../../node/queue/replicated/queue-machine.ts'
 import type { Entry } from '../../../raft/core/types.ts'
 import { decodePins } from '../../../raft/core/voters.ts'
 import { type SimNode, TENANTS } from '../world/sim-node.ts'

@@ -1,24 +1,24 @@
 // Follows the queue entry by entry, as the first node that applies them, and compares what the log
 // decided with what must hold.
 
-import { openEntry } from '../../../node/machine/formats/entry.ts'
-import type { Answered } from '../../../node/machine/formats/results.ts'
-import { Refusal } from '../../../node/machine/records/contract.ts'
 import type {
   Ended,
   QueueAnswer,
   QueueOp,
   Returned,
   Taken,
-} from '../../../node/queue/replicated/ops.ts'
-import { QUEUE } from '../../../node/queue/replicated/ops.ts'
-import type { QueueMachine } from '../../../node/queue/replicated/queue-machine.ts'
+} from '../../../node/capabilities/queue/replicated/ops.ts'
+import { QUEUE } from '../../../node/capabilities/queue/replicated/ops.ts'
+import type { QueueMachine } from '../../../node/capabilities/queue/replicated/queue-machine.ts'
+import { openEntry } from '../../../node/machine/formats/entry.ts'
+import type { Answered } from '../../../node/machine/formats/results.ts'
+import { Refusal } from '../../../node/machine/records/contract.ts'
 import type { Entry } from '../../../raft/core/types.ts'
 import {
   brokenQueueRules,
   type SeenGroup,
   type SeenMessage,
-} from '../../node/queue/replicated/queue-rules.ts'
+} from '../../node/capabilities/queue/replicated/queue-rules.ts'
 import { broken } from './broken.ts'
 import { touchesRecords } from './observer.ts'
 

@@ -3,7 +3,7 @@
 // Raft's invariants do not survive that, so their checkers are dismissed. What remains is I32: each node
 // keeps the events that it knew to be committed, and if a leader lacks one of them, a node says so.
 
-import { readPublish } from '../../../node/ingest/read-publish.ts'
+import { readPublish } from '../../../node/front/ingest/read-publish.ts'
 import { broken } from '../checks/broken.ts'
 import { converged } from '../checks/converged.ts'
 import type { SimCluster } from '../world/sim-cluster.ts'

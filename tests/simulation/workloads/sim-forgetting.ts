@@ -9,6 +9,11 @@
 
 import { SekaliError } from '../../../client/errors.ts'
 import type { ShownEvent } from '../../../cluster/verify/ledger/history.ts'
+import { Keeper } from '../../../node/capabilities/retention/keeper.ts'
+import { Loan } from '../../../node/capabilities/retention/loan.ts'
+import type { RetentionOp } from '../../../node/capabilities/retention/ops.ts'
+import { RetentionMachine } from '../../../node/capabilities/retention/retention-machine.ts'
+import { RetentionService } from '../../../node/capabilities/retention/retention-service.ts'
 import type { Group } from '../../../node/group/group.ts'
 import type { Erasure } from '../../../node/machine/erasures/erasure.ts'
 import { TopicCuts } from '../../../node/machine/erasures/topic-cuts.ts'
@@ -26,11 +31,6 @@ import {
   type EntryResult,
 } from '../../../node/machine/formats/results.ts'
 import { Refusal } from '../../../node/machine/records/contract.ts'
-import { Keeper } from '../../../node/retention/keeper.ts'
-import { Loan } from '../../../node/retention/loan.ts'
-import type { RetentionOp } from '../../../node/retention/ops.ts'
-import { RetentionMachine } from '../../../node/retention/retention-machine.ts'
-import { RetentionService } from '../../../node/retention/retention-service.ts'
 import { TopicPattern } from '../../../node/util/topic-pattern.ts'
 import type { Entry } from '../../../raft/core/types.ts'
 import { wrongSegments } from '../../node/machine/columns/wrong-segments.ts'

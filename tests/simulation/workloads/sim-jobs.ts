@@ -2,9 +2,9 @@
 // One clock is a year ahead or behind, and some clusters begin with the log format before scheduling.
 
 import { SekaliError } from '../../../client/errors.ts'
+import type { Group } from '../../../node/capabilities/queue/replicated/group.ts'
 import { EventCursor } from '../../../node/machine/formats/command.ts'
 import { JOBS_LOG_FORMAT, NEWEST_LOG_FORMAT } from '../../../node/machine/formats/log-format.ts'
-import type { Group } from '../../../node/queue/replicated/group.ts'
 import { broken } from '../checks/broken.ts'
 import { ROUNDING_MS } from '../checks/job-model.ts'
 import { JobWitness } from '../checks/job-witness.ts'

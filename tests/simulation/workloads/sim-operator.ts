@@ -5,7 +5,11 @@
 // it. When one of two voters loses its disk (copy-faults.ts), the run ends without the liveness phase.
 
 import { SekaliError } from '../../../client/errors.ts'
-import { MEMBERS, MembersMachine, type MembersOp } from '../../../node/members/index.ts'
+import {
+  MEMBERS,
+  MembersMachine,
+  type MembersOp,
+} from '../../../node/capabilities/members/index.ts'
 import type { NodeId } from '../../../raft/core/types.ts'
 import { broken } from '../checks/broken.ts'
 import { changesVoters } from '../checks/configs.ts'

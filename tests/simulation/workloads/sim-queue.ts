@@ -3,12 +3,12 @@
 // on the same message at one instant, and in the end each job is done, with the results of one run.
 
 import { SekaliError } from '../../../client/errors.ts'
-import { Admission } from '../../../node/admission/admission.ts'
+import { type Asked, QueueService } from '../../../node/capabilities/queue/local/queue-service.ts'
+import type { Settings, Taken } from '../../../node/capabilities/queue/replicated/ops.ts'
+import { QueueMachine } from '../../../node/capabilities/queue/replicated/queue-machine.ts'
+import { Admission } from '../../../node/front/admission/admission.ts'
+import type { Guard } from '../../../node/front/http/env.ts'
 import type { Group } from '../../../node/group/group.ts'
-import type { Guard } from '../../../node/http/env.ts'
-import { type Asked, QueueService } from '../../../node/queue/local/queue-service.ts'
-import type { Settings, Taken } from '../../../node/queue/replicated/ops.ts'
-import { QueueMachine } from '../../../node/queue/replicated/queue-machine.ts'
 import type { Entry } from '../../../raft/core/types.ts'
 import { broken } from '../checks/broken.ts'
 import type { Observed, Observer } from '../checks/observer.ts'

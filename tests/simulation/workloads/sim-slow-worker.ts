@@ -1,10 +1,10 @@
 // A simulated worker that is so slow that events are forgotten while their messages wait for it. It works on
 // each topic in order, so a message that stays would keep all later ones of its topic waiting.
 
-import { Admission } from '../../../node/admission/admission.ts'
+import { Messages } from '../../../node/capabilities/queue/local/messages.ts'
+import { QueueService } from '../../../node/capabilities/queue/local/queue-service.ts'
+import { Admission } from '../../../node/front/admission/admission.ts'
 import type { Group } from '../../../node/group/group.ts'
-import { Messages } from '../../../node/queue/local/messages.ts'
-import { QueueService } from '../../../node/queue/local/queue-service.ts'
 import { broken } from '../checks/broken.ts'
 import type { SimNode } from '../world/sim-node.ts'
 import { MS, type World } from '../world/world.ts'

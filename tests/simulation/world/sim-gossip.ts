@@ -1,7 +1,7 @@
 // The production gossip between simulated nodes, by which they compare their digests.
 
+import { ClusterView } from '../../../node/capabilities/operate/overview/cluster-view.ts'
 import type { Group } from '../../../node/group/group.ts'
-import { ClusterView } from '../../../node/operate/overview/cluster-view.ts'
 import { type Gossip, REPORT_GAP_MS_MIN } from '../../../node/peers/gossip.ts'
 import type { SimNetwork } from './sim-network.ts'
 import type { SimNode } from './sim-node.ts'

@@ -11,8 +11,8 @@
 //
 // Messages are handed over as they are: they are immutable, and the codec has tests of its own.
 
+import { MEMBERS_LOG_FORMAT } from '../../../node/capabilities/members/index.ts'
 import { type ShardClaim, shardConflict } from '../../../node/config/shard.ts'
-import { MEMBERS_LOG_FORMAT } from '../../../node/members/index.ts'
 import type { NodeId, StoreId, WireMessage } from '../../../raft/core/types.ts'
 import type { Transport, TransportEvents } from '../../../raft/ports.ts'
 import type { Formats } from '../../../raft/transport/handshake.ts'

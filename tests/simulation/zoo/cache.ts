@@ -10,7 +10,7 @@ const cache = (file: string, bug: string, find: string, put: string): Plant => (
   scenario: 'cache',
 })
 
-const MACHINE = 'node/cache/cache-machine.ts'
+const MACHINE = 'node/capabilities/cache/cache-machine.ts'
 const COPIES = 'client/sdk/cache/copies.ts'
 
 export const CACHE: readonly Plant[] = [

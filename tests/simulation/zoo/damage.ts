@@ -35,7 +35,7 @@ export const DAMAGE: readonly Plant[] = [
   ),
   {
     ...node(
-      'retention/index.ts',
+      'capabilities/retention/index.ts',
       'keys: a node with shifted positions erases by position',
       "type !== 'set' && type !== 'change'",
       'false',

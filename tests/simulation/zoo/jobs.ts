@@ -12,19 +12,19 @@ const CURSORS = [
     'return command',
   ),
   job(
-    'queue/local/due-events.ts',
+    'capabilities/queue/local/due-events.ts',
     'a finder claims the watermark from after its read',
     'reached: next ?? upTo',
     'reached: next ?? placeAfter(this.#source.dueToMs)',
   ),
   job(
-    'queue/local/due-events.ts',
+    'capabilities/queue/local/due-events.ts',
     'a finder reads beyond the watermark',
     'const upTo = placeAfter(this.#source.dueToMs)',
     'const upTo = placeAfter(this.#source.dueToMs + 500)',
   ),
   job(
-    'queue/replicated/stock.ts',
+    'capabilities/queue/replicated/stock.ts',
     'a job that falls due overtakes by its position',
     '{ turn: groups.turnAfter(point.frontier) }',
     '{ turn: groups.turnAfter(position) }',
@@ -33,31 +33,31 @@ const CURSORS = [
 
 const BELOW_THE_FRONTIER = [
   job(
-    'queue/local/queue-service.ts',
+    'capabilities/queue/local/queue-service.ts',
     'an ack takes a scheduled job below the frontier for done',
     'if (scheduled.length === 0) return',
     'return',
   ),
   job(
-    'queue/replicated/steering.ts',
+    'capabilities/queue/replicated/steering.ts',
     'a replay takes a scheduled job below the frontier for done',
     '|| group.has(match[0]) || isAhead(match, group)',
     '|| group.has(match[0]) || match[0] > group.frontier',
   ),
   job(
-    'queue/local/figures.ts',
+    'capabilities/queue/local/figures.ts',
     'a due job below the frontier does not count as waiting',
     'unread + ahead.due',
     'unread',
   ),
   job(
-    'queue/local/backlog.ts',
+    'capabilities/queue/local/backlog.ts',
     'a scheduled job below the frontier counts as forgotten',
     'all.passed - kept - passedDeferred',
     'all.passed - kept',
   ),
   job(
-    'queue/local/sweep.ts',
+    'capabilities/queue/local/sweep.ts',
     'the sweep overlooks a message that comes below the frontier',
     'position > after || (tag?.turn?.[1] ?? 0) > turn',
     'position > after',
@@ -66,7 +66,7 @@ const BELOW_THE_FRONTIER = [
 
 const CLOCKS = [
   job(
-    'queue/local/watermark.ts',
+    'capabilities/queue/local/watermark.ts',
     'jobs fall due by the clock of the leader',
     'backend.majorityMs()',
     'backend.quorumClock.nowMs',
@@ -115,67 +115,67 @@ const INDEX = [
 
 const STEERING = [
   job(
-    'queue/replicated/stock.ts',
+    'capabilities/queue/replicated/stock.ts',
     'events get the keys of an order that the group no longer has',
     'if (order !== group.record.order) return',
     '',
   ),
   job(
-    'queue/local/steering.ts',
+    'capabilities/queue/local/steering.ts',
     'a redriven message loses its ordering key',
     "group.record.order === 'none' ? [] : positions",
     '[]',
   ),
   job(
-    'queue/replicated/stock.ts',
+    'capabilities/queue/replicated/stock.ts',
     'a job that was discarded or run early comes again at its time',
     'if (group.marks.positions.has(position)) continue',
     '',
   ),
   job(
-    'queue/replicated/groups.ts',
+    'capabilities/queue/replicated/groups.ts',
     'a restart loses the marks of discarded jobs',
     'all.mark ?? []',
     '[]',
   ),
   job(
-    'queue/replicated/steering.ts',
+    'capabilities/queue/replicated/steering.ts',
     'a discard takes a message from its worker',
     'if (held.length > 0)',
     'if (false)',
   ),
   job(
-    'queue/replicated/queue-machine.ts',
+    'capabilities/queue/replicated/queue-machine.ts',
     'to put a message off counts as a failure',
     "mode === 'later' ? putOff : failedOnce",
     'failedOnce',
   ),
   job(
-    'queue/replicated/rate.ts',
+    'capabilities/queue/replicated/rate.ts',
     'only the proposer of a take looks for a pause',
     'if (group.paused) return 0',
     '',
   ),
   job(
-    'queue/replicated/queue-machine.ts',
+    'capabilities/queue/replicated/queue-machine.ts',
     'a rate counts takes instead of messages',
     'windowAfter(group.record, op, messages.length)',
     'windowAfter(group.record, op, 1)',
   ),
   job(
-    'queue/replicated/rate.ts',
+    'capabilities/queue/replicated/rate.ts',
     'a take that commits late has already left the window of the rate',
     'Math.max(used, recent)',
     'used',
   ),
   job(
-    'queue/replicated/steering.ts',
+    'capabilities/queue/replicated/steering.ts',
     'the retry of a replay delivers once more',
     'groups.replays.add(group.number, replay.name, fresh.map(positionOf))',
     '',
   ),
   job(
-    'queue/replicated/queue-machine.ts',
+    'capabilities/queue/replicated/queue-machine.ts',
     'a replayed message loses its name when it dies',
     'replay: tagOf(row)?.replay,',
     '',

@@ -9,7 +9,7 @@ const NO_FENCE: Edit = {
 }
 
 const NO_MEMORY: Edit = {
-  file: 'node/cache/cache-machine.ts',
+  file: 'node/capabilities/cache/cache-machine.ts',
   find: 'this.#replaced.add(key, value.attempt, value.version)',
   put: '',
 }
@@ -27,17 +27,17 @@ export const LATE_ATTEMPTS: readonly Plant[] = [
     put: '',
   }),
   ofWork('a late attempt takes a lock', {
-    file: 'node/locks/lock-service.ts',
+    file: 'node/capabilities/locks/lock-service.ts',
     find: "type: 'acquire', request }, guard)",
     put: "type: 'acquire', request })",
   }),
   ofWork('a late attempt removes a group that was set up again', {
-    file: 'node/queue/local/queue-service.ts',
+    file: 'node/capabilities/queue/local/queue-service.ts',
     find: "{ type: 'remove', group: number }, guard)",
     put: "{ type: 'remove', group: number })",
   }),
   ofWork('a late attempt waits for messages, and gets them', {
-    file: 'node/queue/local/waiting-workers.ts',
+    file: 'node/capabilities/queue/local/waiting-workers.ts',
     find: '[...worker.guard, ...ops]',
     put: 'ops',
   }),

@@ -9,50 +9,50 @@ const lock = (...plant: Parameters<typeof node>): Plant => ({
 
 export const LOCKS: readonly Plant[] = [
   lock(
-    'locks/lock-machine.ts',
+    'capabilities/locks/lock-machine.ts',
     "an old token releases the new holder's lock",
     `const held = this.lines.at(resource).holders.get(client)
     if (held !== undefined && token !== undefined && token !== held.number) return notHeld(token)`,
     'const held = [...this.lines.at(resource).holders.values()][0]',
   ),
   lock(
-    'locks/lock-machine.ts',
+    'capabilities/locks/lock-machine.ts',
     'a renewal revives a lease that has ended',
     'if (place === undefined) gone.push(token)',
     'if (place === undefined) renewed.push(token)',
   ),
   lock(
-    'locks/lock-machine.ts',
+    'capabilities/locks/lock-machine.ts',
     'a late, shorter request shortens a lease',
     'const ttlMs = Math.max(place.ttlMs, op.ttlMs)',
     'const { ttlMs } = op',
   ),
   lock(
-    'locks/lock-machine.ts',
+    'capabilities/locks/lock-machine.ts',
     'readers pass a writer that waits',
     'const isFirst = held !== undefined ||',
     "const isFirst = held !== undefined || mode === 'shared' ||",
   ),
   lock(
-    'locks/lock-machine.ts',
+    'capabilities/locks/lock-machine.ts',
     'a node releases a lock that the client was given through another node',
     'if (requests.length > 0) this.#put',
     'if (requests.length > 8) this.#put',
   ),
   lock(
-    'locks/deadlock.ts',
+    'capabilities/locks/deadlock.ts',
     'the search for a ring stops at the first edge',
     'for (const client of waitsForWhom.keys()) {',
     'for (const client of [wanted.client]) {',
   ),
   lock(
-    'locks/deadlock.ts',
+    'capabilities/locks/deadlock.ts',
     'who wants to upgrade does not count as a holder in the search for a ring',
     'const own = [...lines.of(wanted.client), wanted]',
     'const own = [wanted]',
   ),
   lock(
-    'locks/line.ts',
+    'capabilities/locks/line.ts',
     'who stands before a client in the line is not in the graph',
     "(other.state === 'holds' || isBefore(other, place))",
     "other.state === 'holds'",

@@ -3,7 +3,7 @@
 import { node, type Plant } from './plant.ts'
 
 const queue = (file: string, ...plant: [bug: string, find: string, put: string]): Plant => ({
-  ...node(`queue/${file}`, ...plant),
+  ...node(`capabilities/queue/${file}`, ...plant),
   scenario: 'queue',
 })
 
@@ -12,7 +12,7 @@ const queue = (file: string, ...plant: [bug: string, find: string, put: string])
  * request, which may be lost.
  */
 const NO_SPARE_MESSAGES = {
-  file: 'node/queue/local/waiting-workers.ts',
+  file: 'node/capabilities/queue/local/waiting-workers.ts',
   find: 'const SPARE_MESSAGES = 100',
   put: 'const SPARE_MESSAGES = 0',
 }

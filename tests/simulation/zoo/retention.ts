@@ -1,6 +1,6 @@
 // Zoo: forgetting events, and deleting their content.
 //
-// Two bugs need a timing that 500 seeds do not reach, so tests in tests/node/events/store/ force it:
+// Two bugs need a timing that 500 seeds do not reach, so tests in tests/node/capabilities/events/store/ force it:
 // a step of the purge goes on while the store is emptied (purge.test.ts), and a step of a deletion is
 // not durable before the next (deletion.test.ts).
 
@@ -13,14 +13,14 @@ const forgetting = (...plant: Parameters<typeof node>): Plant => ({
 
 export const RETENTION: readonly Plant[] = [
   forgetting(
-    'retention/retention-machine.ts',
+    'capabilities/retention/retention-machine.ts',
     'one clock decides how old events are',
     'highestFirst[Math.floor(members / 2)]',
     'highestFirst[0]',
   ),
   {
     ...node(
-      'retention/retention-machine.ts',
+      'capabilities/retention/retention-machine.ts',
       'a cut falls when its rule is removed',
       'this.#erase({ topic, from: 0, to: cut })',
       'this.#erase({ topic, from: 0, to: cut - 1 })',
@@ -40,13 +40,13 @@ export const RETENTION: readonly Plant[] = [
     'batch)',
   ),
   forgetting(
-    'queue/local/messages.ts',
+    'capabilities/queue/local/messages.ts',
     'a message of a forgotten event blocks its key',
     'if (forgotten.length > 0) await',
     'if (forgotten.length < 0) await',
   ),
   forgetting(
-    'queue/local/messages.ts',
+    'capabilities/queue/local/messages.ts',
     'a worker gets a forgotten event from the memory of the node',
     'if (version !== this.#cutsVersion) this.#forgetAll()',
     '',
@@ -141,7 +141,7 @@ export const RETENTION: readonly Plant[] = [
   ),
   {
     ...node(
-      'retention/loan.ts',
+      'capabilities/retention/loan.ts',
       'a full disk takes watermarks beyond its own events',
       'Math.min(item.to, lastPosition)',
       'item.to',

@@ -4,7 +4,7 @@
 import { REQUEST_LIMITS } from '../../../client/contract/api/limits.ts'
 import { KEYS } from '../../../client/contract/logs/log-record.mjs'
 import { parseQuery } from '../../../client/contract/query/query.mjs'
-import { readPublish } from '../../../node/ingest/read-publish.ts'
+import { readPublish } from '../../../node/front/ingest/read-publish.ts'
 import { EventCursor } from '../../../node/machine/formats/command.ts'
 import { FieldCounts } from '../../../node/machine/queries/field-counts.ts'
 import { EventFilter } from '../../../node/machine/search/event-filter.ts'

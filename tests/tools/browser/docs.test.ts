@@ -4,7 +4,7 @@
 import { createRequire } from 'node:module'
 import type { Browser } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { createApiServer } from '../../../node/http/server.ts'
+import { createApiServer } from '../../../node/front/http/server.ts'
 import { startNode } from '../../node/harness.ts'
 import { IS_FULL, volume } from '../../volume.ts'
 import { launchBrowser, openTab } from './browser.ts'

@@ -9,7 +9,7 @@ import path from 'node:path'
 import { json } from 'node:stream/consumers'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { clusterOfFile, directoryOfFile } from '../../fixture.ts'
-import { MONITORING } from '../../node/operate/metrics/dashboard.ts'
+import { MONITORING } from '../../node/capabilities/operate/metrics/dashboard.ts'
 import { program, run } from '../programs.ts'
 import { type Alert, Prometheus } from './prometheus.ts'
 

@@ -8,7 +8,11 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { SlowDisk, slowDiskLacks } from '../../../cluster/verify/chaos/slow-disk.ts'
 import { clusterOfFile, directoryOfFile } from '../../fixture.ts'
-import { dashboardQueries, MONITORING, metricsIn } from '../../node/operate/metrics/dashboard.ts'
+import {
+  dashboardQueries,
+  MONITORING,
+  metricsIn,
+} from '../../node/capabilities/operate/metrics/dashboard.ts'
 import { IS_FULL, volume } from '../../volume.ts'
 import { type Alert, Prometheus } from './prometheus.ts'
 

@@ -11,7 +11,7 @@ import {
   SekaliError,
 } from '../../../../client/index.ts'
 import { encodeEvent, type NewEvent } from '../../../../client/sdk/base/encode.ts'
-import { events, read } from '../../../node/ingest/batches.ts'
+import { events, read } from '../../../node/front/ingest/batches.ts'
 import fc from '../../../properties.ts'
 
 test.each([

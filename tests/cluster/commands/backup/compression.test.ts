@@ -4,7 +4,7 @@ import { statSync } from 'node:fs'
 import path from 'node:path'
 import { expect, test, vi } from 'vitest'
 import { catalogOf } from '../../../../cluster/commands/backup/folder.ts'
-import { restored } from '../../../node/restore/tools.ts'
+import { restored } from '../../../node/data-dir/restore/tools.ts'
 import { backup, newFolder, publish, servedNode, shown, through } from './tools.ts'
 
 test('a folder goes on from plain to compressed files and back, and names its newest format', async () => {

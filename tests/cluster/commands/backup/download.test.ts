@@ -2,8 +2,8 @@
 
 import { expect, test, vi } from 'vitest'
 import { CLUSTER_HEADER, FRAME, type Frame } from '../../../../client/contract/files/backup.ts'
+import { restored } from '../../../node/data-dir/restore/tools.ts'
 import type { TestNode } from '../../../node/harness.ts'
-import { restored } from '../../../node/restore/tools.ts'
 import {
   backup,
   expire,

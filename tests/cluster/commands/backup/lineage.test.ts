@@ -2,8 +2,8 @@
 
 import { mkdirSync } from 'node:fs'
 import { expect, test, vi } from 'vitest'
+import { restored } from '../../../node/data-dir/restore/tools.ts'
 import { turnsUntil } from '../../../node/harness.ts'
-import { restored } from '../../../node/restore/tools.ts'
 import {
   backup,
   backupOfFormat1,

@@ -8,10 +8,10 @@ import { crc32 } from 'node:zlib'
 import { expect, onTestFinished } from 'vitest'
 import { FRAME, type Frame, framesIn, sealFrame } from '../../../../client/contract/files/backup.ts'
 import { type SaveOptions, saveInto } from '../../../../cluster/commands/backup/save.ts'
-import { createApiServer } from '../../../../node/http/server.ts'
-import type { RetentionOp } from '../../../../node/retention/ops.ts'
+import type { RetentionOp } from '../../../../node/capabilities/retention/ops.ts'
+import { createApiServer } from '../../../../node/front/http/server.ts'
+import { newDirectory } from '../../../node/data-dir/restore/tools.ts'
 import { type NodeOptions, startNodes, type TestNode, turnsUntil } from '../../../node/harness.ts'
-import { newDirectory } from '../../../node/restore/tools.ts'
 import { unpackedText } from '../../../unpacked.ts'
 
 export interface Served extends TestNode {

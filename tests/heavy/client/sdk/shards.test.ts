@@ -5,7 +5,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import type { SekaliError } from '../../../../client/errors.ts'
 import type { HttpAnswer, HttpRequest } from '../../../../client/sdk/platform/transport.ts'
 import { Sekali } from '../../../../client/sekali.ts'
-import { createApiServer } from '../../../../node/http/server.ts'
+import { createApiServer } from '../../../../node/front/http/server.ts'
 import { World } from '../../../client/sdk/world.ts'
 import { reachNewestFormat, startNode, type TestNode } from '../../../node/harness.ts'
 

@@ -10,8 +10,8 @@ import { LineIds } from '../../../../cluster/shipper/lines/line.ts'
 import { RECORD_LINES_MAX } from '../../../../cluster/shipper/lines/records.ts'
 import { start } from '../../../client/sdk/cluster.ts'
 import { idle, refusing, ship } from '../../../cluster/shipper/shipper.ts'
+import { forget } from '../../../node/capabilities/retention/tools.ts'
 import { reachNewestFormat } from '../../../node/harness.ts'
-import { forget } from '../../../node/retention/tools.ts'
 import fc from '../../../properties.ts'
 
 let directory: string

@@ -1,10 +1,10 @@
 // The leader records the peer URLs that members tell.
 
 import { expect, test } from 'vitest'
+import { MembersMachine, type MembersOp } from '../../../../node/capabilities/members/index.ts'
+import type { Wish } from '../../../../node/capabilities/members/members-machine.ts'
 import { AddressBook } from '../../../../node/group/membership/address-book.ts'
 import { Roll } from '../../../../node/group/membership/roll.ts'
-import { MembersMachine, type MembersOp } from '../../../../node/members/index.ts'
-import type { Wish } from '../../../../node/members/members-machine.ts'
 import { reachNewestFormat, startNodes, turnsUntil } from '../../harness.ts'
 
 /** n1 leads; the record of n2 says `old`. */

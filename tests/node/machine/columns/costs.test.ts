@@ -1,7 +1,7 @@
 // Stores of unusual shapes do not make a search repeat its work.
 
 import { afterEach, expect, test, vi } from 'vitest'
-import { Counting } from '../../../../node/events/search/counting.ts'
+import { Counting } from '../../../../node/capabilities/events/search/counting.ts'
 import { HEAD_PART } from '../../../../node/machine/columns/head.ts'
 import { Page } from '../../../../node/machine/columns/page.ts'
 import { Segments } from '../../../../node/machine/columns/segments.ts'

@@ -1,7 +1,7 @@
 // Events and their segment without a store, to compare what columns say with what the events say.
 
 import { REQUEST_LIMITS as limits } from '../../../../client/contract/api/limits.ts'
-import { readPublish } from '../../../../node/ingest/read-publish.ts'
+import { readPublish } from '../../../../node/front/ingest/read-publish.ts'
 import { SegmentBuilder } from '../../../../node/machine/columns/builder.ts'
 import { EventCursor } from '../../../../node/machine/formats/command.ts'
 import { Aggregation } from '../../../../node/machine/queries/aggregation.ts'

@@ -2,8 +2,8 @@
 
 import { createHash } from 'node:crypto'
 import { describe, expect, test } from 'vitest'
-import { readCloudEvents } from '../../../../node/ingest/read-cloud-events.ts'
-import { readPublish } from '../../../../node/ingest/read-publish.ts'
+import { readCloudEvents } from '../../../../node/front/ingest/read-cloud-events.ts'
+import { readPublish } from '../../../../node/front/ingest/read-publish.ts'
 import {
   COMMAND_HEAD_BYTES,
   type EventCursor,

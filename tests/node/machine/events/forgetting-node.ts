@@ -1,11 +1,11 @@
 // A state machine with rules of retention, and the log that leads to it.
 
+import { retention } from '../../../../node/capabilities/retention/index.ts'
+import type { RetentionOp } from '../../../../node/capabilities/retention/ops.ts'
 import { DedupStateMachine } from '../../../../node/machine/dedup-state-machine.ts'
 import { encodeRaise, encodeRequests } from '../../../../node/machine/formats/entry.ts'
 import { NEWEST_LOG_FORMAT } from '../../../../node/machine/formats/log-format.ts'
 import type { StateOptions } from '../../../../node/machine/state-options.ts'
-import { retention } from '../../../../node/retention/index.ts'
-import type { RetentionOp } from '../../../../node/retention/ops.ts'
 import type { Checkpoint, Entry } from '../../../../raft/core/types.ts'
 import { JournalStore } from './journal-store.ts'
 import { logOf, TERM, type TestEvent } from './logs.ts'

@@ -1,7 +1,7 @@
 // Logs for tests of the state machine: made by the real edge from plain events.
 
-import { readCloudEvents } from '../../../../node/ingest/read-cloud-events.ts'
-import { readPublish } from '../../../../node/ingest/read-publish.ts'
+import { readCloudEvents } from '../../../../node/front/ingest/read-cloud-events.ts'
+import { readPublish } from '../../../../node/front/ingest/read-publish.ts'
 import {
   type EncodedEvents,
   encodeCommand,

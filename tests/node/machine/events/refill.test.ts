@@ -1,7 +1,7 @@
 // A store that was lost and is redone from the log: what it may claim before it is durable again.
 
 import { describe, expect, test } from 'vitest'
-import { readPublish } from '../../../../node/ingest/read-publish.ts'
+import { readPublish } from '../../../../node/front/ingest/read-publish.ts'
 import { DedupStateMachine } from '../../../../node/machine/dedup-state-machine.ts'
 import { encodeCommand } from '../../../../node/machine/formats/command.ts'
 import type { Entry } from '../../../../raft/core/types.ts'

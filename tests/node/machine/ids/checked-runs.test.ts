@@ -2,13 +2,13 @@
 
 import { hash } from 'node:crypto'
 import { expect, test } from 'vitest'
+import { estimateDisk } from '../../../../node/capabilities/retention/disk-estimate.ts'
 import { firstOf } from '../../../../node/leveldb/sorted-store.ts'
 import { Scope } from '../../../../node/machine/erasures/scope.ts'
 import { COMMAND_HEAD_BYTES, FINGERPRINT_AT } from '../../../../node/machine/formats/command.ts'
 import { CONTENT_RANGES } from '../../../../node/machine/formats/keys.ts'
 import { CONFLICT, DUPLICATE } from '../../../../node/machine/formats/results.ts'
 import { checkedExtentsOf, checkedMembersIn } from '../../../../node/machine/ids/checked-runs.ts'
-import { estimateDisk } from '../../../../node/retention/disk-estimate.ts'
 import fc from '../../../properties.ts'
 import { ForgettingNode } from '../events/forgetting-node.ts'
 

@@ -3,9 +3,9 @@
 import { describe, expect, test } from 'vitest'
 import { withoutColours } from '../../../../client/contract/logs/colours.mjs'
 import { asPlainText } from '../../../../client/contract/query/query.mjs'
+import { fieldsOf, previewOf } from '../../../../node/capabilities/page/explorer/fields.mjs'
+import { excerpt, soughtBy } from '../../../../node/capabilities/page/explorer/marks.mjs'
 import { copyUncoloured } from '../../../../node/machine/search/colour-bytes.ts'
-import { fieldsOf, previewOf } from '../../../../node/page/explorer/fields.mjs'
-import { excerpt, soughtBy } from '../../../../node/page/explorer/marks.mjs'
 import fc from '../../../properties.ts'
 import { finderOf } from './matching.ts'
 

@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest'
 import { REQUEST_LIMITS } from '../../../../client/contract/api/limits.ts'
 import { hostOf, KEYS, levelOf, messageOf } from '../../../../client/contract/logs/log-record.mjs'
-import { readPublish } from '../../../../node/ingest/read-publish.ts'
+import { readPublish } from '../../../../node/front/ingest/read-publish.ts'
 import { EventCursor } from '../../../../node/machine/formats/command.ts'
 import { hostAt, levelAt, messageAt } from '../../../../node/machine/search/record-bytes.ts'
 import fc from '../../../properties.ts'

@@ -15,7 +15,7 @@ import {
   servedNode,
   shown,
 } from '../../../cluster/commands/backup/tools.ts'
-import { restored } from '../../../node/restore/tools.ts'
+import { restored } from '../../../node/data-dir/restore/tools.ts'
 
 const COMMAND = path.join(import.meta.dirname, '../../../../cluster/commands/backup.ts')
 const [ZERO, ONE] = [0, 1].map((number) => ({ number, of: 2 })) as [Shard, Shard]

@@ -1,7 +1,7 @@
 // Nodes in this process that a client or a command can reach.
 
 import { onTestFinished } from 'vitest'
-import { createApiServer } from '../../../../node/http/server.ts'
+import { createApiServer } from '../../../../node/front/http/server.ts'
 import { type NodeOptions, reachNewestFormat, startNode } from '../../../node/harness.ts'
 
 export async function servedNode(options: NodeOptions = {}) {

@@ -2,7 +2,7 @@
 
 import { afterAll, expect, onTestFinished, test } from 'vitest'
 import { readClients } from '../../../../client/contract/files/clients-file.ts'
-import { hashToken } from '../../../../node/access/access.ts'
+import { hashToken } from '../../../../node/front/access/access.ts'
 import { reachNewestFormat, startNode, type TestNode } from '../../../node/harness.ts'
 import { launchBrowser, openTab } from '../browser.ts'
 import { checkLooks } from '../looks.ts'

@@ -7,7 +7,7 @@ import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'nod
 import { createServer } from 'node:http'
 import path from 'node:path'
 import { afterAll, afterEach, expect, vi } from 'vitest'
-import { hashToken } from '../../../../node/access/access.ts'
+import { hashToken } from '../../../../node/front/access/access.ts'
 import { test } from '../../../fixture.ts'
 import { program as printed, ROOT } from '../../../processes/docs/pages.ts'
 import { nodeOf } from '../../../processes/last-copy.ts'

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { expect, test } from 'vitest'
 import { directoryOfFile } from '../../../fixture.ts'
-import { MONITORING } from '../../../node/operate/metrics/dashboard.ts'
+import { MONITORING } from '../../../node/capabilities/operate/metrics/dashboard.ts'
 import { program, run } from '../../programs.ts'
 import { INCIDENTS } from './incidents.ts'
 

@@ -2,7 +2,7 @@
 // them.
 
 import { describe, expect, test } from 'vitest'
-import { CacheMachine } from '../../../../../node/cache/cache-machine.ts'
+import { CacheMachine } from '../../../../../node/capabilities/cache/cache-machine.ts'
 import { start } from '../../../../client/sdk/cluster.ts'
 import type { World } from '../../../../client/sdk/world.ts'
 import type { TestNode } from '../../../../node/harness.ts'

@@ -22,7 +22,7 @@ import {
   shown,
   through,
 } from '../../../../cluster/commands/backup/tools.ts'
-import { restored } from '../../../../node/restore/tools.ts'
+import { restored } from '../../../../node/data-dir/restore/tools.ts'
 
 /** Backups at the positions 2, 3 and 5. */
 async function threeBackups() {

@@ -5,7 +5,7 @@ import { listBackups } from '../../../../../cluster/commands/backup/list.ts'
 import {
   RetentionMachine,
   type StandingRule,
-} from '../../../../../node/retention/retention-machine.ts'
+} from '../../../../../node/capabilities/retention/retention-machine.ts'
 import {
   ask,
   backup,
@@ -21,9 +21,9 @@ import {
   servedNode,
   shown,
 } from '../../../../cluster/commands/backup/tools.ts'
+import { pass, rulesOf } from '../../../../node/capabilities/retention/tools.ts'
+import { restored } from '../../../../node/data-dir/restore/tools.ts'
 import type { TestNode } from '../../../../node/harness.ts'
-import { restored } from '../../../../node/restore/tools.ts'
-import { pass, rulesOf } from '../../../../node/retention/tools.ts'
 
 test('a backup has no content that is forgotten, though the purge has not begun', async () => {
   const [node, folder] = [await servedNode(), newFolder()]

@@ -2,7 +2,7 @@
 // good, to start again, and to fill another node.
 
 import { beforeEach, expect, test, vi } from 'vitest'
-import { nextTurn } from '../../../../../node/admission/turns.ts'
+import { nextTurn } from '../../../../../node/front/admission/turns.ts'
 import { Blocks } from '../../../../../node/machine/columns/blocks.ts'
 import { keyRanges } from '../../../../../node/machine/columns/keys.ts'
 import { Scope } from '../../../../../node/machine/erasures/scope.ts'

@@ -1,0 +1,29 @@
+// Sends everything that this node stores to `sekali backup`, and remembers restores.
+
+import type { Capability } from '../../front/http/capability.ts'
+import type { Replicated } from '../../machine/records/replicated-records.ts'
+import {
+  HISTORY_LOG_FORMAT,
+  HistoryMachine,
+  type HistoryOp,
+  ID_LOG_FORMAT,
+  nameHistory,
+} from './history.ts'
+import { backupRoutes } from './routes.ts'
+
+export { HistoryMachine, refuseOtherHistory } from './history.ts'
+
+const HISTORY_BYTES_MAX = 64 * 1024
+
+export const backup: Capability & Replicated = {
+  replicated: {
+    create: (records) => new HistoryMachine(records),
+    bytesMax: HISTORY_BYTES_MAX,
+    formatOf: ({ type }: HistoryOp) => (type === 'identify' ? ID_LOG_FORMAT : HISTORY_LOG_FORMAT),
+  },
+  tags: { backup: 'Everything that is stored, in one stream.' },
+  open(node) {
+    nameHistory(node)
+    return { routes: backupRoutes(node), metrics: {} }
+  },
+}

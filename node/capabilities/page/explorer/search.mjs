@@ -1,0 +1,450 @@
+// One query at work: it pages through /histogram, /events and /fields, and in live mode polls for newer
+// events. It has no DOM; `changed` tells the view to read it again.
+//
+// The first response of /histogram fixes `lastPosition`. Counts and rows cover the positions up to it,
+// and live mode adds those after it to both, so that no event is missed or counted twice.
+
+import { queryFault } from '../../../../client/contract/query/query.mjs'
+import { AskError } from '../common/ask.mjs'
+import { Facets } from './facets.mjs'
+import { GroupCount, Patterns } from './grouped.mjs'
+import { Listing, SIZE_A_PAGE, sizeOf } from './listing.mjs'
+import { ageMsOf, instantMsOf, instantText, scopeOf } from './query.mjs'
+import { firstEvent, plainQuery, reasonsFor } from './second-try.mjs'
+import { Tally } from './tally.mjs'
+
+/**
+ * @typedef {import('./query.mjs').Query} Query
+ * @typedef {import('../../../../client/contract/api/search.ts').Histogram} Histogram
+ * @typedef {object} Reply
+ * @property {unknown} body
+ * @property {number} size
+ * @property {string | null} history changes with each restore
+ * @property {string | null} shard such as `1/3`
+ */
+
+/**
+ * @typedef {object} World
+ * @property {(path: string, signal: AbortSignal) => Promise<Reply>} get
+ * @property {(ms: number, signal: AbortSignal) => Promise<void>} sleep rejects when aborted
+ * @property {() => number} nowMs
+ * @property {() => boolean} isHeld live mode waits while this is true
+ * @property {() => void} changed
+ * @property {(q: string) => void} outdated a new search for `q` is needed: live mode cannot catch up,
+ * the cluster was restored, or the second try has found something
+ */
+
+const DOWNLOAD_PAGE = { firstEvents: 100, mostEvents: 1_000, ms: 10_000 }
+const LIVE_EVENTS_MAX = 1_000
+const LIVE_WAIT_MS = 1_000
+const LIVE_REST_MS = 500
+const LIVE_FIELDS_EVERY_MS = 5_000
+const RETRY_MS = 2_000
+const SPAN_MS_MIN = 60_000
+
+export class Search {
+  tally = /** @type {Tally | null} */ (null)
+  facets = new Facets()
+  split = /** @type {GroupCount | null} */ (null)
+  patterns = /** @type {Patterns | null} */ (null)
+  lastPosition = /** @type {number | null} */ (null)
+  /** Positions below this one are still to be counted. 0: none; Infinity: all. */
+  countedTo = Number.POSITIVE_INFINITY
+  /** True once the counts, the first rows, the fields, the groups and the reasons are there. */
+  isSettled = false
+  /** Why nothing matches. */
+  reasons = /** @type {import('./second-try.mjs').Reasons | null} */ (null)
+  /** The time range as the node gets it. */
+  range = /** @type {Record<string, string>} */ ({})
+  shard = /** @type {string | null} */ (null)
+  tookMs = 0
+  /** The last failure. While `isRunning`, the request is being retried. */
+  error = /** @type {AskError | null} */ (null)
+
+  #world
+  #run = /** @type {AbortController | null} */ (null)
+  #intervals = /** @type {Record<string, string>} */ ({})
+  #followedTo = 0
+  /** When #followedTo was the newest position. */
+  #followedMs = Number.POSITIVE_INFINITY
+  /** Events beyond the horizon of the tally are counted up to this position. Null: not yet. */
+  #farTo = /** @type {number | null} */ (null)
+  /** The history that all positions here belong to. Undefined before the first response. */
+  #history = /** @type {string | null | undefined} */ (undefined)
+
+  /**
+   * @param {Query} query
+   * @param {World} world
+   * @param {string} [q] what the node is asked for, if that is the query of the second try
+   */
+  constructor(query, world, q = query.q) {
+    this.query = query
+    this.q = q
+    this.fault = queryFault(q)
+    this.listing = new Listing(query.order)
+    this.#world = world
+  }
+
+  get isRunning() {
+    return this.#run !== null
+  }
+
+  get wantsRows() {
+    return this.query.tab === 'events' && this.listing.wantsPage
+  }
+
+  get isEmpty() {
+    return !this.tally?.total && this.listing.rows.length === 0
+  }
+
+  /** The query that shows the same at a later time. */
+  get fixedQuery() {
+    const query = { ...this.query, q: this.q, live: false }
+    if (this.tally === null) return query
+    const { sinceMs, untilMs } = this.tally
+    // The browser's clock may be behind those of the senders.
+    const listedMs = this.listing.rows.map(({ event }) => instantMsOf(event.timestamp))
+    const lastMs = Math.max(sinceMs, this.#followedMs, ...listedMs.filter((ms) => ms < untilMs))
+    const until = query.until || instantText(Math.min(untilMs, lastMs + 1))
+    return { ...query, since: instantText(sinceMs), until }
+  }
+
+  /**
+   * Takes a query that has the same matches, and counts only what it has not counted yet.
+   * @param {Query} query
+   */
+  view(query) {
+    const { by, of, mask, tab, live } = this.query
+    const isResplit = query.by !== by || query.of !== of || query.mask !== mask
+    this.query = query
+    if (isResplit) this.split = null
+    if (isResplit || query.tab !== tab) this.isSettled = false
+    else if (query.live === live) return
+    void this.resume()
+  }
+
+  /**
+   * The pages of all events that the total counts, in the order of the list.
+   * @param {AbortSignal} signal
+   */
+  async *matches(signal) {
+    if (this.lastPosition === null) throw new AskError('The search has no results yet.')
+    const last = this.#followedTo
+    const wanted = {
+      ...{ ...this.range, sort: 'time', order: this.query.order },
+      min_position: String(last),
+    }
+    let limit = DOWNLOAD_PAGE.firstEvents
+    for (let after = /** @type {string | null} */ (''); after !== null; ) {
+      const askedMs = this.#world.nowMs()
+      const page = { ...wanted, limit: String(limit) }
+      const { rows, next, history } = await this.#rows({ ...page, after }, signal)
+      // On a slow link, a page that outlasts the timeout would be asked for again for ever.
+      const fitting = (rows.length * DOWNLOAD_PAGE.ms) / Math.max(1, this.#world.nowMs() - askedMs)
+      limit = Math.min(
+        Math.max(DOWNLOAD_PAGE.firstEvents, Math.floor(fitting)),
+        DOWNLOAD_PAGE.mostEvents,
+      )
+      if (history !== this.#history) throw new AskError('The cluster was restored meanwhile.')
+      yield rows.map(({ event }) => event).filter(({ position }) => position <= last)
+      after = next
+    }
+  }
+
+  /** Begins, or goes on from where it was stopped or has failed. */
+  async resume() {
+    this.#run?.abort()
+    const run = new AbortController()
+    this.#run = run
+    this.error = null
+    this.#world.changed()
+    try {
+      await this.#work(run.signal)
+    } catch (error) {
+      if (run.signal.aborted) return
+      if (!(error instanceof AskError)) throw error
+      this.error = error
+    }
+    if (this.#run === run) this.stop()
+  }
+
+  stop() {
+    this.#run?.abort()
+    this.#run = null
+    this.#world.changed()
+  }
+
+  more() {
+    this.listing.wantMore()
+    return this.resume()
+  }
+
+  /** @param {AbortSignal} signal */
+  async #work(signal) {
+    const beganMs = this.#world.nowMs() - this.tookMs
+    const tally = this.tally ?? (await this.#chooseIntervals(signal))
+    if (this.fault !== null) return this.#settle(signal)
+    const countPage = async () => {
+      await this.#countPage(tally, signal)
+      this.tookMs = this.#world.nowMs() - beganMs
+      this.#world.changed()
+    }
+    const pinned = this.lastPosition === null ? countPage() : Promise.resolve()
+    const counted = pinned.then(async () => {
+      while (this.countedTo > 0) await countPage()
+    })
+    // Only these two need `lastPosition`: before it, they could miss an event that the total has.
+    const shown = pinned.then(() =>
+      Promise.all([this.#list(signal), this.#countFar(tally, signal)]),
+    )
+    const wanted = this.#summariesOf(tally)
+    this.split ??= wanted.split
+    this.patterns ??= wanted.patterns
+    await Promise.all([
+      Promise.all([shown, counted, this.#summarize(this, signal, pinned)]).then(() =>
+        this.#settle(signal),
+      ),
+      this.query.live && shown.then(() => this.#follow(tally, signal)),
+    ])
+    if (!this.query.live) return
+    // The node spends at most half of the time on the searches of a view that cannot keep up.
+    await this.#world.sleep(Math.max(LIVE_REST_MS, this.tookMs), signal)
+    this.#world.outdated(this.q)
+  }
+
+  /** @param {AbortSignal} signal */
+  async #settle(signal) {
+    if (!this.isSettled && this.isEmpty) {
+      const get = this.#getter(signal)
+      const q = this.q === this.query.q ? plainQuery(this.q) : null
+      const found = q !== null && (await firstEvent(get, { ...this.range, q, order: 'desc' }))
+      if (found && this.isEmpty) {
+        this.stop()
+        return this.#world.outdated(q)
+      }
+      if (this.fault === null) this.reasons = await reasonsFor(get, { ...this.query, q: this.q })
+    }
+    this.isSettled = true
+    this.#world.changed()
+  }
+
+  /** @param {AbortSignal} signal */
+  async #chooseIntervals(signal) {
+    const { since, until, live } = this.query
+    const ageMs = ageMsOf(since)
+    const fixed = { since: since !== 'all' && ageMs === null, until: until !== '' }
+    let endMs = fixed.until ? instantMsOf(until) : this.#world.nowMs()
+    let startMs = ageMs === null ? instantMsOf(since) : endMs - ageMs
+    if (since === 'all') {
+      const edgeMs = async (/** @type {string} */ order) => {
+        const event = await firstEvent(this.#getter(signal), { sort: 'time', order, pattern: '' })
+        return Math.min(endMs, event === undefined ? endMs : instantMsOf(event.timestamp))
+      }
+      const edges = await Promise.all([edgeMs('asc'), fixed.until || live ? endMs : edgeMs('desc')])
+      endMs = edges[1]
+      startMs = Math.min(edges[0], endMs - SPAN_MS_MIN)
+    }
+    const tally = new Tally(startMs, Math.max(endMs, startMs + 1), fixed)
+    const start = instantText(tally.sinceMs)
+    const end = instantText(fixed.until ? tally.untilMs : tally.horizonMs)
+    this.#intervals = { since: start, until: end, step: String(tally.stepMs), by: 'level' }
+    this.range = { ...(since !== 'all' && { since: start }), ...(fixed.until && { until: end }) }
+    this.tally = tally
+    return tally
+  }
+
+  /**
+   * @param {Tally} tally
+   * @param {AbortSignal} signal
+   */
+  async #countPage(tally, signal) {
+    const askedMs = this.#world.nowMs()
+    const cursor = this.lastPosition === null ? {} : { after: String(this.countedTo) }
+    const counts = await this.#counts({ ...this.#intervals, ...cursor }, signal)
+    tally.addAll(counts)
+    if (this.lastPosition === null) {
+      this.lastPosition = counts.last_position
+      this.#followedTo = counts.last_position
+      this.#followedMs = askedMs
+    }
+    this.countedTo = Number(counts.next ?? 0)
+  }
+
+  /**
+   * A range without an end also has the events of clocks that are far ahead.
+   * @param {Tally} tally
+   * @param {AbortSignal} signal
+   */
+  async #countFar(tally, signal) {
+    const [since = '', until] = [this.#intervals.until, instantText(Number.POSITIVE_INFINITY)]
+    if (this.#farTo !== null || this.query.until !== '' || since === until) return
+    const far = { since, until, step: String(Number.MAX_SAFE_INTEGER), by: 'level' }
+    const first = await this.#counts(far, signal)
+    const all = [first]
+    for (let after = first.next; after; after = all.at(-1)?.next ?? null) {
+      all.push(await this.#counts({ ...far, after }, signal))
+    }
+    for (const counts of all) tally.addAll(counts)
+    this.#farTo = first.last_position
+  }
+
+  /** @param {AbortSignal} signal */
+  async #list(signal) {
+    while (this.wantsRows) {
+      // Behind a load balancer, the node that lists may lag behind the one that has counted.
+      const page = { ...this.listing.page, min_position: String(this.#followedTo) }
+      const { rows, next } = await this.#rows(page, signal)
+      this.listing.addPage(rows, next, this.#followedTo)
+      this.#world.changed()
+    }
+  }
+
+  /**
+   * What live mode counts anew from time to time, instead of adding each event.
+   * @param {Tally} tally
+   */
+  #summariesOf(tally) {
+    const { by, of, tab } = this.query
+    return {
+      facets: new Facets(),
+      split: by || of ? new GroupCount(tally, this.query) : null,
+      patterns: tab === 'patterns' ? new Patterns(tally) : null,
+    }
+  }
+
+  /**
+   * @param {Pick<Search, 'facets' | 'split' | 'patterns'>} summaries
+   * @param {AbortSignal} signal
+   * @param {Promise<void>} [pinned] resolves when `lastPosition` is known
+   */
+  async #summarize({ facets, split, patterns }, signal, pinned) {
+    /** @type {import('./second-try.mjs').Get} */
+    const get = async (route, parameters) => {
+      const isEarly = this.lastPosition === null
+      const all = { q: this.q, ...parameters, min_position: String(this.#followedTo) }
+      const [{ body }] = await Promise.all([this.#get(route, all, signal), pinned])
+      // Behind a load balancer, a node that lags would count too few, and make old patterns new.
+      const lags =
+        isEarly && /** @type {Histogram} */ (body).last_position < Number(this.lastPosition)
+      return lags ? get(route, parameters) : body
+    }
+    const wanted = [split, this.query.tab === 'patterns' ? patterns : null]
+    const counts = wanted.map((one) => one?.count(get).then(this.#world.changed))
+    await Promise.all([...counts, this.#countFields(facets, signal)])
+  }
+
+  /**
+   * @param {Facets} facets
+   * @param {AbortSignal} signal
+   */
+  async #countFields(facets, signal) {
+    while (facets.next !== null) {
+      const wanted = { ...this.range, q: this.q, after: facets.next ?? '' }
+      const { body } = await this.#get('/fields', wanted, signal)
+      facets.add(/** @type {import('./facets.mjs').Fields} */ (body))
+      this.#world.changed()
+    }
+  }
+
+  /**
+   * Returns when it cannot go on without a gap: too many new events, or an outage, after which
+   * the positions may be those of a restored cluster.
+   * @param {Tally} tally
+   * @param {AbortSignal} signal
+   */
+  async #follow(tally, signal) {
+    const world = this.#world
+    const slides = ageMsOf(this.query.since) !== null
+    let fields = { atMs: Number.NEGATIVE_INFINITY, isStale: false }
+    for (; this.listing.dropped === 0; await world.sleep(LIVE_REST_MS, signal)) {
+      if (world.isHeld()) continue
+      const after = String(this.#followedTo)
+      const poll = { after, limit: String(LIVE_EVENTS_MAX), wait: String(LIVE_WAIT_MS) }
+      const { rows, next, wasAway } = await this.#rows(poll, signal)
+      if (world.isHeld()) continue
+      const isFull = rows.length === LIVE_EVENTS_MAX || sizeOf(rows) > SIZE_A_PAGE
+      const { untilMs } = tally
+      if (isFull || wasAway || !tally.advance(world.nowMs(), slides)) return
+      const farMs = instantMsOf(this.#intervals.until ?? '')
+      for (const { event } of rows) {
+        const isCounted = event.position <= Number(this.#farTo)
+        if (!isCounted || instantMsOf(event.timestamp) < farMs) tally.addEvent(event)
+      }
+      this.#followedTo = Number(next)
+      this.#followedMs = world.nowMs()
+      if (this.query.tab === 'events') this.listing.addNew(rows)
+      if (slides) this.range = { since: instantText(tally.sinceMs) }
+      world.changed()
+      fields.isStale ||= rows.length > 0 || tally.untilMs !== untilMs
+      const isDue = world.nowMs() >= fields.atMs + Math.max(LIVE_FIELDS_EVERY_MS, 10 * this.tookMs)
+      if (!fields.isStale || !isDue || !this.isSettled) continue
+      const summaries = this.#summariesOf(tally)
+      await this.#summarize(summaries, signal)
+      Object.assign(this, summaries)
+      fields = { atMs: world.nowMs(), isStale: false }
+      world.changed()
+    }
+  }
+
+  /**
+   * @param {Record<string, string>} parameters
+   * @param {AbortSignal} signal
+   */
+  async #counts(parameters, signal) {
+    const { body } = await this.#get('/histogram', { q: this.q, ...parameters }, signal)
+    return /** @type {Histogram} */ (body)
+  }
+
+  /**
+   * @param {Record<string, string>} parameters
+   * @param {AbortSignal} signal
+   */
+  async #rows(parameters, signal) {
+    const all = { q: this.q, ...this.range, ...parameters }
+    const { body, size, ...reply } = await this.#get('/events', all, signal)
+    const { events, next } = /** @type {import('./second-try.mjs').Page} */ (body)
+    return { rows: events.map((event) => ({ event, size: size / events.length })), next, ...reply }
+  }
+
+  /** @type {(signal: AbortSignal) => import('./second-try.mjs').Get} */
+  #getter = (signal) => async (route, parameters) =>
+    (await this.#get(route, parameters, signal)).body
+
+  /**
+   * Retries what may pass by itself, and shows the error meanwhile.
+   * @param {string} route
+   * @param {Record<string, string>} parameters
+   * @param {AbortSignal} signal
+   */
+  async #get(route, parameters, signal) {
+    const path = `${route}?${scopeOf(this.query, parameters)}`
+    for (let failure = /** @type {AskError | null} */ (null); ; ) {
+      try {
+        const response = await this.#world.get(path, signal)
+        // A download outlives its search, and must not put that one in the place of a later one.
+        if (signal === this.#run?.signal) this.#endIfRestored(response.history)
+        signal.throwIfAborted()
+        if (this.error === failure) this.error = null
+        this.shard = response.shard
+        return { ...response, wasAway: failure !== null && failure.status !== 429 }
+      } catch (error) {
+        if (signal.aborted || !(error instanceof AskError) || !error.isTransient) throw error
+        failure = error
+        this.error = error
+        this.#world.changed()
+        await this.#world.sleep(error.retryAfterMs ?? RETRY_MS, signal)
+      }
+    }
+  }
+
+  /**
+   * A search that is held or finished sends nothing, so it may have missed the outage of a restore.
+   * @param {string | null} history
+   */
+  #endIfRestored(history) {
+    if (this.#history === undefined) this.#history = history
+    if (this.#history === history) return
+    this.stop()
+    this.#world.outdated(this.q)
+  }
+}

@@ -1,0 +1,127 @@
+// The list of messages, and that of the reasons for which messages have died.
+
+import { fieldTerm } from '../../../../client/contract/query/query.mjs'
+import { byId, element, reconcile, setAttributes, setText } from '../common/dom.mjs'
+import { localTime, whole } from '../common/format.mjs'
+import { address, groupLink, linksOf, stateOf } from '../common/job.mjs'
+import { buttonsFor } from './actions.mjs'
+import { noteFocus } from './focus.mjs'
+
+/**
+ * @typedef {import('../common/job.mjs').Status} Status
+ * @typedef {import('./actions.mjs').Choice} Choice
+ */
+
+/**
+ * @param {readonly Status[]} messages
+ * @param {{ title: string, note: string, next?: string | null, namesGroups?: boolean }} frame
+ */
+export function showMessages(messages, { title, note, next, namesGroups = false }) {
+  const restoreFocus = noteFocus()
+  byId('messages-panel', HTMLElement).hidden = false
+  setText(byId('messages-title', HTMLHeadingElement), title)
+  setText(byId('messages-note', HTMLParagraphElement), note)
+  setAttributes(byId('next', HTMLAnchorElement), { href: next, hidden: !next })
+  reconcile(
+    byId('messages', HTMLUListElement),
+    messages,
+    ({ group_topic, group, position }) => JSON.stringify([group_topic, group, position]),
+    () => element('li'),
+    // `due_at` wavers by milliseconds.
+    (row, status) =>
+      fill(
+        row,
+        { ...status, due_at: status.due_at?.slice(0, -6) },
+        messageCells(status, namesGroups),
+      ),
+  )
+  restoreFocus()
+}
+
+/** @param {Choice} choice */
+export function showBulk(choice) {
+  const restoreFocus = noteFocus()
+  reconcile(
+    byId('bulk', HTMLDivElement),
+    choice.count > 1 ? [choice] : [],
+    ({ state }) => state,
+    () => actions(),
+    (row) => fill(row, choice, buttonsFor(choice)),
+  )
+  restoreFocus()
+}
+
+/**
+ * @param {import('./requests.mjs').Listing} listing
+ * @param {import('./requests.mjs').Answers['/queue/reasons']} answer
+ */
+export function showReasons(listing, { reasons, others }) {
+  const restoreFocus = noteFocus()
+  byId('reasons-panel', HTMLElement).hidden = reasons.length === 0
+  setText(
+    byId('reasons-note', HTMLParagraphElement),
+    others > 0 ? `${whole(others)} more have rarer reasons.` : '',
+  )
+  reconcile(
+    byId('reasons', HTMLUListElement),
+    reasons,
+    ({ pattern }) => pattern,
+    () => element('li'),
+    (row, { pattern: reason, count, example }) => {
+      const link = {
+        href: address('jobs', { ...listing, reason }),
+        title: example,
+        'aria-current': reason === listing.reason && 'true',
+      }
+      fill(row, { count, example }, [
+        element(
+          'div',
+          {},
+          element('span', { class: 'badge', 'data-tone': 'bad' }, whole(count)),
+          ' ',
+          element('a', link, element('bdi', {}, reason || 'no reason given')),
+        ),
+        actions(...buttonsFor({ ...listing, reason, count })),
+      ])
+    },
+  )
+  restoreFocus()
+}
+
+/**
+ * Does not touch a row that shows the same facts already, so that selected text stays selected.
+ * @type {(row: HTMLElement, facts: object, children: HTMLElement[]) => void}
+ */
+function fill(row, facts, children) {
+  const shown = JSON.stringify(facts)
+  if (row.dataset.shown !== shown) row.replaceChildren(...children)
+  row.dataset.shown = shown
+}
+
+/** @type {(status: Status, namesGroup: boolean) => HTMLElement[]} */
+function messageCells(status, namesGroup) {
+  const { id, topic, group, group_topic, state, received_at, source, payload_start } = status
+  const event = address('explore', { topic, q: fieldTerm('event_id', id), since: 'all' })
+  const name = namesGroup
+    ? groupLink(status)
+    : element(
+        'a',
+        { href: address('jobs', { topic, id, position: status.position }) },
+        element('bdi', {}, id),
+      )
+  const facts = [localTime(Date.parse(received_at), 1_000), topic, source && `from ${source}`]
+  const hasPayload = payload_start && payload_start !== '{}'
+  return [
+    element('div', {}, name, element('bdi', { class: 'hint' }, facts.filter(Boolean).join(' · '))),
+    stateOf(status),
+    actions(
+      element('a', { href: event }, 'Event'),
+      ...linksOf(status),
+      ...buttonsFor({ topic: group_topic, group, state, count: 1, one: status }),
+    ),
+    ...(hasPayload ? [element('bdi', { class: 'hint payload' }, payload_start)] : []),
+  ]
+}
+
+const actions = (/** @type {HTMLElement[]} */ ...children) =>
+  element('div', { class: 'actions' }, ...children)

@@ -1,0 +1,161 @@
+// Proposes what an operator asks for. `decide` cannot read events, so this reads the time and the ordering
+// key of each. The caller has caught up with the cluster.
+
+import { SekaliError } from '../../../../client/errors.ts'
+import type { Backend } from '../../../front/api.ts'
+import { Scope } from '../../../machine/erasures/scope.ts'
+import { placeAfter, type SchedulePlace } from '../../../machine/formats/schedule-keys.ts'
+import type { EventReader } from '../../events/index.ts'
+import type { Group } from '../replicated/group.ts'
+import { CHANGED_PER_ENTRY_MAX } from '../replicated/limits.ts'
+import type { Ended, Match, QueueOp, Redriven, Replay } from '../replicated/ops.ts'
+import type { QueueMachine } from '../replicated/queue-machine.ts'
+import { isAhead } from '../replicated/steering.ts'
+import { deadAfter } from './dead-list.ts'
+import { matchesOf, matchOf, readEach } from './due-events.ts'
+
+type Ask = <Result>(op: QueueOp) => Promise<Result>
+
+export class Steering {
+  readonly #events: EventReader
+  readonly #machine: QueueMachine
+  readonly #ask: Ask
+  readonly #nowMs: () => number
+
+  constructor(backend: Pick<Backend, 'events' | 'sharedMs'>, machine: QueueMachine, ask: Ask) {
+    this.#events = backend.events
+    this.#machine = machine
+    this.#ask = ask
+    this.#nowMs = () => backend.sharedMs()
+  }
+
+  /** It goes through the positions once, so one that dies again meanwhile is not run twice. */
+  async redrive(group: Group, named?: readonly number[]): Promise<number> {
+    let count = 0
+    for (const positions of named ? [named] : this.#dead(group.number)) {
+      const keyed = group.record.order === 'none' ? [] : positions
+      const { matches } = await lookUp(this.#events, group, keyed)
+      const { redriven } = await this.#ask<Redriven>({
+        type: 'redrive',
+        group: group.number,
+        positions,
+        matches,
+        nowMs: this.#nowMs(),
+      })
+      count += redriven
+      // Going on would let later messages overtake those that had no room.
+      if (redriven < positions.length && group.deadLetters.get(positions.at(-1)!)) break
+    }
+    return count
+  }
+
+  *#dead(number: number): Generator<number[]> {
+    const { lastPosition } = this.#events.stats()
+    for (let after = 0; after < lastPosition; ) {
+      const group = this.#machine.groupAt(number)
+      if (group === undefined) return
+      const letters = deadAfter(after, group, this.#machine.bundles).take(CHANGED_PER_ENTRY_MAX)
+      const positions = Array.from(letters, ({ position }) => position)
+      if (positions.length > 0) yield positions
+      after = positions[CHANGED_PER_ENTRY_MAX - 1] ?? lastPosition
+    }
+  }
+
+  async discard(group: Group, positions: readonly number[]): Promise<readonly number[]> {
+    const matches = await this.#own(group, positions)
+    return (await this.#ask<Ended>({ type: 'discard', group: group.number, matches })).acked
+  }
+
+  async replay(
+    group: Group,
+    positions: readonly number[],
+    replay: Replay['replay'],
+  ): Promise<number> {
+    const matches = await this.#own(group, positions)
+    const kept = new Set(matches.map(([position]) => position))
+    const forgotten = positions.filter(
+      (at) => !kept.has(at) && !this.#machine.hasReplayed(group, replay.name, at),
+    )
+    if (forgotten.length > 0)
+      throw new SekaliError('invalid_request', 'the events at these positions were deleted', {
+        field: 'positions',
+        positions: forgotten,
+      })
+    return this.#ask({ type: 'replay', group: group.number, matches, replay, nowMs: this.#nowMs() })
+  }
+
+  /** Without positions, those that are retrying now. One that fails again meanwhile is not run twice. */
+  async retryNow(group: Group, positions?: readonly number[]): Promise<number> {
+    const left = [...new Set(positions ?? group.in('later').map(({ position }) => position))]
+    let count = 0
+    do {
+      const some = left.splice(0, CHANGED_PER_ENTRY_MAX)
+      count += await this.#ask<number>({
+        type: 'retryNow',
+        group: group.number,
+        positions: some,
+        nowMs: this.#nowMs(),
+      })
+    } while (left.length > 0)
+    return count
+  }
+
+  /** Without positions, as many as the group has room for, the earliest first. */
+  async runNow(group: Group, positions?: readonly number[]): Promise<number> {
+    const run = (matches: readonly Match[]): Promise<number> =>
+      this.#ask({ type: 'runNow', group: group.number, matches, nowMs: this.#nowMs() })
+    if (positions !== undefined) {
+      const matches = await this.#own(group, positions)
+      return run(matches.filter(([, , runAtMs = 0]) => runAtMs > this.#events.dueToMs))
+    }
+    let count = 0
+    try {
+      for await (const matches of this.#scheduled(group)) count += await run(matches)
+    } catch (error) {
+      const isFull = error instanceof SekaliError && error.code === 'limit_reached'
+      if (!isFull || count === 0) throw error
+    }
+    return count
+  }
+
+  /** Only those stored so far: a job that schedules its successor would never end otherwise. */
+  async *#scheduled(group: Group): AsyncGenerator<Match[]> {
+    const { lastPosition } = this.#events.stats()
+    const query = { topics: new Scope(group.record.topic), scanMax: CHANGED_PER_ENTRY_MAX }
+    for (let after: SchedulePlace | null = placeAfter(this.#events.dueToMs); after !== null; ) {
+      const { events, next } = await this.#events.schedule({ ...query, after })
+      const ahead = events.filter(
+        ({ place: [ms, at] }) => at <= lastPosition && isAhead([at, null, ms], group),
+      )
+      if (ahead.length > 0) yield matchesOf(ahead, group.record, this.#events)
+      after = next
+    }
+  }
+
+  async #own(group: Group, positions: readonly number[]): Promise<Match[]> {
+    const { matches, foreign } = await lookUp(this.#events, group, positions)
+    if (foreign.length === 0) return matches
+    const detail = `some of these positions have no event of ${group.record.topic}`
+    throw new SekaliError('invalid_request', detail, { field: 'positions', positions: foreign })
+  }
+}
+
+/** A forgotten event is in neither list. A position that has no event yet is foreign. */
+export async function lookUp(
+  events: Pick<EventReader, 'at' | 'stats'>,
+  { record }: Group,
+  positions: readonly number[],
+): Promise<{ matches: Match[]; foreign: number[] }> {
+  const { lastPosition } = events.stats()
+  const topics = new Scope(record.topic)
+  const stored = positions.filter((position) => position <= lastPosition)
+  const found = await readEach(events, stored, (event, position) =>
+    topics.matches(event.text(event.topicAt, event.eventIdAt))
+      ? matchOf(event, position, record.order)
+      : null,
+  )
+  return {
+    matches: [...found.values()].filter((match) => match !== null),
+    foreign: [...new Set(positions)].filter((at) => at > lastPosition || found.get(at) === null),
+  }
+}

@@ -1,0 +1,203 @@
+// The consumer groups of the queue: their records, and what they share.
+
+import { FAIR_QUEUE_LOG_FORMAT, JOBS_LOG_FORMAT } from '../../../machine/formats/log-format.ts'
+import { placeAfter } from '../../../machine/formats/schedule-keys.ts'
+import { limitReached, type Records, Refusal } from '../../../machine/records/contract.ts'
+import {
+  type BundleRecord,
+  type DeadRecord,
+  deadPartIn,
+  type GroupRecord,
+  groupKey,
+  groupNumberIn,
+  kindOf,
+  type MarkRecord,
+  type QueueRecord,
+  type ReplayRecord,
+  type Row,
+  STATES,
+  type Turn,
+} from './bundle.ts'
+import { Bundles } from './bundles.ts'
+import { DeadLetters, type SharedUsage } from './dead-letters.ts'
+import { Group } from './group.ts'
+import { CHANGED_PER_ENTRY_MAX, GROUPS_MAX, WAITING_BUNDLE_MAX } from './limits.ts'
+import { Marks } from './marks.ts'
+import { DEFAULTS, FORMAT_OF_LOSSES, type GroupNumber, type Point, type SetUp } from './ops.ts'
+import { Replays } from './replays.ts'
+import { hasTooManyDead, type Room, roomOf } from './room.ts'
+
+const END: Point = { frontier: Number.MAX_SAFE_INTEGER, cursor: [Number.MAX_SAFE_INTEGER, 0] }
+
+export class Groups {
+  readonly records: Records<QueueRecord>
+  readonly bundles: Bundles
+  readonly replays: Replays
+  readonly usage: SharedUsage = { bytes: 0, deadBytes: 0, marks: 0 }
+  readonly #byNumber = new Map<number, Group>()
+  readonly #byName = new Map<string, Group>()
+
+  constructor(records: Records<QueueRecord>) {
+    this.records = records
+    this.bundles = new Bundles(records)
+    this.replays = new Replays(records)
+  }
+
+  get all(): Iterable<Group> {
+    return this.#byName.values()
+  }
+
+  get countsLosses(): boolean {
+    return this.records.format >= FORMAT_OF_LOSSES
+  }
+
+  get isFair(): boolean {
+    return this.records.format >= FAIR_QUEUE_LOG_FORMAT
+  }
+
+  named(topic: string, name: string): Group | undefined {
+    return this.#byName.get(nameOf(topic, name))
+  }
+
+  /** Also a group that is being removed. */
+  numbered(number: number): Group | undefined {
+    return this.#byNumber.get(number)
+  }
+
+  load(): void {
+    this.bundles.clear()
+    this.#byNumber.clear()
+    this.#byName.clear()
+    this.usage.bytes = 0
+    this.usage.deadBytes = 0
+    this.usage.marks = 0
+    const all = Object.groupBy(this.records.entries(), ([key]) => kindOf(key))
+    const ownerOf = (record: QueueRecord): Group =>
+      this.#byNumber.get((record as BundleRecord).group)!
+    for (const [key, record] of all.group ?? [])
+      this.#remember(groupNumberIn(key)!, record as GroupRecord)
+    for (const [key, record] of all.bundle ?? [])
+      this.bundles.load(ownerOf(record), Number(key), record as BundleRecord)
+    for (const [key, record] of all.dead ?? [])
+      ownerOf(record).deadLetters.load(deadPartIn(key)!, record as DeadRecord)
+    for (const [, record] of all.mark ?? []) ownerOf(record).marks.load(record as MarkRecord)
+    this.replays.load(all.replay?.map(([, record]) => record as ReplayRecord) ?? [])
+  }
+
+  setUp(op: SetUp): GroupNumber | Refusal {
+    const { topic, group: name, start, after, base, deferredBase = 0, dueToMs = 0, settings } = op
+    const known = this.named(topic, name)
+    if (known !== undefined) {
+      const { record } = known
+      const refusal = conflictOf(op, record)
+      if (refusal !== null) return refusal
+      this.change(known, settings)
+      if (known.record.perKey !== record.perKey) this.load()
+      return { group: known.number }
+    }
+    if (op.mustExist) return new Refusal('group_not_found', 'the group was removed')
+    if (this.#byName.size >= GROUPS_MAX)
+      return limitReached('groupsMax', GROUPS_MAX, 'remove a group with DELETE /queue/groups')
+    const begins = { start: start ?? ('first' as const), frontier: after }
+    const counts = this.countsLosses && base !== undefined && { base }
+    const defers = this.records.format >= JOBS_LOG_FORMAT && {
+      after,
+      deferredBase,
+      cursor: placeAfter(dueToMs),
+    }
+    const record = { topic, group: name, ...DEFAULTS, ...settings, ...begins, ...counts, ...defers }
+    const number = this.records.nextNumber()
+    this.records.put(groupKey(number), record)
+    this.#remember(number, record)
+    return { group: number }
+  }
+
+  change(group: Group, changes: Partial<GroupRecord>): void {
+    group.record = { ...group.record, ...changes }
+    this.records.put(groupKey(group.number), group.record)
+  }
+
+  remove(group: Group): void {
+    const { topic, group: name } = group.record
+    this.#byName.delete(nameOf(topic, name))
+    group.record = { ...group.record, removed: true }
+    this.records.put(groupKey(group.number), group.record, {
+      clock: 'run',
+      at: this.records.now.run,
+    })
+  }
+
+  /** One step of a removal. */
+  removeSome(group: Group): void {
+    const { counts, marks } = group
+    const state = STATES.find((state) => counts[state] > 0)
+    const some = state === undefined ? [] : group.in(state).slice(0, CHANGED_PER_ENTRY_MAX)
+    this.bundles.remove(group, some)
+    const hasDeadLetters = group.deadLetters.removeRecords(CHANGED_PER_ENTRY_MAX - some.length)
+    marks.removeUpTo(END, CHANGED_PER_ENTRY_MAX - some.length)
+    if (group.messages.size > 0 || hasDeadLetters || marks.positions.size > 0) {
+      this.records.put(groupKey(group.number), group.record, {
+        clock: 'run',
+        at: this.records.now.run + 1,
+      })
+    } else {
+      this.records.delete(groupKey(group.number))
+      this.#byNumber.delete(group.number)
+    }
+  }
+
+  roomOf(group: Group): Room {
+    return roomOf(group, this.usage, this.records.format)
+  }
+
+  /** For events that are not messages yet. A redrive needs only `roomOf`, so it can always free this. */
+  roomForNew(group: Group): Room {
+    if (this.isFair && hasTooManyDead(group, this.usage)) return { count: 0, bytes: 0 }
+    return this.roomOf(group)
+  }
+
+  /** Behind all messages so far, and before the events after `frontier`. */
+  turnAfter(frontier: number): Turn {
+    return [frontier, this.records.nextNumber()]
+  }
+
+  addRetries(
+    group: Group,
+    number: number,
+    bundle: Omit<BundleRecord, 'group'>,
+    backAtMs: number = this.records.now.wall,
+  ): void {
+    this.bundles.add(group, number, { ...bundle, state: 'back', ...(this.isFair && { backAtMs }) })
+  }
+
+  addWaiting(group: Group, rows: readonly Row[]): void {
+    for (let start = 0; start < rows.length; start += WAITING_BUNDLE_MAX) {
+      const messages = rows.slice(start, start + WAITING_BUNDLE_MAX)
+      const bundle = { state: 'waiting', token: 0, messages } as const
+      this.bundles.add(group, this.records.nextNumber(), bundle)
+    }
+  }
+
+  #remember(number: number, record: GroupRecord): void {
+    const { records, usage } = this
+    const deadLetters = new DeadLetters(records, number, usage)
+    const group = new Group(number, record, usage, deadLetters, new Marks(records, number, usage))
+    this.#byNumber.set(number, group)
+    if (!record.removed) this.#byName.set(nameOf(record.topic, record.group), group)
+  }
+}
+
+function conflictOf({ start, settings, changesOrder }: SetUp, record: GroupRecord): Refusal | null {
+  const group = `the group ${record.group} of ${record.topic}`
+  if (start !== undefined && start !== record.start) {
+    const detail = `start is "${start}", but ${group} was created with "${record.start}", which cannot change. Leave out start to continue with that group. If another topic of the worker needs this start, set up its group first`
+    return new Refusal('group_exists', detail, { field: 'start' })
+  }
+  if (changesOrder || (settings.order ?? record.order) === record.order) return null
+  const detail = `order is "${settings.order}", but ${group} has "${record.order}". To change it and keep the group's progress, set change_order (changeOrder in TypeScript, --change-order in commands)`
+  return new Refusal('group_exists', detail, { field: 'order' })
+}
+
+function nameOf(topic: string, group: string): string {
+  return `${topic.length} ${topic}${group}`
+}

@@ -1,0 +1,36 @@
+// The limits of the queue. All nodes must use the same limits, also during an upgrade. Otherwise,
+// their data would differ.
+
+import { NAME_CODE_POINTS_MAX } from '../../../../client/contract/api/limits.ts'
+
+const KIB = 1024
+const MIB = 1024 * KIB
+
+export const GROUPS_MAX = 1_000
+export const UNFINISHED_PER_GROUP_MAX = 100_000
+/** For all groups together, while the cluster has log format 1. */
+export const QUEUE_BYTES_MAX_1 = 16 * MIB
+/**
+ * From log format 2 on. A group may take as much as is still free, so even a group that takes all it
+ * can leaves half of the room to the others. If many groups are full, each still has its own room.
+ */
+export const QUEUE_BYTES_MAX = 32 * MIB
+export const GROUP_BYTES_MIN = 64 * KIB
+/** From log format 9 on, and shared in the same way. Beyond it, dead messages lose their reasons. */
+export const REASONS_BYTES_MAX = 16 * MIB
+/** Of all groups together. Beyond it, those with many dead messages get no new ones. */
+export const DEAD_BYTES_MAX = 32 * MIB
+export const MESSAGE_BYTES_WITHOUT_KEY = 160
+const EMOJI_LENGTH = 2
+const KEY_LENGTH_MAX = NAME_CODE_POINTS_MAX * EMOJI_LENGTH
+export const MESSAGE_BYTES_MAX = MESSAGE_BYTES_WITHOUT_KEY + KEY_LENGTH_MAX
+/** The figures of a group read so many events after its frontier. */
+export const BACKLOG_READ_MAX = 2_000
+/** And so many keys of deferred events, for each of two counts. The next request goes on there. */
+export const SCHEDULE_READ_MAX = 50_000
+export const WAITING_BUNDLE_MAX = 100
+export const CHANGED_PER_ENTRY_MAX = 1_000
+/** Of all groups together: events that were discarded or run early, until a cursor passes them. */
+export const QUEUE_MARKS_MAX = 100_000
+/** Of all groups together: the newest positions of replays, by which a retry is recognised. */
+export const REPLAYED_POSITIONS_MAX = 200_000

@@ -1,0 +1,388 @@
+// Decides which worker gets which message of the queue. A message is an event that a group of
+// workers must process. No two workers have the same message at the same time.
+
+import { JOBS_LOG_FORMAT } from '../../../machine/formats/log-format.ts'
+import {
+  type Machine,
+  type Records,
+  Refusal,
+  type RequestEvents,
+  withRequest,
+} from '../../../machine/records/contract.ts'
+import {
+  type BundleRecord,
+  groupNumberIn,
+  keyOf,
+  positionOf,
+  type QueueRecord,
+  type Row,
+  tagOf,
+  WATERMARK_KEY,
+} from './bundle.ts'
+import type { Bundles } from './bundles.ts'
+import type { Group, Message } from './group.ts'
+import { Groups } from './groups.ts'
+import { MESSAGE_BYTES_MAX } from './limits.ts'
+import {
+  type Ack,
+  type Drop,
+  type Ended,
+  type Extend,
+  type Extended,
+  type Nack,
+  NOTHING_TAKEN,
+  type QueueAnswer,
+  type QueueOp,
+  type Returned,
+  type Steer,
+  type Take,
+  type Taken,
+  type Withdraw,
+} from './ops.ts'
+import { allowanceOf, windowAfter } from './rate.ts'
+import { FORMAT_OF_ROOMS, hasTooManyDead, keepsReasons } from './room.ts'
+import { byDelay, deliveryOf, failedOnce, putOff, suspected } from './rows.ts'
+import { discard, redrive, replay, retryNow, runNow } from './steering.ts'
+import { stock } from './stock.ts'
+
+const LEASE_EXPIRED = 'the lease expired: its worker has crashed, hangs or cannot be reached'
+const LEASE_EXPIRED_BEFORE_FORMAT_9 = 'the time of its worker ran out'
+const REASON_NOT_KEPT = 'the reason was not kept, because there are too many dead messages'
+
+export class QueueMachine implements Machine<QueueOp, QueueAnswer> {
+  readonly bundles: Bundles
+  readonly #records: Records<QueueRecord>
+  readonly #groups: Groups
+
+  constructor(records: Records<QueueRecord>) {
+    this.#records = records
+    this.#groups = new Groups(records)
+    this.bundles = this.#groups.bundles
+  }
+
+  get groups(): Iterable<Group> {
+    return this.#groups.all
+  }
+
+  get countsLosses(): boolean {
+    return this.#groups.countsLosses
+  }
+
+  get hasSchedule(): boolean {
+    return this.#records.format >= JOBS_LOG_FORMAT
+  }
+
+  get isFair(): boolean {
+    return this.#groups.isFair
+  }
+
+  get dueToMs(): number {
+    return (this.#records.get(WATERMARK_KEY) as number | undefined) ?? 0
+  }
+
+  group(topic: string, name: string): Group | undefined {
+    return this.#groups.named(topic, name)
+  }
+
+  hasReplayed({ number }: Group, name: string, position: number): boolean {
+    return this.#groups.replays.has(number, name, position)
+  }
+
+  groupAt(number: number): Group | undefined {
+    const group = this.#groups.numbered(number)
+    return group?.record.removed ? undefined : group
+  }
+
+  decide(op: QueueOp, events: RequestEvents): QueueAnswer | Refusal {
+    if (op.type === 'setUp') return this.#groups.setUp(op)
+    const group = 'group' in op ? this.groupAt(op.group) : undefined
+    switch (op.type) {
+      case 'remove':
+        if (group !== undefined) this.#groups.remove(group)
+        return null
+      case 'stock':
+        if (group !== undefined) stock(this.#groups, group, op)
+        return null
+      case 'advance':
+        if (op.dueToMs > this.dueToMs) this.#records.put(WATERMARK_KEY, op.dueToMs)
+        return null
+      case 'take':
+        return this.#take(op)
+      case 'withdraw':
+        return this.#withdraw(op)
+      case 'ack':
+        return this.#ack(op, events)
+      case 'nack':
+        return this.#nack(op)
+      case 'extend':
+        return this.#extend(op)
+      case 'redrive':
+        return group ? redrive(this.#groups, group, op) : { redriven: 0, isMore: false }
+      case 'drop':
+        return this.#drop(op)
+      case 'unmark':
+        group?.marks.removeScheduled(op.positions, this.dueToMs)
+        return null
+      case 'setBase':
+        if (group && group.record.base === undefined) this.#groups.change(group, { base: op.base })
+        return null
+      default:
+        return group
+          ? this.#steer(group, op)
+          : new Refusal('group_not_found', 'the group was removed')
+    }
+  }
+
+  #steer(group: Group, op: Steer): QueueAnswer | Refusal {
+    switch (op.type) {
+      case 'retryNow':
+        return retryNow(this.#groups, group, op)
+      case 'runNow':
+        return runNow(this.#groups, group, op)
+      case 'discard':
+        return discard(this.#groups, group, op)
+      case 'replay':
+        return replay(this.#groups, group, op)
+    }
+  }
+
+  expire(key: string): void {
+    const removed = groupNumberIn(key)
+    if (removed !== null) return this.#groups.removeSome(this.#groups.numbered(removed)!)
+    const number = Number(key)
+    const { group: owner, ...bundle } = this.bundles.get(number)!
+    const group = this.#groups.numbered(owner)!
+    const messages = this.bundles.remove(group, messagesIn(bundle, group))
+    if (bundle.state === 'held') this.#endTime(group, number, messages)
+    else this.#groups.addRetries(group, number, bundle)
+  }
+
+  load(): void {
+    this.#groups.load()
+  }
+
+  isFull(group: Group): boolean {
+    const { count, bytes } = this.#groups.roomForNew(group)
+    return count <= 0 || bytes < MESSAGE_BYTES_MAX
+  }
+
+  hasTooManyDead(group: Group): boolean {
+    return hasTooManyDead(group, this.#groups.usage)
+  }
+
+  #take(op: Take): Taken {
+    const { attempt, request, ttlMs } = op
+    const group = this.groupAt(op.group)
+    if (group === undefined) return NOTHING_TAKEN
+    const due = this.#records.heldFor(ttlMs)
+    const held = this.bundles.tokenOfAttempt(group, attempt)
+    if (held !== undefined) {
+      const { requests = [], messages } = this.bundles.get(held)!
+      this.bundles.noteRequests(held, withRequest(requests, request))
+      this.bundles.prolong(held, due)
+      return { token: held, messages: messages.map(deliveryOf) }
+    }
+    const max = Math.min(op.max, allowanceOf(group.record, op))
+    const taken = group.takeOut(max, op.skipsSuspects)
+    const messages = this.bundles.removeFromRecords(taken)
+    if (messages.length === 0) return NOTHING_TAKEN
+    if (group.record.rate)
+      this.#groups.change(group, windowAfter(group.record, op, messages.length))
+    const token = this.#records.nextNumber()
+    const bundle = { state: 'held', token, messages, attempt, requests: [request] } as const
+    this.bundles.add(group, token, bundle, due)
+    group.lastToken = token
+    const isWaitingNext = taken[0]!.backAtMs !== undefined && group.hasWaiting
+    if (isWaitingNext !== (group.record.isWaitingNext ?? false))
+      this.#groups.change(group, { isWaitingNext })
+    return { token, messages: messages.map(deliveryOf) }
+  }
+
+  #withdraw({ group: number, attempt, request }: Withdraw): null {
+    const group = this.groupAt(number)
+    const token = group && this.bundles.tokenOfAttempt(group, attempt)
+    if (token === undefined) return null
+    const bundle = this.bundles.get(token)!
+    if (!bundle.requests?.includes(request)) return null
+    const otherRequests = bundle.requests.filter((other) => other !== request)
+    const workerMayHaveMessages = otherRequests.length > 0
+    if (workerMayHaveMessages) {
+      this.bundles.noteRequests(token, otherRequests)
+      return null
+    }
+    const messages = this.bundles.remove(group!, messagesIn(bundle, group!))
+    this.bundles.add(group!, token, { state: 'back', token, messages })
+    return null
+  }
+
+  #ack(op: Ack, events: RequestEvents): Ended | Refusal {
+    const group = this.groupAt(op.group)
+    const hasNewResults = events.known < events.count
+    const ended: Message[] = []
+    const endedDead: number[] = []
+    const refused: number[] = []
+    for (const position of this.#positionsOf(op)) {
+      const message = group?.messages.get(position)
+      const replay = (message ? message.tag : group?.deadLetters.get(position))?.replay
+      if (replay !== undefined && (op.token ?? replay.since) < replay.since) {
+        refused.push(position)
+        continue
+      }
+      if (message === undefined && group?.deadLetters.get(position) !== undefined) {
+        // Tokens and groups are numbered in one sequence. A lower token is from a removed group of
+        // the same name, and must not end a message of this one.
+        const isOlderThanGroup = (op.token ?? group.number) < group.number
+        if (isOlderThanGroup || hasNewResults) refused.push(position)
+        else endedDead.push(position)
+        continue
+      }
+      const mayEnd =
+        message === undefined
+          ? isDone(position, group) && !hasNewResults
+          : this.#mayEnd(message, op.token, hasNewResults)
+      if (!mayEnd) refused.push(position)
+      else if (message !== undefined) ended.push(message)
+    }
+    const isLate = hasNewResults && (ended.length === 0 || !this.#resultsFit(op))
+    if (group === undefined || refused.length > 0 || isLate) return notHeld(refused)
+    this.bundles.remove(group, ended)
+    group.deadLetters.remove(endedDead)
+    return { acked: [...ended.map(({ position }) => position), ...endedDead] }
+  }
+
+  #mayEnd({ state, bundle }: Message, token: number | undefined, hasNewResults: boolean): boolean {
+    const { token: tokenOfLastWorker, group } = this.bundles.get(bundle)!
+    const wasNeverTaken = tokenOfLastWorker === 0
+    if (wasNeverTaken) return false
+    if (token === undefined || token === tokenOfLastWorker) return true
+    // The token is from a removed group of the same name.
+    const isOlderThanGroup = token < group
+    if (isOlderThanGroup) return false
+    // The ack is late: the message was already given to another worker.
+    return state !== 'held' && !hasNewResults
+  }
+
+  #resultsFit({ positions, token = 0 }: Ack): boolean {
+    const bundle = this.bundles.get(token)
+    return positions !== undefined || (bundle?.had ?? 0) <= (bundle?.messages.length ?? 0)
+  }
+
+  #nack(op: Nack): Returned | Refusal {
+    const { token, mode, reason = '' } = op
+    const group = this.groupAt(op.group)
+    const held: Message[] = []
+    const refused: number[] = []
+    for (const position of this.#positionsOf(op)) {
+      const message = group?.messages.get(position)
+      const isOurs = message !== undefined && this.bundles.get(message.bundle)!.token === token
+      if (isOurs && message.state === 'held') held.push(message)
+      // A dead message may be one that this worker gave back before, without getting the answer.
+      else if (!isOurs && !isDone(position, group)) refused.push(position)
+    }
+    if (group === undefined || refused.length > 0) return notHeld(refused)
+    const rows = this.bundles.remove(group, held)
+    if (mode === 'release') {
+      const time = this.isFair && op.nowMs !== undefined && { releasedAtMs: op.nowMs }
+      this.#addIfAny(group, { state: 'back', token, messages: rows, ...time })
+      return { returned: rows.map(positionOf), dead: [] }
+    }
+    const failed = rows.map(mode === 'later' ? putOff : failedOnce)
+    const isDead = ([, failures]: Row) =>
+      mode === 'dead' || (mode === 'retry' && failures >= group.record.maxDeliveries)
+    const dead = failed.filter(isDead)
+    const returned = failed.filter((row) => !isDead(row))
+    this.#bury(group, token, dead, reason)
+    for (const [delayMs, messages] of byDelay(returned, op.delayMs, group.record)) {
+      const bundle = { state: 'later', token, messages, reason } as const
+      this.bundles.add(group, this.#records.nextNumber(), bundle, this.#records.heldFor(delayMs))
+    }
+    return { returned: returned.map(positionOf), dead: dead.map(positionOf) }
+  }
+
+  #endTime(group: Group, token: number, rows: readonly Row[]): void {
+    const failed = rows.map(failedOnce)
+    const { maxDeliveries } = group.record
+    const left = failed.filter(([, failures]) => failures < maxDeliveries)
+    const messages = this.countsLosses ? left.map((row) => suspected(row, group.record)) : left
+    const dead = failed.filter(([, failures]) => failures >= maxDeliveries)
+    const reason = this.isFair ? LEASE_EXPIRED : LEASE_EXPIRED_BEFORE_FORMAT_9
+    if (messages.length > 0) {
+      const bundle = { state: 'back', token, messages, reason, had: rows.length } as const
+      this.#groups.addRetries(group, token, bundle)
+    }
+    this.#bury(group, token, dead, reason)
+  }
+
+  #bury(group: Group, token: number, rows: readonly Row[], reason: string): void {
+    if (this.#records.format < FORMAT_OF_ROOMS) {
+      return this.#addIfAny(group, { state: 'dead', token, messages: rows, reason })
+    }
+    const { isFair, usage } = this.#groups
+    const kept = !isFair || keepsReasons(group, usage) ? reason : REASON_NOT_KEPT
+    group.deadLetters.add(
+      rows.map((row) => ({
+        position: row[0],
+        failures: row[1],
+        key: isFair ? undefined : keyOf(row),
+        reason: kept,
+        replay: tagOf(row)?.replay,
+      })),
+    )
+  }
+
+  #extend({ token, ttlMs }: Extend): Extended | Refusal {
+    const bundle = this.bundles.get(token)
+    if (bundle?.state !== 'held' || this.groupAt(bundle.group) === undefined) return notHeld([])
+    this.bundles.prolong(token, this.#records.heldFor(ttlMs))
+    return { positions: bundle.messages.map(positionOf) }
+  }
+
+  #drop({ group: number, positions, token }: Drop): Ended {
+    const group = this.groupAt(number)
+    if (group === undefined) return { acked: [] }
+    const distinct = [...new Set(positions)]
+    const free = distinct
+      .flatMap((position) => group.messages.get(position) ?? [])
+      .filter(({ state, bundle }) => state !== 'held' || bundle === token)
+    const dead = distinct.filter((position) => group.deadLetters.get(position) !== undefined)
+    const acked = [...this.bundles.remove(group, free).map(positionOf), ...dead]
+    if (dead.length > 0 || free.some(({ failures, key }) => failures > 0 || key !== undefined))
+      this.#records.expunge()
+    group.deadLetters.remove(dead)
+    this.#groups.change(group, { dropped: (group.record.dropped ?? 0) + acked.length })
+    return { acked }
+  }
+
+  #positionsOf({ positions, group, token = 0 }: Ack | Nack): Iterable<number> {
+    const bundle = this.bundles.get(token)
+    return new Set(positions ?? (bundle?.group === group ? bundle.messages.map(positionOf) : []))
+  }
+
+  #addIfAny(group: Group, bundle: Omit<BundleRecord, 'group'>): void {
+    if (bundle.messages.length > 0) {
+      this.bundles.add(group, this.#records.nextNumber(), bundle)
+    }
+  }
+}
+
+export function isExpiry(reason: string | undefined): boolean {
+  return reason === LEASE_EXPIRED || reason === LEASE_EXPIRED_BEFORE_FORMAT_9
+}
+
+function messagesIn({ messages }: Pick<BundleRecord, 'messages'>, group: Group): Message[] {
+  return messages.map(([position]) => group.messages.get(position)!)
+}
+
+/** Also true for a scheduled event that the frontier has passed. Only the proposer can tell, and refuses it. */
+function isDone(position: number, group: Group | undefined): boolean {
+  if (group === undefined || group.messages.has(position)) return false
+  return position <= group.frontier || group.marks.positions.has(position)
+}
+
+function notHeld(positions: number[]): Refusal {
+  return new Refusal(
+    'not_held',
+    'this token does not hold these messages; its lease may have expired',
+    { positions },
+  )
+}

@@ -1,0 +1,291 @@
+// The HTTP routes that workers call. They only read requests and write answers. queue-service.ts
+// does the work.
+
+import { type Context, Hono } from 'hono'
+import {
+  ackAnswerSchema,
+  ackRequestSchema,
+  consumeAnswerSchema,
+  consumeRequestSchema,
+  extendAnswerSchema,
+  extendRequestSchema,
+  legacyResultsAnswerSchema,
+  legacyResultsRequestSchema,
+  nackAnswerSchema,
+  nackRequestSchema,
+  queuePublishAnswerSchema,
+  queuePublishRequestSchema,
+  requeueAnswerSchema,
+  requeueRequestSchema,
+} from '../../../../client/contract/api/queue.ts'
+import { freshnessQuerySchema } from '../../../../client/contract/api/read.ts'
+import { SekaliError } from '../../../../client/errors.ts'
+import type { Answer } from '../../../front/http/answer.ts'
+import { readJsonBody } from '../../../front/http/body.ts'
+import type { Env } from '../../../front/http/env.ts'
+import { type HotRequest, hot } from '../../../front/http/hot.ts'
+import { jsonOf, READS_JSON, WRITES } from '../../../front/http/openapi/operation.ts'
+import { json, jsonBody, query, route } from '../../../front/http/route.ts'
+import { waitUntilFresh } from '../../../front/http/wait.ts'
+import { ingest } from '../../../front/ingest/ingest.ts'
+import { needRights, resultsText } from '../../../front/ingest/published.ts'
+import type { AddressedOp } from '../../../machine/records/contract.ts'
+import { mustHold } from '../../locks/index.ts'
+import type { AckExtras, Asked, QueueApi } from '../local/queue-service.ts'
+import type { Group } from '../replicated/group.ts'
+import { isExpiry } from '../replicated/queue-machine.ts'
+import { ACK_READER, CONSUME_READER, PUBLISH_READER } from './bodies.ts'
+import { areStored } from './legacy-results.ts'
+import { type Named, positionsOf } from './named-messages.ts'
+import { groupFor } from './set-up.ts'
+
+const BRINGS_EVENTS = [
+  ...(['invalid_event', 'event_too_large', 'overloaded', 'client_limit', 'disk_full'] as const),
+]
+
+export function workerRoutes(api: QueueApi) {
+  const { service } = api
+  return new Hono<Env>()
+    .post(
+      '/queue/publish',
+      route('publish', {
+        id: 'publishToQueue',
+        summary: 'Publish one event',
+        description:
+          'The same as POST /publish with one event, for clients that know only the queue.',
+        body: jsonOf(queuePublishRequestSchema, {
+          ...{ topic: 'orders', id: 'order-1', payload: { number: 1 } },
+        }),
+        answer: queuePublishAnswerSchema,
+        problems: [...READS_JSON, 'invalid_request', ...WRITES, ...BRINGS_EVENTS, 'not_held'],
+      }),
+      (c) => publish(api, c),
+    )
+    .post(
+      '/queue/consume',
+      route('work', {
+        id: 'consume',
+        isFenced: true,
+        summary: 'Get the next messages',
+        description:
+          'Each message is given to one worker of the group at a time. If the worker does not say in ' +
+          'time that it is done, another one gets it.',
+        body: jsonOf(consumeRequestSchema, { topic: 'orders', visibility_timeout_sec: 10 }),
+        answer: consumeAnswerSchema,
+        problems: [...READS_JSON, 'invalid_request', ...WRITES, 'limit_reached', 'group_not_found'],
+      }),
+      hot((request) => consume(api, request)),
+    )
+    .post(
+      '/queue/extend',
+      route('work', {
+        id: 'extendMessages',
+        summary: 'Ask for more time',
+        description: 'Never shortens the time that is left.',
+        answer: extendAnswerSchema,
+        problems: [...WRITES, 'not_held'],
+      }),
+      json(extendRequestSchema, { token: 6, visibility_timeout_sec: 60 }),
+      async (c) => {
+        const { token, visibility_timeout_sec: seconds } = c.req.valid('json')
+        const bundle = service.machine.bundles.get(token)
+        const group = bundle && service.machine.groupAt(bundle.group)
+        if (group !== undefined) c.get('caller').needByToken('work', group.record.topic, 'token')
+        return c.json({ status: 'ok', ...(await service.extend(token, seconds * 1_000)) })
+      },
+    )
+    .post(
+      '/queue/nack',
+      route('work', {
+        id: 'nack',
+        summary: 'Give messages back',
+        answer: nackAnswerSchema,
+        problems: [...WRITES, 'not_held'],
+      }),
+      json(nackRequestSchema, { topic: 'orders', token: 6, mode: 'release' }),
+      async (c) => {
+        const asked = c.req.valid('json')
+        const { token, mode, delay_sec, reason } = asked
+        c.get('caller').need('work', asked.topic, 'topic')
+        const positions = await positionsOf(api, asked)
+        const group = await groupOf(api, asked)
+        const delayMs = delay_sec === undefined ? undefined : delay_sec * 1_000
+        const done = await service.nack(group, { positions, token, mode, delayMs, reason })
+        const isRepeated = done.returned.length + done.dead.length === 0
+        return c.json({ status: 'ok', ...done, ...(isRepeated && { repeated: true }) })
+      },
+    )
+    .post(
+      '/queue/ack',
+      route('work', {
+        id: 'ack',
+        isFenced: true,
+        summary: 'Report that messages are done',
+        description:
+          'In one step, the messages are done, their results are stored, and you get the next ' +
+          'messages. If another worker has one of the messages now, nothing of this happens.',
+        body: jsonOf(ackRequestSchema, { topic: 'orders', id: 'o-1' }),
+        answer: ackAnswerSchema,
+        problems: [
+          ...READS_JSON,
+          'invalid_request',
+          ...WRITES,
+          ...BRINGS_EVENTS,
+          'not_held',
+          'limit_reached',
+        ],
+      }),
+      hot((request) => ack(api, request)),
+    )
+    .post(
+      '/queue/legacy_results',
+      route('publish', {
+        id: 'findLegacyResults',
+        summary: 'Which results are stored under ids made from positions',
+        description:
+          'Earlier versions of the client library name a result after the position of its message. The ' +
+          'library asks this before it stores a result, so that no message gets a second one. Writes nothing.',
+        answer: legacyResultsAnswerSchema,
+        problems: ['no_leader', 'behind', 'rebuilding', 'position_ahead'],
+      }),
+      query(freshnessQuerySchema),
+      json(legacyResultsRequestSchema, {
+        results: [
+          { topic: 'invoices', event_id: 'default/7/0', received_at: '2026-01-01T00:00:00Z' },
+        ],
+      }),
+      async (c) => {
+        const { results } = c.req.valid('json')
+        for (const [index, { topic }] of results.entries()) {
+          c.get('caller').need('publish', topic, 'topic', index)
+        }
+        await waitUntilFresh(api, c.req.valid('query'))
+        const found = await areStored(api.backend.events, results)
+        // Only a client that may read the topic sees a conflict.
+        const mayCompare = (place: number) => c.get('caller').may('read', results[place]!.topic)
+        return c.json({ stored: found.map((one, place) => one ?? (mayCompare(place) && null)) })
+      },
+    )
+    .post(
+      '/queue/requeue_expired',
+      route('work', {
+        id: 'requeueExpired',
+        summary: 'How many messages wait again because their lease expired',
+        description: 'They come back by themselves. This call changes nothing.',
+        answer: requeueAnswerSchema,
+        problems: WRITES,
+      }),
+      json(requeueRequestSchema, { topic: 'orders' }),
+      async (c) => {
+        const { topic, group: name } = c.req.valid('json')
+        c.get('caller').need('work', topic, 'topic')
+        await service.catchUp()
+        const group = service.machine.group(topic, name)
+        const isLate = (bundle: number) => isExpiry(service.machine.bundles.get(bundle)!.reason)
+        const back = group?.in('back').filter(({ bundle }) => isLate(bundle)) ?? []
+        return c.json({ status: 'ok', requeued: back.length })
+      },
+    )
+}
+
+async function publish(api: QueueApi, c: Context<Env>): Promise<Response> {
+  const caller = c.get('caller')
+  const conditions: AddressedOp[] = []
+  const read = async () => {
+    const receivedAtMs = api.wallMs()
+    const defaultId = `${receivedAtMs}-${api.random().toString().slice(2)}`
+    const asked = await jsonBody(c, PUBLISH_READER, { limits: api.limits, receivedAtMs, defaultId })
+    conditions.push(...mustHold(asked.ifHeld, caller))
+    return [asked.events]
+  }
+  const [ingested] = await ingest(api, caller, { read, conditions })
+  const [result] = JSON.parse(await resultsText(caller, ingested!.batch, ingested!.outcome))
+  const { event_id: id, topic, position, outcome, conflict } = result
+  return c.json({
+    status: 'queued',
+    id,
+    topic,
+    shard: `shard:${api.shard?.number ?? 0}`,
+    position,
+    outcome,
+    conflict,
+  })
+}
+
+async function consume(api: QueueApi, request: HotRequest): Promise<Answer> {
+  const { service, messages } = api
+  const asked = await readJsonBody(api, request, CONSUME_READER, undefined)
+  request.caller.need('work', asked.topic, 'topic')
+  const group = await groupFor(api, asked, request.guard)
+  const take = () => service.take(group, askedBy(request, asked.topic, asked))
+  let taken = await take()
+  let texts = await messages.read(service, group, taken)
+  while (taken.token !== 0 && texts.length === 0) {
+    // All of these events are forgotten.
+    taken = await take()
+    texts = await messages.read(service, group, taken)
+  }
+  if (taken.token === 0) return { body: '{"messages":[]}' }
+  // Without `max`, there is only one message. Clients can read it as
+  // `answer.messages[0].payload` or simply as `answer.payload`.
+  const end = asked.max === undefined ? `,${texts[0]!.slice(1)}` : '}'
+  return { body: `{"messages":[${texts}],"token":${taken.token}${end}` }
+}
+
+async function ack(api: QueueApi, request: HotRequest): Promise<Answer> {
+  const { service, messages, limits } = api
+  const { caller } = request
+  const options = { limits, receivedAtMs: api.wallMs() }
+  const asked = await readJsonBody(api, request, ACK_READER, options)
+  const { topic, token, results, consume } = asked
+  caller.need('work', topic, 'topic')
+  if (results !== null) await needRights(caller, results)
+  caller.countEvents(results?.count ?? 0)
+  const conditions = [...request.guard, ...mustHold(asked.if_held, caller)]
+  const next = consume === undefined ? null : askedBy(request, topic, consume)
+  const extras: AckExtras = { conditions, results, next }
+  const positions = await positionsOf(api, asked)
+  const group = service.machine.group(topic, asked.group) ?? (await groupOf(api, asked))
+  const done = await service.ack(group, { positions, token }, extras)
+  const { acked } = done.ended
+  const parts = [`"status":"acked"`]
+  if (asked.id !== undefined) parts.push(`"id":${JSON.stringify(asked.id)}`)
+  parts.push(`"acked":[${acked}]`)
+  if (acked.length === 0) parts.push('"repeated":true')
+  if (results !== null && done.outcome !== null) {
+    parts.push(`"results":${await resultsText(caller, results, done.outcome)}`)
+  }
+  if (done.taken === null) return { body: `{${parts.join()}}` }
+  const texts = await messages.read(service, group, done.taken)
+  const end = texts.length === 0 ? '}' : `,"token":${done.taken.token}}`
+  return { body: `{${parts.join()},"messages":[${texts}]${end}` }
+}
+
+function askedBy(
+  { caller, guard, onGone }: HotRequest,
+  topic: string,
+  asked: {
+    readonly max?: number | undefined
+    readonly visibility_timeout_sec: number
+    readonly wait_sec: number
+    readonly attempt_id?: string | undefined
+    readonly skip_suspects?: boolean | undefined
+  },
+): Asked {
+  return {
+    max: asked.max ?? 1,
+    ttlMs: asked.visibility_timeout_sec * 1_000,
+    waitMs: asked.wait_sec * 1_000,
+    attempt: asked.attempt_id,
+    skipsSuspects: asked.skip_suspects,
+    guard,
+    onGone,
+    authorize: () => caller.needStill('work', topic, 'topic'),
+  }
+}
+
+async function groupOf({ service }: QueueApi, { topic, group }: Named): Promise<Group> {
+  const found = await service.find(topic, group)
+  if (found !== null) return found
+  throw new SekaliError('not_held', `no worker has taken a message of ${group} yet`)
+}

@@ -1,0 +1,83 @@
+// Creates or changes a group. A new one notes how many events it will never have to work on, so that
+// it can count the ones that are forgotten later.
+
+import type { ConsumeRequest, GroupSettings } from '../../../../client/contract/api/queue.ts'
+import { SekaliError } from '../../../../client/errors.ts'
+import type { Guard } from '../../../front/http/env.ts'
+import { TopicPattern } from '../../../util/topic-pattern.ts'
+import type { QueueApi } from '../local/queue-service.ts'
+import type { Group } from '../replicated/group.ts'
+import type { SetUp } from '../replicated/ops.ts'
+
+type Uncounted = Omit<SetUp, 'type' | 'base'>
+
+async function counted({ backlog }: QueueApi, op: Uncounted): Promise<Omit<SetUp, 'type'>> {
+  const { passed, passedDeferred } = await backlog.count({ topic: op.topic, frontier: op.after })
+  return { ...op, base: passed, deferredBase: passedDeferred }
+}
+
+export async function setUpGroup(
+  api: QueueApi,
+  asked: Uncounted,
+  how: Pick<GroupSettings, 'exclusive' | 'change_order' | 'create_group'>,
+  guard: Guard,
+  isClientGone: () => Promise<boolean>,
+): Promise<Group> {
+  const { service, monotonicMs, publishDeadlineMs } = api
+  const hasExisted = (await service.find(asked.topic, asked.group)) !== null
+  // A partition hides that the client has closed its connection.
+  const deadlineMs = monotonicMs() + publishDeadlineMs
+  const propose = async (op: Omit<SetUp, 'type'>): Promise<Group> => {
+    // Without a session, a late pause would undo the resume that its client has sent to another node since.
+    const isLate = (await isClientGone()) || monotonicMs() > deadlineMs
+    const known = service.machine.group(op.topic, op.group)
+    if (isLate && (hasExisted || known !== undefined))
+      throw new SekaliError(
+        'behind',
+        'this node took too long, and has changed nothing; try another node',
+      )
+    // During an upgrade, only a real change has to wait.
+    const mayDiffer = service.machine.isFair || (known && known.record.order !== op.settings.order)
+    const changesOrder = how.change_order && op.settings.order !== undefined && mayDiffer
+    return service.setUp(changesOrder ? { ...op, changesOrder } : op, guard)
+  }
+  if (hasExisted) {
+    // Without `mustExist`, the op creates the group again if its removal is committed first.
+    if (!service.machine.isFair) return propose(await counted(api, asked))
+    try {
+      return await propose({ ...asked, mustExist: true })
+    } catch (error) {
+      if (!(error instanceof SekaliError && error.code === 'group_not_found')) throw error
+    }
+  }
+  if (how.create_group === false) throw missing(asked)
+  if (how.exclusive) refuseOverlap(api, asked)
+  return propose(await counted(api, asked))
+}
+
+function refuseOverlap({ service }: QueueApi, { topic, group }: Uncounted): void {
+  const pattern = new TopicPattern(topic)
+  for (const { record } of service.machine.groups) {
+    if (record.group !== group || record.topic === topic) continue
+    if (!pattern.overlaps(new TopicPattern(record.topic))) continue
+    const detail = `the topic ${topic} overlaps ${record.topic}, for which the group ${group} already exists. A new group repeats the jobs that the existing one has finished or cancelled. To add topics, give the worker a list of ${record.topic} and new ones that it does not cover. To drop topics, keep ${record.topic} and let the handler skip them. To begin anew, choose another group name, or remove the old group with DELETE /queue/groups`
+    throw new SekaliError('group_overlaps', detail, { field: 'topic' })
+  }
+}
+
+function missing({ topic, group }: Pick<SetUp, 'topic' | 'group'>): SekaliError {
+  const detail = `the group ${group} of ${topic} was removed, or never created`
+  return new SekaliError('group_not_found', detail, { field: 'group' })
+}
+
+/** The first worker creates its group with the default settings. */
+export async function groupFor(
+  api: QueueApi,
+  { topic, group, create_group }: ConsumeRequest & { readonly group: string },
+  guard: Guard,
+): Promise<Group> {
+  const known = await api.service.find(topic, group)
+  if (known === null && create_group === false) throw missing({ topic, group })
+  if (known !== null) return known
+  return api.service.setUp(await counted(api, { topic, group, after: 0, settings: {} }), guard)
+}

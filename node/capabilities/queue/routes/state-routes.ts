@@ -1,0 +1,176 @@
+// The HTTP routes that show what has become of messages. They write nothing.
+
+import { Hono } from 'hono'
+import { PAGE_LIMIT_DEFAULT } from '../../../../client/contract/api/limits.ts'
+import { GROUP_DEFAULT } from '../../../../client/contract/api/queue.ts'
+import {
+  type MessageState,
+  type MessagesAnswer,
+  type MessagesQuery,
+  messagesAnswerSchema,
+  messagesQuerySchema,
+  reasonsAnswerSchema,
+  reasonsQuerySchema,
+} from '../../../../client/contract/api/queue-states.ts'
+import { isPattern } from '../../../../client/contract/api/topic.ts'
+import { SekaliError } from '../../../../client/errors.ts'
+import type { Caller } from '../../../front/access/caller.ts'
+import type { Env } from '../../../front/http/env.ts'
+import { badParameter } from '../../../front/http/query.ts'
+import { query, route } from '../../../front/http/route.ts'
+import { instantOfText } from '../../../util/timestamp.ts'
+import { parseTopicPattern } from '../../../util/topic-pattern.ts'
+import { readEach } from '../local/due-events.ts'
+import type { QueueApi } from '../local/queue-service.ts'
+import { reasonsOf } from '../local/reasons.ts'
+import { previewOf, statusOf, subjectOf } from '../local/statuses.ts'
+import type { Group } from '../replicated/group.ts'
+import { eventsNamed } from './named-events.ts'
+import { candidatesOf } from './state-list.ts'
+
+const PROBLEMS = [
+  'no_leader',
+  'behind',
+  'rebuilding',
+  'forbidden',
+  'other_shard',
+  'group_not_found',
+] as const
+
+const MESSAGES = route('token', {
+  id: 'listMessages',
+  summary: 'The state of an event in each group, or the messages of a group in one state',
+  description: 'It needs the right `read` or `work` for the topic.',
+  answer: messagesAnswerSchema,
+  problems: [...PROBLEMS, 'event_not_found', 'event_forgotten'],
+})
+
+const REASONS = route('token', {
+  id: 'countDeadReasons',
+  summary: 'The dead messages of a group, counted by the patterns of their reasons',
+  description:
+    'The commonest come first. It needs the right `work` for the topic, or `read` and `observe`.',
+  answer: reasonsAnswerSchema,
+  problems: PROBLEMS,
+})
+
+export function stateRoutes(api: QueueApi): Hono<Env> {
+  return new Hono<Env>()
+    .get(
+      '/queue/messages',
+      MESSAGES,
+      query(messagesQuerySchema, { topic: 'orders', id: 'o-1' }),
+      async (c) => {
+        const asked = c.req.valid('query')
+        const caller = c.get('caller')
+        const searchesTopics = asked.id !== undefined && isPattern(asked.topic)
+        if (searchesTopics) caller.needShard(asked.topic, 'topic')
+        else authorize(caller, asked.topic, asked.reason !== undefined)
+        refuseUnclear(asked)
+        await api.service.catchUp()
+        const answer = await (asked.state === undefined
+          ? ofEvents(api, asked, caller)
+          : inState(api, asked, asked.state))
+        for (const message of answer.messages)
+          if (!caller.has('observe') && !caller.may('work', message.topic)) delete message.reason
+        return c.json(answer)
+      },
+    )
+    .get('/queue/reasons', REASONS, query(reasonsQuerySchema, { topic: 'orders' }), async (c) => {
+      const asked = c.req.valid('query')
+      authorize(c.get('caller'), asked.topic, true)
+      await api.service.catchUp()
+      // A reason can quote an event, and must not outlast its erasure.
+      await api.sweep.catchUp(groupOf(api, asked))
+      return c.json(await reasonsOf(groupOf(api, asked), api.service.machine.bundles))
+    })
+}
+
+/** A reason can quote what a worker knows beyond the event, so `read` alone does not show it. */
+function authorize(caller: Caller, topic: string, needsReasons: boolean): void {
+  const asWorker = caller.may('work', topic) || (needsReasons && !caller.has('observe'))
+  caller.need(asWorker ? 'work' : 'read', topic, 'topic')
+}
+
+function refuseUnclear(asked: MessagesQuery): void {
+  const [first, second] = (['id', 'position', 'state'] as const).filter(
+    (name) => asked[name] !== undefined,
+  )
+  if (first === undefined) throw badParameter('id', 'is missing; give id, position or state')
+  if (second !== undefined) throw badParameter(second, `cannot be combined with ${first}`)
+  if (asked.reason !== undefined && asked.state !== 'dead')
+    throw badParameter('reason', 'needs state=dead')
+  for (const name of ['after', 'limit'] as const)
+    if (first !== 'state' && asked[name] !== undefined) throw badParameter(name, 'needs state')
+  if (asked.due_since !== undefined && asked.state !== 'done')
+    throw badParameter('due_since', 'needs state=done')
+  const isByTime = asked.state === 'scheduled' || asked.due_since !== undefined
+  const fitsState = asked.state === 'waiting' || asked.after?.includes('-') === isByTime
+  if (asked.after !== undefined && !fitsState)
+    throw badParameter('after', 'must be `next` of a page of this state')
+}
+
+async function ofEvents(
+  api: QueueApi,
+  asked: MessagesQuery,
+  caller: Caller,
+): Promise<MessagesAnswer> {
+  const { topic, group: name } = asked
+  const events = await eventsNamed(api.backend.events, asked, caller)
+  const messages = [...api.service.machine.groups]
+    .filter(({ record }) => (name ?? record.group) === record.group)
+    .sort((one, other) => one.number - other.number)
+    .flatMap((group) => {
+      const pattern = parseTopicPattern(group.record.topic)
+      return events
+        .filter((event) => pattern.matches(event.topic))
+        .map((event) => statusOf(event, group, api))
+    })
+  if (name !== undefined && messages.length === 0) throw noGroup(topic, name)
+  return { messages, next: null }
+}
+
+async function inState(
+  api: QueueApi,
+  asked: MessagesQuery,
+  state: MessageState,
+): Promise<MessagesAnswer> {
+  const { reason, limit = PAGE_LIMIT_DEFAULT } = asked
+  const [position = 0, ms = 0] = asked.after?.split('-').map(Number).reverse() ?? []
+  const listing = {
+    group: groupOf(api, asked),
+    state,
+    reason,
+    limit,
+    after: [ms, position],
+    dueSinceMs: asked.due_since === undefined ? undefined : instantOfText(asked.due_since),
+  } as const
+  const { positions, next } = await candidatesOf(api, listing)
+  const events = await readEach(
+    api.backend.events,
+    positions,
+    asked.preview ? previewOf : subjectOf,
+  )
+  // A snapshot may have replaced the group during the reads.
+  const group = groupOf(api, asked)
+  const messages = positions
+    .flatMap((at) => events.get(at) ?? [])
+    .map((event) => {
+      const status = statusOf(event, group, api)
+      return asked.due_since
+        ? { ...status, due_at: new Date(event.match[2]!).toISOString() }
+        : status
+    })
+    .filter((message) => message.state === state)
+  return { messages, next: next && (next[0] === 0 ? String(next[1]) : next.join('-')) }
+}
+
+function groupOf({ service }: QueueApi, { topic, group = GROUP_DEFAULT }: MessagesQuery): Group {
+  const found = service.machine.group(topic, group)
+  if (found === undefined) throw noGroup(topic, group)
+  return found
+}
+
+function noGroup(topic: string, name: string): SekaliError {
+  return new SekaliError('group_not_found', `${topic} has no group ${name}`, { field: 'group' })
+}

@@ -1,0 +1,79 @@
+// Lets the cluster forget events: by their age, by their size, or because a client asks for it.
+
+import type { Backend } from '../../front/api.ts'
+import type { Capability } from '../../front/http/capability.ts'
+import { gauge } from '../../front/metrics/family.ts'
+import { ERASURE_LOG_FORMAT } from '../../machine/erasures/erasure.ts'
+import type { Replicated } from '../../machine/records/replicated-records.ts'
+import { Keeper } from './keeper.ts'
+import { Loan } from './loan.ts'
+import type { RetentionOp } from './ops.ts'
+import { RetentionMachine } from './retention-machine.ts'
+import { RetentionService } from './retention-service.ts'
+import { retentionRoutes } from './routes.ts'
+
+export { restoredRetention } from './restored.ts'
+export { RetentionMachine }
+
+const RETENTION_BYTES_MAX = 8 * 1024 * 1024
+const FIRST_FORMAT = 2
+
+function formatOf(op: RetentionOp): number {
+  const hasExceptions = op.type === 'set' && op.rules.some(({ except }) => except !== undefined)
+  return hasExceptions || op.type === 'change' || op.type === 'erase'
+    ? ERASURE_LOG_FORMAT
+    : FIRST_FORMAT
+}
+
+/** A node that restarts serves its store before it has heard a leader, so that must hide what is forgotten. */
+function storeErasuresAtOnce(backend: Backend): void {
+  let storedVersion = backend.events.cuts.version
+  backend.onMoved(() => {
+    if (backend.events.cuts.version === storedVersion) return
+    storedVersion = backend.events.cuts.version
+    // A failed write fails the replica's next one, too, and the replica handles that.
+    backend.events.flush().catch(() => {})
+  })
+}
+
+export const retention: Capability & Replicated = {
+  replicated: {
+    create: (records) => new RetentionMachine(records),
+    bytesMax: RETENTION_BYTES_MAX,
+    formatOf,
+    namesPositions: ({ type }: RetentionOp) => type !== 'set' && type !== 'change',
+  },
+  tags: { retention: 'How long events are kept, and how to forget them.' },
+  open(node) {
+    const service = new RetentionService(node)
+    const { machine } = service
+    const keeper = new Keeper({ ...node, machine, vote: (op) => service.vote(op) })
+    node.instruments.jobs.push(keeper.health)
+    const loan = new Loan(node, machine)
+    node.view.gossip.attach('loan', loan)
+    node.backend.onMoved(() => void keeper.tick())
+    storeErasuresAtOnce(node.backend)
+    return {
+      routes: retentionRoutes(node, service, loan),
+      metrics: {
+        sekali_retention_rules: gauge('Rules of retention.', () => machine.rules.length),
+        sekali_retention_rules_paused: gauge(
+          'Rules that a restore has paused.',
+          () => machine.rules.filter(({ paused }) => paused).length,
+        ),
+        sekali_retention_fill_ratio: gauge(
+          'How much of the room for rules is taken, from 0 to 1. At 1, no new rule can be set.',
+          () => machine.fill,
+        ),
+        sekali_retention_unpurged_erasures: gauge(
+          'Erased events and topics whose content this node has not yet deleted from its disk.',
+          () => machine.cuts.unpurged.size,
+        ),
+        sekali_retention_vote_alone: gauge(
+          '1 if this node would forget events that most nodes still keep, as with a wrong clock.',
+          () => (keeper.isAlone ? 1 : 0),
+        ),
+      },
+    }
+  },
+}

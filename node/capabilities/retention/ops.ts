@@ -1,0 +1,66 @@
+// The commands (ops) that the log stores for retention. New releases must still read old commands, so
+// never remove a field (see node/machine/README.md).
+
+import type { Erasure } from '../../machine/erasures/erasure.ts'
+
+export type RetentionOp = SetRules | ChangeRule | Vote | Erase | ForgetTopic | ForgetEvents
+
+export interface Limits {
+  readonly maxAgeSec?: number | undefined
+  readonly maxBytes?: number | undefined
+  /** The ids of forgotten events that are older than this are forgotten, too. */
+  readonly maxIdAgeSec?: number | undefined
+}
+
+export interface Terms extends Limits {
+  readonly topic: string
+  /** Log format 3. */
+  readonly except?: readonly string[] | undefined
+}
+
+/** Replaces all rules. One without `except` keeps the exceptions that it has. */
+export interface SetRules {
+  readonly type: 'set'
+  readonly rules: readonly Terms[]
+}
+
+/** Log format 3. What is absent stays, and null removes a limit. */
+export interface ChangeRule {
+  readonly type: 'change'
+  readonly topic: string
+  readonly maxAgeSec?: number | null | undefined
+  readonly maxBytes?: number | null | undefined
+  readonly maxIdAgeSec?: number | null | undefined
+  readonly addExcept?: readonly string[] | undefined
+  readonly removeExcept?: readonly string[] | undefined
+  readonly remove?: boolean | undefined
+}
+
+/** Log format 3, in place of `forgetTopic` and `forgetEvents`. */
+export interface Erase {
+  readonly type: 'erase'
+  readonly erasure: Erasure
+}
+
+/** Up to which positions one node would forget events and ids, for some rules. */
+export interface Vote {
+  readonly type: 'vote'
+  readonly node: string
+  /** How many voters the cluster has, as far as the node knows. */
+  readonly members: number
+  /** Their names. From log format 3 on, the votes of others are dropped. */
+  readonly voters?: readonly string[]
+  readonly votes: readonly (readonly [rule: number, to: number, idsTo: number])[]
+}
+
+export interface ForgetTopic {
+  readonly type: 'forgetTopic'
+  /** A topic or a pattern. */
+  readonly topic: string
+  readonly to: number
+}
+
+export interface ForgetEvents {
+  readonly type: 'forgetEvents'
+  readonly positions: readonly number[]
+}

@@ -1,0 +1,173 @@
+// The HTTP routes of retention. retention-machine.ts decides what is forgotten.
+
+import { Hono } from 'hono'
+import {
+  type ChangeRuleRequest,
+  type ChangeRuleResponse,
+  changeRuleRequestSchema,
+  changeRuleResponseSchema,
+  type ForgetAnswer,
+  forgetAnswerSchema,
+  forgetRequestSchema,
+  type RetentionAnswer,
+  retentionAnswerSchema,
+  type SetRetentionRequest,
+  setRetentionQuerySchema,
+  setRetentionRequestSchema,
+} from '../../../client/contract/api/retention.ts'
+import { topicLevels } from '../../../client/contract/api/topic.ts'
+import { SekaliError } from '../../../client/errors.ts'
+import { nextTurn } from '../../front/admission/turns.ts'
+import type { Node } from '../../front/api.ts'
+import type { Env } from '../../front/http/env.ts'
+import { WRITES } from '../../front/http/openapi/operation.ts'
+import { json, query, route } from '../../front/http/route.ts'
+import { waitUntilFresh } from '../../front/http/wait.ts'
+import { Listing, RULES_PER_TURN } from './listing.ts'
+import type { Loan } from './loan.ts'
+import type { ChangeRule, Terms } from './ops.ts'
+import { type RetentionService, refuseFault } from './retention-service.ts'
+
+export function retentionRoutes(node: Node, service: RetentionService, loan: Loan) {
+  const { machine } = service
+  const listing = new Listing(node, machine)
+  return new Hono<Env>()
+    .put(
+      '/retention',
+      route('forget', {
+        id: 'setRetention',
+        isFenced: true,
+        summary: 'Say how long events are kept',
+        description:
+          'The list replaces the old one. Events that a rule no longer allows are forgotten: nobody can read them, ' +
+          'but their ids stay, so publishing them again gives `duplicate`, unless the rule has `max_id_age_sec`. This ' +
+          'cannot be undone. An age counts from ' +
+          '`received_at`. Events go only when more than half of the nodes agree, so one wrong clock deletes nothing.',
+        answer: retentionAnswerSchema,
+        problems: [...WRITES, 'limit_reached', 'other_shard'],
+      }),
+      query(setRetentionQuerySchema, { dry_run: '1' }),
+      json(setRetentionRequestSchema, { rules: [{ topic: 'logs.**', max_age_sec: 2_592_000 }] }),
+      async (c) => {
+        const rules = c.req.valid('json').rules.map(termsIn)
+        refuseTooManyLevels(rules)
+        for (const [index, rule] of rules.entries()) {
+          c.get('caller').needShard(rule.topic, 'topic', index)
+          refuseFault(rule)
+          if (index % RULES_PER_TURN === RULES_PER_TURN - 1) await nextTurn()
+        }
+        if (c.req.valid('query').dry_run !== undefined) {
+          const foreseen = rules.map((rule) => machine.withStandingExceptions(rule))
+          return c.json<RetentionAnswer>({ rules: await listing.previews(foreseen) })
+        }
+        await service.set(rules, c.get('guard'))
+        return c.json<RetentionAnswer>({ rules: await listing.shown(machine.rules) })
+      },
+    )
+    .post(
+      '/retention/change',
+      route('forget', {
+        id: 'changeRetentionRule',
+        isFenced: true,
+        summary: 'Set, change or remove one rule',
+        description:
+          'Limits that the request does not name stay, and `null` removes one. Other rules are untouched, also under ' +
+          'concurrent requests. All rules that match a topic apply: `overrides` and `overridden_by` name those that ' +
+          'conflict with this one. Any change resumes a paused rule. You can safely repeat the request.',
+        answer: changeRuleResponseSchema,
+        problems: [...WRITES, 'limit_reached', 'other_shard'],
+      }),
+      query(setRetentionQuerySchema, { dry_run: '1' }),
+      json(changeRuleRequestSchema, { topic: 'logs.**', max_bytes: 50_000_000_000 }),
+      async (c) => {
+        const change = changeIn(c.req.valid('json'))
+        // Older releases have stored rules for topics of other shards.
+        const removesStray = change.remove === true && machine.ruleFor(change.topic) !== null
+        if (!removesStray) c.get('caller').needShard(change.topic, 'topic')
+        const isDry = c.req.valid('query').dry_run !== undefined
+        const { before, after, all } = await (isDry
+          ? service.foresee(change)
+          : service.change(change, c.get('guard')))
+        const [shownBefore = null] = await listing.shown(before ? [before] : [], all)
+        const [shownAfter = null] = await listing[isDry ? 'previews' : 'shown'](
+          after ? [after] : [],
+          all,
+        )
+        return c.json<ChangeRuleResponse>({ before: shownBefore, after: shownAfter })
+      },
+    )
+    .get(
+      '/retention',
+      route('observe', {
+        id: 'getRetention',
+        summary: 'How long events are kept',
+        answer: retentionAnswerSchema,
+        problems: ['rebuilding'],
+      }),
+      async (c) => {
+        await waitUntilFresh(node, { consistency: 'local' })
+        const rules = new Map([...machine.rules, ...loan.rules].map((rule) => [rule.topic, rule]))
+        return c.json<RetentionAnswer>({ rules: await listing.withSizes([...rules.values()]) })
+      },
+    )
+    .post(
+      '/forget',
+      route('forget', {
+        id: 'forget',
+        isFenced: true,
+        summary: 'Forget single events, or all events of a topic',
+        description:
+          'From now on, nobody can read these events. Their ids stay, so publishing them again gives `duplicate`. ' +
+          'This cannot be undone. You can safely repeat the request.',
+        answer: forgetAnswerSchema,
+        problems: [...WRITES, 'limit_reached', 'other_shard'],
+      }),
+      json(forgetRequestSchema, { topic: 'customers.4711' }),
+      async (c) => {
+        const { ids = [], topic } = c.req.valid('json')
+        const guard = c.get('guard')
+        if (topic !== undefined) {
+          c.get('caller').needShard(topic, 'topic')
+          const to = await node.backend.witnessed(() => service.forgetTopic(topic, guard))
+          await node.backend.events.flush()
+          return c.json<ForgetAnswer>({ topic, forgotten_to: to })
+        }
+        for (const [index, id] of ids.entries()) {
+          if ('topic' in id) c.get('caller').needShard(id.topic, 'topic', index)
+        }
+        const positions = await node.backend.witnessed(() => service.forgetEvents(ids, guard))
+        await node.backend.events.flush()
+        const results = ids.map((id, place) => ({ ...id, position: positions[place]! }))
+        return c.json<ForgetAnswer>({ results })
+      },
+    )
+}
+
+/** A level takes ten times its text in memory, and the rules are compared level by level. */
+const EXCEPTION_LEVELS_MAX = 250_000
+
+function refuseTooManyLevels(rules: readonly Terms[]): void {
+  let levels = 0
+  for (const pattern of rules.flatMap(({ except = [] }) => except)) {
+    levels += topicLevels(pattern).length
+    if (levels <= EXCEPTION_LEVELS_MAX) continue
+    const limit = { name: 'exceptionLevelsMax', value: EXCEPTION_LEVELS_MAX }
+    const detail = `the exceptions have more than ${limit.value} levels together`
+    throw new SekaliError('invalid_request', detail, { field: 'except', limit })
+  }
+}
+
+function termsIn(rule: SetRetentionRequest['rules'][number]): Terms {
+  const { topic, except, max_age_sec, max_bytes, max_id_age_sec } = rule
+  return { topic, maxAgeSec: max_age_sec, maxBytes: max_bytes, maxIdAgeSec: max_id_age_sec, except }
+}
+
+function changeIn(request: ChangeRuleRequest): ChangeRule {
+  const { topic, remove, max_age_sec, max_bytes, max_id_age_sec } = request
+  return {
+    type: 'change',
+    ...{ topic, remove },
+    ...{ maxAgeSec: max_age_sec, maxBytes: max_bytes, maxIdAgeSec: max_id_age_sec },
+    ...{ addExcept: request.add_except, removeExcept: request.remove_except },
+  }
+}

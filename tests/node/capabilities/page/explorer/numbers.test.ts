@@ -1,0 +1,120 @@
+// The parts of the pages that need no browser: new patterns, files, rows with exceptions, and retention rules.
+
+import { expect, test } from 'vitest'
+import { measure } from '../../../../../node/capabilities/page/common/format.mjs'
+import {
+  csvWith,
+  fileOf,
+  NDJSON,
+} from '../../../../../node/capabilities/page/explorer/download.mjs'
+import { previewOf } from '../../../../../node/capabilities/page/explorer/fields.mjs'
+import { Patterns } from '../../../../../node/capabilities/page/explorer/grouped.mjs'
+import { soughtBy } from '../../../../../node/capabilities/page/explorer/marks.mjs'
+import { hasRule } from '../../../../../node/capabilities/page/status/kept.mjs'
+import { TopicPattern } from '../../../../../node/util/topic-pattern.ts'
+import fc from '../../../../properties.ts'
+
+const timestamp = '2026-01-31T12:00:05.120Z'
+const eventOf = (payload: object) => ({
+  position: 1,
+  topic: 't',
+  event_id: 'e',
+  timestamp,
+  received_at: timestamp,
+  payload,
+})
+const preview = (payload: object, q = '') => previewOf(eventOf(payload), soughtBy(q))
+
+test('if the range before was cut, only a search proves that a pattern is new', async () => {
+  const patterns = new Patterns({ sinceMs: 1_000, untilMs: 2_000 })
+  const rare = Array.from({ length: 21 }, (_, place) => `rare ${place}`)
+  const page = (values: string[], next: string | null) => ({
+    counts: [values.length],
+    groups: values.map((value) => ({ value, counts: [1] })),
+    next,
+  })
+
+  await patterns.count(async (route, { since, after, pattern }) => {
+    if (route === '/events') return { events: pattern === 'message:hidden' ? [{}] : [], next: null }
+    if (since === '1970-01-01T00:00:00Z') return { ...page(['old'], null), other: { counts: [1] } }
+    return after ? page(['old', ...rare], null) : page(['old', 'hidden'], '7')
+  })
+
+  expect(patterns.list!.map(({ novelty }) => novelty)).toEqual([
+    ...Array(19).fill('new'),
+    'maybe new',
+    'maybe new',
+    '',
+    '',
+  ])
+  expect(patterns.list!.slice(-2)).toMatchObject([
+    { value: 'old', count: 2 },
+    { value: 'hidden', count: 1 },
+  ])
+})
+
+test.each([
+  ['=1+1', `"'=1+1"`],
+  [' @A1', `"' @A1"`],
+  ['-1+1', `"'-1+1"`],
+  ['a;+A1\n=A2', `"a;'+A1\n'=A2"`],
+  ['a "b", c', '"a ""b"", c"'],
+  ['-1.5', '-1.5'],
+])('in CSV, %j is no formula, as a name or as a value', (text, cell) => {
+  expect(csvWith([text]).head).toContain(`,${cell},`)
+  expect(csvWith(['a']).lineOf(eventOf({ a: text }))).toContain(`,${cell},`)
+})
+
+test('a download that is too large fails, and is not cut', async () => {
+  async function* pages() {
+    for (;;) yield [eventOf({ text: 'x'.repeat(400_000) })]
+  }
+
+  await expect(fileOf(pages(), NDJSON, () => {}, 2 ** 20)).rejects.toThrow('exceed 1 MiB')
+})
+
+test('a row shows the exception of a traceback, also beside a match', () => {
+  const frames = [...'abcdef'].map((name) => `  File "${name}.py", line 1`)
+  const message = [
+    'Failed',
+    'Traceback (most recent call last):',
+    ...frames,
+    "KeyError: 'sku'",
+  ].join('\n')
+
+  expect(preview({ message }).trace).toEqual(['…', ...frames.slice(3), "KeyError: 'sku'"])
+  expect(preview({ message }, 'b.py').trace).toEqual([
+    '…',
+    frames[1],
+    '…',
+    frames[5],
+    "KeyError: 'sku'",
+  ])
+})
+
+test.each([
+  ['2026-01-31 17:30:05,120 - ERROR - no stock', 'no stock'],
+  ['2026/01/31 12:00:05 [error] no stock', 'no stock'],
+  ['ERROR:    no stock', 'no stock'],
+  ['Error reading the stock', 'Error reading the stock'],
+  ['INFO is no command', 'INFO is no command'],
+  ['2026-01-31 12:01:00 is too late', '2026-01-31 12:01:00 is too late'],
+])('a row repeats neither its time nor its level: %s', (line, message) => {
+  const payload = { line, level: 'error', time: Date.parse(timestamp), ts: 12 }
+
+  expect(preview(payload)).toMatchObject({ message, others: [{ path: 'ts' }] })
+})
+
+test('the status page matches rules to topics as the node does', () => {
+  const topics = fc.stringMatching(/^\/?([ab][./]){0,2}[ab]$/)
+  const patterns = fc.stringMatching(/^\/?([ab*][./]){0,2}([ab*>]|\*\*)$/)
+  const agrees = fc.property(topics, patterns, (topic, pattern) => {
+    expect(hasRule(topic, [{ topic: pattern }])).toBe(new TopicPattern(pattern).matches(topic))
+  })
+
+  fc.assert(agrees, { numRuns: 2_000 })
+})
+
+test('a percentile of any magnitude fits into its cell', () => {
+  expect([0, 1_234.5, 2 ** 64, -1e-300].map(measure)).toEqual(['0', '1,235', '1.84E19', '-1E-300'])
+})
