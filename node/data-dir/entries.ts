@@ -39,6 +39,7 @@ export const IN_STORE = {
   starts: 'starts.json',
   scrubbed: 'scrubbed.json',
   lostKeys: 'lost-keys.json',
+  keysInOrder: 'keys-in-order',
   /** Its history differs from that of the peer in this file (peers/dispute.ts). */
   divergedFrom: 'diverged-from',
   /** The log that was beside an outdated store. */

@@ -7,6 +7,7 @@
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import { IN_STORE } from '../data-dir/entries.ts'
 import { LiveTables } from './live-tables.ts'
 import { compareKeys, type SortedStore } from './sorted-store.ts'
 import { DamagedTableError } from './store-errors.ts'
@@ -18,7 +19,7 @@ import { firstWhere } from './table-index.ts'
  * A copy of CURRENT, made when no key was misplaced. Each open changes CURRENT, so the two differ once an
  * older release has had the store.
  */
-const IN_ORDER_FILE = 'keys-in-order'
+const IN_ORDER_FILE = IN_STORE.keysInOrder
 
 export interface MisplacedKeys {
   readonly newest: readonly Version[]
