@@ -122,6 +122,8 @@ export async function bundled(root: string): Promise<Checkout> {
 /** In an older checkout, a file may have the same name in another folder. */
 function isSameFile(root: string, ours: string, theirs: string): boolean {
   if (existsSync(path.join(root, ours))) return ours === theirs
+  const ungrouped = ours.replace(/(?<=^node\/)(capabilities|front|data-dir)\//, '')
+  if (existsSync(path.join(root, ungrouped))) return ungrouped === theirs
   return path.basename(ours) === path.basename(theirs)
 }
 
